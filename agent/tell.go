@@ -5,6 +5,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/event"
 )
 
 // tell logs what a step has changed for an operator: one line for each change.
@@ -15,7 +16,7 @@ func (a *Agent) tell(before, after State, e Event) {
 		if after.Hook.Role == Fault {
 			level = zap.WarnLevel
 		}
-		log.Log(level, "state changed", zap.String("state", string(after.Hook.Role)), zap.String("previous", string(before.Hook.Role)),
+		event.StateChanged.Log(log, level, zap.String("state", string(after.Hook.Role)), zap.String("previous", string(before.Hook.Role)),
 			zap.Uint64("term", after.Lease.Term), zap.String("reason", after.Hook.Reason))
 	}
 	if !after.Policy.Bare {
@@ -35,15 +36,15 @@ func (a *Agent) tellLease(before, after State) {
 	gained := after.Lease.Held && (!before.Lease.Held || before.Lease.Term != after.Lease.Term)
 	switch h := after.Hook; {
 	case gained && h.Role == Master && h.Term == after.Lease.Term && h.Since.Equal(before.Hook.Since):
-		log.Info("lease regained: addresses and service go on", zap.Uint64("term", after.Lease.Term))
+		event.LeaseRegained.Info(log, zap.Uint64("term", after.Lease.Term))
 	case gained:
-		log.Info("lease gained", zap.Uint64("term", after.Lease.Term))
+		event.LeaseGained.Info(log, zap.Uint64("term", after.Lease.Term))
 	case before.Lease.Held && !after.Lease.Held && before.Move.Stage == Moving:
-		log.Info("lease given up", zap.Uint64("term", before.Lease.Term))
+		event.LeaseReleased.Info(log, zap.Uint64("term", before.Lease.Term))
 	case before.Lease.Held && after.waits():
-		log.Warn("lease lost: addresses and service wait behind the closed gate", zap.Uint64("term", before.Lease.Term), zap.Duration("for", after.Policy.Grace), zap.String("reason", a.cfg.Election.WhyLost()))
+		event.LeaseInGrace.Warn(log, zap.Uint64("term", before.Lease.Term), zap.Duration("for", after.Policy.Grace), zap.String("reason", a.cfg.Election.WhyLost()))
 	case before.Lease.Held && !after.Lease.Held:
-		log.Warn("lease lost", zap.Uint64("term", before.Lease.Term), zap.String("reason", a.cfg.Election.WhyLost()))
+		event.LeaseLost.Warn(log, zap.Uint64("term", before.Lease.Term), zap.String("reason", a.cfg.Election.WhyLost()))
 	}
 	switch {
 	case after.Lease.Frozen && !before.Lease.Frozen:
@@ -65,7 +66,7 @@ func tellTrouble(log *zap.Logger, before, after State) {
 	}
 	tellObstacle(log, before.obstacle(), after.obstacle())
 	if after.Backoff.Failure != "" && before.Backoff.Failure != after.Backoff.Failure {
-		log.Error("this host can't hold the addresses", zap.String("error", after.Backoff.Failure), zap.Duration("backoff", after.Backoff.length()), zap.Int("failures", after.Backoff.Failures))
+		event.CannotHold.Error(log, zap.String("error", after.Backoff.Failure), zap.Duration("backoff", after.Backoff.length()), zap.Int("failures", after.Backoff.Failures))
 	}
 	switch {
 	case after.released() && !before.released():
@@ -78,7 +79,7 @@ func tellTrouble(log *zap.Logger, before, after State) {
 func tellObstacle(log *zap.Logger, before, after string) {
 	switch {
 	case after != "" && after != before:
-		log.Error("this host can't hold the addresses", zap.String("error", after))
+		event.CannotHold.Error(log, zap.String("error", after))
 	case after == "" && before != "":
 		log.Info("this host can hold the addresses again", zap.String("was", before))
 	}
@@ -99,12 +100,12 @@ func tellMove(log *zap.Logger, before, after State) {
 	case was.Stage == Staying && is.Stage != Staying && is.To == nil:
 		log.Info("stopping without a successor", zap.String("reason", is.Reason))
 	case was.Stage == Staying && is.Stage != Staying:
-		log.Info("handing over", zap.String("to", is.To.Name), zap.String("reason", is.Reason))
+		event.SwitchoverStarted.Info(log, zap.String("to", is.To.Name), zap.String("reason", is.Reason))
 	case was.Stage != Staying && is.Stage == Staying && was.Stage != Moving && !after.Orders.Done:
 		log.Warn("the hand-over is abandoned", zap.String("reason", was.Reason), zap.Stringer("stage", was.Stage))
 	}
 	if is.Stage == Draining && was.Stage != Draining {
-		log.Info("draining", zap.Duration("for", after.Policy.DrainTime))
+		event.Draining.Info(log, zap.Duration("for", after.Policy.DrainTime))
 	}
 	if after.Preemption.Asking && !before.Preemption.Asking {
 		log.Info("asking the leader to hand over to this host", zap.String("reason", after.Lease.Preferred))
@@ -113,7 +114,7 @@ func tellMove(log *zap.Logger, before, after State) {
 
 func tellFencing(log *zap.Logger, before, after State, e Event) {
 	if after.Fencing.Running && !before.Fencing.Running {
-		log.Warn("fencing a holder before", zap.String("previous", after.Fencing.Unfenced[0].Name), zap.Uint64("term", after.Lease.Term))
+		event.Fencing.Warn(log, zap.String("previous", after.Fencing.Unfenced[0].Name), zap.Uint64("term", after.Lease.Term))
 	}
 	switch e := e.(type) {
 	case Claimed:
@@ -150,11 +151,11 @@ func tellEvent(log *zap.Logger, before, after State, e Event) {
 		}
 	case HookDone:
 		if e.Err != "" {
-			log.Error("hook failed", zap.String("state", string(e.Role)), zap.String("error", e.Err))
+			event.HookFailed.Error(log, zap.String("state", string(e.Role)), zap.String("error", e.Err))
 		}
 	case PrepareDone:
 		if e.Err != nil {
-			log.Error("prepare hook failed", zap.String("error", hint.Text(e.Err)))
+			event.PrepareHookFailed.Error(log, zap.String("error", hint.Text(e.Err)))
 		} else {
 			log.Info("warmed up for a hand-over to this host")
 		}

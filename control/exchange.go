@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/event"
 )
 
 // question handles a question: the answer is the result of ask.
@@ -46,7 +48,7 @@ func order[Q arguments, A any](g *guard, do func(context.Context, Q) (A, error))
 			return
 		}
 		log := g.log.With(append(askerFields(r.Context()), zap.String("order", r.URL.Path), zap.Any("arguments", q))...)
-		log.Info("an operator gives an order")
+		event.OperatorCommand.Info(log)
 		began := time.Now()
 		answer(w, r, orderLimit, func(ctx context.Context) (A, error) {
 			a, err := do(ctx, q)

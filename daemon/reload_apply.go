@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/internal/event"
 
 	"go.uber.org/zap"
 
@@ -221,7 +222,7 @@ func (c *groupChange) commit(ctx context.Context) (err error) {
 		keys = append(keys, d.Key)
 	}
 	if len(keys) > 0 {
-		c.cfg.Log.Info("the configuration has changed", zap.Strings("keys", keys))
+		event.ConfigurationChanged.Info(c.cfg.Log, zap.Strings("keys", keys))
 	}
 	return err
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/ping"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/trust"
@@ -41,7 +42,7 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 		log.Warn(ErrNoMachineID.Error(), zap.String("hint", hint.Of(ErrNoMachineID)))
 	}
 	running := sync.OnceFunc(func() {
-		log.Info("vipd is running", zap.String("node", cfg.Node.Name), zap.Stringer("address", cfg.Node.Address), zap.String("version", version))
+		event.Started.Info(log, zap.String("node", cfg.Node.Name), zap.Stringer("address", cfg.Node.Address), zap.String("version", version))
 	})
 	base := Config{
 		Version: version, Started: time.Now(), Level: level, JSON: json, Machine: machine, Now: boottime, Alarm: beat.KernelAlarm, LostSize: ping.LostSize,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/internal/event"
 
 	"go.uber.org/zap"
 
@@ -146,17 +147,17 @@ func (w witnessLog) log(before, now cluster.WitnessStatus) {
 	log := w.cfg.Log.With(zap.String("url", now.URL))
 	switch {
 	case now.Lost && !before.Lost:
-		log.Warn("the witness is lost", zap.String("hint", "while all hosts are up, type `vipd witness remove`, then `vipd witness add`"))
+		event.WitnessLost.Warn(log, zap.String("hint", "while all hosts are up, type `vipd witness remove`, then `vipd witness add`"))
 	case now.Trouble != "" && before.Trouble == "":
-		log.Warn("this host can't use the store of the witness", zap.String("reason", now.Trouble))
+		event.StoreUnusable.Warn(log, zap.String("reason", now.Trouble))
 	case now.Trouble == "" && before.Trouble != "":
-		log.Info("this host can use the store of the witness again")
+		event.StoreUsable.Info(log)
 	}
 	switch {
 	case now.Degraded && !before.Degraded:
-		log.Warn("this host needs the vote of the witness", zap.String("hint", "bring the other host back"))
+		event.WitnessNeeded.Warn(log, zap.String("hint", "bring the other host back"))
 	case before.Degraded && !now.Degraded && w.node.Leading(): // a host that has lost its lease is not degraded either
-		log.Info("the other hosts answer: this host needs the vote of the witness no more")
+		event.WitnessNotNeeded.Info(log)
 	}
 }
 
@@ -167,7 +168,7 @@ func (w witnessLog) logPromise(before string, now cluster.WitnessStatus) string 
 		return ""
 	}
 	if before == "" {
-		w.cfg.Log.Info("this host waits for the vote of the witness", zap.String("reason", "it is promised to "+now.Promised))
+		event.WitnessAwaited.Info(w.cfg.Log, zap.String("reason", "it is promised to "+now.Promised))
 	}
 	return now.Promised
 }

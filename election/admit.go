@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/event"
 )
 
 // The methods in this file run on the leader, which makes hosts members.
@@ -57,7 +58,7 @@ func (r *membership) admit(ctx context.Context, m cluster.Member) (joined, error
 		if answer.Waiting = !r.hasVote(id); answer.Waiting && waited {
 			return nil
 		}
-		r.log.Info("member joined", zap.String("member", m.Name), zap.String("address", m.Address), zap.Bool("waits_for_its_vote", answer.Waiting))
+		event.MemberJoined.Info(r.log, zap.String("member", m.Name), zap.String("address", m.Address), zap.Bool("waits_for_its_vote", answer.Waiting))
 		return nil
 	})
 	return answer, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/event"
 )
 
 // Holders is the history of the holders. Its exported methods and record run on the leader that
@@ -190,5 +191,5 @@ func (h *Holders) logChange() {
 	if s := h.settings.Load(); len(s.Addresses) == 0 && len(s.Groups) > 0 {
 		return // all addresses are in groups
 	}
-	h.log.Info("holder changed", zap.String("from", last.From), zap.String("to", last.To), zap.Uint64("term", last.Term), zap.String("reason", last.Why()), zap.Bool("asked", last.Asked))
+	event.HolderChanged.Info(h.log, zap.String("from", last.From), zap.String("to", last.To), zap.Uint64("term", last.Term), zap.String("reason", last.Why()), zap.Bool("asked", last.Asked))
 }

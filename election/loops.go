@@ -10,6 +10,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/event"
 )
 
 // The methods in this file run on every host.
@@ -63,7 +64,7 @@ func (n *Node) watchLease(ctx context.Context) {
 			signal(n.watched)
 		}
 		if was.Ending && !lease.Ending && lease.Held && lease.Term == was.Term {
-			n.log.Debug("the lease was renewed at the last moment", zap.Uint64("term", lease.Term))
+			event.LateRenewal.Debug(n.log, zap.Uint64("term", lease.Term))
 		}
 		if was = lease; lease.Held && recorded != lease.Term {
 			recorded = lease.Term

@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -106,7 +107,7 @@ func (p *peers) toldRemoved(id raft.ServerID) error {
 // call of a leader shows that. So nothing is erased except on order, see [Node.Leave].
 func (p *peers) noteRemoved() {
 	if !p.isRemoved() && !p.isLeaving() {
-		p.log.Warn("this host was removed from the cluster", zap.String("hint", hint.Of(cluster.ErrWasRemoved)))
+		event.SelfRemoved.Warn(p.log, zap.String("hint", hint.Of(cluster.ErrWasRemoved)))
 	}
 	p.removed.Store(int64(p.now()))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/event"
 )
 
 // raftGroup is what this host knows of itself and of the members of its cluster. All parts of a node
@@ -211,11 +212,11 @@ func (m *raftGroup) watch(ctx context.Context) {
 			}
 			switch silent[id] = gone; {
 			case gone && other.Stopped:
-				m.log.Info("member was stopped", zap.String("member", other.Name), zap.String("address", other.Address))
+				event.MemberStopped.Info(m.log, zap.String("member", other.Name), zap.String("address", other.Address))
 			case gone:
-				m.log.Warn("member is silent", zap.String("member", other.Name), zap.String("address", other.Address))
+				event.MemberSilent.Warn(m.log, zap.String("member", other.Name), zap.String("address", other.Address))
 			default:
-				m.log.Info("member is back", zap.String("member", other.Name), zap.String("address", other.Address))
+				event.MemberBack.Info(m.log, zap.String("member", other.Name), zap.String("address", other.Address))
 			}
 		}
 	}
@@ -226,7 +227,7 @@ func (m *raftGroup) rest(ctx context.Context, d time.Duration) bool {
 	began := m.now()
 	goesOn := pause(ctx, d)
 	if late := m.now().Sub(began) - d; late > m.detect/2 {
-		m.log.Debug("this host did nothing for some time", zap.Duration("for", late))
+		event.Stalled.Debug(m.log, zap.Duration("for", late))
 	}
 	return goesOn
 }

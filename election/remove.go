@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/event"
 )
 
 // The methods in this file run on the leader, which removes members.
@@ -60,7 +61,7 @@ func (r *membership) remove(ctx context.Context, who string) error {
 		if err := r.removeServer(ctx, s); err != nil {
 			return fmt.Errorf("remove %s: %w", m.Name, err)
 		}
-		r.log.Info("member removed", zap.String("member", m.Name), zap.String("address", string(s.Address)))
+		event.MemberRemoved.Info(r.log, zap.String("member", m.Name), zap.String("address", string(s.Address)))
 		return nil
 	})
 }

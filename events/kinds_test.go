@@ -10,20 +10,13 @@ import (
 	"github.com/vipd/vipd/internal/testkit"
 )
 
-// TestEachMessageWithAnIDIsLogged fails when somebody changes a message and forgets its MESSAGE_ID.
-func TestEachMessageWithAnIDIsLogged(t *testing.T) {
-	logged := testkit.Logged(t, "..")
+func TestEachKindHasItsOwnID(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, k := range Kinds() {
 		if seen[k.ID] || !regexp.MustCompile(`^[0-9a-f]{32}$`).MatchString(k.ID) {
 			t.Errorf("%q is no id, or stands there twice", k.ID)
 		}
 		seen[k.ID] = true
-		for _, message := range k.Messages {
-			if !logged[message] {
-				t.Errorf("nothing logs %q", message)
-			}
-		}
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/program"
 )
 
@@ -269,7 +270,7 @@ func (m *Monitor) take(o outcome) (changed bool) {
 		if !r.Healthy {
 			level = zap.WarnLevel
 		}
-		m.log.Log(level, "check changed", zap.String("check", r.Name), zap.Bool("healthy", r.Healthy),
+		event.CheckChanged.Log(m.log, level, zap.String("check", r.Name), zap.Bool("healthy", r.Healthy),
 			zap.String("reason", r.Reason), zap.String("output", r.Output))
 	}
 	m.publish()

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/program"
 )
 
@@ -131,12 +132,12 @@ func (r *Runner) run(ctx context.Context, s Script, e Event) error {
 	case <-ctx.Done():
 		return fmt.Errorf("wait for the call before it: %w", context.Cause(ctx))
 	}
-	r.log.Debug("hook begins", zap.String("state", e.State))
+	event.HookStarted.Debug(r.log, zap.String("state", e.State))
 	began := time.Now()
 	if err := r.complete(ctx, s, e); err != nil {
 		return err
 	}
-	r.log.Info("hook finished", zap.String("state", e.State), zap.Duration("took", time.Since(began)))
+	event.HookFinished.Info(r.log, zap.String("state", e.State), zap.Duration("took", time.Since(began)))
 	return nil
 }
 

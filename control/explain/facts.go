@@ -3,6 +3,8 @@ package explain
 import (
 	"fmt"
 	"time"
+
+	"github.com/vipd/vipd/internal/event"
 )
 
 // facts are the turning points of an incident. A time is zero if nobody has noticed it, or if who
@@ -27,8 +29,6 @@ type stages struct {
 	served  time.Time // the new holder had started the service
 }
 
-const electionBegins = "raft: heartbeat timeout reached, starting election"
-
 // examine finds the turning points.
 func (i Incident) examine() facts {
 	c, all := i.Change, i.all()
@@ -51,14 +51,14 @@ func (i Incident) examine() facts {
 		return s.Kind == "holder_changed" && s.Detail("term") != fmt.Sprint(c.Term)
 	})
 	f.events = since(all, before.Time)
-	f.handOver = last(f.events, f.stages.gained, func(s seen) bool { return c.Planned && s.by == c.From && s.Message == "handing over" })
+	f.handOver = last(f.events, f.stages.gained, func(s seen) bool { return c.Planned && s.by == c.From && s.has(event.SwitchoverStarted) })
 	f.loss = first(f.events, time.Time{}, func(s seen) bool { return s.is(c.From, "lease_lost") })
 	f.restart = first(f.events, time.Time{}, func(s seen) bool { return s.is(c.From, "started") })
-	f.waits = last(f.events, f.stages.gained, func(s seen) bool { return s.Message == "this host waits for the vote of the witness" })
-	f.failure = first(f.events, f.stages.gained, func(s seen) bool { return s.by == c.To && s.has("hook failed", "state", "MASTER") })
-	f.stages.served = first(f.events, f.stages.gained, func(s seen) bool { return s.by == c.To && s.has("hook finished", "state", "MASTER") }).Time
+	f.waits = last(f.events, f.stages.gained, func(s seen) bool { return s.has(event.WitnessAwaited) })
+	f.failure = first(f.events, f.stages.gained, func(s seen) bool { return s.by == c.To && s.has(event.HookFailed, "state", "MASTER") })
+	f.stages.served = first(f.events, f.stages.gained, func(s seen) bool { return s.by == c.To && s.has(event.HookFinished, "state", "MASTER") }).Time
 	if f.lost {
-		f.stages.noticed = first(f.events, time.Time{}, func(s seen) bool { return s.by != c.From && s.Message == electionBegins }).Time
+		f.stages.noticed = first(f.events, time.Time{}, func(s seen) bool { return s.by != c.From && s.has(event.ElectionStarted) }).Time
 		if !f.stages.noticed.IsZero() {
 			f.stages.silent = f.stages.noticed.Add(-i.Detect.Duration())
 			f.late = last(since(f.events, f.stages.noticed), f.stages.gained, func(s seen) bool { return s.Kind == "started" })
@@ -79,7 +79,7 @@ func (i Incident) examineUnheld(all []seen) facts {
 	f.loss = last(f.events, i.Change.Time, func(s seen) bool { return s.is(i.Change.From, "lease_lost") })
 	f.stages.gained = f.loss.Time
 	if f.loss.by == "" { // the last holder does not answer
-		f.stages.gained = first(f.events, time.Time{}, func(s seen) bool { return s.by != i.Change.From && s.Message == electionBegins }).Time
+		f.stages.gained = first(f.events, time.Time{}, func(s seen) bool { return s.by != i.Change.From && s.has(event.ElectionStarted) }).Time
 	}
 	return f
 }

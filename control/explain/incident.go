@@ -7,6 +7,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/event"
 )
 
 // Incident is a change of holder, with what the members have noticed around it.
@@ -52,9 +53,9 @@ func (i Incident) all() []seen {
 	return found
 }
 
-// has reports whether the event has that message, and details with these names and values.
-func (s seen) has(message string, details ...string) bool {
-	if s.Message != message {
+// has reports whether the event has that type, and details with these names and values.
+func (s seen) has(t event.Type, details ...string) bool {
+	if event.Type(s.Message) != t {
 		return false
 	}
 	for pair := range slices.Chunk(details, 2) {

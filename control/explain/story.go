@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/event"
 )
 
 // Story is an incident as text for people.
@@ -104,7 +105,7 @@ func (f facts) interruption(c control.Change) string {
 }
 
 func (f facts) hookBegan(by string) bool {
-	return first(f.events, f.stages.gained, func(s seen) bool { return s.by == by && s.has("hook begins", "state", "MASTER") }).by != ""
+	return first(f.events, f.stages.gained, func(s seen) bool { return s.by == by && s.has(event.HookStarted, "state", "MASTER") }).by != ""
 }
 
 // end returns when clients were served again.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/event"
 )
 
 // mostRows is how many events the text has. With -o json there are all.
@@ -50,36 +51,37 @@ func (i Incident) timeline(f facts, zone *time.Location) [][]string {
 // sentence tells what a member noticed; "" if only a developer would understand it.
 func (s seen) sentence() string {
 	d := func(name string) string { return withoutAdvice(s.Detail(name)) }
-	switch s.Message {
-	case "an operator gives an order":
+	switch event.Type(s.Message) {
+	case event.OperatorCommand:
 		return "an operator ordered vipd " + strings.ReplaceAll(strings.TrimPrefix(d("order"), "/v1/"), "/", " ")
-	case "check changed":
+	case event.CheckChanged:
 		if d("healthy") == "true" {
 			return ""
 		}
 		return fmt.Sprintf("the check %s fails: %s", d("check"), d("reason"))
-	case "handing over":
+	case event.SwitchoverStarted:
 		return "begins to hand over: " + d("reason")
-	case "draining":
+	case event.Draining:
 		return "lets open connections end, for " + s.span("for")
-	case "hook begins":
+	case event.HookStarted:
 		return "calls the script with " + d("state")
-	case "hook finished":
+	case event.HookFinished:
 		return fmt.Sprintf("the script with %s has ended", d("state"))
-	case "hook failed", "prepare hook failed":
+	case event.HookFailed, event.PrepareHookFailed:
 		return "the script has failed: " + d("error")
-	case electionBegins:
+	case event.ElectionStarted:
 		return "notices that the leader is silent"
-	case "this host has voted":
+	case event.Voted:
 		return "votes for " + d("member")
-	case "an acknowledgement came late":
+	case event.LateAcknowledgement:
 		return fmt.Sprintf("%s answered late, after %s", d("member"), s.span("took"))
-	case "the lease was renewed at the last moment":
+	case event.LateRenewal:
 		return "nearly lost the lease"
-	case "this host did nothing for some time":
+	case event.Stalled:
 		return "did nothing for " + s.span("for")
+	default:
+		return s.notable(d)
 	}
-	return s.notable(d)
 }
 
 // notable is sentence for the events that have a kind.

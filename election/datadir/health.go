@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/event"
 )
 
 // health records how the writes of a store ended, and whether a write hangs.
@@ -75,7 +77,7 @@ func (h *health) notes(c Condition) {
 	before := h.condition.Swap(&c)
 	switch {
 	case c.Hangs:
-		h.log.Error("a write to the data directory hangs; this host does not hold the addresses until it has come back", zap.Duration("limit", h.watchdog.limit))
+		event.DiskHangs.Error(h.log, zap.Duration("limit", h.watchdog.limit))
 	case before != nil && before.Hangs:
 		h.log.Warn("the write to the data directory has come back", zap.String("reason", c.Trouble))
 	case c.Trouble == "":

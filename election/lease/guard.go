@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/internal/event"
 )
 
 // inTurn answers the calls of peers one after another. The next call gets its turn only after the
@@ -94,7 +95,7 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 		if err := g.protocol.vote(c.Term, candidate, c.LeadershipTransfer); err != nil {
 			return nil, fmt.Errorf("withdrawn: %w", err)
 		}
-		g.log.Debug("this host has voted", zap.String("member", string(candidate)), zap.Uint64("term", c.Term))
+		event.Voted.Debug(g.log, zap.String("member", string(candidate)), zap.Uint64("term", c.Term))
 	}
 	return response, err
 }

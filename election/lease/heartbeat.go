@@ -6,6 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/event"
 )
 
 // Beat takes heartbeats along to other members, see package beat. So raft's own calls for that
@@ -58,7 +60,7 @@ func (p *Protocol) internID(id []byte) raft.ServerID {
 // noteTook logs an acknowledgement that came late.
 func (g *Guard) noteTook(by raft.ServerID, took time.Duration) {
 	if took > g.protocol.detect/2 {
-		g.log.Debug("an acknowledgement came late", zap.String("member", string(by)), zap.Duration("took", took))
+		event.LateAcknowledgement.Debug(g.log, zap.String("member", string(by)), zap.Duration("took", took))
 	}
 }
 

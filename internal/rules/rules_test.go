@@ -16,6 +16,8 @@ import (
 const (
 	root   = "../.."
 	module = "github.com/vipd/vipd/"
+	// shared holds only the definitions of events, and any package may import it.
+	shared = module + "internal/event"
 )
 
 // leaves do one thing each; daemon puts them together.
@@ -59,9 +61,9 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
-		reason: "election/inspect may import nothing of ours: whatever comes from outside passes through it first, wherever it is used",
+		reason: "election/inspect and internal/event may import nothing of ours: they are used everywhere",
 		forbids: func(importer, imported string) bool {
-			return within(importer, "election/inspect") && within(imported, strings.TrimSuffix(module, "/"))
+			return within(importer, "election/inspect", "internal/event") && within(imported, strings.TrimSuffix(module, "/"))
 		},
 	},
 	{
@@ -115,7 +117,7 @@ func TestPackagesKnowOnlyWhomTheyMay(t *testing.T) {
 		importer := path.Dir(file.name)
 		for _, imported := range file.imports {
 			for _, r := range rules {
-				if r.testsFree && strings.HasSuffix(file.name, "_test.go") {
+				if imported == shared || r.testsFree && strings.HasSuffix(file.name, "_test.go") {
 					continue
 				}
 				if r.forbids(importer, imported) {
@@ -139,7 +141,7 @@ func TestEachRuleForbidsSomething(t *testing.T) {
 		{"control/controltest", module + "agent", "a leaf"},
 		{"trust", module + "election", "a leaf"},
 		{"store", module + "election", "a leaf"},
-		{"election/inspect", module + "election", "election/inspect may"},
+		{"election/inspect", module + "election", "election/inspect and"},
 		{"election/lease", module + "election/cluster", "election/lease may"},
 		{"agent", module + "config", "agent may know"},
 		{"config", module + "agent", "config may know"},

@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -94,7 +95,7 @@ func (c *Conflicts) note(owners string) {
 	case owners == "":
 		c.Log.Info("no other host answers for the addresses any more")
 	default:
-		c.Log.Error("ANOTHER HOST ANSWERS FOR THE ADDRESSES, and clients may reach either", zap.String("host", owners), zap.String("hint", conflictHint))
+		event.AddressConflict.Error(c.Log, zap.String("host", owners), zap.String("hint", conflictHint))
 	}
 }
 
