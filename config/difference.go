@@ -139,6 +139,7 @@ func (c *Config) values() []setting {
 	}
 	all = append(all, []setting{
 		{"vip.announce", strconv.FormatBool(c.VIP.Announce || len(c.VIP.Addresses) == 0), ""}, // the default without vip too
+		{"vip.announce_interval", FormatDuration(announceInterval(c.VIP)), ""},
 		{"vip.forward", strconv.FormatBool(!c.VIP.NoForward), ""},
 		{"relay", relayMode(c.VIP.Relay), restart + "; on one host after the other"},
 		{"detect", FormatDuration(c.Detect), changeIt},
@@ -225,6 +226,9 @@ func addressText(a vip.Address) string {
 	}
 	if a.Scope != "global" {
 		text += ", scope " + a.Scope
+	}
+	if a.IgnoreCarrier {
+		text += ", track_carrier false"
 	}
 	return text
 }

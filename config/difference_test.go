@@ -30,7 +30,7 @@ func TestEveryKeyChangesAtRunTimeOrSaysWhatToDo(t *testing.T) {
 		inItem := slices.ContainsFunc(listed, func(key string) bool { return strings.HasSuffix(key, "[]") && strings.HasPrefix(k.path, key) })
 		words := slices.Contains(listed, strings.TrimSuffix(k.path, "[]"))
 		section := k.kind == "a mapping" || slices.Contains(listed, k.path+"[]")
-		if !inItem && !words && !section && k.path != "vip.interface" && k.path != "groups.NAME.priority" {
+		if !inItem && !words && !section && k.path != "vip.interface" && k.path != "vip.track_carrier" && k.path != "groups.NAME.priority" {
 			t.Errorf("%s: add it to settings, with what to do if a running daemon can't take a change over", k.path)
 		}
 	}

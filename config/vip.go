@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v4"
 
@@ -17,6 +18,8 @@ func (r *reader) vip(m mapping, c *Config) {
 	common := m.get("interface")
 	link := r.link(common)
 	c.VIP.Announce = r.boolean(m.get("announce"), true)
+	c.VIP.AnnounceInterval = r.announceInterval(m.get("announce_interval"), c.VIP.Announce)
+	track := r.boolean(m.get("track_carrier"), true)
 	c.VIP.NoForward = !r.boolean(m.get("forward"), true)
 	list := r.need(m, "addresses")
 	items := r.list(list)
@@ -24,7 +27,7 @@ func (r *reader) vip(m mapping, c *Config) {
 		r.refuse(list, "write, for example, "+keyAt(list.path).assignment(), "the list is empty, and without an address there is nothing to do")
 	}
 	for _, item := range items {
-		a := r.floating(item, common, link)
+		a := r.floating(item, common, link, track)
 		if !a.Prefix.IsValid() {
 			continue
 		}
@@ -35,6 +38,28 @@ func (r *reader) vip(m mapping, c *Config) {
 	}
 }
 
+const defaultAnnounceInterval = 10 * time.Second
+
+// announceInterval reads vip.announce_interval.
+func (r *reader) announceInterval(v value, announce bool) time.Duration {
+	interval := r.duration(v, defaultAnnounceInterval, span{0, 24 * time.Hour})
+	switch {
+	case interval > 0 && interval < time.Second:
+		r.refuse(v, "write a duration from 1s to 24h, or 0s to turn the refresh off", "%s is shorter than 1s", FormatDuration(interval))
+	case !announce && v.node != nil && interval > 0:
+		r.refuse(v, "remove announce_interval, or set announce: true", "has no effect with announce: false")
+	}
+	return interval
+}
+
+// announceInterval returns the value of vip.announce_interval; the default in a file without vip.
+func announceInterval(c vip.Config) time.Duration {
+	if len(c.Addresses) == 0 {
+		return defaultAnnounceInterval
+	}
+	return c.AnnounceInterval
+}
+
 // floating is an address with the places of its parts in the file.
 type floating struct {
 	vip.Address
@@ -43,8 +68,8 @@ type floating struct {
 }
 
 // floating reads an item of the list: an address, or a mapping with an address. common is the value
-// of vip.interface, and link the name of the link in common.
-func (r *reader) floating(item, common value, link string) floating {
+// of vip.interface, and link the name of the link in common. track is vip.track_carrier.
+func (r *reader) floating(item, common value, link string, track bool) floating {
 	a := floating{address: item, link: common}
 	a.Interface, a.Scope = link, "global" // rtnetlink(7)
 	if item.node.Kind == yaml.MappingNode {
@@ -52,11 +77,12 @@ func (r *reader) floating(item, common value, link string) floating {
 		a.address, a.label, a.scope = r.need(m, "address"), m.get("label"), m.get("scope")
 		a.Label, _ = r.text(a.label)
 		a.Scope = r.choice(a.scope, "global", "link", "host")
+		track = r.boolean(m.get("track_carrier"), track)
 		if own := m.get("interface"); own.node != nil {
 			a.Interface, a.link = r.link(own), own
 		}
 	}
-	a.Prefix = r.prefix(a.address)
+	a.Prefix, a.IgnoreCarrier = r.prefix(a.address), !track
 	if a.link.node == nil && a.Prefix.IsValid() {
 		r.refuse(a.address, "add interface: eth0 under vip, or to this address as in {address: 42.159.241.126, interface: eth0}",
 			"no interface is given for this address")

@@ -3,6 +3,7 @@ package vip
 import (
 	"net/netip"
 	"slices"
+	"time"
 )
 
 // Address is a floating address and the link where the address belongs.
@@ -19,6 +20,8 @@ type Address struct {
 	Label string
 	// Scope is "global", "link" or "host" (rtnetlink(7)); empty means "global", on lo too.
 	Scope string
+	// IgnoreCarrier keeps this host healthy while Interface has no carrier; see [Binder.Bindable].
+	IgnoreCarrier bool
 }
 
 // Config says which addresses float, and which gate in the kernel belongs to this daemon.
@@ -28,6 +31,8 @@ type Config struct {
 	// Announce asks for gratuitous ARP and unsolicited neighbour advertisements at a take-over.
 	// Clouds that route the addresses themselves do not need the announcements.
 	Announce bool
+	// AnnounceInterval is how often the holder repeats the announcements; 0 turns that off.
+	AnnounceInterval time.Duration
 	// NoForward makes the closed gate also drop packets to the addresses that only pass through
 	// this host, bridged or routed. Without NoForward, the guests and containers behind a host
 	// without the lease reach the addresses. That is unsafe if the firewall of this host sends such
@@ -48,6 +53,12 @@ type Config struct {
 // Without returns c with only the addresses that other lacks. An address that has another link, label
 // or prefix length in other is lacking there.
 func (c Config) Without(other Config) Config {
-	c.Addresses = slices.DeleteFunc(slices.Clone(c.Addresses), func(a Address) bool { return slices.Contains(other.Addresses, a) })
+	c.Addresses = slices.DeleteFunc(slices.Clone(c.Addresses), func(a Address) bool { return slices.ContainsFunc(other.Addresses, a.bindsLike) })
 	return c
+}
+
+// bindsLike reports whether a and b are the same to the kernel.
+func (a Address) bindsLike(b Address) bool {
+	a.IgnoreCarrier = b.IgnoreCarrier
+	return a == b
 }

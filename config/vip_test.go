@@ -1,0 +1,34 @@
+package config
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func parseVIP(keys string) (*Config, error) {
+	return parse("vipd.yaml", []byte("node: {address: 10.11.12.4}\nvip: {interface: eth0, "+keys+"}\n"), hostname)
+}
+
+func TestAnAddressOverridesTrackCarrier(t *testing.T) {
+	c, err := parseVIP("track_carrier: false, addresses: [192.0.2.1, {address: 192.0.2.2, track_carrier: true}]")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if a := c.VIP.Addresses; !a[0].IgnoreCarrier || a[1].IgnoreCarrier {
+		t.Errorf("got %+v", a)
+	}
+}
+
+func TestAnnounceInterval(t *testing.T) {
+	for keys, want := range map[string]time.Duration{"": 10 * time.Second, ", announce_interval: 0s": 0, ", announce_interval: 1m": time.Minute} {
+		if c, err := parseVIP("addresses: [192.0.2.1]" + keys); err != nil || c.VIP.AnnounceInterval != want {
+			t.Errorf("%q: %+v, %v; want %s", keys, c, err, want)
+		}
+	}
+	for keys, want := range map[string]string{"announce_interval: 10ms": "shorter than 1s", "announce: false, announce_interval: 5s": "no effect"} {
+		if _, err := parseVIP("addresses: [192.0.2.1], " + keys); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", keys, err, want)
+		}
+	}
+}
