@@ -8,49 +8,54 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Action is something to do. An event answers each action that can fail.
+// Action is a side effect that [Step] requests. Each action that can fail
+// reports its result as an [Event].
 type Action interface{ action() }
 
 // The actions.
 type (
-	// Bind adds the addresses to this host, or renews them. [Bound] answers.
+	// Bind adds the VIPs to this host or renews their lifetime. Result: [Bound].
 	Bind struct{}
-	// ResetConnections ends the connections to the addresses. No new ones begin until the next
-	// Bind.
+	// ResetConnections resets the connections to the VIPs and blocks new ones
+	// until the next Bind.
 	ResetConnections struct{}
-	// Unbind takes the addresses off. [Unbound] answers.
+	// Unbind removes the VIPs. Result: [Unbound].
 	Unbind struct{}
-	// Announce tells the neighbours where the addresses are, now and for a while.
+	// Announce sends gratuitous ARP or unsolicited neighbour advertisements for
+	// the VIPs.
 	Announce struct{}
-	// AnnounceAdded is Announce for the addresses that came while this host held the others.
+	// AnnounceAdded is Announce for the VIPs that a reload added on the holder.
 	AnnounceAdded struct{}
-	// Arm puts the gate in force again. [GateChecked] answers.
+	// Arm reinstalls the gate. Result: [GateChecked].
 	Arm struct{}
-	// RunHook runs the operator's hook. [HookDone] answers.
+	// RunHook runs the notify hook. Result: [HookDone].
 	RunHook struct {
 		Role, Previous Role
 		Term           uint64
 		Reason         string
 	}
-	// StartChecks runs the holder checks until [StopChecks]. Their verdicts come in [HealthChanged].
+	// StartChecks runs the holder checks until [StopChecks]. Their results arrive
+	// in [HealthChanged].
 	StartChecks struct {
 		ID      int
 		Started time.Time // when the MASTER hook ended
 		Up      bool      // the service counts as up until a check fails
 	}
-	// StopChecks ends the holder checks. No hook begins before their last run is over.
+	// StopChecks stops the holder checks. No hook starts until their last run has
+	// finished.
 	StopChecks struct{}
-	// SetCondition tells the election how fit this host is to hold.
+	// SetCondition reports this host's health and eligibility to the election.
 	SetCondition struct{ election.Condition }
-	// FindSuccessor looks for a member to hand over to. [Found] answers.
+	// FindSuccessor looks for a member to hand over to. Result: [Found].
 	FindSuccessor struct {
-		Request int // the request to move the lease; 0 if this host wants to leave by itself
+		Request int // ID of the transfer request; 0 if this host initiated the switchover
 		Target  string
-		Least   lease.Fitness // the least fitness of a successor: Ready or Unwell
+		Least   lease.Fitness // minimum fitness of a successor: Ready or Unwell
 	}
-	// Prepare makes the hand-over to a successor ready: with Warm the successor warms the service
-	// up, with Recheck the election looks whether the successor can still take over. Then the
-	// reason of the hand-over is recorded. [Prepared] answers.
+	// Prepare prepares a switchover. With Warm, the successor runs its prepare
+	// hook. With Recheck, the election verifies that the successor is still
+	// eligible. The reason for the switchover is then recorded. Result:
+	// [Prepared].
 	Prepare struct {
 		ID      int
 		To      cluster.Member
@@ -59,42 +64,45 @@ type (
 		Reason  string
 		Cause   cluster.Cause
 	}
-	// AwaitProbes agrees with the successor on the moment of the hand-over, and waits for that moment.
-	// [Waited] answers.
+	// AwaitProbes agrees on a switchover time with the successor and waits until
+	// then. Result: [Waited].
 	AwaitProbes struct {
 		ID int
 		To cluster.Member
 	}
-	// Wait lets time pass. [Waited] answers.
+	// Wait starts a timer. Result: [Waited].
 	Wait struct {
 		ID  int
 		For time.Duration
 	}
-	// HandOver gives up the lease of Term and tells the member To to take over. Term 0 means the
-	// term in which this host leads now. If To is nil, nothing is handed over. If Released is not
-	// 0, HandOver first records that this host has let go of all that it held in the term Released.
-	// [HandedOver] answers.
+	// HandOver gives up the lease of Term and transfers leadership to To. Term 0
+	// means this host's current term as leader. If To is nil, nothing is
+	// transferred. If Released is not 0, HandOver first records that this host
+	// cleanly released the VIPs and the service in that term. Result:
+	// [HandedOver].
 	HandOver struct {
 		To             *cluster.Member
 		Released, Term uint64
 	}
-	// Preempt asks the leader to hand over to this host. [Preempted] answers.
+	// Preempt asks the leader to hand over to this host. Result: [Preempted].
 	Preempt struct{ Reason string }
-	// Claim records this host as the holder, and asks the election which holders before this host
-	// must be fenced. [Claimed] answers.
+	// Claim records this host as the holder and asks the election which previous
+	// holders must be fenced. Result: [Claimed].
 	Claim struct{ Term uint64 }
-	// RunFence runs the hook that puts a previous holder out of action. [Fenced] answers.
+	// RunFence runs the fence hook against a previous holder. Result: [Fenced].
 	RunFence struct {
 		Previous cluster.Member
 		Term     uint64
 		Reason   string
 	}
-	// RecordFenced records that a previous holder is out of action, or counts as such.
+	// RecordFenced records that a previous holder is fenced, or is treated as
+	// fenced.
 	RecordFenced struct {
 		Previous cluster.Member
 		Term     uint64
 	}
-	// RunPrepare runs the hook that warms the service up. [PrepareDone] answers.
+	// RunPrepare runs the prepare hook, which warms up the service. Result:
+	// [PrepareDone].
 	RunPrepare struct {
 		Request int
 		Reason  string
@@ -105,7 +113,7 @@ type (
 		election.Moved
 		Err error
 	}
-	// Exit ends the agent.
+	// Exit stops the agent.
 	Exit struct{}
 )
 

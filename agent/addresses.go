@@ -7,27 +7,28 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// announceFor is how long the agent repeats the announcement to the neighbours, once a second.
+// announceFor is how long the VIPs are announced, once a second, after binding.
 const announceFor = 5 * time.Second
 
-// Addresses is what is known of the floating addresses on this host.
+// Addresses is the known state of the VIPs on this host.
 type Addresses struct {
-	Bound     bool      // an address may be on this host; false only after the kernel has removed all
-	Complete  bool      // all addresses are bound, and were bound under a lease
-	Since     time.Time // when all were bound for the first time under the last lease
-	Added     time.Time // when the last new address came to those that were bound
-	BindErr   string    // why the last Bind failed; empty if the addresses were bound
-	UnbindErr string    // why the last Unbind failed; empty if the addresses were removed
-	Obstacle  string    // what would keep Bind from succeeding; empty if no obstacle is known
+	Bound     bool      // a VIP may be present; false only after the kernel has removed them all
+	Complete  bool      // all VIPs are bound, and were bound under a lease
+	Since     time.Time // when all were first bound under the latest lease
+	Added     time.Time // when a reload last added a VIP to those already bound
+	BindErr   string    // why the last Bind failed; empty on success
+	UnbindErr string    // why the last Unbind failed; empty on success
+	Obstacle  string    // why Bind would fail, such as a missing interface; empty if no cause is known
 }
 
-// placed reports whether this host has bound addresses under a lease. Other addresses are leftovers
-// that could not be removed.
+// placed reports whether this host bound the VIPs under a lease, fully or in
+// part. Otherwise any VIPs present are leftovers that could not be removed.
 func (a Addresses) placed() bool { return a.Complete || a.BindErr != "" }
 
-// noteBound notes how binding went. A visible obstacle needs no backoff: the agent sees when the
-// obstacle is gone. A failure without a visible cause ends with the first success; only a failure
-// that comes back keeps its backoff.
+// noteBound records the result of [Bind]. A failure with a known cause needs no
+// backoff, because the agent sees when the cause goes away. Any other failure
+// starts a backoff, which the next success ends unless the failure has
+// recurred.
 func (d *decision) noteBound(e Bound) {
 	a := &d.Addresses
 	recovered := a.BindErr != "" && e.Err == "" && d.Backoff.Failures <= 1
@@ -46,8 +47,8 @@ func (d *decision) noteUnbound(e Unbound) {
 	a.Bound, a.Complete, a.UnbindErr, a.BindErr = e.Err != "", false, e.Err, ""
 }
 
-// noteBindable notes whether the addresses could be bound. When an obstacle has gone, the agent
-// tries again at once.
+// noteBindable records whether the VIPs can be bound. Once an obstacle clears,
+// the agent retries immediately.
 func (d *decision) noteBindable(e Bindable) {
 	if d.Addresses.Obstacle != "" && e.Err == "" {
 		d.Addresses.BindErr = ""
@@ -65,7 +66,7 @@ func (d *decision) noteDrift(e Drifted) {
 	case d.waits():
 		// the next tick binds what is missing
 	case e.Missing && d.Addresses.Complete && d.Move.keeps():
-		if d.Addresses.Obstacle == "" { // otherwise the address went with its link
+		if d.Addresses.Obstacle == "" { // otherwise the VIP disappeared with its interface
 			d.Interference.note("took an address off while this host held it, and the routes with it as their source went too: add them again", d.now)
 		}
 		d.do(Bind{})
@@ -73,11 +74,11 @@ func (d *decision) noteDrift(e Drifted) {
 	}
 }
 
-// renew prolongs the lifetime of bound addresses, also while the service is being stopped, which
-// may take long. After a failure renew tries again.
+// renew extends the lifetime of the bound VIPs and retries a failed Bind. It
+// keeps renewing while the service stops, which may take a long time.
 func (d *decision) renew() {
 	switch a := d.Addresses; {
-	case !a.Bound, d.isOver(): // outlast ends the wait
+	case !a.Bound, d.isOver(): // [decision.outlast] ends the grace period
 	case !d.mayKeep(), !d.Move.keeps(), !a.placed():
 		d.do(Unbind{})
 	default:
@@ -92,8 +93,9 @@ func (d *decision) renew() {
 	}
 }
 
-// hold binds the addresses and has the service started, or lets go if this host may not hold. A
-// host that should hand over binds only when no other host can take over.
+// hold binds the VIPs and starts the service, or releases both if this host may
+// not hold. A host that should hand over binds only if no other host can take
+// over.
 func (d *decision) hold() {
 	switch {
 	case !d.mayHold():
@@ -103,7 +105,7 @@ func (d *decision) hold() {
 		d.Hook.want(d.roleWithoutLease(), 0)
 		d.clear()
 	case d.Orders.Stopping:
-		// this host is about to leave and begins nothing new
+		// shutting down: start nothing new
 	case d.Addresses.Complete:
 		if d.Hook.WantedTerm != d.Lease.Term {
 			d.appear()
@@ -114,21 +116,21 @@ func (d *decision) hold() {
 	}
 }
 
-// appear notes that clients reach the bound addresses from now on, and tells the neighbours.
+// appear records that the VIPs are reachable from now on, and announces them.
 func (d *decision) appear() {
 	d.Addresses.Since = d.now
 	d.do(Announce{})
 }
 
-// grow notes that there are new addresses beside the others.
+// grow records that a reload added VIPs.
 func (a *Addresses) grow(now time.Time) { a.Added = now }
 
-// mayBegin reports whether this host may bind addresses that are not bound yet.
+// mayBegin reports whether this host may start binding the VIPs.
 func (d *decision) mayBegin() bool {
 	return d.fitness() == lease.Ready || (d.Search.Alone || d.Lease.Frozen) && !d.Orders.Paused
 }
 
-// letGo takes the addresses off and has the service stopped.
+// letGo removes the VIPs and stops the service. During shutdown it then exits.
 func (d *decision) letGo() {
 	d.unbind()
 	d.Hook.want(d.roleWithoutLease(), 0)
@@ -137,7 +139,7 @@ func (d *decision) letGo() {
 	}
 }
 
-// unbind takes the addresses off. After a failure the next tick tries again.
+// unbind removes the VIPs. After a failure, the next tick retries.
 func (d *decision) unbind() {
 	if !d.Addresses.Bound || d.Addresses.UnbindErr != "" {
 		return

@@ -5,17 +5,19 @@ import (
 	"time"
 )
 
-// change is a change of the configuration that the agent is to take over.
+// change is a configuration change for the agent to apply.
 type change struct {
 	carryOut func(validFor time.Duration) (PolicyChanged, error)
 	reply    chan error
 }
 
-// Adopt takes a changed configuration over. carryOut changes the addresses in the kernel, on the
-// goroutine that alone may touch an address, and returns the event that follows. It gets the lifetime
-// for new addresses; 0 if none are to be bound. If carryOut fails, Adopt returns its error, and the old
-// policy stays. Adopt blocks while the agent performs an action. ctx bounds only the wait for the
-// agent: what has begun is finished.
+// Adopt applies a changed configuration. It calls carryOut, serialized with all
+// other VIP changes, to update the VIPs in the kernel and return the resulting
+// event. validFor is the lifetime for new VIPs, or 0 if they must not be bound.
+// If carryOut fails, Adopt returns its error and keeps the old policy.
+//
+// Adopt blocks while the agent performs an action. ctx bounds only that wait:
+// once started, the change runs to completion.
 func (a *Agent) Adopt(ctx context.Context, carryOut func(validFor time.Duration) (PolicyChanged, error)) error {
 	c := change{carryOut, make(chan error, 1)}
 	select {
@@ -29,12 +31,12 @@ func (a *Agent) Adopt(ctx context.Context, carryOut func(validFor time.Duration)
 }
 
 func (a *Agent) reconfigure(ctx context.Context, c change) error {
-	a.take(ctx, a.lease()) // the lease may be long over: this process may have been stopped
+	a.take(ctx, a.lease()) // the lease may have expired while this process was suspended
 	var validFor time.Duration
 	if s := a.State(); s.Addresses.Complete && s.Move.keeps() && a.mayBind() {
 		validFor = a.cfg.Validity
 	}
-	a.placed++ // a look that is under way would compare the new addresses with the old ones
+	a.placed++ // invalidates a running drift check, which would compare new VIPs with old ones
 	failed := make(chan error, 1)
 	changed := a.patiently(ctx, func() Event {
 		e, err := c.carryOut(validFor)

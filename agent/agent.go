@@ -14,70 +14,76 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Election is what the agent reads all the time. No method may take long.
+// Election is the election state that the agent reads on every step. No method
+// may block for long.
 type Election interface {
 	Lease() cluster.Lease
 	Leading() bool
-	Frozen() *cluster.Freeze // nil if hand-overs are allowed
-	Preferred() string       // why this host should hold in place of the holder; empty if it should not
+	Frozen() *cluster.Freeze // nil if switchovers are allowed
+	Preferred() string       // why this host should replace the holder; empty if it should not
 	WhyLost() string         // why this host lost its last lease; empty if not known
 	SetCondition(s election.Condition)
-	SetTenure(t cluster.Tenure) // whether this host holds from now on
+	SetTenure(t cluster.Tenure) // reports whether this host is now the holder
 }
 
-// Kernel is what the agent needs of the kernel. Each method may wait while other programs change
-// links. Check, Bindable, Bound and Present may be called while another method runs.
+// Kernel manages the VIPs and the gate. Any method may block while other
+// programs change interfaces. Check, Bindable, Bound and Present may be called
+// concurrently with other methods.
 type Kernel interface {
 	Bind(validFor time.Duration) error
-	Bindable() error         // what would keep Bind from succeeding, as far as can be seen
-	ResetConnections() error // ends the connections to the addresses; none begin until the next Bind
-	// Connections lists the connections to the addresses, also after Unbind.
+	Bindable() error         // why Bind would fail, as far as can be predicted
+	ResetConnections() error // resets connections to the VIPs and blocks new ones until the next Bind
+	// Connections lists the connections to the VIPs. It also works after Unbind.
 	Connections() ([]cluster.Connection, error)
 	Unbind() error
 	Bound() (bool, error)
-	Present() ([]string, error) // the addresses on this host, on any link and whatever program added them
+	Present() ([]string, error) // the VIPs present on any interface, whichever program added them
 	Announce() error
-	AnnounceAdded() error // announces the addresses that the last change of the configuration has added
-	Check() error         // an error if the gate is not in force
-	Arm() error           // puts the gate in force again
+	AnnounceAdded() error // announces the VIPs that the last reload added
+	Check() error         // fails if the gate is not active
+	Arm() error           // reinstalls the gate
 }
 
-// Hooks runs the operator's scripts, one after another, and waits for each.
+// Hooks runs the operator's scripts, one at a time. Each method blocks until
+// its script exits.
 type Hooks interface {
 	Run(ctx context.Context, role, previous Role, term uint64, reason string) error
-	Prepare(ctx context.Context, reason string) error                                     // warms the service up
-	Fence(ctx context.Context, previous cluster.Member, term uint64, reason string) error // puts the previous holder out of action
+	Prepare(ctx context.Context, reason string) error                                     // warms up the service
+	Fence(ctx context.Context, previous cluster.Member, term uint64, reason string) error // fences the previous holder
 }
 
-// Config is what an agent works with. All fields but Policy and Paused are required, AwaitProbes only
-// if Policy.AwaitProbes is set, and CheckService only if Policy.HolderChecks is set.
+// Config holds the settings and dependencies of an [Agent]. Policy and Paused
+// are optional. AwaitProbes is required only with Policy.AwaitProbes, and
+// CheckService only with Policy.HolderChecks. All other fields are required.
 type Config struct {
-	Policy   Policy // at the start, see [Agent.Adopt]
-	Paused   bool   // an operator has paused this host before the daemon started
+	Policy   Policy // initial policy; see [Agent.Adopt]
+	Paused   bool   // an operator paused this host before the daemon started
 	Election Election
 	Mover    Mover
 	Holders  Holders
 	Kernel   Kernel
 	Hooks    Hooks
-	Validity time.Duration   // lifetime of a bound address in the kernel; renewed every second
-	Lease    <-chan struct{} // holds a token after the lease may have changed
-	Drift    <-chan struct{} // holds a token after links, addresses or filters have changed
-	// AwaitProbes agrees with the successor on a moment at which the load balancer notices the move at
-	// once, and blocks until then. Both hosts go on as before meanwhile.
+	Validity time.Duration   // kernel lifetime of a bound VIP; renewed every second
+	Lease    <-chan struct{} // signalled when the lease may have changed
+	Drift    <-chan struct{} // signalled when interfaces, addresses or filters have changed
+	// AwaitProbes agrees with the successor on a time at which the load
+	// balancer's probes will detect the switchover immediately, and blocks until
+	// then. Neither host changes state meanwhile.
 	AwaitProbes func(ctx context.Context, to cluster.Member)
-	// CheckService runs the holder checks until ctx ends, and returns when their last run is over.
+	// CheckService runs the holder checks until ctx is done, and returns when
+	// their last run has finished.
 	CheckService func(ctx context.Context, x StartChecks)
-	Alive        func() // called about once a second, see [Agent.patiently] for the exception
+	Alive        func() // feeds the watchdog about once a second; see [Agent.patiently] for the exception
 	Log          *zap.Logger
 }
 
-// Agent performs what [Step] decides. Its methods may be called from any
-// goroutine.
+// Agent performs the actions that [Step] returns. Its methods are safe for
+// concurrent use.
 type Agent struct {
 	cfg      Config
 	events   chan Event
 	done     chan struct{}
-	beside   sync.WaitGroup // the goroutines beside the loop
+	beside   sync.WaitGroup // background goroutines
 	requests atomic.Int64
 	replies  map[int]chan Reply // used only by the Run goroutine
 	asks     chan ask
@@ -86,24 +92,24 @@ type Agent struct {
 	laps     laps
 
 	// Used only by the Run goroutine:
-	fencing   context.CancelCauseFunc // ends the fence hook; nil if none was begun
-	fencingIn uint64                  // the term of the lease for which the fence hook runs
-	warming   context.CancelCauseFunc // ends the prepare hook; nil if none was begun
-	checks    *holderChecks           // the last that were started; nil if none were
-	looking   chan view               // gets what the kernel has; nil while no look is under way
-	looked    time.Time               // when the last look began
-	placed    int                     // counts the changes of Addresses.Bound and Addresses.Complete
-	due       bool                    // a tick is to follow the look that is under way
+	fencing   context.CancelCauseFunc // cancels the fence hook; nil if none was started
+	fencingIn uint64                  // lease term for which the fence hook runs
+	warming   context.CancelCauseFunc // cancels the prepare hook; nil if none was started
+	checks    *holderChecks           // most recently started holder checks; nil if none
+	looking   chan view               // receives the result of the running drift check; nil if none is running
+	looked    time.Time               // when the last drift check started
+	placed    int                     // incremented when Addresses.Bound or Addresses.Complete changes
+	due       bool                    // a tick is deferred until the running drift check ends
 }
 
-// ask is an event whose sender waits for the reply to a request.
+// ask is a request event whose sender waits for a reply.
 type ask struct {
 	event   Event
 	request int
 	reply   chan Reply
 }
 
-// New returns an agent at rest.
+// New returns an agent. Call [Agent.Run] to start it.
 func New(cfg Config) *Agent {
 	a := &Agent{cfg: cfg, events: make(chan Event, 16), done: make(chan struct{}), replies: make(map[int]chan Reply), asks: make(chan ask), changes: make(chan change)}
 	a.state.Store(&State{Policy: cfg.Policy, Orders: Orders{Paused: cfg.Paused}})
@@ -113,8 +119,8 @@ func New(cfg Config) *Agent {
 // State returns a copy of the state after the last step.
 func (a *Agent) State() State { return *a.state.Load() }
 
-// Report hands an event of another part of the daemon to the agent. Report may block while the
-// agent performs an action. Once the agent has ended, Report drops the event.
+// Report delivers an event to the agent. It may block while the agent performs
+// an action. After the agent has stopped, the event is dropped.
 func (a *Agent) Report(e Event) {
 	select {
 	case a.events <- e:
@@ -122,21 +128,21 @@ func (a *Agent) Report(e Event) {
 	}
 }
 
-// Transfer moves the lease as m says. It blocks until another member leads.
+// Transfer performs the switchover m. It blocks until another member is leader.
 func (a *Agent) Transfer(ctx context.Context, m election.Move) (election.Moved, error) {
 	request := int(a.requests.Add(1))
 	r := a.ask(ctx, request, TransferAsked{Request{ID: request, Move: m}})
 	return r.Moved, r.Err
 }
 
-// Prepare warms the service up for a hand-over to this host, if a prepare hook is configured, and
-// blocks until the hook has ended.
+// Prepare runs the prepare hook, if one is configured, ahead of a switchover to
+// this host. It blocks until the hook exits.
 func (a *Agent) Prepare(ctx context.Context) error {
 	request := int(a.requests.Add(1))
 	return a.ask(ctx, request, PrepareAsked{request}).Err
 }
 
-// ask hands a request to the agent and waits for its reply.
+// ask sends a request to the agent and waits for the reply.
 func (a *Agent) ask(ctx context.Context, request int, e Event) Reply {
 	q := ask{e, request, make(chan Reply, 1)}
 	select {
@@ -156,10 +162,12 @@ func (a *Agent) ask(ctx context.Context, request int, e Event) Reply {
 	}
 }
 
-// Run works until the agent was told [StopAsked] and has let go of everything: the service is
-// stopped, the addresses are gone, the lease is handed over. First of all Run removes the addresses
-// that an earlier run left. ctx bounds hooks and hand-overs. To end ctx is the hasty way out: Run
-// cancels what still runs, and waits up to [patience] for the end.
+// Run is the agent's event loop. It first removes any VIPs left by a previous
+// run. It returns after [StopAsked], once the service is stopped, the VIPs are
+// removed and the lease is handed over.
+//
+// ctx bounds hooks and switchovers. Cancelling it forces an exit: Run cancels
+// running work and waits up to [patience] for it to end.
 func (a *Agent) Run(ctx context.Context) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer a.conclude(cancel)
@@ -171,11 +179,11 @@ func (a *Agent) Run(ctx context.Context) {
 	for !a.State().Orders.Done {
 		drift := a.cfg.Drift
 		if a.looking != nil {
-			drift = nil // the token in Drift is for the next look
+			drift = nil // leave the signal for the next drift check
 		}
 		select {
 		case e := <-a.events:
-			a.take(ctx, a.lease()) // the lease may be long over: this process may have been stopped
+			a.take(ctx, a.lease()) // the lease may have expired while this process was suspended
 			a.take(ctx, e)
 		case q := <-a.asks:
 			a.replies[q.request] = q.reply
@@ -199,14 +207,14 @@ func (a *Agent) Run(ctx context.Context) {
 	}
 }
 
-// patience is how long cancelled work may take to end. That is more than a killed process of a hook
-// needs.
+// patience is how long Run waits for cancelled work. It is longer than a killed
+// hook needs to exit.
 const patience = 2 * time.Second
 
-// conclude ends the goroutines beside the loop. An agent that was told to stop has no hand-over
-// among them: the hand-over has ended before.
+// conclude cancels the background goroutines and waits for them. In a graceful
+// shutdown the switchover has already finished.
 func (a *Agent) conclude(cancel context.CancelCauseFunc) {
-	close(a.done) // from now on Report and ask return at once
+	close(a.done) // Report and [Agent.ask] now return immediately
 	cancel(errStopping)
 	ended := make(chan struct{})
 	go func() {
@@ -225,8 +233,8 @@ func (a *Agent) lease() Event {
 	return LeaseChanged{Held: l.Held, Ending: l.Ending, Leading: e.Leading(), Term: l.Term, Chosen: l.Chosen, Frozen: e.Frozen() != nil, Preferred: e.Preferred(), Superseded: l.Superseded}
 }
 
-// take runs an event through Step, then the answers of the actions that follow. A nil event, for
-// which the kernel had no answer, is left out.
+// take passes e to [Step], performs the resulting actions, and processes their
+// results in turn. It skips nil events, which stand for no result.
 func (a *Agent) take(ctx context.Context, e Event) {
 	for queue := []Event{e}; len(queue) > 0; queue = queue[1:] {
 		if queue[0] == nil {

@@ -5,19 +5,20 @@ import "time"
 const (
 	firstBackoff = 30 * time.Second
 	mostBackoff  = time.Hour
-	proven       = 5 * time.Minute // a service that has run for so long resets the count of failures
+	proven       = 5 * time.Minute // uptime of the service that resets the failure count
 )
 
-// Backoff keeps a host from trying again that could not bind the addresses, or start or run the service.
+// Backoff delays the next attempt to hold after this host failed to bind the
+// VIPs, or to start or run the service.
 type Backoff struct {
-	Failure  string    // why this host could not hold; empty when the backoff is over
-	Until    time.Time // the end of the backoff
-	Failures int       // in a row
-	Service  bool      // the service has failed, on a host with holder checks
+	Failure  string    // why this host could not hold; empty when not backing off
+	Until    time.Time // when the backoff ends
+	Failures int       // consecutive failures
+	Service  bool      // the service failed, and this host has holder checks
 }
 
-// length is how long the backoff lasts after the failures in a row so far. The length doubles
-// with each failure.
+// length returns the backoff duration, which doubles with each consecutive
+// failure.
 func (b Backoff) length() time.Duration {
 	d := firstBackoff
 	for i := 1; i < b.Failures && d < mostBackoff; i++ {
@@ -26,8 +27,8 @@ func (b Backoff) length() time.Duration {
 	return min(d, mostBackoff)
 }
 
-// fail begins a backoff after a failed attempt to hold. Another failure during the backoff
-// prolongs it, but does not count. service is for Backoff.Service.
+// fail starts a backoff after a failed attempt to hold. A failure during the
+// backoff extends it but is not counted. service sets Backoff.Service.
 func (d *decision) fail(failure string, service bool) {
 	b := &d.Backoff
 	if b.Failure == "" {
@@ -37,8 +38,8 @@ func (d *decision) fail(failure string, service bool) {
 	b.Until, b.Failure, b.Service = d.now.Add(b.length()), failure, service
 }
 
-// failService begins a backoff after a holder check has failed. A drill keeps this host back only
-// until it has handed over.
+// failService starts a backoff after a holder check failed. In a drill the
+// backoff lasts only until this host has handed over.
 func (d *decision) failService(failure string, counts bool) {
 	b := &d.Backoff
 	d.Search.restart()
@@ -52,18 +53,20 @@ func (d *decision) failService(failure string, counts bool) {
 	}
 }
 
-// prolong makes the backoff last its whole length from now on.
+// prolong restarts the backoff timer at now.
 func (b *Backoff) prolong(now time.Time) { b.Until = now.Add(b.length()) }
 
-// cutShort lets the next tick end a backoff after a failure of the service, and resets the count.
+// cutShort makes the next tick end a backoff caused by a service failure, and
+// resets the failure count.
 func (b *Backoff) cutShort(now time.Time) {
 	if b.Failure != "" && b.Service {
 		b.Until, b.Failures = now, 0
 	}
 }
 
-// recover ends a backoff when its time is over, and resets the count of failures when the service
-// has run long enough. A host without a successor tries again sooner, unless it has holder checks.
+// recover ends an expired backoff, and resets the failure count once the
+// service has been up long enough. A host with no successor retries sooner,
+// unless it has holder checks.
 func (d *decision) recover() {
 	b := &d.Backoff
 	if b.Failure == "" {

@@ -1,6 +1,6 @@
 package agent
 
-// This file keeps the names of the first release that have since moved or changed.
+// Aliases for names from the first release that have since moved or changed.
 
 // FenceChecked is the earlier name of [GateChecked].
 //

@@ -8,10 +8,11 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Rehearse says what a drill of a kind would lead to. target is the name or id of the member that is
-// to take over in a transfer; empty: the best placed member. Rehearse is a pure function, as
-// [Suppose.Forecast] is, and has the same errors. Other errors say why the drill is refused: in a
-// drill nothing but the holder may be missing.
+// Rehearse predicts the outcome of a drill of the given kind (a dry run). For a
+// transfer, target is the name or ID of the member to take over; empty means
+// the best candidate. Like [Suppose.Forecast], Rehearse is a pure function, and
+// it returns the same errors. Any other error says why the drill is refused:
+// the holder's failure must be the only one in the cluster.
 func Rehearse(s cluster.Status, kind, target string) (Forecast, error) {
 	if s.Frozen != nil {
 		return Forecast{}, errFrozen
@@ -42,8 +43,8 @@ func Rehearse(s cluster.Status, kind, target string) (Forecast, error) {
 	return f, err
 }
 
-// Whole returns an error that names a member that is lost, or not fit to hold; nil if all are well. A
-// witness need only be there.
+// Whole checks that the cluster is fully healthy. Its error names a member that
+// is unreachable or ineligible to hold. A witness only has to be reachable.
 func Whole(s cluster.Status) error {
 	for _, m := range s.Members {
 		what, advice := m.Obstacle(s.Detect)
@@ -54,10 +55,10 @@ func Whole(s cluster.Status) error {
 	return nil
 }
 
-// supposed returns what a drill does to the holder.
+// supposed returns the failure that a drill injects on the holder.
 func supposed(holder cluster.Member, kind string) (Suppose, error) {
 	if kind != cluster.DrillCheck {
-		return Suppose{Lose: []string{holder.ID}}, nil // a holder that is stopped has no vote either
+		return Suppose{Lose: []string{holder.ID}}, nil // a stopped holder also loses its vote
 	}
 	name, ok := FailingCheck(holder.Checks)
 	if !ok {
@@ -66,8 +67,8 @@ func supposed(holder cluster.Member, kind string) (Suppose, error) {
 	return Suppose{Fail: []string{name + "@" + holder.ID}}, nil
 }
 
-// FailingCheck returns the name of the check that fails in a drill: the first whose failure makes a
-// host unwell. It returns false if there is none.
+// FailingCheck returns the name of the check that a drill makes fail: the first
+// whose failure makes a host unhealthy. It returns false if there is none.
 func FailingCheck(checks []cluster.Check) (name string, ok bool) {
 	i := slices.IndexFunc(checks, func(c cluster.Check) bool { return c.Weight == 0 })
 	if i < 0 {

@@ -5,93 +5,95 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// Event is something that happened.
+// Event is an input to [Step].
 type Event interface{ event() }
 
 // The events.
 type (
-	// LeaseChanged says how the lease stands now.
+	// LeaseChanged carries the current state of the lease.
 	LeaseChanged Lease
-	// HealthChanged is the verdict of the checks.
+	// HealthChanged carries the result of the health checks.
 	HealthChanged struct {
 		Healthy bool
 		Reason  string
 		Checks  []cluster.Check
 		Service ServiceVerdict
 	}
-	// PolicyChanged says how this host is configured from now on. Added: there are new floating
-	// addresses, and they are bound if the others are. Untold: there is a notify hook now, and there
-	// was none.
+	// PolicyChanged carries the new policy after a reload. Added means that there
+	// are new VIPs, which are bound if the others are. Untold means that the
+	// reload added the first notify hook, so no hook has seen the current role.
 	PolicyChanged struct {
 		Policy
 		Added, Untold bool
 	}
-	// PauseChanged says whether an operator wants this host not to hold.
+	// PauseChanged reports that an operator paused or resumed this host.
 	PauseChanged struct{ Paused bool }
-	// GateChecked says whether the gate is in force. Err is empty if the gate is.
+	// GateChecked reports whether the gate is active. Err is empty if it is.
 	GateChecked struct{ Err string }
-	// Bindable says what would keep [Bind] from succeeding. Err is empty if no obstacle is known.
+	// Bindable reports why [Bind] would fail. Err is empty if no cause is known.
 	Bindable struct{ Err string }
-	// Runnable says what would keep the operator's scripts from being started. Err is empty if no
-	// obstacle is known.
+	// Runnable reports why the operator's scripts would fail to start. Err is
+	// empty if no cause is known.
 	Runnable struct{ Err string }
-	// Bound answers [Bind]. If Bind failed, Obstacle is the visible cause, or empty.
+	// Bound is the result of [Bind]. On failure, Obstacle is the cause, if known.
 	Bound struct{ Err, Obstacle string }
-	// Unbound answers [Unbind].
+	// Unbound is the result of [Unbind].
 	Unbound struct{ Err string }
-	// HookDone answers [RunHook].
+	// HookDone is the result of [RunHook].
 	HookDone struct {
 		Role Role
 		Err  string
 	}
-	// Found answers [FindSuccessor]. To is nil if there is no successor.
+	// Found is the result of [FindSuccessor]. To is nil if there is no successor.
 	Found struct {
 		Request int
 		To      *cluster.Member
 		Err     error
 	}
-	// Prepared answers [Prepare].
+	// Prepared is the result of [Prepare].
 	Prepared struct {
 		ID  int
 		Err error
 	}
-	// Waited answers [AwaitProbes] and [Wait].
+	// Waited is the result of [AwaitProbes] and [Wait].
 	Waited struct{ ID int }
-	// HandedOver answers [HandOver].
+	// HandedOver is the result of [HandOver].
 	HandedOver struct{ Err error }
-	// Preempted answers [Preempt].
+	// Preempted is the result of [Preempt].
 	Preempted struct{ Err error }
-	// Claimed answers [Claim].
+	// Claimed is the result of [Claim].
 	Claimed struct {
 		Term uint64
 		election.Claim
 		Err string
 	}
-	// Fenced answers [RunFence].
+	// Fenced is the result of [RunFence].
 	Fenced struct {
 		Term uint64
 		Err  string
 		Void bool // the hook was cancelled
 	}
-	// PrepareAsked is the request of a holder that is about to hand over to this host.
+	// PrepareAsked is a request to run the prepare hook, from a holder that is
+	// about to hand over to this host.
 	PrepareAsked struct{ Request int }
-	// PrepareDone answers [RunPrepare].
+	// PrepareDone is the result of [RunPrepare].
 	PrepareDone struct {
 		Request int
 		Err     error
 	}
-	// Drifted says which addresses are on this host. Missing: not all floating addresses are bound.
-	// Strays: the addresses that are here although this host has bound none.
+	// Drifted is the result of a drift check. Missing means that not all VIPs are
+	// bound. Strays are the VIPs that are present although the agent has bound
+	// none.
 	Drifted struct {
 		Missing bool
 		Strays  []string
 	}
-	// TransferAsked is a request to move the lease.
+	// TransferAsked is a switchover request.
 	TransferAsked struct{ Request }
-	// StopAsked is the request to shut down. A hasty stop leaves out the warm-up of the successor
-	// and the drain time. A second hasty stop does not wait for hooks either.
+	// StopAsked is a shutdown request. Hasty skips the successor's warm-up and
+	// the drain time. A second Hasty request also stops waiting for hooks.
 	StopAsked struct{ Hasty bool }
-	// Tick comes once a second.
+	// Tick occurs once a second.
 	Tick struct{}
 )
 

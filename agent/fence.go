@@ -6,37 +6,39 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// fencePause is the time between two runs of a fence hook that fails.
+// fencePause is the retry interval of a failing fence hook.
 const fencePause = 5 * time.Second
 
-// Fencing is about the previous holders that have not let go in order, if a hook puts such holders
-// out of action.
+// Fencing tracks the fencing of previous holders that did not release cleanly.
+// It applies only if a fence hook is configured.
 type Fencing struct {
-	Claiming bool             // the election is asked for the previous holders
-	ClaimErr string           // why the election could not say
-	Claimed  uint64           // the last term for which the election has answered
+	Claiming bool             // a [Claim] is in progress
+	ClaimErr string           // why the last Claim failed
+	Claimed  uint64           // last term for which a Claim succeeded
 	Unfenced []cluster.Member // the holders still to fence in that term
-	Running  bool             // the hook runs, for the first of Unfenced
-	Err      string           // why the last run of the hook failed in this term; empty if the hook succeeded
-	Again    time.Time        // when the hook runs again
+	Running  bool             // the hook is running for Unfenced[0]
+	Err      string           // why the hook last failed in this term; empty on success
+	Again    time.Time        // when to retry the hook
 }
 
-// forget drops the failures of the previous term.
+// forget clears the errors of the previous term.
 func (f *Fencing) forget() { f.ClaimErr, f.Err = "", "" }
 
-// carry notes that nobody has held between the last claim and the lease of term.
+// carry extends the last claim to term, because no other host has held in
+// between.
 func (f *Fencing) carry(term uint64) { f.Claimed = term }
 
-// begin notes that holders are fenced from the next lease on.
+// begin enables fencing from the lease after term on.
 func (f *Fencing) begin(term uint64) { f.Claimed, f.Unfenced = term, nil }
 
-// cleared reports whether the previous holders have let go. Without a fence hook the lease is proof
-// enough. With a fence hook no previous holder may be left to fence.
+// cleared reports whether all previous holders have released or are fenced.
+// Without a fence hook, holding the lease is sufficient.
 func (s State) cleared() bool {
 	return !s.Policy.Fence || s.Fencing.Claimed == s.Lease.Term && len(s.Fencing.Unfenced) == 0
 }
 
-// clear makes sure that the previous holders have let go.
+// clear advances fencing: it asks which holders must be fenced, then runs the
+// fence hook for each.
 func (d *decision) clear() {
 	f := &d.Fencing
 	switch {
@@ -63,8 +65,8 @@ func (d *decision) noteClaimed(e Claimed) {
 	}
 }
 
-// noteFenced notes how the fence hook has ended. A run for an earlier term does not count: the
-// fenced host may have held again since.
+// noteFenced records the result of the fence hook. A run for an earlier term is
+// ignored, because the fenced host may have held again since.
 func (d *decision) noteFenced(e Fenced) {
 	f := &d.Fencing
 	f.Running = false

@@ -16,8 +16,9 @@ func (s State) fitness() lease.Fitness {
 	return fitness
 }
 
-// judge says how fit this host is, and why the host is not entirely fit. An unwell holder keeps the
-// lease until a better host has taken over. If no host is better, the policy decides.
+// judge returns this host's fitness and, unless it is Ready, the reason. An
+// unhealthy holder keeps the lease until a better host takes over. If there is
+// none, Policy.Release decides.
 func (s State) judge() (lease.Fitness, string) {
 	ailment := s.ailment()
 	switch {
@@ -43,8 +44,8 @@ func (s State) judge() (lease.Fitness, string) {
 	return lease.Unwell, ailment
 }
 
-// ailment says what is wrong with this host. A failing check comes first, then an obstacle, then an
-// earlier failure to hold.
+// ailment returns why this host is unhealthy, or "". A failing check takes
+// precedence over an obstacle, and an obstacle over a backoff.
 func (s State) ailment() string {
 	switch {
 	case !s.Health.Healthy:
@@ -59,13 +60,15 @@ func (s State) ailment() string {
 	return s.Backoff.Failure + "; may try again at " + s.Backoff.Until.Format(time.TimeOnly)
 }
 
-// released reports whether this host does not hold because no host is well.
+// released reports whether this host gives up the VIPs because no host is
+// healthy (all_unhealthy: release).
 func (s State) released() bool {
 	return s.Search.Alone && (!s.Health.Healthy || s.Backoff.Service) && s.Policy.Release
 }
 
-// obstacle says what would keep this host from holding, as far as can be seen beforehand. With an
-// obstacle this host is no successor; without the obstacle this host is fit again at once.
+// obstacle returns a known reason why binding the VIPs or starting the hooks
+// would fail, or "". An obstacle makes this host ineligible as a successor;
+// unlike a backoff, its effect ends as soon as it clears.
 func (s State) obstacle() string {
 	if s.Addresses.Obstacle != "" {
 		return "the addresses can't be bound: " + s.Addresses.Obstacle
@@ -73,7 +76,7 @@ func (s State) obstacle() string {
 	return s.Hook.Obstacle
 }
 
-// noteObstacle notes one of the obstacles. An empty text means that there is none.
+// noteObstacle stores obstacle in *which. An empty string clears it.
 func (d *decision) noteObstacle(which *string, obstacle string) {
 	if (*which == "") != (obstacle == "") {
 		d.Search.restart()

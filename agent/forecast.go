@@ -11,16 +11,16 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Suppose is what might happen to a cluster. Fail lists checks as "CHECK@NODE"; Lose and Pause list
-// members by name or id.
+// Suppose is a what-if scenario for a cluster. Fail lists failing checks as
+// "CHECK@NODE". Lose and Pause list failed and paused members by name or ID.
 type Suppose struct{ Fail, Lose, Pause []string }
 
-// Forecast says what would follow.
+// Forecast is the predicted outcome of a scenario.
 type Forecast struct {
-	Before  string // the name of the present holder; empty if there is none
-	After   string // the name of the next holder; empty if there would be none
+	Before  string // name of the current holder; empty if there is none
+	After   string // name of the next holder; empty if there would be none
 	Why     string
-	Planned bool // the addresses would be handed over in order; otherwise no host has them for about T
+	Planned bool // a graceful switchover; otherwise a failover with a downtime of about the detect time
 	Members []MemberForecast
 }
 
@@ -28,14 +28,15 @@ type Forecast struct {
 type MemberForecast struct {
 	Name     string
 	Priority int
-	Fit      bool // could hold, and would be well
+	Fit      bool // would be eligible and healthy
 	Why      string
 }
 
-// Forecast says which member would hold if all of f happened at once, and nothing else did. Each
-// host decides as its agent would, see [Step]. Forecast is a pure function: no host is asked and
-// nothing is changed. A member or check that does not exist is a [*cluster.UnknownError]. A status
-// that does not say which members can be reached is [cluster.ErrNoLeader].
+// Forecast predicts which member would hold if all of f happened at once and
+// nothing else changed. Each host decides as its agent would; see [Step].
+// Forecast is a pure function that contacts no host. It returns a
+// [*cluster.UnknownError] for an unknown member or check, and
+// [cluster.ErrNoLeader] if s does not say which members are reachable.
 func (f Suppose) Forecast(s cluster.Status) (Forecast, error) {
 	if s.Reachable < 0 {
 		return Forecast{}, fmt.Errorf("it is not known here who can be reached: %w", cluster.ErrNoLeader)
@@ -58,9 +59,10 @@ func (f Suppose) Forecast(s cluster.Status) (Forecast, error) {
 	return forecast, nil
 }
 
-// Successor returns the name of the member that would take over if an operator moved the addresses to
-// target, or, if target is empty, to the best placed member. Successor is a pure function, as
-// Forecast is, and has the same errors. Other errors say why the order would be refused.
+// Successor predicts which member would take over in a switchover to target, or
+// to the best candidate if target is empty. Like [Suppose.Forecast], it is a
+// pure function, and it returns the same errors. Any other error says why the
+// switchover would be refused.
 func Successor(s cluster.Status, target string) (string, error) {
 	f, err := Suppose{Pause: []string{s.Leader.ID}}.Forecast(s)
 	switch {
@@ -83,8 +85,8 @@ func Successor(s cluster.Status, target string) (string, error) {
 	return m.Name, nil
 }
 
-// after returns the status after all of f has happened: each host has reported its own state, and
-// no host has reacted yet.
+// after returns s with the scenario applied: every host has reported its new
+// state, but none has reacted yet.
 func (f Suppose) after(s cluster.Status) (cluster.Status, error) {
 	s.Members = slices.Clone(s.Members)
 	for i := range s.Members {
@@ -124,7 +126,7 @@ func (f Suppose) after(s cluster.Status) (cluster.Status, error) {
 	return s, nil
 }
 
-// named finds a member by its name or id.
+// named finds a member by name or ID.
 func named(s cluster.Status, name string) (*cluster.MemberStatus, error) {
 	i := slices.IndexFunc(s.Members, func(m cluster.MemberStatus) bool { return m.Name == name || m.ID == name })
 	if i < 0 {
@@ -135,7 +137,7 @@ func named(s cluster.Status, name string) (*cluster.MemberStatus, error) {
 
 func lose(m *cluster.MemberStatus, s cluster.Status) { m.Contact = 2 * s.Detect }
 
-// fail makes a check of a member fail.
+// fail marks a member's check as failed.
 func fail(m *cluster.MemberStatus, name string, holds bool) error {
 	i := slices.IndexFunc(m.Checks, func(c cluster.Check) bool { return c.Name == name })
 	if i < 0 {
@@ -146,7 +148,7 @@ func fail(m *cluster.MemberStatus, name string, holds bool) error {
 		return cluster.Unknown(fmt.Sprintf("%s has no check %q", m.Name, name), "it has "+cmp.Or(strings.Join(names, ", "), "none"))
 	}
 	if m.Checks[i].Holder && !holds {
-		return nil // the check does not run there
+		return nil // holder checks run only on the holder
 	}
 	m.Base = m.BasePriority()
 	m.Checks = slices.Clone(m.Checks)
@@ -157,14 +159,14 @@ func fail(m *cluster.MemberStatus, name string, holds bool) error {
 	return nil
 }
 
-// revise updates what a member reports of itself, as the member's agent would after a change.
+// revise recomputes the condition that a member's agent would report.
 func revise(m *cluster.MemberStatus, s cluster.Status) {
 	reason := m.Reason
 	m.Member = stateOf(*m, s).condition().Of(m.Member)
 	m.Reason = cmp.Or(reason, m.Reason)
 }
 
-// stateOf returns the state of a member's agent, as far as its cluster knows.
+// stateOf reconstructs a member's agent state from the cluster status.
 func stateOf(m cluster.MemberStatus, s cluster.Status) State {
 	leads, preferred := m.ID == s.Leader.ID, ""
 	if m.HoldDown.IsZero() && m.Outranks(s.Leader) {
@@ -180,7 +182,7 @@ func stateOf(m cluster.MemberStatus, s cluster.Status) State {
 	}
 }
 
-// next says which member will hold.
+// next predicts the next holder.
 func next(s cluster.Status) (name, why string, planned bool) {
 	voters, left := 0, []cluster.MemberStatus(nil)
 	for _, m := range s.Members {
@@ -213,7 +215,8 @@ func next(s cluster.Status) (name, why string, planned bool) {
 	return s.Leader.Name, "it is well, and stays", false
 }
 
-// elected says whether the best remaining member would hold.
+// elected predicts the outcome when the leader has failed and best is the best
+// remaining member.
 func elected(best cluster.Member) (name, why string, planned bool) {
 	switch {
 	case best.Healthy:
@@ -224,8 +227,8 @@ func elected(best cluster.Member) (name, why string, planned bool) {
 	return "", "none of those that are left can hold", false
 }
 
-// relieved says what becomes of the leader m that is not well; what is the ailment of m. The others
-// are sorted, the best first.
+// relieved predicts the outcome when the leader m is unhealthy for the reason
+// what. others is sorted best first.
 func relieved(leader State, m cluster.Member, what string, others []cluster.MemberStatus) (
 	name, why string, planned bool,
 ) {

@@ -1,10 +1,11 @@
 package agent
 
-// Gate is what is known of the gate in the kernel. Without an armed gate this host does not hold.
+// Gate is the known state of the kernel gate. This host never holds unless the
+// gate is armed.
 type Gate struct {
-	Armed  bool   // the gate is in force
+	Armed  bool   // the gate is installed and active
 	Err    string // why the gate is not armed
-	Breaks int    // how often an armed gate was not in force any more, since the start
+	Breaks int    // how often an armed gate was found inactive since startup
 }
 
 func (d *decision) noteGate(e GateChecked) {
@@ -14,7 +15,7 @@ func (d *decision) noteGate(e GateChecked) {
 	d.Gate.Armed, d.Gate.Err = e.Err == "", e.Err
 }
 
-// rearm tries to arm a gate that is not in force.
+// rearm tries to reinstall an inactive gate.
 func (d *decision) rearm() {
 	if !d.Gate.Armed && !d.Policy.Witness {
 		d.do(Arm{})

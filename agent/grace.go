@@ -6,21 +6,22 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Grace is the time in which this host waits to regain a lease that has ended. Addresses and
-// service stay as they are meanwhile. The gate is closed, so clients reach neither. If the lease
-// comes back, open connections go on where they were.
+// Grace is the grace period in which this host waits to regain an expired
+// lease. The VIPs stay bound and the service keeps running, but the gate is
+// closed, so clients cannot reach them. If the lease is regained, open
+// connections resume.
 type Grace struct {
-	Until time.Time // zero while this host does not wait
+	Until time.Time // zero outside a grace period
 }
 
-// waits reports whether this host waits to regain the lease.
+// waits reports whether this host is in a grace period.
 func (s State) waits() bool { return !s.Grace.Until.IsZero() }
 
-// isOver reports whether the wait has lasted long enough.
+// isOver reports whether the grace period has expired.
 func (d *decision) isOver() bool { return d.waits() && !d.now.Before(d.Grace.Until) }
 
-// outlast keeps addresses and service beyond the end of a lease, for up to Policy.Grace, and takes
-// them over into the next lease.
+// outlast keeps the VIPs and the service for up to Policy.Grace after the lease
+// expires, and carries them over into the next lease.
 func (d *decision) outlast() {
 	g, held := &d.Grace, d.Lease.Held
 	if !d.mayOutlast() || !held && d.isOver() {
@@ -33,18 +34,19 @@ func (d *decision) outlast() {
 	switch {
 	case regained:
 		g.Until = time.Time{}
-		d.do(Bind{}) // somebody may have taken the addresses off meanwhile
+		d.do(Bind{}) // the VIPs may have been removed meanwhile
 		d.appear()
 	case !held && !d.waits():
 		g.Until = d.now.Add(d.Policy.Grace)
-		d.do(Wait{For: d.Policy.Grace}) // the answer only wakes the agent
+		d.do(Wait{For: d.Policy.Grace}) // the result only wakes the agent
 	}
 }
 
-// mayOutlast reports whether addresses and service may outlast the lease under which the service
-// runs. This host must be well and not about to hand over. And no other member may have held since.
-// That is certain if this host has acknowledged no other leader, and if no term lies between that
-// lease and the present term: a term has one leader.
+// mayOutlast reports whether the VIPs and the service may outlive the lease
+// under which the service runs. This host must be healthy and not in a
+// switchover, and no other member may have held since. That is certain if this
+// host has acknowledged no other leader and no term lies between that lease and
+// the current term, because a term has at most one leader.
 func (s State) mayOutlast() bool {
 	h, l := s.Hook, s.Lease
 	runs := s.Addresses.Complete && h.Wanted == Master && h.Role == Master && (h.Running || h.Err == "")

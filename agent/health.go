@@ -2,16 +2,16 @@ package agent
 
 import "github.com/vipd/vipd/election/cluster"
 
-// Health is the last verdict of the checks.
+// Health is the latest result of the health checks.
 type Health struct {
-	Known   bool // every check has given a verdict
+	Known   bool // every check has reported a result
 	Healthy bool
 	Reason  string          // why the host is not healthy
-	Checks  []cluster.Check // the verdict of each check
+	Checks  []cluster.Check // the result of each check
 }
 
-// noteHealth notes a verdict. The first verdict, and each change between well and unwell, makes the
-// search for a successor start anew.
+// noteHealth records a health result. The first result, and every change
+// between healthy and unhealthy, restarts the search for a successor.
 func (d *decision) noteHealth(e HealthChanged) {
 	if !d.Health.Known || d.Health.Healthy != e.Healthy {
 		d.Search.restart()

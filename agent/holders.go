@@ -11,19 +11,22 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Holders is the cluster's record of the hosts that have held and have not let go in order. A write
-// to the record needs a majority, and may take long.
+// Holders is the replicated record of the hosts that have held and have not
+// released cleanly. Writes need a quorum and may block.
 type Holders interface {
-	// Claim records this host as the holder, and says which previous holders must be fenced.
+	// Claim records this host as the holder and returns the previous holders that
+	// must be fenced.
 	Claim(ctx context.Context) (election.Claim, error)
-	// Fenced records that a previous holder is out of action.
+	// Fenced records that a previous holder is fenced.
 	Fenced(ctx context.Context, m cluster.Member, term uint64) error
-	// Released records that this host has let go of all that it held in a term.
+	// Released records that this host cleanly released everything it held in
+	// term.
 	Released(term uint64) error
 }
 
-// claim asks which previous holders this host must fence. The terms of leases only grow: if the
-// term is the same after the answer, the answer is for that term.
+// claim asks which previous holders this host must fence. Lease terms only
+// increase, so if the term is unchanged afterwards, the result is for that
+// term.
 func (a *Agent) claim(ctx context.Context, x Claim) Claimed {
 	c, err := a.cfg.Holders.Claim(ctx)
 	if err == nil && a.cfg.Election.Lease().Term != x.Term {
@@ -32,8 +35,8 @@ func (a *Agent) claim(ctx context.Context, x Claim) Claimed {
 	return Claimed{Term: x.Term, Claim: c, Err: hint.Text(err)}
 }
 
-// recordFenced spares later holders the same work. If the record fails, the next holder fences the
-// host again.
+// recordFenced saves later holders from fencing the same host. If the write
+// fails, the next holder fences it again.
 func (a *Agent) recordFenced(ctx context.Context, x RecordFenced) {
 	if err := a.cfg.Holders.Fenced(ctx, x.Previous, x.Term); err != nil {
 		a.cfg.Log.Warn("it is not recorded that a holder before is fenced", zap.String("previous", x.Previous.Name), zap.String("error", hint.Text(err)))

@@ -6,52 +6,53 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Role is the state of this host for the operator's hooks, in keepalived's words.
+// Role is this host's state as passed to the hooks, using keepalived's names.
 type Role string
 
 // The roles.
 const (
-	Master Role = "MASTER" // holds the addresses
-	Backup Role = "BACKUP" // does not hold: ready to take over, or not meant to hold
-	Fault  Role = "FAULT"  // not able or not well enough to hold
+	Master Role = "MASTER" // holds the VIPs
+	Backup Role = "BACKUP" // standby: ready to take over, paused, or a witness
+	Fault  Role = "FAULT"  // ineligible or unhealthy
 	Stop   Role = "STOP"   // shutting down
 )
 
-// Hook is what the operator's notify hook was told, and what it should be told last. Roles that
-// came and went while a hook ran are skipped.
+// Hook tracks the role last passed to the notify hook, and the desired role.
+// Intermediate roles that come and go while a hook runs are skipped.
 type Hook struct {
-	Role     Role      // of the last hook begun; empty before the first
+	Role     Role      // role of the last hook started; empty before the first
 	Term     uint64    // the term of the lease, if Role is Master
-	Previous Role      // of the hook before
+	Previous Role      // role of the hook before that
 	Since    time.Time // when Role began
 	Reason   string    // why this host is in Role
 
-	Running  bool          // the hook of Role runs now
-	Err      string        // how the last finished hook failed; empty if the hook succeeded
+	Running  bool          // the hook for Role is running
+	Err      string        // error of the last finished hook; empty on success
 	Took     time.Duration // how long the last finished hook ran
-	Obstacle string        // what would keep the scripts from being started; empty if no obstacle is known
+	Obstacle string        // why the scripts would fail to start; empty if no cause is known
 
 	Wanted     Role
 	WantedTerm uint64
-	Again      bool // the hook of Role is to run once more
+	Again      bool // the hook for Role must run again
 }
 
-// want sets what the hook should be told last. For roles other than MASTER the term is 0, except in
-// a restart of the service.
+// want sets the desired role. term is 0 for roles other than MASTER, except
+// during a service restart.
 func (h *Hook) want(role Role, term uint64) { h.Wanted, h.WantedTerm = role, term }
 
-// carry notes that the service runs on in the lease of another term.
+// carry records that the service keeps running under the lease of a new term.
 func (h *Hook) carry(term uint64) { h.Term, h.WantedTerm = term, term }
 
-// repeat has the hook of the role run once more, unless it runs now.
+// repeat schedules the current role's hook to run again, unless it is running.
 func (h *Hook) repeat() { h.Again = !h.Running }
 
-// settled reports whether the last hook was told the wanted role and has ended.
+// settled reports whether the hook for the desired role has finished.
 func (h Hook) settled() bool {
 	return !h.Running && !h.Again && h.Wanted == h.Role && h.WantedTerm == h.Term
 }
 
-// stopFailure says how the last hook failed, if it had to stop the service; else it is empty.
+// stopFailure returns the error of the last hook if that hook had to stop the
+// service, or "".
 func (h Hook) stopFailure() string {
 	if h.Running || h.Err == "" || h.Role == Master {
 		return ""
@@ -75,14 +76,15 @@ func (d *decision) noteHook(e HookDone) {
 
 func (d *decision) noteRunnable(e Runnable) { d.noteObstacle(&d.Hook.Obstacle, e.Err) }
 
-// hasStarted reports whether the MASTER hook of this term has ended well.
+// hasStarted reports whether the MASTER hook of this term succeeded.
 func (s State) hasStarted() bool {
 	return s.Hook.Role == Master && s.Hook.Term == s.Lease.Term && !s.Hook.Running && s.Hook.Err == ""
 }
 
-// RoleForChecks returns the role that check scripts are told. It is MASTER only from the end of the
-// MASTER hook until the service is to be stopped or clients can't reach it, so that a script that
-// tests the service on the holder does not fail while the service starts.
+// RoleForChecks returns the role passed to check scripts. It is MASTER only
+// from the end of the MASTER hook until the service is about to stop or becomes
+// unreachable, so that a script that tests the service on the holder does not
+// fail during startup.
 func (s State) RoleForChecks() Role {
 	switch h := s.Hook; {
 	case h.Role == Master && h.settled() && s.serves():
@@ -93,8 +95,8 @@ func (s State) RoleForChecks() Role {
 	return s.Hook.Role
 }
 
-// roleWithoutLease is the role while this host does not have the lease; empty until all checks have
-// given a verdict.
+// roleWithoutLease returns this host's role when it does not hold the lease. It
+// is empty until every check has reported a result.
 func (s State) roleWithoutLease() Role {
 	switch {
 	case s.Orders.Stopping:
@@ -102,18 +104,19 @@ func (s State) roleWithoutLease() Role {
 	case s.Orders.Paused, s.Policy.Witness, s.fitness() == lease.Ready:
 		return Backup
 	case !s.Health.Known && s.Gate.Armed && s.Hook.Role == "":
-		return "" // nothing to say yet
+		return "" // not known yet
 	}
 	return Fault
 }
 
-// scripting reports whether a script of the operator runs now. The scripts run one at a time, and
-// the agent decides on each when no other runs.
+// scripting reports whether a notify, prepare or fence hook is running. They
+// run one at a time, and the agent decides on the next only when none is
+// running.
 func (s State) scripting() bool { return s.Hook.Running || s.Warmup.Running || s.Fencing.Running }
 
-// startHook runs the hook for the wanted role when no other script runs, and this host does not wait
-// for its lease. From then on that hook is
-// responsible for a service that was warmed up.
+// startHook runs the hook for the desired role, unless another script is
+// running or this host is in a grace period. That hook takes over
+// responsibility for a warmed-up service.
 func (d *decision) startHook() {
 	if d.scripting() || d.waits() || d.Hook.Wanted == "" || d.Hook.settled() || d.Orders.Done {
 		return

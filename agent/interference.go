@@ -5,16 +5,17 @@ import (
 	"time"
 )
 
-// Interference is what other software, or an operator by hand, does to the addresses on this host.
+// Interference tracks changes that other software or an operator makes to the
+// VIPs on this host.
 type Interference struct {
 	Times int       // the number of recent changes
 	Last  time.Time // when the last change was seen
 	What  string    // what the last change was
-	Ever  int       // the number of changes since the start
+	Ever  int       // the number of changes since startup
 }
 
-// note counts a change that was seen at now. After five minutes without a change the count begins
-// anew.
+// note counts a change seen at now. Times resets after five minutes without a
+// change.
 func (i *Interference) note(what string, now time.Time) {
 	if now.Sub(i.Last) > proven {
 		i.Times = 0
@@ -22,8 +23,8 @@ func (i *Interference) note(what string, now time.Time) {
 	i.Times, i.Ever, i.Last, i.What = i.Times+1, i.Ever+1, now, what
 }
 
-// Warning says what works against vipd on this host; empty if there is no cause for a warning. The
-// first two changes may be an operator's mistake.
+// Warning returns a warning about repeated interference, or "". The first two
+// changes cause none, since they may be an operator's mistake.
 func (i Interference) Warning() string {
 	if i.Times < 3 {
 		return ""

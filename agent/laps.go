@@ -6,19 +6,20 @@ import (
 	"time"
 )
 
-// Lap is a stage of a planned move, and how long this host was in it.
+// Lap is the duration of one stage of a switchover.
 type Lap struct {
 	Stage Stage
 	Took  time.Duration
 }
 
-// laps measures the last planned move of this host. Only the Run goroutine calls note.
+// laps times the stages of this host's last switchover. Only the Run goroutine
+// calls [laps.note].
 type laps struct {
-	since time.Time // when the present stage began
+	since time.Time // when the current stage began
 	done  atomic.Pointer[[]Lap]
 }
 
-// note takes in the stages before and after a step.
+// note records a step's transition between stages, if any.
 func (l *laps) note(before, after Stage) {
 	if before == after {
 		return
@@ -38,6 +39,7 @@ func (l *laps) all() []Lap {
 	return nil
 }
 
-// Laps returns the stages of the last planned move of this host that are over, in order. A stage that
-// was over within one step is left out. The caller must not change the list.
+// Laps returns the durations of the completed stages of this host's last
+// switchover, in order. Stages that began and ended within one step are
+// omitted. The caller must not modify the slice.
 func (a *Agent) Laps() []Lap { return a.laps.all() }

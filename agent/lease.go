@@ -1,37 +1,39 @@
 package agent
 
-// Lease is what the election says of the lease and of this host's part in the lease.
+// Lease is the lease and leadership state that the election reports.
 type Lease struct {
 	Held      bool
-	Leading   bool   // this host leads the cluster: only the leader can hand over
-	Ending    bool   // the lease runs out within milliseconds, unless another member is heard
-	Term      uint64 // of the present lease, or else of the last lease
-	Chosen    bool   // the previous holder has handed over to this host although this host is unwell
-	Frozen    bool   // hand-overs are frozen in the whole cluster
-	Preferred string // why this host should hold in place of the holder; empty if it should not
+	Leading   bool   // this host is the leader; only the leader can hand over
+	Ending    bool   // the lease expires within milliseconds unless a peer responds
+	Term      uint64 // term of the current lease, or else of the last one
+	Chosen    bool   // the previous holder handed over to this host although it is unhealthy
+	Frozen    bool   // switchovers are frozen cluster-wide
+	Preferred string // why this host should replace the holder; empty if it should not
 
-	Superseded bool // another member has led since this host had the lease
+	Superseded bool // another member has been leader since this host held the lease
 }
 
-// isPinned reports whether the lease stays with this host, as long as this host may hold.
+// isPinned reports whether a freeze keeps the lease on this host for as long as
+// it is eligible.
 func (l Lease) isPinned() bool { return l.Frozen && l.Held }
 
-// giveUp notes that another host was told to take over.
+// giveUp records that leadership was transferred.
 func (l *Lease) giveUp() { l.Held, l.Leading = false, false } // until the next LeaseChanged
 
-// noteLease notes the state of the lease. In a new term the addresses may still be bound from the
-// last term, behind a gate that was closed in between; hold then runs the MASTER hook again, unless
-// outlast keeps the service.
+// noteLease records the lease state. In a new term the VIPs may still be bound
+// from the previous one, with the gate closed in between. [decision.hold] then
+// reruns the MASTER hook, unless [decision.outlast] carries the service over.
 func (d *decision) noteLease(e LeaseChanged) {
 	was := d.Lease
 	d.Lease = Lease(e)
 	if e.Leading != was.Leading || e.Term != was.Term || e.Chosen != was.Chosen {
 		d.Search.restart()
 		if e.Leading && e.Chosen && (!d.Health.Healthy || d.Backoff.Failure != "") {
-			d.Search.giveUp() // the previous holder has looked for a better host already
+			d.Search.giveUp() // the previous holder already searched for a better host
 		}
 	}
-	// When the lease has ended, the gate drops resets too. With grace the connections may go on later.
+	// Reset connections just before expiry: afterwards the gate drops the resets
+	// too. With a grace period, keep them, since they may resume.
 	if e.Ending != was.Ending && d.serves() && d.Policy.Grace == 0 {
 		if e.Ending {
 			d.do(ResetConnections{})

@@ -9,19 +9,20 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// lookAgain is how often the agent looks at links and addresses of which the kernel has reported no
-// change. The kernel reports all changes, so this is for what nobody has thought of.
+// lookAgain is the interval of drift checks when the kernel reports no change.
+// The kernel should report every change, so this is only a safety net.
 const lookAgain = 30 * time.Second
 
-// view is what the agent saw in the kernel, as events in the order to take in.
+// view is the result of a drift check, as events in processing order.
 type view struct {
-	placed int // Agent.placed when the look began
+	placed int // value of [Agent.placed] when the check started
 	events []Event
 }
 
-// look starts to compare the kernel with what the agent has configured, unless a look is under way.
-// The comparison runs beside the loop: while another program changes links, the kernel may take
-// seconds to answer, and a lease gained meanwhile must find the loop free.
+// look starts a drift check, which compares the kernel's state with the
+// agent's, unless one is running. It runs in the background: the kernel may
+// take seconds to answer while another program changes interfaces, and the loop
+// must be free to act on a newly gained lease.
 func (a *Agent) look() {
 	if a.looking != nil {
 		return
@@ -31,11 +32,12 @@ func (a *Agent) look() {
 	a.beside.Go(func() { looking <- view{placed, a.inspect(s)} })
 }
 
-// tick does what is due once a second. If a look is wanted too, the tick comes after the look: the tick
-// renews the addresses, and would hide that another program removed an address. But the next tick does
-// not wait for a look that takes longer than a second.
+// tick does the once-a-second work. If a drift check is needed, the [Tick] is
+// deferred until it ends, because renewing the VIPs would hide that another
+// program removed one. If the check takes more than a second, the next tick
+// does not wait for it.
 func (a *Agent) tick(ctx context.Context, changed bool) {
-	hindered := a.State().Addresses.Obstacle != "" // the kernel does not tell of each obstacle that has gone
+	hindered := a.State().Addresses.Obstacle != "" // the kernel does not report every obstacle that clears
 	wanted := changed || hindered || time.Since(a.looked) >= lookAgain
 	if a.due || a.looking == nil && !wanted {
 		a.take(ctx, Tick{})
@@ -45,7 +47,8 @@ func (a *Agent) tick(ctx context.Context, changed bool) {
 	}
 }
 
-// pending takes the token out of a channel, and reports whether there was a token.
+// pending receives from tokens without blocking and reports whether it got a
+// value.
 func pending(tokens <-chan struct{}) bool {
 	select {
 	case <-tokens:
@@ -55,8 +58,9 @@ func pending(tokens <-chan struct{}) bool {
 	}
 }
 
-// see takes in the result of a look, and then the tick that waits for the look. If addresses were
-// bound or taken off meanwhile, see starts a new look instead.
+// see processes the result of a drift check, then any deferred tick. If the
+// VIPs were bound or removed meanwhile, the result is stale and a new check
+// starts.
 func (a *Agent) see(ctx context.Context, v view) {
 	a.looking = nil
 	if v.placed != a.placed {
@@ -72,7 +76,7 @@ func (a *Agent) see(ctx context.Context, v view) {
 	}
 }
 
-// inspect compares the gate, the links and the addresses in the kernel with the state s.
+// inspect compares the gate, interfaces and VIPs in the kernel with s.
 func (a *Agent) inspect(s State) []Event {
 	var events []Event
 	if s.Gate.Armed {
@@ -88,7 +92,7 @@ func (a *Agent) inspect(s State) []Event {
 	return append(events, Drifted{Missing: err == nil && !bound, Strays: a.strays(s)})
 }
 
-// strays lists the addresses that are on this host although the agent has bound none.
+// strays lists the VIPs that are present although the agent has bound none.
 func (a *Agent) strays(s State) []string {
 	if s.Addresses.Bound {
 		return nil
@@ -100,10 +104,12 @@ func (a *Agent) strays(s State) []string {
 	return found
 }
 
-// patiently calls the kernel and waits for the answer. When ctx ends, patiently returns nil, and
-// the call goes on by itself. While a serving holder waits, the daemon counts as alive: a watchdog
-// that ended the daemon would cost the lease. A holder that does not serve yet does not count as
-// alive: another host may be able to serve.
+// patiently runs a kernel call and feeds the watchdog while it waits. If ctx is
+// done first, it returns nil and leaves the call running.
+//
+// A serving holder feeds the watchdog because being killed would cost it the
+// lease. A holder that is not serving yet does not, because another host may be
+// able to serve.
 func (a *Agent) patiently(ctx context.Context, call func() Event) Event {
 	answer := make(chan Event, 1)
 	go func() { answer <- call() }()

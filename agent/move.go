@@ -5,62 +5,64 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// Move is a planned hand-over, from the decision until another host leads.
+// Move is the state of a switchover, from the decision until another host is
+// leader.
 type Move struct {
 	Stage   Stage
-	ID      int             // of the answer that the hand-over waits for; it only grows: answers to earlier moves are void
-	To      *cluster.Member // nil: there is no successor, this host only stops
+	ID      int             // ID of the awaited result; only increases, so stale results are ignored
+	To      *cluster.Member // nil if there is no successor and this host just stops
 	Reason  string
 	Cause   cluster.Cause
-	Request int    // the request behind the hand-over; 0 if none
-	Term    uint64 // the term of the lease under which addresses are bound here; 0 if none are
-	Warm    bool   // the successor warms the service up
+	Request int    // ID of the request that started it; 0 if none
+	Term    uint64 // lease term under which the VIPs are bound here; 0 if they are not
+	Warm    bool   // the successor runs its prepare hook
 	Hasty   bool
-	Clean   bool // the service was stopped in order
+	Clean   bool // the service stopped cleanly
 	Role    Role // the role for the hook that stops the service; set from Hooking on
 }
 
-// Stage is how far a hand-over has come.
+// Stage is the progress of a switchover.
 type Stage int
 
-// The stages of a hand-over, in order. A hand-over can be abandoned until Moving.
+// The stages of a switchover, in order. It can be aborted before Moving.
 const (
-	Staying   Stage = iota // no hand-over is under way
-	Preparing              // the successor warms the service up; the holder goes on as before
-	Timing                 // the holder waits for the probes of the load balancer, and goes on as before
-	Draining               // the probe says no; the service goes on
-	Hooking                // the hook that stops the service runs
-	Unbinding              // the addresses come off
-	Moving                 // the lease is given up and the successor told
+	Staying   Stage = iota // no switchover in progress
+	Preparing              // the successor warms up the service; the holder keeps serving
+	Timing                 // the holder waits for the load balancer's probes and keeps serving
+	Draining               // the probe fails; the service keeps running
+	Hooking                // the hook that stops the service is running
+	Unbinding              // the VIPs are being removed
+	Moving                 // the lease is given up and leadership is transferred
 )
 
 func (s Stage) String() string {
 	return [...]string{"staying", "preparing", "timing", "draining", "hooking", "unbinding", "moving"}[s]
 }
 
-// keeps reports whether bound addresses shall stay.
+// keeps reports whether the VIPs stay bound at this stage.
 func (m Move) keeps() bool { return m.Stage <= Hooking }
 
-// bequeaths reports whether a successor may get the connections of this host, see [Agent.bequeath]. A
-// successor that reports no addresses runs the first release, which can't reset them.
+// bequeaths reports whether the successor can be sent this host's connection
+// list; see [Agent.bequeath]. A successor that reports no addresses runs the
+// first release, which cannot reset connections.
 func (m Move) bequeaths() bool {
 	return m.Stage == Unbinding && m.To != nil && len(m.To.Addresses) > 0
 }
 
-// await returns a new number for the next answer that the hand-over waits for.
+// await returns a new ID for the next result that the switchover waits for.
 func (m *Move) await() int {
 	m.ID++
 	return m.ID
 }
 
-// awaits reports whether the hand-over waits for the answer id. From Hooking on all earlier answers
-// are void.
+// awaits reports whether the switchover is waiting for result id. From Hooking
+// on, all earlier results are stale.
 func (m Move) awaits(id int) bool { return m.ID == id && m.Stage != Staying && m.Stage < Hooking }
 
-// end forgets the hand-over, but keeps the last number.
+// end resets the switchover but keeps its last ID.
 func (m *Move) end() { *m = Move{ID: m.ID} }
 
-// leave begins a hand-over. If this host merely stops, to is nil.
+// leave starts a switchover. to is nil if this host stops without a successor.
 func (d *decision) leave(to *cluster.Member, asked *Request) {
 	if asked == nil {
 		d.refuseTransfer(errHandingOver)
@@ -81,15 +83,15 @@ func (d *decision) leave(to *cluster.Member, asked *Request) {
 	switch {
 	case to == nil:
 		d.drain()
-	case d.hurries(), !to.Healthy: // an unwell successor has no service to warm up
+	case d.hurries(), !to.Healthy: // an unhealthy successor has no service to warm up
 		d.prepare(false)
 	default:
 		d.prepare(true)
 	}
 }
 
-// hurries reports whether to leave out the steps that only spare clients: the hand-over is hasty,
-// or this host serves nobody.
+// hurries reports whether to skip the steps that only reduce client impact,
+// because the switchover is forced (Hasty) or this host is not serving.
 func (d *decision) hurries() bool { return d.Orders.Hasty || d.Move.Hasty || !d.serves() }
 
 func (d *decision) prepare(warm bool) {
@@ -99,9 +101,9 @@ func (d *decision) prepare(warm bool) {
 	d.do(Prepare{ID: m.await(), To: *m.To, Warm: warm, Recheck: recheck, Reason: m.Reason, Cause: m.Cause})
 }
 
-// notePrepared goes on with the hand-over. If the successor can't warm up, a requested hand-over is
-// refused; a host that should not hold hands over all the same. If the successor can't take over
-// any more, the agent looks for another successor.
+// notePrepared continues the switchover. If the successor fails to warm up, a
+// requested switchover is refused, but a host that should not hold hands over
+// anyway. If the successor is no longer eligible, the agent looks for another.
 func (d *decision) notePrepared(e Prepared) {
 	m := &d.Move
 	switch {
@@ -121,14 +123,15 @@ func (d *decision) notePrepared(e Prepared) {
 	}
 }
 
-// mayWait reports whether clients lose nothing while the hand-over waits: there is a well service
-// that they reach.
+// mayWait reports whether the switchover can wait at no cost to clients,
+// because they still reach a healthy service.
 func (d *decision) mayWait() bool {
 	return !d.hurries() && d.Health.Healthy && d.Backoff.Failure == "" && d.Addresses.Obstacle == ""
 }
 
-// drain gives open connections time to end, or waits for the probes of a load balancer that knows no
-// other hosts. Afterwards the agent checks the successor once more: the successor may have been lost.
+// drain gives open connections time to finish or, without a drain time, waits
+// for the load balancer's probes. Afterwards the successor is checked again,
+// since it may have failed meanwhile.
 func (d *decision) drain() {
 	m := &d.Move
 	switch {
@@ -155,8 +158,8 @@ func (d *decision) noteWaited(e Waited) {
 	}
 }
 
-// stopService has the hook run for the next role of this host. A service that may run on two hosts is
-// stopped only after the addresses have gone, if there is a successor.
+// stopService runs the hook for this host's next role. With Policy.StopLast and
+// a successor, the VIPs are removed first.
 func (d *decision) stopService() {
 	m := &d.Move
 	m.Stage, m.Role = Hooking, d.roleWithoutLease()
@@ -165,12 +168,12 @@ func (d *decision) stopService() {
 	}
 }
 
-// proceed takes a hand-over to the next stage when the stage before is done: the service stopped,
-// the addresses off, the lease given up.
+// proceed advances a switchover as each stage completes: stop the service,
+// remove the VIPs, give up the lease.
 func (d *decision) proceed() {
 	d.hasten()
 	if !d.mayBind() {
-		d.unbind() // without the right to bind, the addresses go at once
+		d.unbind() // no longer allowed to bind: remove the VIPs immediately
 	}
 	m := &d.Move
 	switch {
@@ -190,12 +193,12 @@ func (d *decision) proceed() {
 	}
 	if m.Stage == Unbinding && !d.Addresses.Bound {
 		m.Stage = Moving
-		d.Hook.want(m.Role, 0) // the hook has run already, unless the service is stopped last
+		d.Hook.want(m.Role, 0) // already done, unless Policy.StopLast is set
 		d.give()
 	}
 }
 
-// hasten ends the warm-up and the waiting once they spare no client any more.
+// hasten cuts the warm-up or the wait short once it no longer benefits clients.
 func (d *decision) hasten() {
 	switch m := d.Move; {
 	case m.Stage == Preparing && m.Warm && d.hurries():
@@ -205,8 +208,9 @@ func (d *decision) hasten() {
 	}
 }
 
-// abandon ends a hand-over when the lease or the lead is lost, or when the reason is gone and no
-// step was taken yet. From Moving on only [HandedOver] ends the hand-over.
+// abandon aborts a switchover if the lease or leadership is lost, or if its
+// reason has gone before draining began. From Moving on, only [HandedOver] ends
+// it.
 func (d *decision) abandon() {
 	m := &d.Move
 	if m.Stage == Staying || m.Stage == Moving {
@@ -223,8 +227,9 @@ func (d *decision) abandon() {
 	m.end()
 }
 
-// give tells the successor to take over, and records that this host has let go of everything. The
-// record keeps later holders from fencing this host, also if this host itself has no fence hook any more.
+// give transfers leadership and records a clean release. The record stops later
+// holders from fencing this host, so it is written even if this host's own
+// fence hook has since been removed.
 func (d *decision) give() {
 	h := HandOver{To: d.Move.To, Term: d.Move.Term}
 	if d.Move.Clean && (d.Policy.Fence || d.Fencing.Claimed == d.Lease.Term) {

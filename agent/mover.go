@@ -12,18 +12,18 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Mover is what hand-overs need of the election. Each method may take long.
+// Mover is the part of the election that switchovers use. Any method may block.
 type Mover interface {
-	// Successor returns the member target if the member can take over and is at least as fit as
-	// least. If target is empty, Successor returns the best such member.
+	// Successor returns the member target if it can take over and its fitness is
+	// at least least. If target is empty, it returns the best such member.
 	Successor(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error)
-	// Prepare has a member warm the service up.
+	// Prepare asks a member to run its prepare hook.
 	Prepare(ctx context.Context, to cluster.Member) error
-	// Intend records why the coming hand-over happens.
+	// Intend records the reason for the upcoming switchover.
 	Intend(reason string, cause cluster.Cause) error
 	// HandOver gives up the lease of a term; term 0 means the current lease.
 	HandOver(ctx context.Context, to cluster.Member, term uint64) error
-	// Bequeath tells the new holder which connections the clients had to this host.
+	// Bequeath sends this host's client connection list to the new holder.
 	Bequeath(ctx context.Context, to cluster.Member, connections []cluster.Connection) error
 	// Preempt asks the leader to hand over to this host.
 	Preempt(ctx context.Context, reason string) error
@@ -38,7 +38,8 @@ func (a *Agent) find(ctx context.Context, x FindSuccessor) Found {
 	return Found{Request: x.Request, To: &to}
 }
 
-// ready prepares the successor as far as x says, and records the reason of the hand-over.
+// ready warms up and rechecks the successor as x requests, then records the
+// reason for the switchover.
 func (a *Agent) ready(ctx context.Context, x Prepare) error {
 	if x.Warm {
 		warming, cancel := ctx, context.CancelFunc(func() {})
@@ -62,8 +63,8 @@ func (a *Agent) ready(ctx context.Context, x Prepare) error {
 	return a.cfg.Mover.Intend(x.Reason, x.Cause)
 }
 
-// handOver gives up the lease. Without a record that this host has let go, the next holder may
-// fence this host.
+// handOver gives up the lease. If the clean release is not recorded, the next
+// holder may fence this host.
 func (a *Agent) handOver(ctx context.Context, x HandOver) error {
 	if x.Released != 0 {
 		if err := a.cfg.Holders.Released(x.Released); err != nil {
@@ -80,12 +81,14 @@ func (a *Agent) handOver(ctx context.Context, x HandOver) error {
 	return nil
 }
 
-// bequestLimit is how long the new holder may take to answer. The agent does not end before.
+// bequestLimit is the timeout for sending the connection list. Shutdown waits
+// for that call.
 const bequestLimit = time.Second
 
-// bequeath has the new holder reset the connections to this host, once the service is up there: a
-// client that was told before would connect again too early. This host only forgets the
-// connections: its gate is closed, so the clients hear nothing of that.
+// bequeath sends the connection list to the new holder, which resets the
+// connections once its service is up; a client that was reset earlier would
+// reconnect too soon. This host only drops its sockets: its gate is closed, so
+// no reset reaches the clients.
 func (a *Agent) bequeath(ctx context.Context, to cluster.Member) {
 	connections, err := a.cfg.Kernel.Connections()
 	if len(connections) > 0 {

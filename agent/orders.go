@@ -1,12 +1,12 @@
 package agent
 
-// Orders is what an operator or systemd has ordered for this host.
+// Orders is the pause and shutdown state that an operator or systemd requested.
 type Orders struct {
-	Paused   bool // this host shall not hold
+	Paused   bool // this host should not hold
 	Stopping bool
-	Hasty    bool // stop without warming up the successor and without drain time
-	Urgent   bool // stop without waiting for hooks either
-	Done     bool // the agent has ended
+	Hasty    bool // skip the successor's warm-up and the drain time
+	Urgent   bool // also do not wait for hooks
+	Done     bool // the agent has stopped
 }
 
 func (d *decision) notePause(e PauseChanged) {
@@ -14,7 +14,7 @@ func (d *decision) notePause(e PauseChanged) {
 		d.Search.restart()
 	}
 	d.Orders.Paused = e.Paused
-	if !e.Paused { // the operator says that the work on this host is done
+	if !e.Paused { // resuming means that maintenance on this host is finished
 		d.Backoff.cutShort(d.now)
 	}
 }
@@ -27,8 +27,9 @@ func (d *decision) noteStop(e StopAsked) {
 	d.Search.restart()
 }
 
-// exit ends the agent, and first answers the requests that wait. This host begins no lease any more: raft ends
-// a moment later, and nobody would bind the addresses.
+// exit fails the pending requests and stops the agent. It also marks this host
+// ineligible, so that it starts no lease in the moment before Raft shuts down:
+// nothing would bind the VIPs.
 func (d *decision) exit() {
 	d.refuseTransfer(errStopping)
 	d.refuseWarmup(errStopping)

@@ -10,8 +10,8 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// perform carries out one action and returns the answer, or nil. An action that takes long runs
-// beside the loop, and its answer comes later as an event.
+// perform executes one action and returns its result, or nil. Slow actions run
+// in the background and report their result later as an event.
 func (a *Agent) perform(ctx context.Context, action Action) Event {
 	switch x := action.(type) {
 	case Bind, ResetConnections, Unbind, Announce, AnnounceAdded, Arm:
@@ -57,7 +57,7 @@ func (a *Agent) perform(ctx context.Context, action Action) Event {
 	return nil
 }
 
-// order carries out an action on the kernel.
+// order executes an action on the kernel.
 func (a *Agent) order(action Action) Event {
 	k := a.cfg.Kernel
 	switch action.(type) {
@@ -91,14 +91,14 @@ func (a *Agent) tellSilence(err error) {
 	}
 }
 
-// mayBind looks at the lease once more. Since the last step the lease may have ended, or another
-// member may lead.
+// mayBind rechecks the lease: since the last step it may have expired, or
+// another member may have become leader.
 func (a *Agent) mayBind() bool {
 	s, l := a.State(), a.cfg.Election.Lease()
 	return l.Term == s.Lease.Term && (l.Held || s.waits() && !l.Superseded)
 }
 
-// wait lets time pass. If ctx ends first, no [Waited] follows.
+// wait sleeps, then reports [Waited], unless ctx is done first.
 func (a *Agent) wait(ctx context.Context, x Wait) {
 	select {
 	case <-time.After(x.For):
@@ -107,7 +107,7 @@ func (a *Agent) wait(ctx context.Context, x Wait) {
 	}
 }
 
-// await carries out an action that may take long.
+// await executes an action that may block.
 func (a *Agent) await(ctx context.Context, action Action) Event {
 	switch x := action.(type) {
 	case FindSuccessor:
@@ -124,12 +124,12 @@ func (a *Agent) await(ctx context.Context, action Action) Event {
 	case Claim:
 		return a.claim(ctx, x)
 	}
-	panic(fmt.Sprintf("nobody carries out %T", action)) // await lacks a case for a new action
+	panic(fmt.Sprintf("nobody carries out %T", action)) // a new action needs a case above
 }
 
-// stopScripts cancels a fence hook when its lease is over, since the host to fence may hold by now.
-// It cancels a prepare hook once this host has the lease, since the MASTER hook starts the service
-// then.
+// stopScripts cancels the fence hook when its lease ends, because the host
+// being fenced may be the holder by now. It cancels the prepare hook once this
+// host has the lease, because the MASTER hook then starts the service.
 func (a *Agent) stopScripts(s State) {
 	if a.fencing != nil && (!s.Lease.Held || s.Lease.Term != a.fencingIn) {
 		a.fencing(errLeaseOver)

@@ -6,13 +6,13 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// preemptPause is the least time between two requests to preempt.
+// preemptPause is the minimum interval between preemption requests.
 const preemptPause = 10 * time.Second
 
-// Preemption is how this host takes the place of a holder of lower priority.
+// Preemption tracks this host's attempt to replace a lower-priority holder.
 type Preemption struct {
-	Since     time.Time // when this host began to want the lease; zero while it would not preempt
-	Asking    bool      // the leader was asked to hand over to this host
+	Since     time.Time // when this host became preferred; zero while it would not preempt
+	Asking    bool      // a request to the leader is in progress
 	NotBefore time.Time // when the leader may be asked again
 }
 

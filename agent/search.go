@@ -6,33 +6,33 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Search is the search for a member that this host can hand over to.
+// Search tracks the search for a successor.
 type Search struct {
-	Request *Request // a requested hand-over; nil if none
+	Request *Request // pending switchover request; nil if none
 	Running bool     // the election is looking for a successor
 	Alone   bool     // the election found no successor
-	Refused bool     // the successor can't take over after all: wait for the next tick
+	Refused bool     // the successor turned out to be ineligible: wait for the next tick
 }
 
-// Request is a request of an operator or of another member to move the lease.
+// Request is a switchover request from an operator or another member.
 type Request struct {
 	ID int
 	election.Move
 }
 
-// restart forgets that no successor was found, because the circumstances have changed.
+// restart discards a "no successor" result, because conditions have changed.
 func (s *Search) restart() { s.Alone = false }
 
-// giveUp notes that no member can take over.
+// giveUp records that no member can take over.
 func (s *Search) giveUp() { s.Alone = true }
 
-// end notes that a successor was found, or is not needed.
+// end records that a successor was found or is not needed.
 func (s *Search) end() { s.Request, s.Alone = nil, false }
 
-// postpone lets the search wait for the next tick.
+// postpone delays the search until the next tick.
 func (s *Search) postpone() { s.Refused = true }
 
-// resume ends the wait that postpone began.
+// resume undoes [Search.postpone].
 func (s *Search) resume() { s.Refused = false }
 
 func (d *decision) noteTransfer(e TransferAsked) {
@@ -48,7 +48,7 @@ func (d *decision) noteTransfer(e TransferAsked) {
 	}
 }
 
-// refuseTransfer answers the waiting request for a hand-over, if any, with err.
+// refuseTransfer fails the pending switchover request, if any, with err.
 func (d *decision) refuseTransfer(err error) {
 	if d.Search.Request != nil {
 		d.do(Reply{Request: d.Search.Request.ID, Err: err})
@@ -56,8 +56,8 @@ func (d *decision) refuseTransfer(err error) {
 	}
 }
 
-// seekSuccessor asks the election for a successor. After a refusal the next search waits for a tick
-// or for a change of circumstances.
+// seekSuccessor asks the election for a successor. After a failed search, the
+// next one waits for a tick or a change of conditions.
 func (d *decision) seekSuccessor() {
 	s := &d.Search
 	if s.Running || (s.Alone || s.Refused) && !d.retry && s.Request == nil {
@@ -71,8 +71,9 @@ func (d *decision) seekSuccessor() {
 	d.do(f)
 }
 
-// least is how fit a successor must be. A host that stops, or can't hold at all, hands over even to
-// an unwell successor, unless the policy is to release the addresses when no host is well.
+// least returns the minimum fitness of a successor. A host that is stopping or
+// ineligible hands over even to an unhealthy successor, unless Policy.Release
+// is set.
 func (s State) least() lease.Fitness {
 	if (s.Orders.Stopping || s.fitness() == lease.Unable) && !s.Policy.Release {
 		return lease.Unwell
@@ -80,12 +81,13 @@ func (s State) least() lease.Fitness {
 	return lease.Ready
 }
 
-// noteFound notes the result of a search. Meanwhile the hand-over may no longer be wanted.
+// noteFound handles the result of a search. The switchover may no longer be
+// wanted by then.
 func (d *decision) noteFound(e Found) {
 	d.Search.Running = false
 	asked := d.Search.Request
 	if asked != nil && asked.ID != e.Request {
-		asked = nil // the search was for this host, not for the request
+		asked = nil // this result is not for the pending request
 	}
 	switch {
 	case asked != nil && e.To == nil:

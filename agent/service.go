@@ -8,24 +8,25 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// Service is what the holder checks say of the service that the MASTER hook has started.
+// Service is the state of the service that the MASTER hook started, according
+// to the holder checks.
 type Service struct {
 	Checking bool // the holder checks run
-	ID       int  // of the last [StartChecks]; verdicts with another ID are stale
+	ID       int  // of the last [StartChecks]; results with another ID are stale
 
 	Up      bool      // the checks pass, or there are none; valid once the MASTER hook has succeeded
 	Since   time.Time // when Up became true
 	Failure string    // why the running checks fail; empty if they do not
 	Drill   bool      // a drill is the only cause of Failure
-	Counted bool      // a failure since the last MASTER hook has lengthened the back-off
+	Counted bool      // a failure since the last MASTER hook has been counted in the backoff
 	Failed  bool      // the service has failed on this host and has not been up here since
 
 	Restarting bool      // the service is being stopped, to be started again
 	Restarted  time.Time // when the last restart began
 }
 
-// ServiceVerdict is the verdict of the holder checks. While the service is starting, Up is false and
-// Failure is empty.
+// ServiceVerdict is the combined result of the holder checks. While the service
+// is starting, Up is false and Failure is empty.
 type ServiceVerdict struct {
 	ID      int // of the [StartChecks]; 0 if the checks do not run
 	Up      bool
@@ -33,8 +34,9 @@ type ServiceVerdict struct {
 	Drill   bool // a drill is the only cause of Failure
 }
 
-// longestFailure is how many characters of a failure are kept. The end of the back-off must fit
-// behind it in the reason that the cluster gets, see [cluster.Brief].
+// longestFailure is the maximum length of a failure text, in runes. It leaves
+// room for the backoff's end time in the reason sent to the cluster; see
+// [cluster.Brief].
 const longestFailure = 220
 
 // isUp reports whether the service has been started, and passes the holder checks if there are any.
@@ -56,15 +58,15 @@ func (s State) serviceState() cluster.ServiceState {
 	return ""
 }
 
-// noteStart notes that the MASTER hook has ended.
+// noteStart records that the MASTER hook has finished.
 func (d *decision) noteStart(failed bool) {
 	s, checked := &d.Service, d.Policy.HolderChecks
 	s.Up, s.Since, s.Counted, s.Drill = !checked, d.now, false, false
 	s.Failed = checked && (s.Failed || failed)
 }
 
-// noteService notes a verdict of the holder checks. A failure begins a back-off. A service that
-// recovers while this host still holds ends it.
+// noteService records a result of the holder checks. A failure starts a
+// backoff, which ends if the service recovers while this host still holds.
 func (d *decision) noteService(v ServiceVerdict) {
 	s := &d.Service
 	switch {
@@ -85,7 +87,8 @@ func (d *decision) noteService(v ServiceVerdict) {
 	}
 }
 
-// forgetService drops what the holder checks have found, after a reload has removed them all.
+// forgetService clears the holder checks' results after a reload has removed
+// all of them.
 func (d *decision) forgetService() {
 	s := &d.Service
 	s.Up, s.Failure, s.Failed = true, "", false
@@ -94,9 +97,10 @@ func (d *decision) forgetService() {
 	}
 }
 
-// retryService is called when the back-off is over and the service still fails on this holder. If no
-// other host can take over, the service is restarted, unless an operator has frozen the cluster or
-// paused this host and may be working on it.
+// retryService is called when the backoff has expired and the service still
+// fails on this holder. If no other host can take over, it restarts the
+// service, unless an operator has frozen the cluster or paused this host and
+// may be working on it.
 func (d *decision) retryService() {
 	switch s := &d.Service; {
 	case s.Drill:
@@ -107,8 +111,8 @@ func (d *decision) retryService() {
 	}
 }
 
-// runService has the service started. In a restart it has the service stopped first: the MASTER hook
-// alone does nothing for a service that hangs.
+// runService starts the service. For a restart it runs the FAULT hook first,
+// because the MASTER hook alone does not fix a hung service.
 func (d *decision) runService() {
 	if d.Service.Restarting {
 		d.Hook.want(Fault, d.Lease.Term)
@@ -120,8 +124,9 @@ func (d *decision) runService() {
 	d.Hook.want(Master, d.Lease.Term)
 }
 
-// superviseService runs the holder checks while clients can reach a service that has been started and
-// is meant to run. They stop before any other action of the step.
+// superviseService runs the holder checks while the service is started,
+// reachable and meant to run. Stopping them precedes every other action of the
+// step.
 func (d *decision) superviseService() {
 	s := &d.Service
 	serves := d.serves() && d.Move.Stage < Hooking
@@ -142,7 +147,8 @@ type holderChecks struct {
 	ended chan struct{}
 }
 
-// wait blocks until the last run of the checks is over. c is nil if the checks have never run.
+// wait blocks until the last run of the checks has finished. c is nil if they
+// never ran.
 func (c *holderChecks) wait() {
 	if c != nil {
 		<-c.ended

@@ -12,27 +12,27 @@ import (
 
 // Policy is the configured behaviour of this host.
 type Policy struct {
-	Priority      int           // of this host before the weights of its checks, 1 to 254; 0: [cluster.DefaultPriority]
+	Priority      int           // base priority, before check weights: 1 to 254; 0 means [cluster.DefaultPriority]
 	Witness       bool          // never holds
 	Preempt       bool          // takes over from a holder of lower priority
 	PreemptDelay  time.Duration // how long this host must have been preferred before it preempts
-	Grace         time.Duration // how long addresses and service outlast a lease that this host may regain; 0: not at all
-	DrainTime     time.Duration // between the probe's no and the stop of the service in a planned move; 0: none
-	AwaitProbes   bool          // a planned move waits for the probes of the load balancer, see [Config]
-	StopLast      bool          // in a planned move the service is stopped after the addresses have gone; otherwise before
-	Bequeath      bool          // in a planned move the successor resets the connections; otherwise this host does so before
+	Grace         time.Duration // how long the VIPs and the service outlive an expired lease; 0 disables [Grace]
+	DrainTime     time.Duration // delay between failing the probe and stopping the service in a switchover
+	AwaitProbes   bool          // a switchover waits for the load balancer's probes; see [Config]
+	StopLast      bool          // a switchover stops the service after removing the VIPs, not before
+	Bequeath      bool          // in a switchover the successor resets the connections, not this host
 	Prepare       bool          // hooks.prepare is configured here
-	PrepareLimit  time.Duration // the most time for the prepare hook of a successor; 0: no limit
+	PrepareLimit  time.Duration // timeout for the successor's prepare hook; 0 means none
 	Release       bool          // if no host is healthy, no host holds; otherwise an unhealthy host holds
 	Fence         bool          // hooks.fence is configured
-	FenceProceeds bool          // the fence hook may fail; otherwise the hook is repeated until it succeeds
-	WaitForHook   bool          // the probe says yes only once the MASTER hook has succeeded, and while the holder checks pass
+	FenceProceeds bool          // take over even if the fence hook fails; otherwise retry until it succeeds
+	WaitForHook   bool          // the probe succeeds only after the MASTER hook has, and while the holder checks pass
 	HolderChecks  bool          // there are checks that run only on the holder, see [Service]
-	Bare          bool          // all addresses of this host are in groups, so the log says nothing of this lease
+	Bare          bool          // all VIPs are in named groups, so lease and role changes are not logged
 }
 
-// notePolicy takes a new policy over. What has begun under the old policy goes on: a wait, a hook,
-// a lease for which nobody was fenced.
+// notePolicy applies a new policy. Whatever started under the old one
+// continues: a wait, a hook, or a lease acquired without fencing.
 func (d *decision) notePolicy(e PolicyChanged) {
 	if e.Fence && !d.Policy.Fence {
 		d.Fencing.begin(d.Lease.Term)
@@ -42,7 +42,7 @@ func (d *decision) notePolicy(e PolicyChanged) {
 	}
 	d.Policy = e.Policy
 	if !d.Move.keeps() {
-		return // this host is about to tell its successor
+		return // this host is about to transfer leadership
 	}
 	if e.Untold && d.Hook.Role != "" {
 		d.Hook.repeat()
@@ -53,8 +53,9 @@ func (d *decision) notePolicy(e PolicyChanged) {
 	}
 }
 
-// State is all that decisions are made from. State is a value: [Step] returns a new State. Each
-// part has a file: only the code in that file assigns to the fields of the part.
+// State is the agent's entire decision state. It is a value: [Step] returns a
+// new State. Each part has its own file, and only code in that file assigns to
+// the part's fields.
 type State struct {
 	Policy       Policy
 	Orders       Orders
@@ -72,10 +73,11 @@ type State struct {
 	Preemption   Preemption
 	Fencing      Fencing
 	Warmup       Warmup
-	Told         election.Condition // the last condition that the election was told
+	Told         election.Condition // the condition last reported to the election
 }
 
-// tellCondition tells the election the condition of this host when the condition has changed.
+// tellCondition reports this host's condition to the election if it has
+// changed.
 func (d *decision) tellCondition() {
 	if s := d.condition(); !s.Equal(d.Told) {
 		d.Told = s
@@ -83,7 +85,8 @@ func (d *decision) tellCondition() {
 	}
 }
 
-// condition returns what the cluster should know of this host.
+// condition returns the health and eligibility that this host reports to the
+// cluster.
 func (s State) condition() election.Condition {
 	fitness, reason := s.judge()
 	base := cmp.Or(s.Policy.Priority, cluster.DefaultPriority)
@@ -93,15 +96,16 @@ func (s State) condition() election.Condition {
 	}
 }
 
-// Answering reports whether this host serves, for the probe of a load balancer. In a planned move
-// Answering turns false before the service stops or the addresses go. While a hook still stops the
-// service, Answering is false, also if this host may hold again: then the MASTER hook comes first.
+// Answering reports whether the load balancer's probe should succeed. In a
+// switchover it turns false before the service stops or the VIPs are removed.
+// It is false while a hook is stopping the service, even if this host may hold
+// again: the MASTER hook must come first.
 func (s State) Answering() bool {
 	wanted := s.Hook.Wanted == Master && s.Hook.WantedTerm == s.Lease.Term && s.Move.Stage < Draining
 	return s.serves() && wanted && s.Hook.Role == Master && (!s.Policy.WaitForHook || s.isUp())
 }
 
-// Why says why this host is in its present role at now.
+// Why returns the reason for this host's current role.
 func (s State) Why(now time.Time) string {
 	_, ailment := s.judge()
 	switch {
@@ -118,7 +122,7 @@ func (s State) Why(now time.Time) string {
 	return s.Hook.Reason
 }
 
-// Holding is what this host reports of the addresses at now.
+// Holding returns the VIP and service status that this host reports at now.
 func (s State) Holding(now time.Time) cluster.Holding {
 	if !s.serves() {
 		return cluster.Holding{Term: s.Lease.Term, Failure: s.hindrance()}
@@ -132,7 +136,7 @@ func (s State) Holding(now time.Time) cluster.Holding {
 	return h
 }
 
-// tenure returns whether this host holds.
+// tenure returns whether this host is serving as the holder and, if not, why.
 func (s State) tenure() cluster.Tenure {
 	if s.serves() {
 		return cluster.Tenure{Held: true, Term: s.Lease.Term, Started: s.hasStarted()}
@@ -141,8 +145,8 @@ func (s State) tenure() cluster.Tenure {
 	return cluster.Tenure{Why: cmp.Or(ailment, s.hindrance())}
 }
 
-// hindrance says what keeps this host from serving although it has the lease; empty if no hindrance
-// is known.
+// hindrance returns why this host is not serving although it has the lease, or
+// "" if no reason is known.
 func (s State) hindrance() string {
 	switch {
 	case s.obstacle() != "":
@@ -155,14 +159,14 @@ func (s State) hindrance() string {
 	return "a holder before is being fenced"
 }
 
-// mayHold reports whether this host has the lease and is able to hold.
+// mayHold reports whether this host has the lease and is eligible.
 func (s State) mayHold() bool { return s.Lease.Held && s.fitness() != lease.Unable }
 
-// mayBind reports whether addresses may be on this host.
+// mayBind reports whether this host may bind the VIPs.
 func (s State) mayBind() bool { return s.mayHold() && s.cleared() }
 
-// mayKeep reports whether addresses that are on this host may stay there.
+// mayKeep reports whether bound VIPs may stay bound.
 func (s State) mayKeep() bool { return s.mayBind() || s.waits() }
 
-// serves reports whether clients reach the addresses on this host.
+// serves reports whether clients can reach the VIPs on this host.
 func (s State) serves() bool { return s.mayBind() && s.Addresses.Complete }

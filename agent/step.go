@@ -6,15 +6,19 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Step returns the state after e, which happened at now, and the actions to perform, in order. Step
-// has no side effects.
+// Step returns the state after e, which happened at now, and the actions to
+// perform, in order. Step has no side effects.
 //
-// After any event these rules hold. The addresses are bound only while the gate is armed, and while
-// the lease is held or this host waits to regain it, see [Grace]. If a fence hook is configured,
-// the addresses are not bound before the previous holders have let go or are fenced. In a planned
-// move the service is stopped before the addresses go; after a loss of the lease the addresses go
-// first. No member is told to take over while an address may still be bound here. The holder
-// checks run only between the end of the MASTER hook and the next hook.
+// It maintains these invariants:
+//   - The VIPs are bound only while the gate is armed, and while the lease is
+//     held or in its [Grace] period.
+//   - With a fence hook, the VIPs are not bound until all previous holders
+//     have released or are fenced.
+//   - In a switchover the service stops before the VIPs are removed, unless
+//     Policy.StopLast is set. After a lost lease the VIPs are removed first.
+//   - Leadership is never transferred while a VIP may still be bound here.
+//   - The holder checks run only between the end of the MASTER hook and the
+//     next hook.
 func Step(s State, e Event, now time.Time) (State, []Action) {
 	d := decision{State: s, now: now}
 	d.note(e)
@@ -26,13 +30,13 @@ func Step(s State, e Event, now time.Time) (State, []Action) {
 type decision struct {
 	State
 	now     time.Time
-	retry   bool // a second has passed: failed actions may be tried again
+	retry   bool // this step is a tick: failed actions may be retried
 	actions []Action
 }
 
 func (d *decision) do(a Action) { d.actions = append(d.actions, a) }
 
-// note takes in an event.
+// note applies an event to the state.
 func (d *decision) note(e Event) {
 	switch e := e.(type) {
 	case LeaseChanged:
@@ -66,7 +70,7 @@ func (d *decision) note(e Event) {
 	}
 }
 
-// noteAnswer takes in an event about other members, hand-overs or fencing.
+// noteAnswer applies an event about other members, switchovers or fencing.
 func (d *decision) noteAnswer(e Event) {
 	switch e := e.(type) {
 	case TransferAsked:
@@ -92,7 +96,7 @@ func (d *decision) noteAnswer(e Event) {
 	}
 }
 
-// noteTick does what is due once a second.
+// noteTick does the once-a-second work.
 func (d *decision) noteTick() {
 	d.retry = true
 	d.Search.resume()
@@ -102,8 +106,8 @@ func (d *decision) noteTick() {
 	d.renew()
 }
 
-// reconcile compares the actual state with the wanted state, and begins the actions that are
-// missing.
+// reconcile compares the actual state with the desired state and adds the
+// actions needed.
 func (d *decision) reconcile() {
 	d.tellCondition()
 	d.abandon()
@@ -117,7 +121,7 @@ func (d *decision) reconcile() {
 	case d.Move.Stage != Staying:
 		d.proceed()
 	case d.waits():
-		// addresses and service stay as they are
+		// grace period: leave the VIPs and the service as they are
 	case d.mustLeave():
 		d.seekSuccessor()
 		d.hold()
@@ -130,11 +134,12 @@ func (d *decision) reconcile() {
 	d.warmUp()
 }
 
-// mustLeave reports whether this host leads and should hand over.
+// mustLeave reports whether this host is the leader and should hand over.
 func (s State) mustLeave() bool { return s.Search.Request != nil && s.Lease.Leading || s.isUnfit() }
 
-// isUnfit reports whether this host leads and, by its own judgement, should not. In a frozen
-// cluster the holder stays, as long as the holder may hold.
+// isUnfit reports whether this host is the leader but is stopping, ineligible
+// or unhealthy. In a frozen cluster an unhealthy holder stays as long as it is
+// eligible.
 func (s State) isUnfit() bool {
 	switch fitness := s.fitness(); {
 	case !s.Lease.Leading:

@@ -8,7 +8,7 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// tell logs what a step has changed for an operator: one line for each change.
+// tell logs one line for each operator-visible change that a step made.
 func (a *Agent) tell(before, after State, e Event) {
 	log := a.cfg.Log
 	if was, is := before.Hook, after.Hook; !after.Policy.Bare && (was.Role != is.Role || was.Term != is.Term && !was.Since.Equal(is.Since)) {
@@ -85,15 +85,15 @@ func tellObstacle(log *zap.Logger, before, after string) {
 	}
 }
 
-// tellInterference logs the first change by another program, and then each doubling of their
-// number: two programs that fight never stop.
+// tellInterference logs the 1st, 2nd, 4th, 8th, ... change by another program,
+// because two programs that fight over a VIP never stop.
 func tellInterference(log *zap.Logger, i Interference) {
 	if i.Times&(i.Times-1) == 0 {
 		log.Warn("somebody else has changed the addresses on this host; that is undone", zap.String("what", "it "+i.What), zap.Int("times", i.Times))
 	}
 }
 
-// tellMove logs how a planned hand-over goes on until its end.
+// tellMove logs the progress of a switchover.
 func tellMove(log *zap.Logger, before, after State) {
 	was, is := before.Move, after.Move
 	switch {

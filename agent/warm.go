@@ -7,22 +7,23 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// keepWarm is how long a warmed-up service keeps running, after the drain time, if no hand-over
-// comes.
+// keepWarm is how long, beyond the drain time, a warmed-up service keeps
+// running if the switchover does not happen.
 const keepWarm = 2 * time.Minute
 
-// Warmup is the state of the prepare hook, which makes the service ready for a hand-over to this
-// host.
+// Warmup is the state of the prepare hook, which readies the service for a
+// switchover to this host.
 type Warmup struct {
-	Request int       // the request that waits for the prepare hook; 0 if none
-	Running bool      // the hook runs
-	Until   time.Time // when the warmed-up service is stopped again; zero if no service is warmed up
+	Request int       // ID of the request waiting for the prepare hook; 0 if none
+	Running bool      // the hook is running
+	Until   time.Time // when to stop the warmed-up service; zero if there is none
 }
 
-// end notes that the MASTER hook takes over the service, or that the service is stopped.
+// end records that the MASTER hook takes over the service, or that the service
+// is stopped.
 func (w *Warmup) end() { w.Until = time.Time{} }
 
-// notePrepareAsked has the service warmed up for a hand-over to this host.
+// notePrepareAsked queues a request to run the prepare hook.
 func (d *decision) notePrepareAsked(e PrepareAsked) {
 	err := d.refusal()
 	if err == nil && d.Warmup.Request != 0 {
@@ -35,7 +36,7 @@ func (d *decision) notePrepareAsked(e PrepareAsked) {
 	d.Warmup.Request = e.Request
 }
 
-// refuseWarmup answers the request that waits for the prepare hook, if any, with err.
+// refuseWarmup fails the pending prepare request, if any, with err.
 func (d *decision) refuseWarmup(err error) {
 	if d.Warmup.Request != 0 {
 		d.do(Reply{Request: d.Warmup.Request, Err: err})
@@ -60,7 +61,7 @@ func (d *decision) warmUp() {
 	d.do(RunPrepare{Request: w.Request, Reason: "the holder is about to hand over to this host"})
 }
 
-// refusal says why no member can hand over to this host; nil if a hand-over is possible.
+// refusal returns why this host cannot accept a switchover, or nil.
 func (s State) refusal() error {
 	switch fitness, ailment := s.judge(); {
 	case s.Orders.Stopping:
@@ -82,8 +83,8 @@ func (d *decision) notePrepareDone(e PrepareDone) {
 	}
 }
 
-// coolDown stops a warmed-up service when the hand-over did not come: the hook of the present role
-// runs once more.
+// coolDown stops a warmed-up service if the switchover did not happen, by
+// rerunning the hook for the current role.
 func (d *decision) coolDown() {
 	w := &d.Warmup
 	if w.Until.IsZero() || w.Request != 0 || d.now.Before(w.Until) {

@@ -9,49 +9,51 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
-// Config says which scripts the Runner calls, and what a script learns about this instance.
+// Config lists the scripts that a Runner calls and the instance details passed
+// to them.
 type Config struct {
-	// Notify is the script to call at every change of state: the program and its arguments, run
-	// without a shell. Empty means no script.
+	// Notify is the script to run on every state change: a program and its
+	// arguments, run without a shell. Empty means no script.
 	Notify []string
-	// States are the scripts to call at a change to one state, before Notify; the keys are MASTER,
-	// BACKUP, FAULT and STOP. Such a script gets no arguments but its own.
+	// States maps MASTER, BACKUP, FAULT and STOP to a script that runs on
+	// entering that state, before Notify. These scripts get no extra arguments.
 	States map[string][]string
-	// Prepare is the script to call before a planned move, on the host that is to take over. It
-	// runs like Notify. Empty means no script.
+	// Prepare is the script to run on the successor before a switchover. It is
+	// called like Notify. Empty means no script.
 	Prepare []string
-	// Fence is the script to call on a new holder, to cut the old holder off from what the hosts
-	// share. It runs like Notify. Empty means no script.
+	// Fence is the script to run on a new holder to cut the previous holder off
+	// from shared resources. It is called like Notify. Empty means no script.
 	Fence []string
 	// Event is the script to call for each notable event of the daemon, see [Runner.Tell]. Empty means
 	// no script.
 	Event []string
 	// User is the account that runs the scripts.
 	User program.User
-	// Vet returns the account that runs a command, in place of User. The Runner calls Vet before
-	// each call of a script; if Vet fails, so does the call. Vet may be nil.
+	// Vet validates a command and returns the account to run it as, overriding
+	// User. It is called before every script run, which fails if Vet does. Vet
+	// may be nil.
 	Vet func(command []string) (program.User, error)
-	// Timeout is how long a call may take; then the Runner kills the script's process group. Zero
-	// or less means no limit.
+	// Timeout limits each call; on expiry the Runner kills the script's process
+	// group. Zero or less means no limit.
 	Timeout time.Duration
 	// Instance is the name that a script gets after the word INSTANCE.
 	Instance string
 	// Priority is the last argument of a script, 1 … 254 as in keepalived.
 	Priority int
-	// Addresses are the floating addresses, for VIPD_ADDRESSES.
+	// Addresses are the VIPs, for VIPD_ADDRESSES.
 	Addresses []string
-	// Interface is the link of the first address, for VIPD_INTERFACE.
+	// Interface is the interface of the first VIP, for VIPD_INTERFACE.
 	Interface string
 }
 
-// Notifies reports whether any script is called at changes of state.
+// Notifies reports whether any script runs on state changes.
 func (c Config) Notifies() bool { return len(c.Notify) > 0 || len(c.States) > 0 }
 
 // Script is one of the operator's scripts.
 type Script struct {
-	Name    string   // as in the configuration, below hooks
-	Command []string // the program and its arguments; empty: there is no such script
-	plain   bool     // the script gets no arguments but its own
+	Name    string   // configuration key under hooks
+	Command []string // the program and its arguments; empty if not configured
+	plain   bool     // no keepalived arguments are appended
 }
 
 // States lists the states that may have a script of their own.
@@ -76,8 +78,8 @@ func (c Config) prepare() Script { return Script{Name: "prepare", Command: c.Pre
 func (c Config) fence() Script   { return Script{Name: "fence", Command: c.Fence} }
 func (c Config) event() Script   { return Script{Name: "event", Command: c.Event} }
 
-// argv returns the command line of a script as keepalived builds the command line:
-// keepalived.conf(5), "notify" and "notify_master".
+// argv builds a script's command line as keepalived does; see "notify" and
+// "notify_master" in keepalived.conf(5).
 func (c Config) argv(s Script, e Event) []string {
 	argv := slices.Clone(s.Command)
 	if s.plain {

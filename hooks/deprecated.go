@@ -6,7 +6,7 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
-// This file keeps the names of the first release that have since moved or changed.
+// Aliases for names from the first release that have since moved or changed.
 
 // User is the earlier name of [program.User].
 //

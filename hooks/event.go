@@ -1,6 +1,6 @@
 package hooks
 
-// Event is what a script is told.
+// Event is the information passed to a script.
 type Event struct {
 	// State is the new state: MASTER, BACKUP, FAULT or STOP. [Runner.Prepare], [Runner.Fence] and
 	// [Runner.Tell] set State to PREPARE, FENCE and EVENT.
@@ -9,15 +9,16 @@ type Event struct {
 	Previous string
 	// Term is the election term of the change.
 	Term uint64
-	// Reason says in words why the state changed.
+	// Reason is a human-readable reason for the change.
 	Reason string
 	// Leader is the name of the host that now holds the addresses; empty if no holder is known.
 	Leader string
-	// OldHolder is the name of the host that held the addresses before and must be cut off; empty
-	// if there is no such host.
+	// OldHolder is the name of the previous holder that must be fenced; empty if
+	// there is none.
 	OldHolder string
-	// OldAddress is the fixed address of OldHolder, without a port.
+	// OldAddress is the node IP of OldHolder, without a port.
 	OldAddress string
-	// Kind and JSON are for [Runner.Tell]: the kind of the notable event, and all of it.
+	// Kind and JSON are for [Runner.Tell]: the event's kind and its JSON
+	// encoding.
 	Kind, JSON string
 }

@@ -28,12 +28,13 @@ type output struct {
 	last           string        // the last line that was logged; read only after ended is closed
 }
 
-// pipeSize is the largest size of a pipe without more rights, in bytes (fs.pipe-max-size, pipe(7)).
+// pipeSize is the default maximum pipe size for an unprivileged process, in
+// bytes (fs.pipe-max-size, pipe(7)).
 const pipeSize = 1 << 20
 
-// newOutput makes a pipe whose writing end is open for reading too. A service that the script
-// leaves behind is therefore a reader of the pipe, and gets no SIGPIPE when this process dies. What
-// the service writes then stays in the pipe.
+// newOutput creates a pipe whose write end is also open for reading. A service
+// that the script leaves running therefore counts as a reader and gets no
+// SIGPIPE when this process dies; its output then stays in the pipe.
 func newOutput() (*output, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -47,11 +48,11 @@ func newOutput() (*output, error) {
 	return &output{reader: r, writer: w, ended: make(chan struct{})}, nil
 }
 
-// follow closes this process's writing end and starts to log.
+// follow closes this process's write end and starts logging the output.
 //
-// The goroutine outlives the call if a process that the script has left running holds the pipe. The
-// goroutine goes on reading, so that the process neither blocks nor gets SIGPIPE. It ends when the
-// process closes the pipe.
+// If the script leaves a process running that holds the pipe, the goroutine
+// outlives the call and keeps reading, so that the process neither blocks nor
+// gets SIGPIPE. It ends when the process closes the pipe.
 func (o *output) follow(log *zap.Logger) {
 	_ = o.writer.Close()
 	go func() {
@@ -61,8 +62,8 @@ func (o *output) follow(log *zap.Logger) {
 	}()
 }
 
-// finish returns the last line when the output has ended, but waits no longer than
-// program.OutputGrace. Then the line is empty. Call finish after the script's exit.
+// finish waits for the output to end and returns its last line, or "" if that
+// takes longer than [program.OutputGrace]. Call it after the script has exited.
 func (o *output) finish() (last string) {
 	select {
 	case <-o.ended:
@@ -93,9 +94,9 @@ func logLines(r io.Reader, log *zap.Logger) (last string) {
 	return last
 }
 
-// readLine reads a line of any length and returns the line as valid UTF-8 without the newline.
-// After lineLimit bytes " ..." stands for the rest. A last line without a newline comes together
-// with the error.
+// readLine reads a line of any length and returns it as valid UTF-8 without the
+// newline, truncated to lineLimit bytes and " ...". A final line without a
+// newline is returned together with the error.
 func readLine(r *bufio.Reader) (line string, err error) {
 	b, err := r.ReadSlice('\n')
 	line = strings.ToValidUTF8(strings.TrimRight(string(b), "\r\n"), "\uFFFD")

@@ -19,7 +19,7 @@ import (
 // killGrace is how long a call waits for a killed script.
 const killGrace = time.Second
 
-// timeoutError is the reason of a call that took longer than Config.Timeout.
+// timeoutError is the error of a call that exceeded Config.Timeout.
 type timeoutError time.Duration
 
 func (e timeoutError) Error() string {
@@ -28,12 +28,12 @@ func (e timeoutError) Error() string {
 
 // Runner calls the scripts, one call at a time.
 type Runner struct {
-	mu   sync.Mutex // of cfg
+	mu   sync.Mutex // guards cfg
 	cfg  Config
 	log  *zap.Logger
-	turn chan struct{} // holds the right to run a script
+	turn chan struct{} // semaphore: held while a script runs
 	call func(ctx context.Context, s Script, e Event) error
-	look func(program string) error // what would keep the program from being started
+	look func(program string) error // checks that the program can be started
 
 	tallies tallies
 }
@@ -46,7 +46,7 @@ func NewRunner(cfg Config, log *zap.Logger) *Runner {
 	return r
 }
 
-// Set replaces the configuration. A script that runs goes on.
+// Set replaces the configuration. A running script is not affected.
 func (r *Runner) Set(cfg Config) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -59,46 +59,48 @@ func (r *Runner) config() Config {
 	return r.cfg
 }
 
-// RunInstead makes the Runner call f where it would start a script; the State of the event says
-// which script. It is for simulations, which start no scripts. f must return soon after ctx has
-// ended. Call RunInstead before any other method.
+// RunInstead makes the Runner call f instead of starting scripts, for
+// simulations. The event's State identifies the script. f must return promptly
+// once ctx is done. Call RunInstead before any other method.
 func (r *Runner) RunInstead(f func(context.Context, Event) error) {
 	r.look = func(string) error { return nil }
 	r.call = func(ctx context.Context, _ Script, e Event) error { return f(ctx, e) }
 }
 
-// Notify tells the script for the state of e, and then the notify script, and blocks until both have
-// exited. Other calls wait until this call is over.
+// Notify runs the script for e.State, then the notify script, and blocks until
+// both have exited. Other calls wait meanwhile.
 //
-// The notify script gets, after its own arguments, INSTANCE, the instance's name, the state and the
-// priority. Its environment is PATH, LANG, HOME and the VIPD_ variables, and nothing else. The
-// script runs as the user of Config.Vet or, without Vet, of Config.User. Its standard input is
-// empty; its output goes to the log line by line.
+// The notify script gets, after its own arguments, INSTANCE, the instance name,
+// the state and the priority. Its environment contains only PATH, LANG, HOME
+// and the VIPD_ variables. It runs as the user that Config.Vet returns or,
+// without Vet, as Config.User. Its standard input is empty, and its output is
+// logged line by line.
 //
-// Notify fails if the script can't be started, exits with another status than 0, or runs longer
-// than Config.Timeout or ctx. In the last two cases Notify kills the script's process group. The
-// error has the last line of the output, so that the other members can show the reason.
-// If the first script fails, Notify still calls the second. Without a script Notify does nothing.
+// Notify fails if a script cannot be started, exits with a non-zero status, or
+// outlasts Config.Timeout or ctx. In the last two cases the script's process
+// group is killed. The error includes the last line of output, so that other
+// members can show the reason. The second script runs even if the first fails.
+// With no script configured, Notify does nothing.
 func (r *Runner) Notify(ctx context.Context, e Event) error {
 	return errors.Join(r.run(ctx, r.config().forState(e.State), e), r.run(ctx, r.config().notify(), e))
 }
 
-// Prepare is Notify with the prepare script, which gets PREPARE as the state.
+// Prepare is like Notify, but runs the prepare script with the state PREPARE.
 func (r *Runner) Prepare(ctx context.Context, e Event) error {
 	e.State = "PREPARE"
 	return r.run(ctx, r.config().prepare(), e)
 }
 
-// Fence is Notify with the fence script, which gets FENCE as the state. Nil means that the script
-// has exited with 0, and so has confirmed that e.OldHolder is cut off; or that there is no fence
-// script.
+// Fence is like Notify, but runs the fence script with the state FENCE. It
+// returns nil if the script exits with 0, confirming that e.OldHolder is
+// fenced, or if there is no fence script.
 func (r *Runner) Fence(ctx context.Context, e Event) error {
 	e.State = "FENCE"
 	return r.run(ctx, r.config().fence(), e)
 }
 
-// Tell is Notify with the event script, which gets EVENT as the state. But Tell waits for no other
-// call, and no other call waits for Tell.
+// Tell runs the event script with the state EVENT. Unlike Notify, it neither
+// waits for other calls nor delays them.
 func (r *Runner) Tell(ctx context.Context, e Event) error {
 	if len(r.config().Event) == 0 {
 		return nil
@@ -107,9 +109,9 @@ func (r *Runner) Tell(ctx context.Context, e Event) error {
 	return r.complete(ctx, r.config().event(), e)
 }
 
-// Runnable returns what would keep the scripts from being started that a holder needs: all but the
-// prepare script and the event script. A host that can't start these scripts can't hold. See
-// [program.Runnable].
+// Runnable checks that the scripts a holder needs can be started: all except
+// the prepare and event scripts. A host that cannot start them is ineligible.
+// See [program.Runnable].
 func (r *Runner) Runnable() error {
 	for _, s := range r.config().Scripts() {
 		if s.Name == "prepare" || s.Name == "event" {
@@ -141,7 +143,7 @@ func (r *Runner) run(ctx context.Context, s Script, e Event) error {
 	return nil
 }
 
-// complete runs a script to its end, or to the timeout.
+// complete runs a script under the timeout and records the outcome.
 func (r *Runner) complete(ctx context.Context, s Script, e Event) error {
 	if r.config().Timeout > 0 {
 		var cancel context.CancelFunc
@@ -207,9 +209,9 @@ func (r *Runner) env(e Event) []string {
 	return env
 }
 
-// maxReason is how many bytes of a reason a script gets. The kernel starts no program with a string
-// of more than 128 KiB in its environment (execve(2), MAX_ARG_STRLEN), and the reason may contain
-// what a check has read.
+// maxReason is the maximum length of VIPD_REASON in bytes. A reason may include
+// check output, and execve(2) fails on an environment string over 128 KiB
+// (MAX_ARG_STRLEN).
 const maxReason = 4 << 10
 
 func bounded(reason string) string {

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Tally counts the calls of one script that have ended.
+// Tally holds statistics on the finished calls of one script.
 type Tally struct {
-	Script   string // as in the configuration, below hooks
+	Script   string // configuration key under hooks
 	Calls    int
 	Failures int
-	Timeouts int           // of the failures, the calls that took too long
-	Failed   bool          // the last call has failed
-	Took     time.Duration // of the last call
+	Timeouts int           // failures that were timeouts
+	Failed   bool          // the last call failed
+	Took     time.Duration // duration of the last call
 }
 
 type tallies struct {
@@ -38,7 +38,7 @@ func (t *tallies) add(script string, took time.Duration, err error) {
 	t.byScript[script] = n
 }
 
-// Tallies returns the tallies of the configured scripts. It does not block.
+// Tallies returns the statistics of the configured scripts. It does not block.
 func (r *Runner) Tallies() []Tally {
 	r.tallies.mu.Lock()
 	defer r.tallies.mu.Unlock()

@@ -1,11 +1,12 @@
-// Package program runs the operator's programs: the scripts of the checks and the hooks.
+// Package program runs the operator's programs: check scripts and hooks.
 //
-// It promises that a program starts with exactly the given user, groups and environment, and
-// without vipd's protection from the out-of-memory killer. If vipd runs as root, a program of
-// another user has none of vipd's capabilities. A program with the same user as vipd has the
-// capabilities too.
+// A program starts with exactly the given user, groups and environment, and
+// without vipd's protection from the OOM killer. If vipd runs as root, a
+// program run as another user has none of vipd's capabilities. A program run as
+// vipd's own user inherits them.
 //
-// When the time of a program is over, vipd kills the whole process group, and does not wait for a
-// process that hangs in the kernel. If vipd itself is killed, the kernel kills the program too
-// (PR_SET_PDEATHSIG, prctl(2)). That does not reach the processes that the program has started.
+// On timeout vipd kills the whole process group, and does not wait for a
+// process stuck in uninterruptible sleep. If vipd itself is killed, the kernel
+// kills the program too (PR_SET_PDEATHSIG, prctl(2)), but not the program's
+// children.
 package program

@@ -18,7 +18,7 @@ const notFound = 127
 // program could not be started, or how the program has exited.
 func Explain(argv []string, err error) error {
 	line := strings.Join(argv, " ")
-	named := fmt.Errorf("%w (%s)", err, line) // the reason first: the reader may see only the beginning
+	named := fmt.Errorf("%w (%s)", err, line) // reason first, in case the message is truncated
 	exit, isExit := errors.AsType[*exec.ExitError](err)
 	if isExit && exit.ExitCode() == notFound || errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
 		if why := Runnable(argv[0]); why != nil {
@@ -26,7 +26,7 @@ func Explain(argv []string, err error) error {
 		}
 	}
 	switch {
-	case isExit: // not "run it by hand": that could start the service on a second host
+	case isExit: // do not suggest running it manually: that could start the service on a second host
 		return hint.Add(named, "what it printed is in the log of that host: journalctl -u vipd")
 	case errors.Is(err, syscall.EPERM):
 		return hint.Add(named, "to run a script as another user takes root, CAP_SETUID and CAP_SETGID")

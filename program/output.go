@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// patience is how long [Output] waits for a program.
+// patience is the timeout of [Output].
 const patience = 30 * time.Second
 
-// Output runs a program and returns what it prints, on standard error too. It kills the program after
-// 30 s, or when ctx ends. The error has what the program has printed.
+// Output runs a program and returns its combined standard output and standard
+// error. It kills the program after 30 s or when ctx is done. On failure the
+// error includes the output.
 func Output(ctx context.Context, argv ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Process is a program that was started, or a function in place of a program.
+// Process is a started program, or a function that stands in for one.
 type Process struct {
 	kill   func()        // kills the whole process group
-	exited chan struct{} // closed when the process is gone; err may be read only then
+	exited chan struct{} // closed on exit; read err only after that
 	err    error         // how the process exited
 }
 
-// Call runs f as if f was a program. To kill the process means to end the context of f; f must
-// return soon after that.
+// Call runs f as if it were a program. Killing the Process cancels f's context,
+// and f must then return promptly.
 func Call(f func(ctx context.Context) error) *Process {
 	ctx, kill := context.WithCancel(context.Background())
 	p := &Process{kill: kill, exited: make(chan struct{})}
@@ -26,12 +26,12 @@ func Call(f func(ctx context.Context) error) *Process {
 	return p
 }
 
-// Wait blocks until the process has exited, and returns nil if the exit status was 0. If ctx ends
-// before that, Wait kills the process group and returns the cause of ctx.
+// Wait blocks until the process exits, and returns nil for exit status 0. If
+// ctx is done first, Wait kills the process group and returns the cause of ctx.
 //
-// Wait waits for a killed process no longer than grace. Only a process that hangs inside the kernel
-// (a dead NFS server, say) takes longer, and such a process will not run another instruction of its
-// own.
+// Wait waits at most grace for a killed process. Only a process stuck in the
+// kernel (on a dead NFS server, say) takes longer, and it will never run user
+// code again.
 func (p *Process) Wait(ctx context.Context, grace time.Duration) error {
 	select {
 	case <-p.exited:

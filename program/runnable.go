@@ -15,9 +15,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Runnable returns what would keep a program from being started (execve(2)), as far as that is
-// visible without a start: the file, its mode, its file system, and the interpreter on its first
-// line. It blocks as long as the disk does. The error has a hint.
+// Runnable checks, without starting it, that execve(2) would accept a program:
+// the file, its mode, its file system and its #! interpreter. It may block on
+// disk I/O. The error has a hint.
 func Runnable(program string) error {
 	info, err := os.Stat(program)
 	switch {
@@ -44,8 +44,8 @@ func missingHint(program string) string {
 	return "put the script there, or mend the path"
 }
 
-// interpreted checks that the interpreter on the first line of a script exists. It accepts a
-// program that it can't read: the program may still run.
+// interpreted checks that a script's #! interpreter exists. It accepts an
+// unreadable program, which may still be executable.
 func interpreted(program string) error {
 	line := firstLine(program)
 	command, script := strings.CutPrefix(line, "#!")

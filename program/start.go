@@ -15,8 +15,8 @@ import (
 // process that the program started may still hold the pipe.
 const OutputGrace = 100 * time.Millisecond
 
-// searchPath is PATH for programs: systemd's default (systemd.exec(5)), so that a script behaves
-// alike however vipd was started.
+// searchPath is the PATH of programs. It is systemd's default
+// (systemd.exec(5)), so that scripts behave the same however vipd was started.
 const searchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 // Command says which program to start, and as which user.
@@ -29,12 +29,13 @@ type Command struct {
 	User User
 }
 
-// Start starts a program as the leader of a new process group, with standard output and standard
-// error going to out. Start gives a file without a #! line to /bin/sh, as execvp(3) and keepalived
-// do.
+// Start starts a program as the leader of a new process group, with standard
+// output and standard error going to out. A file without a #! line is run by
+// /bin/sh, as execvp(3) and keepalived do.
 //
-// Processes that the program leaves running are not killed. If out is an [*os.File], such a process
-// keeps its output. Otherwise the process loses its output OutputGrace after the program's exit.
+// Processes that the program leaves running are not killed. If out is an
+// [*os.File], they can keep writing to it. Otherwise their output is closed
+// OutputGrace after the program exits.
 func Start(c Command, out io.Writer) (*Process, error) {
 	if err := c.User.usable(); err != nil {
 		return nil, err
@@ -63,8 +64,8 @@ func (c Command) start(out io.Writer) (*Process, error) {
 	}
 	started := make(chan error)
 	go func() {
-		// The kernel sends the signal when the thread that started the child ends (prctl(2)). So
-		// this thread stays until the child is gone.
+		// The kernel sends Pdeathsig when the thread that started the child exits
+		// (prctl(2)), so keep this thread until the child has exited.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		err := cmd.Start()
@@ -84,10 +85,10 @@ func (c Command) start(out io.Writer) (*Process, error) {
 	return p, nil
 }
 
-// ordinaryOOM sets the program's score for the out-of-memory killer to the default (proc(5),
-// oom_score_adj). Otherwise a service that a script starts would inherit vipd's score, which vipd's
-// unit sets so that the kernel kills nearly everything else first. If the kernel refuses the
-// change, the program runs all the same.
+// ordinaryOOM resets the program's oom_score_adj to the default (proc(5)).
+// Otherwise a service started by a script would inherit the value from vipd's
+// unit, which makes the kernel kill nearly everything else first. Failure is
+// ignored.
 func ordinaryOOM(pid int) {
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("0"), 0)
 }

@@ -9,14 +9,14 @@ import (
 type User struct {
 	// Name is the name of the account.
 	Name string
-	// Credential has the ids of the account, with all its groups. If Name is set and Credential is
-	// nil, no program starts.
+	// Credential holds the account's UID, GID and supplementary groups. If Name
+	// is set and Credential is nil, [Start] fails.
 	Credential *syscall.Credential
 	// Home is HOME for the program; empty means /root.
 	Home string
 }
 
-// usable refuses a name without a Credential: the script would run as root.
+// usable rejects a name without a Credential: the script would run as root.
 func (u User) usable() error {
 	if u.Name != "" && u.Credential == nil {
 		return fmt.Errorf("it is not known who the user %s is", u.Name)
