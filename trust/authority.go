@@ -17,32 +17,32 @@ import (
 	"time"
 )
 
-// Validity of certificates, counted from the moment of signing. Roots and the certificates of
-// members are valid since 1970, so that hosts trust each other even with a wrong clock after a loss
-// of power.
+// Certificate lifetimes, counted from the time of signing. Root and member
+// certificates have NotBefore set to 1970, so that hosts trust each other even
+// if a power loss has reset a clock.
 const (
 	rootLifetime = 10 * 365 * 24 * time.Hour
-	nodeLifetime = 365 * 24 * time.Hour // of the certificate of a member
-	joinLifetime = 48 * time.Hour       // of the certificate of a joining host
+	nodeLifetime = 365 * 24 * time.Hour // member certificates
+	joinLifetime = 48 * time.Hour       // join certificates
 
-	// backdating is how far the clock of a joining host may be behind the clock of the leader. If
-	// the clock is further behind, the certificate is not valid yet for the joining host.
+	// backdating is how far a joining host's clock may lag behind the leader's.
+	// With more skew, the host sees its certificate as not yet valid.
 	backdating = 24 * time.Hour
 )
 
-// Authority is the certification authority of a cluster. During a replacement it has two roots, the
-// old and the new root. The new root signs certificates. The old root has signed the new root, so
-// that a member that knows only the old root still trusts the others. The zero value is no
-// authority.
+// Authority is a cluster's certificate authority (CA). During a rotation it has
+// two roots, and the new one signs certificates. The old root cross-signs the
+// new one, so that a member that only knows the old root still trusts its
+// peers. The zero value means no CA.
 type Authority struct {
-	key   ed25519.PrivateKey // of the newest root
+	key   ed25519.PrivateKey // private key of the newest root
 	roots []*x509.Certificate
-	cross *x509.Certificate // the newest root, signed by the old root; nil without an old root
+	cross *x509.Certificate // the newest root, cross-signed by the old one; nil outside a rotation
 
-	generation int // the number of changes; a lower generation never replaces a higher one
+	generation int // incremented by each change; a lower generation never replaces a higher one
 }
 
-// NewAuthority makes an authority with one root.
+// NewAuthority creates a CA with a single root.
 func NewAuthority(cluster string, now time.Time) (Authority, error) {
 	key, root, err := newRoot(cluster, now)
 	if err != nil {
@@ -51,8 +51,8 @@ func NewAuthority(cluster string, now time.Time) (Authority, error) {
 	return Authority{key: key, roots: []*x509.Certificate{root}}, nil
 }
 
-// Next returns an authority with a new root beside the root of a. It fails if a has two roots or
-// none.
+// Next starts a rotation: it returns a with a new root added. It fails unless a
+// has exactly one root.
 func (a Authority) Next(cluster string, now time.Time) (Authority, error) {
 	if len(a.roots) != 1 {
 		return a, errors.New("there is no certification authority, or it is being replaced already")
@@ -70,8 +70,9 @@ func (a Authority) Next(cluster string, now time.Time) (Authority, error) {
 	return Authority{key: key, roots: []*x509.Certificate{a.newest(), root}, cross: signed, generation: a.generation + 1}, nil
 }
 
-// Retired returns a without the old root. The old root may go as soon as all members have
-// credentials of the newest root, see [Credentials.Authority].
+// Retired completes a rotation: it returns a without the old root. That is safe
+// once every member has credentials from the newest root, see
+// [Credentials.Authority].
 func (a Authority) Retired() Authority {
 	if !a.Changing() {
 		return a
@@ -79,10 +80,10 @@ func (a Authority) Retired() Authority {
 	return Authority{key: a.key, roots: a.roots[len(a.roots)-1:], generation: a.generation + 1}
 }
 
-// Changing reports whether a has two roots.
+// Changing reports whether a rotation is in progress, that is, a has two roots.
 func (a Authority) Changing() bool { return len(a.roots) > 1 }
 
-// IsZero reports whether a is no authority.
+// IsZero reports whether a is the zero value.
 func (a Authority) IsZero() bool { return len(a.roots) == 0 }
 
 // Follows reports whether a is the next generation after before.
@@ -101,7 +102,7 @@ func (a Authority) Fingerprint() string {
 	return fingerprint(a.newest())
 }
 
-// Ends is the instant until which the newest root is valid; the zero time if a has no root.
+// Ends returns when the newest root expires, or the zero time if a has no root.
 func (a Authority) Ends() time.Time {
 	if a.IsZero() {
 		return time.Time{}
@@ -109,11 +110,11 @@ func (a Authority) Ends() time.Time {
 	return a.newest().NotAfter
 }
 
-// String names a without the private key.
+// String describes a without revealing the private key.
 func (a Authority) String() string { return "authority " + cmp.Or(a.Fingerprint(), "none") }
 
-// Secret returns 32 bytes that all members can derive, and nobody else (HKDF, RFC 5869). Each
-// purpose has its own secret. It is nil if a is no authority.
+// Secret derives a 32-byte key for purpose from the CA's private key (HKDF, RFC
+// 5869), so only members can compute it. It returns nil for the zero Authority.
 func (a Authority) Secret(purpose string) []byte {
 	if a.IsZero() {
 		return nil
@@ -127,19 +128,19 @@ func (a Authority) Secret(purpose string) []byte {
 
 func (a Authority) newest() *x509.Certificate { return a.roots[len(a.roots)-1] }
 
-// Certificate is the answer of an authority to a [Request]: the chain of certificates and the
-// trusted roots, in DER.
+// Certificate is the CA's response to a [Request]: the certificate chain and
+// the trusted roots, DER-encoded.
 type Certificate struct {
 	Chain      [][]byte `json:"chain"`
 	Roots      [][]byte `json:"roots"`
-	Generation int      `json:"generation"` // of the authority
+	Generation int      `json:"generation"` // CA generation
 }
 
-// Certify returns a certificate for a host that is about to become a member. public is the host's
-// public key in PKIX form. The certificate is only for joining, see [Peer], and is valid for two
-// days from now. When the host has become a member, it knows the authority and replaces the
-// certificate by itself, see [Credentials.Renewed]. If the host does not become a member, the
-// certificate expires. The names of cluster and member have 1–63 letters, digits and hyphens.
+// Certify issues a join certificate for a host's public key, given in PKIX
+// form. The certificate is valid for two days and only permits joining, see
+// [Peer]. Once the host is a member it has the CA and issues itself a member
+// certificate, see [Credentials.Renewed]; otherwise the certificate just
+// expires. cluster and id must consist of 1–63 letters, digits and hyphens.
 func (a Authority) Certify(cluster, id string, public []byte, now time.Time) (Certificate, error) {
 	return a.sign(cluster, id, public, now.Add(-backdating), now.Add(joinLifetime))
 }
@@ -169,7 +170,7 @@ func (a Authority) sign(cluster, id string, public []byte, from, until time.Time
 	return c, nil
 }
 
-// stored is an Authority in the form of the replicated state.
+// stored is the encoding of an Authority in the replicated state.
 type stored struct {
 	Key   []byte   `json:"key"` // PKCS #8
 	Roots [][]byte `json:"roots"`
@@ -228,7 +229,7 @@ func (s stored) authority() (a Authority, err error) {
 	return a, a.check()
 }
 
-// check returns what is wrong with an authority that was read, nil if a is valid.
+// check validates a decoded authority.
 func (a Authority) check() error {
 	if len(a.roots) == 0 || len(a.roots) > 2 {
 		return fmt.Errorf("%d roots", len(a.roots))
@@ -253,7 +254,7 @@ func newRoot(cluster string, now time.Time) (ed25519.PrivateKey, *x509.Certifica
 	if err != nil {
 		return nil, nil, err
 	}
-	name := fmt.Sprintf("vipd %s CA %s", cluster, hex.EncodeToString(public[:4])) // the key tells the roots apart
+	name := fmt.Sprintf("vipd %s CA %s", cluster, hex.EncodeToString(public[:4])) // the key prefix makes the subject unique
 	root, err := sign(rootTemplate(name, time.Unix(0, 0), now.Add(rootLifetime)), nil, public, key)
 	return key, root, err
 }
@@ -276,8 +277,8 @@ func nodeTemplate(cluster, id string, from, until time.Time) *x509.Certificate {
 	}
 }
 
-// sign returns a signed certificate made from template. Without a parent the certificate is
-// self-signed. Without a serial number in template, CreateCertificate chooses a random number.
+// sign creates a certificate from template, self-signed if parent is nil. If
+// template has no serial number, CreateCertificate picks a random one.
 func sign(template, parent *x509.Certificate, public any, key ed25519.PrivateKey) (*x509.Certificate, error) {
 	if parent == nil {
 		parent = template
@@ -301,11 +302,11 @@ func parseKey(der []byte) (ed25519.PrivateKey, error) {
 	return own, nil
 }
 
-// isToJoin reports whether [Authority.Certify] has made a certificate. The short validity is the
-// mark, so that hosts of all versions recognise such certificates.
+// isToJoin reports whether c is a join certificate from [Authority.Certify]. It
+// goes by the short lifetime, which hosts of every version can recognise.
 func isToJoin(c *x509.Certificate) bool { return c.NotAfter.Sub(c.NotBefore) < nodeLifetime }
 
-// fits reports whether a certificate is for a key.
+// fits reports whether c certifies key's public key.
 func fits(key ed25519.PrivateKey, c *x509.Certificate) bool {
 	return key.Public().(ed25519.PublicKey).Equal(c.PublicKey)
 }

@@ -12,22 +12,23 @@ import (
 	"time"
 )
 
-// Credentials are what a host shows and trusts in a handshake: its private key, the chain of its
-// certificate, and the roots.
+// Credentials are a host's TLS identity and trust store: its private key,
+// certificate chain and trusted roots.
 type Credentials struct {
 	key     ed25519.PrivateKey
-	chain   []*x509.Certificate // the host's own certificate first
+	chain   []*x509.Certificate // leaf first
 	roots   []*x509.Certificate
 	cluster string
 	id      string
 
-	generation int // of the authority
+	generation int // CA generation
 }
 
-// Request is a new private key without a certificate yet.
+// Request is a certificate request: a new private key that has no certificate
+// yet.
 type Request struct{ key ed25519.PrivateKey }
 
-// NewRequest makes a private key.
+// NewRequest generates a private key.
 func NewRequest() (Request, error) {
 	_, key, err := ed25519.GenerateKey(rand.Reader)
 	return Request{key}, err
@@ -39,7 +40,7 @@ func (r Request) Public() ([]byte, error) { return x509.MarshalPKIXPublicKey(r.k
 // String does not show the key.
 func (r Request) String() string { return "request for a certificate" }
 
-// Credentials joins the key with the certificate for this key.
+// Credentials combines the key with the certificate issued for it.
 func (r Request) Credentials(c Certificate) (*Credentials, error) {
 	chain, err := parseAll(c.Chain)
 	if err != nil {
@@ -65,8 +66,8 @@ func (r Request) Credentials(c Certificate) (*Credentials, error) {
 	return &Credentials{r.key, chain, roots, cluster, id, c.Generation}, nil
 }
 
-// Issue makes a key and a member's certificate for that key, which a signs. The certificate is
-// valid until one year from now.
+// Issue generates a key and a member certificate signed by a. The certificate
+// expires in one year.
 func Issue(a Authority, cluster, id string, now time.Time) (*Credentials, error) {
 	request, err := NewRequest()
 	if err != nil {
@@ -83,10 +84,10 @@ func Issue(a Authority, cluster, id string, now time.Time) (*Credentials, error)
 	return request.Credentials(c)
 }
 
-// Renewed returns the credentials that should replace c, or nil if c is to stay. It makes new
-// credentials if the roots have changed, if a third of the certificate's year is over, or if the
-// certificate is only for joining. An authority older than c changes nothing: a host sees old
-// authorities while it reads its log.
+// Renewed returns replacement credentials, or nil if c is still good. It renews
+// when the roots have changed, when a third of the certificate's lifetime has
+// passed, or when c is a join certificate. It ignores a CA older than c's,
+// because a host sees old CAs while it replays its log.
 func (c *Credentials) Renewed(a Authority, now time.Time) (*Credentials, error) {
 	if a.IsZero() || a.generation < c.generation {
 		return nil, nil
@@ -112,19 +113,19 @@ func (c *Credentials) Cluster() string { return c.cluster }
 // ID is the id of the member in the certificate.
 func (c *Credentials) ID() string { return c.id }
 
-// Begins is the instant from which the certificate is valid.
+// Begins returns the certificate's NotBefore time.
 func (c *Credentials) Begins() time.Time { return c.chain[0].NotBefore }
 
-// Ends is the instant until which the certificate is valid.
+// Ends returns when the certificate expires.
 func (c *Credentials) Ends() time.Time { return c.chain[0].NotAfter }
 
-// Joins reports whether the certificate is only for joining. Such a certificate makes a host no
-// member.
+// Joins reports whether c has a join certificate, which does not confer
+// membership.
 func (c *Credentials) Joins() bool { return isToJoin(c.chain[0]) }
 
-// Authority is the fingerprint of the newest root, which has signed the certificate. A host must
-// store c before it reports this fingerprint: the old root is removed when all members have
-// reported.
+// Authority returns the fingerprint of the newest root, which signed the
+// certificate. A host must persist c before it reports this fingerprint,
+// because the old root is removed once all members have reported it.
 func (c *Credentials) Authority() string { return fingerprint(c.roots[len(c.roots)-1]) }
 
 // Roots are the fingerprints of the trusted roots, the newest last.
@@ -136,8 +137,9 @@ func (c *Credentials) Roots() []string {
 	return roots
 }
 
-// Vouchers are the fingerprints of the roots that the certificate rests on: the newest root and,
-// during a replacement, the old root, which has signed the newest root.
+// Vouchers returns the fingerprints of the roots that the certificate chains
+// to: the newest root and, during a rotation, the old root that cross-signed
+// it.
 func (c *Credentials) Vouchers() []string {
 	if len(c.chain) == 1 {
 		return []string{c.Authority()}
@@ -150,7 +152,7 @@ func (c *Credentials) Trusts(roots []string) bool {
 	return slices.ContainsFunc(c.roots, func(r *x509.Certificate) bool { return slices.Contains(roots, fingerprint(r)) })
 }
 
-// storedCredentials are Credentials in the form on the disk.
+// storedCredentials is the on-disk encoding of Credentials.
 type storedCredentials struct {
 	Key []byte `json:"key"` // PKCS #8
 	Certificate
@@ -182,8 +184,8 @@ func (c *Credentials) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// show returns the certificates that TLS sends. The roots are among them, so that a joining host
-// can compare the root with the fingerprint in its token.
+// show returns the chain to present in a TLS handshake. It includes the roots,
+// so that a joining host can check them against the fingerprint in its token.
 func (c *Credentials) show() *tls.Certificate {
 	return &tls.Certificate{Certificate: append(raw(c.chain), raw(c.roots)...), PrivateKey: c.key, Leaf: c.chain[0]}
 }

@@ -1,13 +1,14 @@
-// Package trust authenticates the hosts at both ends of a connection. It has the certification
-// authority of a cluster, the certificates of the members, the tokens with which new hosts join,
-// and the handshake at the start of each connection (TLS 1.3, RFC 8446; ALPN, RFC 7301, tells the
-// protocols apart).
+// Package trust authenticates both ends of a peer connection. It implements the
+// cluster's certificate authority (CA), member certificates, join tokens and
+// the handshake (TLS 1.3, RFC 8446, with ALPN, RFC 7301, to select the
+// protocol).
 //
-// The package tells the identity of a host. Package election knows whether that host is a member
-// now, and which tokens are valid. Package election also stores what this package makes: the
-// [Authority] in the replicated state, the [Credentials] of a member beside the member's identity.
+// The package only establishes identity. Package election decides whether a
+// host is currently a member and which tokens are valid. It also persists what
+// this package creates: the [Authority] in the replicated state, and a member's
+// [Credentials] next to its identity. Package trusttest provides a [Wire]
+// without cryptography for tests and simulations.
 //
-// Package trusttest has a [Wire] without cryptography, for tests and simulations.
-//
-// All functions may be called from any goroutine. Only the handshakes of a [Wire] block.
+// All functions are safe for concurrent use. Only the handshakes of a [Wire]
+// block.
 package trust

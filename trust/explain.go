@@ -12,7 +12,8 @@ import (
 	"syscall"
 )
 
-// Error says why two hosts do not trust each other, and what the operator can do.
+// Error is an authentication failure between two hosts, with a hint for the
+// operator.
 type Error struct{ message, hint string }
 
 // Error says what is wrong.
@@ -21,19 +22,20 @@ func (e *Error) Error() string { return e.message }
 // Hint says what the operator can do.
 func (e *Error) Hint() string { return e.hint }
 
-// ErrGone says that a caller closed the connection before the handshake was over, as port scans and
-// health probes do.
+// ErrGone means that a client disconnected during the handshake, as port
+// scanners and health probes do.
 var ErrGone = errors.New("the caller went away")
 
-// ErrNotOfCluster says that the called host shows a certificate that rests on no root trusted here.
+// ErrNotOfCluster means that the server's certificate does not chain to a
+// trusted root.
 var ErrNotOfCluster = &Error{"the host that answers is not of this cluster", "look who has that address; if this host was removed from the cluster, `vipd leave` makes it forget that, and then it may join again, with a token"}
 
-// ErrLostData says that the host at the address of another member belongs to no cluster. If that
-// member lives there, its disk was emptied or replaced.
+// ErrLostData means that the host at a member's address belongs to no cluster.
+// If it is that member, its disk was wiped or replaced.
 var ErrLostData = &Error{"the host that answers belongs to no cluster", "if a member lives there, it has lost its data, and joins again: `vipd token create` on a member prints what to type there"}
 
-// ErrTakenForMember says that a member has called this host as a member, but this host belongs to
-// no cluster.
+// ErrTakenForMember means that a peer connected to this host as if it were a
+// member, but this host belongs to no cluster.
 var ErrTakenForMember = &Error{"the caller takes this host for a member of its cluster, and this host belongs to none", "if it has lost its data, it joins again: `vipd token create` on a member prints what to type here"}
 
 // Alerts of RFC 8446, section 6.2.
@@ -47,11 +49,12 @@ const (
 
 const sameVersion = "install the same version of vipd on all hosts"
 
-// Explain returns an error of a connection in words for the operator of the host that dialled.
-// protocol is the protocol of the connection. The errors of Client are explained already. Explain
-// is also for the first read: with TLS 1.3 the handshake of the client ends before the server has
-// judged the client's certificate, so that a refusal arrives with the first read. Explain returns
-// unknown errors unchanged.
+// Explain translates a client-side error on a connection for protocol into a
+// message for the operator. Unknown errors are returned unchanged.
+//
+// Errors from Client are already translated. Call Explain on the first read
+// too: in TLS 1.3 the client's handshake completes before the server has
+// verified the client certificate, so a rejection only arrives with that read.
 func Explain(protocol string, err error) error {
 	if untrusted(err) {
 		return stranger(protocol)
@@ -65,7 +68,7 @@ func Explain(protocol string, err error) error {
 		return &Error{"what answers there does not speak TLS 1.3", "is it vipd, and of the same version as here?"}
 	case alerted(err, noApplicationProtocol) && protocol == Form:
 		return &Error{"the host that answers has no secret to form a cluster with", "give it the same cluster.secret_file as here"}
-	case alerted(err, noApplicationProtocol) && protocol == Join: // a cluster exists: it made the token
+	case alerted(err, noApplicationProtocol) && protocol == Join: // the token proves that a cluster exists
 		return &Error{"the host that answers belongs to no cluster", "name a host that is a member, as the one on which the token was made; if it is one, " + sameVersion}
 	case alerted(err, noApplicationProtocol) && strings.Contains(protocol, ofGroup):
 		return &Error{"the host that answers knows no groups of addresses", sameVersion}
@@ -79,7 +82,8 @@ func Explain(protocol string, err error) error {
 	return err
 }
 
-// stranger is the error for a host that answers but is not the host that the protocol expects.
+// stranger returns the error for a server whose certificate is not trusted for
+// protocol.
 func stranger(protocol string) error {
 	switch protocol {
 	case Join:
@@ -90,8 +94,8 @@ func stranger(protocol string) error {
 	return ErrNotOfCluster
 }
 
-// ExplainCaller returns an error of a handshake in words for the operator of the called host. It
-// returns [ErrGone] for a caller that closed the connection without a reason.
+// ExplainCaller translates a server-side handshake error into a message for the
+// operator. It returns [ErrGone] if the client disconnected without an alert.
 func ExplainCaller(err error) error {
 	if untrusted(err) {
 		return &Error{"the caller is not of this cluster", "a host that was set up anew must join again"}
@@ -114,7 +118,8 @@ func ExplainCaller(err error) error {
 	return err
 }
 
-// Unspoken is the error of a host that is called for protocols that this host does not speak.
+// Unspoken returns the server-side error for a client that offers only
+// unsupported ALPN protocols.
 func Unspoken(protocols []string) error {
 	if len(protocols) == 1 {
 		protocol, _ := Spoken(protocols[0])
@@ -133,8 +138,8 @@ func Unspoken(protocols []string) error {
 
 const clockHint = "compare `date -u` on the two hosts, and have the clocks set by NTP (`timedatectl`)"
 
-// untimely returns the error for a certificate that is not valid yet or not valid any more, nil if
-// err is another error.
+// untimely translates the error for an expired or not yet valid certificate. It
+// returns nil for any other error.
 func untimely(err error, whose string) error {
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	if !ok || invalid.Reason != x509.Expired {
@@ -146,16 +151,16 @@ func untimely(err error, whose string) error {
 	}
 }
 
-// untrusted reports whether err says that a certificate rests on no trusted root, or is for another
-// cluster.
+// untrusted reports whether err means that a certificate has no trusted root or
+// belongs to another cluster.
 func untrusted(err error) bool {
 	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
 	_, other := errors.AsType[x509.HostnameError](err)
 	return unknown || other
 }
 
-// alerted reports whether the other side has sent one of these alerts. It compares texts, since
-// crypto/tls does not export the type of the alert in the error.
+// alerted reports whether the peer sent one of these TLS alerts. It compares
+// strings because crypto/tls does not export the alert type that it wraps.
 func alerted(err error, alerts ...tls.AlertError) bool {
 	remote, ok := errors.AsType[*net.OpError](err)
 	return ok && remote.Op == "remote error" && slices.ContainsFunc(alerts, func(a tls.AlertError) bool { return remote.Err.Error() == a.Error() })

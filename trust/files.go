@@ -10,16 +10,17 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Files are the operator's files with which this host answers monitoring over TLS. They have nothing
-// to do with the certificates of the cluster. The zero value stands for no TLS.
+// Files names the operator-supplied TLS files for the monitoring endpoint. They
+// are unrelated to the cluster's CA. The zero value disables TLS.
 type Files struct {
-	Certificate string // of this host, in PEM form, with those between it and its root
-	Key         string // of the certificate, in PEM form
-	ClientCA    string // the roots of the clients that may ask, in PEM form; "" if every client may
+	Certificate string // PEM server certificate, followed by any intermediates
+	Key         string // PEM private key
+	ClientCA    string // PEM roots for client certificates; "" admits every client
 }
 
-// Server returns the configuration of a server, nil without TLS. The server reads the files for each
-// connection, so a renewed certificate counts at once.
+// Server returns the server configuration, or nil if TLS is disabled. The files
+// are read for each connection, so a renewed certificate takes effect
+// immediately.
 func (f Files) Server() *tls.Config {
 	if f == (Files{}) {
 		return nil
@@ -27,7 +28,7 @@ func (f Files) Server() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return f.read() }}
 }
 
-// Check reads the files, and returns why a server could not use them.
+// Check returns an error if the files cannot be loaded.
 func (f Files) Check() error {
 	if f == (Files{}) {
 		return nil

@@ -8,15 +8,16 @@ import (
 	"strings"
 )
 
-// serverName is the DNS name in all certificates of a cluster. TLS compares this name.
+// serverName returns the DNS name that all certificates of a cluster share and
+// that TLS verifies.
 func serverName(cluster string) string { return cluster + ".vipd" }
 
-// memberName is the URI in the certificate of one member.
+// memberName returns the URI SAN that identifies a member.
 func memberName(cluster, id string) *url.URL {
 	return &url.URL{Scheme: "vipd", Host: cluster, Path: "/" + id}
 }
 
-// nameIn reads the cluster and the id of the member from a certificate.
+// nameIn extracts the cluster and the member ID from a certificate.
 func nameIn(c *x509.Certificate) (cluster, id string, err error) {
 	if len(c.URIs) == 1 && len(c.URIs[0].Path) > 1 {
 		cluster, id = c.URIs[0].Host, c.URIs[0].Path[1:]
@@ -27,7 +28,7 @@ func nameIn(c *x509.Certificate) (cluster, id string, err error) {
 	return cluster, id, nil
 }
 
-// isName reports whether s has only characters without a special meaning in URIs and host names.
+// isName reports whether s is safe to use in URIs and host names.
 func isName(s string) bool {
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-"
 	return s != "" && len(s) <= 63 && strings.Trim(s, allowed) == ""

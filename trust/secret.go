@@ -10,16 +10,17 @@ import (
 	"time"
 )
 
-// formation is the name of the cluster in certificates that are derived from a secret.
+// formation is the cluster name in certificates derived from the bootstrap
+// secret.
 const formation = "formation"
 
-// MinSecret is the least length of a secret in bytes. Any host on the network can get a public key
-// that is derived from the secret, and can then test guesses offline.
+// MinSecret is the minimum length of a secret in bytes. Any host on the network
+// can obtain a public key derived from the secret and brute-force it offline.
 const MinSecret = 32
 
-// FromSecret returns credentials that are derived from a secret. Hosts with such credentials trust
-// each other if they know the same secret. The time does not matter: new hosts may have no correct
-// clock yet.
+// FromSecret derives credentials from a shared secret. Hosts that use the same
+// secret trust each other regardless of their clocks, which may not be set yet
+// on new hosts.
 func FromSecret(secret []byte, id string) (*Credentials, error) {
 	if len(secret) < MinSecret {
 		return nil, &Error{fmt.Sprintf("the secret has %d bytes, and needs %d", len(secret), MinSecret), "make one with `openssl rand -base64 48`, the same for all hosts"}
@@ -30,7 +31,7 @@ func FromSecret(secret []byte, id string) (*Credentials, error) {
 	}
 	key := ed25519.NewKeyFromSeed(seed)
 	template := rootTemplate("vipd formation", anyTime().Add(-backdating), anyTime().Add(nodeLifetime))
-	template.SerialNumber = big.NewInt(1) // all hosts with the same secret make the same root
+	template.SerialNumber = big.NewInt(1) // fixed, so that the same secret yields the same root
 	root, err := sign(template, nil, key.Public(), key)
 	if err != nil {
 		return nil, err
@@ -38,5 +39,5 @@ func FromSecret(secret []byte, id string) (*Credentials, error) {
 	return Issue(Authority{key: key, roots: []*x509.Certificate{root}}, formation, id, anyTime())
 }
 
-// anyTime replaces the clock in handshakes that rest on a secret.
+// anyTime is the fixed clock for handshakes based on the shared secret.
 func anyTime() time.Time { return time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) }

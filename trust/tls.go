@@ -18,8 +18,8 @@ type TLS struct {
 
 var _ Wire = TLS{}
 
-// Client does the handshake of the host that dialled. It shows the certificate for the protocol,
-// except with Join, which needs no certificate of the caller.
+// Client performs the client handshake. It presents the certificate for
+// protocol, except for Join, which needs no client certificate.
 func (w TLS) Client(ctx context.Context, conn net.Conn, protocol string, keys Keys) (net.Conn, Peer, error) {
 	c, err := w.calling(protocol, keys)
 	if err != nil {
@@ -35,8 +35,8 @@ func (w TLS) Client(ctx context.Context, conn net.Conn, protocol string, keys Ke
 	return begun(secure, keys.Root)
 }
 
-// Server does the handshake of the called host. It shows the certificate for the protocol that the
-// caller wants.
+// Server performs the server handshake. It presents the certificate for the
+// protocol that the client requests.
 func (w TLS) Server(ctx context.Context, conn net.Conn, keys Keys) (net.Conn, Peer, error) {
 	var unspoken error
 	c := w.config()
@@ -57,12 +57,12 @@ func (w TLS) Server(ctx context.Context, conn net.Conn, keys Keys) (net.Conn, Pe
 
 func failed(err error) error { return fmt.Errorf("the handshake failed: %w", err) }
 
-// calling returns the configuration of a client.
+// calling returns the client configuration.
 func (w TLS) calling(protocol string, keys Keys) (*tls.Config, error) {
 	c, own := w.config(), keys.Shown(protocol)
 	c.NextProtos = []string{protocol}
 	if protocol == Join {
-		c.InsecureSkipVerify = true // only the fingerprint of the root is known: pinned compares
+		c.InsecureSkipVerify = true // only the root's fingerprint is known; verified by [pinned]
 		c.VerifyConnection = func(state tls.ConnectionState) error { return pinned(state, keys.Root, c.Time()) }
 		return c, nil
 	}
@@ -77,7 +77,8 @@ func (w TLS) calling(protocol string, keys Keys) (*tls.Config, error) {
 	return c, nil
 }
 
-// serving returns the configuration of a server for the one protocol that a caller wants.
+// serving returns the server configuration for the protocol that the client
+// requested.
 func (w TLS) serving(protocol string, own *Credentials) *tls.Config {
 	c := w.config()
 	c.NextProtos, c.Certificates = []string{protocol}, []tls.Certificate{*own.show()}
@@ -90,21 +91,23 @@ func (w TLS) serving(protocol string, own *Credentials) *tls.Config {
 	return c
 }
 
-// refusing returns a configuration that makes each handshake fail: it has no protocol in common
-// with any caller, and no certificate for callers that name no protocol.
+// refusing returns a configuration that fails every handshake: it shares no
+// protocol with any client, and has no certificate for clients that do not use
+// ALPN.
 func (w TLS) refusing() *tls.Config {
 	c := w.config()
 	c.NextProtos = []string{"none"}
 	return c
 }
 
-// config returns the common part of all configurations. Without session tickets the hosts show
-// their certificates on each connection.
+// config returns the base configuration. Session tickets are disabled so that
+// certificates are verified on every connection.
 func (w TLS) config() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, Time: func() time.Time { return w.Now().UTC() }}
 }
 
-// only returns the protocol of a list with one protocol, "" for other lists.
+// only returns the sole element of protocols, or "" if there is not exactly
+// one.
 func only(protocols []string) string {
 	if len(protocols) != 1 {
 		return ""
@@ -112,8 +115,9 @@ func only(protocols []string) string {
 	return protocols[0]
 }
 
-// pinned accepts only a chain that ends at the root with this fingerprint. During a replacement
-// that may be the old root: the chain then leads over the newest root, signed by the old root.
+// pinned verifies that the peer's chain leads to the root with the given
+// fingerprint. During a rotation that may be the old root, reached through the
+// cross-signed new one.
 func pinned(state tls.ConnectionState, root string, now time.Time) error {
 	roots, between := x509.NewCertPool(), x509.NewCertPool()
 	for _, c := range state.PeerCertificates {
@@ -127,8 +131,8 @@ func pinned(state tls.ConnectionState, root string, now time.Time) error {
 	return err
 }
 
-// begun returns a connection after the handshake, with the identity of the peer. pin is the
-// fingerprint of the root that a joining host trusts.
+// begun returns conn and the peer's identity after a completed handshake. pin
+// is the fingerprint of the root that a joining host trusts.
 func begun(conn *tls.Conn, pin string) (net.Conn, Peer, error) {
 	state := conn.ConnectionState()
 	var peer Peer

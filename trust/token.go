@@ -21,19 +21,19 @@ const (
 // Token is what a new host needs to join a cluster.
 type Token struct {
 	Authority string // the fingerprint of the cluster's root, which the joining host trusts
-	ID        string // the name of the token; not secret
+	ID        string // identifies the token; not secret
 	Secret    string `json:"-"` // binary
 }
 
-// NewToken makes a token for the cluster of an authority.
+// NewToken generates a join token for the cluster whose CA is a.
 func NewToken(a Authority) Token {
 	random := make([]byte, idSize+secretSize)
 	_, _ = rand.Read(random) // never fails, see crypto/rand
 	return Token{a.Fingerprint(), hex.EncodeToString(random[:idSize]), string(random[idSize:])}
 }
 
-// Hash is the hash of the secret that the cluster stores. The secret is random and long, so a fast
-// hash is enough.
+// Hash returns the hash of the secret, which is what the cluster stores. The
+// secret is long and random, so a fast hash is sufficient.
 func (t Token) Hash() []byte {
 	sum := sha256.Sum256([]byte(t.Secret))
 	return sum[:]
@@ -49,13 +49,13 @@ func (t Token) Text() string {
 	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(append(sum, id...), t.Secret...))
 }
 
-// String hides the secret, in case a token gets into a log by accident.
+// String omits the secret, in case a token is logged by accident.
 func (t Token) String() string { return "token " + t.ID }
 
 // GoString hides the secret as String does.
 func (t Token) GoString() string { return t.String() }
 
-// ParseToken reads the output of [Token.Text]. The error does not repeat the text.
+// ParseToken parses the output of [Token.Text]. Errors never include the text.
 func ParseToken(text string) (Token, error) {
 	body, ok := strings.CutPrefix(strings.TrimSpace(text), tokenPrefix)
 	if !ok {

@@ -6,20 +6,20 @@ import (
 	"strings"
 )
 
-// Protocols on the port for connections between hosts, by ALPN name.
+// ALPN names of the protocols on the peer port.
 const (
 	Raft    = "vipd-raft/1"    // consensus; between members
-	Beats   = "vipd-beats/1"   // heartbeats of all groups; between members
-	Members = "vipd-members/1" // questions and orders between members
-	Join    = "vipd-join/1"    // a host with a token asks a member for admission
-	Form    = "vipd-form/1"    // hosts with the same secret form a cluster
+	Beats   = "vipd-beats/1"   // batched heartbeats of all groups; between members
+	Members = "vipd-members/1" // queries and commands; between members
+	Join    = "vipd-join/1"    // a host with a token asks to join
+	Form    = "vipd-form/1"    // hosts with the same secret bootstrap a cluster
 )
 
-// ofGroup stands between the name of a protocol and the group of addresses.
+// ofGroup separates the protocol from the group in an ALPN name.
 const ofGroup = "#"
 
-// InGroup returns the ALPN name of Raft or Members for the connections of one group of addresses.
-// The cluster itself is the group "".
+// InGroup returns the ALPN name of Raft or Members for a group's connections.
+// The default group is "".
 func InGroup(protocol, group string) string {
 	if group == "" {
 		return protocol
@@ -27,24 +27,26 @@ func InGroup(protocol, group string) string {
 	return protocol + ofGroup + group
 }
 
-// Spoken returns the protocol and the group of an ALPN name. It is the inverse of [InGroup].
+// Spoken splits an ALPN name into protocol and group. It is the inverse of
+// [InGroup].
 func Spoken(name string) (protocol, group string) {
 	protocol, group, _ = strings.Cut(name, ofGroup)
 	return protocol, group
 }
 
-// IsRaft reports whether the calls of raft travel with a protocol, or only its heartbeats.
+// IsRaft reports whether protocol carries Raft RPCs or batched heartbeats.
 func IsRaft(protocol string) bool { return protocol == Raft || protocol == Beats }
 
-// Keys are what a host may show and trust in a handshake. Each field may be empty.
+// Keys holds what a host can present and trust in a handshake. All fields are
+// optional.
 type Keys struct {
-	Member *Credentials // of a member of a cluster
-	Secret *Credentials // of a host that knows the secret
+	Member *Credentials // member credentials
+	Secret *Credentials // credentials derived from the bootstrap secret
 	Root   string       // the fingerprint of the only root that a joining host trusts
 }
 
-// Shown returns what the called host shows for a protocol, given by its ALPN name; nil if the host
-// can't speak that protocol.
+// Shown returns the credentials to present for an ALPN name, or nil if this
+// host does not support that protocol.
 func (k Keys) Shown(name string) *Credentials {
 	switch protocol, group := Spoken(name); {
 	case protocol == Raft, protocol == Members, name == Beats, name == Join:
@@ -55,22 +57,23 @@ func (k Keys) Shown(name string) *Credentials {
 	return nil
 }
 
-// Peer is the host at the other end.
+// Peer identifies the remote end of a connection.
 type Peer struct {
 	Protocol string
-	Group    string   // of addresses, with Raft and Members; "" is the cluster itself
-	Cluster  string   // "" with Form, and with Join on the side of the member
-	ID       string   // of the member; "" if Cluster is ""
-	Roots    []string // fingerprints of the roots that vouch for the peer
-	Joins    bool     // the certificate is only for joining: the peer is no member
+	Group    string   // for Raft and Members; "" is the default group
+	Cluster  string   // "" for Form, and for Join on the server side
+	ID       string   // member ID; "" if Cluster is ""
+	Roots    []string // fingerprints of the roots that the peer's certificate chains to
+	Joins    bool     // the peer has a join certificate and is not a member
 }
 
-// Wire secures connections between hosts. Both methods block until the handshake is over or ctx
-// ends. After an error the caller closes the connection. The errors are for people; errors.Is finds
-// the error of ctx in them.
+// Wire secures peer connections. Both methods block until the handshake
+// completes or ctx is done. After an error the caller must close the
+// connection. Errors are worded for operators, and wrap the error of ctx where
+// it applies.
 //
-// If the server refuses a client, the client may get the error only from its first read, see
-// [Explain].
+// A client that the server rejects may only see the error on its first read,
+// see [Explain].
 type Wire interface {
 	// Client does the handshake on a dialled connection.
 	Client(ctx context.Context, conn net.Conn, protocol string, keys Keys) (net.Conn, Peer, error)

@@ -6,19 +6,20 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Ballot is the stable store of raft, with the term and the candidate of a vote as one value (Rule
-// "votes"). Raft writes the term first, then the candidate. After a crash between the two writes,
-// the candidate of the old term would have the vote of the new term.
+// Ballot wraps Raft's stable store so that a vote's term and candidate are
+// written atomically (Rule "votes"). Raft writes the term first and the
+// candidate second; after a crash between the two, the previous term's
+// candidate would appear to have the new term's vote. Ballot therefore buffers
+// the term until the candidate arrives.
 //
-// Only one goroutine at a time may write to a Ballot, as with raft's own stores. A method blocks as
-// long as the same method of the store below. The term of a vote is written together with the
-// candidate, not before.
+// As with Raft's own stores, writes must not be concurrent. Each method blocks
+// as long as the underlying store's does.
 type Ballot struct {
 	raft.StableStore
-	term uint64 // of a vote whose candidate raft has not written yet
+	term uint64 // buffered until Raft writes the candidate
 }
 
-// VoteKey is the key of the vote in the store below.
+// VoteKey is the key of the vote in the underlying store.
 const VoteKey = "vipd/vote"
 
 // The keys under which raft keeps the two halves of a vote (keyLastVoteTerm and keyLastVoteCand in
@@ -76,7 +77,7 @@ func (b *Ballot) Get(key []byte) ([]byte, error) {
 func (b *Ballot) vote() (v vote, err error) {
 	whole, err := b.StableStore.Get([]byte(VoteKey))
 	if err != nil {
-		return v, err // also raft's "not found", which raft recognises by its text
+		return v, err // includes "not found", which Raft recognises by its text
 	}
 	err = json.Unmarshal(whole, &v)
 	return v, err

@@ -8,16 +8,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Ranking decides which of several candidates should win.
+// Ranking determines which of several candidates should win an election.
 type Ranking struct {
-	Order    func() []raft.ServerID // the voters but for the lost leader, the best candidate first
-	Handicap func() time.Duration   // how much later than the others this member stands, if unwell
-	Grace    func() time.Duration   // how long the lost leader waits to regain its lease; 0: it does not wait
+	Order    func() []raft.ServerID // the voters except the failed leader, best candidate first
+	Handicap func() time.Duration   // extra delay before this member campaigns, if it is unhealthy
+	Grace    func() time.Duration   // how long the old leader waits to regain its lease; 0 if it does not
 }
 
-// campaign orders the candidates when the leader is lost. All followers notice the loss at almost
-// the same instant, and two candidates that stand at once split the votes. campaign decides only
-// when a pre-vote leaves; safety does not rest on it. Pre-votes: Raft dissertation §9.6.
+// campaign staggers the candidates after a leader failure. All followers detect
+// the failure at almost the same time, and simultaneous candidates would split
+// the vote. It only controls the timing of pre-votes (Raft dissertation §9.6);
+// safety does not depend on it.
 type campaign struct {
 	Ranking
 	self   raft.ServerID
@@ -27,33 +28,34 @@ type campaign struct {
 	lost   func() (Instant, raft.ServerID) // see [Protocol.Lost]
 
 	mu    Mutex
-	given raft.ServerID // the candidate to which this member last gave a pre-vote
-	at    Instant       // when
-	taken Instant       // when this member last used a pre-vote that a peer gave
-	asked Instant       // when a peer last asked for a pre-vote
-	met   Instant       // when a peer asked first, after a time without such calls
+	given raft.ServerID // the last candidate granted a pre-vote
+	at    Instant       // when it was granted
+	taken Instant       // when this member last accepted a peer's pre-vote
+	asked Instant       // time of the last incoming pre-vote request
+	met   Instant       // time of the first such request after a quiet period
 }
 
 func newCampaign(p *Protocol, r Ranking) *campaign {
 	return &campaign{Ranking: r, self: p.self, detect: p.detect, now: p.now, heard: p.LastHeard, lost: p.Lost}
 }
 
-// preVoteInterval is the pause before a refused pre-vote is repeated.
+// preVoteInterval is the delay before a rejected pre-vote is retried.
 func preVoteInterval(detect time.Duration) time.Duration {
 	return max(detect/100, 5*time.Millisecond)
 }
 
-// delay returns how long the first pre-vote of a campaign waits: the better this member ranks, the
-// shorter.
+// delay returns the wait before a campaign's first pre-vote. A better rank
+// means a shorter wait.
 func (c *campaign) delay() time.Duration {
 	rank := max(0, slices.Index(c.Order(), c.self))
 	return time.Duration(rank)*max(c.detect/50, preVoteInterval(c.detect)) + c.Handicap()
 }
 
-// early reports whether candidate must wait for a better candidate, which may not have noticed the
-// loss of the leader yet. If this member is the best candidate, the wait is short: this member is
-// about to notice. Otherwise this member can't know how the best candidate fares, and the wait is
-// the longest time by which two members may notice apart.
+// early reports whether candidate must wait for a better one that may not have
+// detected the leader failure yet. If this member is the best candidate, it is
+// about to detect the failure and the wait is short. Otherwise it cannot know
+// the best candidate's state, and waits for the maximum skew in detection
+// between two members.
 func (c *campaign) early(candidate raft.ServerID) bool {
 	order := c.Order()
 	if len(order) == 0 || order[0] == candidate || !slices.Contains(order, candidate) {
@@ -67,10 +69,11 @@ func (c *campaign) early(candidate raft.ServerID) bool {
 	return heard != 0 && c.now() < heard.Add(c.detect+grace)
 }
 
-// yields reports whether candidate must wait for the lost leader. After a loss of quorum the members
-// find each other again one after the other. The lost leader has kept addresses and service, and
-// should win: for T from the first call on, the others get no pre-vote. When the leader alone is
-// lost, the first call comes soon, and no candidate waits.
+// yields reports whether candidate must wait for the previous leader. After a
+// quorum loss the members reconnect one by one. The previous leader has kept
+// its VIPs and service and should win, so other candidates get no pre-vote for
+// T after the first request. If only the leader failed, the first request
+// arrives soon after and nobody waits.
 func (c *campaign) yields(candidate raft.ServerID) bool {
 	now, grace := c.now(), c.Grace()
 	since, lost := c.lost()
@@ -84,8 +87,9 @@ func (c *campaign) yields(candidate raft.ServerID) bool {
 	return candidate != lost && silence > 2*c.detect && silence < c.detect+grace && now.Sub(c.met) < c.detect
 }
 
-// give records that this member gives candidate a pre-vote; candidate should then ask for votes at
-// once. give returns false if this member, or a better candidate, may be about to ask for votes.
+// give records a pre-vote granted to candidate, which should then request votes
+// immediately. It returns false if this member or a better candidate may be
+// about to request votes.
 func (c *campaign) give(candidate raft.ServerID) bool {
 	if c.early(candidate) || c.yields(candidate) {
 		return false
@@ -99,16 +103,16 @@ func (c *campaign) give(candidate raft.ServerID) bool {
 	return true
 }
 
-// holds reports whether this member has just given a pre-vote. This member then delays its own
-// pre-votes, so that the candidate's call for votes can arrive.
+// holds reports whether this member has just granted a pre-vote. It then delays
+// its own pre-votes to let the candidate's RequestVote arrive.
 func (c *campaign) holds() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.fresh(c.at)
 }
 
-// take reports whether this member may use a pre-vote that a peer gave. If two members gave each
-// other a pre-vote, the worse candidate lets the better candidate go first.
+// take reports whether this member may use a pre-vote granted by a peer. If two
+// members granted each other one, the lower-ranked member yields.
 func (c *campaign) take() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -139,8 +143,8 @@ func sleep(d time.Duration, done <-chan struct{}) error {
 	}
 }
 
-// handlePreVote lets raft answer a candidate, unless the rules or the order of the candidates
-// forbid a pre-vote.
+// handlePreVote passes a pre-vote request to Raft, unless the lease rules or
+// the ranking forbid granting it.
 func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any, error) {
 	refused := &raft.RequestPreVoteResponse{RPCHeader: g.header(), Term: g.raft.Term()}
 	candidate, ok := g.eligible(c.RPCHeader, c.Term, false)
@@ -156,9 +160,9 @@ func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any
 	return response, err
 }
 
-// RequestPreVote waits for this member's turn. It repeats a refused request while this member
-// campaigns: a pre-vote changes no state, and the peer may not have noticed yet that the leader is
-// gone.
+// RequestPreVote waits for this member's turn and then sends the request. It
+// retries a rejection while the campaign lasts: a pre-vote changes no state,
+// and the peer may not have detected the leader failure yet.
 func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	p := g.protocol
 	start := p.now()
@@ -178,7 +182,7 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 		err := g.wire.RequestPreVote(id, target, args, resp)
 		err = answered(id, args.Term, resp.RPCHeader, resp.Term, err)
 		if err == nil && resp.Granted && !g.campaign.take() {
-			continue // meanwhile this member has let a better candidate go first
+			continue // this member has yielded to a better candidate in the meantime
 		}
 		if err == nil && (resp.Granted || resp.Term > args.Term) {
 			return nil

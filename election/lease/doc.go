@@ -1,12 +1,15 @@
-// Package lease turns what raft guarantees, "one leader per term, elected by votes of a majority",
-// into "at most one open gate at any instant". The package is the transport of raft: all calls pass
-// through a [Guard], and a [Protocol] decides which calls may pass. The deadline of a lease goes
-// straight to the [Gate]; no other part of the daemon is involved.
+// Package lease strengthens Raft's guarantee, "one leader per term, elected by
+// a majority", to "at most one open gate at any instant". It acts as Raft's
+// transport: every RPC passes through a [Guard], and a [Protocol] decides which
+// ones are allowed. The lease deadline is written directly to the [Gate],
+// without involving the rest of the daemon.
 //
-// To check that no two hosts ever hold, read protocol.go, then guard.go, then vip/program.go, which
-// the kernel runs for the gate. The rules have the names that docs/design.md gives them. The
-// other files decide who is elected, and how soon. The argument also needs that a vote survives a
-// restart (package datadir) and that members change one at a time (membership.step).
+// To verify that there are never two holders, read protocol.go, guard.go and
+// vip/program.go, the gate's eBPF program. The rules are named as in
+// docs/design.md, and T is the failure detection timeout (detect). The other
+// files decide who is elected and how quickly. The argument also requires that
+// votes survive a restart (package datadir) and that membership changes one
+// member at a time (membership.step).
 //
-// All methods may be called from any goroutine.
+// All methods are safe for concurrent use.
 package lease

@@ -14,17 +14,19 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// inTurn answers the calls of peers one after another. The next call gets its turn only after the
-// answer to the last call was judged. So no acknowledgement can overtake a vote, not even the
-// acknowledgement of a heartbeat (Rule "serial").
+// inTurn handles incoming RPCs serially: the next one starts only after the
+// previous response has been checked against the rules. No acknowledgement, not
+// even of a heartbeat, can therefore overtake a vote (Rule "serial").
 func (g *Guard) inTurn(call raft.RPC) (any, error) {
 	g.turn.Lock()
 	defer g.turn.Unlock()
 	return g.handle(call)
 }
 
-// confirms reports whether a heartbeat is answered in place of raft, in its turn (Rule "serial"). The answer binds
-// this member like any other (Rule "promise"). Raft, which wakes two goroutines for an answer, gives each third.
+// confirms tries to acknowledge a heartbeat without involving Raft, which wakes
+// two goroutines per response, and reports whether it did. Every third
+// heartbeat still goes to Raft. This fast path is serialized (Rule "serial")
+// and makes a promise (Rule "promise") like any other acknowledgement.
 func (g *Guard) confirms(c *raft.AppendEntriesRequest) bool {
 	g.turn.Lock()
 	defer g.turn.Unlock()
@@ -33,7 +35,7 @@ func (g *Guard) confirms(c *raft.AppendEntriesRequest) bool {
 		!g.raft.Campaigning(c.Term+1) && p.promise(c.Term, p.internID(c.ID)) == nil
 }
 
-// handle returns the answer to one call. Each kind of call on which a rule rests has its own
+// handle dispatches one RPC. Each RPC type that a rule depends on has its own
 // method.
 func (g *Guard) handle(call raft.RPC) (any, error) {
 	if err := inspect.Call(call.Command, g.raft.Term()); err != nil {
@@ -53,15 +55,15 @@ func (g *Guard) handle(call raft.RPC) (any, error) {
 	}
 }
 
-// handleAppend lets raft answer a leader, and binds this member to that leader before a Success
-// leaves (Rule "promise").
+// handleAppend passes AppendEntries to Raft, and records a promise to the
+// leader before a successful response is sent (Rule "promise").
 func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass pass) (any, error) {
 	leader := g.protocol.internID(c.ID)
 	if leader == "" {
 		return nil, errors.New("refused: a leader without an id")
 	}
 	if err := g.protocol.mayFollow(c.Term, leader); err != nil {
-		if now := g.raft.Term(); now > c.Term { // the answer shows the leader that its term is over
+		if now := g.raft.Term(); now > c.Term { // tell the stale leader about the newer term
 			return &raft.AppendEntriesResponse{RPCHeader: g.header(), Term: now}, nil
 		}
 		return nil, fmt.Errorf("refused: %w", err)
@@ -77,15 +79,16 @@ func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass p
 	return response, err
 }
 
-// handleVote asks the protocol before raft sees the request, and once more before a vote leaves
-// (Rule "votes").
+// handleVote consults the protocol twice: before Raft sees the request, and
+// before a granted vote is sent (Rule "votes").
 func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, error) {
 	candidate, ok := g.eligible(c.RPCHeader, c.Term, c.LeadershipTransfer)
 	if !ok {
 		return &raft.RequestVoteResponse{RPCHeader: g.header(), Term: g.raft.Term()}, nil
 	}
 	asked := *c
-	// This also leaves out raft's own, weaker rule: no vote while a leader is known.
+	// The mutant also disables Raft's own, weaker rule: no vote while a leader is
+	// known.
 	if leftOut(rulePromise) {
 		asked.LeadershipTransfer = true
 	}
@@ -100,13 +103,14 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 	return response, err
 }
 
-// eligible returns the member that asks for a vote, and whether the rules allow that vote (Rule
-// "votes"). This member's own configuration must list the candidate, with its address, and this
-// member. A member that is not listed is new or was removed.
+// eligible returns the candidate and whether the rules allow voting for it
+// (Rule "votes"). The local configuration must list both the candidate, with
+// its address, and this member; an unlisted member is new or was removed.
 //
-// This member may vote although its configuration lists it as a non-voter. A candidate asks only
-// voters, so the entry that makes this member a voter exists and has merely not arrived. Without
-// this vote, a cluster of one that was adding its second member could never elect again.
+// This member may vote even if its configuration lists it as a non-voter.
+// Candidates only ask voters, so the entry that promotes it exists and has just
+// not arrived. Without this vote, a single-member cluster that was adding its
+// second member could never elect a leader again.
 func (g *Guard) eligible(h raft.RPCHeader, term uint64, transfer bool) (candidate raft.ServerID, ok bool) {
 	candidate = raft.ServerID(h.ID)
 	members := g.raft.Configuration().Servers
@@ -118,7 +122,8 @@ func (g *Guard) eligible(h raft.RPCHeader, term uint64, transfer bool) (candidat
 	return candidate, known && g.protocol.mayVote(term, candidate, transfer) == nil
 }
 
-// handleTakeOver obeys a leader that has abdicated in the current term (Rule "take-over call").
+// handleTakeOver accepts TimeoutNow only from a leader that has abdicated in
+// the current term (Rule "take-over call").
 func (g *Guard) handleTakeOver(call raft.RPC, c *raft.TimeoutNowRequest) (any, error) {
 	if len(c.ID) <= inspect.StampSize {
 		return nil, errors.New("refused: take-over call without a term")
@@ -138,9 +143,9 @@ func (g *Guard) handleTakeOver(call raft.RPC, c *raft.TimeoutNowRequest) (any, e
 	return g.pass(call, &plain)
 }
 
-// TimeoutNow tells a peer to take over (Raft dissertation §3.10). The call leaves only after this
-// member has abdicated in its current term (Rule "abdication"), and carries that term (Rule
-// "take-over call").
+// TimeoutNow transfers leadership to a peer (Raft dissertation §3.10). The
+// request is sent only after this member has abdicated in its current term
+// (Rule "abdication"), and carries that term (Rule "take-over call").
 func (g *Guard) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	term := g.raft.Term()
 	if !g.protocol.HasAbdicated(term) {
@@ -151,14 +156,15 @@ func (g *Guard) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *ra
 	return g.wire.TimeoutNow(id, target, &stamped, resp)
 }
 
-// stamp puts a term in front of the sender's id in a take-over call: the term in which the sender
-// abdicated. Raft's own call carries no term, and members would obey it at any time.
+// stamp prefixes the sender's ID in a TimeoutNow request with the term in which
+// the sender abdicated. Raft's own request has no term, so members would obey a
+// stale one.
 func stamp(term uint64, id []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(nil, term), id...)
 }
 
-// append notes the send time before the call leaves, and counts a Success of the same term towards
-// the lease (Rule "send time").
+// append sends AppendEntries. It reads the clock before sending, and counts a
+// successful response in the same term towards the lease (Rule "send time").
 func (g *Guard) append(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) (resp raft.AppendEntriesResponse, err error) {
 	if err := g.protocol.speak(args.Term); err != nil {
 		return resp, err
@@ -171,7 +177,7 @@ func (g *Guard) append(id raft.ServerID, target raft.ServerAddress, args *raft.A
 	return resp, err
 }
 
-// judge counts the answer of a member to a call of this leader.
+// judge passes a peer's AppendEntries response to the protocol.
 func (g *Guard) judge(id raft.ServerID, h Heartbeat, a Answer) {
 	if leftOut(ruleSendTime) {
 		h.Sent = g.protocol.now()
@@ -184,8 +190,9 @@ func (g *Guard) judge(id raft.ServerID, h Heartbeat, a Answer) {
 	}
 }
 
-// Speak returns the heartbeat to a member that goes out with the next beat, false if none is due. now
-// counts as the send time, so the beat must leave after now was read (Rule "send time").
+// Speak returns the heartbeat for a member to include in the next batch, or
+// false if none is due. now is taken as the send time, so the batch must be
+// sent after now was read (Rule "send time").
 func (g *Guard) Speak(to raft.ServerID, now Instant) (Heartbeat, bool) {
 	if term := g.pacer.due(to, now); term != 0 {
 		return Heartbeat{Term: term, Sent: now}, true
@@ -193,9 +200,9 @@ func (g *Guard) Speak(to raft.ServerID, now Instant) (Heartbeat, bool) {
 	return Heartbeat{}, false
 }
 
-// Answered counts what a member has answered to a heartbeat that went out with a beat. h must be what
-// Speak has returned, and by the member that the connection has proven. err says that the member
-// gave no answer to this heartbeat.
+// Answered records a member's response to a batched heartbeat. h must come from
+// Speak, and by must be the connection's authenticated peer. A non-nil err
+// means that there was no response to this heartbeat.
 func (g *Guard) Answered(by raft.ServerID, h Heartbeat, a Answer, err error) {
 	if err = cmp.Or(err, inspect.Term(a.Term, h.Term)); err == nil {
 		g.judge(by, h, a)
@@ -203,8 +210,8 @@ func (g *Guard) Answered(by raft.ServerID, h Heartbeat, a Answer, err error) {
 	g.pacer.note(by, h, a, err)
 }
 
-// vote records the candidacy (Rule "serial") and then asks for a vote. vote asks once more if a
-// pooled connection has broken.
+// vote records the candidacy (Rule "serial") and then sends RequestVote. It
+// retries once if a pooled connection was broken.
 func (g *Guard) vote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest) (resp raft.RequestVoteResponse, err error) {
 	if err := g.protocol.stand(args.Term, args.LeadershipTransfer); err != nil {
 		return resp, fmt.Errorf("no candidacy: %w", err)
@@ -217,10 +224,10 @@ func (g *Guard) vote(id raft.ServerID, target raft.ServerAddress, args *raft.Req
 	return resp, answered(id, args.Term, resp.RPCHeader, resp.Term, err)
 }
 
-// answered returns an error if the answer comes from a member other than the member that was asked
-// (Rule "identity"). By now another member may live at the address, with a new disk and without
-// memory of the old member's promises and votes. own is the term of the call, and term the term of
-// the answer.
+// answered validates a response. It must come from the member that was asked
+// (Rule "identity"): the address may since have passed to another member, with
+// a new disk and no record of the old one's promises and votes. own is the
+// request's term, and term the response's.
 func answered(asked raft.ServerID, own uint64, by raft.RPCHeader, term uint64, err error) error {
 	if err == nil && raft.ServerID(by.ID) != asked {
 		return fmt.Errorf("member %s was asked, %q has answered", asked, by.ID)
@@ -228,6 +235,7 @@ func answered(asked raft.ServerID, own uint64, by raft.RPCHeader, term uint64, e
 	return cmp.Or(err, inspect.Term(term, own))
 }
 
-// SetHeartbeatHandler does nothing. Raft's shortcut for heartbeats would acknowledge beside raft's
-// main loop, out of order with votes (Rule "serial").
+// SetHeartbeatHandler does nothing. Raft's heartbeat fast path would
+// acknowledge outside its main loop, unordered with respect to votes (Rule
+// "serial").
 func (g *Guard) SetHeartbeatHandler(shortcut func(raft.RPC)) { bypass(g, shortcut) }

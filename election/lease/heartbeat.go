@@ -10,29 +10,31 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// Beat takes heartbeats along to other members, see package beat. So raft's own calls for that
-// cause neither a message nor a wake-up each.
+// Beat batches heartbeats to other members, see package beat, so that Raft's
+// heartbeats do not cost a message and a wakeup each.
 type Beat interface {
-	// Line returns the number of the connection on which the next beats reach the member at an address,
-	// with what [Guard.Speak] returns; 0 if they do not reach the member. Each connection has another
-	// number. When a connection ends, the guard is told, see [Guard.Lost]. Line does not block.
+	// Line returns the ID of the connection that will carry the results of
+	// [Guard.Speak] to the member, or 0 if batches do not reach it. IDs are never
+	// reused, and [Guard.Lost] is called when a connection ends. Line does not
+	// block.
 	Line(member raft.ServerID, at raft.ServerAddress) uint64
 }
 
-// Heartbeat is a call of a leader without entries, as a beat carries it.
+// Heartbeat is an empty AppendEntries request as carried in a batch.
 type Heartbeat struct {
 	Term uint64
-	Sent Instant // when the heartbeat left this member; not sent along
+	Sent Instant // local send time; not transmitted
 }
 
-// Answer is the answer to a Heartbeat.
+// Answer is the response to a Heartbeat.
 type Answer struct {
-	Term    uint64 // of the member that answers
+	Term    uint64 // the responder's term
 	Success bool
 }
 
-// Hear answers a heartbeat that came with a beat, as any call of raft. The connection has proven which
-// leader calls. Hear blocks until raft has answered, if raft has to. After an error raft may still read the call.
+// Hear handles a batched heartbeat like any other AppendEntries request. The
+// connection must have authenticated the leader. Hear blocks if Raft has to
+// respond. After an error, Raft may still be reading the request.
 func (g *Guard) Hear(call *raft.AppendEntriesRequest) (Answer, error) {
 	if g.confirms(call) {
 		return Answer{Term: call.Term, Success: true}, nil
@@ -44,7 +46,8 @@ func (g *Guard) Hear(call *raft.AppendEntriesRequest) (Answer, error) {
 	return Answer{}, cmp.Or(err, errClosed)
 }
 
-// isHeartbeat reports whether a call is one of those that raft makes only to show that it leads.
+// isHeartbeat reports whether c is a pure heartbeat, with no entries and no log
+// position.
 func isHeartbeat(c *raft.AppendEntriesRequest) bool {
 	return c.PrevLogEntry == 0 && c.LeaderCommitIndex == 0 && len(c.Entries) == 0
 }
@@ -57,16 +60,17 @@ func (p *Protocol) internID(id []byte) raft.ServerID {
 	return raft.ServerID(id)
 }
 
-// noteTook logs an acknowledgement that came late.
+// noteTook logs a slow acknowledgement.
 func (g *Guard) noteTook(by raft.ServerID, took time.Duration) {
 	if took > g.protocol.detect/2 {
 		event.LateAcknowledgement.Debug(g.log, zap.String("member", string(by)), zap.Duration("took", took))
 	}
 }
 
-// Late is called at each beat that finds a heartbeat to a member unanswered. The guard then makes
-// the call over another connection: TCP may wait for 200 ms before it sends a lost segment again.
+// Late is called on each tick while a heartbeat to member is unanswered. The
+// guard resends it on another connection, because TCP may take 200 ms to
+// retransmit a lost segment.
 func (g *Guard) Late(member raft.ServerID) { g.pacer.late(member, g.append) }
 
-// Lost is called when beats do not reach a member any more.
+// Lost is called when heartbeat batches no longer reach member.
 func (g *Guard) Lost(member raft.ServerID) { g.pacer.lost(member) }

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// hedge repeats calls that get no answer soon. TCP waits 200 ms or more before it sends a lost
-// segment again (TCP_RTO_MIN in Linux), and everything behind that segment on the connection waits
-// too. Raft waits for the answer to each heartbeat before it sends the next heartbeat, so two such
-// losses in a row would end a lease. The second attempt uses another connection: raft's transport
-// uses one connection for each call under way.
+// hedge sends a second copy of a slow request. TCP waits at least 200 ms before
+// it retransmits a lost segment (TCP_RTO_MIN in Linux), which blocks everything
+// behind it. Raft sends a heartbeat only after the previous one was answered,
+// so two such losses in a row would end a lease. The second attempt uses
+// another connection, because the transport uses one per in-flight RPC.
 //
-// An abandoned attempt goes on until its answer comes or its connection ends.
+// An abandoned attempt runs until its response arrives or its connection ends.
 type hedge struct {
-	after    time.Duration // how long the first attempt may take before the second begins
+	after    time.Duration // delay before the second attempt
 	attempts sync.WaitGroup
 }
 
@@ -27,11 +27,11 @@ type attempt[R any] struct {
 	err      error
 }
 
-// hedged returns what call returns, and calls it a second time if the first attempt takes long. The
-// first answer counts; if both attempts fail, the first error counts. The rules hold for each
-// attempt by itself, so call must include all that the rules ask for.
+// hedged runs call, and runs it again if the first attempt is slow. It returns
+// the first success, or the first error if both fail. The lease rules apply to
+// each attempt separately, so call must include all their checks.
 func hedged[R any](h *hedge, call func() (R, error)) (R, error) {
-	ended := make(chan attempt[R], 2) // an attempt never waits for a reader
+	ended := make(chan attempt[R], 2) // buffered, so that an abandoned attempt never blocks
 	try := func() {
 		response, err := call()
 		ended <- attempt[R]{response, err}

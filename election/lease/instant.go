@@ -12,19 +12,21 @@ func (i Instant) Add(d time.Duration) Instant { return i + Instant(d) }
 // Sub returns the time from j to i.
 func (i Instant) Sub(j Instant) time.Duration { return time.Duration(i - j) }
 
-// Fitness says how readily a member stands for election.
+// Fitness is a member's eligibility to become the holder.
 type Fitness int
 
-// The degrees of fitness.
+// Fitness levels, from worst to best.
 const (
-	// Unable: the member never holds, since its gate is not armed, or it is a witness or paused. It
-	// stands last, only to keep the log going.
+	// Unable means that the member cannot hold: its gate is not armed, or it is a
+	// witness or paused. It campaigns last, only to keep the log available.
 	Unable Fitness = iota
-	// Unwell: the member stands late, when no better member does. It begins no lease, but keeps a
-	// running lease until it has handed over.
+	// Unwell means that the member is unhealthy. It campaigns late, if no better
+	// member does. It acquires no lease, but keeps an existing one until it has
+	// handed over.
 	Unwell
-	// LastResort: the member is unwell, but no better member is there. It may begin a lease.
+	// LastResort means that the member is unhealthy but no better one is
+	// available. It may acquire a lease.
 	LastResort
-	// Ready: the member stands as soon as a leader is lost.
+	// Ready means that the member campaigns as soon as the leader fails.
 	Ready
 )

@@ -8,30 +8,30 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// LeaveOut names the rule that this build leaves out; the simulator must then find two holders.
-// LeaveOut is set once, before any member is opened.
+// LeaveOut names the rule that this mutant build disables; the simulator must
+// then find two holders. Set it once, before any member is opened.
 var LeaveOut string
 
 func leftOut(r rule) bool { return LeaveOut == string(r) }
 
-// Hesitate is called where a goroutine may be held up between a judgement and the action that
-// follows. Hesitate is set once, before any member is opened.
+// Hesitate is called where a goroutine could stall between a check and the
+// action that depends on it. Set it once, before any member is opened.
 var Hesitate = func() {}
 
 func hesitate() { Hesitate() }
 
-// shortcuts has the way past raft's main loop, by the guard that takes it.
+// shortcuts maps each guard to Raft's heartbeat fast path.
 var shortcuts sync.Map
 
-// bypass lets raft acknowledge heartbeats beside its main loop if the rule "serial" is left out.
+// bypass enables Raft's heartbeat fast path if the rule "serial" is disabled.
 func bypass(g *Guard, shortcut func(raft.RPC)) {
 	if leftOut(ruleSerial) {
 		shortcuts.Store(g, shortcut)
 	}
 }
 
-// answer answers a call in its turn, but heartbeats beside all other calls if the rule "serial" is left
-// out.
+// answer handles an RPC serially. If the rule "serial" is disabled, it handles
+// heartbeats concurrently.
 func answer(g *Guard, call raft.RPC) {
 	c, ok := call.Command.(*raft.AppendEntriesRequest)
 	if _, past := shortcuts.Load(g); ok && past && isHeartbeat(c) {
@@ -41,7 +41,7 @@ func answer(g *Guard, call raft.RPC) {
 	call.Respond(g.inTurn(call))
 }
 
-// hearing answers a heartbeat in its turn, unless the rule "serial" is left out.
+// hearing handles a heartbeat serially, unless the rule "serial" is disabled.
 func hearing(g *Guard, call raft.RPC) (any, error) {
 	shortcut, past := shortcuts.Load(g)
 	if !past {
@@ -54,7 +54,7 @@ func hearing(g *Guard, call raft.RPC) (any, error) {
 		select {
 		case a := <-answer:
 			return a.Response, a.Error
-		case <-g.done: // raft does not answer any more
+		case <-g.done: // Raft has stopped
 			return nil, errClosed
 		}
 	})

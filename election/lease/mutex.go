@@ -2,16 +2,16 @@ package lease
 
 import "sync"
 
-// Mutex is a sync.Mutex made of a channel, for simulations on virtual time (testing/synctest). A
-// simulation may stop a goroutine that holds a Mutex, in the middle of a rule or of a store to the
-// gate. Virtual time goes on while goroutines wait for a channel. It stands still while a goroutine
-// waits for a sync.Mutex.
+// Mutex is a channel-based mutex for simulations on virtual time
+// (testing/synctest). A simulation may pause a goroutine that holds it, in the
+// middle of a rule or a write to the gate. Virtual time advances while
+// goroutines wait on a channel, but not while one waits on a sync.Mutex.
 type Mutex struct {
 	made  sync.Once
 	token chan struct{}
 }
 
-// Lock blocks until the mutex is free, and takes the mutex.
+// Lock acquires the mutex.
 func (m *Mutex) Lock() {
 	m.made.Do(func() { m.token = make(chan struct{}, 1) })
 	m.token <- struct{}{}

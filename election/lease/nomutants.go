@@ -4,17 +4,17 @@ package lease
 
 import "github.com/hashicorp/raft"
 
-// leftOut returns false in every build that is meant for use, see mutants.go.
+// leftOut always returns false in production builds, see mutants.go.
 func leftOut(rule) bool { return false }
 
-// hesitate does nothing in every build that is meant for use.
+// hesitate is a no-op in production builds.
 func hesitate() {}
 
-// bypass does nothing in every build that is meant for use.
+// bypass is a no-op in production builds.
 func bypass(*Guard, func(raft.RPC)) {}
 
-// answer answers a call in its turn in every build that is meant for use.
+// answer always handles an RPC serially in production builds.
 func answer(g *Guard, call raft.RPC) { call.Respond(g.inTurn(call)) }
 
-// hearing answers a heartbeat in its turn in every build that is meant for use.
+// hearing always handles a heartbeat serially in production builds.
 func hearing(g *Guard, call raft.RPC) (any, error) { return g.inTurn(call) }

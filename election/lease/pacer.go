@@ -8,13 +8,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pacer saves CPU time on an idle leader. It holds raft's calls without entries back, and answers them from the
-// batched heartbeats, see [Beat]. It has no access to the [Protocol], so the answers that it makes up for raft
-// can't extend a lease: only [Guard.judge] counts an answer, and only one that came from the peer.
+// pacer saves CPU time on an idle leader. It holds back Raft's empty
+// AppendEntries requests and answers them from the batched heartbeats, see
+// [Beat]. It has no access to the [Protocol], so its synthetic responses cannot
+// extend a lease: only [Guard.judge] counts a response, and only a real one
+// from the peer.
 type pacer struct {
 	detect time.Duration
 	now    func() Instant
-	speak  func(term uint64) error // says why this member may not call peers as the leader of term
+	speak  func(term uint64) error // fails if this member must not send as the leader of term
 	raft   replica
 	beat   Beat
 	hedge  *hedge
@@ -26,25 +28,27 @@ type pacer struct {
 	again      chan struct{} // see callAgain
 }
 
-// appendCall makes a call over the wire.
+// appendCall sends AppendEntries over the network.
 type appendCall func(raft.ServerID, raft.ServerAddress, *raft.AppendEntriesRequest) (raft.AppendEntriesResponse, error)
 
-// peerHeartbeat is the heartbeat to one peer. It goes out with each beat for as long as raft asks for it.
-// Raft asks by a call, which returns what the beats have brought meanwhile.
+// peerHeartbeat is the heartbeat state for one peer. A heartbeat is included in
+// each batch as long as Raft keeps calling AppendEntries; each call returns
+// what the batches have learned in the meantime.
 type peerHeartbeat struct {
 	mu       sync.Mutex
 	target   raft.ServerAddress
-	request  raft.AppendEntriesRequest // the last call of raft; Term is 0 if raft wants no heartbeat
-	began    Instant                   // when raft made that call
-	returned Instant                   // when a call last told raft that the peer answers
-	answered Instant                   // when the last heartbeat left to which the peer has answered Success
-	outcome  chan outcome              // of the call of raft that waits; nil if none waits
+	request  raft.AppendEntriesRequest // Raft's last request; Term is 0 if Raft wants no heartbeats
+	began    Instant                   // when Raft made that request
+	returned Instant                   // when a success was last reported to Raft
+	answered Instant                   // send time of the last acknowledged heartbeat
+	outcome  chan outcome              // completes Raft's pending call; nil if there is none
 	acked    ackedPosition             // see repeat.go
 	ackedAt  Instant
-	resumed  chan struct{} // closed when there may be something new to tell; nil if no call waits for that
+	resumed  chan struct{} // closed when there may be news for the peer; nil if no call waits
 }
 
-// outcome is what a call of raft returns. If plain is set, the call has to go over the wire.
+// outcome is the result of Raft's pending call. If [outcome.plain] is set, the
+// request must be sent as a regular RPC instead.
 type outcome struct {
 	response raft.AppendEntriesResponse
 	err      error
@@ -55,7 +59,8 @@ type outcome struct {
 // 0.15 T, so raft sees every fourth.
 func (pc *pacer) ackReportInterval() time.Duration { return pc.detect * 55 / 100 }
 
-// awaitBatchedAck leaves a heartbeat of raft to the beats. It blocks until there is something to tell raft.
+// awaitBatchedAck delegates one of Raft's heartbeats to the batches. It blocks
+// until there is a result for Raft.
 func (pc *pacer) awaitBatchedAck(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) outcome {
 	now, done := pc.now(), make(chan outcome, 1)
 	kept, _ := pc.heartbeats.LoadOrStore(id, new(peerHeartbeat))
@@ -65,7 +70,7 @@ func (pc *pacer) awaitBatchedAck(id raft.ServerID, target raft.ServerAddress, ar
 		p.mu.Unlock()
 		return outcome{plain: true}
 	}
-	p.end(outcome{plain: true}) // the call of an earlier term
+	p.end(outcome{plain: true}) // complete an earlier term's pending call
 	p.target, p.request, p.began, p.outcome = target, *args, now, done
 	p.mu.Unlock()
 	if pc.beat.Line(id, target) == 0 {
@@ -73,7 +78,7 @@ func (pc *pacer) awaitBatchedAck(id raft.ServerID, target raft.ServerAddress, ar
 	} else {
 		select {
 		case pc.again <- struct{}{}:
-		default: // callAgain has not begun yet
+		default: // a wakeup of callAgain is already pending
 		}
 	}
 	select {
@@ -86,8 +91,9 @@ func (pc *pacer) awaitBatchedAck(id raft.ServerID, target raft.ServerAddress, ar
 	return outcome{err: errClosed}
 }
 
-// callAgain makes raft call again at once when a call that the beats answer has returned. By itself raft waits
-// for a random time before each call, and so wakes the process for each peer of each group at another instant.
+// callAgain makes Raft issue its next heartbeat as soon as a batched one
+// returns. Otherwise Raft sleeps for a random time before each, which wakes the
+// process separately for every peer of every group.
 func (pc *pacer) callAgain() {
 	for {
 		select {
@@ -99,7 +105,7 @@ func (pc *pacer) callAgain() {
 	}
 }
 
-// end ends the call of raft that waits, if any. The caller has p.mu.
+// end completes Raft's pending call, if any. The caller must hold p.mu.
 func (p *peerHeartbeat) end(o outcome) {
 	if p.outcome != nil {
 		p.outcome <- o
@@ -107,15 +113,17 @@ func (p *peerHeartbeat) end(o outcome) {
 	}
 }
 
-// invalidate makes raft call the peer itself: the peer may have missed something, or raft may not lead any
-// more. The caller has p.mu.
+// invalidate makes Raft contact the peer directly, because the peer may have
+// missed something or Raft may no longer be the leader. The caller must hold
+// p.mu.
 func (p *peerHeartbeat) invalidate() {
 	p.acked = ackedPosition{}
 	p.resume()
 	p.end(outcome{plain: true})
 }
 
-// succeed ends the call of raft that waits with Success. The caller has p.mu.
+// succeed completes Raft's pending call with Success. The caller must hold
+// p.mu.
 func (p *peerHeartbeat) succeed(now Instant) {
 	if p.outcome != nil {
 		p.returned = now
@@ -123,15 +131,16 @@ func (p *peerHeartbeat) succeed(now Instant) {
 	}
 }
 
-// report tells raft of the last answer of a peer, if raft has not heard of it. Raft counts from now on for how
-// long the peer is silent. The caller has p.mu.
+// report passes the peer's last acknowledgement to Raft, if it has not been
+// reported yet. Raft measures the time since the last contact from then. The
+// caller must hold p.mu.
 func (p *peerHeartbeat) report(now Instant) {
 	if p.answered > p.returned {
 		p.succeed(now)
 	}
 }
 
-// heartbeatOf returns the heartbeat to a peer; nil if there never was one.
+// heartbeatOf returns a peer's heartbeat state, or nil if it has none.
 func (pc *pacer) heartbeatOf(id raft.ServerID) *peerHeartbeat {
 	kept, _ := pc.heartbeats.Load(id)
 	p, _ := kept.(*peerHeartbeat)
@@ -142,7 +151,7 @@ func (pc *pacer) heartbeatOf(id raft.ServerID) *peerHeartbeat {
 func (pc *pacer) due(id raft.ServerID, now Instant) uint64 {
 	term := pc.wanted(id, now)
 	if term != 0 && pc.speak(term) != nil {
-		pc.lost(id) // raft gets the error when it makes the call itself
+		pc.lost(id) // Raft gets the error when it sends the request itself
 		return 0
 	}
 	return term
@@ -156,7 +165,7 @@ func (pc *pacer) wanted(id raft.ServerID, now Instant) uint64 {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	idle := p.outcome == nil && now.Sub(max(p.returned, p.began)) > 4*pc.detect // raft calls no more
+	idle := p.outcome == nil && now.Sub(max(p.returned, p.began)) > 4*pc.detect // Raft has stopped sending
 	if term := p.request.Term; term != 0 && !idle && pc.raft.Leading(term) {
 		return term
 	}
@@ -165,7 +174,8 @@ func (pc *pacer) wanted(id raft.ServerID, now Instant) uint64 {
 	return 0
 }
 
-// note tells raft of an answer, if raft has waited for long enough or must know.
+// note records a response. It reports a failure to Raft immediately, and a
+// success once per ackReportInterval.
 func (pc *pacer) note(id raft.ServerID, h Heartbeat, a Answer, err error) {
 	p := pc.heartbeatOf(id)
 	p.mu.Lock()
@@ -181,7 +191,7 @@ func (pc *pacer) note(id raft.ServerID, h Heartbeat, a Answer, err error) {
 	}
 }
 
-// late repeats an unanswered heartbeat with call, see [Guard.Late].
+// late resends an unanswered heartbeat using call, see [Guard.Late].
 func (pc *pacer) late(member raft.ServerID, call appendCall) {
 	p, now := pc.heartbeatOf(member), pc.now()
 	p.mu.Lock()
@@ -203,7 +213,7 @@ func (pc *pacer) late(member raft.ServerID, call appendCall) {
 	})
 }
 
-// lost makes raft call a member itself, see [Guard.Lost].
+// lost makes Raft contact member directly, see [Guard.Lost].
 func (pc *pacer) lost(member raft.ServerID) {
 	if p, now := pc.heartbeatOf(member), pc.now(); p != nil {
 		p.mu.Lock()

@@ -12,21 +12,21 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Gate lets packets for the floating addresses through until a deadline and drops these packets
-// from then on, whatever becomes of this process. The deadline is an absolute reading of
-// CLOCK_BOOTTIME in nanoseconds; zero closes the gate. SetDeadline must neither block nor fail, and
-// the deadline must be in force when SetDeadline returns.
+// Gate passes packets for the VIPs until a deadline and drops them afterwards,
+// whatever happens to this process. The deadline is an absolute CLOCK_BOOTTIME
+// value in nanoseconds; zero closes the gate. SetDeadline must neither block
+// nor fail, and the deadline must be in effect when it returns.
 type Gate interface {
 	SetDeadline(boottime int64)
 }
 
-// timing holds the three durations of the protocol, which must be the same on all members. Clocks
-// may drift apart by 10 %: even a lease of 0.75 T times 1.1/0.9 is shorter than a promise of
-// 0.95 T.
+// timing holds the protocol's three durations, which must be the same on all
+// members. They tolerate 10 % clock drift: a lease of 0.75 T, scaled by
+// 1.1/0.9, is still shorter than a promise of 0.95 T.
 type timing struct {
-	detect  time.Duration // T: the silence after which a holder counts as lost
-	promise time.Duration // G: how long an acknowledgement binds the member that gave it
-	lease   time.Duration // L: how long an acknowledged call entitles the leader that sent it
+	detect  time.Duration // T: time without contact after which a holder is considered failed
+	promise time.Duration // G: how long an acknowledgement binds its sender
+	lease   time.Duration // L: lease duration, from the send time of an acknowledged request
 }
 
 func timingFor(detect time.Duration) timing {
@@ -40,17 +40,19 @@ var (
 	errUnable     = errors.New("this member can't hold the addresses")
 )
 
-// ErrFault says that this member was about to break the protocol, because of a fault in vipd.
+// ErrFault means that a bug in vipd was about to violate the lease protocol.
 var ErrFault = hint.New("the gate was about to be opened against the rules", "this is a fault of vipd: report it with the logs of all members")
 
-// Protocol is the lease protocol of one member: what this member has promised, and what the other
-// members have promised to this member. A comment `Rule "…"` names the rule of docs/design.md
-// that a method enforces. The rules rest on the order in which the guard calls the methods. All
-// methods run under one lock and do no I/O but the store to the gate. silence.go has what decides
-// only when a leader makes way, and report.go what is only reported.
+// Protocol is one member's lease state: the promises that it has made and
+// received. A comment `Rule "…"` names the rule in docs/design.md that a method
+// enforces. The rules depend on the order in which the guard calls the methods.
+// All methods run under one lock and do no I/O except writing the gate's
+// deadline. silence.go only decides when a leader steps aside, and report.go
+// only collects diagnostics.
 //
-// The idea is the lease of the Raft dissertation, §6.4.1, which serves reads there. Here the
-// followers enforce it: an acknowledgement is a promise to vote for no other leader.
+// The design is the read lease of the Raft dissertation, §6.4.1, except that
+// the followers enforce it: an acknowledgement is a promise not to vote for
+// another leader.
 type Protocol struct {
 	timing
 	self raft.ServerID
@@ -58,15 +60,15 @@ type Protocol struct {
 	raft ownRaft
 	gate Gate
 
-	Stored *Stored // must not be changed
+	Stored *Stored // must not be reassigned
 
 	mu         Mutex
 	able       bool    // may hold a lease
-	fit        bool    // may begin a lease
-	quarantine Instant // no vote, no candidacy, no lease before
-	voted      uint64  // highest term in which this member voted or stood
-	abdicated  uint64  // highest term in which this member gave up its lease for good
-	obeyed     uint64  // highest term whose leader has told this member to take over
+	fit        bool    // may acquire a new lease
+	quarantine Instant // no vote, candidacy or lease before this time
+	voted      uint64  // highest term in which this member voted or campaigned
+	abdicated  uint64  // highest term whose lease this member gave up permanently
+	obeyed     uint64  // highest term in which this member accepted a TimeoutNow
 	promised   struct {
 		term  uint64
 		to    raft.ServerID
@@ -74,19 +76,20 @@ type Protocol struct {
 	}
 	held struct {
 		term  uint64
-		acked map[raft.ServerID]Instant // send times of the calls that each peer acknowledged
-		until Instant                   // the deadline of the gate; 0 after the gate was closed
+		acked map[raft.ServerID]Instant // send time of the last request that each peer acknowledged
+		until Instant                   // the gate's deadline; 0 after the gate was closed
 	}
 
 	silence silence
 	report  report
-	ids     []raft.ServerID // what voters returned last
+	ids     []raft.ServerID // buffer reused by [Protocol.voters]
 	changed chan struct{}   // see Changed
-	broken  chan error      // see fault
+	broken  chan error      // see [Protocol.fault]
 }
 
-// NewProtocol closes the gate and returns the protocol of a member that has just started and
-// remembers no promise (Rule "quarantine"). now reads CLOCK_BOOTTIME.
+// NewProtocol closes the gate and returns the state of a freshly started
+// member, which has forgotten any earlier promises (Rule "quarantine"). now
+// must read CLOCK_BOOTTIME.
 func NewProtocol(self raft.ServerID, detect time.Duration, now func() Instant, own ownRaft, gate Gate) *Protocol {
 	p := &Protocol{
 		timing: timingFor(detect), self: self, now: now, raft: own, gate: gate,
@@ -100,9 +103,9 @@ func NewProtocol(self raft.ServerID, detect time.Duration, now func() Instant, o
 	return p
 }
 
-// Acknowledged records that peer answered Success to a call of term, and extends the lease
-// accordingly (Rule "send time"). sent is the instant at which the call left this member. Acknowledged
-// returns how long ago that was; 0 if this member has left term.
+// Acknowledged records peer's successful response to a request in term, and
+// extends the lease accordingly (Rule "send time"). sent is the request's send
+// time. It returns the round-trip time, or 0 if this member has left term.
 func (p *Protocol) Acknowledged(term uint64, peer raft.ServerID, sent Instant) (took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -121,7 +124,7 @@ func (p *Protocol) Acknowledged(term uint64, peer raft.ServerID, sent Instant) (
 	return now.Sub(sent)
 }
 
-// begin forgets what the peers have acknowledged in an earlier term.
+// begin discards the acknowledgements of earlier terms.
 func (p *Protocol) begin(term uint64) {
 	if term > p.held.term {
 		p.held.term, p.held.acked, p.held.until, p.Stored.wrote = term, make(map[raft.ServerID]Instant), 0, 0
@@ -130,8 +133,8 @@ func (p *Protocol) begin(term uint64) {
 	}
 }
 
-// extend moves the deadline to the latest instant for which a majority has vouched (Rule "send
-// time"), unless another rule forbids that.
+// extend moves the deadline to the latest time that a majority's
+// acknowledgements cover (Rule "send time"), unless another rule forbids it.
 func (p *Protocol) extend(now Instant) {
 	term := p.held.term
 	switch {
@@ -144,7 +147,7 @@ func (p *Protocol) extend(now Instant) {
 		return
 	}
 	until := p.majority(voters, now).Add(p.lease)
-	began := p.held.until <= now // also after an earlier lease of this term has run out
+	began := p.held.until <= now // also true after an earlier lease of this term has expired
 	if until <= p.held.until || until <= now || began && !p.fit {
 		return
 	}
@@ -154,14 +157,16 @@ func (p *Protocol) extend(now Instant) {
 	}
 }
 
-// voters returns the voters of the latest configuration (Rule "send time"), or none if raft has
-// left term. voters reads the configuration first and the term second: raft enters a term before it
-// takes over a configuration of that term. The caller must have recorded the acknowledgements
-// before. The next call of voters overwrites what this call returns.
+// voters returns the voters of the latest configuration (Rule "send time"), or
+// nil if Raft has left term. It reads the configuration before the term,
+// because Raft enters a term before it applies a configuration from that term.
+// The caller must have recorded the acknowledgements first. The result is only
+// valid until the next call.
 //
-// The majorities of two successive configurations overlap, since a leader changes one member at a
-// time (Raft dissertation §4.1). Changes are T apart, so no lease rests on the configuration before
-// the last (Rule "identity", membership.step).
+// The majorities of two successive configurations overlap, because a leader
+// changes one member at a time (Raft dissertation §4.1). Changes are T apart,
+// so no lease depends on a configuration older than the previous one (Rule
+// "identity", membership.step).
 func (p *Protocol) voters(term uint64) []raft.ServerID {
 	p.ids = appendVoters(p.ids[:0], p.raft.Configuration())
 	if p.raft.Term() != term && !leftOut(ruleFresh) {
@@ -170,10 +175,10 @@ func (p *Protocol) voters(term uint64) []raft.ServerID {
 	return p.ids
 }
 
-// majority returns the k-th latest send time over the voters, where k is the size of a majority
-// (Rule "send time"). The send time of this member itself is now.
+// majority returns the k-th latest acknowledged send time among the voters,
+// where k is the quorum size (Rule "send time"). This member counts with now.
 func (p *Protocol) majority(voters []raft.ServerID, now Instant) Instant {
-	sent := make([]Instant, 0, 16) // no memory of its own, unless there are more voters
+	sent := make([]Instant, 0, 16) // stays on the stack for up to 16 voters
 	for _, id := range voters {
 		switch {
 		case id == p.self:
@@ -188,9 +193,10 @@ func (p *Protocol) majority(voters []raft.ServerID, now Instant) Instant {
 	return sent[(len(sent)-1)/2]
 }
 
-// open opens the gate until an instant (Rule "gate"); no other method opens the gate. A lease is
-// also a promise of this member to itself (Rule "promise"). open trusts none of its callers: a
-// deadline that the rules don't allow is a fault of this program, see fault.
+// open opens the gate until the given time (Rule "gate"); no other method does.
+// A lease is also the member's promise to itself (Rule "promise"). It does not
+// trust its callers: a deadline that the rules forbid is treated as a bug, see
+// [Protocol.fault].
 func (p *Protocol) open(until, now Instant) {
 	switch {
 	case until > now.Add(p.lease):
@@ -211,20 +217,21 @@ func (p *Protocol) open(until, now Instant) {
 	p.gate.SetDeadline(int64(until))
 }
 
-// fault closes the gate and makes Run fail, which ends the daemon. The memory of this member can't
-// be relied on any more, so until the end this member is in quarantine and does not lead.
+// fault handles a violated invariant: it closes the gate and makes Run fail,
+// which stops the daemon. The member's state can no longer be trusted, so it
+// stays in quarantine and does not lead until it exits.
 func (p *Protocol) fault(now Instant, what string) {
 	p.quarantine = math.MaxInt64
 	p.silence.term = max(p.silence.term, p.held.term)
 	p.close(now)
 	select {
 	case p.broken <- fmt.Errorf("%w: %s, in term %d", ErrFault, what, p.held.term):
-	default: // an earlier fault ends the daemon already
+	default: // an earlier fault is already stopping the daemon
 	}
 }
 
-// close closes the gate (Rule "gate"), and then ends the promise of this member to itself
-// (Rule "promise").
+// close closes the gate (Rule "gate"), and only then ends the member's promise
+// to itself (Rule "promise").
 func (p *Protocol) close(now Instant) {
 	p.gate.SetDeadline(0)
 	p.noteClose(now)
@@ -235,8 +242,8 @@ func (p *Protocol) close(now Instant) {
 	p.signal()
 }
 
-// promise binds this member to the leader of term before an acknowledgement leaves (Rule
-// "promise"). On an error the acknowledgement must not leave.
+// promise binds this member to the leader of term before an acknowledgement is
+// sent (Rule "promise"). If it fails, the acknowledgement must not be sent.
 func (p *Protocol) promise(term uint64, leader raft.ServerID) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -257,15 +264,16 @@ func (p *Protocol) promise(term uint64, leader raft.ServerID) error {
 	return nil
 }
 
-// mayFollow returns nil if a call of leader in term may reach raft at all (Rule "serial").
+// mayFollow returns nil if a request from leader in term may be passed to Raft
+// (Rule "serial").
 func (p *Protocol) mayFollow(term uint64, leader raft.ServerID) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.follows(term, leader)
 }
 
-// follows returns an error for a leader of a term that this member has left by a vote or by a
-// promise, and for the second leader of one term (Rule "serial").
+// follows rejects a leader if this member has voted or promised in a later
+// term, or has promised to another leader in the same term (Rule "serial").
 func (p *Protocol) follows(term uint64, leader raft.ServerID) error {
 	switch {
 	case leftOut(ruleSerial):
@@ -280,16 +288,18 @@ func (p *Protocol) follows(term uint64, leader raft.ServerID) error {
 	return nil
 }
 
-// mayVote returns nil if this member may give candidate a vote or pre-vote in term (Rule "votes").
-// transfer is the candidate's claim that the leader of the term before sent a take-over call.
+// mayVote returns nil if this member may grant candidate a vote or pre-vote in
+// term (Rule "votes"). transfer is the candidate's claim that the previous
+// term's leader sent it TimeoutNow.
 func (p *Protocol) mayVote(term uint64, candidate raft.ServerID, transfer bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.refusal(term, candidate, transfer, p.now())
 }
 
-// vote records a vote for candidate in term (Rule "votes"). The guard calls vote after raft has
-// granted the vote and before the vote leaves. On an error the vote must not leave.
+// vote records a vote for candidate in term (Rule "votes"). The guard calls it
+// after Raft has granted the vote and before sending the response. If it fails,
+// the response must not be sent.
 func (p *Protocol) vote(term uint64, candidate raft.ServerID, transfer bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -300,9 +310,9 @@ func (p *Protocol) vote(term uint64, candidate raft.ServerID, transfer bool) err
 	return nil
 }
 
-// stand records a candidacy of this member in term, before the call for votes leaves (Rule
-// "serial"). Only a candidacy in the term after an obeyed take-over call may claim to be a transfer
-// (Rule "take-over call").
+// stand records this member's candidacy in term before RequestVote is sent
+// (Rule "serial"). A candidacy may claim to be a leadership transfer only in
+// the term after an accepted TimeoutNow (Rule "take-over call").
 func (p *Protocol) stand(term uint64, transfer bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -316,8 +326,8 @@ func (p *Protocol) stand(term uint64, transfer bool) error {
 	return nil
 }
 
-// refusal returns why this member may not vote for candidate, who may be this member itself (Rules
-// "quarantine", "promise" and "take-over call").
+// refusal returns why this member must not vote for candidate, which may be the
+// member itself (Rules "quarantine", "promise" and "take-over call").
 func (p *Protocol) refusal(term uint64, candidate raft.ServerID, transfer bool, now Instant) error {
 	if now < p.quarantine {
 		return errQuarantine
@@ -326,20 +336,21 @@ func (p *Protocol) refusal(term uint64, candidate raft.ServerID, transfer bool, 
 		return nil
 	}
 	if transfer && p.promised.to != p.self && p.promised.term < term {
-		return nil // that leader abdicated before the take-over call left
+		return nil // that leader abdicated before it sent TimeoutNow
 	}
 	return errPromised
 }
 
-// boundToOther reports whether a promise to a member other than id still runs (Rule "promise"). A
-// promise to a leader whose take-over call was obeyed is void (Rule "take-over call").
+// boundToOther reports whether a promise to a member other than id is still in
+// force (Rule "promise"). Accepting a leader's TimeoutNow voids the promise to
+// it (Rule "take-over call").
 func (p *Protocol) boundToOther(id raft.ServerID, now Instant) bool {
 	made := p.promised
 	return now < made.until && made.to != id && (made.to == p.self || made.term > p.obeyed)
 }
 
-// Abdicate gives up the lease of term for good and closes the gate (Rule "abdication"). A take-over
-// call may leave only after Abdicate has returned.
+// Abdicate permanently gives up the lease for term and closes the gate (Rule
+// "abdication"). TimeoutNow may be sent only after it has returned.
 func (p *Protocol) Abdicate(term uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -358,9 +369,9 @@ func (p *Protocol) HasAbdicated(term uint64) bool {
 	return term != 0 && p.abdicated == term
 }
 
-// obey accepts the take-over call that leader sent after it had abdicated in term (Rule "take-over
-// call"). All calls that arrived earlier have been answered by then. From here on the promise to
-// that leader is void.
+// obey accepts the TimeoutNow that leader sent after abdicating in term, which
+// voids the promise to that leader (Rule "take-over call"). All earlier
+// requests have been answered by then.
 func (p *Protocol) obey(term uint64, leader raft.ServerID) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -378,8 +389,8 @@ func (p *Protocol) obey(term uint64, leader raft.ServerID) error {
 	return nil
 }
 
-// unready returns why this member would obey no take-over call now (Rules "fitness" and
-// "quarantine").
+// unready returns why this member would currently reject TimeoutNow (Rules
+// "fitness" and "quarantine").
 func (p *Protocol) unready() error {
 	switch {
 	case !p.able || p.silence.hanging:
@@ -390,14 +401,15 @@ func (p *Protocol) unready() error {
 	return nil
 }
 
-// SetFitness says whether this member may hold a lease, and whether this member may begin a lease
-// (Rule "fitness"). An unable member does not extend a running lease. An unwell member extends a
-// running lease, but begins none. Either member may still be elected, because only that member may
-// have the whole log. Its gate then stays closed, and it hands over.
+// SetFitness sets whether this member may hold a lease and whether it may
+// acquire a new one (Rule "fitness"). An [Unable] member does not extend its
+// lease. An [Unwell] member extends it, but acquires no new one. Either may
+// still be elected, because it may be the only member with the complete log.
+// Its gate then stays closed and it hands over.
 func (p *Protocol) SetFitness(f Fitness) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.able, p.fit = f != Unable, f >= LastResort
 	p.fallSilent(p.held.term)
-	p.extend(p.now()) // with the acknowledgements that came before
+	p.extend(p.now()) // using the acknowledgements already received
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// appendOrSkip makes a call without entries only if the beats do not bring the answer.
+// appendOrSkip sends an empty AppendEntries request only if the batched
+// heartbeats cannot answer it.
 func (pc *pacer) appendOrSkip(
 	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, call func() (raft.AppendEntriesResponse, error),
 ) (raft.AppendEntriesResponse, error) {
@@ -32,26 +33,29 @@ func (pc *pacer) appendOrSkip(
 	return resp, err
 }
 
-// Raft repeats to each peer, every T/2 to T, how far the log goes and what is committed, in case the
-// peer has missed that. While beats reach the peer, nothing can have been missed: a peer that has
-// restarted has lost the connection of the beats. So raft gets the answer that the peer gave before, and
-// only when there may be something new to tell.
+// Every T/2 to T, Raft resends the last log position and the commit index to
+// each peer, in case the peer missed them. It cannot have while heartbeat
+// batches reach it on the same connection, because a restart would have broken
+// that connection. Raft therefore gets the peer's cached response, delayed
+// until there may be something new to send.
 
-// ackedPosition is what a peer has acknowledged last in a call without entries.
+// ackedPosition is the log position that a peer last acknowledged in an empty
+// AppendEntries request.
 type ackedPosition struct {
 	term, last, lastTerm, committed uint64
-	line                            uint64 // the connection of the beats at that time, see [Beat]
+	line                            uint64 // ID of the heartbeat connection at that time, see [Beat]
 }
 
 func positionOf(c *raft.AppendEntriesRequest, line uint64) ackedPosition {
 	return ackedPosition{c.Term, c.PrevLogEntry, c.PrevLogTerm, c.LeaderCommitIndex, line}
 }
 
-// ackValidity is how long an answer counts, in case that a fault has made the peer forget.
+// ackValidity limits how long a response is cached, in case a fault made the
+// peer lose its state.
 const ackValidity = time.Minute
 
-// knows reports whether a peer has acknowledged lately what t says, and has answered one of the last two
-// beats.
+// knows reports whether a peer has recently acknowledged position t and has
+// answered one of the last two heartbeats.
 func (pc *pacer) knows(id raft.ServerID, t ackedPosition) bool {
 	p := pc.heartbeatOf(id)
 	if p == nil || t.line == 0 || pc.speak(t.term) != nil {
@@ -75,8 +79,9 @@ func (pc *pacer) noteAcked(id raft.ServerID, t ackedPosition) {
 	p.acked, p.ackedAt = t, now
 }
 
-// hold blocks while there is nothing new to tell a peer that knows t: until the log grows, the peer may
-// have missed something, or ackValidity is over. An error says that the guard ends.
+// hold blocks while there is nothing new to send to a peer at position t: until
+// the log grows, the cached response is invalidated, or ackValidity has passed.
+// It returns an error if the guard is shutting down.
 func (pc *pacer) hold(id raft.ServerID, t ackedPosition) error {
 	p, now, resumed := pc.heartbeatOf(id), pc.now(), make(chan struct{})
 	p.mu.Lock()
@@ -84,7 +89,7 @@ func (pc *pacer) hold(id raft.ServerID, t ackedPosition) error {
 	p.resumed = resumed
 	wait, invalidated := p.ackedAt.Add(ackValidity).Sub(now), p.acked != t
 	p.mu.Unlock()
-	// What ends the wait may have happened before p.resumed was there.
+	// The wakeup condition may have occurred before p.resumed was set.
 	if invalidated || pc.raft.LastIndex() > t.committed || pc.attending.Load() > 0 || wait <= 0 {
 		return nil
 	}
@@ -101,7 +106,7 @@ func (pc *pacer) hold(id raft.ServerID, t ackedPosition) error {
 	return errClosed
 }
 
-// resume ends hold. The caller has p.mu.
+// resume wakes [pacer.hold]. The caller must hold p.mu.
 func (p *peerHeartbeat) resume() {
 	if p.resumed != nil {
 		close(p.resumed)
@@ -109,7 +114,7 @@ func (p *peerHeartbeat) resume() {
 	}
 }
 
-// resume ends hold for all peers.
+// resume wakes [pacer.hold] for all peers.
 func (pc *pacer) resume() {
 	pc.heartbeats.Range(func(_, kept any) bool {
 		p := kept.(*peerHeartbeat) //nolint:forcetypeassert // nothing else is stored
@@ -120,15 +125,16 @@ func (pc *pacer) resume() {
 	})
 }
 
-// Attend ends all calls that wait for something new to tell. None waits again before end is called. Raft
-// tells a member that it is removed only if no other call to this member is under way.
+// Attend releases all delayed AppendEntries requests and delays no more until
+// end is called. Raft notifies a member of its removal only if no other request
+// to it is in flight.
 func (g *Guard) Attend() (end func()) {
 	g.pacer.attending.Add(1)
 	g.pacer.resume()
 	return func() { g.pacer.attending.Add(-1) }
 }
 
-// Journal is the log of this member for raft. It tells the guard when the log has grown.
+// Journal wraps Raft's log store and notifies the guard when the log grows.
 type Journal struct {
 	raft.LogStore
 	Guard *Guard

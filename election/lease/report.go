@@ -8,33 +8,33 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// report is what the protocol remembers only in order to report it.
+// report is protocol state that is kept only for diagnostics.
 type report struct {
 	heard  Instant // when this member last acknowledged a leader
-	terms  []heard // the same for each of the last terms with a leader, the newest last
-	led    Instant // when this member was first acknowledged as leader, in its last term as leader
+	terms  []heard // the same for each recent term with a leader, newest last
+	led    Instant // time of the first acknowledgement in this member's last term as leader
 	looked Instant // when Current last returned a lease
-	late   uint64  // the last term in which this member had a lease although a later term had begun
+	late   uint64  // last term whose lease was still running after a later term had begun
 	loss   Loss
 
-	renewals  uint64    // of leases that still ran
-	used      windowMax // how much of a lease was over when the lease was renewed, or ran out
-	woke      windowMax // how late detectSilence woke
+	renewals  uint64    // extensions of unexpired leases
+	used      windowMax // elapsed part of the lease at each renewal or expiry
+	woke      windowMax // timer latency of detectSilence
 	roundTrip map[raft.ServerID]time.Duration
 }
 
-// Figures are measurements for monitoring.
+// Figures holds the lease metrics.
 type Figures struct {
-	Renewals uint64        // of running leases, since the start
-	Lowest   time.Duration // the least that was left of a lease in the last minute; negative if there was no lease
-	Late     time.Duration // the most by which a timer of this process woke late in the last minute
+	Renewals uint64        // lease renewals since startup
+	Lowest   time.Duration // minimum remaining lease time in the last minute; negative without a lease
+	Late     time.Duration // maximum timer latency of this process in the last minute
 
-	// RoundTrips is how long the last call took that each peer acknowledged. It has no meaning on a
-	// member that does not lead.
+	// RoundTrips is the round-trip time of the last request that each peer
+	// acknowledged. It is only meaningful on the leader.
 	RoundTrips map[raft.ServerID]time.Duration
 }
 
-// Figures returns the present measurements.
+// Figures returns the current metrics.
 func (p *Protocol) Figures() Figures {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -49,12 +49,13 @@ func (p *Protocol) Figures() Figures {
 	return f
 }
 
-// noteUsed records how much of the last lease is over.
+// noteUsed records how much of the last lease has elapsed.
 func (p *Protocol) noteUsed(now Instant) {
 	p.report.used.note(now, min(p.lease, p.lease-p.held.until.Sub(now)))
 }
 
-// noteRenewal records that the lease is about to be extended, or comes back after it has run out.
+// noteRenewal records that the lease is about to be extended, or reacquired
+// after expiry.
 func (p *Protocol) noteRenewal(now Instant) {
 	if p.held.until != 0 {
 		p.noteUsed(now)
@@ -64,7 +65,8 @@ func (p *Protocol) noteRenewal(now Instant) {
 	}
 }
 
-// noteRoundTrip records how long a call took that peer has acknowledged.
+// noteRoundTrip records the round-trip time of a request that peer
+// acknowledged.
 func (p *Protocol) noteRoundTrip(peer raft.ServerID, took time.Duration) {
 	if p.report.roundTrip == nil {
 		p.report.roundTrip = make(map[raft.ServerID]time.Duration)
@@ -72,7 +74,7 @@ func (p *Protocol) noteRoundTrip(peer raft.ServerID, took time.Duration) {
 	p.report.roundTrip[peer] = took
 }
 
-// noteWake records by how much a timer woke late.
+// noteWake records how late a timer fired.
 func (p *Protocol) noteWake(late time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -85,8 +87,8 @@ type heard struct {
 	at   Instant
 }
 
-// heardTerms is the number of terms that a member remembers. Between two holders there may be leaders
-// that do not hold.
+// heardTerms is the number of terms to remember. Between two holders there may
+// be leaders that never hold.
 const heardTerms = 10
 
 // noteHeard records that this member acknowledges the leader of term.
@@ -112,18 +114,18 @@ func (p *Protocol) HeardIn(term uint64) Instant {
 	return 0
 }
 
-// Loss says how a lease of this member ended although this member had not given up the lease.
+// Loss describes how this member lost a lease involuntarily.
 type Loss struct {
-	Ended   Instant                   // the lease; zero if this member gave up its last lease, or had none
-	Looked  Instant                   // the last call of [Protocol.Current] before that
-	Noticed Instant                   // the first sign of life of this process after that
-	Acked   map[raft.ServerID]Instant // the send times of the last calls that the peers had acknowledged
-	Silent  bool                      // this member had fallen silent, because a write hung
-	Unable  bool                      // this member could not hold
-	Late    bool                      // a later term had begun before that, so the clock of this host had stood still
+	Ended   Instant                   // when the lease ended; zero if it was given up or there was none
+	Looked  Instant                   // last call of [Protocol.Current] before Ended
+	Noticed Instant                   // when this process next ran after Ended
+	Acked   map[raft.ServerID]Instant // send time of the last request that each peer acknowledged
+	Silent  bool                      // the member had stopped sending heartbeats because a write hung
+	Unable  bool                      // the member was ineligible to hold
+	Late    bool                      // a later term began before Ended, so this host's clock had been paused
 }
 
-// noteEnd records that a lease has run out by now, unless that is recorded.
+// noteEnd records the lease's expiry, once, if it has expired by now.
 func (p *Protocol) noteEnd(now Instant) {
 	if p.held.until == 0 || p.held.until > now || p.report.loss.Ended == p.held.until {
 		return
@@ -131,7 +133,7 @@ func (p *Protocol) noteEnd(now Instant) {
 	p.report.used.note(now, p.lease)
 	acked := maps.Clone(p.held.acked)
 	for id := range acked {
-		if IsStored(id) && p.Stored.degraded { // this member has answered itself in place of the witness
+		if IsStored(id) && p.Stored.degraded { // the witness's acknowledgements were generated locally
 			acked[id] = min(cmp.Or(p.Stored.wrote, p.Stored.changed), p.held.until.Add(-p.lease))
 		}
 	}
@@ -141,7 +143,7 @@ func (p *Protocol) noteEnd(now Instant) {
 	}
 }
 
-// noteClose records that a lease is closed, unless the lease has run out before.
+// noteClose records that the lease was closed before it expired.
 func (p *Protocol) noteClose(now Instant) {
 	switch p.noteEnd(now); {
 	case p.held.until <= now:
@@ -152,15 +154,16 @@ func (p *Protocol) noteClose(now Instant) {
 	}
 }
 
-// noteLate records that a later term has begun. While a lease runs, no later term can begin, unless
-// the clock of this host stands still.
+// noteLate records that a later term has begun. That is impossible during a
+// lease unless this host's clock was paused.
 func (p *Protocol) noteLate(now Instant) {
 	if p.held.until > now {
 		p.report.late = p.held.term
 	}
 }
 
-// noteLaterTerm records that a peer has answered a call of term from a later term.
+// noteLaterTerm records that a peer answered a request in term with a later
+// term.
 func (p *Protocol) noteLaterTerm(term uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -169,16 +172,17 @@ func (p *Protocol) noteLaterTerm(term uint64) {
 	}
 }
 
-// LastLoss returns how the last lease of this member ended. The caller must not change the map.
+// LastLoss returns how this member's last lease ended. The caller must not
+// modify the map.
 func (p *Protocol) LastLoss() Loss {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.report.loss
 }
 
-// Changed returns a channel with a token in it after a lease began or was given up, and after this
-// member began to lead a term. The channel is for one reader. There is no token when a lease runs
-// out: the reader knows the deadline.
+// Changed returns a channel that is signalled when a lease is acquired or given
+// up, and when this member becomes the leader of a term. It supports one
+// reader. Expiry is not signalled, because the reader knows the deadline.
 func (p *Protocol) Changed() <-chan struct{} { return p.changed }
 
 func (p *Protocol) signal() {
@@ -188,11 +192,12 @@ func (p *Protocol) signal() {
 	}
 }
 
-// Length returns the length of a lease, counted from the send time of the acknowledged call:
-// 0.75 T.
+// Length returns the lease duration, 0.75 T, measured from the send time of the
+// acknowledged request.
 func (p *Protocol) Length() time.Duration { return p.lease }
 
-// Current returns the term and the end of the lease. The end is zero without a lease.
+// Current returns the lease's term and deadline. The deadline is zero without a
+// lease.
 func (p *Protocol) Current() (term uint64, until Instant) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -212,16 +217,16 @@ func (p *Protocol) LastHeard() (Instant, raft.ServerID) {
 	return p.report.heard, p.promised.to
 }
 
-// Superseded reports whether this member has acknowledged another leader in a later term than that
-// of its last lease.
+// Superseded reports whether this member has acknowledged another leader in a
+// term after that of its last lease.
 func (p *Protocol) Superseded() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.promised.term > p.held.term
 }
 
-// Lost returns the last leader that this member knows, and when this member heard from that leader
-// last. The leader may be this member itself: then the time is when a majority last heard it.
+// Lost returns the last known leader and the time of the last contact with it.
+// If that leader is this member, the time is its last contact with a majority.
 func (p *Protocol) Lost() (Instant, raft.ServerID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -231,30 +236,32 @@ func (p *Protocol) Lost() (Instant, raft.ServerID) {
 	return p.report.heard, p.promised.to
 }
 
-// LedSince returns when a peer first acknowledged this member as leader, in the last term in which
-// this member led; zero if never.
+// LedSince returns the time of the first acknowledgement in this member's last
+// term as leader, or zero if it never led.
 func (p *Protocol) LedSince() Instant {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.report.led
 }
 
-// LastAcked returns the send time of the last call that peer acknowledged, in the last term in
-// which this member led; zero if peer acknowledged no call.
+// LastAcked returns the send time of the last request that peer acknowledged in
+// this member's last term as leader, or zero if there was none.
 func (p *Protocol) LastAcked(peer raft.ServerID) Instant {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.held.acked[peer]
 }
 
-// MayObey returns nil if this member would obey a take-over call of its leader now.
+// MayObey returns nil if this member would currently accept TimeoutNow from its
+// leader.
 func (p *Protocol) MayObey() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.unready()
 }
 
-// HasObeyed reports whether the leader of term has told this member to take over.
+// HasObeyed reports whether this member accepted TimeoutNow from the leader of
+// term.
 func (p *Protocol) HasObeyed(term uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,7 +1,7 @@
 package lease
 
-// rule names one rule of the protocol. A build that is made only to be broken can leave the rule
-// out, see mutants.go.
+// rule names one rule of the protocol. Builds for mutation tests can disable
+// it, see mutants.go.
 type rule string
 
 const (

@@ -12,18 +12,20 @@ import (
 	"github.com/vipd/vipd/coalesce"
 )
 
-// Timers sets raft's own timers, as a fallback for a detectSilence that is held up. Raft's leader
-// lease must be longer than the lease of this package, or raft would step down while the gate is
-// open: raft does not hear of each acknowledgement, see rest, and of the last only a beat later, see report.
+// Timers sets Raft's own timeouts, as a fallback in case detectSilence stalls.
+// Raft's leader lease must be longer than this package's, or Raft would step
+// down while the gate is open: it does not see every acknowledgement (see
+// [pacer.ackReportInterval]), and sees the last one a tick late (see
+// [peerHeartbeat.report]).
 func (p *Protocol) Timers(c *raft.Config) {
 	c.HeartbeatTimeout = p.detect
 	c.ElectionTimeout = electionTimeout(p.detect, raft.Configuration{})
 	c.LeaderLeaseTimeout = p.detect
 }
 
-// Run makes raft notice a lost leader, and extends the lease of a member that is alone. Run blocks
-// until ctx ends, and then returns nil. On an error the daemon must end: only a restart brings this
-// member into order again.
+// Run detects leader failures for Raft and extends the lease of a sole voter.
+// It blocks until ctx is done and then returns nil. After an error the daemon
+// must exit, because only a restart recovers the member.
 func (p *Protocol) Run(ctx context.Context, r *raft.Raft, log *zap.Logger) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { p.detectSilence(ctx, r, log); return nil })
@@ -39,9 +41,9 @@ func (p *Protocol) Run(ctx context.Context, r *raft.Raft, log *zap.Logger) error
 	return g.Wait()
 }
 
-// detectSilence makes raft notice a lost leader at T. By itself raft looks at the age of the last
-// contact at random instants only, T to 3 T after that contact. But raft looks at once when its
-// heartbeat timeout is lowered.
+// detectSilence makes Raft detect a leader failure after T. On its own, Raft
+// checks the last contact at random times, T to 3 T after it. But it checks
+// immediately when its heartbeat timeout is lowered.
 func (p *Protocol) detectSilence(ctx context.Context, r *raft.Raft, log *zap.Logger) {
 	var poked Instant
 	for {
@@ -52,7 +54,7 @@ func (p *Protocol) detectSilence(ctx context.Context, r *raft.Raft, log *zap.Log
 				poked = heard
 				p.poke(r, log)
 			}
-			wait = p.detect // a call that arrives meanwhile sets a later deadline
+			wait = p.detect // a request that arrives meanwhile sets a later deadline
 			if r.State() == raft.Leader {
 				wait = coalesce.Wait(wait)
 			}
@@ -65,12 +67,13 @@ func (p *Protocol) detectSilence(ctx context.Context, r *raft.Raft, log *zap.Log
 	}
 }
 
-// StandAlone makes raft stand at once on a host that has just founded its cluster: no leader is there
-// whose silence raft would have to wait for.
+// StandAlone makes Raft campaign immediately on a host that has just
+// bootstrapped its cluster, where there is no leader to wait for.
 func (p *Protocol) StandAlone(r *raft.Raft, log *zap.Logger) { p.poke(r, log) }
 
-// poke raises raft's heartbeat timeout by a microsecond and lowers the timeout again. It also sets how
-// long raft waits for votes: there may be a stored witness now, or none any more.
+// poke triggers Raft's leader check by raising the heartbeat timeout by a
+// microsecond and lowering it again. It also updates the election timeout,
+// since an object-store witness may have been added or removed.
 func (p *Protocol) poke(r *raft.Raft, log *zap.Logger) {
 	c := r.ReloadableConfig()
 	c.ElectionTimeout = electionTimeout(p.detect, p.raft.Configuration())
@@ -82,15 +85,16 @@ func (p *Protocol) poke(r *raft.Raft, log *zap.Logger) {
 	}
 }
 
-// holdAlone extends the lease of this member while this member is the only voter, since no peer can
-// acknowledge then. If the only voter has abdicated, nobody can elect another leader. holdAlone
-// then returns an error: the daemon ends, and begins a new term after a restart.
+// holdAlone extends the lease while this member is the only voter, since there
+// is no peer to acknowledge. If the only voter has abdicated, nobody can elect
+// another leader, so it returns an error: the daemon exits and starts a new
+// term after its restart.
 func (p *Protocol) holdAlone(ctx context.Context, r *raft.Raft) error {
 	for wait := p.detect; sleep(wait, ctx.Done()) == nil; {
 		now, term := p.now(), r.CurrentTerm()
 		voters := len(Voters(p.raft.Configuration()))
 		if wait = p.detect / 2; voters > 2 { // shorter than a lease, in case the last peer is removed
-			wait = coalesce.Wait(p.detect) // changes of membership are T apart
+			wait = coalesce.Wait(p.detect) // membership changes are T apart
 		}
 		if r.State() == raft.Leader && r.CurrentTerm() == term && voters == 1 {
 			if p.HasAbdicated(term) || p.IsSilent(term) {

@@ -2,28 +2,28 @@ package lease
 
 import "errors"
 
-// silence says when this member stops to lead although nobody has asked for that. The other members
-// elect a new leader once they have heard nothing of this member for T. Silence makes no lease
-// safer; it only brings a new holder sooner.
+// silence tracks when a leader steps aside on its own by no longer sending
+// RPCs. The other members then elect a new leader after T. This only speeds up
+// failover; safety does not depend on it.
 type silence struct {
-	hanging bool    // a write of this member hangs, and so does its raft
-	term    uint64  // highest term in which this member fell silent because of a hanging write or a fault
+	hanging bool    // a disk write hangs, which blocks Raft
+	term    uint64  // highest term in which a hung write or a fault stopped the RPCs
 	since   Instant // when this member last abdicated
 }
 
 var errSilent = errors.New("this leader makes way for a new term")
 
-// SetHanging says whether a write of this member hangs. While a write hangs, this member obeys no
-// take-over call. If this member leads, it falls silent for the rest of the term, and its lease
-// runs out.
+// SetHanging sets whether a disk write is hanging. While one is, this member
+// rejects TimeoutNow. A leader also stops sending RPCs for the rest of its
+// term, so its lease expires.
 func (p *Protocol) SetHanging(hanging bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.silence.hanging = hanging
 }
 
-// speak is called before this member calls a peer as the leader of term. On an error the call must
-// not leave.
+// speak must be called before sending an RPC as the leader of term. If it
+// fails, the RPC must not be sent.
 func (p *Protocol) speak(term uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -34,17 +34,18 @@ func (p *Protocol) speak(term uint64) error {
 	return nil
 }
 
-// fallSilent makes this leader fall silent for the rest of term if a write hangs. Raft would not
-// notice the hanging write, since raft sends heartbeats from other goroutines. If the other members
-// can't elect without this member, this leader goes on.
+// fallSilent stops this leader's RPCs for the rest of term if a write hangs.
+// Raft would not notice, because it sends heartbeats from other goroutines. The
+// leader carries on if the others cannot form a quorum without it.
 func (p *Protocol) fallSilent(term uint64) {
 	if p.silence.hanging && p.dispensable(term) {
 		p.silence.term = max(p.silence.term, term)
 	}
 }
 
-// dispensable reports whether the other members alone are a majority. Only members count that
-// acknowledged a call of term less than T ago.
+// dispensable reports whether the other members form a majority without this
+// one. It only counts members that acknowledged a request in term within the
+// last T.
 func (p *Protocol) dispensable(term uint64) bool {
 	voters, others, now := p.voters(term), 0, p.now()
 	for _, id := range voters {
@@ -55,9 +56,10 @@ func (p *Protocol) dispensable(term uint64) bool {
 	return others > len(voters)/2
 }
 
-// IsSilent reports whether this member has stopped to speak as the leader of term: its disk hung,
-// its protocol failed (see fault), or it abdicated more than 2 T ago and nobody has taken over. The
-// lease of this term can't come back, so a new term has to begin.
+// IsSilent reports whether this member has stopped sending RPCs as the leader
+// of term: its disk hung, an invariant was violated (see [Protocol.fault]), or
+// it abdicated more than 2 T ago and nobody took over. The term's lease cannot
+// be reacquired, so a new term must begin.
 func (p *Protocol) IsSilent(term uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

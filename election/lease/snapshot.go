@@ -8,20 +8,22 @@ import (
 	"go.uber.org/zap"
 )
 
-// A call of the leader names the entry before the new entries, and the follower compares that entry
-// with its own log. hashicorp/raft looks for that entry in the log only. If it is the last entry of
-// an installed snapshot, the log lacks the entry or has an older entry in its place. Raft then
-// rejects each call, and the leader sends the snapshot again, for ever.
+// AppendEntries names the entry that precedes the new ones, and the follower
+// checks it against its log. hashicorp/raft looks for that entry only in the
+// log. If it is the last entry of an installed snapshot, the log lacks it or
+// has an older entry at that index. Raft then rejects every request, and the
+// leader resends the snapshot forever.
 
-// compare hands a call to raft. Suppose raft rejects the call, and the entry before the new entries
-// is the last entry of this member's snapshot. Then both logs agree up to that entry. compare
-// removes the log up to that entry, and hands raft the call once more, with no entry to compare.
+// compare passes AppendEntries to Raft and works around that bug. If Raft
+// rejects the request and the preceding entry is the last one in this member's
+// snapshot, both logs agree up to there. It then deletes the log up to that
+// entry and retries without a preceding entry.
 //
-// An entry counts as committed only if this call has vouched for it. Raft itself would also commit
-// entries behind those of the call, and these may be of another leader (Raft, figure 2:
-// "min(leaderCommit, index of last new entry)").
+// It also caps the commit index at the request's last entry. Raft would
+// otherwise commit later entries, which may come from another leader (Raft,
+// figure 2: "min(leaderCommit, index of last new entry)").
 func (g *Guard) compare(call raft.RPC, c *raft.AppendEntriesRequest, pass pass) (any, error) {
-	if isHeartbeat(c) { // says nothing of entries
+	if isHeartbeat(c) { // carries no log position
 		return pass(call, c)
 	}
 	own := *c
@@ -39,18 +41,19 @@ func (g *Guard) compare(call raft.RPC, c *raft.AppendEntriesRequest, pass pass) 
 }
 
 const (
-	resendPause     = 100 * time.Millisecond // before a peer gets a snapshot again; doubles each time
+	resendPause     = 100 * time.Millisecond // initial backoff before a snapshot is resent; doubles each time
 	mostResendPause = 10 * time.Second
 )
 
-// sending is the last snapshot that a peer has taken, and how often in a row.
+// sending records the last snapshot that a peer installed, and how many times
+// in a row.
 type sending struct {
-	index, matched uint64 // matched is the last entry that the peer was known to have at that time
+	index, matched uint64 // matched is the peer's match index at that time
 	times          int
 }
 
-// taken returns how often in a row a peer has taken the snapshot up to index without getting
-// further in the log.
+// taken returns how many times in a row a peer has installed the snapshot at
+// index without making progress in the log.
 func (g *Guard) taken(id raft.ServerID, index uint64) int {
 	last, _ := g.sent.Load(id)
 	if last, ok := last.(sending); ok && last.index == index && last.matched == g.Matched(id) {
@@ -59,9 +62,9 @@ func (g *Guard) taken(id raft.ServerID, index uint64) int {
 	return 0
 }
 
-// resend returns how long to wait before a peer gets the snapshot up to index. The first time there
-// is no wait. Each time that the same snapshot has not helped the peer, the wait doubles, up to
-// 10 s. To a peer that can't be reached, raft itself sends less and less often.
+// resend returns the backoff before sending a peer the snapshot at index. It is
+// zero at first and doubles, up to 10 s, each time the same snapshot fails to
+// help. Raft has its own backoff for unreachable peers.
 func (g *Guard) resend(id raft.ServerID, index uint64) time.Duration {
 	if times := g.taken(id, index); times > 0 {
 		return min(resendPause<<min(times-1, 10), mostResendPause)
@@ -69,7 +72,7 @@ func (g *Guard) resend(id raft.ServerID, index uint64) time.Duration {
 	return 0
 }
 
-// noteTaken records that a peer has taken a snapshot.
+// noteTaken records that a peer has installed a snapshot.
 func (g *Guard) noteTaken(id raft.ServerID, index uint64) {
 	now := sending{index: index, matched: g.Matched(id), times: g.taken(id, index) + 1}
 	g.sent.Store(id, now)
@@ -79,8 +82,9 @@ func (g *Guard) noteTaken(id raft.ServerID, index uint64) {
 	}
 }
 
-// InstallSnapshot sends a snapshot to a peer, and waits longer and longer if the same snapshot does
-// not help the peer. The answer counts neither as an acknowledgement nor as a promise.
+// InstallSnapshot sends a snapshot to a peer, with exponential backoff if the
+// same snapshot does not help. The response is neither an acknowledgement nor a
+// promise.
 func (g *Guard) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	if err := g.protocol.speak(args.Term); err != nil {
 		return err

@@ -8,66 +8,72 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// StoredPrefix begins the ids of stored witnesses. The id of a host is a hexadecimal number.
+// StoredPrefix is the ID prefix of object-store witnesses. Host IDs are
+// hexadecimal.
 const StoredPrefix = "store-"
 
-// IsStored reports whether id is that of a stored witness.
+// IsStored reports whether id belongs to an object-store witness.
 func IsStored(id raft.ServerID) bool { return strings.HasPrefix(string(id), StoredPrefix) }
 
-// StoredDetect returns T', which takes the place of T where a promise or a lease rests on a stored
-// witness: a write takes longer than a heartbeat, and costs money.
+// StoredDetect returns T', which replaces T for promises and leases that depend
+// on an object-store witness: a write is slower than a heartbeat and costs
+// money.
 func StoredDetect(detect time.Duration) time.Duration { return max(10*time.Second, 2*detect) }
 
-// StoredPromise returns how long a member must have seen the object unchanged before that member may
-// take a vote which is promised to another: 0.95 T'.
+// StoredPromise returns how long a member must observe the object unchanged
+// before it may take a vote that is promised to another member: 0.95 T'.
 func StoredPromise(detect time.Duration) time.Duration {
 	return timingFor(StoredDetect(detect)).promise
 }
 
-// Stored is the part of the protocol that is about a stored witness: a voter without a process and
-// without a clock, which is an object in a store. A member that calls the witness carries out the
-// call on the object itself, see package witness. model/witness.pml has the same rules.
+// Stored is the part of the protocol for an object-store witness: a voter that
+// is just an object, with no process or clock. A member executes its RPCs to
+// the witness directly on the object, see package witness. model/witness.pml
+// has the same rules.
 //
-// While the other hosts answer, a leader is calm: its writes promise the vote of the witness to
-// nobody, and its lease does not rest on the witness. Otherwise the leader is degraded: each of its
-// writes promises that vote to the leader, and its lease rests on this promise too. The gate is never
-// open for longer than a lease from now, as without a witness.
+// While the other hosts respond, the leader is in normal mode: its writes
+// promise the witness's vote to nobody, and its lease does not depend on the
+// witness. Otherwise it is degraded: each write promises it that vote, and its
+// lease also depends on the promise. In both modes, the gate is never opened
+// for more than one lease duration ahead.
 type Stored struct {
 	protocol *Protocol
 
 	// guarded by protocol.mu
-	lease    time.Duration // how long a promise that has landed vouches for the leader: 0.75 T'
+	lease    time.Duration // how long a written promise covers the leader: 0.75 T'
 	degraded bool
-	changed  Instant       // when this member was last degraded, or became calm; 0: never
-	cuts     uint64        // how often this member has become calm, and 1 more
-	wrote    Instant       // when the last promise left that has landed in the present term; 0: none
-	witness  raft.ServerID // in whose object it has landed
+	changed  Instant       // time of the last mode change; 0 if none
+	cuts     uint64        // epoch: 1 plus the number of returns to normal mode
+	wrote    Instant       // send time of the last promise written in the current term; 0 if none
+	witness  raft.ServerID // the witness that it was written to
 }
 
-// Degrade lets each write of this member promise the vote of the witness to this member, from now on
-// until the next Cut (Rule "stored promise"). Call Degrade before the first such write leaves.
+// Degrade enters degraded mode: until the next Cut, each write promises the
+// witness's vote to this member (Rule "stored promise"). Call it before the
+// first such write is sent.
 func (s *Stored) Degrade() {
 	s.protocol.mu.Lock()
 	defer s.protocol.mu.Unlock()
 	s.turn(true)
 }
 
-// turn notes whether this member is degraded.
+// turn records the current mode.
 func (s *Stored) turn(degraded bool) {
 	if s.degraded != degraded {
 		s.degraded, s.changed = degraded, s.protocol.now()
 	}
 }
 
-// Changed returns when this member was last degraded, or became calm; 0 if it has always been calm.
+// Changed returns when this member last entered or left degraded mode, or 0 if
+// it never did.
 func (s *Stored) Changed() Instant {
 	s.protocol.mu.Lock()
 	defer s.protocol.mu.Unlock()
 	return s.changed
 }
 
-// Degraded returns 0 if this member is calm. Otherwise it returns a number that names the time until
-// the next Cut, see Written.
+// Degraded returns 0 in normal mode. Otherwise it returns an epoch that lasts
+// until the next Cut, see Written.
 func (s *Stored) Degraded() uint64 {
 	s.protocol.mu.Lock()
 	defer s.protocol.mu.Unlock()
@@ -77,10 +83,10 @@ func (s *Stored) Degraded() uint64 {
 	return s.cuts
 }
 
-// Written records that a promise to this member, the leader of term, has landed in the object of
-// witness (Rule "stored promise"). sent is the instant at which that write left this member, and
-// degraded what Degraded returned before. If this member was calm since, the write does not count any
-// more (Rule "cut").
+// Written records that a promise to this member, the leader of term, was
+// written to the object of witness (Rule "stored promise"). sent is the write's
+// send time, and degraded the epoch that Degraded returned before it. The write
+// is ignored if this member has been in normal mode since (Rule "cut").
 func (s *Stored) Written(witness raft.ServerID, term uint64, sent Instant, degraded uint64) {
 	p := s.protocol
 	p.mu.Lock()
@@ -101,10 +107,10 @@ func (s *Stored) Written(witness raft.ServerID, term uint64, sent Instant, degra
 	p.extend(now)
 }
 
-// sent returns the send time that a host would have acknowledged if that host vouched for this member
-// for as long as the witness does; 0 if the witness does not vouch. The answers that this member gives
-// itself in place of the witness count for nothing, and neither does what an earlier witness has
-// promised (Rule "stored promise").
+// sent converts the witness's promise to the send time of an equivalent
+// acknowledgement from a host, or returns 0 if there is no promise. Responses
+// generated locally on the witness's behalf do not count, nor do promises of an
+// earlier witness (Rule "stored promise").
 func (s *Stored) sent(witness raft.ServerID) Instant {
 	wrote := s.wrote
 	if leftOut(ruleOnlyWrites) {
@@ -116,7 +122,7 @@ func (s *Stored) sent(witness raft.ServerID) Instant {
 	return wrote.Add(s.lease - s.protocol.lease)
 }
 
-// end makes all that was written before count no more (Rule "cut").
+// end invalidates all earlier writes (Rule "cut").
 func (s *Stored) end() {
 	s.turn(false)
 	s.cuts++
@@ -125,8 +131,8 @@ func (s *Stored) end() {
 	}
 }
 
-// Cut makes this member calm. When Cut returns, the lease rests on the other hosts alone. Only then may
-// a write leave that takes the promise back (Rule "cut").
+// Cut returns to normal mode. Afterwards the lease depends only on the other
+// hosts, and only then may a write withdraw the promise (Rule "cut").
 func (s *Stored) Cut() {
 	p := s.protocol
 	p.mu.Lock()
@@ -140,15 +146,15 @@ func (s *Stored) Cut() {
 		until = p.majority(voters, now).Add(p.lease)
 	}
 	switch {
-	case until <= now || p.held.until <= now: // the gate may be open by a lease of an earlier term
+	case until <= now || p.held.until <= now: // a lease from an earlier term may still hold the gate open
 		p.close(now)
 	case until < p.held.until:
 		p.open(until, now)
 	}
 }
 
-// Heard returns when the calls left that a majority has acknowledged in term without the witness; 0 if
-// there is none.
+// Heard returns the latest send time that a majority without the witness has
+// acknowledged in term, or 0 if there is none.
 func (s *Stored) Heard(term uint64) Instant {
 	p := s.protocol
 	p.mu.Lock()
@@ -163,22 +169,23 @@ func (s *Stored) Heard(term uint64) Instant {
 	return p.majority(voters, p.now())
 }
 
-// storedElection is how long a vote of a stored witness may take.
+// storedElection is the time allowed for a vote of an object-store witness.
 const storedElection = 3 * time.Second
 
-// Timers makes raft wait for votes for as long as the present members need. It is called once for each
-// witness; later poke sees to it.
+// Timers adjusts Raft's election timeout to the current members. It is called
+// once per witness; [Protocol.poke] keeps the timeout up to date afterwards.
 func (s *Stored) Timers(r *raft.Raft) error {
 	c := r.ReloadableConfig()
 	c.ElectionTimeout = electionTimeout(s.protocol.detect, s.protocol.raft.Configuration())
 	return r.ReloadConfig(c)
 }
 
-// electionTimeout returns how long raft waits for votes, up to twice as long. A vote of a stored witness
-// is a write to the store.
+// electionTimeout returns Raft's election timeout, which Raft randomizes up to
+// twice that. An object-store witness needs a longer one, because its vote is a
+// write to the store.
 func electionTimeout(detect time.Duration, c raft.Configuration) time.Duration {
 	if slices.ContainsFunc(Voters(c), IsStored) {
 		detect = max(detect, storedElection)
 	}
-	return detect + time.Microsecond // raft wants it to be at least the heartbeat timeout, which poke raises
+	return detect + time.Microsecond // must be at least the heartbeat timeout, which [Protocol.poke] raises
 }

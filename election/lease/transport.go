@@ -10,15 +10,15 @@ import (
 	"go.uber.org/zap"
 )
 
-// wire is the transport below the guard: raft's own over TCP, or a simulated one.
+// wire is the transport underneath the guard: TCP, or a simulated one.
 type wire interface {
 	raft.Transport
 	raft.WithPreVote
 	raft.WithClose
 }
 
-// replica is what the guard asks of the raft of this member, see [View]. All methods but Forget
-// and CallAgain return at once.
+// replica is the guard's view of the local Raft instance, see [View]. Only
+// Forget and CallAgain may block.
 type replica interface {
 	ownRaft
 	Campaigning(term uint64) bool
@@ -29,10 +29,11 @@ type replica interface {
 	CallAgain()
 }
 
-// Guard is the transport that raft gets. It stands between raft and the wire, and lets only those
-// calls pass that the protocol allows. The methods on which the rules rest are in guard.go. The
-// rest of the transport is in this file, in campaign.go (pre-votes), hedge.go (repeated calls),
-// snapshot.go (logs that differ) and pacer.go (calls that are saved).
+// Guard is the transport given to Raft. It wraps the real transport and passes
+// only the RPCs that the protocol allows. The methods that enforce the rules
+// are in guard.go. The rest is in this file, campaign.go (pre-votes), hedge.go
+// (hedged requests), snapshot.go (snapshot workarounds) and pacer.go
+// (suppressed heartbeats).
 type Guard struct {
 	wire     wire
 	protocol *Protocol
@@ -42,11 +43,11 @@ type Guard struct {
 	pacer    *pacer
 	log      *zap.Logger
 
-	turn     Mutex                 // held while a call of a peer is answered
-	answers  chan raft.RPCResponse // of raft to that call
-	heard    heard                 // the leader that raft has answered last, and when; guarded by turn
-	progress sync.Map              // raft.ServerID → uint64: the last entry that a peer is known to have
-	sent     sync.Map              // raft.ServerID → sending
+	turn     Mutex                 // held while an incoming RPC is handled
+	answers  chan raft.RPCResponse // Raft's response to that RPC
+	heard    heard                 // term and time of Raft's last acknowledgement; guarded by [Guard.turn]
+	progress sync.Map              // raft.ServerID → uint64: the peer's match index
+	sent     sync.Map              // raft.ServerID → [sending]
 	calls    chan raft.RPC
 	ending   chan struct{} // closed by End
 	done     chan struct{} // closed by Close
@@ -62,8 +63,9 @@ var (
 
 var errClosed = errors.New("transport closed")
 
-// NewGuard returns the guard of the member whose protocol is p. The guard owns w, but not beat. To end
-// the guard, call End, then shut raft down, which calls Close, and then call Drain.
+// NewGuard returns a guard that enforces p. It takes ownership of w, but not of
+// beat. To shut down, call End, then shut down Raft, which calls Close, and
+// then call Drain.
 func NewGuard(w wire, p *Protocol, own replica, ranking Ranking, beat Beat, log *zap.Logger) *Guard {
 	g := &Guard{
 		wire: w, protocol: p, raft: own, campaign: newCampaign(p, ranking), hedge: hedgeFor(p.detect), log: log,
@@ -81,16 +83,17 @@ func (g *Guard) header() raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.protocol.self), Addr: []byte(g.wire.LocalAddr())}
 }
 
-// AppendEntries makes a call without entries only if no beat spares it that, and repeats the call if no
-// answer comes soon. Raft reuses one request and one response for many calls. An abandoned attempt may
-// still read the request and write the response, so each attempt has a request and a response of its own.
+// AppendEntries sends a request. An empty one is skipped if the batched
+// heartbeats can answer it, and is hedged otherwise. Raft reuses its request
+// and response structs, and an abandoned attempt may still access them, so the
+// attempts work on copies.
 func (g *Guard) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (err error) {
 	own := *args
 	call := func() (raft.AppendEntriesResponse, error) { return g.append(id, target, &own) }
 	switch {
 	case len(own.Entries) > 0:
 		*resp, err = call()
-	case IsStored(id): // no beat reaches an object
+	case IsStored(id): // heartbeat batches do not reach an object store
 		*resp, err = hedged(&g.hedge, call)
 	default:
 		*resp, err = g.pacer.appendOrSkip(id, target, &own, call)
@@ -98,7 +101,7 @@ func (g *Guard) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	if err == nil && g.isPast(own.Term, resp.Term) {
 		return errPast
 	}
-	// A heartbeat says nothing of entries.
+	// A heartbeat carries no log position.
 	if has := own.PrevLogEntry + uint64(len(own.Entries)); err == nil && resp.Success && resp.Term == own.Term && has > 0 {
 		g.progress.Store(id, has)
 	}
@@ -107,36 +110,40 @@ func (g *Guard) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 
 var errPast = errors.New("this member does not lead any more in the term of the call")
 
-// isPast reports whether an answer in a later term came after this member had lost the lead of term. Raft must not
-// get such an answer. By now this member may lead again, and since [View.CallAgain] raft would end the new lead too.
+// isPast reports whether a response with a later term arrived after this member
+// stopped being the leader of term. Raft must not see it: this member may have
+// been re-elected, and because of [View.CallAgain] Raft would step down again.
 func (g *Guard) isPast(term, answered uint64) bool { return answered > term && !g.raft.Leading(term) }
 
-// AppendEntriesPipeline returns an error, so that every acknowledgement passes through append (Rule
-// "send time").
+// AppendEntriesPipeline is unsupported, so that every acknowledgement passes
+// through [Guard.append] (Rule "send time").
 func (g *Guard) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
-// Matched returns the last entry that a peer is known to have; 0 if unknown.
+// Matched returns a peer's match index, the last entry that it is known to
+// have, or 0 if unknown.
 func (g *Guard) Matched(id raft.ServerID) uint64 {
 	has, _ := g.progress.Load(id)
 	index, _ := has.(uint64)
 	return index
 }
 
-// RequestVote asks for a vote, and asks again if no answer comes soon.
+// RequestVote sends a hedged vote request.
 func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
 	*resp, err = hedged(&g.hedge, func() (raft.RequestVoteResponse, error) { return g.vote(id, target, args) })
 	return err
 }
 
-// Receive takes a call of a stored witness, which this member makes in place of the witness, as if the
-// call had come over the wire. Receive blocks until this member has answered the call.
+// Receive handles an RPC that this member issues on behalf of an object-store
+// witness, as if it had come from the network. It blocks until the RPC is
+// answered.
 func (g *Guard) Receive(command any, data io.Reader) (any, error) {
 	return g.inTurn(raft.RPC{Command: command, Reader: data})
 }
 
-// serve takes the calls of peers from the wire. Heartbeats also come with the beats, see Hear.
+// serve handles incoming RPCs from the transport. Batched heartbeats arrive
+// through Hear instead.
 func (g *Guard) serve() {
 	for {
 		select {
@@ -148,7 +155,8 @@ func (g *Guard) serve() {
 	}
 }
 
-// pass hands a call to raft and blocks until raft answers. The caller has the turn.
+// pass hands an RPC to Raft and waits for the response. The caller must hold
+// [Guard.turn].
 type pass func(call raft.RPC, command any) (any, error)
 
 func (g *Guard) pass(call raft.RPC, command any) (any, error) {
@@ -161,33 +169,34 @@ func (g *Guard) pass(call raft.RPC, command any) (any, error) {
 	case a := <-g.answers:
 		return a.Response, a.Error
 	case <-g.done:
-		g.answers = make(chan raft.RPCResponse, 1) // raft may still answer this call
+		g.answers = make(chan raft.RPCResponse, 1) // Raft may still respond on the old channel
 		return nil, errClosed
 	}
 }
 
-// Consumer returns the channel on which raft receives the calls that passed.
+// Consumer returns the channel on which Raft receives the permitted RPCs.
 func (g *Guard) Consumer() <-chan raft.RPC { return g.calls }
 
 // LocalAddr returns the address of this member.
 func (g *Guard) LocalAddr() raft.ServerAddress { return g.wire.LocalAddr() }
 
-// EncodePeer returns an address in the form that calls carry.
+// EncodePeer serializes an address for an RPC.
 func (g *Guard) EncodePeer(id raft.ServerID, addr raft.ServerAddress) []byte {
 	return g.wire.EncodePeer(id, addr)
 }
 
 // DecodePeer is the inverse of EncodePeer.
 func (g *Guard) DecodePeer(b []byte) raft.ServerAddress {
-	hesitate() // raft calls DecodePeer after it has looked at the term of a call and before it answers
+	hesitate() // Raft calls DecodePeer between checking a request's term and responding
 	return g.wire.DecodePeer(b)
 }
 
-// End ends the waits before calls to peers. Raft can't shut down before these waits end.
+// End interrupts all delayed outgoing RPCs, which would otherwise block Raft's
+// shutdown.
 func (g *Guard) End() { close(g.ending) }
 
-// Close ends the goroutine that serves calls, and closes the wire. Waiting calls fail. Close may be
-// called more than once.
+// Close stops serving RPCs and closes the underlying transport. Pending RPCs
+// fail. Close is idempotent.
 func (g *Guard) Close() error {
 	var err error
 	g.once.Do(func() {
@@ -198,12 +207,12 @@ func (g *Guard) Close() error {
 	return err
 }
 
-// Drain blocks until all abandoned attempts have ended. Call Drain after raft has ended and the
-// connections are closed.
+// Drain waits for abandoned hedged attempts. Call it after Raft has shut down
+// and the connections are closed.
 func (g *Guard) Drain() { g.hedge.attempts.Wait() }
 
-// isBroken reports whether err says that the connection ended. A pooled connection ends when the
-// peer restarts. A timeout is no broken connection.
+// isBroken reports whether err means that the connection was closed, as happens
+// to a pooled connection when the peer restarts. Timeouts do not count.
 func isBroken(err error) bool {
 	var timeout interface{ Timeout() bool }
 	if err == nil || errors.As(err, &timeout) && timeout.Timeout() {

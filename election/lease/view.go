@@ -7,38 +7,43 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ownRaft is what the protocol asks of the raft of this member. The methods return at once.
+// ownRaft is the protocol's view of the local Raft instance. Its methods do not
+// block.
 type ownRaft interface {
 	Configuration() raft.Configuration // the latest, committed or not
 	Term() uint64
 }
 
-// View shows the raft of this member to the member's own transport. While raft is still being
-// built, a View has no members and no term.
+// View gives the transport access to the local Raft instance. Until Raft has
+// been constructed, it reports no members and term 0.
 type View struct {
 	raft  atomic.Pointer[raft.Raft]
 	log   raft.LogStore
 	known atomic.Pointer[known]
 }
 
-// known is the configuration for as long as the entry is the last one of the log.
+// known is a cached configuration, valid while entry is the last index of the
+// log.
 type known struct {
 	entry         uint64
 	configuration raft.Configuration
 }
 
-// NewView returns the view of a raft that will use log.
+// NewView returns a view for a Raft instance that will use log.
 func NewView(log raft.LogStore) *View { return &View{log: log} }
 
-// Attach connects the view to r, once raft is built.
+// Attach connects the view to r once it has been constructed.
 func (v *View) Attach(r *raft.Raft) { v.raft.Store(r) }
 
-// Configuration returns the latest configuration, committed or not. The caller must not change it.
+// Configuration returns the latest configuration, committed or not. The caller
+// must not modify it.
 //
-// Raft takes memory for each answer, and a leader asks at each acknowledgement. So an answer counts for as long
-// as the log ends with an entry that was committed before raft was asked. Raft removes only later entries, and
-// only to put others in their place. So another configuration comes with a later entry. A leader moves LastIndex
-// before it takes that configuration over. A follower does so afterwards, but answers no other call meanwhile.
+// Raft allocates on each query, and a leader queries on each acknowledgement.
+// The result is therefore cached while the log ends with an entry that was
+// committed before the query. Raft only removes later entries, and only to
+// replace them, so a new configuration always comes with a later entry. A
+// leader advances LastIndex before it applies that configuration. A follower
+// does so afterwards, but handles no other RPC in between.
 func (v *View) Configuration() raft.Configuration {
 	r := v.raft.Load()
 	if r == nil {
@@ -88,34 +93,36 @@ func (v *View) Leader() string {
 	return string(address)
 }
 
-// Campaigning reports whether raft is a candidate that asks for pre-votes for term.
+// Campaigning reports whether Raft is a candidate requesting pre-votes for
+// term.
 func (v *View) Campaigning(term uint64) bool {
 	r := v.raft.Load()
 	return r != nil && r.State() == raft.Candidate && r.CurrentTerm()+1 == term
 }
 
-// Leading reports whether raft leads in term.
+// Leading reports whether Raft is the leader of term.
 func (v *View) Leading(term uint64) bool {
 	r := v.raft.Load()
 	return r != nil && r.State() == raft.Leader && r.CurrentTerm() == term
 }
 
-// CallAgain makes raft call each peer again as soon as the present call has returned, and not T/10 to T/5
-// later. It blocks while raft has 64 such requests to carry out, for example because a write hangs.
+// CallAgain makes Raft send each peer the next heartbeat as soon as the current
+// one returns, rather than T/10 to T/5 later. It blocks while Raft has 64 such
+// requests queued, for example because a write hangs.
 func (v *View) CallAgain() {
 	if r := v.raft.Load(); r != nil {
 		r.VerifyLeader()
 	}
 }
 
-// LastIndex returns the last entry of the log.
+// LastIndex returns the index of the last log entry.
 func (v *View) LastIndex() uint64 {
-	last, _ := v.log.LastIndex() // raft reports what is wrong with the log
+	last, _ := v.log.LastIndex() // Raft itself reports log errors
 	return last
 }
 
-// Snapshot returns the last entry of the latest snapshot of raft; 0 without a snapshot. Raft tells
-// this entry in its statistics only.
+// Snapshot returns the last index and term of Raft's latest snapshot, or zeros
+// if there is none. Raft exposes them only in its statistics.
 func (v *View) Snapshot() (index, term uint64) {
 	r := v.raft.Load()
 	if r == nil {
@@ -127,8 +134,8 @@ func (v *View) Snapshot() (index, term uint64) {
 	return index, term
 }
 
-// Forget removes the entries up to index from the log; the snapshot has these entries. Forget
-// blocks for a write to the disk.
+// Forget deletes the log entries up to index, which the snapshot must cover. It
+// blocks on a disk write.
 func (v *View) Forget(index uint64) error {
 	first, err := v.log.FirstIndex()
 	if err != nil || first == 0 || first > index {

@@ -2,10 +2,10 @@ package lease
 
 import "time"
 
-// windowMax keeps the greatest of the durations that were noted in the last minute. It adds up ten
-// seconds at a time, so a duration may count for ten seconds longer.
+// windowMax is the maximum of the durations recorded in the last minute. It
+// uses ten-second buckets, so a value may count for up to ten seconds longer.
 type windowMax [7]struct {
-	last Instant // when a duration was last noted here; 0 if never
+	last Instant // time of the bucket's last sample; 0 if none
 	most time.Duration
 }
 
@@ -20,7 +20,7 @@ func (m *windowMax) note(now Instant, d time.Duration) {
 	kept.last, kept.most = now, max(kept.most, d)
 }
 
-// greatest returns the greatest duration; negative if none was noted.
+// greatest returns the maximum, or a negative duration if there are no samples.
 func (m *windowMax) greatest(now Instant) time.Duration {
 	most := time.Duration(-1)
 	for _, kept := range m {

@@ -8,7 +8,7 @@ import (
 	"net"
 )
 
-// maxFrame is the greatest length of the JSON in a frame, in bytes.
+// maxFrame is the maximum size of a frame's JSON body in bytes.
 const maxFrame = 4 << 10
 
 // write sends one frame: the length as a big-endian uint32, and that many bytes of JSON.

@@ -1,6 +1,6 @@
-// Package trusttest has a [trust.Wire] without cryptography, for tests and simulations with very
-// many connections. This wire accepts and refuses the same hosts as TLS, with the same errors, but
-// believes everything that the other side claims.
+// Package trusttest provides a [trust.Wire] without cryptography, for tests and
+// simulations that open many connections. It accepts and rejects the same hosts
+// as TLS, with the same errors, but believes whatever the peer claims.
 package trusttest
 
 import (
@@ -16,8 +16,8 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// Plain is a [trust.Wire]. Each side sends once what it would show and trust, and both sides come
-// to the same judgement.
+// Plain is a plaintext [trust.Wire]. Each side sends one message with its
+// identity and trusted roots, and both sides reach the same verdict.
 type Plain struct {
 	Now func() time.Time // the wall clock
 }
@@ -32,8 +32,8 @@ const (
 	noApplicationProtocol tls.AlertError = 120
 )
 
-// Client sends its papers first. As with TLS, a refusal by the server arrives with the first read
-// from the connection; [trust.Explain] puts the refusal into words.
+// Client sends its handshake message first. As with TLS, a rejection by the
+// server only arrives with the first read; [trust.Explain] translates it.
 func (w Plain) Client(ctx context.Context, conn net.Conn, protocol string, keys trust.Keys) (net.Conn, trust.Peer, error) {
 	ours, err := w.calling(protocol, keys)
 	if err != nil {
@@ -58,7 +58,7 @@ func (w Plain) Client(ctx context.Context, conn net.Conn, protocol string, keys 
 	return conn, ours.peer(theirs), nil
 }
 
-// Server reads the papers of the client and answers with its own.
+// Server reads the client's handshake message and replies with its own.
 func (w Plain) Server(ctx context.Context, conn net.Conn, keys trust.Keys) (net.Conn, trust.Peer, error) {
 	var ours, theirs papers
 	err := within(ctx, conn, func() error {
@@ -83,7 +83,7 @@ func (w Plain) Server(ctx context.Context, conn net.Conn, keys trust.Keys) (net.
 	return conn, ours.peer(theirs), nil
 }
 
-// within runs do, which uses conn, and interrupts do when ctx ends.
+// within runs do, which uses conn, and interrupts it when ctx is done.
 func within(ctx context.Context, conn net.Conn, do func() error) error {
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	err := do()
@@ -96,16 +96,16 @@ func within(ctx context.Context, conn net.Conn, do func() error) error {
 	return nil
 }
 
-// papers are what one side of a connection would show and trust.
+// papers is the handshake message: one side's identity and trusted roots.
 type papers struct {
-	Protocol string   `json:"protocol"` // "" if this side does not speak the protocol
+	Protocol string   `json:"protocol"` // "" if this side does not support the protocol
 	Cluster  string   `json:"cluster,omitempty"`
 	ID       string   `json:"id,omitempty"`
 	Vouchers []string `json:"vouchers,omitempty"`
 	Trusts   []string `json:"trusts,omitempty"`
 	Joins    bool     `json:"joins,omitempty"`
 
-	Begins time.Time `json:"begins,omitzero"` // validity of the certificate, with Ends
+	Begins time.Time `json:"begins,omitzero"` // NotBefore; Ends is NotAfter
 	Ends   time.Time `json:"ends,omitzero"`
 	Now    time.Time `json:"now,omitzero"`
 }
@@ -133,7 +133,7 @@ func (w Plain) called(protocol string, keys trust.Keys) papers {
 	return p
 }
 
-// clientSays returns why the client refuses the server, nil if the client accepts.
+// clientSays returns the client's reason to reject the server, or nil.
 func clientSays(client, server papers) error {
 	if server.Protocol != client.Protocol {
 		return remote(noApplicationProtocol)
@@ -141,7 +141,7 @@ func clientSays(client, server papers) error {
 	return client.judge(server)
 }
 
-// serverSays returns why the server refuses the client, nil if the server accepts.
+// serverSays returns the server's reason to reject the client, or nil.
 func serverSays(client, server papers) error {
 	if server.Protocol == trust.Join {
 		return nil
@@ -161,7 +161,7 @@ func (p papers) judge(other papers) error {
 	return nil
 }
 
-// vouch returns the roots that vouch for other and that p trusts.
+// vouch returns the roots that other chains to and p trusts.
 func (p papers) vouch(other papers) []string {
 	var roots []string
 	for _, root := range other.Vouchers {
@@ -181,7 +181,8 @@ func (p papers) peer(other papers) trust.Peer {
 	return peer
 }
 
-// untimely returns the error of crypto/x509 for a certificate that is not valid now.
+// untimely returns the crypto/x509 error for a certificate outside its validity
+// period.
 func untimely(format string, now, limit time.Time) error {
 	return x509.CertificateInvalidError{Reason: x509.Expired, Detail: fmt.Sprintf(format, now.UTC().Format(time.RFC3339), limit.Format(time.RFC3339))}
 }
