@@ -5,29 +5,30 @@ import (
 	"time"
 )
 
-// drill is a check whose runs count as failed for a while.
+// drill is a temporary failure injected into a check.
 type drill struct {
 	check string
-	late  time.Time     // when the drill is over if the check was not judged unhealthy until then
-	lasts time.Duration // after the check was judged unhealthy
-	until time.Time     // zero before that; only the goroutine of Run uses it
+	late  time.Time     // deadline for the check to become unhealthy; the drill ends otherwise
+	lasts time.Duration // how long to keep failing once the check is unhealthy
+	until time.Time     // end of the drill; zero until the check is unhealthy; owned by the Run goroutine
 }
 
 var errDrill = errors.New("this is a drill")
 
-// Fail makes the runs of a check count as failed until the check is judged unhealthy, as rise and fall
-// say, and then for d. A check with a long interval may not be judged within limit: then Fail has no
-// effect any more. For a holder check the effect also ends when the check stops.
+// Fail injects a failure: the check's runs count as failed until it becomes
+// unhealthy, subject to Fall, and then for d more. The injection expires if the
+// check is not unhealthy within limit, which can happen with a long interval.
+// For a holder check it also ends when the check stops.
 func (m *Monitor) Fail(check string, limit, d time.Duration) {
 	m.drill.Store(&drill{check: check, late: time.Now().Add(limit), lasts: d})
 }
 
-// fails reports whether a run of a check that has ended at now counts as failed.
+// fails reports whether a run of check that ended at now counts as failed.
 func (d *drill) fails(check string, now time.Time) bool {
 	return d != nil && d.check == check && (d.until.IsZero() && now.Before(d.late) || now.Before(d.until))
 }
 
-// judged notes that the check is unhealthy.
+// judged records that the check has become unhealthy.
 func (d *drill) judged(now time.Time) {
 	if d.until.IsZero() {
 		d.until = now.Add(d.lasts)

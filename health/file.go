@@ -8,8 +8,8 @@ import (
 	"os"
 )
 
-// File checks that a path exists: a file, or anything else. A symbolic link exists if its target
-// exists.
+// File checks that a path exists, whatever its type. Symbolic links are
+// followed.
 type File struct {
 	Path string
 	// Absent reverses the check: the path must not exist.
@@ -21,7 +21,7 @@ func (f File) try(context.Context) error {
 	missing := errors.Is(err, fs.ErrNotExist)
 	switch {
 	case err != nil && !missing:
-		return err // nobody can know whether the file is there
+		return err // existence is unknown, so fail either way
 	case missing && !f.Absent:
 		return fmt.Errorf("%s does not exist", f.Path)
 	case !missing && f.Absent:

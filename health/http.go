@@ -14,12 +14,13 @@ import (
 	"strings"
 )
 
-// HTTP checks that a page is there. Each run makes a new connection and sends a single request. It
-// uses no proxy and follows no redirect.
+// HTTP checks the response to a GET request. Each run opens a new connection
+// and sends one request. It uses no proxy and follows no redirects.
 type HTTP struct {
 	// URL begins with http:// or https:// and names a host.
 	URL string
-	// Expect holds the statuses that mean healthy; empty means 200 to 399.
+	// Expect lists the status codes that count as healthy; empty means 200 to
+	// 399.
 	Expect []StatusRange
 	// Body must occur in the first 64 KiB of the response body. If Body is empty, the response body
 	// is not read.
@@ -30,13 +31,13 @@ type HTTP struct {
 	TLS TLS
 }
 
-// StatusRange is a range of statuses from First to Last, both included.
+// StatusRange is an inclusive range of HTTP status codes.
 type StatusRange struct{ First, Last int }
 
 // TLS says how an HTTP probe verifies the server.
 type TLS struct {
-	// CA is a file with the trusted certificates, in PEM form. Every run reads the file. Empty
-	// means the certificates that this host trusts.
+	// CA is a PEM file of trusted certificates, read on every run. Empty means
+	// the system's trust store.
 	CA string
 	// ServerName is the name in the server's certificate; empty means the host in the URL.
 	ServerName string
@@ -78,7 +79,8 @@ func (h HTTP) try(ctx context.Context) error {
 	return h.searched(response.Body)
 }
 
-// spoken translates the only error of net/http that means nothing to an operator.
+// spoken replaces io.EOF, the one net/http error that means nothing to an
+// operator.
 func spoken(err error) error {
 	if errors.Is(err, io.EOF) {
 		return errors.New("the server closed the connection without an answer")

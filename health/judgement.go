@@ -1,17 +1,18 @@
 package health
 
-// judgement turns the results of a check into healthy or not. The first result decides at once,
-// since a host that starts has no history. Afterwards only fall failures or rise successes in a row
-// change the judgement.
+// judgement applies rise and fall thresholds to a check's results. The first
+// result sets the state immediately, since there is no history at startup.
+// After that, it takes [judgement.fall] consecutive failures or
+// [judgement.rise] consecutive successes to change it.
 type judgement struct {
 	fall, rise int
 	known      bool
 	healthy    bool
-	failures   int // in a row, up to now
-	successes  int // in a row, up to now
+	failures   int // consecutive
+	successes  int // consecutive
 }
 
-// add takes the next result and reports whether the judgement has changed.
+// add records a result and reports whether the state changed.
 func (j *judgement) add(ok bool) (changed bool) {
 	if ok {
 		j.successes, j.failures = j.successes+1, 0

@@ -10,16 +10,16 @@ import (
 	"strings"
 )
 
-// Link checks that a network link has a carrier.
+// Link checks that a network interface has carrier.
 type Link struct {
 	Name string
 }
 
 func (l Link) try(context.Context) error { return l.carrier("/sys/class/net") }
 
-// carrier reads the state of the link from the kernel (Documentation/ABI/testing/sysfs-class-net).
-// Some drivers don't report an operational state: the state stays "unknown", though the link has a
-// carrier.
+// carrier reads the interface's state from sysfs
+// (Documentation/ABI/testing/sysfs-class-net). Some drivers leave operstate
+// "unknown" although the interface has carrier.
 func (l Link) carrier(links string) error {
 	folder := filepath.Join(links, l.Name)
 	state, err := os.ReadFile(filepath.Join(folder, "operstate"))
@@ -31,10 +31,10 @@ func (l Link) carrier(links string) error {
 	}
 	operational := strings.TrimSpace(string(state))
 	if operational == "up" {
-		return nil // the file carrier can't be read while the kernel is busy with links
+		return nil // reading the carrier file can block while the kernel changes interfaces
 	}
 	carrier, err := os.ReadFile(filepath.Join(folder, "carrier"))
-	if err != nil || strings.TrimSpace(string(carrier)) != "1" { // EINVAL while the link is set down
+	if err != nil || strings.TrimSpace(string(carrier)) != "1" { // EINVAL while administratively down
 		return fmt.Errorf("%s has no carrier, its state is %s", l, operational)
 	}
 	return nil

@@ -17,35 +17,35 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
-// Monitor runs checks and judges the results.
+// Monitor runs checks and combines their results.
 type Monitor struct {
 	log     *zap.Logger
 	start   starter
 	env     func() []string // see SetEnvironment; may be nil
-	changed chan struct{}   // holds a token while Run has yet to take over new checks
-	watched []*watched      // owned by the goroutine of Run; nil before the first checks
-	adopted *holding        // the holding of watched; owned by the goroutine of Run
+	changed chan struct{}   // signals Run to apply new checks
+	watched []*watched      // owned by the Run goroutine; nil before the first checks
+	adopted *holding        // the holder session last applied; owned by the Run goroutine
 	drill   atomic.Pointer[drill]
 
 	mu      sync.Mutex
 	checks  []Check  // see Set
-	holding *holding // nil unless the holder checks are to run
+	holding *holding // nil unless the holder checks should run
 	verdict Verdict
 }
 
-// watched is a check that runs, with what is known of it.
+// watched is the runtime state of a check.
 type watched struct {
 	judgement judgement
 	result    Result
 	runner    runner
-	holding   *holding // nil unless this is a holder check that runs
+	holding   *holding // nil unless this is a running holder check
 	passed    bool     // a run has succeeded, which ends the start period
-	drilled   bool     // the last failure was that of a drill
+	drilled   bool     // the last failure was injected by a drill
 	end       context.CancelFunc
-	ended     chan struct{} // closed when the last run is over
+	ended     chan struct{} // closed when the last run has finished
 }
 
-// outcome is the result of a run of a check.
+// outcome is the result of one run of a check.
 type outcome struct {
 	of     *watched
 	ended  time.Time
@@ -67,10 +67,11 @@ func NewMonitor(checks []Check, log *zap.Logger) *Monitor {
 	return m
 }
 
-// Set replaces the checks, and returns before Run has taken them over. A check that stays goes on
-// as if nothing had happened. A check that has changed keeps the judgement on its name. A check that
-// is new while Run runs changes nothing until it has run: it counts as healthy until it has failed
-// Fall times in a row, or with a Weight above 0 as unhealthy until it has succeeded.
+// Set replaces the checks; Run applies them asynchronously. An unchanged check
+// continues undisturbed. A changed check keeps the state of the old check with
+// the same name. A check added while Run is running has no effect at first: it
+// counts as healthy until it has failed Fall times in a row or, with a positive
+// Weight, as unhealthy until it has succeeded.
 func (m *Monitor) Set(checks []Check) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -78,7 +79,7 @@ func (m *Monitor) Set(checks []Check) {
 	m.wake()
 }
 
-// wake makes Run take over what has changed.
+// wake signals Run to apply pending changes.
 func (m *Monitor) wake() {
 	select {
 	case m.changed <- struct{}{}:
@@ -86,20 +87,21 @@ func (m *Monitor) wake() {
 	}
 }
 
-// given returns the checks that Set got last, and the present call of RunHolderChecks.
+// given returns the checks from the last Set, and the current holder session.
 func (m *Monitor) given() ([]Check, *holding) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.checks, m.holding
 }
 
-// SetEnvironment gives each run of a script the variables that env returns then, and the name of the
-// check in VIPD_CHECK. Call SetEnvironment before Run.
+// SetEnvironment adds variables to the environment of scripts: the result of
+// env, which is called for each run, and the check's name as VIPD_CHECK. Call
+// it before Run.
 func (m *Monitor) SetEnvironment(env func() []string) {
 	m.env = env
 }
 
-// startProbe begins a run of a check.
+// startProbe starts one run of a check.
 func (m *Monitor) startProbe(c Check, out io.Writer) (*program.Process, error) {
 	if script, ok := c.Probe.(Script); ok && m.env != nil {
 		return script.startWith(append(m.env(), "VIPD_CHECK="+c.Name), out)
@@ -107,9 +109,9 @@ func (m *Monitor) startProbe(c Check, out io.Writer) (*program.Process, error) {
 	return start(c, out)
 }
 
-// RunInstead makes the Monitor call f where it would start the probe of a check. Then a check needs
-// no Probe. RunInstead is for simulations. f must return soon after ctx has ended. Call RunInstead
-// before Run.
+// RunInstead makes the Monitor call f instead of starting probes, for
+// simulations. Checks then need no Probe. f must return promptly once ctx is
+// done. Call RunInstead before Run.
 func (m *Monitor) RunInstead(f func(ctx context.Context, c Check) error) {
 	m.start = func(c Check, _ io.Writer) (*program.Process, error) {
 		return program.Call(func(ctx context.Context) error { return f(ctx, c) }), nil
@@ -125,12 +127,12 @@ func (m *Monitor) Verdict() Verdict {
 	return v
 }
 
-// Run runs the checks until ctx ends, each check for the first time at once. When ctx ends, Run
-// kills the running checks and returns nil.
+// Run runs the checks, each for the first time immediately. When ctx is done,
+// it kills the running checks and returns nil.
 //
-// Run calls report with the verdict at the start and after each Set, and then whenever the judgement
-// of a check has changed. It always calls report from the calling goroutine. While report runs, Run
-// takes in no result, so report must not block. A Monitor runs only once.
+// Run calls report with the verdict at startup, after each Set, and whenever a
+// check changes state. It does so on the calling goroutine and processes no
+// results meanwhile, so report must not block. A Monitor runs only once.
 func (m *Monitor) Run(ctx context.Context, report func(Verdict)) error {
 	outcomes := make(chan outcome)
 	var running sync.WaitGroup
@@ -152,8 +154,8 @@ func (m *Monitor) Run(ctx context.Context, report func(Verdict)) error {
 	}
 }
 
-// adopt replaces the checks. It returns the functions that run the checks that are new, have changed,
-// or test another start of the service.
+// adopt applies the pending checks. It returns a function to run for each check
+// that is new, has changed, or belongs to a new start of the service.
 func (m *Monitor) adopt(ctx context.Context) (begin []func(chan<- outcome)) {
 	checks, h := m.given()
 	before := m.watched
@@ -180,7 +182,7 @@ func (m *Monitor) adopt(ctx context.Context) (begin []func(chan<- outcome)) {
 			w.judgement.known, w.judgement.healthy, w.result.Healthy = true, true, true
 			w.result.Standby, w.result.Starting = h == nil, starting
 			if old != nil && old.drilled {
-				m.drill.Store(nil) // the drill has moved the addresses, which may come back at once
+				m.drill.Store(nil) // the drill has moved the VIPs, which may come back immediately
 			}
 		case before != nil && c.Weight <= 0:
 			w.judgement.known, w.judgement.healthy, w.result.Healthy = true, true, true
@@ -199,8 +201,8 @@ func (m *Monitor) adopt(ctx context.Context) (begin []func(chan<- outcome)) {
 	return begin
 }
 
-// repeat runs a check at its interval until ctx ends. old is the check before it was changed, whose
-// last run must be over; nil if there is none.
+// repeat runs a check at its interval until ctx is done. It first waits for the
+// last run of old, the check's previous version, if there is one.
 func (m *Monitor) repeat(ctx context.Context, w, old *watched, outcomes chan<- outcome) {
 	defer close(w.ended)
 	defer w.end()
@@ -214,7 +216,7 @@ func (m *Monitor) repeat(ctx context.Context, w, old *watched, outcomes chan<- o
 		output, err := w.runner.run(ctx)
 		now := time.Now()
 		if ctx.Err() != nil {
-			return // a run that was killed because ctx ended says nothing about the service
+			return // a cancelled run says nothing about the service
 		}
 		select {
 		case outcomes <- outcome{of: w, ended: now, took: now.Sub(began), output: output, err: err}:
@@ -234,8 +236,8 @@ func (m *Monitor) repeat(ctx context.Context, w, old *watched, outcomes chan<- o
 	}
 }
 
-// take stores an outcome and reports whether the judgement of the check has changed. An outcome of a
-// check that was replaced does not count.
+// take records an outcome and reports whether the check changed state. Outcomes
+// of replaced checks are ignored.
 func (m *Monitor) take(o outcome) (changed bool) {
 	if !slices.Contains(m.watched, o.of) {
 		return false
@@ -277,7 +279,7 @@ func (m *Monitor) take(o outcome) (changed bool) {
 	return changed
 }
 
-// publish makes a verdict from the present results.
+// publish recomputes the verdict from the current results.
 func (m *Monitor) publish() {
 	results := make([]Result, 0, len(m.watched))
 	for _, w := range m.watched {
@@ -289,8 +291,8 @@ func (m *Monitor) publish() {
 	m.verdict.Service = serviceVerdict(m.adopted, m.watched)
 }
 
-// reasonLimit is how many bytes of an error are kept. The error may contain a server's answer, and
-// every member of the cluster gets the reason.
+// reasonLimit is the maximum length of a reason in bytes. An error may contain
+// a server's response, and the reason is sent to every member.
 const reasonLimit = 500
 
 func reason(err error) string {
@@ -304,11 +306,11 @@ func reason(err error) string {
 	return strings.ToValidUTF8(text[:reasonLimit], "") + "…"
 }
 
-// mostNamed is how many checks the reason of a verdict names. The reason goes to the log, to
-// scripts and to the whole cluster.
+// mostNamed is the maximum number of checks listed in a verdict's reason, which
+// goes to the log, to scripts and to the whole cluster.
 const mostNamed = 5
 
-// summarize makes a verdict from the results of all checks.
+// summarize combines the results of all checks into a verdict.
 func summarize(results []Result) Verdict {
 	v := Verdict{Known: true, Healthy: true, Checks: results}
 	var deciding []Result

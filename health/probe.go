@@ -8,19 +8,21 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
-// Probe is what a check tries: a Script, HTTP, TCP, Unit, Process, PIDFile, Link, File or Own.
+// Probe is the test that a check runs: a Script, HTTP, TCP, Unit, Process,
+// PIDFile, Link, File or Own.
 type Probe interface {
 	// String describes the probe in a few words.
 	String() string
-	// start begins a run, whose output goes to out. It blocks only for the start of a program.
+	// start starts a run with its output going to out. It does not wait for the
+	// result.
 	start(out io.Writer) (*program.Process, error)
 }
 
-// Own is a probe that the caller implements.
+// Own is a custom probe that the caller implements.
 type Own struct {
 	// What describes the probe in a few words.
 	What string
-	// Try returns nil or the reason of the failure. It must return soon after ctx has ended.
+	// Try runs the probe. It must return promptly once ctx is done.
 	Try func(ctx context.Context) error
 }
 

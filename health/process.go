@@ -13,19 +13,19 @@ import (
 	"strings"
 )
 
-// Process checks that a process with a certain name runs, in any namespace of this host. A zombie
-// does not count.
+// Process checks that a process with the given name is running, in any
+// namespace of this host. Zombies do not count.
 type Process struct {
-	// Name is the name of the process, as for pgrep -x, or the name of the executed file. The
-	// kernel cuts the name of a process after 15 bytes (TASK_COMM_LEN), so a longer Name can only
-	// match a file. To see the executed files of all processes, vipd needs CAP_SYS_PTRACE
-	// (proc_pid_exe(5)). Without this capability, the first word of the command line stands for the
-	// file.
+	// Name is the process name, as for pgrep -x, or the base name of its
+	// executable. The kernel truncates process names to 15 bytes (TASK_COMM_LEN),
+	// so a longer Name can only match an executable. Reading other processes'
+	// executables needs CAP_SYS_PTRACE (proc_pid_exe(5)); without it, argv[0] is
+	// used instead.
 	Name string
 }
 
-// PIDFile checks that the process runs whose id is in a file. The kernel reuses ids, so the process
-// may be another than the writer of the file.
+// PIDFile checks that the process named in a PID file is running. PIDs are
+// reused, so it may not be the process that wrote the file.
 type PIDFile struct {
 	Path string
 }
@@ -50,8 +50,8 @@ func (p Process) try(ctx context.Context) error {
 	return fmt.Errorf("no process called %s runs", p.Name)
 }
 
-// executes returns the name of the file that a process executes; empty if the process is gone or
-// part of the kernel.
+// executes returns the base name of a process's executable; empty if the
+// process has exited or is a kernel thread.
 func executes(pid int) string {
 	file, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
 	switch {
@@ -60,11 +60,11 @@ func executes(pid int) string {
 	case err != nil:
 		return ""
 	}
-	return filepath.Base(strings.TrimSuffix(file, " (deleted)")) // as after an update
+	return filepath.Base(strings.TrimSuffix(file, " (deleted)")) // the file was replaced, as in an upgrade
 }
 
-// calledWith returns the name of the file in a command line, which every user may read
-// (proc_pid_cmdline(5)).
+// calledWith returns the base name of a process's argv[0], which any user can
+// read (proc_pid_cmdline(5)).
 func calledWith(pid int) string {
 	line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	if err != nil {
@@ -78,7 +78,7 @@ func calledWith(pid int) string {
 }
 
 func (p PIDFile) try(context.Context) error {
-	const most = 64 // what follows the id, as in postmaster.pid, does not matter
+	const most = 64 // ignore whatever follows the PID, as in postmaster.pid
 	f, err := os.Open(p.Path)
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func parsePID(text []byte) (int, error) {
 	return int(pid), nil
 }
 
-// lookAt returns the name of a process, and whether it runs.
+// lookAt returns the name of a process and whether it is running.
 func lookAt(pid int) (name string, running bool) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {

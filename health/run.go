@@ -13,23 +13,24 @@ import (
 // killGrace is how long a run waits for a killed script.
 const killGrace = 200 * time.Millisecond
 
-// starter begins a run of a check, whose output goes to out.
+// starter starts one run of a check, with its output going to out.
 type starter func(c Check, out io.Writer) (*program.Process, error)
 
 func start(c Check, out io.Writer) (*program.Process, error) { return c.Probe.start(out) }
 
-// runner runs the same check over and over.
+// runner runs one check repeatedly.
 type runner struct {
 	check Check
 	start starter
 	last  *program.Process // of the previous run
 }
 
-// run runs the check once and returns the end of its output. The error says why the run counts as
-// failed.
+// run runs the check once and returns the tail of its output, and an error if
+// it failed.
 //
-// A run takes at most the timeout and killGrace. While a process of an earlier run can't be killed,
-// run starts no other process; otherwise more and more processes would hang.
+// It takes at most the timeout plus killGrace. While the process of an earlier
+// run cannot be killed, no new one is started, so that hung processes do not
+// pile up.
 func (r *runner) run(ctx context.Context) (output string, err error) {
 	if r.last != nil && !r.last.Gone() {
 		return "", errors.New("a process of an earlier run hangs in the kernel and can't be killed")
@@ -47,7 +48,7 @@ func (r *runner) run(ctx context.Context) (output string, err error) {
 	return out.String(), err
 }
 
-// lateError is the error of a run that was not over in time.
+// lateError is the error of a run that timed out.
 type lateError string
 
 func (e lateError) Error() string { return string(e) }

@@ -7,16 +7,18 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
-// Script is the operator's program.
+// Script is a probe that runs the operator's program.
 type Script struct {
-	// Command is the program and its arguments, run without a shell, in / and with PATH, LANG,
-	// HOME and the variables of [Monitor.SetEnvironment] as the whole environment. Exit status 0 means
-	// healthy. Processes that the script leaves running are not killed, but lose their output.
+	// Command is the program and its arguments, run in / without a shell. Its
+	// environment contains only PATH, LANG, HOME and the variables of
+	// [Monitor.SetEnvironment]. Exit status 0 means healthy. Processes that the
+	// script leaves running are not killed, but their output is closed.
 	Command []string
 	// User is the account that runs the script.
 	User program.User
-	// Vet returns the account that runs the script, in place of User. It is called before each run;
-	// if Vet fails, so does the run. Vet may be nil.
+	// Vet validates the script and returns the account to run it as, overriding
+	// User. It is called before every run, which fails if Vet does. Vet may be
+	// nil.
 	Vet func() (program.User, error)
 }
 

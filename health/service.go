@@ -5,50 +5,50 @@ import (
 	"time"
 )
 
-// startInterval is the longest time between two runs of a check in its start period, so that a
-// long interval does not delay the news that the service is up.
+// startInterval caps a check's interval during its start period, so that a long
+// interval does not delay detecting that the service is up.
 const startInterval = time.Second
 
 // Service is the service that the holder checks test.
 type Service struct {
-	// ID comes back in [ServiceVerdict].
+	// ID is echoed in [ServiceVerdict].
 	ID int
 	// Started is when the service was started. Start periods count from then.
 	Started time.Time
-	// Up says that the service counts as up until a check fails. Otherwise each check must succeed
-	// once before it does.
+	// Up makes the service count as up until a check fails. Otherwise every check
+	// must succeed once first.
 	Up bool
 }
 
-// ServiceVerdict is what the holder checks say of the service. While the service is starting, Up is
-// false and Failure is empty.
+// ServiceVerdict is the combined result of the holder checks. While the service
+// is starting, Up is false and Failure is empty.
 type ServiceVerdict struct {
-	// ID is that of the [Service]; 0 while the holder checks do not run.
+	// ID is the ID of the [Service]; 0 while the holder checks are not running.
 	ID int
-	// Up says that every holder check is healthy.
+	// Up reports whether every holder check is healthy.
 	Up bool
 	// Failure names the unhealthy holder checks, with the reason of each.
 	Failure string
-	// Drill says that only [Monitor.Fail] is the cause of Failure.
+	// Drill reports whether [Monitor.Fail] is the only cause of Failure.
 	Drill bool
 }
 
-// holding is one call of [Monitor.RunHolderChecks].
+// holding is a holder session: one call of [Monitor.RunHolderChecks].
 type holding struct {
 	Service
 	ctx   context.Context //nolint:containedctx // Run starts checks that end with the call
-	ended []chan struct{} // of the checks that were started; guarded by Monitor.mu
+	ended []chan struct{} // one for each started check; guarded by Monitor.mu
 }
 
-// RunHolderChecks makes Run run the checks with [Check.Holder] until ctx ends. It then kills the
-// runs that are under way, and returns when they are over. Calls must not overlap.
+// RunHolderChecks enables the checks with [Check.Holder] until ctx is done. It
+// then kills their runs in progress and waits for them. Calls must not overlap.
 func (m *Monitor) RunHolderChecks(ctx context.Context, s Service) {
 	h := &holding{Service: s, ctx: ctx}
 	m.setHolding(h)
 	<-ctx.Done()
 	m.setHolding(nil)
 	m.mu.Lock()
-	ended := h.ended // a check that is started later finds ctx ended, and does not run
+	ended := h.ended // a check started later sees that ctx is done and does not run
 	m.mu.Unlock()
 	for _, check := range ended {
 		<-check
@@ -62,7 +62,8 @@ func (m *Monitor) setHolding(h *holding) {
 	m.wake()
 }
 
-// scope returns the context for the runs of w. For a holder check on a standby it has ended already.
+// scope returns the context for w's runs. For a holder check on a standby it is
+// already cancelled.
 func (m *Monitor) scope(ctx context.Context, w *watched) context.Context {
 	if w.holding == nil {
 		ctx, w.end = context.WithCancel(ctx)
@@ -83,12 +84,13 @@ func (m *Monitor) scope(ctx context.Context, w *watched) context.Context {
 	return held
 }
 
-// inStartPeriod reports whether a run of w that began at a time falls into its start period.
+// inStartPeriod reports whether a run that started at began falls within w's
+// start period.
 func (w *watched) inStartPeriod(began time.Time) bool {
 	return w.holding != nil && began.Before(w.holding.Started.Add(w.runner.check.StartPeriod))
 }
 
-// serviceVerdict judges the holder checks among all.
+// serviceVerdict combines the results of h's holder checks.
 func serviceVerdict(h *holding, all []*watched) ServiceVerdict {
 	if h == nil {
 		return ServiceVerdict{}

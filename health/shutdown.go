@@ -7,8 +7,8 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 )
 
-// IsShuttingDown reports whether systemd is shutting this host down or restarting it. Without an
-// answer from systemd within a second, the host counts as staying up.
+// IsShuttingDown reports whether systemd is shutting down or rebooting this
+// host. It returns false if systemd does not respond within a second.
 func IsShuttingDown(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -15,7 +15,7 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// String returns the kept bytes as valid UTF-8, without white space at both ends.
+// String returns the retained bytes as valid UTF-8, with white space trimmed.
 func (t *tail) String() string {
 	return strings.TrimSpace(strings.ToValidUTF8(string(t.kept), "?"))
 }

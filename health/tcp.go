@@ -22,9 +22,9 @@ func (t TCP) try(ctx context.Context) error {
 	return conn.Close()
 }
 
-// connect is net.Dialer.DialContext with an error for the operator. In the range of the local
-// ports, a connection to a port without a listener could reach itself (TCP simultaneous open, RFC
-// 9293 §3.5). Go's dialer prevents that.
+// connect is net.Dialer.DialContext with a more readable error. Go's dialer
+// also guards against self-connection, which can make a closed port in the
+// ephemeral range look open (TCP simultaneous open, RFC 9293 §3.5).
 func connect(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
 	if err == nil {

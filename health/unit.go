@@ -7,15 +7,15 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 )
 
-// Unit checks that a unit of systemd is active, in the sense of systemctl is-active. A unit that is
-// being reloaded is active.
+// Unit checks that a systemd unit is active, as systemctl is-active does. A
+// reloading unit counts as active.
 type Unit struct {
 	// Name is the full name, for example "apache2.service".
 	Name string
 }
 
-// try asks over a new connection, to the system bus or, for root if there is no bus, to systemd
-// itself. The connection ends with ctx.
+// try opens a new connection to the system bus or, for root without a bus,
+// directly to systemd. The connection is closed when ctx is done.
 func (u Unit) try(ctx context.Context) error {
 	systemd, err := dbus.NewWithContext(ctx)
 	if err != nil {

@@ -10,19 +10,20 @@ import (
 
 const (
 	watchInterval = 10 * time.Millisecond
-	// watchTimeout is shorter than the second after which TCP sends a lost SYN again (RFC 6298 §2).
+	// watchTimeout is shorter than TCP's initial SYN retransmission timeout of
+	// one second (RFC 6298 §2).
 	watchTimeout = 900 * time.Millisecond
 )
 
-// Watched is what [Watch] has seen of a service.
+// Watched is the availability of a service as measured by [Watch].
 type Watched struct {
-	Asked, Lost int           // questions, and those without a good answer
-	Outage      time.Duration // the longest time without a good answer; 0 if every answer was good
-	Last        error         // why the last question was lost; nil if none was
+	Asked, Lost int           // probes sent, and probes that failed
+	Outage      time.Duration // longest period of failures; 0 if there were none
+	Last        error         // error of the last failed probe; nil if there was none
 }
 
-// Watch tries p every 10 ms until ctx ends, each time anew, and then waits up to 0.9 s for the answers
-// that are missing.
+// Watch starts an independent run of p every 10 ms until ctx is done, then
+// waits up to 0.9 s for the outstanding runs.
 func Watch(ctx context.Context, p Probe) Watched {
 	var (
 		asking  sync.WaitGroup
@@ -56,14 +57,14 @@ func once(ctx context.Context, p Probe) error {
 	return run.Wait(ctx, killGrace)
 }
 
-// answer is the answer to one question.
+// answer is the result of one probe.
 type answer struct {
-	at  time.Duration // when the question was asked
-	err error         // nil: the answer was good
+	at  time.Duration // when the probe started
+	err error         // nil on success
 }
 
-// summary returns what the answers say, which are in the order of the questions. An outage lasts from
-// the first question that was lost to the next one that was not.
+// summary aggregates probe results, given in start order. An outage lasts from
+// the first failed probe to the next successful one.
 func summary(answers []*answer) Watched {
 	w := Watched{Asked: len(answers)}
 	var since time.Duration
