@@ -8,11 +8,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Alarm returns a function that blocks for d, more than 0, or until ctx ends. One goroutine at a time
-// may call the function.
+// Alarm creates a sleep function that blocks for a positive duration d or until
+// ctx is done. That function must not be called concurrently.
 type Alarm func(ctx context.Context) (wait func(d time.Duration))
 
-// GoAlarm waits for a timer of Go, which runs on virtual time in simulations.
+// GoAlarm sleeps on a Go timer, which follows virtual time in simulations.
 func GoAlarm(ctx context.Context) func(time.Duration) {
 	timer := time.NewTimer(0)
 	return func(d time.Duration) {
@@ -24,14 +24,14 @@ func GoAlarm(ctx context.Context) func(time.Duration) {
 	}
 }
 
-// KernelAlarm waits for a timer of the kernel (timerfd_create(2)), which wakes an idle process once. For
-// a timer of Go, the thread that waits for files wakes up twice, since it waits in whole milliseconds,
-// and so does the thread that watches the others.
+// KernelAlarm sleeps on a timerfd (timerfd_create(2)), which wakes an idle
+// process only once. A Go timer wakes the netpoller twice, because it waits in
+// whole milliseconds, and wakes the sysmon thread too.
 func KernelAlarm(ctx context.Context) func(time.Duration) {
 	slow := GoAlarm(ctx)
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
 	if err != nil {
-		return slow // this process may open no more files
+		return slow // out of file descriptors
 	}
 	file := os.NewFile(uintptr(fd), "timer")
 	context.AfterFunc(ctx, func() { _ = file.Close() })
@@ -43,7 +43,7 @@ func KernelAlarm(ctx context.Context) func(time.Duration) {
 		length  unix.ItimerSpec
 		started bool
 	)
-	over := func(fd uintptr) bool { // called once at the start, and again at the end
+	over := func(fd uintptr) bool { // called once to arm the timer, and again when it fires
 		if started {
 			return true
 		}
@@ -54,7 +54,7 @@ func KernelAlarm(ctx context.Context) func(time.Duration) {
 	return func(d time.Duration) {
 		length.Value, started = unix.NsecToTimespec(d.Nanoseconds()), false
 		if failed := conn.Read(over); failed != nil || err != nil {
-			slow(d) // the file is closed, or the kernel does not watch it
+			slow(d) // the file is closed or cannot be polled
 		}
 	}
 }

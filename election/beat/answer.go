@@ -10,8 +10,8 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Serve answers the beats of another member until the connection or the Beat ends, and closes the
-// connection. by is the id that the member has proven.
+// Serve answers a member's heartbeat batches until the connection ends or the
+// Beat is closed, and then closes conn. by is the member's authenticated ID.
 func (b *Beat) Serve(conn net.Conn, by string) {
 	defer context.AfterFunc(b.ctx, func() { _ = conn.Close() })()
 	defer func() { _ = conn.Close() }()

@@ -12,53 +12,56 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Guard is what a beat asks of each group. All methods but Hear return at once.
+// Guard is the per-group interface that the batcher uses. Only Hear may block.
 type Guard interface {
 	// Speak returns the heartbeat that is due to a member, false if none is. now is its send time.
 	Speak(to raft.ServerID, now lease.Instant) (lease.Heartbeat, bool)
-	// Answered takes the answer of a member to what Speak has returned. err says that there is none.
+	// Answered receives a member's response to a heartbeat from Speak. A non-nil
+	// err means that there was none.
 	Answered(by raft.ServerID, h lease.Heartbeat, a lease.Answer, err error)
-	// Late says at each beat that a member has not answered the last heartbeat.
+	// Late is called on each tick while a member has not answered the last
+	// heartbeat.
 	Late(member raft.ServerID)
-	// Lost says that beats do not reach a member any more.
+	// Lost is called when batches no longer reach a member.
 	Lost(member raft.ServerID)
-	// Hear answers a heartbeat of the member that call names. It blocks until raft has answered. After an
-	// error the caller must not change call, which raft may still read.
+	// Hear handles a heartbeat from the member named in call, and blocks until
+	// Raft has responded. After an error the caller must not modify call, which
+	// Raft may still be reading.
 	Hear(call *raft.AppendEntriesRequest) (lease.Answer, error)
 }
 
-// Config says how beats travel.
+// Config configures a [Beat].
 type Config struct {
-	Detect  time.Duration // T
-	Address string        // of this host, as the other members know it
+	Detect  time.Duration // failure detection timeout, T
+	Address string        // this host's peer address
 	Now     func() lease.Instant
-	// Dial connects to the member at an address, and returns an error if that member knows no beats. It
-	// blocks until ctx ends at most.
+	// Dial connects to the member at address, and fails if it does not support
+	// batched heartbeats. It must return when ctx is done.
 	Dial func(ctx context.Context, address string) (net.Conn, raft.ServerID, error)
-	// Alarm says when the next beat is due. Nil means GoAlarm.
+	// Alarm times the batches. Nil means GoAlarm.
 	Alarm Alarm
 }
 
-// Beat sends and answers the heartbeats of all groups of this host. Its methods may be called from
-// any goroutine.
+// Beat is the heartbeat batcher: it sends and answers the heartbeats of all
+// groups on this host. It is safe for concurrent use.
 type Beat struct {
 	cfg     Config
-	due     chan struct{} // holds a token when a group may have something to say
+	due     chan struct{} // signalled when a group may have a heartbeat to send
 	ctx     context.Context
 	end     context.CancelFunc
 	running sync.WaitGroup
 
 	mu     sync.Mutex
-	groups []group // replaced as a whole
-	lines  []*line // to other members; replaced as a whole
-	count  uint64  // of the lines so far
+	groups []group // copy-on-write
+	lines  []*line // outgoing connections; copy-on-write
+	count  uint64  // connections opened so far
 	dials  map[raft.ServerID]dial
 }
 
-// dial says when Line may connect to a member again.
+// dial rate-limits connection attempts to one member.
 type dial struct {
-	asked time.Time // when Line was last called without a connection
-	since time.Time // when Line last connected, or was first called after a pause
+	asked time.Time // last call of Line without a connection
+	since time.Time // last attempt, or first call of Line after an idle period
 }
 
 type group struct {
@@ -67,7 +70,7 @@ type group struct {
 	isMute func() bool
 }
 
-// New returns a beat without groups. The caller must call Close.
+// New returns a batcher with no groups. The caller must call Close.
 func New(c Config) *Beat {
 	if c.Alarm == nil {
 		c.Alarm = GoAlarm
@@ -78,31 +81,33 @@ func New(c Config) *Beat {
 	return b
 }
 
-// Join takes the heartbeats of a group along from now on, but neither sends nor hears any while isMute
-// returns true. The name is the same on all members, and at most 255 bytes long.
+// Join registers a group. Its heartbeats are neither sent nor answered while
+// isMute returns true. The name must be the same on all members and at most 255
+// bytes long.
 func (b *Beat) Join(name string, g Guard, isMute func() bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.groups = append(slices.Clone(b.groups), group{name, g, isMute})
 }
 
-// Leave forgets a group. A call of its guard may still be under way.
+// Leave unregisters a group. A call to its guard may still be in progress.
 func (b *Beat) Leave(name string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.groups = slices.DeleteFunc(slices.Clone(b.groups), func(g group) bool { return g.name == name })
 }
 
-// Close ends all connections, and blocks until no guard is called any more.
+// Close closes all connections and waits until no guard is being called.
 func (b *Beat) Close() {
 	b.end()
 	b.running.Wait()
 }
 
-// interval is the time between two beats: 0.15 T.
+// interval is the time between batches: 0.15 T.
 func (b *Beat) interval() time.Duration { return b.cfg.Detect * 15 / 100 }
 
-// run sends a beat each interval while a group has something to say, and rests otherwise.
+// run sends a batch each interval while any group has a heartbeat due, and
+// sleeps otherwise.
 func (b *Beat) run() {
 	wait := b.cfg.Alarm(b.ctx)
 	for b.ctx.Err() == nil {
@@ -117,7 +122,8 @@ func (b *Beat) run() {
 	}
 }
 
-// send sends one beat to all members. It returns false if nothing was said.
+// send sends one batch to each member. It returns false if there was nothing to
+// send.
 func (b *Beat) send() bool {
 	b.mu.Lock()
 	groups, lines := b.groups, b.lines
@@ -129,8 +135,9 @@ func (b *Beat) send() bool {
 	return spoke
 }
 
-// Line implements [lease.Beat]. If there is no connection to the member, Line makes one: first a second
-// after the first call, and then once a second at most. A new leader has more urgent work than handshakes.
+// Line implements [lease.Beat]. If there is no connection to the member, it
+// dials one second after the first call and then at most once a second: a new
+// leader has more urgent work than TLS handshakes.
 func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -146,7 +153,7 @@ func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 	}
 	now, d := time.Now(), b.dials[member]
 	if now.Sub(d.asked) > max(time.Second, b.cfg.Detect) {
-		d.since = now // this host leads anew, or has lost the connection
+		d.since = now // this host has just become the leader, or lost the connection
 	}
 	d.asked = now
 	if now.Sub(d.since) >= time.Second && b.ctx.Err() == nil {
@@ -157,7 +164,8 @@ func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 	return 0
 }
 
-// Warm connects to a member, unless a connection is there, so that a new leader need not.
+// Warm connects to a member in advance, so that this host need not when it
+// becomes the leader.
 func (b *Beat) Warm(member raft.ServerID, at raft.ServerAddress) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -168,7 +176,7 @@ func (b *Beat) Warm(member raft.ServerID, at raft.ServerAddress) {
 	}
 }
 
-// connect connects to a member, and takes its answers until the connection ends.
+// connect dials a member and reads its responses until the connection ends.
 func (b *Beat) connect(member raft.ServerID, address string) {
 	ctx, cancel := context.WithTimeout(b.ctx, max(2*b.cfg.Detect, 500*time.Millisecond))
 	defer cancel()

@@ -8,27 +8,28 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// A frame is a big-endian uint16 length, and so many bytes. The first frame from the host that dialled
-// is its address. Then frames with heartbeats and frames with their answers alternate. A heartbeat is
-// the length of the name of the group, the name, and the term. An answer has a fixed size: what was
-// answered, and the term of the member that answers. The answers are in the order of the heartbeats.
+// A frame is a big-endian uint16 length followed by that many bytes. The
+// client's first frame is its address. After that, heartbeat frames and
+// response frames alternate. A heartbeat is the length of the group name, the
+// name and the term. A response is a status byte and the responder's term.
+// Responses are in the order of the heartbeats.
 const (
 	headSize   = 2
 	termSize   = 8
 	answerSize = 1 + termSize
 )
 
-// What was answered.
+// Response statuses.
 const (
-	nothing = iota // this group is not here, or its raft refuses to answer
+	nothing = iota // the group is unknown here, or its Raft refused to respond
 	rejection
 	success
 )
 
-// begin returns buffer with room for the length of a frame only.
+// begin resets buffer to a placeholder for the frame length.
 func begin(buffer []byte) []byte { return append(buffer[:0], 0, 0) }
 
-// seal writes the length of a frame into its first bytes.
+// seal fills in the frame length.
 func seal(frame []byte) []byte {
 	binary.BigEndian.PutUint16(frame, uint16(len(frame)-headSize)) //nolint:gosec // 200 groups with the longest names fit
 	return frame
@@ -59,12 +60,13 @@ func appendAnswer(out []byte, a lease.Answer, err error) []byte {
 	return binary.BigEndian.AppendUint64(append(out, kind), a.Term)
 }
 
-// answerIn returns the answer at the beginning of frame, false if there is none to that heartbeat.
+// answerIn decodes the first response in frame. It returns false if the peer
+// did not answer that heartbeat.
 func answerIn(frame []byte) (lease.Answer, bool) {
 	return lease.Answer{Term: binary.BigEndian.Uint64(frame[1:]), Success: frame[0] == success}, frame[0] != nothing
 }
 
-// frame is a buffer for the last frame that was read.
+// frame is a reusable read buffer.
 type frame struct {
 	head [headSize]byte
 	body []byte

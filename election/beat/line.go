@@ -10,20 +10,21 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// line is a connection on which this host sends its beats to another member. One beat at a time is
-// under way.
+// line is an outgoing connection for heartbeat batches. At most one batch is in
+// flight.
 type line struct {
 	to     raft.ServerID
 	number uint64 // see [Beat.Line]
 	conn   net.Conn
 	out    []byte
-	missed int // beats since the one that is under way
-	most   int // so many make the connection useless
+	missed int // ticks since the in-flight batch was sent
+	most   int // missed ticks after which the connection is closed
 	late   atomic.Bool
 
-	// asked belongs to listen while a beat is under way, and to send otherwise.
+	// asked is the last batch. It is owned by [line.listen] while the batch is in
+	// flight, and by [line.send] otherwise.
 	asked []asked
-	busy  atomic.Bool // a beat is under way
+	busy  atomic.Bool // a batch is in flight
 }
 
 // asked is a heartbeat that was sent.
@@ -36,7 +37,7 @@ func newLine(to raft.ServerID, conn net.Conn, most int) *line {
 	return &line{to: to, conn: conn, most: most}
 }
 
-// greet tells the member at which address it knows this host.
+// greet sends this host's peer address as the first frame.
 func (l *line) greet(address string) error {
 	_, err := l.conn.Write(seal(append(begin(l.out), address...)))
 	return err
@@ -65,23 +66,23 @@ func (l *line) send(groups []group, now lease.Instant) bool {
 	}
 	l.busy.Store(true)
 	if _, err := l.conn.Write(seal(l.out)); err != nil {
-		_ = l.conn.Close() // listen ends
+		_ = l.conn.Close() // makes [line.listen] return
 	}
 	return true
 }
 
-// miss notes that the last beat is still under way at the time of the next.
+// miss handles a tick at which the previous batch is still unanswered.
 func (l *line) miss() {
 	l.late.Store(true)
 	if l.missed++; l.missed == l.most {
-		_ = l.conn.Close() // the member may be back on another connection
+		_ = l.conn.Close() // the member may be reachable on a new connection
 	}
 	for _, a := range l.asked {
 		a.guard.Late(l.to)
 	}
 }
 
-// listen takes the answers of the member until the connection ends.
+// listen reads the member's responses until the connection ends.
 func (l *line) listen() {
 	var in frame
 	for {

@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	maxText   = 300         // characters of a reason that goes into the cluster's state or the log
-	maxChecks = 32 << 10    // bytes of all checks of one host, encoded as JSON
-	maxRead   = 8 * maxText // bytes of a longer text that are read
+	maxText   = 300         // characters of a reason in the replicated state or the log
+	maxChecks = 32 << 10    // bytes of all of a host's checks, as JSON
+	maxRead   = 8 * maxText // bytes of the input that are examined
 )
 
-// Brief returns the beginning of a text, in one line of at most 300 characters. A reason may be as
-// long as a whole page that a server has answered with.
+// Brief truncates text to one line of at most 300 characters. A reason can be
+// as long as a server's entire error page.
 func Brief(text string) string { return shorten(text, maxText) }
 
 func shorten(text string, most int) string {
@@ -30,9 +30,9 @@ func shorten(text string, most int) string {
 	return string(runes[:min(len(runes), most-1)]) + "…"
 }
 
-// BriefChecks returns the checks of a member with reasons so short that the checks fit into one
-// entry of the log. If thousands of checks do not fit even without reasons, only the first checks
-// are returned.
+// BriefChecks truncates the reasons of a member's checks until all fit into one
+// log entry. If there are too many checks to fit even without reasons, it
+// returns only the first ones.
 func BriefChecks(all []Check) []Check {
 	for most := maxText; ; most /= 2 {
 		checks := slices.Clone(all)
@@ -40,7 +40,7 @@ func BriefChecks(all []Check) []Check {
 			checks[i].Reason = shorten(checks[i].Reason, most)
 		}
 		if len(checks) == 0 {
-			return nil // the form in which an empty list comes back from the cluster
+			return nil // an empty list comes back from the replicated state as nil
 		}
 		if encoded, err := json.Marshal(checks); err != nil || len(encoded) <= maxChecks {
 			return checks

@@ -7,20 +7,20 @@ import (
 	"strings"
 )
 
-// Claim says which floating addresses a member may put on its links, by the name of the group that it has
-// them in. The outermost level of its configuration has the name "". The addresses have no prefix length.
+// Claim is a member's address reservation: the VIPs that it may bind, by group
+// name. The default group is "". Addresses have no prefix length.
 type Claim struct {
-	ID        string              `json:"id"`     // of the member
-	Number    uint64              `json:"number"` // counts the claims of the member: one that arrives late replaces no later one
+	ID        string              `json:"id"`     // member ID
+	Number    uint64              `json:"number"` // per-member sequence number, so that a delayed claim cannot replace a newer one
 	Addresses map[string][]string `json:"addresses"`
 }
 
-// Equal reports whether c and o say the same.
+// Equal reports whether c and o are identical.
 func (c Claim) Equal(o Claim) bool {
 	return c.ID == o.ID && c.Number == o.Number && maps.EqualFunc(c.Addresses, o.Addresses, slices.Equal)
 }
 
-// ClaimOf returns the claim of a member that is on record.
+// ClaimOf returns a member's recorded claim.
 func (s State) ClaimOf(id string) (Claim, bool) {
 	i := slices.IndexFunc(s.Claims, func(c Claim) bool { return c.ID == id })
 	if i < 0 {
@@ -42,14 +42,14 @@ func (s State) withoutClaim(id string) State {
 	return s
 }
 
-// Dispute says that members have some addresses in more than one group. As an error it says why nobody is
-// granted these addresses.
+// Dispute is an address conflict: members have configured the same addresses in
+// different groups. As an error, it explains why they are granted to nobody.
 type Dispute struct {
-	Addresses []string // in order
-	Places    string   // the groups and their members, in words
+	Addresses []string // sorted
+	Places    string   // describes the groups and their members
 }
 
-// Error says who has the addresses where.
+// Error says which members have the addresses in which group.
 func (d Dispute) Error() string {
 	text := d.Addresses[0] + " is "
 	if more := len(d.Addresses) - 1; more > 0 {
@@ -58,17 +58,17 @@ func (d Dispute) Error() string {
 	return text + d.Places
 }
 
-// Hint says how the operator ends the dispute.
+// Hint says how to resolve the conflict.
 func (d Dispute) Hint() string {
 	return "write the same into the files of all hosts, and type `vipd reload` on each, the holder last; `vipd remove` a host that is gone for good"
 }
 
-// Disputes returns the addresses that members have in more than one group.
+// Disputes returns the addresses that are claimed in more than one group.
 func (s State) Disputes() []Dispute {
-	names := make(map[string]map[string][]string) // of the members that have an address, by address and group
+	names := make(map[string]map[string][]string) // member names, by address and group
 	for _, m := range s.Members {
 		claim, known := s.ClaimOf(m.ID)
-		if !known { // of a version of vipd without groups, or just admitted
+		if !known { // the member predates groups or has just been admitted
 			claim.Addresses = map[string][]string{"": withoutPrefix(m.Addresses)}
 		}
 		for group, addresses := range claim.Addresses {
@@ -95,7 +95,7 @@ func (s State) Disputes() []Dispute {
 	return all
 }
 
-// places says which members have an address in which group.
+// places describes which members have an address in which group.
 func places(members map[string][]string) string {
 	var texts []string
 	for _, group := range slices.Sorted(maps.Keys(members)) {

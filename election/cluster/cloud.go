@@ -2,18 +2,20 @@ package cluster
 
 import "time"
 
-// Cloud is what a member has learned from its cloud, and asks of the other members because of that.
+// Cloud is a member's view of the cloud's scheduled events, and its request for
+// maintenance.
 type Cloud struct {
 	VM         string           `json:"vm"`                   // the name of the member's virtual machine
-	Events     []ScheduledEvent `json:"events,omitempty"`     // what the member has read about members
+	Events     []ScheduledEvent `json:"events,omitempty"`     // events that affect members, as read by this member
 	Interrupts bool             `json:"interrupts,omitempty"` // the cloud is about to interrupt this member
-	// The member asks for the turn to be interrupted. In the replicated state: the member has the
-	// turn. One member has the turn at a time, until the member asks no more or is removed.
+	// Turn is the maintenance lock. In a report, the member requests it; in the
+	// replicated state, the member holds it. Only one member does at a time,
+	// until it stops requesting it or is removed.
 	Turn bool `json:"turn,omitempty"`
 }
 
-// ScheduledEvent is what a cloud is about to do to virtual machines. Package azure explains the
-// fields.
+// ScheduledEvent is upcoming cloud maintenance of virtual machines. Package
+// azure documents the fields.
 type ScheduledEvent struct {
 	ID        string        `json:"id"`
 	Kind      string        `json:"kind"`
@@ -26,7 +28,8 @@ type ScheduledEvent struct {
 	Others    bool          `json:"others,omitempty"`
 }
 
-// inTurn returns the report of a member, without the turn if another member has the turn.
+// inTurn returns m with Cloud.Turn cleared if another member holds the
+// maintenance lock.
 func (s State) inTurn(m Member) Member {
 	_, taken := s.find(func(o Member) bool { return o.ID != m.ID && o.Cloud.Turn })
 	m.Cloud.Turn = m.Cloud.Turn && !taken

@@ -2,8 +2,8 @@ package cluster
 
 import "net/netip"
 
-// Connection is a TCP connection of a floating address.
+// Connection is a client's TCP connection to a VIP.
 type Connection struct {
-	Address netip.AddrPort `json:"address"` // the floating address and the port of the service
+	Address netip.AddrPort `json:"address"` // the VIP and the service port
 	Client  netip.AddrPort `json:"client"`
 }

@@ -7,31 +7,32 @@ import (
 
 // The kinds of drills.
 const (
-	DrillTransfer = "transfer" // an operator moves the addresses
-	DrillStop     = "stop"     // vipd is stopped on the holder, and started again
-	DrillCrash    = "crash"    // the holder falls silent, as if it was lost
-	DrillCheck    = "check"    // a check of the holder fails
+	DrillTransfer = "transfer" // an operator's switchover
+	DrillStop     = "stop"     // vipd is stopped on the holder and restarted
+	DrillCrash    = "crash"    // the holder stops communicating, as if it had crashed
+	DrillCheck    = "check"    // a health check fails on the holder
 )
 
-// maxDrills is the number of drills that the members remember.
+// maxDrills is the number of drills kept in the replicated state.
 const maxDrills = 10
 
-// Drill is a rehearsal: the addresses really move, and members watch the service from outside.
+// Drill is a failover test: the VIPs really move while other members probe the
+// service.
 type Drill struct {
-	Term     uint64    `json:"term"` // in which From held; no other drill has the same term
+	Term     uint64    `json:"term"` // the term in which From held; identifies the drill
 	Kind     string    `json:"kind"`
 	Time     time.Time `json:"time"`               // when the drill began, by the clock of From
-	By       string    `json:"by,omitempty"`       // who gave the order, and on which member
-	From     string    `json:"from"`               // the name of the holder before
-	Foretold string    `json:"foretold,omitempty"` // the name of the member that was to take over
-	Why      string    `json:"why,omitempty"`      // why that member
+	By       string    `json:"by,omitempty"`       // who requested it, and on which member
+	From     string    `json:"from"`               // name of the previous holder
+	Foretold string    `json:"foretold,omitempty"` // name of the predicted successor
+	Why      string    `json:"why,omitempty"`      // the reason for that prediction
 
-	// Over says that the fields below are known.
+	// Over means that the drill has finished and the fields below are set.
 	Over    bool          `json:"over,omitempty"`
-	To      string        `json:"to,omitempty"`      // the name of the holder afterwards
-	Failure string        `json:"failure,omitempty"` // why the drill did not go as it should; empty if it did
-	Back    string        `json:"back,omitempty"`    // what became of the move back; empty if nobody asked for it
-	Whole   time.Duration `json:"whole,omitempty"`   // from the beginning until all members were well again; 0: not known
+	To      string        `json:"to,omitempty"`      // name of the new holder
+	Failure string        `json:"failure,omitempty"` // why the drill failed; empty on success
+	Back    string        `json:"back,omitempty"`    // result of the failback; empty if none was requested
+	Whole   time.Duration `json:"whole,omitempty"`   // time until all members were healthy again; 0 if unknown
 	Steps   []DrillStep   `json:"steps,omitempty"`
 	Views   []DrillView   `json:"views,omitempty"`
 }
@@ -44,22 +45,23 @@ type DrillStep struct {
 	Err  string        `json:"error,omitempty"`
 }
 
-// DrillView is what one member saw of the service from outside.
+// DrillView is one member's result of probing the service during a drill.
 type DrillView struct {
 	Host    string `json:"host"` // the name of the member
 	Target  string `json:"target"`
-	Failure string `json:"failure,omitempty"` // why the member could not watch; the rest is then unknown
+	Failure string `json:"failure,omitempty"` // why the member could not probe; the other results are then unset
 
-	Asked  int           `json:"asked,omitempty"`  // how often the member asked
-	Lost   int           `json:"lost,omitempty"`   // how many questions had no good answer
-	Outage time.Duration `json:"outage,omitempty"` // the longest time without a good answer; 0: there was none
+	Asked  int           `json:"asked,omitempty"`  // probes sent
+	Lost   int           `json:"lost,omitempty"`   // probes that failed
+	Outage time.Duration `json:"outage,omitempty"` // longest time without a successful probe; 0 if there was no outage
 
-	// Two says whether two hosts answered: "yes", "no", or why the member can't know.
+	// Two says whether two hosts answered (split brain): "yes", "no", or why the
+	// member cannot tell.
 	Two string `json:"two,omitempty"`
 }
 
-// Outage returns the longest time for which a member saw no service, and whether any member could
-// watch the service.
+// Outage returns the longest outage that any member saw, and whether any member
+// could probe the service.
 func (d Drill) Outage() (longest time.Duration, known bool) {
 	for _, v := range d.Views {
 		if v.Failure == "" {
@@ -69,19 +71,20 @@ func (d Drill) Outage() (longest time.Duration, known bool) {
 	return longest, known
 }
 
-// causes reports whether d has caused a change of holder. before is the term of the holder before. A
-// holder may be lost while it prepares the move of a drill: that is a real loss.
+// causes reports whether d caused the change of holder c. before is the
+// previous holder's term. If the holder fails while it prepares a drill's
+// switchover, that is a real failure.
 func (d Drill) causes(c Change, before uint64) bool {
 	return d.Term == before && before != 0 && d.Failure == "" && c.Planned == (d.Kind != DrillCrash)
 }
 
-// withDrill adds a drill, or replaces what was known of it.
+// withDrill adds or updates a drill.
 func (s State) withDrill(d Drill) []Drill {
 	others := slices.DeleteFunc(slices.Clone(s.Drills), func(o Drill) bool { return o.Term == d.Term })
 	return lastOf(append(others, d), maxDrills)
 }
 
-// ofDrill returns a change of holder, marked if the last drill has caused the change.
+// ofDrill returns c, marked as a drill if the last drill caused it.
 func (s State) ofDrill(c Change, before uint64) Change {
 	if n := len(s.Drills); n > 0 && s.Drills[n-1].causes(c, before) {
 		c.Drill, c.Asked, c.Reason = s.Drills[n-1].Kind, true, "a drill: "+c.Reason

@@ -6,8 +6,8 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// MistakeError says that this host can't be a member until an operator has corrected the
-// configuration or the data directory of this host.
+// MistakeError means that this host cannot be a member until an operator fixes
+// its configuration or data directory.
 type MistakeError struct{ error }
 
 // Unwrap returns the error with its hint.
@@ -16,8 +16,8 @@ func (e *MistakeError) Unwrap() error { return e.error }
 // Mistake returns a [MistakeError].
 func Mistake(text, advice string) error { return &MistakeError{hint.New(text, advice)} }
 
-// UnknownError says that a given member or check does not exist, or that a given text can't be an
-// address or a token.
+// UnknownError means that a member or check does not exist, or that an address
+// or token is malformed.
 type UnknownError struct{ error }
 
 // Unwrap returns the error with its hint.
@@ -26,7 +26,7 @@ func (e *UnknownError) Unwrap() error { return e.error }
 // Unknown returns an [UnknownError].
 func Unknown(text, advice string) error { return &UnknownError{hint.New(text, advice)} }
 
-// UnknownMember returns the error for a name or an id that no member has.
+// UnknownMember returns the error for an unknown member name or ID.
 func UnknownMember(name string) error {
 	return Unknown(fmt.Sprintf("there is no member %q", name), "`vipd status` lists the members")
 }
@@ -37,8 +37,8 @@ var ErrNoLeader = hint.New("there is no leader now", "an election takes about th
 // ErrNotMember says that this host belongs to no cluster.
 var ErrNotMember = hint.New("this host belongs to no cluster", "to join one, `vipd token create` on a member prints what to type here; `vipd status` says more")
 
-// ErrRemoved is the answer to a host that was removed from the cluster. The id of a removed host
-// never becomes a member again.
+// ErrRemoved is the response to a host that was removed from the cluster. A
+// removed ID can never rejoin.
 var ErrRemoved = hint.New("the host that calls was removed from this cluster", "`vipd leave` on the removed host makes it forget that; then it may join again, with a token")
 
 // ErrWasRemoved replaces [ErrNoLeader] on a host that knows that it was removed.

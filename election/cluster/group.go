@@ -2,27 +2,29 @@ package cluster
 
 import "slices"
 
-// Group is a group of addresses that has a log, a lease and a holder of its own. The cluster founds
-// a group once, when a member has the group in its configuration, and never again: a second log
-// could have a second holder.
+// Group is a group of VIPs with its own Raft log, lease and holder. The cluster
+// bootstraps a group exactly once, when a member first configures it, because a
+// second log could elect a second holder.
 type Group struct {
 	ID       string    `json:"id"` // random
 	Name     string    `json:"name"`
-	Founders []Founder `json:"founders"`         // the voters of the cluster at that time
-	Rested   []string  `json:"rested,omitempty"` // the members when the group was put to rest last, see Rests
+	Founders []Founder `json:"founders"`         // the cluster's voters at bootstrap
+	Rested   []string  `json:"rested,omitempty"` // member IDs when the group last became dormant, see [State.Rests]
 
-	// MissedFreezes counts the freezes and thaws of the cluster that came while the group was dormant, or before
-	// it was founded. The leader of the group catches up, see [State.FreezesSeen].
+	// MissedFreezes counts the cluster-wide freezes and thaws that occurred while
+	// the group was dormant or before it was bootstrapped. The group's leader
+	// catches up, see [State.FreezesSeen].
 	MissedFreezes uint64 `json:"missed_freezes,omitempty"`
 }
 
-// Founder is a voter, a host or a witness in a store, whose log of a group begins with the founding.
+// Founder is one of a group's initial voters: a host or an object-store
+// witness.
 type Founder struct {
 	ID      string `json:"id"`
 	Address string `json:"address"`
 }
 
-// Group returns the group with a name.
+// Group returns the named group.
 func (s State) Group(name string) (Group, bool) {
 	i := slices.IndexFunc(s.Groups, func(g Group) bool { return g.Name == name })
 	if i < 0 {
@@ -31,9 +33,9 @@ func (s State) Group(name string) (Group, bool) {
 	return s.Groups[i], true
 }
 
-// Unfounded returns the names of the groups that members have in their configurations, and that have
-// no log yet. There are none while a member runs a version of vipd without groups: such a member
-// would lose the record of the founding.
+// Unfounded returns the names of configured groups that have not been
+// bootstrapped yet. It returns none while any member runs a version without
+// groups, because that member would drop the bootstrap record.
 func (s State) Unfounded() []string {
 	var names []string
 	for _, m := range s.Members {
@@ -49,20 +51,23 @@ func (s State) Unfounded() []string {
 	})
 }
 
-// Abandoned reports whether no member has a group in its configuration, nor any address for it on a link.
+// Abandoned reports whether no member configures the group or claims an address
+// in it.
 func (s State) Abandoned(group string) bool {
 	return !slices.ContainsFunc(s.Members, func(m Member) bool { return slices.Contains(m.Groups, group) }) &&
 		!slices.ContainsFunc(s.Claims, func(c Claim) bool { return len(c.Addresses[group]) > 0 })
 }
 
-// Rests reports whether no member takes part in a group, given by its id: the group is abandoned, and has
-// the members of the cluster. To follow a change of the members, the group needs the members before.
+// Rests reports whether the group with this ID is dormant, so that no member
+// runs it: it is abandoned and its membership matches the cluster's. A
+// membership change wakes it, because applying the change takes the previous
+// members.
 func (s State) Rests(id string) bool {
 	i := slices.IndexFunc(s.Groups, func(g Group) bool { return g.ID == id })
 	return i >= 0 && s.Abandoned(s.Groups[i].Name) && s.Leaving == "" && slices.Equal(s.Groups[i].Rested, s.ids())
 }
 
-// ids returns the ids of all members, in order.
+// ids returns the sorted IDs of all members.
 func (s State) ids() (all []string) {
 	for _, m := range s.Members {
 		all = append(all, m.ID)
@@ -71,14 +76,14 @@ func (s State) ids() (all []string) {
 	return all
 }
 
-// AtRest returns g as it is when the present members put g to rest.
+// AtRest returns g marked as dormant with the current members.
 func (s State) AtRest(g Group) Group {
 	g.Rested = s.ids()
 	return g
 }
 
-// withGroup returns s after the founding of a group, or with another value of Rested. Otherwise a group that was
-// founded before stays as it is.
+// withGroup returns s with g added. Of an existing group, it only updates
+// Rested.
 func (s State) withGroup(g Group) State {
 	i := slices.IndexFunc(s.Groups, func(o Group) bool { return o.Name == g.Name })
 	if s.Groups = slices.Clone(s.Groups); i < 0 {

@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// historySize is the number of changes of holder that the members remember with all details.
+// historySize is the number of changes of holder kept in full detail.
 const historySize = 100
 
-// History is the last changes of holder, the oldest first.
+// History lists the recent changes of holder, oldest first.
 type History []Change
 
 // Last returns the newest change; the zero Change if there is none.
@@ -19,40 +19,40 @@ func (h History) Last() Change {
 	return h[len(h)-1]
 }
 
-// Change is one change of holder.
+// Change is one change of holder: a failover or a switchover.
 type Change struct {
-	Time   time.Time `json:"time"` // by the clock of the new holder; for people, never for calculations
+	Time   time.Time `json:"time"` // by the new holder's clock; for display, never for calculations
 	From   string    `json:"from,omitempty"`
 	To     string    `json:"to"`
 	Term   uint64    `json:"term"`
 	Reason string    `json:"reason"`
 
-	// How long the holder before held, as the new holder saw it; 0 if not known.
+	// How long the previous holder held, as seen by the new one; 0 if unknown.
 	Lasted time.Duration `json:"lasted,omitempty"`
 
-	// For how long nobody held the addresses before To did. Measured says how well that is known.
+	// Downtime: how long there was no holder before To. Measured is its accuracy.
 	Unheld   time.Duration `json:"unheld,omitempty"`
 	Measured Accuracy      `json:"measured,omitempty"`
-	// How long the notify script of To then took to start the service; 0 if that is not known, or
-	// if the service ran already.
+	// How long To's notify script then took to start the service; 0 if unknown or
+	// if the service was already running.
 	Started time.Duration `json:"started,omitempty"`
-	// For how long the notify script of From had been stopping the service when From let go; 0 if that
-	// is not known, or if the service was not stopped before.
+	// How long From's notify script had been stopping the service when From
+	// released the VIPs; 0 if unknown or if the service was not stopped first.
 	Stopping time.Duration `json:"stopping,omitempty"`
-	Lost     string        `json:"lost,omitempty"` // why From lost its lease, as From says; empty if From says nothing
+	Lost     string        `json:"lost,omitempty"` // why From lost its lease, if it reported that
 
-	// The lease did not move: To had lost the addresses for the time Unheld, and has them again.
+	// The lease did not move: To lost the VIPs for Unheld and then regained them.
 	Again bool `json:"again,omitempty"`
 
-	Planned bool `json:"planned,omitempty"` // the holder before wanted to hand over
-	Asked   bool `json:"asked,omitempty"`   // an operator wanted the change
-	Cloud   bool `json:"cloud,omitempty"`   // the cloud was about to interrupt the holder before
+	Planned bool `json:"planned,omitempty"` // the previous holder initiated a switchover
+	Asked   bool `json:"asked,omitempty"`   // an operator requested the change
+	Cloud   bool `json:"cloud,omitempty"`   // the cloud was about to interrupt the previous holder
 
-	Drill string `json:"drill,omitempty"` // the kind of the drill that caused the change; empty if none did
+	Drill string `json:"drill,omitempty"` // the kind of drill that caused the change, if any
 }
 
-// Why says why the holder changed, in words that stand by themselves. The reason that a holder
-// gives when it hands over does not name that holder, so Why adds the name.
+// Why returns a self-contained explanation of the change. The reason that a
+// holder gives for a switchover does not include its name, so Why adds it.
 func (c Change) Why() string {
 	switch {
 	case c.Asked, !c.Planned, c.From == "":
@@ -65,13 +65,13 @@ func (c Change) Why() string {
 
 // Changes counts changes of holder by cause.
 type Changes struct {
-	Operator int `json:"operator,omitempty"` // an operator asked for the hand-over, or stopped the holder
+	Operator int `json:"operator,omitempty"` // an operator requested a switchover or stopped the holder
 	Cloud    int `json:"cloud,omitempty"`    // the cloud was about to interrupt the holder
-	Holder   int `json:"holder,omitempty"`   // the holder was unfit, or a better host preempted it
-	Loss     int `json:"loss,omitempty"`     // the holder was lost
+	Holder   int `json:"holder,omitempty"`   // the holder was unhealthy or ineligible, or was preempted
+	Loss     int `json:"loss,omitempty"`     // the holder failed
 }
 
-// Since returns how many changes came after a term.
+// Since counts the changes after term.
 func (h History) Since(term uint64) (n Changes) {
 	for _, c := range h {
 		if c.Term > term {
@@ -81,8 +81,8 @@ func (h History) Since(term uint64) (n Changes) {
 	return n
 }
 
-// cause returns one change, counted by its cause. The first holder is no change, and neither is a
-// holder that has the addresses again.
+// cause returns c as a count of one under its cause. Neither the first holder
+// nor a holder that regains the VIPs counts as a change.
 func (c Change) cause() Changes {
 	switch {
 	case c.From == "", c.Again:
@@ -102,29 +102,32 @@ func (n Changes) Plus(m Changes) Changes {
 	return Changes{n.Operator + m.Operator, n.Cloud + m.Cloud, n.Holder + m.Holder, n.Loss + m.Loss}
 }
 
-// Cause says who wanted a hand-over: the holder itself, an operator, or the cloud.
+// Cause says who initiated a switchover: the holder itself, an operator or the
+// cloud.
 type Cause string
 
 // The causes.
 const (
-	ByItself   Cause = ""         // the holder was unfit, or a better host preempted it
-	ByOperator Cause = "operator" // an operator asked for the hand-over, or stopped the holder
+	ByItself   Cause = ""         // the holder was unhealthy or ineligible, or was preempted
+	ByOperator Cause = "operator" // an operator requested it or stopped the holder
 	ByCloud    Cause = "cloud"    // the cloud is about to interrupt the holder
 )
 
 const (
-	soon          = 5 * time.Minute // a holder that loses the lease within this time has lost it soon
-	firstHoldDown = time.Minute     // after the first such loss; doubles with each further loss
+	soon          = 5 * time.Minute // losing the lease within this time counts as flapping
+	firstHoldDown = time.Minute     // after the first flap; doubles with each further one
 	mostHoldDown  = time.Hour
 )
 
-// HoldDown returns for how long a member may not preempt, because it lost the lease soon after it
-// got it: 1 min after the first such loss, twice as long after each further loss in a row, at most
-// 1 h. A move that an operator asked for does not count. since is how long ago the last change of
-// the history came. HoldDown does not compare the times of the changes, since the clock of a host
-// may be years ahead.
+// HoldDown returns how much longer a member must not preempt because it
+// flapped, that is, lost the lease soon after acquiring it. The hold-down
+// starts at 1 min and doubles with each consecutive flap, up to 1 h.
+// Switchovers requested by an operator do not count. since is the age of the
+// last change in h. Timestamps are not compared, because a host's clock may be
+// years off.
 func (h History) HoldDown(name string, since time.Duration) time.Duration {
-	// How long ago the newest such loss was, and how long ago the loss was that the loop saw last.
+	// last is the age of the newest flap, and before that of the one visited
+	// last.
 	var wait, last, before time.Duration
 	for i, ago := len(h)-2, since; i >= 0; i-- {
 		got, lost := h[i], h[i+1]

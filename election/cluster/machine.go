@@ -36,8 +36,8 @@ func (m *Machine) set(s State) {
 	}
 }
 
-// Apply performs one committed command and returns nil or an error. A command that does not parse
-// was written by a later version; Apply skips such a command.
+// Apply applies one committed command and returns nil or an error. It skips a
+// command that does not parse, which must come from a newer version.
 func (m *Machine) Apply(entry *raft.Log) any {
 	var c Command
 	if err := json.Unmarshal(entry.Data, &c); err != nil {
@@ -69,7 +69,8 @@ func (m *Machine) Restore(r io.ReadCloser) error {
 	return nil
 }
 
-// Snapshot returns s in the form that raft writes to the disk and sends to members that are behind.
+// Snapshot returns s in the form that Raft persists and sends to lagging
+// members.
 func (s State) Snapshot() raft.FSMSnapshot { return snapshot{s} }
 
 type snapshot struct{ state State }
@@ -83,5 +84,5 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	return sink.Close()
 }
 
-// Release has nothing to release.
+// Release does nothing.
 func (snapshot) Release() {}

@@ -10,41 +10,43 @@ import (
 	"github.com/vipd/vipd/election/inspect"
 )
 
-// Member is what the cluster knows of one of its hosts.
+// Member is the replicated record of one host.
 type Member struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"`
 	Address string `json:"address"`
 	Version string `json:"version"`
-	Able    bool   `json:"able"` // can hold the addresses at all
+	Able    bool   `json:"able"` // eligible to hold the VIPs
 	Healthy bool   `json:"healthy"`
 	Reason  string `json:"reason,omitempty"` // why the member is not healthy
 
 	Priority int `json:"priority,omitempty"` // see EffectivePriority
-	// Priority without the weights of the checks; 0 if not known.
+	// Priority without the check weights; 0 if unknown.
 	Base    int     `json:"base_priority,omitempty"`
 	Preempt bool    `json:"preempt,omitempty"` // takes over from a holder of lower priority
-	Witness bool    `json:"witness,omitempty"` // votes and never holds
-	Paused  bool    `json:"paused,omitempty"`  // an operator wants this member not to hold
-	Stopped bool    `json:"stopped,omitempty"` // the daemon was stopped in order, and is not back
+	Witness bool    `json:"witness,omitempty"` // votes but never holds
+	Paused  bool    `json:"paused,omitempty"`  // an operator has excluded the member from holding
+	Stopped bool    `json:"stopped,omitempty"` // the daemon shut down gracefully and has not restarted
 	Checks  []Check `json:"checks,omitempty"`
 
-	// The addresses that the member would bind, in order, with prefix lengths; empty if the member
-	// does not report them.
+	// The VIPs that the member would bind, sorted, with prefix lengths; empty if
+	// it does not report them.
 	Addresses []string `json:"addresses,omitempty"`
 
-	// How the member's last hook failed, if that hook had to stop the service.
+	// The error of the member's last hook, if that hook failed to stop the
+	// service.
 	StopFailure string `json:"stop_failure,omitempty"`
 
-	// How long the member waits, with addresses and service, to regain a lease that it has lost.
+	// How long the member keeps its VIPs and service while it tries to regain a
+	// lost lease.
 	Grace time.Duration `json:"grace,omitempty"`
 
-	Authority string `json:"authority,omitempty"` // fingerprint of the CA of the member's certificate
+	Authority string `json:"authority,omitempty"` // fingerprint of the CA that signed the member's certificate
 
-	Cloud Cloud `json:"cloud,omitzero"` // empty if the member does not ask its cloud
+	Cloud Cloud `json:"cloud,omitzero"` // zero if the member does not poll for scheduled events
 
-	// In the log of the cluster itself: the names of the groups of addresses that the member has in its
-	// configuration; nil if its version of vipd has no groups.
+	// Only in the default group's log: the names of the groups that the member
+	// configures; nil if its version predates groups.
 	Groups []string `json:"groups"`
 }
 
@@ -52,15 +54,15 @@ type Member struct {
 type Check struct {
 	Name    string `json:"name"`
 	Healthy bool   `json:"healthy"`
-	// 0: a failure makes the member unwell. Otherwise the weight changes the priority, see
-	// Priority.
+	// If 0, a failure makes the member unhealthy. Otherwise the weight adjusts
+	// the priority, see [Priority].
 	Weight int    `json:"weight,omitempty"`
 	Reason string `json:"reason,omitempty"` // why the check fails
-	Holder bool   `json:"holder,omitempty"` // the check runs only while the member holds
+	Holder bool   `json:"holder,omitempty"` // the check runs only on the holder
 }
 
-// Beside returns m as a possible successor of holder. If m would bind other addresses than holder,
-// m is returned as unwell.
+// Beside evaluates m as a successor of holder. It returns m, marked unhealthy
+// if it would bind different VIPs.
 func (m Member) Beside(holder Member) Member {
 	if len(m.Addresses) > 0 && len(holder.Addresses) > 0 && !slices.Equal(m.Addresses, holder.Addresses) {
 		m.Healthy = false
@@ -70,13 +72,14 @@ func (m Member) Beside(holder Member) Member {
 	return m
 }
 
-// Compare orders members by how fit they are to hold, the best member first: by health, then by
-// priority, then by name.
+// Compare orders members by suitability as holder, best first: by health, then
+// priority, then name.
 func Compare(a, b Member) int {
 	return cmp.Or(b.condition()-a.condition(), b.EffectivePriority()-a.EffectivePriority(), CompareNames(a.Name, b.Name))
 }
 
-// condition returns a rough measure of a member's health: 2 healthy, 1 able, 0 unable.
+// condition ranks a member's health: 2 healthy, 1 unhealthy but eligible, 0
+// ineligible.
 func (m Member) condition() int {
 	switch {
 	case m.Healthy:
@@ -87,14 +90,15 @@ func (m Member) condition() int {
 	return 0
 }
 
-// Outranks reports whether m should hold instead of a holder that is well. A holder that its cloud is
-// about to interrupt hands over by itself, so the interruption does not count.
+// Outranks reports whether m should replace a healthy holder. A pending cloud
+// interruption of the holder is ignored, because such a holder hands over on
+// its own.
 func (m Member) Outranks(holder Member) bool {
 	holder.Cloud.Interrupts = false
 	return m.Healthy && m.EffectivePriority() > holder.EffectivePriority()
 }
 
-// Ranks says, in words for an operator, that m outranks a holder.
+// Ranks explains to an operator that m outranks holder.
 func Ranks(m, holder Member) string {
 	return fmt.Sprintf("%s has priority %d, %s has %d", m.Name, m.EffectivePriority(), holder.Name, holder.EffectivePriority())
 }
@@ -106,7 +110,8 @@ func without(members []Member, id string) []Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.ID == id })
 }
 
-// Check returns an error if the other members could not identify m, reach m or print its fields.
+// Check validates m's ID, name, version and address, which other members need
+// to identify, reach and display it.
 func (m Member) Check() error {
 	for _, word := range []string{m.ID, m.Name, m.Version} {
 		if !inspect.IsWord(word) {

@@ -6,22 +6,23 @@ import (
 	"time"
 )
 
-// The size of a [Past]. All of it is less than 200 KB in a snapshot, and 60 KB with usual reasons.
+// Size limits of a [Past]. They keep it under 200 KB in a snapshot, and at
+// about 60 KB with typical reasons.
 const (
 	pastChanges = 300
 	pastDays    = 400
 	pastText    = 100 // characters of a reason
 )
 
-// Past is what the members remember of the changes of holder that the history has no more. When
-// there are too many changes, those of the busiest day are summed up. So a cluster whose holder
-// changes all the time for an hour does not forget the rest of the year.
+// Past archives the changes of holder that have dropped out of the history.
+// When it is full, the changes of the busiest day are aggregated, so that an
+// hour of flapping does not evict the rest of the year.
 type Past struct {
 	Changes History `json:"changes,omitempty"` // the oldest first
 	Days    []Day   `json:"days,omitempty"`    // the earliest first
 }
 
-// Day sums up the changes of holder of one day.
+// Day aggregates one day's changes of holder.
 type Day struct {
 	Date string `json:"date"` // "2026-12-23", in UTC, by the clocks of the new holders
 	Sum
@@ -29,7 +30,7 @@ type Day struct {
 
 func dateOf(c Change) string { return c.Time.UTC().Format(time.DateOnly) }
 
-// remember appends a change to the history, and moves the oldest change to the past.
+// remember appends c to the history and moves any overflow to the archive.
 func (s State) remember(c Change) State {
 	all := append(slices.Clone(s.History), c)
 	s.History = lastOf(all, historySize)
@@ -48,7 +49,8 @@ func (p Past) plus(c Change) Past {
 	return p
 }
 
-// busiest returns the date with the most changes; of several such dates, that of the oldest change.
+// busiest returns the date with the most changes. A tie goes to the date of the
+// oldest change.
 func (p Past) busiest() (date string) {
 	count := make(map[string]int)
 	for _, c := range p.Changes {
@@ -62,7 +64,7 @@ func (p Past) busiest() (date string) {
 	return date
 }
 
-// sumUp replaces the changes of a date by their sum.
+// sumUp replaces a date's changes with their aggregate.
 func (p Past) sumUp(date string) Past {
 	p.Days = slices.Clone(p.Days)
 	i, found := slices.BinarySearchFunc(p.Days, date, func(d Day, date string) int { return strings.Compare(d.Date, date) })

@@ -5,14 +5,15 @@ import "cmp"
 // DefaultPriority is the priority of a member that does not report a priority.
 const DefaultPriority = 100
 
-// Priority returns the priority of a host, 1 to 254. base is the priority without the checks; 0
-// stands for [DefaultPriority].
+// Priority returns a host's priority, 1 to 254, after applying the check
+// weights to base. A base of 0 means [DefaultPriority].
 func Priority(base int, checks []Check) int {
 	return min(max(cmp.Or(base, DefaultPriority)+shift(checks), 1), 254)
 }
 
-// shift returns what the weights of checks add to a priority. A negative weight counts while the
-// check fails, a positive weight while the check succeeds, as in keepalived.conf(5).
+// shift returns the priority adjustment from the check weights. As in
+// keepalived.conf(5), a negative weight applies while the check fails, and a
+// positive one while it succeeds.
 func shift(checks []Check) int {
 	sum := 0
 	for _, c := range checks {

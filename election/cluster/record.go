@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// Sum sums up changes of holder.
+// Sum aggregates changes of holder.
 type Sum struct {
 	Changes
-	Unheld  time.Duration `json:"unheld,omitempty"`  // for how long nobody held, in all
-	Longest time.Duration `json:"longest,omitempty"` // for how long nobody held at a stretch
-	Asked   time.Duration `json:"asked,omitempty"`   // the part of Unheld in which an operator wanted a change
-	Unknown int           `json:"unknown,omitempty"` // changes of which no member has measured for how long nobody held
+	Unheld  time.Duration `json:"unheld,omitempty"`  // total downtime
+	Longest time.Duration `json:"longest,omitempty"` // longest single downtime
+	Asked   time.Duration `json:"asked,omitempty"`   // the part of Unheld due to changes that an operator requested
+	Unknown int           `json:"unknown,omitempty"` // number of changes whose downtime was not measured
 }
 
 // sum returns the sum of a single change.
@@ -30,16 +30,17 @@ func (s Sum) plus(o Sum) Sum {
 	return Sum{s.Changes.Plus(o.Changes), s.Unheld + o.Unheld, max(s.Longest, o.Longest), s.Asked + o.Asked, s.Unknown + o.Unknown}
 }
 
-// Record is what the members remember of the changes of holder since an instant.
+// Record is the availability record: the known changes of holder since a given
+// time.
 type Record struct {
-	Since   time.Time // the instant, or when the first change came that the members remember
+	Since   time.Time // the requested time, or that of the first known change if later
 	Changes History   // the oldest first
-	Days    []Day     // the changes that are not in Changes, the earliest day first
-	Sum               // of both
+	Days    []Day     // aggregates of the changes that are not in Changes, earliest first
+	Sum               // total of Changes and Days
 }
 
-// Review returns what the members remember since an instant. Instants are those of the clocks of the
-// new holders. A day that is summed up counts wholly, or not at all.
+// Review returns the record since the given time, by the clocks of the new
+// holders. An aggregated day is included entirely or not at all.
 func (s State) Review(since time.Time) Record {
 	r := Record{Since: since, Changes: slices.Concat(s.Past.Changes, s.History), Days: slices.Clone(s.Past.Days)}
 	if first := r.begins(); first.After(since) {
@@ -49,7 +50,7 @@ func (s State) Review(since time.Time) Record {
 	r.Days = slices.DeleteFunc(r.Days, func(d Day) bool { return d.Date < since.UTC().Format(time.DateOnly) })
 	for _, c := range r.Changes {
 		if begun := c.Time.Sub(since); c.Unheld > begun {
-			c.Unheld = begun // nobody held before since either
+			c.Unheld = begun // exclude the downtime before since
 		}
 		r.Sum = r.plus(c.sum())
 	}

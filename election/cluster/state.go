@@ -9,66 +9,71 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// Holder identifies a holder, with the name and address of the time when the holder claimed the
-// addresses.
+// Holder identifies a holder by the name and address that it had when it took
+// over the VIPs.
 type Holder struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"`
 	Address string `json:"address"`
 }
 
-// Intent is a planned hand-over: why the holder of a term is about to hand over.
+// Intent announces a switchover: why the holder of a term is about to hand
+// over.
 type Intent struct {
 	Term   uint64 `json:"term"`
 	Reason string `json:"reason"`
 	Cause  Cause  `json:"cause,omitempty"`
 }
 
-// State is the replicated state. A State is small and is replaced, never changed in place. So a
-// copy may be read without a lock.
+// State is the replicated state. It is small and never modified in place, so a
+// copy can be read without a lock.
 type State struct {
 	Cluster string        `json:"cluster"`
-	Detect  time.Duration `json:"detect"` // nanoseconds, fixed when the cluster is founded
+	Detect  time.Duration `json:"detect"` // nanoseconds, fixed at bootstrap
 	Members []Member      `json:"members"`
 	History History       `json:"history"`
-	Past    Past          `json:"past"` // what came before History
-	// For how long nobody held, in all. A better measurement never makes it smaller.
+	Past    Past          `json:"past"` // changes older than History
+	// Total downtime. A more accurate measurement never reduces it.
 	Unheld time.Duration `json:"unheld,omitempty"`
-	// The last two: a new intent may come before the older intent has led to a change.
+	// The last two intents: a new one may arrive before the previous one has led
+	// to a change.
 	Intents []Intent `json:"intents"`
 	Frozen  *Freeze  `json:"frozen,omitempty"`
 	Drills  []Drill  `json:"drills,omitempty"` // the last ten, the newest last
 
-	Appointment Appointment `json:"appointment,omitzero"` // of a transfer
-	Witness     Witness     `json:"witness,omitzero"`     // in a store
+	Appointment Appointment `json:"appointment,omitzero"` // the scheduled switchover
+	Witness     Witness     `json:"witness,omitzero"`     // the object-store witness
 
-	// In the log of the cluster itself: the groups of addresses, and the member that is about to be
-	// removed. The groups drop that member first, while it can still acknowledge that.
+	// Only in the default group's log: the named groups, and the member that is
+	// about to be removed. The groups remove that member first, while it can
+	// still acknowledge the change.
 	Groups  []Group `json:"groups,omitempty"`
-	Leaving string  `json:"leaving,omitempty"` // an id
+	Leaving string  `json:"leaving,omitempty"` // a member ID
 	Claims  []Claim `json:"claims,omitempty"`
 
-	// In the log of a group: the [Group.MissedFreezes] that Frozen takes into account.
+	// Only in a named group's log: the value of [Group.MissedFreezes] that Frozen
+	// reflects.
 	FreezesSeen uint64 `json:"freezes_seen,omitempty"`
 
 	Authority trust.Authority `json:"authority,omitzero"`
 	Tokens    []Token         `json:"tokens,omitempty"`   // the newest last
-	Enrolled  []Enrolment     `json:"enrolled,omitempty"` // have a certificate and are not members yet
+	Enrolled  []Enrolment     `json:"enrolled,omitempty"` // hosts that have a join certificate but are not members yet
 	Removed   []string        `json:"removed,omitempty"`  // ids of the last 1,000 removed members
 
-	// The next three fields are for clusters in which a new holder fences earlier holders.
+	// The next three fields are only used with fencing.
 
-	// The holder of the last term in the history; nil if that holder does not fence.
+	// The holder of the last term in the history; nil if it does not use fencing.
 	Holder *Holder `json:"holder,omitempty"`
-	// The last term whose holder stopped the service and took the addresses off, in order.
+	// The last term whose holder gracefully stopped the service and released the
+	// VIPs.
 	Released uint64 `json:"released,omitempty"`
-	// Earlier holders that did not let go in order and are not known to be fenced; the oldest
-	// first.
+	// Earlier holders that did not release gracefully and are not known to be
+	// fenced, oldest first.
 	Unfenced []Holder `json:"unfenced,omitempty"`
 }
 
-// Command is one entry of the replicated log. Exactly one field is set, and with some fields also
-// By, Term or FreezesSeen.
+// Command is one entry of the replicated log. Exactly one field is set, apart
+// from the modifiers By, Term and FreezesSeen.
 type Command struct {
 	Found  *State  `json:"found,omitempty"`
 	Member *Member `json:"member,omitempty"`
@@ -78,23 +83,23 @@ type Command struct {
 	Freeze *Freeze `json:"freeze,omitempty"`
 	Thaw   bool    `json:"thaw,omitempty"`
 	Fenced *Holder `json:"fenced,omitempty"` // with Term: fenced by the holder of that term
-	Drill  *Drill  `json:"drill,omitempty"`  // a new drill, or what is now known of it
-	// Replaces the appointment; the zero value cancels it.
+	Drill  *Drill  `json:"drill,omitempty"`  // adds or updates a drill
+	// Replaces the scheduled switchover; the zero value cancels it.
 	Appoint *Appointment `json:"appoint,omitempty"`
-	Group   *Group       `json:"group,omitempty"`   // is founded
-	Leaving *string      `json:"leaving,omitempty"` // the id of a member; empty: nobody is leaving any more
+	Group   *Group       `json:"group,omitempty"`   // bootstraps a group or marks it dormant
+	Leaving *string      `json:"leaving,omitempty"` // ID of the member being removed; "" cancels the removal
 	Claim   *Claim       `json:"claim,omitempty"`   // replaces an earlier claim of that member
-	Witness *Witness     `json:"witness,omitempty"` // replaces the witness in a store; the zero value takes it away
+	Witness *Witness     `json:"witness,omitempty"` // replaces the object-store witness; the zero value removes it
 
 	Authority *trust.Authority `json:"authority,omitempty"`
 	Token     *Token           `json:"token,omitempty"`  // a new token
 	Revoke    string           `json:"revoke,omitempty"` // the id of a token
 	Enrol     *Enrolment       `json:"enrol,omitempty"`
 
-	Measurement *Measurement `json:"measurement,omitempty"` // of the last change of holder, or an earlier one
+	Measurement *Measurement `json:"measurement,omitempty"` // for the last change of holder or an earlier one
 
-	Released bool    `json:"released,omitempty"` // with Term: the holder of that term has let go
-	By       *Holder `json:"by,omitempty"`       // with Holder: the new holder, if it fences
+	Released bool    `json:"released,omitempty"` // with Term: the holder of that term has released the VIPs
+	By       *Holder `json:"by,omitempty"`       // with Holder: the new holder, if it uses fencing
 	Term     uint64  `json:"term,omitempty"`
 
 	FreezesSeen uint64 `json:"freezes_seen,omitempty"` // with Freeze or Thaw, see [State.FreezesSeen]
@@ -154,16 +159,17 @@ func (s State) Apply(c Command) State {
 	return s
 }
 
-// holds reports whether the last holder in the history is the holder of term. Once another member
-// has claimed the addresses, reports of the earlier holder count no more.
+// holds reports whether the last holder in the history is that of term. Once
+// another member has taken over, reports from the earlier holder are ignored.
 func (s State) holds(term uint64) bool {
 	n := len(s.History)
 	return n > 0 && s.History[n-1].Term == term
 }
 
-// record appends a change of holder, and fills in the holder before and the reason that it gave for
-// a planned hand-over. A term has one holder, and its record never changes. by is the new holder if
-// it fences, else nil.
+// record appends a change of holder, filling in the previous holder and the
+// reason that it gave for a switchover. A term has one holder, so a second
+// record for it is ignored. by is the new holder if it uses fencing, and nil
+// otherwise.
 func (s State) record(c Change, by *Holder) State {
 	var before uint64
 	if n := len(s.History); n > 0 {
@@ -173,7 +179,7 @@ func (s State) record(c Change, by *Holder) State {
 		c.From = s.History[n-1].To
 	}
 	for _, i := range s.Intents {
-		if i.Term == before && i.Term+1 == c.Term { // not of a leader that never held
+		if i.Term == before && i.Term+1 == c.Term { // ignore intents of leaders that never held
 			c.Reason, c.Asked, c.Cloud, c.Planned = i.Reason, i.Cause == ByOperator, i.Cause == ByCloud, true
 		}
 	}
@@ -183,15 +189,15 @@ func (s State) record(c Change, by *Holder) State {
 	return s.remember(c)
 }
 
-// owed returns the holders that the new holder by has to fence: those that earlier holders have not
-// fenced, and the last holder unless it has released the addresses. The list never has the new
-// holder itself, nor an earlier host at the same address.
+// owed returns the hosts that the new holder, by, must fence: those still
+// unfenced, plus the last holder unless it released the VIPs. The list never
+// includes the new holder or an earlier host at its address.
 func (s State) owed(c Change, released bool, by *Holder) []Holder {
 	if by == nil {
 		return nil
 	}
 	last := s.Holder
-	if last == nil && c.From != "" { // the last holder did not fence, and did not record that it let go
+	if last == nil && c.From != "" { // without fencing, the last holder did not record a release
 		m, known := s.find(func(m Member) bool { return m.Name == c.From })
 		if !known {
 			m = Member{ID: c.From, Name: c.From} // the last holder was removed from the cluster
@@ -223,8 +229,8 @@ func (s State) Namesake(m Member) (Member, bool) {
 	return s.find(func(o Member) bool { return o.ID != m.ID && strings.EqualFold(o.Name, m.Name) })
 }
 
-// Versions lists the version of each member. After a change of this list, an older version may have
-// dropped fields of other members that it did not know.
+// Versions lists each member's version. When the list changes, an older version
+// may have dropped unknown fields from other members' records.
 func (s State) Versions() (text string) {
 	for _, m := range s.Members {
 		text += m.ID + " " + m.Version + "\n"
@@ -235,10 +241,11 @@ func (s State) Versions() (text string) {
 // lastOf returns the last n of a list.
 func lastOf[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
 
-// trusting returns s after a change of the CA. An authority that does not directly follow the
-// current authority changes nothing. All tokens end with each change: a token names the CA before
-// the change, or was made while that CA still counted. When a new CA comes in, hosts with a
-// certificate of the old CA that are not members yet lose that certificate too.
+// trusting returns s after a CA change. It ignores a CA that is not the direct
+// successor of the current one. Each change revokes all tokens, because they
+// either name the old CA or were created while it was trusted. The start of a
+// rotation also cancels pending enrolments, whose certificates come from the
+// old CA.
 func (s State) trusting(a trust.Authority) State {
 	if !a.Follows(s.Authority) {
 		return s

@@ -8,31 +8,33 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// EnrolmentLasts is the time within which a host must join after it got a certificate.
+// EnrolmentLasts is how long a host has to join after it receives a
+// certificate.
 const EnrolmentLasts = time.Hour
 
 const (
 	maxTokens  = 100
-	keptAfter  = 7 * 24 * time.Hour // how long a token is remembered after it has expired
+	keptAfter  = 7 * 24 * time.Hour // how long an expired token is kept
 	maxRemoved = 1000               // ids of 16 bytes
 
 	minTTL, maxTTL = time.Minute, 30 * 24 * time.Hour
 	maxUses        = 100
 )
 
-// Token is what the cluster knows of a join token. No member keeps the secret.
+// Token is the replicated record of a join token. No member stores the secret.
 type Token struct {
 	ID      string    `json:"id"`
 	Hash    []byte    `json:"hash"`    // hash of the secret
 	Created time.Time `json:"created"` // by the clock of the leader, like all times here
 	Expires time.Time `json:"expires"`
-	By      string    `json:"by"`   // the member on which an operator made the token
+	By      string    `json:"by"`   // the member on which it was created
 	Uses    int       `json:"uses"` // how many hosts may join with the token
 	Left    int       `json:"left"` // how many hosts may still join with the token
 	Revoked bool      `json:"revoked,omitempty"`
 }
 
-// Enrolment is a host that has got a certificate and joins next.
+// Enrolment records a host that has received a certificate and is about to
+// join.
 type Enrolment struct {
 	ID      string    `json:"id"`              // id of the host
 	Token   string    `json:"token,omitempty"` // id of the token; empty if cluster.secret_file was used
@@ -40,13 +42,13 @@ type Enrolment struct {
 	Expires time.Time `json:"expires"`
 }
 
-// Use is for how long and for how many hosts a new token is good.
+// Use is the lifetime and the use limit of a new token.
 type Use struct {
 	TTL  time.Duration `json:"ttl"`  // 1 min … 30 d
 	Uses int           `json:"uses"` // 1 … 100
 }
 
-// Check returns an error if a token must not be made for this use.
+// Check returns an error if u is out of range.
 func (u Use) Check() error {
 	if u.TTL < minTTL || u.TTL > maxTTL || u.Uses < 1 || u.Uses > maxUses {
 		return hint.New("a token is good for 1 minute to 30 days and for 1 to 100 hosts", "for example: vipd token create --ttl 1h --uses 2")
@@ -54,7 +56,7 @@ func (u Use) Check() error {
 	return nil
 }
 
-// Token returns the token with an id.
+// Token returns the token with the given ID.
 func (s State) Token(id string) (Token, bool) {
 	i := slices.IndexFunc(s.Tokens, func(t Token) bool { return t.ID == id })
 	if i < 0 {
@@ -63,7 +65,7 @@ func (s State) Token(id string) (Token, bool) {
 	return s.Tokens[i], true
 }
 
-// withToken adds a token, and drops the tokens that had expired long before the new token was made.
+// withToken adds t and drops tokens that expired long before it was created.
 func (s State) withToken(t Token) []Token {
 	kept := slices.DeleteFunc(slices.Clone(s.Tokens), func(old Token) bool { return old.Expires.Add(keptAfter).Before(t.Created) })
 	return lastOf(append(kept, t), maxTokens)
@@ -79,15 +81,14 @@ func (s State) changeToken(id string, change func(*Token)) []Token {
 	return tokens
 }
 
-// revoke ends a token. Hosts that got a certificate with the token and are not members yet can't
-// join any more.
+// revoke revokes a token, and cancels the pending enrolments that used it.
 func (s State) revoke(id string) State {
 	s.Tokens = s.changeToken(id, func(t *Token) { t.Revoked = true })
 	s.Enrolled = slices.DeleteFunc(slices.Clone(s.Enrolled), func(e Enrolment) bool { return e.Token == id })
 	return s
 }
 
-// MayEnrol returns why a host may not get a certificate, or nil.
+// MayEnrol returns an error if the host must not receive a certificate.
 func (s State) MayEnrol(e Enrolment) error {
 	if slices.Contains(s.Removed, e.ID) {
 		return ErrRemoved
@@ -109,15 +110,16 @@ func (s State) MayEnrol(e Enrolment) error {
 	return nil
 }
 
-// RefusedToken returns the error for a token that is not accepted. The format has the token's id.
+// RefusedToken returns the error for a rejected token. The message should
+// include the token's ID.
 func RefusedToken(format string, args ...any) error {
 	return hint.New(fmt.Sprintf(format, args...), "make a new one on a member: vipd token create")
 }
 
 func clockText(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 MST") }
 
-// enrol records that a host has got a certificate. A host that asks again, because the answer was
-// lost, does not use the token twice.
+// enrol records that a host has received a certificate. A retry after a lost
+// response does not use the token twice.
 func (s State) enrol(e Enrolment) State {
 	again := s.hasEnrolled(e)
 	s.Enrolled = append(s.stillEnrolled(e.ID), e)
@@ -132,7 +134,7 @@ func (s State) hasEnrolled(e Enrolment) bool {
 	return slices.ContainsFunc(s.Enrolled, func(o Enrolment) bool { return o.ID == e.ID && o.Token == e.Token })
 }
 
-// stillEnrolled returns the enrolments without that of the host with the given id.
+// stillEnrolled returns the enrolments of all hosts except id.
 func (s State) stillEnrolled(id string) []Enrolment {
 	return slices.DeleteFunc(slices.Clone(s.Enrolled), func(e Enrolment) bool { return e.ID == id })
 }

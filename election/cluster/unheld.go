@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Tenure says whether a host holds the addresses now, and in which term. If the host does not hold,
-// Why may say why not.
+// Tenure says whether a host currently holds the VIPs, and in which term. If it
+// does not, Why may give the reason.
 type Tenure struct {
 	Held    bool
 	Term    uint64
@@ -14,26 +14,28 @@ type Tenure struct {
 	Why     string
 }
 
-// Accuracy says how well the members know for how long nobody held. Empty: no member has measured it.
+// Accuracy is the precision of a downtime measurement. It is empty if there is
+// none.
 type Accuracy string
 
-// The accuracies, the worst first. Only About rests on the clock of a host. The others compare
-// durations.
+// Accuracies, from worst to best. Only About depends on a wall clock; the
+// others compare durations.
 const (
-	AtLeast Accuracy = "at least" // since the new holder was started: that host knows no more
-	About   Accuracy = "about"    // since a stamp on a disk, to the minute: all hosts were off
-	AtMost  Accuracy = "at most"  // since a member last heard the holder before, which may have held for up to T longer
-	Exact   Accuracy = "exact"    // since the holder before let go, by the clock of that host
+	AtLeast Accuracy = "at least" // since the new holder started; it knows nothing earlier
+	About   Accuracy = "about"    // since a timestamp on disk, to the minute; all hosts were down
+	AtMost  Accuracy = "at most"  // since the last contact with the previous holder, which may have held for up to T longer
+	Exact   Accuracy = "exact"    // since the previous holder released the VIPs, by its own clock
 )
 
-// Betters reports whether a says more than b. An accuracy of a later version says nothing.
+// Betters reports whether a is more accurate than b. Unknown values from a
+// newer version rank lowest.
 func (a Accuracy) Betters(b Accuracy) bool {
 	all := []Accuracy{"", AtLeast, About, AtMost, Exact}
 	return slices.Index(all, a) > slices.Index(all, b)
 }
 
-// Measurement is what a host has measured of the change of holder in a term. Empty fields say
-// nothing.
+// Measurement is one host's timing of the change of holder in a term. Zero
+// fields are unknown.
 type Measurement struct {
 	Term     uint64        `json:"term"`
 	Unheld   time.Duration `json:"unheld,omitempty"` // this field and the next four: see [Change]
@@ -42,22 +44,23 @@ type Measurement struct {
 	Stopping time.Duration `json:"stopping,omitempty"`
 	Lost     string        `json:"lost,omitempty"`
 
-	// The term in which the host that has measured held before; 0 if the new holder has measured.
+	// The term in which the measuring host previously held; 0 if it is the new
+	// holder.
 	After uint64 `json:"after,omitempty"`
 
-	// The holder of the term had lost the addresses and has them again since Time, in the same term.
-	// Lost says why it had lost them.
+	// The term's holder lost the VIPs and regained them at Time, within the same
+	// term. Lost gives the reason.
 	Again bool      `json:"again,omitempty"`
 	Time  time.Time `json:"time,omitzero"`
 }
 
-// addsTo reports whether m says more of c than is known.
+// addsTo reports whether m adds information to c.
 func (m Measurement) addsTo(c Change) bool {
 	return m.Term == c.Term && !c.Again && (m.Measured.Betters(c.Measured) || m.Started > 0 && c.Started == 0 || m.Stopping > 0 && c.Stopping == 0 || m.Lost != "" && c.Lost == "")
 }
 
-// Successor returns the first change after a term in which the new holder did hold, as far as is known;
-// the zero Change if there is none.
+// Successor returns the first change after term whose new holder is known to
+// have held, or the zero Change.
 func (h History) Successor(term uint64) Change {
 	i := slices.IndexFunc(h, func(c Change) bool { return c.Term > term && c.Measured != "" })
 	if i < 0 {
@@ -66,7 +69,7 @@ func (h History) Successor(term uint64) Change {
 	return h[i]
 }
 
-// Lacks reports whether m adds to the history.
+// Lacks reports whether m adds information to the history.
 func (h History) Lacks(m Measurement) bool {
 	if m.Again {
 		last := h.Last()
@@ -75,9 +78,9 @@ func (h History) Lacks(m Measurement) bool {
 	return h.find(m) >= 0
 }
 
-// find returns the index of the change to which m adds; -1 if there is none. A host that held before
-// does not know whether another host held in between, or whether the new holder has lost the
-// addresses since.
+// find returns the index of the change that m adds to, or -1. It rejects a
+// previous holder's measurement if another host held in between or the new
+// holder has lost the VIPs since, which that host cannot know.
 func (h History) find(m Measurement) int {
 	i := slices.IndexFunc(h, m.addsTo)
 	if i < 0 || m.After == 0 {
@@ -97,7 +100,7 @@ func (h History) find(m Measurement) int {
 	return -1
 }
 
-// measured returns s with a measurement.
+// measured returns s with m merged into the history.
 func (s State) measured(m Measurement) State {
 	if !s.History.Lacks(m) {
 		return s

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Explain sets Why of each member: why the member holds, or does not hold. Explain also clears each
-// HoldDown that changes nothing.
+// Explain sets each member's Why, the reason that it holds or does not. It also
+// clears any HoldDown that has no effect.
 func (s *Status) Explain(now time.Time) {
 	for i := range s.Members {
 		m := &s.Members[i]
@@ -27,8 +27,9 @@ func (s *Status) Explain(now time.Time) {
 	}
 }
 
-// Obstacle says what keeps a member from holding, or from holding well, whatever the state of the
-// other members, and what would help. Both texts are empty if there is no obstacle.
+// Obstacle returns what disqualifies or impairs a member as holder, regardless
+// of the other members, and a hint to fix it. Both are empty if there is
+// nothing.
 func (m MemberStatus) Obstacle(detect time.Duration) (what, hint string) {
 	switch {
 	case m.Contact > detect && m.Stopped:
@@ -76,7 +77,8 @@ func (s *Status) explainLeader(m MemberStatus, what string) string {
 	return fmt.Sprintf("%s (priority %d)", why, m.EffectivePriority())
 }
 
-// lastReason says how the leader came to hold; empty if the history does not say so yet.
+// lastReason says how the leader became the holder, or returns "" if that is
+// not in the history yet.
 func (s *Status) lastReason() string {
 	for _, c := range slices.Backward(s.History) {
 		switch {
@@ -90,7 +92,7 @@ func (s *Status) lastReason() string {
 	return ""
 }
 
-// whyNotRelieved says why a holder that is unwell or paused goes on.
+// whyNotRelieved says why an unhealthy or paused holder has not handed over.
 func (s *Status) whyNotRelieved(alone string) string {
 	switch _, other := s.best(); {
 	case !other:
@@ -115,7 +117,7 @@ func (s *Status) best() (Member, bool) {
 	return slices.MinFunc(members, Compare), true
 }
 
-// explainOther says why a member that could hold does not hold.
+// explainOther says why a healthy, eligible member is not the holder.
 func (s *Status) explainOther(m MemberStatus) string {
 	own, others := m.EffectivePriority(), s.Leader.EffectivePriority()
 	switch {

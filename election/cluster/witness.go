@@ -12,21 +12,21 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// StoredAddress takes the place of the address of a host for a witness in a store. Nobody listens there,
-// and a call fails at once.
+// StoredAddress is the placeholder address of an object-store witness. Nothing
+// listens there, so dialling it fails immediately.
 const StoredAddress = "0.0.0.0:0"
 
-// Witness says where the witness is that is an object in a store. Without one, the ID is empty.
+// Witness locates the object-store witness. ID is empty if there is none.
 type Witness struct {
-	ID  string `json:"id"`  // as a member
-	URL string `json:"url"` // of the object
-	Key []byte `json:"key"` // with which members encrypt the object
+	ID  string `json:"id"`  // member ID
+	URL string `json:"url"` // the object's URL
+	Key []byte `json:"key"` // the object's encryption key
 
-	Removed bool `json:"removed,omitempty"` // an operator has taken the last witness away; the rest is empty
+	Removed bool `json:"removed,omitempty"` // an operator removed the last witness; the other fields are empty
 }
 
-// For returns the witness of a group of addresses. Each group has an object of its own, and so a vote and
-// a log of its own.
+// For derives a group's witness. Each group has its own object, and thus its
+// own vote and log.
 func (w Witness) For(group string) Witness {
 	at, err := url.Parse(w.URL)
 	if w.ID == "" || err != nil {
@@ -38,34 +38,36 @@ func (w Witness) For(group string) Witness {
 	return w
 }
 
-// WitnessStatus is what one host knows of the witness that is an object in a store. Durations are
-// until now; a negative duration is not known.
+// WitnessStatus is one host's view of the object-store witness. A negative
+// duration means unknown.
 type WitnessStatus struct {
-	ID    string // as a member; empty if there is no such witness
-	URL   string // of the object
-	Voter bool   // the witness has its vote
+	ID    string // member ID; empty if there is no such witness
+	URL   string // the object's URL
+	Voter bool   // the witness is a voter
 
-	// Degraded says that the leader holds by the vote of the witness, because the other host does not
-	// answer. Otherwise the witness is merely there, and the cluster is calm. Only the leader knows.
+	// Degraded means that the lease depends on the witness's vote, because the
+	// other host is unreachable. Otherwise the cluster is in normal mode. Only
+	// the leader knows which.
 	Degraded bool
-	For      time.Duration // how long this host has been degraded, or calm
+	For      time.Duration // how long this host has been in its current mode
 
-	Contact time.Duration // since the last request left this host that the store has answered
-	Trouble string        // why the last request failed, with what to do; empty if it succeeded
-	Lost    bool          // the object is gone or was set back: it has no vote any more, and must be replaced
+	Contact time.Duration // time since the last request that the store answered was sent
+	Trouble string        // the last request's error, with a hint; empty after a success
+	Lost    bool          // the object was deleted or rolled back; the witness no longer votes and must be replaced
 
-	// Promised names the member to which the vote of the witness was promised when this host last looked. It
-	// is empty while that member is calm.
+	// Promised names the member that had the witness's promise when this host
+	// last read the object. It is empty while that member is in normal mode.
 	Promised string
 
-	Counter uint64        // of the writes to the object, by all members
-	Write   time.Duration // what 99 of 100 of the last writes of this host took; -1 without a write
-	Behind  uint64        // entries of the log that the object lacks; only the leader knows
-	Size    int           // of the object in bytes
+	Counter uint64        // writes to the object by all members
+	Write   time.Duration // 99th percentile of this host's recent write latencies; -1 if none
+	Behind  uint64        // log entries that the object lacks; only the leader knows
+	Size    int           // object size in bytes
 }
 
-// Fold returns the snapshot of a state after some more entries of the log. An empty snapshot is that
-// of a new cluster. As on all members, a command of a later version changes nothing.
+// Fold applies log entries to a snapshot and returns the new snapshot. An empty
+// snapshot is the initial state. As on any member, commands from a newer
+// version are skipped.
 func Fold(snapshot []byte, entries []raft.Log) ([]byte, error) {
 	m := NewMachine(nil)
 	if len(snapshot) > 0 {
