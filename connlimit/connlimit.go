@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// Limiter limits the open connections of a listener. Every new connection is let in. If too many
-// are open then, the client with the most connections loses its oldest connection. K identifies a
-// client.
+// Limiter limits a listener's open connections. It accepts every new
+// connection; if that exceeds the limit, it closes the oldest connection of the
+// client that has the most. K identifies a client.
 type Limiter[K comparable] struct {
 	limit int
 
@@ -22,13 +22,13 @@ type Conn[K comparable] struct {
 	net.Conn
 	client  K
 	limiter *Limiter[K]
-	onClose func() // nil for nothing; guarded by the mutex of the limiter
+	onClose func() // may be nil; guarded by limiter.mu
 }
 
 // New returns a Limiter for the given number of open connections, at least 1.
 func New[K comparable](limit int) *Limiter[K] { return &Limiter[K]{limit: limit} }
 
-// Add lets a connection of a client in.
+// Add registers a client's connection, evicting another if necessary.
 func (l *Limiter[K]) Add(c net.Conn, client K) *Conn[K] {
 	added := &Conn[K]{Conn: c, client: client, limiter: l}
 	if loser := l.replace(added); loser != nil {
@@ -37,15 +37,15 @@ func (l *Limiter[K]) Add(c net.Conn, client K) *Conn[K] {
 	return added
 }
 
-// Open returns how many connections count.
+// Open returns the number of connections that count towards the limit.
 func (l *Limiter[K]) Open() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.open)
 }
 
-// replace counts a new connection. It returns the connection that has to go instead; nil if the
-// limit is not exceeded.
+// replace registers a new connection and returns the one to evict, or nil if
+// the limit is not exceeded.
 func (l *Limiter[K]) replace(added *Conn[K]) *Conn[K] {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -60,8 +60,8 @@ func (l *Limiter[K]) replace(added *Conn[K]) *Conn[K] {
 	return loser
 }
 
-// greediest returns the client with the most connections. Of several such clients it returns the
-// client with the oldest connection.
+// greediest returns the client with the most connections. A tie goes to the
+// client with the oldest one.
 func (l *Limiter[K]) greediest() K {
 	count := map[K]int{}
 	for _, o := range l.open {
@@ -76,7 +76,7 @@ func (l *Limiter[K]) greediest() K {
 	return most
 }
 
-// Exempt makes the connection count no longer. The connection stays open.
+// Exempt stops counting the connection towards the limit, and leaves it open.
 func (c *Conn[K]) Exempt() {
 	c.limiter.mu.Lock()
 	defer c.limiter.mu.Unlock()
@@ -85,14 +85,14 @@ func (c *Conn[K]) Exempt() {
 	}
 }
 
-// Close closes the connection, which then counts no longer.
+// Close closes the connection and frees its slot.
 func (c *Conn[K]) Close() error {
 	c.Exempt()
 	return c.end()
 }
 
-// OnClose makes f run when the connection is closed: by Close, or by Add in favour of a new
-// connection. f may run more than once.
+// OnClose registers f to run when the connection is closed or evicted. f may
+// run more than once.
 func (c *Conn[K]) OnClose(f func()) {
 	c.limiter.mu.Lock()
 	defer c.limiter.mu.Unlock()
@@ -112,7 +112,7 @@ func (c *Conn[K]) end() error {
 // NetConn returns the underlying connection, as [crypto/tls.Conn] does.
 func (c *Conn[K]) NetConn() net.Conn { return c.Conn }
 
-// Listener limits its open connections. A client is the origin of a connection, see [Origin].
+// Listener limits its open connections. It identifies clients by [Origin].
 type Listener struct {
 	net.Listener
 	Limiter *Limiter[netip.Prefix]
@@ -127,15 +127,15 @@ func (l Listener) Accept() (net.Conn, error) {
 	return l.Limiter.Add(c, Origin(c.RemoteAddr())), nil
 }
 
-// Origin returns where a connection comes from: an IPv4 address, or the /64 of an IPv6 address,
-// since a client usually has a whole /64 (RFC 4291 §2.5.4). It returns the zero Prefix for any
-// other address.
+// Origin returns a connection's source: its IPv4 address, or the /64 of its
+// IPv6 address, since a client usually has a whole /64 (RFC 4291 §2.5.4). It
+// returns the zero Prefix for any other address.
 func Origin(a net.Addr) netip.Prefix {
 	from, err := netip.ParseAddrPort(a.String())
 	if err != nil {
 		return netip.Prefix{}
 	}
 	ip := from.Addr().Unmap().WithZone("")
-	p, _ := ip.Prefix(min(64, ip.BitLen())) // a length that an address has
+	p, _ := ip.Prefix(min(64, ip.BitLen())) // the length is always valid
 	return p
 }

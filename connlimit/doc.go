@@ -1,10 +1,10 @@
-// Package connlimit limits the open connections of a listener that any client can reach, and shares
-// them fairly between the clients.
+// Package connlimit limits the open connections of a public listener and shares
+// them fairly among the clients.
 //
-// It promises that a client with no more than a fair share of the connections keeps them, whatever
-// other clients do. Every new connection is let in. So a flood takes connections only from the
-// clients that flood. The package does not know what the connections are for.
+// Every new connection is accepted, and a client with no more than its fair
+// share keeps its connections whatever others do. A flood therefore only evicts
+// connections of the clients that cause it. The package is independent of the
+// protocol.
 //
-// All functions may be called from any goroutine. Accept blocks; the other functions of the package
-// don't.
+// All functions are safe for concurrent use. Only Accept blocks.
 package connlimit

@@ -1,8 +1,8 @@
-// Package hint adds to an error what the operator can do. An error has a hint if the error, or an
-// error that it wraps, has a method Hint() string.
+// Package hint attaches advice for the operator to errors. An error has a hint
+// if it, or an error that it wraps, has a method Hint() string.
 //
-// A hint is a single line for the operator, without a full stop. If several errors in a chain have
-// a hint, the outermost hint counts.
+// A hint is a single line without a full stop. If several errors in a chain
+// have one, the outermost wins.
 package hint
 
 import "errors"
@@ -21,7 +21,7 @@ func (e *hinted) Unwrap() error { return e.cause }
 // New returns an error with a hint.
 func New(text, hint string) error { return &hinted{text: text, hint: hint} }
 
-// Add returns err with a hint. The text of err stays.
+// Add attaches a hint to err without changing its text.
 func Add(err error, hint string) error { return Explain(err, err.Error(), hint) }
 
 // Explain returns an error with its own text and hint. The error wraps cause, which may be nil.
@@ -38,7 +38,7 @@ func Of(err error) string {
 	return ""
 }
 
-// Text returns err and its hint as a single text; "" if err is nil.
+// Text formats err and its hint as one string. It returns "" if err is nil.
 func Text(err error) string {
 	switch {
 	case err == nil:

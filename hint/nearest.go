@@ -14,8 +14,8 @@ func Nearest(word string, candidates []string) (string, bool) {
 	return found, found != ""
 }
 
-// distance returns how many letters to insert, delete or replace to turn a into b (Levenshtein). If
-// a is much longer than b, the result is only a large number.
+// distance returns the Levenshtein distance between a and b. If a is much
+// longer than b, it just returns a large number.
 func distance(a, b string) int {
 	if len(a) > 2*len(b)+2 {
 		return len(a)

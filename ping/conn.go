@@ -12,14 +12,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Conn asks one host for echoes. One goroutine may call Ask while another one calls Answer.
+// Conn pings one host. Ask and Answer may be called concurrently, by one
+// goroutine each.
 type Conn struct {
 	*net.IPConn
 	six    bool
-	packet [1 << 16]byte // for Answer
+	packet [1 << 16]byte // receive buffer for Answer
 }
 
-// Dial returns a Conn from own, an address of this host, to peer. Both are of one version of IP.
+// Dial returns a Conn from the local address own to peer. Both must be of the
+// same IP version.
 func Dial(own, peer netip.Addr) (*Conn, error) {
 	network := "ip4:icmp"
 	if peer.Is6() {
@@ -32,10 +34,11 @@ func Dial(own, peer netip.Addr) (*Conn, error) {
 	return &Conn{IPConn: conn, six: peer.Is6()}, nil
 }
 
-// id tells the answers to this process from the answers to other processes, as in ping(8).
+// id returns this process's echo identifier, as in ping(8).
 func id() int { return os.Getpid() & 0xffff }
 
-// Ask sends an echo request with size bytes of data. Its number is seq modulo 65536.
+// Ask sends an echo request with size bytes of data and the sequence number seq
+// modulo 65536.
 func (c *Conn) Ask(seq, size int) error {
 	request := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{ID: id(), Seq: seq & 0xffff, Data: make([]byte, size)}}
 	if c.six {
@@ -49,8 +52,8 @@ func (c *Conn) Ask(seq, size int) error {
 	return err
 }
 
-// Answer waits for an answer, and returns the number and the size of its request. It fails at the
-// deadline of the connection.
+// Answer waits for an echo reply and returns its sequence number and data size.
+// It fails at the connection's deadline.
 func (c *Conn) Answer() (seq, size int, err error) {
 	for {
 		n, _, err := c.ReadFrom(c.packet[:])
@@ -63,7 +66,7 @@ func (c *Conn) Answer() (seq, size int, err error) {
 	}
 }
 
-// echo returns the content of a message that answers a request of this process.
+// echo parses message if it is an echo reply for this process.
 func (c *Conn) echo(message []byte) (*icmp.Echo, bool) {
 	protocol, reply := unix.IPPROTO_ICMP, icmp.Type(ipv4.ICMPTypeEchoReply)
 	if c.six {
@@ -78,13 +81,13 @@ func (c *Conn) echo(message []byte) (*icmp.Echo, bool) {
 }
 
 const (
-	tries = 5 // more than chance would lose
+	tries = 5 // enough to rule out random loss
 	wait  = 500 * time.Millisecond
 )
 
-// answers reports whether the peer answers at least one of several requests with size bytes of
-// data. A packet that this host itself knows to be too large counts as answered: connections don't
-// send such packets.
+// answers reports whether the peer replies to any of several requests with size
+// bytes of data. A packet that exceeds the known path MTU counts as answered,
+// because TCP would not send it.
 func (c *Conn) answers(size int) bool {
 	for seq := range tries {
 		_ = c.SetDeadline(time.Now().Add(wait)) // can't fail on an open socket

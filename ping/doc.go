@@ -1,6 +1,7 @@
-// Package ping asks another host for echoes, as ping(8) does (RFC 792, RFC 4443). It finds out
-// whether large packets get through, and lets its user measure how long packets take.
+// Package ping sends ICMP echo requests, as ping(8) does (RFC 792, RFC 4443).
+// It detects MTU black holes and lets callers measure round-trip times. It can
+// tell nothing about the path to a host that drops echo requests.
 //
-// A host that drops echo requests does not answer: then nothing is known of the way to that host.
-// The package needs CAP_NET_RAW. Its functions act on the network namespace of the calling thread.
+// The package needs CAP_NET_RAW. Its functions act on the network namespace of
+// the calling thread.
 package ping

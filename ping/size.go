@@ -10,13 +10,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Size is the usual number of bytes of data in a request (ping(8)).
+// Size is the default payload size of ping(8) in bytes.
 const Size = 56
 
-// LostSize returns the size of packets that don't get from own to peer although small packets do. A
-// switch drops packets that are too large for it without an error (RFC 2923 §2.1). The size is 0 if
-// no packets are lost, or if peer answers no echo request at all. LostSize blocks for up to 5 s;
-// when ctx ends, it returns at once.
+// LostSize detects an MTU black hole between own and peer, where a switch
+// silently drops large packets (RFC 2923 §2.1). It returns the path MTU if
+// packets of that size are lost while small ones get through. It returns 0 if
+// they are not, or if peer does not answer pings at all. It blocks for up to 5
+// s or until ctx is done.
 func LostSize(ctx context.Context, own, peer netip.Addr) (int, error) {
 	conn, err := Dial(own, peer)
 	if err != nil {
@@ -35,8 +36,8 @@ func LostSize(ctx context.Context, own, peer netip.Addr) (int, error) {
 	return largest, nil
 }
 
-// unfragmented forbids the kernel to fragment the packets of a connection (IP_MTU_DISCOVER, ip(7)),
-// and returns the largest size that this host knows to be possible.
+// unfragmented disables fragmentation on the connection (IP_MTU_DISCOVER,
+// ip(7)) and returns the known path MTU.
 func (c *Conn) unfragmented() (mtu int, err error) {
 	level, discover, size := unix.IPPROTO_IP, unix.IP_MTU_DISCOVER, unix.IP_MTU
 	if c.six {

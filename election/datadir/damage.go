@@ -12,11 +12,11 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// BeginAnew is the way out for a member whose files can't be trusted any more. The other members
-// have all data of this member.
+// BeginAnew is the hint for a member whose files cannot be trusted: wipe them
+// and rejoin. The other members have all of its data.
 const BeginAnew = "if the disk is well, let this host begin anew: stop vipd, empty the data directory, start vipd, and type what `vipd token create` on a member prints; it takes its old place"
 
-// damaged returns the error for a file of the data directory that does not hold what was written.
+// damaged returns the error for a corrupt file in the data directory.
 func damaged(path string, err error) error {
 	return hint.New(fmt.Sprintf("%s is damaged: %v", path, err), BeginAnew)
 }
@@ -36,8 +36,9 @@ func unusable(path string, err error) error {
 		WayOut(err, "data_dir must be a directory of its own on a local disk; see `dmesg` for errors of the disk"))
 }
 
-// WayOut returns the hint for an error of the file system, or otherwise for any other error. WayOut
-// also compares the text of err, since the stores do not always wrap the error of the kernel.
+// WayOut returns the hint for a read-only or full file system, and otherwise
+// for any other error. It also matches the error's text, because the stores do
+// not always wrap the errno.
 func WayOut(err error, otherwise string) string {
 	switch {
 	case says(err, syscall.EROFS):
@@ -48,8 +49,9 @@ func WayOut(err error, otherwise string) string {
 	return otherwise
 }
 
-// isFull reports whether the kernel refused a write for want of room, which may pass. An error of a
-// sync does not count: part of the data written before may be on the disk.
+// isFull reports whether a write failed for lack of space, which may be
+// temporary. A failed sync does not count, because part of the data may have
+// reached the disk.
 func isFull(err error) bool {
 	path, ok := errors.AsType[*fs.PathError](err)
 	return ok && path.Op == "write" && (says(err, syscall.ENOSPC) || says(err, syscall.EDQUOT))

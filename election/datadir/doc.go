@@ -1,5 +1,5 @@
-// Package datadir keeps what a member must not forget: its identity, its votes, the log and the
-// snapshots. [Open] checks the files, and refuses damage that a loss of power does not explain.
-// Raft writes to a [Store]. A Store notices a write that hangs, and writes nothing after a write
-// that has failed.
+// Package datadir persists a member's identity, votes, log and snapshots.
+// [Open] verifies the files and rejects corruption that a power loss cannot
+// explain. Raft writes to a [Store], which detects hung writes and refuses to
+// write after a failed one.
 package datadir

@@ -13,9 +13,10 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// format is the version of the layout and the content of a data directory. The file formatName has it as a
-// decimal number; a directory without that file has format 1. Raise it only for a change that a reader of
-// the earlier format would misread, and record the new number before the first such write.
+// format is the version of the data directory's layout and content. The file
+// formatName holds it as a decimal number; a directory without that file has
+// format 1. Raise it only for a change that a reader of the earlier format
+// would misread, and record the new number before the first such write.
 const (
 	format     = 1
 	formatName = "format"
@@ -43,8 +44,7 @@ func checkFormat(dir string) error {
 	return nil
 }
 
-// markFormat records the format in a directory that has no such record. A loss of power leaves the whole
-// file or none.
+// markFormat atomically creates the format file if it is missing.
 func markFormat(dir string) error {
 	path := filepath.Join(dir, formatName)
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {

@@ -13,22 +13,22 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// Identity is the identity of this member. It is in the same file as the votes of this member, so
-// that neither can be lost or copied without the other.
+// Identity is this member's persistent identity. It shares a file with the
+// votes, so that neither can be lost or copied without the other.
 type Identity struct {
-	ID      string        `json:"id"`                // random: an emptied disk is a new member
-	Machine string        `json:"machine"`           // where the identity was made; a clone is refused
+	ID      string        `json:"id"`                // random, so a wiped disk makes a new member
+	Machine string        `json:"machine"`           // the machine that created it, to detect clones
 	Cluster string        `json:"cluster,omitempty"` // empty until init or join
-	Detect  time.Duration `json:"detect,omitempty"`  // detect time of the cluster, in nanoseconds
-	Paused  bool          `json:"paused,omitempty"`  // an operator wants this host not to hold
-	Left    bool          `json:"left,omitempty"`    // was in a cluster; joins one again only on order
+	Detect  time.Duration `json:"detect,omitempty"`  // the cluster's failure detection timeout, in nanoseconds
+	Paused  bool          `json:"paused,omitempty"`  // an operator has excluded this host from holding
+	Left    bool          `json:"left,omitempty"`    // has left a cluster, and rejoins only on an explicit command
 
-	// The groups whose logs this host has begun. A host that has begun a log must not begin that log
-	// anew: it would have forgotten its votes.
+	// The groups whose logs this host has initialized. It must never initialize
+	// one again, because it would forget its votes.
 	Begun    []cluster.Group `json:"begun,omitempty"`
-	PausedIn []string        `json:"paused_in,omitempty"` // the ids of the groups in which this host shall not hold
-	// The last claim of this host, and the floating addresses that the cluster has granted to this host, by
-	// the name of the group.
+	PausedIn []string        `json:"paused_in,omitempty"` // IDs of the groups in which this host is paused
+	// This host's last claim, and the VIPs that the cluster has granted to it, by
+	// group name.
 	Claim   cluster.Claim       `json:"claim,omitzero"`
 	Granted map[string][]string `json:"granted,omitempty"`
 
@@ -37,9 +37,9 @@ type Identity struct {
 	Authority trust.Authority `json:"authority,omitzero"`
 }
 
-// Identify returns the identity of this member. On a fresh disk Identify makes a new identity. An
-// identity from another machine is refused: two hosts with one identity could each vote in the same
-// election. here is the result of [MachineID].
+// Identify returns this member's identity, creating one on a fresh disk. It
+// rejects an identity from another machine, because two hosts with one identity
+// could both vote in the same election. here is the result of [MachineID].
 func (s *Store) Identify(here string) (Identity, error) {
 	var id Identity
 	err := s.identity(&id)
@@ -58,14 +58,14 @@ func (s *Store) Identify(here string) (Identity, error) {
 		return id, cluster.Mistake("the data directory was made on another machine: "+difference,
 			"this host is a clone or its disk was moved; stop vipd, empty the data directory, start vipd, and type what `vipd token create` on a member prints; if all hosts say this, begin with `vipd init` on one of them")
 	}
-	if known := now.with(before); known != before { // a part that could not be read before is known now
+	if known := now.with(before); known != before { // a previously unreadable part is now known
 		id.Machine = known.String()
 		return id, s.put(keyIdentity, id)
 	}
 	return id, nil
 }
 
-// BelongsTo returns an error unless the disk has the log that the member own.ID has of the group
+// BelongsTo returns an error unless the disk holds member own.ID's log of group
 // own.Cluster.
 func (s *Store) BelongsTo(own Identity) error {
 	var id Identity
@@ -78,7 +78,8 @@ func (s *Store) BelongsTo(own Identity) error {
 	return nil
 }
 
-// IsOf reports whether the disk has a log of a group, of this member or an earlier one.
+// IsOf reports whether the disk holds a log of group, from this member or an
+// earlier one.
 func (s *Store) IsOf(group string) bool {
 	var id Identity
 	return s.identity(&id) == nil && id.Cluster == group

@@ -7,9 +7,10 @@ import (
 	"strings"
 )
 
-// MachineID returns a string that tells this machine from its clones: the machine-id of systemd
-// (machine-id(5)) and the UUID from the hypervisor (SMBIOS). A part that can't be read is empty. If
-// both parts can't be read, MachineID returns "", and a clone is not recognised.
+// MachineID returns a string that distinguishes this machine from its clones:
+// systemd's machine ID (machine-id(5)) and the hypervisor's UUID (SMBIOS). An
+// unreadable part is left empty. If both are unreadable, it returns "" and
+// clones go undetected.
 func MachineID() string {
 	return machineOf("/etc/machine-id", "/sys/class/dmi/id/product_uuid")
 }
@@ -20,7 +21,7 @@ func machineOf(idFile, uuidFile string) string {
 	return hardware{strings.TrimSpace(string(id)), strings.TrimSpace(string(uuid))}.String()
 }
 
-// hardware has the parts of what [MachineID] returns. A part that could not be read is "".
+// hardware is a parsed [MachineID]. Unreadable parts are "".
 type hardware struct{ id, uuid string }
 
 func hardwareOf(text string) hardware {
@@ -36,9 +37,9 @@ func (m hardware) String() string {
 	return fmt.Sprintf("%.32s/%.36s", m.id, m.uuid)
 }
 
-// differs says how a machine differs from the machine that was known before; "" if there is no
-// difference. A part that could be read on only one of them does not count: the user may not be
-// allowed to read the UUID, or a hypervisor may give no UUID any more.
+// differs describes how m differs from before, or returns "" if they match. A
+// part that is missing on either side is ignored: the user may lack permission
+// to read the UUID, or the hypervisor may no longer provide one.
 func (m hardware) differs(before hardware) string {
 	switch {
 	case m.id != "" && before.id != "" && !strings.EqualFold(m.id, before.id):
@@ -49,15 +50,16 @@ func (m hardware) differs(before hardware) string {
 	return ""
 }
 
-// with returns m with the parts that could be read before and can't be read now.
+// with returns m with its missing parts filled in from before.
 func (m hardware) with(before hardware) hardware {
 	return hardware{cmp.Or(m.id, before.id), cmp.Or(m.uuid, before.uuid)}
 }
 
-// plainUUID returns the same text for all forms in which kernels and hypervisors give the UUID of
-// one machine. The text is in lower case. The first three fields may have either byte order, and
-// plainUUID takes the order whose text is smaller. (SMBIOS 3.7, section 7.2.1: little-endian since
-// version 2.6, but not all hypervisors obey; dmi_save_uuid in Linux.)
+// plainUUID normalizes a machine's UUID, which kernels and hypervisors report
+// in different forms. The result is in lower case. The first three fields may
+// have either byte order, so it picks the one that sorts first. (SMBIOS 3.7,
+// section 7.2.1, requires little-endian since version 2.6, but not all
+// hypervisors comply; see dmi_save_uuid in Linux.)
 func plainUUID(uuid string) string {
 	u := strings.ToLower(uuid)
 	if len(u) != len("00112233-4455-6677-8899-aabbccddeeff") {

@@ -10,10 +10,11 @@ import (
 	"slices"
 )
 
-// bbolt trusts its file and maps the file into memory. A damaged page can lead bbolt out of the
-// file or into an endless loop. So this file checks all pages before bbolt opens the database, with
-// slices whose bounds Go checks. The format follows go.etcd.io/bbolt internal/common: page.go,
-// inode.go and meta.go, version 2 of the format.
+// bbolt memory-maps its file and trusts the content, so a corrupt page can
+// cause an out-of-bounds read or an endless loop. This file validates all pages
+// with bounds-checked slices before bbolt opens the database. It follows
+// version 2 of the format in go.etcd.io/bbolt internal/common: page.go,
+// inode.go and meta.go.
 const (
 	pageHead     = 16 // id uint64, flags uint16, count uint16, overflow uint32
 	elementSize  = 16
@@ -35,8 +36,8 @@ type boltFile struct {
 	used map[uint64]bool // pages that the check has already seen
 }
 
-// checkPages returns an error if the content of a bbolt file is damaged. checkPages panics if a
-// page points out of its bounds, see [inspect.Contain].
+// checkPages returns an error if a bbolt file is corrupt. It panics if a page
+// points out of bounds, so call it inside [inspect.Contain].
 func checkPages(data []byte) error {
 	if len(data) == 0 {
 		return errors.New("it is empty") // bbolt would treat an empty file as a new database
@@ -56,8 +57,8 @@ func checkPages(data []byte) error {
 	return f.free(binary.NativeEndian.Uint64(meta[32:]))
 }
 
-// meta returns the newer meta page with a correct checksum. While bbolt writes one of the two meta
-// pages, the other meta page counts.
+// meta returns the newest meta page with a valid checksum. While bbolt writes
+// one of the two, the other stays valid.
 func (f *boltFile) meta() ([]byte, error) {
 	var newest []byte
 	for _, at := range []int{0, os.Getpagesize()} {
@@ -78,8 +79,8 @@ func (f *boltFile) meta() ([]byte, error) {
 	return newest, nil
 }
 
-// page returns a page with its overflow pages. A page to which another page has referred before is
-// an error.
+// page returns a page including its overflow pages. It fails if the page was
+// already referenced.
 func (f *boltFile) page(id uint64) ([]byte, error) {
 	if id < 2 || id >= f.end {
 		return nil, fmt.Errorf("there is no page %d", id)
@@ -152,8 +153,8 @@ func (f *boltFile) leaf(page []byte) error {
 	return nil
 }
 
-// bucket checks a bucket: the number of the root page and a sequence number. If the root is 0, a
-// small page follows directly.
+// bucket checks a bucket value: a root page number and a sequence number,
+// followed by an inline page if the root is 0.
 func (f *boltFile) bucket(value []byte) error {
 	if root := binary.NativeEndian.Uint64(value); root != 0 {
 		return f.tree(root)
@@ -164,7 +165,8 @@ func (f *boltFile) bucket(value []byte) error {
 	return errors.New("a small bucket is no leaf")
 }
 
-// free checks the list of free pages. bbolt would overwrite a page that is in use and in this list.
+// free checks the freelist. bbolt would overwrite a listed page that is still
+// in use.
 func (f *boltFile) free(id uint64) error {
 	if id == noFreelist {
 		return nil
@@ -196,8 +198,8 @@ func (f *boltFile) free(id uint64) error {
 // span returns size bytes of b from an offset on. span panics if b is too short.
 func span(b []byte, at, size uint32) []byte { return b[at:][:size:size] }
 
-// ascending returns an error if key does not come after *last. i is the number of the key in its
-// page.
+// ascending returns an error unless key sorts after *last. i is the key's index
+// in its page.
 func ascending(last *[]byte, key []byte, i int) error {
 	if i > 0 && bytes.Compare(*last, key) >= 0 {
 		return errors.New("keys are out of order")

@@ -6,42 +6,42 @@ import (
 	"time"
 )
 
-// calm is how long no write may have been late before the disk counts as well again.
+// calm is how long after a slow write the disk is considered healthy again.
 const calm = 10 * time.Second
 
-// hangLimit returns how long a write may take before it counts as hanging. The limit is long enough
-// for a busy disk, and not shorter than the silence after which a leader counts as lost.
+// hangLimit returns the time after which a write counts as hung. It is long
+// enough for a busy disk, and at least the failure detection timeout.
 func hangLimit(detect time.Duration) time.Duration { return max(detect, time.Second) }
 
-// Condition says whether writes to the disk come back. The zero Condition is the condition of a
-// disk that is well.
+// Condition says whether disk writes complete in time. The zero value means
+// healthy.
 type Condition struct {
-	Hangs   bool   // a write has not come back in time
-	Trouble string // empty if the disk is well; if Hangs is false, a write was late a moment ago
+	Hangs   bool   // a write is overdue
+	Trouble string // empty if healthy; if Hangs is false, a recent write was slow
 }
 
-// Writes counts the writes to the disk since the start.
+// Writes holds the disk write statistics since startup.
 type Writes struct {
 	Ended int
-	Took  time.Duration // all together
-	Hangs int           // how often a write did not come back in time
+	Took  time.Duration // total duration
+	Hangs int           // how often a write was overdue
 }
 
-// watchdog notices a write that hangs. The watchdog costs an idle disk nothing, and can't notice
-// that an idle disk hangs.
+// watchdog detects hung writes. It costs nothing while the disk is idle, and so
+// cannot detect that an idle disk hangs.
 type watchdog struct {
-	limit time.Duration   // of one write, see [hangLimit]
+	limit time.Duration   // per write, see [hangLimit]
 	tell  func(Condition) // called for each change, in order; must not block
 
-	// Held by the goroutine that reads or changes the fields below. A mutex would stop virtual time
-	// (testing/synctest) while tell waits.
+	// A channel used as the lock for the fields below. A sync.Mutex would stop
+	// virtual time (testing/synctest) while [watchdog.tell] waits.
 	token chan struct{}
-	begun []*time.Time  // start times of the writes under way, the oldest first
-	ended time.Time     // when the last late write came back
-	took  time.Duration // how long the last late write took
+	begun []*time.Time  // start times of the pending writes, oldest first
+	ended time.Time     // when the last slow write completed
+	took  time.Duration // how long the last slow write took
 	last  Condition
 	count Writes
-	timer *time.Timer // calls look when the condition would next change without a write
+	timer *time.Timer // calls [watchdog.look] at the next time-based change of condition
 }
 
 func newWatchdog(limit time.Duration, tell func(Condition)) *watchdog {
@@ -51,7 +51,8 @@ func newWatchdog(limit time.Duration, tell func(Condition)) *watchdog {
 	return w
 }
 
-// watch records that a write begins. The caller must call ended when the write has ended.
+// watch records the start of a write. The caller must call the returned
+// function when it completes.
 func (w *watchdog) watch() (ended func()) {
 	began := time.Now()
 	w.token <- struct{}{}
@@ -86,7 +87,7 @@ func (w *watchdog) writes() Writes {
 	return w.count
 }
 
-// stop stops the watchdog. stop does not wait for a write that hangs.
+// stop stops the watchdog without waiting for a hung write.
 func (w *watchdog) stop() { w.timer.Stop() }
 
 // update reports a changed condition, and sets the timer for the next change.
@@ -104,8 +105,8 @@ func (w *watchdog) update(now time.Time) {
 	}
 }
 
-// condition returns the condition of the disk, and after what time it may change by itself; 0 if
-// only a write can change the condition.
+// condition returns the disk's condition and the time until it may change on
+// its own, or 0 if only a write can change it.
 func (w *watchdog) condition(now time.Time) (c Condition, next time.Duration) {
 	if len(w.begun) > 0 {
 		if next = w.begun[0].Add(w.limit).Sub(now); next <= 0 {

@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Call returns an error for a call on which raft would panic, or that would leave data behind that
-// no member can have. own is the term of this member.
+// Call validates an RPC. It rejects one that would make Raft panic or persist
+// data that no real member could send. own is the local term.
 func Call(command any, own uint64) error {
 	switch c := command.(type) {
 	case *raft.RequestVoteRequest:
@@ -47,15 +47,16 @@ func installSnapshot(c *raft.InstallSnapshotRequest, own uint64) error {
 	return configuration(c.Configuration)
 }
 
-// Raft takes over any term that a peer names, for ever, and the term after the greatest number is
-// 0. Elections reach neither limit: with one election each millisecond, maxLeap takes 34 years.
+// Raft permanently adopts any term that a peer sends, and the largest term
+// wraps around to 0. Real elections reach neither limit: at one per
+// millisecond, maxLeap takes 34 years.
 const (
-	MaxTerm = 1 << 62 // the last term that a member accepts
-	maxLeap = 1 << 40 // how far a term may lie beyond the own term: no single call uses up all terms
+	MaxTerm = 1 << 62 // the highest accepted term
+	maxLeap = 1 << 40 // maximum lead over the local term, so that one RPC cannot exhaust the terms
 )
 
-// Term returns an error for a term that no member can have. term comes from another member, and own
-// is the term of this member. If own is 0, this member is new and accepts any term up to [MaxTerm].
+// Term rejects an implausible term from a peer. own is the local term. If it is
+// 0, this member is new and accepts any term up to [MaxTerm].
 func Term(term, own uint64) error {
 	if term > MaxTerm || own > 0 && term > own+maxLeap {
 		return fmt.Errorf("term %d is none", term)
@@ -63,8 +64,8 @@ func Term(term, own uint64) error {
 	return nil
 }
 
-// Entry returns an error if entry, from a peer or from the disk, is not a valid entry of the log
-// with this index.
+// Entry returns an error unless entry, from a peer or the disk, is a valid log
+// entry with this index.
 func Entry(entry *raft.Log, index uint64) error {
 	if entry == nil || entry.Index != index || index == 0 {
 		return fmt.Errorf("entry %d is missing", index)
@@ -98,7 +99,8 @@ func configuration(encoded []byte) error {
 	return nil
 }
 
-// Contain runs f, which decodes data that may be damaged, and returns a panic of f as an error.
+// Contain runs f, which decodes possibly corrupt data, and converts a panic
+// into an error.
 func Contain(f func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -10,22 +10,23 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// MaxCall is the maximum size of a call of raft or of its answer, in bytes. The longest call is a
-// snapshot.
+// MaxCall is the maximum size of a Raft request or response in bytes. Snapshots
+// are the largest.
 const MaxCall = 8 << 20
 
-// Layer limits what arrives on the connections of the network under it, in bytes and in time.
-// Raft's transport itself believes any length that a peer names, and waits for ever for the rest of
-// a call. A snapshot that stops in the middle would keep raft from all other work.
+// Layer wraps a stream layer and limits the size and duration of incoming
+// messages. Raft's transport trusts any length that a peer sends and waits
+// forever for the rest of a request, so a stalled snapshot would block all of
+// Raft.
 //
-// If an accepted connection has a method CallerID() string, each call on that connection must name
-// that id as its sender.
+// If an accepted connection has a method CallerID() string, each request on it
+// must name that ID as its sender.
 type Layer struct {
 	raft.StreamLayer
-	Patience time.Duration // maximum time between two parts of one call
+	Patience time.Duration // timeout for each read within a request
 }
 
-// Accept blocks until the next connection of a member comes.
+// Accept waits for the next connection from a member.
 func (l Layer) Accept() (net.Conn, error) {
 	conn, err := l.StreamLayer.Accept()
 	if err != nil {
@@ -38,7 +39,7 @@ func (l Layer) Accept() (net.Conn, error) {
 	return b, nil
 }
 
-// Dial connects to a member. Raft itself limits how long the member may take to answer.
+// Dial connects to a member. Raft sets the response timeout itself.
 func (l Layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	conn, err := l.StreamLayer.Dial(address, timeout)
 	if err != nil {
@@ -47,19 +48,21 @@ func (l Layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn
 	return newBounded(&parts{Conn: conn}, 0, 2), nil
 }
 
-// keptBuffer is how much memory a connection may keep from one call to the next, in bytes.
+// keptBuffer is the largest buffer, in bytes, that a connection keeps between
+// messages.
 const keptBuffer = 8 << 10
 
-// bounded is a connection on which calls and answers alternate. All that is read between two writes
-// is one call or one answer. A call or an answer begins with some single bytes and some values of
-// MessagePack; the content of a snapshot may follow. bounded checks the values before raft gets the
-// first byte, because raft's decoder allocates as much memory as a length claims.
+// bounded is a connection that validates each message before Raft reads its
+// first byte, because Raft's decoder allocates whatever size a length field
+// claims. Requests and responses alternate, so everything read between two
+// writes is one message. It consists of a fixed number of raw bytes and
+// MessagePack values, followed by snapshot data if there is any.
 type bounded struct {
 	*parts
 	bytes, values int64
-	caller        string        // id of the host that calls; "" on a connection for answers
-	in            *bufio.Reader // of parts
-	seen          bytes.Buffer  // read by look, and not yet by raft
+	caller        string        // the client's ID; "" on the client side
+	in            *bufio.Reader // reads from [parts]
+	seen          bytes.Buffer  // validated by [bounded.look] but not yet read by Raft
 	begun         bool
 }
 
@@ -67,7 +70,7 @@ func newBounded(p *parts, bytes, values int64) *bounded {
 	return &bounded{parts: p, bytes: bytes, values: values, in: bufio.NewReader(p)}
 }
 
-// Read reads a part of a call or of an answer.
+// Read reads part of a request or response.
 func (c *bounded) Read(b []byte) (int, error) {
 	if !c.begun {
 		if err := c.look(); err != nil {
@@ -100,28 +103,29 @@ func (c *bounded) look() error {
 	return nil
 }
 
-// stampedCall is the first byte of a take-over call (rpcTimeoutNow in raft's net_transport.go), see
-// [StampSize].
+// stampedCall is the type byte of TimeoutNow (rpcTimeoutNow in Raft's
+// net_transport.go), see [StampSize].
 const stampedCall = 3
 
-// StampSize is the number of bytes before the id of the sender in a take-over call. These bytes are
-// the term in which the sender has abdicated.
+// StampSize is the length of the prefix of the sender's ID in a TimeoutNow
+// request. The prefix is the term in which the sender abdicated.
 const StampSize = 8
 
-// Write writes an answer or a call.
+// Write writes a request or response.
 func (c *bounded) Write(b []byte) (int, error) {
 	c.begun = false
 	return c.parts.Write(b)
 }
 
-// parts is a connection that limits what is read between two writes, in bytes and in time.
+// parts is a connection that limits the size and the read timeout of each
+// incoming message.
 type parts struct {
 	net.Conn
 	timeout time.Duration // 0: the reader sets deadlines itself
 	read    int           // bytes read since the last write
 }
 
-// Read reads a part of a call. Only the wait for the first part has no limit.
+// Read reads part of a message. The timeout applies to all reads but the first.
 func (p *parts) Read(b []byte) (int, error) {
 	if p.read >= MaxCall {
 		return 0, fmt.Errorf("a call or an answer of %s is longer than %d bytes", p.RemoteAddr(), MaxCall)
@@ -136,7 +140,7 @@ func (p *parts) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write writes an answer or a call.
+// Write writes a request or response.
 func (p *parts) Write(b []byte) (int, error) {
 	if p.timeout > 0 && p.read > 0 {
 		if err := p.SetReadDeadline(time.Time{}); err != nil {

@@ -1,6 +1,7 @@
-// Package inspect checks data from another host or from the disk before raft, or raft's decoder,
-// sees the data. Raft panics on some data that no member would send. Raft's decoder allocates as
-// much memory as a length claims, and raft's transport waits for ever for the rest of a call. The
-// package keeps no state and knows no rule of the lease: data that passes here is well formed, but
-// not yet allowed.
+// Package inspect validates data from peers and from the disk before Raft or
+// its decoder sees it. Raft panics on some malformed input, its decoder
+// allocates whatever size a length field claims, and its transport waits
+// forever for the rest of a request. The package is stateless and knows nothing
+// of the lease rules: data that passes is well formed, but not necessarily
+// allowed.
 package inspect

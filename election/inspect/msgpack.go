@@ -8,16 +8,17 @@ import (
 	"io"
 )
 
-// skimmer reads values of MessagePack (https://github.com/msgpack/msgpack/blob/master/spec.md)
-// without decoding them. It only checks that the values are complete and not too many.
+// skimmer scans MessagePack values
+// (https://github.com/msgpack/msgpack/blob/master/spec.md) without decoding
+// them. It only checks that they are complete and not too numerous.
 type skimmer struct {
 	in     *bufio.Reader
 	seen   *bytes.Buffer // all bytes that were read
 	values int
 }
 
-// Value returns an error if value is no complete value of MessagePack: a length goes beyond the
-// end, or there are more or deeper values than raft writes.
+// Value returns an error unless value is a complete MessagePack value, with no
+// more elements or nesting than Raft writes.
 func Value(value []byte) error {
 	s := &skimmer{in: bufio.NewReader(bytes.NewReader(value)), seen: new(bytes.Buffer)}
 	if err := s.value(0); !errors.Is(err, io.EOF) {
@@ -26,9 +27,10 @@ func Value(value []byte) error {
 	return io.ErrUnexpectedEOF
 }
 
-// command reads a command. The command must name caller, the id in the certificate of the calling
-// host, as its sender. Raft writes a short map with short texts as keys, and command refuses
-// anything else: raft's decoder might read another id from it than this check.
+// command scans a request, whose sender must be caller, the ID in the client's
+// certificate. It only accepts what Raft writes, a fixmap with fixstr keys.
+// With any other encoding, Raft's decoder might read a different ID than this
+// check does.
 func (s *skimmer) command(caller string, stamped bool) error {
 	fields, err := s.number(1)
 	if err != nil {
@@ -68,7 +70,7 @@ func (s *skimmer) command(caller string, stamped bool) error {
 
 var errNoCommand = errors.New("this is no call of raft")
 
-// text reads a text of less than 32 bytes (fixstr).
+// text reads a fixstr, a string of less than 32 bytes.
 func (s *skimmer) text() (string, error) {
 	kind, err := s.number(1)
 	if err != nil {
@@ -83,8 +85,8 @@ func (s *skimmer) text() (string, error) {
 	return string(s.seen.Bytes()[s.seen.Len()-int(kind&0x1f):]), nil
 }
 
-// Raft puts up to 64 entries into a call, each of 13 values, and nests values less deeply than
-// this.
+// Raft sends up to 64 entries per request, with 13 values each, and nests less
+// deeply than this.
 const (
 	maxValues = 4096
 	maxDepth  = 16
@@ -112,7 +114,7 @@ func (s *skimmer) value(depth int) error {
 	return s.long(kind, depth)
 }
 
-// long reads the rest of a value whose first byte does not have the length.
+// long scans the rest of a value that is not of a fix type.
 func (s *skimmer) long(kind int64, depth int) error {
 	switch kind {
 	case 0xcc, 0xd0: // numbers

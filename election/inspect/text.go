@@ -9,8 +9,8 @@ import (
 // maxWord is the maximum length of an id, a name or a version, in bytes.
 const maxWord = 255
 
-// IsWord reports whether text can be an id, a name or a version: 1 to 255 bytes, all printable and
-// without spaces, so that an operator can tell two such texts apart.
+// IsWord reports whether text is a valid ID, name or version: 1 to 255 bytes,
+// printable and without spaces, so that different values look different.
 func IsWord(text string) bool {
 	odd := func(r rune) bool {
 		return r == unicode.ReplacementChar || unicode.IsSpace(r) || !unicode.IsPrint(r)
@@ -18,8 +18,8 @@ func IsWord(text string) bool {
 	return text != "" && len(text) <= maxWord && !strings.ContainsFunc(text, odd)
 }
 
-// IsAddress reports whether text is an IP address with a port, in the only form in which vipd
-// compares addresses.
+// IsAddress reports whether text is an IP address and port in canonical form,
+// which vipd needs to compare addresses as strings.
 func IsAddress(text string) bool {
 	a, err := netip.ParseAddrPort(text)
 	return err == nil && a.String() == text

@@ -9,21 +9,21 @@ import (
 	"github.com/vipd/vipd/connlimit"
 )
 
-// Limits for callers that have not proven yet that they are members. The address of a caller tells
-// whether a member lives there; TCP makes sure of that address, except against an attacker on the
-// path. So a flood from other addresses does not keep out the members.
+// Limits for unauthenticated clients. Connections from a member's IP address
+// have their own limits, so a flood from other addresses cannot lock members
+// out. TCP verifies the source address, except against an on-path attacker.
 const (
-	unauthenticatedAtOnce = 64  // of all hosts that are not members
-	unauthenticatedRate   = 50  // of all hosts that are not members, each second
-	hostRate              = 25  // of one host that is not a member, each second
-	memberAtOnce          = 32  // of one member
-	memberRate            = 200 // of one member, each second; a member without success calls again and again
+	unauthenticatedAtOnce = 64  // concurrent handshakes, all non-members together
+	unauthenticatedRate   = 50  // connections per second, all non-members together
+	hostRate              = 25  // connections per second, each non-member
+	memberAtOnce          = 32  // concurrent handshakes, each member
+	memberRate            = 200 // connections per second, each member; members retry aggressively
 )
 
-// admission limits how many callers are in a handshake. The rates bound the cost of the handshakes.
-// Within the rates every caller is let in. If too many callers are in, the origin with the most
-// callers loses its oldest caller (package connlimit). So a caller that only waits keeps nobody out
-// for long.
+// admission limits the rate and concurrency of incoming handshakes. The rates
+// bound their cost, and within them every client is accepted. If there are too
+// many handshakes, the source with the most loses its oldest (package
+// connlimit), so an idle client cannot lock others out for long.
 type admission struct {
 	isMember        func(netip.Addr) bool
 	now             func() time.Time
@@ -31,9 +31,9 @@ type admission struct {
 
 	mu      sync.Mutex
 	members map[netip.Addr]*connlimit.Limiter[netip.Prefix]
-	second  time.Time            // beginning of the second in which callers are counted
-	counted int                  // unauthenticated callers in that second
-	came    map[netip.Prefix]int // callers in that second, by origin
+	second  time.Time            // start of the current one-second window
+	counted int                  // non-member connections in the window
+	came    map[netip.Prefix]int // connections in the window, by source
 }
 
 func newAdmission(isMember func(netip.Addr) bool) *admission {
@@ -43,8 +43,9 @@ func newAdmission(isMember func(netip.Addr) bool) *admission {
 	}
 }
 
-// enter returns the caller as a connection that counts. The connection must be exempted once the
-// identity of the caller is known. enter returns false if the caller may not come in.
+// enter admits conn and returns it wrapped by its limiter, or false if it
+// exceeds a rate. The caller must exempt the connection once the client is
+// authenticated.
 func (a *admission) enter(conn net.Conn) (*connlimit.Conn[netip.Prefix], bool) {
 	from := connlimit.Origin(conn.RemoteAddr())
 	limiter := a.limiter(conn.RemoteAddr())
@@ -54,8 +55,8 @@ func (a *admission) enter(conn net.Conn) (*connlimit.Conn[netip.Prefix], bool) {
 	return limiter.Add(conn, from), true
 }
 
-// limiter returns the limiter for a caller: the limiter of one member, or the limiter that all other
-// hosts share.
+// limiter returns the member's own limiter, or the shared one for any other
+// client.
 func (a *admission) limiter(caller net.Addr) *connlimit.Limiter[netip.Prefix] {
 	address, err := netip.ParseAddr(HostOf(caller))
 	if address = address.Unmap(); err != nil || !a.isMember(address) {
@@ -69,7 +70,8 @@ func (a *admission) limiter(caller net.Addr) *connlimit.Limiter[netip.Prefix] {
 	return a.members[address]
 }
 
-// inTime reports whether a caller from there may come in this second, and counts the caller.
+// inTime reports whether a connection from this source is within the rate
+// limits, and counts it if so.
 func (a *admission) inTime(from netip.Prefix, unauthenticated bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -13,17 +13,18 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// Dialer opens a connection to a member's address ("10.11.12.4:7600"). A Dialer blocks until the
-// connection is open, at most until ctx ends.
+// Dialer connects to a member's address ("10.11.12.4:7600"). It blocks until
+// the connection is established or ctx is done.
 type Dialer func(ctx context.Context, address string) (net.Conn, error)
 
-// Connect dials address, authenticates the host there and waits for its welcome. Connect blocks at
-// most until ctx ends.
+// Connect dials address, authenticates the server and waits for its welcome
+// message. It returns when ctx is done at the latest.
 func (l *Lane) Connect(ctx context.Context, address, protocol string, keys trust.Keys) (net.Conn, error) {
 	return l.dial(ctx, ctx, address, protocol, keys)
 }
 
-// dial is Connect with another limit until the network has reached the host.
+// dial is Connect with a separate context, reaching, for establishing the TCP
+// connection.
 func (l *Lane) dial(ctx, reaching context.Context, address, protocol string, keys trust.Keys) (net.Conn, error) {
 	if l.mute.now() {
 		return nil, errMute
@@ -41,14 +42,14 @@ func (l *Lane) dial(ctx, reaching context.Context, address, protocol string, key
 	return secure, nil
 }
 
-// mostHandshakes is how many handshakes with one member this host begins at a time, for all groups together.
-// When many groups elect on a busy host, more handshakes would only take longer: none would be over before
-// its caller gives up, and the next calls would begin as many again. The limit is for each member, since a
-// member that is frozen answers none.
+// mostHandshakes limits the concurrent outgoing handshakes to one member,
+// across all groups. When many groups hold elections on a busy host, more would
+// only slow each other down until all time out and are retried. The limit is
+// per member, because a stalled member completes none.
 const mostHandshakes = 4
 
-// awaitTurn waits until this host may begin a handshake with the member at address. The caller must call end
-// after the handshake.
+// awaitTurn waits for a free handshake slot for address. The caller must call
+// end after the handshake.
 func (p *Port) awaitTurn(ctx context.Context, address string) (end func(), err error) {
 	kept, _ := p.shaking.LoadOrStore(address, make(chan struct{}, mostHandshakes))
 	turns := kept.(chan struct{}) //nolint:forcetypeassert // nothing else is stored
@@ -90,7 +91,7 @@ func (l *Lane) introduce(ctx context.Context, conn *tracked, address, protocol s
 			return nil, fmt.Errorf("%s: %w", address, err)
 		}
 		l.beating.Store(address, w.Beats)
-		peer.Joins = false // the peer has become a member and replaces its certificate soon
+		peer.Joins = false // the peer is a member now and will soon replace its join certificate
 	}
 	if !stop() || !l.identify(conn, peer, l) {
 		return nil, net.ErrClosed
@@ -100,8 +101,9 @@ func (l *Lane) introduce(ctx context.Context, conn *tracked, address, protocol s
 	return &identified{secure, peer}, nil
 }
 
-// ConnectBeats connects to a member for the heartbeats of all groups. It fails at once if that member is
-// of a version that does not speak [trust.Beats], or was not called for raft yet.
+// ConnectBeats opens a connection for batched heartbeats. It fails immediately
+// if the member's version does not support [trust.Beats], or if no Raft
+// connection has shown that yet.
 func (l *Lane) ConnectBeats(ctx context.Context, address string) (net.Conn, error) {
 	if speaks, _ := l.beating.Load(address); speaks != true {
 		return nil, errors.New("the member takes no beats")
@@ -109,7 +111,7 @@ func (l *Lane) ConnectBeats(ctx context.Context, address string) (net.Conn, erro
 	return l.Connect(ctx, address, trust.Beats, l.cfg.Keys())
 }
 
-// untrusted records that the two hosts do not trust each other, if err says so.
+// untrusted records err if it is an authentication failure.
 func (p *Port) untrusted(address string, err error) error {
 	reason, ok := errors.AsType[*trust.Error](err)
 	if !ok {
@@ -130,12 +132,12 @@ func (p *Port) refusal(address string, err *RefusedError) error {
 	return err
 }
 
-// LastRefusal says how a member refused this host in the last 10 s, and what to do; empty without a
-// refusal.
+// LastRefusal returns the reason and hint if a member rejected this host in the
+// last 10 s, and "" otherwise.
 func (p *Port) LastRefusal() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// After ErrLostData there was no refusal: a host without data refuses nobody.
+	// ErrLostData is not a rejection: a host without data rejects nobody.
 	if p.refused == nil || time.Since(p.refusedAt) > 2*HandshakeTimeout || errors.Is(p.refused, trust.ErrLostData) {
 		return ""
 	}

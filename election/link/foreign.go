@@ -8,20 +8,22 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// noticed is how long the result of a call counts. Members call each other all the time.
+// noticed is how long a sighting stays valid. Members connect to each other
+// constantly.
 const noticed = 10 * time.Minute
 
-// foreign records members that seem to have lost their data, as calls have shown.
+// foreign records handshakes that suggest that a member has lost its data.
 type foreign struct {
 	mu sync.Mutex
-	// The last host that called this host as a member, although this host belonged to no cluster.
+	// The last host that connected to this host as a member while it belonged to
+	// no cluster.
 	caller sighting
-	called map[string]sighting // by address: hosts that answered and are not of this cluster
+	called map[string]sighting // by address: servers that are not part of this cluster
 }
 
 type sighting struct {
 	host string
-	why  error // ErrLostData or ErrNotOfCluster of package trust
+	why  error // trust.ErrLostData or trust.ErrNotOfCluster
 	at   time.Time
 }
 
@@ -36,7 +38,7 @@ func (l *foreign) isCalled(by string, err error) {
 	l.caller = sighting{host: by, at: time.Now()}
 }
 
-// answered records the result of a call to a member.
+// answered records the result of an outgoing handshake.
 func (l *foreign) answered(address string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -49,8 +51,9 @@ func (l *foreign) answered(address string, err error) {
 	}
 }
 
-// TakenForMemberBy returns the address of a host that called this host as a member in the last
-// 10 min, although this host belonged to no cluster; empty if there was no such call.
+// TakenForMemberBy returns the address of a host that, in the last 10 min,
+// connected to this host as a member although it belonged to no cluster. It
+// returns "" if none did.
 func (p *Port) TakenForMemberBy() string {
 	l := &p.lost
 	l.mu.Lock()
@@ -61,9 +64,9 @@ func (p *Port) TakenForMemberBy() string {
 	return l.caller.host
 }
 
-// Foreign says why the host at the address of a member is not of the member's cluster: ErrLostData
-// or ErrNotOfCluster of package trust. Foreign returns nil if the host is of the cluster, or if
-// this host has not called the address in the last 10 min.
+// Foreign returns [trust.ErrLostData] or [trust.ErrNotOfCluster] if the host at
+// a member's address is not part of this cluster. It returns nil if it is, or
+// if this host has not dialled the address in the last 10 min.
 func (p *Port) Foreign(address string) error {
 	l := &p.lost
 	l.mu.Lock()

@@ -11,12 +11,12 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// Expects returns an error if the host that was called for raft is not the member at address. It
-// must not block.
+// Expects returns an error if the peer on an outgoing Raft connection is not
+// the member registered at address. It must not block.
 type Expects func(p trust.Peer, address string) error
 
-// Lane is a port as one group of addresses sees it: with the connections of that group only. The
-// cluster itself is the group "". The group's name travels with each connection, see
+// Lane is one group's view of a port, with only that group's connections. The
+// default group is "". Each connection carries its group's name, see
 // [trust.InGroup].
 type Lane struct {
 	*Port
@@ -27,8 +27,8 @@ type Lane struct {
 	mute    muteness
 }
 
-// Lane opens the lane of a group. The caller must close the lane, and opens no second lane of the
-// group before that.
+// Lane opens a group's lane. The caller must close it before opening another
+// for the same group.
 func (p *Port) Lane(group string, expects Expects) *Lane {
 	address := p.cfg.Listener.Addr()
 	l := &Lane{Port: p, group: group, expects: expects, raft: newQueue(address), members: newQueue(address)}
@@ -38,12 +38,13 @@ func (p *Port) Lane(group string, expects Expects) *Lane {
 	return l
 }
 
-// Members returns the connections on which members ask each other. Hosts that have a certificate
-// and are not members yet come to the lane of the cluster too.
+// Members returns the listener for member RPCs. In the default group it also
+// accepts hosts with a join certificate.
 func (l *Lane) Members() net.Listener { return l.members }
 
-// Inside connects this host with itself for [Lane.Members], without the network and the handshakes. A
-// new leader calls itself while time and processor are short. id is that of this host.
+// Inside opens an in-process connection to [Lane.Members], bypassing the
+// network and the handshake. A new leader calls itself just when time and CPU
+// are scarce. id is this host's ID.
 func (l *Lane) Inside(id string) (net.Conn, error) {
 	if l.mute.now() {
 		return nil, errMute
@@ -53,11 +54,11 @@ func (l *Lane) Inside(id string) (net.Conn, error) {
 	return here, nil
 }
 
-// Raft returns the connections of raft, in both directions.
+// Raft returns the stream layer for the group's Raft connections.
 func (l *Lane) Raft() raft.StreamLayer { return raftLayer{l.raft, l} }
 
-// Close closes all connections of the group in both directions, since raft leaves its own
-// connections open.
+// Close closes the group's incoming and outgoing connections, which Raft leaves
+// open.
 func (l *Lane) Close() {
 	l.mu.Lock()
 	if l.lanes[l.group] == l {
@@ -68,17 +69,17 @@ func (l *Lane) Close() {
 	l.Drop(func(p trust.Peer) bool { return p.Group != l.group })
 }
 
-// errAway says that a host does not take part in a group, or does not do so yet.
+// errAway means that the peer is not running the group, or not yet.
 var errAway = errors.New("that host does not take part in the group now")
 
-// raftLayer is a lane in the form that raft's transport needs.
+// raftLayer adapts a lane to [raft.StreamLayer].
 type raftLayer struct {
 	*queue
 	lane *Lane
 }
 
-// Dial connects to a member for raft. It ends when the lane is closed. If the network has lost the first packet,
-// Dial gives up soon: TCP repeats that packet only after a second.
+// Dial opens a Raft connection, and is cancelled when the lane closes. It gives
+// up early if the SYN is lost, because TCP only retransmits it after a second.
 func (r raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

@@ -9,7 +9,7 @@ import (
 
 var errMute = errors.New("this host is silent because of a drill")
 
-// muteness says until when a lane is silent.
+// muteness records until when a lane is muted.
 type muteness struct{ until atomic.Pointer[time.Time] }
 
 func (m *muteness) now() bool {
@@ -17,20 +17,21 @@ func (m *muteness) now() bool {
 	return until != nil && time.Now().Before(*until)
 }
 
-// Mute makes this host silent in the group for d, as if it was lost there: whatever it sends to other
-// hosts is lost, and so is whatever they send to it. The silence ends by itself: each connection compares the clock, so
-// nobody has to do anything for that. A connection on which something was lost is broken afterwards.
+// Mute simulates a crash of this host in the group for d, by discarding all of
+// the group's traffic in both directions. It expires without further action,
+// because each connection checks the clock. A connection that lost data is
+// broken afterwards.
 func (l *Lane) Mute(d time.Duration) {
 	until := time.Now().Add(d)
 	l.mute.until.Store(&until)
 }
 
-// IsMute reports whether this host is silent in the group now.
+// IsMute reports whether the lane is muted.
 func (l *Lane) IsMute() bool { return l.mute.now() }
 
 func (c *tracked) isMute() bool { return c.lane != nil && c.lane.IsMute() }
 
-// Read reads from the connection. In a silence it hears nothing.
+// Read reads from the connection. It discards the data while the lane is muted.
 func (c *tracked) Read(b []byte) (int, error) {
 	for {
 		n, err := c.Conn.Read(b)
@@ -47,7 +48,7 @@ func (c *tracked) Read(b []byte) (int, error) {
 	}
 }
 
-// Write writes to the connection. In a silence what it writes is lost.
+// Write writes to the connection. It discards the data while the lane is muted.
 func (c *tracked) Write(b []byte) (int, error) {
 	switch {
 	case c.isMute():

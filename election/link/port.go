@@ -19,27 +19,26 @@ import (
 // HandshakeTimeout is how long two hosts may take to authenticate each other.
 const HandshakeTimeout = 5 * time.Second
 
-// Config says what a port is made of, and which hosts the port lets in. None of the functions but
-// Dial may block.
+// Config configures a [Port]. Of its functions, only Dial may block.
 type Config struct {
 	Listener net.Listener
 	Dial     Dialer
 	Wire     trust.Wire
 	Keys     func() trust.Keys      // this host's certificate, and the roots that it trusts
-	Admits   func(trust.Peer) error // returns why a caller may not come in, or nil
+	Admits   func(trust.Peer) error // authorizes a client, or returns why not
 	Removed  func()                 // called when another host says that this host was removed
 	IsMember func(netip.Addr) bool  // reports whether a member has this address
 	Log      *zap.Logger            // must not block
 }
 
-// Port is the one port of a host. A Port tells the protocols and the groups on it apart, and lets
-// only members reach raft (rule "identity").
+// Port is a host's peer port. It demultiplexes protocols and groups, and lets
+// only members reach Raft (rule "identity").
 type Port struct {
 	cfg       Config
 	admission *admission
 
-	refusing  refusals // of callers, by this host
-	refusedBy refusals // of this host, by other hosts
+	refusing  refusals // rejections of clients by this host
+	refusedBy refusals // rejections of this host by others
 	lost      foreign
 
 	beats           *queue
@@ -48,14 +47,15 @@ type Port struct {
 
 	mu        sync.Mutex
 	lanes     map[string]*Lane        // by group
-	open      map[net.Conn]trust.Peer // nil after Close; the Peer is zero until the handshake is over
-	refused   *RefusedError           // the last refusal of this host by a member
+	open      map[net.Conn]trust.Peer // nil after Close; the Peer is zero until the handshake completes
+	refused   *RefusedError           // the last rejection of this host by a member
 	refusedAt time.Time
-	beating   sync.Map // addresses of members that take beats
-	shaking   sync.Map // address → chan struct{}: the handshakes that this host has begun, see awaitTurn
+	beating   sync.Map // address → bool: the member supports batched heartbeats
+	shaking   sync.Map // address → chan struct{}: semaphore for outgoing handshakes, see awaitTurn
 }
 
-// New returns a port that takes no connections before [Port.Open]. The caller must close the port.
+// New returns a port that accepts no connections until [Port.Open]. The caller
+// must close it.
 func New(c Config) *Port {
 	return &Port{
 		cfg: c, admission: newAdmission(c.IsMember), open: make(map[net.Conn]trust.Peer), lanes: make(map[string]*Lane),
@@ -63,17 +63,17 @@ func New(c Config) *Port {
 	}
 }
 
-// Open begins to take connections.
+// Open starts accepting connections.
 func (p *Port) Open() { p.serving.Go(p.accept) }
 
-// Unauthenticated returns the connections of hosts that have no certificate.
+// Unauthenticated returns the listener for hosts without a cluster certificate.
 func (p *Port) Unauthenticated() net.Listener { return p.unauthenticated }
 
-// Beats returns the connections on which other members send the heartbeats of all groups.
+// Beats returns the listener for batched heartbeats.
 func (p *Port) Beats() net.Listener { return p.beats }
 
-// accept takes connections and greets each caller in a goroutine of its own, since a handshake may
-// take long.
+// accept runs the accept loop. Each handshake gets its own goroutine, because
+// it may be slow.
 func (p *Port) accept() {
 	for failing := false; ; {
 		conn, err := p.cfg.Listener.Accept()
@@ -85,7 +85,7 @@ func (p *Port) accept() {
 				p.cfg.Log.Warn("cannot accept connections", zap.Error(err))
 			}
 			failing = true
-			time.Sleep(50 * time.Millisecond) // too few file descriptors: wait until some are free
+			time.Sleep(50 * time.Millisecond) // out of file descriptors: back off
 			continue
 		}
 		failing = false
@@ -99,7 +99,8 @@ func (p *Port) accept() {
 	}
 }
 
-// greet authenticates the caller, welcomes or refuses the caller, and hands the connection on.
+// greet authenticates and authorizes a client, sends the welcome message, and
+// dispatches the connection by protocol.
 func (p *Port) greet(caller *unauthenticated, conn *tracked) {
 	ctx, cancel := context.WithTimeout(context.Background(), HandshakeTimeout)
 	defer cancel()
@@ -139,24 +140,25 @@ func (p *Port) greet(caller *unauthenticated, conn *tracked) {
 	}
 }
 
-// laneOf returns the lane that a caller wants; nil if this host takes no part in that group.
+// laneOf returns the lane of the peer's group, or nil if this host is not
+// running it.
 func (p *Port) laneOf(peer trust.Peer) *Lane {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.lanes[peer.Group]
 }
 
-// identified is a connection to a host whose identity is known.
+// identified is a connection with an authenticated peer.
 type identified struct {
 	net.Conn
 	peer trust.Peer
 }
 
-// CallerID returns the id of the member at the other end. Each call of that member must name this
-// id.
+// CallerID returns the peer's member ID, which each of its requests must name
+// as the sender.
 func (c *identified) CallerID() string { return c.peer.ID }
 
-// PeerOf returns the host at the other end of a connection that a port has handed out.
+// PeerOf returns the authenticated peer of a connection that came from a Port.
 func PeerOf(conn net.Conn) trust.Peer {
 	if known, ok := conn.(*identified); ok {
 		return known.peer
@@ -164,7 +166,7 @@ func PeerOf(conn net.Conn) trust.Peer {
 	return trust.Peer{}
 }
 
-// tell logs why this host refused a caller.
+// tell logs why this host rejected a client.
 func (p *Port) tell(peer net.Addr, err error) {
 	if errors.Is(err, trust.ErrGone) {
 		return
@@ -178,8 +180,8 @@ func (p *Port) tell(peer net.Addr, err error) {
 	}
 }
 
-// News returns what to log about the refusal of a host; empty if that refusal, or enough other
-// refusals, were logged lately.
+// News deduplicates and rate-limits logs about rejected clients. It returns the
+// text to log, or "" to log nothing.
 func (p *Port) News(host string, err error) string { return p.refusing.news(host, err, time.Now()) }
 
 var errSilent = errors.New("the caller did not say in time who it is")
@@ -193,8 +195,8 @@ func HostOf(address net.Addr) string {
 	return host
 }
 
-// Close stops listening and closes all connections in both directions, since raft leaves its own
-// connections open. Close blocks until all handshakes have ended.
+// Close stops listening and closes all incoming and outgoing connections, which
+// Raft leaves open. It waits for pending handshakes to end.
 func (p *Port) Close() {
 	_ = p.cfg.Listener.Close()
 	_, _ = p.unauthenticated.Close(), p.beats.Close()
@@ -211,7 +213,7 @@ func (p *Port) Close() {
 	p.serving.Wait()
 }
 
-// Drop closes the connections with hosts that are not trusted any more.
+// Drop closes the connections to peers for which trusted returns false.
 func (p *Port) Drop(trusted func(trust.Peer) bool) {
 	p.mu.Lock()
 	var dropped []net.Conn
@@ -227,7 +229,7 @@ func (p *Port) Drop(trusted func(trust.Peer) bool) {
 	}
 }
 
-// track remembers a connection until the connection is closed.
+// track registers conn until it is closed.
 func (p *Port) track(conn net.Conn, leave func()) *tracked {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -239,8 +241,8 @@ func (p *Port) track(conn net.Conn, leave func()) *tracked {
 	return &tracked{Conn: conn, port: p, leave: leave}
 }
 
-// identify records the host at the other end of a connection. It returns false if the connection or
-// its lane was closed meanwhile.
+// identify records a connection's peer. It returns false if the connection or
+// its lane has been closed.
 func (p *Port) identify(conn *tracked, peer trust.Peer, lane *Lane) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -255,12 +257,12 @@ func (p *Port) identify(conn *tracked, peer trust.Peer, lane *Lane) bool {
 type tracked struct {
 	net.Conn
 	port  *Port
-	lane  *Lane       // nil until the host at the other end is known
-	leave func()      // gives the place in the admission back
-	broke atomic.Bool // something was lost in a silence, see [Lane.Mute]
+	lane  *Lane       // nil until the peer is authenticated
+	leave func()      // releases the connection's admission slot
+	broke atomic.Bool // data was discarded, see [Lane.Mute]
 }
 
-// Close closes the connection, and the port forgets the connection.
+// Close closes and unregisters the connection.
 func (c *tracked) Close() error {
 	c.port.mu.Lock()
 	delete(c.port.open, c.Conn)

@@ -8,9 +8,11 @@ import (
 	"unsafe"
 )
 
-// rawConn is a TCP connection whose system calls Go's scheduler does not notice. The socket does not block,
-// so each call returns at once. But the scheduler can't know that: in an idle process it wakes another
-// thread for each call, in case that the call blocks. That would cost more than a heartbeat.
+// rawConn is a TCP connection that uses raw system calls, bypassing Go's
+// scheduler. The socket is non-blocking, so each call returns immediately. But
+// the scheduler cannot know that, and in an idle process it wakes another
+// thread for each call in case it blocks. That costs more than the heartbeat
+// itself.
 type rawConn struct {
 	*net.TCPConn
 	in, out *direction
@@ -26,7 +28,7 @@ func asRawConn(conn net.Conn) net.Conn {
 	return conn
 }
 
-// Read blocks until something has arrived.
+// Read blocks until data arrives.
 func (c *rawConn) Read(b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
@@ -38,7 +40,7 @@ func (c *rawConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write blocks until the kernel has taken all of b.
+// Write blocks until the kernel has accepted all of b.
 func (c *rawConn) Write(b []byte) (int, error) {
 	for sent := 0; ; {
 		if sent == len(b) {
@@ -74,7 +76,8 @@ func newDirection(ready func(func(fd uintptr) bool) error, call uintptr) *direct
 	return w
 }
 
-// transfer makes the system call each time that the socket is ready, until the call succeeds or fails.
+// transfer retries the system call whenever the socket is ready, until it
+// succeeds or fails.
 func (w *direction) transfer(b []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -7,15 +7,15 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// Limits for the lines that refusals write to the log. Anybody who reaches the port can cause a new
-// reason each time, from many addresses.
+// Limits on logging rejections. Anybody who can reach the port can trigger a
+// new reason each time, from many addresses.
 const (
 	refusalsFor       = 10 * time.Minute
-	maxRefusals       = 64 // of all hosts, in that time
+	maxRefusals       = 64 // for all hosts together, per window
 	maxRefusalsOfHost = 8
 )
 
-// refusals are the refusals that were logged lately.
+// refusals tracks the recently logged rejections.
 type refusals struct {
 	mu    sync.Mutex
 	since time.Time
@@ -25,8 +25,8 @@ type refusals struct {
 
 type refused struct{ host, reason string }
 
-// news returns what to log about a refusal; empty if that refusal, or enough other refusals, were
-// logged lately.
+// news returns the text to log for a rejection, or "" if it is a duplicate or
+// exceeds a limit.
 func (c *refusals) news(host string, err error, now time.Time) string {
 	one := refused{host, cluster.Brief(err.Error())}
 	c.mu.Lock()

@@ -10,7 +10,8 @@ import (
 // talk to another host.
 type RefusedError struct{ error }
 
-// Refuse returns a [RefusedError]. why is an error of package cluster or trust, or nil.
+// Refuse returns a [RefusedError]. why is its cause: an error from package
+// cluster or trust, or nil.
 func Refuse(why error, text, advice string) *RefusedError {
 	return &RefusedError{hint.Explain(why, text, advice)}
 }
@@ -18,5 +19,5 @@ func Refuse(why error, text, advice string) *RefusedError {
 // Unwrap returns the error with its hint.
 func (e *RefusedError) Unwrap() error { return e.error }
 
-// Why returns the error that Refuse got as why.
+// Why returns the cause that was passed to Refuse.
 func (e *RefusedError) Why() error { return errors.Unwrap(e.error) }

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// segment is the size of the largest TCP segment between members, in bytes. Hosts may send
-	// larger packets than a switch between them lets through; the switch drops such packets without
-	// notice (RFC 2923 §2.1). With its headers a packet of this size is smaller than the 1280 bytes
-	// that every IPv6 link carries (RFC 8200 §5).
+	// segment is the TCP maximum segment size between members, in bytes. It
+	// avoids MTU black holes, where a switch silently drops packets that are too
+	// large for it (RFC 2923 §2.1). With headers, a packet stays below IPv6's
+	// minimum MTU of 1280 bytes (RFC 8200 §5).
 	segment = 1200
 
-	// A host that vanishes closes no connection. The host counts as gone when it has not
-	// acknowledged data for goneAfter (tcp(7), TCP_USER_TIMEOUT). On an idle connection the kernel
-	// sends a keep-alive probe every askedIf.
+	// A crashed host does not close its connections. They time out when data
+	// stays unacknowledged for goneAfter (TCP_USER_TIMEOUT, tcp(7)). On an idle
+	// connection, the kernel sends a keepalive probe every askedIf.
 	goneAfter = 15 * time.Second
 	askedIf   = 5 * time.Second
 )
@@ -28,13 +28,14 @@ func keepAlive() net.KeepAliveConfig {
 	return net.KeepAliveConfig{Enable: true, Idle: askedIf, Interval: askedIf, Count: int(goneAfter / askedIf)}
 }
 
-// Listen listens on a member's own address for the other hosts.
+// Listen listens for peers on this host's node address.
 func Listen(ctx context.Context, address netip.AddrPort) (net.Listener, error) {
 	c := net.ListenConfig{Control: tune, KeepAliveConfig: keepAlive()} // accepted connections inherit the options
 	return c.Listen(ctx, "tcp", address.String())
 }
 
-// DialFrom returns a Dialer that connects to the other hosts from a member's own address.
+// DialFrom returns a Dialer that uses this host's node IP as the source
+// address.
 func DialFrom(own netip.Addr) Dialer {
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: own.AsSlice()}, Control: tune, KeepAliveConfig: keepAlive()}
 	return func(ctx context.Context, address string) (net.Conn, error) { return d.DialContext(ctx, "tcp", address) }

@@ -7,15 +7,16 @@ import (
 	"time"
 )
 
-// Limits for a caller that is not known to be a member.
+// Limits for a client that has not authenticated as a member.
 const (
 	maxUnauthenticated     = 16 << 10 // bytes to receive, TLS included; a host that joins needs about 3 KiB
 	unauthenticatedTimeout = 10 * time.Second
 )
 
-// unauthenticated is a connection of a caller that is not known to be a member. The connection is
-// closed after a fixed time, and when the caller has sent too much. So the connection ends,
-// whatever TLS and HTTP allow a caller to do in order to keep this host busy.
+// unauthenticated is a connection from a client that has not authenticated as a
+// member. It ends after a fixed time or when the client has sent too much,
+// whatever TLS and HTTP would otherwise let the client do to keep this host
+// busy.
 type unauthenticated struct {
 	net.Conn
 	end   *time.Timer
@@ -27,13 +28,13 @@ func newUnauthenticated(conn net.Conn) *unauthenticated {
 	return &unauthenticated{Conn: conn, end: time.AfterFunc(unauthenticatedTimeout, func() { _ = conn.Close() })}
 }
 
-// recognise ends the limits, because the caller is a member.
+// recognise lifts the limits once the client has authenticated as a member.
 func (s *unauthenticated) recognise() {
 	s.end.Stop()
 	s.known.Store(true)
 }
 
-// Read reads from the connection, and fails when the caller has sent too much.
+// Read reads from the connection, and fails once the client has sent too much.
 func (s *unauthenticated) Read(b []byte) (int, error) {
 	n, err := s.Conn.Read(b)
 	if s.heard.Add(int64(n)) > maxUnauthenticated && !s.known.Load() {

@@ -11,17 +11,16 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// welcome is the first message on a connection. The called host sends it once the handshake has
-// told who calls.
+// welcome is the first message on a connection. The server sends it after the
+// handshake has identified the client.
 type welcome struct {
-	Refused string `json:"refused,omitempty"` // the reason
-	Removed bool   `json:"removed,omitempty"` // the caller was a member and was removed
-	Away    bool   `json:"away,omitempty"`    // the called host takes no part in the caller's group now
-	Beats   bool   `json:"beats,omitempty"`   // the called host speaks [trust.Beats]
+	Refused string `json:"refused,omitempty"` // why the client is rejected
+	Removed bool   `json:"removed,omitempty"` // the client was removed from the cluster
+	Away    bool   `json:"away,omitempty"`    // the server is not running the client's group
+	Beats   bool   `json:"beats,omitempty"`   // the server supports [trust.Beats]
 }
 
-// refusal returns the error for this host, which w refuses. address is the address of the called
-// host.
+// refusal converts a rejection by the server at address into an error.
 func (w welcome) refusal(address string) *RefusedError {
 	if w.Removed {
 		return Refuse(cluster.ErrRemoved, address+" says that this host was removed from the cluster", hint.Of(cluster.ErrWasRemoved))
@@ -31,7 +30,7 @@ func (w welcome) refusal(address string) *RefusedError {
 
 const maxWelcome = 4 << 10 // bytes
 
-// A frame is a big-endian uint32 length and that much JSON.
+// writeFrame writes a big-endian uint32 length followed by that much JSON.
 func writeFrame(w io.Writer, value welcome) error {
 	body, err := json.Marshal(value)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package raftlog takes the log lines of hashicorp/raft.
+// Package raftlog adapts the logging of hashicorp/raft to zap.
 package raftlog
 
 import (
@@ -11,13 +11,14 @@ import (
 	"go.uber.org/zap"
 )
 
-// shown lists the warnings and errors of raft that an operator needs, because nobody else tells of
-// them: what is on the disk can't be read, or a snapshot can't be made or taken over.
+// shown lists the Raft warnings and errors that operators need because nothing
+// else reports them: unreadable data on disk, and snapshots that cannot be
+// taken or installed.
 //
-// All others are for debugging. Package election tells in its own words which members are silent,
-// how the lease ended and who leads. Package datadir tells of writes that fail. And much of what
-// raft calls an error is usual while a host is down, or catches up. testdata/messages.txt has them
-// all.
+// All others are logged at debug level. Package election reports unreachable
+// members, lost leases and leaders itself, and package datadir reports failed
+// writes. Much of what Raft calls an error is normal while a host is down or
+// catching up. testdata/messages.txt lists all messages.
 func shown() []string {
 	return []string{
 		"failed to get last log index", "failed to get last vote term", "failed to get last vote candidate",
@@ -27,8 +28,8 @@ func shown() []string {
 	}
 }
 
-// isUsual reports whether an error among the details of a line is no fault: an entry that only a
-// snapshot has any more, or a snapshot that has to wait.
+// isUsual reports whether a line's fields contain an expected error, such as a
+// compacted log entry or a postponed snapshot.
 func isUsual(details []any) bool {
 	return slices.ContainsFunc(details, func(detail any) bool {
 		err, ok := detail.(error)
@@ -41,20 +42,22 @@ func matters(message string, details []any) bool {
 	return slices.Contains(shown(), message) && !isUsual(details)
 }
 
-// raftLogger hands the lines of raft on. The core behind zap must not block, because raft logs on
-// its main loop. Only the methods that raft uses lead to zap.
+// raftLogger forwards Raft's log lines to zap. The zap core must not block,
+// because Raft logs from its main loop. Only the methods that Raft uses are
+// forwarded.
 type raftLogger struct {
 	hclog.Logger
 	log *zap.SugaredLogger
 }
 
-// New returns the logger for raft, which writes to log. Lines that no operator needs have the level
-// debug. log must not block.
+// New returns a Raft logger that writes to log, which must not block. Lines
+// that operators do not need are demoted to debug level.
 func New(log *zap.Logger) hclog.Logger {
 	return raftLogger{hclog.NewNullLogger(), log.Sugar()}
 }
 
-// Error logs an error, or at debug level.
+// Error logs at error level if operators need the line, and at debug level
+// otherwise.
 func (l raftLogger) Error(msg string, args ...any) {
 	if matters(msg, args) {
 		l.log.Errorw("raft: "+msg, args...)
@@ -63,7 +66,8 @@ func (l raftLogger) Error(msg string, args ...any) {
 	l.Debug(msg, args...)
 }
 
-// Warn logs a warning, or at debug level.
+// Warn logs at warning level if operators need the line, and at debug level
+// otherwise.
 func (l raftLogger) Warn(msg string, args ...any) {
 	if matters(msg, args) {
 		l.log.Warnw("raft: "+msg, args...)

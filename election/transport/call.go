@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A call begins with one of these bytes, as in net_transport.go of raft.
+// RPC types, the first byte of a request, as in Raft's net_transport.go.
 const (
 	appendEntries byte = iota
 	requestVote
@@ -18,12 +18,12 @@ const (
 	requestPreVote
 )
 
-// AppendEntriesPipeline fails, and raft then makes one call after another.
+// AppendEntriesPipeline is unsupported, so Raft sends one request at a time.
 func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
-// AppendEntries sends entries of the log, or a heartbeat.
+// AppendEntries sends log entries or a heartbeat.
 func (t *Transport) AppendEntries(_ raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	return t.call(target, appendEntries, args, resp)
 }
@@ -43,7 +43,7 @@ func (t *Transport) TimeoutNow(_ raft.ServerID, target raft.ServerAddress, args 
 	return t.call(target, timeoutNow, args, resp)
 }
 
-// call makes a call and blocks until the answer has come.
+// call sends a request and waits for the response.
 func (t *Transport) call(target raft.ServerAddress, kind byte, args, answer any) error {
 	l, err := t.take(target)
 	if err != nil {
@@ -58,7 +58,7 @@ func (t *Transport) call(target raft.ServerAddress, kind byte, args, answer any)
 	return refusal
 }
 
-// InstallSnapshot sends a snapshot. A large snapshot gets more time than other calls.
+// InstallSnapshot sends a snapshot. The timeout grows with its size.
 func (t *Transport) InstallSnapshot(_ raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	l, err := t.take(target)
 	if err != nil {
@@ -70,7 +70,8 @@ func (t *Transport) InstallSnapshot(_ raft.ServerID, target raft.ServerAddress, 
 	return errors.Join(err, refusal)
 }
 
-// ask sends a call and reads the answer. refusal is an error that the member has sent.
+// ask sends a request and reads the response. refusal is an error returned by
+// the peer.
 func (l *rpcConn) ask(kind byte, args any, data io.Reader, answer any, timeout time.Duration) (refusal, err error) {
 	if err := l.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
@@ -102,7 +103,8 @@ func (l *rpcConn) ask(kind byte, args any, data io.Reader, answer any, timeout t
 	return refusal, nil
 }
 
-// isOpen reports whether the member has kept an idle connection open. It blocks for a millisecond.
+// isOpen reports whether the peer has kept an idle connection open. It blocks
+// for a millisecond.
 func (l *rpcConn) isOpen() bool {
 	if err := l.SetReadDeadline(time.Now().Add(time.Millisecond)); err != nil {
 		return false

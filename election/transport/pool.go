@@ -7,23 +7,25 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxIdle is how many connections to one member are kept for later calls.
+// maxIdle is the number of idle connections kept per member.
 const maxIdle = 3
 
-// maxDials is how many connections to one member are made at a time. The first may wait for a lost packet.
+// maxDials limits the concurrent dials to one member. It allows several,
+// because the first may be stuck on a lost packet.
 const maxDials = 3
 
-// pool has the connections to one member.
+// pool holds the connections to one member.
 type pool struct {
-	idle  chan *rpcConn // no call is under way on them
-	dials chan struct{} // a token for each attempt to make one
+	idle  chan *rpcConn // connections with no RPC in flight
+	dials chan struct{} // semaphore for dials
 }
 
 var errNoConnection = errors.New("there was no connection in time")
 
-// take returns a connection to a member: an idle one, or the first that another call leaves or that is
-// made. The connection is kept if it comes too late for the caller. If each call made a connection of its
-// own, a busy host would soon do nothing but handshakes, for calls that are over before.
+// take returns a connection to a member: an idle one, or else the first that is
+// released or dialled. One that arrives too late for the caller stays in the
+// pool. If each RPC dialled its own, a busy host would soon do nothing but
+// handshakes for RPCs that have already timed out.
 func (t *Transport) take(target raft.ServerAddress) (*rpcConn, error) {
 	p := t.pool(target)
 	timer := time.NewTimer(t.timeout)
@@ -66,7 +68,8 @@ func (t *Transport) pool(target raft.ServerAddress) *pool {
 	return p
 }
 
-// connect makes a connection and puts it into the pool. It tells ended how that went.
+// connect dials a connection, adds it to the pool and sends the result to
+// ended.
 func (t *Transport) connect(target raft.ServerAddress, p *pool, ended chan<- error) {
 	conn, err := t.layer.Dial(target, t.timeout)
 	if err == nil {
@@ -76,7 +79,7 @@ func (t *Transport) connect(target raft.ServerAddress, p *pool, ended chan<- err
 	ended <- err
 }
 
-// keep keeps a connection for the next call.
+// keep returns a connection to the pool, or closes it if the pool is full.
 func (p *pool) keep(l *rpcConn) {
 	select {
 	case p.idle <- l:
@@ -85,8 +88,8 @@ func (p *pool) keep(l *rpcConn) {
 	}
 }
 
-// Warm makes sure that a connection to a member is open, so that the next call needs no handshake. Warm
-// blocks for as long as a handshake takes.
+// Warm ensures that a connection to a member is open, so that the next RPC
+// needs no handshake. It may block for a handshake.
 func (t *Transport) Warm(target raft.ServerAddress) {
 	for range maxIdle + 1 {
 		l, err := t.take(target)

@@ -11,11 +11,11 @@ import (
 	"go.uber.org/zap"
 )
 
-// Consumer returns the calls of other members.
+// Consumer returns the channel of incoming RPCs.
 func (t *Transport) Consumer() <-chan raft.RPC { return t.calls }
 
-// Serve takes the calls of other members. Serve returns after [Transport.Close], when all
-// connections of other members are closed.
+// Serve accepts incoming RPCs. It returns after [Transport.Close], once all
+// incoming connections are closed.
 func (t *Transport) Serve() {
 	var serving sync.WaitGroup
 	defer serving.Wait()
@@ -28,7 +28,7 @@ func (t *Transport) Serve() {
 	}
 }
 
-// answerAll answers the calls on one connection until the connection ends.
+// answerAll serves the RPCs on one connection until it ends.
 func (t *Transport) answerAll(conn net.Conn) {
 	defer conn.Close()
 	l := t.newRPCConn(conn)
@@ -42,7 +42,7 @@ func (t *Transport) answerAll(conn net.Conn) {
 	}
 }
 
-// answer reads a call, and blocks until the call is answered.
+// answer serves one RPC.
 func (t *Transport) answer(l *rpcConn) error {
 	call, err := l.next()
 	if err != nil {
@@ -63,7 +63,7 @@ func (t *Transport) answer(l *rpcConn) error {
 	}
 }
 
-// next reads a call.
+// next reads a request.
 func (l *rpcConn) next() (raft.RPC, error) {
 	kind, err := l.in.ReadByte()
 	if err != nil {
@@ -99,7 +99,7 @@ func newCommand(kind byte) (any, error) {
 	return nil, fmt.Errorf("a call of the unknown kind %d", kind)
 }
 
-// reply sends an answer: an error, or no text, and then what raft has answered.
+// reply sends an error string, empty on success, followed by Raft's response.
 func (l *rpcConn) reply(a raft.RPCResponse) error {
 	text := ""
 	if a.Error != nil {

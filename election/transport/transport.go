@@ -15,7 +15,7 @@ import (
 // Transport is a [raft.Transport]. The caller runs [Transport.Serve].
 type Transport struct {
 	layer   raft.StreamLayer
-	timeout time.Duration // for the answer to a call
+	timeout time.Duration // per RPC
 	log     *zap.Logger
 	calls   chan raft.RPC
 	ended   chan struct{}
@@ -23,15 +23,15 @@ type Transport struct {
 
 	reading, writing codec.MsgpackHandle // must not be changed after New
 
-	own  []byte                             // address of this member, as calls carry it
-	last atomic.Pointer[raft.ServerAddress] // that DecodePeer has returned
+	own  []byte                             // this member's encoded address
+	last atomic.Pointer[raft.ServerAddress] // the last result of DecodePeer
 
 	mu    sync.Mutex
 	pools map[raft.ServerAddress]*pool
 }
 
-// New returns a transport over the connections of layer. timeout is how long a member may take to
-// answer a call. log must not block.
+// New returns a transport on top of layer. timeout limits each RPC. log must
+// not block.
 func New(layer raft.StreamLayer, timeout time.Duration, log *zap.Logger) *Transport {
 	t := &Transport{
 		layer: layer, timeout: timeout, log: log, calls: make(chan raft.RPC), ended: make(chan struct{}),
@@ -39,7 +39,7 @@ func New(layer raft.StreamLayer, timeout time.Duration, log *zap.Logger) *Transp
 	}
 	t.own = []byte(t.LocalAddr())
 	t.end = sync.OnceFunc(func() { close(t.ended) })
-	t.writing.TimeNotBuiltin = true // as raft.NetworkTransport writes times
+	t.writing.TimeNotBuiltin = true // encode times as raft.NetworkTransport does
 	return t
 }
 
@@ -54,8 +54,8 @@ func (t *Transport) LocalAddr() raft.ServerAddress {
 	return raft.ServerAddress(t.layer.Addr().String())
 }
 
-// EncodePeer returns an address in the form that calls carry. The caller must not change it. Raft encodes
-// the address of this member for each answer, so this takes no memory.
+// EncodePeer serializes an address. The caller must not modify the result. Raft
+// encodes the local address for each response, so that case does not allocate.
 func (t *Transport) EncodePeer(_ raft.ServerID, address raft.ServerAddress) []byte {
 	if string(t.own) == string(address) {
 		return t.own
@@ -63,8 +63,8 @@ func (t *Transport) EncodePeer(_ raft.ServerID, address raft.ServerAddress) []by
 	return []byte(address)
 }
 
-// DecodePeer is the inverse of EncodePeer. Raft decodes the address of the leader for each heartbeat, so
-// the same address takes no memory again.
+// DecodePeer is the inverse of EncodePeer. Raft decodes the leader's address
+// for each heartbeat, so the last result is cached to avoid an allocation.
 func (t *Transport) DecodePeer(b []byte) raft.ServerAddress {
 	if last := t.last.Load(); last != nil && string(*last) == string(b) {
 		return *last
@@ -74,16 +74,17 @@ func (t *Transport) DecodePeer(b []byte) raft.ServerAddress {
 	return address
 }
 
-// SetHeartbeatHandler does nothing: heartbeats take the same way as all other calls.
+// SetHeartbeatHandler does nothing: heartbeats take the same path as other
+// RPCs.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// rpcConn is a connection on which calls and answers alternate.
+// rpcConn is a connection on which requests and responses alternate.
 type rpcConn struct {
 	net.Conn
 	in      *bufio.Reader
 	out     *bufio.Writer
-	decoder *codec.Decoder // of in
-	encoder *codec.Encoder // to out
+	decoder *codec.Decoder // reads from in
+	encoder *codec.Encoder // writes to out
 }
 
 func (t *Transport) newRPCConn(conn net.Conn) *rpcConn {
