@@ -1,6 +1,6 @@
-# What can be done here; "make" alone lists it. Nothing needs root except what says so.
+# Run "make" to list the targets. Only those marked "as root" need root.
 
-# Under sudo, PATH is often the system's own, without the directory that go is in.
+# Under sudo, PATH often lacks the directory of go.
 GO := $(firstword $(shell command -v go) $(wildcard /usr/local/go/bin/go /usr/lib/go-1.*/bin/go /snap/bin/go))
 ifeq ($(GO),)
 $(error go is not in PATH nor in /usr/local/go: see https://go.dev/doc/install)
@@ -15,7 +15,7 @@ SOURCE_DATE := $(shell tools/version time)
 DESTDIR ?=
 PREFIX  ?= /usr/local
 
-# The tools have a module of their own, so that what they need is not in the module of the program.
+# The tools have their own module, to keep their dependencies out of the main one.
 TOOL := $(GO) tool -modfile=tools/go.mod
 
 # A recipe stops at its first failing command, also in the middle of a loop.
@@ -26,8 +26,7 @@ SHELL := /bin/bash
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
 
-# The same source gives the same file wherever it is built: no cgo, no paths, no build time; -s -w leaves out what only a
-# debugger reads (stack traces stay whole).
+# A reproducible build: no cgo, paths or timestamps. -s -w strips debug information; stack traces are unaffected.
 COMPILE := CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION)'
 
 # workspace ARCH names the workspace that an architecture needs; see the file.
@@ -37,7 +36,7 @@ build: ## bin/vipd, one static binary
 	$(call workspace,$(shell $(GO) env GOARCH)) $(COMPILE) -o bin/vipd ./cmd/vipd
 	@$(call give_back,bin)
 
-# The same for any architecture. (Go itself finds out what to rebuild.)
+# The same for any architecture. Go decides what to rebuild.
 bin/vipd-%: FORCE
 	GOARCH=$* $(call workspace,$*) $(COMPILE) -o $@ ./cmd/vipd
 	@$(call give_back,bin)
@@ -72,38 +71,38 @@ ALL    := amd64 arm64 loong64 ppc64le riscv64 s390x
 ARCHES ?= $(shell $(GO) env GOHOSTARCH)
 arches := $(ARCHES:all=$(ALL))
 
-package: sbom ## dist/*.deb and dist/*.rpm, and what is in them; ARCHES='amd64 arm64 …' or ARCHES=all
+package: sbom ## dist/*.deb, dist/*.rpm and their SBOMs; ARCHES='amd64 arm64 …' or ARCHES=all
 	for arch in $(arches); do tools/package '$(VERSION)' '$(SOURCE_DATE)' $$arch; done
 	@$(call give_back,dist)
 
 KEY ?=
 URL ?=
-repository: package ## dist/repository: signed, for apt and dnf, with all packages in dist/; KEY=… of gpg, URL=… where it will be
+repository: package ## dist/repository: signed apt and dnf repositories of the packages in dist/; KEY=<gpg key> URL=<where it will be served>
 	tools/repository '$(KEY)' '$(URL)'
 	@$(call give_back,dist)
 
-image: $(arches:%=bin/vipd-%) ## dist/vipd-VERSION.oci.tar: an image for containers; ARCHES=…
+image: $(arches:%=bin/vipd-%) ## dist/vipd-VERSION.oci.tar: a container image; ARCHES=…
 	tools/image '$(VERSION)' '$(SOURCE_DATE)' $(arches)
 	@$(call give_back,dist)
 
-# From what the Go linker wrote into the program. No serial number and no time: the same program has the same list.
+# Generated from the binary's build information, without a serial number or timestamp, so that it is reproducible.
 sbom: $(arches:%=bin/vipd-%) ## dist/vipd-ARCH.cdx.json: the modules in the program, as CycloneDX
 	mkdir -p dist
 	for arch in $(arches); do $(TOOL) cyclonedx-gomod bin -json -noserial -notimestamp -std -version '$(VERSION)' \
 		-output dist/vipd-$$arch.cdx.json bin/vipd-$$arch; done
 	@$(call give_back,dist)
 
-reproduce: ## packages, image and SBOM built twice, in different surroundings: the same bytes; as root, installed and purged in a copy
+reproduce: ## check that the packages, image and SBOM are reproducible; as root, also test installing and purging them
 	tools/reproduce '$(VERSION)' '$(SOURCE_DATE)'
 
-demo: root deps-demo build ## as root: three hosts, a load balancer and Apache in namespaces, and what happens when they fail
+demo: root deps-demo build ## as root: show failovers with three hosts, a load balancer and Apache in network namespaces
 	$(GO) run ./internal/demo -vipd $(CURDIR)/bin/vipd
 
-takeover: root deps-bench build ## as root: three hosts move from keepalived to vipd, and what clients notice
+takeover: root deps-bench build ## as root: migrate three hosts from keepalived to vipd, and show the effect on clients
 	$(GO) run ./internal/demo -vipd $(CURDIR)/bin/vipd -takeover
 
 # `go test ./...` runs the unit tests, as any user.
-test: root deps-test ## as root: unit tests under the race detector, integration tests with real packets, and that they leave nothing behind
+test: root deps-test ## as root: unit tests under the race detector, integration tests with real packets, and a check for leftovers
 	@code=0; $(GO) run ./internal/remains tools/test || code=$$?; $(call give_back,dist); exit $$code
 
 race: root deps-test ## as root: "make test" with the race detector on everything
@@ -116,50 +115,50 @@ verify: root deps ## as root: the slow checks, before a release and after a chan
 		-run '^Test(AHundredClustersFitIntoLittleMemory|ARestartIsShort|TwoHostsWithAWitnessOnAServer)$$'
 	for target in model mutants simulate steady race upgrade kernels reproduce acceptance; do $(MAKE) $$target; done
 
-# Without HOURS a minute's worth. SEED is where to begin: `make simulate SEED=17 SEEDS=1` runs one.
+# HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
 HOURS ?= $(if $(SEEDS),0,100)
 SEED  ?=
 SEEDS ?=
-simulate: ## HOURS=… SEED=…: clusters on virtual time under random faults, as long as you like
+simulate: ## simulate clusters under random faults in virtual time; HOURS=… SEED=…
 	$(GO) test ./internal/simulate -count=1 -timeout 0 -run '^TestSimulate$$' -v -args -hours $(HOURS) -seed $(or $(SEED),1) $(if $(SEEDS),-seeds $(SEEDS))
 
 steady: HOURS = 24
-steady: ## HOURS=…: simulated hours of 5 % loss, and of hosts short of CPU, through which one holder must stay
+steady: ## check that simulated 5 % packet loss and CPU starvation cause no failover; HOURS=…
 	$(GO) test ./internal/simulate -count=1 -timeout 0 -run '^TestSteady$$' -v -args -hours $(HOURS) -seed $(or $(SEED),1)
 
-mutate: root deps-test ## as root: the tests must notice when a line of the safety code is changed
+mutate: root deps-test ## as root: mutation tests of the safety code
 	$(GO) run ./internal/mutate
 
-mutants: mutate ## as root: that, and the simulator must notice when a safety rule is left out
+mutants: mutate ## as root: "make mutate", and check that the simulator detects each removed safety rule
 	$(GO) test -tags mutants ./internal/simulate -count=1 -timeout 60m -run '^TestMutants' -v
 
-# Some targets open netlink sockets and files of root's; none changes anything on this host.
+# Some fuzz targets open netlink sockets and files owned by root; none changes anything on this host.
 FUZZTIME ?= 10m
 FUZZ     ?= .
-fuzz: ## FUZZTIME=… FUZZ=…: random bytes for each parser of what comes from outside, 10m each; what fails is kept as a test
+fuzz: ## fuzz each parser of external input for 10m, and save failures as test cases; FUZZTIME=… FUZZ=…
 	@tools/fuzz '$(FUZZTIME)' '$(FUZZ)'
 
-bench: root deps-bench build ## as root: how long nobody answers, beside keepalived
+bench: root deps-bench build ## as root: measure downtime, compared with keepalived
 	$(GO) run ./internal/bench -vipd $(CURDIR)/bin/vipd -prepare
 
-# SEED decides the faults; a run without one draws it, and prints it.
+# SEED determines the faults. Without it, a random seed is chosen and printed.
 MINUTES ?= 2
 HOSTS   ?= 3
 
-chaos: root deps-demo build ## as root: faults at random, several at a time; SEED=… MINUTES=… HOSTS=…, page in dist/
+chaos: root deps-demo build ## as root: inject random, overlapping faults, with a report in dist/; SEED=… MINUTES=… HOSTS=…
 	@code=0; seed=$(SEED); : "$${seed:=$$(od -An -N3 -tu4 /dev/urandom | tr -d ' ')}"; \
 	$(GO) run ./internal/chaos -vipd $(CURDIR)/bin/vipd -version '$(VERSION)' -seed "$$seed" -minutes $(MINUTES) -hosts $(HOSTS) || code=$$?; \
 	$(call give_back,dist); exit $$code
 
 SECONDS ?= 5
 ONLY    ?=
-attack: root deps-demo build ## as root: what can be done from outside to three running hosts, and what it does; SECONDS=… ONLY=NAME,…
+attack: root deps-demo build ## as root: run network attacks against a three-host test cluster, and report their effect; SECONDS=… ONLY=NAME,…
 	$(GO) run ./internal/attack -vipd $(CURDIR)/bin/vipd -seconds $(SECONDS) -only '$(ONLY)'
 
 # Not part of "make test": it builds the releases from the git history, which an archive of the source does not have, and
 # keeps them in ~/.cache/vipd-releases. FROM selects one release, or names another commit.
 FROM ?=
-upgrade: root deps ## as root: each release upgraded host by host, with moves between the versions, and one host back; FROM=…
+upgrade: root deps ## as root: rolling upgrade from each release, with switchovers between versions and a downgrade of one host; FROM=…
 	FROM='$(FROM)' $(GO) test -tags integration,upgrade ./internal/lab -count=1 -parallel 8 -timeout 20m -run '^TestRollingUpgrade$$' -v
 
 fixtures: root deps ## as root: record the data that the release FROM=… stores, for the tests that open it
@@ -171,31 +170,31 @@ KERNELS ?= 5.10 6.1 6.12
 kernels: root deps-kernels ## as root: gate, relay and failover on Debian's kernels under QEMU; KERNELS='5.10 6.1 6.12' RUN=…
 	$(GO) run ./internal/remains tools/kernels $(KERNELS)
 
-# Not part of "make test": it takes minutes, and makes a Debian in ~/.cache/vipd-acceptance the first time.
+# Not part of "make test": it takes minutes, and builds a Debian root file system in ~/.cache/vipd-acceptance the first time.
 # ANSIBLE names a conda environment with another ansible-core than Debian's, such as those that "make templates" leaves.
 ANSIBLE ?=
-acceptance: root deps-acceptance package ## as root: the package on three booted Debian hosts, used, upgraded and purged as the documents say
+acceptance: root deps-acceptance package ## as root: install, use, upgrade and purge the package on three booted Debian hosts, following the docs
 	$(GO) run ./internal/remains $(GO) run ./internal/acceptance -ansible '$(ANSIBLE)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
 # Not part of "make test": it installs servers from npm, conda-forge and the Go module proxy.
-stores: ## the clients of object stores tried on the servers of others, in a temporary directory; needs npm and micromamba
+stores: ## test the object store clients against third-party servers in a temporary directory; needs npm and micromamba
 	tools/stores
 
 templates: ## the Azure templates, the Ansible role and the workflow, validated by their own tools; needs micromamba
 	tools/templates
 
 evidence: MINUTES = 60
-evidence: root deps-bench build ## as root: bench, chaos, attack, simulate, steady and fuzz on this commit, into the docs; MINUTES=… in all, 15 at least
+evidence: root deps-bench build ## as root: run bench, chaos, attack, simulate, steady and fuzz, and update the docs; MINUTES=… in total, at least 15
 	@code=0; tools/evidence $(CURDIR)/bin/vipd $(MINUTES) || code=$$?; $(call give_back,dist docs); exit $$code
 
-model: ## the lease protocol, searched exhaustively by spin within bounds, with and without each rule; QUICK=1: less of it
+model: ## model-check the lease protocol with spin, with and without each rule; QUICK=1 for smaller bounds
 	nice model/run $(if $(QUICK),quick,full)
 
 # The build tags are listed in .golangci.yml. The tag "mutants" replaces files, so its packages are checked with and without it.
 TAGS    := $(shell sed -n 's/^  build-tags: \[\(.*\)\]/\1/p' .golangci.yml | tr -d ' ')
 MUTATED := ./election ./election/lease ./election/witness ./internal/simulate
 
-check: ## all that can be said of the code without running it
+check: ## static checks: formatting, vet, lint, API compatibility, vulnerabilities
 	@echo '== gofumpt'; files=$$($(TOOL) gofumpt -l .); test -z "$$files" || { echo "$$files: not formatted, run: $(TOOL) gofumpt -w ."; exit 1; }
 	@echo '== go vet'; $(GO) vet ./... && $(GO) vet -tags $(TAGS) ./... && $(GO) vet -tags $(TAGS),mutants $(MUTATED)
 	@echo '== golangci-lint'; $(TOOL) golangci-lint run ./... && $(TOOL) golangci-lint run --build-tags mutants $(MUTATED)
@@ -205,13 +204,13 @@ check: ## all that can be said of the code without running it
 	@echo '== rules of the house, units'; $(GO) test -count=1 ./internal/rules ./deploy
 	@tools/evidence age
 
-deps: ## as root: install what any target needs; each target also installs what it needs itself
+deps: ## as root: install the dependencies of all targets; each target also installs its own
 	tools/deps test kernels acceptance verify
 
 deps-%: root FORCE
 	tools/deps $*
 
-clean: ## remove what was built
+clean: ## remove build output
 	rm -rf bin dist
 
 .PHONY: root FORCE
@@ -219,5 +218,5 @@ FORCE:
 root:
 	@test "$$(id -u)" = 0 || { echo 'This needs root (network namespaces, eBPF): sudo make $(MAKECMDGOALS)' >&2; exit 1; }
 
-# give_back makes files that were built under sudo belong to the user whose checkout this is.
+# give_back changes the owner of files built under sudo to the invoking user.
 give_back = if [ -n "$${SUDO_UID:-}" ]; then chown -R "$$SUDO_UID:$$SUDO_GID" $(1); fi

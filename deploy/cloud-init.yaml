@@ -1,6 +1,6 @@
 #cloud-config
-# What new Debian machines do at their first start: they install Apache and vipd, and form a cluster by themselves. All machines get
-# the same file. Write your addresses, the secret and the URL of the package into it.
+# First-boot setup for Debian: installs Apache and vipd, and bootstraps the cluster automatically.
+# Use the same file on all machines. Fill in your addresses, the secret and the package URL.
 write_files:
   - path: /etc/vipd/vipd.yaml
     content: |

@@ -1,4 +1,5 @@
-// Package deploy is what is delivered beside the program. Its code is for tests and measurements, which use the scripts as shipped.
+// Package deploy holds the files shipped with vipd. It embeds example scripts so
+// that tests and benchmarks can use them as shipped.
 package deploy
 
 import _ "embed" // for the scripts

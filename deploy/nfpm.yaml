@@ -1,4 +1,4 @@
-# What is in the packages; tools/package builds them with https://nfpm.goreleaser.com.
+# Package contents. tools/package builds the packages with https://nfpm.goreleaser.com.
 name: vipd
 version: ${VERSION}
 version_schema: none
@@ -27,7 +27,7 @@ contents:
   - {src: deploy/completion.zsh, dst: /usr/share/zsh/vendor-completions/_vipd, file_info: {mode: 0644}, packager: deb}
   - {src: deploy/completion.zsh, dst: /usr/share/zsh/site-functions/_vipd, file_info: {mode: 0644}, packager: rpm}
   - {src: deploy/sysusers.conf, dst: /usr/lib/sysusers.d/vipd.conf, file_info: {mode: 0644}}
-  # Documentation: in the Debian package postinstall.sh copies some of it to /etc/vipd, where it is the operator's.
+  # Documentation. On Debian, postinstall.sh copies some examples to /etc/vipd.
   - {src: deploy/examples/*.sh, dst: /usr/share/doc/vipd/examples/, file_info: {mode: 0755}}
   - {src: deploy/examples/*.conf, dst: /usr/share/doc/vipd/examples/, file_info: {mode: 0644}}
   - {src: deploy/examples/50-vipd.rules, dst: /usr/share/doc/vipd/examples/50-vipd.rules, file_info: {mode: 0644}}
@@ -47,14 +47,15 @@ contents:
   - {src: deploy/package/lintian-overrides, dst: /usr/share/lintian/overrides/vipd, file_info: {mode: 0644}, packager: deb}
   - {src: deploy/package/needrestart.conf, dst: /etc/needrestart/conf.d/vipd.conf, type: config, file_info: {mode: 0644}, packager: deb}
   - {src: LICENSE, dst: /usr/share/licenses/vipd/LICENSE, file_info: {mode: 0644}, packager: rpm}
-  # Or rpm would leave them behind.
+  # Own the directories, or rpm leaves them behind.
   - {dst: /etc/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/docs, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/licenses/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}
-  # rpm asks nothing about these, and would take away at an upgrade what only the package before had (%config in spec(5)).
+  # Unlike dpkg, rpm does not prompt about these, and an upgrade would delete them if they were no
+  # longer packaged (%config in spec(5)).
   - {src: deploy/examples/vipd.yaml, dst: /etc/vipd/vipd.yaml, type: config|noreplace, file_info: {mode: 0644}, packager: rpm}
   - {src: deploy/examples/notify.sh, dst: /etc/vipd/notify.sh, type: config|noreplace, file_info: {mode: 0755}, packager: rpm}
   - {src: deploy/examples/check.sh, dst: /etc/vipd/check.sh, type: config|noreplace, file_info: {mode: 0755}, packager: rpm}
@@ -67,4 +68,4 @@ overrides: # for userdel and groupadd
   rpm: {depends: [shadow-utils]}
 rpm:
   group: System Environment/Daemons
-  buildhost: vipd # not the name of whoever builds
+  buildhost: vipd # hide the builder's host name

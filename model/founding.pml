@@ -1,39 +1,41 @@
 /*
- * How a group begins in a cluster of two hosts, a and b, and a witness W in a store, for spin.
+ * Spin model of bootstrapping a group in a cluster of two hosts, a and b, and a
+ * witness W in an object store. Run model/run to check it.
  *
- *	model/run		checks this as well
+ * The cluster's leader records the group's ID and its initial voters, the founders.
+ * Each founder starts its log with an entry that lists them. The founders then hold
+ * their first election; witness.pml with -DFOUNDED continues from there. The code
+ * is in election/founding.go and election/group.go.
  *
- * The leader of the cluster records the group's ID and its founding voters. Each founder
- * begins its log with an entry that names them. Then the founders hold their first
- * election; witness.pml with -DFOUNDED goes on from there. The code is in
- * election/founding.go and election/group.go.
+ * A write to the store may be applied without a response, and an object may be
+ * deleted. A host may fail permanently, and may lag behind the cluster's
+ * membership.
  *
- * A write to the store may land without an answer, and an object may be deleted. A host may
- * be lost for good, and may lag behind the cluster's membership.
- *
- * Checked: all logs of the group begin with the same entry; the first election has one
- * winner at most; the voters that are up at the founding can elect; and if the store
- * answered, they still can after the loss of either host.
+ * Properties:
+ * - All logs of the group start with the same entry.
+ * - The first election has at most one winner.
+ * - The voters that are up at bootstrap can elect a leader.
+ * - If the store responded, they still can after either host fails.
  */
 
 #define W		2
-#define HOSTS		3	/* sets of voters have a bit for each */
+#define HOSTS		3	/* sets of voters are bit masks */
 #define ALL		7
 #define has(set, x)	(((set) >> (x)) & 1)
 #define count(set)	(has(set, 0) + has(set, 1) + has(set, 2))
 #define majority(some, of)	(2 * count((some) & (of)) > count(of))
 
 byte up = HOSTS;
-byte id;		/* of the group that is, or will be, on record */
-byte founders;		/* on record; 0: not founded yet */
+byte id;		/* the group ID that is, or will be, recorded */
+byte founders;		/* as recorded; 0: not bootstrapped yet */
 byte first[2];		/* the voters in the first entry of a host's log; 0: not begun */
-byte votes[2];		/* that a host has got */
-byte voted;		/* the hosts that have given their vote */
+byte votes[2];		/* the votes that each host has received */
+byte voted;		/* the hosts that have voted */
 
 /* The objects, by the ID of the group. */
 bit exists[2];
-byte entry[2];		/* the voters in the first entry; 0: an empty log, which elects nobody */
-bit spent[2];		/* has given its vote */
+byte entry[2];		/* the voters in the first entry; 0: an empty log, which cannot vote */
+bit spent[2];		/* has voted */
 
 #define able		(up | (exists[id] && entry[id] != 0 -> 1 << W : 0))
 #define wins(x)		(first[x] != 0 && majority(votes[x], first[x]))
@@ -79,7 +81,7 @@ inline found() {
 inline begin(x) {
 	if
 	:: first[x] = founders
-#ifdef WITHOUT_RECORD	/* a host takes the voters of the cluster as it knows them */
+#ifdef WITHOUT_RECORD	/* a host uses its own view of the cluster's voters */
 	:: first[x] = HOSTS
 #endif
 	fi;

@@ -1,20 +1,19 @@
 /*
- * Address grants (Rule "one group"), for spin.
+ * Spin model of address grants (the rule "one group"). Run model/run to check it.
  *
- *	model/run		checks this as well
+ * Two hosts share one VIP. At any time, an operator may move it between groups 1
+ * and 2 in either host's configuration. Each group has its own lease, so a host may
+ * open the gate of any group for which it has the grant. Property: the VIP is never
+ * behind the open gates of two groups. lease.pml shows that each group has at most
+ * one open gate. The code is in election/claims.go.
  *
- * Two hosts have one address, and an operator moves it between the groups 1 and 2 in
- * each host's configuration, at any time. Each group has a lease of its own, so a host may
- * open the gate of any group for which it has the grant. Checked: the address is never
- * behind open gates of two groups. lease.pml shows that each group has one open gate.
- * The code is in election/claims.go.
+ * The cluster's log is one atomic record. A claim may reach it late, after its
+ * sender has timed out or crashed. After a crash a gate stays open for less than T.
  *
- * The cluster's log is one atomic record. A claim may reach it late, after its sender has
- * given up or crashed. A gate stays open after a crash, for less than T.
- *
- * -DRESTORE: host a may be restored from a backup of its disk. That is outside the
- * assumptions of vipd, and is only caught if no claim of its earlier life is in flight,
- * and if it gets the cluster's log before it claims or holds. The model assumes both.
+ * With -DRESTORE, host a may be restored from a disk backup. That violates vipd's
+ * assumptions, and is only detected if no claim from before the restore is in
+ * flight, and if the host receives the cluster's log before it claims or holds. The
+ * model assumes both.
  */
 
 #ifndef CLAIMS
@@ -29,11 +28,11 @@
 #define CALLING 3
 #define ANSWERED 4
 
-/* A set of groups has a bit for each. */
+/* Sets of groups are bit masks. */
 typedef Host {
 	unsigned own : 2;	/* the groups for which it claims the address */
 	unsigned open : 2;	/* the gates that it has opened */
-	unsigned left : 2;	/* the gates that its earlier life has left open */
+	unsigned left : 2;	/* the gates left open by its previous run */
 	unsigned step : 3;
 	unsigned asked : 2;	/* own, when it last chose a claim; both groups before that */
 	unsigned next : 3;	/* the number of that claim */
@@ -45,7 +44,7 @@ typedef Host {
 	/* in the cluster's log */
 	unsigned logNumber : 3;
 	unsigned logClaim : 2;
-	/* a call that it has given up */
+	/* a call that timed out */
 	unsigned lateNumber : 3;
 	unsigned lateClaim : 2;
 }

@@ -1,31 +1,32 @@
 /*
- * Whom a follower obeys that may lag behind its cluster, for spin.
+ * Spin model of access control on a follower that may lag behind its cluster. Run
+ * model/run to check it.
  *
- *	model/run		checks this as well
+ * Members a, b and c join and leave, one at a time. The follower learns of changes
+ * only from the leader, late, and sometimes of changes that are never committed. It
+ * may restart at any time, and then knows only its log. Meanwhile it is called by
+ * the leader, by members, by removed members, and by c while it has only a join
+ * certificate. The rules are access.admits and Node.ifMember in package election.
  *
- * The members a, b and c come and go, one at a time; the follower hears of it from
- * the leader alone, late, and sometimes of what never becomes final. It starts anew
- * at any time, and then knows only its log. Meanwhile everybody calls it: whoever
- * leads, members, those that were removed, and c as long as it has a certificate
- * for joining. Rules: access.admits and Node.ifMember in election.
- *
- * Checked at each call: the leader gets through, or the follower would lag for ever;
- * who has only a certificate for joining does not, nor who was removed as the follower
- * has heard; and orders are taken only from the members that the follower knows.
+ * Properties, checked at each call:
+ * - The leader is admitted; otherwise the follower would lag forever.
+ * - A caller with only a join certificate is not admitted, nor is one whose removal
+ *   the follower has learned of.
+ * - Commands are accepted only from members that the follower knows.
  */
 
 #define has(set, x)	(((set) >> (x)) & 1)
 #define with(set, x)	((set) | (1 << (x)))
 #define without(set, x)	((set) & ~(1 << (x)))
 
-/* What is final. */
-byte in = 3;	/* members beside the follower, a bit each */
+/* Committed state. */
+byte in = 3;	/* bit mask of the members other than the follower */
 byte were = 3;	/* have been members */
-byte told = 3;	/* have had the log, and so have the certificate of a member */
-byte gone;	/* on record as removed */
+byte told = 3;	/* have received the log, and so have a member certificate */
+byte gone;	/* recorded as removed */
 byte leader;
 
-/* An entry that is not final yet. */
+/* An uncommitted entry. */
 #define NONE 0
 #define ADD 1
 #define REMOVE 2
@@ -33,13 +34,13 @@ byte leader;
 #define BOTH 4		/* removal and record at once */
 byte entry, whom;
 
-/* What the follower has. */
-byte known = 3;		/* members in its log, the last configuration */
-byte written;		/* removals that its log has on record */
+/* The follower's state. */
+byte known = 3;		/* members in the latest configuration in its log */
+byte written;		/* removals recorded in its log */
 byte remembers;		/* removals that it knows of */
-byte heard;		/* removals that it was told are final; not used by any rule */
+byte heard;		/* removals that it was told are committed; not used by any rule */
 
-#ifdef WITHOUT_KIND	/* a certificate for joining is as good as a member's */
+#ifdef WITHOUT_KIND	/* a join certificate is treated as a member certificate */
 #define certified(x)	true
 #else
 #define certified(x)	has(told, x)
@@ -49,7 +50,7 @@ byte heard;		/* removals that it was told are final; not used by any rule */
 #else
 #define admits(x)	(certified(x) && (has(known, x) || !has(remembers, x)))
 #endif
-#ifdef WITHOUT_MEMBERS	/* who may lead may give orders */
+#ifdef WITHOUT_MEMBERS	/* any host that may lead may also send commands */
 #define orders(x)	admits(x)
 #else
 #define orders(x)	(certified(x) && has(known, x))
@@ -65,14 +66,14 @@ inline elect() {
 	fi
 }
 
-/* The leader begins a change. It removes the last one but itself never, and itself not. */
+/* The leader starts a membership change. It never removes itself. */
 inline begin() {
 	any(whom);
 	if
 	:: !has(were, whom) -> entry = ADD; told = with(told, whom); printf("| %d is to join\n", whom)
 	:: has(in, whom) && whom != leader -> entry = REMOVE; printf("| %d is to be removed\n", whom)
 	:: !has(in, whom) && has(were, whom) && !has(gone, whom) -> entry = RECORD; printf("| the removal of %d goes on record\n", whom)
-#ifdef WITHOUT_ORDER	/* a removal is on record before it is final */
+#ifdef WITHOUT_ORDER	/* a removal is recorded before it is committed */
 	:: has(in, whom) && whom != leader -> entry = BOTH; printf("| %d is to be removed, with the record\n", whom)
 #endif
 	:: else -> entry = NONE
@@ -90,7 +91,7 @@ inline settle() {
 	entry = NONE
 }
 
-/* The leader calls: the follower has its log then, and knows what of it is final. */
+/* The leader replicates: the follower then has its log and knows what is committed. */
 inline follow() {
 	printf("| %d leads and calls the follower\n", leader);
 	assert(admits(leader));
@@ -128,7 +129,7 @@ active proctype cluster() {
 	:: atomic { entry == NONE -> elect() }
 	:: atomic { follow() }
 	:: atomic { call() }
-#ifdef WITHOUT_LOG	/* at a start the log is not looked at for removals */
+#ifdef WITHOUT_LOG	/* the log is not scanned for removals at startup */
 	:: atomic { remembers = 0; printf("| the follower starts anew\n") }
 #else
 	:: atomic { remembers = written; printf("| the follower starts anew\n") }

@@ -1,33 +1,32 @@
 /*
- * The lease protocol of vipd, for spin. Three members a, b and c, with clocks
- * that drift, a network that loses, delays, doubles and reorders, and members
- * that stop for any time, crash and restart, hand over, and change who is one.
+ * Spin model of vipd's lease protocol. There are three members, a, b and c. Clocks
+ * drift. The network loses, delays, duplicates and reorders messages. Members pause
+ * for any length of time, crash and restart, hand over, and change the membership.
+ * Run model/run to check it.
  *
- *	model/run		checks everything and prints what it has seen
+ * The rules are named as in docs/design.md, and the inlines after the methods in
+ * election/lease/protocol.go. -DWITHOUT_<RULE> removes a rule; model/run checks
+ * that spin then finds two open gates.
  *
- * The rules have the names they have in docs/design.md, and the inlines
- * those of the methods of election/lease/protocol.go. -DWITHOUT_<RULE> takes a rule out;
- * model/run sees to it that spin then finds two open gates.
+ * Time. A tick advances all clocks by one. L < G < T, really 0.75, 0.95 and 1 T,
+ * are 2, 3 and 4 ticks, or 1, 2 and 3 where the state space would be too large.
+ * Drift: in at most one of every G ticks, some clocks do not advance. So G ticks on
+ * one clock are at least G-1 = L on any other. This is the same ordering as 0.95 T
+ * x 0.9/1.1 > 0.75 T, but with no margin. A deadline is stored as the time
+ * remaining, and a send time as what remains of L, on the clock of the member that
+ * reads it. Time itself is therefore unbounded.
  *
- * Time. A tick moves all clocks by one. L < G < T are 2, 3 and 4 ticks (or, where
- * that is too much to look at, 1, 2 and 3) for 0.75, 0.95 and 1 T. Drift: in one of G ticks at most, some of the clocks stand still
- * (seen from them, the others doubled the tick). So G ticks of one clock are at
- * least G-1 = L of any other: the same order as 0.95 T x 0.9/1.1 > 0.75 T, but
- * with nothing to spare. An instant is kept as what is left until it (a deadline)
- * or of L since it (a send time), by the clock of the member that reads it. Hence
- * time itself has no bound.
+ * Steps. An enabled step may run now, later or never while the clocks advance,
+ * which models both delay and SIGSTOP. What the code does under the lock of the
+ * lease rules is one step. An RPC that Raft has answered but the rules have not yet
+ * checked (`busy`) lies between two steps, so Raft may advance meanwhile.
  *
- * Steps. Whoever can take a step may take it now, later or never, while clocks go
- * on: that is delay, and also SIGSTOP. What the code does under the lock of its
- * rules is one step. A call that raft has answered and the rules have not judged
- * yet (`busy`) is between two steps: raft may move on meanwhile.
+ * Raft is reduced to one leader per term, elected by a majority of votes that
+ * survive restarts. Pre-vote, leader stickiness, Raft's own lease and the limit on
+ * who may be asked for a vote (`eligible`) only remove behaviours, and are omitted.
+ * A member may learn of a later term from a response at any time (`LEARNS`).
  *
- * Raft is one leader a term, elected by votes of a majority that survive
- * restarts. What it adds to that (pre-votes, stickiness, its own lease) only
- * forbids more, and is left out. So is who may be asked for a vote (`eligible`).
- * A member learns of a later term from an answer at any moment (`LEARNS`).
- *
- * Start: a was just elected in term 1, by itself and b.
+ * Initial state: a has just been elected in term 1 by itself and b.
  */
 
 #ifndef TERMS
@@ -43,8 +42,15 @@
 #define T (L + 2)	/* detect */
 #define NOBODY 3
 
-/* What is checked besides: -DDRIFT -DCRASH -DHANDOVER=<last term in which one is begun> -DMEMBERSHIP=<voters at the start, a bit each>
- * -DCHANGES=<a term> -DCALM=<ticks>; -DSTILL lets no time pass. */
+/*
+ * Options:
+ *   -DDRIFT, -DCRASH
+ *   -DHANDOVER=<last term in which a switchover may start>
+ *   -DMEMBERSHIP=<bit mask of the initial voters>
+ *   -DCHANGES=<membership changes per term>
+ *   -DCALM=<ticks allowed for recovery once faults stop>
+ *   -DSTILL (no time passes)
+ */
 
 #define FOLLOWER 0
 #define CANDIDATE 1
@@ -54,41 +60,41 @@
 typedef Member {
 	/* raft */
 	unsigned term : 3;	/* on disk */
-	unsigned vote : 2;	/* on disk: whom in term */
+	unsigned vote : 2;	/* on disk: the candidate voted for in term */
 	unsigned role : 2;
-	unsigned granted : 3;	/* votes got, a bit each */
+	unsigned granted : 3;	/* bit mask of votes received */
 	/* rules */
-	unsigned voted : 3;	/* highest term voted or stood in */
+	unsigned voted : 3;	/* highest term voted or campaigned in */
 	unsigned promisedTo : 2;
 	unsigned promisedTerm : 3;
-	unsigned promised : 3;	/* left of it */
+	unsigned promised : 3;	/* ticks remaining */
 	unsigned quarantine : 3;
 	unsigned abdicated : 3;
 	unsigned obeyed : 3;
 	unsigned heldTerm : 3;
 	/* kernel */
-	unsigned gate : 3;	/* left until it closes */
+	unsigned gate : 3;	/* ticks until it closes */
 #ifdef MEMBERSHIP
-	unsigned logTerm : 3;	/* on disk: the last entry is change number `change` of this term's leader, */
-	unsigned change : 2;	/* 0 the entry with which it began */
-	unsigned voters : 3;	/* on disk: the configuration there, a bit each */
-	unsigned since : 3;	/* left of T since the last change */
+	unsigned logTerm : 3;	/* on disk: the last entry is change number `change` of this term's leader; */
+	unsigned change : 2;	/* 0 is the leader's first entry */
+	unsigned voters : 3;	/* on disk: bit mask of the voters at that entry */
+	unsigned since : 3;	/* what remains of T since the last change */
 #ifdef WITHOUT_FRESH_CONFIGURATION
 	unsigned first : 3;	/* the configuration at the start of the term */
 #endif
 #endif
 #ifdef CALM
-	unsigned wait : 4;	/* left until silence is noticed */
-	unsigned left : 4;	/* left of 2 T since abdication */
-	unsigned beat : 3;	/* whom it has called in this tick */
+	unsigned wait : 4;	/* ticks until the election timeout */
+	unsigned left : 4;	/* what remains of 2 T since abdication */
+	unsigned beat : 3;	/* bit mask of the peers called in this tick */
 #endif
 }
 Member m[3];
 #ifdef MEMBERSHIP
-byte acked[9];	/* of leader i by member j at [3*i+j]: left of L since the send time */
+byte acked[9];	/* [3*i+j]: member j's acknowledgement of leader i, as what remains of L since the send time */
 byte has[9];	/* 1 + the change that member j is known by leader i to have; 0 none */
 #else
-byte acked[3];	/* of leader i by whichever member: two of three are a majority, so that the latest counts */
+byte acked[3];	/* latest acknowledgement of leader i by any peer: two of three are a majority */
 #endif
 #ifdef DRIFT
 byte steady;	/* ticks until clocks may differ again */
@@ -99,7 +105,7 @@ byte calmFor;	/* ticks */
 bit recovered;
 #endif
 
-/* A message is a number, so that those in flight can be kept sorted: their order means nothing. */
+/* Messages are numbers, so that those in flight can be sorted: their order is irrelevant. */
 #define APPEND 1	/* leader -> member */
 #define ACK 2		/* member -> leader: Success */
 #define ASK 3		/* candidate -> member */
@@ -111,14 +117,14 @@ bit recovered;
 #define FROM(x)		(((x) >> 3) & 3)
 #define TO(x)		(((x) >> 5) & 3)
 #define TERM(x)		(((x) >> 7) & 7)
-#define LEFT(x)		(((x) >> 10) & 7)	/* APPEND, ACK: of L since the send time */
+#define LEFT(x)		(((x) >> 10) & 7)	/* APPEND, ACK: what remains of L since the send time */
 #define FLAG(x)		(((x) >> 13) & 1)	/* ASK, VOTE: a transfer; ACK: of a heartbeat without entries */
 #define CHANGE(x)	(((x) >> 14) & 3)
 #define CONFIG(x)	(((x) >> 16) & 7)	/* APPEND: voters; ASK: term of the last entry */
 int net[3];	/* in flight, 0 none; sorted, greatest first */
-int busy[3];	/* the call that raft has accepted and the rules have yet to judge */
+int busy[3];	/* the RPC that Raft has accepted and the rules have yet to check */
 
-/* Scratch within a step. Spin's breadth-first search (-DSHORTEST) wants it in the state. */
+/* Scratch variables of a step. Spin's breadth-first search (-DSHORTEST) needs them in the state. */
 #ifdef SHORTEST
 #define SCRATCH
 #else
@@ -138,7 +144,7 @@ SCRATCH byte x, y, z, until, from, to, during;
 #ifdef CALM
 #define FAULTS		(!calm)
 #define LEARNS(i)	(calm -> EMPTY : m[i].role != FOLLOWER)
-#define CALLS		(!calm || EMPTY)	/* in calm, one conversation at a time */
+#define CALLS		(!calm || EMPTY)	/* once faults stop, one exchange at a time */
 #define FIRST(i, j)	(!calm || ALIVE(j) && !IN(j, m[i].beat))
 #ifdef WITHOUT_SILENCE
 #define SILENT(i)	false
@@ -215,7 +221,7 @@ inline send(msg) {	/* lost if there is no room */
 #define WORTHLESS(x)	(LEFT(x) == 0)
 #endif
 
-/* What nobody would heed any more is no longer in flight. */
+/* Drop the messages that would be ignored on arrival. */
 inline tidied() {
 	for (x : 0 .. 2) {
 		h = net[x];
@@ -231,15 +237,15 @@ inline tidied() {
 
 /* --- the rules, as in election/lease/protocol.go --- */
 
-/* boundToOther: a promise to somebody other than id runs. */
+/* boundToOther: a promise to a member other than id has not expired. */
 #define BOUND(i, id)	(m[i].promised > 0 && m[i].promisedTo != (id) && \
 	(m[i].promisedTo == (i) || m[i].promisedTerm > m[i].obeyed))
 
-/* refusal, turned round: a vote for id in term `during`, or a candidacy, is allowed. */
+/* The negation of refusal: a vote for id in term `during`, or a candidacy, is allowed. */
 #define ALLOWED(i, during, id, transfer)	(m[i].quarantine == 0 && (!BOUND(i, id) || \
 	(transfer) && m[i].promisedTo != (i) && m[i].promisedTerm < (during)))
 
-/* follows: a call of the leader of term t may reach raft, and its answer may leave. */
+/* follows: an RPC from the leader of term `during` may reach Raft, and its response may be sent. */
 #define FOLLOWS(i, during)	(m[i].voted <= (during) && m[i].promisedTerm <= (during))
 
 inline shut(i) {	/* close */
@@ -316,7 +322,7 @@ inline promise(i, during, leader) {
 	HEARD(i)
 }
 
-/* --- raft, as far as the proof rests on it --- */
+/* --- Raft, as far as the proof depends on it --- */
 
 inline follow(i, during) {
 	if
@@ -353,7 +359,7 @@ inline lead(i) {
 /* --- steps of a member --- */
 
 #ifdef MEMBERSHIP
-/* UPTODATE: the log of the candidate that asks is not behind that of member i. */
+/* UPTODATE: the candidate's log is at least as up to date as member i's. */
 #define UPTODATE(i, ask)	(CONFIG(ask) > m[i].logTerm || CONFIG(ask) == m[i].logTerm && CHANGE(ask) >= m[i].change)
 #define ENTRIES(i)		LOG(m[i].change, m[i].voters)
 #define LAST(i)			LOG(m[i].change, m[i].logTerm)
@@ -379,7 +385,7 @@ inline write(i, append) {	/* the log becomes that of the leader */
 #define TOLD(i)			0
 #endif
 
-/* Calls reach raft one after another: a member that is busy takes none. */
+/* RPCs reach Raft one at a time: a busy member accepts none. */
 #ifdef WITHOUT_SERIAL
 #define TAKES(i, msg)	(ALIVE(i) && (busy[i] == 0 || KIND(msg) > APPEND))
 #define LEAVES(i, term)	(m[i].promisedTerm <= (term))
@@ -452,7 +458,7 @@ inline receive(msg) {	/* everything up to raft's answer */
 	fi
 }
 
-inline judge(i) {	/* raft's answer against the rules; then it leaves */
+inline judge(i) {	/* check Raft's response against the rules, then send it */
 	h = busy[i]; busy[i] = 0;
 	if
 	:: KIND(h) == ASK -> judge_vote(i)
@@ -465,8 +471,9 @@ inline judge(i) {	/* raft's answer against the rules; then it leaves */
 }
 
 /*
- * A heartbeat of the leader that member i has acknowledged last may be answered without raft. Raft may be in a later
- * term by then, also as a candidate that has not asked anybody yet. The answer says nothing of the log.
+ * A heartbeat from the leader that member i last acknowledged may be answered
+ * without Raft. By then Raft may be in a later term, possibly as a candidate that
+ * has not yet requested votes. The response says nothing about the log.
  */
 #define HEARS(i, x)	(KIND(x) == APPEND && m[i].promisedTerm == TERM(x) && m[i].promisedTo == FROM(x) && LEAVES(i, TERM(x)) && \
 	(FAULTS || m[i].term == TERM(x)))
@@ -509,7 +516,7 @@ inline call(i, j) {
 	send(MSG(TAKEOVER, i, j, m[i].term, 0, 0))
 }
 
-/* What is in memory is lost, and with it the answers that are on their way. */
+/* A crash loses the in-memory state and the responses in flight to the member. */
 inline crash(i) {
 	printf("| %c crashes\n", NAME(i));
 	m[i].role = DEAD; m[i].granted = 0; m[i].voted = 0; m[i].promisedTo = 0; m[i].promisedTerm = 0; m[i].promised = 0;
@@ -532,7 +539,7 @@ inline restart(i) {
 }
 
 #ifdef MEMBERSHIP
-/* COMMITTED: the last entry of leader i is known to be on a majority of the configuration that it brings. */
+/* COMMITTED: leader i knows that its last entry is on a majority of that entry's configuration. */
 #define COMMITTED(i)	(2 * (IN(0, m[i].voters) * (has[3*i] > m[i].change) + IN(1, m[i].voters) * (has[3*i+1] > m[i].change) + \
 	IN(2, m[i].voters) * (has[3*i+2] > m[i].change)) > SIZE(m[i].voters))
 #ifdef WITHOUT_GAP
@@ -542,7 +549,7 @@ inline restart(i) {
 #else
 #define MAY_CHANGE(i)	(m[i].since == 0 && COMMITTED(i))
 #endif
-inline reconfigure(i, j) {	/* j becomes a voter, or ceases to be one */
+inline reconfigure(i, j) {	/* add or remove voter j */
 	m[i].voters = m[i].voters ^ 1 << j; m[i].change = m[i].change + 1; m[i].since = T;
 	has[3*i+i] = 1 + m[i].change;
 	printf("| %c makes the voters%c%c%c\n", NAME(i),
@@ -592,7 +599,7 @@ inline tick(clocks) {
 #endif
 #ifdef CALM
 	calmFor = (calm -> calmFor + 1 : 0);
-	assert(calmFor <= CALM);	/* somebody holds by now */
+	assert(calmFor <= CALM);	/* a member must hold the lease by now */
 #endif
 }
 
@@ -600,11 +607,12 @@ inline tick(clocks) {
 
 #ifdef CALM
 /*
- * Calm begins when nothing is in flight and a majority is alive. From then on
- * nothing is lost or delayed, clocks drift on, leaders call all members in each
- * tick, and a member stands when it has heard nothing for T, can have a majority
- * (that is the pre-vote) and is the first of those (that is election/lease/campaign.go).
- * A lease must begin or be extended within CALM ticks.
+ * Liveness. Faults stop ("calm") when nothing is in flight and a majority is alive.
+ * From then on nothing is lost or delayed, clocks still drift, and leaders call
+ * every member in each tick. A member campaigns when it has heard nothing for T,
+ * could win a majority (the pre-vote) and is the first such member
+ * (election/lease/campaign.go). A lease must start or be extended within CALM
+ * ticks.
  */
 #define TWO_ALIVE	(ALIVE(0) + ALIVE(1) + ALIVE(2) > 1)
 #define PREVOTE(j, i)	(ALIVE(j) && m[j].term <= m[i].term && ALLOWED(j, m[i].term + 1, i, false))

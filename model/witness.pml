@@ -1,39 +1,41 @@
 /*
- * The lease protocol of vipd for two hosts a and b and a third vote W that is an
- * object in a store with compare-and-set: no process, no clock. For spin.
+ * Spin model of vipd's lease protocol for two hosts, a and b, and a third vote W. W
+ * is an object in a store with compare-and-set; it has no process and no clock. Run
+ * model/run to check it.
  *
- *	model/run		checks everything and prints what it has seen
- *
- * It is lease.pml (same names, same style) for two members, plus what is below. The
+ * This is lease.pml, with the same names, for two members, plus what follows. The
  * code is in election/lease/stored.go and election/witness.
  *
- * The register. W's whole state is (term, vote, promise): promise is whom W's vote
- * is promised to, in that term; its log is left out. Every version is unique (a
- * nonce), so a version is never equal to an older one. Hence a request in flight
- * either names the newest version (VALID) or never will again, and what a host has
- * read is the newest (`cur`) or useless for a write: no counter is needed, and time
- * and the number of writes have no bound.
+ * The register. W's state is (term, vote, promise), where promise is the host to
+ * which W's vote is promised in that term. Its log is omitted. Every version is
+ * unique (a nonce). So a request in flight either names the latest version (VALID)
+ * or never will again, and what a host has read is either the latest (`cur`) or
+ * useless for a write. No counter is needed, and time and the number of writes are
+ * unbounded.
  *
- * A write in flight. Sent at an instant of its sender's clock; lands at any later
- * time or never, also after its sender has crashed; its answer comes at any later
- * time or never. To find one's own write by reading is the same as a late answer.
- * A read is one step: if the object changes between the store's look at it and the
- * arrival of the answer, what was read is useless, so that is the same as not to
- * have read. A retry by the client library is a second write of the same version:
- * one of the two fails.
+ * Writes. A write is sent at an instant on its sender's clock. It is applied at any
+ * later time or never, even after the sender has crashed, and its response arrives
+ * at any later time or never. Finding one's own write by reading is equivalent to a
+ * late response. A read is one step: if the object changes before the response
+ * arrives, the result is useless, which is equivalent to not reading. A retry by
+ * the client library is a second write against the same version, so one of the two
+ * fails.
  *
- * A host is `calm` (its writes withdraw its promise, and W counts nothing) or
- * `degraded` (each write renews it, and counts LW from when it left). It changes
- * over when it likes; the code does when the other host's answers stay away or are
- * back. `cut` is the only way to become calm, short of a crash. A gate is never open for
- * longer than L from now, whoever vouches for how long: `extend` may come at any time.
+ * Modes. A host is `calm` (normal: its writes withdraw the promise, and W does not
+ * count towards the lease) or `degraded` (each write renews the promise, and counts
+ * for LW from its send time). The model switches at any time; the code switches
+ * when the other host stops or resumes responding. Apart from a crash, `cut` is the
+ * only way to become calm. A gate is never open for more than L from now, however
+ * long the acknowledgements last; `extend` may run at any time.
  *
- * Time. L < G < T as in lease.pml: 1, 2, 3 or 2, 3, 4 ticks. LW < GW likewise.
- * -DDRIFT: in one of G ticks at most, some of the clocks stand still; so GW ticks of
- * one clock must be LW of the other: GW 4 for LW 2 where G is 2, 3 where G is 3.
+ * Time. L < G < T as in lease.pml: 1, 2, 3 or 2, 3, 4 ticks. Likewise LW < GW. With
+ * -DDRIFT, in at most one of every G ticks some clocks do not advance. GW ticks on
+ * one clock must be at least LW on the other, so for LW = 2, GW is 4 if G is 2, and
+ * 3 if G is 3.
  *
- * Start: a was just elected in term 1, by itself and b. With -DFOUNDED: a group was just
- * founded with all three voters (founding.pml), and nobody has voted or led yet.
+ * Initial state: a has just been elected in term 1 by itself and b. With -DFOUNDED,
+ * a group has just been bootstrapped with all three voters (founding.pml), and no
+ * member has voted or led yet.
  */
 
 #ifndef TERMS
@@ -46,19 +48,19 @@
 #define WRITES 2	/* writes in flight or unanswered; 3 at most */
 #endif
 #ifndef L
-#define L 1		/* lease on the answer of the other host */
+#define L 1		/* lease granted by the other host's acknowledgement */
 #endif
 #define G (L + 1)	/* promise of a host */
 #define T (L + 2)	/* detect */
 #ifndef LW
-#define LW 2		/* lease on a write */
+#define LW 2		/* lease granted by a write */
 #endif
 #ifndef GW
 #define GW (LW + 1)	/* how long the object must have been seen unchanged */
 #endif
 #define NOBODY 2
 
-/* Besides: -DDRIFT -DCRASH -DHANDOVER=<last term in which one is begun> -DCALM=<ticks> */
+/* Options: -DDRIFT -DCRASH -DHANDOVER=<last term in which a switchover may start> -DCALM=<ticks> */
 
 #define FOLLOWER 0
 #define CANDIDATE 1
@@ -68,31 +70,31 @@
 typedef Member {
 	/* raft */
 	unsigned term : 3;	/* on disk */
-	unsigned vote : 2;	/* on disk: whom in term */
+	unsigned vote : 2;	/* on disk: the candidate voted for in term */
 	unsigned role : 2;
 	/* rules */
 	unsigned voted : 3;
 	unsigned promisedTo : 2;
 	unsigned promisedTerm : 3;
-	unsigned promised : 3;	/* left of it */
+	unsigned promised : 3;	/* ticks remaining */
 	unsigned quarantine : 3;
 	unsigned abdicated : 3;
 	unsigned obeyed : 3;
 	unsigned heldTerm : 3;
-	unsigned acked : 3;	/* left of L since the send time of what the other host has acknowledged */
+	unsigned acked : 3;	/* what remains of L since the send time of the last acknowledged heartbeat */
 	/* register */
-	bit cur;		/* what it has read last is the newest version */
-	unsigned seen : 3;	/* left of GW since that was read, where it promises W's vote to the other */
+	bit cur;		/* its last read is the latest version */
+	unsigned seen : 3;	/* what remains of GW since that read, if it promises W's vote to the other host */
 	bit degraded;
-	unsigned ackedW : 3;	/* left of LW since the send time of its last write that counts */
+	unsigned ackedW : 3;	/* what remains of LW since the send time of its last write that counts */
 #ifdef WITHOUT_VERSION
 	bit watching;
 #endif
 	/* kernel */
-	unsigned gate : 3;	/* left until it closes */
+	unsigned gate : 3;	/* ticks until it closes */
 #ifdef CALM
-	unsigned wait : 4;	/* left until silence is noticed */
-	unsigned left : 4;	/* left of 2 T since abdication */
+	unsigned wait : 4;	/* ticks until the election timeout */
+	unsigned left : 4;	/* what remains of 2 T since abdication */
 	bit beat;		/* has called the other in this tick */
 	bit wrote;		/* has written in this tick */
 #endif
@@ -103,7 +105,7 @@ byte steady;	/* ticks until clocks may differ again */
 #endif
 #ifdef CALM
 bit calm;	/* faults have stopped */
-bit link;	/* then: the hosts hear each other */
+bit link;	/* once faults have stopped: the hosts can reach each other */
 byte calmFor;	/* ticks */
 bit recovered;
 #endif
@@ -125,12 +127,12 @@ byte wTerm = 1, wVote = NOBODY, wTo = NOBODY;
 #define LEFT(x)		(((x) >> 7) & 7)
 #define FLAG(x)		(((x) >> 10) & 1)
 int net[2];
-int busy[2];	/* the call that raft has accepted and the rules have yet to judge */
+int busy[2];	/* the RPC that Raft has accepted and the rules have yet to check */
 
 /* Writes in flight. */
 #define USED		1
-#define DONE_BIT	2	/* has landed; its answer is on the way */
-#define VALID_BIT	4	/* names the newest version, or, if done, has made it */
+#define DONE_BIT	2	/* applied; its response is in flight */
+#define VALID_BIT	4	/* names the latest version or, if done, created it */
 #define COUNTS_BIT	8	/* its sender remembers it and has not cut since */
 #define CAS(from, kind, term, vote, to)	(USED | VALID_BIT | COUNTS_BIT | (from) << 4 | (kind) << 5 | (term) << 6 | (vote) << 9 | (to) << 11 | LW << 13)
 #define IS(x, what)	(((x) & (what)) != 0)
@@ -216,7 +218,7 @@ inline orderedW(k) {
 	fi
 }
 
-/* What nobody would heed any more is no longer in flight: that goes for writes of an older version as well. */
+/* Drop the messages that would be ignored on arrival, and the writes against an outdated version. */
 inline tidied() {
 	for (x : 0 .. 1) {
 		h = net[x];
@@ -241,7 +243,7 @@ inline tidied() {
 	h = 0
 }
 
-/* --- the rules, as in election/lease.go --- */
+/* --- the rules, as in election/lease/protocol.go --- */
 
 #define BOUND(i, id)	(m[i].promised > 0 && m[i].promisedTo != (id) && \
 	(m[i].promisedTo == (i) || m[i].promisedTerm > m[i].obeyed))
@@ -267,7 +269,7 @@ inline shut(i) {
 
 #define LATER(p, q)	((p) > (q) -> (p) : (q))
 
-inline extend(i) {	/* two of three voters: itself and whichever of the others vouches for longer */
+inline extend(i) {	/* two of three voters: itself and the one whose acknowledgement lasts longer */
 	if
 	:: m[i].quarantine > 0 || m[i].voted > m[i].heldTerm || ENDED(i) || BOUND(i, i)
 	:: else ->
@@ -275,7 +277,7 @@ inline extend(i) {	/* two of three voters: itself and whichever of the others vo
 		:: m[i].term != m[i].heldTerm -> shut(i)
 		:: else ->
 			until = LATER(m[i].acked, m[i].ackedW);
-			until = (until > L -> L : until);	/* itself vouches for L from now, as ever */
+			until = (until > L -> L : until);	/* its own vote counts for L from now */
 			if
 			:: until > m[i].gate ->
 				m[i].gate = until;
@@ -339,8 +341,10 @@ inline promise(i, during, leader) {
 	HEARD(i)
 }
 
-/* cut: from here on the lease rests on the other host alone; what W said before counts no more. Only then may the
- * promise be withdrawn. */
+/*
+ * cut: from now on the lease depends only on the other host, and W's earlier
+ * acknowledgements no longer count. Only then may the promise be withdrawn.
+ */
 inline cut(i) {
 	printf("| %c is calm\n", NAME(i));
 	m[i].degraded = 0;
@@ -361,7 +365,7 @@ inline cut(i) {
 #endif
 }
 
-/* forgotten: answers to writes that are under way count no more. */
+/* forgotten: responses to writes in flight no longer count. */
 inline forgotten(i) {
 	for (x : 0 .. 2) {
 		if
@@ -371,7 +375,7 @@ inline forgotten(i) {
 	}
 }
 
-/* --- raft, as far as the proof rests on it --- */
+/* --- Raft, as far as the proof depends on it --- */
 
 inline follow(i, during) {
 	if
@@ -379,7 +383,7 @@ inline follow(i, during) {
 	:: else
 	fi;
 	m[i].role = FOLLOWER;
-#ifdef WITHOUT_STAYS	/* who steps down is calm, without a cut */
+#ifdef WITHOUT_STAYS	/* a leader that steps down becomes calm without a cut */
 	m[i].degraded = 0
 #endif
 }
@@ -491,9 +495,13 @@ inline takeover(i) {
 
 /* --- the register --- */
 
-/* Who writes a promise is degraded before it leaves, a candidate too: it may lead by the vote of the other host while
- * that write is under way, and must not withdraw then what it will count. And who is degraded stays so until it cuts,
- * also when it steps down and stands again: no write of it withdraws a promise on which a lease of an earlier term rests. */
+/*
+ * A host, even a candidate, becomes degraded before it sends a promise: it may win
+ * the other host's vote while that write is in flight, and must not then withdraw a
+ * promise that it will count. A degraded host stays degraded until it cuts, even if
+ * it steps down and campaigns again, so none of its writes withdraws a promise on
+ * which a lease of an earlier term depends.
+ */
 #ifdef WITHOUT_VOTE
 #define PROMISES(i)	skip
 #define WINS(i, x)	m[i].degraded = (WTO(x) == (i))
@@ -508,7 +516,7 @@ inline takeover(i) {
 #endif
 #endif
 
-/* VOTABLE: by what i has read, W may give it its vote in the term in which it stands. */
+/* VOTABLE: according to i's last read, W may vote for i in the term of its campaign. */
 #ifdef WITHOUT_OBSERVATION
 #define FREE(i)		true
 #else
@@ -596,7 +604,7 @@ inline answered(k) {
 	fi
 }
 
-/* What is in memory is lost. Messages that have not left are lost; writes may land. */
+/* A crash loses the in-memory state and unsent messages. Writes in flight may still be applied. */
 inline crash(i) {
 	printf("| %c crashes\n", NAME(i));
 	m[i].role = DEAD; m[i].voted = 0; m[i].promisedTo = 0; m[i].promisedTerm = 0; m[i].promised = 0;
@@ -665,7 +673,7 @@ inline tick(clocks) {
 #endif
 #ifdef CALM
 	calmFor = (calm -> calmFor + 1 : 0);
-	assert(calmFor <= CALM);	/* somebody holds by now */
+	assert(calmFor <= CALM);	/* a host must hold the lease by now */
 #endif
 }
 
@@ -673,11 +681,12 @@ inline tick(clocks) {
 
 #ifdef CALM
 /*
- * Calm begins when nothing is in flight and one host is alive; the hosts hear each
- * other from then on, or never again. The store answers at once. A leader that the
- * other cannot hear writes in each tick; who is behind reads at once. A host stands
- * when it has heard nothing for T and sees two votes of three (that is the
- * pre-vote). A lease must begin or be extended within CALM ticks.
+ * Liveness. Faults stop when nothing is in flight and a host is alive. From then on
+ * the hosts are either connected or permanently partitioned, and the store responds
+ * immediately. A leader that cannot reach the other host writes in each tick, and a
+ * host with an outdated read reads immediately. A host campaigns when it has heard
+ * nothing for T and could win two of three votes (the pre-vote). A lease must start
+ * or be extended within CALM ticks.
  */
 #define PREVOTE(i)	(link && ALIVE(OTHER(i)) && m[OTHER(i)].term <= m[i].term && ALLOWED(OTHER(i), m[i].term + 1, i, false))
 #define READY(i)	(ALIVE(i) && m[i].role != LEADER && m[i].wait == 0 && m[i].term < 7 && \
@@ -734,10 +743,10 @@ inline calmed(up) {
 #define CRASH_OF(i)
 #endif
 
-#ifdef WITHOUT_RENEWAL	/* to have read one's own promise counts as a renewal */
+#ifdef WITHOUT_RENEWAL	/* reading one's own promise counts as a renewal */
 #define EXTRA(i) \
 	:: d_step { m[i].role == LEADER && m[i].degraded && m[i].cur && wTo == i && wTerm == m[i].term -> written(i, m[i].term, LW); DONE }
-#elif defined(WITHOUT_WRITE)	/* a heartbeat to W is answered here and counts */
+#elif defined(WITHOUT_WRITE)	/* a heartbeat to W is answered locally and counts */
 #define EXTRA(i) \
 	:: d_step { m[i].role == LEADER -> written(i, m[i].term, LW); DONE }
 #else
@@ -775,8 +784,11 @@ inline calmed(up) {
 		write(i, 0, wTerm, wVote, NOBODY); DONE } \
 	HANDOVER_OF(i) CRASH_OF(i) EXTRA(i) SILENCE_OF(i) STANDIN_OF(i)
 
-/* W stands itself, by the hand of a host whose log is behind W's, and leads for as long as it takes to give it the entries.
- * It opens no gate; what matters here is that it takes a term and a vote, and withdraws a promise that is not kept any more. */
+/*
+ * A host whose log is behind W's campaigns on W's behalf, and W leads just long
+ * enough to send it the entries. W opens no gate. What matters here is that it uses
+ * up a term and a vote, and withdraws a promise that is no longer being renewed.
+ */
 #ifdef STANDIN
 #define STANDIN_OF(i) \
 	:: d_step { ALIVE(i) && m[i].role != LEADER && !WFULL && m[i].cur && FREE(i) && !m[i].degraded && FAULTS && \

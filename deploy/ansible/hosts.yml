@@ -1,4 +1,4 @@
-# An example: three hosts, and Apache under the floating address 10.11.12.20.
+# Example inventory: three hosts, with Apache on the VIP 10.11.12.20.
 vipd:
   hosts:
     vm1: {ansible_host: 10.11.12.4}
@@ -6,14 +6,14 @@ vipd:
     vm3: {ansible_host: 10.11.12.6}
   vars:
     ansible_user: root
-    vipd_package: vipd.deb        # a file beside this one, or "vipd=1.2.3" where the hosts have a repository with it
+    vipd_package: vipd.deb        # a file next to this one, or "vipd=1.2.3" to install from a repository
     vipd_service: apache2         # vipd starts it on the holder, through notify.sh
     # vipd_secret is in secret.yml, see docs/install.md.
     vipd_config:                  # /etc/vipd/vipd.yaml
       node:
         name: "{{ inventory_hostname }}"
         address: "{{ ansible_host }}"
-      cluster:                    # the hosts form their cluster by themselves
+      cluster:                    # automatic bootstrap
         expect: "{{ groups.vipd | map('extract', hostvars, 'ansible_host') }}"
         secret_file: /etc/vipd/secret
       vip:

@@ -9,7 +9,7 @@
 
 - name: Restart vipd where another version runs than the one that is installed
   hosts: vipd
-  serial: 1 # the address moves at most once or twice, and two hosts always run
+  serial: 1 # the VIP moves at most twice, and two hosts are always up
   tasks:
     - name: Restart vipd
       ansible.builtin.include_role:

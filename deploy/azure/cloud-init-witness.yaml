@@ -1,5 +1,5 @@
 #cloud-config
-# As cloud-init.yaml, for a small third machine that votes and never holds the address.
+# Like cloud-init.yaml, for a small third VM that votes but never holds the VIP.
 write_files:
   - path: /etc/vipd/vipd.yaml
     content: |

@@ -1,21 +1,22 @@
 #cloud-config
-# What a new machine on Azure does at its first start. azuredeploy.json and main.tf fill in the address and the other values.
-# Apache is an example. For another service, write its package and its name here, and write notify.sh and check.sh for it: the
-# package puts examples into /etc/vipd, unless the files are there already.
+# First-boot setup for an Azure VM. azuredeploy.json and main.tf fill in the variables.
+# Apache is an example. For another service, change the package and service names here and supply
+# your own notify.sh and check.sh. The package installs its examples in /etc/vipd only if those
+# files do not exist.
 write_files:
   - path: /etc/vipd/vipd.yaml
     content: |
       node:
         address: ${address}
-      cluster:                        # the hosts form their cluster by themselves
+      cluster:                        # automatic bootstrap
         expect: [${members}]
         secret_file: /etc/vipd/secret
       vip:
-        interface: lo                 # "Floating IP" of the load balancer: packets come with this address as their destination
+        interface: lo                 # with the load balancer's "Floating IP", packets arrive addressed to the VIP
         addresses: [${floating}]
-        announce: false               # Azure takes no notice of ARP announcements
-      relay: true                     # a host that does not hold the address passes its packets on to the holder
-      quiet: true                     # clients that come before the service is up try again, and are not refused
+        announce: false               # Azure ignores gratuitous ARP
+      relay: true                     # a standby forwards packets for the VIP to the holder
+      quiet: true                     # until the service is up, clients retry instead of being refused
       checks:
         - name: web                   # does Apache answer on the holder?
           when: holder
@@ -26,11 +27,11 @@ write_files:
           interval: 5s
       hooks:
         notify: /etc/vipd/notify.sh
-        stop_last: true               # Apache may run on two hosts for a moment. Take this out for a service that may not
+        stop_last: true               # Apache may briefly run on two hosts. Remove this for a service that must not
       probe:
         listen: ${address}:761
       azure:
-        scheduled_events: true        # the address leaves a host before Azure interrupts that host
+        scheduled_events: true        # move the VIP off a host before scheduled maintenance
   - path: /etc/vipd/secret
     permissions: "0600"
     content: "${secret}"

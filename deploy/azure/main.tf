@@ -337,7 +337,7 @@ resource "azurerm_linux_virtual_machine" "vipd" {
   }
 
   os_disk {
-    caching              = "ReadOnly" # what vipd has synced must not be in a cache of the host only
+    caching              = "ReadOnly" # synced writes must not sit only in the host's cache
     storage_account_type = "Premium_LRS"
   }
 
@@ -348,12 +348,12 @@ resource "azurerm_linux_virtual_machine" "vipd" {
     }
   }
 
-  # Other custom data would replace all machines at once, and is of use at the first start only.
+  # Changing the custom data would replace all VMs at once, and it is only used at first boot.
   lifecycle {
     ignore_changes = [custom_data]
   }
 
-  # The way out of the machines may be through the load balancer.
+  # The VMs' outbound traffic may go through the load balancer.
   depends_on = [
     azurerm_network_interface_security_group_association.vipd,
     azurerm_network_interface_backend_address_pool_association.vipd,

@@ -1,26 +1,27 @@
-# vipd as a static pod, for the address of a control plane of Kubernetes: for /etc/kubernetes/manifests/ on each control plane host.
-# Before that: install -d -m 0700 /var/lib/vipd, and write /etc/vipd/vipd.yaml. See docs/container.md.
+# vipd as a static pod that holds the VIP of a Kubernetes control plane. On each control plane host,
+# run "install -d -m 0700 /var/lib/vipd", write /etc/vipd/vipd.yaml, and put this file in
+# /etc/kubernetes/manifests/. See docs/container.md.
 apiVersion: v1
 kind: Pod
 metadata:
   name: vipd
   namespace: kube-system
 spec:
-  hostNetwork: true # the addresses and the gate are those of the host
+  hostNetwork: true # the VIPs and the gate are on the host's interfaces
   priorityClassName: system-node-critical
   terminationGracePeriodSeconds: 120 # time to hand over
   containers:
     - name: vipd
-      image: localhost/vipd:VERSION # <- where you keep the image
+      image: localhost/vipd:VERSION # <- your image location
       securityContext:
         capabilities: # as in vipd.service: addresses, announcements, the gate, ports below 1024
           drop: [ALL]
           add: [NET_ADMIN, NET_RAW, BPF, NET_BIND_SERVICE]
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true
-        seccompProfile: {type: Unconfined} # the filters of CRI-O, and of containerd before 1.7, forbid the gate
-        seLinuxOptions: {type: spc_t} # SELinux allows container_t neither bpf(2) nor the host's files
-      resources: # no limit for cpu: a daemon that is throttled loses its lease
+        seccompProfile: {type: Unconfined} # the default profiles of CRI-O and containerd before 1.7 block the gate
+        seLinuxOptions: {type: spc_t} # SELinux denies container_t both bpf(2) and the host's files
+      resources: # no CPU limit: a throttled daemon loses its lease
         requests: {cpu: 100m, memory: 64Mi}
       volumeMounts:
         - {name: etc, mountPath: /etc/vipd, readOnly: true}
@@ -31,4 +32,4 @@ spec:
     - {name: etc, hostPath: {path: /etc/vipd, type: Directory}}
     - {name: data, hostPath: {path: /var/lib/vipd, type: Directory}}
     - {name: run, hostPath: {path: /run/vipd, type: DirectoryOrCreate}}
-    - {name: machine-id, hostPath: {path: /etc/machine-id, type: File}} # tells this host from a copy of its disk
+    - {name: machine-id, hostPath: {path: /etc/machine-id, type: File}} # to detect a cloned disk

@@ -1,29 +1,30 @@
 #!/bin/sh
-# An example of a check script: 0 means that this host could serve. It runs on all hosts, also where the service does not run
-# now, so it asks for what the service needs and not for the service: here, that its configuration is valid. It does not
-# notice a dead service; a check with "when: holder" does, see vipd.yaml. In such a check, or where the service runs on all hosts,
-# ask the service itself:
+# Example check script. Exit status 0 means that this host could serve. It runs on all hosts,
+# including those where the service is stopped, so it tests a prerequisite and not the service:
+# here, that the configuration is valid. To detect a dead service, use a check with "when: holder"
+# (see vipd.yaml). In such a check, or if the service runs on all hosts, query the service:
 #
 #   exec curl --silent --fail --max-time 1 --output /dev/null http://127.0.0.1/
 #
-# The environment has VIPD_STATE (MASTER once the MASTER hook has ended, else BACKUP, FAULT or STOP), VIPD_CHECK, VIPD_TERM,
-# VIPD_LEADER, VIPD_ADDRESSES and VIPD_INTERFACE.
+# The environment has VIPD_STATE (MASTER once the MASTER hook has ended, else BACKUP, FAULT or
+# STOP), VIPD_CHECK, VIPD_TERM, VIPD_LEADER, VIPD_ADDRESSES and VIPD_INTERFACE.
 #
-# "apachectl configtest" would do more than look: it makes directories and gives them to another user, which vipd.service does not
-# let it. "nginx -t" opens its log, which is another user's; and where vipd runs without root, "apache2 -t" can't read the keys of
-# sites with TLS. Have systemd do that, with an interval of a minute. In /etc/systemd/system/web-check.service:
+# Some configuration tests fail in vipd.service's sandbox. "apachectl configtest" creates
+# directories and changes their owner. "nginx -t" opens a log that another user owns. If vipd runs
+# without root, "apache2 -t" cannot read TLS keys. Run such a test through systemd, with an interval
+# of a minute. Put this in /etc/systemd/system/web-check.service:
 #
 #   [Service]
 #   Type=oneshot
 #   ExecStart=/usr/sbin/nginx -t -q
 #
-# and here, instead of what follows (without root, name the unit in 50-vipd.rules too):
+# and replace the code below with this (without root, also add the unit to 50-vipd.rules):
 #
 #   exec systemctl start web-check
 
 if [ -e /etc/apache2/envvars ]; then
 	. /etc/apache2/envvars
-	export APACHE_RUN_DIR=/run APACHE_LOCK_DIR=/run # its own are made when it starts
+	export APACHE_RUN_DIR=/run APACHE_LOCK_DIR=/run # Apache's own directories exist only once it starts
 	exec apache2 -t
 fi
-exec httpd -t # Red Hat and its relatives
+exec httpd -t # Red Hat and derivatives

@@ -1,37 +1,39 @@
 #!/bin/sh
-# An example of a fence script (hooks.fence) for virtual machines on Azure: it powers off the machine of the host that held the
-# address before, and exits with 0 only once Azure says that it is off. vipd runs it on the new holder, and starts the service
-# there afterwards. The machine stays off until somebody has looked at it and starts it.
+# Example fence script (hooks.fence) for Azure VMs. It powers off the previous holder's VM, and
+# exits with 0 only once Azure reports that it is off. vipd runs it on the new holder before
+# starting the service. The VM stays off until an operator starts it.
 #
-# Why off, and not "az vm restart": after a restart a machine is running, as it was before, and nobody could tell the one from
-# the other.
+# It does not use "az vm restart", because a restarted VM has the same power state as before, so the
+# restart could not be confirmed.
 #
-# Once on each host, as root:
+# Setup, once on each host, as root:
 #   install the Azure CLI: https://aka.ms/azure-cli
-#   give the machine a managed identity that may do this, and no more, with the machines of the group:
+#   give the VM a managed identity with only these permissions on the cluster's VMs:
 #     Microsoft.Compute/virtualMachines/read
 #     Microsoft.Compute/virtualMachines/instanceView/read
 #     Microsoft.Compute/virtualMachines/powerOff/action
 #   az cloud set --name AzureChinaCloud   in Azure China only
 #   az login --identity
-#   try it on a machine that may be off: VIPD_OLD_HOLDER=vm3 ./fence-azure.sh INSTANCE vipd FENCE 100
+#   test it on a VM that may be powered off: VIPD_OLD_HOLDER=vm3 ./fence-azure.sh INSTANCE vipd FENCE 100
 #
-# hooks.timeout must be longer than WAIT and some seconds: to power a machine off can take a minute.
+# Set hooks.timeout a few seconds above WAIT: powering off a VM can take a minute.
 #
-# Its arguments are those of a notify script, with FENCE as the state. VIPD_OLD_HOLDER is the member that is to be fenced.
+# The arguments are those of a notify script, with the state FENCE. VIPD_OLD_HOLDER is the member to
+# fence.
 
-RESOURCE_GROUP= # <- the group that the machines are in
-SUBSCRIPTION=   # the name or id of theirs; empty: the one of the login
-WAIT=90         # seconds after which it is given up
+RESOURCE_GROUP= # <- the resource group of the VMs
+SUBSCRIPTION=   # name or ID of their subscription; empty: the login's default
+WAIT=90         # timeout in seconds
 
-# Write yes if Azure may delete the machines, as it does with spot machines and in scale sets: a machine that does not exist
-# then counts as off. First try the script with the name of each member, since a wrong name looks like a deleted machine.
+# Set to yes if Azure may delete the VMs, as with spot VMs and scale sets. A missing VM then counts
+# as off. Test the script with each member's name first: a wrong name looks like a deleted VM.
 DELETED_IS_OFF=no
 
-# With examples/unprivileged.conf the script may not read /root: log in as vipd, and have the login read, with another directory.
+# With examples/unprivileged.conf the script cannot read /root. Log in as the user vipd, and use the
+# same configuration directory for the login and here:
 # export AZURE_CONFIG_DIR=/var/lib/vipd/azure
 
-# vm_of prints the name of a member's machine. Where it is not the member's own name, write a line for it.
+# vm_of prints the name of a member's VM. Add a line for each VM that is not named like its member.
 vm_of() {
 	case "$1" in
 	# vm1) echo production-web-1 ;;
@@ -44,7 +46,7 @@ fail() {
 	exit 1
 }
 
-# vm runs one of the commands of "az vm" on the machine.
+# vm runs an "az vm" subcommand on the VM.
 vm() {
 	verb="$1"
 	shift
@@ -66,8 +68,8 @@ end=$(($(date +%s) + WAIT))
 asked=
 echo "powering off $machine in $RESOURCE_GROUP"
 while :; do
-	# --skip-shutdown is the power switch; the system in the machine is not asked, it may hang. A refusal (another operation is
-	# running, say) is no reason to give up while there is time.
+	# --skip-shutdown cuts the power without asking the guest, which may be hung. If Azure refuses
+	# (because another operation is running, say), retry until the timeout.
 	[ -n "$asked" ] || { vm stop --skip-shutdown --no-wait && asked=yes; }
 	if ! state=$(power_state); then
 		state="not known"
@@ -75,7 +77,7 @@ while :; do
 			echo "$machine is deleted"
 			exit 0
 		fi
-		# Without either of the two there is nothing to wait for.
+		# Both the stop request and the query failed, so there is nothing to wait for.
 		if [ -z "$asked" ]; then
 			az account show >/dev/null 2>&1 || fail "$machine is not fenced: az is not logged in; as root: az login --identity"
 			fail "$machine is not fenced: Azure refuses, see above; is there such a machine in $RESOURCE_GROUP (vm_of in $0), and may this login stop it?"

@@ -1,13 +1,14 @@
 #!/bin/sh
-# An example of a notify script for a web server whose clients shall not notice a planned move. It goes with prepare-gently.sh,
-# which has started the server on the next holder before. So this is for a service that may run on two hosts at once.
+# Example notify script that moves a web server without failed requests in a switchover. Use it with
+# prepare-gently.sh, which starts the server on the successor first. The service must therefore be
+# safe to run on two hosts at once.
 #
-# On the way out it lets no new connection to the floating address in, gives those that are there a moment to end, and only then
-# has the service stopped. A client whose first packet was dropped sends it again, and reaches the next holder.
-# It needs nft and ss (packages nftables and iproute2). With keepalived, write the addresses here:
+# When leaving MASTER, it drops new connections to the VIPs, gives open ones a moment to finish, and
+# then stops the service. A client whose SYN was dropped retransmits it and reaches the successor.
+# It needs nft and ss (packages nftables and iproute2). With keepalived, list the VIPs here:
 ADDRESSES=$VIPD_ADDRESSES
-SERVICE=apache2 # httpd on Red Hat and its relatives
-PATIENCE=0.2    # seconds that open connections have to end; new ones wait as long. Idle connections never end by themselves
+SERVICE=apache2 # httpd on Red Hat and derivatives
+PATIENCE=0.2    # seconds for open connections to finish; new ones wait as long. Idle connections use up the whole time
 
 case "$3" in
 MASTER)
@@ -39,7 +40,7 @@ BACKUP | FAULT | STOP)
 	timeout "$PATIENCE" sh -c '
 		while [ -n "$(ss -Htn state established state syn-recv state fin-wait-1 "$0")" ]; do sleep 0.001; done
 	' "${connections# or }"
-	exec systemctl stop --no-block "$SERVICE" # nobody has to wait until it has ended
+	exec systemctl stop --no-block "$SERVICE" # do not wait for it to stop
 	;;
 *)
 	echo "unknown state: $3" >&2

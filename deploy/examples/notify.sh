@@ -1,12 +1,13 @@
 #!/bin/sh
-# An example of a notify script: the web server runs where the floating address is, and only there. It must be possible to
-# call it twice with the same state. What it prints goes to vipd's log.
+# Example notify script that runs the web server only on the host that holds the VIP. It must be
+# idempotent: it may be called twice with the same state. Its output goes to vipd's log.
 #
-# Its arguments are those of keepalived: INSTANCE, the name, the state, the priority. The environment says more: VIPD_STATE,
-# VIPD_PREVIOUS, VIPD_TERM, VIPD_REASON, VIPD_ADDRESSES, VIPD_INTERFACE, VIPD_LEADER.
-# It may call systemctl, but vipd.service confines what else it does: docs/install.md, "Sandbox".
+# The arguments are keepalived's: INSTANCE, the name, the state and the priority. The environment
+# also has VIPD_STATE, VIPD_PREVIOUS, VIPD_TERM, VIPD_REASON, VIPD_ADDRESSES, VIPD_INTERFACE and
+# VIPD_LEADER.
+# It can call systemctl, but otherwise runs in vipd.service's sandbox: docs/install.md, "Sandbox".
 
-SERVICE=apache2 # httpd on Red Hat and its relatives
+SERVICE=apache2 # httpd on Red Hat and derivatives
 
 case "$3" in
 MASTER)

@@ -1,25 +1,26 @@
 #!/bin/sh
-# An example of a prepare script (hooks.prepare): before a planned move vipd runs it on the host that is to take over, while the
-# old one still serves, and waits for it. What is done here, nobody has to wait for during the move.
+# Example prepare script (hooks.prepare). Before a switchover, vipd runs it on the successor and
+# waits for it, while the old holder is still serving. Work done here adds no downtime.
 #
-# So it does what takes long and harms nobody on two hosts at once: it finds out whether the service could start here, starts
-# what the service needs, reads its files into memory. It must not start the service itself, nor mount a shared disk, nor bind
-# the floating address: the other host still has all of them. The move may not come after all, so nothing here may need to be
-# undone.
+# Use it for slow steps that are safe on two hosts at once: check that the service could start,
+# start its dependencies, warm the page cache. It must not start the service itself, mount a shared
+# disk or bind the VIP, because the holder still has all three. The switchover may be aborted, so do
+# nothing that would have to be undone.
 #
-# vipd.service confines it: it can read what root owns or everybody may read, and start nothing by itself, but ask systemd.
+# It runs in vipd.service's sandbox: it can read files that root owns or that are world-readable,
+# and must start services through systemd.
 #
-# Its arguments are those of a notify script, with PREPARE as the state.
+# The arguments are those of a notify script, with the state PREPARE.
 
-NEEDS="memcached"  # what the service needs, and what may run on all hosts at once; names of units with blanks between
-CONTENT="/var/www" # what is read once, so that it is in memory when the first clients come
+NEEDS="memcached"  # space-separated units that the service needs and that may run on all hosts
+CONTENT="/var/www" # read once, so that it is cached when the first clients arrive
 
 [ "${3:-}" = PREPARE ] || {
 	echo "this is a prepare script, it can't be called with ${3:-nothing}: use it as hooks.prepare only" >&2
 	exit 1
 }
 
-# Better an error now than after the service has been stopped on the other host.
+# Fail now, and not after the service has been stopped on the holder.
 /etc/vipd/check.sh || exit 1
 
 # shellcheck disable=SC2086 # several names

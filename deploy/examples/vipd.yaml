@@ -1,35 +1,35 @@
-# vipd's configuration on this host. Change what is marked <-, then:
+# vipd's configuration for this host. Edit the lines marked <-, then run:
 #   vipd check
 #   systemctl enable --now vipd
-#   vipd init                     on the first host; it prints the command for the others, with a token for them
+#   vipd init                     on the first host; it prints the join command for the others
 node:
-  address: 192.0.2.4              # <- this host's own fixed address; port 7600 unless said
+  address: 192.0.2.4              # <- this host's node IP; the port defaults to 7600
 #   name: vm1                     # default: the host name
-#   priority: 100                 # of the hosts that could take over, the one with the highest does; 1 ... 254
-# (A witness is a third host that only votes. Its file has node.address, "witness: true" below node, and the sections cluster and
-# detect, but none of the others here except admin and azure.)
+#   priority: 100                 # the eligible host with the highest priority takes over; 1 ... 254
+# A witness is a third host that only votes. Its file has node.address and "witness: true" under
+# node. The only other sections that it may have are cluster, detect, admin and azure.
 
 vip:
   interface: eth0                 # <- lo is allowed, and usual behind a load balancer with direct server return
-  addresses: [192.0.2.100]        # <- the floating addresses
+  addresses: [192.0.2.100]        # <- the VIPs
 
-# Hosts that are set up by a machine form their cluster by themselves, without init and join: on all of them the same list of
-# node.address, and the same secret (openssl rand -hex 32 >/etc/vipd/secret && chmod 600 /etc/vipd/secret).
+# Automatic bootstrap, without init and join. Give all hosts the same list of node IPs and the same
+# secret (openssl rand -hex 32 >/etc/vipd/secret && chmod 600 /etc/vipd/secret).
 # cluster:
 #   expect: [192.0.2.4, 192.0.2.5, 192.0.2.6]
 #   secret_file: /etc/vipd/secret
 
-# How long a holder may be silent before another takes over, 50ms ... 60s. The same on all hosts.
+# How long the holder may be unreachable before a failover, 50ms ... 60s. The same on all hosts.
 # detect: 500ms
 
-# If a check fails on the holder, another host takes over. A host on which one fails does not take over.
+# If a check fails on the holder, another host takes over. A host with a failing check does not.
 # checks:
 #   - name: web                   # does the service answer?
-#     when: holder                # only where the MASTER hook has started it; default: always
+#     when: holder                # only after the MASTER hook has started it; default: always
 #     http: {url: "http://127.0.0.1/"}
 #     interval: 1s
 #     fall: 2
-#     start_period: 10s           # failures do not count for so long after the hook, or until the first success
+#     start_period: 10s           # ignore failures this long after the hook, or until the first success
 #   - name: config                # could the service start on this host?
 #     script: /etc/vipd/check.sh
 #     interval: 5s
@@ -38,27 +38,29 @@ vip:
 # Called with INSTANCE <name> MASTER|BACKUP|FAULT|STOP <priority>, as keepalived does.
 # hooks:
 #   notify: /etc/vipd/notify.sh
-#   stop_last: true               # only for a service that may run on two hosts for a moment: clients don't wait until it has stopped
+#   stop_last: true               # faster switchover; only if the service may briefly run on two hosts
 #   timeout: 30s
 
-# Where load balancers ask whether this host may get packets: make a probe of HTTP. 200 means yes, 503 means no.
+# HTTP endpoint for load balancer health probes. It returns 200 if this host may receive traffic,
+# and 503 if not.
 # probe:
 #   listen: 192.0.2.4:761
 
-# How long open connections survive if the hosts lose contact. It has a price: see vipd.yaml(5).
+# How long open connections survive if the hosts lose contact. See vipd.yaml(5) for the trade-off.
 # grace: 5s
 
-# While the service is not up, clients wait and try again instead of being refused.
+# While the service is not up, clients wait and retry instead of being refused.
 # quiet: true
 
-# In a planned move, how long the probe says no before the service is stopped. Leave it out if the load balancer knows only these
-# hosts. Instead, "relay: true" spares clients the wait until the load balancer notices a move: see "Relay" in azure.md.
+# In a switchover, how long the probe fails before the service is stopped. Omit it if these hosts
+# are the load balancer's only backends. Use "relay: true" instead, so that clients need not wait
+# for the load balancer to notice a move; see "Relay" in azure.md.
 # drain_time: 10s
 
-# Where Prometheus asks for metrics.
+# Where Prometheus scrapes metrics.
 # admin:
 #   listen: 192.0.2.4:7610
 
-# On Azure: the address leaves a host before Azure interrupts that host. The same on all hosts.
+# On Azure, move the VIPs off a host before scheduled maintenance. The same on all hosts.
 # azure:
 #   scheduled_events: true

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Starts nothing: without the operator's configuration vipd has nothing to do. On an upgrade a restart would move the addresses,
-# whose moment the operator chooses. Only if /etc/vipd/restart-on-upgrade is there does vipd restart, and then hands over first.
+# Does not start vipd, which needs the operator's configuration first. Does not restart it on
+# upgrade either, because that moves the VIPs, unless /etc/vipd/restart-on-upgrade exists. vipd then
+# hands over before it restarts.
 set -e
 
 if command -v systemd-sysusers >/dev/null; then
@@ -9,8 +10,9 @@ else
 	getent group vipd >/dev/null || groupadd --system vipd
 fi
 
-# The first time (dpkg: configure without an old version) the operator gets a file to begin with. From then on it is not
-# the package's: an upgrade neither changes it nor asks. (rpm never asks, and has the files in the package.)
+# On first installation (dpkg: "configure" with no old version), copy the examples as a starting
+# point. They are not conffiles, so an upgrade neither changes them nor prompts. The rpm, which
+# never prompts, packages them instead.
 case "$1:$2" in
 configure:)
 	mkdir -p /etc/vipd
@@ -23,9 +25,10 @@ esac
 
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload
-systemctl try-restart vipd-witness.service # which moves no address, and is back at once
+systemctl try-restart vipd-witness.service # moves no VIP and is back immediately
 
-# The others must be able to go on meanwhile. So one more voter must answer than are needed ("voters=3;;2:" in the answer).
+# Restart only if the other hosts keep quorum: more voters must be reachable than are needed
+# ("voters=3;;2:" in the output).
 spare() {
 	compare=$(vipd status --check --config "$1" | sed -n 's/.* voters=\([0-9]*\);;\([0-9]*\):.*/\1 -gt \2/p')
 	[ -n "$compare" ] && eval "[ $compare ]"

@@ -1,5 +1,6 @@
 #!/bin/sh
-# A purge (dpkg) also forgets the cluster (this host's identity, votes and log), the configuration, and the user.
+# A purge (dpkg) also removes the cluster state (this host's identity, votes and log), the
+# configuration and the user.
 set -e
 case "$1" in
 purge)

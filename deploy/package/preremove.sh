@@ -1,19 +1,19 @@
 #!/bin/sh
-# Before a removal vipd hands its addresses over, and takes what it has in the kernel away. An upgrade (dpkg: "upgrade", rpm: 1)
-# leaves it running.
+# Before removal, hand over the VIPs and remove vipd's kernel state. An upgrade (dpkg: "upgrade",
+# rpm: 1) leaves vipd running.
 set -e
 case "$1" in
 remove | deconfigure | 0) ;;
 *) exit 0 ;;
 esac
 if command -v systemctl >/dev/null; then
-	systemctl disable --quiet vipd.service vipd@.service vipd-witness.service || true # also in an image that has not booted
+	systemctl disable --quiet vipd.service vipd@.service vipd-witness.service || true # also works in an image that is not booted
 fi
 if [ -d /run/systemd/system ]; then
 	systemctl stop vipd.service 'vipd@*.service'
 	systemctl stop vipd-close.service 'vipd-close@*.service' vipd-witness.service
 fi
-# Refused, and nothing is removed, where a daemon runs without systemd, as in a container.
+# This fails and removes nothing if a daemon is running outside systemd, as in a container.
 for file in /etc/vipd/*.yaml; do
 	[ ! -e "$file" ] || vipd release --config "$file" || true
 done

@@ -1,11 +1,12 @@
-# A .deb or .rpm on the machine where Ansible runs, or the name of the package in a repository that the hosts know.
+# Path of a .deb or .rpm on the control node, or a package name in one of the hosts' repositories.
 vipd_package: vipd
 
-# The service that the notify script starts. Nothing else may start it, so the role disables it. Empty: there is none.
+# The service that the notify script starts, if any. The role disables it, so that only vipd starts
+# it.
 vipd_service: ""
 
-# What only these hosts know, for cluster.secret_file. Empty: you form the cluster by hand (vipd init, vipd join).
+# The shared secret for cluster.secret_file. If empty, bootstrap manually (vipd init, vipd join).
 vipd_secret: ""
 
-# /etc/vipd/vipd.yaml, as in docs/configuration.md. Without node and vip, vipd check refuses it.
+# Contents of /etc/vipd/vipd.yaml; see docs/configuration.md. The keys node and vip are required.
 vipd_config: {}

@@ -39,7 +39,7 @@
     owner: root
     group: root
     mode: "0644"
-    validate: sh -c 'vipd check - <"$0"' %s # the name of Ansible's temporary file is no instance name
+    validate: sh -c 'vipd check - <"$0"' %s # via stdin: the temporary file's name is not a valid instance name
   notify: Reload vipd
 
 - name: Check the configuration against this host
