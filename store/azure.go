@@ -37,9 +37,12 @@ func (s *Store) openAzure(u *url.URL, file string, dial dialer) error {
 		return err
 	}
 	s.base = server + "/" + container
-	s.sign = func(r *http.Request, _ [32]byte, k keys, now time.Time) { signAzure(r, account, k, now) }
-	s.keys, err = newKeyring(file, newMetadata(dial).azureKeys)
-	s.remedies = azureRemedies(account, strings.Split(container, "/")[0], s.keys.fileWith("azure_account_key", "azure_sas"))
+	s.sign = func(r *http.Request, _ [32]byte, k keys, now time.Time) error {
+		signAzure(r, account, k, now)
+		return nil
+	}
+	s.keys, err = newKeyring(file, []string{"azure_account_key", "azure_sas"}, azureProvider(dial))
+	s.remedies = azureRemedies(account, strings.Split(container, "/")[0], s.keys.fileWithKey())
 	return err
 }
 

@@ -2,7 +2,9 @@ package store
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 )
@@ -27,7 +29,9 @@ func (s *Store) MakeContainer(ctx context.Context) (bool, error) {
 	if k["azure_account_key"] != "" {
 		r.URL.Path += "\nrestype:container" // signed so, and sent as a query
 	}
-	s.sign(r, uploadOf(nil).sum, k, time.Now())
+	if err := s.sign(r, uploadOf(nil).sum, k, time.Now()); err != nil {
+		return false, err
+	}
 	if r.URL.Path != path {
 		r.URL.Path, r.URL.RawQuery = path, "restype=container"
 	}
@@ -37,4 +41,14 @@ func (s *Store) MakeContainer(ctx context.Context) (bool, error) {
 	}
 	defer answer.Body.Close()
 	return answer.StatusCode/100 == 2 || answer.StatusCode == http.StatusConflict, nil
+}
+
+// FailLargeWrites makes the large upload of a trial fail before its body is read.
+func (s *Store) FailLargeWrites() {
+	s.transport.Proxy = func(r *http.Request) (*url.URL, error) {
+		if r.ContentLength > bulk/2 {
+			return nil, errors.New("too large")
+		}
+		return nil, nil
+	}
 }

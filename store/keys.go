@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
+	"sync"
 
 	"github.com/vipd/vipd/hint"
 )
@@ -30,7 +30,7 @@ const anyOfOthers = 0o077
 //
 //	aws_access_key_id = AKIAIOSFODNN7EXAMPLE
 //
-// which may also be the file that the tools of AWS use, with one profile. Only the owner of the file
+// which may also be the file that the tools of AWS use, of which the only profile or [default] counts. Only the owner of the file
 // may read it.
 func readKeys(file string) (keys, error) {
 	info, err := os.Stat(file)
@@ -45,19 +45,50 @@ func readKeys(file string) (keys, error) {
 		return nil, hint.Add(fmt.Errorf("read the credentials of the store: %w", err), "the user that runs vipd must own that file")
 	}
 	k := keys{}
-	for i, line := range strings.Split(string(text), "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' || line[0] == '[' {
-			continue
+	lines := parseLines(string(text))
+	hasDefault := slices.ContainsFunc(lines, func(l keyLine) bool { return l.profile == "default" && l.name == "aws_access_key_id" })
+	for _, l := range lines {
+		known := slices.Contains(keyNames(), l.name)
+		otherProfile := hasDefault && l.profile != "default" && l.profile != ""
+		switch {
+		case isAWSSetting(l.name), otherProfile && (!known || strings.HasPrefix(l.name, "aws_")):
+		case !known || l.value == "":
+			return nil, hint.New(fmt.Sprintf("line %d of %s is not understood", l.number, file), "each line is NAME = VALUE, and NAME is one of "+strings.Join(keyNames(), ", "))
+		case k[l.name] != "":
+			return nil, hint.New(fmt.Sprintf("line %d of %s has %s again", l.number, file, l.name), "write each key once; of several profiles of AWS, vipd uses [default]")
+		default:
+			k[l.name] = l.value
 		}
-		name, value, _ := strings.Cut(line, "=")
-		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-		if !slices.Contains(keyNames(), name) || value == "" || k[name] != "" {
-			return nil, hint.New(fmt.Sprintf("line %d of %s is not understood", i+1, file), "each line is NAME = VALUE, and NAME is one of "+strings.Join(keyNames(), ", "))
-		}
-		k[name] = value
 	}
 	return k, k.check(file)
+}
+
+// keyLine is a line of a credentials file that is neither a comment nor the heading of a profile.
+type keyLine struct {
+	number               int
+	profile, name, value string
+}
+
+func parseLines(text string) (lines []keyLine) {
+	profile := ""
+	for i, line := range strings.Split(text, "\n") {
+		switch line = strings.TrimSpace(line); {
+		case line == "" || line[0] == '#' || line[0] == ';':
+		case line[0] == '[':
+			profile = strings.Trim(line, "[] ")
+		default:
+			name, value, _ := strings.Cut(line, "=")
+			lines = append(lines, keyLine{i + 1, profile, strings.TrimSpace(name), strings.TrimSpace(value)})
+		}
+	}
+	return lines
+}
+
+// isAWSSetting reports whether name is one that tools for AWS write beside the keys, and that vipd does not need.
+func isAWSSetting(name string) bool {
+	return slices.Contains([]string{
+		"region", "output", "cli_pager", "aws_account_id", "aws_security_token", "aws_expiration", "expiration", "x_security_token_expires", "x_principal_arn",
+	}, name)
 }
 
 // CheckFile looks for mistakes in a file with credentials, whatever store they are for. The name of the file may
@@ -86,93 +117,77 @@ func (k keys) check(file string) error {
 	return nil
 }
 
-// A source returns the keys for one kind of store, and until when they are good; the zero time if
-// they don't run out. said is what the operator's file says; nil without a file. If the file has no
-// key for such a store, the source asks the virtual machine.
-type source func(ctx context.Context, said keys) (keys, time.Time, error)
-
-// keyring keeps the keys until they run out or are refused.
+// keyring returns the credentials for one store. It reads the operator's file at each use, and asks the
+// cloud for the identity of this machine if the file has no key for such a store.
 type keyring struct {
-	file   string // "" for none
-	source source
+	file     string   // "" for none
+	names    []string // of the keys that this kind of store can use
+	provider provider
 
-	turn  chan struct{} // taken by who uses the fields below. A wait for a mutex would not end with a context
-	have  keys          // nil: none
-	until time.Time     // when have runs out; zero: never
-	renew time.Time     // when to ask for the next ones
+	mu       sync.Mutex
+	lastRead keys      // used while the file can't be read, until the store refuses them
+	identity *identity // nil until it is needed
 }
 
-// newKeyring returns a keyring for a source. It reads the file, if there is one, to find mistakes.
-func newKeyring(file string, from source) (*keyring, error) {
-	r := &keyring{file: file, source: from, turn: make(chan struct{}, 1)}
-	_, err := r.said()
+// newKeyring returns a keyring. It reads the file, if there is one, to find mistakes.
+func newKeyring(file string, names []string, p provider) (*keyring, error) {
+	r := &keyring{file: file, names: names, provider: p}
+	_, err := r.read()
 	return r, err
 }
 
-// said returns what the operator's file says.
-func (r *keyring) said() (keys, error) {
+// read returns the keys in the operator's file.
+func (r *keyring) read() (keys, error) {
 	if r.file == "" {
 		return nil, nil
 	}
-	return readKeys(r.file)
+	k, err := readKeys(r.file)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err == nil {
+		r.lastRead = k
+	} else if r.lastRead == nil {
+		return nil, err
+	}
+	return r.lastRead, nil
 }
 
-// fileWith returns the name of the operator's file if the file has one of these keys, else "".
-func (r *keyring) fileWith(names ...string) string {
-	said, _ := r.said() // newKeyring has looked for mistakes
-	if slices.ContainsFunc(names, func(name string) bool { return said[name] != "" }) {
+// fileWithKey returns the name of the operator's file if it has a key for the store, else "".
+func (r *keyring) fileWithKey() string {
+	if k, _ := r.read(); r.suffices(k) { // newKeyring has looked for mistakes
 		return r.file
 	}
 	return ""
 }
 
-const (
-	renewal  = 5 * time.Minute  // AWS has new keys at least so long before the old ones run out
-	patience = time.Second      // for new keys, while the old ones are good
-	pause    = 30 * time.Second // before the next try, while the old ones are good
-)
-
-// keys returns keys that are good now.
-func (r *keyring) keys(ctx context.Context) (keys, error) {
-	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-	now := time.Now()
-	if r.have != nil && (r.until.IsZero() || now.Before(r.renew)) {
-		return r.have, nil
-	}
-	good := r.have != nil && now.Before(r.until)
-	if good {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, patience)
-		defer cancel()
-	}
-	said, err := r.said()
-	if err != nil {
-		return nil, err
-	}
-	fresh, until, err := r.source(ctx, said)
-	switch {
-	case err == nil:
-		r.have, r.until, r.renew = fresh, until, until.Add(-renewal)
-	case good:
-		r.renew = now.Add(min(pause, r.until.Sub(now)))
-	default:
-		return nil, err
-	}
-	return r.have, nil
+func (r *keyring) suffices(k keys) bool {
+	return slices.ContainsFunc(r.names, func(name string) bool { return k[name] != "" })
 }
 
-// forget drops keys that the store has refused, since the operator may have replaced them. While
-// others wait for new keys there is nothing to drop.
-func (r *keyring) forget() {
-	select {
-	case r.turn <- struct{}{}:
-		r.have = nil
-		<-r.turn
-	default:
+// keys returns the credentials for a request.
+func (r *keyring) keys(ctx context.Context) (keys, error) {
+	k, err := r.read()
+	if err != nil || r.suffices(k) {
+		return k, err
+	}
+	if r.provider.fetch == nil {
+		return nil, hint.New(r.file+" has no "+r.names[0], r.provider.advice)
+	}
+	r.mu.Lock()
+	if r.identity == nil || r.identity.clientID != k["azure_client_id"] {
+		r.identity = &identity{provider: r.provider, clientID: k["azure_client_id"]}
+	}
+	identity := r.identity
+	r.mu.Unlock()
+	return identity.keys(ctx)
+}
+
+// noteRefusal records that the store has refused the credentials.
+func (r *keyring) noteRefusal() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lastRead = nil
+	if r.identity != nil {
+		r.identity.noteRefusal()
 	}
 }

@@ -9,14 +9,16 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
 	"time"
 )
 
 // object is a register in a store. All stores speak of it by the same headers and status codes
 // (RFC 9110 §13.1): a version is an entity tag.
 type object struct {
-	store *Store
-	url   string
+	store     *Store
+	transport *http.Transport
+	url       string
 }
 
 // MaxContent is the size of the largest content of a register, in bytes.
@@ -93,6 +95,8 @@ func (o object) remove(ctx context.Context) error {
 // ask sends one request and returns the answer. The transport sends a PUT again only if nothing of
 // the first one has left this host: the request has no Idempotency-Key, see [http.Transport].
 func (o object) ask(ctx context.Context, method, condition, value string, u upload) (answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
 	k, err := o.store.keys.keys(ctx)
 	if err != nil {
 		return answer{}, err
@@ -105,8 +109,10 @@ func (o object) ask(ctx context.Context, method, condition, value string, u uplo
 	if value != "" {
 		request.Header.Set(condition, value)
 	}
-	o.store.sign(request, u.sum, k, time.Now())
-	response, err := o.store.transport.RoundTrip(request) // http.Client would follow redirects
+	if err := o.store.sign(request, u.sum, k, time.Now().Add(time.Duration(o.store.skew.Load()))); err != nil {
+		return answer{}, fmt.Errorf("sign a request: %w", err)
+	}
+	response, err := o.transport.RoundTrip(request) // http.Client would follow redirects
 	if err != nil {
 		return answer{}, o.store.unreachable(request.URL, err)
 	}
@@ -122,8 +128,9 @@ func (o object) ask(ctx context.Context, method, condition, value string, u uplo
 	if a.status >= 300 {
 		a.code = errorCode(body)
 	}
-	if a.status == http.StatusUnauthorized || a.status == http.StatusForbidden {
-		o.store.keys.forget()
+	if a.refusesCredentials() {
+		o.store.keys.noteRefusal()
+		o.store.skew.Store(int64(a.skew()))
 	}
 	return a, nil
 }
@@ -134,6 +141,20 @@ func errorCode(body []byte) string {
 		return string(m[1])
 	}
 	return ""
+}
+
+// refusesCredentials reports whether the store does not let the client in. S3 answers 400 to a bad session token.
+func (a answer) refusesCredentials() bool {
+	return a.status == http.StatusUnauthorized || a.status == http.StatusForbidden ||
+		slices.Contains([]string{"ExpiredToken", "InvalidToken", "TokenRefreshRequired"}, a.code)
+}
+
+// skew returns how far the clock of the store is ahead; 0 if that is within maxSkew, or not known.
+func (a answer) skew() time.Duration {
+	if sent, err := http.ParseTime(a.header.Get("Date")); err == nil && time.Until(sent).Abs() > maxSkew {
+		return time.Until(sent)
+	}
+	return 0
 }
 
 // none reports whether there is no such object, in a bucket that is there.

@@ -23,6 +23,7 @@ func TestAURLNamesAPlace(t *testing.T) {
 		{"azure://shop/vipd?region=x", "", "", `no parameter "region"`},
 		{"s3://shop?region=eu-central-1", "", "https://shop.s3.eu-central-1.amazonaws.com/", ""},
 		{"s3://shop/a?region=cn-north-1", "", "https://shop.s3.cn-north-1.amazonaws.com.cn/a/", ""},
+		{"s3://shop?region=eusc-de-east-1", "", "https://shop.s3.eusc-de-east-1.amazonaws.eu/", ""},
 		{"s3://shop.example.com?region=eu-central-1", "", "https://s3.eu-central-1.amazonaws.com/shop.example.com/", ""},
 		{"s3://shop/a?endpoint=https://s3.example.com", "", "https://s3.example.com/shop/a/", ""},
 		{"s3://shop/a?endpoint=https://s3.example.com:9000&style=host", "", "https://shop.s3.example.com:9000/a/", ""},
@@ -58,13 +59,15 @@ func TestAKeyFileIsReadOrExplained(t *testing.T) {
 		mode os.FileMode
 		err  string
 	}{
-		"a key":          {"# ours\n[default]\n azure_account_key = a2V5\n\n", 0o600, ""},
-		"nothing":        {"", 0o400, ""},
-		"open to others": {"azure_account_key=a2V5", 0o640, "has mode 0640"},
-		"another name":   {"azure_account_key=a2V5\nkey=a", 0o600, "line 2 of"},
-		"no value":       {"azure_account_key", 0o600, "line 1 of"},
-		"twice":          {"azure_account_key=a2V5\nazure_account_key=a2V5", 0o600, "line 2 of"},
-		"half a key":     {"azure_account_key=a2V", 0o600, "is not whole"},
+		"a key":              {"# ours\n[default]\n azure_account_key = a2V5\n\n", 0o600, ""},
+		"profiles of AWS":    {"[other]\naws_access_key_id=x\nrole_arn=y\n; ours\n[default]\naws_access_key_id=a\naws_secret_access_key=b\nregion = eu-central-1", 0o600, ""},
+		"no default profile": {"[a]\naws_access_key_id=a\n[b]\naws_access_key_id=b", 0o600, "line 4 of"},
+		"nothing":            {"", 0o400, ""},
+		"open to others":     {"azure_account_key=a2V5", 0o640, "has mode 0640"},
+		"another name":       {"azure_account_key=a2V5\nkey=a", 0o600, "line 2 of"},
+		"no value":           {"azure_account_key", 0o600, "line 1 of"},
+		"twice":              {"azure_account_key=a2V5\nazure_account_key=a2V5", 0o600, "line 2 of"},
+		"half a key":         {"azure_account_key=a2V", 0o600, "is not whole"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -9,6 +9,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/hint"
@@ -18,6 +20,7 @@ import (
 type remedies struct {
 	missing string // the bucket, container or cluster is not there
 	keys    string // the store does not know who asks
+	expired string // the session token has expired; "" for the advice of keys
 	rights  string // the store knows who asks, and does not let the client in
 	trust   string // the certificate of the store is not trusted
 }
@@ -44,6 +47,8 @@ func s3Remedies(bucket, region, file string) remedies {
 	}
 	if file == "" {
 		r.keys = "look at the role of this virtual machine"
+	} else {
+		r.expired = "write new keys with their aws_session_token into " + file + "; vipd reads it at each request"
 	}
 	return r
 }
@@ -58,12 +63,25 @@ func (s *Store) refusal(a answer) error {
 	if a.code == "" {
 		text = fmt.Sprintf("the store answers with status %d %s", a.status, http.StatusText(a.status))
 	}
+	if isTransient(a.status) || a.code == "RequestTimeout" {
+		return hint.Explain(errTransient, text, "the store has trouble or too much to do; if that lasts, look at the status page of the store")
+	}
 	return hint.New(text, s.remedy(a))
 }
 
+// errTransient is the cause of a refusal that says nothing about the request.
+var errTransient = errors.New("transient error of the store")
+
+func isTransient(status int) bool {
+	return status >= 500 && status != http.StatusNotImplemented || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
+}
+
 func (s *Store) remedy(a answer) string {
-	if sent, err := http.ParseTime(a.header.Get("Date")); err == nil && a.status < 500 && time.Since(sent).Abs() > maxSkew {
-		return fmt.Sprintf("the clock of this host is %v off: set it, and keep it right with chrony or systemd-timesyncd", time.Since(sent).Abs().Round(time.Second))
+	if off := a.skew(); off != 0 && (a.code == "RequestTimeTooSkewed" || a.code == "AuthenticationFailed") {
+		return fmt.Sprintf("the clock of this host is %v off: set it, and keep it right with chrony or systemd-timesyncd", off.Abs().Round(time.Second))
+	}
+	if advice := s.sasRemedy(); advice != "" && a.status == http.StatusForbidden {
+		return advice
 	}
 	if region := a.header.Get("X-Amz-Bucket-Region"); region != "" && a.status < 403 {
 		return "the bucket is in another region: write region=" + region
@@ -71,8 +89,10 @@ func (s *Store) remedy(a answer) string {
 	switch a.code {
 	case "NoSuchBucket", "ContainerNotFound", "NoSuchCluster":
 		return s.remedies.missing
-	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "AuthenticationFailed", "InvalidToken", "ExpiredToken":
+	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "AuthenticationFailed", "InvalidToken":
 		return s.remedies.keys
+	case "ExpiredToken", "TokenRefreshRequired":
+		return cmp.Or(s.remedies.expired, s.remedies.keys)
 	case "KeyBasedAuthenticationNotPermitted":
 		return "this account takes no keys: use the identity of the virtual machine, without witness.credentials_file"
 	case "TooManyRegisters":
@@ -83,12 +103,30 @@ func (s *Store) remedy(a answer) string {
 	switch {
 	case a.status == http.StatusUnauthorized || a.status == http.StatusForbidden:
 		return s.remedies.rights
-	case a.status >= 500 || a.status == http.StatusTooManyRequests:
-		return "the store has trouble or too much to do; if that lasts, look at the status page of the store"
+	case a.status == http.StatusNotImplemented:
+		return "the store lacks conditional writes: upgrade it, or take another store; docs/witness.md lists some"
+	case a.status == http.StatusRequestEntityTooLarge:
+		return fmt.Sprintf("let the store, and any proxy before it, accept bodies of %d bytes", MaxContent)
 	case a.status >= 300 && a.status < 400:
 		return "the store sends elsewhere: write the URL or the region of the place where the store is"
 	}
 	return "compare the URL with the one that the store shows"
+}
+
+// sasRemedy returns what to do about a refused shared access signature; "" if the store is not asked with one.
+func (s *Store) sasRemedy() string {
+	k, _ := s.keys.read() // the request has reported any mistake
+	if k["azure_sas"] == "" || !slices.Contains(s.keys.names, "azure_sas") {
+		return ""
+	}
+	const generate = "`az storage container generate-sas --permissions racwd` makes a new one"
+	values, _ := url.ParseQuery(strings.TrimPrefix(k["azure_sas"], "?")) // what can be read is enough
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", time.DateOnly} {
+		if expiry, err := time.Parse(layout, values.Get("se")); err == nil && expiry.Before(time.Now()) {
+			return fmt.Sprintf("azure_sas in %s expired on %s: %s", s.keys.file, expiry.Format(time.DateOnly), generate)
+		}
+	}
+	return fmt.Sprintf("see whether azure_sas in %s is for this container and may read, write and delete (%s), and let this host through the firewall of the account", s.keys.file, generate)
 }
 
 // unreachable explains why there was no answer. The request may have arrived all the same.

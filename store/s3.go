@@ -1,16 +1,15 @@
 package store
 
 import (
-	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/vipd/vipd/hint"
 )
@@ -43,46 +42,32 @@ func (s *Store) openS3(u *url.URL, file string, dial dialer) error {
 	} else if style != "" && style != "path" {
 		return hint.New(fmt.Sprintf("style %q is not known", style), "write style=host for https://BUCKET.HOST, or style=path for https://HOST/BUCKET")
 	}
-	s.sign = func(r *http.Request, payload [32]byte, k keys, now time.Time) { signS3(r, payload, region, k, now) }
-	s.keys, err = newKeyring(file, newMetadata(dial).awsKeys)
-	s.remedies = s3Remedies(bucket, region, s.keys.fileWith("aws_access_key_id"))
+	s.sign = func(r *http.Request, payload [32]byte, k keys, now time.Time) error {
+		return signS3(r, payload, region, k, now)
+	}
+	s.keys, err = newKeyring(file, []string{"aws_access_key_id"}, awsProvider(region, dial))
+	s.remedies = s3Remedies(bucket, region, s.keys.fileWithKey())
 	return err
 }
 
-// amazon returns the server of a region. The regions of China have a domain of their own.
+// amazon returns the server of a region. Each partition of AWS has a domain of its own.
 func amazon(region string) string {
-	domain := "amazonaws.com"
-	if strings.HasPrefix(region, "cn-") {
-		domain = "amazonaws.com.cn"
+	for prefix, domain := range map[string]string{
+		"cn-": "amazonaws.com.cn", "eusc-": "amazonaws.eu",
+		"us-iso-": "c2s.ic.gov", "us-isob-": "sc2s.sgov.gov", "eu-isoe-": "cloud.adc-e.uk", "us-isof-": "csp.hci.ic.gov",
+	} {
+		if strings.HasPrefix(region, prefix) {
+			return "https://s3." + region + "." + domain
+		}
 	}
-	return "https://s3." + region + "." + domain
+	return "https://s3." + region + ".amazonaws.com"
 }
 
-// signS3 signs a request with all its headers (Signature Version 4):
-// https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html
-func signS3(r *http.Request, payload [32]byte, region string, k keys, now time.Time) {
-	sum, instant := hex.EncodeToString(payload[:]), now.UTC().Format("20060102T150405Z")
-	r.Header.Set("X-Amz-Date", instant)
+// signS3 signs a request with Signature Version 4.
+func signS3(r *http.Request, payload [32]byte, region string, k keys, now time.Time) error {
+	sum := hex.EncodeToString(payload[:])
 	r.Header.Set("X-Amz-Content-Sha256", sum)
-	if k["aws_session_token"] != "" {
-		r.Header.Set("X-Amz-Security-Token", k["aws_session_token"])
-	}
-	r.Header.Set("Host", r.URL.Host) // signed here; net/http sends its own
-	var names, headers []string
-	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
-		names = append(names, strings.ToLower(name))
-		headers = append(headers, strings.ToLower(name)+":"+r.Header.Get(name))
-	}
-	signed := strings.Join(names, ";")
-	request := strings.Join([]string{r.Method, r.URL.EscapedPath(), r.URL.RawQuery, strings.Join(headers, "\n") + "\n", signed, sum}, "\n")
-
-	scope := strings.Join([]string{instant[:8], region, "s3", "aws4_request"}, "/")
-	hashed := sha256.Sum256([]byte(request))
-	key := []byte("AWS4" + k["aws_secret_access_key"])
-	for _, part := range append(strings.Split(scope, "/"), "AWS4-HMAC-SHA256\n"+instant+"\n"+scope+"\n"+hex.EncodeToString(hashed[:])) {
-		mac := hmac.New(sha256.New, key)
-		mac.Write([]byte(part))
-		key = mac.Sum(nil)
-	}
-	r.Header.Set("Authorization", fmt.Sprintf("AWS4-HMAC-SHA256 Credential=%s/%s,SignedHeaders=%s,Signature=%x", k["aws_access_key_id"], scope, signed, key))
+	credentials := aws.Credentials{AccessKeyID: k["aws_access_key_id"], SecretAccessKey: k["aws_secret_access_key"], SessionToken: k["aws_session_token"]}
+	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true }) // as S3 requires
+	return signer.SignHTTP(r.Context(), credentials, r, sum, "s3", region, now)
 }

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"crypto/tls"
 	"encoding/hex"
 	"fmt"
@@ -35,20 +34,16 @@ func (s *Store) openServer(u *url.URL, file string) error {
 		port = Port
 	}
 	s.base = "https://" + net.JoinHostPort(u.Hostname(), port) + "/" + cluster
-	s.sign = func(r *http.Request, _ [32]byte, k keys, _ time.Time) {
+	s.sign = func(r *http.Request, _ [32]byte, k keys, _ time.Time) error {
 		t, _ := ParseToken(k["token"]) // checked by readKeys
 		r.Header.Set("Authorization", "Bearer "+hex.EncodeToString(t.Secret[:]))
+		return nil
 	}
 	s.remedies = remedies{missing: create, keys: "the token is that of another cluster, or was replaced: " + create, rights: create, trust: create}
 	if file == "" {
 		return hint.New(u.Redacted()+" needs a token", create)
 	}
-	s.keys, err = newKeyring(file, func(_ context.Context, said keys) (keys, time.Time, error) {
-		if said["token"] == "" {
-			return nil, time.Time{}, hint.New(file+" has no token", create)
-		}
-		return said, time.Time{}, nil
-	})
+	s.keys, err = newKeyring(file, []string{"token"}, provider{advice: create})
 	s.transport.TLSClientConfig = &tls.Config{
 		MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, //nolint:gosec // the next line verifies
 		VerifyConnection: func(c tls.ConnectionState) error { return s.verify(c, u.Hostname()) },
@@ -58,7 +53,7 @@ func (s *Store) openServer(u *url.URL, file string) error {
 
 // verify accepts the server that the token names.
 func (s *Store) verify(c tls.ConnectionState, host string) error {
-	k, err := s.keys.said()
+	k, err := s.keys.read()
 	if err != nil {
 		return err
 	}

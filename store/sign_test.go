@@ -31,7 +31,9 @@ func TestS3RequestsAreSignedAsAmazonShows(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			r := request(t, test.method, "https://examplebucket.s3.amazonaws.com/"+test.path, test.headers)
-			signS3(r, uploadOf([]byte(test.body)).sum, "us-east-1", k, time.Date(2013, 5, 24, 0, 0, 0, 0, time.UTC))
+			if err := signS3(r, uploadOf([]byte(test.body)).sum, "us-east-1", k, time.Date(2013, 5, 24, 0, 0, 0, 0, time.UTC)); err != nil {
+				t.Fatal(err)
+			}
 			if got := r.Header.Get("Authorization"); !strings.HasSuffix(got, "Signature="+test.signature) {
 				t.Errorf("got %s, want signature %s", got, test.signature)
 			}

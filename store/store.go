@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/vipd/vipd/hint"
@@ -23,10 +25,14 @@ type Store struct {
 
 	transport *http.Transport
 	remedies  remedies
+	skew      atomic.Int64 // how far the clock of the store is ahead, in nanoseconds, once it has refused a request for that
+
+	mu        sync.Mutex
+	registers map[string]*warmRegister // by name
 }
 
 // A signer completes a request so that the store accepts it. payload is the SHA-256 of the body.
-type signer func(r *http.Request, payload [32]byte, k keys, now time.Time)
+type signer func(r *http.Request, payload [32]byte, k keys, now time.Time) error
 
 // Open returns the store that a URL names:
 //
@@ -38,18 +44,18 @@ type signer func(r *http.Request, payload [32]byte, k keys, now time.Time)
 // identity that Azure or AWS gives their virtual machine. Open reads the file, and does not call
 // the store.
 func Open(location, credentialsFile string) (*Store, error) {
-	return open(location, credentialsFile, new(net.Dialer).DialContext)
+	return open(location, credentialsFile, (&net.Dialer{Timeout: connectTimeout}).DialContext)
 }
 
 type dialer = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// open is Open. It reaches the metadata service of the virtual machine by dial.
+// open is Open. It reaches every service that gives out credentials by dial.
 func open(location, file string, dial dialer) (*Store, error) {
 	u, err := url.Parse(location)
 	if err != nil {
 		return nil, hint.Explain(err, fmt.Sprintf("%q is not the URL of a store", location), forms)
 	}
-	s := &Store{transport: newTransport()}
+	s := &Store{transport: newTransport(), registers: make(map[string]*warmRegister)}
 	switch u.Scheme {
 	case "azure":
 		err = s.openAzure(u, file, dial)
@@ -68,6 +74,12 @@ func open(location, file string, dial dialer) (*Store, error) {
 
 const forms = "write azure://ACCOUNT/CONTAINER, s3://BUCKET?region=REGION or vipd://HOST/CLUSTER"
 
+const (
+	connectTimeout = 10 * time.Second // for TCP, and again for TLS: both go on after their request has ended
+	requestTimeout = 30 * time.Second // whatever the context of the caller allows
+	idleTimeout    = 90 * time.Second
+)
+
 // newTransport returns a transport that keeps connections open longer than members are silent in
 // quiet times, so that a write in an emergency need not wait for a handshake. There is no HTTP/2:
 // a request that has run out of time closes its connection, and the next request gets another one.
@@ -78,16 +90,32 @@ func newTransport() *http.Transport {
 		TLSNextProto:           map[string]func(string, *tls.Conn) http.RoundTripper{},
 		DisableCompression:     true,
 		MaxIdleConnsPerHost:    writers,
-		IdleConnTimeout:        90 * time.Second,
+		IdleConnTimeout:        idleTimeout,
+		DialContext:            (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSHandshakeTimeout:    connectTimeout,
 		MaxResponseHeaderBytes: 16 << 10,
 	}
 }
 
 // Register returns the register with a name. The name has small letters, digits and hyphens.
-func (s *Store) Register(name string) Register { return object{s, s.base + name} }
+func (s *Store) Register(name string) Register {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.registers[name] == nil {
+		s.registers[name] = newWarmRegister(s, s.base+name)
+	}
+	return s.registers[name]
+}
 
-// Close closes the connections that are idle.
-func (s *Store) Close() { s.transport.CloseIdleConnections() }
+// Close closes the connections that are idle, and keeps none open until the next request.
+func (s *Store) Close() {
+	s.transport.CloseIdleConnections()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.registers {
+		r.close()
+	}
+}
 
 // parameters returns the parameters of a URL. Only those in known may be there.
 func parameters(u *url.URL, known ...string) (url.Values, error) {

@@ -24,8 +24,9 @@ type Speed struct {
 
 const (
 	rounds     = 20 // so often the writers race, within raceFor; and so many writes are measured, within measureFor
-	fewest     = 5  // writes that are measured in any case
-	writers    = 8  // at once
+	attempts   = 3
+	fewest     = 5 // writes that are measured in any case
+	writers    = 8 // at once
 	raceFor    = 10 * time.Second
 	measureFor = 3 * time.Second
 	bulk       = 400_000          // bytes: more than fits into the buffers on the way
@@ -35,9 +36,23 @@ const (
 
 // Try tests whether the store keeps what [Register] promises: with a scratch object that nobody else
 // uses, from this host. If the store does not, or if it can't be used, the error says why and what
-// to do. Try takes some seconds.
+// to do. Try takes some seconds. After a transient error of the store it begins again, twice at most.
 func (s *Store) Try(ctx context.Context) (Speed, error) {
-	t := &trial{object: object{s, s.base + "try-" + strings.ToLower(rand.Text())}}
+	for attempt := 1; ; attempt++ {
+		speed, err := s.tryOnce(ctx)
+		if !errors.Is(err, errTransient) || attempt == attempts {
+			return speed, err
+		}
+		select {
+		case <-time.After(time.Duration(attempt) * 250 * time.Millisecond):
+		case <-ctx.Done():
+			return speed, err
+		}
+	}
+}
+
+func (s *Store) tryOnce(ctx context.Context) (Speed, error) {
+	t := &trial{object: object{s, s.transport, s.base + "try-" + strings.ToLower(rand.Text())}}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), standstill)
 		defer cancel()
@@ -196,43 +211,48 @@ func (t *trial) overtake(ctx context.Context) error {
 	pause := &halt{reached: make(chan struct{}), on: make(chan struct{})}
 	slow := uploadOf(content)
 	slow.body = io.MultiReader(bytes.NewReader(content[:bulk/2]), pause, bytes.NewReader(content[bulk/2:]))
-	late := make(chan error, 1)
+	var late error
+	ended := make(chan struct{})
 	long, cancel := context.WithTimeout(ctx, 3*answerIn)
 	defer cancel()
 	go func() {
-		_, err := t.object.put(long, t.is, slow)
-		late <- err
+		defer close(ended)
+		_, late = t.object.put(long, t.is, slow)
 	}()
-	next, err := t.pass(long, pause, late)
+	select {
+	case <-pause.reached:
+	case <-ended:
+		close(pause.on)
+		return fmt.Errorf("an upload of %d bytes: %w", bulk, cmp.Or(late, errors.New("the store accepts it before it has arrived")))
+	}
+	next, err := t.pass(long)
 	close(pause.on)
 	if err != nil {
 		cancel()
-		<-late //nolint:errcheck // it was ended on purpose
+		<-ended
 		return err
 	}
-	err = <-late
+	<-ended
 	t.is = next
 	now, failed := t.version(ctx)
-	if err == nil || failed == nil && now != next {
+	if late == nil || failed == nil && now != next {
 		return unsafe("an upload that comes late replaces what was written meanwhile")
 	}
 	return failed
 }
 
 // pass writes while an upload stands still.
-func (t *trial) pass(ctx context.Context, pause *halt, late <-chan error) (Version, error) {
-	select {
-	case <-pause.reached:
-	case err := <-late:
-		return "", fmt.Errorf("an upload of %d bytes: %w", bulk, err)
-	}
+func (t *trial) pass(ctx context.Context) (Version, error) {
 	time.Sleep(t.speed.SlowestWrite + 100*time.Millisecond) // until the half has arrived
 	ctx, cancel := context.WithTimeout(ctx, standstill)
 	defer cancel()
 	next, err := t.swap(ctx, t.is)
-	if err != nil {
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrConflict) {
 		return "", hint.Explain(err, fmt.Sprintf("this store lets nobody write while an upload stands still: a host that dies in a write would hold up the others (%v)", err),
 			"take another store: docs/witness.md lists some")
+	}
+	if err != nil {
+		return "", fmt.Errorf("a write while an upload stands still: %w", err)
 	}
 	return next, nil
 }

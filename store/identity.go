@@ -1,0 +1,128 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"sync"
+	"time"
+
+	"github.com/vipd/vipd/hint"
+)
+
+const (
+	fetchTimeout    = 30 * time.Second // for one fetch of credentials, with the retries of the library
+	fetchRetryDelay = 2 * time.Second  // the shortest time between two fetches
+	maxFetchDelay   = 30 * time.Second // the longest time between two fetches that fail
+	staticRefresh   = 5 * time.Minute  // between two fetches of credentials that do not expire
+)
+
+// A provider fetches the credentials that a cloud gives this machine.
+type provider struct {
+	cloud  string
+	advice string // what to do if there are none
+	// fetch returns credentials and their expiry; the zero time if they have none. clientID selects one of
+	// several identities, and may be empty.
+	fetch func(ctx context.Context, clientID string) (keys, time.Time, error)
+}
+
+// identity caches the credentials of a provider. A request waits only for the first ones: later ones are
+// fetched in the background, at half the lifetime of the present ones. While the provider fails, the old
+// credentials stay in use even after their expiry, since AWS extends them during such an outage.
+type identity struct {
+	provider
+	clientID string
+
+	mu       sync.Mutex
+	cached   keys          // nil before the first success
+	refused  bool          // the store has refused cached
+	expires  time.Time     // of cached; zero: never
+	err      error         // of the last fetch
+	delay    time.Duration // before the next fetch, since the last one failed or its result was refused
+	fetched  time.Time     // when the last fetch ended
+	due      time.Time     // when the next fetch may begin
+	fetching chan struct{} // closed when the running fetch ends; nil if none runs
+}
+
+// keys returns the newest credentials, and starts a fetch if one is due.
+func (i *identity) keys(ctx context.Context) (keys, error) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	now := time.Now()
+	if i.fetching == nil && !now.Before(i.due) {
+		i.fetching = make(chan struct{})
+		go i.refresh(context.WithoutCancel(ctx))
+	}
+	if fetching := i.fetching; fetching != nil && i.err == nil && (i.cached == nil || i.refused || i.expired(now)) {
+		i.mu.Unlock()
+		select {
+		case <-fetching:
+		case <-ctx.Done():
+		}
+		i.mu.Lock()
+	}
+	switch {
+	case i.err != nil && (i.cached == nil || i.refused):
+		return nil, i.err
+	case i.cached == nil:
+		return nil, hint.Explain(context.Cause(ctx), "get the identity of this machine from "+i.cloud+": no answer in time", i.advice)
+	}
+	return i.cached, nil
+}
+
+func (i *identity) expired(now time.Time) bool { return !i.expires.IsZero() && now.After(i.expires) }
+
+// refresh fetches credentials once.
+func (i *identity) refresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	fresh, expires, err := i.fetch(ctx, i.clientID)
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	close(i.fetching)
+	if err == nil && !i.refused {
+		i.delay = 0
+	}
+	i.delay = min(max(2*i.delay, fetchRetryDelay), maxFetchDelay)
+	i.fetching, i.fetched, i.err = nil, time.Now(), nil
+	if err != nil {
+		i.err, i.due = fmt.Errorf("get the identity of this machine from %s: %w", i.cloud, err), i.fetched.Add(i.delay)
+		if hint.Of(err) == "" {
+			i.err = hint.Add(i.err, i.advice)
+		}
+		return
+	}
+	i.cached, i.expires, i.refused, i.due = fresh, expires, false, i.fetched.Add(staticRefresh)
+	if !expires.IsZero() {
+		i.due = i.fetched.Add(max(expires.Sub(i.fetched)/2, maxFetchDelay))
+	}
+}
+
+// noteRefusal brings the next fetch forward, since the identity may have been replaced.
+func (i *identity) noteRefusal() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.refused, i.due = true, i.fetched.Add(i.delay)
+}
+
+// configureForCredentials sets up a transport for the services that give out credentials. Those on this
+// machine or its hypervisor are never asked through a proxy.
+func configureForCredentials(t *http.Transport, dial dialer) {
+	t.DialContext, t.DisableKeepAlives = dial, true
+	t.TLSHandshakeTimeout, t.ResponseHeaderTimeout, t.MaxResponseHeaderBytes = connectTimeout, requestTimeout, 16<<10
+	t.Proxy = func(r *http.Request) (*url.URL, error) {
+		if ip, err := netip.ParseAddr(r.URL.Hostname()); err == nil && (ip.IsLinkLocalUnicast() || ip.Is6() && ip.IsPrivate()) {
+			return nil, nil
+		}
+		return http.ProxyFromEnvironment(r)
+	}
+}
+
+// metadataClient returns a client for a metadata service. It follows no redirects.
+func metadataClient(dial dialer) *http.Client {
+	t := new(http.Transport)
+	configureForCredentials(t, dial)
+	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+}
