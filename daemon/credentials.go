@@ -7,45 +7,62 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// reloadable is an object in a store that follows a reload of witness.credentials_file.
-type reloadable struct {
-	location string
-	file     func() string // the present path of the credentials
+// stores opens the objects of all groups. Those in one store share its credentials, so that the identity of
+// this machine is fetched once. The objects follow a reload of witness.credentials_file.
+type stores struct {
+	file func() string // the present path of the credentials
 
 	mu     sync.Mutex
-	opened string // the path with which object was opened
-	store  *store.Store
-	object store.Register
+	opened string                  // the path with which open was opened
+	open   map[string]*store.Store // by URL
 }
 
-func openReloadable(location string, file func() string) (store.Register, error) {
-	r := &reloadable{location: location, file: file}
+// object returns the object at a URL.
+func (s *stores) object(location string) (store.Register, error) {
+	r := reloadable{s, location}
 	if _, err := r.current(); err != nil {
 		return nil, err
 	}
 	return r, nil
 }
 
-// current returns the object, opened with the present credentials.
-func (r *reloadable) current() (store.Register, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if file := r.file(); r.store == nil || file != r.opened {
-		in, name := cutObject(r.location)
-		s, err := store.Open(in, file)
+// at returns the store at a URL, opened with the present credentials.
+func (s *stores) at(location string) (*store.Store, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if file := s.file(); s.open == nil || file != s.opened {
+		for _, old := range s.open {
+			old.Close()
+		}
+		s.opened, s.open = file, make(map[string]*store.Store)
+	}
+	if s.open[location] == nil {
+		opened, err := store.Open(location, s.opened)
 		if err != nil {
 			return nil, err
 		}
-		if r.store != nil {
-			r.store.Close()
-		}
-		r.opened, r.store, r.object = file, s, s.Register(name)
+		s.open[location] = opened
 	}
-	return r.object, nil
+	return s.open[location], nil
+}
+
+// reloadable is an object of [stores].
+type reloadable struct {
+	stores   *stores
+	location string
+}
+
+func (r reloadable) current() (store.Register, error) {
+	in, name := cutObject(r.location)
+	s, err := r.stores.at(in)
+	if err != nil {
+		return nil, err
+	}
+	return s.Register(name), nil
 }
 
 // Read implements [store.Register].
-func (r *reloadable) Read(ctx context.Context, unless store.Version) ([]byte, store.Version, error) {
+func (r reloadable) Read(ctx context.Context, unless store.Version) ([]byte, store.Version, error) {
 	object, err := r.current()
 	if err != nil {
 		return nil, "", err
@@ -54,10 +71,14 @@ func (r *reloadable) Read(ctx context.Context, unless store.Version) ([]byte, st
 }
 
 // Swap implements [store.Register].
-func (r *reloadable) Swap(ctx context.Context, is store.Version, content []byte) (store.Version, error) {
+func (r reloadable) Swap(ctx context.Context, is store.Version, content []byte) (store.Version, error) {
 	object, err := r.current()
 	if err != nil {
 		return "", err
 	}
 	return object.Swap(ctx, is, content)
+}
+
+func openReloadable(location string, file func() string) (store.Register, error) {
+	return (&stores{file: file}).object(location)
 }

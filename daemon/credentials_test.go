@@ -26,7 +26,7 @@ func TestTheWitnessUsesAReloadedCredentialsFile(t *testing.T) {
 		}
 	}
 	current := keys[0]
-	object, err := openReloadable("s3://bucket/shop/witness?endpoint="+server.URL, func() string { return filepath.Join(dir, current) })
+	object, err := (&stores{file: func() string { return filepath.Join(dir, current) }}).object("s3://bucket/shop/witness?endpoint=" + server.URL)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ type written struct {
 	promised uint64        // see [lease.Stored.Degraded]; 0: the vote is promised to nobody
 }
 
-// change changes the object. It blocks for up to two times storeTimeout.
+// change changes the object. It blocks for up to two times storeTimeout, and the back-off of work.
 func (v *Voter) change(age time.Duration, apply func(*object) bool) (written, error) {
 	c := &change{age: age, apply: apply, done: make(chan written, 1)}
 	select {
@@ -53,6 +53,7 @@ func (v *Voter) Answers() bool { return v.look(1, func(*object) {}) == nil }
 
 // work makes the changes until ctx ends.
 func (v *Voter) work(ctx context.Context) {
+	retry := backoff{immediate: 2, first: 25 * time.Millisecond, limit: 500 * time.Millisecond}
 	for {
 		var waiting []*change
 		select {
@@ -60,6 +61,12 @@ func (v *Voter) work(ctx context.Context) {
 			waiting = append(waiting, c)
 		case <-ctx.Done():
 			return
+		}
+		if wait := retry.wait(v.Now()); wait > 0 {
+			select {
+			case <-time.After(wait):
+			case <-ctx.Done():
+			}
 		}
 		for more := true; more; {
 			select {
@@ -70,6 +77,7 @@ func (v *Voter) work(ctx context.Context) {
 			}
 		}
 		w, err := v.perform(ctx, waiting)
+		retry.note(v.Now(), err)
 		for _, c := range waiting {
 			c.err = err
 			c.done <- w

@@ -2,6 +2,7 @@ package witness
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -18,6 +19,7 @@ const (
 // keeper decides when the lease rests on the witness. Only the goroutine of keep uses it.
 type keeper struct {
 	*Voter
+	routine backoff // of the requests that are not urgent; guarded by checking
 	term    uint64
 	led     lease.Instant // since when this host leads in term, as seen here
 	steady  lease.Instant // since when the other hosts have answered soon; 0: they don't
@@ -27,7 +29,7 @@ type keeper struct {
 // keep looks after the object until ctx ends. While the other hosts answer, that is a look now and
 // then.
 func (v *Voter) keep(ctx context.Context) {
-	k := &keeper{Voter: v}
+	k := &keeper{Voter: v, routine: backoff{first: time.Second, limit: 5 * time.Second}}
 	for wait := time.Duration(0); ; {
 		select {
 		case <-time.After(wait):
@@ -86,6 +88,8 @@ func (k *keeper) lead(term uint64) time.Duration {
 	case degraded && k.steady == 0 && now.Sub(k.renewed) >= k.renewal, now.Sub(k.renewed) >= writeInterval:
 		k.renewed = now
 		k.running.Go(func() { k.renew(term) })
+	case !degraded && k.last().promisedTo(k.Self): // the write that took the promise back has failed
+		k.inBackground(false, k.withdraw)
 	default:
 		k.check(checkInterval)
 	}
@@ -108,22 +112,33 @@ func (k *keeper) degrade() {
 func (k *keeper) calm(why string) {
 	k.Log.Debug("the lease does not rest on the witness any more", zap.String("reason", why))
 	k.Protocol.Stored.Cut()
-	k.running.Go(func() {
-		_, _ = k.change(0, func(o *object) bool { return o.Promised == k.Self }) // swap says to whom
-	})
+	k.running.Go(func() { _ = k.withdraw() }) // the next step repeats it
 }
 
-// renew writes the object as the leader of term.
+// withdraw writes the object if it has a promise to this host. The write promises nothing, see swap.
+func (k *keeper) withdraw() error {
+	_, err := k.change(0, func(o *object) bool { return o.Promised == k.Self })
+	return err
+}
+
+// renew writes the object as the leader of term. While the lease rests on the witness, a failed write is
+// followed by another until the next renewal is due. Each is a write of its own, made from a fresh read and
+// counted from its own send time (Rule "stored promise").
 func (k *keeper) renew(term uint64) {
-	leads := false
-	w, err := k.change(0, func(o *object) bool {
-		if leads = o.Term <= term && k.Raft.Term() == term; leads {
-			o.follow(term)
+	for began := k.Now(); ; {
+		leads := false
+		w, err := k.change(0, func(o *object) bool {
+			if leads = o.Term <= term && k.Raft.Term() == term; leads {
+				o.follow(term)
+			}
+			return leads
+		})
+		if err == nil && leads {
+			k.count(term, w)
 		}
-		return leads
-	})
-	if err == nil && leads {
-		k.count(term, w)
+		if err == nil || errors.Is(err, errEnded) || k.Protocol.Stored.Degraded() == 0 || k.Now().Sub(began) >= k.renewal {
+			return
+		}
 	}
 }
 
@@ -147,11 +162,23 @@ func (k *keeper) follow() time.Duration {
 // check looks at the object unless a look is under way, or the object was known to be the newest not
 // longer than age ago.
 func (k *keeper) check(age time.Duration) {
-	if k.Now().Sub(k.last().fresh) <= age || k.checking.Swap(true) {
+	if k.Now().Sub(k.last().fresh) > age {
+		k.inBackground(age < checkInterval, func() error { return k.look(age, func(*object) {}) })
+	}
+}
+
+// inBackground starts a request, unless one is under way, or it is not urgent and the last one has just failed.
+func (k *keeper) inBackground(urgent bool, request func() error) {
+	if k.checking.Swap(true) {
+		return
+	}
+	if !urgent && k.routine.wait(k.Now()) > 0 {
+		k.checking.Store(false)
 		return
 	}
 	k.running.Go(func() {
 		defer k.checking.Store(false)
-		_ = k.look(age, func(*object) {})
+		err := request()
+		k.routine.note(k.Now(), err)
 	})
 }

@@ -24,6 +24,7 @@ const detect = time.Second
 type host struct {
 	*Voter
 	self   raft.ServerID
+	faults faults
 	term   atomic.Uint64
 	leads  atomic.Bool
 	gate   atomic.Int64
@@ -75,7 +76,7 @@ func newHosts(t *testing.T) (a, b *host, object *storetest.Memory, writes *atomi
 		h := &host{self: self}
 		p := lease.NewProtocol(self, detect, now, h, h)
 		h.Voter = New(Config{
-			ID: id, Key: key, Register: slowly{object, 50 * time.Millisecond, writes}, Self: self, Detect: detect, Now: now, Protocol: p, Raft: h,
+			ID: id, Key: key, Register: slowly{faulty{object, &h.faults}, 50 * time.Millisecond, writes}, Self: self, Detect: detect, Now: now, Protocol: p, Raft: h,
 			Receive: func(any, io.Reader) (any, error) { return nil, errors.New("no raft") }, Leading: h.Leading, CaughtUp: func() bool { return true }, Log: zap.NewNop(),
 		})
 		ctx, cancel := context.WithCancel(t.Context())

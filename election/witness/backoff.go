@@ -1,0 +1,34 @@
+package witness
+
+import (
+	"time"
+
+	"github.com/vipd/vipd/election/lease"
+)
+
+// backoff spaces the attempts that follow a failure. It only delays requests, which no rule of the lease forbids.
+type backoff struct {
+	immediate    int // so many failures in a row are retried at once
+	first, limit time.Duration
+
+	failures int
+	next     lease.Instant // the earliest time for the next attempt
+}
+
+// note records the result of an attempt that ended at now.
+func (b *backoff) note(now lease.Instant, err error) {
+	if b.failures++; err == nil {
+		b.failures = 0
+	}
+	if b.next = 0; b.failures > b.immediate {
+		b.next = now.Add(min(b.first<<min(b.failures-b.immediate-1, 16), b.limit))
+	}
+}
+
+// wait returns how long the next attempt has to wait.
+func (b *backoff) wait(now lease.Instant) time.Duration {
+	if b.next == 0 {
+		return 0
+	}
+	return max(0, b.next.Sub(now))
+}
