@@ -35,7 +35,7 @@ type (
 	// Runnable reports why the operator's scripts would fail to start. Err is
 	// empty if no cause is known.
 	Runnable struct{ Err string }
-	// Bound is the result of [Bind]. On failure, Obstacle is the cause, if known.
+	// Bound is the result of [Bind]. Obstacle is the cause of a failure, or an obstacle that remains.
 	Bound struct{ Err, Obstacle string }
 	// Unbound is the result of [Unbind].
 	Unbound struct{ Err string }

@@ -68,6 +68,9 @@ func (a *Agent) order(action Action) Event {
 		if err := k.Bind(a.cfg.Validity); err != nil {
 			return Bound{Err: hint.Text(err), Obstacle: hint.Text(k.Bindable())}
 		}
+		if a.State().Addresses.Obstacle != "" { // Bind succeeds on an interface without a carrier
+			return Bound{Obstacle: hint.Text(k.Bindable())}
+		}
 		return Bound{}
 	case ResetConnections:
 		if err := k.ResetConnections(); err != nil {

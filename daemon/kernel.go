@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -123,8 +124,22 @@ func (k *kernel) ResetConnections() error {
 	if g := k.gate.Load(); g != nil {
 		g.StopAdmitting()
 	}
-	return k.Binder.ResetConnections()
+	return k.reset(k.Binder)
 }
+
+// reset ends the connections to the addresses of b. Translated connections can be reset only through an
+// open gate.
+func (k *kernel) reset(b *vip.Binder) error {
+	err := b.ResetConnections()
+	if k.Deadline() > boottime() {
+		err = errors.Join(err, b.ResetTranslated())
+	}
+	return err
+}
+
+// Bindable returns why clients could not reach the addresses on this host. Bind succeeds without a carrier,
+// so that a holder which no other host can replace keeps its addresses and connections.
+func (k *kernel) Bindable() error { return cmp.Or(k.Binder.Bindable(), k.Carrier()) }
 
 // Relay returns the relay of the gate.
 func (k *kernel) Relay() Relay {
@@ -248,7 +263,7 @@ func (k *kernel) Change(next vip.Config, validFor time.Duration) error {
 
 func (k *kernel) exchange(before, next vip.Config, validFor time.Duration) error {
 	if gone := vip.NewBinder(before.Without(next)); len(gone.Config().Addresses) > 0 {
-		if err := gone.ResetConnections(); err != nil {
+		if err := k.reset(gone); err != nil {
 			k.log.Warn("clients of the addresses that go may notice that late", zap.Error(err))
 		}
 		if err := gone.Unbind(); err != nil {

@@ -22,7 +22,8 @@ func Try(ctx context.Context, cfg *config.Config) error {
 		if len(group.VIP.Addresses) == 0 || os.Geteuid() != 0 {
 			continue
 		}
-		if err := cmp.Or(vip.Try(group.VIP), vip.NewBinder(group.VIP).Bindable()); err != nil {
+		b := vip.NewBinder(group.VIP)
+		if err := cmp.Or(vip.Try(group.VIP), b.Bindable(), vip.CheckInterfaces(group.VIP), b.Carrier()); err != nil {
 			return fmt.Errorf("this host can't serve %s as configured: %w", group.VIP.Addresses[0].Prefix.Addr(), err)
 		}
 	}

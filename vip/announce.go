@@ -58,7 +58,7 @@ func (s *segment) announce() (told uint64, err error) {
 	}
 	defer conn.Close()
 	if s.is6 {
-		return s.tell(conn, net.HardwareAddr{0x33, 0x33, 0, 0, 0, 1}, unsolicitedNA)
+		return s.tell(conn, net.HardwareAddr{0x33, 0x33, 0, 0, 0, 1}, func(mac [6]byte, ip netip.Addr) []byte { return unsolicitedNA(mac, ip, s.router) })
 	}
 	// All requests go before all replies: so most neighbours need not wait for a second packet about each
 	// of many addresses, and what a full queue drops is not both packets about an address.
@@ -108,11 +108,16 @@ func arp(operation byte, senderMAC [6]byte, sender netip.Addr, targetMAC [6]byte
 }
 
 // unsolicitedNA returns an IPv6 packet from ip to all nodes. The packet says that ip is at mac, and
-// overrides what the neighbours knew before.
-func unsolicitedNA(mac [6]byte, ip netip.Addr) []byte {
-	const override, targetLinkLayerAddress = 0x20, 2
+// overrides what the neighbours knew before. Without the Router flag, they delete their default routes
+// through ip (RFC 4861 §7.2.5).
+func unsolicitedNA(mac [6]byte, ip netip.Addr, router bool) []byte {
+	const routerFlag, override, targetLinkLayerAddress = 0x80, 0x20, 2
+	flags := byte(override)
+	if router {
+		flags |= routerFlag
+	}
 	return neighbourDiscovery(ip, netip.IPv6LinkLocalAllNodes(), slices.Concat(
-		[]byte{advertisement, 0, 0, 0, override, 0, 0, 0}, ip.AsSlice(),
+		[]byte{advertisement, 0, 0, 0, flags, 0, 0, 0}, ip.AsSlice(),
 		[]byte{targetLinkLayerAddress, 1}, mac[:],
 	))
 }

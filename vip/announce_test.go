@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -44,6 +45,26 @@ func TestAnnouncementsMoveTheAddress(t *testing.T) {
 	})
 }
 
+func TestTheRouterFlagFollowsForwarding(t *testing.T) {
+	a, b := neighbours(t)
+	b.in(func() { must(t, stale(b.link("eth0"), float6)) })
+	for _, step := range []struct {
+		forwarding string
+		flags      int
+	}{{"1", netlink.NTF_ROUTER}, {"0", 0}} {
+		a.sysctl("ipv6/conf/eth0/forwarding", step.forwarding)
+		a.in(func() { must(t, NewBinder(testConfig(float6)).Announce()) })
+		b.in(func() {
+			testkit.Eventually(t, "the flag is "+step.forwarding, func() bool {
+				entries, _ := netlink.NeighList(b.link("eth0").Attrs().Index, netlink.FAMILY_V6)
+				return slices.ContainsFunc(entries, func(n netlink.Neigh) bool {
+					return n.IP.String() == float6 && n.Flags&netlink.NTF_ROUTER == step.flags
+				})
+			})
+		})
+	}
+}
+
 // TestAnnouncementsOnTheWire shows every byte.
 func TestAnnouncementsOnTheWire(t *testing.T) {
 	mac := [6]byte{2, 0, 0, 0, 0, 9}
@@ -61,9 +82,14 @@ func TestAnnouncementsOnTheWire(t *testing.T) {
 			"0001 0800 06 04 0002 020000000009 c0000264 020000000009 c0000264",
 		},
 		{
-			"neighbour advertisement", unsolicitedNA(mac, netip.MustParseAddr("2001:db8::100")),
+			"neighbour advertisement", unsolicitedNA(mac, netip.MustParseAddr("2001:db8::100"), false),
 			"60000000 0020 3a ff 20010db8000000000000000000000100 ff020000000000000000000000000001" +
 				" 88 00 f724 20000000 20010db8000000000000000000000100 02 01 020000000009",
+		},
+		{
+			"neighbour advertisement of a router", unsolicitedNA(mac, netip.MustParseAddr("2001:db8::100"), true),
+			"60000000 0020 3a ff 20010db8000000000000000000000100 ff020000000000000000000000000001" +
+				" 88 00 7724 a0000000 20010db8000000000000000000000100 02 01 020000000009",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -184,16 +183,14 @@ func usableLink(a Address) (netlink.Link, error) {
 
 // hasIPv6 reports whether a link takes IPv6 addresses (ip-sysctl, disable_ipv6). In a kernel
 // without IPv6 no link does.
-func hasIPv6(link string) bool {
-	off, err := os.ReadFile("/proc/sys/net/ipv6/conf/" + link + "/disable_ipv6")
-	return err == nil && strings.TrimSpace(string(off)) == "0"
-}
+func hasIPv6(link string) bool { return sysctl("ipv6/conf/"+link+"/disable_ipv6") == "0" }
 
 // Unbind removes the addresses from all links, whatever link and prefix length an address has, and
-// whichever program put the address there. It removes nothing else. Unbind is idempotent. It
+// whichever program put the address there. It removes nothing else, and an IPv6 link-local address
+// only from its own interface. Unbind is idempotent. It
 // checks the result in the kernel: after nil, none of the addresses is left.
 func (b *Binder) Unbind() error {
-	_, err := unbind(addresses(b.Config()))
+	_, err := unbind(zoned(b.Config()))
 	return err
 }
 
@@ -234,7 +231,7 @@ func unbind(addrs []netip.Addr) (removed []netip.Addr, err error) {
 // Present lists the addresses that are on any link of this host, with any prefix length, whichever
 // program put the address there. An entry reads "192.0.2.100/24 on eth0".
 func (b *Binder) Present() ([]string, error) {
-	found, err := present(addresses(b.Config()))
+	found, err := present(zoned(b.Config()))
 	texts := make([]string, 0, len(found))
 	for _, addr := range found {
 		texts = append(texts, describe(addr))
@@ -244,7 +241,7 @@ func (b *Binder) Present() ([]string, error) {
 
 // Bound asks the kernel whether every address is on its link as Bind puts the address there.
 func (b *Binder) Bound() (bool, error) {
-	found, err := present(addresses(b.Config()))
+	found, err := present(zoned(b.Config()))
 	if err != nil {
 		return false, err
 	}
@@ -274,14 +271,18 @@ func (b *Binder) Bound() (bool, error) {
 	return true, nil
 }
 
-// present lists where the kernel has the addresses: on any link, with any prefix length.
+// present lists where the kernel has the addresses: on any link, with any prefix length. A link-local
+// address counts only on the link of its zone; without a zone, as in a label, only where vipd has bound it.
 func present(addrs []netip.Addr) ([]netlink.Addr, error) {
 	all, err := consistent(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
 	if err != nil {
 		return nil, fmt.Errorf("list addresses: %w", explainNetlink(err))
 	}
-	wanted := among(addrs)
-	return slices.DeleteFunc(all, func(addr netlink.Addr) bool { return !wanted(prefixOf(addr).Addr()) }), nil
+	wanted, anywhere := onLink(addrs), among(addrs)
+	return slices.DeleteFunc(all, func(addr netlink.Addr) bool {
+		ip := prefixOf(addr).Addr()
+		return !wanted(ip, addr.LinkIndex) && !(anywhere(ip) && isLeased(addr))
+	}), nil
 }
 
 func hostPrefix(p netip.Prefix) netip.Prefix { return netip.PrefixFrom(p.Addr(), p.Addr().BitLen()) }

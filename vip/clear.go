@@ -22,7 +22,7 @@ func Clear(cfg Config) ([]netip.Addr, error) {
 	if err != nil {
 		return nil, fmt.Errorf("clear: %w", err)
 	}
-	removed, err := unbind(slices.Concat(addresses(cfg), gatedBy(earlier)))
+	removed, err := unbind(slices.Concat(zoned(cfg), gatedBy(earlier)))
 	if err != nil {
 		return nil, fmt.Errorf("clear: %w", err)
 	}

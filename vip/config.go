@@ -20,7 +20,7 @@ type Address struct {
 	Label string
 	// Scope is "global", "link" or "host" (rtnetlink(7)); empty means "global", on lo too.
 	Scope string
-	// IgnoreCarrier keeps this host healthy while Interface has no carrier; see [Binder.Bindable].
+	// IgnoreCarrier keeps this host healthy while Interface has no carrier; see [Binder.Carrier].
 	IgnoreCarrier bool
 }
 

@@ -31,6 +31,8 @@ import (
 // and deadline with the link, whether this process is stopped, hangs or is killed. Only SetDeadline
 // moves the deadline.
 //
+// A link-local IPv6 address that this host has for itself on another link is another address, and passes there.
+//
 // The gate always passes everything else. So this host can be a client of the address while another
 // host holds the address, and so can the guests and containers behind this host (program.go). With
 // Config.NoForward, the guests and containers can't.
@@ -65,6 +67,7 @@ type Gate struct {
 	relay *Relay        // nil if none is configured
 
 	looked time.Time // the last look at all links
+	zones  []uint64  // as the page has them
 
 	others map[ebpf.ProgramID]bool // the programs of other vipds that the gate has met
 	said   bool                    // the log says that another program got before the gate

@@ -20,6 +20,7 @@ import (
 // all links, and some system calls for each link.
 func (g *Gate) Check() error {
 	g.looked = time.Now()
+	g.updateZones()
 	if g.tcx {
 		if err := g.remember(); err != nil {
 			return fmt.Errorf("check gate: %w", err)
@@ -61,6 +62,7 @@ func (g *Gate) checkSome(links map[int]bool, all bool) error {
 	if all || time.Since(g.looked) >= fullLook {
 		return g.Check()
 	}
+	g.updateZones()
 	if g.relay != nil && (g.relay.Broken() != nil || g.relay.concerns(links)) {
 		g.relay.check()
 	}

@@ -15,7 +15,7 @@ import (
 // gate keeps the address silent. Foreign costs a list of all addresses and a list of all local
 // routes.
 func (b *Binder) Foreign() ([]string, error) {
-	found, err := present(addresses(b.Config()))
+	found, err := present(zoned(b.Config()))
 	if err != nil {
 		return nil, err
 	}

@@ -49,18 +49,10 @@ func (b *Binder) Owners(questions int) ([]Owner, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ask who has the addresses: %w", explainNetlink(err))
 	}
-	all, err := segments(b.Config().Addresses)
+	asked, err := askAll(b.Config().Addresses)
+	defer closeAll(asked)
 	if err != nil {
-		return nil, fmt.Errorf("ask who has the addresses: %w", explainNetlink(err))
-	}
-	var asked []*question
-	for _, s := range all {
-		q, err := s.ask()
-		if err != nil {
-			return nil, fmt.Errorf("ask who has the addresses on %s: %w", s.link, explainNetlink(err))
-		}
-		defer q.conn.Close()
-		asked = append(asked, q)
+		return nil, err
 	}
 	var found []Owner
 	for range questions {
@@ -78,6 +70,28 @@ func (b *Binder) Owners(questions int) ([]Owner, error) {
 		}
 	}
 	return found, nil
+}
+
+// askAll opens a question for each segment of the addresses. The caller closes them, also after an error.
+func askAll(some []Address) (asked []*question, err error) {
+	all, err := segments(some)
+	if err != nil {
+		return nil, fmt.Errorf("ask who has the addresses: %w", explainNetlink(err))
+	}
+	for _, s := range all {
+		q, err := s.ask()
+		if err != nil {
+			return asked, fmt.Errorf("ask who has the addresses on %s: %w", s.link, explainNetlink(err))
+		}
+		asked = append(asked, q)
+	}
+	return asked, nil
+}
+
+func closeAll(asked []*question) {
+	for _, q := range asked {
+		_ = q.conn.Close() // nothing is buffered
+	}
 }
 
 // hardwareAddresses lists the hardware addresses of this host. With two links in the same network,

@@ -28,6 +28,10 @@ type page struct {
 	keys   [2]atomic.Uint32 // the present key of the tunnel, and the key before
 
 	dropped atomic.Uint64 // packets; the kernel counts
+
+	// See [Gate.updateZones].
+	zoned atomic.Uint32           // not 0: link-local VIPs are gated only on lo and in zones
+	zones [maxZones]atomic.Uint64 // keys, see zoneKey
 }
 
 // The offsets of the fields.
@@ -42,6 +46,8 @@ const (
 	pageHolder   = int16(unsafe.Offsetof(page{}.holder))
 	pageKeys     = int16(unsafe.Offsetof(page{}.keys))
 	pageDropped  = int16(unsafe.Offsetof(page{}.dropped))
+	pageZoned    = int16(unsafe.Offsetof(page{}.zoned))
+	pageZones    = int16(unsafe.Offsetof(page{}.zones))
 )
 
 // newPage creates a map of one value, and returns the value. The programs keep the map alive.

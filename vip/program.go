@@ -54,7 +54,7 @@ func assemble(d direction, cfg Config, page int) asm.Instructions {
 		assembleARP(addrs, speaks),
 		section("tagged", assembleTagged(d)),
 		section("ipv4", assembleIPv4(d, addrs, speaks)),
-		section("ipv6", assembleIPv6(d, addrs, speaks)),
+		section("ipv6", assembleIPv6(d, addrs, speaks, page)),
 		assembleMark(d),
 		section("gated", assembleDeadline(page)),
 		assembleClosed(d, cfg.NoForward),
@@ -158,16 +158,16 @@ func assembleIPv4(d direction, addrs []netip.Addr, speaks string) asm.Instructio
 // assembleIPv6 looks at the packet's addresses and then, in a neighbour advertisement, at the
 // target. It ignores extension headers: the kernel sends neighbour advertisements without extension
 // headers.
-func assembleIPv6(d direction, addrs []netip.Addr, speaks string) asm.Instructions {
+func assembleIPv6(d direction, addrs []netip.Addr, speaks string, page int) asm.Instructions {
 	if !slices.ContainsFunc(addrs, netip.Addr.Is6) {
 		return otherwise()
 	}
 	code := loadHeader("ipv6_header", 0, ipv6Size, "gated")
 	if d == ingress {
-		code = slices.Concat(code, match6(ipv6Dst, addrs, "gated"))
+		code = slices.Concat(code, matchZoned("dst_zone", ipv6Dst, addrs, "gated", page))
 	}
 	return slices.Concat(code,
-		match6(ipv6Src, addrs, speaks),
+		matchZoned("src_zone", ipv6Src, addrs, speaks, page),
 		asm.Instructions{
 			asm.LoadMem(asm.R0, asm.RFP, buffer+ipv6Next, asm.Byte),
 			asm.JNE.Imm(asm.R0, icmpv6, "pass"),
@@ -177,7 +177,7 @@ func assembleIPv6(d direction, addrs []netip.Addr, speaks string) asm.Instructio
 			asm.LoadMem(asm.R0, asm.RFP, buffer, asm.Byte),
 			asm.JNE.Imm(asm.R0, advertisement, "pass"),
 		},
-		match6(ndTarget, addrs, speaks), otherwise(),
+		matchZoned("target_zone", ndTarget, addrs, speaks, page), otherwise(),
 	)
 }
 

@@ -68,20 +68,30 @@ func explainDiag(err error) error {
 
 var errTooLong = errors.New("it took too long")
 
-// diag asks the kernel about sockets (sock_diag(7)) until a deadline.
-type diag struct {
+// netlinkCall is a netlink socket for requests that must end before a deadline.
+type netlinkCall struct {
 	socket   *nl.NetlinkSocket
 	shared   map[int]*nl.SocketHandle
 	deadline time.Time
 }
 
-func openDiag(deadline time.Time) (*diag, error) {
-	socket, err := nl.Subscribe(unix.NETLINK_SOCK_DIAG)
+func openCall(protocol int, deadline time.Time) (*netlinkCall, error) {
+	socket, err := nl.Subscribe(protocol)
 	if err != nil {
 		return nil, err
 	}
-	shared := map[int]*nl.SocketHandle{unix.NETLINK_SOCK_DIAG: {Socket: socket}}
-	return &diag{socket, shared, deadline}, nil
+	return &netlinkCall{socket, map[int]*nl.SocketHandle{protocol: {Socket: socket}}, deadline}, nil
+}
+
+// diag asks the kernel about sockets (sock_diag(7)) until a deadline.
+type diag struct{ *netlinkCall }
+
+func openDiag(deadline time.Time) (*diag, error) {
+	call, err := openCall(unix.NETLINK_SOCK_DIAG, deadline)
+	if err != nil {
+		return nil, err
+	}
+	return &diag{call}, nil
 }
 
 // The TCP states in which a connection is reset (tcp_states.h): all but TIME_WAIT, CLOSE and
@@ -93,9 +103,9 @@ const openStates = 1<<unix.BPF_TCP_ESTABLISHED | 1<<unix.BPF_TCP_SYN_SENT | 1<<u
 func (b *Binder) ownConnections(d *diag) ([]connection, error) {
 	all, err := b.lists.next(d.connections)
 	var found []connection
-	wanted := among(addresses(b.Config()))
+	wanted := onLink(zoned(b.Config()))
 	for _, c := range all {
-		if wanted(c.local()) {
+		if wanted(c.local(), c.link()) {
 			found = append(found, c)
 		}
 	}
@@ -209,7 +219,7 @@ func (d *diag) ask(kind, flags int, c connection, take func([]byte) bool) error 
 }
 
 // wait sets how long the socket waits for the next answers.
-func (d *diag) wait(limit time.Duration) {
+func (d *netlinkCall) wait(limit time.Duration) {
 	timeout := unix.NsecToTimeval(limit.Nanoseconds())
 	if limit < time.Microsecond {
 		timeout = unix.Timeval{Usec: -1} // 0 would mean for ever
@@ -243,6 +253,9 @@ func (c connection) local() netip.Addr {
 	}
 	return netip.AddrFrom16([16]byte(c.id[4:20])).Unmap()
 }
+
+// link returns the index of the link to which the socket is bound, as it is for a link-local address.
+func (c connection) link() int { return int(binary.NativeEndian.Uint32(c.id[36:])) }
 
 // ends returns both ends of the connection.
 func (c connection) ends() Connection {

@@ -15,11 +15,12 @@ import (
 // All addresses of a segment share a packet socket, since the kernel takes milliseconds to close a
 // packet socket (synchronize_net in net/packet/af_packet.c).
 type segment struct {
-	link  string // the name of the link
-	index int
-	mac   [6]byte // of this host
-	is6   bool
-	addrs []netip.Addr
+	link   string // the name of the link
+	index  int
+	mac    [6]byte // of this host
+	is6    bool
+	router bool // the link forwards IPv6
+	addrs  []netip.Addr
 }
 
 // segments returns the segments of the addresses. Links that are missing or down, and links without
@@ -63,7 +64,12 @@ func newSegment(a Address) (*segment, error) {
 	if !hasNeighbours(attrs) || attrs.Flags&net.FlagUp == 0 {
 		return nil, nil
 	}
-	return &segment{link: a.Interface, index: attrs.Index, mac: [6]byte(attrs.HardwareAddr), is6: a.Prefix.Addr().Is6()}, nil
+	s := &segment{link: a.Interface, index: attrs.Index, mac: [6]byte(attrs.HardwareAddr), is6: a.Prefix.Addr().Is6()}
+	if s.is6 {
+		forwarding := sysctl("ipv6/conf/" + attrs.Name + "/forwarding")
+		s.router = forwarding != "" && forwarding != "0"
+	}
+	return s, nil
 }
 
 // hasNeighbours reports whether hosts on the link use ARP or neighbour discovery to find addresses.

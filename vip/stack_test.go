@@ -16,7 +16,7 @@ func everyProgram() map[string]asm.Instructions {
 	own := netip.MustParseAddr("192.0.2.1")
 	for name, relay := range map[string]*RelayConfig{"none": nil, "back": {Own: own}, "direct": {Own: own, Direct: true}} {
 		for options := range 4 {
-			cfg := testConfig(float4, float6)
+			cfg := testConfig(float4, float6, "fe80::1")
 			cfg.Relay, cfg.Quiet, cfg.NoForward = relay, options&1 != 0, options&2 != 0
 			for _, d := range []direction{ingress, egress} {
 				all[fmt.Sprintf("%s/relay=%s,quiet=%t,no_forward=%t", d, name, cfg.Quiet, cfg.NoForward)] = assemble(d, cfg, 3)

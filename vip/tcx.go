@@ -39,12 +39,15 @@ func answersTCX(err error) (bool, error) {
 	return err == nil, err
 }
 
+// maxAttempts limits how often a call is repeated because another process has changed the programs of a link.
+const maxAttempts = 100
+
 // programsOn lists the tcx programs on one side of a link, in the order in which the kernel runs
 // them.
 func programsOn(index int, d direction) (*bpflink.QueryResult, error) {
-	for {
+	for attempt := 1; ; attempt++ {
 		result, err := bpflink.QueryPrograms(bpflink.QueryOptions{Target: index, Attach: d.tcx()})
-		if errors.Is(err, unix.ENOSPC) { // a program was attached between the library's count and its read
+		if errors.Is(err, unix.ENOSPC) && attempt < maxAttempts { // a program was attached between the library's count and its read
 			continue
 		}
 		if err != nil {
@@ -213,7 +216,7 @@ func detachAll(index int, earlier []*netlink.BpfFilter) error {
 // by its place: the first program, or the program behind another program. The revision makes sure
 // that the place is still right.
 func detach(index int, d direction, ids ...ebpf.ProgramID) error {
-	for {
+	for stale := 0; ; {
 		found, err := programsOn(index, d)
 		if err != nil {
 			return err
@@ -226,7 +229,9 @@ func detach(index int, d direction, ids ...ebpf.ProgramID) error {
 		if at > 0 {
 			a.flags, a.relative = unix.BPF_F_AFTER|unix.BPF_F_ID, uint32(found.Programs[at-1].ID)
 		}
-		if err := a.do(); err != nil && !errors.Is(err, unix.ESTALE) {
+		if err := a.do(); errors.Is(err, unix.ESTALE) && stale < maxAttempts {
+			stale++
+		} else if err != nil {
 			return fmt.Errorf("detach an earlier %s program: %w", d, err)
 		}
 	}

@@ -18,8 +18,15 @@ type Connection struct {
 }
 
 // Connections lists the TCP connections of the floating addresses on this host, also after the
-// addresses were removed. It gives up after 200 ms.
+// addresses were removed: those of sockets, and those that DNAT or IPVS passes on. It gives up on each of
+// the three after 200 ms. With an error it returns the connections that it has found.
 func (b *Binder) Connections() ([]Connection, error) {
+	local, localErr := b.localConnections()
+	forwarded, err := b.forwarded()
+	return append(local, forwarded...), errors.Join(localErr, err)
+}
+
+func (b *Binder) localConnections() ([]Connection, error) {
 	d, err := openDiag(time.Now().Add(resetLimit))
 	if err != nil {
 		return nil, fmt.Errorf("list connections: %w", explainDiag(err))
@@ -50,13 +57,13 @@ func (b *Binder) Tickle(connections []Connection) error {
 			return !ours(c.Address.Addr()) || c.Client.Addr().BitLen() != size*8
 		})
 		if len(of) > 0 {
-			problems = append(problems, tickle(family, of))
+			problems = append(problems, tickle(family, of, b.Config()))
 		}
 	}
 	return errors.Join(problems...)
 }
 
-func tickle(family int, connections []Connection) error {
+func tickle(family int, connections []Connection, cfg Config) error {
 	socket, err := unix.Socket(family, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_RAW) // raw(7): with the header, sends only
 	if err != nil {
 		return fmt.Errorf("send to clients: %w", explainNetlink(err))
@@ -64,18 +71,33 @@ func tickle(family int, connections []Connection) error {
 	defer unix.Close(socket)
 	var failed error
 	for _, c := range connections {
-		var to unix.Sockaddr = &unix.SockaddrInet6{Addr: c.Client.Addr().As16()}
-		if family == unix.AF_INET {
-			to = &unix.SockaddrInet4{Addr: c.Client.Addr().As4()}
-		}
-		// One of the two sequence numbers is outside the client's window.
-		for _, sequence := range []uint32{0, 1 << 31} {
-			if err := unix.Sendto(socket, acknowledgement(c, sequence), 0, to); err != nil && failed == nil {
-				failed = fmt.Errorf("send to client %s: %w", c.Client, err)
+		for _, to := range destinations(c, cfg) {
+			// One of the two sequence numbers is outside the client's window.
+			for _, sequence := range []uint32{0, 1 << 31} {
+				if err := unix.Sendto(socket, acknowledgement(c, sequence), 0, to); err != nil && failed == nil {
+					failed = fmt.Errorf("send to client %s: %w", c.Client, err)
+				}
 			}
 		}
 	}
 	return failed
+}
+
+// destinations returns where the client of a connection may be. A link-local client is on an interface of the VIP.
+func destinations(c Connection, cfg Config) (all []unix.Sockaddr) {
+	client := c.Client.Addr()
+	switch {
+	case client.Is4():
+		return []unix.Sockaddr{&unix.SockaddrInet4{Addr: client.As4()}}
+	case !isLinkLocal(client):
+		return []unix.Sockaddr{&unix.SockaddrInet6{Addr: client.As16()}}
+	}
+	for _, a := range cfg.Addresses {
+		if a.Prefix.Addr() == c.Address.Addr() {
+			all = append(all, &unix.SockaddrInet6{Addr: client.As16(), ZoneId: uint32(indexOf(a.Interface))}) //nolint:gosec // an index is positive
+		}
+	}
+	return all
 }
 
 // acknowledgement returns an IP packet from the floating address to the client: a TCP segment

@@ -1,0 +1,127 @@
+package vip
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net/netip"
+	"time"
+
+	"github.com/vishvananda/netlink/nl"
+	"golang.org/x/sys/unix"
+)
+
+// translated is a TCP connection whose destination the firewall has changed (DNAT, REDIRECT), as for the
+// published port of a container. No socket of this host need have the VIP.
+type translated struct {
+	Connection
+	entry []byte // the kernel's message about it, which also serves to delete it
+}
+
+// From linux/netfilter/nfnetlink_conntrack.h and nf_conntrack_common.h.
+const (
+	ctaStatusMask = 26
+	statusDNAT    = 1 << 5 // IPS_DST_NAT
+)
+
+// conntrack talks to the kernel's connection tracking (ctnetlink) until a deadline.
+type conntrack struct{ *netlinkCall }
+
+// isTracking reports whether the kernel tracks any connection. Asking ctnetlink would load its modules.
+func isTracking() bool {
+	count := sysctl("netfilter/nf_conntrack_count")
+	return count != "" && count != "0"
+}
+
+func (c conntrack) ask(operation, flags int, body []byte, take func([]byte) bool) error {
+	r := nl.NewNetlinkRequest(unix.NFNL_SUBSYS_CTNETLINK<<8|operation, flags)
+	r.Sockets = c.shared
+	r.AddRawData(body)
+	c.wait(time.Until(c.deadline))
+	return r.ExecuteIter(unix.NETLINK_NETFILTER, 0, take)
+}
+
+// list returns the open translated connections to the VIPs. After an error it returns those found so far.
+func (c conntrack) list(isVIP func(netip.Addr) bool) (found []translated, err error) {
+	status := binary.BigEndian.AppendUint32(nil, statusDNAT) // older kernels ignore the filter
+	body := append([]byte{unix.AF_UNSPEC, nl.NFNETLINK_V0, 0, 0}, nl.NewRtAttr(nl.CTA_STATUS, status).Serialize()...)
+	body = append(body, nl.NewRtAttr(ctaStatusMask, status).Serialize()...)
+	err = c.ask(nl.IPCTNL_MSG_CT_GET, unix.NLM_F_DUMP, body, func(entry []byte) bool {
+		if ends, ok := readTranslated(entry); ok && isVIP(ends.Address.Addr()) {
+			found = append(found, translated{ends, entry})
+		}
+		c.wait(time.Until(c.deadline))
+		return true
+	})
+	if err != nil {
+		return found, fmt.Errorf("list translated connections: %w", explainConntrack(err))
+	}
+	return found, nil
+}
+
+// remove deletes the entry of a connection, so that its packets are no longer translated.
+func (c conntrack) remove(t translated) error {
+	err := c.ask(nl.IPCTNL_MSG_CT_DELETE, unix.NLM_F_ACK, t.entry, func([]byte) bool { return true })
+	if err != nil && !errors.Is(err, unix.ENOENT) {
+		return fmt.Errorf("delete the translated connection of %s: %w", t.Client, explainConntrack(err))
+	}
+	return nil
+}
+
+func explainConntrack(err error) error {
+	switch {
+	case errors.Is(err, unix.EAGAIN):
+		return errTooLong
+	case errors.Is(err, unix.EINVAL), errors.Is(err, unix.EPROTONOSUPPORT):
+		return fmt.Errorf("%w (the module nf_conntrack_netlink is needed)", err)
+	}
+	return explainNetlink(err)
+}
+
+// readTranslated reads the original direction of an entry; false unless it is an open TCP connection with DNAT.
+func readTranslated(entry []byte) (Connection, bool) {
+	if len(entry) < nl.SizeofNfgenmsg {
+		return Connection{}, false
+	}
+	entry = entry[nl.SizeofNfgenmsg:]
+	status, state := attribute(entry, nl.CTA_STATUS), attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
+	if len(status) != 4 || binary.BigEndian.Uint32(status)&statusDNAT == 0 ||
+		len(state) != 1 || state[0] == nl.TCP_CONNTRACK_TIME_WAIT || state[0] == nl.TCP_CONNTRACK_CLOSE {
+		return Connection{}, false
+	}
+	tuple := attribute(entry, nl.CTA_TUPLE_ORIG)
+	end := func(v4, v6, port uint16) netip.AddrPort {
+		ip, ok := netip.AddrFromSlice(attribute(tuple, nl.CTA_TUPLE_IP, v4))
+		if !ok {
+			ip, _ = netip.AddrFromSlice(attribute(tuple, nl.CTA_TUPLE_IP, v6))
+		}
+		number := attribute(tuple, nl.CTA_TUPLE_PROTO, port)
+		if len(number) != 2 {
+			return netip.AddrPort{}
+		}
+		return netip.AddrPortFrom(ip, binary.BigEndian.Uint16(number))
+	}
+	c := Connection{
+		Address: end(nl.CTA_IP_V4_DST, nl.CTA_IP_V6_DST, nl.CTA_PROTO_DST_PORT),
+		Client:  end(nl.CTA_IP_V4_SRC, nl.CTA_IP_V6_SRC, nl.CTA_PROTO_SRC_PORT),
+	}
+	return c, c.Address.IsValid() && c.Client.IsValid()
+}
+
+// attribute returns the value of a nested netlink attribute; nil if there is none.
+func attribute(data []byte, path ...uint16) []byte {
+	if len(path) == 0 {
+		return data
+	}
+	for len(data) >= unix.SizeofNlAttr {
+		size, kind := int(binary.NativeEndian.Uint16(data)), binary.NativeEndian.Uint16(data[2:])
+		if size < unix.SizeofNlAttr || size > len(data) {
+			break
+		}
+		if kind&nl.NLA_TYPE_MASK == path[0] {
+			return attribute(data[unix.SizeofNlAttr:size], path[1:]...)
+		}
+		data = data[min(len(data), (size+unix.NLA_ALIGNTO-1)&^(unix.NLA_ALIGNTO-1)):]
+	}
+	return nil
+}

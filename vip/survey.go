@@ -1,0 +1,113 @@
+package vip
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/vishvananda/netlink"
+)
+
+// Station is how this host appears to its neighbours on the interface of a VIP.
+type Station struct {
+	Interface string
+	Carrier   bool
+	// MACs are the hardware addresses with which the host may answer there: that of the interface, of
+	// its master, and of its ports if it is a bond.
+	MACs []string
+}
+
+// Stations describes each interface of the addresses that has neighbours.
+func (b *Binder) Stations() ([]Station, error) {
+	var stations []Station
+	seen := make(map[string]bool)
+	for _, a := range b.Config().Addresses {
+		if seen[a.Interface] {
+			continue
+		}
+		seen[a.Interface] = true
+		link, err := netlink.LinkByName(a.Interface)
+		if err != nil || !hasNeighbours(link.Attrs()) {
+			continue // Bindable reports a missing interface
+		}
+		s := Station{Interface: a.Interface, Carrier: hasCarrier(link.Attrs())}
+		if s.MACs, err = macsOf(link); err != nil {
+			return nil, fmt.Errorf("list the hardware addresses of %s: %w", a.Interface, explainNetlink(err))
+		}
+		stations = append(stations, s)
+	}
+	return stations, nil
+}
+
+func macsOf(link netlink.Link) ([]string, error) {
+	attrs := link.Attrs()
+	macs := []string{attrs.HardwareAddr.String()}
+	if link.Type() != "bond" && link.Type() != "team" && attrs.MasterIndex == 0 && (attrs.ParentIndex == 0 || attrs.NetNsID >= 0) {
+		return macs, nil
+	}
+	links, err := consistent(netlink.LinkList)
+	bonds := make(map[int]bool) // balance-alb answers with the addresses of its ports, also for a VLAN on it
+	for _, l := range links {
+		if index := l.Attrs().Index; (l.Type() == "bond" || l.Type() == "team") && (index == attrs.Index || index == attrs.ParentIndex) {
+			bonds[index] = true
+		}
+	}
+	for _, l := range links {
+		if a := l.Attrs(); hasNeighbours(a) && (bonds[a.MasterIndex] || a.Index == attrs.MasterIndex) {
+			macs = append(macs, a.HardwareAddr.String())
+		}
+	}
+	slices.Sort(macs)
+	return slices.Compact(macs), err
+}
+
+// Neighbours returns the hardware addresses in the kernel's neighbour cache for the interface of a, if a is
+// link-local or in a subnet of that interface. It sends nothing.
+func Neighbours(a Address) (macs []string, err error) {
+	link, err := netlink.LinkByName(a.Interface)
+	if err != nil {
+		return nil, fmt.Errorf("find %s: %w", a.Interface, explainNetlink(err))
+	}
+	own, err := consistent(func() ([]netlink.Addr, error) { return netlink.AddrList(link, netlink.FAMILY_ALL) })
+	if err != nil {
+		return nil, fmt.Errorf("list the addresses of %s: %w", a.Interface, explainNetlink(err))
+	}
+	if !isLinkLocal(a.Prefix.Addr()) && !slices.ContainsFunc(own, func(addr netlink.Addr) bool { return prefixOf(addr).Contains(a.Prefix.Addr()) }) {
+		return nil, nil
+	}
+	entries, err := consistent(func() ([]netlink.Neigh, error) { return netlink.NeighList(link.Attrs().Index, netlink.FAMILY_ALL) })
+	if err != nil {
+		return nil, fmt.Errorf("list the neighbours on %s: %w", a.Interface, explainNetlink(err))
+	}
+	for _, entry := range entries {
+		macs = append(macs, entry.HardwareAddr.String())
+	}
+	return macs, nil
+}
+
+// Resolve asks the neighbours once who has the addresses, as [Binder.Owners] does, and returns all
+// answers. It waits 0.1 s for each segment, or until enough
+// returns true for the answers so far.
+func Resolve(some []Address, enough func([]Owner) bool) ([]Owner, error) {
+	asked, err := askAll(some)
+	defer closeAll(asked)
+	if err != nil {
+		return nil, err
+	}
+	var found []Owner
+	for _, q := range asked {
+		if err := q.send(); err != nil {
+			return nil, fmt.Errorf("ask who has the addresses on %s: %w", q.link, err)
+		}
+	}
+	for _, q := range asked {
+		for deadline := time.Now().Add(answerTime); !enough(found) && len(found) < mostClaimants*len(some); {
+			host := q.hear(nil, deadline)
+			if host.MAC == nil {
+				break
+			}
+			found = append(found, host)
+		}
+	}
+	return found, nil
+}
