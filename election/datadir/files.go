@@ -44,7 +44,8 @@ type Disk interface {
 type dataDir struct {
 	*boltdb.BoltStore
 	*raft.FileSnapshotStore
-	path string
+	path    string
+	reserve reserve
 }
 
 const (
@@ -115,7 +116,13 @@ func open(dir string, log *zap.Logger) (Disk, error) {
 	if err := markFormat(dir); err != nil { // a full disk must not keep this member from voting
 		log.Debug("the format of the data directory is not recorded", zap.Error(err))
 	}
-	return &dataDir{db, snapshots, dir}, nil
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return nil, errors.Join(unusable(path, err), db.Close())
+	}
+	d := &dataDir{db, snapshots, dir, reserve{file: file}}
+	d.reserve.refill()
+	return d, nil
 }
 
 func openDB(path string) (db *boltdb.BoltStore, err error) {

@@ -16,6 +16,8 @@ type health struct {
 	watchdog  *watchdog
 	condition atomic.Pointer[Condition] // nil at the start
 	failure   atomic.Pointer[string]    // error of the last write; nil or empty after a success
+	full      atomic.Bool               // see [Store.Full]
+	onFull    func()                    // may be nil
 	lost      chan error                // gets the error that makes the disk unreliable
 }
 
@@ -41,6 +43,20 @@ func (s *Store) Condition() Condition {
 	return Condition{}
 }
 
+// Full reports whether the last attempt to extend the log failed for lack of space.
+func (s *Store) Full() bool { return s.health.full.Load() }
+
+// OnFull sets a function that is called, inside a write, whenever Full changes. Call it before the first write.
+func (s *Store) OnFull(changed func()) { s.health.onFull = changed }
+
+// extended records the result of an attempt to extend the log, and returns err. h may be nil.
+func (h *health) extended(err error) error {
+	if full := err != nil && isFull(err); h != nil && h.full.Swap(full) != full && h.onFull != nil {
+		h.onFull()
+	}
+	return err
+}
+
 // Writes counts the writes to the disk. It does not wait for a write.
 func (s *Store) Writes() Writes { return s.health.watchdog.writes() }
 
@@ -58,6 +74,9 @@ func (s *Store) Trouble() []string {
 
 // ended records and logs how a write ended.
 func (h *health) ended(err error) {
+	if err == nil && h.full.Load() {
+		return // a term or a vote still fits where an entry does not
+	}
 	failure := ""
 	if err != nil {
 		failure = "data directory: " + err.Error()

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
@@ -60,4 +61,26 @@ func tmpfs(dir string, flags uintptr, options string) error {
 		return fmt.Errorf("a mount namespace: %w (run the tests as root: sudo make test)", err)
 	}
 	return errors.Join(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""), unix.Mount("tmpfs", dir, "tmpfs", flags, options))
+}
+
+func TestTheLogGrowsOnAFullFileSystem(t *testing.T) {
+	runtime.LockOSThread() // the thread and its mounts end with the test
+	dir := t.TempDir()
+	if err := tmpfs(dir, 0, "size=4m"); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = unix.Unmount(dir, unix.MNT_DETACH) }()
+	d, err := Open(dir, zap.NewNop())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	if err := os.WriteFile(filepath.Join(dir, "filler"), make([]byte, 4<<20), 0o600); !errors.Is(err, unix.ENOSPC) {
+		t.Fatalf("filling the file system: %v", err)
+	}
+	for i := range uint64(500) {
+		if err := d.StoreLogs([]*raft.Log{{Index: i + 1, Term: 1, Data: make([]byte, 300)}}); err != nil {
+			t.Fatalf("entry %d: %v", i+1, err)
+		}
+	}
 }

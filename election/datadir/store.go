@@ -102,7 +102,7 @@ func (s *Store) Names() map[string]string {
 // StoreLogs writes entries to the log. If these entries replace others that were removed, a failure
 // ends all writing: raft believes that the removed entries are still there.
 func (s *Store) StoreLogs(logs []*raft.Log) error {
-	err := s.write(func() error { return s.Disk.StoreLogs(logs) })
+	err := s.write(func() error { return s.health.extended(s.Disk.StoreLogs(logs)) })
 	switch {
 	case err == nil:
 		s.truncated.Store(false)
@@ -152,7 +152,12 @@ func (w *watchedSink) Close() error {
 	if err := cluster.NewMachine(nil).Restore(io.NopCloser(bytes.NewReader(w.content.Bytes()))); err != nil {
 		return errors.Join(err, w.Cancel())
 	}
-	return w.store.write(w.SnapshotSink.Close)
+	return w.store.write(func() error {
+		if err := w.SnapshotSink.Close(); err != nil {
+			return err
+		}
+		return w.store.health.extended(nil) // a snapshot from the leader replaces the entries that did not fit
+	})
 }
 
 // write performs one write under the watchdog, and records how the write ended.
