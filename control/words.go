@@ -60,6 +60,9 @@ func (s Status) Addresses() []string {
 	return list
 }
 
+// ClockStopped occurs in [Change.Lost] if the previous holder was paused together with its clock.
+const ClockStopped = "its clock stood still"
+
 // Gap says for how long nobody held before the change, and how well that is known; "" for the first
 // holder.
 func (c Change) Gap() string {

@@ -35,14 +35,15 @@ type Monitor struct {
 
 // watched is the runtime state of a check.
 type watched struct {
-	judgement judgement
-	result    Result
-	runner    runner
-	holding   *holding // nil unless this is a running holder check
-	passed    bool     // a run has succeeded, which ends the start period
-	drilled   bool     // the last failure was injected by a drill
-	end       context.CancelFunc
-	ended     chan struct{} // closed when the last run has finished
+	judgement    judgement
+	result       Result
+	runner       runner
+	holding      *holding  // nil unless this is a running holder check
+	passed       bool      // a run has succeeded, which ends the start period
+	failingSince time.Time // start of the first of the present failed runs; zero after a success
+	drilled      bool      // the last failure was injected by a drill
+	end          context.CancelFunc
+	ended        chan struct{} // closed when the last run has finished
 }
 
 // outcome is the result of one run of a check.
@@ -249,6 +250,11 @@ func (m *Monitor) take(o outcome) (changed bool) {
 		o.err = errDrill
 	}
 	w.passed = w.passed || o.err == nil
+	if o.err == nil {
+		w.failingSince = time.Time{}
+	} else if w.failingSince.IsZero() {
+		w.failingSince = o.ended.Add(-o.took)
+	}
 	if w.passed || rehearses || !w.inStartPeriod(o.ended.Add(-o.took)) {
 		changed = j.add(o.err == nil)
 	}
@@ -272,8 +278,11 @@ func (m *Monitor) take(o outcome) (changed bool) {
 		if !r.Healthy {
 			level = zap.WarnLevel
 		}
-		event.CheckChanged.Log(m.log, level, zap.String("check", r.Name), zap.Bool("healthy", r.Healthy),
-			zap.String("reason", r.Reason), zap.String("output", r.Output))
+		fields := []zap.Field{zap.String("check", r.Name), zap.Bool("healthy", r.Healthy), zap.String("reason", r.Reason), zap.String("output", r.Output)}
+		if o.err != nil {
+			fields = append(fields, zap.Duration("failing_for", o.ended.Sub(w.failingSince).Round(time.Millisecond)))
+		}
+		event.CheckChanged.Log(m.log, level, fields...)
 	}
 	m.publish()
 	return changed

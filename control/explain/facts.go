@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/internal/event"
@@ -18,6 +19,9 @@ type facts struct {
 	restart  seen // vipd on the holder before was started after it had held
 	waits    seen // a member waits for the vote of the witness in a store
 	late     seen // the last start of vipd on a member while the election went on
+	check    seen // the failed check that caused a switchover
+	stopped  seen // the hook that stopped the service on the previous holder
+	started  seen // the hook that started the service on the new holder
 	failure  seen // the script that should start the service has failed
 }
 
@@ -56,7 +60,14 @@ func (i Incident) examine() facts {
 	f.restart = first(f.events, time.Time{}, func(s seen) bool { return s.is(c.From, "started") })
 	f.waits = last(f.events, f.stages.gained, func(s seen) bool { return s.has(event.WitnessAwaited) })
 	f.failure = first(f.events, f.stages.gained, func(s seen) bool { return s.by == c.To && s.has(event.HookFailed, "state", "MASTER") })
-	f.stages.served = first(f.events, f.stages.gained, func(s seen) bool { return s.by == c.To && s.has(event.HookFinished, "state", "MASTER") }).Time
+	f.started = first(f.events, f.stages.gained, func(s seen) bool { return s.by == c.To && s.has(event.HookFinished, "state", "MASTER") })
+	f.stages.served = f.started.Time
+	f.stopped = last(since(f.events, f.handOver.Time), f.stages.gained, func(s seen) bool {
+		return c.Planned && s.by == c.From && s.has(event.HookFinished) && s.Detail("state") != "MASTER"
+	})
+	f.check = last(all, f.stages.gained, func(s seen) bool {
+		return s.by == c.From && s.has(event.CheckChanged, "healthy", "false") && strings.Contains(c.Reason, s.Detail("check")+": ")
+	})
 	if f.lost {
 		f.stages.noticed = first(f.events, time.Time{}, func(s seen) bool { return s.by != c.From && s.has(event.ElectionStarted) }).Time
 		if !f.stages.noticed.IsZero() {

@@ -50,7 +50,16 @@ func (i Incident) headline(f facts, zone *time.Location) []string {
 	if c.Drill != "" {
 		lines = append(lines, "That was a drill: "+c.Drill+".")
 	}
-	return append(lines, f.interruption(c))
+	return append(append(lines, f.interruption(c)), f.outageBefore(c)...)
+}
+
+// outageBefore accounts for the time in which a check failed on the previous holder, before the move began.
+func (f facts) outageBefore(c control.Change) []string {
+	if f.check.by == "" || f.stages.silent.IsZero() || c.Drill != "" {
+		return nil
+	}
+	failing := f.check.duration("failing_for") + max(0, f.stages.silent.Sub(f.check.Time))
+	return []string{fmt.Sprintf("Before that, check %s had been failing for at least %s: clients may have had no service then either.", f.check.Detail("check"), control.Span(failing))}
 }
 
 // unheld is headline for an incident that lasts.
@@ -84,7 +93,7 @@ func (i Incident) culprit(f facts) string {
 	return fmt.Sprintf("%s does not say why.", from)
 }
 
-// interruption says for how long clients had no answer.
+// interruption gives the downtime that the members measured. None of them sees what clients see.
 func (f facts) interruption(c control.Change) string {
 	s := f.stages
 	switch {
@@ -92,16 +101,18 @@ func (f facts) interruption(c control.Change) string {
 		return fmt.Sprintf("THE SERVICE MAY NOT RUN: the notify script of %s has failed: %s.", c.To, withoutAdvice(f.failure.Detail("error")))
 	case s.served.IsZero() && f.hookBegan(c.To):
 		return fmt.Sprintf("THE SERVICE MAY NOT RUN: the notify script of %s has not come to an end.", c.To)
+	case strings.Contains(cmp.Or(f.loss.Detail("reason"), c.Lost), control.ClockStopped):
+		return fmt.Sprintf("The downtime is unknown, because the clock of %s stopped. When it resumed, %[1]s may have answered briefly beside the new holder.", c.From)
 	case c.Measured == "about": // the holder notes the time once a minute
-		return fmt.Sprintf("Clients had no answer for about %s, or up to a minute less: all hosts were off.", control.Span((c.Unheld + c.Started).Duration()))
+		return fmt.Sprintf("The downtime was about %s, or up to a minute less: all hosts were down.", control.Span((c.Unheld + c.Started).Duration()))
 	case c.Measured != "" && !f.lost && s.silent.IsZero(): // it is not known how long it took to stop the service
-		return fmt.Sprintf("Clients had no answer for at least %s.", control.Span((c.Unheld + c.Started).Duration()))
+		return fmt.Sprintf("The move caused at least %s of downtime.", control.Span((c.Unheld + c.Started).Duration()))
 	case c.Measured != "" && f.lost:
-		return fmt.Sprintf("Clients had no answer for %s%s.", strings.TrimPrefix(c.Measured+" ", "exact "), control.Span((c.Unheld + c.Started).Duration()))
+		return fmt.Sprintf("The failover caused %s%s of downtime.", strings.TrimPrefix(c.Measured+" ", "exact "), control.Span((c.Unheld + c.Started).Duration()))
 	case s.silent.IsZero():
-		return "It is not known for how long clients had no answer."
+		return "The downtime is unknown."
 	}
-	return fmt.Sprintf("Clients had no answer for at most %s.", control.Span(s.end().Sub(s.silent)))
+	return fmt.Sprintf("The move itself caused at most %s of downtime.", control.Span(s.end().Sub(s.silent)))
 }
 
 func (f facts) hookBegan(by string) bool {
@@ -138,10 +149,10 @@ func (f facts) advice(detect time.Duration) []string {
 	} else if ok {
 		found = append(found, fmt.Sprintf("The election took %s. Usually it takes some milliseconds: were hosts or disks overloaded? `vipd doctor` looks.", control.Span(took)))
 	}
-	if took, ok := long(s.silent, s.gained); ok && s.noticed.IsZero() && f.loss.by == "" {
-		found = append(found, fmt.Sprintf("The notify script took up to %s to stop the service.", control.Span(took)))
+	if took := f.stopped.duration("took"); took >= whole/3 {
+		found = append(found, fmt.Sprintf("The notify script took %s to stop the service.", control.Span(took)))
 	}
-	if took, ok := long(s.gained, s.served); ok {
+	if took := f.started.duration("took"); took >= whole/3 {
 		found = append(found, fmt.Sprintf("The notify script took %s to start the service. For planned moves `hooks.prepare` can start it before.", control.Span(took)))
 	}
 	return found
@@ -170,8 +181,8 @@ func (i Incident) gaps(f facts, zone *time.Location) []string {
 		}
 		within = max(within, m.Within)
 	}
-	if within > 0 {
-		found = append(found, fmt.Sprintf("The order of what different hosts noticed less than %.1f ms apart: their clocks are compared no better.", max(0.1, within.Duration().Seconds()*1000)))
+	if within.Duration() >= time.Millisecond {
+		found = append(found, fmt.Sprintf("The order of events on different hosts that are less than %.1f ms apart.", within.Duration().Seconds()*1000))
 	}
 	return found
 }

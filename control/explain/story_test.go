@@ -93,7 +93,7 @@ func TestAnElectionThatWaitedForHosts(t *testing.T) {
 	}
 	i.Change.Unheld, i.Change.Started, i.Change.Measured = control.Millis(54*time.Second), 0, "about"
 	story := i.Story(time.UTC)
-	if want := "Clients had no answer for about 54 s, or up to a minute less: all hosts were off."; !slices.Contains(story.Headline, want) {
+	if want := "The downtime was about 54 s, or up to a minute less: all hosts were down."; !slices.Contains(story.Headline, want) {
 		t.Errorf("got %q, want %q", story.Headline, want)
 	}
 	if want := "vipd on vm1, or the whole host, had died: vipd was started there again before another host took over."; !slices.Contains(story.Headline, want) {
@@ -119,7 +119,22 @@ func TestTheLossOfADrillNeedsNoReason(t *testing.T) {
 		}
 	}
 	got := plain(i.Story(time.UTC))
-	if !strings.Contains(got, "\nThat was a drill: crash.\nClients had") || !strings.Contains(got, "| has lost the lease\n") {
+	if !strings.Contains(got, "\nThat was a drill: crash.\nThe failover caused") || !strings.Contains(got, "| has lost the lease\n") {
 		t.Error(got)
+	}
+}
+
+func TestDowntimeClaimsNoMoreThanWasMeasured(t *testing.T) {
+	for file, c := range map[string]struct{ old, new, want string }{
+		"check": {`"check": "appsvc"`, `"failing_for": "4s", "check": "appsvc"`, "check appsvc had been failing for at least 4.0 s"},
+		"cut":   {"no answer from vm2", "this host and " + control.ClockStopped, "The downtime is unknown, because the clock of vm1 stopped"},
+	} {
+		var i Incident
+		if err := json.Unmarshal([]byte(strings.ReplaceAll(testkit.Read(t, "testdata/"+file+".json"), c.old, c.new)), &i); err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(i.Story(time.UTC).Headline, "\n"); !strings.Contains(got, c.want) {
+			t.Errorf("%s lacks %q:\n%s", file, c.want, got)
+		}
 	}
 }

@@ -125,3 +125,9 @@ func (s seen) span(name string) string {
 	}
 	return control.Span(d)
 }
+
+// duration returns a detail that is a duration, or 0.
+func (s seen) duration(name string) time.Duration {
+	d, _ := time.ParseDuration(s.Detail(name))
+	return d
+}

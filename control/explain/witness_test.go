@@ -42,7 +42,7 @@ func TestAHolderThatHadNeitherTheOtherHostNorTheStoreSaysSo(t *testing.T) {
 	)}
 	want := `vm1 held again at 2026-11-23 00:00:40: a majority is in contact again.
 vm1 says: no answer from vm2 since 00:00:05.000 and witness since 00:00:07.500.
-Clients had no answer for at most 26 s.
+The move itself caused at most 26 s of downtime.
 00:00:10.000 |  | vm1 | can't use the store of the witness: no answer from w:7610
 00:00:15.000 | +5.0 s | vm1 | has lost the lease: no answer from vm2 since 00:00:05.000 and witness since 00:00:07.500
 00:00:40.000 | +25 s | vm1 | has the lease, and the address comes here
@@ -67,7 +67,7 @@ func TestAHolderThatHadNoLeaseForAMomentSaysWhy(t *testing.T) {
 		`71 lease gained {"term": 2}`,
 		`72 hook finished {"state": "MASTER"}`,
 	)}
-	want := []string{"vm1 held again at 2026-11-23 00:01:11: no answer from vm2 since 00:01:09.600.", "Clients had no answer for at most 2.0 s."}
+	want := []string{"vm1 held again at 2026-11-23 00:01:11: no answer from vm2 since 00:01:09.600.", "The move itself caused at most 2.0 s of downtime."}
 	if rows := i.Story(time.UTC).Noticed; len(rows) != 3 {
 		t.Errorf("got %q, want what belongs to the last loss", rows)
 	}
