@@ -262,6 +262,7 @@ func probeText(p health.Probe) string {
 	case health.Script:
 		text, more = commandText(p.Command), []detail{{"user", p.User.Name}}
 	case health.HTTP:
+		text = "GET " + p.URL // with the query, so that a reload notices a change to it
 		more = []detail{
 			{"expect", listText(p.Expect)},
 			{"body", p.Body},

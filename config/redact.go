@@ -1,6 +1,7 @@
 package config
 
 import (
+	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,13 +21,20 @@ const shortest = 4
 // secretName matches the name of an option whose value is a secret.
 var secretName = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|auth|cred`)
 
-// Redact returns a function that takes out of a text what may be secret in this file: the
-// queries of URLs, the arguments in the command line of a script, and the value of an option such as
-// --password wherever it stands. The text may be JSON.
+// urlQuery matches an HTTP URL up to the end of its query, also inside a JSON string, where & is \u0026.
+// Punctuation after the query belongs to the sentence.
+var urlQuery = regexp.MustCompile(`(?i)(https?://[^\s?"\\]+)\?(?:[^\s"\\]|\\u[0-9a-f]{4})*(?:[^\s"\\:;,.)']|\\u[0-9a-f]{4})`)
+
+// Redact returns a function that removes possible secrets from a text, which may be JSON: the arguments of
+// this file's scripts, the values of their options such as --password, and the query of any HTTP URL,
+// including those of other hosts and of earlier configurations.
 func (c *Config) Redact() func(string) string {
 	var pairs []string
 	inJSON := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
-	hide := func(text, shown string) { pairs = append(pairs, text, shown, inJSON.Replace(text), shown) }
+	hide := func(text, shown string) {
+		marshaled, _ := json.Marshal(text) // cannot fail; escapes &, < and > too
+		pairs = append(pairs, text, shown, inJSON.Replace(text), shown, string(marshaled[1:len(marshaled)-1]), shown)
+	}
 	var commands [][]string
 	for _, c := range c.All() {
 		urls := []string{c.DrillProbe}
@@ -59,7 +67,13 @@ func (c *Config) Redact() func(string) string {
 			}
 		}
 	}
-	return strings.NewReplacer(pairs...).Replace
+	known := strings.NewReplacer(pairs...)
+	return func(text string) string {
+		if text = known.Replace(text); !strings.Contains(text, "?") {
+			return text
+		}
+		return urlQuery.ReplaceAllString(text, "${1}?"+hidden)
+	}
 }
 
 // secretValues returns the values of the options of a command that are secret by their names.
@@ -107,7 +121,7 @@ func redactNode(n *yaml.Node, key string) {
 		if program, _, more := strings.Cut(strings.TrimSpace(n.Value), " "); more {
 			n.Value = program + " " + hidden
 		}
-	case key == "url":
+	case key == "url", strings.Contains(n.Value, "://"):
 		if page, _, more := strings.Cut(n.Value, "?"); more {
 			n.Value = page + "?" + hidden
 		}

@@ -28,3 +28,17 @@ hooks: {notify: /etc/vipd/notify.sh apache2 api_key=xyzzy, master: [/etc/vipd/ma
 		}
 	}
 }
+
+func TestQueriesOfUnknownURLsAreRedacted(t *testing.T) {
+	redact := new(Config).Redact()
+	for text, want := range map[string]string{
+		"web: GET http://h/p?a=1&key=marker: refused":             "web: GET http://h/p?…: refused",
+		`{"reason":"GET https://h/?a=1\u0026key=marker","n":"1"}`: `{"reason":"GET https://h/?…","n":"1"}`,
+		"GET http://h/?…: refused":                                "GET http://h/?…: refused",
+		"is http://h/ up? see (http://h/?marker).":                "is http://h/ up? see (http://h/?…).",
+	} {
+		if got := redact(text); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

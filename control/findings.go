@@ -14,7 +14,7 @@ func (s Status) findings() []string {
 	if s.Cluster.ID == "" || len(s.Cluster.Members) == 0 {
 		return s.localFindings()
 	}
-	found := s.holderFindings()
+	found := append(s.formingFindings(), s.holderFindings()...)
 	s.Warnings = slices.Concat(s.Warnings, found)
 	return append(found, s.localFindings()...)
 }
@@ -25,9 +25,31 @@ func (s Status) localFindings() []string {
 		return append([]string{s.outside()}, s.hostFindings()...)
 	}
 	if len(s.Cluster.Members) == 0 { // removed or not yet admitted: the daemon warns
-		return s.hostFindings()
+		return append(s.formingFindings(), s.hostFindings()...)
 	}
-	return slices.Concat(s.hostFindings(), s.trustFindings(), s.frozenFindings(), s.witnessFindings(), s.memberFindings(), s.sizeFindings())
+	return slices.Concat(s.hostFindings(), s.weightFindings(), s.trustFindings(), s.frozenFindings(), s.witnessFindings(), s.memberFindings(), s.sizeFindings())
+}
+
+// formingFindings says what keeps this host from joining the hosts of cluster.expect.
+func (s Status) formingFindings() []string {
+	if s.Cluster.Forming == "" {
+		return nil
+	}
+	return []string{s.outside()}
+}
+
+// weightFindings names the weighted checks that fail on the holder. They only lower its priority, so the VIP
+// may stay on a host whose service is down.
+func (s Status) weightFindings() []string {
+	var found []string
+	for _, m := range s.Cluster.Members {
+		for _, c := range m.Checks {
+			if s.Holder != nil && s.Holder.Name == m.Name && c.Weight != 0 && !c.Healthy && c.Reason != "" {
+				found = append(found, fmt.Sprintf("check %s fails on the holder %s: %s; it has a weight, so the VIP moves only if a host with a higher priority preempts", c.Name, m.Name, c.Reason))
+			}
+		}
+	}
+	return found
 }
 
 // outside says how a host that is in no cluster gets into a cluster.

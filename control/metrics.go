@@ -15,6 +15,7 @@ type Scrape struct {
 	Term    uint64        // of the election
 	Rivals  bool          // another host answers for the addresses while this host holds them
 	Disk    bool          // the disk fails or hangs
+	Scarce  bool          // the host is running out of disk space, inodes, file descriptors or conntrack entries
 	Pending bool          // the configuration file says something else than the daemon has
 	Relay   bool          // this host passes packets on while another host holds
 	Scripts []Script      // of the operator, as far as configured
@@ -110,6 +111,9 @@ func hostMetrics() []metric {
 		}},
 		{"vipd_relay_ready", "gauge", "1 if this host holds the addresses or knows the holder to pass packets on to.", relayReady},
 		{"vipd_disk_trouble", "gauge", "1 if writes to the data directory fail, hang or were late.", func(s Scrape) []sample { return is(s.Disk) }},
+		{"vipd_resources_low", "gauge", "1 if the host is running out of disk space, inodes, file descriptors or conntrack entries.", func(s Scrape) []sample {
+			return is(s.Scarce)
+		}},
 		{"vipd_disk_writes_total", "counter", "Writes to the data directory that have ended.", func(s Scrape) []sample {
 			return one(float64(s.Figures.Writes.Ended))
 		}},
@@ -169,12 +173,7 @@ func clusterMetrics() []metric {
 			}
 			return one(1, "member", m.Name, "version", m.Version)
 		})},
-		{"vipd_member_healthy", "gauge", "1 if the member is well; not for a witness or a paused member.", members(func(m Member) []sample {
-			if m.Witness || m.Paused {
-				return nil
-			}
-			return one(number(m.Healthy), "member", m.Name)
-		})},
+		{"vipd_member_healthy", "gauge", "1 if the member is healthy and reachable; only for members that this host hears from.", memberHealth},
 		{"vipd_member_addresses_differ", "gauge", "1 if the configuration of the member has other addresses than that of the leader.", func(s Scrape) []sample {
 			return members(func(m Member) []sample {
 				if len(m.Addresses) == 0 || s.leader() == nil {
@@ -209,6 +208,16 @@ func unlessBare(read func(Scrape) []sample) func(Scrape) []sample {
 		}
 		return read(s)
 	}
+}
+
+// memberHealth exports the members' own reports only while they are current.
+func memberHealth(s Scrape) []sample {
+	return members(func(m Member) []sample {
+		if m.Witness || m.Paused || !m.Self && m.Contact == nil {
+			return nil
+		}
+		return one(number(m.Healthy && (m.Self || *m.Contact <= s.Cluster.Detect)), "member", m.Name)
+	})(s)
 }
 
 func states(s Scrape) []sample {
@@ -307,10 +316,16 @@ func witness(read func(Witness) float64) func(Scrape) []sample {
 }
 
 func witnessSilence(s Scrape) []sample {
-	if w := s.Cluster.Witness; w != nil && w.Contact != nil {
+	switch w := s.Cluster.Witness; {
+	case w == nil:
+		return nil
+	case w.Contact != nil:
 		return one(seconds(*w.Contact))
+	case w.Since.IsZero():
+		return one(seconds(s.Node.Uptime))
+	default: // the store has never answered this host
+		return one(seconds(min(s.Node.Uptime, Millis(s.Time.Sub(w.Since)))))
 	}
-	return nil
 }
 
 func one(value float64, labels ...string) []sample { return []sample{{value, labels}} }

@@ -268,6 +268,9 @@ type Change struct {
 func (s Status) Complete() Status {
 	s = s.normalized()
 	s.Warnings = append(s.Warnings, s.findings()...)
+	for i, warning := range s.Warnings {
+		s.Warnings[i] = forInstance(warning, s.Instance)
+	}
 	for i, group := range s.Groups {
 		s.Groups[i] = group.Complete()
 	}

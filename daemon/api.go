@@ -100,7 +100,7 @@ func (a api) Simulate(ctx context.Context, suppose control.Suppose) (control.For
 	if err != nil {
 		return control.Forecast{}, withExitCode(err)
 	}
-	return forecast(f), nil
+	return a.redactor().forecast(forecast(f)), nil
 }
 
 // Leader returns the member that holds the addresses.

@@ -5,6 +5,7 @@ package daemon
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/agent"
@@ -104,6 +105,9 @@ func when(holder bool) string {
 }
 
 func change(c cluster.Change) control.Change {
+	if c.Measured == cluster.Exact && strings.Contains(c.Lost, control.ClockStopped) { // measured by that very clock
+		c.Measured = cluster.AtLeast
+	}
 	return control.Change{
 		Time: c.Time, From: c.From, To: c.To, Term: c.Term, Reason: c.Why(), Planned: c.Planned, Asked: c.Asked, Again: c.Again, Drill: c.Drill,
 		Unheld: control.Millis(c.Unheld), Measured: string(c.Measured), Stopping: control.Millis(c.Stopping), Started: control.Millis(c.Started), Lost: c.Lost,

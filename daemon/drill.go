@@ -30,7 +30,7 @@ func (a api) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, er
 	answer, err := a.drills.Call(ctx, drill.Conductor(s, f), election.DrillCall{
 		Step: election.DrillConduct, Drill: cluster.Drill{Kind: o.Kind, By: a.requester(ctx)}, To: o.Node, Back: o.Back,
 	})
-	return drillStatus(answer.Drill, nil), withExitCode(err)
+	return a.redactor().drill(drillStatus(answer.Drill, nil)), withExitCode(err)
 }
 
 // Drills returns the last drills.
@@ -38,7 +38,7 @@ func (a api) Drills(context.Context) ([]control.Drill, error) {
 	var drills []control.Drill
 	history := a.node.Status().History
 	for _, d := range slices.Backward(a.node.Drills()) {
-		drills = append(drills, drillStatus(d, history))
+		drills = append(drills, a.redactor().drill(drillStatus(d, history)))
 	}
 	return drills, nil
 }

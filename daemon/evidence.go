@@ -39,8 +39,9 @@ func (a api) account(ctx context.Context, m cluster.MemberStatus, p control.Peri
 	if err != nil {
 		return control.Account{Name: m.Name, Missing: hint.Text(err)}
 	}
+	redact := a.redactor()
 	for i, e := range seen.Events {
-		seen.Events[i].Details = json.RawMessage(names.Replace(string(e.Details)))
+		seen.Events[i].Details = json.RawMessage(names.Replace(string(e.Redacted(redact).Details)))
 	}
 	return control.Account{
 		Name: m.Name, Complete: seen.Complete, Ahead: control.Millis(seen.Ahead), Within: control.Millis(seen.Within), Events: seen.Events,

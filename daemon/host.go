@@ -170,6 +170,13 @@ func (h *host) alive() bool {
 	})
 }
 
+func (h *host) shortages() []string {
+	if h.cfg.Shortages == nil {
+		return nil
+	}
+	return h.cfg.Shortages()
+}
+
 // warnings returns the warnings that concern no group in particular.
 func (h *host) warnings() []string {
 	var w []string
@@ -185,6 +192,7 @@ func (h *host) warnings() []string {
 	if without := h.witness.without.Load(); without != nil {
 		w = append(w, *without)
 	}
+	w = append(w, h.shortages()...)
 	w = append(w, h.mtu.Warnings()...)
 	if h.azure != nil {
 		w = append(w, h.azure.Warnings()...)

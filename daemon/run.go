@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/azure"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/resources"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/cluster"
@@ -49,6 +50,9 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 		Dial: link.DialFrom(cfg.Node.Address.Addr()), Wire: trust.TLS{Now: time.Now},
 	}
 	whole := base
+	var monitor resources.Monitor
+	go monitor.Run(ctx, cfg.DataDir, log) // not awaited: it may hang with the disk
+	whole.Shortages = monitor.Warnings
 	if cfg.ScheduledEvents {
 		whole.Azure = azure.NewMetadata()
 	}

@@ -78,6 +78,8 @@ type Config struct {
 	// Owners returns the other machines that answer for addresses which no Kernel has yet. If Owners is
 	// nil, the daemon asks the network, see [vip.Binder.Owners].
 	Owners func(vip.Config) ([]vip.Owner, error)
+	// Shortages returns warnings about resources that are running out. It must not block, and may be nil.
+	Shortages func() []string
 	// Serve answers operators until ctx ends.
 	Serve func(ctx context.Context, d control.Daemon) error
 	// Notify tells the service manager the daemon's state, as sd_notify(3) does.

@@ -9,6 +9,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
 )
 
 // Status returns the status of the group. That of the default group includes those of all others, which
@@ -48,6 +49,7 @@ func (a api) describe(s cluster.Status) control.Status {
 		status.Availability = new(availability(s, a.node.Holders.Review(status.Time.Add(-control.AvailabilityWindow))))
 	}
 	status.Warnings = a.warnings(s)
+	a.redactor().status(&status)
 	return status
 }
 
@@ -118,6 +120,9 @@ func (a api) hooksStatus() control.Hooks {
 func (a api) warnings(s cluster.Status) []string {
 	state := a.agent.State()
 	w := slices.Clone(s.Trouble)
+	for _, mistake := range a.cfg.settings().Warnings() {
+		w = append(w, hint.Text(mistake))
+	}
 	if a.reportsHost() {
 		w = append(w, a.host.warnings()...)
 	} else if len(a.host.node.Disputes()) == 0 { // else an operator is about to change the groups

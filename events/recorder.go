@@ -135,7 +135,7 @@ func (r *Recorder) Restore(earlier []Event) {
 	defer r.mu.Unlock()
 	for _, e := range earlier {
 		r.last = max(r.last, e.Number) // the clock may have been set back since
-		r.keep(e)
+		r.keep(e.Redacted(*r.redact.Load()))
 	}
 }
 
@@ -229,6 +229,14 @@ func (c core) Write(e zapcore.Entry, fields []zapcore.Field) error {
 		Time: e.Time, Kind: KindOf(e.Message).Name, Level: e.Level.String(), Message: e.Message, Details: cut(withoutSecrets(details.String(), *c.recorder.redact.Load())),
 	})
 	return nil
+}
+
+// Redacted returns e with redact applied to the strings in its details.
+func (e Event) Redacted(redact func(string) string) Event {
+	if len(e.Details) > 0 {
+		e.Details = json.RawMessage(withoutSecrets(string(e.Details), redact))
+	}
+	return e
 }
 
 // jsonText matches a string in JSON.

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"html"
 	"io"
 	"net/http"
 	"os"
@@ -53,7 +54,25 @@ func (s StatusRange) String() string {
 	return fmt.Sprintf("%d-%d", s.First, s.Last)
 }
 
+// redact removes the URL's query, which may hold a secret, from text.
+func (h HTTP) redact(text string) string {
+	_, query, _ := strings.Cut(h.URL, "?")
+	if query == "" {
+		return text
+	}
+	return strings.NewReplacer("?"+query, "?…", "?"+html.EscapeString(query), "?…").Replace(text)
+}
+
+// try makes one request. Its error never contains the query, even if the server echoes it.
 func (h HTTP) try(ctx context.Context) error {
+	err := h.get(ctx)
+	if err != nil && h.redact(err.Error()) != err.Error() {
+		return errors.New(h.redact(err.Error()))
+	}
+	return err
+}
+
+func (h HTTP) get(ctx context.Context) error {
 	config, err := h.TLS.config()
 	if err != nil {
 		return err
@@ -115,6 +134,7 @@ func (h HTTP) searched(body io.Reader) error {
 	if bytes.Contains(text, []byte(h.Body)) {
 		return nil
 	}
+	text = []byte(h.redact(string(text))) // before the cut, which could leave half of the query
 	return fmt.Errorf("the body does not contain %q; it begins with %q", h.Body, text[:min(len(text), shown)])
 }
 

@@ -37,7 +37,7 @@ func (f File) start(io.Writer) (*program.Process, error)    { return program.Cal
 func (o Own) start(io.Writer) (*program.Process, error) { return program.Call(o.Try), nil }
 
 func (s Script) String() string  { return strings.Join(s.Command, " ") }
-func (h HTTP) String() string    { return "GET " + h.URL }
+func (h HTTP) String() string    { return "GET " + h.redact(h.URL) }
 func (t TCP) String() string     { return "connect to " + t.Address.String() }
 func (u Unit) String() string    { return "unit " + u.Name }
 func (p Process) String() string { return "process " + p.Name }

@@ -156,6 +156,9 @@ func (r *Runner) complete(ctx context.Context, s Script, e Event) error {
 	if err == nil {
 		return nil
 	}
+	if len(s.Command) > 1 { // the configured arguments may be secret, and all members get this error
+		s.Command = []string{s.Command[0], "…"}
+	}
 	err = program.Explain(r.config().argv(s, e), err)
 	if _, late := errors.AsType[timeoutError](err); late {
 		return hint.Add(err, "make the script quicker (a service can be started without waiting for it) or raise hooks.timeout")

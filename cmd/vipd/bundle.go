@@ -41,12 +41,11 @@ scripts print is there. So look through the file before you publish it.`,
 		Example: "  vipd report",
 		Args:    optionalArgument("the name of a file", "vipd.tar.gz", "for a name with host and time"),
 		RunE: func(c *cobra.Command, args []string) error {
-			cfg, err := config.Load(o.config)
+			b, err := newBundle(o.config)
 			if err != nil {
 				return err
 			}
-			b := bundle{cfg, control.NewClient(cfg.Socket, config.Unit(cfg.Name)), time.Now()}
-			name := fmt.Sprintf("vipd-report-%s-%s", cfg.Node.Name, b.now.Format("20060102-150405"))
+			name := fmt.Sprintf("vipd-report-%s-%s", b.cfg.Node.Name, b.now.Format("20060102-150405"))
 			file := cmp.Or(strings.Join(args, ""), name+".tar.gz")
 			parts := b.parts(c.Context())
 			if err := writeBundle(file, name, parts, b.now); err != nil {
@@ -72,6 +71,33 @@ type bundle struct {
 	cfg    *config.Config
 	daemon *control.Client
 	now    time.Time
+
+	unit    string
+	invalid bool // the file has errors, and cfg has only the host name and the socket
+}
+
+// newBundle prepares a report for the instance with that configuration file. Errors in the file do not
+// prevent a report: that is when one is needed.
+func newBundle(file string) (bundle, error) {
+	b := bundle{now: time.Now(), unit: unitOf(file)}
+	var err error
+	if b.cfg, err = config.Load(file); err != nil {
+		if _, unreadable := os.ReadFile(file); unreadable != nil {
+			return b, err
+		}
+		b.cfg, b.invalid = &config.Config{Socket: config.SocketOf(file)}, true
+		b.cfg.Node.Name, _ = os.Hostname() // only for the name of the report
+	}
+	b.daemon = control.NewClient(b.cfg.Socket, b.unit)
+	return b, nil
+}
+
+// configuration returns the file without secrets. The errors of an invalid file would quote its lines.
+func (b bundle) configuration(context.Context) (string, error) {
+	if b.invalid {
+		return "", hint.New("the file has errors, so its secrets cannot be removed", "`vipd check` lists them")
+	}
+	return b.cfg.Redacted()
 }
 
 // part is a file of the bundle.
@@ -93,9 +119,10 @@ func (b bundle) parts(ctx context.Context) []part {
 	for _, g := range b.cfg.Groups {
 		sources = append(sources, b.noticed(ctx, g.Group+"-", control.NewClient(g.Socket, config.Unit(g.Name)))...)
 	}
-	sources = append(sources, source{"vipd.yaml", func(context.Context) (string, error) { return b.cfg.Redacted() }},
+	sources = append(sources, source{"vipd.yaml", b.configuration},
 		source{"log.txt", func(ctx context.Context) (string, error) {
-			return program.Output(ctx, "journalctl", "--no-pager", "--output=short-iso-precise", "--lines=5000", "--unit="+config.Unit(b.cfg.Name))
+			log, err := program.Output(ctx, "journalctl", "--no-pager", "--output=short-iso-precise", "--lines=5000", "--unit="+b.unit)
+			return secretOption.ReplaceAllString(log, "${1}…"), err
 		}})
 	redact := b.cfg.Redact()
 	var parts []part
@@ -146,9 +173,13 @@ func inJSON(v any, err error) (string, error) {
 	return string(text), err
 }
 
-// withoutTokens takes out the tokens with which hosts join. A token may stand in the log of a shell.
+// secretOption matches an option such as --password with its value. The log may quote an earlier or an invalid
+// configuration, whose secrets are not known.
+var secretOption = regexp.MustCompile(`(?i)((?:^|[\s\["',])--?[\w-]*(?:pass|pwd|secret|token|key|auth|cred)[\w-]*["']?[= ,]+["']?)[^\s"',\]]+`)
+
+// withoutTokens removes join tokens and witness tokens. A token may stand in the log of a shell.
 func withoutTokens(text string) string {
-	return regexp.MustCompile(`vipd1\.[\w-]+`).ReplaceAllString(text, "vipd1.…")
+	return regexp.MustCompile(`(vipdw?1\.)[\w-]+`).ReplaceAllString(text, "${1}…")
 }
 
 // writeBundle writes the parts below the directory dir of an archive. Only the user can read the file.

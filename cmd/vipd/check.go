@@ -82,6 +82,7 @@ func checkFile(file string, stdin io.Reader) verdict {
 // fileWarnings returns what works but should be changed in the file, whatever host it is for.
 func fileWarnings(cfg *config.Config) (warnings []error) {
 	for _, group := range cfg.All() {
+		warnings = append(warnings, group.Warnings()...)
 		if d := longestStop(group); d > unitPatience {
 			warnings = append(warnings, hint.New(fmt.Sprintf("%s: a planned stop may take %s, and vipd.service allows %s", cfg.File, config.FormatDuration(d), config.FormatDuration(unitPatience)),
 				"give the unit a longer TimeoutStopSec"))

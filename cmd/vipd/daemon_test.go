@@ -119,7 +119,7 @@ func TestNoHarmlessSignalEndsTheDaemonAndQuitHandsOverFirst(t *testing.T) {
 		t.Errorf("SIGQUIT: %v, want an orderly end", err)
 	}
 	log := d.log.String()
-	for _, want := range []string{"SIGHUP is ignored", `a signal is ignored {"signal": "user defined signal 1"}`, "\n\ngoroutine "} {
+	for _, want := range []string{`a signal is ignored {"signal": "user defined signal 1"}`, "\n\ngoroutine "} {
 		if !strings.Contains(log, want) {
 			t.Errorf("the log lacks %q:\n%s", want, log)
 		}

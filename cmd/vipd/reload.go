@@ -4,13 +4,16 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/health"
 )
 
 func reloadCommand(o *options) *cobra.Command {
@@ -32,6 +35,9 @@ shown, and the exit code is 2. systemctl reload vipd does the same.`,
 		if err != nil {
 			return err
 		}
+		if order.DryRun && o.socket == "" {
+			reloaded.Warnings = append(reloaded.Warnings, failingChecks(ctx, o.config, reloaded.Changes)...)
+		}
 		return o.show(c, reloaded, reloadText(reloaded, order.DryRun))
 	})
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -43,6 +49,31 @@ shown, and the exit code is 2. systemctl reload vipd does the same.`,
 		return ask(c, args)
 	}
 	return o.asks(c)
+}
+
+// failingChecks tries the new and changed checks, and warns of those that fail. It runs no scripts, which need
+// the daemon's environment, and no holder checks, which are expected to fail on a standby.
+func failingChecks(ctx context.Context, file string, changes []control.Setting) (warnings []string) {
+	cfg, err := config.Load(file)
+	if err != nil {
+		return nil // changed since the daemon read it
+	}
+	for _, group := range cfg.All() {
+		for _, check := range group.Checks {
+			changed := slices.ContainsFunc(changes, func(c control.Setting) bool {
+				return strings.HasSuffix(c.Key, "checks["+check.Name+"]") && c.To == config.CheckText(check)
+			})
+			if _, script := check.Probe.(health.Script); !changed || script || check.Holder {
+				continue
+			}
+			briefly, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+			if tried := health.Watch(briefly, check.Probe); tried.Asked > 0 && tried.Lost == tried.Asked {
+				warnings = append(warnings, fmt.Sprintf("check %s fails on this host now, so applying it may move the VIP: %v", check.Name, tried.Last))
+			}
+			cancel()
+		}
+	}
+	return warnings
 }
 
 // refuseBroken returns what is wrong with the file, as far as the file itself shows it. Only a right

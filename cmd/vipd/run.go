@@ -37,7 +37,7 @@ the stacks of all goroutines are printed at the end. Its log goes to stderr.`,
 			logHostProblems(misfit, log)
 			addMisfitChecks(cfg, misfit)
 			cfg.VetScripts()
-			return final(daemon.Run(heedSignals(c.Context(), log, lines.Last), cfg, programVersion(), log, level, json))
+			return final(daemon.Run(heedSignals(c.Context(), log, reloadOnHangup(cfg, log), lines.Last), cfg, programVersion(), log, level, json))
 		},
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"syscall"
 
 	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
 )
 
 // survived returns the signals that by default end a process, but that are sent for other reasons
@@ -22,11 +25,17 @@ func survived() []os.Signal {
 
 // heedSignals keeps the signals of [survived] from ending this process, because the end would cost
 // the lease. The returned context also ends at SIGQUIT; before that, quit gets the stacks of all
-// goroutines. Programs that this process starts handle signals by default.
-func heedSignals(ctx context.Context, log *zap.Logger, quit func(stacks []byte)) context.Context {
+// goroutines. SIGHUP calls reload. Programs that this process starts handle signals by default.
+func heedSignals(ctx context.Context, log *zap.Logger, reload func(context.Context), quit func(stacks []byte)) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	incoming := make(chan os.Signal, 16)
 	signal.Notify(incoming, append(survived(), syscall.SIGQUIT)...)
+	hangups := make(chan struct{}, 1) // signals during a reload cause one more
+	go func() {
+		for range hangups {
+			reload(ctx)
+		}
+	}()
 	go func() {
 		for received := range incoming {
 			switch received {
@@ -35,13 +44,30 @@ func heedSignals(ctx context.Context, log *zap.Logger, quit func(stacks []byte))
 				quit(goroutines())
 				cancel()
 			case syscall.SIGHUP:
-				log.Warn("SIGHUP is ignored: a changed configuration counts after a restart")
+				select {
+				case hangups <- struct{}{}:
+				default:
+				}
 			default:
 				log.Warn("a signal is ignored", zap.Stringer("signal", received))
 			}
 		}
 	}()
 	return ctx
+}
+
+// reloadOnHangup returns a function that does what `vipd reload` does, and logs the result.
+func reloadOnHangup(cfg *config.Config, log *zap.Logger) func(context.Context) {
+	daemon := control.NewClient(cfg.Socket, config.Unit(cfg.Name))
+	return func(ctx context.Context) {
+		reloaded, err := daemon.Reload(ctx, control.Reload{})
+		if err != nil { // without the details, which quote lines of the file
+			log.Error("SIGHUP: the reload failed", zap.String("error", control.ErrorOf(err).Message),
+				zap.String("hint", "`"+config.Command("vipd reload", cfg.File)+"` shows the reasons"))
+			return
+		}
+		log.Info("SIGHUP: configuration reloaded", zap.Int("changes", len(reloaded.Changes)), zap.Strings("warnings", reloaded.Warnings))
+	}
 }
 
 // goroutines returns the stacks of all goroutines.

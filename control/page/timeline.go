@@ -36,8 +36,13 @@ func timeline(s control.Status) (lanes []lane, began string) {
 	}
 	until := end
 	for i, c := range shown {
-		holds := i > 0 || s.Holder != nil && s.Holder.Name == c.To // else it is not known since when nobody does
-		if c.To != "" && holds && until.After(c.Time) {
+		if i == 0 && (s.Holder == nil || s.Holder.Name != c.To) { // the last holder's bar ends at the last contact
+			until = c.Time
+			if s.Holder == nil && s.Availability != nil {
+				until = s.Availability.Until.Truncate(time.Second)
+			}
+		}
+		if c.To != "" && until.After(c.Time) {
 			lanes = withBar(lanes, name(c.To), bar{
 				At: 100 - percent(end.Sub(c.Time)), Length: percent(until.Sub(c.Time)),
 				Tip: fmt.Sprintf("%s held from %s on: %s", name(c.To), control.Clock(c.Time, s.Time), control.Plain(c.Reason)),

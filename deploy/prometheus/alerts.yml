@@ -22,6 +22,15 @@ groups:
         annotations:
           summary: Another host answers for the addresses of group {{ $labels.group }} that {{ $labels.instance }} holds.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdaddressconflict
+      - alert: VipdClusterDown
+        expr: >-
+          count by (job, cluster) (last_over_time(vipd_has_leader[1d]) and on (job, instance) up == 0) unless on (job, cluster) vipd_has_leader
+          or on (job) max by (job) (up{job="vipd"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No member of cluster {{ or $labels.cluster $labels.job }} answers monitoring, so its VIPs are probably down.
+          runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdclusterdown
       - alert: VipdDown
         expr: up{job="vipd"} == 0
         for: 2m
@@ -89,6 +98,13 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} fails, hangs or is slow.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipddisktrouble
+      - alert: VipdResourcesLow
+        expr: vipd_resources_low == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is running out of disk space, inodes, file descriptors or conntrack entries."
+          runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdresourceslow
       - alert: VipdMovesOften
         expr: max by (job, cluster, group) (sum by (job, cluster, group, instance) (increase(vipd_holder_changes_total{cause=~"holder|loss"}[1h]))) > 2
         labels: {severity: warning}

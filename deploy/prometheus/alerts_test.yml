@@ -98,8 +98,41 @@ tests:
           - {labels: '{alertname="VipdLeaseLow"}', value: 1}
           - {labels: '{alertname="VipdRelayNotReady"}', value: 1}
           - {labels: '{alertname="VipdHookFailed"}', value: 2}
+          - {labels: '{alertname="VipdClusterDown"}', value: 1}
           - {labels: '{alertname="VipdDiskTrouble"}', value: 1}
           - {labels: '{alertname="VipdMovesOften"}', value: 1}
           - {labels: '{alertname="VipdCertificateEnds"}', value: 1}
           - {labels: '{alertname="VipdVersionsDiffer"}', value: 1}
           - {labels: '{alertname="VipdWarnings"}', value: 1}
+
+  - name: all members of one cluster are down, and one member of another
+    interval: 1m
+    input_series:
+      - {series: 'up{job="vipd", instance="a1"}', values: 1x10 0x60}
+      - {series: 'up{job="vipd", instance="b1"}', values: 1x10 0x60}
+      - {series: 'up{job="vipd", instance="b2"}', values: 1x71}
+      - {series: 'vipd_has_leader{job="vipd", instance="a1", cluster="a"}', values: 1x10 stale}
+      - {series: 'vipd_has_leader{job="vipd", instance="b1", cluster="b"}', values: 1x10 stale}
+      - {series: 'vipd_has_leader{job="vipd", instance="b2", cluster="b"}', values: 1x71}
+    promql_expr_test:
+      - expr: count by (cluster, severity) (ALERTS{alertname="VipdClusterDown", alertstate="firing"})
+        eval_time: 13m
+        exp_samples: [{labels: '{cluster="a", severity="critical"}', value: 1}]
+
+  - name: no host has ever answered
+    interval: 1m
+    input_series:
+      - {series: 'up{job="vipd", instance="vm1"}', values: 0x10}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="VipdClusterDown", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - name: a disk fills up
+    interval: 1m
+    input_series:
+      - {series: 'vipd_resources_low{job="vipd", instance="vm1"}', values: 0x5 1x5}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{labels: '{alertname="VipdResourcesLow"}', value: 1}]

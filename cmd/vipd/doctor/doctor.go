@@ -83,6 +83,7 @@ func checks() []check {
 		{"other programs", otherPrograms},
 		{"services", services},
 		{"networks on lo", loopbackNetworks},
+		{"IPVS", directRouting},
 		{"source check", sourceCheck},
 		{"ARP", answersARP},
 		{"probe", probe},

@@ -56,6 +56,10 @@ func illnesses() map[string]illness {
 			h.status.Cluster.Members[1].Addresses = []string{"42.159.241.127/32"}
 			return func() { h.status.Cluster.Members[1].Addresses = h.status.VIP.Addresses }
 		},
+		"IPVS: a member is a real server": func(_ *testing.T, h *Host) func() {
+			const table = "TCP  2A9FF17E:0050 rr\n  -> 0A0B0C05:0050 %s 1 0 0\n"
+			return put(h, "proc/net/ip_vs", fmt.Sprintf(table, "Route"), fmt.Sprintf(table, "Masq"))
+		},
 		"ports: nobody listens": func(t *testing.T, h *Host) func() {
 			return func() { listenThere(t, h.status.Cluster.Members[1].Address) }
 		},

@@ -37,11 +37,23 @@ func heartbeats(ctx context.Context, h *Host) ([]Finding, error) {
 		return nil, fmt.Errorf("send echo requests: %w", err)
 	}
 	h.watched = w.result()
+	h.watched.limitAdvice(h.detect())
 	h.watched.Stolen = before.stolenUntil(h.processorTime())
 	if unknown == nil && len(h.watched.Trials) == 0 {
 		unknown = errors.New("too few hosts answer `ping`, so only the timers of this host were watched")
 	}
 	return h.judge(h.watched), unknown
+}
+
+// representative is the shortest watch from which a lower detect can be recommended.
+const representative = 10 * time.Minute
+
+// limitAdvice keeps a short watch from recommending less than the present detect. Such a sample can show that a
+// value is too low, but not that it is safe.
+func (w *Watched) limitAdvice(present time.Duration) {
+	if w.Detect != 0 && w.Time.Duration() < representative {
+		w.Detect = max(w.Detect, control.Millis(present))
+	}
 }
 
 // judge says what would go wrong with the detect that the cluster has.

@@ -28,9 +28,14 @@ func ports(ctx context.Context, h *Host) ([]Finding, error) {
 		}
 		if err != nil {
 			found = append(found, Finding{
-				What: fmt.Sprintf("%s does not accept connections on %s: %v", p.name, p.address, err), Why: "the two hosts can't vote for each other, and the cluster bears one failure less",
+				What: fmt.Sprintf("%s does not accept connections on %s: %v", p.name, p.address, err), Why: "the two hosts cannot vote for each other, so the cluster tolerates one failure less",
 				Remedy: h.remedyFor(p, err),
 			})
+		}
+	}
+	if c := h.status.Cluster; len(c.Members)-len(found) < c.Quorum.Needed {
+		for i := range found {
+			found[i].Why = "this host has no quorum: the VIP is down, unless the other hosts have a quorum among themselves"
 		}
 	}
 	return found, err

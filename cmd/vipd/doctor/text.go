@@ -84,7 +84,11 @@ func (w *Watched) recommendation() string {
 	case w.Detect == 0:
 		return "none of these is recommended: mend the network, or the host, first"
 	}
-	return fmt.Sprintf("recommended here: detect: %s; take the greatest value that is recommended on any of the hosts", config.FormatDuration(w.Detect.Duration()))
+	text := fmt.Sprintf("recommended here: detect: %s; use the highest value recommended on any host", config.FormatDuration(w.Detect.Duration()))
+	if w.Time.Duration() < representative {
+		text += "\na lower value than the present one is recommended only after --watch 10m or longer"
+	}
+	return text + "\nchanging detect requires a new cluster, and so an outage: see docs/operations.md"
 }
 
 // precise returns a duration with tenths of milliseconds.

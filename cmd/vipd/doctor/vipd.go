@@ -27,12 +27,31 @@ func daemonWarns(_ context.Context, h *Host) ([]Finding, error) {
 		})
 	}
 	for _, warning := range h.status.AllWarnings() {
-		found = append(found, Finding{
-			What: warning, Why: "`vipd status` warns of this too; as long as it lasts, the cluster can do less than it should",
-			Remedy: `look the message up in docs/troubleshooting.md`,
-		})
+		what, remedy := splitRemedy(warning)
+		found = append(found, Finding{What: what, Why: h.impact(), Remedy: remedy})
 	}
 	return found, nil
+}
+
+// impact says what the daemon's warnings mean for clients now.
+func (h *Host) impact() string {
+	switch {
+	case h.status.Cluster.ID == "":
+		return "this host cannot hold the VIP"
+	case len(h.status.Unheld()) > 0:
+		return "this host knows of no holder, so the VIP is probably down"
+	case len(h.status.Down()) > 0:
+		return "the service is down"
+	}
+	return "the VIP has a holder, but service or failover may be impaired"
+}
+
+// splitRemedy separates a warning from the hint at its end. Most other warnings name their remedy in the text.
+func splitRemedy(warning string) (what, remedy string) {
+	if what, remedy, ok := strings.Cut(warning, " (hint: "); ok && strings.HasSuffix(remedy, ")") {
+		return what, strings.TrimSuffix(remedy, ")")
+	}
+	return warning, "see https://github.com/vipd/vipd/blob/main/docs/troubleshooting.md"
 }
 
 // configuration compares the file with this host, as `vipd check` does.

@@ -51,7 +51,7 @@ func (r *Runner) endWatch() *cluster.DrillView {
 // watch watches the service until ctx ends. target is a URL on a floating address; tcp://IP:PORT
 // stands for a port.
 func (r *Runner) watch(ctx context.Context, target string) cluster.DrillView {
-	v := cluster.DrillView{Host: r.Settings().Node.Name, Target: target}
+	v := cluster.DrillView{Host: r.Settings().Node.Name, Target: r.Settings().Redact()(target)}
 	u, err := url.Parse(target)
 	if target == "" || err != nil {
 		v.Failure = "it is not known where the service listens: write drill.probe into the file of the holder"

@@ -1,0 +1,103 @@
+// Package resources warns before the host runs out of something that vipd or the VIP's clients need.
+package resources
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/daemon/internal/poll"
+)
+
+const (
+	interval = 15 * time.Second
+
+	// A file system is low if less than a tenth is free, and also less than these amounts.
+	lowBytes  = 256 << 20
+	lowInodes = 1000
+)
+
+// Monitor samples the resources in the background, since statfs may hang with the disk. Its zero value has no
+// warnings.
+type Monitor struct{ warnings atomic.Pointer[[]string] }
+
+// Run samples until ctx ends. dataDir is the daemon's data directory.
+func (m *Monitor) Run(ctx context.Context, dataDir string, log *zap.Logger) {
+	var logged poll.Result
+	for ok := true; ok; ok = poll.Sleep(ctx, coalesce.Wait(interval)) {
+		warnings := sample(dataDir).warnings(dataDir)
+		m.warnings.Store(&warnings)
+		if text := strings.Join(warnings, "; "); logged.Set(text) && text != "" {
+			log.Warn("resources are running low", zap.String("reason", text))
+		}
+	}
+}
+
+// Warnings returns the result of the last sample. The text of a warning does not change while it lasts.
+func (m *Monitor) Warnings() []string {
+	if w := m.warnings.Load(); w != nil {
+		return *w
+	}
+	return nil
+}
+
+// pool is a limited resource. A total of 0 means unknown or unlimited.
+type pool struct{ free, total uint64 }
+
+func (p pool) low() bool { return p.free < p.total/10 }
+
+func poolOf(used, total uint64) pool { return pool{total - min(used, total), total} }
+
+type usage struct{ bytes, inodes, descriptors, conntrack pool }
+
+func (u usage) warnings(dataDir string) []string {
+	var w []string
+	if u.bytes.low() && u.bytes.free < lowBytes {
+		w = append(w, fmt.Sprintf("the file system of %[1]s is almost full, and a host that cannot write there cannot hold the VIP: free some space (`df -h %[1]s`)", dataDir))
+	}
+	if u.inodes.low() && u.inodes.free < lowInodes {
+		w = append(w, fmt.Sprintf("the file system of %[1]s is almost out of inodes: delete some files (`df -i %[1]s`)", dataDir))
+	}
+	if u.descriptors.low() {
+		w = append(w, "vipd is almost out of file descriptors, which checks, hooks and peer connections need: raise LimitNOFILE in its unit")
+	}
+	if u.conntrack.low() {
+		w = append(w, "the conntrack table is almost full, and the kernel then drops new connections: raise the sysctl net.netfilter.nf_conntrack_max")
+	}
+	return w
+}
+
+// sample measures what it can, and leaves the rest unknown.
+func sample(dataDir string) usage {
+	var u usage
+	var fs unix.Statfs_t
+	if unix.Statfs(dataDir, &fs) == nil {
+		block := uint64(fs.Bsize) //nolint:gosec // never negative
+		u.bytes, u.inodes = pool{fs.Bavail * block, fs.Blocks * block}, pool{fs.Ffree, fs.Files}
+	}
+	var limit unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) == nil {
+		open, err := os.ReadDir("/proc/self/fd")
+		if u.descriptors = poolOf(uint64(len(open)), limit.Cur); errors.Is(err, unix.EMFILE) {
+			u.descriptors.free = 0
+		}
+	}
+	u.conntrack = poolOf(sysctl("net/netfilter/nf_conntrack_count"), sysctl("net/netfilter/nf_conntrack_max"))
+	return u
+}
+
+// sysctl returns 0 for a value that does not exist.
+func sysctl(name string) uint64 {
+	text, _ := os.ReadFile("/proc/sys/" + name)
+	n, _ := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
+	return n
+}
