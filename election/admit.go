@@ -20,7 +20,7 @@ import (
 
 // admit makes m a member, at first without a vote. m gets its vote when it has caught up and the
 // vote does no harm, see promote. admit replaces a member of the same name that is gone.
-func (r *membership) admit(ctx context.Context, m cluster.Member) (joined, error) {
+func (r *roster) admit(ctx context.Context, m cluster.Member) (joined, error) {
 	if err := m.Check(); err != nil {
 		return joined{}, err
 	}
@@ -65,7 +65,7 @@ func (r *membership) admit(ctx context.Context, m cluster.Member) (joined, error
 }
 
 // doesNotFollow says why a host that has joined does not get its vote.
-func (r *membership) doesNotFollow(m cluster.Member, err error) error {
+func (r *roster) doesNotFollow(m cluster.Member, err error) error {
 	switch {
 	case errors.Is(err, cluster.ErrNoLeader):
 		return err
@@ -79,7 +79,7 @@ func (r *membership) doesNotFollow(m cluster.Member, err error) error {
 // replace removes the members that m supersedes: members with the name or the address of m, but
 // with another id. A wiped disk leaves such a member behind. replace fails if such a member is
 // alive: a host that claims the address or the name of another does not displace it.
-func (r *membership) replace(ctx context.Context, m cluster.Member) error {
+func (r *roster) replace(ctx context.Context, m cluster.Member) error {
 	for _, s := range r.view.Configuration().Servers {
 		old, known := r.machine.State().Member(string(s.ID))
 		sameAddress, named := string(s.Address) == m.Address, known && strings.EqualFold(old.Name, m.Name)
@@ -103,12 +103,12 @@ func (r *membership) replace(ctx context.Context, m cluster.Member) error {
 
 // isAlive reports whether a member is heard of from now on. It blocks for up to T: a host that has
 // lost its disk may come back so soon that the member that it was still counts as reachable.
-func (r *membership) isAlive(ctx context.Context, id raft.ServerID) bool {
+func (r *roster) isAlive(ctx context.Context, id raft.ServerID) bool {
 	return r.reachable(id) && pause(ctx, r.detect) && r.reachable(id)
 }
 
 // awaitCaughtUp waits until the member id is in contact and has every entry that is committed now.
-func (r *membership) awaitCaughtUp(ctx context.Context, id raft.ServerID) error {
+func (r *roster) awaitCaughtUp(ctx context.Context, id raft.ServerID) error {
 	target := r.raft.CommitIndex()
 	return r.await(ctx, func() bool { return r.guard.Matched(id) >= target && r.reachable(id) })
 }

@@ -85,40 +85,38 @@ type joined struct {
 
 var errNotHere = errors.New("this host does not do that")
 
-// routes returns the handlers of this node.
-func (n *Node) routes() *router {
-	r := newRouter(n.raftGroup)
-	n.routeHost(r)
-	n.routeGroup(r)
-	return r
-}
-
-func (n *Node) routeHost(r *router) {
+// route registers the calls that concern the whole cluster.
+func (h *localHost) route(r *router) {
+	n := h.cluster
+	admin := witnessAdmin{n.Witness, h.roster}
 	apiCluster.handle(r, func(context.Context, none) (clusterInfo, error) {
 		return clusterInfo{Cluster: n.identity.get().Cluster, Detect: n.detect, Voters: n.view.Voters()}, nil
 	})
-	apiForming.handle(r, n.bootstrap.answer)
+	apiForming.handle(r, h.bootstrap.answer)
 	apiEnrol.handle(r, n.PKI.registrar.enrol)
-	apiJoin.handle(r, n.membership.admit)
-	apiRemove.handle(r, n.membership.remove)
+	apiJoin.handle(r, h.roster.admit)
+	apiRemove.handle(r, h.roster.remove)
 	apiRemovable.handle(r, func(_ context.Context, who string) error {
-		_, _, err := n.membership.removable(who)
+		_, _, err := h.roster.removable(who)
 		return err
 	})
-	apiLeave.handle(r, n.membership.leave)
-	apiRemoved.handle(r, func(_ context.Context, id raft.ServerID) error { return n.peers.toldRemoved(id) })
+	apiLeave.handle(r, h.roster.leave)
+	apiRemoved.handle(r, func(_ context.Context, id raft.ServerID) error { return h.toldRemoved(id) })
 	apiToken.handle(r, n.PKI.registrar.makeToken)
 	apiRevoke.handle(r, n.PKI.registrar.revoke)
 	apiRotate.handle(r, n.PKI.registrar.beginRotation)
 	apiClaim.handle(r, n.claims.record)
 	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return n.Witness.Status(), nil })
 	apiTryStore.handle(r, func(ctx context.Context, at string) error { return n.handlers.Load().TryStore(ctx, at) })
-	apiAddWitness.handle(r, n.Witness.establish)
+	apiAddWitness.handle(r, admin.establish)
 	apiReadWitness.handle(r, n.Witness.answerRead)
-	apiRemoveWitness.handle(r, n.Witness.dismiss)
+	apiRemoveWitness.handle(r, admin.dismiss)
 }
 
-func (n *Node) routeGroup(r *router) {
+// routes returns the handlers of this node.
+func (n *Node) routes() *router {
+	r := newRouter(n.raftGroup)
+	n.role.route(r)
 	apiHandOver.handle(r, func(ctx context.Context, m Move) (Moved, error) { return n.handlers.Load().Move(ctx, m) })
 	apiReady.handle(r, n.Mover.answerReady)
 	apiPrepare.handle(r, func(ctx context.Context, _ none) error { return n.handlers.Load().Prepare(ctx) })
@@ -143,6 +141,7 @@ func (n *Node) routeGroup(r *router) {
 	apiEvents.handle(r, func(_ context.Context, q eventsQuery) (eventsAnswer, error) { return n.ownEvents(q), nil })
 	apiMeasured.handle(r, n.Holders.recordMeasured)
 	apiLastHeld.handle(r, n.downtimeTracker.answerLastHeld)
+	return r
 }
 
 // Handlers are the functions with which a node makes its host act. Each may be nil.

@@ -12,9 +12,9 @@ import (
 	"github.com/vipd/vipd/election/link"
 )
 
-// assemble makes the parts that the node of the cluster and the node of a group both have, and
-// connects the parts. identity has no store yet on the node of the cluster.
-func assemble(cfg Config, identity *ownIdentity) *Node {
+// assemble connects the parts of a node. The caller sets its role, its port and the parts that it has from the host.
+func (h *localHost) assemble(cfg Config) *Node {
+	identity := h.identity
 	n := &Node{watched: make(chan struct{}, 1), identity: identity}
 	n.store = datadir.NewStore(cfg.Disk, cfg.Detect, cfg.Log, func(hangs bool) { // called inside a write
 		n.protocol.SetHanging(hangs)
@@ -24,17 +24,17 @@ func assemble(cfg Config, identity *ownIdentity) *Node {
 	id := identity.get().ID
 	self, view := raft.ServerID(id), lease.NewView(n.store)
 	n.raftGroup = &raftGroup{
-		self: self, name: cfg.Name, address: cfg.Address, detect: cfg.Detect, now: cfg.Now, log: cfg.Log,
+		host: h, self: self, name: cfg.Name, address: cfg.Address, detect: cfg.Detect, now: cfg.Now, log: cfg.Log,
 		earlier: sync.OnceValue(n.store.Names),
 		machine: cluster.NewMachine(func() { n.applied.send(); n.changed.send() }),
 		view:    view, protocol: lease.NewProtocol(self, cfg.Detect, cfg.Now, view, cfg.Gate),
 	}
 	n.settings.Store(cfg.Settings.inOrder())
 	n.replicator = &replicator{raftGroup: n.raftGroup, ended: make(chan struct{})}
-	n.peers = &peers{raftGroup: n.raftGroup, identity: identity}
+	n.peers = &peers{raftGroup: n.raftGroup}
 	n.reporter = &reporter{
 		raftGroup: n.raftGroup, store: n.store, identity: identity, peers: n.peers, due: make(chan struct{}, 1),
-		host: cluster.Member{
+		member: cluster.Member{
 			ID: id, Name: cfg.Name, Address: cfg.Address.String(), Version: cfg.Version, Witness: cfg.Witness,
 		},
 		condition: Condition{Fitness: lease.Unable, Reason: "just started", Priority: cluster.DefaultPriority},
@@ -44,7 +44,7 @@ func assemble(cfg Config, identity *ownIdentity) *Node {
 	}
 	n.Mover = &Mover{raftGroup: n.raftGroup, replicator: n.replicator, reporter: n.reporter, peers: n.peers}
 	n.Holders = &Holders{raftGroup: n.raftGroup, replicator: n.replicator}
-	n.Witness = &Witness{raftGroup: n.raftGroup, replicator: n.replicator, membership: n.membership, peers: n.peers, store: n.store, open: cfg.Store}
+	n.Witness = &Witness{raftGroup: n.raftGroup, replicator: n.replicator, peers: n.peers, store: n.store}
 	n.membership.witness = n.Witness
 	n.downtimeTracker = &downtimeTracker{
 		raftGroup: n.raftGroup, reporter: n.reporter, peers: n.peers, disk: cfg.Disk, started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
@@ -53,34 +53,40 @@ func assemble(cfg Config, identity *ownIdentity) *Node {
 	return n
 }
 
-// assembleCluster makes the node of the cluster. The port accepts no connections yet: the node knows
+// newLocalHost makes the host with the node of its default group. The port accepts no connections yet: the node knows
 // which hosts to admit only after it has read the log.
-func assembleCluster(cfg Config, id datadir.Identity) *Node {
-	n := assemble(cfg, &ownIdentity{id: id})
-	n.identity.store = n.store
-	n.groups = new(groups)
-	n.membership.groups = n.groups
+func newLocalHost(cfg Config, id datadir.Identity) *localHost {
+	h := &localHost{identity: &ownIdentity{id: id}, groups: new(groups), openStore: cfg.Store}
+	n := h.assemble(cfg)
+	h.cluster, n.role = n, h
+	h.identity.store = n.store
+	h.roster = &roster{membership: n.membership, groups: h.groups}
+	n.claims = &claims{raftGroup: n.raftGroup, identity: h.identity, replicator: n.replicator, peers: n.peers, unclaimed: id.Claim.Number == 0}
 	left := make(chan struct{})
 	n.joiner = &joiner{
-		raftGroup: n.raftGroup, identity: n.identity, replicator: n.replicator, membership: n.membership, reporter: n.reporter, peers: n.peers,
-		left: left, forget: sync.OnceFunc(func() { close(left) }),
+		raftGroup: n.raftGroup, identity: h.identity, replicator: n.replicator, membership: n.membership, reporter: n.reporter, peers: n.peers,
+		claims: n.claims, left: left, forget: sync.OnceFunc(func() { close(left) }),
 	}
-	n.claims = &claims{raftGroup: n.raftGroup, identity: n.identity, replicator: n.replicator, peers: n.peers, unclaimed: id.Claim.Number == 0}
-	n.joiner.claims = n.claims
-	n.bootstrap = &bootstrap{raftGroup: n.raftGroup, identity: n.identity, peers: n.peers, joiner: n.joiner}
+	h.bootstrap = &bootstrap{raftGroup: n.raftGroup, identity: h.identity, peers: n.peers, joiner: n.joiner}
 	access := &access{raftGroup: n.raftGroup}
-	n.peers.secret = n.bootstrap.secretKeys
-	port := link.New(link.Config{
+	h.port = link.New(link.Config{
 		Listener: cfg.Listener, Dial: cfg.Dial, Wire: cfg.Wire, Keys: n.peers.keys,
-		Admits: access.admits, Removed: n.peers.noteRemoved, IsMember: access.isPeerIP, Log: cfg.Log,
+		Admits: access.admits, Removed: h.noteRemoved, IsMember: access.isPeerIP, Log: cfg.Log,
 	})
-	n.peers.port = port.Lane("", access.expects)
-	n.beat = beat.New(beat.Config{Detect: cfg.Detect, Address: cfg.Address.String(), Now: cfg.Now, Dial: n.peers.connectBeats, Alarm: cfg.Alarm})
+	n.peers.port = h.port.Lane("", access.expects)
+	h.beat = beat.New(beat.Config{Detect: cfg.Detect, Address: cfg.Address.String(), Now: cfg.Now, Dial: n.peers.connectBeats, Alarm: cfg.Alarm})
 	n.PKI = &PKI{
-		raftGroup: n.raftGroup, identity: n.identity, access: access, peers: n.peers, reporter: n.reporter, due: make(chan struct{}, 1),
-		registrar: &registrar{
-			raftGroup: n.raftGroup, port: port, replicator: n.replicator, membership: n.membership, joiner: n.joiner,
-		},
+		raftGroup: n.raftGroup, identity: h.identity, access: access, peers: n.peers, reporter: n.reporter, due: make(chan struct{}, 1),
+		registrar: &registrar{raftGroup: n.raftGroup, port: h.port, replicator: n.replicator, roster: h.roster, joiner: n.joiner},
 	}
+	return h
+}
+
+// newNamedGroup makes the node of a named group.
+func (h *localHost) newNamedGroup(g cluster.Group, cfg Config) *Node {
+	n := h.assemble(cfg)
+	n.group, n.role = g, &namedGroup{membership: n.membership, cluster: h.cluster.raftGroup, store: n.store}
+	n.joiner, n.claims, n.PKI = h.cluster.joiner, h.cluster.claims, h.cluster.PKI
+	n.peers.port = h.port.Lane(g.ID, (&access{raftGroup: n.raftGroup}).expects)
 	return n
 }

@@ -22,14 +22,14 @@ func (p *peers) connectBeats(ctx context.Context, address string) (net.Conn, raf
 }
 
 // takeBeats answers the heartbeats of other members until the port is closed.
-func (n *Node) takeBeats() {
+func (h *localHost) takeBeats() {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	for {
-		conn, err := n.peers.port.Beats().Accept()
+		conn, err := h.cluster.peers.port.Beats().Accept()
 		if err != nil {
 			return
 		}
-		serving.Go(func() { n.beat.Serve(conn, link.PeerOf(conn).ID) })
+		serving.Go(func() { h.beat.Serve(conn, link.PeerOf(conn).ID) })
 	}
 }

@@ -57,7 +57,7 @@ type bootstrap struct {
 
 // Formation says what the cluster that the hosts form by themselves waits for. It is empty if this
 // host is a member or forms no cluster. It runs on any host.
-func (n *Node) Formation() string { return n.bootstrap.waitsFor() }
+func (n *Node) Formation() string { return n.host.bootstrap.waitsFor() }
 
 func (b *bootstrap) waitsFor() string {
 	b.mu.Lock()

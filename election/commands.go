@@ -19,13 +19,7 @@ import (
 // groups that do not run on this host now: dormant groups, and those that are added later.
 func (n *Node) SetPaused(paused bool) error {
 	err := n.identity.change(func(id *datadir.Identity) error {
-		groups := []cluster.Group{n.group}
-		if !n.isGroup() {
-			id.Paused, groups = paused, slices.DeleteFunc(slices.Clone(id.Begun), n.groups.isOpen)
-		}
-		for _, g := range groups {
-			setPausedIn(id, g, paused)
-		}
+		n.role.setPaused(id, paused)
 		return nil
 	})
 	if err != nil {
@@ -42,12 +36,7 @@ func setPausedIn(id *datadir.Identity, g cluster.Group, paused bool) {
 }
 
 // Paused returns what SetPaused recorded last, in this life of the daemon or an earlier life.
-func (n *Node) Paused() bool {
-	if n.isGroup() {
-		return slices.Contains(n.identity.get().PausedIn, n.group.ID)
-	}
-	return n.identity.get().Paused
-}
+func (n *Node) Paused() bool { return n.role.paused(n.identity.get()) }
 
 // PauseMember asks another member, given by name or id, to pause or to resume. It needs no leader.
 func (n *Node) PauseMember(ctx context.Context, who string, paused bool) error {
@@ -92,10 +81,7 @@ func (r *membership) commitFreeze(ctx context.Context, f *cluster.Freeze) error 
 
 // missedFreezes returns [cluster.Group.MissedFreezes] for the group of this node.
 func (r *membership) missedFreezes() uint64 {
-	if r.cluster == nil {
-		return 0
-	}
-	g, _ := r.cluster.machine.State().Group(r.group.Name)
+	g, _ := r.host.cluster.machine.State().Group(r.group.Name)
 	return g.MissedFreezes
 }
 
@@ -109,7 +95,7 @@ func (r *membership) inheritFreeze(ctx context.Context) error {
 	if err := r.replicator.settled(ctx); err != nil || !missed() { // a new leader may not have applied its log
 		return err
 	}
-	return r.commitFreeze(ctx, r.cluster.machine.State().Frozen)
+	return r.commitFreeze(ctx, r.host.cluster.machine.State().Frozen)
 }
 
 // Frozen says which host froze the cluster, as far as this host knows; nil if the cluster is not

@@ -72,11 +72,8 @@ func (e endpoint[Request, Response]) callLeader(ctx context.Context, p *peers, i
 	return out, err
 }
 
-// handle makes f answer the call, if the call is one for the node of r.
+// handle makes f answer the call.
 func (e endpoint[Request, Response]) handle(r *router, f func(context.Context, Request) (Response, error)) {
-	if e.scope == perHost && r.node.isGroup() {
-		return
-	}
 	if e.leader {
 		f = onLeader(r.node, f)
 	}

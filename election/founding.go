@@ -22,7 +22,7 @@ const foundingTimeout = 2 * time.Second
 
 // foundGroups founds the groups that members have in their configurations and that have no log yet. The founders
 // are the voters of the cluster, so a new group can elect whenever the cluster can.
-func (r *membership) foundGroups(ctx context.Context) error {
+func (r *roster) foundGroups(ctx context.Context) error {
 	if len(r.machine.State().Unfounded()) == 0 {
 		return nil
 	}
@@ -58,14 +58,14 @@ func (r *membership) foundGroups(ctx context.Context) error {
 func isStored(s raft.Server) bool { return lease.IsStored(s.ID) }
 
 // foundingVoters returns the voters of the cluster, except a witness that is about to lose its vote.
-func (r *membership) foundingVoters() []raft.Server {
+func (r *roster) foundingVoters() []raft.Server {
 	return slices.DeleteFunc(slices.Clone(r.view.Configuration().Servers), func(s raft.Server) bool {
 		return s.Suffrage != raft.Voter || s.ID == r.lonely("")
 	})
 }
 
 // canElect reports whether a majority of voters is reachable.
-func (r *membership) canElect(voters []raft.Server) bool {
+func (r *roster) canElect(voters []raft.Server) bool {
 	reachable := slices.DeleteFunc(ids(voters), func(id raft.ServerID) bool { return !r.reachable(id) })
 	return len(reachable) > len(voters)/2
 }
@@ -73,7 +73,7 @@ func (r *membership) canElect(voters []raft.Server) bool {
 // newGroup returns the record of a group with a new ID. If a witness in a store is among the voters, newGroup
 // creates its object. That must happen before the group is on record: afterwards, a missing object may be one
 // that was deleted after it voted.
-func (r *membership) newGroup(ctx context.Context, name string, voters []raft.Server) (cluster.Group, error) {
+func (r *roster) newGroup(ctx context.Context, name string, voters []raft.Server) (cluster.Group, error) {
 	g := cluster.Group{ID: datadir.NewID(), Name: name}
 	for _, s := range voters {
 		g.Founders = append(g.Founders, cluster.Founder{ID: string(s.ID), Address: string(s.Address)})

@@ -10,13 +10,12 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/trust"
 )
 
 // A group of addresses has a node of its own on every member of the cluster, with a log, a lease and
 // votes of its own. A host that does not have the group in its configuration is a witness there. The
 // node of a group shares the identity, the certificate and the port with the node of the cluster, and
-// its members are those of the cluster, see [membership.follow].
+// its members are those of the cluster, see [namedGroup.follow].
 //
 // A group must never have two logs, since each log could have a holder. So a log begins in one of two
 // ways only:
@@ -73,11 +72,11 @@ func (g *groups) removeLogs() (err error) {
 }
 
 // Groups returns the groups in which this host takes part: those whose logs it has begun, and those
-// that its cluster has founded since. It runs on the node of the cluster.
+// that its cluster has founded since.
 func (n *Node) Groups() []cluster.Group {
 	all := slices.Clone(n.identity.get().Begun)
-	for _, g := range n.machine.State().Groups {
-		if !n.HasBegun(g) && n.isMember() { // else a recovery was broken off, and needs the logs
+	for _, g := range n.host.cluster.machine.State().Groups {
+		if !n.HasBegun(g) && n.host.cluster.isMember() { // else a recovery was broken off, and needs the logs
 			all = append(all, g)
 		}
 	}
@@ -85,7 +84,7 @@ func (n *Node) Groups() []cluster.Group {
 }
 
 // Rests reports whether no member takes part in a group now, see [cluster.State].
-func (n *Node) Rests(g cluster.Group) bool { return n.machine.State().Rests(g.ID) }
+func (n *Node) Rests(g cluster.Group) bool { return n.host.cluster.machine.State().Rests(g.ID) }
 
 // HasBegun reports whether this host has begun its log of a group.
 func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.hasBegun(g) }
@@ -95,13 +94,8 @@ func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.hasBegun(g) }
 func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	cfg.Gate.SetDeadline(0)
 	cfg.Name, cfg.Address, cfg.Detect, cfg.Now = n.name, n.address, n.detect, n.now
-	cfg.Version, cfg.Machine = n.reporter.host.Version, n.identity.get().Machine
-	m := assemble(cfg, n.identity)
-	m.group, m.groups, m.beat = g, n.groups, n.beat
-	m.joiner, m.bootstrap, m.PKI, m.claims = n.joiner, n.bootstrap, n.PKI, n.claims
-	m.membership.cluster, m.Witness.cluster, m.Witness.open = n.raftGroup, n.Witness, n.Witness.open
-	m.peers.cluster, m.peers.secret = n.peers, func() *trust.Credentials { return nil }
-	m.peers.port = n.peers.port.Lane(g.ID, (&access{raftGroup: m.raftGroup}).expects)
+	cfg.Version = n.reporter.member.Version
+	m := n.host.newNamedGroup(g, cfg)
 	err := m.begin()
 	if err == nil {
 		err = m.start()
@@ -110,7 +104,7 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 		m.peers.port.Close()
 		return nil, errors.Join(err, m.store.Close())
 	}
-	m.groups.add(m.raftGroup)
+	m.host.groups.add(m.raftGroup)
 	return m, nil
 }
 

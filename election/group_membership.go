@@ -10,19 +10,15 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 )
 
-// The methods in this file run on leaders. Those before keepFollowing run on the leader of the cluster, which
-// puts groups to rest and removes members. The others run on the leader
-// of a group, which makes the members of the cluster members of the group, one step at a time.
+// The methods in this file run on the leader of the cluster, which tracks the groups and removes members from them.
 
 // markDormantGroups puts the groups to rest that no member has in its configuration any more. The logs stay as they
 // are, and the groups go on with them if they are in a configuration again.
-func (r *membership) markDormantGroups(ctx context.Context) error {
+func (r *roster) markDormantGroups(ctx context.Context) error {
 	open := r.groups.all()
 	for _, g := range r.machine.State().Groups {
 		st := r.machine.State()
@@ -42,7 +38,7 @@ func (r *membership) markDormantGroups(ctx context.Context) error {
 // awaitGroups waits until all groups have the voters of the cluster. Until then the loss of a host may cost a
 // group its majority, although the cluster keeps one. It returns the name of a group that still lags after the
 // timeout, or "". The timeout is extended by the time that the changes of membership need.
-func (r *membership) awaitGroups(ctx context.Context, timeout time.Duration) (lagging string) {
+func (r *roster) awaitGroups(ctx context.Context, timeout time.Duration) (lagging string) {
 	ctx, cancel := context.WithTimeout(ctx, timeout+8*r.detect)
 	defer cancel()
 	r.changed.until(ctx, func() bool {
@@ -53,7 +49,7 @@ func (r *membership) awaitGroups(ctx context.Context, timeout time.Duration) (la
 }
 
 // laggingGroup returns the name of an active group that does not have the members of the cluster, or "".
-func (r *membership) laggingGroup() string {
+func (r *roster) laggingGroup() string {
 	open, st := r.groups.all(), r.machine.State()
 	for _, g := range st.Groups {
 		if !st.Rests(g.ID) && !slices.ContainsFunc(open, func(m *raftGroup) bool { return m.group.ID == g.ID && r.sameMembers(m) && m.isReplicated() }) {
@@ -73,7 +69,7 @@ func (m *raftGroup) isReplicated() bool {
 }
 
 // sameMembers reports whether a group has followed all changes of the members of the cluster.
-func (r *membership) sameMembers(group *raftGroup) bool {
+func (r *roster) sameMembers(group *raftGroup) bool {
 	own, its := r.view.Configuration().Servers, group.view.Configuration().Servers
 	return len(own) == len(its) && !slices.ContainsFunc(own, func(s raft.Server) bool { return !slices.Contains(its, s) })
 }
@@ -88,8 +84,8 @@ func ids(servers []raft.Server) []raft.ServerID {
 
 // dropFromGroups has all groups drop a member that is about to be removed from the cluster. Afterwards
 // the member could not acknowledge that, and two voters need each other for the step to one voter.
-func (r *membership) dropFromGroups(ctx context.Context, id raft.ServerID) error {
-	if r.groups == nil || len(r.machine.State().Groups) == 0 {
+func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
+	if len(r.machine.State().Groups) == 0 {
 		return nil
 	}
 	leaving := string(id)
@@ -113,7 +109,7 @@ func (r *membership) dropFromGroups(ctx context.Context, id raft.ServerID) error
 
 // groupOf returns the name of a group that has a member, or may have that member: this host can't tell while
 // it takes no part in the group, as when it starts or stops. The result is empty if there is no such group.
-func (r *membership) groupOf(id raft.ServerID) string {
+func (r *roster) groupOf(id raft.ServerID) string {
 	open := r.groups.all()
 	for _, g := range r.machine.State().Groups {
 		i := slices.IndexFunc(open, func(m *raftGroup) bool { return m.group.ID == g.ID })
@@ -137,96 +133,4 @@ func (r *membership) cancelRemoval(ctx context.Context) error {
 		return nil
 	}
 	return r.replicator.commit(ctx, cluster.Command{Leaving: new(string)})
-}
-
-// keepFollowing makes the members of the group those of the cluster, while this host leads the group.
-func (r *membership) keepFollowing(ctx context.Context) {
-	for {
-		changed := r.cluster.changed.wait()
-		if r.leading() {
-			err := errors.Join(r.inheritFreeze(ctx), r.change(ctx, func() error { return r.follow(ctx) }))
-			if err == nil {
-				err = r.endRemovals(ctx)
-			}
-			if err != nil && !errors.Is(err, cluster.ErrNoLeader) {
-				r.log.Debug("the group does not have the members of the cluster yet", zap.Error(err))
-			}
-		}
-		select {
-		case <-changed:
-		case <-time.After(coalesce.Wait(time.Second)):
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// follow takes the steps from the members of the group to those of the cluster. What counts is what the
-// cluster has committed: a member is on record after the step that admitted it, and is on record as
-// removed after the step that removed it. A leader that is about to be removed makes way for another one.
-func (r *membership) follow(ctx context.Context) error {
-	st := r.cluster.machine.State()
-	if st.Leaving == string(r.self) {
-		r.protocol.Abdicate(r.raft.CurrentTerm())
-		return nil
-	}
-	for _, s := range r.view.Configuration().Servers {
-		if gone := slices.Contains(st.Removed, string(s.ID)) || string(s.ID) == st.Leaving; !gone || s.ID == r.self {
-			continue
-		}
-		if err := r.ensureRecord(ctx, s.ID); err != nil { // see knows
-			return err
-		}
-		if err := r.drop(ctx, s.ID); err != nil {
-			return fmt.Errorf("drop %s: %w", s.Address, err)
-		}
-	}
-	for _, m := range st.Members {
-		id, address := raft.ServerID(m.ID), raft.ServerAddress(m.Address)
-		if !r.cluster.isIn(id) || m.ID == st.Leaving {
-			continue
-		}
-		if lease.IsStored(id) {
-			if err := r.followWitness(ctx, id); err != nil {
-				return err
-			}
-		}
-		if r.isIn(id) {
-			continue
-		}
-		r.admitted.Store(id, r.now())
-		if err := r.step(ctx, func() raft.IndexFuture { return r.raft.AddNonvoter(id, address, 0, commitTimeout) }); err != nil {
-			return fmt.Errorf("add %s: %w", m.Name, err)
-		}
-	}
-	if err := r.demote(ctx, ""); err != nil {
-		return err
-	}
-	if len(r.mayVote(r.waiting(0))) > 0 {
-		return r.promote(ctx)
-	}
-	return nil
-}
-
-// followWitness creates the object of a witness that is not a member of the group yet, and records the witness:
-// no host reports it.
-func (r *membership) followWitness(ctx context.Context, id raft.ServerID) error {
-	if !r.isIn(id) {
-		if err := r.witness.prepare(ctx); err != nil {
-			return fmt.Errorf("make the object of the witness for this group: %w", err)
-		}
-	}
-	return r.ensureRecord(ctx, id)
-}
-
-// ensureRecord records a member that has never reported to the group, from the cluster's record.
-func (r *membership) ensureRecord(ctx context.Context, id raft.ServerID) error {
-	m, known := r.cluster.machine.State().Member(string(id))
-	if _, recorded := r.machine.State().Member(string(id)); recorded || !known {
-		return nil
-	}
-	if !lease.IsStored(id) { // the rest of the record is about the default group
-		m = cluster.Member{ID: m.ID, Name: m.Name, Address: m.Address, Version: m.Version, Reason: "is being removed"}
-	}
-	return r.replicator.commit(ctx, cluster.Command{Member: &m})
 }

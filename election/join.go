@@ -256,8 +256,8 @@ func (j *joiner) Leave(ctx context.Context, makeWay func(context.Context) error)
 	if !j.isMember() && j.identity.get().Cluster == "" {
 		return cluster.ErrNotMember
 	}
-	j.peers.leaves.Store(true)
-	defer j.peers.leaves.Store(false)
+	j.host.leaving.Store(true)
+	defer j.host.leaving.Store(false)
 	if err := makeWay(ctx); err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ func (h *host) restartAsFirstRelease() {
 	for _, loop := range []func(context.Context){n.watchLease, n.keepReported, n.watch, n.keepConnected} {
 		g.Go(func() error { loop(ctx); return nil })
 	}
-	n.background.Go(n.takeBeats)
+	n.background.Go(n.host.takeBeats)
 	h.node, h.stop, h.done = n, cancel, make(chan error, 1)
 	go func() { h.done <- g.Wait() }()
 }

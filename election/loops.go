@@ -108,7 +108,7 @@ func (n *Node) keepConnected(ctx context.Context) {
 		for _, s := range n.view.Configuration().Servers {
 			if s.ID != n.self && !lease.IsStored(s.ID) {
 				n.calls.Warm(s.Address)
-				n.beat.Warm(s.ID, s.Address) //nolint:contextcheck // the connection belongs to the beat
+				n.host.beat.Warm(s.ID, s.Address) //nolint:contextcheck // the connection belongs to the beat
 			}
 		}
 	}

@@ -252,7 +252,7 @@ func TestARemovedMemberSaysSoAndForgetsItsClusterOnlyOnOrder(t *testing.T) {
 		if err := hosts[1].node.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "the removed member says so", func() bool { return hosts[2].node.peers.isRemoved() })
+		await(t, "the removed member says so", func() bool { return hosts[2].node.host.isRemoved() })
 		time.Sleep(time.Minute)
 		if trouble := hosts[2].node.Status().Trouble; len(trouble) != 1 || !strings.Contains(trouble[0], "this host was removed from its cluster: `vipd leave`") {
 			t.Errorf("its status says %q", trouble)

@@ -12,18 +12,22 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// membership changes which hosts are members, and which members have a vote. Its methods run on the
-// leader. The file admit.go makes hosts members, votes.go gives members their votes, and remove.go
-// removes members.
+// membership changes the members and voters of one log, one step at a time. Its methods run on the leader.
+// [roster] decides on these changes for the cluster, and [namedGroup] repeats them in each named group.
 type membership struct {
 	*raftGroup
 	replicator *replicator
 	peers      *peers
-	groups     *groups // on the node of the cluster; else nil
 	witness    *Witness
-	cluster    *raftGroup    // on the node of a group: those of the cluster, which the group follows; else nil
 	changing   chan struct{} // holds a token during a change of membership
 	last       lease.Instant // when the last step ended; only for the owner of the token
+}
+
+// roster decides which hosts are members of the cluster (admit.go, remove.go) and which groups exist
+// (founding.go, group_membership.go). Its methods run on the leader of the cluster.
+type roster struct {
+	*membership
+	groups *groups
 }
 
 // change runs f while no other change of membership runs. f may call step and rest.

@@ -38,7 +38,7 @@ func TestNoHostJoinsUnderTheNameOfALivingMember(t *testing.T) {
 func TestTheLeaderIsNotReplacedByAHostWithItsAddress(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 1, half)
-		err := hosts[0].node.membership.replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[0].cfg.Address.String()})
+		err := hosts[0].node.host.roster.replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[0].cfg.Address.String()})
 		if err == nil || !strings.Contains(err.Error(), "is that of vm1, which leads") {
 			t.Errorf("got %v", err)
 		}
@@ -50,7 +50,7 @@ func TestTheLeaderIsNotReplacedByAHostWithItsAddress(t *testing.T) {
 func TestALivingMemberIsNotReplacedByAHostWithItsAddress(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
-		err := hosts[0].node.membership.replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[2].cfg.Address.String()})
+		err := hosts[0].node.host.roster.replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[2].cfg.Address.String()})
 		if err == nil || !strings.Contains(err.Error(), "is that of vm3, which is alive") {
 			t.Errorf("got %v", err)
 		}

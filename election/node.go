@@ -77,8 +77,9 @@ const closeTimeout = 5 * time.Second
 // the data of this host; after that a new Node may be opened.
 var ErrLeft = errors.New("this host has left the cluster")
 
-// Node is a member of the cluster, or a host that is yet to become a member. The fields are its
-// parts; each part says on which host its methods run.
+// Node is one group on this host: its Raft log, its lease and its votes. [Open] returns the node of the default
+// group, whose log also carries the state of the cluster; [Node.OpenGroup] returns that of a named group.
+// Methods that concern the host, such as Join, do the same on every node.
 type Node struct {
 	*raftGroup
 	*reporter // its exported methods are methods of Node for callers, as are those of the next two
@@ -91,15 +92,12 @@ type Node struct {
 	PKI     *PKI
 	Witness *Witness // in a store
 
-	groups     *groups // of this host; the node of the cluster and those of the groups share them
 	store      *datadir.Store
 	identity   *ownIdentity
 	peers      *peers
-	beat       *beat.Beat // of this host, as groups are
 	calls      *transport.Transport
 	replicator *replicator
 	membership *membership
-	bootstrap  *bootstrap
 	handlers   atomic.Pointer[Handlers]
 	applied    broadcast      // sent after each change of the replicated state
 	watched    chan struct{}  // see Changed
@@ -123,13 +121,13 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
-	n := assembleCluster(cfg, id)
+	h := newLocalHost(cfg, id)
+	n := h.cluster
 	if err := n.start(); err != nil {
-		n.beat.Close()
-		n.peers.port.Port.Close()
+		h.close()
 		return nil, errors.Join(err, n.store.Close())
 	}
-	n.peers.port.Open()
+	h.port.Open()
 	return n, nil
 }
 
@@ -150,12 +148,10 @@ func (n *Node) start() error {
 	calls := transport.New(inspect.Layer{StreamLayer: n.peers.port.Raft(), Patience: rpcTimeout}, rpcTimeout, n.log)
 	n.background.Go(calls.Serve)
 	n.calls = calls
-	n.guard = lease.NewGuard(witness.Wire{Network: calls, Voter: n.Witness.voter}, n.protocol, n.view, lease.Ranking{Order: n.order, Handicap: n.handicap, Grace: n.grace}, n.beat, n.log)
+	n.guard = lease.NewGuard(witness.Wire{Network: calls, Voter: n.Witness.voter}, n.protocol, n.view, lease.Ranking{Order: n.order, Handicap: n.handicap, Grace: n.grace}, n.host.beat, n.log)
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // raft panics where entries are missing
-		if !n.isGroup() {
-			n.PKI.access.formerly = n.store.Removed()
-		}
+		n.role.load()
 		r, err = raft.NewRaft(n.raftConfig(), n.machine, &lease.Journal{LogStore: n.store, Guard: n.guard}, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
 		return err
 	})
@@ -183,7 +179,7 @@ func (n *Node) start() error {
 			return errors.Join(err, r.Shutdown().Error())
 		}
 	}
-	n.beat.Join(n.group.ID, n.guard, n.peers.port.IsMute)
+	n.host.beat.Join(n.group.ID, n.guard, n.peers.port.IsMute)
 	return nil
 }
 
@@ -214,17 +210,8 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.downtimeTracker.stamp(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
 	routes := n.routes()
+	n.role.run(ctx, g, routes)
 	g.Go(func() error { return serve(ctx, n.peers.port.Members(), routes.certified) })
-	if n.isGroup() {
-		g.Go(func() error { n.membership.keepFollowing(ctx); return nil })
-	} else {
-		g.Go(func() error { n.membership.keepPromoting(ctx); return nil })
-		n.background.Go(n.takeBeats)
-		n.background.Go(func() { n.PKI.keep(ctx) })
-		n.background.Go(func() { n.bootstrap.run(ctx) })
-		n.background.Go(func() { n.keepClaimed(ctx) })
-		g.Go(func() error { return serve(ctx, n.peers.port.Unauthenticated(), routes.uncertified) })
-	}
 	g.Go(func() error {
 		select {
 		case <-ctx.Done():
@@ -265,39 +252,20 @@ func (n *Node) Close() error {
 
 func (n *Node) shutDown() error {
 	n.replicator.drain(min(n.detect/4, time.Second))
-	n.beat.Leave(n.group.ID)
+	n.host.beat.Leave(n.group.ID)
 	n.guard.End()
 	end := n.raft.Shutdown()
 	n.peers.port.Close() // ends the calls to other members, for which raft waits
 	err := end.Error()   // closes the transport as well
 	n.replicator.end()
-	if n.isGroup() {
-		n.groups.remove(n.raftGroup)
-	} else {
-		n.beat.Close()
-		n.peers.port.Port.Close()
-	}
+	n.role.close()
 	n.guard.Drain()
 	n.background.Wait()
 	err = errors.Join(err, n.store.Close())
 	select {
 	case <-n.left:
-		err = errors.Join(err, n.removeData())
+		err = errors.Join(err, n.role.removeData())
 	default:
 	}
 	return err
-}
-
-// removeData removes the data of this host, which has left its cluster. A host that still has its identity
-// does not start without the logs of its groups. So these logs stay until the node of the cluster has
-// removed the identity.
-func (n *Node) removeData() error {
-	if n.isGroup() {
-		n.groups.leave(n.store)
-		return nil
-	}
-	if err := n.store.Remove(); err != nil {
-		return err
-	}
-	return n.groups.removeLogs()
 }

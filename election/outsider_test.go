@@ -117,8 +117,8 @@ func unharmed(t *testing.T, hosts []*host, term uint64) {
 			t.Fatalf("%s has ended: %v", h.cfg.Name, err)
 		default:
 		}
-		if now := h.node.raft.CurrentTerm(); now != term || h.node.peers.isRemoved() {
-			t.Errorf("%s is in term %d, was %d; removed: %v", h.cfg.Name, now, term, h.node.peers.isRemoved())
+		if now := h.node.raft.CurrentTerm(); now != term || h.node.host.isRemoved() {
+			t.Errorf("%s is in term %d, was %d; removed: %v", h.cfg.Name, now, term, h.node.host.isRemoved())
 		}
 	}
 	if !hosts[0].node.Lease().Held {

@@ -18,10 +18,11 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// raftGroup is what this host knows of itself and of the members of its cluster. All parts of a node
-// read it. Its methods run on every host.
+// raftGroup is this host's part in one Raft log. All parts of a node read it. Its methods run on every host.
 type raftGroup struct {
-	group   cluster.Group // of addresses; the zero value on the node of the cluster itself
+	host    *localHost
+	role    role
+	group   cluster.Group // the zero value for the default group
 	self    raft.ServerID
 	name    string         // of this host
 	address netip.AddrPort // of this host
@@ -39,9 +40,6 @@ type raftGroup struct {
 	changed  broadcast // sent when the replicated state, raft's state, the leader or the lease changes
 	admitted sync.Map  // raft.ServerID to Instant: when this leader admitted the member
 }
-
-// isGroup reports whether this is the node of a group of addresses, and not that of the cluster.
-func (m *raftGroup) isGroup() bool { return m.group.ID != "" }
 
 // leading reports whether this member is the leader, with or without a lease. A leader that has
 // abdicated or fallen silent does not count: it merely waits for its successor.

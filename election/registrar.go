@@ -19,7 +19,7 @@ type registrar struct {
 	*raftGroup
 	port        *link.Port
 	replicator  *replicator
-	membership  *membership
+	roster      *roster
 	joiner      *joiner // completes the founding of a cluster
 	joinLimiter joinLimiter
 }
@@ -64,7 +64,7 @@ func (r *registrar) revoke(ctx context.Context, id string) error {
 // complete ends removals and a replacement of the CA that are under way, also those of an earlier
 // leader.
 func (r *registrar) complete(ctx context.Context) error {
-	return errors.Join(r.membership.endRemovals(ctx), r.endRotation(ctx), r.membership.foundGroups(ctx), r.membership.markDormantGroups(ctx))
+	return errors.Join(r.roster.endRemovals(ctx), r.endRotation(ctx), r.roster.foundGroups(ctx), r.roster.markDormantGroups(ctx))
 }
 
 // beginRotation puts a new CA beside the present CA. It does nothing if a replacement is under way,
@@ -95,7 +95,7 @@ func (r *registrar) endRotation(ctx context.Context) error {
 	case !a.Changing() || len(r.outdated()) > 0:
 		return nil
 	}
-	return r.membership.change(ctx, func() error { // no host that does not know the new CA joins meanwhile
+	return r.roster.change(ctx, func() error { // no host that does not know the new CA joins meanwhile
 		if len(r.outdated()) > 0 {
 			return nil
 		}

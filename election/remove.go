@@ -22,7 +22,7 @@ const noticeTimeout = time.Second
 
 // leave removes a member that wants to leave. It also succeeds if that host is no member any
 // more.
-func (r *membership) leave(ctx context.Context, id string) error {
+func (r *roster) leave(ctx context.Context, id string) error {
 	if _, _, ok := r.find(id); !ok {
 		return r.replicator.settled(ctx)
 	}
@@ -34,7 +34,7 @@ func (r *membership) leave(ctx context.Context, id string) error {
 
 // ledBy returns a group that a member leads, if the member is in contact; nil if there is none. Abandoned
 // groups do not count: nobody could take them over.
-func (r *membership) ledBy(id raft.ServerID) *raftGroup {
+func (r *roster) ledBy(id raft.ServerID) *raftGroup {
 	for _, g := range r.groups.all() {
 		if g.leader() == id && r.reachable(id) && !r.machine.State().Abandoned(g.group.Name) {
 			return g
@@ -51,7 +51,7 @@ func (m *raftGroup) isWitness(id raft.ServerID) bool {
 
 // remove removes the member with a name or id. It does not remove the leader, which must hand over
 // first. It fails if too few of the remaining voters can be reached for an election.
-func (r *membership) remove(ctx context.Context, who string) error {
+func (r *roster) remove(ctx context.Context, who string) error {
 	r.awaitContact(ctx, who)
 	return r.change(ctx, func() error {
 		s, m, err := r.removable(who)
@@ -68,7 +68,7 @@ func (r *membership) remove(ctx context.Context, who string) error {
 
 // awaitContact gives a leader that has just taken over the time to hear from the members that would
 // remain without who. It blocks for detect at most, but for no longer than a second.
-func (r *membership) awaitContact(ctx context.Context, who string) {
+func (r *roster) awaitContact(ctx context.Context, who string) {
 	ctx, cancel := context.WithTimeout(ctx, min(r.detect, briefTimeout))
 	defer cancel()
 	for s, _, ok := r.find(who); ok && r.leading(); {
@@ -80,7 +80,7 @@ func (r *membership) awaitContact(ctx context.Context, who string) {
 
 // removable returns the member with a name or id, or an error that says why that member can't be
 // removed now.
-func (r *membership) removable(who string) (raft.Server, cluster.Member, error) {
+func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
 	s, m, ok := r.find(who)
 	if !ok {
 		return s, m, cluster.UnknownMember(who)
@@ -104,7 +104,7 @@ func (r *membership) removable(who string) (raft.Server, cluster.Member, error) 
 
 // removeServer removes s from raft's configuration and from the replicated state. Then it tries to
 // tell s.
-func (r *membership) removeServer(ctx context.Context, s raft.Server) error {
+func (r *roster) removeServer(ctx context.Context, s raft.Server) error {
 	if err := r.dropFromGroups(ctx, s.ID); err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ func (c Condition) Equal(o Condition) bool { return reflect.DeepEqual(c, o) }
 // reporter reports this host to the cluster. Its methods run on every host.
 type reporter struct {
 	*raftGroup
-	host     cluster.Member // this host without its condition and its settings
+	member   cluster.Member // this host without its condition and its settings
 	store    *datadir.Store
 	identity *ownIdentity
 	peers    *peers
@@ -55,7 +55,7 @@ type reporter struct {
 // SetCondition says how readily this member stands for election, and tells the cluster. The cluster
 // gets only the beginning of a long reason.
 func (r *reporter) SetCondition(c Condition) {
-	if r.host.Witness {
+	if r.member.Witness {
 		c.Fitness, c.Reason = lease.Unable, "a witness"
 	}
 	r.protocol.SetFitness(c.Fitness)
@@ -112,7 +112,7 @@ func (r *reporter) reported() cluster.Member {
 	disk, trouble, id := r.diskFitness(), r.store.Trouble(), r.identity.get()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	m, s := r.condition.Of(r.host), r.settings.Load()
+	m, s := r.condition.Of(r.member), r.settings.Load()
 	m.Addresses, m.Grace = s.Addresses, s.Grace
 	if r.cloud != nil {
 		m.Cloud = *r.cloud
@@ -121,9 +121,7 @@ func (r *reporter) reported() cluster.Member {
 		m.Cloud = known.Cloud
 	}
 	m.Able = m.Able && disk != lease.Unable
-	if !r.isGroup() {
-		m.Groups = append([]string{}, s.Groups...) // not nil, see [cluster.Member]
-	}
+	m.Groups = r.role.reportedGroups()
 	if id.Credentials != nil {
 		m.Authority = id.Credentials.Authority()
 	}

@@ -52,7 +52,7 @@ func TestANewMemberIsNotSilentForLongerThanItIsOne(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		m := cluster.Member{ID: "x", Name: "vm2", Address: "10.11.12.5:7600", Version: "test", Groups: []string{}}
 		asked := context.WithValue(t.Context(), peerKey{}, caller{Peer: trust.Peer{ID: m.ID}})
-		if _, err := hosts[0].node.membership.admit(asked, m); err == nil {
+		if _, err := hosts[0].node.host.roster.admit(asked, m); err == nil {
 			t.Fatal("it has caught up, and is not there")
 		}
 		members := hosts[0].node.Status().Members

@@ -22,7 +22,7 @@ func (n *Node) Status() cluster.Status {
 	st := n.machine.State()
 	leader := n.leader()
 	s := cluster.Status{
-		ID: string(n.self), Cluster: n.identity.get().Cluster, Member: n.isMember(), Removed: n.peers.isRemoved(), Term: n.raft.CurrentTerm(), Lease: n.Lease(),
+		ID: string(n.self), Cluster: n.identity.get().Cluster, Member: n.isMember(), Removed: n.host.isRemoved(), Term: n.raft.CurrentTerm(), Lease: n.Lease(),
 		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect, Reachable: -1, History: slices.Clone(st.History), Unheld: n.unheld(), Frozen: st.Frozen, Appointment: st.Appointment,
 	}
 	for _, server := range n.view.Configuration().Servers {

@@ -26,7 +26,7 @@ func (r *membership) promote(ctx context.Context) error {
 	settling, cancel := context.WithTimeout(ctx, r.detect)
 	_ = r.awaitKnown(settling) // a member whose disk is full never catches up, and holds up nobody
 	cancel()
-	for _, id := range r.mayVote(r.waiting(caughtUp)) {
+	for _, id := range r.role.mayVote(r.waiting(caughtUp)) {
 		_, m, member := r.find(string(id))
 		if !member || lease.IsStored(id) && r.hostsWithout("") < 2 {
 			continue
@@ -46,17 +46,6 @@ func (r *membership) promote(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// mayVote returns those of waiting that may get a vote. In a group these are the voters of the cluster.
-func (r *membership) mayVote(waiting []raft.ServerID) []raft.ServerID {
-	switch {
-	case r.cluster != nil:
-		return slices.DeleteFunc(waiting, func(id raft.ServerID) bool { return !r.cluster.hasVote(id) })
-	case !r.settings.Load().Pair && r.isPair(append(r.view.Voters(), waiting...)):
-		return nil
-	}
-	return waiting
 }
 
 // hostsWithout returns how many hosts have a vote, not counting gone.
@@ -108,7 +97,7 @@ func (r *membership) waiting(index uint64) []raft.ServerID {
 }
 
 // keepPromoting gives the votes that had to wait, while this host leads. It runs on every member.
-func (r *membership) keepPromoting(ctx context.Context) {
+func (r *roster) keepPromoting(ctx context.Context) {
 	for pause(ctx, coalesce.Wait(time.Second)) {
 		if !r.leading() || len(r.waiting(0)) == 0 && r.lonely("") == "" {
 			continue

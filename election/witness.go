@@ -1,11 +1,8 @@
 package election
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net/url"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,16 +19,12 @@ import (
 )
 
 // Witness is the third vote of two hosts: an object in a store, which all members reach and none of
-// them runs. Its exported methods may be called on every host. The methods establish and dismiss run on the
-// leader.
+// them runs. Its exported methods may be called on every host.
 type Witness struct {
 	*raftGroup
 	replicator *replicator
-	membership *membership
 	peers      *peers
 	store      *datadir.Store
-	open       func(url string) (store.Register, error) // see Config.Store
-	cluster    *Witness                                 // on the node of a group: that of the cluster; else nil
 
 	present atomic.Pointer[present]
 }
@@ -64,7 +57,7 @@ func (w *Witness) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for {
-		changed := w.above().changed.wait()
+		changed := w.host.cluster.changed.wait()
 		w.meet(ctx, &running)
 		select {
 		case <-changed:
@@ -74,12 +67,9 @@ func (w *Witness) run(ctx context.Context) {
 	}
 }
 
-// above returns the witness of the cluster, which says where those of the groups are.
-func (w *Witness) above() *Witness { return cmp.Or(w.cluster, w) }
-
 // meet begins to work with another witness, if there is another.
 func (w *Witness) meet(ctx context.Context, running *sync.WaitGroup) {
-	was, now := w.present.Load(), w.defined()
+	was, now := w.present.Load(), w.role.witness()
 	if was == nil && now.ID == "" || was != nil && was.ID == now.ID && was.err == nil {
 		return
 	}
@@ -112,9 +102,6 @@ func (w *Witness) meet(ctx context.Context, running *sync.WaitGroup) {
 // not applied its log yet: it must know the witness to elect a leader, and applies the log only then.
 // The entry with the witness always comes before the configuration that names it.
 func (w *Witness) defined() cluster.Witness {
-	if w.cluster != nil {
-		return w.cluster.defined().For(w.group.ID)
-	}
 	now := w.machine.State().Witness
 	for _, s := range w.view.Configuration().Servers {
 		if !lease.IsStored(s.ID) || string(s.ID) == now.ID {
@@ -141,10 +128,10 @@ func (w *Witness) logged(id string) (found cluster.Witness) {
 var errNoStore = hint.New("this host was built to reach no store", "give witness.credentials_file, or an identity that may read and write the object")
 
 func (w *Witness) register(at string) (store.Register, error) {
-	if w.open == nil {
+	if w.host.openStore == nil {
 		return nil, errNoStore
 	}
-	return w.open(at)
+	return w.host.openStore(at)
 }
 
 // caughtUp reports whether all other hosts with a vote have all entries that are committed.
@@ -190,77 +177,10 @@ func (w *Witness) Status() cluster.WitnessStatus {
 	return s
 }
 
-// establish makes a witness and gives it a vote when it has the log.
-func (w *Witness) establish(ctx context.Context, at string) error {
-	return w.membership.change(ctx, func() error {
-		now := w.machine.State().Witness
-		if w.isIn(raft.ServerID(now.ID)) {
-			return hint.New("there is a witness already, at "+now.URL, "`vipd witness remove` takes it away")
-		}
-		made, err := w.create(ctx, at)
-		if err != nil {
-			return err
-		}
-		// The configuration must not name a witness that the log does not have, see defined. And without its
-		// record a witness would pass for a host.
-		for _, c := range []cluster.Command{{Witness: &made}, {Member: w.asMember(made)}} {
-			if err := w.replicator.commit(ctx, c); err != nil {
-				return err
-			}
-		}
-		if now.ID != "" { // it never became a member, or an earlier removal was broken off
-			w.empty(ctx, now)
-		}
-		id := raft.ServerID(made.ID)
-		if err := w.membership.step(ctx, func() raft.IndexFuture { return w.raft.AddNonvoter(id, witness.Address, 0, commitTimeout) }); err != nil {
-			return fmt.Errorf("add the witness: %w", err)
-		}
-		if err := w.membership.awaitCaughtUp(ctx, id); err != nil {
-			return fmt.Errorf("the witness has not got the log yet: %w", err)
-		}
-		if err := w.membership.promote(ctx); err != nil {
-			return err
-		}
-		w.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.hasVote(id)))
-		if lagging := w.membership.awaitGroups(ctx, commitTimeout); lagging != "" {
-			return hint.New(fmt.Sprintf("the witness was added, but group %s does not have it yet", lagging),
-				"vipd keeps trying; stop no host until `vipd status -g "+lagging+"` lists the witness")
-		}
-		return nil
-	})
-}
-
-// create makes the object, and lets all members read it.
-func (w *Witness) create(ctx context.Context, at string) (made cluster.Witness, err error) {
-	u, err := url.Parse(at)
-	if err != nil {
-		return made, fmt.Errorf("%q is no URL of a store: %w", at, err)
-	}
-	made.ID = lease.StoredPrefix + datadir.NewID()
-	made.URL, made.Key = u.JoinPath(made.ID).String(), witness.NewKey()
-	r, err := w.register(made.URL)
-	if err != nil {
-		return made, err
-	}
-	if err := witness.Create(ctx, r, raft.ServerID(made.ID), made.Key); err != nil {
-		return made, fmt.Errorf("make the object %s: %w", made.URL, err)
-	}
-	for _, s := range w.view.Configuration().Servers {
-		if s.ID == w.self {
-			continue
-		}
-		if err := apiReadWitness.call(ctx, w.peers, string(s.Address), made); err != nil {
-			_, m, _ := w.find(string(s.ID))
-			return made, fmt.Errorf("%s can't use the object: %w", m.Name, err)
-		}
-	}
-	return made, nil
-}
-
 // prepare makes the object of this group, unless an earlier leader has made it. It is called before the
 // witness becomes a member of the group.
 func (w *Witness) prepare(ctx context.Context) error {
-	now := w.defined()
+	now := w.role.witness()
 	r, err := w.register(now.URL)
 	if err != nil {
 		return err
@@ -273,21 +193,12 @@ func (w *Witness) prepare(ctx context.Context) error {
 
 // createFounder makes the object of a group that is about to be founded with the witness.
 func (w *Witness) createFounder(ctx context.Context, g cluster.Group) error {
-	now := w.defined().For(g.ID)
+	now := w.role.witness().For(g.ID)
 	r, err := w.register(now.URL)
 	if err != nil {
 		return err
 	}
 	return witness.CreateFounder(ctx, r, raft.ServerID(now.ID), now.Key, founders(g))
-}
-
-// asMember returns the witness as the status shows it among the members.
-func (w *Witness) asMember(made cluster.Witness) *cluster.Member {
-	m := &cluster.Member{ID: made.ID, Name: "witness", Address: string(witness.Address), Version: "-", Witness: true, Groups: []string{}, Reason: "an object in a store"}
-	if _, taken := w.machine.State().Namesake(*m); taken {
-		m.Name = made.ID
-	}
-	return m
 }
 
 // answerRead tells the leader whether this host can read an object.
@@ -297,46 +208,4 @@ func (w *Witness) answerRead(ctx context.Context, made cluster.Witness) error {
 		return err
 	}
 	return witness.Check(ctx, r, raft.ServerID(made.ID), made.Key)
-}
-
-// dismiss takes the witness out of the cluster, and before that out of its groups. Then it empties the
-// objects.
-func (w *Witness) dismiss(ctx context.Context, _ none) error {
-	return w.membership.change(ctx, func() error {
-		now := w.machine.State().Witness
-		if now.ID == "" {
-			return cluster.Unknown("there is no witness in a store", "`vipd status` lists the members")
-		}
-		id := raft.ServerID(now.ID)
-		if rest := w.quorumWithout(id); rest.reachable < rest.needed {
-			return hint.New("the other host can't be reached, so the witness is needed", "bring the other host back first")
-		}
-		if err := w.membership.dropFromGroups(ctx, id); err != nil {
-			return err
-		}
-		if err := w.membership.step(ctx, func() raft.IndexFuture { return w.raft.RemoveServer(id, 0, commitTimeout) }); err != nil {
-			return fmt.Errorf("remove the witness: %w", err)
-		}
-		if err := errors.Join(w.replicator.commit(ctx, cluster.Command{Witness: &cluster.Witness{Removed: true}}), w.replicator.commit(ctx, cluster.Command{Forget: now.ID})); err != nil {
-			return err
-		}
-		w.log.Info("the cluster has no witness in a store any more", zap.String("url", now.URL))
-		w.empty(ctx, now)
-		return nil
-	})
-}
-
-// empty empties the objects of a witness that is no member: that of the cluster, and one for each group.
-func (w *Witness) empty(ctx context.Context, gone cluster.Witness) {
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
-	defer cancel()
-	objects := []cluster.Witness{gone}
-	for _, g := range w.machine.State().Groups {
-		objects = append(objects, gone.For(g.ID))
-	}
-	for _, o := range objects {
-		if r, err := w.register(o.URL); err != nil || witness.Empty(ctx, r) != nil {
-			w.log.Warn("an object of the witness could not be emptied: delete it by hand", zap.String("url", o.URL))
-		}
-	}
 }

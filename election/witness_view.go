@@ -54,6 +54,6 @@ func (n *Node) tryStoreOn(ctx context.Context, s raft.Server, at string) error {
 
 // HadOne reports whether the cluster has or had a witness in a store.
 func (w *Witness) HadOne() bool {
-	now := w.above().machine.State().Witness
+	now := w.host.cluster.machine.State().Witness
 	return now.ID != "" || now.Removed
 }

@@ -1,0 +1,147 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/lease"
+)
+
+// namedGroup is the [role] of a named group. On the group's leader it makes the members of the cluster members of the
+// group, one step at a time.
+type namedGroup struct {
+	*membership
+	cluster *raftGroup
+	store   *datadir.Store
+}
+
+func (*namedGroup) load() {}
+
+func (*namedGroup) route(*router) {}
+
+func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *router) {
+	g.Go(func() error { r.keepFollowing(ctx); return nil })
+}
+
+func (r *namedGroup) close() { r.host.groups.remove(r.raftGroup) }
+
+// removeData leaves the log to [localHost.removeData].
+func (r *namedGroup) removeData() error {
+	r.host.groups.leave(r.store)
+	return nil
+}
+
+// mayVote allows the voters of the cluster.
+func (r *namedGroup) mayVote(waiting []raft.ServerID) []raft.ServerID {
+	return slices.DeleteFunc(waiting, func(id raft.ServerID) bool { return !r.cluster.hasVote(id) })
+}
+
+func (r *namedGroup) witness() cluster.Witness { return r.host.witness().For(r.group.ID) }
+
+func (r *namedGroup) paused(id datadir.Identity) bool { return slices.Contains(id.PausedIn, r.group.ID) }
+
+func (r *namedGroup) setPaused(id *datadir.Identity, paused bool) { setPausedIn(id, r.group, paused) }
+
+func (*namedGroup) reportedGroups() []string { return nil }
+
+// keepFollowing makes the members of the group those of the cluster, while this host leads the group.
+func (r *namedGroup) keepFollowing(ctx context.Context) {
+	for {
+		changed := r.cluster.changed.wait()
+		if r.leading() {
+			err := errors.Join(r.inheritFreeze(ctx), r.change(ctx, func() error { return r.follow(ctx) }))
+			if err == nil {
+				err = r.endRemovals(ctx)
+			}
+			if err != nil && !errors.Is(err, cluster.ErrNoLeader) {
+				r.log.Debug("the group does not have the members of the cluster yet", zap.Error(err))
+			}
+		}
+		select {
+		case <-changed:
+		case <-time.After(coalesce.Wait(time.Second)):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// follow takes the steps from the members of the group to those of the cluster. What counts is what the
+// cluster has committed: a member is on record after the step that admitted it, and is on record as
+// removed after the step that removed it. A leader that is about to be removed makes way for another one.
+func (r *namedGroup) follow(ctx context.Context) error {
+	st := r.cluster.machine.State()
+	if st.Leaving == string(r.self) {
+		r.protocol.Abdicate(r.raft.CurrentTerm())
+		return nil
+	}
+	for _, s := range r.view.Configuration().Servers {
+		if gone := slices.Contains(st.Removed, string(s.ID)) || string(s.ID) == st.Leaving; !gone || s.ID == r.self {
+			continue
+		}
+		if err := r.ensureRecord(ctx, s.ID); err != nil { // see knows
+			return err
+		}
+		if err := r.drop(ctx, s.ID); err != nil {
+			return fmt.Errorf("drop %s: %w", s.Address, err)
+		}
+	}
+	for _, m := range st.Members {
+		id, address := raft.ServerID(m.ID), raft.ServerAddress(m.Address)
+		if !r.cluster.isIn(id) || m.ID == st.Leaving {
+			continue
+		}
+		if lease.IsStored(id) {
+			if err := r.followWitness(ctx, id); err != nil {
+				return err
+			}
+		}
+		if r.isIn(id) {
+			continue
+		}
+		r.admitted.Store(id, r.now())
+		if err := r.step(ctx, func() raft.IndexFuture { return r.raft.AddNonvoter(id, address, 0, commitTimeout) }); err != nil {
+			return fmt.Errorf("add %s: %w", m.Name, err)
+		}
+	}
+	if err := r.demote(ctx, ""); err != nil {
+		return err
+	}
+	if len(r.mayVote(r.waiting(0))) > 0 {
+		return r.promote(ctx)
+	}
+	return nil
+}
+
+// followWitness creates the object of a witness that is not a member of the group yet, and records the witness:
+// no host reports it.
+func (r *namedGroup) followWitness(ctx context.Context, id raft.ServerID) error {
+	if !r.isIn(id) {
+		if err := r.membership.witness.prepare(ctx); err != nil {
+			return fmt.Errorf("make the object of the witness for this group: %w", err)
+		}
+	}
+	return r.ensureRecord(ctx, id)
+}
+
+// ensureRecord records a member that has never reported to the group, from the cluster's record.
+func (r *namedGroup) ensureRecord(ctx context.Context, id raft.ServerID) error {
+	m, known := r.cluster.machine.State().Member(string(id))
+	if _, recorded := r.machine.State().Member(string(id)); recorded || !known {
+		return nil
+	}
+	if !lease.IsStored(id) { // the rest of the record is about the default group
+		m = cluster.Member{ID: m.ID, Name: m.Name, Address: m.Address, Version: m.Version, Reason: "is being removed"}
+	}
+	return r.replicator.commit(ctx, cluster.Command{Member: &m})
+}

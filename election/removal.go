@@ -1,0 +1,44 @@
+package election
+
+import (
+	"errors"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/event"
+)
+
+// The methods in this file track whether this host was removed from its cluster.
+
+// toldRemoved handles the message of another member that id was removed from the cluster.
+func (h *localHost) toldRemoved(id raft.ServerID) error {
+	if id != h.cluster.self {
+		return errors.New("that member does not live here")
+	}
+	h.noteRemoved()
+	return nil
+}
+
+// noteRemoved notes that another member takes this host for a removed member. This host then has no
+// part in anything, since no member talks to this host. If the other member was wrong, the next
+// call of a leader shows that. So nothing is erased except on order, see [Node.Leave].
+func (h *localHost) noteRemoved() {
+	if !h.isRemoved() && !h.isLeaving() {
+		event.SelfRemoved.Warn(h.cluster.log, zap.String("hint", hint.Of(cluster.ErrWasRemoved)))
+	}
+	h.removed.Store(int64(h.cluster.now()))
+}
+
+// isLeaving reports whether this host is leaving the cluster by its own will.
+func (h *localHost) isLeaving() bool { return h.leaving.Load() }
+
+// isRemoved reports whether this host was told of its removal, and has heard no leader since.
+func (h *localHost) isRemoved() bool {
+	heard, _ := h.cluster.protocol.LastHeard()
+	told := lease.Instant(h.removed.Load())
+	return told != 0 && told >= heard
+}

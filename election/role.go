@@ -1,0 +1,38 @@
+package election
+
+import (
+	"context"
+
+	"github.com/hashicorp/raft"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+)
+
+// role is all that differs between the default group and a named group. The log of the default group also carries
+// the state of the cluster, and its role is the [localHost]. A named group copies that state, and its role is a [namedGroup].
+// The constructors choose the role; no other code asks which kind of group it serves.
+type role interface {
+	// load reads what is needed from the log before Raft starts. It may panic on a damaged log.
+	load()
+	// route registers the peer calls that only this role serves.
+	route(r *router)
+	// run starts the role's goroutines, which end with ctx.
+	run(ctx context.Context, g *errgroup.Group, routes *router)
+	// close is called after Raft has stopped.
+	close()
+	// removeData is called after close, if the host has left its cluster.
+	removeData() error
+
+	// mayVote returns those of the waiting members that may get a vote.
+	mayVote(waiting []raft.ServerID) []raft.ServerID
+	// witness returns the group's object in the witness's store; the zero value if there is none.
+	witness() cluster.Witness
+
+	// paused and setPaused read and write the group's pause in the stored identity.
+	paused(id datadir.Identity) bool
+	setPaused(id *datadir.Identity, paused bool)
+	// reportedGroups returns [cluster.Member.Groups] for this host's reports to the group.
+	reportedGroups() []string
+}

@@ -1,0 +1,141 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/witness"
+	"github.com/vipd/vipd/hint"
+)
+
+// witnessAdmin adds and removes the witness in a store. Its methods run on the leader of the cluster.
+type witnessAdmin struct {
+	*Witness
+	roster *roster
+}
+
+// establish makes a witness and gives it a vote when it has the log.
+func (w witnessAdmin) establish(ctx context.Context, at string) error {
+	return w.roster.change(ctx, func() error {
+		now := w.machine.State().Witness
+		if w.isIn(raft.ServerID(now.ID)) {
+			return hint.New("there is a witness already, at "+now.URL, "`vipd witness remove` takes it away")
+		}
+		made, err := w.create(ctx, at)
+		if err != nil {
+			return err
+		}
+		// The configuration must not name a witness that the log does not have, see defined. And without its
+		// record a witness would pass for a host.
+		for _, c := range []cluster.Command{{Witness: &made}, {Member: w.asMember(made)}} {
+			if err := w.replicator.commit(ctx, c); err != nil {
+				return err
+			}
+		}
+		if now.ID != "" { // it never became a member, or an earlier removal was broken off
+			w.empty(ctx, now)
+		}
+		id := raft.ServerID(made.ID)
+		if err := w.roster.step(ctx, func() raft.IndexFuture { return w.raft.AddNonvoter(id, witness.Address, 0, commitTimeout) }); err != nil {
+			return fmt.Errorf("add the witness: %w", err)
+		}
+		if err := w.roster.awaitCaughtUp(ctx, id); err != nil {
+			return fmt.Errorf("the witness has not got the log yet: %w", err)
+		}
+		if err := w.roster.promote(ctx); err != nil {
+			return err
+		}
+		w.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.hasVote(id)))
+		if lagging := w.roster.awaitGroups(ctx, commitTimeout); lagging != "" {
+			return hint.New(fmt.Sprintf("the witness was added, but group %s does not have it yet", lagging),
+				"vipd keeps trying; stop no host until `vipd status -g "+lagging+"` lists the witness")
+		}
+		return nil
+	})
+}
+
+// create makes the object, and lets all members read it.
+func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witness, err error) {
+	u, err := url.Parse(at)
+	if err != nil {
+		return made, fmt.Errorf("%q is no URL of a store: %w", at, err)
+	}
+	made.ID = lease.StoredPrefix + datadir.NewID()
+	made.URL, made.Key = u.JoinPath(made.ID).String(), witness.NewKey()
+	r, err := w.register(made.URL)
+	if err != nil {
+		return made, err
+	}
+	if err := witness.Create(ctx, r, raft.ServerID(made.ID), made.Key); err != nil {
+		return made, fmt.Errorf("make the object %s: %w", made.URL, err)
+	}
+	for _, s := range w.view.Configuration().Servers {
+		if s.ID == w.self {
+			continue
+		}
+		if err := apiReadWitness.call(ctx, w.peers, string(s.Address), made); err != nil {
+			_, m, _ := w.find(string(s.ID))
+			return made, fmt.Errorf("%s can't use the object: %w", m.Name, err)
+		}
+	}
+	return made, nil
+}
+
+// asMember returns the witness as the status shows it among the members.
+func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
+	m := &cluster.Member{ID: made.ID, Name: "witness", Address: string(witness.Address), Version: "-", Witness: true, Groups: []string{}, Reason: "an object in a store"}
+	if _, taken := w.machine.State().Namesake(*m); taken {
+		m.Name = made.ID
+	}
+	return m
+}
+
+// dismiss takes the witness out of the cluster, and before that out of its groups. Then it empties the
+// objects.
+func (w witnessAdmin) dismiss(ctx context.Context, _ none) error {
+	return w.roster.change(ctx, func() error {
+		now := w.machine.State().Witness
+		if now.ID == "" {
+			return cluster.Unknown("there is no witness in a store", "`vipd status` lists the members")
+		}
+		id := raft.ServerID(now.ID)
+		if rest := w.quorumWithout(id); rest.reachable < rest.needed {
+			return hint.New("the other host can't be reached, so the witness is needed", "bring the other host back first")
+		}
+		if err := w.roster.dropFromGroups(ctx, id); err != nil {
+			return err
+		}
+		if err := w.roster.step(ctx, func() raft.IndexFuture { return w.raft.RemoveServer(id, 0, commitTimeout) }); err != nil {
+			return fmt.Errorf("remove the witness: %w", err)
+		}
+		if err := errors.Join(w.replicator.commit(ctx, cluster.Command{Witness: &cluster.Witness{Removed: true}}), w.replicator.commit(ctx, cluster.Command{Forget: now.ID})); err != nil {
+			return err
+		}
+		w.log.Info("the cluster has no witness in a store any more", zap.String("url", now.URL))
+		w.empty(ctx, now)
+		return nil
+	})
+}
+
+// empty empties the objects of a witness that is no member: that of the cluster, and one for each group.
+func (w witnessAdmin) empty(ctx context.Context, gone cluster.Witness) {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	objects := []cluster.Witness{gone}
+	for _, g := range w.machine.State().Groups {
+		objects = append(objects, gone.For(g.ID))
+	}
+	for _, o := range objects {
+		if r, err := w.register(o.URL); err != nil || witness.Empty(ctx, r) != nil {
+			w.log.Warn("an object of the witness could not be emptied: delete it by hand", zap.String("url", o.URL))
+		}
+	}
+}
