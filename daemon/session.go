@@ -80,6 +80,8 @@ type Config struct {
 	Owners func(vip.Config) ([]vip.Owner, error)
 	// Shortages returns warnings about resources that are running out. It must not block, and may be nil.
 	Shortages func() []string
+	// TryStore tests whether a store can keep a witness. If TryStore is nil, the daemon opens the real store.
+	TryStore func(ctx context.Context, url string) error
 	// Serve answers operators until ctx ends.
 	Serve func(ctx context.Context, d control.Daemon) error
 	// Notify tells the service manager the daemon's state, as sd_notify(3) does.

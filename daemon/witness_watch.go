@@ -48,6 +48,9 @@ func (w *witness) add(ctx context.Context, at string) error {
 
 // try tests from this host whether a store can keep a witness.
 func (w *witness) try(ctx context.Context, at string) error {
+	if w.cfg.TryStore != nil {
+		return w.cfg.TryStore(ctx, at)
+	}
 	s, err := store.Open(at, w.cfg.settings().Witness.CredentialsFile)
 	if err != nil {
 		return err
