@@ -78,7 +78,3 @@ func (r reloadable) Swap(ctx context.Context, is store.Version, content []byte) 
 	}
 	return object.Swap(ctx, is, content)
 }
-
-func openReloadable(location string, file func() string) (store.Register, error) {
-	return (&stores{file: file}).object(location)
-}

@@ -30,7 +30,6 @@ import (
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/ping"
-	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -102,9 +101,7 @@ func runInstance(ctx context.Context, base Config, cfg *config.Config, log *zap.
 	if settings := base.Settings; base.Cluster != nil {
 		base.Store = base.Cluster.group.cfg.Store
 	} else {
-		base.Store = func(object string) (store.Register, error) {
-			return openReloadable(object, func() string { return settings.Load().Witness.CredentialsFile })
-		}
+		base.Store = (&stores{file: func() string { return settings.Load().Witness.CredentialsFile }}).object
 	}
 	base.Fit = func(ctx context.Context, next *config.Config) error {
 		return errors.Join(validateOnHost(ctx, next), tryPorts(ctx, base.Settings.Load(), next))
