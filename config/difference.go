@@ -34,12 +34,12 @@ func Difference(before, after *Config) []Change {
 	was, is := before.settings(), after.settings()
 	for _, s := range was {
 		if to, known := find(is, s.key); to.text != s.text && (known || !before.isInherited(s)) {
-			changes = append(changes, Change{Key: s.key, From: s.text, To: to.text, restart: s.restart})
+			changes = append(changes, Change{Key: s.key, From: s.text, To: to.text, restart: to.restart}) // a group that goes needs no restart
 		}
 	}
 	for _, s := range is {
 		if _, known := find(was, s.key); !known && !after.isInherited(s) {
-			changes = append(changes, Change{Key: s.key, To: s.text, restart: s.restart})
+			changes = append(changes, Change{Key: s.key, To: s.text})
 		}
 	}
 	return changes

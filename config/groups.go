@@ -15,7 +15,7 @@ const mostGroups = 32
 // has the value of the outermost level.
 func keysOfGroup() []string {
 	return []string{
-		"vip", "checks", "hooks", "probe", "drill", "drain_time",
+		"vip", "checks", "hooks", "probe", "drill", "drain_time", "relay",
 		"preempt", "preempt_delay", "all_unhealthy", "grace", "quiet",
 	}
 }
@@ -81,6 +81,9 @@ func (r groups) group(v value, name string) *Config {
 	c.Node.Priority = r.number(m.get("priority"), c.Node.Priority, numbers{lowest, highest})
 	readPolicy(r.reader, m, c)
 	readService(r.reader, m, c)
+	if relay := c.VIP.Relay; relay != nil {
+		relay.Valid, relay.Memory, relay.Owner = c.Detect, c.Socket+".relay", r.top.VIP.Instance
+	}
 	if len(c.Socket) > longestSocket {
 		r.refuse(value{path: v.path, at: v.key}, "write a shorter name, or a shorter path for socket",
 			"the path of its socket, %s, is %d bytes long, and may have %d", quote(c.Socket), len(c.Socket), longestSocket)

@@ -8,18 +8,13 @@ func (r *reader) holder(m mapping, c *Config) {
 	c.PreemptDelay = 30 * time.Second
 	readPolicy(r, m, c)
 	if m.get("vip").node != nil || m.get("groups").node == nil {
-		r.relay(m.get("relay"), c)
 		readService(r, m, c)
 		return
 	}
 	for _, name := range []string{"checks", "hooks", "probe", "drill", "drain_time", "relay"} {
 		if v := m.get(name); v.node != nil {
-			advice := "move it into the group that it is for, or add vip here"
-			if name == "relay" {
-				advice = relayInGroupHint
-			}
 			v.at = v.key // the content of a section does not matter
-			r.refuse(v, advice, "has no effect without vip at the outermost level")
+			r.refuse(v, "move it into the group that it is for, or add vip here", "has no effect without vip at the outermost level")
 		}
 	}
 }
@@ -36,6 +31,7 @@ func readPolicy(r *reader, m mapping, c *Config) {
 
 // readService reads the addresses and what belongs to the service behind them.
 func readService(r *reader, m mapping, c *Config) {
+	r.relay(m.get("relay"), c)
 	r.vip(r.mapping(m.get("vip")), c)
 	r.checks(m.get("checks"), c)
 	r.hooks(m.get("hooks"), c)

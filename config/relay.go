@@ -2,8 +2,6 @@ package config
 
 import "github.com/vipd/vipd/vip"
 
-const relayInGroupHint = "groups can't use relay: take it out, or move the addresses that need it to vip at the outermost level, or to another instance"
-
 // relay reads whether this host passes packets for the addresses on to the holder.
 func (r *reader) relay(v value, c *Config) {
 	mode, own := r.choice(v, "false", "true", "direct"), c.Node.Address

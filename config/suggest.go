@@ -13,9 +13,6 @@ func unknownKeyHint(path, name string) string {
 	if _, err := netip.ParseAddr(name + ":"); err == nil {
 		return fmt.Sprintf("put an address that ends in a colon in quotes: %q", name+":")
 	}
-	if name == "relay" && strings.HasPrefix(path, "groups.") {
-		return relayInGroupHint
-	}
 	if advice := keepalivedHint(name); advice != "" {
 		return advice
 	}

@@ -32,6 +32,9 @@ type RelayConfig struct {
 	// Memory is a file in which the relay keeps members and key for the next run of the daemon, so
 	// that a new gate relays from its first moment; empty: none. It should not outlive a reboot.
 	Memory string
+	// Owner is the instance after which the link of the tunnel is named; empty for [Config].Instance. Gates in one
+	// process with the same Owner and Port share the link. Their keys must differ.
+	Owner string
 }
 
 // tunnelIndex returns the index of the tunnel's link, beyond those that the kernel gives by itself.

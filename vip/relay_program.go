@@ -91,8 +91,9 @@ func (p relayPrograms) fromTunnel() asm.Instructions {
 			asm.LoadMem(asm.R2, asm.R9, pageKeys, asm.Word),
 			asm.JEq.Reg(asm.R1, asm.R2, "known"),
 			asm.LoadMem(asm.R2, asm.R9, pageKeys+4, asm.Word),
-			asm.JNE.Reg(asm.R1, asm.R2, "end"),
+			asm.JEq.Reg(asm.R1, asm.R2, "known"),
 		},
+		exit(pass), // to the relay of another group, see dropUnclaimed
 		section("known", p.lookUp(p.peers, receivedKey+keyRemote)),
 		asm.Instructions{
 			asm.JEq.Imm(asm.R0, 0, "end"),

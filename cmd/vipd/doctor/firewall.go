@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
+
+	"github.com/vipd/vipd/config"
 )
 
 // firewall looks for a port that other hosts need and that no rule of nftables lets through. It
@@ -47,7 +50,7 @@ func (h *Host) needed() []need {
 			needs = append(needs, need{port{"tcp", p.Port()}, "load balancers can't ask this host, and send nothing to it when it holds"})
 		}
 	}
-	if h.cfg.VIP.Relay != nil {
+	if slices.ContainsFunc(h.cfg.All(), func(group *config.Config) bool { return group.VIP.Relay != nil }) {
 		needs = append(needs, need{port{"udp", own}, "what clients send to other hosts does not get here when this host holds, and this host never learns who holds"})
 	}
 	if p := h.cfg.Admin.Listen; p.IsValid() && !p.Addr().IsLoopback() {

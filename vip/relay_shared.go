@@ -1,0 +1,67 @@
+package vip
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+)
+
+// A UDP port can have only one VXLAN link of this kind, so the relays of a daemon's groups share it. Each has its own
+// key and its own program on the link, which leaves packets with another key to the next program. A last filter
+// drops what no relay has taken. The link is deleted with the last relay.
+const (
+	unclaimedName     = "vipd_unclaimed"
+	unclaimedPriority = relayPriority + 1
+)
+
+// tunnelMu keeps one relay from deleting the link while another one sets it up.
+var tunnelMu sync.Mutex //nolint:gochecknoglobals // the links belong to the whole process
+
+// dropUnclaimed makes sure that the link of the tunnel has the last filter.
+func dropUnclaimed(tunnel netlink.Link) error {
+	filters, err := filtersOn(tunnel, ingress)
+	if err == nil && slices.ContainsFunc(filters, func(f netlink.Filter) bool {
+		bpf, ok := f.(*netlink.BpfFilter)
+		return ok && bpf.Priority == unclaimedPriority && bpf.Name == unclaimedName
+	}) {
+		return nil
+	}
+	p, err := loadProgram(unclaimedName, exit(drop))
+	if err != nil {
+		return explainRelay(fmt.Errorf("load the program %s: %w", unclaimedName, err))
+	}
+	defer p.Close()
+	if err = addClsact(tunnel); err == nil {
+		err = netlink.FilterReplace(&netlink.BpfFilter{
+			FilterAttrs: netlink.FilterAttrs{LinkIndex: tunnel.Attrs().Index, Parent: ingress.parent(), Handle: 1, Priority: unclaimedPriority, Protocol: unix.ETH_P_ALL},
+			Fd:          p.FD(), Name: unclaimedName, DirectAction: true,
+		})
+	}
+	if err != nil {
+		return explainTC(fmt.Errorf("attach the program %s to %s: %w", unclaimedName, tunnel.Attrs().Name, err))
+	}
+	return nil
+}
+
+// leaveTunnel takes the relay of an instance off the link of a tunnel, and deletes the link if no other relay uses it.
+func leaveTunnel(tunnel netlink.Link, instance string) error {
+	filters, err := filtersOn(tunnel, ingress)
+	if err != nil && exists(tunnel) {
+		return err
+	}
+	own := Config{Instance: instance}
+	if slices.ContainsFunc(filters, func(f netlink.Filter) bool {
+		bpf, ok := f.(*netlink.BpfFilter)
+		return ok && strings.HasPrefix(bpf.Name, relayWord) && !own.relays(f)
+	}) {
+		return clearFilters(tunnel, own)
+	}
+	if tunnel.Attrs().Alias == relayWord+instance || slices.ContainsFunc(filters, own.relays) {
+		return explainNetlink(netlink.LinkDel(tunnel))
+	}
+	return nil
+}
