@@ -14,6 +14,7 @@ type View struct {
 	Hosts      []Host    // the members, this host among them; the best successor first
 	Needed     int       // voters without which nobody holds
 	Frozen     bool      // the addresses shall stay where they are
+	Undrained  bool      // a load balancer still sends new connections to this host, for it to relay
 	HandedOver []string  // the occasions of earlier hand-overs, see [HandOver]
 }
 
@@ -35,6 +36,7 @@ type Host struct {
 type Plan struct {
 	Report     []Event   // what the other members should know
 	Endangered bool      // an event concerns this host, which is to rank last among the healthy members
+	Imminent   bool      // such an event is near, so load balancers should take this host out
 	Turn       bool      // this host asks the cluster for the turn
 	HandOver   *HandOver // nil: none
 	Approve    []string  // ids of events
@@ -103,7 +105,7 @@ func Decide(v View) Plan {
 	d := decision{v, v.all()}
 	self := d.self()
 	p := Plan{
-		Report: v.Read, Endangered: d.threat(self) > none, Turn: d.asksTurn(self), HandOver: d.handOver(self),
+		Report: v.Read, Endangered: d.threat(self) > none, Imminent: d.threat(self) == near, Turn: d.asksTurn(self), HandOver: d.handOver(self),
 	}
 	for _, e := range d.known {
 		approved, outcome := d.judge(e)
@@ -125,9 +127,10 @@ func (v View) self() Host {
 }
 
 // asksTurn reports whether a host does not hold, and is interrupted now or would be after an approval.
+// No member approves an event before its host has the turn, so a host that relays asks only when it is drained.
 func (d decision) asksTurn(h Host) bool {
 	return !h.Leads && slices.ContainsFunc(d.known, func(e Event) bool {
-		return e.names(h) && (e.Started || !e.Distant && !e.Others)
+		return e.names(h) && (e.Started || !e.Distant && !e.Others && (h.Turn || !d.Undrained))
 	})
 }
 
@@ -262,6 +265,9 @@ func (d decision) judge(e Event) (approved bool, outcome string) {
 		if len(live) > 0 && h.Turn && h.Name != live[0].Name {
 			return false, "; vipd approves that when the event for " + h.Name + " is over"
 		}
+	}
+	if len(live) > 0 && live[0].Self && !live[0].Turn && d.Undrained {
+		return false, "; vipd approves that when the load balancer has taken " + live[0].Name + " out"
 	}
 	return len(live) == 0 || live[0].Turn, "; vipd approves that, so it may come at any moment"
 }

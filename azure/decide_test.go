@@ -54,6 +54,9 @@ func TestDecide(t *testing.T) {
 			v.as("vm1")
 			v.Read = []Event{reboot("a", "prod-vm1")}
 		}, want{leaves: "vm2", endangered: true, says: "Azure restarts vm1 at 2026-12-23 12:15:00, as a user of Azure has asked; vipd approves that when vm1 has handed over"}},
+		"a relaying host is still in the load balancer": {func(v *View) {
+			v.Read, v.Undrained = []Event{reboot("a", "prod-vm2")}, true
+		}, want{endangered: true, says: "when the load balancer has taken vm2 out"}},
 		"only another member has read of it": {func(v *View) {
 			v.as("vm1")
 			v.host("vm3").Events = []Event{reboot("a", "prod-vm1")}

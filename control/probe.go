@@ -14,19 +14,23 @@ import (
 // Role is what a load balancer is told of this host.
 type Role string
 
-// A load balancer sends to hosts with a role other than RoleStandby.
+// A load balancer sends to hosts whose role [Role.Passes].
 const (
 	RoleHolder    Role = "holder"
 	RoleSuccessor Role = "successor" // the holder is about to hand over to this host
 	RoleRelay     Role = "relay"     // passes packets on to the holder
+	RoleDraining  Role = "draining"  // still passes packets on, but is about to go away
 	RoleStandby   Role = "standby"
 )
 
+// Passes reports whether the role passes the probe of a load balancer.
+func (r Role) Passes() bool { return r != RoleStandby && r != RoleDraining }
+
 // ServeProbe answers the health probe of a load balancer on l until ctx ends, and closes l. The
-// answer to GET and HEAD of any path is the role of this host, with status 503 for [RoleStandby]
-// and 200 for the others. The error is nil after an orderly end.
+// answer to GET, HEAD and OPTIONS of any path is the role of this host, with status 200 if it
+// [Role.Passes] and 503 otherwise. The error is nil after an orderly end.
 //
-// Requests are not logged; probers remembers their senders. role is called for each GET and HEAD,
+// Requests are not logged; probers remembers their senders. role is called for each such request,
 // from any goroutine, and may block for some seconds, which do not count for the limits of
 // [serveStrangers].
 func ServeProbe(ctx context.Context, l net.Listener, role func(context.Context) Role, probers *Probers, log *zap.Logger) error {
@@ -41,13 +45,13 @@ func probe(role func(context.Context) Role, probers *Probers) http.Handler {
 		probers.note(r)
 		w.Header().Set("Content-Type", "text/plain")
 		w.Header().Set("Cache-Control", "no-store")
-		if r.Method != http.MethodGet && r.Method != http.MethodHead {
-			w.Header().Set("Allow", "GET, HEAD")
+		if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions {
+			w.Header().Set("Allow", "GET, HEAD, OPTIONS")
 			w.WriteHeader(http.StatusMethodNotAllowed)
 			return
 		}
 		now := unhurried(r.Context(), w, role)
-		if now == RoleStandby {
+		if !now.Passes() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 		_, _ = io.WriteString(w, string(now)+"\n")

@@ -121,7 +121,7 @@ func TestTheProbeSaysWhetherThisHostAnswers(t *testing.T) {
 		"two at once":      {"GET / HTTP/1.1\r\nHost: x\r\n\r\nGET / HTTP/1.1\r\nHost: x\r\n\r\n", "200 holder\n", "503 standby\n"},
 		"a body":           {"GET / HTTP/1.1\r\nHost: x\r\nContent-Length: 999999999\r\n\r\nabc", "200 holder\n", "503 standby\n"},
 		"POST":             {"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n", "405 ", "405 "},
-		"OPTIONS *":        {"OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n", "405 ", "405 "},
+		"OPTIONS *":        {"OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n", "200 holder\n", "503 standby\n"},
 		"CONNECT":          {"CONNECT x:80 HTTP/1.1\r\nHost: x:80\r\n\r\n", "405 ", "405 "},
 		"garbage":          {"\x16\x03\x01\x02\x00\x01\x00\r\n\r\n", "400 400 Bad Request", "400 400 Bad Request"},
 		"a long header":    {"GET / HTTP/1.1\r\nHost: x\r\nA: " + strings.Repeat("a", 9000), "431 431 Request Header Fields Too Large", "431 431 Request Header Fields Too Large"},

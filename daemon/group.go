@@ -50,6 +50,7 @@ type group struct {
 	drills     *drill.Runner
 	probes     lbprobe.Timer
 	relay      relay.Keeper
+	drain      relay.Drain
 	conflicts  netcheck.Conflicts
 	evacuation evacuate.Group
 }
@@ -104,9 +105,9 @@ func (g *group) addFeatures() {
 		Node: g.node, Agent: g.agent, Monitor: cfg.Monitor, Settings: cfg.settings, Forecast: forecastDrill, Previous: cfg.Rehearsed, Ending: g.ending, Log: cfg.Log,
 	})
 	g.probes = lbprobe.Timer{Node: g.node, Probers: cfg.Probers, Settings: cfg.settings, State: g.agent.State, Answering: g.answering, Log: cfg.Log}
-	g.relay = relay.Keeper{Node: g.node, Settings: cfg.settings, Tunnel: func() relay.Tunnel { return cfg.Kernel.Relay() }, Log: cfg.Log}
+	g.relay = relay.Keeper{Node: g.node, Host: g.host.node, GroupID: cfg.Group.ID, Settings: cfg.settings, Tunnel: func() relay.Tunnel { return cfg.Kernel.Relay() }, Log: cfg.Log}
 	g.conflicts = netcheck.Conflicts{Holds: func() bool { return g.node.Lease().Held && g.kernel.check() == nil }, Owners: cfg.Kernel.Owners, Log: cfg.Log}
-	g.evacuation = evacuate.Group{Node: g.node, Transfer: g.agent.Transfer, Settings: cfg.settings, Log: cfg.Log}
+	g.evacuation = evacuate.Group{Node: g.node, Transfer: g.agent.Transfer, Drained: g.drained, Settings: cfg.settings, Log: cfg.Log}
 }
 
 // noteAlive records that the agent runs, and feeds the watchdog unless the agent of another group hangs.
@@ -125,6 +126,7 @@ func (g *group) run(ctx context.Context, runAgent func(context.Context, *errgrou
 	tasks.Go(func() error {
 		defer done()
 		runAgent(running, tasks)
+		g.awaitDrain(running)
 		return nil
 	})
 	g.start(running, tasks, append(g.tasks(), extra...))

@@ -44,12 +44,14 @@ func (p *probe) role(ctx context.Context) control.Role {
 	return control.RoleStandby
 }
 
+const probeCheck = "probe.listen"
+
 // checks returns the check that fails while load balancers can't reach the probe.
 func (p *probe) checks() []health.Check {
 	if !p.at.Listen.IsValid() {
 		return nil
 	}
-	return []health.Check{{Name: "probe.listen", Interval: listenRetry, Timeout: listenRetry, Probe: health.Own{
+	return []health.Check{{Name: probeCheck, Interval: listenRetry, Timeout: listenRetry, Probe: health.Own{
 		What: "listen for load balancers",
 		Try:  func(context.Context) error { return p.obstacle() },
 	}}}
@@ -64,6 +66,7 @@ func (g *group) role(ctx context.Context) control.Role {
 	for began := time.Now(); ; {
 		now := g.roleNow()
 		if now != control.RoleStandby || !g.isEntrance() || time.Since(began) >= holderWait || !poll.Sleep(ctx, holderWait/100) {
+			g.drain.Note(g.cfg.Probers.Last(), now.Passes())
 			return now
 		}
 	}
@@ -74,6 +77,8 @@ func (g *group) roleNow() control.Role {
 	switch entrance := g.isEntrance(); {
 	case entrance && g.node.Lease().Held, !entrance && g.answering():
 		return control.RoleHolder
+	case entrance && relays && g.drains():
+		return control.RoleDraining
 	case entrance && relays:
 		return control.RoleRelay
 	case g.probes.Invited():

@@ -87,7 +87,7 @@ func onAzure(s settings) [][]contestant {
 	if s.wants("vipd-relay") {
 		cfg.More = "relay: true\n" + listen + "}"
 		relaying := behind(761, vipd(s, cfg))
-		relaying.detail += ", relay"
+		relaying.detail, relaying.relays = relaying.detail+", relay", true
 		usual = append(usual, relaying)
 		relaying.detail, relaying.ready, relaying.install = relaying.detail+", httpd on all hosts", true, apacheEverywhere
 		alone = append(alone, relaying)
@@ -110,8 +110,8 @@ func behind(probe int, c contestant) contestant {
 func (b *bench) measureAzure(ctx context.Context, c contestant) column {
 	result := column{Name: c.name, Detail: c.detail, Detect: c.detect, Ready: c.ready, Azure: map[string][]azureTrial{}}
 	b.inArena(ctx, c, &result, func(part func(id string, do func(a *arena) error)) {
-		for _, s := range scenarios() {
-			if !s.azure || s.id == "transfer" && c.transfer == nil || len(b.events) > 0 && !slices.Contains(b.events, s.id) {
+		for _, s := range azureScenarios() {
+			if s.standby && !c.relays || s.id == "transfer" && c.transfer == nil || len(b.events) > 0 && !slices.Contains(b.events, s.id) {
 				continue
 			}
 			for i := range b.azureRuns {
@@ -161,7 +161,7 @@ func (a *arena) meet(ctx context.Context, s scenario, threshold int) (azureTrial
 	if err := s.fault(ctx, a, holder); err != nil {
 		return azureTrial{}, err
 	}
-	if !a.awaitOther(ctx, holder, from, s.lasts) {
+	if !s.standby && !a.awaitOther(ctx, holder, from, s.lasts) {
 		return azureTrial{}, errors.New("the address did not move")
 	}
 	if err := errors.Join(served(load, newClients, azurePatience, anyPage), servedAgain(persistent)); err != nil {

@@ -55,7 +55,7 @@ func azureRows(columns []column) [][]string {
 		heads = append(heads, c.head)
 	}
 	rows := [][]string{heads}
-	for _, s := range scenarios() {
+	for _, s := range azureScenarios() {
 		title := s.title
 		for _, c := range columns {
 			trials := c.Azure[s.id]

@@ -20,6 +20,7 @@ type contestant struct {
 	patience time.Duration // how long another host may take to answer
 	only     []string      // the scenarios for this contestant; nil means all
 	probe    int           // the port that the health probe of a load balancer asks
+	relays   bool          // the load balancer sends to all hosts
 	ready    bool          // the service runs on all hosts all the time
 
 	install  func(h *lab.Host) (scripts, error) // runs before start
@@ -55,11 +56,7 @@ func vipd(s settings, cfg lab.VipdConfig) contestant {
 		form:  func(ctx context.Context, l *lab.Lab) error { return l.FormCluster(ctx) },
 		whole: func(ctx context.Context, l *lab.Lab) (*lab.Host, error) { return l.Agreed(ctx) },
 		transfer: func(ctx context.Context, _ *lab.Lab, from *lab.Host) error {
-			r, err := from.Vipd(ctx, "transfer")
-			if err == nil && r.Code != 0 {
-				err = fmt.Errorf("vipd transfer: exit code %d: %s", r.Code, r.Stderr)
-			}
-			return err
+			return command(ctx, from, "transfer")
 		},
 		revive: func(*lab.Daemon) error { return nil }, // the unit of vipd has Restart=always
 	}

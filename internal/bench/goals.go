@@ -71,7 +71,7 @@ func (c column) webGoals() []goal {
 // trials.
 func (c column) azureGoals() []goal {
 	var goals []goal
-	for _, s := range scenarios() {
+	for _, s := range azureScenarios() {
 		add := func(what string, most float64, of func(azureTrial) float64) {
 			worst := 0.0
 			for _, t := range c.Azure[s.id] {
@@ -80,6 +80,10 @@ func (c column) azureGoals() []goal {
 			goals = append(goals, goal{s.title + ": " + what, worst, most, c.Ready && len(c.Azure[s.id]) > 0})
 		}
 		gap := func(t azureTrial) float64 { return ms(t.Gap) }
+		if s.standby {
+			add("new connections that failed", 0, func(t azureTrial) float64 { return float64(t.Failed) })
+			continue
+		}
 		if !s.orderly {
 			add("no new connection served, ms", 1.2*ms(c.Detect), gap)
 			continue

@@ -102,10 +102,8 @@ func parts() []string {
 
 // azureEvents lists the events that are measured behind Azure's load balancer.
 func azureEvents() (names []string) {
-	for _, s := range scenarios() {
-		if s.azure {
-			names = append(names, s.id)
-		}
+	for _, s := range azureScenarios() {
+		names = append(names, s.id)
 	}
 	return names
 }

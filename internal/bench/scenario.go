@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -21,6 +23,7 @@ type scenario struct {
 	web         bool          // a planned move, which is also measured under load
 	azure       bool          // also measured behind Azure's load balancer
 	orderly     bool          // the holder itself hands over
+	standby     bool          // the fault hits a standby that relays, and the address stays
 	isolates    bool          // the other hosts do not reach the holder
 	lasts       time.Duration // 0: until another host answers
 	after       func(a *arena, holder *lab.Host, during lab.Timeline) (time.Duration, error)
@@ -40,6 +43,39 @@ func scenarios() []scenario {
 		{id: "loss", title: "33 % loss between hosts, 5 s", fault: loss(33), mend: loss(0), lasts: 5 * time.Second, seldom: true},
 		{id: "check", title: "failing check", fault: sicken, mend: cure, after: sinceFailure, azure: true, orderly: true},
 	}
+}
+
+// azureScenarios lists the events that are measured behind Azure's load balancer.
+func azureScenarios() []scenario {
+	return append(slices.DeleteFunc(scenarios(), func(s scenario) bool { return !s.azure }),
+		scenario{id: "reboot", title: "pause and reboot of a standby", fault: pauseAndReboot, mend: nothing, azure: true, standby: true})
+}
+
+// bootTime is how long a host that reboots is off the network: longer than the load balancer needs to notice.
+const bootTime = 2 * azureInterval
+
+// pauseAndReboot does what an operator does to a standby for a new kernel, without any wait between the steps.
+func pauseAndReboot(ctx context.Context, a *arena, holder *lab.Host) error {
+	h := a.Others(holder)[0]
+	if err := errors.Join(command(ctx, h, "pause"), a.Daemons[h].Stop(), h.Crash()); err != nil {
+		return err
+	}
+	lab.Pause(ctx, bootTime)
+	if err := errors.Join(h.Reboot(), h.Heal(), a.Daemons[h].Restart()); err != nil {
+		return err
+	}
+	return lab.WaitFor(azurePatience, func() (bool, error) {
+		return command(ctx, h, "resume") == nil && slices.Contains(a.balancer.Well(), h), nil
+	})
+}
+
+// command runs a command of vipd on a host.
+func command(ctx context.Context, h *lab.Host, name string) error {
+	r, err := h.Vipd(ctx, name)
+	if err == nil && r.Code != 0 {
+		err = fmt.Errorf("vipd %s: exit code %d: %s", name, r.Code, r.Stderr)
+	}
+	return err
 }
 
 func nothing(context.Context, *arena, *lab.Host) error          { return nil }

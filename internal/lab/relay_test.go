@@ -3,6 +3,8 @@
 package lab
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,6 +35,7 @@ func TestEachHostIsAnEntrance(t *testing.T) {
 			t.Errorf("%s says no to the load balancer: %v %s%s", h, err, r.Stdout, r.Stderr)
 		}
 	}
+	s.drainedByPause(t, holder)
 	if err := s.daemons[holder].Signal(unix.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
@@ -46,6 +49,60 @@ func TestEachHostIsAnEntrance(t *testing.T) {
 	}
 	if all := s.prober.Timeline(0); all.Overlap() != 0 {
 		t.Errorf("two hosts answered for %v", all.Overlap())
+	}
+}
+
+// drainedByPause checks that a paused standby fails the probe and still relays.
+func (s *session) drainedByPause(t *testing.T, holder *Host) {
+	t.Helper()
+	standby := s.Others(holder)[0]
+	for _, step := range [][2]string{{"pause", "draining\n503"}, {"resume", "relay\n200"}} {
+		if r, err := standby.Vipd(t.Context(), step[0]); err != nil || r.Code != 0 {
+			t.Fatalf("%s: %v %s", step[0], err, r.Stderr)
+		}
+		if got, err := standby.Run(t.Context(), "curl", "-s", "-w", "%{http_code}", "http://127.0.0.1:761/"); err != nil || got != step[1] {
+			t.Errorf("after %s the probe says %q (%v), want %q", step[0], got, err, step[1])
+		}
+		s.enteredByAll(t, holder)
+	}
+}
+
+// Two groups share the tunnel, and have different holders. The default group does not relay.
+func TestEachHostIsAnEntranceForEachGroup(t *testing.T) {
+	t.Parallel()
+	binary, l, groups := vipdOf(t), newTestLab(t, Config{}), []string{"web", "db"}
+	for i, h := range l.Hosts {
+		more := "preempt: true\npreempt_delay: 0s\ngroups:"
+		for j, name := range groups {
+			more += fmt.Sprintf("\n  %s: {priority: %d, relay: true, probe: {listen: '0.0.0.0:%d'}, vip: {interface: lo, addresses: [%s/32]}}",
+				name, map[bool]int{true: 150, false: 100}[i == j], 771+j, GroupAddress(j))
+		}
+		if _, err := h.StartVipd(VipdConfig{Binary: binary, Detect: detect, More: more}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx := t.Context()
+	if err := l.FormCluster(ctx); err != nil {
+		t.Fatal(err)
+	}
+	for j, name := range groups {
+		for i, by := range l.Hosts {
+			if err := l.Client.IP("route replace " + GroupAddress(j).String() + " via " + by.Address.String()); err != nil {
+				t.Fatal(err)
+			}
+			want := map[bool]string{true: "holder", false: "relay"}[i == j]
+			err := WaitFor(long, func() (bool, error) {
+				probe, err := by.Exec(ctx, "curl", "-s", fmt.Sprintf("http://127.0.0.1:%d/", 771+j))
+				if err != nil || strings.TrimSpace(probe.Stdout) != want {
+					return false, err
+				}
+				ping, err := l.Client.Exec(ctx, "ping", "-nc1", "-W1", GroupAddress(j).String())
+				return ping.Code == 0, err
+			})
+			if err != nil {
+				t.Errorf("%s by %s, as %s: %v", name, by, want, err)
+			}
+		}
 	}
 }
 

@@ -47,9 +47,10 @@ type Config struct {
 type Evacuator struct {
 	cfg Config
 
-	last    atomic.Pointer[answer]
-	silence poll.Result // says that the metadata service does not answer; empty if it does
-	notices atomic.Pointer[[]azure.Notice]
+	last     atomic.Pointer[answer]
+	silence  poll.Result // says that the metadata service does not answer; empty if it does
+	notices  atomic.Pointer[[]azure.Notice]
+	imminent atomic.Bool
 
 	approved []string // ids of events; used only by Follow
 }
@@ -58,6 +59,7 @@ type Evacuator struct {
 type Group struct {
 	Node     *election.Node
 	Transfer func(context.Context, election.Move) (election.Moved, error)
+	Drained  func() bool // load balancers send no new connections to this host for it to relay
 	Settings func() *config.Config
 	Log      *zap.Logger
 
@@ -135,6 +137,9 @@ func (m *Evacuator) noteSilence(since time.Time, err error) {
 const silenceHint = "`curl -H Metadata:true http://169.254.169.254/metadata/instance/compute/name?api-version=2021-02-01` on this host shows more;" +
 	" outside Azure, take azure.scheduled_events out of the configuration"
 
+// Imminent reports whether an event is about to interrupt this host.
+func (m *Evacuator) Imminent() bool { return m.imminent.Load() }
+
 // Warnings returns what comes, and what is done about it.
 func (m *Evacuator) Warnings() []string {
 	var w []string
@@ -156,7 +161,9 @@ func (m *Evacuator) Follow(ctx context.Context) error {
 		}
 		if s := m.status(ctx, last.events); s.Member {
 			v := m.view(last, s)
+			v.Undrained = slices.ContainsFunc(m.cfg.Groups(), func(g *Group) bool { return !g.Drained() })
 			p := azure.Decide(v)
+			m.imminent.Store(p.Imminent)
 			if last.started || time.Since(last.at) > firstAnswerTimeout {
 				m.cfg.Node.SetCloud(cluster.Cloud{VM: last.vm, Events: ScheduledEvents(p.Report), Interrupts: p.Endangered, Turn: p.Turn})
 				for _, g := range m.cfg.Groups()[1:] {

@@ -4,6 +4,7 @@ package relay
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"net/netip"
 	"slices"
 	"time"
@@ -29,6 +30,8 @@ type Tunnel interface {
 // Keeper maintains the relay of one group. All fields are required.
 type Keeper struct {
 	Node     *election.Node
+	Host     *election.Node // the default group's, which has the cluster's CA
+	GroupID  string         // empty for the default group
 	Settings func() *config.Config
 	Tunnel   func() Tunnel // returns nil if this host can't relay, or shall not
 	Log      *zap.Logger
@@ -44,10 +47,10 @@ func (k Keeper) Run(ctx context.Context) error {
 		failure string
 	)
 	for k.Settings().VIP.Relay != nil && ctx.Err() == nil {
-		changed := k.Node.NextChange()
+		changed, hostChanged := k.Node.NextChange(), k.Host.NextChange()
 		if r := k.Tunnel(); r != nil {
 			var err error
-			if now, number := k.Node.Tunnel(); number != 0 && (r != told || number != key || !slices.Equal(now, members)) {
+			if now, number := k.peers(); number != 0 && (r != told || number != key || !slices.Equal(now, members)) {
 				if err = r.SetMembers(now, number); err == nil {
 					told, members, key = r, now, number
 				}
@@ -63,12 +66,24 @@ func (k Keeper) Run(ctx context.Context) error {
 		}
 		select {
 		case <-changed:
+		case <-hostChanged:
 		case <-time.After(k.Settings().Detect / greetings):
 		case <-ctx.Done():
 		}
 	}
 	<-ctx.Done()
 	return nil
+}
+
+// peers returns the other members and the key of the group, which tells its packets from those of other groups in
+// the same tunnel. The default group has the key of the cluster, as in earlier releases. 0 is no key.
+func (k Keeper) peers() ([]netip.Addr, uint32) {
+	members, _ := k.Node.Tunnel()
+	_, key := k.Host.Tunnel()
+	if key == 0 {
+		return nil, 0
+	}
+	return members, key ^ crc32.ChecksumIEEE([]byte(k.GroupID))
 }
 
 // Target returns the holder to which this host passes packets on; false if it does not.
