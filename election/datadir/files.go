@@ -23,9 +23,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Disk keeps what a member must not forget: its identity and votes, the log, and snapshots of the
-// replicated state. The data is on the disk when a method that writes returns. For a missing key
-// the error has the text "not found".
+// Disk persists a member's identity, votes, log and snapshots. Data is durable
+// when a write method returns. The error for a missing key has the text "not
+// found".
 type Disk interface {
 	raft.LogStore
 	raft.StableStore
@@ -33,14 +33,14 @@ type Disk interface {
 	Close() error
 	Remove() error // removes all data; call Close first
 
-	// Stamp notes the time. It does not wait until the time is on the disk, and may wait for a disk that
-	// hangs.
+	// Stamp records the current time. It does not sync, but may block on a hung
+	// disk.
 	Stamp() error
-	Stamped() time.Time // what Stamp has noted last, in this life of the daemon or an earlier life; zero if nothing
+	Stamped() time.Time // the last time that Stamp recorded, even before a restart; zero if none
 }
 
-// dataDir is a Disk of files in one directory: format, snapshots/ and raft.db, a bbolt database
-// that is synced at each write.
+// dataDir is a Disk in one directory, which holds format, snapshots/ and
+// raft.db, a bbolt database that is synced on each write.
 type dataDir struct {
 	*boltdb.BoltStore
 	*raft.FileSnapshotStore
@@ -50,15 +50,16 @@ type dataDir struct {
 
 const (
 	fileName       = "raft.db"
-	newFileName    = "raft.db.new" // until the database is complete
-	stampName      = "held"        // an empty file, whose time says when some host held last
+	newFileName    = "raft.db.new" // temporary name while the database is created
+	stampName      = "held"        // an empty file whose mtime says when there last was a holder
 	snapshotsDir   = "snapshots"
-	snapshotSuffix = ".tmp" // of a snapshot until the snapshot is complete
+	snapshotSuffix = ".tmp" // marks an incomplete snapshot
 )
 
-// Open opens or creates the data of a member in dir, and locks the data. Open fails if the files
-// are damaged, or after a second if another process has the files open. A loss of power at any
-// instant does not damage the files. Open refuses a directory of a newer format, and leaves it as it is.
+// Open opens or creates a member's data in dir and locks it. It fails if the
+// files are corrupt, or after one second if another process has them open. A
+// power loss at any point leaves the files intact. A directory in a newer
+// format is rejected and left untouched.
 func Open(dir string, log *zap.Logger) (Disk, error) {
 	if err := checkFormat(dir); err != nil {
 		return nil, err
@@ -82,9 +83,9 @@ func Open(dir string, log *zap.Logger) (Disk, error) {
 	return open(dir, log)
 }
 
-// OpenGroup opens the log that a member has of a group of addresses. If the member has not begun that
-// log yet, OpenGroup removes what is left in dir from another member or another group. If the member has
-// begun the log, and the log is gone, OpenGroup fails.
+// OpenGroup opens a member's log of a named group. begun says whether the
+// member has already initialized that log. If so, a missing log is an error. If
+// not, any leftovers in dir from another member or group are removed.
 func OpenGroup(dir string, begun bool, log *zap.Logger) (Disk, error) {
 	if err := checkFormat(dir); err != nil {
 		return nil, err
@@ -133,8 +134,8 @@ func openDB(path string) (db *boltdb.BoltStore, err error) {
 	return db, err
 }
 
-// create makes an empty raft.db, which gets its name only when it is complete. create removes the
-// snapshots and the stamp: without a raft.db they are left from a member that exists no more.
+// create creates an empty raft.db atomically. It removes any snapshots and
+// timestamp: without a raft.db, they are leftovers from a former member.
 func create(dir string) error {
 	path, unfinished := filepath.Join(dir, fileName), filepath.Join(dir, newFileName)
 	if err := errors.Join(removeRest(dir), os.RemoveAll(unfinished)); err != nil {
@@ -147,13 +148,14 @@ func create(dir string) error {
 	if err := db.Close(); err != nil {
 		return err
 	}
-	if err := os.Link(unfinished, path); err != nil && !errors.Is(err, fs.ErrExist) { // replaces no file
+	if err := os.Link(unfinished, path); err != nil && !errors.Is(err, fs.ErrExist) { // never overwrites a file
 		return err
 	}
 	return errors.Join(os.Remove(unfinished), syncDir(dir))
 }
 
-// readable reads the whole database, so that damage shows now and not in the middle of an election.
+// readable verifies the whole database, so that corruption is found now rather
+// than during an election.
 func readable(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
@@ -179,8 +181,8 @@ func readable(path string) error {
 	return nil
 }
 
-// checkLog checks the entries of the log, because raft's decoder allocates as much memory as an
-// entry claims to need.
+// checkLog validates the log entries, because Raft's decoder allocates whatever
+// size an entry claims.
 func checkLog(path string) error {
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {
@@ -201,8 +203,8 @@ func checkLog(path string) error {
 	})
 }
 
-// lock blocks for up to a second until no process writes to file, in the same way as bbolt
-// (flock(2)). The lock ends when file is closed.
+// lock takes a shared lock on file (flock(2), as bbolt does), waiting up to a
+// second for a writer. Closing the file releases it.
 func lock(file *os.File) error {
 	for range 20 {
 		err := syscall.Flock(int(file.Fd()), syscall.LOCK_SH|syscall.LOCK_NB)
@@ -214,8 +216,9 @@ func lock(file *os.File) error {
 	return bbolterrors.ErrTimeout
 }
 
-// openSnapshots opens the snapshots, and returns an error if the newest snapshot can't be read.
-// Raft would silently take an older snapshot, and miss what was acknowledged since.
+// openSnapshots opens the snapshot store, and fails if the newest snapshot is
+// unreadable. Raft would silently fall back to an older one and lose entries
+// that it had acknowledged.
 func openSnapshots(dir string, log *zap.Logger) (*raft.FileSnapshotStore, error) {
 	path := filepath.Join(dir, snapshotsDir)
 	if err := makeDir(path); err != nil {
@@ -261,15 +264,16 @@ func snapshotNames(path string) ([]string, error) {
 	return names, err
 }
 
-// snapshotAge reads the age from the name of a snapshot: term, index, milliseconds.
+// snapshotAge parses a snapshot's name into its sort key: term, index,
+// milliseconds.
 func snapshotAge(name string) []uint64 {
 	age := make([]uint64, 3)
 	_, _ = fmt.Sscanf(name, "%d-%d-%d", &age[0], &age[1], &age[2])
 	return age
 }
 
-// Create begins a snapshot. Raft syncs the two files of the snapshot, and later the directory that
-// has the snapshot's name. Create syncs the directory that has the two files.
+// Create starts a snapshot. Raft syncs the snapshot's two files and later the
+// parent directory; Create syncs the directory that contains the two files.
 func (d *dataDir) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configured uint64, t raft.Transport) (raft.SnapshotSink, error) {
 	sink, err := d.FileSnapshotStore.Create(version, index, term, c, configured, t)
 	if err != nil {
@@ -297,8 +301,8 @@ func makePrivate(dir string) error {
 	return os.Chmod(dir, 0o700) //nolint:gosec // a directory
 }
 
-// Remove removes all data that makes this host a member. Without raft.db this host is no member,
-// see [create].
+// Remove deletes the member's data. It deletes raft.db first, because without
+// it the host is not a member, see [create].
 func (d *dataDir) Remove() error {
 	if err := errors.Join(os.Remove(filepath.Join(d.path, fileName)), syncDir(d.path)); err != nil {
 		return err
@@ -306,7 +310,7 @@ func (d *dataDir) Remove() error {
 	return removeRest(d.path)
 }
 
-// removeRest removes what counts only beside a raft.db.
+// removeRest removes the files that are meaningless without raft.db.
 func removeRest(dir string) error {
 	var err error
 	for _, name := range []string{snapshotsDir, stampName, formatName} {
@@ -315,7 +319,7 @@ func removeRest(dir string) error {
 	return err
 }
 
-// Stamp notes the time.
+// Stamp records the current time.
 func (d *dataDir) Stamp() error {
 	path, now := filepath.Join(d.path, stampName), time.Now()
 	err := os.Chtimes(path, now, now)
@@ -325,7 +329,7 @@ func (d *dataDir) Stamp() error {
 	return err
 }
 
-// Stamped returns the time that was noted last.
+// Stamped returns the last recorded time.
 func (d *dataDir) Stamped() time.Time {
 	info, err := os.Stat(filepath.Join(d.path, stampName))
 	if err != nil {
@@ -334,8 +338,7 @@ func (d *dataDir) Stamped() time.Time {
 	return info.ModTime()
 }
 
-// makeDir makes a directory, and the directories above it as far as they are missing. Their names
-// survive a loss of power.
+// makeDir creates a directory and any missing parents, durably.
 func makeDir(path string) error {
 	parent := filepath.Dir(path)
 	if _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist) {
@@ -349,7 +352,7 @@ func makeDir(path string) error {
 	return syncDir(parent)
 }
 
-// syncDir makes the names in a directory durable (fsync(2)).
+// syncDir makes a directory's entries durable (fsync(2)).
 func syncDir(path string) error {
 	d, err := os.Open(path)
 	if err != nil {

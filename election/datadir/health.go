@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// health records how the writes of a store ended, and whether a write hangs.
+// health tracks a store's write errors and hung writes.
 type health struct {
 	log       *zap.Logger
 	changed   func(hangs bool)
@@ -18,24 +18,25 @@ type health struct {
 	failure   atomic.Pointer[string]    // error of the last write; nil or empty after a success
 	full      atomic.Bool               // see [Store.Full]
 	onFull    func()                    // may be nil
-	lost      chan error                // gets the error that makes the disk unreliable
+	lost      chan error                // receives the error that makes the disk unreliable
 }
 
-// NewStore returns a store that logs problems of its writes and reports them as Trouble. The store
-// calls changed whenever the condition of the disk changes. hangs says whether a write hangs.
-// changed may run inside a write, so changed must not wait for a write.
+// NewStore returns a store that logs write problems and reports them through
+// Trouble. It calls changed whenever the disk's condition changes, with hangs
+// set if a write is hung. changed may run inside a write, so it must not wait
+// for one.
 func NewStore(d Disk, detect time.Duration, log *zap.Logger, changed func(hangs bool)) *Store {
 	h := &health{log: log, changed: changed, lost: make(chan error, 1)}
 	h.watchdog = newWatchdog(hangLimit(detect), h.notes)
 	return &Store{Disk: d, health: h}
 }
 
-// Lost returns a channel that gets one error when a write has failed, unless the disk was only
-// full. After that error the content of the files is certain only after they were opened and
-// checked again.
+// Lost returns a channel that receives one error after a write has failed,
+// unless the disk was merely full. The content of the files is then unknown
+// until they are reopened and verified.
 func (s *Store) Lost() <-chan error { return s.health.lost }
 
-// Condition returns the condition of the disk: whether writes come back.
+// Condition reports whether writes complete in time.
 func (s *Store) Condition() Condition {
 	if c := s.health.condition.Load(); c != nil {
 		return *c
@@ -57,7 +58,7 @@ func (h *health) extended(err error) error {
 	return err
 }
 
-// Writes counts the writes to the disk. It does not wait for a write.
+// Writes returns the write statistics. It does not wait for pending writes.
 func (s *Store) Writes() Writes { return s.health.watchdog.writes() }
 
 // Trouble lists the problems of the disk, the worst first.
@@ -72,7 +73,7 @@ func (s *Store) Trouble() []string {
 	return trouble
 }
 
-// ended records and logs how a write ended.
+// ended records and logs the result of a write.
 func (h *health) ended(err error) {
 	if err == nil && h.full.Load() {
 		return // a term or a vote still fits where an entry does not
@@ -91,7 +92,7 @@ func (h *health) ended(err error) {
 	}
 }
 
-// notes records and logs a change of condition that the watchdog has seen.
+// notes records and logs a change of condition reported by the watchdog.
 func (h *health) notes(c Condition) {
 	before := h.condition.Swap(&c)
 	switch {

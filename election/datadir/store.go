@@ -17,15 +17,16 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Store is a disk whose writes are watched. After a failed write, a Store writes nothing more.
+// Store wraps a Disk and monitors its writes. After a failed write it refuses
+// all further ones.
 type Store struct {
 	Disk
 
-	health  *health     // nil: nobody is told how writes end
-	started atomic.Bool // raft runs, on its own goroutines
+	health  *health     // nil disables monitoring
+	started atomic.Bool // Raft is running on its own goroutines
 
-	given     atomic.Bool // given up: the store tries no more writes
-	truncated atomic.Bool // the newest entries were removed, and no entry was written since
+	given     atomic.Bool // a write has failed; no more are attempted
+	truncated atomic.Bool // the log's tail was deleted and nothing has been appended since
 }
 
 const keyIdentity = "vipd/identity"
@@ -35,7 +36,7 @@ func (s *Store) SetUint64(key []byte, value uint64) error {
 	err := s.write(func() error { return s.Disk.SetUint64(key, value) })
 	if err != nil && s.started.Load() {
 		s.giveUp(err)
-		runtime.Goexit() // raft's main loop would panic, without a reason for the operator
+		runtime.Goexit() // otherwise Raft's main loop would panic without a useful message
 	}
 	return err
 }
@@ -53,7 +54,8 @@ func (s *Store) put(key string, value any) error {
 	return s.Set([]byte(key), b)
 }
 
-// GetLog reads an entry of the log. GetLog returns an error for an entry on which raft would panic.
+// GetLog reads a log entry. It returns an error for an entry that would make
+// Raft panic.
 func (s *Store) GetLog(index uint64, entry *raft.Log) error {
 	if err := s.Disk.GetLog(index, entry); err != nil {
 		return err
@@ -61,12 +63,12 @@ func (s *Store) GetLog(index uint64, entry *raft.Log) error {
 	return inspect.Entry(entry, index)
 }
 
-// Logged returns the commands in the log, the oldest first. After a start, the replicated state has them only
-// after a leader has confirmed the log.
+// Logged iterates over the commands in the log, oldest first. After a restart,
+// the replicated state only reflects them once a leader has confirmed the log.
 func (s *Store) Logged() iter.Seq[cluster.Command] {
 	return func(yield func(cluster.Command) bool) {
 		first, _ := s.FirstIndex()
-		last, _ := s.LastIndex() // raft reports what is wrong with the log
+		last, _ := s.LastIndex() // Raft itself reports log errors
 		for i := max(first, 1); i <= last; i++ {
 			var entry raft.Log
 			var c cluster.Command
@@ -99,8 +101,9 @@ func (s *Store) Names() map[string]string {
 	return names
 }
 
-// StoreLogs writes entries to the log. If these entries replace others that were removed, a failure
-// ends all writing: raft believes that the removed entries are still there.
+// StoreLogs appends entries to the log. If they replace a deleted tail, any
+// failure disables all writes, because Raft believes that the deleted entries
+// still exist.
 func (s *Store) StoreLogs(logs []*raft.Log) error {
 	err := s.write(func() error { return s.health.extended(s.Disk.StoreLogs(logs)) })
 	switch {
@@ -123,8 +126,8 @@ func (s *Store) DeleteRange(first, last uint64) error {
 	return s.write(func() error { return s.Disk.DeleteRange(first, last) })
 }
 
-// Create begins a snapshot, and blocks for the first writes to the disk. The snapshot is durable
-// only after Close of the sink.
+// Create starts a snapshot and blocks on the first disk writes. The snapshot is
+// durable only once the sink is closed.
 func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configured uint64, t raft.Transport) (sink raft.SnapshotSink, err error) {
 	err = s.write(func() error {
 		sink, err = s.Disk.Create(version, index, term, c, configured, t)
@@ -145,9 +148,9 @@ func (w *watchedSink) Write(b []byte) (int, error) {
 	return w.SnapshotSink.Write(b)
 }
 
-// Close ends the snapshot and makes the snapshot durable. Close may be called again. If another
-// member has sent something that is no snapshot, Close discards the content, which would otherwise
-// be the newest snapshot at the next start.
+// Close finishes the snapshot and makes it durable. It is idempotent. Invalid
+// content from a peer is discarded, since it would otherwise be the newest
+// snapshot at the next start.
 func (w *watchedSink) Close() error {
 	if err := cluster.NewMachine(nil).Restore(io.NopCloser(bytes.NewReader(w.content.Bytes()))); err != nil {
 		return errors.Join(err, w.Cancel())
@@ -160,7 +163,7 @@ func (w *watchedSink) Close() error {
 	})
 }
 
-// write performs one write under the watchdog, and records how the write ended.
+// write runs one write under the watchdog and records its result.
 func (s *Store) write(f func() error) error {
 	if s.given.Load() {
 		return errGivenUp
@@ -173,14 +176,14 @@ func (s *Store) write(f func() error) error {
 		s.health.ended(err)
 	}
 	if err != nil && !isFull(err) {
-		s.giveUp(err) // bbolt goes on as if all of the write were on the disk
+		s.giveUp(err) // bbolt would carry on as if the write had succeeded
 	}
 	return err
 }
 
 var errGivenUp = errors.New("a write before has failed")
 
-// giveUp ends all writing, since the content of the disk is not certain any more.
+// giveUp disables all writes, because the content of the disk is now unknown.
 func (s *Store) giveUp(err error) {
 	if s.health != nil && !s.given.Swap(true) {
 		s.health.lost <- hint.New(fmt.Sprintf("data directory: a write failed: %v", err), WayOut(err, "see `dmesg` for errors of the disk; the daemon that is started next checks the files"))
@@ -196,12 +199,12 @@ func (s *Store) identity(id *Identity) error {
 	return json.Unmarshal(b, id)
 }
 
-// Started tells the store that raft now runs on its own goroutines. From then on, a failed write of
-// a term ends the goroutine that writes.
+// Started tells the store that Raft is running on its own goroutines. From then
+// on, a failure to persist a term exits the calling goroutine.
 func (s *Store) Started() { s.started.Store(true) }
 
-// Close stops the watchdog and closes the disk. Stopping the watchdog does not wait for a write
-// that hangs.
+// Close stops the watchdog, without waiting for a hung write, and closes the
+// disk.
 func (s *Store) Close() error {
 	if s.health != nil {
 		s.health.watchdog.stop()
