@@ -153,6 +153,7 @@ type places struct {
 	users      []value          // the user of each check
 	user       value            // hooks.user
 	listen     value            // probe.listen
+	drill      value            // drill.probe
 	secret     value            // cluster.secret_file
 	hooks      map[string]value // the program of each script of the hooks, by the name of the script
 	dataDir    value            // data_dir

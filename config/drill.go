@@ -17,6 +17,7 @@ func readDrill(r *reader, v value, c *Config) {
 		return
 	}
 	v = r.need(r.mapping(v), "probe")
+	r.places.drill = v
 	text, ok := r.text(v)
 	port, isPort := parsePort(text)
 	switch {
@@ -35,6 +36,14 @@ func readDrill(r *reader, v value, c *Config) {
 				"%s is no floating address, and the members watch whether clients reach one", quote(u.Hostname()))
 		}
 	}
+}
+
+// ExplicitDrillProbe returns DrillProbe if the file sets drill.probe, and "" if it is derived from a check.
+func (c *Config) ExplicitDrillProbe() string {
+	if c.places.drill.node == nil {
+		return ""
+	}
+	return c.DrillProbe
 }
 
 // derived returns what the checks tell of the service; "" if no check can be aimed at the floating

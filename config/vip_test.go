@@ -20,6 +20,21 @@ func TestAnAddressOverridesTrackCarrier(t *testing.T) {
 	}
 }
 
+func TestOnlyADrillProbeInTheFileIsExplicit(t *testing.T) {
+	for drill, want := range map[string]string{"": "", "drill: {probe: 80}\n": "tcp://192.0.2.1:80"} {
+		group := "vip: {interface: eth0, addresses: [192.0.2.1]}\nchecks: [{name: web, tcp: 80}]\n" + drill
+		for _, file := range []string{group, "groups:\n  web:\n    " + strings.ReplaceAll(group, "\n", "\n    ")} {
+			c, err := parse("vipd.yaml", []byte("node: {address: 10.11.12.4}\n"+file), hostname)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := c.All()[len(c.Groups)].ExplicitDrillProbe(); got != want {
+				t.Errorf("got %q, want %q for\n%s", got, want, file)
+			}
+		}
+	}
+}
+
 func TestAnnounceInterval(t *testing.T) {
 	for keys, want := range map[string]time.Duration{"": 10 * time.Second, ", announce_interval: 0s": 0, ", announce_interval: 1m": time.Minute} {
 		if c, err := parseVIP("addresses: [192.0.2.1]" + keys); err != nil || c.VIP.AnnounceInterval != want {

@@ -27,6 +27,7 @@ func (g *group) tasks() []task {
 		{"kernel", g.cfg.Kernel.Watch},
 		{"checks", g.runChecks},
 		{"rivals", atOnce(g.conflicts.Run)},
+		{"announcements", atOnce(g.runAnnouncer)},
 		{"relay", atOnce(g.relay.Run)},
 		{"inherited", atOnce(g.runTickles)},
 		{"scripts", atOnce(g.watchScripts)},

@@ -45,6 +45,8 @@ type Member struct {
 
 	Cloud Cloud `json:"cloud,omitzero"` // zero if the member does not poll for scheduled events
 
+	Reach Reach `json:"reach,omitzero"`
+
 	// Only in the default group's log: the names of the groups that the member
 	// configures; nil if its version predates groups.
 	Groups []string `json:"groups"`

@@ -1,4 +1,5 @@
-// Package netcheck watches the network for address conflicts and for MTU mismatches.
+// Package netcheck watches the network for address conflicts, MTU mismatches and unreachable VIPs, and keeps
+// the neighbours informed of the holder.
 package netcheck
 
 import (
@@ -90,13 +91,9 @@ func OwnersText(owners []vip.Owner) string {
 
 // note keeps the owners for the status, and logs each change.
 func (c *Conflicts) note(owners string) {
-	switch {
-	case !c.found.Set(owners):
-	case owners == "":
-		c.Log.Info("no other host answers for the addresses any more")
-	default:
+	c.found.Note(owners, c.Log, "no other host answers for the addresses any more", func() {
 		event.AddressConflict.Error(c.Log, zap.String("host", owners), zap.String("hint", conflictHint))
-	}
+	})
 }
 
 const conflictHint = "`ip neigh` may tell which host that is; take the address off there, and out of what puts it there (another cluster, keepalived, the network configuration)"

@@ -67,13 +67,9 @@ func (c *MTU) Run(ctx context.Context) error {
 
 // note keeps the lost packets for the status, and logs each change.
 func (c *MTU) note(lost string) {
-	switch {
-	case !c.lost.Set(lost):
-	case lost == "":
-		c.Log.Info("large packets get through again")
-	default:
+	c.lost.Note(lost, c.Log, "large packets get through again", func() {
 		c.Log.Warn("large packets are lost, and small ones are not", zap.String("packets", lost), zap.String("hint", lostPacketsHint))
-	}
+	})
 }
 
 const lostPacketsHint = "give the links of all hosts and the switches between them the same MTU (`ip link` shows it); until then connections of the service may hang"

@@ -5,6 +5,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"go.uber.org/zap"
 )
 
 // Sleep waits for d, and reports false if ctx ends first.
@@ -24,6 +26,17 @@ type Result struct{ text atomic.Value }
 func (r *Result) Set(text string) bool {
 	previous, _ := r.text.Swap(text).(string)
 	return previous != text
+}
+
+// Note is Set that logs a change: cleared at level info if text is empty, else whatever found logs.
+func (r *Result) Note(text string, log *zap.Logger, cleared string, found func()) {
+	switch {
+	case !r.Set(text):
+	case text == "":
+		log.Info(cleared)
+	default:
+		found()
+	}
 }
 
 // Get returns the text.

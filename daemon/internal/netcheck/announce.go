@@ -1,0 +1,185 @@
+package netcheck
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/vip"
+)
+
+// Wire is what an [Announcer] needs of a [vip.Binder].
+type Wire interface {
+	Config() vip.Config
+	Announce() error
+	AwaitLinkChange(ctx context.Context) error
+	AwaitClaim(ctx context.Context) (vip.Owner, error)
+}
+
+// Announcer keeps the neighbours' caches pointing at the holder after the agent's announcements of a
+// takeover have ended. All exported fields are required.
+//
+// It announces the VIPs every vip.announce_interval, and in a burst after each event that can make a cache
+// wrong: an interface has changed, another host has claimed a VIP, or a silent member is back. That member
+// may have been a paused holder, or a partition may have hidden the takeover from some neighbours.
+type Announcer struct {
+	Wire    Wire
+	Status  func() cluster.Status
+	Changed func() <-chan struct{} // closed at the next change of the leader or the lease
+	Log     *zap.Logger
+}
+
+const (
+	// defendInterval is the least time between two bursts that answer claims, so that two hosts with the
+	// same address do not flood the network (RFC 5227 §2.4).
+	defendInterval = 10 * time.Second
+	// linkPause is the least time between two bursts for changes of links.
+	linkPause = time.Second
+	minStep   = 50 * time.Millisecond
+)
+
+// Run announces while this host holds, until ctx ends.
+func (a *Announcer) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		changed := a.Changed()
+		s := a.Status()
+		wait := coalesce.Wait(time.Second)
+		switch cfg := a.Wire.Config(); {
+		case !cfg.Announce || len(cfg.Addresses) == 0:
+		case holds(s):
+			a.serve(ctx, cfg, s)
+			continue
+		case s.Lease.Held: // about to bind
+			wait = step(s)
+		}
+		select {
+		case <-changed:
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+func holds(s cluster.Status) bool { return s.Leading && s.Holding != nil && s.Holding.Held }
+
+// step is the time between two announcements of a burst, and between two looks at a silent member.
+func step(s cluster.Status) time.Duration { return min(max(s.Detect/4, minStep), time.Second/2) }
+
+// serve announces until ctx ends, the term of first is over, or the configuration differs from cfg.
+func (a *Announcer) serve(ctx context.Context, cfg vip.Config, first cluster.Status) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	events := make(chan string)
+	watching.Go(func() {
+		a.watch(ctx, events, linkPause, func() (string, error) { return "an interface has changed", a.Wire.AwaitLinkChange(ctx) })
+	})
+	watching.Go(func() {
+		a.watch(ctx, events, defendInterval, func() (string, error) {
+			owner, err := a.Wire.AwaitClaim(ctx)
+			return "another host has claimed a VIP: " + owner.String(), err
+		})
+	})
+
+	plan := schedule{last: time.Now()}
+	var silent []string
+	event := ""
+	for s := first; ctx.Err() == nil && holds(s) && s.Term == first.Term; s = a.Status() {
+		now := a.Wire.Config()
+		if !now.Announce || !slices.Equal(now.Addresses, cfg.Addresses) {
+			return
+		}
+		was := silent
+		silent = silentMembers(s)
+		for _, name := range was {
+			if !slices.Contains(silent, name) {
+				event = name + " is back"
+			}
+		}
+		if event != "" {
+			a.Log.Debug("announcing the VIPs again", zap.String("reason", event))
+			plan.burst(s)
+		}
+		if plan.due(now.AnnounceInterval) {
+			if err := a.Wire.Announce(); err != nil && holds(a.Status()) {
+				a.Log.Warn("cannot announce the addresses", zap.String("error", hint.Text(err)))
+			}
+		}
+		wait := coalesce.Wait(time.Second)
+		if len(plan.pending) > 0 || len(silent) > 0 || s.Holding.For < 2*s.Detect {
+			wait = step(s)
+		}
+		select {
+		case event = <-events:
+		case <-time.After(wait):
+			event = ""
+		case <-ctx.Done():
+		}
+	}
+}
+
+// watch sends what await returns to events, and pauses after each, until ctx ends.
+func (a *Announcer) watch(ctx context.Context, events chan<- string, pause time.Duration, await func() (string, error)) {
+	for {
+		event, err := await()
+		if err == nil {
+			select {
+			case events <- event:
+			case <-ctx.Done():
+			}
+		} else if ctx.Err() == nil {
+			a.Log.Debug("cannot watch for reasons to announce the VIPs", zap.Error(err))
+		}
+		if !poll.Sleep(ctx, pause) {
+			return
+		}
+	}
+}
+
+// silentMembers lists the hosts that have missed their heartbeats, or were not heard since the takeover. A
+// member that was stopped in order has closed its gate.
+func silentMembers(s cluster.Status) (names []string) {
+	for _, m := range s.Hosts() {
+		if !m.Stopped && m.Contact >= min(s.Detect, max(s.Holding.For, s.Detect/2)) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// schedule says when to announce.
+type schedule struct {
+	last    time.Time
+	pending []time.Time // the rest of a burst
+}
+
+// burst plans announcements that outlast the lease of a holder that has just woken, which is shorter than
+// detect, and the moment that a switch port needs to forward again.
+func (p *schedule) burst(s cluster.Status) {
+	now := time.Now()
+	p.pending = nil
+	for _, after := range []time.Duration{0, step(s), 2 * step(s), s.Detect, s.Detect + time.Second, s.Detect + 3*time.Second} {
+		p.pending = append(p.pending, now.Add(after))
+	}
+}
+
+// due reports whether to announce now, and takes it as done.
+func (p *schedule) due(interval time.Duration) bool {
+	const early = 100 * time.Millisecond // or jitter would delay a refresh by a whole look
+	now, planned := time.Now(), len(p.pending)
+	p.pending = slices.DeleteFunc(p.pending, func(at time.Time) bool { return !at.After(now) })
+	if len(p.pending) == planned && (interval == 0 || now.Sub(p.last) < interval-early) {
+		return false
+	}
+	p.last = now
+	return true
+}

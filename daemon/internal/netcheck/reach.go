@@ -1,0 +1,239 @@
+package netcheck
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/vip"
+)
+
+// Reach is the end-to-end check: a standby verifies that the VIPs answer from the holder's hardware address,
+// and that the service answers there. It only reports. All exported fields are required.
+//
+// It judges a VIP only after it has seen that members share that VIP's segment: the VIP has answered from a
+// member's hardware address, or such an address is in the neighbour cache of an interface in the VIP's subnet.
+// Neither happens across a router, or in a cloud that answers all ARP requests itself.
+type Reach struct {
+	// Targets returns the VIPs to check, none behind a load balancer, and drill.probe if it is set.
+	Targets func() (vips []vip.Address, service string)
+	Status  func() cluster.Status
+	Ask     func(context.Context) cluster.Status // Status, with what the leader says of its VIPs
+	Report  func(cluster.Reach)                  // to all members
+	Network Network
+	Log     *zap.Logger
+
+	shared   map[vip.Address]bool // members are known to be on the segment of these
+	next     int                  // where the next sample of the VIPs begins
+	term     uint64               // of the last round
+	since    time.Time            // when the present failure was first seen; zero without one
+	reported cluster.Reach
+	logged   poll.Result
+}
+
+// Network is how a [Reach] sees the network; see the functions of the same names in packages vip and health.
+type Network struct {
+	Stations   func() ([]vip.Station, error)
+	Neighbours func(vip.Address) ([]string, error)
+	Resolve    func([]vip.Address, func([]vip.Owner) bool) ([]vip.Owner, error)
+	Once       func(context.Context, health.Probe) error
+}
+
+const (
+	reachInterval = 2 * time.Second
+	retryInterval = 500 * time.Millisecond
+	// confirmTime is how long a failure must last before it is reported. In that time a holder whose hardware
+	// address has changed has told the cluster.
+	confirmTime = reachInterval
+	// A lasting failure is reported again every refreshTime. A host that does not hear the reporting member
+	// itself ignores a report that is older than staleTime.
+	refreshTime = 30 * time.Second
+	staleTime   = 3 * refreshTime
+	sampleSize  = 16 // VIPs in one round
+	maxMACs     = 64
+)
+
+// Run checks until ctx ends.
+func (r *Reach) Run(ctx context.Context) error {
+	r.shared = make(map[vip.Address]bool)
+	for {
+		r.round(ctx)
+		wait := coalesce.Wait(reachInterval)
+		if !r.since.IsZero() && r.reported.Failure == "" {
+			wait = retryInterval
+		}
+		if !poll.Sleep(ctx, wait) {
+			return nil
+		}
+	}
+}
+
+func (r *Reach) round(ctx context.Context) {
+	vips, service := r.Targets()
+	var stations []vip.Station
+	if len(vips) > 0 {
+		var err error
+		if stations, err = r.Network.Stations(); err != nil {
+			r.Log.Debug("cannot check the VIPs end to end", zap.Error(err))
+		}
+	}
+	s, failure := r.Status(), ""
+	// The first round of a term is left out: a question could reach an IPv6 address while it is being bound,
+	// and the kernel would take it for a duplicate.
+	if s.Term == r.term && s.Leader.ID != s.ID && len(s.Leader.Reach.MACs) > 0 {
+		failure = r.check(ctx, s, candidates(vips, stations, s.Leader), service)
+	}
+	r.term = s.Term
+	if failure != "" && (!serves(r.Ask(ctx), s.Term) || ctx.Err() != nil) {
+		failure = "" // the status tells of a holder that is missing or starting
+	}
+	r.report(stations, r.confirmed(failure))
+}
+
+func serves(s cluster.Status, term uint64) bool {
+	_, held := s.Holder()
+	return held && s.Term == term && s.Holding.Starting == 0
+}
+
+// candidates returns the VIPs that the holder has too, on interfaces of this host that have a carrier.
+func candidates(vips []vip.Address, stations []vip.Station, holder cluster.Member) []vip.Address {
+	return slices.DeleteFunc(slices.Clone(vips), func(a vip.Address) bool {
+		return !slices.Contains(holder.Addresses, a.Prefix.String()) ||
+			!slices.ContainsFunc(stations, func(s vip.Station) bool { return s.Interface == a.Interface && s.Carrier })
+	})
+}
+
+// check returns what fails; "" if nothing does, or this host cannot judge. It stays with a failing sample.
+func (r *Reach) check(ctx context.Context, s cluster.Status, vips []vip.Address, service string) string {
+	if len(vips) == 0 {
+		return ""
+	}
+	if r.next >= len(vips) {
+		r.next = 0
+	}
+	if failure := r.checkAddresses(s, vips[r.next:min(r.next+sampleSize, len(vips))]); failure != "" {
+		return failure
+	}
+	r.next += sampleSize
+	probe, ip := ServiceProbe(service)
+	if probe == nil || ip.IsLinkLocalUnicast() || !slices.ContainsFunc(vips, func(a vip.Address) bool { return a.Prefix.Addr() == ip && r.shared[a] }) {
+		return ""
+	}
+	if err := r.Network.Once(ctx, probe); err != nil {
+		r.Log.Debug("drill.probe fails", zap.String("error", hint.Text(err)))
+		return probeFails + ip.String() // the error may differ each time, and quote the URL
+	}
+	return ""
+}
+
+func (r *Reach) checkAddresses(s cluster.Status, sample []vip.Address) string {
+	missing := func(answers []vip.Owner) []vip.Address {
+		return slices.DeleteFunc(slices.Clone(sample), func(a vip.Address) bool {
+			return containsAny(s.Leader.Reach.MACs, macsFor(a, answers))
+		})
+	}
+	answers, err := r.Network.Resolve(sample, func(answers []vip.Owner) bool { return len(missing(answers)) == 0 })
+	if err != nil {
+		r.Log.Debug("cannot check the VIPs end to end", zap.Error(err))
+		return ""
+	}
+	failing := missing(answers)
+	for _, a := range sample {
+		r.shared[a] = r.shared[a] || !slices.Contains(failing, a) || r.hasMemberAsNeighbour(s, a)
+	}
+	for _, a := range failing {
+		switch others := macsFor(a, answers); {
+		case !r.shared[a]:
+		case len(others) > 0:
+			return fmt.Sprintf("%s answers on %s from %s, which is not the holder", a.Prefix.Addr(), a.Interface, slices.Min(others))
+		default:
+			return fmt.Sprintf("%s does not answer on %s", a.Prefix.Addr(), a.Interface)
+		}
+	}
+	return ""
+}
+
+func (r *Reach) hasMemberAsNeighbour(s cluster.Status, a vip.Address) bool {
+	neighbours, _ := r.Network.Neighbours(a) // after an error nothing is known
+	return slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID != s.ID && containsAny(m.Reach.MACs, neighbours) })
+}
+
+func macsFor(a vip.Address, answers []vip.Owner) (macs []string) {
+	for _, o := range answers {
+		if o.Addr == a.Prefix.Addr() && o.Interface == a.Interface {
+			macs = append(macs, o.MAC.String())
+		}
+	}
+	return macs
+}
+
+func containsAny(list, some []string) bool {
+	return slices.ContainsFunc(some, func(s string) bool { return slices.Contains(list, s) })
+}
+
+// confirmed returns failure once there has been one for confirmTime.
+func (r *Reach) confirmed(failure string) string {
+	switch {
+	case failure == "":
+		r.since = time.Time{}
+	case r.since.IsZero():
+		r.since = time.Now()
+	case time.Since(r.since) >= confirmTime:
+		return failure
+	}
+	return ""
+}
+
+// report tells the members of this host's hardware addresses and of a failure. Each change costs an entry in
+// the replicated log.
+func (r *Reach) report(stations []vip.Station, failure string) {
+	var next cluster.Reach
+	for _, s := range stations {
+		next.MACs = append(next.MACs, s.MACs...)
+	}
+	slices.Sort(next.MACs)
+	if next.MACs = slices.Compact(next.MACs); len(next.MACs) > maxMACs {
+		next.MACs = nil // a part would make the others report failures
+	}
+	if failure != "" {
+		next.Failure, next.Term, next.Seen = failure, r.term, r.reported.Seen
+		if time.Since(time.Unix(next.Seen, 0)).Abs() >= refreshTime {
+			next.Seen = time.Now().Unix()
+		}
+	}
+	r.reported = next
+	r.Report(next)
+	r.logged.Note(failure, r.Log, "the end-to-end check of the VIPs no longer fails", func() {
+		r.Log.Warn("the VIPs are unreachable from this host", zap.String("reason", failure), zap.String("hint", reachHint(failure)))
+	})
+}
+
+// Unreachable returns a warning for each member that reports a failure of the present holder.
+func Unreachable(s cluster.Status) (warnings []string) {
+	for _, m := range s.Members {
+		current := m.Contact >= 0 && m.Contact <= s.Detect || m.Contact < 0 && time.Since(time.Unix(m.Reach.Seen, 0)) < staleTime
+		if m.Reach.Failure != "" && m.Reach.Term == s.Term && s.Leader.ID != "" && !m.Stopped && current {
+			warnings = append(warnings, fmt.Sprintf("%s holds, but is unreachable from %s: %s; %s",
+				s.Leader.Name, m.Name, cluster.Brief(m.Reach.Failure), reachHint(m.Reach.Failure)))
+		}
+	}
+	return warnings
+}
+
+const probeFails = "drill.probe fails on "
+
+func reachHint(failure string) string {
+	if strings.HasPrefix(failure, probeFails) {
+		return "check the service and the firewall on the holder"
+	}
+	return "run `vipd doctor` on both hosts, and check their switch ports and VLANs"
+}

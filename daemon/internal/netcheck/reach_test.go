@@ -1,0 +1,131 @@
+package netcheck
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/vip"
+)
+
+const holderMAC, otherMAC = "02:00:00:00:00:01", "12:34:56:78:9a:bc"
+
+// segment is what the standby vm2 sees while vm1 holds.
+type segment struct {
+	answers    []string // hardware addresses
+	neighbours []string
+	holderMACs []string
+	noCarrier  bool
+	starting   bool
+	service    string
+	serviceErr error
+	reported   cluster.Reach
+}
+
+func (n *segment) status() cluster.Status {
+	vm1 := cluster.Member{ID: "1", Name: "vm1", Addresses: []string{testVIP.Prefix.String()}, Reach: cluster.Reach{MACs: n.holderMACs}}
+	s := cluster.Status{
+		ID: "2", Term: 3, Detect: detect, Leader: vm1, Holding: &cluster.Holding{Held: true},
+		Members: []cluster.MemberStatus{{Member: vm1}, {Member: cluster.Member{ID: "2", Name: "vm2", Reach: n.reported}}},
+	}
+	if n.starting {
+		s.Holding.Starting = time.Second
+	}
+	return s
+}
+
+func (n *segment) check() *Reach {
+	return &Reach{
+		Targets: func() ([]vip.Address, string) { return []vip.Address{testVIP}, n.service },
+		Status:  n.status, Ask: func(context.Context) cluster.Status { return n.status() },
+		Report: func(r cluster.Reach) { n.reported = r }, Log: zap.NewNop(), shared: make(map[vip.Address]bool),
+		Network: Network{
+			Stations:   func() ([]vip.Station, error) { return []vip.Station{{Interface: "eth0", Carrier: !n.noCarrier}}, nil },
+			Neighbours: func(vip.Address) ([]string, error) { return n.neighbours, nil },
+			Once:       func(context.Context, health.Probe) error { return n.serviceErr },
+			Resolve: func([]vip.Address, func([]vip.Owner) bool) (found []vip.Owner, _ error) {
+				for _, text := range n.answers {
+					mac, _ := net.ParseMAC(text)
+					found = append(found, vip.Owner{Addr: testVIP.Prefix.Addr(), Interface: "eth0", MAC: mac})
+				}
+				return found, nil
+			},
+		},
+	}
+}
+
+func TestTheEndToEndCheckReportsOnlyWhatItCanJudge(t *testing.T) {
+	refused := errors.New("connection refused")
+	for name, c := range map[string]struct {
+		workedBefore bool
+		change       func(*segment)
+		want         string
+	}{
+		"all is well":                {true, func(*segment) {}, ""},
+		"no answer any more":         {true, func(n *segment) { n.answers = nil }, "vm1 holds, but is unreachable from vm2: 192.0.2.100 does not answer on eth0"},
+		"another host answers":       {true, func(n *segment) { n.answers = []string{otherMAC} }, "from " + otherMAC + ", which is not the holder"},
+		"a neighbour never answered": {false, func(n *segment) { n.answers, n.neighbours = nil, []string{holderMAC} }, "does not answer"},
+		"the service fails":          {true, func(n *segment) { n.service, n.serviceErr = "tcp://192.0.2.100:80", refused }, "drill.probe fails on 192.0.2.100"},
+		"the service starts":         {true, func(n *segment) { n.service, n.serviceErr, n.starting = "tcp://192.0.2.100:80", refused, true }, ""},
+		"behind a router":            {false, func(n *segment) { n.answers, n.service, n.serviceErr = nil, "tcp://192.0.2.100:80", refused }, ""},
+		"a cloud answers for all":    {false, func(n *segment) { n.answers, n.neighbours = []string{otherMAC}, []string{otherMAC} }, ""},
+		"this host has no carrier":   {true, func(n *segment) { n.answers, n.noCarrier = nil, true }, ""},
+		"the holder is an older one": {true, func(n *segment) { n.holderMACs = nil }, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := &segment{answers: []string{holderMAC}, holderMACs: []string{holderMAC}}
+				r := n.check()
+				rounds := func(count int) string {
+					for range count {
+						r.round(t.Context())
+						time.Sleep(retryInterval)
+					}
+					return strings.Join(Unreachable(n.status()), "\n")
+				}
+				if c.workedBefore {
+					rounds(2)
+				}
+				c.change(n)
+				if got := rounds(3); got != "" {
+					t.Errorf("reported at once: %s", got)
+				}
+				if got := rounds(3); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+					t.Errorf("got %q, want %q", got, c.want)
+				}
+				n.answers, n.serviceErr = []string{holderMAC}, nil
+				if got := rounds(1); got != "" {
+					t.Errorf("after the repair: %s", got)
+				}
+			})
+		})
+	}
+}
+
+func TestAStaleReportIsNotShown(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*cluster.MemberStatus)
+		want   int
+	}{
+		"current":                 {func(*cluster.MemberStatus) {}, 1},
+		"of an earlier holder":    {func(m *cluster.MemberStatus) { m.Reach.Term-- }, 0},
+		"of a silent member":      {func(m *cluster.MemberStatus) { m.Contact = 2 * detect }, 0},
+		"of a stopped member":     {func(m *cluster.MemberStatus) { m.Stopped = true }, 0},
+		"recent, on a follower":   {func(m *cluster.MemberStatus) { m.Contact = -1 }, 1},
+		"outdated, on a follower": {func(m *cluster.MemberStatus) { m.Contact, m.Reach.Seen = -1, m.Reach.Seen-100 }, 0},
+	} {
+		s := (&segment{reported: cluster.Reach{Failure: "no answer", Term: 3, Seen: time.Now().Unix()}}).status()
+		c.change(&s.Members[1])
+		if got := Unreachable(s); len(got) != c.want {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
