@@ -23,6 +23,8 @@ type Scrape struct {
 	Unheld  time.Duration // for how long nobody has held, in all
 	Tokens  []Token       // that the cluster knows
 	Figures Figures
+
+	UnreachableFrom int // how many standbys report that the end-to-end check of the VIPs fails
 }
 
 // Figures are measurements of the daemon. Numbers and sums are since its start.
@@ -151,6 +153,9 @@ func clusterMetrics() []metric {
 			return one(number(s.Holder != nil && s.Holder.Name == s.Node.Name), "member", s.Node.Name)
 		})},
 		{"vipd_service_up", "gauge", "1 if the holder checks pass; on the holder only.", serviceUp},
+		{"vipd_vip_unreachable", "gauge", "How many standbys report that the VIPs do not answer from the holder.", unlessBare(func(s Scrape) []sample {
+			return one(float64(s.UnreachableFrom))
+		})},
 		{"vipd_has_leader", "gauge", "1 if this host knows a leader.", func(s Scrape) []sample { return is(s.leader() != nil) }},
 		{"vipd_term", "gauge", "The present term of the election.", func(s Scrape) []sample { return one(float64(s.Term)) }},
 		{"vipd_voters_needed", "gauge", "How many voters a holder needs.", func(s Scrape) []sample { return one(float64(s.Cluster.Quorum.Needed)) }},

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -49,7 +48,8 @@ func openHost(cfg Config) (*Session, error) {
 		return h.node, err
 	})
 	if err != nil {
-		return nil, errors.Join(err, cfg.Listener.Close())
+		_ = cfg.Listener.Close() // the election may have closed it already
+		return nil, err
 	}
 	g.kernel.first.pending, g.kernel.first.await = h.node.AwaitsFirstGrant, g.awaitFirstGrant
 	h.main, h.groups = g, []*group{g}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
@@ -119,7 +120,7 @@ func (a api) hooksStatus() control.Hooks {
 // warnings returns what an operator should know and no other part of the status says.
 func (a api) warnings(s cluster.Status) []string {
 	state := a.agent.State()
-	w := slices.Clone(s.Trouble)
+	w := slices.Concat(netcheck.Unreachable(s), s.Trouble)
 	for _, mistake := range a.cfg.settings().Warnings() {
 		w = append(w, hint.Text(mistake))
 	}

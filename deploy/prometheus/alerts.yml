@@ -16,6 +16,13 @@ groups:
         annotations:
           summary: The service of group {{ $labels.group }} in cluster {{ $labels.cluster }} is down on the holder.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdservicedown
+      - alert: VipdUnreachable
+        expr: max by (job, cluster, group) (vipd_vip_unreachable) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The VIPs of group {{ $labels.group }} in cluster {{ $labels.cluster }} are held, but a standby cannot reach them.
+          runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdunreachable
       - alert: VipdAddressConflict
         expr: vipd_address_conflict == 1
         labels: {severity: critical}

@@ -9,6 +9,7 @@ tests:
       - {series: 'vipd_holder{job="vipd", instance="vm1", cluster="a", member="vm1"}', values: 1x60 0x120}
       - {series: 'vipd_holder{job="vipd", instance="vm2", cluster="a", member="vm2"}', values: 0x61 1x119}
       - {series: 'vipd_address_conflict{job="vipd", instance="vm1"}', values: 0x180}
+      - {series: 'vipd_vip_unreachable{job="vipd", instance="vm1", cluster="a"}', values: 0x180}
       - {series: 'vipd_member_silence_seconds{job="vipd", instance="vm1", cluster="a", member="vm2"}', values: 0.05x180}
       - {series: 'vipd_voters_reachable{job="vipd", instance="vm1", cluster="a"}', values: 3x180}
       - {series: 'vipd_voters_needed{job="vipd", instance="vm1", cluster="a"}', values: 2x180}
@@ -61,6 +62,7 @@ tests:
       - {series: 'up{job="vipd", instance="vm3"}', values: 0x180}
       - {series: 'vipd_holder{job="vipd", instance="vm1", cluster="a", member="vm1"}', values: 0x180}
       - {series: 'vipd_address_conflict{job="vipd", instance="vm1"}', values: 1x180}
+      - {series: 'vipd_vip_unreachable{job="vipd", instance="vm1", cluster="a"}', values: 1x180}
       - {series: 'vipd_member_silence_seconds{job="vipd", instance="vm1", cluster="a", member="vm3"}', values: 0+60x180}
       - {series: 'vipd_voters_reachable{job="vipd", instance="vm1", cluster="a"}', values: 2x180}
       - {series: 'vipd_voters_needed{job="vipd", instance="vm1", cluster="a"}', values: 2x180}
@@ -88,6 +90,7 @@ tests:
         eval_time: 3h
         exp_samples:
           - {labels: '{alertname="VipdNobodyHolds"}', value: 1}
+          - {labels: '{alertname="VipdUnreachable"}', value: 1}
           - {labels: '{alertname="VipdAddressConflict"}', value: 1}
           - {labels: '{alertname="VipdDown"}', value: 1}
           - {labels: '{alertname="VipdMemberSilent"}', value: 1}

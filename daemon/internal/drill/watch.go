@@ -2,10 +2,9 @@ package drill
 
 import (
 	"context"
-	"net/netip"
-	"net/url"
 	"time"
 
+	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
@@ -52,18 +51,13 @@ func (r *Runner) endWatch() *cluster.DrillView {
 // stands for a port.
 func (r *Runner) watch(ctx context.Context, target string) cluster.DrillView {
 	v := cluster.DrillView{Host: r.Settings().Node.Name, Target: r.Settings().Redact()(target)}
-	u, err := url.Parse(target)
-	if target == "" || err != nil {
+	probe, ip := netcheck.ServiceProbe(target)
+	if probe == nil {
 		v.Failure = "it is not known where the service listens: write drill.probe into the file of the holder"
 		return v
 	}
-	probe := health.Probe(health.HTTP{URL: target, TLS: health.TLS{Insecure: true}}) // the name is an address
-	if at, err := netip.ParseAddrPort(u.Host); u.Scheme == "tcp" && err == nil {
-		probe = health.TCP{Address: at}
-	}
 	two := make(chan string, 1)
 	go func() {
-		ip, _ := netip.ParseAddr(u.Hostname())
 		two <- haveTwoAnswered(vip.WatchClaimants(ctx, ip))
 	}()
 	seen := health.Watch(ctx, probe)
