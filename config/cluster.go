@@ -20,7 +20,7 @@ func (r *reader) cluster(v value, c *Config) {
 	m := r.mapping(v)
 	c.Formation.Expect = r.expect(r.need(m, "expect"), c)
 	r.places.secret = r.need(m, "secret_file")
-	c.Formation.SecretFile = r.path(r.places.secret, "")
+	r.section(m, c)
 }
 
 // expect reads the own addresses of all hosts.

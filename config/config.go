@@ -261,13 +261,12 @@ func (r *reader) file(m mapping, c *Config, hostname string) {
 	}
 	r.cluster(m.get("cluster"), c)
 	c.Witness = readWitness(r, m.get("witness"))
-	c.Detect = r.duration(m.get("detect"), 500*time.Millisecond, span{50 * time.Millisecond, time.Minute})
+	r.topLevel(m, c, perHost)
 	if c.VIP.Relay != nil {
 		c.VIP.Relay.Valid = c.Detect
 	}
-	c.ScheduledEvents = r.boolean(r.mapping(m.get("azure")).get("scheduled_events"), false)
-	c.AllowTwoVoters = r.boolean(m.get("allow_two_voters"), false)
-	c.Log = r.log(r.mapping(m.get("log")))
+	r.section(r.mapping(m.get("azure")), c)
+	r.log(r.mapping(m.get("log")), c)
 	c.DataDir = r.path(m.get("data_dir"), defaultDataDir(c.Name))
 	r.places.dataDir, r.places.socket = m.get("data_dir"), m.get("socket")
 	c.Socket = r.socket(m.get("socket"), DefaultSocket(c.Name))

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"unicode"
 
 	"github.com/vipd/vipd/health"
-	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -89,12 +87,6 @@ func find(all []setting, key string) (setting, bool) {
 	return all[i], true
 }
 
-// How to change what a running daemon can't take over.
-const (
-	restart  = "type `systemctl restart vipd`, which hands over first"
-	changeIt = "set it back; \"Changing the configuration\" in docs/operations.md says how to change it"
-)
-
 // settings lists all settings, those of the groups last. A group has only its own settings.
 func (c *Config) settings() []setting {
 	all := c.values()
@@ -121,68 +113,35 @@ func (c *Config) ofGroup(all []setting) []setting {
 	return own
 }
 
-// values lists the values of c without its groups, in the order of the manual. The settings of a
+// values lists the values of c without its groups, in the order of the keys. The settings of a
 // holder are there on a witness too, and are empty.
-func (c *Config) values() []setting {
-	all := []setting{
-		{"node.name", c.Node.Name, restart},
-		{"node.address", listenText(c.Node.Address), changeIt},
-		{"node.priority", strconv.Itoa(c.Node.Priority), ""},
-		{"node.witness", strconv.FormatBool(c.Node.Witness), restart},
-		{"cluster.expect", listText(c.Formation.Expect), ""},
-		{"cluster.secret_file", c.Formation.SecretFile, ""},
-		{"witness.url", c.Witness.URL, ""},
-		{"witness.credentials_file", c.Witness.CredentialsFile, ""},
-	}
-	for _, a := range c.VIP.Addresses {
-		all = append(all, setting{"vip.addresses[" + a.Prefix.Addr().String() + "]", addressText(a), ""})
-	}
-	all = append(all, []setting{
-		{"vip.announce", strconv.FormatBool(c.VIP.Announce || len(c.VIP.Addresses) == 0), ""}, // the default without vip too
-		{"vip.announce_interval", FormatDuration(announceInterval(c.VIP)), ""},
-		{"vip.forward", strconv.FormatBool(!c.VIP.NoForward), ""},
-		{"relay", relayMode(c.VIP.Relay), restart + "; on one host after the other"},
-		{"detect", FormatDuration(c.Detect), changeIt},
-		{"grace", FormatDuration(c.Grace), ""},
-		{"allow_two_voters", strconv.FormatBool(c.AllowTwoVoters), ""},
-		{"preempt", strconv.FormatBool(c.Preempt), ""},
-		{"preempt_delay", FormatDuration(c.PreemptDelay), ""},
-		{"all_unhealthy", choose(c.ReleaseUnwell, "release", "hold"), ""},
-		{"quiet", strconv.FormatBool(c.VIP.Quiet), ""},
-		{"drain_time", FormatDuration(c.DrainTime), ""},
-	}...)
-	for _, h := range c.Checks {
-		if _, own := h.Probe.(health.Own); !own { // the daemon's own checks are not in the file
-			all = append(all, setting{"checks[" + h.Name + "]", CheckText(h), ""})
+func (c *Config) values() (all []setting) {
+	for _, k := range keys() {
+		if k.settings == nil {
+			continue
+		}
+		for _, s := range k.settings(k.path, c) {
+			s.restart = k.restart
+			all = append(all, s)
 		}
 	}
-	for _, state := range hooks.States() {
-		all = append(all, setting{"hooks." + strings.ToLower(state), commandText(c.Hooks.States[state]), ""})
+	return all
+}
+
+func addressSettings(path string, c *Config) (all []setting) {
+	for _, a := range c.VIP.Addresses {
+		all = append(all, setting{key: path + "[" + a.Prefix.Addr().String() + "]", text: addressText(a)})
 	}
-	return append(all, []setting{
-		{"hooks.notify", commandText(c.Hooks.Notify), ""},
-		{"hooks.stop_last", strconv.FormatBool(c.StopLast), ""},
-		{"hooks.prepare", commandText(c.Hooks.Prepare), ""},
-		{"hooks.fence", commandText(c.Hooks.Fence), ""},
-		{"hooks.event", commandText(c.Hooks.Event), ""},
-		{"hooks.fence_failure", choose(c.FenceProceeds, "proceed", "wait"), ""},
-		{"hooks.user", c.Hooks.User.Name, ""},
-		{"hooks.timeout", FormatDuration(cmp.Or(c.Hooks.Timeout, hookTimeout)), ""},
-		{"probe.listen", listenText(c.Probe.Listen), ""},
-		{"probe.threshold", strconv.Itoa(c.Probe.Threshold), ""},
-		{"probe.wait_for_hook", strconv.FormatBool(c.Probe.WaitForHook), ""},
-		{"probe.only_holder", strconv.FormatBool(c.Probe.OnlyHolder), ""},
-		{"admin.listen", listenText(c.Admin.Listen), ""},
-		{"admin.tls.certificate", c.Admin.TLS.Certificate, ""},
-		{"admin.tls.key", c.Admin.TLS.Key, ""},
-		{"admin.tls.client_ca", c.Admin.TLS.ClientCA, ""},
-		{"drill.probe", c.DrillProbe, ""},
-		{"azure.scheduled_events", strconv.FormatBool(c.ScheduledEvents), restart},
-		{"log.level", c.Log.Level.String(), ""},
-		{"log.format", choose(c.Log.JSON, "json", "text"), ""},
-		{"data_dir", c.DataDir, "stop vipd, move the directory, and start vipd"},
-		{"socket", c.Socket, "set it back; change it only while vipd is stopped"},
-	}...)
+	return all
+}
+
+func checkSettings(path string, c *Config) (all []setting) {
+	for _, h := range c.Checks {
+		if _, own := h.Probe.(health.Own); !own { // the daemon's own checks are not in the file
+			all = append(all, setting{key: path + "[" + h.Name + "]", text: CheckText(h)})
+		}
+	}
+	return all
 }
 
 func choose(is bool, yes, no string) string {

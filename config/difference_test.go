@@ -15,7 +15,7 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// TestEveryKeyChangesAtRunTimeOrSaysWhatToDo fails when settings lacks a line for a new key.
+// TestEveryKeyChangesAtRunTimeOrSaysWhatToDo fails when a new key has no field.
 func TestEveryKeyChangesAtRunTimeOrSaysWhatToDo(t *testing.T) {
 	file := regexp.MustCompile("(?s)## A full file.*?```yaml\n(.*?)```").FindStringSubmatch(readManual(t))[1]
 	c, err := parse("vipd.yaml", []byte(file), hostname)
@@ -31,7 +31,7 @@ func TestEveryKeyChangesAtRunTimeOrSaysWhatToDo(t *testing.T) {
 		words := slices.Contains(listed, strings.TrimSuffix(k.path, "[]"))
 		section := k.kind == "a mapping" || slices.Contains(listed, k.path+"[]")
 		if !inItem && !words && !section && k.path != "vip.interface" && k.path != "vip.track_carrier" && k.path != "groups.NAME.priority" {
-			t.Errorf("%s: add it to settings, with what to do if a running daemon can't take a change over", k.path)
+			t.Errorf("%s: give the key a field, and a restart hint if a reload cannot apply it", k.path)
 		}
 	}
 }

@@ -11,15 +11,6 @@ import (
 // mostGroups is the greatest number of groups in one file.
 const mostGroups = 32
 
-// keysOfGroup are the outermost keys that a group has as well. A group without one of the last four
-// has the value of the outermost level.
-func keysOfGroup() []string {
-	return []string{
-		"vip", "checks", "hooks", "probe", "drill", "drain_time", "relay",
-		"preempt", "preempt_delay", "all_unhealthy", "grace", "quiet",
-	}
-}
-
 // All returns c and the groups of its file.
 func (c *Config) All() []*Config { return append([]*Config{c}, c.Groups...) }
 
@@ -110,12 +101,14 @@ func (c *Config) In(group string) *Config {
 // common returns what a group has from the outermost level.
 func (c *Config) common(group string) *Config {
 	g := &Config{
-		File: c.File, Name: c.Name, Group: group, Node: c.Node, VIP: vip.Config{Quiet: c.VIP.Quiet}, Detect: c.Detect,
-		Preempt: c.Preempt, PreemptDelay: c.PreemptDelay, ReleaseUnwell: c.ReleaseUnwell, Grace: c.Grace,
+		File: c.File, Name: c.Name, Group: group, Node: c.Node, Detect: c.Detect,
 		Formation: c.Formation, Witness: c.Witness, AllowTwoVoters: c.AllowTwoVoters, Admin: c.Admin, ScheduledEvents: c.ScheduledEvents, Log: c.Log,
 		DataDir: filepath.Join(c.DataDir, "groups", group), Socket: GroupSocket(c.Socket, group),
 	}
 	g.VIP.Instance = g.Socket
+	for _, k := range keysIn(inherited) {
+		k.copy(g, c)
+	}
 	return g
 }
 

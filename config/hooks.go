@@ -30,6 +30,7 @@ func (r *reader) hooks(v value, c *Config) {
 	if v.node == nil {
 		return
 	}
+	r.section(m, c)
 	r.places.hooks = make(map[string]value)
 	command := func(name string) []string {
 		v := m.get(name)
@@ -51,15 +52,12 @@ func (r *reader) hooks(v value, c *Config) {
 	fence := m.get("fence")
 	r.places.user = m.get("user")
 	c.Hooks.User.Name = r.user(r.places.user)
-	last := m.get("stop_last")
-	if c.StopLast = r.boolean(last, false); c.StopLast && fence.node != nil {
-		r.refuse(last, "take stop_last out, or take fence out if the hosts share no storage",
+	if c.StopLast && fence.node != nil {
+		r.refuse(m.get("stop_last"), "take stop_last out, or take fence out if the hosts share no storage",
 			"lets the service run on two hosts at once, and fence is for services that must not")
 	}
-	failure := m.get("fence_failure")
-	c.FenceProceeds = r.choice(failure, "wait", "proceed") == "proceed"
 	if fence.node == nil {
-		r.without(failure, "fence")
+		r.without(m.get("fence_failure"), "fence")
 	}
 }
 

@@ -8,7 +8,7 @@ type Log struct {
 	JSON  bool
 }
 
-func (r *reader) log(m mapping) Log {
-	level, _ := zapcore.ParseLevel(r.choice(m.get("level"), "info", "debug", "warn", "error")) // each of them is a level
-	return Log{Level: level, JSON: r.choice(m.get("format"), "text", "json") == "json"}
+func (r *reader) log(m mapping, c *Config) {
+	r.section(m, c)
+	c.Log.Level, _ = zapcore.ParseLevel(r.choice(m.get("level"), "info", "debug", "warn", "error")) // each of them is a level
 }

@@ -21,7 +21,7 @@ func (r *reader) node(m mapping, c *Config, hostname string) {
 	r.taken.stay(c.Node.Address.Addr(), address.path)
 	r.taken.ports[c.Node.Address.Port()] = address.path + ", where the other hosts call"
 	c.Node.Priority = r.number(m.get("priority"), 100, numbers{lowest, highest})
-	c.Node.Witness = r.boolean(m.get("witness"), false)
+	r.section(m, c)
 }
 
 // nodeName returns node.name, by default the host name up to its first dot.

@@ -24,11 +24,10 @@ func (c *Config) LongestProbeWait() time.Duration {
 // node and the hooks must have been read before.
 func (r *reader) probe(v value, c *Config) {
 	m := r.mapping(v)
+	r.section(m, c)
 	wait := m.get("wait_for_hook")
-	c.Probe.WaitForHook = r.boolean(wait, false)
-	only := m.get("only_holder")
-	if c.Probe.OnlyHolder = r.boolean(only, false); c.VIP.Relay == nil {
-		r.without(only, "relay: true")
+	if c.VIP.Relay == nil {
+		r.without(m.get("only_holder"), "relay: true")
 	}
 	if c.Probe.WaitForHook && !c.Hooks.Notifies() {
 		r.without(wait, "hooks")

@@ -1,0 +1,230 @@
+package config
+
+import (
+	"cmp"
+	"strconv"
+	"time"
+)
+
+// key describes one key that a file may contain. The accepted keys, the hints, the parsing of plain values,
+// inheritance by groups and [Difference] all follow from this description.
+type key struct {
+	path    string // [] means any item of a list
+	kind    string // the kind of the value, to complete "this is not …"
+	example string
+	scope   scope  // of a top-level key; nested keys have that of their section
+	restart string // how to change the value, if a reload cannot
+	field
+}
+
+// scope says where a top-level key may stand.
+type scope int
+
+const (
+	perHost    scope = iota // at the top level only
+	holderOnly              // the same, and not on a witness
+	perGroup                // in each group; at the top level it is for the default group
+	inherited               // in each group, with the top-level value as the default
+)
+
+// How to change what a reload cannot.
+const (
+	restart  = "type `systemctl restart vipd`, which hands over first"
+	changeIt = "set it back; \"Changing the configuration\" in docs/operations.md says how to change it"
+)
+
+// keys lists all keys. All other keys are refused.
+func keys() []key {
+	return []key{
+		{path: "node", kind: "a mapping", example: "{address: 10.11.12.4}"},
+		{path: "node.name", kind: "a name", example: "vm1", restart: restart, field: shown(func(c *Config) string { return c.Node.Name })},
+		{
+			path: "node.address", kind: "an IP address", example: "10.11.12.4", restart: changeIt,
+			field: shown(func(c *Config) string { return listenText(c.Node.Address) }),
+		},
+		{path: "node.priority", kind: "a whole number", example: "100", field: shown(func(c *Config) string { return strconv.Itoa(c.Node.Priority) })},
+		{
+			path: "node.witness", kind: "true or false", example: "true", restart: restart,
+			field: boolField(func(c *Config) *bool { return &c.Node.Witness }),
+		},
+		{path: "cluster", kind: "a mapping", example: "{expect: [10.11.12.4, 10.11.12.5, 10.11.12.6], secret_file: /etc/vipd/secret}"},
+		{
+			path: "cluster.expect", kind: "a list", example: "[10.11.12.4, 10.11.12.5, 10.11.12.6]",
+			field: shown(func(c *Config) string { return listText(c.Formation.Expect) }),
+		},
+		{path: "cluster.expect[]", kind: "an IP address", example: "10.11.12.4"},
+		{
+			path: "cluster.secret_file", kind: "an absolute path", example: "/etc/vipd/secret",
+			field: pathField(func(c *Config) *string { return &c.Formation.SecretFile }),
+		},
+		{path: "witness", kind: "a mapping", example: "{url: azure://example/vipd}"},
+		{path: "witness.url", kind: "the URL of a store", example: "azure://example/vipd", field: shown(func(c *Config) string { return c.Witness.URL })},
+		{
+			path: "witness.credentials_file", kind: "an absolute path", example: "/etc/vipd/witness.key",
+			field: shown(func(c *Config) string { return c.Witness.CredentialsFile }),
+		},
+		{path: "vip", kind: "a mapping", example: "{interface: eth0, addresses: [42.159.241.126]}", scope: perGroup},
+		{path: "vip.interface", kind: "the name of a link", example: "eth0"},
+		{path: "vip.addresses", kind: "a list", example: "[42.159.241.126]", field: field{settings: addressSettings}},
+		{path: "vip.addresses[]", kind: "a floating address", example: "42.159.241.126"},
+		{path: "vip.addresses[].address", kind: "a floating address", example: "42.159.241.126"},
+		{path: "vip.addresses[].interface", kind: "the name of a link", example: "eth0"},
+		{path: "vip.addresses[].label", kind: "a label", example: "eth0:vip"},
+		{path: "vip.addresses[].scope", kind: "a scope", example: "global"},
+		{path: "vip.addresses[].track_carrier", kind: "true or false", example: "false"},
+		{
+			path: "vip.announce", kind: "true or false", example: "true",
+			field: shown(func(c *Config) string { return strconv.FormatBool(c.VIP.Announce || len(c.VIP.Addresses) == 0) }),
+		},
+		{
+			path: "vip.announce_interval", kind: "a duration", example: "10s",
+			field: shown(func(c *Config) string { return FormatDuration(announceInterval(c.VIP)) }),
+		},
+		{path: "vip.track_carrier", kind: "true or false", example: "false"},
+		{path: "vip.forward", kind: "true or false", example: "true", field: shown(func(c *Config) string { return strconv.FormatBool(!c.VIP.NoForward) })},
+		{path: "quiet", kind: "true or false", example: "true", scope: inherited, field: boolField(func(c *Config) *bool { return &c.VIP.Quiet })},
+		{
+			path: "relay", kind: "true, false or direct", example: "true", scope: perGroup, restart: restart + "; on one host after the other",
+			field: shown(func(c *Config) string { return relayMode(c.VIP.Relay) }),
+		},
+		{
+			path: "detect", kind: "a duration", example: "500ms", restart: changeIt,
+			field: durationField(func(c *Config) *time.Duration { return &c.Detect }, 500*time.Millisecond, span{50 * time.Millisecond, time.Minute}),
+		},
+		{
+			path: "all_unhealthy", kind: "hold or release", example: "hold", scope: inherited,
+			field: choiceField(func(c *Config) *bool { return &c.ReleaseUnwell }, "hold", "release"),
+		},
+		{path: "preempt", kind: "true or false", example: "true", scope: inherited, field: boolField(func(c *Config) *bool { return &c.Preempt })},
+		{
+			path: "preempt_delay", kind: "a duration", example: "30s", scope: inherited,
+			field: durationField(func(c *Config) *time.Duration { return &c.PreemptDelay }, 30*time.Second, span{0, time.Hour}),
+		},
+		{
+			path: "grace", kind: "a duration", example: "5s", scope: inherited,
+			field: durationField(func(c *Config) *time.Duration { return &c.Grace }, 0, span{0, time.Minute}),
+		},
+		{
+			path: "drain_time", kind: "a duration", example: "10s", scope: perGroup,
+			field: durationField(func(c *Config) *time.Duration { return &c.DrainTime }, 0, span{0, 10 * time.Minute}),
+		},
+		{path: "allow_two_voters", kind: "true or false", example: "true", field: boolField(func(c *Config) *bool { return &c.AllowTwoVoters })},
+		{path: "checks", kind: "a list", example: "[{name: appsvc, script: /etc/vipd/check.sh}]", scope: perGroup, field: field{settings: checkSettings}},
+		{path: "checks[]", kind: "a mapping", example: "{name: appsvc, script: /etc/vipd/check.sh}"},
+		{path: "checks[].name", kind: "a name", example: "appsvc"},
+		{path: "checks[].script", kind: "a command", example: "/etc/vipd/check.sh"},
+		{path: "checks[].script[]", kind: "a word", example: "/etc/vipd/check.sh"},
+		{path: "checks[].user", kind: "the name of a user", example: "nobody"},
+		{path: "checks[].http", kind: "a mapping", example: `{url: "http://127.0.0.1/healthz"}`},
+		{path: "checks[].http.url", kind: "a URL", example: `"http://127.0.0.1/healthz"`},
+		{path: "checks[].http.expect", kind: "a status", example: "200-399"},
+		{path: "checks[].http.expect[]", kind: "a status", example: "200"},
+		{path: "checks[].http.body", kind: "a text", example: "ready"},
+		{path: "checks[].http.host", kind: "the name of a host", example: "web.example.org"},
+		{path: "checks[].http.tls", kind: "a mapping", example: "{ca: /etc/vipd/ca.pem}"},
+		{path: "checks[].http.tls.ca", kind: "an absolute path", example: "/etc/vipd/ca.pem"},
+		{path: "checks[].http.tls.server_name", kind: "the name of a host", example: "web.example.org"},
+		{path: "checks[].http.tls.insecure", kind: "true or false", example: "true"},
+		{path: "checks[].tcp", kind: "an IP address and a port", example: "127.0.0.1:5432"},
+		{path: "checks[].unit", kind: "the name of a unit", example: "apache2.service"},
+		{path: "checks[].process", kind: "the name of a process", example: "httpd"},
+		{path: "checks[].process.pidfile", kind: "an absolute path", example: "/run/httpd.pid"},
+		{path: "checks[].link", kind: "the name of a link", example: "eth0"},
+		{path: "checks[].file", kind: "an absolute path", example: "/run/ready"},
+		{path: "checks[].file.path", kind: "an absolute path", example: "/run/maintenance"},
+		{path: "checks[].file.absent", kind: "true or false", example: "true"},
+		{path: "checks[].when", kind: "always or holder", example: "holder"},
+		{path: "checks[].start_period", kind: "a duration", example: "10s"},
+		{path: "checks[].weight", kind: "a whole number", example: "-20"},
+		{path: "checks[].interval", kind: "a duration", example: "1s"},
+		{path: "checks[].timeout", kind: "a duration", example: "1s"},
+		{path: "checks[].fall", kind: "a whole number", example: "2"},
+		{path: "checks[].rise", kind: "a whole number", example: "2"},
+		{path: "hooks", kind: "a mapping", example: "{notify: /etc/vipd/notify.sh}", scope: perGroup},
+		{path: "hooks.notify", kind: "a command", example: "/etc/vipd/notify.sh", field: shown(func(c *Config) string { return commandText(c.Hooks.Notify) })},
+		{path: "hooks.notify[]", kind: "a word", example: "/etc/vipd/notify.sh"},
+		{
+			path: "hooks.master", kind: "a command", example: "/usr/bin/systemctl start apache2",
+			field: shown(func(c *Config) string { return commandText(c.Hooks.States["MASTER"]) }),
+		},
+		{path: "hooks.master[]", kind: "a word", example: "/usr/bin/systemctl"},
+		{
+			path: "hooks.backup", kind: "a command", example: "/usr/bin/systemctl stop apache2",
+			field: shown(func(c *Config) string { return commandText(c.Hooks.States["BACKUP"]) }),
+		},
+		{path: "hooks.backup[]", kind: "a word", example: "/usr/bin/systemctl"},
+		{
+			path: "hooks.fault", kind: "a command", example: "/usr/bin/systemctl stop apache2",
+			field: shown(func(c *Config) string { return commandText(c.Hooks.States["FAULT"]) }),
+		},
+		{path: "hooks.fault[]", kind: "a word", example: "/usr/bin/systemctl"},
+		{
+			path: "hooks.stop", kind: "a command", example: "/usr/bin/systemctl stop apache2",
+			field: shown(func(c *Config) string { return commandText(c.Hooks.States["STOP"]) }),
+		},
+		{path: "hooks.stop[]", kind: "a word", example: "/usr/bin/systemctl"},
+		{path: "hooks.stop_last", kind: "true or false", example: "true", field: boolField(func(c *Config) *bool { return &c.StopLast })},
+		{
+			path: "hooks.prepare", kind: "a command", example: "/etc/vipd/prepare.sh",
+			field: shown(func(c *Config) string { return commandText(c.Hooks.Prepare) }),
+		},
+		{path: "hooks.prepare[]", kind: "a word", example: "/etc/vipd/prepare.sh"},
+		{path: "hooks.fence", kind: "a command", example: "/etc/vipd/fence.sh", field: shown(func(c *Config) string { return commandText(c.Hooks.Fence) })},
+		{path: "hooks.fence[]", kind: "a word", example: "/etc/vipd/fence.sh"},
+		{
+			path: "hooks.fence_failure", kind: "wait or proceed", example: "wait",
+			field: choiceField(func(c *Config) *bool { return &c.FenceProceeds }, "wait", "proceed"),
+		},
+		{path: "hooks.event", kind: "a command", example: "/etc/vipd/event.sh", field: shown(func(c *Config) string { return commandText(c.Hooks.Event) })},
+		{path: "hooks.event[]", kind: "a word", example: "/etc/vipd/event.sh"},
+		{path: "hooks.user", kind: "the name of a user", example: "nobody", field: shown(func(c *Config) string { return c.Hooks.User.Name })},
+		{
+			path: "hooks.timeout", kind: "a duration", example: "30s",
+			field: shown(func(c *Config) string { return FormatDuration(cmp.Or(c.Hooks.Timeout, hookTimeout)) }),
+		},
+		{path: "probe", kind: "a mapping", example: "{listen: 10.11.12.4:761}", scope: perGroup},
+		{
+			path: "probe.listen", kind: "an IP address and a port", example: "10.11.12.4:761",
+			field: shown(func(c *Config) string { return listenText(c.Probe.Listen) }),
+		},
+		{path: "probe.wait_for_hook", kind: "true or false", example: "true", field: boolField(func(c *Config) *bool { return &c.Probe.WaitForHook })},
+		{path: "probe.threshold", kind: "a whole number", example: "2", field: shown(func(c *Config) string { return strconv.Itoa(c.Probe.Threshold) })},
+		{path: "probe.only_holder", kind: "true or false", example: "true", field: boolField(func(c *Config) *bool { return &c.Probe.OnlyHolder })},
+		{path: "drill", kind: "a mapping", example: "{probe: 80}", scope: perGroup},
+		{path: "drill.probe", kind: "a port or a URL", example: "80", field: shown(func(c *Config) string { return c.DrillProbe })},
+		{path: "admin", kind: "a mapping", example: "{listen: 10.11.12.4:7610}"},
+		{
+			path: "admin.listen", kind: "an IP address and a port", example: "10.11.12.4:7610",
+			field: shown(func(c *Config) string { return listenText(c.Admin.Listen) }),
+		},
+		{path: "admin.tls", kind: "a mapping", example: "{certificate: /etc/vipd/admin.pem, key: /etc/vipd/admin.key}"},
+		{
+			path: "admin.tls.certificate", kind: "an absolute path", example: "/etc/vipd/admin.pem",
+			field: shown(func(c *Config) string { return c.Admin.TLS.Certificate }),
+		},
+		{path: "admin.tls.key", kind: "an absolute path", example: "/etc/vipd/admin.key", field: shown(func(c *Config) string { return c.Admin.TLS.Key })},
+		{
+			path: "admin.tls.client_ca", kind: "an absolute path", example: "/etc/vipd/monitoring.pem",
+			field: shown(func(c *Config) string { return c.Admin.TLS.ClientCA }),
+		},
+		{path: "azure", kind: "a mapping", example: "{scheduled_events: true}"},
+		{
+			path: "azure.scheduled_events", kind: "true or false", example: "true", restart: restart,
+			field: boolField(func(c *Config) *bool { return &c.ScheduledEvents }),
+		},
+		{path: "log", kind: "a mapping", example: "{level: info, format: text}"},
+		{path: "log.level", kind: "a level of the log", example: "info", field: shown(func(c *Config) string { return c.Log.Level.String() })},
+		{path: "log.format", kind: "text or json", example: "text", field: choiceField(func(c *Config) *bool { return &c.Log.JSON }, "text", "json")},
+		{
+			path: "data_dir", kind: "an absolute path", example: "/var/lib/vipd", restart: "stop vipd, move the directory, and start vipd",
+			field: shown(func(c *Config) string { return c.DataDir }),
+		},
+		{
+			path: "socket", kind: "an absolute path", example: "/run/vipd/vipd.sock", restart: "set it back; change it only while vipd is stopped",
+			field: shown(func(c *Config) string { return c.Socket }),
+		},
+		{path: "groups", kind: "a mapping", example: "{web: {vip: {interface: eth0, addresses: [42.159.241.127]}}}", scope: holderOnly},
+		{path: "groups.NAME", kind: "a mapping", example: "{vip: {interface: eth0, addresses: [42.159.241.127]}}"},
+		{path: "groups.NAME.priority", kind: "a whole number", example: "100"},
+	}
+}
