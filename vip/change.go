@@ -11,7 +11,7 @@ import (
 // Change makes the gate guard the addresses of cfg instead of its present ones, while the deadline
 // goes on: no packet of an address that stays is lost. Each link has programs of the gate at any
 // time. First take the addresses off that cfg lacks, since nothing guards them after Change. Bind
-// new addresses only after Change has succeeded. cfg.Instance and cfg.Relay must be as they were.
+// new addresses only after Change has succeeded. cfg.Instance, and cfg.Relay except Valid, must be as they were.
 //
 // Change does not test the programs, as Arm does: call [Try] before. After an error the gate guards
 // what it guarded before; if even that fails, [Gate.Check] says so.

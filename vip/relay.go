@@ -64,7 +64,7 @@ type Relay struct {
 	flows    *ebpf.Map // flow → the member by which the flow came in; 0 for this host itself
 
 	mu       sync.Mutex
-	cfg      Config // its Relay never changes, and is settings
+	cfg      Config // its Relay is settings, of which only Valid changes, under mu
 	programs relayPrograms
 	loaded   [3]*ebpf.Program // by place
 	socket   *net.UDPConn     // nil until this host has its own address
@@ -103,7 +103,7 @@ func (r *Relay) check() {
 // change makes the kernel relay for the addresses of cfg. Members, key and flows stay.
 func (r *Relay) change(cfg Config) {
 	r.mu.Lock()
-	r.cfg, r.programs.cfg = cfg, cfg
+	r.cfg, r.programs.cfg, r.settings.Valid = cfg, cfg, cfg.Relay.Valid
 	r.programs.uplink = 0 // so that restore loads the programs anew
 	r.mu.Unlock()
 	r.check()

@@ -56,3 +56,14 @@ func TestGroupsShareTheTunnel(t *testing.T) {
 		}
 	}
 }
+
+func TestAChangeAppliesToHowLongAGreetingCounts(t *testing.T) {
+	e := newEntrances(t, false)
+	cfg, relay := e.cfg[e.standby], *e.cfg[e.standby].Relay
+	cfg.Relay, relay.Valid = &relay, time.Minute
+	e.standby.in(func() { must(t, e.closed.Change(cfg)) })
+	testkit.Eventually(t, "a greeting counts for a minute", func() bool {
+		must(t, e.open.Relay().Greet(1))
+		return e.closed.page.until.Load() <= Boottime()+time.Minute.Nanoseconds()
+	})
+}

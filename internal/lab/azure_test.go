@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -141,5 +142,39 @@ func TestTheAddressLeavesAHostBeforeAzureInterruptsIt(t *testing.T) {
 	}
 	if overlap := s.prober.Timeline(0).Overlap(); overlap != 0 {
 		t.Errorf("two hosts answered for %v", overlap)
+	}
+}
+
+func TestAnEventForARelayingHostIsApprovedOnceItIsDrained(t *testing.T) {
+	t.Parallel()
+	l, binary := newTestLab(t, Config{}), vipdOf(t)
+	azure := startMetadataService(t, l)
+	for _, h := range l.Hosts {
+		more := "azure: {scheduled_events: true}\nrelay: true\nprobe: {listen: 0.0.0.0:761}"
+		if _, err := h.StartVipd(VipdConfig{Binary: binary, Detect: detect, Interface: "lo", More: more}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const interval = 3 * time.Second // longer than an approval takes without a drain
+	balancer, began := l.StartBalancer(BalancerConfig{Port: 761, Interval: interval, Threshold: 1}), time.Now()
+	if err := l.FormCluster(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	standby := l.Others(l.Host(allVote(t, l).Holder.Name))[0]
+	if err := WaitFor(long, func() (bool, error) {
+		return len(balancer.Well()) == len(l.Hosts) && time.Since(began) > 2*interval, nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	azure.announce("prod-"+standby.Name, "Scheduled", time.Now().Add(15*time.Minute))
+	if err := WaitFor(long, func() (bool, error) {
+		azure.mu.Lock()
+		defer azure.mu.Unlock()
+		return azure.approved != "", nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if in := balancer.Well(); len(in) != len(l.Hosts)-1 || slices.Contains(in, standby) {
+		t.Errorf("the event for %s is approved while the load balancer sends to %v", standby, in)
 	}
 }
