@@ -87,13 +87,12 @@ var errNotHere = errors.New("this host does not do that")
 
 // route registers the calls that concern the whole cluster.
 func (h *localHost) route(r *router) {
-	n := h.cluster
-	admin := witnessAdmin{n.Witness, h.roster}
+	admin := witnessAdmin{h.voter, h.roster}
 	apiCluster.handle(r, func(context.Context, none) (clusterInfo, error) {
-		return clusterInfo{Cluster: n.identity.get().Cluster, Detect: n.detect, Voters: n.view.Voters()}, nil
+		return clusterInfo{Cluster: h.identity.get().Cluster, Detect: h.cluster.detect, Voters: h.cluster.view.Voters()}, nil
 	})
 	apiForming.handle(r, h.bootstrap.answer)
-	apiEnrol.handle(r, n.PKI.registrar.enrol)
+	apiEnrol.handle(r, h.pki.registrar.enrol)
 	apiJoin.handle(r, h.roster.admit)
 	apiRemove.handle(r, h.roster.remove)
 	apiRemovable.handle(r, func(_ context.Context, who string) error {
@@ -102,14 +101,14 @@ func (h *localHost) route(r *router) {
 	})
 	apiLeave.handle(r, h.roster.leave)
 	apiRemoved.handle(r, func(_ context.Context, id raft.ServerID) error { return h.toldRemoved(id) })
-	apiToken.handle(r, n.PKI.registrar.makeToken)
-	apiRevoke.handle(r, n.PKI.registrar.revoke)
-	apiRotate.handle(r, n.PKI.registrar.beginRotation)
-	apiClaim.handle(r, n.claims.record)
-	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return n.Witness.Status(), nil })
-	apiTryStore.handle(r, func(ctx context.Context, at string) error { return n.handlers.Load().TryStore(ctx, at) })
+	apiToken.handle(r, h.pki.registrar.makeToken)
+	apiRevoke.handle(r, h.pki.registrar.revoke)
+	apiRotate.handle(r, h.pki.registrar.beginRotation)
+	apiClaim.handle(r, h.claims.record)
+	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return h.voter.Status(), nil })
+	apiTryStore.handle(r, func(ctx context.Context, at string) error { return h.handlers.Load().TryStore(ctx, at) })
 	apiAddWitness.handle(r, admin.establish)
-	apiReadWitness.handle(r, n.Witness.answerRead)
+	apiReadWitness.handle(r, h.voter.answerRead)
 	apiRemoveWitness.handle(r, admin.dismiss)
 }
 

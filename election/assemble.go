@@ -53,12 +53,13 @@ func (h *localHost) assemble(cfg Config) *Node {
 	return n
 }
 
-// newLocalHost makes the host with the node of its default group. The port accepts no connections yet: the node knows
+// newDefaultGroup makes the node of the default group, and the host with it. The port accepts no connections yet: the node knows
 // which hosts to admit only after it has read the log.
-func newLocalHost(cfg Config, id datadir.Identity) *localHost {
+func newDefaultGroup(cfg Config, id datadir.Identity) *Node {
 	h := &localHost{identity: &ownIdentity{id: id}, groups: new(groups), openStore: cfg.Store}
 	n := h.assemble(cfg)
-	h.cluster, n.role = n, h
+	n.role = h
+	h.cluster, h.peers, h.voter, h.handlers = n.raftGroup, n.peers, n.Witness, &n.handlers
 	h.identity.store = n.store
 	h.roster = &roster{membership: n.membership, groups: h.groups}
 	n.claims = &claims{raftGroup: n.raftGroup, identity: h.identity, replicator: n.replicator, peers: n.peers, unclaimed: id.Claim.Number == 0}
@@ -79,14 +80,15 @@ func newLocalHost(cfg Config, id datadir.Identity) *localHost {
 		raftGroup: n.raftGroup, identity: h.identity, access: access, peers: n.peers, reporter: n.reporter, due: make(chan struct{}, 1),
 		registrar: &registrar{raftGroup: n.raftGroup, port: h.port, replicator: n.replicator, roster: h.roster, joiner: n.joiner},
 	}
-	return h
+	h.joiner, h.claims, h.pki = n.joiner, n.claims, n.PKI
+	return n
 }
 
 // newNamedGroup makes the node of a named group.
 func (h *localHost) newNamedGroup(g cluster.Group, cfg Config) *Node {
 	n := h.assemble(cfg)
-	n.group, n.role = g, &namedGroup{membership: n.membership, cluster: h.cluster.raftGroup, store: n.store}
-	n.joiner, n.claims, n.PKI = h.cluster.joiner, h.cluster.claims, h.cluster.PKI
+	n.group, n.role = g, &namedGroup{membership: n.membership, cluster: h.cluster, store: n.store}
+	n.joiner, n.claims, n.PKI = h.joiner, h.claims, h.pki
 	n.peers.port = h.port.Lane(g.ID, (&access{raftGroup: n.raftGroup}).expects)
 	return n
 }

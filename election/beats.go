@@ -26,7 +26,7 @@ func (h *localHost) takeBeats() {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	for {
-		conn, err := h.cluster.peers.port.Beats().Accept()
+		conn, err := h.peers.port.Beats().Accept()
 		if err != nil {
 			return
 		}

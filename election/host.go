@@ -3,6 +3,7 @@ package election
 import (
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -18,7 +19,14 @@ import (
 // localHost is what all groups on this host share: identity, port, heartbeats and membership of the cluster. It is also
 // the [role] of the default group, with which it starts and stops.
 type localHost struct {
-	cluster   *Node // of the default group; its log carries the state of the cluster
+	cluster  *raftGroup // of the default group; its log carries the state of the cluster
+	peers    *peers     // of the default group, like the next two
+	voter    *Witness
+	handlers *atomic.Pointer[Handlers]
+
+	pki       *PKI
+	joiner    *joiner
+	claims    *claims
 	groups    *groups
 	identity  *ownIdentity
 	port      *link.Port
@@ -31,17 +39,15 @@ type localHost struct {
 	leaving atomic.Bool  // see [joiner.Leave]
 }
 
-func (h *localHost) load() { h.cluster.PKI.access.formerly = h.cluster.store.Removed() }
+func (h *localHost) load() { h.pki.access.formerly = h.identity.store.Removed() }
 
-func (h *localHost) run(ctx context.Context, g *errgroup.Group, routes *router) {
-	n := h.cluster
+func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync.WaitGroup, routes *router) {
 	g.Go(func() error { h.roster.keepPromoting(ctx); return nil })
-	g.Go(func() error { return serve(ctx, n.peers.port.Unauthenticated(), routes.uncertified) })
-	n.background.Go(h.takeBeats)
-	// These write to the disk, which may hang, so Run must not wait for them.
-	n.background.Go(func() { n.PKI.keep(ctx) })
-	n.background.Go(func() { h.bootstrap.run(ctx) })
-	n.background.Go(func() { n.keepClaimed(ctx) })
+	g.Go(func() error { return serve(ctx, h.peers.port.Unauthenticated(), routes.uncertified) })
+	background.Go(h.takeBeats)
+	background.Go(func() { h.pki.keep(ctx) })
+	background.Go(func() { h.bootstrap.run(ctx) })
+	background.Go(func() { h.claims.keepClaimed(ctx) })
 }
 
 func (h *localHost) close() {
@@ -51,7 +57,7 @@ func (h *localHost) close() {
 
 // removeData removes the identity first: a host that has its identity does not start without the logs of its groups.
 func (h *localHost) removeData() error {
-	if err := h.cluster.store.Remove(); err != nil {
+	if err := h.identity.store.Remove(); err != nil {
 		return err
 	}
 	return h.groups.removeLogs()
@@ -65,7 +71,7 @@ func (h *localHost) mayVote(waiting []raft.ServerID) []raft.ServerID {
 	return waiting
 }
 
-func (h *localHost) witness() cluster.Witness { return h.cluster.Witness.defined() }
+func (h *localHost) witness() cluster.Witness { return h.voter.defined() }
 
 func (*localHost) paused(id datadir.Identity) bool { return id.Paused }
 

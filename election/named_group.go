@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -29,7 +30,7 @@ func (*namedGroup) load() {}
 
 func (*namedGroup) route(*router) {}
 
-func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *router) {
+func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *sync.WaitGroup, _ *router) {
 	g.Go(func() error { r.keepFollowing(ctx); return nil })
 }
 
@@ -48,7 +49,9 @@ func (r *namedGroup) mayVote(waiting []raft.ServerID) []raft.ServerID {
 
 func (r *namedGroup) witness() cluster.Witness { return r.host.witness().For(r.group.ID) }
 
-func (r *namedGroup) paused(id datadir.Identity) bool { return slices.Contains(id.PausedIn, r.group.ID) }
+func (r *namedGroup) paused(id datadir.Identity) bool {
+	return slices.Contains(id.PausedIn, r.group.ID)
+}
 
 func (r *namedGroup) setPaused(id *datadir.Identity, paused bool) { setPausedIn(id, r.group, paused) }
 

@@ -121,13 +121,12 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
-	h := newLocalHost(cfg, id)
-	n := h.cluster
+	n := newDefaultGroup(cfg, id)
 	if err := n.start(); err != nil {
-		h.close()
+		n.host.close()
 		return nil, errors.Join(err, n.store.Close())
 	}
-	h.port.Open()
+	n.host.port.Open()
 	return n, nil
 }
 
@@ -210,7 +209,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.downtimeTracker.stamp(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
 	routes := n.routes()
-	n.role.run(ctx, g, routes)
+	n.role.run(ctx, g, &n.background, routes)
 	g.Go(func() error { return serve(ctx, n.peers.port.Members(), routes.certified) })
 	g.Go(func() error {
 		select {

@@ -18,7 +18,7 @@ type peers struct {
 // in returns the peers that make the calls of a scope.
 func (p *peers) in(s scope) *peers {
 	if s == perHost {
-		return p.host.cluster.peers
+		return p.host.peers
 	}
 	return p
 }

@@ -2,6 +2,7 @@ package election
 
 import (
 	"context"
+	"sync"
 
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
@@ -18,8 +19,8 @@ type role interface {
 	load()
 	// route registers the peer calls that only this role serves.
 	route(r *router)
-	// run starts the role's goroutines, which end with ctx.
-	run(ctx context.Context, g *errgroup.Group, routes *router)
+	// run starts the role's goroutines, which end with ctx. Those that may hang with the disk go into background.
+	run(ctx context.Context, g *errgroup.Group, background *sync.WaitGroup, routes *router)
 	// close is called after Raft has stopped.
 	close()
 	// removeData is called after close, if the host has left its cluster.
