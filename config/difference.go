@@ -129,8 +129,12 @@ func (c *Config) values() (all []setting) {
 }
 
 func addressSettings(path string, c *Config) (all []setting) {
-	for _, a := range c.VIP.Addresses {
-		all = append(all, setting{key: path + "[" + a.Prefix.Addr().String() + "]", text: addressText(a)})
+	for i, a := range c.VIP.Addresses {
+		ip := a.Prefix.Addr()
+		if isOnAnotherLink(a, c.VIP.Addresses[:i]) {
+			ip = ip.WithZone(a.Interface)
+		}
+		all = append(all, setting{key: path + "[" + ip.String() + "]", text: addressText(a)})
 	}
 	return all
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -31,11 +32,24 @@ func (r *reader) vip(m mapping, c *Config) {
 		if !a.Prefix.IsValid() {
 			continue
 		}
-		r.compare(a)
+		if !isOnAnotherLink(a.Address, c.VIP.Addresses) {
+			r.compare(a)
+		}
 		c.VIP.Addresses = append(c.VIP.Addresses, a.Address)
 		r.places.addresses = append(r.places.addresses, a.address)
 		r.places.interfaces = append(r.places.interfaces, a.link)
 	}
+}
+
+// isOnAnotherLink reports whether a is a link-local address that the group has already, but on other
+// interfaces only, as a router has fe80::1 on each VLAN.
+func isOnAnotherLink(a vip.Address, earlier []vip.Address) bool {
+	ip := a.Prefix.Addr()
+	if !ip.Is6() || !ip.IsLinkLocalUnicast() {
+		return false
+	}
+	same := slices.DeleteFunc(slices.Clone(earlier), func(b vip.Address) bool { return b.Prefix.Addr() != ip })
+	return len(same) > 0 && !slices.ContainsFunc(same, func(b vip.Address) bool { return b.Interface == a.Interface })
 }
 
 const defaultAnnounceInterval = 10 * time.Second

@@ -35,6 +35,24 @@ func TestOnlyADrillProbeInTheFileIsExplicit(t *testing.T) {
 	}
 }
 
+func TestALinkLocalAddressMayBeOnSeveralInterfaces(t *testing.T) {
+	const first = `addresses: [{address: "fe80::1", interface: eth0}`
+	one, err := parseVIP(first + "]")
+	if err != nil {
+		t.Fatal(err)
+	}
+	two, err := parseVIP(first + `, {address: "fe80::1", interface: eth1}]`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if changes := Difference(one, two); len(changes) != 1 || changes[0].Key != "vip.addresses[fe80::1%eth1]" {
+		t.Errorf("changes: %+v", changes)
+	}
+	if _, err := parseVIP(first + `, {address: "fe80::1", interface: eth0}]`); err == nil {
+		t.Error("the same address is accepted twice on one interface")
+	}
+}
+
 func TestAnnounceInterval(t *testing.T) {
 	for keys, want := range map[string]time.Duration{"": 10 * time.Second, ", announce_interval: 0s": 0, ", announce_interval: 1m": time.Minute} {
 		if c, err := parseVIP("addresses: [192.0.2.1]" + keys); err != nil || c.VIP.AnnounceInterval != want {

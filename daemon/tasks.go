@@ -28,6 +28,7 @@ func (g *group) tasks() []task {
 		{"checks", g.runChecks},
 		{"rivals", atOnce(g.conflicts.Run)},
 		{"announcements", atOnce(g.runAnnouncer)},
+		{"end-to-end check", atOnce(g.runEndToEnd)},
 		{"relay", atOnce(g.relay.Run)},
 		{"inherited", atOnce(g.runTickles)},
 		{"scripts", atOnce(g.watchScripts)},

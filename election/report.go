@@ -49,6 +49,7 @@ type reporter struct {
 
 	mu        sync.Mutex
 	condition Condition
+	reach     cluster.Reach
 	cloud     *cluster.Cloud // nil before the first call of SetCloud or recall
 }
 
@@ -65,6 +66,17 @@ func (r *reporter) SetCondition(c Condition) {
 	r.condition = c
 	r.mu.Unlock()
 	signal(r.due)
+}
+
+// SetReach tells the cluster this host's part in the end-to-end check. The caller must not change it afterwards.
+func (r *reporter) SetReach(reach cluster.Reach) {
+	r.mu.Lock()
+	changed := !reflect.DeepEqual(r.reach, reach)
+	r.reach = reach
+	r.mu.Unlock()
+	if changed {
+		signal(r.due)
+	}
 }
 
 // SetCloud tells the cluster what this host has learned from its cloud. Until the first call the
@@ -113,7 +125,7 @@ func (r *reporter) reported() cluster.Member {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m, s := r.condition.Of(r.member), r.settings.Load()
-	m.Addresses, m.Grace = s.Addresses, s.Grace
+	m.Addresses, m.Grace, m.Reach = s.Addresses, s.Grace, r.reach
 	if r.cloud != nil {
 		m.Cloud = *r.cloud
 	} else {

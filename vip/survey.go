@@ -61,23 +61,25 @@ func macsOf(link netlink.Link) ([]string, error) {
 	return slices.Compact(macs), err
 }
 
-// Neighbours returns the hardware addresses in the kernel's neighbour cache for the interface of a, if a is
-// link-local or in a subnet of that interface. It sends nothing.
-func Neighbours(a Address) (macs []string, err error) {
+// InSubnet reports whether this host has an address in the subnet of a on its interface, or a is link-local.
+func InSubnet(a Address) bool {
 	link, err := netlink.LinkByName(a.Interface)
 	if err != nil {
-		return nil, fmt.Errorf("find %s: %w", a.Interface, explainNetlink(err))
+		return false
 	}
-	own, err := consistent(func() ([]netlink.Addr, error) { return netlink.AddrList(link, netlink.FAMILY_ALL) })
+	own, _ := consistent(func() ([]netlink.Addr, error) { return netlink.AddrList(link, netlink.FAMILY_ALL) }) // none after an error
+	return isLinkLocal(a.Prefix.Addr()) || slices.ContainsFunc(own, func(addr netlink.Addr) bool { return prefixOf(addr).Contains(a.Prefix.Addr()) })
+}
+
+// Neighbours returns the hardware addresses in the kernel's neighbour cache for an interface. It sends nothing.
+func Neighbours(name string) (macs []string, err error) {
+	link, err := netlink.LinkByName(name)
 	if err != nil {
-		return nil, fmt.Errorf("list the addresses of %s: %w", a.Interface, explainNetlink(err))
-	}
-	if !isLinkLocal(a.Prefix.Addr()) && !slices.ContainsFunc(own, func(addr netlink.Addr) bool { return prefixOf(addr).Contains(a.Prefix.Addr()) }) {
-		return nil, nil
+		return nil, fmt.Errorf("find %s: %w", name, explainNetlink(err))
 	}
 	entries, err := consistent(func() ([]netlink.Neigh, error) { return netlink.NeighList(link.Attrs().Index, netlink.FAMILY_ALL) })
 	if err != nil {
-		return nil, fmt.Errorf("list the neighbours on %s: %w", a.Interface, explainNetlink(err))
+		return nil, fmt.Errorf("list the neighbours on %s: %w", name, explainNetlink(err))
 	}
 	for _, entry := range entries {
 		macs = append(macs, entry.HardwareAddr.String())

@@ -24,7 +24,7 @@ import (
 // member's hardware address, or such an address is in the neighbour cache of an interface in the VIP's subnet.
 // Neither happens across a router, or in a cloud that answers all ARP requests itself.
 type Reach struct {
-	// Targets returns the VIPs to check, none behind a load balancer, and drill.probe if it is set.
+	// Targets returns the VIPs to check, and drill.probe if it is set.
 	Targets func() (vips []vip.Address, service string)
 	Status  func() cluster.Status
 	Ask     func(context.Context) cluster.Status // Status, with what the leader says of its VIPs
@@ -43,17 +43,18 @@ type Reach struct {
 // Network is how a [Reach] sees the network; see the functions of the same names in packages vip and health.
 type Network struct {
 	Stations   func() ([]vip.Station, error)
-	Neighbours func(vip.Address) ([]string, error)
+	InSubnet   func(vip.Address) bool
+	Neighbours func(link string) ([]string, error)
 	Resolve    func([]vip.Address, func([]vip.Owner) bool) ([]vip.Owner, error)
 	Once       func(context.Context, health.Probe) error
 }
 
 const (
 	reachInterval = 2 * time.Second
-	retryInterval = 500 * time.Millisecond
+	retryInterval = 250 * time.Millisecond
 	// confirmTime is how long a failure must last before it is reported. In that time a holder whose hardware
 	// address has changed has told the cluster.
-	confirmTime = reachInterval
+	confirmTime = 1500 * time.Millisecond
 	// A lasting failure is reported again every refreshTime. A host that does not hear the reporting member
 	// itself ignores a report that is older than staleTime.
 	refreshTime = 30 * time.Second
@@ -66,18 +67,15 @@ const (
 func (r *Reach) Run(ctx context.Context) error {
 	r.shared = make(map[vip.Address]bool)
 	for {
-		r.round(ctx)
-		wait := coalesce.Wait(reachInterval)
-		if !r.since.IsZero() && r.reported.Failure == "" {
-			wait = retryInterval
-		}
-		if !poll.Sleep(ctx, wait) {
+		if !poll.Sleep(ctx, r.round(ctx)) {
 			return nil
 		}
 	}
 }
 
-func (r *Reach) round(ctx context.Context) {
+// round checks once, and returns the time until the next round.
+func (r *Reach) round(ctx context.Context) time.Duration {
+	began := time.Now()
 	vips, service := r.Targets()
 	var stations []vip.Station
 	if len(vips) > 0 {
@@ -92,11 +90,19 @@ func (r *Reach) round(ctx context.Context) {
 	if s.Term == r.term && s.Leader.ID != s.ID && len(s.Leader.Reach.MACs) > 0 {
 		failure = r.check(ctx, s, candidates(vips, stations, s.Leader), service)
 	}
+	newTerm := s.Term != r.term
 	r.term = s.Term
 	if failure != "" && (!serves(r.Ask(ctx), s.Term) || ctx.Err() != nil) {
 		failure = "" // the status tells of a holder that is missing or starting
 	}
-	r.report(stations, r.confirmed(failure))
+	r.report(stations, r.confirmed(failure, began))
+	switch {
+	case failure != "" && r.reported.Failure == "":
+		return retryInterval
+	case len(stations) > 0 && (newTerm || s.Leader.ID == s.ID):
+		return coalesce.Wait(time.Second)
+	}
+	return coalesce.Wait(reachInterval)
 }
 
 func serves(s cluster.Status, term uint64) bool {
@@ -125,8 +131,9 @@ func (r *Reach) check(ctx context.Context, s cluster.Status, vips []vip.Address,
 	}
 	r.next += sampleSize
 	probe, ip := ServiceProbe(service)
-	if probe == nil || ip.IsLinkLocalUnicast() || !slices.ContainsFunc(vips, func(a vip.Address) bool { return a.Prefix.Addr() == ip && r.shared[a] }) {
-		return ""
+	i := slices.IndexFunc(vips, func(a vip.Address) bool { return a.Prefix.Addr() == ip })
+	if i < 0 || ip.IsLinkLocalUnicast() || !r.shared[vips[i]] || !r.Network.InSubnet(vips[i]) {
+		return "" // a URL has no zone, and a router or load balancer need not carry a member's packets back
 	}
 	if err := r.Network.Once(ctx, probe); err != nil {
 		r.Log.Debug("drill.probe fails", zap.String("error", hint.Text(err)))
@@ -163,7 +170,10 @@ func (r *Reach) checkAddresses(s cluster.Status, sample []vip.Address) string {
 }
 
 func (r *Reach) hasMemberAsNeighbour(s cluster.Status, a vip.Address) bool {
-	neighbours, _ := r.Network.Neighbours(a) // after an error nothing is known
+	if !r.Network.InSubnet(a) {
+		return false
+	}
+	neighbours, _ := r.Network.Neighbours(a.Interface) // after an error nothing is known
 	return slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID != s.ID && containsAny(m.Reach.MACs, neighbours) })
 }
 
@@ -180,13 +190,14 @@ func containsAny(list, some []string) bool {
 	return slices.ContainsFunc(some, func(s string) bool { return slices.Contains(list, s) })
 }
 
-// confirmed returns failure once there has been one for confirmTime.
-func (r *Reach) confirmed(failure string) string {
+// confirmed returns failure once there has been one for confirmTime, in two rounds at least. began is the
+// start of this round.
+func (r *Reach) confirmed(failure string, began time.Time) string {
 	switch {
 	case failure == "":
 		r.since = time.Time{}
 	case r.since.IsZero():
-		r.since = time.Now()
+		r.since = began
 	case time.Since(r.since) >= confirmTime:
 		return failure
 	}

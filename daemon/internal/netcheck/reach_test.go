@@ -20,14 +20,15 @@ const holderMAC, otherMAC = "02:00:00:00:00:01", "12:34:56:78:9a:bc"
 
 // segment is what the standby vm2 sees while vm1 holds.
 type segment struct {
-	answers    []string // hardware addresses
-	neighbours []string
-	holderMACs []string
-	noCarrier  bool
-	starting   bool
-	service    string
-	serviceErr error
-	reported   cluster.Reach
+	answers     []string // hardware addresses
+	neighbours  []string
+	holderMACs  []string
+	noCarrier   bool
+	otherSubnet bool
+	starting    bool
+	service     string
+	serviceErr  error
+	reported    cluster.Reach
 }
 
 func (n *segment) status() cluster.Status {
@@ -49,7 +50,8 @@ func (n *segment) check() *Reach {
 		Report: func(r cluster.Reach) { n.reported = r }, Log: zap.NewNop(), shared: make(map[vip.Address]bool),
 		Network: Network{
 			Stations:   func() ([]vip.Station, error) { return []vip.Station{{Interface: "eth0", Carrier: !n.noCarrier}}, nil },
-			Neighbours: func(vip.Address) ([]string, error) { return n.neighbours, nil },
+			InSubnet:   func(vip.Address) bool { return !n.otherSubnet },
+			Neighbours: func(string) ([]string, error) { return n.neighbours, nil },
 			Once:       func(context.Context, health.Probe) error { return n.serviceErr },
 			Resolve: func([]vip.Address, func([]vip.Owner) bool) (found []vip.Owner, _ error) {
 				for _, text := range n.answers {
@@ -77,6 +79,8 @@ func TestTheEndToEndCheckReportsOnlyWhatItCanJudge(t *testing.T) {
 		"the service starts":         {true, func(n *segment) { n.service, n.serviceErr, n.starting = "tcp://192.0.2.100:80", refused, true }, ""},
 		"behind a router":            {false, func(n *segment) { n.answers, n.service, n.serviceErr = nil, "tcp://192.0.2.100:80", refused }, ""},
 		"a cloud answers for all":    {false, func(n *segment) { n.answers, n.neighbours = []string{otherMAC}, []string{otherMAC} }, ""},
+		"the probe would be routed":  {true, func(n *segment) { n.service, n.serviceErr, n.otherSubnet = "tcp://192.0.2.100:80", refused, true }, ""},
+		"a routed VIP":               {false, func(n *segment) { n.answers, n.neighbours, n.otherSubnet = nil, []string{holderMAC}, true }, ""},
 		"this host has no carrier":   {true, func(n *segment) { n.answers, n.noCarrier = nil, true }, ""},
 		"the holder is an older one": {true, func(n *segment) { n.holderMACs = nil }, ""},
 	} {
@@ -98,7 +102,7 @@ func TestTheEndToEndCheckReportsOnlyWhatItCanJudge(t *testing.T) {
 				if got := rounds(3); got != "" {
 					t.Errorf("reported at once: %s", got)
 				}
-				if got := rounds(3); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+				if got := rounds(5); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 					t.Errorf("got %q, want %q", got, c.want)
 				}
 				n.answers, n.serviceErr = []string{holderMAC}, nil
