@@ -1,0 +1,135 @@
+/*
+ * Spin model of changing detect on a running cluster of three hosts. Run model/run
+ * to check it. The code is in election/detect.go.
+ *
+ * Each host has a lease length, and a bound: the length of its promises and of its
+ * quarantine. The change has two steps, which each host applies at any later time:
+ *
+ * 1. Prepare: the lease length becomes the shorter of the two values, the bound the
+ *    longer one.
+ * 2. Commit: both become the new value. The leader commits once all hosts have
+ *    stored step 1 and the longer value has passed. It may instead cancel at any time.
+ *
+ * Meanwhile host 0 leads, host 1 may replace it, any message may be lost, and hosts
+ * restart. lease.pml covers message delay and clock drift. A witness in a store needs
+ * the same steps with T' for T: there the candidate's bound is the promise.
+ *
+ * Property: at most one gate is open.
+ */
+
+#define SHORT		1
+#define LONG		3
+#define NOBODY		3
+#define max(a, b)	((a) > (b) -> (a) : (b))
+#define down(x)		x = (x > 0 -> x - 1 : 0)
+
+byte from, to;		/* the old and the new value */
+byte step;		/* in the log: 0 before, 1 prepared, 2 committed or cancelled */
+byte waited;		/* ticks since all hosts were known to be prepared */
+byte applied[3], stored[3];	/* the step in memory and on disk */
+
+byte gate[2];		/* ticks until the gate closes */
+byte age[6];		/* [3 * leader + host]: ticks since the last acknowledgement */
+byte promise[3], promised[3], quarantine[3];
+bit later[3];		/* the host is in the term of host 1 */
+bit leads[2];
+byte restarts;
+
+#ifdef WITHOUT_PREPARE_ORDER
+#define lease(i)	(applied[i] == 0 -> from : to)
+#define bound(i)	(applied[i] == 0 -> from : to)
+#else
+#define lease(i)	(applied[i] == 0 -> from : (applied[i] == 1 -> SHORT : to))
+#define bound(i)	(applied[i] == 0 -> from : (applied[i] == 1 -> LONG : to))
+#endif
+
+#ifdef WITHOUT_ALL_HOSTS
+#define prepared	((applied[0] > 0) + (applied[1] > 0) + (applied[2] > 0) >= 2)
+#else
+#define prepared	(applied[0] > 0 && applied[1] > 0 && applied[2] > 0)
+#endif
+
+#ifdef WITHOUT_SETTLING
+#define settled		(waited > 0)
+#else
+#define settled		(waited > LONG)
+#endif
+
+#define free(i)		(quarantine[i] == 0 && (promise[i] == 0 || promised[i] == 1))
+
+inline acknowledge(l, i) {
+	leads[l] && later[l] == l && later[i] <= l ->
+	later[i] = l; age[3 * l + i] = 0;
+	promise[i] = max(promise[i], bound(i)); promised[i] = l;
+	printf("| %d promises %d to %d\n", i, promise[i], l)
+}
+
+/* A lease rests on the leader itself and one other host. */
+inline extend(l, i) {
+	leads[l] && later[l] == l && quarantine[l] == 0 && lease(l) > age[3 * l + i] + gate[l] ->
+	gate[l] = lease(l) - age[3 * l + i];
+	promise[l] = max(promise[l], gate[l]); promised[l] = l;
+	printf("| %d opens its gate for %d\n", l, gate[l]);
+	assert(gate[1 - l] == 0)
+}
+
+inline elect(i) {
+	!leads[1] && free(1) && free(i) ->
+	leads[1] = 1; later[1] = 1; later[i] = 1;
+	printf("| 1 is elected with the vote of %d\n", i)
+}
+
+inline apply(i) {
+	applied[i] < step ->
+	applied[i] = step;
+#ifndef WITHOUT_STORING
+	stored[i] = step;
+#endif
+	printf("| %d applies step %d\n", i, step)
+}
+
+inline restart(i) {
+	restarts < 2 ->
+	restarts++; applied[i] = stored[i];
+	promise[i] = 0; promised[i] = NOBODY; quarantine[i] = bound(i);
+	printf("| %d restarts\n", i)
+}
+
+active proctype cluster() {
+	byte k;
+	atomic {
+		if
+		:: from = SHORT; to = LONG
+		:: from = LONG; to = SHORT
+		fi;
+		printf("| from %d to %d\n", from, to);
+		leads[0] = 1;
+		for (k : 0 .. 5) { age[k] = LONG };
+		k = 0
+	}
+	do
+	:: d_step { acknowledge(0, 1) }
+	:: d_step { acknowledge(0, 2) }
+	:: d_step { acknowledge(1, 2) }
+	:: d_step { extend(0, 1) }
+	:: d_step { extend(0, 2) }
+	:: d_step { extend(1, 2) }
+	:: d_step { elect(2) }
+	:: d_step { apply(0) }
+	:: d_step { apply(1) }
+	:: d_step { apply(2) }
+	:: d_step { restart(1); leads[1] = 0 }
+	:: d_step { restart(2) }
+	:: d_step { step == 0 -> step = 1; printf("| prepare\n") }
+	:: d_step { step == 1 && prepared && waited == 0 -> waited = 1 }
+	:: d_step { step == 1 && settled -> step = 2; waited = 0; printf("| commit\n") }
+	:: d_step { step == 1 -> step = 2; waited = 0; to = from; printf("| cancel\n") }
+	:: d_step {
+		for (k : 0 .. 2) { down(promise[k]); down(quarantine[k]) };
+		for (k : 0 .. 5) { age[k] = (age[k] < LONG -> age[k] + 1 : LONG) };
+		k = 0; down(gate[0]); down(gate[1]);
+		waited = (waited > 0 && waited <= LONG -> waited + 1 : waited);
+		printf("| tick\n")
+	}
+	od
+}
