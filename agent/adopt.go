@@ -34,7 +34,7 @@ func (a *Agent) reconfigure(ctx context.Context, c change) error {
 	a.take(ctx, a.lease()) // the lease may have expired while this process was suspended
 	var validFor time.Duration
 	if s := a.State(); s.Addresses.Complete && s.Move.keeps() && a.mayBind() {
-		validFor = a.cfg.Validity
+		validFor = a.cfg.validity()
 	}
 	a.placed++ // invalidates a running drift check, which would compare new VIPs with old ones
 	failed := make(chan error, 1)

@@ -63,7 +63,9 @@ type Config struct {
 	Holders  Holders
 	Kernel   Kernel
 	Hooks    Hooks
-	Validity time.Duration   // kernel lifetime of a bound VIP; renewed every second
+	Validity time.Duration // kernel lifetime of a bound VIP; renewed every second
+	// ValidFor, if set, replaces Validity with a value that may change.
+	ValidFor func() time.Duration
 	Lease    <-chan struct{} // signalled when the lease may have changed
 	Drift    <-chan struct{} // signalled when interfaces, addresses or filters have changed
 	// AwaitProbes agrees with the successor on a time at which the load
@@ -260,4 +262,11 @@ func (a *Agent) take(ctx context.Context, e Event) {
 			queue = append(queue, answer)
 		}
 	}
+}
+
+func (c Config) validity() time.Duration {
+	if c.ValidFor != nil {
+		return c.ValidFor()
+	}
+	return c.Validity
 }

@@ -65,7 +65,7 @@ func (a *Agent) order(action Action) Event {
 		if !a.mayBind() {
 			return a.lease()
 		}
-		if err := k.Bind(a.cfg.Validity); err != nil {
+		if err := k.Bind(a.cfg.validity()); err != nil {
 			return Bound{Err: hint.Text(err), Obstacle: hint.Text(k.Bindable())}
 		}
 		if a.State().Addresses.Obstacle != "" { // Bind succeeds on an interface without a carrier

@@ -88,7 +88,7 @@ func keys() []key {
 			field: shown(func(c *Config) string { return relayMode(c.VIP.Relay) }),
 		},
 		{
-			path: "detect", kind: "a duration", example: "500ms", restart: changeIt,
+			path: "detect", kind: "a duration", example: "500ms", restart: "set it back, or run `vipd detect DURATION` first, which changes it on all hosts",
 			field: durationField(func(c *Config) *time.Duration { return &c.Detect }, 500*time.Millisecond, span{50 * time.Millisecond, time.Minute}),
 		},
 		{

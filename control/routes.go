@@ -68,6 +68,9 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 		return listed(views), err
 	}))
 	mux.Handle("POST /v1/witness/add", command(g, d.AddWitness))
+	if tuner, ok := d.(Tuner); ok {
+		mux.Handle("POST /v1/detect", command(g, tuner.SetDetect))
+	}
 	mux.Handle("POST /v1/pause", command(g, d.Pause))
 	mux.Handle("POST /v1/resume", command(g, d.Resume))
 	for name, do := range map[string]func(context.Context) error{

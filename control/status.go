@@ -79,6 +79,8 @@ type Cluster struct {
 	Quorum  Quorum   `json:"quorum"`
 	Members []Member `json:"members"`
 	Frozen  *Frozen  `json:"frozen"` // nil if the cluster is not frozen
+	// DetectChanged says that `vipd detect` was used, so that detect in the configuration is ignored.
+	DetectChanged bool `json:"detect_changed,omitempty"`
 	// Witness is the witness in a store, as this host sees it; nil if the cluster has none.
 	Witness *Witness `json:"witness"`
 	// Appointment is the transfer that an operator has ordered for later; nil if there is none.

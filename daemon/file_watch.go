@@ -30,7 +30,7 @@ func read(file string) (*config.Config, error) {
 func (h *host) watchFile(ctx context.Context) error {
 	for poll.Sleep(ctx, coalesce.Wait(time.Minute)) {
 		settings := h.cfg.settings()
-		pending := pendingText(settings, h.cfg.Read)
+		pending := pendingText(settings, h.readFile)
 		if settings == h.cfg.settings() && h.pending.Set(pending) && pending != "" {
 			h.cfg.Log.Warn("the configuration file is not what the daemon has", zap.String("reason", pending))
 		}

@@ -31,13 +31,14 @@ type host struct {
 	mu     sync.Mutex
 	groups []*group // sorted by name, so the default group is first
 
-	stopping chan struct{} // closed by the first call of stop
-	stops    atomic.Int32
-	reloads  reloads
-	pending  poll.Result // what the file says and this daemon does not have; empty if there is nothing
-	mtu      netcheck.MTU
-	witness  witness
-	azure    *evacuate.Evacuator // nil without scheduled events
+	stopping   chan struct{} // closed by the first call of stop
+	stops      atomic.Int32
+	reloads    reloads
+	pending    poll.Result  // what the file says and this daemon does not have; empty if there is nothing
+	fileDetect atomic.Int64 // the detect in the file when it was last read
+	mtu        netcheck.MTU
+	witness    witness
+	azure      *evacuate.Evacuator // nil without scheduled events
 }
 
 // openHost opens a host with its default group.
@@ -52,6 +53,7 @@ func openHost(cfg Config) (*Session, error) {
 		return nil, err
 	}
 	g.kernel.first.pending, g.kernel.first.await = h.node.AwaitsFirstGrant, g.awaitFirstGrant
+	h.fileDetect.Store(int64(cfg.settings().Detect))
 	h.main, h.groups = g, []*group{g}
 	for _, part := range cfg.settings().Groups { // before they run, so that a restart keeps their grants
 		h.node.Claim(part.Group, addressStrings(part))
@@ -119,7 +121,7 @@ func (h *host) evacuations() (all []*evacuate.Group) {
 
 // tasks returns what runs once for the host.
 func (h *host) tasks() []task {
-	tasks := []task{{"witness", atOnce(h.witness.watch)}, {"packets", atOnce(h.mtu.Run)}, {"configuration file", atOnce(h.watchFile)}}
+	tasks := []task{{"witness", atOnce(h.witness.watch)}, {"packets", atOnce(h.mtu.Run)}, {"configuration file", atOnce(h.watchFile)}, {"detect", atOnce(h.followDetect)}}
 	if h.azure != nil {
 		tasks = append(tasks, task{"metadata service", atOnce(h.azure.Poll)}, task{"scheduled events", atOnce(h.azure.Follow)})
 	}
@@ -193,6 +195,7 @@ func (h *host) warnings() []string {
 		w = append(w, *without)
 	}
 	w = append(w, h.shortages()...)
+	w = append(w, h.detectWarnings()...)
 	w = append(w, h.mtu.Warnings()...)
 	if h.azure != nil {
 		w = append(w, h.azure.Warnings()...)

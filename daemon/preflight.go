@@ -54,9 +54,9 @@ func conflictWithMember(ctx context.Context, cfg *config.Config) error {
 	if err != nil || s.Cluster.ID == "" {
 		return nil //nolint:nilerr // there is nobody to compare with
 	}
-	if cluster := time.Duration(s.Cluster.Detect); cluster != cfg.Detect {
+	if cluster := time.Duration(s.Cluster.Detect); cluster != cfg.Detect && !s.Cluster.DetectChanged {
 		here, there := config.FormatDuration(cfg.Detect), config.FormatDuration(cluster)
-		return control.UsageError("it is fixed when the cluster is founded: write `detect: "+there+"`",
+		return control.UsageError("run `vipd detect "+here+"` to change it for the whole cluster, or write `detect: "+there+"`",
 			"detect is %s in the configuration, but %s in the cluster", here, there)
 	}
 	if here := cfg.Node.Address.String(); here != s.Node.Address {

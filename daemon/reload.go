@@ -61,7 +61,7 @@ func (h *host) Reload(ctx context.Context, r control.Reload) (control.Reloaded, 
 		return control.Reloaded{}, err
 	}
 	defer end()
-	next, err := h.cfg.Read()
+	next, err := h.readFile()
 	if err != nil {
 		return control.Reloaded{}, refusal(err)
 	}
@@ -80,6 +80,7 @@ func (h *host) Reload(ctx context.Context, r control.Reload) (control.Reloaded, 
 	if !r.DryRun || len(changes) == 0 {
 		h.pending.Set("")
 	}
+	answer.Warnings = append(answer.Warnings, h.detectWarnings()...)
 	for _, d := range h.previewDisputes(next) {
 		answer.Warnings = append(answer.Warnings, hint.Text(d))
 	}
@@ -182,7 +183,7 @@ func (r reloads) begin(ctx context.Context) (end func(), err error) {
 
 // checkFileStable returns an error if the file has changed since it was read: a program may still write it.
 func (h *host) checkFileStable(next *config.Config) error {
-	again, err := h.cfg.Read()
+	again, err := h.readFile()
 	if err != nil || len(config.Difference(next, again)) > 0 {
 		return hint.New(next.File+" was changed while it was read", "type the command again when the file is written")
 	}

@@ -42,6 +42,7 @@ func (a api) describe(s cluster.Status) control.Status {
 		Lease: leaseStatus(s), Gate: a.gateStatus(now), VIP: a.vipStatus(), Probe: a.probeStatus(), Hooks: a.hooksStatus(), Trust: control.Trust(a.node.PKI.Trust()),
 	}
 	status.Cluster.Forming, status.Cluster.Claimant = a.node.Formation(), a.node.TakenForMember()
+	status.Cluster.DetectChanged = a.node.Timing().Number > 0
 	showWitness(&status.Cluster, a.node.Witness.Status(), status.Time)
 	for _, c := range a.cfg.Monitor.Verdict().Checks {
 		status.Checks = append(status.Checks, checkStatus(c))

@@ -1,6 +1,7 @@
 package election
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,9 @@ func (r *roster) admit(ctx context.Context, m cluster.Member) (joined, error) {
 	}
 	var answer joined
 	err := r.change(ctx, func() error {
+		if err := r.hasPresentDetect(m); err != nil {
+			return err
+		}
 		if err := r.replace(ctx, m); err != nil {
 			return err
 		}
@@ -40,6 +44,11 @@ func (r *roster) admit(ctx context.Context, m cluster.Member) (joined, error) {
 			return r.replicator.settled(ctx)
 		}
 		waited := r.isIn(id)
+		if !waited { // check again: a new leader may not have applied its log
+			if err := cmp.Or(r.replicator.settled(ctx), r.hasPresentDetect(m)); err != nil {
+				return err
+			}
+		}
 		r.admitted.Store(id, r.now())
 		if err := r.step(ctx, func() raft.IndexFuture { return r.raft.AddNonvoter(id, address, 0, commitTimeout) }); err != nil {
 			return fmt.Errorf("add %s: %w", m.Name, err)
@@ -104,7 +113,7 @@ func (r *roster) replace(ctx context.Context, m cluster.Member) error {
 // isAlive reports whether a member is heard of from now on. It blocks for up to T: a host that has
 // lost its disk may come back so soon that the member that it was still counts as reachable.
 func (r *roster) isAlive(ctx context.Context, id raft.ServerID) bool {
-	return r.reachable(id) && pause(ctx, r.detect) && r.reachable(id)
+	return r.reachable(id) && pause(ctx, r.detect()) && r.reachable(id)
 }
 
 // awaitCaughtUp waits until the member id is in contact and has every entry that is committed now.

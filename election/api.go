@@ -39,6 +39,10 @@ var (
 	// The response has the disputed addresses by [cluster.Dispute.Places].
 	apiClaim = endpoint[cluster.Claim, map[string][]string]{path: "/claim", leader: true, timeout: retryTimeout}
 
+	apiSetDetect     = command[time.Duration]{path: "/detect/set", leader: true, timeout: noTimeout}
+	apiDetect        = endpoint[none, cluster.Timing]{path: "/detect", leader: true, timeout: retryTimeout}
+	apiDetectApplied = endpoint[none, uint64]{path: "/detect/applied", timeout: retryTimeout} // see [timing.applied]
+
 	apiWitness       = endpoint[none, cluster.WitnessStatus]{path: "/witness"}
 	apiTryStore      = command[string]{path: "/witness/try", timeout: noTimeout}               // the store's URL
 	apiAddWitness    = command[string]{path: "/witness/add", leader: true, timeout: noTimeout} // the store's URL
@@ -89,7 +93,7 @@ var errNotHere = errors.New("this host does not do that")
 func (h *localHost) route(r *router) {
 	admin := witnessAdmin{h.voter, h.roster}
 	apiCluster.handle(r, func(context.Context, none) (clusterInfo, error) {
-		return clusterInfo{Cluster: h.identity.get().Cluster, Detect: h.cluster.detect, Voters: h.cluster.view.Voters()}, nil
+		return clusterInfo{Cluster: h.identity.get().Cluster, Detect: h.cluster.detect(), Voters: h.cluster.view.Voters()}, nil
 	})
 	apiForming.handle(r, h.bootstrap.answer)
 	apiEnrol.handle(r, h.pki.registrar.enrol)
@@ -105,6 +109,9 @@ func (h *localHost) route(r *router) {
 	apiRevoke.handle(r, h.pki.registrar.revoke)
 	apiRotate.handle(r, h.pki.registrar.beginRotation)
 	apiClaim.handle(r, h.claims.record)
+	apiSetDetect.handle(r, h.roster.changeDetect)
+	apiDetect.handle(r, func(ctx context.Context, _ none) (cluster.Timing, error) { return h.roster.settledTiming(ctx) })
+	apiDetectApplied.handle(r, func(context.Context, none) (uint64, error) { return h.timing.applied.Load(), nil })
 	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return h.voter.Status(), nil })
 	apiTryStore.handle(r, func(ctx context.Context, at string) error { return h.handlers.Load().TryStore(ctx, at) })
 	apiAddWitness.handle(r, admin.establish)

@@ -15,8 +15,9 @@ import (
 // assemble connects the parts of a node. The caller sets its role, its port and the parts that it has from the host.
 func (h *localHost) assemble(cfg Config) *Node {
 	identity := h.identity
+	detect, bound := h.timing.detect, h.timing.bound
 	n := &Node{watched: make(chan struct{}, 1), identity: identity}
-	n.store = datadir.NewStore(cfg.Disk, cfg.Detect, cfg.Log, func(hangs bool) { // called inside a write
+	n.store = datadir.NewStore(cfg.Disk, bound, cfg.Log, func(hangs bool) { // called inside a write
 		n.protocol.SetHanging(hangs)
 		signal(n.watched)
 		signal(n.reporter.due)
@@ -24,11 +25,12 @@ func (h *localHost) assemble(cfg Config) *Node {
 	id := identity.get().ID
 	self, view := raft.ServerID(id), lease.NewView(n.store)
 	n.raftGroup = &raftGroup{
-		host: h, self: self, name: cfg.Name, address: cfg.Address, detect: cfg.Detect, now: cfg.Now, log: cfg.Log,
+		host: h, self: self, name: cfg.Name, address: cfg.Address, data: n.store, now: cfg.Now, log: cfg.Log,
 		earlier: sync.OnceValue(n.store.Names),
 		machine: cluster.NewMachine(func() { n.applied.send(); n.changed.send() }),
-		view:    view, protocol: lease.NewProtocol(self, cfg.Detect, cfg.Now, view, cfg.Gate),
+		view:    view, protocol: lease.NewProtocol(self, bound, cfg.Now, view, cfg.Gate),
 	}
+	n.protocol.SetDetect(detect, bound)
 	n.settings.Store(cfg.Settings.inOrder())
 	n.replicator = &replicator{raftGroup: n.raftGroup, ended: make(chan struct{})}
 	n.peers = &peers{raftGroup: n.raftGroup}
@@ -57,6 +59,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 // which hosts to admit only after it has read the log.
 func newDefaultGroup(cfg Config, id datadir.Identity) *Node {
 	h := &localHost{identity: &ownIdentity{id: id}, groups: new(groups), openStore: cfg.Store}
+	h.timing = newTiming(h, cfg.Detect)
 	n := h.assemble(cfg)
 	n.role = h
 	h.cluster, h.peers, h.voter, h.handlers = n.raftGroup, n.peers, n.Witness, &n.handlers
@@ -75,7 +78,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity) *Node {
 		Admits: access.admits, Removed: h.noteRemoved, IsMember: access.isPeerIP, Log: cfg.Log,
 	})
 	n.peers.port = h.port.Lane("", access.expects)
-	h.beat = beat.New(beat.Config{Detect: cfg.Detect, Address: cfg.Address.String(), Now: cfg.Now, Dial: n.peers.connectBeats, Alarm: cfg.Alarm})
+	h.beat = beat.New(beat.Config{Detect: n.detect(), Address: cfg.Address.String(), Now: cfg.Now, Dial: n.peers.connectBeats, Alarm: cfg.Alarm})
 	n.PKI = &PKI{
 		raftGroup: n.raftGroup, identity: h.identity, access: access, peers: n.peers, reporter: n.reporter, due: make(chan struct{}, 1),
 		registrar: &registrar{raftGroup: n.raftGroup, port: h.port, replicator: n.replicator, roster: h.roster, joiner: n.joiner},

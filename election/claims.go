@@ -159,7 +159,7 @@ func has(sorted []string, address string) bool {
 // T after the start: until then addresses from before the start may be behind an open gate. The disk may
 // hang.
 func (c *claims) keepClaimed(ctx context.Context) {
-	if !pause(ctx, c.detect) {
+	if !pause(ctx, c.protocol.Bound()) {
 		return
 	}
 	for ctx.Err() == nil {

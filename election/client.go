@@ -117,7 +117,7 @@ func (c client) limited(ctx context.Context, address string, r route) (context.C
 	if r.timeout != noTimeout {
 		timeout := callTimeout
 		if r.timeout == retryTimeout {
-			timeout = briefTimeout + 2*c.detect
+			timeout = briefTimeout + 2*c.detect()
 		}
 		limit := time.AfterFunc(timeout, func() { cancel(context.DeadlineExceeded) })
 		end = func() { limit.Stop(); cancel(nil) }

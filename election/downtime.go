@@ -238,7 +238,7 @@ const stampInterval = time.Minute
 func (w *downtimeTracker) stamp(ctx context.Context) {
 	for running := true; running; {
 		running = pause(ctx, stampInterval)
-		if len(w.machine.State().History) == 0 || w.unheld() > w.detect {
+		if len(w.machine.State().History) == 0 || w.unheld() > w.detect() {
 			continue
 		}
 		if err := w.disk.Stamp(); err != nil {
@@ -310,7 +310,7 @@ func (w *downtimeTracker) tell(ctx context.Context) bool {
 
 // part measures and tells for the last time, for up to T but no longer than a second.
 func (w *downtimeTracker) part(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, min(w.detect, briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(w.detect(), briefTimeout))
 	defer cancel()
 	for w.leader() != w.self && w.leader() != "" && !(w.follow(ctx) && w.tell(ctx)) {
 		if !pause(ctx, 5*time.Millisecond) {

@@ -25,6 +25,8 @@ type enrolRequest struct {
 	Key     []byte `json:"key"` // PKIX
 	TokenID string `json:"token_id,omitempty"`
 	Secret  []byte `json:"secret,omitempty"` // of the token
+
+	Detect time.Duration `json:"detect,omitempty"` // missing from versions that cannot change it
 }
 
 const maxNameSize = 63 // bytes, of a name or token id that an unknown host sends
@@ -67,12 +69,16 @@ func (r *registrar) receives(from caller, a enrolRequest) error {
 
 func (r *registrar) certify(ctx context.Context, from caller, a enrolRequest) (enrolled, error) {
 	now, st := time.Now(), r.machine.State()
-	e := cluster.Enrolment{ID: a.ID, Time: now, Expires: now.Add(cluster.EnrolmentLasts)}
+	t := r.host.timing.latest()
+	e := cluster.Enrolment{ID: a.ID, Timing: t.Number, Time: now, Expires: now.Add(cluster.EnrolmentLasts)}
 	if from.Protocol != trust.Form {
 		e.Token = a.TokenID
 	}
 	if err := r.mayEnrol(from, a, e); err != nil {
 		r.joinLimiter.failed(from)
+		return enrolled{}, err
+	}
+	if err := allowsEnrolment(t, a.Detect); err != nil {
 		return enrolled{}, err
 	}
 	certificate, err := st.Authority.Certify(st.Cluster, a.ID, a.Key, now)

@@ -93,7 +93,9 @@ func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.hasBegun(g) }
 // of cfg only Witness, Disk, Gate, Log and Settings. The disk comes from [datadir.OpenGroup].
 func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	cfg.Gate.SetDeadline(0)
-	cfg.Name, cfg.Address, cfg.Detect, cfg.Now = n.name, n.address, n.detect, n.now
+	n.host.timing.mu.Lock() // so that the group misses no change of detect
+	defer n.host.timing.mu.Unlock()
+	cfg.Name, cfg.Address, cfg.Now = n.name, n.address, n.now
 	cfg.Version = n.reporter.member.Version
 	m := n.host.newNamedGroup(g, cfg)
 	err := m.begin()

@@ -39,7 +39,7 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 // group its majority, although the cluster keeps one. It returns the name of a group that still lags after the
 // timeout, or "". The timeout is extended by the time that the changes of membership need.
 func (r *roster) awaitGroups(ctx context.Context, timeout time.Duration) (lagging string) {
-	ctx, cancel := context.WithTimeout(ctx, timeout+8*r.detect)
+	ctx, cancel := context.WithTimeout(ctx, timeout+8*r.detect())
 	defer cancel()
 	r.changed.until(ctx, func() bool {
 		lagging = r.laggingGroup()
@@ -92,7 +92,7 @@ func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 	if err := r.replicator.commit(ctx, cluster.Command{Leaving: &leaving}); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout+8*r.detect) // that member may have to make way first
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout+8*r.detect()) // that member may have to make way first
 	defer cancel()
 	late := ""
 	dropped := r.changed.until(ctx, func() bool {

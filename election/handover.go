@@ -61,10 +61,10 @@ func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitnes
 	if target != "" {
 		limit = startupTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(v.detect*6/5, limit))
+	ctx, cancel := context.WithTimeout(ctx, min(v.detect()*6/5, limit))
 	defer cancel()
 	began := v.now()
-	settle, late := began.Add(v.detect/4), began.Add(successorTimeout)
+	settle, late := began.Add(v.detect()/4), began.Add(successorTimeout)
 	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 40*time.Millisecond) {
 		m, err := v.successorNow(ctx, target, lease.Ready)
 		if err != nil && least == lease.Unwell && (target != "" || !v.hasHealthy() || v.now() >= settle) {
@@ -140,7 +140,7 @@ func (v *Mover) namedSuccessor(ctx context.Context, name string, least lease.Fit
 	m = m.Beside(v.reporter.reported())
 	seen := cluster.MemberStatus{Member: m, Voter: s.Suffrage == raft.Voter, Contact: v.contact(s.ID, v.self)}
 	seen.Healthy = Suffices(m, least)
-	what, advice := seen.Obstacle(v.detect)
+	what, advice := seen.Obstacle(v.detect())
 	if what == "" && !v.canSucceed(s) {
 		what, advice = "has not caught up with the log", "try again in some seconds"
 	}
@@ -159,9 +159,9 @@ func (v *Mover) namedSuccessor(ctx context.Context, name string, least lease.Fit
 // instead of T/4. Otherwise two unwell members that remember each other as well would pass the lead
 // to and fro.
 func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness) (cluster.Member, error) {
-	timeout := v.detect / 4
+	timeout := v.detect() / 4
 	if _, until := v.protocol.Current(); until == 0 && v.reporter.reported().Able {
-		timeout = v.detect
+		timeout = v.detect()
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -288,7 +288,7 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 	failed := make(chan error, 1)
 	// At its shutdown raft may never answer a transfer that it has not begun.
 	go func() { failed <- future.Error() }()
-	ctx, cancel := context.WithTimeout(ctx, 2*v.detect)
+	ctx, cancel := context.WithTimeout(ctx, 2*v.detect())
 	defer cancel()
 	for {
 		changed := v.changed.wait()

@@ -38,8 +38,8 @@ func (h *Holders) whyHere(last cluster.Change, term uint64) string {
 		return last.To + " handed over, and nobody knows why"
 	case heard == 0:
 		return fmt.Sprintf("%s has been silent since vipd was started on %s", last.To, h.name)
-	case h.now().Sub(heard) >= h.detect:
-		return fmt.Sprintf("%s was silent for %s", last.To, h.detect)
+	case h.now().Sub(heard) >= h.detect():
+		return fmt.Sprintf("%s was silent for %s", last.To, h.detect())
 	}
 	return "nobody knows why"
 }

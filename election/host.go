@@ -33,6 +33,7 @@ type localHost struct {
 	beat      *beat.Beat
 	roster    *roster
 	bootstrap *bootstrap
+	timing    *timing
 	openStore func(url string) (store.Register, error) // see Config.Store
 
 	removed atomic.Int64 // the [lease.Instant] of the last call of noteRemoved; 0 if none
@@ -43,11 +44,13 @@ func (h *localHost) load() { h.pki.access.formerly = h.identity.store.Removed() 
 
 func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync.WaitGroup, routes *router) {
 	g.Go(func() error { h.roster.keepPromoting(ctx); return nil })
+	g.Go(func() error { h.roster.completeDetectChanges(ctx); return nil })
 	g.Go(func() error { return serve(ctx, h.peers.port.Unauthenticated(), routes.uncertified) })
 	background.Go(h.takeBeats)
 	background.Go(func() { h.pki.keep(ctx) })
 	background.Go(func() { h.bootstrap.run(ctx) })
 	background.Go(func() { h.claims.keepClaimed(ctx) })
+	background.Go(func() { h.timing.follow(ctx) })
 }
 
 func (h *localHost) close() {

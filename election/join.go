@@ -90,7 +90,7 @@ func newAuthority(cluster, member string) (trust.Authority, *trust.Credentials, 
 // granted already, and no other member may claim before it is in the log.
 func (j *joiner) establish(ctx context.Context, id string, a trust.Authority) error {
 	claim, me := j.identity.get().Claim, j.reporter.reported()
-	for _, c := range []cluster.Command{{Claim: &claim}, {Found: &cluster.State{Cluster: id, Detect: j.detect, Authority: a}}, {Member: &me}} {
+	for _, c := range []cluster.Command{{Claim: &claim}, {Found: &cluster.State{Cluster: id, Detect: j.detect(), Authority: a}}, {Member: &me}} {
 		if err := j.replicator.commit(ctx, c); err != nil {
 			return err
 		}
@@ -186,8 +186,8 @@ func (j *joiner) enrol(ctx context.Context, as client, peer string, a enrolReque
 	if info.Cluster == "" {
 		return hint.New(peer+" belongs to no cluster itself", "name a host that is a member")
 	}
-	if info.Detect != j.detect {
-		return detectDiffers(j.detect, info.Detect)
+	if info.Detect != j.detect() {
+		return detectDiffers(j.detect(), info.Detect)
 	}
 	request, err := trust.NewRequest()
 	if err != nil {
@@ -196,7 +196,7 @@ func (j *joiner) enrol(ctx context.Context, as client, peer string, a enrolReque
 	if a.Key, err = request.Public(); err != nil {
 		return err
 	}
-	a.ID, a.Name = string(j.self), j.name
+	a.ID, a.Name, a.Detect = string(j.self), j.name, j.detect()
 	var answer enrolled
 	if err := j.peers.duringElections(ctx, func() (err error) { answer, err = apiEnrol.callAs(ctx, as, peer, a); return err }); err != nil {
 		return err
@@ -219,7 +219,7 @@ func (j *joiner) enter(ctx context.Context, peer string) error {
 		return fmt.Errorf("wait to be told of the vote: %w", context.Cause(ctx))
 	}
 	// Raft knows the members before the state has their names, which the operator is to see.
-	naming, cancel := context.WithTimeout(ctx, max(j.detect, time.Second))
+	naming, cancel := context.WithTimeout(ctx, max(j.detect(), time.Second))
 	defer cancel()
 	j.changed.until(naming, func() bool { _, known := j.machine.State().Member(string(j.self)); return known })
 	return nil
@@ -233,7 +233,7 @@ func (j *joiner) adopt(cluster string, credentials *trust.Credentials, granted c
 		if id.Cluster != cluster && len(j.view.Configuration().Servers) > 0 {
 			return hint.New("the data directory has the log of another cluster", "if a `vipd recover` was broken off, repeat it; if not, stop vipd, empty the data directory and start vipd")
 		}
-		id.Cluster, id.Detect, id.Credentials, id.Authority = cluster, j.detect, credentials, trust.Authority{}
+		id.Cluster, id.Detect, id.Credentials, id.Authority = cluster, j.detect(), credentials, trust.Authority{}
 		id.Claim, id.Granted = granted, granted.Addresses
 		return nil
 	})
@@ -293,7 +293,7 @@ func (j *joiner) askToLeave(ctx context.Context) error {
 		}
 		// A host that still hears a leader was not removed: the call has merely met a replacement of the CA.
 		heard, _ := j.protocol.LastHeard()
-		if strange && j.now().Sub(heard) > j.detect || errors.Is(err, cluster.ErrRemoved) {
+		if strange && j.now().Sub(heard) > j.detect() || errors.Is(err, cluster.ErrRemoved) {
 			return nil
 		}
 		return err

@@ -30,7 +30,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 // nearEnd returns how long before its end a lease counts as ending. That is enough to reset all
 // connections. And it is less than a lease ever has left while members are heard: 0.2 T where 5 % of
 // the packets are lost (TestSteady).
-func (m *raftGroup) nearEnd() time.Duration { return min(m.detect/25, 20*time.Millisecond) }
+func (m *raftGroup) nearEnd() time.Duration { return min(m.detect()/25, 20*time.Millisecond) }
 
 // Lease returns the lease of this member as of now.
 func (n *Node) Lease() cluster.Lease {

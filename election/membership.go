@@ -56,7 +56,7 @@ func (r *membership) step(ctx context.Context, f func() raft.IndexFuture) error 
 // rest blocks until T after the last step of this member, and for the moment that raft needs after Attend.
 // It fails when ctx has ended.
 func (r *membership) rest(ctx context.Context) error {
-	pause(ctx, max(r.last.Add(r.detect).Sub(r.now()), time.Millisecond))
+	pause(ctx, max(r.last.Add(r.protocol.Bound()).Sub(r.now()), time.Millisecond))
 	return context.Cause(ctx) // nobody waits for a step any more that would begin now
 }
 

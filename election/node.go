@@ -36,7 +36,7 @@ type Config struct {
 	Name     string         // unique in the cluster
 	Address  netip.AddrPort // the fixed address of this host
 	Version  string
-	Detect   time.Duration // 50 ms to 60 s; must equal the cluster's
+	Detect   time.Duration // 50 ms to 60 s; must equal the cluster's, unless that was changed, see [Node.SetDetect]
 	Witness  bool          // votes and never holds
 	Disk     datadir.Disk  // closed by the node, also when Open fails
 	Machine  string        // tells this machine from its clones, see [datadir.MachineID]; empty if nothing does
@@ -95,7 +95,6 @@ type Node struct {
 	store      *datadir.Store
 	identity   *ownIdentity
 	peers      *peers
-	calls      *transport.Transport
 	replicator *replicator
 	membership *membership
 	handlers   atomic.Pointer[Handlers]
@@ -111,7 +110,7 @@ func Open(cfg Config) (*Node, error) {
 	cfg.Gate.SetDeadline(0)
 	st := &datadir.Store{Disk: cfg.Disk}
 	id, err := st.Identify(cfg.Machine)
-	if err == nil && id.Cluster != "" && id.Detect != cfg.Detect {
+	if err == nil && id.Cluster != "" && id.Timing.Number == 0 && id.Detect != cfg.Detect {
 		err = detectDiffers(cfg.Detect, id.Detect)
 	}
 	if err == nil && cfg.Left && !id.Left && id.Cluster == "" {
@@ -138,13 +137,13 @@ func (n *Node) Set(s Settings) {
 
 func detectDiffers(here, there time.Duration) error {
 	return cluster.Mistake(fmt.Sprintf("detect is %s in the configuration of this host, but %s in the cluster", here, there),
-		fmt.Sprintf("it is fixed when the cluster is founded: write `detect: %s` and restart vipd", there))
+		fmt.Sprintf("write `detect: %s` and restart vipd; `vipd detect %s` changes it for the whole cluster", there, here))
 }
 
 // start builds the transport, and raft on top of the transport.
 func (n *Node) start() error {
-	rpcTimeout := max(2*n.detect, 500*time.Millisecond)
-	calls := transport.New(inspect.Layer{StreamLayer: n.peers.port.Raft(), Patience: rpcTimeout}, rpcTimeout, n.log)
+	timeout := rpcTimeout(n.detect())
+	calls := transport.New(inspect.Layer{StreamLayer: n.peers.port.Raft(), Patience: timeout}, timeout, n.log)
 	n.background.Go(calls.Serve)
 	n.calls = calls
 	n.guard = lease.NewGuard(witness.Wire{Network: calls, Voter: n.Witness.voter}, n.protocol, n.view, lease.Ranking{Order: n.order, Handicap: n.handicap, Grace: n.grace}, n.host.beat, n.log)
@@ -182,11 +181,12 @@ func (n *Node) start() error {
 	return nil
 }
 
+func rpcTimeout(detect time.Duration) time.Duration { return max(2*detect, 500*time.Millisecond) }
+
 func (n *Node) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = n.self
 	n.protocol.Timers(c)
-	c.CommitTimeout = min(max(n.detect/2, 25*time.Millisecond), 500*time.Millisecond)
 	c.SnapshotThreshold, c.TrailingLogs = 128, 64
 	c.ShutdownOnRemove = false
 	c.NoLegacyTelemetry = true
@@ -250,7 +250,7 @@ func (n *Node) Close() error {
 }
 
 func (n *Node) shutDown() error {
-	n.replicator.drain(min(n.detect/4, time.Second))
+	n.replicator.drain(min(n.detect()/4, time.Second))
 	n.host.beat.Leave(n.group.ID)
 	n.guard.End()
 	end := n.raft.Shutdown()

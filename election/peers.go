@@ -70,7 +70,7 @@ func (p *peers) duringElections(ctx context.Context, f func() error) error {
 	for {
 		err := f()
 		_, away := errors.AsType[*leaderAway](err)
-		if !away && !errors.Is(err, cluster.ErrNoLeader) || !pause(trying, p.detect/5) {
+		if !away && !errors.Is(err, cluster.ErrNoLeader) || !pause(trying, p.detect()/5) {
 			return err
 		}
 	}

@@ -14,7 +14,9 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/transport"
 	"github.com/vipd/vipd/internal/event"
 )
 
@@ -26,7 +28,6 @@ type raftGroup struct {
 	self    raft.ServerID
 	name    string         // of this host
 	address netip.AddrPort // of this host
-	detect  time.Duration
 	now     func() lease.Instant
 	log     *zap.Logger
 
@@ -36,10 +37,15 @@ type raftGroup struct {
 	protocol *lease.Protocol
 	guard    *lease.Guard // nil until the node has started, as raft is
 	raft     *raft.Raft
+	calls    *transport.Transport
+	data     *datadir.Store
 	settings atomic.Pointer[Settings]
 	changed  broadcast // sent when the replicated state, raft's state, the leader or the lease changes
 	admitted sync.Map  // raft.ServerID to Instant: when this leader admitted the member
 }
+
+// detect returns the present T of this host.
+func (m *raftGroup) detect() time.Duration { return m.protocol.Detect() }
 
 // leading reports whether this member is the leader, with or without a lease. A leader that has
 // abdicated or fallen silent does not count: it merely waits for its successor.
@@ -91,7 +97,7 @@ func (m *raftGroup) find(who string) (raft.Server, cluster.Member, bool) {
 
 // reachable reports whether a peer has acknowledged a call sent less than T ago.
 func (m *raftGroup) reachable(id raft.ServerID) bool {
-	return id == m.self || m.now().Sub(m.protocol.LastAcked(id)) < m.detect
+	return id == m.self || m.now().Sub(m.protocol.LastAcked(id)) < m.detect()
 }
 
 // contact returns how long ago a member was heard; -1 if this host can't know.
@@ -191,7 +197,7 @@ const formingTime = time.Minute
 func (m *raftGroup) watch(ctx context.Context) {
 	// more is the last time when two hosts did not have the only votes.
 	silent, told, more := make(map[raft.ServerID]bool), false, m.now()
-	for m.rest(ctx, coalesce.Wait(max(m.detect, time.Second))) {
+	for m.rest(ctx, coalesce.Wait(max(m.detect(), time.Second))) {
 		if voters := m.view.Voters(); !m.knowsAll(voters) || !m.isPair(voters) {
 			told, more = false, m.now()
 		} else if !told && m.now().Sub(more) > formingTime {
@@ -224,7 +230,7 @@ func (m *raftGroup) watch(ctx context.Context) {
 func (m *raftGroup) rest(ctx context.Context, d time.Duration) bool {
 	began := m.now()
 	goesOn := pause(ctx, d)
-	if late := m.now().Sub(began) - d; late > m.detect/2 {
+	if late := m.now().Sub(began) - d; late > m.detect()/2 {
 		event.Stalled.Debug(m.log, zap.Duration("for", late))
 	}
 	return goesOn

@@ -33,7 +33,8 @@ type Recovery struct {
 	group   func(name string) (datadir.Disk, error)
 	store   *datadir.Store
 	machine *cluster.Machine
-	stored  bool // this host and the witness in a store are a majority, in the cluster and in its groups
+	stored  bool           // this host and the witness in a store are a majority, in the cluster and in its groups
+	timing  cluster.Timing // of the new cluster
 }
 
 // How long [Recovery.Perform] waits for each member that is said to be lost.
@@ -69,6 +70,9 @@ func (r *Recovery) read() error {
 		return err
 	case id.Cluster == "":
 		return cluster.ErrNotMember
+	case id.Timing.Number > 0: // the file may be out of date
+		r.cfg.Detect = id.Timing.Longer()
+		r.timing = cluster.Timing{Number: id.Timing.Number + 1, Detect: r.cfg.Detect}
 	case id.Detect != r.cfg.Detect:
 		return detectDiffers(r.cfg.Detect, id.Detect)
 	}
@@ -164,7 +168,7 @@ func (r *Recovery) Perform(ctx context.Context, lost []string) (founded string, 
 	if err := r.silent(ctx); err != nil {
 		return "", err
 	}
-	self := datadir.Identity{ID: datadir.NewID(), Machine: r.cfg.Machine, Cluster: datadir.NewID(), Detect: r.cfg.Detect}
+	self := datadir.Identity{ID: datadir.NewID(), Machine: r.cfg.Machine, Cluster: datadir.NewID(), Detect: r.cfg.Detect, Timing: r.timing}
 	authority, credentials, err := newAuthority(self.Cluster, self.ID)
 	if err != nil {
 		return "", err

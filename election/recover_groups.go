@@ -77,7 +77,7 @@ func (r *Recovery) found(self datadir.Identity, authority trust.Authority, group
 		r.Self.ID = self.ID
 		st.Cluster, st.Detect, st.Members = self.Cluster, self.Detect, []cluster.Member{r.Self}
 		st.Authority, st.Tokens, st.Enrolled = authority, nil, nil
-		st.Groups, st.Claims = self.Begun, nil
+		st.Groups, st.Claims, st.Timing = self.Begun, nil, self.Timing
 	})
 }
 

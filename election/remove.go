@@ -26,7 +26,7 @@ func (r *roster) leave(ctx context.Context, id string) error {
 	if _, _, ok := r.find(id); !ok {
 		return r.replicator.settled(ctx)
 	}
-	settling, cancel := context.WithTimeout(ctx, 2*r.detect) // it has just handed its groups over
+	settling, cancel := context.WithTimeout(ctx, 2*r.detect()) // it has just handed its groups over
 	defer cancel()
 	r.changed.until(settling, func() bool { return r.ledBy(raft.ServerID(id)) == nil })
 	return r.remove(ctx, id)
@@ -69,7 +69,7 @@ func (r *roster) remove(ctx context.Context, who string) error {
 // awaitContact gives a leader that has just taken over the time to hear from the members that would
 // remain without who. It blocks for detect at most, but for no longer than a second.
 func (r *roster) awaitContact(ctx context.Context, who string) {
-	ctx, cancel := context.WithTimeout(ctx, min(r.detect, briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(r.detect(), briefTimeout))
 	defer cancel()
 	for s, _, ok := r.find(who); ok && r.leading(); {
 		if rest := r.quorumWithout(s.ID); rest.reachable >= rest.needed || !pause(ctx, 10*time.Millisecond) {
@@ -144,7 +144,7 @@ func (r *membership) drop(ctx context.Context, id raft.ServerID) error {
 func (r *membership) hears(ctx context.Context, id raft.ServerID) bool {
 	began := r.now()
 	for r.protocol.LastAcked(id) < began {
-		if r.now().Sub(began) > r.detect || !pause(ctx, r.detect/50) {
+		if r.now().Sub(began) > r.detect() || !pause(ctx, r.detect()/50) {
 			return false
 		}
 	}

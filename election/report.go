@@ -164,9 +164,9 @@ func (r *reporter) handicap() time.Duration {
 	case lease.Ready:
 		return 0
 	case lease.Unable:
-		return r.detect / 2
+		return r.detect() / 2
 	default:
-		return r.detect / 4
+		return r.detect() / 4
 	}
 }
 
@@ -176,7 +176,7 @@ func (r *reporter) part(ctx context.Context) {
 	if r.leader() == r.self || !r.isMember() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(r.detect, briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(r.detect(), briefTimeout))
 	defer cancel()
 	me := r.reported()
 	me.Able, me.Healthy, me.Stopped, me.Reason = false, false, true, "vipd was stopped there"

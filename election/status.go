@@ -23,7 +23,7 @@ func (n *Node) Status() cluster.Status {
 	leader := n.leader()
 	s := cluster.Status{
 		ID: string(n.self), Cluster: n.identity.get().Cluster, Member: n.isMember(), Removed: n.host.isRemoved(), Term: n.raft.CurrentTerm(), Lease: n.Lease(),
-		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect, Reachable: -1, History: slices.Clone(st.History), Unheld: n.unheld(), Frozen: st.Frozen, Appointment: st.Appointment,
+		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect(), Reachable: -1, History: slices.Clone(st.History), Unheld: n.unheld(), Frozen: st.Frozen, Appointment: st.Appointment,
 	}
 	for _, server := range n.view.Configuration().Servers {
 		_, m, _ := n.find(string(server.ID))
@@ -43,6 +43,7 @@ func (n *Node) Status() cluster.Status {
 	slices.SortFunc(s.Members, func(a, b cluster.MemberStatus) int { return cluster.CompareNames(a.Name, b.Name) })
 	s.Trouble = append(s.Trouble, n.store.Trouble()...)
 	s.Trouble = append(s.Trouble, lostMembers(s, n.peers.port.Foreign, n.settings.Load().Forms != nil)...)
+	s.Trouble = append(s.Trouble, n.host.timing.warnings()...)
 	if other, taken := st.Namesake(cluster.Member{ID: s.ID, Name: n.name}); taken {
 		s.Trouble = append(s.Trouble, fmt.Sprintf("the name %s is that of the member at %s as well: set another node.name on this host, and restart vipd", other.Name, other.Address))
 	}
@@ -84,7 +85,7 @@ func (n *Node) completeStatus(ctx context.Context, wait func(context.Context, cl
 	if s.Leading || s.Leader.ID == "" {
 		return s
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(n.detect, briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(n.detect(), briefTimeout))
 	defer cancel()
 	l, err := n.peers.askLeader(ctx)
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 // only be one more thing that can fail (Rule "identity").
 func (r *membership) promote(ctx context.Context) error {
 	caughtUp := r.raft.CommitIndex()
-	settling, cancel := context.WithTimeout(ctx, r.detect)
+	settling, cancel := context.WithTimeout(ctx, r.detect())
 	_ = r.awaitKnown(settling) // a member whose disk is full never catches up, and holds up nobody
 	cancel()
 	for _, id := range r.role.mayVote(r.waiting(caughtUp)) {

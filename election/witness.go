@@ -88,7 +88,7 @@ func (w *Witness) meet(ctx context.Context, running *sync.WaitGroup) {
 	var r store.Register
 	if r, p.err = w.register(now.URL); p.err == nil {
 		p.voter = witness.New(witness.Config{
-			ID: raft.ServerID(now.ID), Key: now.Key, Register: r, Self: w.self, Detect: w.detect, Now: w.now,
+			ID: raft.ServerID(now.ID), Key: now.Key, Register: r, Self: w.self, Now: w.now,
 			Protocol: w.protocol, Raft: w.view, Receive: w.guard.Receive, Leading: w.leading, CaughtUp: w.caughtUp, Log: w.log,
 		})
 		running.Go(func() { p.voter.Run(ctx) })

@@ -1,10 +1,12 @@
 package beat
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -45,6 +47,7 @@ type Config struct {
 // Beat is the heartbeat batcher: it sends and answers the heartbeats of all
 // groups on this host. It is safe for concurrent use.
 type Beat struct {
+	changed atomic.Int64 // the duration of the last SetDetect; 0 if none
 	cfg     Config
 	due     chan struct{} // signalled when a group may have a heartbeat to send
 	ctx     context.Context
@@ -103,8 +106,13 @@ func (b *Beat) Close() {
 	b.running.Wait()
 }
 
+// SetDetect replaces [Config.Detect], from the next batch on.
+func (b *Beat) SetDetect(detect time.Duration) { b.changed.Store(int64(detect)) }
+
+func (b *Beat) detect() time.Duration { return cmp.Or(time.Duration(b.changed.Load()), b.cfg.Detect) }
+
 // interval is the time between batches: 0.15 T.
-func (b *Beat) interval() time.Duration { return b.cfg.Detect * 15 / 100 }
+func (b *Beat) interval() time.Duration { return b.detect() * 15 / 100 }
 
 // run sends a batch each interval while any group has a heartbeat due, and
 // sleeps otherwise.
@@ -152,7 +160,7 @@ func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 		return b.lines[i].number
 	}
 	now, d := time.Now(), b.dials[member]
-	if now.Sub(d.asked) > max(time.Second, b.cfg.Detect) {
+	if now.Sub(d.asked) > max(time.Second, b.detect()) {
 		d.since = now // this host has just become the leader, or lost the connection
 	}
 	d.asked = now
@@ -178,7 +186,7 @@ func (b *Beat) Warm(member raft.ServerID, at raft.ServerAddress) {
 
 // connect dials a member and reads its responses until the connection ends.
 func (b *Beat) connect(member raft.ServerID, address string) {
-	ctx, cancel := context.WithTimeout(b.ctx, max(2*b.cfg.Detect, 500*time.Millisecond))
+	ctx, cancel := context.WithTimeout(b.ctx, max(2*b.detect(), 500*time.Millisecond))
 	defer cancel()
 	conn, id, err := b.cfg.Dial(ctx, address)
 	if err != nil {
@@ -186,7 +194,7 @@ func (b *Beat) connect(member raft.ServerID, address string) {
 	}
 	defer context.AfterFunc(b.ctx, func() { _ = conn.Close() })()
 	defer func() { _ = conn.Close() }()
-	l := newLine(id, conn, int(b.cfg.Detect/b.interval()))
+	l := newLine(id, conn, int(b.detect()/b.interval()))
 	if id != member || l.greet(b.cfg.Address) != nil {
 		return
 	}

@@ -29,7 +29,8 @@ type Intent struct {
 // copy can be read without a lock.
 type State struct {
 	Cluster string        `json:"cluster"`
-	Detect  time.Duration `json:"detect"` // nanoseconds, fixed at bootstrap
+	Detect  time.Duration `json:"detect"`          // nanoseconds
+	Timing  Timing        `json:"timing,omitzero"` // zero until detect is changed
 	Members []Member      `json:"members"`
 	History History       `json:"history"`
 	Past    Past          `json:"past"` // changes older than History
@@ -96,6 +97,8 @@ type Command struct {
 	Revoke    string           `json:"revoke,omitempty"` // the id of a token
 	Enrol     *Enrolment       `json:"enrol,omitempty"`
 
+	Timing *Timing `json:"timing,omitempty"` // a step of a change of detect
+
 	Measurement *Measurement `json:"measurement,omitempty"` // for the last change of holder or an earlier one
 
 	Released bool    `json:"released,omitempty"` // with Term: the holder of that term has released the VIPs
@@ -116,6 +119,8 @@ func (s State) Apply(c Command) State {
 		s.Members = append(without(s.Members, c.Member.ID), s.inTurn(*c.Member))
 		slices.SortFunc(s.Members, func(a, b Member) int { return CompareNames(a.Name, b.Name) })
 		s.Enrolled = s.stillEnrolled(c.Member.ID)
+	case c.Timing != nil:
+		s = s.withTiming(*c.Timing)
 	case c.Group != nil:
 		s = s.withGroup(*c.Group)
 	case c.Claim != nil:

@@ -40,6 +40,7 @@ type Enrolment struct {
 	Token   string    `json:"token,omitempty"` // id of the token; empty if cluster.secret_file was used
 	Time    time.Time `json:"time"`
 	Expires time.Time `json:"expires"`
+	Timing  uint64    `json:"timing,omitempty"` // the [Timing.Number] at the time
 }
 
 // Use is the lifetime and the use limit of a new token.

@@ -23,6 +23,10 @@ type Identity struct {
 	Paused  bool          `json:"paused,omitempty"`  // an operator has excluded this host from holding
 	Left    bool          `json:"left,omitempty"`    // has left a cluster, and rejoins only on an explicit command
 
+	// The last step of a change of detect; zero if this host has seen none. During a
+	// change Detect is 0, so that versions that know of no changes refuse to start.
+	Timing cluster.Timing `json:"timing,omitzero"`
+
 	// The groups whose logs this host has initialized. It must never initialize
 	// one again, because it would forget its votes.
 	Begun    []cluster.Group `json:"begun,omitempty"`

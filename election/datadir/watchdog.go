@@ -121,3 +121,11 @@ func (w *watchdog) condition(now time.Time) (c Condition, next time.Duration) {
 	}
 	return Condition{}, next
 }
+
+// SetDetect replaces the failure detection timeout that [NewStore] got.
+func (s *Store) SetDetect(detect time.Duration) {
+	w := s.health.watchdog
+	w.token <- struct{}{}
+	defer func() { <-w.token }()
+	w.limit = hangLimit(detect)
+}

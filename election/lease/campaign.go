@@ -22,7 +22,7 @@ type Ranking struct {
 type campaign struct {
 	Ranking
 	self   raft.ServerID
-	detect time.Duration
+	detect func() time.Duration
 	now    func() Instant
 	heard  func() (Instant, raft.ServerID) // see [Protocol.LastHeard]
 	lost   func() (Instant, raft.ServerID) // see [Protocol.Lost]
@@ -36,7 +36,7 @@ type campaign struct {
 }
 
 func newCampaign(p *Protocol, r Ranking) *campaign {
-	return &campaign{Ranking: r, self: p.self, detect: p.detect, now: p.now, heard: p.LastHeard, lost: p.Lost}
+	return &campaign{Ranking: r, self: p.self, detect: p.Detect, now: p.now, heard: p.LastHeard, lost: p.Lost}
 }
 
 // preVoteInterval is the delay before a rejected pre-vote is retried.
@@ -48,7 +48,7 @@ func preVoteInterval(detect time.Duration) time.Duration {
 // means a shorter wait.
 func (c *campaign) delay() time.Duration {
 	rank := max(0, slices.Index(c.Order(), c.self))
-	return time.Duration(rank)*max(c.detect/50, preVoteInterval(c.detect)) + c.Handicap()
+	return time.Duration(rank)*max(c.detect()/50, preVoteInterval(c.detect())) + c.Handicap()
 }
 
 // early reports whether candidate must wait for a better one that may not have
@@ -61,12 +61,12 @@ func (c *campaign) early(candidate raft.ServerID) bool {
 	if len(order) == 0 || order[0] == candidate || !slices.Contains(order, candidate) {
 		return false
 	}
-	grace := c.detect / 5
+	grace := c.detect() / 5
 	if order[0] == c.self {
-		grace = max(c.detect/25, 2*preVoteInterval(c.detect))
+		grace = max(c.detect()/25, 2*preVoteInterval(c.detect()))
 	}
 	heard, _ := c.heard()
-	return heard != 0 && c.now() < heard.Add(c.detect+grace)
+	return heard != 0 && c.now() < heard.Add(c.detect()+grace)
 }
 
 // yields reports whether candidate must wait for the previous leader. After a
@@ -79,12 +79,12 @@ func (c *campaign) yields(candidate raft.ServerID) bool {
 	since, lost := c.lost()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now.Sub(c.asked) > c.detect/2 {
+	if now.Sub(c.asked) > c.detect()/2 {
 		c.met = now
 	}
 	c.asked = now
 	silence := c.met.Sub(since)
-	return candidate != lost && silence > 2*c.detect && silence < c.detect+grace && now.Sub(c.met) < c.detect
+	return candidate != lost && silence > 2*c.detect() && silence < c.detect()+grace && now.Sub(c.met) < c.detect()
 }
 
 // give records a pre-vote granted to candidate, which should then request votes
@@ -125,7 +125,7 @@ func (c *campaign) take() bool {
 }
 
 func (c *campaign) fresh(at Instant) bool {
-	return at != 0 && c.now().Sub(at) <= min(c.detect/5, 100*time.Millisecond)
+	return at != 0 && c.now().Sub(at) <= min(c.detect()/5, 100*time.Millisecond)
 }
 
 // sleep blocks for d, or fails when done is closed.
@@ -171,10 +171,10 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 		if err := sleep(wait, g.done); err != nil {
 			return err
 		}
-		if !g.raft.Campaigning(args.Term) || p.now().Sub(start) > max(3*p.detect, 2*electionTimeout(p.detect, p.raft.Configuration())) {
+		if !g.raft.Campaigning(args.Term) || p.now().Sub(start) > max(3*p.Detect(), 2*electionTimeout(p.Detect(), p.raft.Configuration())) {
 			return errors.New("no longer a candidate")
 		}
-		wait = preVoteInterval(p.detect)
+		wait = preVoteInterval(p.Detect())
 		if g.campaign.holds() || p.mayVote(args.Term, p.self, false) != nil {
 			continue
 		}

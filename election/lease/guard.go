@@ -31,7 +31,7 @@ func (g *Guard) confirms(c *raft.AppendEntriesRequest) bool {
 	g.turn.Lock()
 	defer g.turn.Unlock()
 	p := g.protocol
-	return g.heard.term == c.Term && p.now().Sub(g.heard.at) < p.detect*2/5 && g.raft.Term() == c.Term &&
+	return g.heard.term == c.Term && p.now().Sub(g.heard.at) < p.Detect()*2/5 && g.raft.Term() == c.Term &&
 		!g.raft.Campaigning(c.Term+1) && p.promise(c.Term, p.internID(c.ID)) == nil
 }
 

@@ -99,7 +99,7 @@ func newGuarded(t *testing.T, answer func(command any) any) *guarded {
 	_, inner := raft.NewInmemTransport("10.0.0.2:7600")
 	g := &guarded{bench: b, wire: &scriptedWire{InmemTransport: inner, incoming: make(chan raft.RPC)}, raft: newScriptedRaft()}
 	g.Guard = NewGuard(g.wire, b.Protocol, g.raft, unranked, unreached{}, zap.NewNop())
-	g.hedge.after = time.Hour // these tests make each call once
+	g.hedge.after = func() time.Duration { return time.Hour } // these tests make each call once
 	t.Cleanup(func() { _ = g.Guard.Close() })
 	go func() {
 		for call := range g.Consumer() {

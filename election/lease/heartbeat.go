@@ -62,7 +62,7 @@ func (p *Protocol) internID(id []byte) raft.ServerID {
 
 // noteTook logs a slow acknowledgement.
 func (g *Guard) noteTook(by raft.ServerID, took time.Duration) {
-	if took > g.protocol.detect/2 {
+	if took > g.protocol.Detect()/2 {
 		event.LateAcknowledgement.Debug(g.log, zap.String("member", string(by)), zap.Duration("took", took))
 	}
 }

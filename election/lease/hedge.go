@@ -13,12 +13,12 @@ import (
 //
 // An abandoned attempt runs until its response arrives or its connection ends.
 type hedge struct {
-	after    time.Duration // delay before the second attempt
+	after    func() time.Duration // delay before the second attempt
 	attempts sync.WaitGroup
 }
 
-func hedgeFor(detect time.Duration) hedge {
-	return hedge{after: max(detect/20, 10*time.Millisecond)}
+func hedgeFor(detect func() time.Duration) hedge {
+	return hedge{after: func() time.Duration { return max(detect()/20, 10*time.Millisecond) }}
 }
 
 // attempt is the result of an attempt.
@@ -37,7 +37,7 @@ func hedged[R any](h *hedge, call func() (R, error)) (R, error) {
 		ended <- attempt[R]{response, err}
 	}
 	h.attempts.Go(try)
-	timer := time.NewTimer(h.after)
+	timer := time.NewTimer(h.after())
 	defer timer.Stop()
 	select {
 	case only := <-ended:

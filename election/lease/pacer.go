@@ -14,7 +14,7 @@ import (
 // extend a lease: only [Guard.judge] counts a response, and only a real one
 // from the peer.
 type pacer struct {
-	detect time.Duration
+	detect func() time.Duration
 	now    func() Instant
 	speak  func(term uint64) error // fails if this member must not send as the leader of term
 	raft   replica
@@ -57,7 +57,7 @@ type outcome struct {
 
 // ackReportInterval is the minimum time between acknowledgements passed to raft. Heartbeats leave every
 // 0.15 T, so raft sees every fourth.
-func (pc *pacer) ackReportInterval() time.Duration { return pc.detect * 55 / 100 }
+func (pc *pacer) ackReportInterval() time.Duration { return pc.detect() * 55 / 100 }
 
 // awaitBatchedAck delegates one of Raft's heartbeats to the batches. It blocks
 // until there is a result for Raft.
@@ -165,7 +165,7 @@ func (pc *pacer) wanted(id raft.ServerID, now Instant) uint64 {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	idle := p.outcome == nil && now.Sub(max(p.returned, p.began)) > 4*pc.detect // Raft has stopped sending
+	idle := p.outcome == nil && now.Sub(max(p.returned, p.began)) > 4*pc.detect() // Raft has stopped sending
 	if term := p.request.Term; term != 0 && !idle && pc.raft.Leading(term) {
 		return term
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -18,19 +19,6 @@ import (
 // nor fail, and the deadline must be in effect when it returns.
 type Gate interface {
 	SetDeadline(boottime int64)
-}
-
-// timing holds the protocol's three durations, which must be the same on all
-// members. They tolerate 10 % clock drift: a lease of 0.75 T, scaled by
-// 1.1/0.9, is still shorter than a promise of 0.95 T.
-type timing struct {
-	detect  time.Duration // T: time without contact after which a holder is considered failed
-	promise time.Duration // G: how long an acknowledgement binds its sender
-	lease   time.Duration // L: lease duration, from the send time of an acknowledged request
-}
-
-func timingFor(detect time.Duration) timing {
-	return timing{detect: detect, promise: detect * 95 / 100, lease: detect * 75 / 100}
 }
 
 var (
@@ -54,13 +42,15 @@ var ErrFault = hint.New("the gate was about to be opened against the rules", "th
 // the followers enforce it: an acknowledgement is a promise not to vote for
 // another leader.
 type Protocol struct {
-	timing
-	self raft.ServerID
-	now  func() Instant
-	raft ownRaft
-	gate Gate
+	times atomic.Pointer[timing] // replaced only under mu
+	self  raft.ServerID
+	now   func() Instant
+	raft  ownRaft
+	gate  Gate
 
 	Stored *Stored // must not be reassigned
+
+	timers Mutex // held while Raft's timeouts are changed
 
 	mu         Mutex
 	able       bool    // may hold a lease
@@ -92,10 +82,11 @@ type Protocol struct {
 // must read CLOCK_BOOTTIME.
 func NewProtocol(self raft.ServerID, detect time.Duration, now func() Instant, own ownRaft, gate Gate) *Protocol {
 	p := &Protocol{
-		timing: timingFor(detect), self: self, now: now, raft: own, gate: gate,
+		self: self, now: now, raft: own, gate: gate,
 		changed: make(chan struct{}, 1), broken: make(chan error, 1),
 	}
-	p.Stored = &Stored{protocol: p, lease: timingFor(StoredDetect(detect)).lease, cuts: 1}
+	p.times.Store(timingFor(detect, detect))
+	p.Stored = &Stored{protocol: p, cuts: 1}
 	gate.SetDeadline(0)
 	if p.quarantine = now().Add(detect); leftOut(ruleQuarantine) {
 		p.quarantine = 0
@@ -146,7 +137,7 @@ func (p *Protocol) extend(now Instant) {
 		p.close(now)
 		return
 	}
-	until := p.majority(voters, now).Add(p.lease)
+	until := p.majority(voters, now).Add(p.Length())
 	began := p.held.until <= now // also true after an earlier lease of this term has expired
 	if until <= p.held.until || until <= now || began && !p.fit {
 		return
@@ -199,7 +190,7 @@ func (p *Protocol) majority(voters []raft.ServerID, now Instant) Instant {
 // [Protocol.fault].
 func (p *Protocol) open(until, now Instant) {
 	switch {
-	case until > now.Add(p.lease):
+	case until > now.Add(p.Length()):
 		p.fault(now, "for longer than a lease")
 		return
 	case now < p.quarantine:
@@ -251,7 +242,7 @@ func (p *Protocol) promise(term uint64, leader raft.ServerID) error {
 		return err
 	}
 	now := p.now()
-	until := max(now.Add(p.timing.promise), p.promised.until)
+	until := max(now.Add(p.times.Load().promise), p.promised.until)
 	if leftOut(rulePromise) {
 		until = p.promised.until
 	}

@@ -505,7 +505,7 @@ func TestGateADeadlineThatNoRuleAllowsClosesItAndEndsTheDaemon(t *testing.T) {
 	} {
 		t.Run(want, func(t *testing.T) {
 			b := newBench(t)
-			b.detect = time.Hour // so that Run does not call raft
+			b.times.Load().detect = time.Hour // so that Run does not call raft
 			b.Acknowledged(7, "a", 10_000)
 			b.wantGate(10_750)
 			deadline := until(b)

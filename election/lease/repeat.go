@@ -64,7 +64,7 @@ func (pc *pacer) knows(id raft.ServerID, t ackedPosition) bool {
 	now := pc.now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.acked == t && now.Sub(p.ackedAt) < ackValidity && now.Sub(p.answered) < 3*pc.detect/10
+	return p.acked == t && now.Sub(p.ackedAt) < ackValidity && now.Sub(p.answered) < 3*pc.detect()/10
 }
 
 // noteAcked records what a peer has acknowledged.

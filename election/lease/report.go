@@ -44,14 +44,14 @@ func (p *Protocol) Figures() Figures {
 	}
 	f := Figures{Renewals: p.report.renewals, Lowest: -1, Late: max(0, p.report.woke.greatest(now)), RoundTrips: maps.Clone(p.report.roundTrip)}
 	if used := p.report.used.greatest(now); used >= 0 {
-		f.Lowest = p.lease - used
+		f.Lowest = p.Length() - used
 	}
 	return f
 }
 
 // noteUsed records how much of the last lease has elapsed.
 func (p *Protocol) noteUsed(now Instant) {
-	p.report.used.note(now, min(p.lease, p.lease-p.held.until.Sub(now)))
+	p.report.used.note(now, min(p.Length(), p.Length()-p.held.until.Sub(now)))
 }
 
 // noteRenewal records that the lease is about to be extended, or reacquired
@@ -130,11 +130,11 @@ func (p *Protocol) noteEnd(now Instant) {
 	if p.held.until == 0 || p.held.until > now || p.report.loss.Ended == p.held.until {
 		return
 	}
-	p.report.used.note(now, p.lease)
+	p.report.used.note(now, p.Length())
 	acked := maps.Clone(p.held.acked)
 	for id := range acked {
 		if IsStored(id) && p.Stored.degraded { // the witness's acknowledgements were generated locally
-			acked[id] = min(cmp.Or(p.Stored.wrote, p.Stored.changed), p.held.until.Add(-p.lease))
+			acked[id] = min(cmp.Or(p.Stored.wrote, p.Stored.changed), p.held.until.Add(-p.Length()))
 		}
 	}
 	p.report.loss = Loss{
@@ -194,7 +194,7 @@ func (p *Protocol) signal() {
 
 // Length returns the lease duration, 0.75 T, measured from the send time of the
 // acknowledged request.
-func (p *Protocol) Length() time.Duration { return p.lease }
+func (p *Protocol) Length() time.Duration { return p.times.Load().lease }
 
 // Current returns the lease's term and deadline. The deadline is zero without a
 // lease.
@@ -231,7 +231,7 @@ func (p *Protocol) Lost() (Instant, raft.ServerID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.promised.to == p.self {
-		return p.promised.until.Add(-p.lease), p.self
+		return p.promised.until.Add(-p.Length()), p.self
 	}
 	return p.report.heard, p.promised.to
 }

@@ -12,17 +12,6 @@ import (
 	"github.com/vipd/vipd/coalesce"
 )
 
-// Timers sets Raft's own timeouts, as a fallback in case detectSilence stalls.
-// Raft's leader lease must be longer than this package's, or Raft would step
-// down while the gate is open: it does not see every acknowledgement (see
-// [pacer.ackReportInterval]), and sees the last one a tick late (see
-// [peerHeartbeat.report]).
-func (p *Protocol) Timers(c *raft.Config) {
-	c.HeartbeatTimeout = p.detect
-	c.ElectionTimeout = electionTimeout(p.detect, raft.Configuration{})
-	c.LeaderLeaseTimeout = p.detect
-}
-
 // Run detects leader failures for Raft and extends the lease of a sole voter.
 // It blocks until ctx is done and then returns nil. After an error the daemon
 // must exit, because only a restart recovers the member.
@@ -48,13 +37,13 @@ func (p *Protocol) detectSilence(ctx context.Context, r *raft.Raft, log *zap.Log
 	var poked Instant
 	for {
 		heard, _ := p.LastHeard()
-		wait := heard.Add(p.detect + time.Millisecond).Sub(p.now())
+		wait := heard.Add(p.Detect() + time.Millisecond).Sub(p.now())
 		if wait <= 0 {
 			if heard != poked && r.State() == raft.Follower {
 				poked = heard
 				p.poke(r, log)
 			}
-			wait = p.detect // a request that arrives meanwhile sets a later deadline
+			wait = p.Detect() // a request that arrives meanwhile sets a later deadline
 			if r.State() == raft.Leader {
 				wait = coalesce.Wait(wait)
 			}
@@ -75,9 +64,12 @@ func (p *Protocol) StandAlone(r *raft.Raft, log *zap.Logger) { p.poke(r, log) }
 // microsecond and lowering it again. It also updates the election timeout,
 // since an object-store witness may have been added or removed.
 func (p *Protocol) poke(r *raft.Raft, log *zap.Logger) {
+	p.timers.Lock()
+	defer p.timers.Unlock()
 	c := r.ReloadableConfig()
-	c.ElectionTimeout = electionTimeout(p.detect, p.raft.Configuration())
-	for _, timeout := range []time.Duration{p.detect + time.Microsecond, p.detect} {
+	detect := c.HeartbeatTimeout
+	c.ElectionTimeout = electionTimeout(detect, p.raft.Configuration())
+	for _, timeout := range []time.Duration{detect + time.Microsecond, detect} {
 		c.HeartbeatTimeout = timeout
 		if err := r.ReloadConfig(c); err != nil {
 			log.Error("cannot look for the leader", zap.Error(err))
@@ -90,17 +82,17 @@ func (p *Protocol) poke(r *raft.Raft, log *zap.Logger) {
 // another leader, so it returns an error: the daemon exits and starts a new
 // term after its restart.
 func (p *Protocol) holdAlone(ctx context.Context, r *raft.Raft) error {
-	for wait := p.detect; sleep(wait, ctx.Done()) == nil; {
+	for wait := p.Detect(); sleep(wait, ctx.Done()) == nil; {
 		now, term := p.now(), r.CurrentTerm()
 		voters := len(Voters(p.raft.Configuration()))
-		if wait = p.detect / 2; voters > 2 { // shorter than a lease, in case the last peer is removed
-			wait = coalesce.Wait(p.detect) // membership changes are T apart
+		if wait = p.Detect() / 2; voters > 2 { // shorter than a lease, in case the last peer is removed
+			wait = coalesce.Wait(p.Detect()) // membership changes are T apart
 		}
 		if r.State() == raft.Leader && r.CurrentTerm() == term && voters == 1 {
 			if p.HasAbdicated(term) || p.IsSilent(term) {
 				return errors.New("left alone in a term whose lease was given up; a restart begins a new term")
 			}
-			wait = p.detect / 5
+			wait = p.Detect() / 5
 			p.Acknowledged(term, p.self, now)
 		}
 	}

@@ -49,7 +49,7 @@ func (p *Protocol) fallSilent(term uint64) {
 func (p *Protocol) dispensable(term uint64) bool {
 	voters, others, now := p.voters(term), 0, p.now()
 	for _, id := range voters {
-		if sent, ok := p.held.acked[id]; ok && id != p.self && p.held.term == term && now.Sub(sent) < p.detect {
+		if sent, ok := p.held.acked[id]; ok && id != p.self && p.held.term == term && now.Sub(sent) < p.Detect() {
 			others++
 		}
 	}
@@ -67,5 +67,5 @@ func (p *Protocol) IsSilent(term uint64) bool {
 }
 
 func (p *Protocol) silent(term uint64) bool {
-	return p.abdicated >= term && p.now().Sub(p.silence.since) > 2*p.detect || p.silence.term >= term
+	return p.abdicated >= term && p.now().Sub(p.silence.since) > 2*p.Detect() || p.silence.term >= term
 }

@@ -23,7 +23,7 @@ func StoredDetect(detect time.Duration) time.Duration { return max(10*time.Secon
 // StoredPromise returns how long a member must observe the object unchanged
 // before it may take a vote that is promised to another member: 0.95 T'.
 func StoredPromise(detect time.Duration) time.Duration {
-	return timingFor(StoredDetect(detect)).promise
+	return promiseFor(StoredDetect(detect))
 }
 
 // Stored is the part of the protocol for an object-store witness: a voter that
@@ -40,7 +40,6 @@ type Stored struct {
 	protocol *Protocol
 
 	// guarded by protocol.mu
-	lease    time.Duration // how long a written promise covers the leader: 0.75 T'
 	degraded bool
 	changed  Instant       // time of the last mode change; 0 if none
 	cuts     uint64        // epoch: 1 plus the number of returns to normal mode
@@ -119,7 +118,7 @@ func (s *Stored) sent(witness raft.ServerID) Instant {
 	if wrote == 0 || witness != s.witness && !leftOut(ruleOnlyWrites) {
 		return 0
 	}
-	return wrote.Add(s.lease - s.protocol.lease)
+	return wrote.Add(s.protocol.times.Load().storedLease - s.protocol.Length())
 }
 
 // end invalidates all earlier writes (Rule "cut").
@@ -143,7 +142,7 @@ func (s *Stored) Cut() {
 		return
 	}
 	if voters := p.voters(p.held.term); slices.Contains(voters, p.self) {
-		until = p.majority(voters, now).Add(p.lease)
+		until = p.majority(voters, now).Add(p.Length())
 	}
 	switch {
 	case until <= now || p.held.until <= now: // a lease from an earlier term may still hold the gate open
@@ -175,8 +174,10 @@ const storedElection = 3 * time.Second
 // Timers adjusts Raft's election timeout to the current members. It is called
 // once per witness; [Protocol.poke] keeps the timeout up to date afterwards.
 func (s *Stored) Timers(r *raft.Raft) error {
+	s.protocol.timers.Lock()
+	defer s.protocol.timers.Unlock()
 	c := r.ReloadableConfig()
-	c.ElectionTimeout = electionTimeout(s.protocol.detect, s.protocol.raft.Configuration())
+	c.ElectionTimeout = electionTimeout(c.HeartbeatTimeout, s.protocol.raft.Configuration())
 	return r.ReloadConfig(c)
 }
 

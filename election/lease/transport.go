@@ -68,11 +68,11 @@ var errClosed = errors.New("transport closed")
 // then call Drain.
 func NewGuard(w wire, p *Protocol, own replica, ranking Ranking, beat Beat, log *zap.Logger) *Guard {
 	g := &Guard{
-		wire: w, protocol: p, raft: own, campaign: newCampaign(p, ranking), hedge: hedgeFor(p.detect), log: log,
+		wire: w, protocol: p, raft: own, campaign: newCampaign(p, ranking), hedge: hedgeFor(p.Detect), log: log,
 		answers: make(chan raft.RPCResponse, 1), calls: make(chan raft.RPC), ending: make(chan struct{}), done: make(chan struct{}),
 	}
 	g.pacer = &pacer{
-		detect: p.detect, now: p.now, speak: p.speak, raft: own, beat: beat, hedge: &g.hedge, ending: g.ending, done: g.done, again: make(chan struct{}, 1),
+		detect: p.Detect, now: p.now, speak: p.speak, raft: own, beat: beat, hedge: &g.hedge, ending: g.ending, done: g.done, again: make(chan struct{}, 1),
 	}
 	g.pump.Go(g.serve)
 	g.pump.Go(g.pacer.callAgain)

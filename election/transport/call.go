@@ -49,7 +49,7 @@ func (t *Transport) call(target raft.ServerAddress, kind byte, args, answer any)
 	if err != nil {
 		return err
 	}
-	refusal, err := l.ask(kind, args, nil, answer, t.timeout)
+	refusal, err := l.ask(kind, args, nil, answer, t.timeout())
 	if err != nil {
 		_ = l.Close()
 		return err
@@ -66,7 +66,7 @@ func (t *Transport) InstallSnapshot(_ raft.ServerID, target raft.ServerAddress, 
 	}
 	defer l.Close() // the member may not have read all of the snapshot
 	const unit = 256 << 10
-	refusal, err := l.ask(installSnapshot, args, data, resp, t.timeout*time.Duration(max(1, args.Size/unit)))
+	refusal, err := l.ask(installSnapshot, args, data, resp, t.timeout()*time.Duration(max(1, args.Size/unit)))
 	return errors.Join(err, refusal)
 }
 

@@ -28,7 +28,7 @@ var errNoConnection = errors.New("there was no connection in time")
 // handshakes for RPCs that have already timed out.
 func (t *Transport) take(target raft.ServerAddress) (*rpcConn, error) {
 	p := t.pool(target)
-	timer := time.NewTimer(t.timeout)
+	timer := time.NewTimer(t.timeout())
 	defer timer.Stop()
 	for ended := make(chan error, 1); ; {
 		select {
@@ -71,7 +71,7 @@ func (t *Transport) pool(target raft.ServerAddress) *pool {
 // connect dials a connection, adds it to the pool and sends the result to
 // ended.
 func (t *Transport) connect(target raft.ServerAddress, p *pool, ended chan<- error) {
-	conn, err := t.layer.Dial(target, t.timeout)
+	conn, err := t.layer.Dial(target, t.timeout())
 	if err == nil {
 		p.keep(t.newRPCConn(conn))
 	}

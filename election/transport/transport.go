@@ -14,12 +14,12 @@ import (
 
 // Transport is a [raft.Transport]. The caller runs [Transport.Serve].
 type Transport struct {
-	layer   raft.StreamLayer
-	timeout time.Duration // per RPC
-	log     *zap.Logger
-	calls   chan raft.RPC
-	ended   chan struct{}
-	end     func()
+	layer raft.StreamLayer
+	limit atomic.Int64 // see SetTimeout
+	log   *zap.Logger
+	calls chan raft.RPC
+	ended chan struct{}
+	end   func()
 
 	reading, writing codec.MsgpackHandle // must not be changed after New
 
@@ -34,14 +34,20 @@ type Transport struct {
 // not block.
 func New(layer raft.StreamLayer, timeout time.Duration, log *zap.Logger) *Transport {
 	t := &Transport{
-		layer: layer, timeout: timeout, log: log, calls: make(chan raft.RPC), ended: make(chan struct{}),
+		layer: layer, log: log, calls: make(chan raft.RPC), ended: make(chan struct{}),
 		pools: make(map[raft.ServerAddress]*pool),
 	}
 	t.own = []byte(t.LocalAddr())
 	t.end = sync.OnceFunc(func() { close(t.ended) })
 	t.writing.TimeNotBuiltin = true // encode times as raft.NetworkTransport does
+	t.SetTimeout(timeout)
 	return t
 }
+
+// SetTimeout replaces the limit of each RPC.
+func (t *Transport) SetTimeout(timeout time.Duration) { t.limit.Store(int64(timeout)) }
+
+func (t *Transport) timeout() time.Duration { return time.Duration(t.limit.Load()) }
 
 // Close ends [Transport.Serve]. The connections stay open until the layer closes them.
 func (t *Transport) Close() error {

@@ -248,7 +248,7 @@ func TestAConnectionThatComesTooLateIsKept(t *testing.T) {
 	}
 	calls.Wait()
 	testkit.Eventually(t, "a handshake begins", func() bool { return layer.begun.Load() > 0 })
-	here.timeout = time.Minute
+	here.SetTimeout(time.Minute)
 	close(layer.may)
 	testkit.Eventually(t, "a connection is kept", func() bool { return len(here.pool(there.LocalAddr()).idle) > 0 })
 	if err := vote(); err != nil {

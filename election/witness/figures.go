@@ -47,7 +47,7 @@ func (v *Voter) silence() error {
 	case leftOut(ruleSendTime): // safety does not rest on this silence, which nearly hides what is missing
 	case f.lost:
 		return errSetBack
-	case f.failing != 0 && (v.seen.object == nil || v.Now().Sub(f.failing) > 2*v.renewal):
+	case f.failing != 0 && (v.seen.object == nil || v.Now().Sub(f.failing) > 2*v.renewal()):
 		return f.trouble
 	case v.seen.object == nil:
 		return errUnread

@@ -60,7 +60,7 @@ func (k *keeper) step() time.Duration {
 // alone when they have answered for some time. It returns when to look again. The limits of 3/8 T and
 // T/4 lie above T/5, the longest pause between two heartbeats.
 func (k *keeper) lead(term uint64) time.Duration {
-	now, detect := k.Now(), k.Detect
+	now, detect := k.Now(), k.Protocol.Detect()
 	if !slices.Contains(k.Raft.Voters(), k.ID) {
 		if k.Protocol.Stored.Degraded() != 0 {
 			k.calm("the witness has no vote")
@@ -85,7 +85,7 @@ func (k *keeper) lead(term uint64) time.Duration {
 	switch {
 	case degraded && k.steady != 0 && now.Sub(k.steady) > max(4*detect, 2*time.Second) && k.CaughtUp():
 		k.calm("the other hosts answer: the lease rests on them again")
-	case degraded && k.steady == 0 && now.Sub(k.renewed) >= k.renewal, now.Sub(k.renewed) >= writeInterval:
+	case degraded && k.steady == 0 && now.Sub(k.renewed) >= k.renewal(), now.Sub(k.renewed) >= writeInterval:
 		k.renewed = now
 		k.running.Go(func() { k.renew(term) })
 	case !degraded && k.last().promisedTo(k.Self): // the write that took the promise back has failed
@@ -136,7 +136,7 @@ func (k *keeper) renew(term uint64) {
 		if err == nil && leads {
 			k.count(term, w)
 		}
-		if err == nil || errors.Is(err, errEnded) || k.Protocol.Stored.Degraded() == 0 || k.Now().Sub(began) >= k.renewal {
+		if err == nil || errors.Is(err, errEnded) || k.Protocol.Stored.Degraded() == 0 || k.Now().Sub(began) >= k.renewal() {
 			return
 		}
 	}
@@ -151,12 +151,12 @@ func (k *keeper) follow() time.Duration {
 		k.calm("this host does not lead")
 	}
 	heard, _ := k.Protocol.LastHeard()
-	if silent := now.Sub(heard); silent < k.Detect/2 {
+	if silent := now.Sub(heard); silent < k.Protocol.Detect()/2 {
 		k.check(checkInterval)
-		return k.Detect/2 - silent
+		return k.Protocol.Detect()/2 - silent
 	}
-	k.check(k.renewal / 10)
-	return k.renewal / 10
+	k.check(k.renewal() / 10)
+	return k.renewal() / 10
 }
 
 // check looks at the object unless a look is under way, or the object was known to be the newest not

@@ -32,7 +32,7 @@ type Config struct {
 	Key      []byte // KeySize bytes
 	Register store.Register
 	Self     raft.ServerID // this host
-	Detect   time.Duration // T
+	Detect   time.Duration // unused: T is that of Protocol
 	Now      func() lease.Instant
 	Protocol *lease.Protocol
 	Raft     replica
@@ -45,9 +45,7 @@ type Config struct {
 // Voter answers the calls of this host to the witness. [Voter.Run] must run meanwhile.
 type Voter struct {
 	Config
-	began   lease.Instant // when this host began to call the witness
-	promise time.Duration // how long the object must have been seen unchanged: 0.95 T'
-	renewal time.Duration // between two writes of a degraded leader: T'/5
+	began lease.Instant // when this host began to call the witness
 
 	changes  chan *change
 	ending   chan struct{} // closed when Run ends
@@ -80,10 +78,16 @@ type vote struct {
 // New returns the voter for an object.
 func New(c Config) *Voter {
 	return &Voter{
-		Config: c, began: c.Now(), promise: lease.StoredPromise(c.Detect), renewal: lease.StoredDetect(c.Detect) / 5,
+		Config: c, began: c.Now(),
 		changes: make(chan *change), ending: make(chan struct{}),
 	}
 }
+
+// promise returns how long the object must have been seen unchanged: 0.95 T'.
+func (v *Voter) promise() time.Duration { return lease.StoredPromise(v.Protocol.Bound()) }
+
+// renewal returns the time between two writes of a degraded leader: T'/5.
+func (v *Voter) renewal() time.Duration { return lease.StoredDetect(v.Protocol.Detect()) / 5 }
 
 // Run works on the object until ctx ends.
 func (v *Voter) Run(ctx context.Context) {
@@ -166,7 +170,7 @@ func (v *Voter) InstallSnapshot(args *raft.InstallSnapshotRequest, data io.Reade
 func (v *Voter) RequestPreVote(args *raft.RequestPreVoteRequest) (resp raft.RequestPreVoteResponse) {
 	resp = raft.RequestPreVoteResponse{RPCHeader: v.header(), Term: args.Term}
 	ahead := false
-	err := v.look(v.renewal/10, func(o *object) {
+	err := v.look(v.renewal()/10, func(o *object) {
 		resp.Term = max(args.Term, o.Term)
 		free := v.free(o)
 		ahead = free && o.ahead(args.LastLogIndex, args.LastLogTerm)
@@ -182,7 +186,7 @@ func (v *Voter) RequestPreVote(args *raft.RequestPreVoteRequest) (resp raft.Requ
 func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVoteResponse, err error) {
 	resp = raft.RequestVoteResponse{RPCHeader: v.header(), Term: args.Term}
 	for began := v.Now(); ; {
-		w, err := v.change(v.renewal/10, func(o *object) bool {
+		w, err := v.change(v.renewal()/10, func(o *object) bool {
 			resp.Term = max(args.Term, o.Term)
 			resp.Granted = o.Term < args.Term || o.Term == args.Term && (o.Vote == "" || o.Vote == v.Self)
 			resp.Granted = resp.Granted && v.Raft.Term() == args.Term && v.free(o) && !o.ahead(args.LastLogIndex, args.LastLogTerm)
@@ -215,7 +219,7 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 // just before a write leaves.
 func (v *Voter) free(o *object) bool {
 	s := v.last()
-	unchanged := s.since != 0 && v.Now().Sub(s.since) >= v.promise
+	unchanged := s.since != 0 && v.Now().Sub(s.since) >= v.promise()
 	return o.lists(v.Self) && (o.Promised == "" || o.Promised == v.Self || unchanged || leftOut(ruleObservation))
 }
 

@@ -67,7 +67,7 @@ func (k Keeper) Run(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-hostChanged:
-		case <-time.After(k.Settings().Detect / greetings):
+		case <-time.After(k.Node.Detect() / greetings):
 		case <-ctx.Done():
 		}
 	}

@@ -1,0 +1,72 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/poll"
+)
+
+// Once `vipd detect` has changed detect, the cluster's value replaces that of the file in the daemon's settings.
+
+// SetDetect implements [control.Tuner].
+func (h *host) SetDetect(ctx context.Context, d control.Detect) error {
+	return withExitCode(h.node.SetDetect(ctx, d.Detect.Duration()))
+}
+
+// readFile reads the configuration file, and returns it with the detect that is in force.
+func (h *host) readFile() (*config.Config, error) {
+	file, err := h.cfg.Read()
+	if err != nil {
+		return nil, err
+	}
+	h.fileDetect.Store(int64(file.Detect))
+	if h.node.Timing().Number == 0 {
+		return file, nil
+	}
+	return file.WithDetect(h.cfg.settings().Detect), nil
+}
+
+// followDetect applies each change of detect to the settings, like a reload. During a change the settings have the longer
+// value: how long an address and a relay's greeting stay valid must cover every host's detect.
+func (h *host) followDetect(ctx context.Context) error {
+	for ctx.Err() == nil {
+		changed := h.node.NextChange()
+		if t := h.node.Timing(); t.Number > 0 && t.Longer() != h.cfg.settings().Detect {
+			if err := h.applyDetect(ctx, t.Longer()); err != nil && ctx.Err() == nil {
+				h.cfg.Log.Warn("cannot apply the cluster's detect to the VIPs yet", zap.Error(err))
+				poll.Sleep(ctx, 5*time.Second)
+			}
+			continue
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+func (h *host) applyDetect(ctx context.Context, detect time.Duration) error {
+	end, err := h.reloads.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	_, err = h.apply(ctx, h.all(), h.cfg.settings().WithDetect(detect))
+	return err
+}
+
+func (h *host) detectWarnings() []string {
+	t, file := h.node.Timing(), time.Duration(h.fileDetect.Load())
+	if t.Number == 0 || t.Next != 0 || t.Detect == file {
+		return nil
+	}
+	return []string{fmt.Sprintf("the cluster uses detect %s, and %s has %s, which is ignored: write `detect: %[1]s` and run `vipd reload`",
+		config.FormatDuration(t.Detect), h.cfg.settings().File, config.FormatDuration(file))}
+}

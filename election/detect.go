@@ -1,0 +1,177 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
+)
+
+// A change of detect takes two entries of the cluster's log (Rule "detect", model/detect.pml). After the first, hosts use
+// the shorter value for leases, and the longer one for promises and quarantine. Once all hosts have stored that, and all
+// earlier leases and promises have ended, the second entry makes the new value the only one. Any leader completes a change.
+// timing.go has the hosts' side.
+
+// SetDetect changes detect for the whole cluster, while the holders keep their leases. It blocks until this host uses the
+// new value. If ctx ends first, the change continues. The old value cancels a change that is in progress.
+func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
+	h := n.host
+	if err := h.peers.duringElections(ctx, func() error { return apiSetDetect.callLeader(ctx, n.peers, detect) }); err != nil {
+		return err
+	}
+	first, err := apiDetect.callLeader(ctx, n.peers, none{})
+	if err != nil {
+		return err
+	}
+	var step cluster.Timing
+	if !h.cluster.changed.until(ctx, func() bool {
+		step = h.timing.latest()
+		return step.Number >= first.Number && step.Next == 0 && step.Number == h.timing.applied.Load()
+	}) {
+		return hint.New(fmt.Sprintf("the change to %s is not complete yet", detect), "it continues as soon as all hosts run; `vipd status` warns until it is complete")
+	}
+	if step.Detect != detect {
+		return fmt.Errorf("the change was cancelled: detect is %s", step.Detect)
+	}
+	return nil
+}
+
+// settledTiming returns the present step. Like the other methods of the roster, it runs on the leader.
+func (r *roster) settledTiming(ctx context.Context) (cluster.Timing, error) {
+	err := r.replicator.settled(ctx)
+	return r.host.timing.latest(), err
+}
+
+// changeDetect begins or cancels a change.
+func (r *roster) changeDetect(ctx context.Context, detect time.Duration) error {
+	if detect < minDetect || detect > maxDetect {
+		return cluster.Unknown(fmt.Sprintf("detect cannot be %s", detect), "give a duration from 50ms to 1m")
+	}
+	return r.change(ctx, func() error {
+		now, err := r.settledTiming(ctx)
+		next := cluster.Timing{Number: now.Number + 1, Detect: now.Detect}
+		switch {
+		case err != nil:
+			return err
+		case detect == now.Next, detect == now.Detect && now.Next == 0:
+			return nil
+		case detect == now.Detect: // safe at any time: no host has a shorter bound or a longer lease than that
+		case now.Next != 0:
+			return hint.New(fmt.Sprintf("detect is being changed to %s", now.Next), fmt.Sprintf("wait for that, or cancel it with `vipd detect %s`", now.Detect))
+		default:
+			if err := r.awaitApplied(ctx, now); err != nil {
+				return err
+			}
+			next.Next = detect
+		}
+		return r.replicator.commit(ctx, cluster.Command{Timing: &next})
+	})
+}
+
+const minDetect, maxDetect = 50 * time.Millisecond, time.Minute
+
+var errDetectLags = errors.New("has not applied the last change of detect yet")
+
+// awaitApplied is appliedEverywhere, but gives hosts that are finishing a step a moment.
+func (r *roster) awaitApplied(ctx context.Context, step cluster.Timing) error {
+	for began := r.now(); ; {
+		err := r.appliedEverywhere(ctx, step)
+		if !errors.Is(err, errDetectLags) || r.now().Sub(began) > commitTimeout+2*r.detect() || !pause(ctx, r.detect()/2) {
+			return err
+		}
+	}
+}
+
+// appliedEverywhere returns nil if all hosts, with or without a vote, have applied a step.
+func (r *roster) appliedEverywhere(ctx context.Context, step cluster.Timing) error {
+	for _, s := range slices.DeleteFunc(slices.Clone(r.view.Configuration().Servers), isStored) {
+		_, m, _ := r.find(string(s.ID))
+		switch applied, err := apiDetectApplied.call(ctx, r.peers, string(s.Address), none{}); {
+		case errors.Is(err, errLegacyPeer):
+			return hint.New(m.Name+" runs a version of vipd that cannot change detect", "upgrade all hosts first")
+		case err != nil:
+			return hint.New(fmt.Sprintf("a change of detect needs all hosts, and %s does not answer: %v", m.Name, err), "start vipd there, or remove it with `vipd remove "+m.Name+"`")
+		case applied < step.Number:
+			return hint.Add(fmt.Errorf("%s %w", m.Name, errDetectLags), "repeat the command later")
+		}
+	}
+	return nil
+}
+
+// completeDetectChanges takes the second step of each change while this host leads, until ctx ends.
+func (r *roster) completeDetectChanges(ctx context.Context) {
+	for ctx.Err() == nil {
+		changed := r.changed.wait()
+		step := r.host.timing.latest()
+		if step.Next == 0 || !r.leading() {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		if err := r.completeDetectChange(ctx, step); err != nil {
+			r.log.Debug("the change of detect is not complete yet", zap.Error(err))
+			pause(ctx, r.detect())
+		}
+	}
+}
+
+func (r *roster) completeDetectChange(ctx context.Context, step cluster.Timing) error {
+	if err := r.appliedEverywhere(ctx, step); err != nil {
+		return err
+	}
+	settling := step.Longer()
+	if r.machine.State().Witness.ID != "" {
+		settling = lease.StoredDetect(settling)
+	}
+	if !pause(ctx, settling) {
+		return context.Cause(ctx)
+	}
+	return r.change(ctx, func() error {
+		if now, err := r.settledTiming(ctx); err != nil || now != step {
+			return err
+		}
+		return r.replicator.commit(ctx, cluster.Command{Timing: &cluster.Timing{Number: step.Number + 1, Detect: step.Next}})
+	})
+}
+
+var errDetectChanging = hint.New("the cluster is changing detect", "repeat the command when `vipd status` on a member no longer says so")
+
+// allowsEnrolment returns why a host with that detect may not get a certificate now, or nil.
+func allowsEnrolment(now cluster.Timing, detect time.Duration) error {
+	switch {
+	case now.Number == 0:
+		return nil
+	case now.Next != 0:
+		return errDetectChanging
+	case detect == 0:
+		return hint.New("the cluster has changed detect, which this version of vipd does not support", "install the version of the members on this host")
+	case detect != now.Detect:
+		return detectDiffers(detect, now.Detect)
+	}
+	return nil
+}
+
+// hasPresentDetect returns an error if a joining host got its certificate before the last change of detect: the host
+// would keep promises of the old length.
+func (r *roster) hasPresentDetect(m cluster.Member) error {
+	switch now := r.host.timing.latest(); {
+	case now.Number == 0, r.isIn(raft.ServerID(m.ID)):
+		return nil
+	case now.Next != 0:
+		return errDetectChanging
+	case !slices.ContainsFunc(r.machine.State().Enrolled, func(e cluster.Enrolment) bool { return e.ID == m.ID && e.Timing == now.Number }):
+		return hint.New("detect has changed since this host began to join",
+			fmt.Sprintf("run `vipd leave` here, write `detect: %s`, restart vipd, and join with a new token", now.Detect))
+	}
+	return nil
+}

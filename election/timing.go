@@ -1,0 +1,138 @@
+package election
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/lease"
+)
+
+// ruleDetectOrder is the name of a rule, see mutants.go.
+const ruleDetectOrder = "detect"
+
+// timing applies the steps of a change of detect to all groups on this host. detect.go has the leader's side.
+type timing struct {
+	host *localHost
+
+	mu     lease.Mutex // of detect and bound; also held while a group is opened
+	detect time.Duration
+	bound  time.Duration // see [lease.Protocol.Bound]
+
+	applied atomic.Uint64 // the [cluster.Timing.Number] that is on the disk and fully in effect
+}
+
+// newTiming starts with the last step on the disk or, if there is none, with the configured detect.
+func newTiming(h *localHost, configured time.Duration) *timing {
+	t := &timing{host: h, detect: configured, bound: configured}
+	if stored := h.identity.get().Timing; stored.Number > 0 {
+		t.detect, t.bound = durations(stored)
+		t.applied.Store(stored.Number)
+	}
+	return t
+}
+
+// durations returns a host's detect and bound in a step (Rule "detect").
+func durations(step cluster.Timing) (detect, bound time.Duration) {
+	if leftOut(ruleDetectOrder) && step.Next != 0 {
+		return step.Next, step.Next
+	}
+	return step.Shorter(), step.Longer()
+}
+
+// latest returns the newest step that this host knows, from its disk or its log.
+func (t *timing) latest() cluster.Timing {
+	id := t.host.identity.get()
+	switch logged := t.host.cluster.machine.State().Timing; {
+	case logged.Number > id.Timing.Number:
+		return logged
+	case id.Timing.Number > 0:
+		return id.Timing
+	}
+	return cluster.Timing{Detect: id.Detect}
+}
+
+// follow applies each new step until ctx ends. The disk may hang.
+func (t *timing) follow(ctx context.Context) {
+	n := t.host.cluster
+	for ctx.Err() == nil {
+		changed := n.changed.wait()
+		if t.latest().Number == t.applied.Load() {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		if err := t.store(ctx); err != nil {
+			n.log.Debug("the change of detect is not stored yet", zap.Error(err))
+		}
+		t.approach()
+		pause(ctx, n.detect())
+	}
+}
+
+// store writes a new step to the disk, so that a restart keeps its bound. It takes the step from the leader: a host that
+// has joined later finds outdated steps in its log.
+func (t *timing) store(ctx context.Context) error {
+	h := t.host
+	if t.latest().Number == h.identity.get().Timing.Number {
+		return nil
+	}
+	step, err := apiDetect.callLeader(ctx, h.peers, none{})
+	if err != nil || step.Number <= h.identity.get().Timing.Number {
+		return err
+	}
+	return h.identity.change(func(id *datadir.Identity) error {
+		if id.Timing, id.Detect = step, step.Detect; step.Next != 0 {
+			id.Detect = 0
+		}
+		return nil
+	})
+}
+
+// approach applies the stored bound, and moves detect toward the stored value by a fifth at most. The age of the last
+// heartbeat must stay within the new detect, also on hosts that are a moment ahead.
+func (t *timing) approach() {
+	h := t.host
+	step := h.identity.get().Timing
+	if step.Number == 0 {
+		return
+	}
+	target, bound := durations(step)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.detect, t.bound = min(max(target, t.detect*4/5), t.detect*6/5), bound
+	h.beat.SetDetect(t.detect)
+	for _, g := range append(h.groups.all(), h.cluster) {
+		g.protocol.SetDetect(t.detect, t.bound)
+		g.data.SetDetect(t.bound)
+		g.calls.SetTimeout(rpcTimeout(t.detect))
+		if err := g.protocol.SetRaftTimers(g.raft); err != nil {
+			g.log.Error("cannot change Raft's timeouts; restart vipd", zap.Error(err))
+		}
+	}
+	if t.detect == target && t.applied.Swap(step.Number) != step.Number && step.Next == 0 {
+		h.cluster.log.Info("detect has changed", zap.Duration("detect", target))
+	}
+	h.cluster.changed.send()
+}
+
+func (t *timing) warnings() []string {
+	step := t.latest()
+	if step.Next == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("detect is being changed from %s to %s, which needs all hosts; `vipd detect %[1]s` cancels that", step.Detect, step.Next)}
+}
+
+// Detect returns the detect that this host uses now. During a change it lies between the old and the new value.
+func (n *Node) Detect() time.Duration { return n.detect() }
+
+// Timing returns the cluster's detect as far as this host knows. It is zero on a host without a cluster.
+func (n *Node) Timing() cluster.Timing { return n.host.timing.latest() }
