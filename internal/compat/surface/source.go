@@ -23,7 +23,7 @@ func Declared(t testing.TB, root string) []string {
 		kind, pkg, in string // in matches the name of the declaration
 		line          func(ast.Node) string
 	}{
-		{"key", "config", `^keys$`, row(`.`, 1)},
+		{"key", "config", `^keys$`, field("path")},
 		{"metric", "control", `.`, row(`^vipd_`, 2)},
 		{"route admin", "control", `^Admin\.`, literal(`^[A-Z]+ /.*`)},
 		{"peer call", "election", `^api[A-Z]`, literal(`^/.*`)},
@@ -135,4 +135,16 @@ func nameOf(n ast.Node) string {
 		return n.Names[0].Name
 	}
 	return ""
+}
+
+// field returns the string that a struct literal has for the named field.
+func field(name string) func(ast.Node) string {
+	return func(n ast.Node) string {
+		if pair, ok := n.(*ast.KeyValueExpr); ok {
+			if key, ok := pair.Key.(*ast.Ident); ok && key.Name == name {
+				return literal(`.+`)(pair.Value)
+			}
+		}
+		return ""
+	}
 }
