@@ -64,7 +64,7 @@ func (i *identity) keys(ctx context.Context) (keys, error) {
 		i.mu.Lock()
 	}
 	switch {
-	case i.err != nil && (i.cached == nil || i.refused):
+	case i.cached == nil && i.err != nil:
 		return nil, i.err
 	case i.cached == nil:
 		return nil, hint.Explain(context.Cause(ctx), "get the identity of this machine from "+i.cloud+": no answer in time", i.advice)
