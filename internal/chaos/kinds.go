@@ -24,6 +24,8 @@ const (
 	limit                 // the limits of the daemon's process
 	input                 // the data that the daemon receives
 	machine               // the processors, which all hosts share
+	service               // the service on a host
+	arp                   // the client's neighbour cache
 	reboot                // a restart of the whole host
 	stored                // the store of the witness
 	sabotage              // addresses and filters, changed without vipd
@@ -41,6 +43,7 @@ type kind struct {
 	name  string
 	group group
 	wide  bool // the fault hits the network or the machine, not one host
+	long  bool // the fault also gets rounds of its own, see planLong
 	// begin causes the fault. mend repairs it, and returns when the host is as before.
 	begin func(r *rig, b blow) (mend func() error, detail string, err error)
 }
@@ -59,6 +62,13 @@ func kinds() []kind {
 		{name: "narrow band", group: network, wide: true, begin: narrow},
 		{name: "cut off", group: link, begin: pulled},
 		{name: "link down", group: link, begin: linkDown},
+		{name: "carrier lost", group: link, long: true, begin: carrierLost},
+		{name: "service dies", group: service, long: true, begin: serviceDies},
+		{name: "all services die", group: service, wide: true, long: true, begin: allServicesDie},
+		{name: "service firewalled", group: process, long: true, begin: firewalled}, // a frozen host could not run nft
+		{name: "poisoned ARP cache", group: arp, wide: true, long: true, begin: poisonedCache},
+		{name: "missed announcements", group: arp, wide: true, long: true, begin: missedAnnouncements},
+		{name: "all disks full", group: disk, wide: true, long: true, begin: allDisksFull},
 		{name: "kill", group: process, begin: kill},
 		{name: "freeze", group: process, begin: freeze},
 		{name: "freeze host", group: process, begin: freezeHost},
@@ -93,7 +103,7 @@ func excludes(a, b group) bool {
 	switch b {
 	case sabotage, reboot:
 		return a != network && (a != link || b == reboot)
-	case link, process, disk, machine:
+	case link, process, disk, machine, service, arp:
 		return a == b
 	case network, limit, input, stored:
 	}
@@ -224,7 +234,15 @@ func freezeHost(_ *rig, b blow) (func() error, string, error) {
 	return func() error { return b.host.SignalAll(unix.SIGCONT) }, "", b.host.SignalAll(unix.SIGSTOP)
 }
 
-func rebooted(_ *rig, b blow) (func() error, string, error) { return nothing, "", b.host.Reboot() }
+func rebooted(r *rig, b blow) (func() error, string, error) {
+	r.rebooting.Lock()
+	defer r.rebooting.Unlock()
+	r.services.stop(b.host)
+	if err := b.host.Reboot(); err != nil {
+		return nothing, "", err
+	}
+	return nothing, "", r.services.start(b.host)
+}
 
 func addressRemoved(_ *rig, b blow) (func() error, string, error) {
 	detail := "it was not there"

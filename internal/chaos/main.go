@@ -103,10 +103,16 @@ func (r *rig) rounds(ctx context.Context, s settings, progress io.Writer) ([]rou
 	if err != nil {
 		return nil, err
 	}
+	stopClient := r.startClient(ctx)
+	defer func() { r.audits = stopClient() }()
 	var rounds []round
 	for end := time.Now().Add(time.Duration(s.minutes * float64(time.Minute))); ctx.Err() == nil && time.Now().Before(end); {
 		number := len(rounds) + 1
-		done, err := r.round(ctx, number, plan(s.seed, number, len(r.Hosts), possible))
+		faults := plan(s.seed, number, len(r.Hosts), possible)
+		if number%longEvery == 0 {
+			faults = planLong(s.seed, number, possible)
+		}
+		done, err := r.round(ctx, number, faults)
 		if ctx.Err() != nil {
 			break // an interrupted round proves nothing
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -44,4 +45,17 @@ func plan(seed uint64, number, hosts int, all []kind) []planned {
 		}
 	}
 	return faults
+}
+
+// Every longEvery-th round has a single fault that lasts well beyond unservedLimit.
+const (
+	longEvery = 3
+	longFault = unservedLimit + 3*time.Second
+)
+
+// planLong returns the fault of such a round, aimed at the holder. The long kinds take turns.
+func planLong(seed uint64, number int, all []kind) []planned {
+	long := slices.DeleteFunc(slices.Clone(all), func(k kind) bool { return !k.long })
+	turn := (seed + uint64(number/longEvery)) % uint64(len(long))
+	return []planned{{kind: long[turn], holder: true, lasts: longFault, seed: seed}}
 }

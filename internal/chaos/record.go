@@ -22,8 +22,9 @@ type record struct {
 	Answers []lab.Span
 	Overlap []lab.Span
 	Events  []event
-	Missed  int      // ticks that the prober could not send
-	Unclear int      // ticks in which two hosts may have answered, but the prober can't tell
+	Missed  int // ticks that the prober could not send
+	Unclear int // ticks in which two hosts may have answered, but the prober can't tell
+	Audits  []audit
 	Hooks   []string // the errors in the order of the hooks
 }
 
@@ -152,7 +153,12 @@ func (r record) failures() []round {
 
 // good reports whether the run was without errors. Late returns do not count.
 func (r record) good() bool {
-	return len(r.Overlap) == 0 && len(r.failures()) == 0 && len(r.Hooks) == 0
+	return len(r.Overlap) == 0 && len(r.failures()) == 0 && len(r.Hooks) == 0 && len(r.falseOKs()) == 0
+}
+
+// falseOKs lists the times when a host said OK during a long outage.
+func (r record) falseOKs() []audit {
+	return slices.DeleteFunc(slices.Clone(r.Audits), func(a audit) bool { return !a.OK })
 }
 
 func (r record) overlap() time.Duration {

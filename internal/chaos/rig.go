@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -30,6 +31,10 @@ type rig struct {
 	disks  map[*lab.Host]*lab.Disk
 	store  *lab.Store // of the witness; nil unless there are two hosts
 
+	services  services
+	rebooting sync.RWMutex // locked while a host has no network namespace
+	audits    []audit      // of the client, once it has stopped
+
 	mu     sync.Mutex
 	active map[*happening]bool
 	faults []fault
@@ -37,8 +42,13 @@ type rig struct {
 
 func newRig(ctx context.Context, vipd string, hosts int, detect, grace time.Duration) (*rig, error) {
 	r := &rig{detect: detect, grace: grace, disks: map[*lab.Host]*lab.Disk{}, active: map[*happening]bool{}}
-	return r, lab.OpenStage(lab.Config{Hosts: hosts}, func(empty *lab.Stage) error {
+	r.services.listeners = map[*lab.Host]net.Listener{}
+	onSegment := netip.MustParseAddr("10.11.12.200")
+	return r, lab.OpenStage(lab.Config{Hosts: hosts, Floating: onSegment}, func(empty *lab.Stage) error {
 		r.Stage = empty
+		if err := errors.Join(r.Client.IP("route del "+onSegment.String()+"/32"), r.services.start(r.Hosts...)); err != nil { // ARP instead of the balancer
+			return err
+		}
 		if hosts == 2 {
 			var err error
 			if r.store, err = r.StartStore(storeDelay); err != nil {
@@ -53,6 +63,12 @@ func newRig(ctx context.Context, vipd string, hosts int, detect, grace time.Dura
 		}
 		return r.AddWitness(ctx, r.store)
 	})
+}
+
+// Close stops the services and the lab.
+func (r *rig) Close() error {
+	r.services.stop(r.Hosts...)
+	return r.Stage.Close()
 }
 
 // storeDelay is how long a request to the store of the witness takes, without a fault.
@@ -71,6 +87,8 @@ func (r *rig) start(h *lab.Host, vipd string) (d *lab.Daemon, err error) {
 		return nil, err
 	}
 	cfg.More = fmt.Sprintf("grace: %s\nrelay: true\nprobe: {listen: %q}", r.grace, netip.AddrPortFrom(h.Address, lab.ProbePort))
+	cfg.More += fmt.Sprintf("\nchecks: [{name: service, tcp: %[1]d, interval: 250ms, timeout: 2s, fall: 2, rise: 1}]\ndrill: {probe: %[1]d}", servicePort)
+	cfg.VIP = "announce_interval: 2s" // no member can see a client's ARP cache, so the refresh must come within unservedLimit
 	if r.store != nil {
 		lines, err := h.UseStore()
 		if err != nil {
@@ -141,7 +159,7 @@ func (r *rig) record(seed uint64, rounds []round) (record, error) {
 	rec := record{
 		Seed: seed, Began: time.Now().Add(-r.Prober.Now()), Hosts: all.Hosts, Detect: r.detect, Restart: restartDelay,
 		Length: time.Duration(len(all.Ticks)) * all.Interval, Rounds: rounds, Overlap: all.Overlaps(),
-		Missed: all.Missed(), Unclear: all.Unclear(),
+		Missed: all.Missed(), Unclear: all.Unclear(), Audits: r.audits,
 	}
 	// Before the first round the cluster is only being built.
 	if len(rounds) > 0 {

@@ -31,6 +31,10 @@ func (r record) figures() []figure {
 		},
 		{Name: "back to one holder after the last mending", Value: r.backs(), Bad: len(r.failures()) > 0},
 		{Name: fmt.Sprintf("later than %v", r.limit()), Value: fmt.Sprintf("%d of %d rounds", r.late(), len(r.Rounds)), Bad: r.late() > 0},
+		{
+			Name: fmt.Sprintf("status OK with the client unserved for over %v", unservedLimit), Value: fmt.Sprintf("%d of %d checks", len(r.falseOKs()), len(r.Audits)),
+			Bad: len(r.falseOKs()) > 0,
+		},
 		{Name: "hooks out of order", Value: fmt.Sprint(len(r.Hooks)), Bad: len(r.Hooks) > 0},
 		{Name: "daemons that ended unasked", Value: fmt.Sprint(len(r.unasked()))},
 		{Name: "probes", Value: fmt.Sprintf("%d rounds of one a millisecond, %d missed, %d unclear", int(all/time.Millisecond), r.Missed, r.Unclear)},
@@ -83,6 +87,9 @@ func (r record) write(w io.Writer) {
 		if round.Failure != "" {
 			fmt.Fprintf(w, "NOT BACK: round %d, %s: %s\n", round.Number, at(round.From), round.Failure)
 		}
+	}
+	for _, a := range r.falseOKs() {
+		fmt.Fprintf(w, "FALSE OK: %s at %s, client unserved for %s: %s; active: %s\n", a.Host, at(a.At), lab.Millis(a.Unserved), a.Line, labels(r.active(a.At-a.Unserved, a.At)))
 	}
 	for _, s := range r.Overlap {
 		fmt.Fprintf(w, "TWO HOLDERS: %s answered at %s for %s; seed %d; active: %s\n",
