@@ -66,7 +66,7 @@ func (a revokeArguments) check() error {
 		return UsageError("", "revoke needs the id of a token")
 	}
 	if len(a.ID) > maxTokenID { // this may be the token itself, which must not get into a message
-		return UsageError("", "that is no id of a token; `vipd token list` shows them")
+		return UsageError("", "that is not a token id; `vipd token list` shows them")
 	}
 	return checkName("the id", a.ID)
 }
@@ -82,7 +82,7 @@ func (t Target) check() error { return checkName("the node", t.Node) }
 
 func (t Transfer) check() error {
 	if t.Cancel && (t.Node != "" || !t.At.IsZero()) {
-		return UsageError("vipd transfer --cancel", "to cancel is an order of its own")
+		return UsageError("vipd transfer --cancel", "--cancel cannot be combined with other arguments")
 	}
 	return checkName("the node", t.Node)
 }
@@ -94,7 +94,7 @@ func checkName(what, name string) error {
 		return UsageError("", "%s is longer than %d bytes", what, maxName)
 	}
 	if strings.ContainsFunc(name, odd) {
-		return UsageError("", "%s %q has characters that no name has", what, name)
+		return UsageError("", "%s %q contains characters that are invalid in a name", what, name)
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func checkName(what, name string) error {
 // checkToken refuses a text that can be no token. The error does not repeat the text.
 func checkToken(token string) error {
 	if len(token) > maxName || strings.ContainsFunc(token, odd) {
-		return UsageError("", "the token is longer than a token can be, or has characters that no token has")
+		return UsageError("", "the token is too long or contains invalid characters")
 	}
 	return nil
 }

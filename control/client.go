@@ -291,15 +291,15 @@ func (c *Client) explain(ctx context.Context, err error) error {
 			Advice:  "`systemctl status " + c.unit + "` says why; `systemctl start " + c.unit + "` starts it", Code: CodeFailed,
 		}
 	case errors.Is(err, fs.ErrPermission):
-		return hint.Explain(err, "no permission to use "+c.socket, "use sudo; who is in the group "+askers+" may look without")
+		return hint.Explain(err, "no permission to use "+c.socket, "use sudo; members of the group "+askers+" can run read-only commands without it")
 	case errors.Is(context.Cause(ctx), errNoAnswer), errors.Is(err, syscall.EAGAIN): // the kernel has room for no further question
 		return &Error{
 			Message: "the daemon does not answer on " + c.socket,
-			Advice:  "systemd restarts a daemon that hangs for 30 s; if this stays, `top` says whether the host is overloaded", Code: CodeFailed,
+			Advice:  "systemd restarts a daemon that hangs for 30 s; if this persists, `top` shows whether the host is overloaded", Code: CodeFailed,
 		}
 	case ctx.Err() != nil:
-		return fmt.Errorf("given up, though it may still happen: %w", context.Cause(ctx))
+		return fmt.Errorf("interrupted, though the command may still take effect: %w", context.Cause(ctx))
 	default:
-		return &Error{Message: fmt.Sprintf("the daemon on %s went away before it answered: %v", c.socket, err), Code: CodeFailed}
+		return &Error{Message: fmt.Sprintf("the daemon on %s closed the connection before it answered: %v", c.socket, err), Code: CodeFailed}
 	}
 }

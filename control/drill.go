@@ -27,7 +27,7 @@ func (o DrillOrder) check() error {
 	case !slices.Contains(DrillKinds(), o.Kind):
 		return UsageError("the kinds are "+strings.Join(DrillKinds(), ", "), "there is no drill %q", o.Kind)
 	case o.Node != "" && o.Kind != "transfer":
-		return UsageError("leave it out, or rehearse a transfer", "after a %s the cluster itself chooses who takes over", o.Kind)
+		return UsageError("omit it, or run a transfer drill", "after a %s the cluster itself chooses who takes over", o.Kind)
 	}
 	return checkName("the node", o.Node)
 }
@@ -45,11 +45,11 @@ type Drill struct {
 	// Over says that the fields below are known.
 	Over    bool        `json:"over"`
 	To      string      `json:"to"`        // the name of the holder afterwards
-	Failure string      `json:"failure"`   // why the drill did not go as it should; "" if it did
+	Failure string      `json:"failure"`   // why the drill failed; "" if it did
 	Back    string      `json:"back"`      // what became of the move back; "" if nobody asked for it
 	Outage  *Millis     `json:"outage_ms"` // the longest time without a good answer; nil if no member could watch
 	Unheld  *Millis     `json:"unheld_ms"` // for how long nobody held, as the history says; nil if not known
-	Whole   Millis      `json:"whole_ms"`  // from the beginning until all members were well again; 0: not known
+	Whole   Millis      `json:"whole_ms"`  // from the beginning until all members were healthy again; 0: not known
 	Steps   []DrillStep `json:"steps"`
 	Views   []DrillView `json:"views"`
 }

@@ -38,7 +38,7 @@ func (e *Error) ExitCode() int { return e.Code }
 func TwoVotersRemain(name string) error {
 	return &Error{
 		Message: "without " + name + " two members have the only votes, and the loss of either would stop the service",
-		Advice:  "let another host or a witness join first; if two are meant to remain, type it again with --two-voters", Code: CodeFailed,
+		Advice:  "let another host or a witness join first; if two are meant to remain, repeat the command with --two-voters", Code: CodeFailed,
 	}
 }
 

@@ -60,7 +60,7 @@ func readSuppose(query string) (Suppose, error) {
 		}
 	}
 	if count > maxSupposed {
-		return Suppose{}, UsageError("", "more than %d things are supposed at once", maxSupposed)
+		return Suppose{}, UsageError("", "more than %d assumptions at once", maxSupposed)
 	}
 	return Suppose{Fail: values["fail"], Lose: values["lose"], Pause: values["pause"]}, nil
 }

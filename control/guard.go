@@ -52,9 +52,9 @@ func (g *guard) admit(ctx context.Context, path string) error {
 	if g.isNews(who.Uid) {
 		g.log.Warn("an order was refused: only root may give one", append(askerFields(ctx), zap.String("order", path))...)
 	}
-	e := &Error{Message: "only root may order this, and the kernel does not tell who you are", Advice: "use sudo", Code: CodeFailed}
+	e := &Error{Message: "this command requires root, and your uid is unknown", Advice: "use sudo", Code: CodeFailed}
 	if known {
-		e.Message = fmt.Sprintf("only root may order this; you are uid %d", who.Uid)
+		e.Message = fmt.Sprintf("this command requires root; you are uid %d", who.Uid)
 	}
 	return e
 }

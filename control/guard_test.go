@@ -27,7 +27,7 @@ func fromUser(uid uint32, r *http.Request) *http.Request {
 
 func TestOrdersAreTakenFromRootAndTheDaemonsOwnUserOnly(t *testing.T) {
 	pause := func() *http.Request { return httptest.NewRequest(http.MethodPost, "/v1/pause", nil) }
-	const refused = `{"error":"only root may order this; you are uid 65533","hint":"use sudo","code":1}` + "\n"
+	const refused = `{"error":"this command requires root; you are uid 65533","hint":"use sudo","code":1}` + "\n"
 	tests := map[string]struct {
 		request *http.Request
 		status  int
@@ -36,7 +36,7 @@ func TestOrdersAreTakenFromRootAndTheDaemonsOwnUserOnly(t *testing.T) {
 		"root":              {fromUser(0, pause()), 200, "{}\n"},
 		"the daemon's user": {fromUser(uint32(os.Geteuid()), pause()), 200, "{}\n"},
 		"another":           {fromUser(65533, pause()), 403, refused},
-		"nobody knows who":  {pause(), 403, `{"error":"only root may order this, and the kernel does not tell who you are","hint":"use sudo","code":1}` + "\n"},
+		"nobody knows who":  {pause(), 403, `{"error":"this command requires root, and your uid is unknown","hint":"use sudo","code":1}` + "\n"},
 		"no valid order":    {fromUser(65533, httptest.NewRequest(http.MethodPost, "/v1/join", nil)), 403, refused},
 		"a question":        {fromUser(65533, httptest.NewRequest(http.MethodGet, "/v1/leader", nil)), 200, `{"name":"","id":"","address":"","term":0}` + "\n"},
 	}

@@ -39,7 +39,7 @@ type Day struct {
 type Sum struct {
 	Changes Changes `json:"changes"`
 	Unheld  Millis  `json:"unheld_ms"`  // for how long nobody held, in all
-	Longest Millis  `json:"longest_ms"` // for how long nobody held at a stretch
+	Longest Millis  `json:"longest_ms"` // for how long nobody held at most at a time
 	Asked   Millis  `json:"asked_ms"`   // the part of Unheld for which an operator has asked
 	Unknown int     `json:"unknown"`    // changes of which no member knows for how long nobody held
 }
@@ -84,7 +84,7 @@ func readWindow(query string) (time.Duration, error) {
 	}
 	ms, err := strconv.ParseInt(values.Get(sinceKey), 10, 64)
 	if err != nil || ms <= 0 || ms > math.MaxInt64/int64(time.Millisecond) {
-		return 0, UsageError("history?"+sinceKey+"=86400000 is the last day", "%s is no number of milliseconds", sinceKey)
+		return 0, UsageError("history?"+sinceKey+"=86400000 is the last day", "%s is not a number of milliseconds", sinceKey)
 	}
 	return time.Duration(ms) * time.Millisecond, nil
 }

@@ -68,7 +68,7 @@ func TestTheClientGivesUpOnAFrozenDaemon(t *testing.T) {
 		_, err := c.Status(t.Context())
 		want := &Error{
 			Message: "the daemon does not answer on /run/vipd/web.sock",
-			Advice:  "systemd restarts a daemon that hangs for 30 s; if this stays, `top` says whether the host is overloaded",
+			Advice:  "systemd restarts a daemon that hangs for 30 s; if this persists, `top` shows whether the host is overloaded",
 			Code:    CodeFailed,
 		}
 		if d := cmp.Diff(want, ErrorOf(err)); d != "" {

@@ -41,13 +41,13 @@ type Token struct {
 func (u TokenUse) check() error {
 	if ttl := u.TTL.Duration(); ttl < minTTL || ttl > maxTTL {
 		return &Error{
-			Message: fmt.Sprintf("a token can't be good for %s", ttl),
+			Message: fmt.Sprintf("a token cannot be valid for %s", ttl),
 			Advice:  "give it from 1m to 30d, for example --ttl 1h", Code: CodeUsage,
 		}
 	}
 	if u.Uses < 1 || u.Uses > maxUses {
 		return &Error{
-			Message: fmt.Sprintf("a token can't be good for %d hosts", u.Uses),
+			Message: fmt.Sprintf("a token cannot be valid for %d hosts", u.Uses),
 			Advice:  fmt.Sprintf("give it from 1 to %d uses, for example --uses 2", maxUses), Code: CodeUsage,
 		}
 	}

@@ -90,14 +90,14 @@ func TestAMemberOfTheGroupMayAskAndOnlyRootMayOrder(t *testing.T) {
 	l := mustListen(t, path)
 	go control.Serve(t.Context(), l, controltest.NewCluster("vm1").Host("vm1"), zap.NewNop())
 
-	const denied = "no permission to use PATH; hint: use sudo; who is in the group vipd may look without\n"
+	const denied = "no permission to use PATH; hint: use sudo; members of the group vipd can run read-only commands without it\n"
 	tests := []struct {
 		who        string
 		credential syscall.Credential
 		want       string
 	}{
 		{"root", syscall.Credential{}, "status: vm1\ninit: done\n"},
-		{"a member", syscall.Credential{Uid: 65534, Gid: 65534, Groups: []uint32{4242}}, "status: vm1\ninit: only root may order this; you are uid 65534; hint: use sudo; exit code 1\n"},
+		{"a member", syscall.Credential{Uid: 65534, Gid: 65534, Groups: []uint32{4242}}, "status: vm1\ninit: this command requires root; you are uid 65534; hint: use sudo; exit code 1\n"},
 		{"another", syscall.Credential{Uid: 65534, Gid: 65534}, "status: " + denied},
 	}
 	for _, test := range tests { // no subtests: they would run outside the mount namespace

@@ -46,7 +46,7 @@ func (w WitnessPlace) check() error {
 		return UsageError("", "a witness needs the URL of a store")
 	}
 	if strings.ContainsFunc(w.URL, odd) || len(w.URL) > maxURL {
-		return UsageError("", "that is longer than the URL of a store can be, or has characters that no URL has")
+		return UsageError("", "the store's URL is too long or contains invalid characters")
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func (s Status) witnessHealth() string {
 	case w.Lost:
 		return "LOST"
 	case w.Trouble != "":
-		return "SILENT"
+		return "UNREACHABLE"
 	}
-	return "well"
+	return "healthy"
 }

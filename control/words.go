@@ -2,6 +2,7 @@ package control
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -34,15 +35,39 @@ func (s Status) Health(m Member) string {
 	case m.Store != "":
 		return s.witnessHealth()
 	case m.Contact != nil && *m.Contact > s.Cluster.Detect:
-		return "SILENT"
+		return "UNREACHABLE"
 	case m.Contact == nil && !m.Self:
 		return "?"
 	case m.Witness, m.Paused:
 		return "-"
 	case m.Healthy:
-		return "well"
+		return "healthy"
 	}
-	return "UNWELL"
+	return "UNHEALTHY"
+}
+
+// Unrepeated returns text for a screen that also shows the warnings. A member's reason that a warning already
+// states is replaced by a reference to it.
+func (s Status) Unrepeated(text string) string {
+	reasons := []string{s.Node.Reason}
+	for _, m := range s.Cluster.Members {
+		reasons = append(reasons, m.Reason)
+	}
+	slices.SortFunc(reasons, func(a, b string) int { return len(b) - len(a) }) // one may contain another
+	for _, reason := range reasons {
+		if strings.Contains(reason, ": ") && s.warns(reason) { // a word such as "paused" is shorter than the reference
+			text = strings.ReplaceAll(text, reason, "see the warning above")
+		}
+	}
+	return text
+}
+
+// CheckReason returns why a check of this host fails, or "" if a warning already says so.
+func (s Status) CheckReason(c Check) string {
+	if s.warns(c.Name + ": " + c.Reason) {
+		return ""
+	}
+	return c.Reason
 }
 
 // Addresses returns the floating addresses of the holder. While no holder is known, they are those in the file of this

@@ -29,15 +29,13 @@ func reportCommand(o *options) *cobra.Command {
 	return o.says(&cobra.Command{
 		Use:     "report [FILE]",
 		GroupID: groupLook,
-		Short:   "Write a file for a bug report: status, events, log, configuration",
-		Long: `Write a file for a bug report, which only you can read: the status with the history,
-what all members noticed around the last move, the configuration, the last lines of
-the log, and the versions of vipd and of the system. What cannot be had is left out,
-and the file says why.
+		Short:   "Write a support bundle: status, events, log, configuration",
+		Long: `Write an archive for a bug report, readable only by you: status, history, all members'
+events around the last move, the configuration, the recent log, and the versions of vipd
+and the system. A part that is unavailable is replaced by the reason.
 
-Keys and tokens are not in the file, and neither are the arguments of your scripts,
-the queries in the URLs of checks and the comments in the configuration. What your
-scripts print is there. So look through the file before you publish it.`,
+Keys, tokens, script arguments, URL queries and comments are removed. The output of
+your scripts is included, so review the archive before you publish it.`,
 		Example: "  vipd report",
 		Args:    optionalArgument("the name of a file", "vipd.tar.gz", "for a name with host and time"),
 		RunE: func(c *cobra.Command, args []string) error {

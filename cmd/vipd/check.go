@@ -31,13 +31,13 @@ func checkCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "check [FILE…]",
 		GroupID: groupHost,
-		Short:   "Check the configuration, without a daemon",
-		Long: `Read the configuration, compare it with this host, and show what it means. All
-mistakes are shown at once, each with its place. Root also learns whether the kernel
-lets vipd make its gate. Nothing is changed or started.
+		Short:   "Validate the configuration, without a daemon",
+		Long: `Validate the configuration against this host and show the effective settings. All
+errors are listed with their location. As root, it also tests whether the kernel can
+load the gate. Nothing is changed or started.
 
-With FILEs only these are read, and nothing is compared with this host: they may be
-for other hosts. The FILE - is standard input. If one is wrong, the exit code is 2.`,
+With FILE arguments, only the files are validated, so they may be for other hosts.
+The FILE - is standard input. The exit code is 2 if a file is invalid.`,
 		Example: "  vipd check\n  vipd check hosts/*.yaml",
 	}
 	c.RunE = func(c *cobra.Command, files []string) error {
@@ -89,7 +89,7 @@ func fileWarnings(cfg *config.Config) (warnings []error) {
 		}
 		if port := group.Probe.Listen.Port(); port >= unprivileged {
 			warnings = append(warnings, hint.New(fmt.Sprintf("%s: while vipd is stopped, any user of the host can answer load balancers on port %d", cfg.File, port),
-				fmt.Sprintf("take a port below %d for probe.listen", unprivileged)))
+				fmt.Sprintf("use a port below %d for probe.listen", unprivileged)))
 		}
 	}
 	return warnings
@@ -128,12 +128,12 @@ func tryAdmin(ctx context.Context, admin config.Admin) error {
 		return nil
 	}
 	if err := admin.TLS.Check(); err != nil {
-		return fmt.Errorf("monitoring can't ask this host: %w", err)
+		return fmt.Errorf("monitoring cannot reach this host: %w", err)
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", netip.AddrPortFrom(at.Addr(), 0).String())
 	if err != nil {
-		return hint.New(fmt.Sprintf("monitoring can't ask this host at %s: %v", at, errors.Unwrap(err)),
-			"for admin.listen write an address of this host: `ip -brief address` shows them")
+		return hint.New(fmt.Sprintf("cannot listen for monitoring on %s: %v", at, errors.Unwrap(err)),
+			"set admin.listen to an address of this host: `ip -brief address` shows them")
 	}
 	return listener.Close()
 }
@@ -170,11 +170,11 @@ func consequence(err error) string {
 	}
 	switch len(grave) {
 	case 0:
-		return "vipd: with this, vipd starts and votes, and is not fit to hold the address until it is mended:\n"
+		return "vipd: with this, vipd starts and votes, but cannot hold the VIP until this is fixed:\n"
 	case len(problems.Problems):
 		return ""
 	}
-	return fmt.Sprintf("vipd: line %s keeps vipd from starting; the rest only from holding the address:\n", strings.Join(grave, ", "))
+	return fmt.Sprintf("vipd: line %s keeps vipd from starting; the rest only from holding the VIP:\n", strings.Join(grave, ", "))
 }
 
 // unprivileged is the first port that any user may listen on (ip_unprivileged_port_start in ip-sysctl).
@@ -214,10 +214,10 @@ func configText(c *config.Config) string {
 		rows = append(rows, []string{"witness", "in " + c.Witness.URL + " as soon as the cluster has two hosts"})
 	}
 	if c.AllowTwoVoters {
-		rows = append(rows, []string{"voters", "two will do: the loss of either then stops the service (allow_two_voters)"})
+		rows = append(rows, []string{"voters", "two are allowed: losing either stops the service (allow_two_voters)"})
 	}
 	if c.ScheduledEvents {
-		rows = append(rows, []string{"azure", "the address leaves a host before Azure interrupts that host (scheduled_events)"})
+		rows = append(rows, []string{"azure", "the VIP leaves a host before Azure interrupts that host (scheduled_events)"})
 	}
 	if c.Admin.Listen.IsValid() {
 		rows = append(rows, []string{"admin", c.Admin.URL("/metrics") + ", page: " + c.Admin.URL("/ui")})
@@ -241,12 +241,12 @@ func holderRows(c *config.Config) [][]string {
 	}
 	switch {
 	case !c.VIP.Announce:
-		rows = append(rows, []string{"announce", "neighbours are not told of a move (announce: false)"})
+		rows = append(rows, []string{"announce", "moves are not announced to neighbours (announce: false)"})
 	case slices.ContainsFunc(c.VIP.Addresses, func(a vip.Address) bool { return a.Interface == "lo" }):
-		rows = append(rows, []string{"announce", "nobody is told of a move on lo: that is for load balancers with direct server return"})
+		rows = append(rows, []string{"announce", "moves are not announced on lo, which is for load balancers with direct server return"})
 	}
 	if c.VIP.NoForward {
-		rows = append(rows, []string{"forward", "guests and containers behind this host reach the address only while it holds (forward: false)"})
+		rows = append(rows, []string{"forward", "guests and containers behind this host reach the VIP only while it holds (forward: false)"})
 	}
 	if c.VIP.Relay != nil {
 		rows = append(rows, []string{"relay", relayText(c.VIP.Relay.Direct)})
@@ -254,9 +254,9 @@ func holderRows(c *config.Config) [][]string {
 	for _, h := range c.Checks {
 		rows = append(rows, []string{"check", h.Name + ": " + config.CheckText(h)})
 	}
-	unhealthy := "if no host is well, the best of them holds (all_unhealthy: hold)"
+	unhealthy := "if no host is healthy, the best of them holds (all_unhealthy: hold)"
 	if c.ReleaseUnwell {
-		unhealthy = "if no host is well, nobody holds (all_unhealthy: release)"
+		unhealthy = "if no host is healthy, nobody holds (all_unhealthy: release)"
 	}
 	rows = append(rows, []string{"unhealthy", unhealthy})
 	if c.DrainTime > 0 {
@@ -273,7 +273,7 @@ func formationText(f config.Formation) string {
 	for _, address := range f.Expect {
 		hosts = append(hosts, address.String())
 	}
-	return fmt.Sprintf("forms itself of %s; secret in %s", strings.Join(hosts, ", "), f.SecretFile)
+	return fmt.Sprintf("automatic bootstrap with %s; secret in %s", strings.Join(hosts, ", "), f.SecretFile)
 }
 
 // priorityText gives the priority, its range with all checks, and whether this host preempts.
@@ -296,9 +296,9 @@ func priorityText(c *config.Config) string {
 
 func relayText(direct bool) string {
 	if direct {
-		return "while another host holds, packets go on to it, and it answers the clients itself (relay: direct)"
+		return "while another host holds, packets are relayed to it, and it replies directly (relay: direct)"
 	}
-	return "while another host holds, packets go on to it, and the answers leave by this host (relay: true)"
+	return "while another host holds, packets are relayed to it, and replies leave through this host (relay: true)"
 }
 
 func probeText(p config.Probe) string {
@@ -326,14 +326,14 @@ func hookRows(c *config.Config) [][]string {
 			text += "; timeout " + config.FormatDuration(c.Hooks.Timeout) + asUser(c.Hooks.User.Name)
 		}
 		if script.Name == "fence" && c.FenceProceeds {
-			text += "; goes on if it fails"
+			text += "; proceeds if it fails"
 		} else if script.Name == "fence" {
 			text += "; waits until it succeeds"
 		}
 		rows = append(rows, []string{script.Name, text})
 	}
 	if c.StopLast {
-		rows = append(rows, []string{"stop_last", "in a planned move the service is stopped after the address has gone"})
+		rows = append(rows, []string{"stop_last", "in a switchover the service is stopped after the VIP has moved"})
 	}
 	return rows
 }

@@ -13,12 +13,11 @@ func closeCommand(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use:     "close",
 		GroupID: groupHost,
-		Short:   "Keep this host silent under the address until vipd runs",
-		Long: `Close the gate around the address while no daemon runs, so that this host does
-not answer under it even if something else than vipd has put it there. systemd
-does this at boot, before the network is up (vipd-close.service). The daemon
-takes the gate over when it starts, and leaves it closed when it is stopped;
-vipd release removes it.`,
+		Short:   "Close the gate, blocking the VIP on this host until vipd runs",
+		Long: `Close the gate while no daemon is running, so that this host does not answer for the
+VIP even if another program has configured it. systemd runs this at boot, before the
+network is up (vipd-close.service). The daemon adopts the gate when it starts and
+leaves it closed when it stops. vipd release removes it.`,
 		Args: noArguments,
 		RunE: func(*cobra.Command, []string) error {
 			cfg, err := config.Load(o.config)

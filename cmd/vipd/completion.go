@@ -11,8 +11,8 @@ func completionCommand() *cobra.Command {
 		Use:     "completion",
 		GroupID: groupHost,
 		Short:   "Print the completion script for a shell",
-		Long: `Print the script with which a shell completes the commands, their flags and
-the names of the members. The packages of vipd bring these scripts.`,
+		Long: `Print the shell script that completes commands, flags and member names.
+The vipd packages install these scripts.`,
 		Example: "  source <(vipd completion bash)",
 	},
 		completionFor("bash",

@@ -15,13 +15,13 @@ const dryRun = "dry-run"
 
 // dryRunFlag adds the flag --dry-run to c.
 func dryRunFlag(c *cobra.Command, dry *bool) {
-	c.Flags().BoolVar(dry, dryRun, false, "change nothing, and say what would happen")
+	c.Flags().BoolVar(dry, dryRun, false, "show what would happen without changing anything")
 }
 
 // confirms makes c ask a user at a terminal before it runs, and adds the flag --yes. Without a
 // terminal there is nobody to ask, and c runs.
 func confirms(c *cobra.Command, question string) *cobra.Command {
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask whether to go on")
+	yes := c.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
 		dry, _ := c.Flags().GetBool(dryRun) // false if c has no such flag

@@ -214,7 +214,7 @@ all_unhealthy: release
 	if err := os.Chmod(filepath.Join(late, "check.sh"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	d.says("vm1 is MASTER", "probe.listen: well", "configuration: well", "web: well")
+	d.says("vm1 is MASTER", "probe.listen: healthy", "configuration: healthy", "web: healthy")
 }
 
 // says waits until the status contains all of want, wherever its lines are wrapped.

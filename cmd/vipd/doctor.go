@@ -23,16 +23,16 @@ func doctorCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "doctor",
 		GroupID: groupLook,
-		Short:   "Find out what would go wrong on this host, and what to do",
-		Long: `Examine this host, its daemon and its way to the other hosts, and say what would go
-wrong, what would come of it and what to do. Nothing is changed. Type it as root, on
-each host; it takes some seconds. (vipd check says whether the file is right and this
-host can run vipd. vipd doctor says whether the cluster would work well.)
+		Short:   "Diagnose problems on this host and suggest fixes",
+		Long: `Examine this host, its daemon and its connections to the other hosts, and report each
+problem with its effect and a fix. Nothing is changed. Run it as root on each host; it
+takes a few seconds. (vipd check validates the configuration and whether this host can
+run vipd. vipd doctor looks for what would impair the cluster.)
 
-With --watch it also measures how steady this host and its network are, and
-recommends a detect. Ctrl-C ends that early.
+With --watch it also measures the stability of this host and its network, and
+recommends a value for detect. Ctrl-C stops the measurement early.
 
-The exit code is 0 if nothing would go wrong, and 1 if something would.`,
+The exit code is 0 if no problem was found, and 1 otherwise.`,
 		Example: "  vipd doctor\n  vipd doctor --watch 10m",
 		Args:    noArguments,
 	}
@@ -49,7 +49,7 @@ The exit code is 0 if nothing would go wrong, and 1 if something would.`,
 			return err
 		}
 		if os.Geteuid() != 0 {
-			return control.UsageError("use sudo", "only root can look at all that matters")
+			return control.UsageError("use sudo", "vipd doctor requires root")
 		}
 		return o.examine(c, cfg, d)
 	}
@@ -59,7 +59,7 @@ The exit code is 0 if nothing would go wrong, and 1 if something would.`,
 // examine prints the report. It returns an error if something would go wrong, for the exit code.
 func (o *options) examine(c *cobra.Command, cfg *config.Config, watch time.Duration) error {
 	if watch > 0 {
-		c.PrintErrf("watching the heartbeats for %s; Ctrl-C ends that early\n", config.FormatDuration(watch))
+		c.PrintErrf("watching the heartbeats for %s; Ctrl-C stops early\n", config.FormatDuration(watch))
 	}
 	daemon := control.NewClient(cfg.Socket, config.Unit(cfg.Name))
 	r := doctor.NewHost(c.Context(), cfg, daemon, max(watch, shortWatch)).Examine(c.Context())
@@ -70,5 +70,5 @@ func (o *options) examine(c *cobra.Command, cfg *config.Config, watch time.Durat
 	if err := o.show(c, r, text); err != nil || len(r.Findings) == 0 {
 		return err
 	}
-	return &control.Error{Message: terminal.Plural(len(r.Findings), "thing") + " would go wrong on " + cfg.Node.Name, Code: control.CodeFailed}
+	return &control.Error{Message: terminal.Plural(len(r.Findings), "problem") + " found on " + cfg.Node.Name, Code: control.CodeFailed}
 }

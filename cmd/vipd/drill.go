@@ -19,16 +19,16 @@ func drillCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "drill [KIND]",
 		GroupID: groupCluster,
-		Short:   "Rehearse a move, and measure for how long nobody answers",
-		Long: `Really move the address, while the other members ask the service every 10 ms, and
-report what clients noticed. KIND is what to rehearse:
+		Short:   "Test a switchover or failover, and measure the downtime",
+		Long: `Move the VIP while the other members probe the service every 10 ms, and report
+what clients saw. KIND is the scenario:
 
-  transfer  an operator moves the address; this is the default
-  check     a check of the holder fails
-  stop      vipd is stopped on the holder, and started again
-  crash     the holder closes its gate and falls silent for a while, as a lost host would
+  transfer  a switchover by an operator (default)
+  check     a check fails on the holder
+  stop      vipd is stopped on the holder, then started again
+  crash     the holder closes its gate and stops responding for a while
 
-It is refused unless all members are well. The drill goes on if this command ends.`,
+All members must be healthy. The drill continues if this command is interrupted.`,
 		Example: "  vipd drill transfer --to vm2 --back\n  vipd drill crash",
 		Args:    optionalArgument("one of "+strings.Join(control.DrillKinds(), ", "), "crash", "for a transfer"),
 
@@ -40,9 +40,9 @@ It is refused unless all members are well. The drill goes on if this command end
 				return err
 			}
 			if order.DryRun {
-				return o.show(c, drill, control.Plain(fmt.Sprintf("%s would make way for %s: %s", drill.From, drill.Foretold, drill.Why)))
+				return o.show(c, drill, control.Plain(fmt.Sprintf("%s would hand over to %s: %s", drill.From, drill.Foretold, drill.Why)))
 			}
-			c.PrintErrln(control.Plain(fmt.Sprintf("%s makes way in a drill (%s), which goes on whatever happens here", drill.From, drill.Kind)))
+			c.PrintErrln(control.Plain(fmt.Sprintf("%s hands over in a drill (%s), which continues even if this command is interrupted", drill.From, drill.Kind)))
 			drills, err := awaitDrill(ctx, daemon, drill)
 			if err != nil {
 				return err
@@ -50,21 +50,21 @@ It is refused unless all members are well. The drill goes on if this command end
 			if err := o.show(c, drills[0], drillText(drills[0], drills[1:])); err != nil || drills[0].Failure == "" {
 				return err
 			}
-			return &control.Error{Message: "the drill did not go as it should: " + drills[0].Failure, Advice: "`vipd status` shows how the cluster is now", Code: control.CodeFailed}
+			return &control.Error{Message: "the drill failed: " + drills[0].Failure, Advice: "`vipd status` shows the current state", Code: control.CodeFailed}
 		}),
 	}
-	c.Flags().StringVar(&order.Node, "to", "", "in a transfer, the `NODE` that is to take over")
-	c.Flags().BoolVar(&order.Back, "back", false, "move the address back afterwards")
+	c.Flags().StringVar(&order.Node, "to", "", "in a transfer, the target `NODE`")
+	c.Flags().BoolVar(&order.Back, "back", false, "move the VIP back afterwards")
 	completeFlag(c, "to", o.members)
 	dryRunFlag(c, &order.DryRun)
-	return confirms(o.asksGroup(c), "clients will notice, since the address really moves; go on?")
+	return confirms(o.asksGroup(c), "the VIP will move and clients will be interrupted; continue?")
 }
 
 // awaitDrill waits until a drill is over, and returns it, followed by the drills before. The daemon here may
 // be the one that is stopped in the drill, so it may be away for a while.
 func awaitDrill(ctx context.Context, daemon *control.Client, begun control.Drill) ([]control.Drill, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, control.DrillLimit+time.Minute, &control.Error{
-		Message: "the member that runs the drill does not say how it ended", Advice: "`vipd status` shows how the cluster is now", Code: control.CodeFailed,
+		Message: "the member that runs the drill reported no result", Advice: "`vipd status` shows the current state", Code: control.CodeFailed,
 	})
 	defer cancel()
 	for {
@@ -76,7 +76,7 @@ func awaitDrill(ctx context.Context, daemon *control.Client, begun control.Drill
 		select {
 		case <-time.After(200 * time.Millisecond):
 		case <-ctx.Done():
-			return nil, fmt.Errorf("the drill goes on: %w", context.Cause(ctx))
+			return nil, fmt.Errorf("the drill continues: %w", context.Cause(ctx))
 		}
 	}
 }
@@ -96,15 +96,15 @@ func drillText(d control.Drill, before []control.Drill) string {
 			add("%s could not watch the service: %s", v.Host, v.Failure)
 			continue
 		}
-		add("no answer for %s: %s asked %s %d times, %d in vain", control.Span(v.Outage.Duration()), v.Host, v.Target, v.Asked, v.Lost)
+		add("no answer for %s: %s asked %s %d times, %d failed", control.Span(v.Outage.Duration()), v.Host, v.Target, v.Asked, v.Lost)
 		add("two hosts answered: %s", v.Two)
 	}
-	add("foretold was %s: %s", d.Foretold, d.Why)
+	add("predicted %s: %s", d.Foretold, d.Why)
 	for _, s := range d.Steps {
 		add("%s", control.Because(fmt.Sprintf("%s: %s, %s", s.Host, s.What, control.Span(s.Took.Duration())), s.Err))
 	}
 	if d.Whole > 0 {
-		add("all members were well again after %s", control.Span(d.Whole.Duration()))
+		add("all members were healthy again after %s", control.Span(d.Whole.Duration()))
 	}
 	if d.Back != "" {
 		add("%s", d.Back)
@@ -123,7 +123,7 @@ func pastDrill(d control.Drill) string {
 	text := fmt.Sprintf("%s %s %s → %s, ", d.Time.Local().Format(time.DateTime), d.Kind, d.From, terminal.Name(d.To))
 	switch {
 	case !d.Over:
-		return text + "and nobody knows how it ended"
+		return text + "with an unknown result"
 	case d.Failure != "":
 		return text + "failed: " + d.Failure
 	case d.Outage == nil:

@@ -18,16 +18,16 @@ func eventsCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "events",
 		GroupID: groupLook,
-		Short:   "Show what this host has noticed lately",
-		Long: `Show the last notable events of this host, the newest last: the address moved, a
-member fell silent, a hook failed, an operator gave an order, and the like.
+		Short:   "Show this host's recent events",
+		Long: `Show this host's recent events, oldest first: VIP moves, unreachable members, failed
+hooks, operator commands and so on.
 
-The events of all groups of addresses are shown, unless -g names one.
-With -f each new event is shown too, until Ctrl-C, also while the daemon restarts.
-With -o json each line is a JSON object.`,
+Events of all groups are shown, unless -g names one.
+With -f, new events are followed until Ctrl-C, even across a daemon restart.
+With -o json, each line is a JSON object.`,
 		Args: noArguments,
 	}
-	follow := c.Flags().BoolP("follow", "f", false, "go on with each new event, until Ctrl-C")
+	follow := c.Flags().BoolP("follow", "f", false, "follow new events until Ctrl-C")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		parts, err := o.parts(c.Context())
 		if err != nil {

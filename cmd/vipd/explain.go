@@ -19,14 +19,13 @@ func explainCommand(o *options) *cobra.Command {
 	return o.asksGroup(&cobra.Command{
 		Use:     "explain [TIME|N]",
 		GroupID: groupLook,
-		Short:   "Tell what happened when the address moved, and why",
-		Long: `Ask all members what they noticed when the address moved, and tell it in order:
-why it moved, for how long clients had no answer, and what would have shortened that.
+		Short:   "Explain a failover or switchover",
+		Long: `Collect all members' events around a move of the VIP, and show why it moved, the
+measured downtime, a timeline, and what would have shortened it.
 
-Without an argument that is the last move or, while nobody holds the address, how
-that came about. N is the Nth last one, and TIME, in the
-zone of this host, means the move that is nearest. The members remember for some
-hours or days, and after a restart only what they have written down.`,
+Without an argument, it explains the last move, or why there is no holder now. N selects
+the Nth most recent move, and TIME the move nearest to that time in this host's time
+zone. Members keep events for hours to days, and only saved events survive a restart.`,
 		Example: "  vipd explain\n  vipd explain 2\n  vipd explain 03:12\n  vipd explain '2026-11-28 03:12'",
 		Args:    optionalArgument("a time or a number", "03:12", "for the last move"),
 		RunE: o.askingGroup(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
@@ -63,14 +62,14 @@ func incident(ctx context.Context, daemon *control.Client, which string, now tim
 // choose returns the change that which means: the Nth, the nearest to a time, or for "" the first.
 func choose(history []control.Change, which string, now time.Time) (control.Change, error) {
 	if len(history) == 0 {
-		return control.Change{}, &control.Error{Message: "the address has not moved yet", Code: control.CodeFailed}
+		return control.Change{}, &control.Error{Message: "the VIP has not moved yet", Code: control.CodeFailed}
 	}
 	if which == "" {
 		return history[0], nil
 	}
 	if n, err := strconv.Atoi(which); err == nil {
 		if n < 1 || n > len(history) {
-			return control.Change{}, control.UsageError("`vipd history` shows them", "there is no move %d: the hosts remember %d", n, len(history))
+			return control.Change{}, control.UsageError("`vipd history` shows them", "there is no move %d: the history has %d", n, len(history))
 		}
 		return history[n-1], nil
 	}

@@ -34,7 +34,7 @@ func (f *format) Type() string { return "text|json" }
 // says adds the flag -o to c, a command with a result.
 func (o *options) says(c *cobra.Command) *cobra.Command {
 	o.format = formatText
-	c.Flags().VarP(&o.format, "output", "o", "the form of the result")
+	c.Flags().VarP(&o.format, "output", "o", "the output format")
 	completeFlag(c, "output", cobra.FixedCompletions([]string{string(formatText), string(formatJSON)}, cobra.ShellCompDirectiveNoFileComp))
 	return c
 }

@@ -17,7 +17,7 @@ import (
 
 // asksGroup is asks for a command about the addresses of one group. It adds the flag --group.
 func (o *options) asksGroup(c *cobra.Command) *cobra.Command {
-	c.Flags().StringVarP(&o.group, "group", "g", "", "the group of addresses `NAME`, if the configuration has groups")
+	c.Flags().StringVarP(&o.group, "group", "g", "", "the VIP group `NAME`, if the configuration has groups")
 	completeFlag(c, "group", func(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		daemon, err := o.client()
 		if err != nil {
@@ -60,7 +60,7 @@ func (o *options) groupClient(ctx context.Context) (*control.Client, error) {
 	if slices.Contains(known, o.group) {
 		at := config.GroupSocket(socket, o.group)
 		if !exists(at) && exists(socket) {
-			return nil, hint.New(fmt.Sprintf("the daemon takes no part in group %q now", o.group), "it does so in a moment if it has just started; a group that is in no file any more rests")
+			return nil, hint.New(fmt.Sprintf("group %q is not active on this host", o.group), "retry if the daemon has just started; a group that no member configures is dormant")
 		}
 		return control.NewClient(at, unit), nil
 	}

@@ -6,7 +6,7 @@ func helpCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "help [COMMAND]",
 		GroupID: groupHost,
-		Short:   "Explain a command",
+		Short:   "Show help for a command",
 		Example: "  vipd help token create",
 		ValidArgsFunction: func(c *cobra.Command, args []string, _ string) (names []string, _ cobra.ShellCompDirective) {
 			if named, rest, err := c.Root().Find(args); err == nil && len(rest) == 0 {

@@ -15,10 +15,10 @@ func historyCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "history",
 		GroupID: groupLook,
-		Short:   "Show who held the address when, and for how long nobody did",
-		Long: `Show who held the address when, why it moved, and for how long nobody held it: as
-the hosts have measured it, each by its own clock. The hosts remember a year or more;
-of busy days long ago only the sums. Any member can be asked.`,
+		Short:   "Show past holders of the VIP and the downtime between them",
+		Long: `Show which host held the VIP when, why it moved, and for how long it had no holder, as
+measured by the members. History is kept for at least a year; old busy days are reduced
+to totals. Run it on any member.`,
 		Example: "  vipd history --since 30d",
 		Args:    noArguments,
 	}

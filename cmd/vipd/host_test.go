@@ -30,7 +30,7 @@ func ownNetwork(t *testing.T) { t.Helper(); testkit.OwnNetwork(t) }
 func ip(t *testing.T, args ...string) { t.Helper(); testkit.IP(t, args...) }
 
 // gateGone is what vipd release says at its end.
-const gateGone = "vipd: no gate is left: this host answers under the address if something else gives it the address\n"
+const gateGone = "vipd: no gate is left: this host answers for the VIP if another program configures it\n"
 
 func TestReleaseRemovesWhatADeadDaemonLeft(t *testing.T) {
 	ownNetwork(t)

@@ -25,11 +25,10 @@ func joinCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "join PEER",
 		GroupID: groupCluster,
-		Short:   "Make this host a member of a peer's cluster",
-		Long: `Make this host a member of the cluster of PEER: the address or the name of any member,
-and its port if that is not 7600. It needs a token, which vipd token create prints on a
-member: in the flag, on standard input or in the environment as VIPD_TOKEN. Who goes
-on with a join that was broken off needs it no more.`,
+		Short:   "Join this host to an existing cluster",
+		Long: `Join the cluster of PEER, the address or name of any member, with its port if that is
+not 7600. Get a token with vipd token create on a member, and pass it with --token, on
+standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 		Example: "  vipd join 10.11.12.4 --token vipd1.…\n  ssh vm1 vipd token create | vipd join 10.11.12.4 --token -",
 		Args:    peerArgument,
 	}
@@ -53,7 +52,7 @@ on with a join that was broken off needs it no more.`,
 func peerArgument(c *cobra.Command, args []string) error {
 	for _, arg := range args {
 		if _, err := trust.ParseToken(arg); err == nil {
-			return control.UsageError(c.CommandPath()+" 10.11.12.4 --token TOKEN", "a token is no address of a member")
+			return control.UsageError(c.CommandPath()+" 10.11.12.4 --token TOKEN", "expected the address of a member, not a token")
 		}
 	}
 	return oneArgument("the address of any member", "10.11.12.4 --token TOKEN")(c, args)

@@ -12,10 +12,9 @@ func logLevelCommand(o *options) *cobra.Command {
 	return o.asks(&cobra.Command{
 		Use:     "log-level [LEVEL]",
 		GroupID: groupHost,
-		Short:   "Show or change how much the daemon logs",
-		Long: `Show from which level on the daemon of this host logs, or change that to LEVEL:
-debug, info, warn or error. The change is good until the daemon is restarted;
-log.level in the configuration outlasts restarts.`,
+		Short:   "Show or change the log level",
+		Long: `Show the daemon's log level, or set it to LEVEL: debug, info, warn or error. The
+change lasts until the daemon restarts. To make it permanent, set log.level.`,
 		Example:   "  vipd log-level debug",
 		ValidArgs: control.LogLevels(),
 		Args:      optionalArgument("one level", "debug", "to see the level"),
@@ -30,7 +29,7 @@ log.level in the configuration outlasts restarts.`,
 			if err := daemon.SetLogLevel(ctx, control.LogLevel{Level: args[0]}); err != nil {
 				return err
 			}
-			return o.show(c, done{}, "the daemon logs from "+args[0]+" on, until it is restarted")
+			return o.show(c, done{}, "the log level is "+args[0]+", until the daemon restarts")
 		}),
 	})
 }

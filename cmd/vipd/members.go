@@ -18,14 +18,14 @@ func initCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "init",
 		GroupID: groupCluster,
-		Short:   "Found a cluster on this host",
-		Long: `Found a cluster of which this host is the first member, and print the command
-to type on the others, with a token for them. Do this on one host only; on a member
-it only prints the command, with a new token.
+		Short:   "Bootstrap a new cluster on this host",
+		Long: `Create a cluster with this host as its first member, and print the join command for
+the other hosts. Run this on one host only. On an existing member it only prints the
+join command, with a new token.
 
-It is refused where something shows that a cluster with this address exists already:
-two clusters have two holders, and both answer. A host that has lost its disk does not
-found its cluster anew, it joins it. --force is for a cluster that is gone for ever.`,
+It is refused if a cluster with this VIP seems to exist already, because two clusters
+mean split brain. A host that has lost its disk must join, not bootstrap again. Use
+--force only if the old cluster is permanently gone.`,
 		Args: noArguments,
 		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 			formed, err := daemon.Init(ctx, f)
@@ -36,24 +36,24 @@ found its cluster anew, it joins it. --force is for a cluster that is gone for e
 			return o.show(c, formed, formed.JoinCommand)
 		}),
 	}
-	c.Flags().BoolVar(&f.Force, "force", false, "found a SECOND cluster if the first one still lives: two hosts hold the address then")
+	c.Flags().BoolVar(&f.Force, "force", false, "bootstrap even if a cluster seems to exist; if it does, two hosts will hold the VIP")
 	return o.asks(c)
 }
 
 func foundedText(f control.Formed) string {
-	use := fmt.Sprintf("(the token is good for %s)", useText(f.TokenUse))
+	use := fmt.Sprintf("(the token is valid for %s)", useText(f.TokenUse))
 	if f.Already {
-		return fmt.Sprintf("%s is already a member of cluster %s; to let other hosts join, type there %s:", f.Node, f.Cluster, use)
+		return fmt.Sprintf("%s is already a member of cluster %s; to add hosts, run on each of them %s:", f.Node, f.Cluster, use)
 	}
-	return fmt.Sprintf("%s has founded cluster %s; now type on each of the other hosts %s:", f.Node, f.Cluster, use)
+	return fmt.Sprintf("%s has created cluster %s; now run on each of the other hosts %s:", f.Node, f.Cluster, use)
 }
 
 func leaveCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "leave",
 		GroupID: groupCluster,
-		Short:   "Take this host out of its cluster",
-		Long:    `Hand over what this host holds and take it out of its cluster, for good.`,
+		Short:   "Remove this host from its cluster",
+		Long:    `Hand over this host's VIPs and remove it from its cluster permanently.`,
 		Args:    noArguments,
 		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 			if err := insist(func(l control.Leaving) error { return daemon.Leave(ctx, l) }); err != nil {
@@ -62,7 +62,7 @@ func leaveCommand(o *options) *cobra.Command {
 			return o.show(c, done{}, "this host is in no cluster now")
 		}),
 	}
-	return o.warnsOfTwoVoters(confirms(o.asks(c), "take this host out of its cluster, for good?"))
+	return o.warnsOfTwoVoters(confirms(o.asks(c), "remove this host from its cluster permanently?"))
 }
 
 func removeCommand(o *options) *cobra.Command {
@@ -70,10 +70,10 @@ func removeCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "remove NODE",
 		GroupID: groupCluster,
-		Short:   "Take a lost host out of the cluster",
-		Long: `Take NODE (a name or an id, see vipd status) out of the cluster. For a host that
-is lost for good; one that runs should leave by itself. The keys of the cluster are on
-its disk: if that may be in strange hands, vipd rotate replaces them.`,
+		Short:   "Remove a failed host from the cluster",
+		Long: `Remove NODE (a name or id from vipd status) from the cluster. Use this for a host that
+is permanently lost; on a running host, use vipd leave. Its disk holds the cluster's
+keys: if it may be compromised, run vipd rotate.`,
 		Example: "  vipd remove vm3",
 		Args:    oneArgument("the name or id of a member", "vm3"),
 
@@ -88,7 +88,7 @@ its disk: if that may be in strange hands, vipd rotate replaces them.`,
 				return err
 			}
 			if !r.DryRun {
-				return o.show(c, done{}, r.Node+" is no member now\nif that host or its disk may be in strange hands: vipd rotate, for the keys of the cluster are on it")
+				return o.show(c, done{}, r.Node+" was removed\nit has the cluster's keys: if that host or its disk may be compromised, run vipd rotate")
 			}
 			s, err := daemon.Status(ctx)
 			if err != nil {
@@ -98,7 +98,7 @@ its disk: if that may be in strange hands, vipd rotate replaces them.`,
 		}),
 	}
 	dryRunFlag(c, &r.DryRun)
-	return o.warnsOfTwoVoters(confirms(o.asks(c), "take that host out of the cluster, for good?"))
+	return o.warnsOfTwoVoters(confirms(o.asks(c), "remove that host from the cluster permanently?"))
 }
 
 // wouldRemoveText says what a cluster could bear without a member.
@@ -109,25 +109,26 @@ func wouldRemoveText(s control.Status, node string) string {
 			voters++
 		}
 	}
-	return control.Plain(fmt.Sprintf("%s would be taken out of the cluster, which would then survive the loss of %d of its %s", node, (voters-1)/2, terminal.Plural(voters, "voter")))
+	return control.Plain(fmt.Sprintf("%s would be removed from the cluster, which would then survive the loss of %d of its %s", node, (voters-1)/2, terminal.Plural(voters, "voter")))
 }
 
 func transferCommand(o *options) *cobra.Command {
 	t := control.Transfer{}
 	var at clock
 	c := &cobra.Command{
-		Use:     "transfer [NODE]",
-		GroupID: groupCluster,
-		Short:   "Move the address to another member",
-		Long: `Move the address, and the service with it, to NODE, or to the member that is
-best placed. It takes the drain_time of the configuration, what the notify script
-takes to stop the service, and some milliseconds. A NODE that has just started can
-take over after detect; the command waits for that.
+		Use:        "transfer [NODE]",
+		Aliases:    []string{"switchover"},
+		SuggestFor: []string{"failover", "move"},
+		GroupID:    groupCluster,
+		Short:      "Switch the VIP over to another member",
+		Long: `Move the VIP and the service to NODE, or to the best eligible member. This takes
+drain_time, the time that the hook needs to stop the service, and a few milliseconds.
+A NODE that has just started is eligible after detect; the command waits for that.
 
-With --at the cluster keeps the order until TIME, also if hosts restart meanwhile. It
-keeps one such order: a new one replaces it.`,
+With --at, the switchover is scheduled for TIME and survives restarts. Only one can be
+scheduled: a new one replaces it.`,
 		Example: "  vipd transfer vm2\n  vipd transfer vm2 --at 02:00",
-		Args:    optionalArgument("the name of one member", "vm2", "for the best placed member"),
+		Args:    optionalArgument("the name of one member", "vm2", "for the best eligible member"),
 
 		ValidArgsFunction: o.members,
 		RunE: o.askingGroup(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
@@ -138,7 +139,7 @@ keeps one such order: a new one replaces it.`,
 				return err
 			}
 			if t.Cancel {
-				return o.show(c, moved, "no transfer is ordered for later")
+				return o.show(c, moved, "no switchover is scheduled")
 			}
 			if !t.At.IsZero() {
 				return o.show(c, moved, appointedText(moved, t.At, o.group))
@@ -150,8 +151,8 @@ keeps one such order: a new one replaces it.`,
 		}),
 	}
 	c.Flags().BoolVar(&t.Hasty, "no-drain", false, "do not prepare the successor, and do not wait for drain_time or the load balancer")
-	c.Flags().Var(&at, "at", "move then: the next 02:00 in the time zone of this host, or a time as in RFC 3339")
-	c.Flags().BoolVar(&t.Cancel, "cancel", false, "take an order with --at back")
+	c.Flags().Var(&at, "at", "schedule the switchover: 02:00 for the next 02:00 in this host's time zone, or an RFC 3339 time")
+	c.Flags().BoolVar(&t.Cancel, "cancel", false, "cancel a switchover scheduled with --at")
 	dryRunFlag(c, &t.DryRun)
 	return o.asksGroup(c)
 }
@@ -162,8 +163,8 @@ func appointedText(m control.Moved, at time.Time, group string) string {
 	if group != "" {
 		cancel += " -g " + group
 	}
-	return control.Plain(fmt.Sprintf("the address moves to %s on %s; %s prevents that",
-		cmp.Or(m.To, "the best placed member"), at.Format("2006-01-02 15:04:05 MST"), cancel))
+	return control.Plain(fmt.Sprintf("the VIP moves to %s on %s; %s cancels that",
+		cmp.Or(m.To, "the best eligible member"), at.Format("2006-01-02 15:04:05 MST"), cancel))
 }
 
 func movedText(m control.Moved) string {

@@ -15,11 +15,13 @@ func pauseCommand(o *options) *cobra.Command {
 	return o.targeting(&cobra.Command{
 		Use:     "pause [NODE]",
 		GroupID: groupCluster,
-		Short:   "Keep a host from holding the address",
-		Long: `Keep this host, or the member NODE, from holding the address until vipd resume, also
-after a restart or a reboot. If it holds, it hands over as soon as another member can
-take the address; until then it goes on. While the cluster is frozen it keeps what it
-holds. It keeps its vote. All groups of addresses are meant, unless -g names one.`,
+		Short:   "Take a host out of service for maintenance",
+		Long: `Keep this host, or the member NODE, from holding the VIP until vipd resume, even across
+reboots. A holder hands over and stops its service as soon as another member is
+eligible, unless the cluster is frozen. The host keeps its vote. This applies to all
+groups, unless -g names one.
+
+To leave the VIP where it is, as Patroni's pause does, use vipd freeze.`,
 		Example: "  vipd pause\n  vipd pause vm2",
 	}, (*control.Client).Pause, "%[1]s is paused%[2]s: it does not take over, and hands over what it holds as soon as it may; vipd resume%[3]s ends it")
 }
@@ -28,11 +30,11 @@ func resumeCommand(o *options) *cobra.Command {
 	return o.targeting(&cobra.Command{
 		Use:     "resume [NODE]",
 		GroupID: groupCluster,
-		Short:   "Let a host hold the address again",
-		Long: `Let this host, or the member NODE, hold the address again, after vipd pause.
+		Short:   "Return a paused host to service",
+		Long: `Make this host, or the member NODE, eligible to hold the VIP again after vipd pause.
 It also ends a back-off after a failed check with when: holder.`,
 		Example: "  vipd resume\n  vipd resume vm2",
-	}, (*control.Client).Resume, "%[1]s may hold the address again%[2]s")
+	}, (*control.Client).Resume, "%[1]s may hold the VIP again%[2]s")
 }
 
 // targeting completes c as a command that gives an order to this host or to another member, about one
@@ -58,21 +60,20 @@ func freezeCommand(o *options) *cobra.Command {
 	return o.simple(&cobra.Command{
 		Use:     "freeze",
 		GroupID: groupCluster,
-		Short:   "Keep the address where it is",
-		Long: `Keep the address where it is until vipd thaw, whatever the checks and priorities
-of all members say; vipd transfer is refused as well. Only when the holder is lost,
-stopped, or not able to hold at all does another one take it. All groups of addresses
-are meant, unless -g names one. Any member can be asked.`,
-	}, (*control.Client).Freeze, "%[1]s is frozen: the address moves only when its holder is lost, stopped, or not able to hold at all; vipd thaw%[2]s ends it")
+		Short:   "Keep the VIP on its current holder",
+		Long: `Keep the VIP on its holder until vipd thaw, regardless of checks and priorities.
+vipd transfer is refused too. Failover still happens if the holder fails, is stopped, or
+cannot hold at all. This applies to all groups, unless -g names one. Run it on any member.`,
+	}, (*control.Client).Freeze, "%[1]s is frozen: the VIP moves only if its holder fails, is stopped, or cannot hold at all; vipd thaw%[2]s ends it")
 }
 
 func thawCommand(o *options) *cobra.Command {
 	return o.simple(&cobra.Command{
 		Use:     "thaw",
 		GroupID: groupCluster,
-		Short:   "Let the address move again",
-		Long:    `Let the address move again, after vipd freeze. Any member can be asked.`,
-	}, (*control.Client).Thaw, "%[1]s is not frozen: the address may move")
+		Short:   "Let the VIP move again",
+		Long:    `Let the VIP move again after vipd freeze. Run it on any member.`,
+	}, (*control.Client).Thaw, "%[1]s is not frozen: the VIP may move")
 }
 
 // simple completes c as a command that gives an order about one group or all groups. It prints text if

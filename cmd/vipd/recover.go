@@ -25,19 +25,18 @@ func recoverCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "recover [--without NODE,NODE]",
 		GroupID: groupHost,
-		Short:   "Go on alone after the majority was lost for ever",
-		Long: `Make this host the only member of a new cluster, because the majority of the old
-one is lost for ever. vipd must be stopped here. Without a flag, nothing is done:
-it shows what this host knows, and what to type.
+		Short:   "Recover from permanent quorum loss",
+		Long: `Make this host the only member of a new cluster after permanent quorum loss. vipd
+must be stopped here. Without --without, nothing is changed: it shows this host's state
+and the command to run.
 
-No program can know whether the others are lost or merely cut off. If enough of
-them still live, they hold the address too, and then two hosts answer. So first
-make sure that they are off and never come back with their disks, and then name
-each of them.`,
+vipd cannot tell failed hosts from partitioned ones. If enough of the others are still
+running, they hold the VIP too, which is split brain. First make sure that they are
+powered off and will never return with their disks, then name each of them.`,
 		Example: "  vipd recover\n  vipd recover --without vm1,vm2",
 		Args:    noArguments,
 	}
-	c.Flags().StringSliceVar(&without, "without", nil, "do it: go on without these `NODES`, all the others")
+	c.Flags().StringSliceVar(&without, "without", nil, "recover without these `NODES`, which must be all other members")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		cfg, _, err := loadMember(o.config) // the recovery needs the host's own address, to hear whether the other members answer
 		if err != nil {
@@ -106,7 +105,7 @@ func recoveredText(name, cluster, unit, create string, others int) string {
 	return fmt.Sprintf(`%s is the only member of the new cluster %s
 now, here:                 systemctl start %s
 then, here:                %s --uses %d
-then, on each other host:  empty its data directory, start vipd, and type what that has printed`, name, cluster, unit, create, others)
+then, on each other host:  empty its data directory, start vipd, and run the printed command`, name, cluster, unit, create, others)
 }
 
 // remainsText lists what a member knows, and what an operator must consider.
@@ -118,7 +117,7 @@ func remainsText(r *election.Recovery, file string) string {
 		if address == cluster.StoredAddress {
 			address = "in a store"
 		}
-		rows = append(rows, []string{control.Plain(m.Name), address, "must be lost for ever"})
+		rows = append(rows, []string{control.Plain(m.Name), address, "must be permanently lost"})
 		names = append(names, control.Plain(m.Name))
 	}
 	lines := terminal.Table(rows, terminal.NameWidth)
@@ -129,10 +128,10 @@ func remainsText(r *election.Recovery, file string) string {
 		"",
 		fmt.Sprintf("The log of this host ends in term %d at entry %d, cluster %s.", r.Term, r.Index, control.Plain(r.Cluster)),
 		"If more hosts are left, recover on the one with the highest term, and of these with the highest",
-		"entry; the others begin anew.",
+		"entry; the others join again.",
 		"",
-		"IF ENOUGH OF THE OTHERS STILL LIVE, TWO HOSTS WILL ANSWER UNDER THE ADDRESS. This host cannot",
-		"know; make sure that they are off and can't come back with their disks. Then type:",
+		"IF ENOUGH OF THE OTHERS ARE RUNNING, TWO HOSTS WILL HOLD THE VIP. This host cannot",
+		"know; make sure that they are off and can't come back with their disks. Then run:",
 		"",
 		"  "+config.Command("vipd recover", file)+" --without "+strings.Join(names, ","),
 	), "\n")

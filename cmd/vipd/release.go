@@ -16,11 +16,10 @@ func releaseCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "release",
 		GroupID: groupHost,
-		Short:   "Remove what a dead daemon left on this host",
-		Long: `Remove the address and the gate that a daemon left on this host when it was
-stopped or crashed. From then on this host answers under the address if something
-else than vipd gives it the address, also while another host holds it. While a daemon
-runs this is refused: stop it, or use vipd transfer.`,
+		Short:   "Remove the VIP and the gate that a stopped daemon left",
+		Long: `Remove the VIP and the gate that a stopped or crashed daemon left on this host. If
+another program then configures the VIP here, this host answers for it even while
+another host holds it. Refused while the daemon runs: stop it, or use vipd transfer.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			all, err := o.left()
@@ -38,7 +37,7 @@ runs this is refused: stop it, or use vipd transfer.`,
 			if err != nil {
 				return err
 			}
-			c.PrintErrln("vipd: no gate is left: this host answers under the address if something else gives it the address")
+			c.PrintErrln("vipd: no gate is left: this host answers for the VIP if another program configures it")
 			if o.format == formatJSON {
 				return o.show(c, append([]netip.Addr{}, removed...), "")
 			}
@@ -57,7 +56,7 @@ func (o *options) left() ([]vip.Config, error) {
 	}
 	cfg, err := config.Load(o.config)
 	if err != nil {
-		return nil, fmt.Errorf("%w\nvipd: nothing was released: without a configuration it is not known what;"+
+		return nil, fmt.Errorf("%w\nvipd: nothing was released: the VIPs are unknown without a configuration;"+
 			" vipd release --socket PATH needs none", err)
 	}
 	var all []vip.Config

@@ -21,11 +21,13 @@ func reloadCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "reload",
 		GroupID: groupHost,
-		Short:   "Have the daemon take a changed configuration over",
-		Long: `Have the daemon read its configuration anew, and show what changes. The address stays
-where it is, and what has not changed is not touched. If anything is wrong with the
-file, or a running daemon can't take a change over, nothing changes, all reasons are
-shown, and the exit code is 2. systemctl reload vipd does the same.`,
+		Short:   "Reload the configuration",
+		Long: `Reload the configuration and show the changes. Unchanged settings are not touched, and
+the VIP moves only if the new settings require it, for example if a new check fails.
+--dry-run tries new checks, except scripts and holder checks.
+
+If the file is invalid or a change needs a restart, nothing is applied, all reasons are
+listed, and the exit code is 2. systemctl reload vipd and SIGHUP also reload.`,
 		Example: "  vipd reload --dry-run\n  vipd reload",
 		Args:    noArguments,
 	}
@@ -98,11 +100,11 @@ func reloadText(r control.Reloaded, dry bool) string {
 	what := terminal.Plural(len(r.Changes), "change")
 	switch {
 	case len(r.Changes) == 0:
-		return r.File + ": nothing changes, the daemon has this configuration"
+		return r.File + ": no changes"
 	case dry:
-		what += " to come"
+		what += " to apply"
 	default:
-		what += " taken over"
+		what += " applied"
 	}
 	var rows [][]string
 	for _, c := range r.Changes {
@@ -111,7 +113,7 @@ func reloadText(r control.Reloaded, dry bool) string {
 		case c.From == "":
 			text = "new: " + c.To
 		case c.To == "":
-			text = "gone: " + c.From
+			text = "removed: " + c.From
 		}
 		rows = append(rows, []string{c.Key, control.Plain(text)})
 	}

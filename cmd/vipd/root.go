@@ -24,11 +24,11 @@ func newRoot() *cobra.Command {
 	o := new(options)
 	root := &cobra.Command{
 		Use:   "vipd",
-		Short: "vipd keeps a floating address on one of several hosts, and never on two",
-		Long: `vipd keeps a floating address on one of several hosts, and never on two.
+		Short: "vipd keeps a virtual IP (VIP) on one of several hosts, and never on two",
+		Long: `vipd keeps a virtual IP (VIP) on one of several hosts, and never on two.
 
-The hosts form a cluster. Its leader binds the address and starts the service
-through your notify script; when it fails, another one does.`,
+The hosts form a cluster. Its leader binds the VIP and starts the service
+through your notify script. If the leader fails, another host takes over.`,
 		Version:       versionText(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -38,8 +38,8 @@ through your notify script; when it fails, another one does.`,
 	root.Flags().BoolP("version", "v", false, "print the version")
 	root.PersistentFlags().StringVar(&o.config, "config", config.DefaultFile, "the configuration `FILE`")
 	root.AddGroup(
-		&cobra.Group{ID: groupCluster, Title: "Members and the address:"},
-		&cobra.Group{ID: groupLook, Title: "Looking:"},
+		&cobra.Group{ID: groupCluster, Title: "Cluster and VIP:"},
+		&cobra.Group{ID: groupLook, Title: "Monitoring:"},
 		&cobra.Group{ID: groupHost, Title: "This host:"},
 	)
 	root.SetHelpCommand(helpCommand())
@@ -69,7 +69,7 @@ func knownCommand(root *cobra.Command, args []string) error {
 	if near := root.SuggestionsFor(args[0]); len(near) > 0 {
 		advice = "did you mean " + name + " " + strings.Join(near, ", or "+name+" ") + "?"
 	}
-	return control.UsageError(advice, "there is no command %q", args[0])
+	return control.UsageError(advice, "unknown command %q", args[0])
 }
 
 // needCommand shows the help to a user who has typed only vipd, or only a group of commands.
@@ -78,7 +78,7 @@ func needCommand(root *cobra.Command, _ []string) error {
 	if err := root.Help(); err != nil {
 		return err
 	}
-	return control.UsageError("", "say what to do")
+	return control.UsageError("", "a command is required")
 }
 
 // flagError explains a mistake in the flags of c.

@@ -12,21 +12,21 @@ func rotateCommand(o *options) *cobra.Command {
 	return confirms(o.asks(&cobra.Command{
 		Use:     "rotate",
 		GroupID: groupCluster,
-		Short:   "Replace all keys between the hosts",
-		Long: `Replace the certification authority of the cluster and the certificates of all
-members, and make all tokens void. The address stays where it is.
+		Short:   "Rotate the cluster's CA and certificates",
+		Long: `Replace the cluster's certificate authority (CA) and all members' certificates, and
+revoke all tokens. The VIP does not move.
 
-Do this when a host that was a member, its disk or a backup of it may be in strange
-hands: every member has the key of the authority. First vipd remove such a host. A
-member that is off keeps the old authority alive until it is back, or removed; vipd
-status names it. Certificates are renewed without this, long before they end.`,
+Do this if a former member, its disk or a backup may be compromised: every member has
+the CA's key. Run vipd remove for that host first. The old CA stays valid until every
+offline member has returned or been removed; vipd status names them. Certificates are
+renewed automatically, without this command.`,
 		Args: noArguments,
 		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 			if err := daemon.Rotate(ctx); err != nil {
 				return err
 			}
-			return o.show(c, done{}, `the certification authority and the certificates of all members were replaced, and tokens made before are void
+			return o.show(c, done{}, `the CA and all members' certificates were replaced, and all earlier tokens revoked
 where cluster.secret_file is used, replace that too: put a new file on each host`)
 		}),
-	}), "replace the keys of all members, and make all tokens void?")
+	}), "replace the keys of all members, and revoke all tokens?")
 }

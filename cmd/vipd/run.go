@@ -16,10 +16,10 @@ func runCommand(o *options) *cobra.Command {
 		Use:     "run",
 		GroupID: groupHost,
 		Short:   "Run the daemon (systemd does this)",
-		Long: `Run the daemon in the foreground until SIGTERM or SIGINT, upon which it hands
-over what it holds before it exits. A second signal leaves out prepare and
-drain_time, a third one does not wait for the hooks. SIGQUIT does the same, and
-the stacks of all goroutines are printed at the end. Its log goes to stderr.`,
+		Long: `Run the daemon in the foreground, logging to stderr. On SIGTERM or SIGINT it hands over
+its VIPs and exits. A second signal skips prepare and drain_time, and a third stops
+waiting for hooks. SIGQUIT also prints the stacks of all goroutines. SIGHUP reloads
+the configuration.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := closeMemory(); err != nil {

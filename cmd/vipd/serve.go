@@ -35,17 +35,17 @@ func witnessServeCommand() *cobra.Command {
 	var own trust.Files
 	c := keptIn(&cobra.Command{
 		Use:   "serve",
-		Short: "Keep the witnesses of many clusters (systemd does this)",
-		Long: `Keep the witnesses of many clusters, in the foreground until SIGTERM or SIGINT. This
-machine need not be a member of any of them. vipd witness token create lets a cluster in.
+		Short: "Run a witness server (systemd does this)",
+		Long: `Serve witnesses for any number of clusters, in the foreground until SIGTERM or SIGINT.
+This machine need not be a member. vipd witness token create authorizes a cluster.
 
-The server makes a certificate for itself, which the tokens name. With --certificate
-and --key it takes yours, which the hosts of the clusters must trust.`,
+The server generates a certificate, which the tokens pin. With --certificate and --key
+it uses yours, which the clusters' hosts must trust.`,
 		Example: "  systemctl enable --now vipd-witness",
 		Args:    noArguments,
 	}, &dir)
 	c.Flags().StringVar(&listen, "listen", ":"+store.Port, "where to listen, `ADDRESS:PORT`")
-	c.Flags().StringVar(&own.Certificate, "certificate", "", "take the certificate in `FILE`, in PEM form")
+	c.Flags().StringVar(&own.Certificate, "certificate", "", "use the PEM certificate in `FILE`")
 	c.Flags().StringVar(&own.Key, "key", "", "the key of the certificate, in `FILE`")
 	c.MarkFlagsRequiredTogether("certificate", "key")
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -75,7 +75,7 @@ func serveWitnesses(c *cobra.Command, at string, d server.Directory, own trust.F
 	}
 	listener, err := new(net.ListenConfig).Listen(c.Context(), "tcp", at)
 	if err != nil {
-		return hint.Add(err, "`ss -ltnp` shows who has the port; --listen takes another one")
+		return hint.Add(err, "`ss -ltnp` shows who has the port; choose another with --listen")
 	}
 	log.Info("serving witnesses", zap.Stringer("address", listener.Addr()), zap.String("dir", string(d)))
 	defer log.Info("stopped")
@@ -85,9 +85,9 @@ func serveWitnesses(c *cobra.Command, at string, d server.Directory, own trust.F
 func witnessTokenCommand(o *options) *cobra.Command {
 	return group(&cobra.Command{
 		Use:   "token",
-		Short: "Let clusters keep their witness on this machine",
-		Long: `Let clusters keep their witness on this machine, which runs vipd witness serve. Each
-cluster has a token. The server need not be told: it asks for the token of today.`,
+		Short: "Manage the tokens of this witness server",
+		Long: `Manage which clusters may use the witness server on this machine (vipd witness serve).
+Each cluster has one token. Changes take effect without restarting the server.`,
 	}, witnessTokenCreateCommand(o), witnessTokenListCommand(o), witnessTokenRevokeCommand(o))
 }
 
@@ -101,11 +101,11 @@ func witnessTokenCreateCommand(o *options) *cobra.Command {
 	var dir string
 	return o.says(keptIn(&cobra.Command{
 		Use:   "create CLUSTER",
-		Short: "Let a cluster in, and print its token",
-		Long: `Let a cluster in, and print its token as the line that the hosts of the cluster need in
-the file that witness.credentials_file names. CLUSTER is any name. Nobody can find the
-token out later. If it is lost, or known to others, make another one: the old one is
-then of no use any more, and the witness stays.`,
+		Short: "Authorize a cluster and print its token",
+		Long: `Authorize a cluster, and print its token as the line to put into the file named by
+witness.credentials_file on its hosts. CLUSTER is any name. The token cannot be shown
+again. If it is lost or compromised, create another: that revokes the old token and
+keeps the witness.`,
 		Example: "  vipd witness token create shop >witness.key",
 		Args:    oneArgument("a name for the cluster", "shop"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -118,7 +118,7 @@ then of no use any more, and the witness stays.`,
 				return err
 			}
 			c.PrintErrf("cluster %s may keep its witness here. Write the line below into a file on each of its hosts (chmod 600), name\n"+
-				"that file in witness.credentials_file, and type `vipd reload` there. Then type on one of the hosts, with the\n"+
+				"that file in witness.credentials_file, and run `vipd reload` there. Then run on one of the hosts, with the\n"+
 				"address of this machine:\n"+
 				"  vipd witness add vipd://%s/%s\n", args[0], name, args[0])
 			return o.show(c, admitted{args[0], t.Text()}, "token = "+t.Text())
@@ -130,8 +130,8 @@ func witnessTokenListCommand(o *options) *cobra.Command {
 	var dir string
 	return o.says(keptIn(&cobra.Command{
 		Use:   "list",
-		Short: "List the clusters",
-		Long:  `List the clusters that may keep their witness here, and when each last wrote.`,
+		Short: "List the authorized clusters",
+		Long:  `List the clusters that may use this witness server, and when each last wrote.`,
 		Args:  noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			clusters, err := server.Directory(dir).Clusters()
@@ -146,7 +146,7 @@ func witnessTokenListCommand(o *options) *cobra.Command {
 // clustersText returns the clusters as a table, with the times in the zone of now.
 func clustersText(clusters []server.Cluster, now time.Time) string {
 	if len(clusters) == 0 {
-		return "there are no clusters: vipd witness token create lets one in"
+		return "there are no clusters: vipd witness token create authorizes one"
 	}
 	rows := [][]string{{"CLUSTER", "OBJECTS", "LAST WRITE"}}
 	for _, cluster := range clusters {
@@ -163,10 +163,9 @@ func witnessTokenRevokeCommand(o *options) *cobra.Command {
 	var dir string
 	return confirms(o.says(keptIn(&cobra.Command{
 		Use:   "revoke CLUSTER",
-		Short: "Delete the witness of a cluster, and its token",
-		Long: `Delete the witness of a cluster, and its token. Type vipd witness remove on a host of the
-cluster first: two hosts that still count on their witness do not survive the loss of
-one of them.`,
+		Short: "Revoke a cluster's token and delete its witness",
+		Long: `Revoke a cluster's token and delete its witness. Run vipd witness remove in that cluster
+first: two hosts that still rely on the witness cannot survive the loss of either.`,
 		Example: "  vipd witness token revoke shop",
 		Args:    oneArgument("the name of a cluster", "shop"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -175,5 +174,5 @@ one of them.`,
 			}
 			return o.show(c, done{}, "cluster "+args[0]+" has no witness here now")
 		},
-	}, &dir)), "delete what the cluster has here?")
+	}, &dir)), "delete the cluster's witness and token?")
 }

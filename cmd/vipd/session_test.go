@@ -144,7 +144,7 @@ func (w world) enter(t *testing.T, host, command string) string {
 	}
 	args, ok := strings.CutPrefix(command, "vipd")
 	if !ok {
-		t.Fatalf("there is no command %q", command)
+		t.Fatalf("unknown command %q", command)
 	}
 	args, input, _ := strings.Cut(strings.ReplaceAll(args, "$DIR", w.dir), " <")
 	fields := strings.Fields(args)

@@ -15,17 +15,17 @@ func simulateCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "simulate",
 		GroupID: groupLook,
-		Short:   "Tell who would hold the address if something happened",
-		Long: `Tell who would hold the address, and why, if checks failed and members were lost
-or paused, all at once, and nothing else happened. Nothing is done. Each flag may
-be given several times.`,
+		Short:   "Predict who would hold the VIP after a failure",
+		Long: `Predict who would hold the VIP, and why, if the given checks failed and the given
+members failed or were paused, all at once. Nothing is changed. Each flag can be
+repeated.`,
 		Example: "  vipd simulate --fail appsvc@vm1 --lose vm2",
 		Args:    noArguments,
 	}
 	var suppose control.Suppose
-	c.Flags().StringArrayVar(&suppose.Fail, "fail", nil, "suppose that a check fails: `CHECK@NODE`")
-	c.Flags().StringArrayVar(&suppose.Lose, "lose", nil, "suppose that `NODE` is lost")
-	c.Flags().StringArrayVar(&suppose.Pause, "pause", nil, "suppose that `NODE` is paused")
+	c.Flags().StringArrayVar(&suppose.Fail, "fail", nil, "assume that a check fails: `CHECK@NODE`")
+	c.Flags().StringArrayVar(&suppose.Lose, "lose", nil, "assume that `NODE` is lost")
+	c.Flags().StringArrayVar(&suppose.Pause, "pause", nil, "assume that `NODE` is paused")
 	completeFlag(c, "lose", o.members)
 	completeFlag(c, "pause", o.members)
 	c.RunE = o.askingGroup(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
@@ -45,7 +45,7 @@ func forecastText(f control.Forecast) string {
 	case f.After == "":
 		lines = append(lines, "nobody would hold: "+f.Why)
 	case f.After == f.Before:
-		lines = append(lines, fmt.Sprintf("%s would go on holding: %s", f.After, f.Why))
+		lines = append(lines, fmt.Sprintf("%s would keep the VIP: %s", f.After, f.Why))
 	case f.Planned:
 		lines = append(lines, fmt.Sprintf("%s would hand over to %s: %s", f.Before, f.After, f.Why))
 	default:

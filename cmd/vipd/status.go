@@ -15,9 +15,9 @@ func leaderCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "leader",
 		GroupID: groupLook,
-		Short:   "Print the name of the host that holds the address",
-		Long: `Print the name of the host that holds the address, and nothing else. Any member
-can be asked. While there is none, the exit code is 3.`,
+		Short:   "Print the name of the host that holds the VIP",
+		Long: `Print only the name of the host that holds the VIP. Run it on any member. The exit
+code is 3 if there is no holder.`,
 		Args: noArguments,
 	}
 	c.RunE = o.askingGroup(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
@@ -32,26 +32,27 @@ can be asked. While there is none, the exit code is 3.`,
 
 func statusCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "status",
-		GroupID: groupLook,
-		Short:   "Show who holds the address, who is in the cluster, and how this host is",
-		Long: `Show who holds the address, who is in the cluster, and how this host is. If the
-configuration has groups, all of them are shown in short, and -g NAME shows one.
+		Use:        "status",
+		SuggestFor: []string{"members", "list"},
+		GroupID:    groupLook,
+		Short:      "Show the VIP's holder, the members and this host's state",
+		Long: `Show the VIP's holder, the members and this host's state. With groups, it shows a
+summary of all of them, and -g NAME shows one in full.
 
-With --watch the status is shown anew each second, until Ctrl-C. Where the output
-is no terminal, a line is printed for each change.
+With --watch, the status is refreshed every second until Ctrl-C. If the output is not
+a terminal, one line is printed per change.
 
-With --check it is a plugin for Nagios and its relatives: it prints one line, and the
-exit code is 0 if all is well, 1 if there are warnings, 2 if no holder is known, the
-service is down on the holder or the daemon does not answer, and 3 if this user can't ask.`,
+With --check, it is a Nagios-compatible plugin that prints one line. The exit code is 0
+if healthy, 1 with warnings, 2 if no holder is known, the service is down on the holder
+or the daemon does not respond, and 3 if this user cannot query the daemon.`,
 		Args: noArguments,
 	}
-	watch := c.Flags().Bool("watch", false, "show it anew each second, until Ctrl-C")
+	watch := c.Flags().Bool("watch", false, "refresh every second until Ctrl-C")
 	check := c.Flags().Bool("check", false, "print one line for monitoring, with the exit codes of Nagios plugins")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		switch {
 		case *check && *watch, (*check || *watch) && o.format == formatJSON:
-			return control.UsageError("choose one", "--watch, --check and -o json exclude each other")
+			return control.UsageError("choose one", "--watch, --check and -o json are mutually exclusive")
 		case *check:
 			return o.plugin(c)
 		}

@@ -110,9 +110,9 @@ func TestOnATerminalTheUserIsAsked(t *testing.T) {
 		asked string
 		want  string // how the error begins
 	}{
-		"no":        {"n\n", nil, "vipd remove vm9: take that host out of the cluster, for good? [y/N] ", "vipd: nothing was done\n"},
-		"no answer": {"\x04", nil, "vipd remove vm9: take that host out of the cluster, for good? [y/N] ", "vipd: nothing was done\n"},
-		"yes":       {"y\n", nil, "vipd remove vm9: take that host out of the cluster, for good? [y/N] ", `vipd: there is no member "vm9"`},
+		"no":        {"n\n", nil, "vipd remove vm9: remove that host from the cluster permanently? [y/N] ", "vipd: nothing was done\n"},
+		"no answer": {"\x04", nil, "vipd remove vm9: remove that host from the cluster permanently? [y/N] ", "vipd: nothing was done\n"},
+		"yes":       {"y\n", nil, "vipd remove vm9: remove that host from the cluster permanently? [y/N] ", `vipd: there is no member "vm9"`},
 		"--yes":     {"", []string{"--yes"}, "", `vipd: there is no member "vm9"`},
 	}
 	for name, test := range tests {

@@ -19,31 +19,31 @@ func tokenCommand(o *options) *cobra.Command {
 	return group(&cobra.Command{
 		Use:     "token",
 		GroupID: groupCluster,
-		Short:   "Let other hosts join, for a while",
-		Long: `Make, list and revoke the tokens with which other hosts join the cluster. A token
-is a secret: who has it, and reaches a member, can become one.`,
+		Short:   "Manage join tokens",
+		Long: `Create, list and revoke the tokens with which hosts join the cluster. A token is a
+secret: anyone who has it and can reach a member can join.`,
 	}, tokenCreateCommand(o), tokenListCommand(o), tokenRevokeCommand(o))
 }
 
 func tokenCreateCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create",
-		Short: "Make a token and print it",
-		Long: `Make a token and print it, alone, on standard output; what to type on the host
-that shall join is told on standard error. Nobody can find the token out later: if
-it is lost, make another one. Any member can be asked.`,
+		Short: "Create a join token",
+		Long: `Create a join token and print it on standard output. The join command goes to standard
+error. The token cannot be shown again: if it is lost, create another. Run it on any
+member.`,
 		Example: "  vipd token create\n  TOKEN=$(vipd token create --ttl 10m --uses 2)",
 		Args:    noArguments,
 	}
 	ttl := lifetime(time.Hour)
-	c.Flags().Var(&ttl, "ttl", "how long it is good, `DURATION` from 1m to 30d")
+	c.Flags().Var(&ttl, "ttl", "how long it is valid, `DURATION` from 1m to 30d")
 	uses := c.Flags().Int("uses", 1, "how many hosts may join with it, `NUMBER` from 1 to 100")
 	c.RunE = o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 		made, err := daemon.CreateToken(ctx, control.TokenUse{TTL: control.Millis(ttl), Uses: *uses})
 		if err != nil {
 			return err
 		}
-		c.PrintErrf("token %s is good for %s; type there:\n  %s\n", made.ID, useText(made.TokenUse), made.JoinCommand)
+		c.PrintErrf("token %s is valid for %s; run there:\n  %s\n", made.ID, useText(made.TokenUse), made.JoinCommand)
 		return o.show(c, made, made.Text)
 	})
 	return o.asks(c)
@@ -85,8 +85,8 @@ func tokenListCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List the tokens",
-		Long: `List the tokens, the newest first, without their secrets. Those that are of no use
-any more are listed for a week.`,
+		Long: `List the tokens, newest first, without their secrets. Expired, used and revoked tokens
+are listed for a week.`,
 		Args: noArguments,
 	}
 	c.RunE = o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
@@ -102,7 +102,7 @@ any more are listed for a week.`,
 // tokensText returns the tokens as a table, with the times in the zone of now.
 func tokensText(tokens []control.Token, now time.Time) string {
 	if len(tokens) == 0 {
-		return "there are no tokens: vipd token create makes one"
+		return "there are no tokens: create one with vipd token create"
 	}
 	rows := [][]string{{"TOKEN", "MADE ON", "AT", "USED", "STATE"}}
 	for _, t := range tokens {
@@ -122,14 +122,14 @@ func tokenState(t control.Token, now time.Time) string {
 	case !t.Expires.After(now):
 		return "over since " + control.Clock(t.Expires, now)
 	}
-	return fmt.Sprintf("good until %s (%s)", control.Clock(t.Expires, now), control.Span(t.Expires.Sub(now)))
+	return fmt.Sprintf("valid until %s (%s)", control.Clock(t.Expires, now), control.Span(t.Expires.Sub(now)))
 }
 
 func tokenRevokeCommand(o *options) *cobra.Command {
 	return o.asks(&cobra.Command{
 		Use:     "revoke ID",
-		Short:   "Make a token useless",
-		Long:    `Make a token useless. ID is what vipd token list shows; the token itself will do.`,
+		Short:   "Revoke a token",
+		Long:    `Revoke a token. ID is an id from vipd token list, or the token itself.`,
 		Example: "  vipd token revoke 5d41402a",
 		Args:    oneArgument("the id of a token", "5d41402a"),
 		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
@@ -140,7 +140,7 @@ func tokenRevokeCommand(o *options) *cobra.Command {
 			if err := daemon.RevokeToken(ctx, id); err != nil {
 				return err
 			}
-			return o.show(c, done{}, "token "+id+" is of no use now")
+			return o.show(c, done{}, "token "+id+" is revoked")
 		}),
 	})
 }

@@ -19,22 +19,22 @@ func witnessCommand(o *options) *cobra.Command {
 		Use:     "witness",
 		GroupID: groupCluster,
 		Short:   "Give two hosts a third vote, without a third machine",
-		Long: `Two hosts alone can't tell a lost host from a cut cable, so neither may go on
-without the other. A third vote decides. These commands keep that vote in a store that
-both hosts reach: Azure Blob Storage, Amazon S3, or any machine with vipd witness
-serve.`,
+		Long: `Two hosts cannot tell a failure from a network partition, so neither may continue
+alone. A witness breaks the tie. These commands keep its vote in an object store that
+both hosts can reach: Azure Blob Storage, Amazon S3, or a machine that runs vipd
+witness serve.`,
 	}, witnessAddCommand(o), witnessStatusCommand(o), witnessRemoveCommand(o), witnessServeCommand(), witnessTokenCommand(o))
 }
 
 func witnessAddCommand(o *options) *cobra.Command {
 	return o.asks(&cobra.Command{
 		Use:   "add URL",
-		Short: "Keep a witness in a store",
-		Long: `Keep a witness in the store at URL. Each host first tries whether the store keeps its
-word; nothing has changed if one of them can't use it. The address stays where it is.
+		Short: "Add a witness in an object store",
+		Long: `Add a witness in the object store at URL. Each host first tests that the store supports
+conditional writes; if one cannot use it, nothing is changed. The VIP does not move.
 
-The hosts use the identity that their cloud gives them, or the keys in
-witness.credentials_file. Type this on any member, while all hosts are up.`,
+The hosts use their cloud identity, or the keys in witness.credentials_file. Run this
+on any member while all hosts are up.`,
 		Example: "  vipd witness add azure://ACCOUNT/CONTAINER\n  vipd witness add 's3://BUCKET?region=eu-central-1'\n  vipd witness add vipd://witness.example.org/CLUSTER",
 		Args:    oneArgument("the URL of a store", "azure://ACCOUNT/CONTAINER"),
 		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
@@ -66,17 +66,17 @@ func slowText(s control.Status) string {
 	if s.Cluster.Witness == nil || s.Cluster.Witness.Slow(s.Cluster.Detect) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("\na write to the store takes %s: if the standby host is lost, the address is away for up to %s; `vipd doctor` says what helps",
+	return fmt.Sprintf("\na write to the store takes %s: if the standby host is lost, the VIP is down for up to %s; `vipd doctor` says what helps",
 		control.Span(s.Cluster.Witness.Write.Duration()), control.Span(s.Cluster.Witness.Slow(s.Cluster.Detect).Duration()))
 }
 
 func witnessRemoveCommand(o *options) *cobra.Command {
 	return confirms(o.asks(&cobra.Command{
 		Use:   "remove",
-		Short: "Take the witness in a store out of the cluster",
-		Long: `Take the witness in a store out of the cluster, also if its object or the whole store
-is lost. All hosts must be up. Two hosts that remain need each other from then on, until
-there is another witness or a third host.`,
+		Short: "Remove the witness from the cluster",
+		Long: `Remove the witness from the cluster, even if its object or the whole store is lost.
+All hosts must be up. If two hosts remain, both are needed until you add another witness
+or a third host.`,
 		Args: noArguments,
 		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 			if err := daemon.RemoveWitness(ctx); err != nil {
@@ -88,18 +88,18 @@ there is another witness or a third host.`,
 			}
 			return o.show(c, done{}, "the cluster has no witness in a store now; "+bearsText(s))
 		}),
-	}), "take the witness out of the cluster?")
+	}), "remove the witness from the cluster?")
 }
 
 func witnessStatusCommand(o *options) *cobra.Command {
 	return o.asks(&cobra.Command{
 		Use:   "status",
-		Short: "Show what each host knows of the witness in a store",
-		Long: `Show what each host knows of the witness in a store: whether the host needs it now,
-when the store last answered the host, and how long writes take.
+		Short: "Show each host's view of the witness",
+		Long: `Show each host's view of the witness: whether the host needs it now, when the store
+last responded, and how long writes take.
 
-A calm host holds with the votes of the other hosts, and writes nothing. A degraded
-host misses another host, and holds with the vote of the witness.`,
+In the normal state (calm), a host holds with the other hosts' votes and writes nothing.
+A degraded host cannot reach another host, and holds with the witness's vote.`,
 		Args: noArguments,
 		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 			views, err := daemon.Witness(ctx)

@@ -39,13 +39,13 @@ func (i Incident) headline(f facts, zone *time.Location) []string {
 			lines = append(lines, i.culprit(f))
 		}
 	case f.lost:
-		lines = append(lines, fmt.Sprintf("%s was lost, and %s took the address over at %s.", c.From, c.To, at))
+		lines = append(lines, fmt.Sprintf("%s failed, and %s took over the VIP at %s.", c.From, c.To, at))
 		if c.Drill == "" {
 			lines = append(lines, i.culprit(f))
 		}
 	default:
 		reason := withoutAdvice(strings.TrimPrefix(c.Reason, c.From+" handed over: "))
-		lines = append(lines, fmt.Sprintf("%s handed the address over to %s at %s: %s.", c.From, c.To, at, reason))
+		lines = append(lines, fmt.Sprintf("%s handed the VIP over to %s at %s: %s.", c.From, c.To, at, reason))
 	}
 	if c.Drill != "" {
 		lines = append(lines, "That was a drill: "+c.Drill+".")
@@ -64,12 +64,12 @@ func (f facts) outageBefore(c control.Change) []string {
 
 // unheld is headline for an incident that lasts.
 func (i Incident) unheld(f facts, zone *time.Location) []string {
-	since := "for a time that is not known"
+	since := "for an unknown time"
 	if at := f.stages.gained; !at.IsZero() {
 		since = fmt.Sprintf("since %s (%s)", at.In(zone).Format(time.DateTime), control.Span(i.Change.Time.Sub(at)))
 	}
 	return []string{
-		fmt.Sprintf("NOBODY IS KNOWN TO HOLD THE ADDRESS, %s. %s held it last.", since, i.Change.From), i.culprit(f),
+		fmt.Sprintf("THE VIP HAS NO KNOWN HOLDER, %s. %s held it last.", since, i.Change.From), i.culprit(f),
 		"`vipd status` says what keeps the others from taking over.",
 	}
 }
@@ -82,15 +82,15 @@ func (i Incident) culprit(f facts) string {
 	case reason != "":
 		return fmt.Sprintf("%s says: %s.", from, withoutAdvice(reason))
 	case account == nil:
-		return from + " is no member any more."
+		return from + " is no longer a member."
 	case account.Missing != "":
-		return fmt.Sprintf("%s does not answer now either: look at that host.", from)
+		return fmt.Sprintf("%s is still unreachable: check that host.", from)
 	case f.restart.by != "" && f.restart.Time.Before(f.stages.gained):
 		return fmt.Sprintf("vipd on %s, or the whole host, had died: vipd was started there again before another host took over.", from)
 	case f.restart.by != "":
 		return fmt.Sprintf("vipd on %s, or the whole host, had died: vipd was started there again %s later.", from, control.Span(f.restart.Time.Sub(f.stages.gained)))
 	}
-	return fmt.Sprintf("%s does not say why.", from)
+	return fmt.Sprintf("%s reported no reason.", from)
 }
 
 // interruption gives the downtime that the members measured. None of them sees what clients see.
@@ -98,9 +98,9 @@ func (f facts) interruption(c control.Change) string {
 	s := f.stages
 	switch {
 	case f.failure.by != "":
-		return fmt.Sprintf("THE SERVICE MAY NOT RUN: the notify script of %s has failed: %s.", c.To, withoutAdvice(f.failure.Detail("error")))
+		return fmt.Sprintf("THE SERVICE MAY BE DOWN: the notify script of %s has failed: %s.", c.To, withoutAdvice(f.failure.Detail("error")))
 	case s.served.IsZero() && f.hookBegan(c.To):
-		return fmt.Sprintf("THE SERVICE MAY NOT RUN: the notify script of %s has not come to an end.", c.To)
+		return fmt.Sprintf("THE SERVICE MAY BE DOWN: the notify script of %s has not finished.", c.To)
 	case strings.Contains(cmp.Or(f.loss.Detail("reason"), c.Lost), control.ClockStopped):
 		return fmt.Sprintf("The downtime is unknown, because the clock of %s stopped. When it resumed, %[1]s may have answered briefly beside the new holder.", c.From)
 	case c.Measured == "about": // the holder notes the time once a minute
@@ -140,20 +140,20 @@ func (f facts) advice(detect time.Duration) []string {
 		return took, !from.IsZero() && !to.IsZero() && took >= whole/3
 	}
 	if took, ok := long(s.silent, s.noticed); ok {
-		found = append(found, fmt.Sprintf("%s passed until the silence counted as a loss: that is `detect`, %s. `vipd doctor --watch 10m` says how small it may be here.", control.Span(took), detect))
+		found = append(found, fmt.Sprintf("Detecting the failure took %s (`detect` is %s). `vipd doctor --watch 10m` shows whether a lower value is safe.", control.Span(took), detect))
 	}
 	if took, ok := long(s.noticed, s.gained); ok && f.late.by != "" {
-		found = append(found, fmt.Sprintf("The election took %s. It needs most of the hosts, and vipd was started on %s only meanwhile.", control.Span(took), f.late.by))
+		found = append(found, fmt.Sprintf("The election took %s. It needs a majority, and vipd on %s started only during it.", control.Span(took), f.late.by))
 	} else if ok && f.waits.by != "" {
 		found = append(found, fmt.Sprintf("The election took %s, since %s had to wait for the vote of the witness: %s.", control.Span(took), f.waits.by, f.waits.Detail("reason")))
 	} else if ok {
-		found = append(found, fmt.Sprintf("The election took %s. Usually it takes some milliseconds: were hosts or disks overloaded? `vipd doctor` looks.", control.Span(took)))
+		found = append(found, fmt.Sprintf("The election took %s. Usually it takes some milliseconds: were hosts or disks overloaded? Run `vipd doctor`.", control.Span(took)))
 	}
 	if took := f.stopped.duration("took"); took >= whole/3 {
 		found = append(found, fmt.Sprintf("The notify script took %s to stop the service.", control.Span(took)))
 	}
 	if took := f.started.duration("took"); took >= whole/3 {
-		found = append(found, fmt.Sprintf("The notify script took %s to start the service. For planned moves `hooks.prepare` can start it before.", control.Span(took)))
+		found = append(found, fmt.Sprintf("The notify script took %s to start the service. For switchovers, `hooks.prepare` can start it in advance.", control.Span(took)))
 	}
 	return found
 }
@@ -175,9 +175,9 @@ func (i Incident) gaps(f facts, zone *time.Location) []string {
 	for _, m := range i.Members {
 		switch {
 		case m.Missing != "":
-			found = append(found, fmt.Sprintf("What %s noticed: %s", m.Name, m.Missing))
+			found = append(found, fmt.Sprintf("The events of %s: %s", m.Name, m.Missing))
 		case m.Complete.After(began) && !f.tells(m.Name, began): // it may have read from its disk what it noticed
-			found = append(found, fmt.Sprintf("What %s noticed before %s: vipd was started there then, or has forgotten it.", m.Name, m.Complete.In(zone).Format(time.DateTime)))
+			found = append(found, fmt.Sprintf("The events of %s before %s: vipd started then, or has discarded them.", m.Name, m.Complete.In(zone).Format(time.DateTime)))
 		}
 		within = max(within, m.Within)
 	}

@@ -61,7 +61,7 @@ func TestWhyNobodyHolds(t *testing.T) {
 	}
 	story := i.Story(time.UTC)
 	want := []string{
-		"NOBODY IS KNOWN TO HOLD THE ADDRESS, since " + lost.Time.Format(time.DateTime) + " (1 h 0 min). vm1 held it last.",
+		"THE VIP HAS NO KNOWN HOLDER, since " + lost.Time.Format(time.DateTime) + " (1 h 0 min). vm1 held it last.",
 		"vm1 says: " + withoutAdvice(lost.Detail("reason")) + ".",
 		"`vipd status` says what keeps the others from taking over.",
 	}
@@ -72,7 +72,7 @@ func TestWhyNobodyHolds(t *testing.T) {
 		t.Errorf("%+v", story)
 	}
 	i.Members = i.Members[1:] // vm1 is gone, and nobody knows anything
-	if got := i.Story(time.UTC).Headline[0]; !strings.Contains(got, "for a time that is not known") {
+	if got := i.Story(time.UTC).Headline[0]; !strings.Contains(got, "for an unknown time") {
 		t.Error(got)
 	}
 }
@@ -99,7 +99,7 @@ func TestAnElectionThatWaitedForHosts(t *testing.T) {
 	if want := "vipd on vm1, or the whole host, had died: vipd was started there again before another host took over."; !slices.Contains(story.Headline, want) {
 		t.Errorf("got %q, want %q", story.Headline, want)
 	}
-	want := []string{"The election took 2.1 s. It needs most of the hosts, and vipd was started on vm1 only meanwhile."}
+	want := []string{"The election took 2.1 s. It needs a majority, and vipd on vm1 started only during it."}
 	if d := cmp.Diff(want, story.Advice); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}

@@ -53,7 +53,7 @@ func (s seen) sentence() string {
 	d := func(name string) string { return withoutAdvice(s.Detail(name)) }
 	switch event.Type(s.Message) {
 	case event.OperatorCommand:
-		return "an operator ordered vipd " + strings.ReplaceAll(strings.TrimPrefix(d("order"), "/v1/"), "/", " ")
+		return "an operator ran vipd " + strings.ReplaceAll(strings.TrimPrefix(d("order"), "/v1/"), "/", " ")
 	case event.CheckChanged:
 		if d("healthy") == "true" {
 			return ""
@@ -62,15 +62,15 @@ func (s seen) sentence() string {
 	case event.SwitchoverStarted:
 		return "begins to hand over: " + d("reason")
 	case event.Draining:
-		return "lets open connections end, for " + s.span("for")
+		return "drains connections for " + s.span("for")
 	case event.HookStarted:
-		return "calls the script with " + d("state")
+		return "runs the hook for " + d("state")
 	case event.HookFinished:
-		return fmt.Sprintf("the script with %s has ended", d("state"))
+		return fmt.Sprintf("the hook for %s has finished", d("state"))
 	case event.HookFailed, event.PrepareHookFailed:
-		return "the script has failed: " + d("error")
+		return "the hook failed: " + d("error")
 	case event.ElectionStarted:
-		return "notices that the leader is silent"
+		return "detects that the leader is unreachable"
 	case event.Voted:
 		return "votes for " + d("member")
 	case event.LateAcknowledgement:
@@ -78,7 +78,7 @@ func (s seen) sentence() string {
 	case event.LateRenewal:
 		return "nearly lost the lease"
 	case event.Stalled:
-		return "did nothing for " + s.span("for")
+		return "stalled for " + s.span("for")
 	default:
 		return s.notable(d)
 	}
@@ -88,7 +88,7 @@ func (s seen) sentence() string {
 func (s seen) notable(d func(string) string) string {
 	switch s.Kind {
 	case "lease_gained":
-		return "has the lease, and the address comes here"
+		return "acquires the lease and takes over the VIP"
 	case "lease_lost":
 		return strings.TrimSuffix("has lost the lease: "+d("reason"), ": ")
 	case "lease_given_up":
@@ -100,7 +100,7 @@ func (s seen) notable(d func(string) string) string {
 	case "fencing":
 		return "fences " + d("previous")
 	case "member_silent":
-		return "hears nothing of " + d("member")
+		return "cannot reach " + d("member")
 	case "member_stopped":
 		return d("member") + " was stopped"
 	case "witness_changed":

@@ -24,7 +24,7 @@ func overview(s control.Status, log []events.Event) view {
 	v.Title, v.Since, v.Mood = "Each group of addresses has a holder", "", "good"
 	switch {
 	case len(unheld) > 0:
-		v.Title, v.Mood = "Nobody is known to hold "+control.Plain(strings.Join(unheld, ", ")), "bad"
+		v.Title, v.Mood = "No known holder of "+control.Plain(strings.Join(unheld, ", ")), "bad"
 	case len(down) > 0:
 		v.Title, v.Mood = "The service of "+control.Plain(strings.Join(down, ", "))+" is down", "bad"
 	case len(warnings) > 0:

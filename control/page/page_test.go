@@ -92,8 +92,8 @@ func TestThePageSaysWhoHoldsAndWhatIsWrong(t *testing.T) {
 			"<title>vm1 holds 42.159.241.126</title>", `class="verdict good"`, "all is well", "ready; priority 100, vm1 has 150", "<rect height=\"100%\" width=\"83%\">",
 			"vm1 held from 02:12:05 on: vm2 was silent for 500ms", "at most 480 ms", "held for 99.9998 % of 30 days", "asked for by an operator", "appsvc", "2 needed",
 		}},
-		"a lost member":     {lost(), []string{`class="verdict warn"`, "vm3 is silent: is that host up", `<span class="mood">silent</span>`}},
-		"no holder":         {nobody(), []string{"<title>Nobody is known to hold 42.159.241.126</title>", `class="verdict bad"`, "one voter can be reached and 2 are needed"}},
+		"a lost member":     {lost(), []string{`class="verdict warn"`, "vm3 is silent: is that host up", `<span class="mood">unreachable</span>`}},
+		"no holder":         {nobody(), []string{"<title>No known holder of 42.159.241.126</title>", `class="verdict bad"`, "one voter can be reached and 2 are needed"}},
 		"in no cluster":     {control.Status{Node: control.Node{Name: "vm1"}}, []string{"this host is in no cluster"}},
 		"not quite started": {control.Status{}, []string{"vipd is starting"}},
 	}
@@ -117,7 +117,7 @@ func TestThePageShowsAllGroupsAndEachOne(t *testing.T) {
 	for path, want := range map[string]string{
 		"/ui":           `<a href="ui?group=web">web</a>`,
 		"/ui?group=web": "<title>vm1 holds 42.159.241.126</title>",
-		"/ui?group=db":  "<title>Nobody is known to hold 42.159.241.126</title>",
+		"/ui?group=db":  "<title>No known holder of 42.159.241.126</title>",
 		"/ui?group=x":   "there is no such group",
 	} {
 		w := httptest.NewRecorder()
@@ -210,13 +210,13 @@ func TestABrowserIsToldWhatChangesAndNothingElse(t *testing.T) {
 		t.Errorf("the first state is %+v", got)
 	}
 	h.set(nobody())
-	if got := next(t, events, "state"); !strings.Contains(got.Title, "Nobody") {
+	if got := next(t, events, "state"); !strings.Contains(got.Title, "No known holder") {
 		t.Errorf("the change is %+v", got)
 	}
 }
 
 func TestTheLastMoveIsExplained(t *testing.T) {
-	const headline = "vm2 was lost, and vm1 took the address over"
+	const headline = "vm2 failed, and vm1 took over the VIP"
 	p := New(&fakeHost{status: well()})
 	for _, want := range []bool{false, true} { // the members are asked after the first answer
 		w := httptest.NewRecorder()

@@ -59,7 +59,7 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 	if s.Grouped() {
 		return overview(s, log)
 	}
-	v := view{Title: "Nobody is known to hold " + addresses(s), Mood: "bad", Zone: zone(s)}
+	v := view{Title: "No known holder of " + addresses(s), Mood: "bad", Zone: zone(s)}
 	if h := s.Holder; h != nil {
 		v.Title, v.Mood, v.Since = control.Plain(h.Name)+" holds "+addresses(s), "good", control.Clock(h.Since, s.Time)
 		if len(s.Warnings) > 0 {
@@ -121,11 +121,11 @@ func newNoticed(e events.Event, now time.Time) noticed {
 }
 
 func newMember(s control.Status, m control.Member) member {
-	shown := member{Name: control.Plain(m.Name), Role: s.Role(m), Health: strings.ToLower(s.Health(m)), Why: control.Plain(m.Why)}
+	shown := member{Name: control.Plain(m.Name), Role: s.Role(m), Health: strings.ToLower(s.Health(m)), Why: control.Plain(s.Unrepeated(m.Why))}
 	switch s.Health(m) {
-	case "well":
+	case "healthy":
 		shown.Mood = "good"
-	case "SILENT", "UNWELL":
+	case "UNREACHABLE", "UNHEALTHY":
 		shown.Mood = "bad"
 	case "stopped", "?":
 		shown.Mood = "warn"
@@ -152,7 +152,7 @@ func host(s control.Status) []entry {
 	case s.Gate.Open:
 		gate.Text = "open"
 	}
-	entries := []entry{{"state", control.Because(n.State+" since "+control.Clock(n.Since, s.Time), control.Plain(n.Reason)), ""}}
+	entries := []entry{{"state", control.Because(n.State+" since "+control.Clock(n.Since, s.Time), control.Plain(s.Unrepeated(n.Reason))), ""}}
 	if !n.Witness {
 		entries = append(entries, gate)
 	}
@@ -160,7 +160,7 @@ func host(s control.Status) []entry {
 		entries = append(entries, entry{"back-off", control.Plain(n.Backoff.Text(s.Time)), "warn"})
 	}
 	for _, c := range s.Checks {
-		e := entry{"check " + control.Plain(c.Name), "well since " + control.Clock(c.Since, s.Time), "good"}
+		e := entry{"check " + control.Plain(c.Name), "healthy since " + control.Clock(c.Since, s.Time), "good"}
 		switch {
 		case c.State == control.CheckStandby:
 			e.Text, e.Mood = "runs on the holder only", ""
@@ -169,7 +169,7 @@ func host(s control.Status) []entry {
 		case !c.Known:
 			e.Text, e.Mood = "has not run yet", ""
 		case !c.Healthy:
-			e.Text, e.Mood = control.Because("unwell since "+control.Clock(c.Since, s.Time), control.Plain(c.Reason)), "bad"
+			e.Text, e.Mood = control.Because("unhealthy since "+control.Clock(c.Since, s.Time), control.Plain(s.CheckReason(c))), "bad"
 		}
 		entries = append(entries, e)
 	}
@@ -177,7 +177,7 @@ func host(s control.Status) []entry {
 		e := entry{"notify script", fmt.Sprintf("%s at %s, took %s", h.LastState, control.Clock(h.Last, s.Time), control.Span(h.LastTook.Duration())), ""}
 		switch {
 		case h.Running != "":
-			e.Text = fmt.Sprintf("%s runs since %s", h.Running, control.Clock(h.Last, s.Time))
+			e.Text = fmt.Sprintf("%s running since %s", h.Running, control.Clock(h.Last, s.Time))
 		case h.LastError != "":
 			e.Text, e.Mood = control.Because(fmt.Sprintf("%s at %s failed", h.LastState, control.Clock(h.Last, s.Time)), control.Plain(h.LastError)), "bad"
 		}

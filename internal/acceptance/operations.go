@@ -103,7 +103,7 @@ func (s *site) look(ctx context.Context) error {
 	}
 	for _, question := range []struct{ line, answer string }{
 		{"useradd --groups vipd alice; runuser -u alice vipd leader", "^" + holder.Host.Name + "\n$"},
-		{"runuser -u alice vipd transfer 2>&1", "^vipd: only root may order this"},
+		{"runuser -u alice vipd transfer 2>&1", "^vipd: this command requires root"},
 		{"runuser -u nobody vipd status 2>&1", "^vipd: no permission to use /run/vipd/vipd.sock"},
 		{"journalctl --no-pager VIPD_TERM=$(vipd status -o json | grep -o '\"term\": *[0-9]*' | head -1 | grep -o '[0-9]*$')", `lease gained`},
 		{"journalctl --no-pager MESSAGE_ID=6f8d1996291740c09cee249d6317302a", `lease gained`},

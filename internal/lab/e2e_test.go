@@ -126,7 +126,7 @@ func (s *session) transfers(t *testing.T) {
 			t.Errorf("%s was never told MASTER: %v", h, calls)
 		}
 	}
-	if got := s.types(t, s.Hosts[2], 0, "explain"); !strings.Contains(got, "has the lease, and the address comes here") {
+	if got := s.types(t, s.Hosts[2], 0, "explain"); !strings.Contains(got, "acquires the lease and takes over the VIP") {
 		t.Errorf("nobody knows how the address moved:\n%s", got)
 	}
 	if got, want := s.types(t, s.Hosts[2], 0, "history"), " on vm2\n"; !strings.Contains(got, want) {

@@ -211,7 +211,7 @@ func (s *session) pauses(t *testing.T) {
 		if h != leader {
 			s.moves(t, func(holder *Host) error { s.types(t, holder, 0, "transfer", "--no-drain"); return nil })
 			if got := s.whole(t); got != h {
-				t.Errorf("the best placed member is %s, and not %s, which is not paused", got, h)
+				t.Errorf("the best eligible member is %s, and not %s, which is not paused", got, h)
 			}
 		}
 	}
@@ -229,7 +229,7 @@ func (s *session) freezes(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := WaitFor(long, func() (bool, error) {
-		return strings.Contains(s.types(t, holder, 0, "status"), "UNWELL"), nil
+		return strings.Contains(s.types(t, holder, 0, "status"), "UNHEALTHY"), nil
 	})
 	if err != nil {
 		t.Fatal("the check does not fail")

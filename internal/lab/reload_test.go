@@ -172,7 +172,7 @@ func (r *reloads) refuses(t *testing.T) {
 		}
 	}
 	r.edit(t, r.holder, 0, "")
-	if said := r.types(t, r.holder, 0, "reload"); !strings.Contains(said, "nothing changes") {
+	if said := r.types(t, r.holder, 0, "reload"); !strings.Contains(said, "no changes") {
 		t.Errorf("after a refusal something has changed: %s", said)
 	}
 }
@@ -196,7 +196,7 @@ func (r *reloads) races(t *testing.T) {
 	}
 	typing.Wait()
 	r.types(t, r.holder, 0, "reload")
-	if said := r.types(t, r.holder, 0, "reload", "--dry-run"); !strings.Contains(said, "nothing changes") {
+	if said := r.types(t, r.holder, 0, "reload", "--dry-run"); !strings.Contains(said, "no changes") {
 		t.Errorf("after the last reload: %s", said)
 	}
 }

@@ -44,7 +44,7 @@ var hints = []hint{
 	{"first, or `vipd remove %[1]s` if it is gone for good", "a reload moves an address while a member is down", "TestNoAddressMovesWhileAHostThatClaimsItIsDown"},
 	{"start vipd there, or remove it with `vipd remove ", "detect is to change while a member is down", "TestAChangeOfDetectCompletesWhenALostHostIsRemoved"},
 	{"run `vipd leave` here, write `detect: ", "a join that began before detect was changed", "TestOnlyAHostWithThePresentDetectJoins"},
-	{"if that host or its disk may be in strange hands: vipd rotate", "a member was removed", "TestAHostOfARetiredCAIsNotTrusted"},
+	{"if that host or its disk may be compromised, run vipd rotate", "a member was removed", "TestAHostOfARetiredCAIsNotTrusted"},
 	{"or before the last `vipd rotate`", "a join with an old token: no advice", "TestWhoHasBegunToJoinLosesThatWithTheToken"},
 	{"one that was made before `vipd rotate`", "the same", "TestWhoHasBegunToJoinLosesThatWithTheToken"},
 	{"if that one is gone for good: vipd release --socket", "two vipds of one host with the same address", "TestReleaseLeavesALiveDaemonAlone"},

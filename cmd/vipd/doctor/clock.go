@@ -23,10 +23,10 @@ func clock(_ context.Context, h *Host) ([]Finding, error) {
 	case err != nil || status&unix.STA_UNSYNC == 0:
 		return nil, err
 	case h.runs("chronyd"): // it tells the kernel only with the directive rtcsync (chrony.conf(5))
-		return nil, errors.New("chrony does not tell the kernel whether the clock is right: `chronyc tracking` shows it")
+		return nil, errors.New("chrony does not tell the kernel whether the clock is synchronized: `chronyc tracking` shows it")
 	}
 	return []Finding{{
-		What:   "no time service keeps the clock of this host right",
+		What:   "the clock of this host is not synchronized",
 		Why:    "the logs of the hosts can't be compared, and a host whose clock is a day off can't join the cluster (leases do not depend on the time of day)",
 		Remedy: "apt install systemd-timesyncd, or chrony, then `timedatectl set-ntp true`; `timedatectl` shows the result",
 	}}, nil

@@ -18,7 +18,7 @@ import (
 func disk(_ context.Context, h *Host) ([]Finding, error) {
 	took, err := syncedWrite(filepath.Join(h.cfg.DataDir, "doctor.tmp"))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("vipd has not made %s yet", h.cfg.DataDir)
+		return nil, fmt.Errorf("vipd has not created %s yet", h.cfg.DataDir)
 	}
 	if err != nil || took <= h.detect()/10 {
 		return nil, err
@@ -32,7 +32,7 @@ func disk(_ context.Context, h *Host) ([]Finding, error) {
 }
 
 // changeDetect is the remedy where a network or a disk can't be made better.
-const changeDetect = `or found the cluster with a longer detect: "Changing the configuration" in docs/operations.md`
+const changeDetect = `or bootstrap the cluster again with a longer detect: "Changing the configuration" in docs/operations.md`
 
 // syncedWrite returns the median time of some writes to a new file, which it removes.
 func syncedWrite(name string) (time.Duration, error) {

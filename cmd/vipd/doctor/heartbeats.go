@@ -63,8 +63,8 @@ func (h *Host) judge(w *Watched) []Finding {
 	late := w.Late.Duration() > detect/4
 	if late {
 		found = append(found, Finding{
-			What: fmt.Sprintf("this host stood still for %s", control.Span(w.Late.Duration())),
-			Why:  fmt.Sprintf("with detect %s the holder loses its lease when it stands still for %s", text, control.Span(detect/2)), Remedy: w.remedyForLate(),
+			What: fmt.Sprintf("this host stalled for %s", control.Span(w.Late.Duration())),
+			Why:  fmt.Sprintf("with detect %s the holder loses its lease when it stalls for %s", text, control.Span(detect/2)), Remedy: w.remedyForLate(),
 		})
 	}
 	var far []string
@@ -75,7 +75,7 @@ func (h *Host) judge(w *Watched) []Finding {
 	}
 	if len(far) > 0 {
 		found = append(found, Finding{
-			What:   "packets take long to another host and back: " + strings.Join(far, ", "),
+			What:   "high round-trip time: " + strings.Join(far, ", "),
 			Why:    fmt.Sprintf("detect %s is meant for %s at most: elections take long, and a small disturbance costs the lease", text, control.Span(longestWay(detect))),
 			Remedy: "put the hosts nearer to each other, " + changeDetect + "; `vipd doctor --watch 10m` recommends one",
 		})
@@ -85,8 +85,8 @@ func (h *Host) judge(w *Watched) []Finding {
 		found = append(found, Finding{
 			What: fmt.Sprintf("packets between the hosts are lost or late: as the holder, this host would have lost its lease %s in %s",
 				times(w.Trials[i].Lapses), w.span()),
-			Why:    "each time the address is away for a moment, and may move",
-			Remedy: "`ping -i 0.01` to the other hosts shows the loss; mend the network, " + changeDetect + "; `vipd doctor --watch 10m` recommends one",
+			Why:    "each time the VIP is down for a moment, and may move",
+			Remedy: "`ping -i 0.01` to the other hosts shows the loss; fix the network, " + changeDetect + "; `vipd doctor --watch 10m` recommends one",
 		})
 	}
 	return found
@@ -95,10 +95,10 @@ func (h *Host) judge(w *Watched) []Finding {
 func (w *Watched) remedyForLate() string {
 	const much = 2 // percent
 	if w.Stolen > much {
-		return fmt.Sprintf("the hypervisor gave %.0f %% of the processor time to other machines: move this one, or take a size whose processors are its own; "+
-			"`vipd doctor --watch 10m` recommends a detect for as long as that can't be", w.Stolen)
+		return fmt.Sprintf("the hypervisor gave %.0f %% of the processor time to other machines: move this VM, or choose a size with dedicated CPUs; "+
+			"`vipd doctor --watch 10m` recommends a detect until then", w.Stolen)
 	}
-	return "`top` shows which program takes the processors; `vipd doctor --watch 10m` recommends a detect for a host that is always busy"
+	return "`top` shows which program uses the CPU; `vipd doctor --watch 10m` recommends a detect for a host that is always busy"
 }
 
 func times(n int) string {

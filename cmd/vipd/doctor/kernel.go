@@ -50,7 +50,7 @@ func sourceCheck(_ context.Context, h *Host) ([]Finding, error) {
 		found = append(found, Finding{
 			What: fmt.Sprintf("this host drops what clients behind a router send to %s, since its answer would leave on %s (rp_filter is 1; packets dropped since the boot: %s)",
 				link, gateways[0], drops),
-			Why:    "these clients get no answer under the floating address, nor do load balancers",
+			Why:    "these clients get no answer from the VIP, nor do load balancers",
 			Remedy: "sysctl -w net.ipv4.conf.all.rp_filter=2, and the same in a file in /etc/sysctl.d",
 		})
 	}
@@ -116,9 +116,9 @@ func answersARP(_ context.Context, h *Host) ([]Finding, error) {
 		}
 		return []Finding{{
 			What: fmt.Sprintf("as the holder, this host answers ARP requests on %s for %s, which is on %s", up, a.Prefix.Addr(), a.Interface),
-			Why:  "a load balancer in this network has the address too, and clients would go past it",
+			Why:  "a load balancer in this network has the VIP too, and clients would bypass it",
 			Remedy: "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2, and the same in a file in /etc/sysctl.d; " +
-				"where the network takes no notice of ARP, as in most clouds, write `announce: false` under vip",
+				"where the network ignores ARP, as in most clouds, write `announce: false` under vip",
 		}}, nil
 	}
 	return nil, nil

@@ -26,8 +26,8 @@ func monitoring(ctx context.Context, h *Host) ([]Finding, error) {
 	}
 	if err := askAdmin(ctx, admin); err != nil {
 		return []Finding{{
-			What: fmt.Sprintf("vipd does not answer monitoring on %s: %v", at, err), Why: "no alert comes when this host has a problem",
-			Remedy: "for admin.listen write an address of this host (`ip -brief address`) and a free port (`ss -ltnp`), then `systemctl restart " +
+			What: fmt.Sprintf("vipd does not answer monitoring on %s: %v", at, err), Why: "problems on this host raise no specific alert",
+			Remedy: "set admin.listen to an address of this host (`ip -brief address`) and a free port (`ss -ltnp`), then `systemctl restart " +
 				config.Unit(h.cfg.Name) + "`",
 		}}, nil
 	}

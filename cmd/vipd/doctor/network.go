@@ -58,7 +58,7 @@ func (h *Host) remedyFor(p peer, err error) string {
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return fmt.Sprintf("`systemctl start %s` on %s", config.Unit(h.cfg.Name), p.name)
 	}
-	return fmt.Sprintf("is %s up? if it is, let TCP port %d through, in both directions: `vipd doctor` on %s looks at its firewall; a cloud has rules of its own", p.name, p.address.Port(), p.name)
+	return fmt.Sprintf("is %s up? if it is, let TCP port %d through, in both directions: `vipd doctor` on %s looks at its firewall; check the cloud's security rules too", p.name, p.address.Port(), p.name)
 }
 
 // largePackets finds hosts that small packets reach and large ones do not.
@@ -74,7 +74,7 @@ func largePackets(ctx context.Context, h *Host) ([]Finding, error) {
 			found = append(found, Finding{
 				What: fmt.Sprintf("packets of %d bytes to %s are lost, and small ones are not", size, p.name),
 				Why:  "connections of the service hang as soon as they send much data",
-				Remedy: "give the links of all hosts, and the switches between them, the same MTU: `ip link` shows it, " +
+				Remedy: "give the interfaces of all hosts, and the switches between them, the same MTU: `ip link` shows it, " +
 					"`ip link set dev LINK mtu 1500` sets it",
 			})
 		}

@@ -32,14 +32,14 @@ func (h *Host) probed(s control.Status) ([]Finding, error) {
 		ip, err := netip.ParseAddr(p.Address)
 		return err != nil || linkOf(ip) != "" // an operator who tries the probe here
 	})
-	what := "no load balancer has asked this host on " + s.Probe.Listen
+	what := "no load balancer has probed this host on " + s.Probe.Listen
 	switch {
 	case len(others) > 0 && s.Time.Sub(others[0].Last) < probeQuiet:
 		return nil, nil
 	case len(others) > 0:
-		what = fmt.Sprintf("%s has asked this host on %s, but not for %s", others[0].Address, s.Probe.Listen, control.Span(s.Time.Sub(others[0].Last)))
+		what = fmt.Sprintf("%s has probed this host on %s, but not for %s", others[0].Address, s.Probe.Listen, control.Span(s.Time.Sub(others[0].Last)))
 	case s.Node.Uptime.Duration() < probeQuiet:
-		return nil, errors.New("no load balancer has asked yet, and vipd has just been started: look again in two minutes")
+		return nil, errors.New("no load balancer has probed yet, and vipd has just started: check again in two minutes")
 	}
 	return []Finding{{
 		What: what, Why: "a load balancer sends nothing to a host that does not answer its probe, also when that host holds",
@@ -51,7 +51,7 @@ func (h *Host) probed(s control.Status) ([]Finding, error) {
 const azure = "7783-7084-3265-9085-8269-3286-77"
 
 func (h *Host) probeRemedy(listen string) string {
-	remedy := "make a health probe of protocol HTTP for " + listen + ", and let it through the firewalls"
+	remedy := "create an HTTP health probe for " + listen + ", and let it through the firewalls"
 	if strings.TrimSpace(h.read("sys/class/dmi/id/chassis_asset_tag")) != azure {
 		return remedy
 	}

@@ -31,8 +31,8 @@ func TryStore(ctx context.Context, at config.Witness, detect time.Duration, try 
 	speed, err := try(ctx, at)
 	if err != nil {
 		return []Finding{{
-			What: fmt.Sprintf("the witness can't be in %s: %v", at.URL, err), Why: "if another host is lost, this host can't go on alone, and nobody holds the address",
-			Remedy: cmp.Or(hint.Of(err), "look at the way from this host to the store"),
+			What: fmt.Sprintf("the witness can't be in %s: %v", at.URL, err), Why: "if another host is lost, this host cannot continue alone, and the VIP is down",
+			Remedy: cmp.Or(hint.Of(err), "check the network path from this host to the store"),
 		}}
 	}
 	// A holder that misses the other hosts begins to write when 3/8 of detect have passed, and its lease
@@ -44,9 +44,9 @@ func TryStore(ctx context.Context, at config.Witness, detect time.Duration, try 
 	enough := (speed.SlowestWrite*8/3 + 100*time.Millisecond).Truncate(100 * time.Millisecond)
 	return []Finding{{
 		What: fmt.Sprintf("a write to %s takes up to %s", at.URL, control.Span(speed.SlowestWrite)),
-		Why: fmt.Sprintf("with detect %s, the loss of the standby host takes the address away for up to %s: the lease ends before the witness has vouched for it",
+		Why: fmt.Sprintf("with detect %s, the loss of the standby host takes the VIP down for up to %s: the lease expires before the witness has renewed it",
 			config.FormatDuration(detect), control.Span(speed.SlowestWrite-most)),
-		Remedy: fmt.Sprintf("take a store nearer to the hosts, or found the cluster with detect %s or more; or live with it: that is short, and rare", config.FormatDuration(enough)),
+		Remedy: fmt.Sprintf("use a store closer to the hosts, or bootstrap the cluster again with detect %s or more; or accept this short, rare outage", config.FormatDuration(enough)),
 	}}
 }
 

@@ -17,9 +17,9 @@ func (r Report) Text(style terminal.Style) string {
 	entry := func(label, text string) []string { return entry(label, text, style.LineWidth()) }
 	switch {
 	case len(r.Findings) == 0 && len(r.Unknown) == 0:
-		lines = append(lines, style.Green("all is well"))
+		lines = append(lines, style.Green("no problems found"))
 	case len(r.Findings) == 0:
-		lines = append(lines, style.Green("nothing is wrong in what was looked at"))
+		lines = append(lines, style.Green("no problems found in the checks that ran"))
 	}
 	for _, f := range r.Findings {
 		for i, line := range entry("! ", f.Check+": "+f.What) {
@@ -32,10 +32,10 @@ func (r Report) Text(style terminal.Style) string {
 		lines = append(lines, "  do:  "+control.Plain(f.Remedy))
 	}
 	for _, u := range r.Unknown {
-		lines = append(lines, entry("? ", u.Check+", not looked at: "+u.Reason)...)
+		lines = append(lines, entry("? ", u.Check+", not checked: "+u.Reason)...)
 	}
 	if len(r.Well) > 0 {
-		lines = append(lines, entry("well: ", strings.Join(r.Well, ", "))...)
+		lines = append(lines, entry("ok: ", strings.Join(r.Well, ", "))...)
 	}
 	return strings.Join(lines, "\n")
 }
@@ -61,7 +61,7 @@ func (w *Watched) Text() string {
 		})
 	}
 	lines := terminal.Table(rows, terminal.NameWidth)
-	lines = append(lines, fmt.Sprintf("this host: timers up to %s late, %.1f %% of the processor time stolen", precise(w.Late), w.Stolen), "")
+	lines = append(lines, fmt.Sprintf("this host: timers up to %s late, %.1f %% CPU steal", precise(w.Late), w.Stolen), "")
 	rows = [][]string{{"DETECT", "LEASE LOST IN " + w.span()}}
 	for _, t := range w.Trials {
 		lapses := "never"
@@ -82,7 +82,7 @@ func (w *Watched) recommendation() string {
 	case len(w.Trials) == 0:
 		return "no detect can be recommended: too few hosts have answered"
 	case w.Detect == 0:
-		return "none of these is recommended: mend the network, or the host, first"
+		return "none of these is recommended: fix the network, or the host, first"
 	}
 	text := fmt.Sprintf("recommended here: detect: %s; use the highest value recommended on any host", config.FormatDuration(w.Detect.Duration()))
 	if w.Time.Duration() < representative {

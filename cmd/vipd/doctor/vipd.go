@@ -68,7 +68,7 @@ func configuration(_ context.Context, h *Host) ([]Finding, error) {
 	for _, p := range problems.Problems {
 		why := "vipd does not start"
 		if p.Prevents == config.Holding {
-			why = "this host votes, but does not hold the address while another host can"
+			why = "this host votes, but does not hold the VIP while another host can"
 		}
 		found = append(found, Finding{What: fmt.Sprintf("%s:%d: %s", p.File, p.Line, p.Message), Why: why, Remedy: p.Hint})
 	}
@@ -99,7 +99,7 @@ func kernel(ctx context.Context, h *Host) ([]Finding, error) {
 	}
 	return []Finding{{
 		What: err.Error(), Why: "vipd can't do its work on this host",
-		Remedy: cmp.Or(hint.Of(err), "`"+config.Command("vipd check", h.cfg.File)+"` says whether it is mended"),
+		Remedy: cmp.Or(hint.Of(err), "`"+config.Command("vipd check", h.cfg.File)+"` shows whether it is fixed"),
 	}}, nil
 }
 
@@ -116,7 +116,7 @@ func sameAddresses(_ context.Context, h *Host) ([]Finding, error) {
 			found = append(found, Finding{
 				What:   fmt.Sprintf("%s would bind %s, and this host %s", m.Name, strings.Join(m.Addresses, ", "), strings.Join(own, ", ")),
 				Why:    "neither of the two takes over from the other while a third host can, and clients lose an address if it does",
-				Remedy: "write the same addresses under vip on both hosts, then type `" + config.Command("vipd reload", h.cfg.File) + "` on the one that you have changed",
+				Remedy: "write the same addresses under vip on both hosts, then run `" + config.Command("vipd reload", h.cfg.File) + "` on the one that you have changed",
 			})
 		}
 	}

@@ -29,12 +29,12 @@ func Incident(i explain.Incident, zone *time.Location, style terminal.Style) str
 		}
 	}
 	if len(story.Noticed) > 0 {
-		lines = append(lines, "", style.Bold("WHAT THE MEMBERS NOTICED"))
+		lines = append(lines, "", style.Bold("TIMELINE"))
 		for _, row := range terminal.Table(story.Noticed) {
 			lines = append(lines, terminal.Fit("  "+row, style.LineWidth()))
 		}
 	}
-	section("WHAT WOULD HAVE SHORTENED IT", story.Advice)
-	section("WHAT IS NOT KNOWN", story.Gaps)
+	section("HOW TO SHORTEN IT", story.Advice)
+	section("UNKNOWN", story.Gaps)
 	return strings.Join(lines, "\n")
 }

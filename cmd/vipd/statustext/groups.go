@@ -77,8 +77,8 @@ func (p *printer) heldBy(member string) []string {
 func (p *printer) health(m control.Member) string {
 	for _, part := range p.s.Groups {
 		i := slices.IndexFunc(part.Cluster.Members, func(other control.Member) bool { return other.ID == m.ID })
-		if i >= 0 && part.Health(part.Cluster.Members[i]) == "UNWELL" {
-			return "UNWELL"
+		if i >= 0 && part.Health(part.Cluster.Members[i]) == "UNHEALTHY" {
+			return "UNHEALTHY"
 		}
 	}
 	return p.s.Health(m)

@@ -17,7 +17,7 @@ func History(h control.History, zone *time.Location, style terminal.Style) strin
 	p.changes(h.Changes)
 	if len(h.Days) > 0 {
 		p.add("")
-		p.addColoured(p.style.Bold, "DAYS OF WHICH ONLY THE SUMS ARE LEFT")
+		p.addColoured(p.style.Bold, "OLDER DAYS (TOTALS ONLY)")
 	}
 	for _, d := range h.Days {
 		p.wrap("", d.Date+": "+summed(d.Sum))
@@ -78,7 +78,7 @@ func summed(s control.Sum) string {
 	}
 	text := fmt.Sprintf("%s, and nobody held for %s", terminal.Plural(n, "change"), control.Span(s.Unheld.Duration()))
 	if s.Longest < s.Unheld {
-		text += fmt.Sprintf(" in all, %s at a stretch", control.Span(s.Longest.Duration()))
+		text += fmt.Sprintf(" in total, longest %s", control.Span(s.Longest.Duration()))
 	}
 	if s.Asked > 0 {
 		text += fmt.Sprintf("; an operator asked for %s of it", control.Span(s.Asked.Duration()))

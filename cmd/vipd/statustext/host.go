@@ -11,11 +11,12 @@ import (
 )
 
 // Witness says what a witness does.
-const Witness = "votes, and never holds the address"
+const Witness = "votes, and never holds the VIP"
 
 // host adds the state of the host that answers.
 func (p *printer) host() {
 	n := p.s.Node
+	n.Reason = p.s.Unrepeated(n.Reason)
 	p.add("")
 	title := fmt.Sprintf("THIS HOST  %s is %s since %s", terminal.Fit(n.Name, terminal.NameWidth), n.State, terminal.Since(n.Since, p.now))
 	if line := control.Because(title, control.Plain(n.Reason)); utf8.RuneCountInString(line) <= p.width {
@@ -85,7 +86,7 @@ func (p *printer) bound() {
 		state = "bound to " + v.Interface
 	}
 	if v.RelaysTo != "" {
-		state += ", its packets go on to " + v.RelaysTo
+		state += ", relayed to " + v.RelaysTo
 	}
 	for _, a := range v.Addresses {
 		p.entry("address", control.Address(a)+" "+state)
@@ -96,9 +97,9 @@ func (p *printer) bound() {
 func (p *printer) probe() string {
 	q := p.s.Probe
 	if len(q.Probers) == 0 {
-		return fmt.Sprintf("%s; nobody has asked yet on %s", q.Answer, q.Listen)
+		return fmt.Sprintf("%s; no probe yet on %s", q.Answer, q.Listen)
 	}
-	return fmt.Sprintf("%s; %s asked %s ago on %s", q.Answer, q.Probers[0].Address, control.Span(p.now.Sub(q.Probers[0].Last)), q.Listen)
+	return fmt.Sprintf("%s; %s probed %s ago on %s", q.Answer, q.Probers[0].Address, control.Span(p.now.Sub(q.Probers[0].Last)), q.Listen)
 }
 
 // checks adds an entry for each check.
@@ -112,6 +113,7 @@ func (p *printer) checks() {
 }
 
 func (p *printer) check(c control.Check) string {
+	c.Reason = p.s.CheckReason(c)
 	switch {
 	case c.State == control.CheckStandby:
 		return c.Name + ": runs on the holder only"
@@ -121,9 +123,9 @@ func (p *printer) check(c control.Check) string {
 		return c.Name + ": has not run yet"
 	}
 	last := fmt.Sprintf("ran %s ago, took %s", control.Span(p.now.Sub(c.LastRun)), control.Span(c.Took.Duration()))
-	judgement := "well"
+	judgement := "healthy"
 	if !c.Healthy {
-		judgement = "UNWELL"
+		judgement = "UNHEALTHY"
 	}
 	if c.Failures > 0 {
 		last = control.Because(fmt.Sprintf("failed %s in a row, %s", times(c.Failures), last), why(c))
@@ -134,7 +136,7 @@ func (p *printer) check(c control.Check) string {
 // why returns the reason of the last failure, and the output of the check.
 func why(c control.Check) string {
 	if output := strings.TrimSpace(c.Output); output != "" {
-		return control.Because(c.Reason, output)
+		return strings.TrimPrefix(c.Reason+": ", ": ") + output
 	}
 	return c.Reason
 }

@@ -57,7 +57,7 @@ func (p *printer) quorum() string {
 	if c.Quorum.Reachable != nil {
 		reachable = fmt.Sprintf("%s reachable, ", terminal.Plural(*c.Quorum.Reachable, "voter"))
 	}
-	return fmt.Sprintf("%s%d needed; gone after %s of silence; cluster %s", reachable, c.Quorum.Needed, control.Span(c.Detect.Duration()), c.ID)
+	return fmt.Sprintf("%s%d needed; failover after %s without contact; cluster %s", reachable, c.Quorum.Needed, control.Span(c.Detect.Duration()), c.ID)
 }
 
 // reasons adds why each member holds or does not hold.
@@ -83,7 +83,7 @@ func (p *printer) reasons() {
 var advice = regexp.MustCompile(` \(hint: [^()]*\)`)
 
 func (p *printer) why(m control.Member) string {
-	m.Why = advice.ReplaceAllString(m.Why, "")
+	m.Why = advice.ReplaceAllString(p.s.Unrepeated(m.Why), "")
 	if !m.HoldDown.After(p.now) {
 		return m.Why
 	}

@@ -91,12 +91,12 @@ func (p *printer) appointment(s control.Status) {
 	if a == nil {
 		return
 	}
-	what, cancel := "the address", "vipd transfer --cancel"
+	what, cancel := "the VIP", "vipd transfer --cancel"
 	if s.Group != "" {
 		what, cancel = what+" of "+s.Group, cancel+" -g "+s.Group
 	}
-	text := fmt.Sprintf("%s moves to %s on %s, as ordered by %s; `%s` prevents that", what,
-		terminal.Fit(cmp.Or(a.Node, "the best placed member"), terminal.NameWidth), a.At.In(p.now.Location()).Format(time.DateTime), terminal.Fit(a.By, 2*terminal.NameWidth), cancel)
+	text := fmt.Sprintf("%s moves to %s on %s, as scheduled by %s; `%s` cancels that", what,
+		terminal.Fit(cmp.Or(a.Node, "the best eligible member"), terminal.NameWidth), a.At.In(p.now.Location()).Format(time.DateTime), terminal.Fit(a.By, 2*terminal.NameWidth), cancel)
 	for _, line := range terminal.Wrap(control.Plain(text), p.width-2, "  ") {
 		p.add("  " + line)
 	}
@@ -164,7 +164,7 @@ func (p *printer) history() {
 		})
 	}
 	p.add("")
-	p.addColoured(p.style.Bold, "LAST HAND-OVERS")
+	p.addColoured(p.style.Bold, "RECENT MOVES")
 	for _, line := range terminal.Table(rows) {
 		p.add("  " + line)
 	}
