@@ -31,7 +31,7 @@ func firewall(ctx context.Context, h *Host) ([]Finding, error) {
 		})
 	}
 	if older := strings.Fields(h.read("proc/thread-self/net/ip_tables_names")); len(older) > 0 {
-		return found, errors.New("rules of the older iptables were not looked at: `iptables-legacy -S` shows them")
+		return found, errors.New("rules of the older iptables were not checked: `iptables-legacy -S` shows them")
 	}
 	return found, nil
 }
@@ -47,14 +47,14 @@ func (h *Host) needed() []need {
 	needs := []need{{port{"tcp", own}, "the other hosts of the cluster can't connect to this one: it neither votes nor takes over"}}
 	for _, group := range h.cfg.All() {
 		if p := group.Probe.Listen; p.IsValid() {
-			needs = append(needs, need{port{"tcp", p.Port()}, "load balancers can't ask this host, and send nothing to it when it holds"})
+			needs = append(needs, need{port{"tcp", p.Port()}, "load balancers cannot probe this host, and send nothing to it when it holds"})
 		}
 	}
 	if slices.ContainsFunc(h.cfg.All(), func(group *config.Config) bool { return group.VIP.Relay != nil }) {
 		needs = append(needs, need{port{"udp", own}, "what clients send to other hosts does not get here when this host holds, and this host never learns who holds"})
 	}
 	if p := h.cfg.Admin.Listen; p.IsValid() && !p.Addr().IsLoopback() {
-		needs = append(needs, need{port{"tcp", p.Port()}, "monitoring can't ask this host"})
+		needs = append(needs, need{port{"tcp", p.Port()}, "monitoring cannot reach this host"})
 	}
 	return needs
 }

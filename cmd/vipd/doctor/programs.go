@@ -34,7 +34,7 @@ func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 		}
 	}
 	for _, pattern := range networkFiles() {
-		add(pattern, "take the address out of that file, and off the link: `ip address show` says where it is")
+		add(pattern, "remove the VIP from that file and from the interface: `ip address show` says where it is")
 	}
 	if h.runs("keepalived") {
 		add("etc/keepalived/*.conf", "systemctl disable --now keepalived")
@@ -42,7 +42,7 @@ func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 	if h.runs("google_guest_agent") && len(h.cfg.Floating()) > 0 && !noForwarding.MatchString(h.read("etc/default/instance_configs.cfg")) {
 		found = append(found, Finding{
 			What: "google-guest-agent adds a local route for each address that a load balancer forwards to this host",
-			Why:  "while another host holds, the programs on this host reach themselves under the address, and not the holder",
+			Why:  "while another host holds, the programs on this host reach this host at the VIP instead of the holder",
 			Remedy: "write `ip_forwarding = false` under [NetworkInterfaces] in /etc/default/instance_configs.cfg, then `systemctl restart google-guest-agent`" +
 				" and remove the route: `ip route show table local proto 66`",
 		})
