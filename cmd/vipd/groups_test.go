@@ -68,7 +68,7 @@ func TestAGroupThatRestsIsNoDaemonThatIsDown(t *testing.T) {
 			return false // until then the daemon takes part as a witness, after a short gap
 		}
 		got := vipd(t, "leader", "-g", "db", "--config", config)
-		return got.Code == 1 && strings.Contains(got.Stderr, `group "db" now`)
+		return got.Code == 1 && strings.Contains(got.Stderr, `group "db" is not active`)
 	})
 	for _, command := range []string{"pause", "resume", "freeze", "thaw", "events"} { // about all groups
 		d.answers(command)
