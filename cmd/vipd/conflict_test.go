@@ -79,6 +79,7 @@ func TestCheckWarnsOfANetworkThatCutsOffThePeers(t *testing.T) {
 	ip(t, "address", "add", "10.11.12.4/24", "dev", "eth0")
 	ip(t, "address", "add", "10.11.12.101/32", "dev", "eth0") // of another instance
 	ip(t, "link", "set", "eth0", "up")
+	ip(t, "link", "set", "switch", "up")
 	const text = "node: {name: vm1, address: 10.11.12.4}\nvip: {interface: eth0, addresses: [10.11.12.100/%d]}\n"
 	config := configured(t, "10.11.12.99", "")
 	for bits, warned := range map[int]bool{8: true, 23: true, 24: false, 25: false, 32: false} {

@@ -116,6 +116,7 @@ func TestCheckSaysWhatAConfigurationMeans(t *testing.T) {
 	ip(t, "link", "add", "eth0", "type", "veth", "peer", "name", "switch")
 	ip(t, "address", "add", "10.11.12.4/24", "dev", "eth0")
 	ip(t, "link", "set", "eth0", "up")
+	ip(t, "link", "set", "switch", "up")
 	dir := t.TempDir()
 	script := filepath.Join(dir, "script.sh")
 	write(t, script, "#!/bin/sh\n")
