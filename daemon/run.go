@@ -19,7 +19,6 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon/internal/resources"
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
@@ -61,22 +60,22 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 			running()
 		}
 	}
+	whole.Settings = new(atomic.Pointer[config.Config])
+	whole.Store = (&stores{file: func() string { return whole.Settings.Load().Witness.CredentialsFile }}).object
 	whole.TakePart = func(ctx context.Context, s *Session, g cluster.Group) error {
 		part := base
 		part.Cluster, part.Group, part.Notify = s, g, func(string) {}
-		return runInstance(ctx, part, s.group.cfg.settings().In(g.Name), log)
+		part.Settings, part.Store = new(atomic.Pointer[config.Config]), whole.Store
+		return runInstance(ctx, namedGroupInstance{g}, part, s.group.cfg.settings().In(g.Name), log)
 	}
-	return runInstance(ctx, whole, cfg, log)
+	return runInstance(ctx, hostInstance{}, whole, cfg, log)
 }
 
 // runInstance runs the sessions of the cluster or of one group, and what outlives these sessions: the
 // events, the socket for operators, the public ports, and the scripts.
-func runInstance(ctx context.Context, base Config, cfg *config.Config, log *zap.Logger) error {
+func runInstance(ctx context.Context, in instance, base Config, cfg *config.Config, log *zap.Logger) error {
 	recorder := events.NewRecorder(cfg.Redact())
-	log = log.WithOptions(zap.WrapCore(recorder.Beside))
-	if base.Cluster != nil {
-		log = log.With(zap.String("group", base.Group.Name))
-	}
+	log = log.WithOptions(zap.WrapCore(recorder.Beside)).With(in.logFields()...)
 	file := filepath.Join(cfg.DataDir, eventsFile)
 	restoreEvents(recorder, file, log)
 	socket, err := control.Claim(cfg.Socket)
@@ -91,18 +90,10 @@ func runInstance(ctx context.Context, base Config, cfg *config.Config, log *zap.
 	defer operators.Close()
 	session := new(atomic.Pointer[group]) // the present session; nil while there is none
 	public := ports{probe: openProbe(ctx, cfg.Probe.Listen, session, log)}
-	if base.Cluster == nil {
-		public.admin = openAdmin(ctx, cfg.Admin, session, recorder, log)
-	}
+	in.openPorts(ctx, &public, cfg, session, recorder, log)
 	defer public.close()
-	base.Settings = new(atomic.Pointer[config.Config])
 	base.Settings.Store(cfg)
 	base.Read, base.Listen = func() (*config.Config, error) { return read(cfg.File) }, public.move
-	if settings := base.Settings; base.Cluster != nil {
-		base.Store = base.Cluster.group.cfg.Store
-	} else {
-		base.Store = (&stores{file: func() string { return settings.Load().Witness.CredentialsFile }}).object
-	}
 	base.Fit = func(ctx context.Context, next *config.Config) error {
 		return errors.Join(validateOnHost(ctx, next), tryPorts(ctx, base.Settings.Load(), next))
 	}
@@ -117,63 +108,30 @@ func runInstance(ctx context.Context, base Config, cfg *config.Config, log *zap.
 	}
 	defer startEventFile(ctx, recorder, file, log)()
 	defer startEventHook(ctx, recorder, base.Scripts, log)()
-	return runSessions(ctx, base, public.probe, session)
+	return runSessions(ctx, in, base, public.probe, session)
 }
 
 // runSessions runs one session after the other: a new one begins when the host has left its cluster, and
 // when vipd was stopped in a drill. probe answers load balancers during all of them.
-func runSessions(ctx context.Context, cfg Config, probe *probe, present *atomic.Pointer[group]) error {
+func runSessions(ctx context.Context, in instance, cfg Config, probe *probe, present *atomic.Pointer[group]) error {
 	for {
 		now := cfg.settings()
 		k := newKernel(now.VIP, cfg.Log)
-		if cfg.Cluster != nil {
-			cluster := cfg.Cluster.group.cfg.Kernel.(*kernel)
-			k.watched = cluster.changes
-			k.ListWith(cluster.Binder)
-		}
 		cfg.Kernel, cfg.Monitor = k, health.NewMonitor(slices.Concat(now.Checks, probe.checks()), cfg.Log)
-		err := runSession(ctx, cfg, present)
+		err := in.runSession(ctx, cfg, k, present)
 		drill, rehearsed := errors.AsType[*RehearsedError](err)
 		switch {
 		case rehearsed && ctx.Err() != nil:
 			return nil //nolint:nilerr // the error only says that the drill is over
 		case rehearsed:
 			cfg.Rehearsed = drill.Steps
-		case errors.Is(err, election.ErrLeft) && cfg.Cluster == nil:
+		case in.survives(err):
 			cfg.Log.Info("this host belongs to no cluster now", zap.String("hint", hint.Of(cluster.ErrNotMember)))
 			cfg.Left = true
 		default:
 			return err
 		}
 	}
-}
-
-// runSession takes the data directory, and for the cluster the port, and then runs a session. Only then
-// may the session touch the kernel: before, addresses and gate may be those of another daemon.
-func runSession(ctx context.Context, cfg Config, present *atomic.Pointer[group]) (err error) {
-	if cfg.Cluster != nil {
-		cfg.Disk, err = datadir.OpenGroup(cfg.settings().DataDir, cfg.Cluster.Node().HasBegun(cfg.Group), cfg.Log)
-		if err != nil {
-			return err
-		}
-	} else {
-		if cfg.Listener, err = listen(ctx, cfg.settings().Node.Address); err != nil {
-			return cannotListen(err)
-		}
-		if cfg.Disk, err = datadir.Open(cfg.settings().DataDir, cfg.Log); err != nil {
-			return errors.Join(err, cfg.Listener.Close())
-		}
-	}
-	s, err := Open(cfg)
-	if err != nil {
-		return err
-	}
-	present.Store(s.group)
-	defer present.Store(nil)
-	if cfg.Cluster == nil {
-		defer context.AfterFunc(ctx, s.group.host.escalateShutdown)()
-	}
-	return s.Run(ctx)
 }
 
 // escalateShutdown passes each further signal on to [Session.Stop], which then stops faster. If the whole host
