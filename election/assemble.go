@@ -41,6 +41,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 		},
 		condition: Condition{Fitness: lease.Unable, Reason: "just started", Priority: cluster.DefaultPriority},
 	}
+	n.store.OnFull(n.reporter.applyFitness)
 	n.membership = &membership{
 		raftGroup: n.raftGroup, replicator: n.replicator, peers: n.peers, changing: make(chan struct{}, 1),
 	}

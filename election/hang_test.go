@@ -3,6 +3,7 @@ package election
 import (
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ type drive struct {
 	latency time.Duration
 	hangAt  string        // hangs from the first write of this key on; "any" is any write
 	hung    chan struct{} // not nil while the drive hangs
+	logFull atomic.Bool   // entries do not fit, but terms and votes do
 	err     error         // how writes of terms and entries end
 }
 
@@ -84,6 +86,9 @@ type drivenDisk struct {
 
 func (d *drivenDisk) StoreLogs(logs []*raft.Log) error {
 	d.drive.wait("log")
+	if d.drive.logFull.Load() {
+		return noRoom
+	}
 	if err := d.drive.failure(); err != nil {
 		return err
 	}

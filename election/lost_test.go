@@ -3,6 +3,7 @@ package election
 import (
 	"io/fs"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -79,6 +80,40 @@ func TestAFollowerWhoseDiskIsFullStaysAndSaysSo(t *testing.T) {
 		await(t, "it has caught up", func() bool { return len(hosts[1].node.Status().Trouble) == 0 })
 		haltAll(t, hosts)
 	})
+}
+
+// Raft deposes a leader that cannot append. A lease for each such leader would start and stop the service without end.
+func TestNobodyHoldsWhileAllLogsAreFull(t *testing.T) {
+	for _, n := range []int{1, 3} {
+		bubble(t, func(t *testing.T) {
+			_, hosts := form(t, n, half)
+			for _, h := range hosts {
+				h.drive.logFull.Store(true)
+			}
+			write(hosts[0])
+			time.Sleep(20 * time.Second) // each member has tried to append by then
+			terms := map[uint64]bool{}
+			for range 3000 {
+				time.Sleep(10 * time.Millisecond)
+				for _, h := range hosts {
+					if l := h.node.Lease(); l.Held {
+						terms[l.Term] = true
+					}
+				}
+			}
+			if len(terms) > 0 {
+				t.Errorf("%d hosts: %d leases in 30 s", n, len(terms))
+			}
+			for _, h := range hosts {
+				h.drive.logFull.Store(false)
+			}
+			awaitHolder(t, hosts, hosts)
+			await(t, "no member reports trouble", func() bool {
+				return !slices.ContainsFunc(hosts, func(h *host) bool { return h.node.DiskFails() })
+			})
+			haltAll(t, hosts)
+		})
+	}
 }
 
 func TestAStartWhoseTermCannotBeWrittenSaysSo(t *testing.T) {

@@ -236,7 +236,7 @@ func (n *Node) Part(ctx context.Context) {
 // cluster, Close also removes the data of this host. Close waits for a disk that hangs for
 // closeTimeout at most. Then Close fails, and only the end of the process helps.
 func (n *Node) Close() error {
-	n.protocol.SetFitness(lease.Unable)
+	n.reporter.SetCondition(Condition{Fitness: lease.Unable, Reason: "stopping"})
 	n.protocol.Abdicate(n.raft.CurrentTerm())
 	closed := make(chan error, 1)
 	go func() { closed <- n.shutDown() }()

@@ -47,6 +47,8 @@ type reporter struct {
 	peers    *peers
 	due      chan struct{} // holds a token after the report has changed
 
+	applying lease.Mutex // orders the calls of applyFitness
+
 	mu        sync.Mutex
 	condition Condition
 	reach     cluster.Reach
@@ -59,12 +61,26 @@ func (r *reporter) SetCondition(c Condition) {
 	if r.member.Witness {
 		c.Fitness, c.Reason = lease.Unable, "a witness"
 	}
-	r.protocol.SetFitness(c.Fitness)
 	c.Reason, c.Checks = cluster.Brief(c.Reason), cluster.BriefChecks(c.Checks)
 	c.StopFailure = cluster.Brief(c.StopFailure)
 	r.mu.Lock()
 	r.condition = c
 	r.mu.Unlock()
+	r.applyFitness()
+}
+
+// applyFitness passes the condition on to the lease protocol and the cluster. A member whose log is full gets
+// no lease: Raft would depose it at once, and each election would start and stop the service.
+func (r *reporter) applyFitness() {
+	r.applying.Lock()
+	defer r.applying.Unlock()
+	r.mu.Lock()
+	fitness := r.condition.Fitness
+	r.mu.Unlock()
+	if r.store.Full() {
+		fitness = lease.Unable
+	}
+	r.protocol.SetFitness(fitness)
 	signal(r.due)
 }
 
@@ -146,7 +162,7 @@ func (r *reporter) reported() cluster.Member {
 // diskFitness returns the best fitness that the disk allows this member.
 func (r *reporter) diskFitness() lease.Fitness {
 	switch c := r.store.Condition(); {
-	case c.Hangs:
+	case c.Hangs, r.store.Full():
 		return lease.Unable
 	case c.Trouble != "":
 		return lease.Unwell

@@ -52,7 +52,7 @@ func (n *Node) Status() cluster.Status {
 	} else if refused := n.peers.port.LastRefusal(); refused != "" && s.Leader.ID == "" && n.Formation() == "" {
 		s.Trouble = append(s.Trouble, refused)
 	}
-	if s.Cluster != "" && !s.Member && !s.Removed {
+	if s.Cluster != "" && !s.Member && !s.Removed && n.Formation() == "" {
 		s.Trouble = append(s.Trouble, "this host is not yet, or no longer, a member of its cluster: type what `vipd token create` on a member prints, or `vipd leave`, which makes it forget")
 	}
 	q := n.quorumWithout("")

@@ -88,7 +88,7 @@ func (w *Watched) recommendation() string {
 	if w.Time.Duration() < representative {
 		text += "\na lower value than the present one is recommended only after --watch 10m or longer"
 	}
-	return text + "\nchanging detect requires a new cluster, and so an outage: see docs/operations.md"
+	return text
 }
 
 // precise returns a duration with tenths of milliseconds.
