@@ -99,7 +99,7 @@ func (r *Reach) round(ctx context.Context) time.Duration {
 	switch {
 	case failure != "" && r.reported.Failure == "":
 		return retryInterval
-	case len(stations) > 0 && (newTerm || s.Leader.ID == s.ID):
+	case len(stations) > 0 && (newTerm || s.Leader.ID == s.ID || service != ""): // a probe that times out takes a second more to confirm
 		return coalesce.Wait(time.Second)
 	}
 	return coalesce.Wait(reachInterval)
