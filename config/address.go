@@ -8,7 +8,7 @@ import (
 
 const noVariables = "write the value itself; vipd fills in no variables, so whatever makes this file has to (envsubst, for example)"
 
-// badAddressHint guesses what text was meant to be, and returns how to write an IP address instead.
+// badAddressHint returns a hint for text that is not a valid IP address.
 func badAddressHint(text string) string {
 	if strings.Contains(text, "$") {
 		return noVariables
@@ -28,8 +28,8 @@ func badAddressHint(text string) string {
 	return form
 }
 
-// badNodeAddress returns why the other members can't reach this host under an address, "" if they
-// can.
+// badNodeAddress returns why ip cannot be a node IP that peers connect to, or
+// "" if it can.
 func badNodeAddress(ip netip.Addr) (problem, hint string) {
 	const own = "write the address of this host on the network that it shares with its peers; ip -brief address shows it"
 	switch {
@@ -49,7 +49,7 @@ func badNodeAddress(ip netip.Addr) (problem, hint string) {
 	return "", ""
 }
 
-// badFloating returns why an address can't be a floating address, "" if it can.
+// badFloating returns why ip cannot be a VIP, or "" if it can.
 func badFloating(ip netip.Addr) (problem, hint string) {
 	const floats = "write the address that the clients of the service use"
 	switch {
@@ -65,8 +65,8 @@ func badFloating(ip netip.Addr) (problem, hint string) {
 	return "", ""
 }
 
-// isReserved reports whether an IPv4 address is reserved, so that no host can have it or send to
-// it: "this network" and the addresses for future use (RFC 1122 §3.2.1.3, RFC 1112 §4).
+// isReserved reports whether ip is in 0.0.0.0/8 or 240.0.0.0/4, which no host
+// can use (RFC 1122 §3.2.1.3, RFC 1112 §4).
 func isReserved(ip netip.Addr) bool {
 	return ip.Is4() && (ip.As4()[0] == 0 || ip.As4()[0] >= 240)
 }

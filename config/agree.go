@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// agree refuses an address with contradictory parts.
+// agree checks that a VIP's prefix, interface, label and scope are consistent.
 func (r *reader) agree(a floating) {
 	if !a.Prefix.IsValid() {
 		return
@@ -29,9 +29,10 @@ func (r *reader) agree(a floating) {
 	}
 }
 
-// loProblem returns why a prefix is refused on a loopback link. On such a link the kernel treats
-// the whole prefix as local, even while the address is not in use (fib_add_ifaddr in
-// net/ipv4/fib_frontend.c makes the route RTN_LOCAL; IPv6 routes the prefix to lo).
+// loProblem explains why a prefix is rejected on a loopback interface. There
+// the kernel treats the whole prefix as local, even while the address is not in
+// use (fib_add_ifaddr in net/ipv4/fib_frontend.c makes the route RTN_LOCAL;
+// IPv6 routes the prefix to lo).
 func loProblem(prefix netip.Prefix, link string) string {
 	return fmt.Sprintf("on %s the kernel takes all of %s for this host, which would cut it off from every other host in there, its peers included",
 		link, prefix.Masked())
@@ -41,22 +42,23 @@ func loHint(ip netip.Addr) string {
 	return fmt.Sprintf("write %s, which means %s/%d", ip, ip, ip.BitLen())
 }
 
-// namesNetwork reports whether all bits after the prefix are zero. In IPv4 this is the address of
-// the network itself, in IPv6 the anycast address of the routers (RFC 4291 §2.6.1). Prefixes with
-// only one bit left have neither (RFC 3021, RFC 6164).
+// namesNetwork reports whether all host bits are zero. That is the network
+// address in IPv4, and the subnet-router anycast address in IPv6 (RFC 4291
+// §2.6.1). Prefixes with a single host bit have neither (RFC 3021, RFC 6164).
 func namesNetwork(p netip.Prefix) bool {
 	return p.Addr().BitLen()-p.Bits() > 1 && p.Masked() == p
 }
 
-// isBroadcastOf reports whether all bits after an IPv4 prefix are one (RFC 919). Prefixes with only
-// one bit left have no broadcast address (RFC 3021).
+// isBroadcastOf reports whether all host bits of an IPv4 prefix are one (RFC
+// 919). A /31 has no broadcast address (RFC 3021).
 func isBroadcastOf(p netip.Prefix) bool {
 	next := p.Addr().Next()
 	return p.Addr().Is4() && 32-p.Bits() > 1 && (!next.IsValid() || !p.Contains(next))
 }
 
-// agreeLabel checks a label by the rules of ip-address(8): only IPv4 addresses have a label, and
-// the label is the name of the link, or begins with that name and a colon.
+// agreeLabel validates a label as ip-address(8) does: only IPv4 addresses have
+// one, and it is the interface name, optionally followed by a colon and a
+// suffix.
 func (r *reader) agreeLabel(a floating, ip netip.Addr) {
 	const longest = 15 // IFNAMSIZ - 1
 	link, label := a.Interface, a.Label
@@ -77,7 +79,7 @@ func (r *reader) agreeLabel(a floating, ip netip.Addr) {
 	}
 }
 
-// shortLabel returns a valid label for any link.
+// shortLabel returns a valid example label for an interface.
 func shortLabel(link string) string {
 	if len(link) > 13 {
 		return link
@@ -85,7 +87,8 @@ func shortLabel(link string) string {
 	return link + ":1"
 }
 
-// compare refuses an address that has another role in this file.
+// compare rejects a VIP that is listed twice or is also used as a host address
+// in this file.
 func (r *reader) compare(a floating) {
 	ip := a.Prefix.Addr()
 	if key, stays := r.taken.stays[ip]; stays {

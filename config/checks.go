@@ -6,7 +6,8 @@ import (
 	"github.com/vipd/vipd/health"
 )
 
-// mostInARow is the greatest rise and fall, heaviest the greatest weight, as in keepalived.conf(5).
+// mostInARow is the maximum rise and fall, and [heaviest] the maximum weight,
+// as in keepalived.conf(5).
 const mostInARow, heaviest = 100, 253
 
 // startPeriod is the default of start_period. Many services do not listen yet when `systemctl start`
@@ -43,7 +44,7 @@ func (r *reader) checks(v value, c *Config) {
 	}
 }
 
-// when reads on which hosts a check runs, and the keys that depend on that.
+// when reads a check's "when" key and the keys that depend on it.
 func (r *reader) when(m mapping, check *health.Check) {
 	when, period := m.get("when"), m.get("start_period")
 	problems := len(r.problems)

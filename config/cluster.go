@@ -8,11 +8,11 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// The least and the greatest number of hosts that form a cluster without an operator.
+// The minimum and maximum number of hosts for automatic bootstrap.
 const fewestExpected, mostExpected = 2, 32
 
-// cluster reads how hosts form a cluster without an operator. The address of the node and the
-// floating addresses must have been read before.
+// cluster reads the settings for automatic bootstrap. node.address and the VIPs
+// must have been read first.
 func (r *reader) cluster(v value, c *Config) {
 	if v.node == nil {
 		return
@@ -23,7 +23,7 @@ func (r *reader) cluster(v value, c *Config) {
 	r.section(m, c)
 }
 
-// expect reads the own addresses of all hosts.
+// expect reads cluster.expect, the node addresses of all hosts.
 func (r *reader) expect(v value, c *Config) []netip.AddrPort {
 	var all []netip.AddrPort
 	seen := make(map[netip.AddrPort]position)
@@ -48,7 +48,8 @@ func (r *reader) expect(v value, c *Config) []netip.AddrPort {
 	return all
 }
 
-// checkExpected refuses a list with too few or too many hosts, or without this host.
+// checkExpected rejects a list with too few or too many hosts, or without this
+// host.
 func (r *reader) checkExpected(v value, all []netip.AddrPort, own netip.AddrPort) {
 	switch {
 	case len(all) < fewestExpected || len(all) > mostExpected:

@@ -21,72 +21,76 @@ import (
 type Config struct {
 	// File is the path given to [Load].
 	File string
-	// Name tells this instance from others on the same host: the base name of File
-	// without its extension, "vipd" for /etc/vipd/vipd.yaml.
+	// Name is the instance name: the base name of File without its extension,
+	// such as "vipd" for /etc/vipd/vipd.yaml.
 	Name string
-	// Group is the name of a group in the file; empty at the outermost level.
+	// Group is the name of a group in the file; empty for the top level, which is
+	// the default group.
 	Group string
-	// Groups are the groups of the file, in the order of the file. Each one is a whole Config: what
-	// all groups of a host have in common is that of the file. Node.Priority, VIP, Checks, Hooks,
-	// Probe, DrillProbe, DrainTime, DataDir and Socket are its own. If there are groups, VIP of the file
-	// itself may be without addresses.
+	// Groups are the named groups, in file order. Each is a complete Config that
+	// shares the host-wide settings of the top level, and has its own
+	// Node.Priority, VIP, Checks, Hooks, Probe, DrillProbe, DrainTime, DataDir
+	// and Socket. If there are groups, the top level may have no VIPs.
 	Groups []*Config
 	// Node is this host as the other members know it.
 	Node Node
-	// VIP says which addresses float. A witness has no floating addresses. VIP.Instance is Socket.
+	// VIP lists the VIPs and their options. A witness has none. VIP.Instance is
+	// Socket.
 	VIP vip.Config
-	// Detect is the silence after which a holder counts as lost, 50 ms … 60 s. All members need the
-	// same value.
+	// Detect is the failure detection time: how long a holder may be unreachable
+	// before a failover, 50 ms … 60 s. All members need the same value.
 	Detect time.Duration
 	// Checks decide whether this host is healthy. Without checks the host is always healthy.
 	Checks []health.Check
 	// Hooks are the operator's scripts. Hooks.Notifies is false if there are none.
 	Hooks hooks.Config
-	// StopLast says that a planned move stops the service only after the addresses have left the host,
-	// so that the service runs on two hosts for a moment.
+	// StopLast makes a switchover stop the service only after removing the VIPs,
+	// so the service briefly runs on two hosts.
 	StopLast bool
-	// FenceProceeds says that a new holder binds the addresses even if its fence script fails.
-	// Otherwise the new holder waits until the script succeeds.
+	// FenceProceeds makes a new holder bind the VIPs even if its fence script
+	// fails. Otherwise it waits until the script succeeds.
 	FenceProceeds bool
-	// Preempt says that this host takes over from a holder of lower priority when it has been the
-	// better host for PreemptDelay (0 … 1 h).
+	// Preempt makes this host take over from a lower-priority holder once it has
+	// outranked it for PreemptDelay (0 … 1 h).
 	Preempt      bool
 	PreemptDelay time.Duration
-	// Formation says how hosts form a cluster without an operator. Formation.Expect is empty if
-	// they do not.
+	// Formation configures automatic bootstrap, which is off if Formation.Expect
+	// is empty.
 	Formation Formation
-	// Witness is for a witness in a store. It is empty if the hosts have none, or use an identity of
-	// their cloud for a witness that an operator adds.
+	// Witness configures a witness in an object store. It is empty if there is
+	// none, or if an operator adds one that the hosts access with their cloud
+	// identity.
 	Witness Witness
-	// AllowTwoVoters says that the operator accepts a cluster of two voters, which survives no
-	// loss.
+	// AllowTwoVoters accepts a cluster of two voters, which tolerates no failure.
 	AllowTwoVoters bool
-	// ReleaseUnwell says that no host holds the addresses while all hosts are unwell. Otherwise the
-	// best of the unwell hosts holds.
+	// ReleaseUnwell releases the VIPs while all hosts are unhealthy. Otherwise
+	// the best unhealthy host holds them.
 	ReleaseUnwell bool
-	// Grace is how long a holder keeps addresses and service, behind the closed gate, after it has
-	// lost the lease and while no other host holds, 0 … 1 min.
+	// Grace is how long a holder that has lost the lease keeps the VIPs and the
+	// service, with the gate closed, provided no other host holds: 0 … 1 min.
 	Grace time.Duration
-	// DrainTime is how long the probe answers no in a planned move before the service stops, 0 … 10
-	// min.
+	// DrainTime is how long the probe fails before a switchover stops the
+	// service, 0 … 10 min.
 	DrainTime time.Duration
-	// Probe configures the answer to health probes of load balancers.
+	// Probe configures the endpoint for load balancer health probes.
 	Probe Probe
-	// DrillProbe is the URL that members watch in a drill, on a floating address; tcp://IP:PORT
-	// stands for a port. It is empty if neither the file nor a check tells where the service listens.
+	// DrillProbe is the URL on a VIP that members probe during a drill;
+	// tcp://IP:PORT means a TCP connect. It is empty if it is not configured and
+	// cannot be derived from a check.
 	DrillProbe string
-	// Admin says where and how the daemon answers monitoring.
+	// Admin configures the monitoring endpoint.
 	Admin Admin
-	// ScheduledEvents says that the addresses leave a host before Azure interrupts that host.
+	// ScheduledEvents moves the VIPs off a host before Azure's scheduled
+	// maintenance.
 	ScheduledEvents bool
-	// Log says what the daemon logs.
+	// Log configures logging.
 	Log Log
-	// DataDir is the directory for data that must survive a restart. The path is absolute. The
-	// default is /var/lib/vipd, or /var/lib/vipd/NAME for an instance with another name than
+	// DataDir is the absolute path of the directory for persistent state. The
+	// default is /var/lib/vipd, or /var/lib/vipd/NAME for an instance not named
 	// "vipd".
 	DataDir string
-	// Socket is where the daemon accepts commands: an absolute path of at most 107 bytes (sun_path,
-	// unix(7)). The default is /run/vipd/NAME.sock.
+	// Socket is the control socket: an absolute path of at most 107 bytes
+	// (sun_path, unix(7)). The default is /run/vipd/NAME.sock.
 	Socket string
 
 	source source
@@ -97,46 +101,47 @@ type Config struct {
 type Node struct {
 	// Name is unique among the members; 1 … 63 letters, digits, '_', '.', '-'.
 	Name string
-	// Address is the host's own address and the port of the election.
+	// Address is the node IP and the peer port.
 	Address netip.AddrPort
-	// Priority says how much this host is preferred as the holder, 1 … 254; more is better.
+	// Priority ranks this host as a holder, 1 … 254; higher is preferred.
 	Priority int
-	// Witness says that this host votes and never holds the addresses.
+	// Witness makes this host vote but never hold the VIPs.
 	Witness bool
 }
 
-// Formation is what hosts need to form a cluster without an operator.
+// Formation holds the settings for automatic cluster bootstrap.
 type Formation struct {
-	// Expect are the own addresses of all hosts, including this host: 2 … 32 different addresses.
+	// Expect lists the node addresses of all hosts, including this one: 2 … 32
+	// distinct addresses.
 	Expect []netip.AddrPort
-	// SecretFile is the absolute path of the file with the secret that only these hosts know; see
-	// [Config.Secret].
+	// SecretFile is the absolute path of the file with the hosts' shared secret;
+	// see [Config.Secret].
 	SecretFile string
 }
 
-// Probe is the health probe of a load balancer: a question over TCP whether this host has the
-// addresses.
+// Probe configures the endpoint at which a load balancer checks whether this
+// host should receive traffic.
 type Probe struct {
-	// Listen is the address on which the daemon answers probes; zero: no address.
+	// Listen is the listen address; zero disables the endpoint.
 	Listen netip.AddrPort
-	// WaitForHook says that the answer is no until the notify script has succeeded with MASTER.
+	// WaitForHook makes the probe fail until the MASTER hook has succeeded.
 	WaitForHook bool
-	// Threshold is how many successes in a row the load balancer wants before it sends to a host, 1 …
-	// 10; 0 without a probe.
+	// Threshold is the number of consecutive successes that the load balancer
+	// requires before it sends traffic to a host, 1 … 10; 0 without a probe.
 	Threshold int
-	// OnlyHolder says that the answer is no on a host that only relays to the holder.
+	// OnlyHolder makes the probe fail on a host that only relays to the holder.
 	OnlyHolder bool
 }
 
-// Admin is where the daemon answers monitoring and browsers.
+// Admin configures the HTTP endpoint for monitoring and the status page.
 type Admin struct {
-	// Listen is the address; zero: the daemon does not answer.
+	// Listen is the listen address; zero disables the endpoint.
 	Listen netip.AddrPort
 	// TLS has the files for HTTPS; TLS.Certificate is empty for HTTP.
 	TLS trust.Files
 }
 
-// URL returns where a path of the daemon is found.
+// URL returns the URL of path on the admin endpoint.
 func (a Admin) URL(path string) string {
 	if a.TLS.Certificate != "" {
 		return "https://" + a.Listen.String() + path
@@ -144,28 +149,29 @@ func (a Admin) URL(path string) string {
 	return "http://" + a.Listen.String() + path
 }
 
-// places are the places in the file of the values that CheckHost examines.
+// places records the file positions of the values that CheckHost examines.
 type places struct {
 	node       value            // node.address
-	addresses  []value          // each floating address
+	addresses  []value          // each VIP
 	interfaces []value          // the interface of each address, from vip.interface or from the address
-	checks     []value          // the program, link or CA file of each check
+	checks     []value          // the program, interface or CA file of each check
 	users      []value          // the user of each check
 	user       value            // hooks.user
 	listen     value            // probe.listen
 	drill      value            // drill.probe
 	secret     value            // cluster.secret_file
-	hooks      map[string]value // the program of each script of the hooks, by the name of the script
+	hooks      map[string]value // the program of each hook, by hook name
 	dataDir    value            // data_dir
 	socket     value
 }
 
-// maxSize is the greatest length of the file in bytes, so that a wrong path (a log, /dev/zero)
-// fails early.
+// maxSize is the maximum file size in bytes, so that a wrong path (a log,
+// /dev/zero) fails early.
 const maxSize = 64 << 10
 
-// Load reads and checks file. Each error is an [*Errors] with all problems of the file, sorted by
-// place. Apart from file, Load reads only the host name, which is the default of node.name.
+// Load reads and validates file. Any error is an [*Errors] with all of the
+// file's problems, sorted by position. Apart from the file, Load reads only the
+// host name, which is the default for node.name.
 func Load(file string) (*Config, error) {
 	data, err := read(file)
 	if err != nil {
@@ -173,13 +179,13 @@ func Load(file string) (*Config, error) {
 	}
 	hostname, err := os.Hostname()
 	if err != nil {
-		hostname = "" // refused later, unless the file has node.name
+		hostname = "" // rejected later, unless the file sets node.name
 	}
 	return parse(file, data, hostname)
 }
 
-// Vet is Load for a file that may be for another host, whose name is not known here. The file "-" is
-// stdin, which has the name "stdin" in messages.
+// Vet is like Load, for a file that may be for another host, whose name is
+// unknown. The file "-" is read from stdin, and is called "stdin" in messages.
 func Vet(file string, stdin io.Reader) (*Config, error) {
 	var data []byte
 	var err error
@@ -195,10 +201,11 @@ func Vet(file string, stdin io.Reader) (*Config, error) {
 	return parse(file, data, "host")
 }
 
-// SocketOf returns where the daemon of file accepts commands, as far as file can be read. A running
-// daemon can be asked although somebody has broken its file since.
+// SocketOf returns the control socket that file configures, ignoring errors in
+// the file, so that a running daemon stays reachable after its file has been
+// broken.
 func SocketOf(file string) string {
-	data, _ := read(file) // an empty file has the default
+	data, _ := read(file) // an empty file yields the default
 	r := &reader{source: newSource(file, data)}
 	unless := DefaultSocket(r.instance(file))
 	root, ok := (parser{r}).tree(data)
@@ -231,7 +238,7 @@ func unreadable(file string, err error) *Errors {
 	return &Errors{Problems: []Problem{{File: file, Message: fmt.Sprintf("cannot be read: %v", err), Hint: hint}}}
 }
 
-// parse is Load for data that was read before.
+// parse is Load for data already in memory.
 func parse(file string, data []byte, hostname string) (*Config, error) {
 	r := &reader{source: newSource(file, data)}
 	c := &Config{File: file, Name: r.instance(file)}
@@ -245,8 +252,8 @@ func parse(file string, data []byte, hostname string) (*Config, error) {
 	return c, nil
 }
 
-// file reads the outermost keys. The node comes first for two reasons: the floating addresses are
-// compared with node.address, and a witness has few other keys.
+// file reads the top-level keys. The node section comes first, because the VIPs
+// are compared with node.address and a witness allows few other keys.
 func (r *reader) file(m mapping, c *Config, hostname string) {
 	r.taken = taken{make(map[netip.Addr]position), make(map[netip.Addr]string), make(map[uint16]string)}
 	node := r.mapping(m.get("node"))
@@ -256,7 +263,7 @@ func (r *reader) file(m mapping, c *Config, hostname string) {
 	} else {
 		r.holder(m, c)
 	}
-	if admin := m.get("admin"); admin.node != nil { // compared with the addresses that were read before
+	if admin := m.get("admin"); admin.node != nil { // checked against the addresses read above
 		c.Admin = readAdmin(r, r.mapping(admin))
 	}
 	r.cluster(m.get("cluster"), c)

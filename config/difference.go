@@ -21,12 +21,13 @@ type Change struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 
-	restart string // see setting
+	restart string // see [setting]
 }
 
-// Difference returns how after differs from before: first what changes or goes, then what is new,
-// both in the order of the manual. Equal values in another notation are no difference. Of a group that
-// goes or is new, only what it has for itself counts.
+// Difference returns the changes from before to after: first changed and
+// removed settings, then added ones, each in the order of the manual. Equal
+// values in different notation are not changes. For an added or removed group,
+// inherited and default settings are omitted.
 func Difference(before, after *Config) []Change {
 	var changes []Change
 	was, is := before.settings(), after.settings()
@@ -43,7 +44,8 @@ func Difference(before, after *Config) []Change {
 	return changes
 }
 
-// isInherited reports whether a group has a setting from the outermost level, or by default.
+// isInherited reports whether s is a group's setting that is inherited from the
+// top level or has its default value.
 func (c *Config) isInherited(s setting) bool {
 	return slices.ContainsFunc(c.Groups, func(g *Config) bool {
 		plain, found := find(c.common(g.Group).settings()[1:], s.key)
@@ -51,8 +53,8 @@ func (c *Config) isInherited(s setting) bool {
 	})
 }
 
-// Obstacles returns the problems with changes that a running daemon can't take over, each with what to
-// do instead; nil if it can take over all.
+// Obstacles returns a problem, with a hint, for each change that cannot be
+// applied by a reload. It returns nil if all can.
 func (c *Config) Obstacles(changes []Change) []Problem {
 	var problems []Problem
 	for _, change := range changes {
@@ -75,7 +77,8 @@ func named(value string) string {
 // setting is the value of one key, or of one item of a list, as text.
 type setting struct {
 	key, text string
-	// restart says how to change the setting, if a running daemon can't take it over.
+	// restart is a hint on how to change the setting, if a reload cannot apply
+	// it.
 	restart string
 }
 
@@ -99,7 +102,8 @@ func (c *Config) settings() []setting {
 	return all
 }
 
-// ofGroup returns the settings that a group has for itself.
+// ofGroup returns the per-group settings among all, prefixed with the group's
+// path.
 func (c *Config) ofGroup(all []setting) []setting {
 	path := "groups." + c.Group
 	own := []setting{{path, "a group", ""}}
@@ -170,7 +174,8 @@ func listText[T fmt.Stringer](items []T) string {
 	return strings.Join(texts, ", ")
 }
 
-// commandText joins words such that two commands never read the same.
+// commandText joins words, quoting them so that different commands never give
+// the same text.
 func commandText(words []string) string {
 	texts := make([]string, 0, len(words))
 	for _, word := range words {

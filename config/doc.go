@@ -1,12 +1,13 @@
-// Package config turns one YAML file into checked values. Every value in the [Config] that [Load]
-// returns is usable: in range, of the right kind, and consistent with the other values. If the file
-// has problems, [Load] returns all of them at once, each with its place in the file and with
-// advice.
+// Package config parses and validates a YAML configuration file. Every value in
+// the [Config] that [Load] returns is in range, of the right type, and
+// consistent with the others. If the file has problems, [Load] returns all of
+// them at once, each with its position and a hint.
 //
-// [Config.CheckHost] compares a Config with the running system: whether a link exists, whether a
-// script can be started, who may change that script. The code for this is in the files host*.go.
-// The other files read only the configuration file and the host name.
+// [Config.CheckHost] validates a Config against the running system: whether an
+// interface exists, whether a script can be started, and who can modify it.
+// That code is in host*.go. The other files read only the configuration file
+// and the host name.
 //
-// The package changes nothing on the host. All functions may be called from any goroutine, except
-// [Config.VetScripts], which changes the Config.
+// The package changes nothing on the host. All functions are safe for
+// concurrent use, except [Config.VetScripts], which modifies the Config.
 package config

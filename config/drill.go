@@ -9,8 +9,9 @@ import (
 	"github.com/vipd/vipd/health"
 )
 
-// readDrill reads what members watch in a drill. Without the key, the first check that can be aimed at
-// the floating address says that. The floating addresses and the checks must have been read before.
+// readDrill reads the target that members probe during a drill. By default it
+// is derived from the first TCP or HTTP check. The VIPs and the checks must
+// have been read first.
 func readDrill(r *reader, v value, c *Config) {
 	if v.node == nil {
 		c.DrillProbe = c.derived()
@@ -46,8 +47,8 @@ func (c *Config) ExplicitDrillProbe() string {
 	return c.DrillProbe
 }
 
-// derived returns what the checks tell of the service; "" if no check can be aimed at the floating
-// address.
+// derived returns the port of the first TCP or HTTP check on the first VIP, as
+// a URL, or "" if there is none.
 func (c *Config) derived() string {
 	for _, check := range c.Checks {
 		if len(c.VIP.Addresses) == 0 {
@@ -71,12 +72,12 @@ func (c *Config) derived() string {
 	return ""
 }
 
-// onFloating returns a port of the first floating address as a URL.
+// onFloating returns a tcp:// URL for port on the first VIP.
 func (c *Config) onFloating(port uint16) string {
 	return fmt.Sprintf("tcp://%s:%d", bracketed(c.VIP.Addresses[0].Prefix.Addr()), port)
 }
 
-// bracketed returns an address as URLs have it (RFC 3986 §3.2.2).
+// bracketed formats ip for use in a URL (RFC 3986 §3.2.2).
 func bracketed(ip netip.Addr) string {
 	if ip.Is6() {
 		return "[" + ip.String() + "]"

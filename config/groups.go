@@ -8,13 +8,13 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// mostGroups is the greatest number of groups in one file.
+// mostGroups is the maximum number of groups in one file.
 const mostGroups = 32
 
 // All returns c and the groups of its file.
 func (c *Config) All() []*Config { return append([]*Config{c}, c.Groups...) }
 
-// Floating returns the floating addresses of all groups.
+// Floating returns the VIPs of all groups.
 func (c *Config) Floating() (all []vip.Address) {
 	for _, group := range c.All() {
 		all = append(all, group.VIP.Addresses...)
@@ -25,7 +25,7 @@ func (c *Config) Floating() (all []vip.Address) {
 // groups reads the groups of a file.
 type groups struct {
 	*reader
-	top *Config // what the outermost level says
+	top *Config // the top level
 }
 
 // read reads all groups. All other keys must have been read before.
@@ -46,8 +46,8 @@ func (r groups) read(v value) {
 	}
 }
 
-// named reports whether name can be that of a group. The name becomes part of paths, and of the
-// paths of keys in messages.
+// named reports whether name is a valid group name. It becomes part of file
+// paths, and of key paths in messages.
 func (r groups) named(v value, name string) bool {
 	at := value{path: "groups", at: v.key}
 	switch {
@@ -83,8 +83,8 @@ func (r groups) group(v value, name string) *Config {
 	return c
 }
 
-// In returns the configuration of a group; c for "", the outermost level. If the file does not have the
-// group, this host is a witness there.
+// In returns the configuration of a group, or c for "", the default group. If
+// the file does not define the group, this host is a witness in it.
 func (c *Config) In(group string) *Config {
 	if group == "" {
 		return c
@@ -98,7 +98,8 @@ func (c *Config) In(group string) *Config {
 	return g
 }
 
-// common returns what a group has from the outermost level.
+// common returns a group's Config with only the settings inherited from the top
+// level.
 func (c *Config) common(group string) *Config {
 	g := &Config{
 		File: c.File, Name: c.Name, Group: group, Node: c.Node, Detect: c.Detect,
@@ -112,8 +113,8 @@ func (c *Config) common(group string) *Config {
 	return g
 }
 
-// GroupSocket returns where the daemon with that socket accepts commands for a group. No instance has
-// a name with "+".
+// GroupSocket returns a group's control socket, given the daemon's. It cannot
+// collide with another instance's, because instance names never contain "+".
 func GroupSocket(socket, group string) string {
 	extension := filepath.Ext(socket)
 	return strings.TrimSuffix(socket, extension) + "+" + group + extension

@@ -1,7 +1,7 @@
 package config
 
-// holder reads the keys that only a host that can hold addresses has. If there are groups, the
-// outermost level may be without addresses. Then it says what the groups have in common.
+// holder reads the keys that only apply to a host that can hold VIPs. If there
+// are groups, the top level may have no VIPs and only supply their defaults.
 func (r *reader) holder(m mapping, c *Config) {
 	readPolicy(r, m, c)
 	if m.get("vip").node != nil || m.get("groups").node == nil {
@@ -10,7 +10,7 @@ func (r *reader) holder(m mapping, c *Config) {
 	}
 	for _, k := range keysIn(perGroup) {
 		if v := m.get(k.path); v.node != nil {
-			v.at = v.key // the content of a section does not matter
+			v.at = v.key // point at the key, not the section's content
 			r.refuse(v, "move it into the group that it is for, or add vip here", "has no effect without vip at the outermost level")
 		}
 	}
@@ -24,7 +24,7 @@ func readPolicy(r *reader, m mapping, c *Config) {
 	}
 }
 
-// readService reads the addresses and what belongs to the service behind them.
+// readService reads the VIPs and the settings of the service behind them.
 func readService(r *reader, m mapping, c *Config) {
 	r.relay(m.get("relay"), c)
 	r.topLevel(m, c, perGroup)
@@ -43,7 +43,7 @@ func readService(r *reader, m mapping, c *Config) {
 	}
 }
 
-// witness refuses the keys that holder reads.
+// witness rejects the keys that [reader.holder] reads.
 func (r *reader) witness(m, node mapping) {
 	unused := []value{node.get("priority")}
 	for _, k := range keysIn(holderOnly, perGroup, inherited) {
@@ -51,7 +51,7 @@ func (r *reader) witness(m, node mapping) {
 	}
 	for _, v := range unused {
 		if v.node != nil {
-			v.at = v.key // the content of a section does not matter
+			v.at = v.key // point at the key, not the section's content
 			r.refuse(v, "a witness votes and never holds the address: take it out", "has no effect in the file of a witness")
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/vipd/vipd/hooks"
 )
 
-const hookTimeout = 30 * time.Second // unless the file says otherwise
+const hookTimeout = 30 * time.Second // default for hooks.timeout
 
 // hooks reads the operator's scripts and the values that the scripts get.
 func (r *reader) hooks(v value, c *Config) {
@@ -61,8 +61,8 @@ func (r *reader) hooks(v value, c *Config) {
 	}
 }
 
-// without refuses a value that has an effect only together with another key, if that key is missing
-// or off.
+// without rejects v, if it is set, because it has no effect without the key
+// other.
 func (r *reader) without(v value, other string) {
 	if v.node != nil {
 		_, name := keyAt(v.path).split()
@@ -70,7 +70,7 @@ func (r *reader) without(v value, other string) {
 	}
 }
 
-// firstWord returns v with the place of the first word of the command.
+// firstWord returns v positioned at the first word of the command.
 func firstWord(v value) value {
 	if v.node != nil && v.node.Kind == yaml.SequenceNode && len(v.node.Content) > 0 {
 		v.at = place(v.node.Content[0])
@@ -78,8 +78,8 @@ func firstWord(v value) value {
 	return v
 }
 
-// command reads a program and its arguments, from one text or from a list of words. No shell runs
-// the command, so command refuses a text with shell syntax.
+// command reads a program and its arguments from a string or a list. No shell
+// runs the command, so a string with shell syntax is rejected.
 func (r *reader) command(v value) []string {
 	if !r.given(v) {
 		return nil

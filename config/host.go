@@ -17,19 +17,21 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// CheckHost compares a Config from [Load] with this host:
+// CheckHost validates a Config from [Load] against this host:
+//   - The interfaces exist.
+//   - The scripts can be started, and only trusted users can modify them.
+//   - node.address and probe.listen are addresses of this host.
+//   - data_dir and cluster.secret_file are private.
+//   - Only trusted users can write to the socket's directory.
+//   - The checks' CA files contain certificates.
 //
-// The links exist. The scripts can be started, and only trusted users can change them. node.address
-// and probe.listen are addresses of this host. data_dir and cluster.secret_file are private. Only
-// trusted users can write to the directory of the socket. The CA files of the checks contain
-// certificates.
+// On a named group's Config, it checks only that group's own settings.
 //
-// CheckHost of a group examines what belongs to that group alone.
-//
-// CheckHost assumes that vipd runs as the user of this process. It changes nothing on the host and
-// starts nothing. The error is an [*Errors] with all problems, at the places of the values in the
-// file, or the reason why CheckHost could not examine the host. With some problems vipd can start,
-// see [Errors.Prevents].
+// CheckHost assumes that vipd runs as the user of this process. It changes
+// nothing and starts nothing. The error is either an [*Errors] with all
+// problems and their positions in the file, or the reason why the host could
+// not be examined. Some problems do not stop vipd from starting; see
+// [Errors.Prevents].
 func (c *Config) CheckHost() error {
 	h, err := thisHost()
 	if err != nil {
@@ -38,7 +40,7 @@ func (c *Config) CheckHost() error {
 	return c.compare(h)
 }
 
-// host is what CheckHost knows of the host.
+// host holds the facts about this host that CheckHost needs.
 type host struct {
 	links     map[string]net.Flags
 	addresses []netip.Addr
@@ -78,7 +80,7 @@ func thisHost() (host, error) {
 	return h, nil
 }
 
-// thisProcess is thisHost without links and addresses.
+// thisProcess is like thisHost, without the interfaces and addresses.
 func thisProcess() (host, error) {
 	bound, err := mayNotSetIDs()
 	return host{uid: uint32(os.Geteuid()), bound: bound}, err //nolint:gosec // never negative
@@ -98,7 +100,7 @@ func (c *Config) compare(h host) error {
 	return inOrder(r.problems)
 }
 
-// compareService compares what one group needs.
+// compareService checks one group's settings against the host.
 func (c *Config) compareService(h host, files custody) {
 	r := files.reader
 	c.checkLinks(r, h)
@@ -106,7 +108,7 @@ func (c *Config) compareService(h host, files custody) {
 		if script, ok := check.Probe.(health.Script); ok {
 			files.command(c.places.checks[i], script.Command, h.account(r, c.places.users[i], script.User.Name))
 		}
-		if _, link := check.Probe.(health.Link); !link || !check.Holder { // the MASTER hook may create the link
+		if _, link := check.Probe.(health.Link); !link || !check.Holder { // the MASTER hook may create the interface
 			h.checkProbe(r, c.places.checks[i], check.Probe)
 		}
 	}
@@ -119,7 +121,7 @@ func (c *Config) compareService(h host, files custody) {
 	}
 }
 
-// compareNode compares what the groups have in common.
+// compareNode checks the host-wide settings against the host.
 func (c *Config) compareNode(h host, files custody) {
 	files.checkDataDir(c.places.dataDir, c.DataDir)
 	files.checkSocketDir(c.places.socket, c.Socket)
@@ -132,7 +134,7 @@ func (c *Config) compareNode(h host, files custody) {
 	}
 }
 
-// checkLinks refuses links that this host does not have.
+// checkLinks rejects interfaces that this host does not have.
 func (c *Config) checkLinks(r *reader, h host) {
 	seen := make(map[position]bool)
 	for i, a := range c.VIP.Addresses {
@@ -162,7 +164,7 @@ func (h host) checkProbe(r *reader, v value, probe health.Probe) {
 	}
 }
 
-// checkCertificates refuses a file without a certificate.
+// checkCertificates rejects a file that contains no certificate.
 func checkCertificates(r *reader, v value, file string) {
 	text, err := os.ReadFile(file)
 	switch {
@@ -173,8 +175,8 @@ func checkCertificates(r *reader, v value, file string) {
 	}
 }
 
-// ownAddresses lists the addresses that node.address might be. Floating addresses are left out,
-// even if they are on this host now.
+// ownAddresses returns a hint that lists the candidates for node.address. VIPs
+// are omitted, even if they are currently bound here.
 func (h host) ownAddresses(c *Config) string {
 	var usable []string
 	for _, ip := range h.addresses {
@@ -201,9 +203,9 @@ func (h host) linkHint(name string) string {
 	return "this host has " + strings.Join(names, ", ")
 }
 
-// command refuses a program that can't be executed (execve(2)). It also refuses a program or a
-// script that untrusted users could change. Each argument that is the absolute path of a file
-// counts as a script.
+// command rejects a program that cannot be executed (execve(2)), and a program
+// or script that untrusted users could modify. Any argument that is the
+// absolute path of a file counts as a script.
 func (c custody) command(v value, command []string, as program.User) {
 	var more []uint32
 	if as.Credential != nil {

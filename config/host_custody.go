@@ -12,11 +12,12 @@ import (
 	"syscall"
 )
 
-// step is one element of the path to a file: a folder, a symbolic link or the file itself.
+// step is one component of a path: a directory, a symbolic link or the file
+// itself.
 type step struct {
 	path string
 	mode fs.FileMode
-	bits uint32 // the mode in the form of chmod(1)
+	bits uint32 // the mode bits, as for chmod(1)
 	uid  uint32
 }
 
@@ -29,19 +30,19 @@ func lstat(path string) (step, error) {
 	return step{path: path, mode: info.Mode(), bits: stat.Mode & 0o7777, uid: stat.Uid}, nil
 }
 
-// shared reports whether other users than the owner may write. The mode of a symbolic link has no
-// meaning (symlink(7)).
+// shared reports whether the group or others may write. The mode of a symbolic
+// link is meaningless (symlink(7)).
 func (s step) shared() bool {
 	const groupAndOthers = 0o022
 	return s.mode.Type() != fs.ModeSymlink && s.bits&groupAndOthers != 0
 }
 
-// sticky reports whether users may only remove and rename their own files in a folder (chmod(2),
-// S_ISVTX).
+// sticky reports whether s is a root-owned directory in which users may only
+// remove and rename their own files (chmod(2), S_ISVTX).
 func (s step) sticky() bool { return s.mode.IsDir() && s.mode&fs.ModeSticky != 0 && s.uid == 0 }
 
-// way returns all steps of the kernel on the way to an absolute path (path_resolution(7)), from the
-// root to the file itself.
+// way resolves an absolute path as the kernel does (path_resolution(7)), and
+// returns every component visited, from the root to the file itself.
 func way(path string) ([]step, error) {
 	const maxLinks = 40 // as in the kernel (MAXSYMLINKS in include/linux/namei.h)
 	at, links, rest := "/", 0, strings.Split(path, "/")
@@ -53,7 +54,7 @@ func way(path string) ([]step, error) {
 		if name == "" || name == "." {
 			continue
 		}
-		next := filepath.Join(at, name) // at contains no links, so .. is the parent folder
+		next := filepath.Join(at, name) // at contains no symbolic links, so .. is the real parent
 		var s step
 		if s, err = lstat(next); err != nil {
 			break
@@ -78,17 +79,18 @@ func way(path string) ([]step, error) {
 	return steps, err
 }
 
-// custody finds files that untrusted users could change.
+// custody checks the owners and modes of files.
 type custody struct {
 	*reader
 	uid  uint32          // the user that vipd runs as
-	told map[string]bool // paths that were refused: each path is reported once
+	told map[string]bool // paths already reported
 }
 
-// file refuses a file if an untrusted user can change or replace it. The trusted users are root,
-// vipd's user and the users in more. Each step on the way to the file must belong to a trusted user
-// and be closed to others. The only exception is a folder such as /tmp that lies in a closed
-// folder: all users may write there, but only the owner may remove a file.
+// file rejects a file that an untrusted user can modify or replace. The trusted
+// users are root, vipd's user and those in more. Every path component must be
+// owned by a trusted user and not be writable by others. The only exception is
+// a sticky directory such as /tmp that is not itself inside one: anyone may
+// write there, but only the owner may remove a file.
 func (c custody) file(v value, path string, more ...uint32) {
 	steps, err := way(path)
 	if err != nil {

@@ -8,10 +8,10 @@ import (
 	"syscall"
 )
 
-const anyOfOthers = 0o077 // bits of a mode
+const anyOfOthers = 0o077 // mode bits for the group and others
 
-// checkDataDir refuses a path that is no directory, and a directory that is not private to vipd's
-// user. vipd makes a missing directory at the start.
+// checkDataDir rejects a path that is not a directory, or is not private to
+// vipd's user. A missing directory is created at startup.
 func (c custody) checkDataDir(v value, path string) {
 	info, err := os.Stat(path)
 	if errors.Is(err, syscall.ENOTDIR) || err == nil && !info.IsDir() {
@@ -28,7 +28,7 @@ func (c custody) checkDataDir(v value, path string) {
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		return // the error of the daemon says more
+		return // the daemon will report a better error
 	}
 	for _, entry := range entries {
 		if s, err := lstat(filepath.Join(path, entry.Name())); err == nil && s.mode.IsRegular() {
@@ -37,8 +37,8 @@ func (c custody) checkDataDir(v value, path string) {
 	}
 }
 
-// checkPrivate refuses a file or directory to which other users than vipd's have access. It returns
-// false if it refuses.
+// checkPrivate rejects a file or directory that users other than vipd's can
+// access, and reports whether it passed.
 func (c custody) checkPrivate(v value, s step, chmod string) bool {
 	if s.uid == c.uid && s.bits&anyOfOthers == 0 {
 		return true
@@ -54,8 +54,8 @@ func (c custody) checkPrivate(v value, s step, chmod string) bool {
 	return false
 }
 
-// checkSocketDir refuses a directory in which other users could replace vipd's socket. vipd makes a
-// missing directory at the start.
+// checkSocketDir rejects a directory in which other users could replace vipd's
+// socket. A missing directory is created at startup.
 func (c custody) checkSocketDir(v value, socket string) {
 	info, err := os.Stat(filepath.Dir(socket))
 	if err != nil {

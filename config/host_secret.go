@@ -12,13 +12,13 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// maxSecret is the greatest length of the file with the secret, in bytes.
+// maxSecret is the maximum size of the secret file, in bytes.
 const maxSecret = 4 << 10
 
-// Secret reads cluster.secret_file anew each time, since an operator may replace the file while
-// vipd runs. It returns the content without white space at both ends: at least [trust.MinSecret]
-// bytes, from a file of at most 4096 bytes. It blocks as long as the disk does. The error does not
-// contain the secret.
+// Secret returns the contents of cluster.secret_file with white space trimmed:
+// at least [trust.MinSecret] bytes, from a file of at most 4096 bytes. It
+// rereads the file on every call, since an operator may replace it while vipd
+// runs, and so may block on disk I/O. The error never contains the secret.
 func (c *Config) Secret() ([]byte, error) {
 	secret, err := readSecret(c.Formation.SecretFile)
 	if err != nil {
@@ -47,7 +47,8 @@ func readSecret(path string) ([]byte, error) {
 	return secret, nil
 }
 
-// checkSecret refuses a file that contains no secret, or that is not private to vipd's user.
+// checkSecret rejects a file that contains no valid secret, or is not private
+// to vipd's user.
 func (c custody) checkSecret(v value, path string) {
 	how := "openssl rand -hex 32 >" + path + " && chmod 600 " + path + "; the same file on all hosts"
 	info, err := os.Stat(path)
@@ -69,7 +70,8 @@ func (c custody) checkSecret(v value, path string) {
 	}
 }
 
-// checkConfidant refuses a secret that other users may read, and a secret that vipd may not read.
+// checkConfidant rejects a secret file that other users can read, or that vipd
+// cannot.
 func (c custody) checkConfidant(v value, path string, stat *syscall.Stat_t) {
 	const owners = 0o600
 	switch {

@@ -23,8 +23,8 @@ func mayNotSetIDs() (bool, error) {
 	return data[0].Effective&wanted != wanted, nil
 }
 
-// account looks up a user for a vipd that runs on this host. Without a name the result is the zero User,
-// which means the user that vipd runs as.
+// account looks up a user and checks that vipd can run scripts as that user. An
+// empty name yields the zero User, which means vipd's own.
 func (h host) account(r *reader, v value, name string) program.User {
 	if name == "" {
 		return program.User{}
@@ -54,7 +54,7 @@ func (h host) account(r *reader, v value, name string) program.User {
 	return program.User{Name: name, Credential: credential, Home: u.HomeDir}
 }
 
-// credentialOf returns the ids of a user and of the user's groups.
+// credentialOf returns a user's UID, GID and supplementary groups.
 func credentialOf(u *user.User) (*syscall.Credential, error) {
 	groups, err := u.GroupIds()
 	if err != nil {

@@ -8,9 +8,10 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
-// VetScripts makes vipd examine each script before each run, as strictly as [Config.CheckHost]
-// does. This includes scripts and users that are created after the start. Without VetScripts no
-// script runs as another user than vipd's. VetScripts includes the groups of the file.
+// VetScripts makes vipd validate each script before every run, as
+// [Config.CheckHost] does, in all groups. This covers scripts and users created
+// after startup. Without VetScripts, no script runs as a user other than
+// vipd's.
 func (c *Config) VetScripts() {
 	for _, group := range c.Groups {
 		group.VetScripts()
@@ -40,7 +41,7 @@ func (c *Config) vet(v value, command []string, as value, name string) (program.
 	user := h.account(r, as, name)
 	files.command(v, command, user)
 	if len(r.problems) > 0 {
-		return program.User{}, hint.Add(errors.New(r.problems[0].Message), r.problems[0].Hint) // no place in the file
+		return program.User{}, hint.Add(errors.New(r.problems[0].Message), r.problems[0].Hint) // without the file position
 	}
 	return user, nil
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/vipd/vipd/health"
 )
 
-// http reads a check of a page. ca is the value with the CA file, which CheckHost examines.
+// http reads an HTTP check. ca is the value that names the CA file, for
+// CheckHost.
 func (r *reader) http(v value) (probe health.HTTP, ca value) {
 	m := r.mapping(v)
 	where, tls := r.need(m, "url"), m.get("tls")
@@ -103,7 +104,7 @@ func (r *reader) body(v value) string {
 	return text
 }
 
-// site reads the name of a host. The characters in more are permitted too.
+// site reads a host name. The characters in more are allowed too.
 func (r *reader) site(v value, more string) string {
 	text, ok := r.text(v)
 	strange := func(c rune) bool {

@@ -11,10 +11,10 @@ func Unit(instance string) string {
 	return "vipd@" + instance
 }
 
-// DefaultSocket returns where the daemon of an instance accepts commands if its file does not say it.
+// DefaultSocket returns the default control socket of an instance.
 func DefaultSocket(instance string) string { return "/run/vipd/" + instance + ".sock" }
 
-// Command returns a vipd command with the flag for that configuration file, if it needs the flag.
+// Command appends --config to a vipd command line, unless file is the default.
 func Command(command, file string) string {
 	if file == DefaultFile {
 		return command

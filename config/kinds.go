@@ -14,7 +14,8 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
-// tried reads what a check does. looked is the value that CheckHost examines.
+// tried reads a check's probe. It also returns the value that CheckHost
+// examines.
 func (r *reader) tried(m mapping) (probe health.Probe, looked value) {
 	kind := r.kind(m)
 	v, name := m.get(kind), m.get("user")

@@ -2,7 +2,7 @@ package config
 
 import "go.uber.org/zap/zapcore"
 
-// Log says which lines the log of the daemon has, and their form.
+// Log holds the log level and format.
 type Log struct {
 	Level zapcore.Level // from [zapcore.DebugLevel] to [zapcore.ErrorLevel]
 	JSON  bool

@@ -36,7 +36,7 @@ func (r *reader) name(v value) string {
 	return text
 }
 
-// link reads the name of a network interface; "" if there is no valid name. The rule is the
+// link reads an interface name, or returns "" if it is invalid. The rule is the
 // kernel's (dev_valid_name in net/core/dev.c).
 func (r *reader) link(v value) string {
 	const longest = 15 // IFNAMSIZ - 1
@@ -70,7 +70,7 @@ func notInLink(c rune) bool {
 	return c == '/' || c == ':' || unicode.IsSpace(c) || !unicode.IsPrint(c)
 }
 
-// user reads the name of a user of this host; "" if there is no valid name. CheckHost looks the
+// user reads a user name, or returns "" if it is invalid. CheckHost looks the
 // user up.
 func (r *reader) user(v value) string {
 	text, ok := r.text(v)

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// defaultPort is the default port of the election.
+// defaultPort is the default peer port.
 const defaultPort = 7600
 
-// lowest and highest are the ends of the range of a priority, as in keepalived.conf(5).
+// The range of priorities, as in keepalived.conf(5).
 const lowest, highest = 1, 254
 
 func (r *reader) node(m mapping, c *Config, hostname string) {
@@ -36,7 +36,7 @@ func (r *reader) nodeName(m mapping, hostname string) string {
 	}
 	label, _, _ := strings.Cut(hostname, ".")
 	if !isName(label) || isEverybodys(label) {
-		r.prevents = StartingNow // a starting host may get its name late, by DHCP
+		r.prevents = StartingNow // a booting host may get its name later, from DHCP
 		r.refuse(v, "add, for example, "+keyAt(v.path).assignment(),
 			"is missing, and the host name %s cannot stand in for it", quote(hostname))
 		r.prevents = Starting
@@ -44,10 +44,11 @@ func (r *reader) nodeName(m mapping, hostname string) string {
 	return label
 }
 
-// isEverybodys reports whether name is the default name of a host without a configured name.
+// isEverybodys reports whether name is "localhost", the name of any
+// unconfigured host.
 func isEverybodys(name string) bool { return strings.EqualFold(name, "localhost") }
 
-// nodeAddress reads an address under which members reach a host.
+// nodeAddress reads the address at which members reach a host.
 func (r *reader) nodeAddress(v value) netip.AddrPort {
 	text, ok := r.text(v)
 	if !ok {

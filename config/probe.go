@@ -9,9 +9,9 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// LongestProbeWait returns how long a planned move may wait for the probes of the load balancer, so
-// that the load balancer notices the move at once. It is 0 if the load balancer sends to hosts that
-// don't hold as well.
+// LongestProbeWait returns how long a switchover may wait to synchronize with
+// the load balancer's probes. It is 0 if there is no probe, a drain time is
+// set, or the load balancer also sends traffic to standbys.
 func (c *Config) LongestProbeWait() time.Duration {
 	relays := c.VIP.Relay != nil && !c.Probe.OnlyHolder
 	if !c.Probe.Listen.IsValid() || relays || c.DrainTime > 0 {
@@ -20,8 +20,8 @@ func (c *Config) LongestProbeWait() time.Duration {
 	return 30 * time.Second
 }
 
-// probe reads the configuration of the health probe. The floating addresses, the address of the
-// node and the hooks must have been read before.
+// probe reads the probe section. The VIPs, node.address and the hooks must have
+// been read first.
 func (r *reader) probe(v value, c *Config) {
 	m := r.mapping(v)
 	r.section(m, c)
@@ -48,7 +48,7 @@ func (r *reader) probe(v value, c *Config) {
 	c.Probe.Listen = r.listen(listen, "load balancers ask")
 }
 
-// readAdmin reads how the daemon answers monitoring.
+// readAdmin reads the admin section.
 func readAdmin(r *reader, m mapping) Admin {
 	a := Admin{Listen: r.listen(r.need(m, "listen"), "monitoring asks")}
 	if v := m.get("tls"); v.node != nil {
@@ -60,8 +60,8 @@ func readAdmin(r *reader, m mapping) Admin {
 	return a
 }
 
-// listen reads IP:PORT, where the daemon is to listen; the zero AddrPort if that is not possible. who
-// says who calls there.
+// listen reads a listen address as IP:PORT, or returns the zero AddrPort if it
+// is invalid. who describes its clients, for messages.
 func (r *reader) listen(v value, who string) netip.AddrPort {
 	text, ok := r.text(v)
 	if !ok {
@@ -94,7 +94,7 @@ func badListen(ip netip.Addr) (problem, hint string) {
 	return "", ""
 }
 
-// badListenHint guesses what text was meant to be, and returns how to write IP:PORT instead.
+// badListenHint returns a hint for text that is not a valid IP:PORT.
 func badListenHint(path, text string) string {
 	example := netip.MustParseAddrPort(keyAt(path).example)
 	if ip, err := netip.ParseAddr(text); err == nil {
@@ -110,7 +110,8 @@ func badListenHint(path, text string) string {
 	return "write a port from 1 to 65535, for example " + keyAt(path).assignment()
 }
 
-// ownListen refuses an address or port that has another role in the file.
+// ownListen rejects a listen address that is a VIP, or whose port the file
+// already uses.
 func (r *reader) ownListen(v value, at netip.AddrPort, who string) {
 	if key, taken := r.taken.ports[at.Port()]; taken {
 		r.refuse(v, "write another port", "%d is the port of %s", at.Port(), key)

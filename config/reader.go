@@ -8,26 +8,27 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// reader walks through the tree of a file and collects all problems. After a problem the methods
-// return a harmless value, so that the walk continues. The values count only if there are no
-// problems.
+// reader walks a file's YAML tree and collects all problems. After a problem
+// its methods return a harmless value, so that the walk can continue. The
+// values are valid only if there are no problems.
 type reader struct {
 	source
 	problems []Problem
-	prevents Prevents // given to each new problem
-	group    string   // the same
+	prevents Prevents // copied to each new problem
+	group    string   // copied to each new problem
 	places   places
 	taken    taken
 }
 
-// taken are the addresses and ports that the file has named so far, in all groups.
+// taken records the addresses and ports used so far in the file, across all
+// groups.
 type taken struct {
-	floats map[netip.Addr]position // the floating addresses
-	stays  map[netip.Addr]string   // the keys with addresses that stay with a host
-	ports  map[uint16]string       // the keys with ports of this host, and who calls there
+	floats map[netip.Addr]position // the VIPs
+	stays  map[netip.Addr]string   // host addresses, with the key that names each
+	ports  map[uint16]string       // listen ports, with the key and purpose of each
 }
 
-// stay notes that ip stays with a host. It keeps the first key with that address.
+// stay records ip as a host address. The first key that names it is kept.
 func (t taken) stay(ip netip.Addr, key string) {
 	if _, known := t.stays[ip]; !known {
 		t.stays[ip] = key
@@ -53,12 +54,12 @@ func (r *reader) refuse(v value, hint, format string, args ...any) {
 	r.problems = append(r.problems, p)
 }
 
-// refuseAt reports a problem with the text at a place.
+// refuseAt reports a problem at a position in the file.
 func (r *reader) refuseAt(at position, hint, format string, args ...any) {
 	r.refuse(value{at: at}, hint, format, args...)
 }
 
-// wrongKind reports a value of the wrong kind.
+// wrongKind reports a value of the wrong type.
 func (r *reader) wrongKind(v value) {
 	k := keyAt(v.path)
 	what := describe(v.node)
@@ -79,8 +80,8 @@ func describe(n *yaml.Node) string {
 	}
 }
 
-// given reports whether v has a value. It refuses a key without a value. Aliases were refused
-// before.
+// given reports whether v has a value, and rejects a key without one. Aliases
+// have already been reported.
 func (r *reader) given(v value) bool {
 	switch {
 	case v.node == nil, v.node.Kind == yaml.AliasNode:
@@ -93,7 +94,8 @@ func (r *reader) given(v value) bool {
 	return true
 }
 
-// need returns the value of a required key, and refuses a file without that key.
+// need returns the value of a required key, and reports a problem if it is
+// missing.
 func (r *reader) need(m mapping, name string) value {
 	v := m.get(name)
 	if v.node != nil || m.broken {
@@ -111,7 +113,7 @@ func (r *reader) need(m mapping, name string) value {
 type mapping struct {
 	value
 	values map[string]value
-	broken bool // the value is no mapping, which has been reported
+	broken bool // the value is not a mapping; already reported
 }
 
 // get returns the value of a key. If the key is not in the file, the node of the value is nil.
@@ -129,7 +131,7 @@ func join(path, name string) string {
 	return path + "." + name
 }
 
-// mapping reads the keys of a mapping. It refuses unknown keys and duplicates.
+// mapping reads the keys of a mapping, rejecting unknown and duplicate keys.
 func (r *reader) mapping(v value) mapping {
 	m := mapping{value: v, values: make(map[string]value)}
 	switch {
@@ -161,7 +163,7 @@ func (r *reader) entry(m mapping, k, n *yaml.Node) {
 	}
 	v := value{path: join(m.path, k.Value), node: n, at: place(n), key: place(k)}
 	if n.Tag == "!!null" {
-		v.at = v.key // the parser's place of a missing value is useless
+		v.at = v.key // the parser's position for a missing value is useless
 	}
 	if first, twice := m.values[k.Value]; twice {
 		r.refuse(value{path: v.path, at: v.key}, "keep one of them", "stands here a second time; the first is in line %d", first.key.line)

@@ -12,10 +12,11 @@ import (
 	"github.com/vipd/vipd/hooks"
 )
 
-// hidden stands for what was taken out of a text.
+// hidden replaces redacted text.
 const hidden = "…"
 
-// shortest is the length of the shortest secret. What is shorter, as in --auth=no, stands in many words.
+// shortest is the minimum length of a secret. A shorter value, as in --auth=no,
+// would match inside unrelated words.
 const shortest = 4
 
 // secretName matches the name of an option whose value is a secret.
@@ -76,7 +77,8 @@ func (c *Config) Redact() func(string) string {
 	}
 }
 
-// secretValues returns the values of the options of a command that are secret by their names.
+// secretValues returns the values of a command's options whose names suggest a
+// secret.
 func secretValues(command []string) (found []string) {
 	for i, word := range command {
 		if name, value, ok := strings.Cut(word, "="); ok && value != "" && secretName.MatchString(name) {
@@ -88,8 +90,8 @@ func secretValues(command []string) (found []string) {
 	return found
 }
 
-// Redacted returns the file in YAML, without what may be secret: the arguments of scripts, the queries
-// of URLs, and all comments.
+// Redacted returns the file as YAML without potential secrets: script
+// arguments, URL queries and all comments.
 func (c *Config) Redacted() (string, error) {
 	var document yaml.Node
 	if err := yaml.Load([]byte(strings.Join(c.source.lines, "\n")), &document); err != nil {
@@ -100,7 +102,7 @@ func (c *Config) Redacted() (string, error) {
 	return string(text), err
 }
 
-// redactNode changes the value of a key.
+// redactNode redacts n, the value of key, in place.
 func redactNode(n *yaml.Node, key string) {
 	n.HeadComment, n.LineComment, n.FootComment = "", "", ""
 	isCommand := slices.Contains([]string{"script", "notify", "prepare", "fence", "event"}, key) || slices.Contains(hooks.States(), strings.ToUpper(key))

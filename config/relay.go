@@ -2,7 +2,7 @@ package config
 
 import "github.com/vipd/vipd/vip"
 
-// relay reads whether this host passes packets for the addresses on to the holder.
+// relay reads whether this host forwards packets for the VIPs to the holder.
 func (r *reader) relay(v value, c *Config) {
 	mode, own := r.choice(v, "false", "true", "direct"), c.Node.Address
 	if mode == "false" {

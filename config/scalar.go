@@ -26,8 +26,8 @@ func (r *reader) text(v value) (text string, ok bool) {
 	return v.node.Value, true
 }
 
-// boolean reads true or false, but not yes, no, on and off of YAML 1.1. It returns unless if the
-// key is missing.
+// boolean reads true or false, but not YAML 1.1's yes, no, on and off. A
+// missing key yields the default.
 func (r *reader) boolean(v value, unless bool) bool {
 	switch text, ok := r.text(v); {
 	case !ok:
@@ -58,13 +58,13 @@ func (r *reader) choice(v value, words ...string) string {
 	return words[0]
 }
 
-// count reads a whole number from 1 to most; 1 if the key is missing.
+// count reads an integer from 1 to the given maximum. A missing key yields 1.
 func (r *reader) count(v value, most int) int { return r.number(v, 1, numbers{1, most}) }
 
-// numbers is the permitted range of a whole number, with both ends.
+// numbers is an inclusive range of integers.
 type numbers struct{ min, max int }
 
-// number reads a whole number. It returns unless if the key is missing.
+// number reads an integer. A missing key yields the default.
 func (r *reader) number(v value, unless int, allowed numbers) int {
 	text, ok := r.text(v)
 	if !ok {
@@ -82,13 +82,13 @@ func (r *reader) number(v value, unless int, allowed numbers) int {
 	return n
 }
 
-// span is the permitted range of a duration, with both ends.
+// span is an inclusive range of durations.
 type span struct{ min, max time.Duration }
 
 func (s span) String() string { return FormatDuration(s.min) + " to " + FormatDuration(s.max) }
 
-// duration reads a number with a unit, in the syntax of [time.ParseDuration]. It returns unless if
-// the key is missing.
+// duration reads a duration in the syntax of [time.ParseDuration]. A missing
+// key yields the default.
 func (r *reader) duration(v value, unless time.Duration, allowed span) time.Duration {
 	text, ok := r.text(v)
 	if !ok {
@@ -111,8 +111,7 @@ func (r *reader) duration(v value, unless time.Duration, allowed span) time.Dura
 	return unless
 }
 
-// FormatDuration returns a duration in the short form for the file: 2m, where [time.Duration] has
-// 2m0s.
+// FormatDuration formats d as it would be written in the file: 2m, not 2m0s.
 func FormatDuration(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {
@@ -124,7 +123,7 @@ func FormatDuration(d time.Duration) string {
 	return text
 }
 
-// path reads an absolute path. It returns unless if the key is missing.
+// path reads an absolute path. A missing key yields the default.
 func (r *reader) path(v value, unless string) string {
 	text, ok := r.text(v)
 	if !ok {
@@ -137,7 +136,7 @@ func (r *reader) path(v value, unless string) string {
 	return filepath.Clean(text)
 }
 
-// badPath returns why text can't be the path of a file or folder, "" if it can.
+// badPath returns why text is not a valid path, or "" if it is.
 func badPath(text string) string {
 	switch {
 	case strings.ContainsRune(text, 0):

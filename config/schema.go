@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// keyAt returns the key for a path in the form of messages, where list items have numbers and groups
-// have names.
+// keyAt returns the key for a concrete path, in which list items have indexes
+// and groups have names.
 func keyAt(path string) key {
 	path = anyItem(path)
 	i := slices.IndexFunc(keys(), func(k key) bool { return k.path == path })
@@ -16,8 +16,8 @@ func keyAt(path string) key {
 	return keys()[i]
 }
 
-// anyItem turns checks[2].name into checks[].name, and groups.web.checks[2].name too: most keys of a
-// group are those of the outermost level.
+// anyItem normalizes a path: both checks[2].name and groups.web.checks[2].name
+// become checks[].name, since most group keys are the same as at the top level.
 func anyItem(path string) string {
 	if group, ok := strings.CutPrefix(path, "groups."); ok {
 		_, own, inside := strings.Cut(group, ".")

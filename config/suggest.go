@@ -30,7 +30,8 @@ func unknownKeyHint(path, name string) string {
 	return "the keys here are " + strings.Join(namesIn(path), ", ")
 }
 
-// keepalivedHint returns what replaces a word of keepalived's configuration, "" for other words.
+// keepalivedHint returns a hint for a keepalived keyword, or "" for any other
+// word.
 func keepalivedHint(name string) string {
 	switch name {
 	case "nopreempt":

@@ -74,15 +74,16 @@ func announceInterval(c vip.Config) time.Duration {
 	return c.AnnounceInterval
 }
 
-// floating is an address with the places of its parts in the file.
+// floating is a VIP with the file positions of its parts.
 type floating struct {
 	vip.Address
 	address, label, scope value
 	link                  value // the interface, from vip.interface or from the address
 }
 
-// floating reads an item of the list: an address, or a mapping with an address. common is the value
-// of vip.interface, and link the name of the link in common. track is vip.track_carrier.
+// floating reads an item of vip.addresses: an address, or a mapping with one.
+// common is the value vip.interface, link is the interface that it names, and
+// track is vip.track_carrier.
 func (r *reader) floating(item, common value, link string, track bool) floating {
 	a := floating{address: item, link: common}
 	a.Interface, a.Scope = link, "global" // rtnetlink(7)
@@ -174,7 +175,7 @@ func keepalivedAddressHint(text string) string {
 	return "write {" + strings.Join(parts, ", ") + "}"
 }
 
-// flowText returns text in the form for a YAML mapping in braces.
+// flowText quotes text if necessary for a YAML flow mapping.
 func flowText(text string) string {
 	if strings.Contains(text, ":") {
 		return strconv.Quote(text)

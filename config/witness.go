@@ -2,13 +2,14 @@ package config
 
 import "strings"
 
-// Witness says where the cluster keeps a witness, and how this host gets there.
+// Witness configures the location of, and access to, a witness in an object
+// store.
 type Witness struct {
-	// URL is the store in which the cluster keeps a witness as soon as it has two hosts. It is empty if
-	// an operator adds the witness, or if there is none.
+	// URL is the store in which the cluster adds a witness once it has two hosts.
+	// It is empty if there is no witness or an operator adds it.
 	URL string
-	// CredentialsFile is the absolute path of the file with the keys for the store. It is empty if the
-	// identity that the cloud gives this host will do.
+	// CredentialsFile is the absolute path of the store's credentials. If it is
+	// empty, the host's cloud identity is used.
 	CredentialsFile string
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// ips lists addresses without their prefix lengths, as claims have them.
+// ips lists addresses without their prefix lengths, the form used in claims.
 func ips(addresses []vip.Address) []string {
 	var list []string
 	for _, a := range addresses {
@@ -24,7 +24,8 @@ func except(list, some []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(a string) bool { return slices.Contains(some, a) })
 }
 
-// without returns c without some VIPs; c itself if it has none of them.
+// without returns a copy of c without the given VIPs, or c itself if it has
+// none of them.
 func without(c *config.Config, some []string) *config.Config {
 	rest := *c
 	rest.VIP.Addresses = slices.DeleteFunc(slices.Clone(c.VIP.Addresses), func(a vip.Address) bool { return slices.Contains(some, a.Prefix.Addr().String()) })

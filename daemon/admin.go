@@ -18,14 +18,14 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// admin answers monitoring and browsers.
+// admin serves the metrics and the status page.
 type admin struct {
-	session  func() *group // the present session of the cluster or of a group; nil while there is none
+	session  func() *group // returns the running group to report on; nil between sessions
 	recorder *events.Recorder
-	alone    bool // only the session counts, and not its groups
+	alone    bool // report on this group only, not on all groups of the host
 }
 
-// openAdmin returns the endpoint that answers monitoring and browsers.
+// openAdmin opens the endpoint for the metrics and the status page.
 func openAdmin(ctx context.Context, at config.Admin, session *atomic.Pointer[group], recorder *events.Recorder, log *zap.Logger) *endpoint {
 	a, e := admin{session: session.Load, recorder: recorder}, &endpoint{log: log}
 	e.answer = func(ctx context.Context, l net.Listener) error {
@@ -71,7 +71,7 @@ func (a admin) Status(ctx context.Context) (control.Status, bool) {
 // Events returns the notable events of this host.
 func (a admin) Events() []events.Event { return a.recorder.Notable(0) }
 
-// Explain asks all members what they have noticed of a change of holder.
+// Explain collects every member's events around a change of holder.
 func (a admin) Explain(ctx context.Context, c control.Change) (explain.Incident, error) {
 	g := a.session()
 	if g == nil {
@@ -81,7 +81,7 @@ func (a admin) Explain(ctx context.Context, c control.Change) (explain.Incident,
 	return explain.Incident{Change: c, Detect: control.Millis(g.cfg.settings().Detect), Evidence: evidence}, err
 }
 
-// In returns what the page shows of one group.
+// In returns the page's view of one group, or nil if there is no such group.
 func (a admin) In(name string) page.Host {
 	session := func() *group {
 		g := a.session()
@@ -101,8 +101,8 @@ func (a admin) In(name string) page.Host {
 	return nil
 }
 
-// Pulse returns how much of its lease the holder has left. A host that does not hold knows only when
-// it last heard the leader.
+// Pulse returns the remaining lease time on the holder. On any other host it
+// returns the time until the leader counts as unreachable.
 func (a admin) Pulse() page.Pulse {
 	g := a.session()
 	if g == nil || !a.alone && len(g.host.all()) > 1 {
@@ -120,7 +120,8 @@ func (a admin) Pulse() page.Pulse {
 	return page.Pulse{}
 }
 
-// scrape returns what monitoring learns of this host. It asks no other host, and does not block.
+// scrape returns the group's metrics. It contacts no other host and does not
+// block.
 func (g *group) scrape() control.Scrape {
 	st := g.node.Status()
 	state, measured := g.agent.State(), g.node.Figures()

@@ -11,8 +11,8 @@ import (
 	"github.com/vipd/vipd/events"
 )
 
-// api serves the socket of one group. Its own methods concern that group. Requests that concern
-// the host go to the host, on whichever socket they arrive.
+// api serves the control socket of one group. Its own methods apply to that
+// group. Host-wide requests go to the host, whichever socket they arrive on.
 type api struct {
 	*group
 	hostAPI
@@ -65,7 +65,7 @@ func (g *group) setPaused(_ context.Context, paused bool) error {
 	return nil
 }
 
-// Freeze stops all hand-overs in the cluster.
+// Freeze disables switchovers in the cluster.
 func (a api) Freeze(ctx context.Context) error { return withExitCode(a.node.Freeze(ctx)) }
 
 // Thaw undoes Freeze.
@@ -76,7 +76,8 @@ func (a api) Events(_ context.Context, after uint64) ([]events.Event, error) {
 	return a.cfg.Events.Notable(after), nil
 }
 
-// withExitCode adds the exit codes to errors of the election.
+// withExitCode converts an election error to a [control.Error] with an exit
+// code.
 func withExitCode(err error) error {
 	if err == nil {
 		return nil
@@ -91,7 +92,7 @@ func withExitCode(err error) error {
 	return e
 }
 
-// Simulate says which member would hold if what is supposed happened.
+// Simulate predicts which member would hold in a what-if scenario.
 func (a api) Simulate(ctx context.Context, suppose control.Suppose) (control.Forecast, error) {
 	s := a.node.StatusOfAll(ctx)
 	if s.Cluster == "" || s.Removed {

@@ -23,8 +23,8 @@ func healthChanged(v health.Verdict) agent.HealthChanged {
 	return e
 }
 
-// clusterStatus converts the status of the cluster. Forming and Claimant, which concern a host
-// without a cluster, are left out.
+// clusterStatus converts the cluster status, except for Forming and Claimant,
+// which apply to a host without a cluster.
 func clusterStatus(s cluster.Status) control.Cluster {
 	c := control.Cluster{ID: s.Cluster, Detect: control.Millis(s.Detect), Quorum: control.Quorum{Needed: s.Needed}}
 	if s.Reachable >= 0 {
@@ -130,7 +130,7 @@ func sum(s cluster.Sum) control.Sum {
 	}
 }
 
-// drillStatus converts a drill. The history says for how long nobody held.
+// drillStatus converts a drill. The downtime comes from the history h.
 func drillStatus(d cluster.Drill, h cluster.History) control.Drill {
 	c := control.Drill{
 		Term: d.Term, Kind: d.Kind, Time: d.Time, By: d.By, From: d.From, Foretold: d.Foretold, Why: d.Why,
@@ -166,14 +166,16 @@ func forecast(f agent.Forecast) control.Forecast {
 	return c
 }
 
-// byClock corrects a time that this daemon has noted, if the clock was set since.
+// byClock corrects a timestamp taken by this process for any wall clock step
+// since.
 func byClock(t time.Time) time.Time {
 	now := time.Now()
 	return setRight(t, now, now.Sub(t))
 }
 
-// setRight returns t. If the clock was set since t, setRight returns the instant that lies ago
-// before now. After a loss of power the clock may have shown 1970 at first.
+// setRight returns t or, if the wall clock has been stepped since t, now minus
+// ago, the monotonic time elapsed. After a power failure the clock may start at
+// 1970.
 func setRight(t, now time.Time, ago time.Duration) time.Time {
 	if t.IsZero() || (now.Round(0).Sub(t.Round(0))-ago).Abs() < time.Second {
 		return t

@@ -1,6 +1,8 @@
-// Package daemon is the running vipd. It connects election, agent, health, hooks and vip, and
-// answers the commands of operators (the API of package control) and the probes of load balancers.
+// Package daemon is the vipd daemon. It wires together election, agent, health,
+// hooks and vip, and serves the operator API (package control) and the load
+// balancer probes.
 //
-// Beside [Run] the package has functions for a daemon that does not run: [Try] says whether a
-// daemon could run, [CloseGate] and [Release] deal with what a daemon left in the kernel.
+// Besides [Run], it has functions for when no daemon is running: [Try] runs
+// preflight checks, and [CloseGate] and [Release] manage the state that a
+// daemon leaves in the kernel.
 package daemon

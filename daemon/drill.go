@@ -12,15 +12,15 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// RehearsedError ends [Session.Run] after a drill in which vipd was stopped. The caller then opens
-// the next session, as after a restart.
+// RehearsedError is returned by [Session.Run] when a drill has stopped vipd.
+// The caller then opens a new session, as after a restart.
 type RehearsedError struct {
-	Steps []cluster.DrillStep // what this host did, for the next session to tell
+	Steps []cluster.DrillStep // what this host did, for the next session to report
 }
 
 func (*RehearsedError) Error() string { return "vipd was stopped in a drill, and starts again" }
 
-// Drill begins a drill.
+// Drill starts a drill.
 func (a api) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, error) {
 	s := a.node.StatusOfAll(ctx)
 	f, err := forecastDrill(s, o.Kind, o.Node)
@@ -43,7 +43,7 @@ func (a api) Drills(context.Context) ([]control.Drill, error) {
 	return drills, nil
 }
 
-// forecastDrill says what a drill would lead to, or why it is refused.
+// forecastDrill predicts the outcome of a drill, or says why it is refused.
 func forecastDrill(s cluster.Status, kind, to string) (agent.Forecast, error) {
 	if _, holds := s.Holder(); !holds {
 		return agent.Forecast{}, nobodyHolds(s)

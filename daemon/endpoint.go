@@ -17,15 +17,15 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// endpoint answers unauthenticated clients on a port of its own, during all sessions of the daemon. While another
-// program has the port, the endpoint tries to take the port every second. Its methods, apart from
-// obstacle, must not be called at the same time.
+// endpoint is a TCP listener for unauthenticated clients that outlives the
+// daemon's sessions. While its port is in use, it retries every second. Apart
+// from [endpoint.obstacle], its methods must not be called concurrently.
 type endpoint struct {
 	answer   func(ctx context.Context, l net.Listener) error
 	log      *zap.Logger
-	at       config.Admin // its address and its certificate; zero if none is configured
-	listener net.Listener // nil while the port is taken
-	close    func()       // ends the answers, and waits for that
+	at       config.Admin // listen address and certificate; zero if not configured
+	listener net.Listener // nil while the port is in use
+	close    func()       // stops serving and waits for that
 
 	mu  sync.Mutex
 	err error // why the port is not available; nil if it is
@@ -33,8 +33,8 @@ type endpoint struct {
 
 const listenRetry = time.Second
 
-// open answers until close is called, even after the end of ctx. The error says why it
-// does not do so yet.
+// open serves in the background until [endpoint.close] is called, even after
+// ctx is done. An error means that it is not listening yet and keeps retrying.
 func (e *endpoint) open(ctx context.Context, at config.Admin) error {
 	e.at, e.close = at, func() {}
 	if !at.Listen.IsValid() {
@@ -48,8 +48,8 @@ func (e *endpoint) open(ctx context.Context, at config.Admin) error {
 	return err
 }
 
-// move answers at another address, or with another certificate, from now on. After an error it answers
-// as before.
+// move switches to another address or certificate. On error it goes back to the
+// previous ones.
 func (e *endpoint) move(ctx context.Context, to config.Admin) error {
 	before := e.at
 	if to == before {
@@ -59,7 +59,7 @@ func (e *endpoint) move(ctx context.Context, to config.Admin) error {
 	err := e.open(ctx, to)
 	if err != nil {
 		e.close()
-		_ = e.open(ctx, before) // or it tries again every second
+		_ = e.open(ctx, before) // on failure it retries every second
 	}
 	return err
 }
@@ -92,17 +92,17 @@ func (e *endpoint) serve(ctx context.Context) {
 		if !poll.Sleep(ctx, listenRetry) {
 			return
 		}
-		_ = e.listen(ctx) // open has told the first error
+		_ = e.listen(ctx) // the first error was already reported
 	}
 }
 
-// ports are the endpoints of the cluster or of a group.
+// ports are the endpoints of a group.
 type ports struct {
 	probe *probe
-	admin *endpoint // nil for a group: the endpoint of the cluster answers for all groups
+	admin *endpoint // nil for a named group: the default group's endpoint serves all groups
 }
 
-// move changes the addresses to those of next, see [Config].
+// move switches to the listen addresses in next; see [Config].
 func (p ports) move(ctx context.Context, next *config.Config) ([]health.Check, error) {
 	before := p.probe.at
 	if err := p.probe.move(ctx, config.Admin{Listen: next.Probe.Listen}); err != nil {
@@ -123,7 +123,7 @@ func (p ports) close() {
 	}
 }
 
-// taken explains why the port of a key is not available.
+// taken adds the configuration key and a hint to a listen error.
 func taken(key string, err error) error {
 	return hint.Add(fmt.Errorf("%s: %w", key, err), "`ss -ltnp` shows who has the port")
 }

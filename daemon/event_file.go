@@ -16,24 +16,25 @@ import (
 	"github.com/vipd/vipd/events"
 )
 
-// eventsFile is the file in data_dir with what the daemon had noticed up to its last incident, or up to
-// its end if it handed over then.
+// eventsFile is the file in data_dir that holds the daemon's events up to the
+// last incident, or up to shutdown if it handed over then.
 const eventsFile = "events.jsonl"
 
 const (
-	persistDelay      = 10 * time.Second // how long after an incident its events are written: the move is over then
-	finalWriteTimeout = time.Second      // how long the end of the daemon waits for the disk
-	maxEventsSize     = 4 << 20          // bytes of the file that are read
+	persistDelay      = 10 * time.Second // delay between an incident and the write, so that the failover is over
+	finalWriteTimeout = time.Second      // how long shutdown waits for the disk
+	maxEventsSize     = 4 << 20          // maximum number of bytes to read
 )
 
-// startEventFile writes all events to file after each incident, and when stop is called if this host has
-// handed over since. Nothing else waits for the disk, which may hang.
+// startEventFile writes all events to file after each incident, and on stop if
+// this host has handed over since. Only its own goroutine blocks on the disk,
+// which may hang.
 func startEventFile(ctx context.Context, recorder *events.Recorder, file string, log *zap.Logger) (stop func()) {
 	following, end := context.WithCancel(context.WithoutCancel(ctx))
 	kept, ended := recorder.Last(), make(chan struct{})
 	write := func() {
 		all := recorder.All()
-		kept = all[len(all)-1].Number // an incident meanwhile is in the file too
+		kept = all[len(all)-1].Number // covers any further incident during the delay
 		if err := writeEvents(file, all); err != nil {
 			log.Warn("what led to the last move is not on the disk, and a restart will forget it", zap.Error(err))
 		}
@@ -58,13 +59,14 @@ func startEventFile(ctx context.Context, recorder *events.Recorder, file string,
 	}
 }
 
-// isIncident reports whether the address has moved without an order. The first holder of a cluster takes
-// it from nobody.
+// isIncident reports whether e is a change of holder that no operator
+// requested. A cluster's first holder does not count.
 func isIncident(e events.Event) bool {
 	return e.Kind == "holder_changed" && e.Detail("asked") != "true" && e.Detail("from") != ""
 }
 
-// writeEvents replaces the file. A loss of power leaves the old file or the new one.
+// writeEvents replaces the file atomically: a power failure leaves the old or
+// the new one.
 func writeEvents(file string, all []events.Event) error {
 	unfinished := file + ".new"
 	f, err := os.OpenFile(unfinished, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)

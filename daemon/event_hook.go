@@ -13,12 +13,13 @@ import (
 	"github.com/vipd/vipd/hooks"
 )
 
-// shutdownFlushTimeout is how long the event script has for the last events when the daemon ends.
+// shutdownFlushTimeout is how long the event script has to deliver the
+// remaining events at shutdown.
 const shutdownFlushTimeout = 2 * time.Second
 
-// startEventHook calls the event script for each notable event, one after another, until stop is
-// called, even after the end of ctx. Nothing waits for the script. While the script is slow, the
-// events wait in the recorder, and the oldest may get lost.
+// startEventHook runs the event script for each notable event, in order and in
+// the background, until stop is called, even after ctx is done. If the script
+// is slow, events queue in the recorder and the oldest may be dropped.
 func startEventHook(ctx context.Context, recorder *events.Recorder, scripts *hooks.Runner, log *zap.Logger) (stop func()) {
 	calling, abort := context.WithCancel(context.WithoutCancel(ctx))
 	following, end := context.WithCancel(calling)

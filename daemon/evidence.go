@@ -12,10 +12,10 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// peerQueryTimeout is how long a member may take to say what it has noticed.
+// peerQueryTimeout is the timeout of a read-only query to another member.
 const peerQueryTimeout = 2 * time.Second
 
-// Evidence asks all members at the same time.
+// Evidence collects the events of a period from all members concurrently.
 func (a api) Evidence(ctx context.Context, p control.Period) (control.Evidence, error) {
 	s := a.node.Status()
 	if s.Cluster == "" || s.Removed {
@@ -33,7 +33,7 @@ func (a api) Evidence(ctx context.Context, p control.Period) (control.Evidence, 
 	return control.Evidence{Members: accounts}, nil
 }
 
-// account asks one member.
+// account fetches one member's events.
 func (a api) account(ctx context.Context, m cluster.MemberStatus, p control.Period, names *strings.Replacer) control.Account {
 	seen, err := a.node.EventsOf(ctx, m.ID, p.From, p.To)
 	if err != nil {
@@ -48,7 +48,7 @@ func (a api) account(ctx context.Context, m cluster.MemberStatus, p control.Peri
 	}
 }
 
-// memberNames puts the name of a member in place of its id, which raft uses.
+// memberNames returns a replacer from member IDs, which Raft uses, to names.
 func memberNames(members []cluster.MemberStatus) *strings.Replacer {
 	var pairs []string
 	for _, m := range members {

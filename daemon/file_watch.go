@@ -14,7 +14,8 @@ import (
 	"github.com/vipd/vipd/config"
 )
 
-// read reads a configuration file. Its scripts are examined before each run.
+// read loads a configuration file and enables validation of its scripts before
+// each run.
 func read(file string) (*config.Config, error) {
 	c, err := config.Load(file)
 	if err != nil {
@@ -24,9 +25,9 @@ func read(file string) (*config.Config, error) {
 	return c, nil
 }
 
-// watchFile checks every minute whether the configuration file says something other than the daemon has.
-// Otherwise a change that nobody has applied would wait for the next restart, and a mistake would
-// keep vipd from starting then.
+// watchFile checks every minute whether the configuration file differs from the
+// running configuration. Otherwise an unapplied change would go unnoticed until
+// the next restart, when a mistake in it would stop vipd from starting.
 func (h *host) watchFile(ctx context.Context) error {
 	for poll.Sleep(ctx, coalesce.Wait(time.Minute)) {
 		settings := h.cfg.settings()

@@ -12,7 +12,8 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// CloseGate leaves a closed gate in the kernel. Meanwhile no daemon can start.
+// CloseGate installs a closed gate and leaves it in the kernel. It holds the
+// socket lock, so no daemon can start meanwhile.
 func CloseGate(cfg vip.Config) (err error) {
 	if len(cfg.Addresses) == 0 { // a witness
 		return nil
@@ -33,8 +34,9 @@ func CloseGate(cfg vip.Config) (err error) {
 	return nil
 }
 
-// Release removes what a dead daemon left in the kernel, and returns the addresses that were
-// removed. Meanwhile no daemon can start.
+// Release removes what a dead daemon left in the kernel, and returns the
+// addresses removed. It holds the socket lock, so no daemon can start
+// meanwhile.
 func Release(cfg vip.Config) (removed []netip.Addr, err error) {
 	socket, err := control.Claim(cfg.Instance)
 	if err != nil {
@@ -45,8 +47,8 @@ func Release(cfg vip.Config) (removed []netip.Addr, err error) {
 	return removed, errors.Join(err, clearWithheld(cfg.Instance))
 }
 
-// armed arms the gate. An address of this configuration may still be behind the gate of another
-// daemon, with another socket. If that daemon has ended, armed removes its gate.
+// armed installs a closed gate. A VIP may still be behind the gate of another
+// instance; if that instance's daemon has exited, its gate is removed first.
 func armed(cfg vip.Config, log *zap.Logger) (*vip.Gate, error) {
 	for {
 		g, err := vip.Arm(cfg, log)

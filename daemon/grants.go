@@ -16,23 +16,25 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// grantGuard is a kernel that binds no address which another group may have, on this host or another one. It
-// opens no gate around such an address either: some hosts take the address for their own without vipd.
+// grantGuard wraps a [Kernel] to enforce address grants. It never binds a VIP
+// that another group may have, on this or another host. It never opens a gate
+// for such a VIP either, because some hosts have the address configured outside
+// vipd.
 type grantGuard struct {
 	Kernel
 	granted func(*config.Config) error
 	first   firstGrant
 
-	checking lease.Mutex      // one check of the grants at a time, so that no old answer replaces a later one
-	parts    []*config.Config // whose addresses the gate may be around; never empty
+	checking lease.Mutex      // serializes grant checks, so that a stale result cannot overwrite a newer one
+	parts    []*config.Config // the configurations whose VIPs the gate may cover; never empty
 
 	mu       lease.Mutex // never held for long
-	free     bool        // all addresses of parts are granted
-	deadline int64       // when the gate is to close, if free
+	free     bool        // all those VIPs are granted
+	deadline int64       // the requested deadline; passed on only while the VIPs are granted
 }
 
-// guard notes whose addresses the gate may be around. While the gate changes, these are the old and the new
-// ones.
+// guard sets the configurations whose VIPs the gate may cover. While the gate
+// is being changed, pass both the old and the new one.
 func (k *grantGuard) guard(parts ...*config.Config) {
 	k.checking.Lock()
 	k.parts = parts
@@ -40,8 +42,8 @@ func (k *grantGuard) guard(parts ...*config.Config) {
 	_ = k.check()
 }
 
-// check returns nil if all addresses are granted, else why they are not. Call it when the grants may have
-// changed.
+// check returns nil if all VIPs are granted, and allows or closes the gate
+// accordingly. Call it whenever the grants may have changed.
 func (k *grantGuard) check() error {
 	k.checking.Lock()
 	defer k.checking.Unlock()
@@ -53,7 +55,7 @@ func (k *grantGuard) check() error {
 	return err
 }
 
-// allow lets the gate open until its deadline, or closes it.
+// allow restores the gate's deadline, or closes the gate.
 func (k *grantGuard) allow(free bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -76,7 +78,7 @@ func (k *grantGuard) SetDeadline(boottime int64) {
 	}
 }
 
-// Bind puts the addresses on this host.
+// Bind binds the VIPs if they are granted.
 func (k *grantGuard) Bind(validFor time.Duration) error {
 	if k.first.isExpected() {
 		k.first.await()
@@ -88,22 +90,23 @@ func (k *grantGuard) Bind(validFor time.Duration) error {
 	return k.Kernel.Bind(validFor)
 }
 
-// Bindable returns what would keep Bind from succeeding.
+// Bindable returns why Bind would fail, or nil.
 func (k *grantGuard) Bindable() error {
-	expected := k.first.isExpected() // before the check: the grant may come in between
+	expected := k.first.isExpected() // read first: the grant may arrive in between
 	if err := k.check(); err != nil && !expected {
 		return err
 	}
 	return k.Kernel.Bindable()
 }
 
-// firstGrant covers the wait for the first grant after a join, or after an upgrade from a version without
-// groups. That wait is no fault of the host, so the hooks are not told FAULT, and Bind waits for the grant.
-// The gate stays closed without a grant. The zero value expects nothing.
+// firstGrant handles the wait for the first grant after a join, or after an
+// upgrade from a version without groups. The wait is not a fault of the host,
+// so the hooks do not get FAULT, and Bind waits for the grant. The gate stays
+// closed until then. The zero value expects no grant.
 type firstGrant struct {
 	pending func() bool // the cluster has not answered the first claim
-	await   func()      // blocks until the addresses are granted, for firstGrantTimeout at most
-	missed  atomic.Bool // Bind has failed for want of a grant
+	await   func()      // blocks until the VIPs are granted, for at most firstGrantTimeout
+	missed  atomic.Bool // Bind has failed for lack of a grant
 }
 
 const firstGrantTimeout = 2 * time.Second
@@ -116,15 +119,16 @@ func (g *group) awaitFirstGrant() {
 
 func (f *firstGrant) isExpected() bool { return f.pending != nil && !f.missed.Load() && f.pending() }
 
-// claims is one group's claim of addresses in the log of the cluster.
+// claims is one group's claim on its VIPs in the cluster's log.
 type claims struct {
 	node  *election.Node // the host's
 	group string
 	own   atomic.Pointer[[]string] // sorted
 }
 
-// claim says which addresses this host may have on its links for the group. If the gate is still around an
-// address that is given up, it closes before the cluster hears of that.
+// claim sets the VIPs that this host may have for the group. If the gate still
+// covers a VIP that is given up, it is closed before the cluster learns of the
+// change.
 func (g *group) claim(addresses []string) {
 	own := slices.Compact(slices.Sorted(slices.Values(addresses)))
 	g.claims.own.Store(&own)
@@ -134,8 +138,8 @@ func (g *group) claim(addresses []string) {
 
 var errUnclaimed = errors.New("the addresses are moving here from another group")
 
-// granted returns nil if this host may bind the addresses. The node may still have the grant of an address
-// that the group no longer claims; that grant is about to end, and does not count.
+// granted returns nil if this host may bind the addresses. A grant for an
+// address that the group no longer claims is about to end, and does not count.
 func (c *claims) granted(addresses []string) error {
 	own := *c.own.Load()
 	for _, a := range addresses {
@@ -146,8 +150,9 @@ func (c *claims) granted(addresses []string) error {
 	return c.node.Granted(c.group, addresses)
 }
 
-// claimUnfounded applies next to the claims of the groups that were never founded. All other groups run, or
-// will soon: only they know when their addresses are off.
+// claimUnfounded updates the claims of the groups that have not been
+// bootstrapped. All other groups are running or about to, and update their own
+// claims, since only they know when their VIPs are unbound.
 func (h *host) claimUnfounded(now, next *config.Config) {
 	founded := h.node.Groups()
 	for _, part := range slices.Concat(now.Groups, next.Groups) {
@@ -157,7 +162,8 @@ func (h *host) claimUnfounded(now, next *config.Config) {
 	}
 }
 
-// previewDisputes returns the disputes that there would be if this host applied a file.
+// previewDisputes returns the disputes that applying file on this host would
+// cause.
 func (h *host) previewDisputes(file *config.Config) []cluster.Dispute {
 	all := make(map[string][]string)
 	for _, part := range file.All() {
@@ -166,7 +172,8 @@ func (h *host) previewDisputes(file *config.Config) []cluster.Dispute {
 	return h.node.Foresee(all)
 }
 
-// watchGrants has the gate follow the grants, and the agent try again as soon as the addresses are granted.
+// watchGrants keeps the gate in line with the grants, and makes the agent retry
+// as soon as the VIPs are granted.
 func (g *group) watchGrants(ctx context.Context) error {
 	for refused := false; ; {
 		changed := g.host.node.NextChange()

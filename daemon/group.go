@@ -38,14 +38,14 @@ type group struct {
 
 	claims  claims
 	placed  atomic.Pointer[placement] // changed only under host.reloads
-	recheck chan struct{}             // see wake
+	recheck chan struct{}             // see [group.wake]
 
-	ending  chan struct{} // closed when the tasks are told to end
-	stops   atomic.Int32  // the number of calls of stop
-	alive   atomic.Int64  // when the agent ran last, in seconds; 0 before the first time
-	pausing chan struct{} // holds a token while a pause is recorded and told to the agent
+	ending  chan struct{} // closed when the tasks are cancelled
+	stops   atomic.Int32  // number of stop requests
+	alive   atomic.Int64  // Unix time of the agent's last heartbeat; 0 before the first
+	pausing chan struct{} // semaphore: held while a pause is recorded and reported to the agent
 
-	inherited chan []cluster.Connection // of the clients of the previous holder
+	inherited chan []cluster.Connection // the previous holder's client connections, to be reset
 
 	drills     *drill.Runner
 	probes     lbprobe.Timer
@@ -98,7 +98,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	return g, nil
 }
 
-// addFeatures gives each feature what it needs of the group.
+// addFeatures wires up the group's features.
 func (g *group) addFeatures() {
 	cfg := &g.cfg
 	g.drills = drill.New(drill.Config{
@@ -110,7 +110,8 @@ func (g *group) addFeatures() {
 	g.evacuation = evacuate.Group{Node: g.node, Transfer: g.agent.Transfer, Drained: g.drained, Settings: cfg.settings, Log: cfg.Log}
 }
 
-// noteAlive records that the agent runs, and feeds the watchdog unless the agent of another group hangs.
+// noteAlive records the agent's heartbeat, and feeds the watchdog unless
+// another group's agent hangs.
 func (g *group) noteAlive() {
 	if g.alive.Store(time.Now().Unix()); g.host.alive() {
 		g.cfg.Notify(systemd.SdNotifyWatchdog)
@@ -137,7 +138,7 @@ func (g *group) run(ctx context.Context, runAgent func(context.Context, *errgrou
 	member := !errors.Is(err, election.ErrLeft) && g.node.Status().Cluster != ""
 	closing := errors.Join(g.node.Close(), g.releaseKernel(member))
 	if closing != nil && errors.Is(err, election.ErrLeft) {
-		return closing // something is left in the kernel: another process must start the next session
+		return closing // state is left in the kernel: a new process must start the next session
 	}
 	if err == nil && closing == nil && g.drills.Restarts() {
 		return &RehearsedError{g.drills.Steps(cluster.Drill{Kind: cluster.DrillStop, From: g.cfg.settings().Node.Name})}
@@ -148,7 +149,7 @@ func (g *group) run(ctx context.Context, runAgent func(context.Context, *errgrou
 // stop is [Session.Stop] for this group alone.
 func (g *group) stop() { g.agent.Report(agent.StopAsked{Hasty: g.stops.Add(1) > 1}) }
 
-// stopOnce stops the group in order, unless it is stopping already.
+// stopOnce stops the group gracefully, unless it is already stopping.
 func (g *group) stopOnce() {
 	if g.stops.CompareAndSwap(0, 1) {
 		g.agent.Report(agent.StopAsked{})
@@ -158,9 +159,9 @@ func (g *group) stopOnce() {
 // displayName returns the name that operators see. The default group has the name of the file.
 func (g *group) displayName() string { return cmp.Or(g.name, g.cfg.settings().Name) }
 
-// releaseKernel takes the addresses off. A member leaves a closed gate: another member may hold, and a
-// program other than vipd may put the addresses on this host. A host without a cluster, and a
-// host without addresses, leave nothing in the kernel.
+// releaseKernel removes the VIPs. A member leaves a closed gate behind, because
+// another member may hold and another program may add the VIPs to this host. A
+// host without a cluster or without VIPs leaves nothing in the kernel.
 func (g *group) releaseKernel(member bool) error {
 	if !member || len(g.cfg.settings().VIP.Addresses) == 0 {
 		return g.cfg.Kernel.Clear()
@@ -170,8 +171,8 @@ func (g *group) releaseKernel(member bool) error {
 	return g.cfg.Kernel.Close()
 }
 
-// answering reports whether load balancers should send to this host. It reads the lease directly,
-// since the agent may be delayed.
+// answering reports whether load balancers should send traffic to this host. It
+// reads the lease directly, since the agent may lag.
 func (g *group) answering() bool {
 	select {
 	case <-g.ending:
@@ -182,7 +183,7 @@ func (g *group) answering() bool {
 	return state.Answering() && lease.Held && lease.Term == state.Lease.Term
 }
 
-// elect takes part in the cluster.
+// elect runs the group's election.
 func (g *group) elect(ctx context.Context) error {
 	return g.node.Run(ctx, election.Handlers{
 		Move: g.agent.Transfer, Prepare: g.agent.Prepare, Timing: g.probes.Schedule, Inherit: g.inherit, Pause: g.setPaused,

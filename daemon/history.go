@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// History returns what the members remember of the changes of holder.
+// History returns the recorded changes of holder.
 func (a api) History(ctx context.Context, window time.Duration) (control.History, error) {
 	s := a.node.StatusOfAll(ctx)
 	if s.Cluster == "" || s.Removed {
@@ -28,9 +28,9 @@ func (a api) History(ctx context.Context, window time.Duration) (control.History
 	return h, nil
 }
 
-// availability says for how much of the time that r covers some member held. s is the status of this
-// host. Where no holder is known now, the time since then does not count: members that this host does
-// not hear may have a holder.
+// availability computes the share of r's period in which some member held. s is
+// this host's status. If no holder is known now, the time since the last one is
+// excluded, because unreachable members may have a holder.
 func availability(s cluster.Status, r cluster.Record) control.Availability {
 	until := time.Now()
 	if _, holds := s.Holder(); !holds {

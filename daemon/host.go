@@ -20,8 +20,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// host owns the groups, and what exists once for all of them: the membership, the certificates, the
-// address claims, reloads, the witness and the cloud's scheduled events.
+// host owns the groups and everything that they share: the membership, the
+// certificates, the address claims, reloads, the witness and the cloud's
+// scheduled events.
 type host struct {
 	cfg     Config         // its settings are the whole file
 	node    *election.Node // the default group's, whose log also carries the state of the cluster
@@ -69,7 +70,8 @@ func openHost(cfg Config) (*Session, error) {
 	return h.session, nil
 }
 
-// openNamedGroup opens a group that is in the host's list while it runs.
+// openNamedGroup opens a named group, which is listed in [host.groups] while it
+// runs.
 func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 	g, err := h.openGroup(cfg, func(c election.Config) (*election.Node, error) { return h.node.OpenGroup(cfg.Group, c) })
 	if err != nil {
@@ -78,7 +80,7 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 	g.node.SetCloud(cluster.Cloud{})
 	runAgent := func(ctx context.Context, _ *errgroup.Group) {
 		soon, cancel := context.WithTimeout(ctx, time.Second)
-		_ = h.node.AwaitGrant(soon, g.name, addressStrings(g.cfg.settings())) // or the hook would get FAULT whenever this host gets a group
+		_ = h.node.AwaitGrant(soon, g.name, addressStrings(g.cfg.settings())) // otherwise the hook would get FAULT whenever a group is added
 		cancel()
 		g.agent.Run(ctx)
 	}
@@ -119,7 +121,7 @@ func (h *host) evacuations() (all []*evacuate.Group) {
 	return all
 }
 
-// tasks returns what runs once for the host.
+// tasks returns the host-wide tasks.
 func (h *host) tasks() []task {
 	tasks := []task{{"witness", atOnce(h.witness.watch)}, {"packets", atOnce(h.mtu.Run)}, {"configuration file", atOnce(h.watchFile)}, {"detect", atOnce(h.followDetect)}}
 	if h.azure != nil {
@@ -128,8 +130,9 @@ func (h *host) tasks() []task {
 	return tasks
 }
 
-// runAgents runs the agent of the default group, and the named groups beside it. It returns when all have
-// released their addresses: until then the named groups need the host's node.
+// runAgents runs the default group's agent and, concurrently, the named groups.
+// It returns once all have released their VIPs, because the named groups need
+// the host's node until then.
 func (h *host) runAgents(ctx context.Context, tasks *errgroup.Group) {
 	named, stopNamed := context.WithCancel(context.WithoutCancel(ctx))
 	released := make(chan struct{})
@@ -147,7 +150,7 @@ func (h *host) runAgents(ctx context.Context, tasks *errgroup.Group) {
 	<-released
 }
 
-// stop is [Session.Stop] for all groups at the same time.
+// stop is [Session.Stop] for all groups at once.
 func (h *host) stop() {
 	if h.stops.Add(1) == 1 {
 		h.cfg.Notify(systemd.SdNotifyStopping)
@@ -160,8 +163,8 @@ func (h *host) stop() {
 	}
 }
 
-// hangTimeout is the silence after which the agent of a group counts as hanging. Then the daemon no longer
-// tells the service manager that it is alive, and is restarted.
+// hangTimeout is how long a group's agent may go without a heartbeat before it
+// counts as hung. The daemon then stops feeding the watchdog, and is restarted.
 const hangTimeout = 10 * time.Second
 
 // alive reports whether no agent hangs.
@@ -179,7 +182,7 @@ func (h *host) shortages() []string {
 	return h.cfg.Shortages()
 }
 
-// warnings returns the warnings that concern no group in particular.
+// warnings returns the host-wide warnings.
 func (h *host) warnings() []string {
 	var w []string
 	for _, d := range h.node.Disputes() {

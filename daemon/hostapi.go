@@ -17,8 +17,8 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Init founds a cluster. Without f.Force it refuses if a cluster seems to exist already, or if
-// another host has the addresses.
+// Init bootstraps a cluster. Without f.Force it refuses if a cluster seems to
+// exist already, or if another host has the VIPs.
 func (h *host) Init(ctx context.Context, f control.Founding) (control.Formed, error) {
 	if h.node.Status().Cluster == "" && !f.Force {
 		if err := cmp.Or(h.node.MayFound(), h.refuseOwned()); err != nil {
@@ -57,8 +57,8 @@ func (h *host) Join(ctx context.Context, peer, token string) (control.Joined, er
 	return joined, nil
 }
 
-// Leave takes this host out of the cluster; a leader hands over first. The next session of the
-// daemon answers later commands.
+// Leave removes this host from the cluster; a leader hands over first. The
+// daemon's next session serves later commands.
 func (h *host) Leave(ctx context.Context, l control.Leaving) error {
 	s := h.node.Status()
 	if s.Cluster == "" {
@@ -76,7 +76,8 @@ func (h *host) Leave(ctx context.Context, l control.Leaving) error {
 	return nil
 }
 
-// handOverAll hands over everything that this host leads. A witness leads only where nobody can hold.
+// handOverAll hands over every group that this host leads, except as a witness,
+// which leads only if no member can hold.
 func (h *host) handOverAll(ctx context.Context) error {
 	moving, ctx := errgroup.WithContext(ctx)
 	for _, g := range h.all() {
@@ -109,8 +110,9 @@ func (h *host) Remove(ctx context.Context, r control.Removal) error {
 	return nil
 }
 
-// twoVotersWarning returns what to call after the removal of a member, given by name or id. That logs a
-// warning if the cluster can't survive a failure any more, and the operator has not accepted this.
+// twoVotersWarning returns a function to call after removing the member who, a
+// name or ID. It logs a warning if the cluster no longer tolerates a failure,
+// unless the operator has accepted that.
 func (h *host) twoVotersWarning(ctx context.Context, who string, l control.Leaving) func() {
 	if l.TwoVoters || h.cfg.settings().AllowTwoVoters {
 		return func() {}
@@ -124,12 +126,12 @@ func (h *host) twoVotersWarning(ctx context.Context, who string, l control.Leavi
 	}
 }
 
-// LogLevel returns from which level on this daemon logs.
+// LogLevel returns the current log level.
 func (h *host) LogLevel(context.Context) (control.LogLevel, error) {
 	return control.LogLevel{Level: h.cfg.Level.String()}, nil
 }
 
-// SetLogLevel changes the level for all later sessions too.
+// SetLogLevel changes the log level, for later sessions too.
 func (h *host) SetLogLevel(_ context.Context, l control.LogLevel) error {
 	return h.cfg.Level.UnmarshalText([]byte(l.Level))
 }

@@ -19,30 +19,32 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// Kernel is what a session needs of this host's kernel.
+// Kernel is a session's interface to the kernel's VIP and gate state.
 type Kernel interface {
 	agent.Kernel
 	lease.Gate
 	Tickle([]cluster.Connection) error             // see [vip.Binder.Tickle]
 	Deadline() lease.Instant                       // when the gate closes; 0 if there is no gate
-	Broken() error                                 // why the gate is not in force, by the last Check; nil if the gate is
-	Watch(ctx context.Context, ready func()) error // notes changes until ctx ends; calls ready once it does
-	Changed() <-chan struct{}                      // holds a token after links, addresses or filters have changed
+	Broken() error                                 // why the gate is inactive, as of the last Check; nil if it is active
+	Watch(ctx context.Context, ready func()) error // watches for changes until ctx is done; calls ready once watching
+	Changed() <-chan struct{}                      // signalled when interfaces, addresses or filters have changed
 	Foreign() ([]string, error)                    // see [vip.Binder.Foreign]
 	Owners(questions int) ([]vip.Owner, error)     // the other hosts that answer for the addresses
 	Dropped() uint64                               // packets that the gate has dropped since Arm
 	Announced() uint64                             // see [vip.Binder.Announced]
-	Relay() Relay                                  // nil if this host can't relay, or shall not
-	Close() error                                  // closes the gate and takes the addresses off; the closed gate stays
-	Clear() error                                  // takes the addresses off and removes the gate
+	Relay() Relay                                  // nil if the relay is disabled or unavailable
+	Close() error                                  // closes the gate and removes the VIPs; the closed gate stays
+	Clear() error                                  // removes the VIPs and the gate
 
-	// Change applies a changed configuration. Addresses that stay are not touched. An address that
-	// goes is taken off before the gate forgets it, and a new address is behind the gate before it is
-	// bound, for validFor; 0: it is not bound. After an error all is as before.
+	// Change applies a new configuration. Unchanged VIPs are not touched. A
+	// removed VIP is unbound before the gate stops covering it. A new VIP is
+	// covered by the gate before it is bound for validFor; if that is 0, it is
+	// not bound. On error nothing has changed.
 	Change(next vip.Config, validFor time.Duration) error
 }
 
-// Relay is what a session needs of this host's relay, see [vip.Relay]. Each new gate has a new relay.
+// Relay is a session's interface to the relay; see [vip.Relay]. Each new gate
+// has a new relay.
 type Relay interface {
 	SetMembers(members []netip.Addr, key uint32) error
 	Greet(term uint64) error
@@ -50,24 +52,25 @@ type Relay interface {
 	Broken() error
 }
 
-// kernel is this daemon's part of the host's kernel: the addresses on their links and the gate
-// around them. The election moves the deadline of the gate. The agent does everything else.
+// kernel implements [Kernel]: the VIPs on their interfaces, and the gate that
+// covers them. The election sets the gate's deadline; the agent does everything
+// else.
 type kernel struct {
 	*vip.Binder
 	log *zap.Logger
 
-	changes *vip.Changes // changes by other programs that Check has not looked at yet
-	watched *vip.Changes // for a group: those of the cluster, which is watched already; else nil
+	changes *vip.Changes // changes by other programs that Check has not yet examined
+	watched *vip.Changes // for a named group, the default group's watcher, which it shares; else nil
 
-	gate atomic.Pointer[vip.Gate] // nil until the gate was armed
+	gate atomic.Pointer[vip.Gate] // nil until the gate is armed
 
 	added atomic.Pointer[[]vip.Address] // by the last Change
 
-	mu     sync.Mutex            // one Check, Arm, Change or Close at a time
-	broken atomic.Pointer[error] // why the gate is not in force, by the last Check
+	mu     sync.Mutex            // serializes Check, Arm, Change and Close
+	broken atomic.Pointer[error] // why the gate is inactive, as of the last Check
 
-	second   *vip.Gate     // never opens, see Withhold; nil if no address is withheld
-	withheld []vip.Address // behind second
+	second   *vip.Gate     // a gate that never opens, see Withhold; nil if no VIP is withheld
+	withheld []vip.Address // the VIPs behind that gate
 }
 
 var errNeverArmed = errors.New("the gate was never armed")
@@ -105,8 +108,8 @@ func (k *kernel) Dropped() uint64 {
 	return 0
 }
 
-// Bind puts the addresses on this host, and lets new connections in. It fails if the gate is not in force: the
-// agent may not know that yet.
+// Bind binds the VIPs and admits new connections. It fails if the gate is
+// inactive, which the agent may not know yet.
 func (k *kernel) Bind(validFor time.Duration) error {
 	if err := k.Broken(); err != nil {
 		return err
@@ -117,9 +120,11 @@ func (k *kernel) Bind(validFor time.Duration) error {
 	return k.Renew(validFor, k.changes)
 }
 
-// ResetConnections ends the connections to the addresses. Until the next Bind, this host lets no new
-// connection in: a client that connects again at once would be lost when the addresses go. Once the gate has
-// closed, only the service on this host hears of the end. Else old connections would go on if the addresses came back.
+// ResetConnections resets the connections to the VIPs, and blocks new ones
+// until the next Bind: a client that reconnected immediately would hang once
+// the VIPs are removed. If the gate has closed, only the local service sees the
+// reset. That still matters, or old connections would resume if the VIPs came
+// back.
 func (k *kernel) ResetConnections() error {
 	if g := k.gate.Load(); g != nil {
 		g.StopAdmitting()
@@ -149,11 +154,11 @@ func (k *kernel) Relay() Relay {
 	return nil
 }
 
-// Arm puts a closed gate in force, and replaces an earlier gate.
+// Arm installs a closed gate, replacing any earlier one.
 func (k *kernel) Arm() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if err := k.armWithheld(k.withheld); err != nil { // also removes that of an earlier run
+	if err := k.armWithheld(k.withheld); err != nil { // also removes one left by a previous run
 		k.broken.Store(&err)
 		return err
 	}
@@ -173,7 +178,7 @@ func (k *kernel) Arm() error {
 	return nil
 }
 
-// disarm removes the gate. Without addresses a host needs none.
+// disarm removes the gate. A host without VIPs needs none.
 func (k *kernel) disarm(cfg vip.Config) error {
 	if g := k.gate.Swap(nil); g != nil {
 		g.Detach()
@@ -183,8 +188,8 @@ func (k *kernel) disarm(cfg vip.Config) error {
 	return err
 }
 
-// Check reads from the kernel whether the gate is in force. A gate that was found broken counts as
-// broken until Arm has succeeded.
+// Check asks the kernel whether the gate is active. Once found broken, the gate
+// counts as broken until Arm succeeds.
 func (k *kernel) Check() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -198,7 +203,8 @@ func (k *kernel) Check() error {
 	return k.Broken()
 }
 
-// Watch notes the changes of other programs to links, addresses, filters and tcx programs.
+// Watch watches for other programs' changes to interfaces, addresses, filters
+// and tcx programs.
 func (k *kernel) Watch(ctx context.Context, ready func()) error {
 	if k.watched == nil {
 		var beside sync.WaitGroup
@@ -214,10 +220,11 @@ func (k *kernel) Watch(ctx context.Context, ready func()) error {
 	return nil
 }
 
-// Changed returns a channel that holds a token after a change.
+// Changed returns a channel that is signalled after a change.
 func (k *kernel) Changed() <-chan struct{} { return k.changes.Told() }
 
-// Close closes the gate and takes the addresses off. The closed gate stays in the kernel.
+// Close closes the gate and removes the VIPs. The closed gate stays in the
+// kernel.
 func (k *kernel) Close() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -232,8 +239,8 @@ func (k *kernel) Close() error {
 	return k.Unbind()
 }
 
-// Clear takes the addresses off and then removes the gate. The gate stays on a host where an
-// address can't be removed.
+// Clear removes the VIPs and then the gate. The gate stays if a VIP cannot be
+// removed.
 func (k *kernel) Clear() error {
 	if err := k.Close(); err != nil {
 		return err
@@ -275,7 +282,7 @@ func (k *kernel) exchange(before, next vip.Config, validFor time.Duration) error
 		return k.disarm(next)
 	}
 	g := k.gate.Load()
-	armed := g != nil && k.Broken() == nil // else the agent arms a gate around next, and then binds what is new
+	armed := g != nil && k.Broken() == nil // otherwise the agent arms a gate for next, and then binds the new VIPs
 	if len(before.Addresses) == 0 {
 		k.broken.Store(&errNeverArmed)
 	}
@@ -291,7 +298,7 @@ func (k *kernel) exchange(before, next vip.Config, validFor time.Duration) error
 	return vip.NewBinder(next.Without(before)).Bind(validFor)
 }
 
-// AnnounceAdded tells the neighbours where the addresses are that the last Change has added.
+// AnnounceAdded announces the VIPs that the last Change added.
 func (k *kernel) AnnounceAdded() error { return k.AnnounceOnly(*k.added.Load()) }
 
 func boottime() lease.Instant { return lease.Instant(vip.Boottime()) }

@@ -15,8 +15,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// listen takes the port of node.address. While the host checks whether another host has a new IPv6
-// address (RFC 4862 §5.4), that address can't be used. listen waits up to 5 s for that.
+// listen opens the peer port on node.address. It retries for up to 5 s, because
+// a new IPv6 address is unusable during duplicate address detection (RFC 4862
+// §5.4).
 func listen(ctx context.Context, address netip.AddrPort) (net.Listener, error) {
 	const timeout, pause = 5 * time.Second, 100 * time.Millisecond
 	for began := time.Now(); ; {
@@ -30,7 +31,8 @@ func listen(ctx context.Context, address netip.AddrPort) (net.Listener, error) {
 	}
 }
 
-// tryAddress listens for an instant on any free port of an address.
+// tryAddress checks that an address is usable by briefly listening on an
+// ephemeral port.
 func tryAddress(ctx context.Context, own netip.Addr) error {
 	listener, err := link.Listen(ctx, netip.AddrPortFrom(own, 0))
 	if err != nil {
@@ -46,7 +48,7 @@ func cannotListen(err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		advice = "`ss -ltnp` shows who has the port; a vipd that was stopped while its disk hangs keeps it until the disk answers"
-	case errors.Is(err, syscall.EADDRNOTAVAIL): // an IPv6 address that another host answers for stays on its link, but can't be used (RFC 4862 §5.4.5)
+	case errors.Is(err, syscall.EADDRNOTAVAIL): // a duplicate IPv6 address stays on its interface but is unusable (RFC 4862 §5.4.5)
 		advice = "`ip address` shows why: its link must be up, and \"dadfailed\" means that another host has the same address"
 	default:
 		return err

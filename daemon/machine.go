@@ -6,8 +6,8 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// ErrNoMachineID warns that a clone of this machine can't be recognised, because the machine has no
-// id, as some containers.
+// ErrNoMachineID warns that clones of this machine cannot be detected, because
+// it has no machine ID, as in some containers.
 var ErrNoMachineID = hint.Add(
 	errors.New("this host can't be told from a copy of it: /etc/machine-id and the hardware's UUID are both empty,"+
 		" so a clone of its disk is not refused and may vote twice"),

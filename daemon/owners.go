@@ -15,7 +15,8 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// owners asks the network which other machines answer for the addresses, for all lists at the same time.
+// owners probes the network for other machines that answer for the VIPs, for
+// all lists concurrently.
 func (h *host) owners(lists []vip.Config) ([]vip.Owner, error) {
 	found, problems := make([][]vip.Owner, len(lists)), make([]error, len(lists))
 	var asking sync.WaitGroup

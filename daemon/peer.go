@@ -14,9 +14,9 @@ import (
 // lookup returns the addresses of a host name. network is "ip4" or "ip6".
 type lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 
-// peerAddress returns the address and port of the host that an operator has named, by an address or
-// a name, with or without a port. own is the address from which this host connects. The peer's
-// address must be of the same family.
+// peerAddress resolves peer, an IP address or host name with an optional port,
+// to IP:PORT. The result must be in the same address family as own, this host's
+// node IP.
 func peerAddress(ctx context.Context, peer string, own netip.Addr, resolve lookup) (string, error) {
 	const example = "vipd join 10.11.12.4, with the token that `vipd token create` has printed there"
 	if strings.Contains(peer, "/") {
@@ -51,8 +51,8 @@ func peerAddress(ctx context.Context, peer string, own netip.Addr, resolve looku
 	return address.String(), nil
 }
 
-// resolved looks up the address of a name. On its own host a name often has a loopback address,
-// which other hosts can't reach.
+// resolved looks up a host name. It skips loopback addresses, which a host's
+// own name often has, unless own is one too.
 func resolved(ctx context.Context, family, host string, own netip.Addr, resolve lookup) (netip.Addr, error) {
 	found, err := resolve(ctx, family, host)
 	if err != nil {

@@ -15,9 +15,10 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// placement is the part of a group's configuration that is in force, given the grants. A gate never opens
-// around an address without a grant. So that such an address does not block the rest of its group, it is
-// withheld: it waits behind a second gate, which never opens.
+// placement is the part of a group's configuration that is in effect, given the
+// grants. A gate never opens while it covers a VIP without a grant. So that
+// such a VIP does not block the rest of its group, it is withheld: placed
+// behind a second gate that never opens.
 type placement struct {
 	want     *config.Config // what the group is configured to have
 	active   *config.Config // what its gate, agent and hooks have
@@ -34,7 +35,7 @@ type withholder interface {
 	Withhold(addresses []vip.Address) error
 }
 
-// place returns the placement of want under the present grants.
+// place returns the placement of want under the current grants.
 func (g *group) place(want *config.Config) *placement {
 	before, p := g.placed.Load(), &placement{want: want, active: want}
 	had := addressStrings(before.active)
@@ -51,7 +52,7 @@ func (g *group) place(want *config.Config) *placement {
 			}
 		}
 	}
-	needed := len(disputed) > 0 || g.node.Lease().Held // else the grant is about to come
+	needed := len(disputed) > 0 || g.node.Lease().Held // otherwise the grant is imminent
 	safe := p.established || len(disputed) == len(missing) && g.sourcesRemain(disputed)
 	switch active := *want; {
 	case len(missing) < len(want.VIP.Addresses) && (len(before.withheld) > 0 || needed && safe && g.canWithhold()):
@@ -80,15 +81,17 @@ func (g *group) sourcesRemain(addresses []string) (remain bool) {
 	return remain
 }
 
-// canWithhold reports whether addresses may change gates. They are behind neither for a moment, which is
-// safe only if this host does not have them from another program.
+// canWithhold reports whether VIPs may move between the two gates. They are
+// briefly behind neither, which is safe only if no other program has added them
+// to this host.
 func (g *group) canWithhold() bool {
 	_, ok := g.cfg.Kernel.(withholder)
 	return ok && refuseForeign(g.cfg.Kernel) == nil
 }
 
-// activate puts want in force, as far as it is granted. After an error all is as before. The caller holds
-// [host.reloads], and releases the claim of an address only afterwards.
+// activate applies want, as far as it is granted. On error nothing has changed.
+// The caller holds [host.reloads], and releases the claim on a VIP only
+// afterwards.
 func (g *group) activate(ctx context.Context, want *config.Config) error {
 	before, after := g.placed.Load(), g.place(want)
 	now, next := before.active, after.active
@@ -118,7 +121,8 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 	return nil
 }
 
-// changeKernel moves the addresses between the two gates and the links. After an error all is as before.
+// changeKernel moves the VIPs between the two gates and the interfaces. On
+// error nothing has changed.
 func (g *group) changeKernel(before, after *placement, validFor time.Duration) error {
 	change := func(to *placement) error {
 		if g.claims.granted(addressStrings(to.active)) != nil {
@@ -155,7 +159,7 @@ func (g *group) outdated() bool {
 	return now.want != next.want || now.postponed != next.postponed || !slices.Equal(now.withheld, next.withheld)
 }
 
-// reconcile renews an outdated placement. The caller holds [host.reloads].
+// reconcile updates an outdated placement. The caller holds [host.reloads].
 func (g *group) reconcile(ctx context.Context) error {
 	if !g.outdated() {
 		return nil
@@ -198,8 +202,9 @@ func (g *group) followGrants(ctx context.Context) error {
 	}
 }
 
-// serves reports whether the group's addresses are on this host under its lease. A leader may have the lease
-// without them: there is none, or they are not granted.
+// serves reports whether the group's VIPs are bound on this host under its
+// lease. A leader may hold the lease without them, if there are none or they
+// are not granted.
 func (g *group) serves() bool {
 	return g.node.Lease().Held && len(g.placed.Load().active.VIP.Addresses) > 0 && g.agent.State().Addresses.Complete
 }

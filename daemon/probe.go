@@ -17,11 +17,11 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// probe answers load balancers. While another program has the port, this host votes, but is not fit
-// to hold.
+// probe serves load balancer health probes. While its port is in use, this host
+// votes but counts as unhealthy.
 type probe struct {
 	endpoint
-	session *atomic.Pointer[group] // the session to ask; nil while there is none
+	session *atomic.Pointer[group] // the running group; nil between sessions
 	probers control.Probers
 }
 
@@ -46,7 +46,7 @@ func (p *probe) role(ctx context.Context) control.Role {
 
 const probeCheck = "probe.listen"
 
-// checks returns the check that fails while load balancers can't reach the probe.
+// checks returns a health check that fails while the probe's port is not open.
 func (p *probe) checks() []health.Check {
 	if !p.at.Listen.IsValid() {
 		return nil
@@ -57,10 +57,11 @@ func (p *probe) checks() []health.Check {
 	}}}
 }
 
-const holderWait = time.Second // how long a load balancer waits for its answer while no holder is known
+const holderWait = time.Second // how long a probe response is delayed while no holder is known
 
-// role returns what load balancers are told. If all hosts relay, a load balancer need not notice a
-// move. So while no holder is known, role waits for the next holder, for holderWait at most.
+// role returns the response to a load balancer probe. If all hosts relay, the
+// load balancer need not notice a failover, so while no holder is known the
+// response waits up to holderWait for the next one.
 func (g *group) role(ctx context.Context) control.Role {
 	g.probes.DelayAnswer(ctx)
 	for began := time.Now(); ; {
@@ -87,7 +88,8 @@ func (g *group) roleNow() control.Role {
 	return control.RoleStandby
 }
 
-// isEntrance reports whether load balancers may send to this host while another host holds.
+// isEntrance reports whether this host accepts load balancer traffic as a
+// standby, and relays it.
 func (g *group) isEntrance() bool {
 	return g.cfg.settings().VIP.Relay != nil && !g.cfg.settings().Probe.OnlyHolder
 }

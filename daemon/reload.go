@@ -17,7 +17,8 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// validateOnHost returns all that is wrong with a configuration on this host, as `vipd check` does.
+// validateOnHost returns all problems of a configuration on this host, as `vipd
+// check` does.
 func validateOnHost(ctx context.Context, c *config.Config) error {
 	problems := []error{c.CheckHost(), tryAddress(ctx, c.Node.Address.Addr()), conflictWithInstances(c), c.Admin.TLS.Check()}
 	for _, g := range c.All() {
@@ -29,8 +30,9 @@ func validateOnHost(ctx context.Context, c *config.Config) error {
 	return errors.Join(problems...)
 }
 
-// tryPorts returns an error for each new port of next that another program has. Unlike a reload's own attempt,
-// it also covers a dry run, and the groups that do not run yet.
+// tryPorts returns an error for each new port in next that is in use. Unlike
+// the reload's own attempt, it also covers dry runs and groups that are not
+// running yet.
 func tryPorts(ctx context.Context, now, next *config.Config) error {
 	own := map[uint16]bool{now.Admin.Listen.Port(): true}
 	for _, part := range now.All() {
@@ -53,8 +55,9 @@ func tryPorts(ctx context.Context, now, next *config.Config) error {
 	return errors.Join(problems...)
 }
 
-// Reload applies the configuration file as it is now, to all groups, or changes nothing and returns
-// all reasons. Of several calls one runs after the other, each with the file as it is then.
+// Reload applies the current configuration file to all groups, or changes
+// nothing and returns all reasons. Concurrent calls are serialized, and each
+// reads the file afresh.
 func (h *host) Reload(ctx context.Context, r control.Reload) (control.Reloaded, error) {
 	end, err := h.reloads.begin(ctx)
 	if err != nil {
@@ -168,10 +171,10 @@ func afterClaims(ctx context.Context, check func() error) error {
 	}
 }
 
-// reloads lets one change of the configuration happen at a time. It has room for one token.
+// reloads is a semaphore of size one that serializes configuration changes.
 type reloads chan struct{}
 
-// begin waits until no change is under way. The next one waits until end is called.
+// begin acquires the semaphore. Call end to release it.
 func (r reloads) begin(ctx context.Context) (end func(), err error) {
 	select {
 	case r <- struct{}{}:
@@ -181,7 +184,8 @@ func (r reloads) begin(ctx context.Context) (end func(), err error) {
 	}
 }
 
-// checkFileStable returns an error if the file has changed since it was read: a program may still write it.
+// checkFileStable returns an error if the file has changed since it was read: a
+// program may still be writing it.
 func (h *host) checkFileStable(next *config.Config) error {
 	again, err := h.readFile()
 	if err != nil || len(config.Difference(next, again)) > 0 {
@@ -190,7 +194,7 @@ func (h *host) checkFileStable(next *config.Config) error {
 	return nil
 }
 
-// refusal returns the error of a reload with all reasons.
+// refusal converts err to the error of a rejected reload, listing all reasons.
 func refusal(err error) error {
 	var reasons []string
 	for _, reason := range flatten(err) {

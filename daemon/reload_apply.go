@@ -19,15 +19,16 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// transaction applies a configuration file to groups, to all of them or to none. First prepare does all
-// that can fail, and gives up no claim: a rollback then needs no new grant. Only commit releases the
-// addresses that leave a group, after the hooks of a group that goes away have stopped its service.
-// The caller holds [host.reloads].
+// transaction applies a configuration file to all of its groups or to none.
+// [transaction.prepare] does everything that can fail, and gives up no claim,
+// so a rollback needs no new grant. Only [transaction.commit] releases the VIPs
+// that leave a group, after the hooks of a removed group have stopped its
+// service. The caller holds [host.reloads].
 type transaction struct {
 	host    *host
 	file    *config.Config
 	changes []*groupChange
-	moving  []string // the addresses that the file has in another group than this host has now
+	moving  []string // the VIPs that the file moves to another group
 	undo    []func(context.Context) error
 }
 
@@ -38,10 +39,10 @@ type groupChange struct {
 	// restarts says that the group stops and starts again with the file, since the file adds or removes it.
 	// It keeps its hooks and its claim until then, so that no other group starts the service earlier.
 	restarts bool
-	checks   []health.Check // of its ports
+	checks   []health.Check // health checks of its ports
 }
 
-// errRollback says that a refused reload has left something changed.
+// errRollback reports that a rejected reload could not be fully undone.
 var errRollback = errors.New("the previous configuration is not fully restored; the daemon keeps trying")
 
 // apply applies file to the groups, or changes nothing. The warnings say what went wrong after the commit.
@@ -63,13 +64,15 @@ func (h *host) apply(ctx context.Context, groups []*group, file *config.Config) 
 	return t.commit(context.WithoutCancel(ctx)), nil
 }
 
-// leaving lists the addresses of a group that file has in another group.
+// leaving lists the VIPs of a group that file moves to another group.
 func leaving(part, file *config.Config) []string {
 	elsewhere := except(ips(file.Floating()), addressStrings(file.In(part.Group)))
 	return slices.DeleteFunc(addressStrings(part), func(a string) bool { return !slices.Contains(elsewhere, a) })
 }
 
-// restartsFor reports whether the group can't apply next while it runs. The default group always can.
+// restartsFor reports whether the group must restart to apply next: it is
+// already stopping, or this host switches between candidate and witness. The
+// default group never restarts.
 func (g *group) restartsFor(next *config.Config) bool {
 	return g != g.host.main && (g.stops.Load() > 0 || g.cfg.settings().Node.Witness != next.Node.Witness)
 }
@@ -86,7 +89,7 @@ func (t *transaction) prepare(ctx context.Context) error {
 	if err := t.acquirePorts(ctx); err != nil {
 		return err
 	}
-	for _, c := range t.changes { // the kernel has an address behind one gate only
+	for _, c := range t.changes { // a VIP can be behind only one gate, so remove it first
 		if err := t.setVIP(ctx, c, without(c.now, t.moving).VIP); err != nil {
 			return err
 		}
@@ -116,8 +119,8 @@ func (t *transaction) acquireGrants(ctx context.Context) error {
 	return nil
 }
 
-// acquirePorts moves the ports. A group may want the port that a later group gives up, so it goes on
-// while any group succeeds.
+// acquirePorts moves the listeners. A group may need a port that a later group
+// gives up, so it retries as long as any group makes progress.
 func (t *transaction) acquirePorts(ctx context.Context) error {
 	for left := t.staying(); len(left) > 0; {
 		var failed []*groupChange
@@ -167,7 +170,8 @@ func (t *transaction) rollback(ctx context.Context) error {
 	return fmt.Errorf("%w: %s", errRollback, hint.Text(failures))
 }
 
-// commit can't be refused. What the kernel does not accept now, [group.followGrants] repeats.
+// commit cannot fail. [group.followGrants] retries whatever the kernel rejects
+// now.
 func (t *transaction) commit(ctx context.Context) (warnings []string) {
 	before := t.host.cfg.settings()
 	for _, c := range t.changes {
@@ -188,7 +192,7 @@ func (t *transaction) commit(ctx context.Context) (warnings []string) {
 		if c.node.Lease().Held && len(except(addressStrings(c.next), t.moving)) < len(c.next.VIP.Addresses) {
 			_ = t.host.node.AwaitGrant(ctx, c.name, addressStrings(c.next)) // else the status shows the dispute
 		}
-		_ = c.reconcile(ctx) // followGrants repeats it, and logs the error
+		_ = c.reconcile(ctx) // followGrants retries, and logs the error
 		c.wake()
 	}
 	return warnings
@@ -205,7 +209,8 @@ func (c *groupChange) commit(ctx context.Context) (err error) {
 		return nil
 	}
 	if c.now.Hooks.Notifies() && !c.next.Hooks.Notifies() && len(c.next.VIP.Addresses) == 0 {
-		// The default group has left the file. It runs on for the cluster, but its service must stop.
+		// The default group was removed from the file. It keeps running for the
+		// cluster, but its service must stop.
 		err = c.hooks.stopService(ctx, c.agent.State(), c.next.Hooks)
 	}
 	c.cfg.Settings.Store(c.next)
@@ -214,7 +219,7 @@ func (c *groupChange) commit(ctx context.Context) (err error) {
 	}
 	c.cfg.Monitor.Set(slices.Concat(c.next.Checks, c.checks))
 	c.cfg.JSON.Store(c.next.Log.JSON)
-	if c.next.Log.Level != c.now.Log.Level { // else an operator may have set another one
+	if c.next.Log.Level != c.now.Log.Level { // otherwise keep a level that an operator has set
 		c.cfg.Level.SetLevel(c.next.Log.Level)
 	}
 	var keys []string // the values may be secret
@@ -227,8 +232,8 @@ func (c *groupChange) commit(ctx context.Context) (err error) {
 	return err
 }
 
-// catchUp applies what has changed while a group started: a reload that was under way did not know the
-// group. It tries again until that has succeeded, or ctx ends.
+// catchUp applies any reload that a group missed while it was starting. It
+// retries until it succeeds or ctx is done.
 func (h *host) catchUp(ctx context.Context, g *group) error {
 	for logged := false; ; logged = true {
 		end, err := h.reloads.begin(ctx)

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// replaced reports whether another program now has the path from which a process was started, as
-// after an upgrade of the package. exe is the link exe of the process, see proc_pid_exe(5).
+// replaced reports whether a process's executable has been replaced on disk, as
+// by a package upgrade. exe is the path of its exe link; see proc_pid_exe(5).
 func replaced(exe string) bool {
 	program, err := os.Readlink(exe)
 	path, gone := strings.CutSuffix(program, " (deleted)")

@@ -15,7 +15,8 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// appoint notes a transfer for later. A member that is not fit now may be fit then.
+// appoint schedules a switchover. The target's health is not checked, since it
+// may change by then.
 func (a api) appoint(ctx context.Context, t control.Transfer, s cluster.Status) (control.Moved, error) {
 	to := ""
 	for _, m := range s.Members {
@@ -35,8 +36,9 @@ func (a api) appoint(ctx context.Context, t control.Transfer, s cluster.Status) 
 	return control.Moved{From: s.Leader.Name, To: to, Term: s.Term}, withExitCode(err)
 }
 
-// runScheduledTransfer carries out the transfer that an operator has ordered for later, on the member that
-// leads then. The appointment is cancelled first, so that it is kept once at most.
+// runScheduledTransfer performs a scheduled switchover on whichever member is
+// leader when it is due. The schedule is cleared first, so that it runs at most
+// once.
 func (g *group) runScheduledTransfer(ctx context.Context) error {
 	for poll.Sleep(ctx, coalesce.Wait(time.Second)) {
 		if !g.node.Leading() {

@@ -23,7 +23,7 @@ type scripts struct {
 	notifying lease.Mutex // held during Run and stopService
 }
 
-// Run tells the notify script a change of role.
+// Run runs the notify hook for a change of role.
 func (x *scripts) Run(ctx context.Context, role, previous agent.Role, term uint64, reason string) error {
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
@@ -32,8 +32,8 @@ func (x *scripts) Run(ctx context.Context, role, previous agent.Role, term uint6
 	})
 }
 
-// stopService calls the hooks with STOP although the agent runs on, and then replaces them with next. No
-// call of the agent comes in between.
+// stopService runs the STOP hooks although the agent keeps running, and then
+// replaces the hooks with next. No call from the agent can come in between.
 func (x *scripts) stopService(ctx context.Context, s agent.State, next hooks.Config) error {
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
@@ -53,7 +53,7 @@ func (x *scripts) Prepare(ctx context.Context, reason string) error {
 	return x.runner.Prepare(ctx, hooks.Event{Term: s.Term, Reason: reason, Leader: s.Leader.Name})
 }
 
-// Fence runs the fence script, which puts a previous holder out of action.
+// Fence runs the fence script against a previous holder.
 func (x *scripts) Fence(ctx context.Context, previous cluster.Member, term uint64, reason string) error {
 	address := previous.Address
 	if a, err := netip.ParseAddrPort(address); err == nil {
@@ -66,9 +66,9 @@ func (x *scripts) Fence(ctx context.Context, previous cluster.Member, term uint6
 
 const scriptCheckInterval = 10 * time.Second
 
-// watchScripts tells the agent every 10 s, until ctx ends, whether the scripts could be started.
-// The check of the scripts may hang with their disk. At the end of ctx a hanging check is left
-// behind.
+// watchScripts reports to the agent every 10 s whether the scripts can be
+// started. The check may hang on disk I/O; when ctx is done, a hung check is
+// abandoned.
 func (g *group) watchScripts(ctx context.Context) error {
 	for {
 		seen := make(chan error, 1)

@@ -28,37 +28,40 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// Config is what a [Session] works with. Everything outside the process is a field, so that a
-// simulation can replace it. All fields are required, unless their comment says otherwise.
+// Config holds the settings and dependencies of a [Session]. Everything outside
+// the process is a field, so that a simulation can replace it. All fields are
+// required unless noted.
 type Config struct {
-	// Cluster is the session of the cluster, in a session of a group of addresses; else nil. Machine,
-	// Listener, Dial and Wire are not used then, and Group is the group.
+	// Cluster is the default group's session if this Config is for the named
+	// group Group; otherwise nil. A named group does not use Machine, Listener,
+	// Dial or Wire.
 	Cluster *Session
 	Group   cluster.Group
-	// TakePart runs sessions of a group beside the session s of the cluster, until ctx ends. It is nil in
-	// a session of a group.
+	// TakePart runs the sessions of the named group g alongside s, the default
+	// group's session, until ctx is done. It is nil for a named group.
 	TakePart func(ctx context.Context, s *Session, g cluster.Group) error
 
-	Settings *atomic.Pointer[config.Config] // a reload replaces them; see settings
+	Settings *atomic.Pointer[config.Config] // replaced by a reload; see [Config.settings]
 	// Read reads the configuration file again.
 	Read func() (*config.Config, error)
-	// Fit returns all that is wrong with a configuration on this host.
+	// Fit validates a configuration against this host.
 	Fit func(ctx context.Context, c *config.Config) error
-	// Listen moves the ports for load balancers and monitoring to where next has them, and returns the
-	// checks of these ports. After an error the ports are where they were.
+	// Listen moves the probe and admin listeners to the addresses in next, and
+	// returns their health checks. On error they stay where they were.
 	Listen func(ctx context.Context, next *config.Config) ([]health.Check, error)
 
 	Version string
 	Started time.Time // when the daemon started; the session may be a later one
 	Left    bool      // the last session ended because the host left its cluster
-	// What this host did in the drill that ended the last session; nil if none did.
+	// Rehearsed lists this host's steps in the drill that ended the last session,
+	// if any.
 	Rehearsed []cluster.DrillStep
 	Log       *zap.Logger
-	Level     zap.AtomicLevel  // of what Log shows
-	JSON      *atomic.Bool     // Log shows its lines as JSON
-	Events    *events.Recorder // of Log
+	Level     zap.AtomicLevel  // the level of Log
+	JSON      *atomic.Bool     // Log writes JSON
+	Events    *events.Recorder // records the events written to Log
 
-	Machine  string // tells this machine from its clones, see [datadir.MachineID]; empty if the machine has no id
+	Machine  string // for clone detection, see [datadir.MachineID]; empty if the machine has no ID
 	Now      func() lease.Instant
 	Alarm    beat.Alarm // see [election.Config]
 	Kernel   Kernel
@@ -67,13 +70,13 @@ type Config struct {
 	Dial     link.Dialer
 	Store    func(url string) (store.Register, error) // see [election.Config]
 	Wire     trust.Wire
-	Monitor  *health.Monitor // of the checks
+	Monitor  *health.Monitor // runs the health checks
 	Scripts  *hooks.Runner
-	Azure    Metadata         // nil: this host takes no notice of scheduled events
-	Probers  *control.Probers // who asks the health probe
+	Azure    Metadata         // nil: scheduled events are ignored
+	Probers  *control.Probers // the clients of the health probe
 
-	// LostSize returns the size of packets that don't get from own to peer although small packets
-	// do; 0 if no packets are lost.
+	// LostSize detects an MTU black hole. It returns the size of packets that do
+	// not get from own to peer although small ones do, or 0 if none are lost.
 	LostSize func(ctx context.Context, own, peer netip.Addr) (int, error)
 	// Owners returns the other machines that answer for addresses which no Kernel has yet. If Owners is
 	// nil, the daemon asks the network, see [vip.Binder.Owners].
@@ -82,27 +85,28 @@ type Config struct {
 	Shortages func() []string
 	// TryStore tests whether a store can keep a witness. If TryStore is nil, the daemon opens the real store.
 	TryStore func(ctx context.Context, url string) error
-	// Serve answers operators until ctx ends.
+	// Serve serves the operator API until ctx is done.
 	Serve func(ctx context.Context, d control.Daemon) error
-	// Notify tells the service manager the daemon's state, as sd_notify(3) does.
+	// Notify reports the daemon's state to the service manager, as sd_notify(3)
+	// does.
 	Notify func(state string)
-	// Observe returns what the agent uses in place of the node when the addresses move. If Observe
-	// is nil, the agent uses the node.
+	// Observe, if set, returns the Mover and Holders that the agent uses in place
+	// of the node's.
 	Observe func(*election.Node) (agent.Mover, agent.Holders)
 }
 
-// Session is the part of the daemon's life that belongs to one membership. It begins at the start
-// of the daemon or after the host has left a cluster, and ends when the daemon stops or the host
-// leaves its cluster. Its methods may be called from any goroutine.
+// Session is the daemon's run during one cluster membership. It starts when the
+// daemon starts or after the host has left a cluster, and ends when the daemon
+// stops or the host leaves. Its methods are safe for concurrent use.
 type Session struct {
 	group *group
 	run   func(context.Context) error
 	stop  func()
 }
 
-// Open arms a closed gate, takes off the addresses that an earlier run left, and opens the
-// election. If the gate can't be armed, the session runs without holding. The caller then calls
-// [Session.Run].
+// Open arms a closed gate, removes any VIPs left by a previous run, and opens
+// the election. If the gate cannot be armed, the session runs but does not
+// hold. Call [Session.Run] next.
 func Open(cfg Config) (*Session, error) {
 	if cfg.Cluster != nil {
 		return cfg.Cluster.group.host.openNamedGroup(cfg)
@@ -110,33 +114,35 @@ func Open(cfg Config) (*Session, error) {
 	return openHost(cfg)
 }
 
-// Node returns the election part of the session.
+// Node returns the session's election node.
 func (s *Session) Node() *election.Node { return s.group.node }
 
-// Agent returns the part that decides what this host does with the addresses.
+// Agent returns the session's agent, which manages the VIPs and the service.
 func (s *Session) Agent() *agent.Agent { return s.group.agent }
 
-// Run works until the session was told to stop, by [Session.Stop] or by the end of ctx, and has let
-// go of everything. Then Run returns nil, or a [*RehearsedError]. Otherwise the error says what has
-// failed, or is [election.ErrLeft].
+// Run runs the session until [Session.Stop] is called or ctx is done, and
+// everything has been released. It then returns nil or a [*RehearsedError]. Any
+// other error is a failure, or [election.ErrLeft].
 func (s *Session) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, s.stop)()
 	return s.run(context.WithoutCancel(ctx))
 }
 
-// Stop has the service stopped, hands over and takes the addresses off. Then Run returns. The
-// second call skips the warm-up of the successor and the drain time. The third call does not wait
-// for the scripts either.
+// Stop starts a graceful shutdown: stop the service, remove the VIPs and hand
+// over. Run then returns. A second call skips the successor's warm-up and the
+// drain time. A third also stops waiting for hooks.
 func (s *Session) Stop() { s.stop() }
 
-// Answering reports whether load balancers should send to this host. It reads the lease directly,
-// since the agent may be delayed.
+// Answering reports whether load balancers should send traffic to this host. It
+// reads the lease directly, since the agent may lag.
 func (s *Session) Answering() bool { return s.group.answering() }
 
-// Scrape returns what monitoring learns of this host. It asks no other host, and does not block.
+// Scrape returns this host's metrics. It contacts no other host and does not
+// block.
 func (s *Session) Scrape() control.Scrape { return s.group.scrape() }
 
-// Metadata is what a session asks the metadata service of Azure, see [azure.Metadata].
+// Metadata is a client of Azure's instance metadata service; see
+// [azure.Metadata].
 type Metadata interface {
 	VM(ctx context.Context) (string, error)
 	Events(ctx context.Context) ([]azure.Event, error)

@@ -11,7 +11,8 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// settings returns the present configuration. Call it for each use, since a reload replaces it.
+// settings returns the current configuration. Do not cache it: a reload
+// replaces it.
 func (c *Config) settings() *config.Config { return c.Settings.Load() }
 
 // membership returns the part of the configuration that the election needs.
@@ -30,7 +31,7 @@ func groupNames(cfg *config.Config) []string {
 	return names
 }
 
-// floating lists the floating addresses with their prefixes.
+// floating lists the VIPs with their prefix lengths.
 func floating(cfg vip.Config) []string {
 	var list []string
 	for _, a := range cfg.Addresses {
@@ -39,7 +40,7 @@ func floating(cfg vip.Config) []string {
 	return list
 }
 
-// formation says how this host finds the others without an operator; nil if formation is not
+// formation returns the settings for automatic bootstrap, or nil if it is not
 // configured.
 func formation(cfg *config.Config) *election.Formation {
 	if len(cfg.Formation.Expect) == 0 {
@@ -48,8 +49,8 @@ func formation(cfg *config.Config) *election.Formation {
 	return &election.Formation{Expect: cfg.Formation.Expect, Secret: cfg.Secret}
 }
 
-// prepareGrace is added to the time limit of the prepare script: the successor needs time to report
-// how the script has ended.
+// prepareGrace is added to the prepare script's timeout, so that the successor
+// has time to report the result.
 const prepareGrace = 5 * time.Second
 
 // followsAnnouncements reports whether the packets of open connections go to the next holder as soon
@@ -72,8 +73,8 @@ func policy(cfg *config.Config) agent.Policy {
 	}
 }
 
-// validity is the lifetime of a bound address in the kernel. The agent renews the lifetime every
-// second. The lifetime is short because links that appear while the daemon is dead have no gate.
-// The price: if changes of links block the kernel for longer, the address is away for some
-// milliseconds.
+// validity returns the kernel lifetime of a bound VIP, which the agent renews
+// every second. It is short because interfaces that appear while the daemon is
+// dead have no gate. The trade-off: if interface changes block the kernel for
+// longer, the VIP disappears for a few milliseconds.
 func validity(detect time.Duration) time.Duration { return detect + 2*time.Second }

@@ -13,8 +13,8 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Status returns the status of the group. That of the default group includes those of all others, which
-// are asked at the same time.
+// Status returns the group's status. The default group's includes those of all
+// named groups, which are queried concurrently.
 func (a api) Status(ctx context.Context) (control.Status, error) {
 	if !a.reportsHost() {
 		status := a.describe(a.node.StatusOfAll(ctx))
@@ -118,7 +118,7 @@ func (a api) hooksStatus() control.Hooks {
 	return h
 }
 
-// warnings returns what an operator should know and no other part of the status says.
+// warnings returns the problems that no other part of the status shows.
 func (a api) warnings(s cluster.Status) []string {
 	state := a.agent.State()
 	w := slices.Concat(netcheck.Unreachable(s), s.Trouble)
@@ -127,7 +127,7 @@ func (a api) warnings(s cluster.Status) []string {
 	}
 	if a.reportsHost() {
 		w = append(w, a.host.warnings()...)
-	} else if len(a.host.node.Disputes()) == 0 { // else an operator is about to change the groups
+	} else if len(a.host.node.Disputes()) == 0 { // otherwise an operator is in the middle of changing the groups
 		w = append(w, singleHostWarning(s)...)
 	}
 	if state.Addresses.UnbindErr != "" {
@@ -154,7 +154,7 @@ func (a api) warnings(s cluster.Status) []string {
 	return w
 }
 
-// singleHostWarning warns of a group that a single host has in its file.
+// singleHostWarning warns about a group that only one host configures.
 func singleHostWarning(s cluster.Status) []string {
 	hosts := slices.DeleteFunc(slices.Clone(s.Members), func(m cluster.MemberStatus) bool { return m.Witness })
 	if len(hosts) != 1 || len(s.Members) == 1 {
@@ -163,7 +163,8 @@ func singleHostWarning(s cluster.Status) []string {
 	return []string{"only " + hosts[0].Name + " has this group in its file, and losing that host loses the addresses: write the group into the files of others, and type `vipd reload` there"}
 }
 
-// holding is what this host reports of the addresses to members and operators.
+// holding returns the VIP and service status that this host reports to members
+// and operators.
 func (g *group) holding() cluster.Holding {
 	h := g.agent.State().Holding(time.Now())
 	if h.Held && h.Failure == "" {

@@ -13,8 +13,8 @@ import (
 	"github.com/vipd/vipd/health"
 )
 
-// task is a part of a session that works until its context ends. It calls ready when other parts
-// may rely on it.
+// task is a long-running part of a session that runs until its context is done.
+// It calls ready once other parts may rely on it.
 type task struct {
 	name string
 	run  func(ctx context.Context, ready func()) error
@@ -40,7 +40,7 @@ func (g *group) tasks() []task {
 	}
 }
 
-// atOnce makes a task that is ready from its start.
+// atOnce adapts run into a task that is ready immediately.
 func atOnce(run func(context.Context) error) func(context.Context, func()) error {
 	return func(ctx context.Context, ready func()) error {
 		ready()
@@ -48,12 +48,12 @@ func atOnce(run func(context.Context) error) func(context.Context, func()) error
 	}
 }
 
-// startLimit is how long the report to the service manager waits for tasks that are not ready.
-// systemd itself waits for 90 s (DefaultTimeoutStartSec=), and a check may take an hour.
+// startLimit is how long the readiness notification waits for tasks. systemd
+// waits only 90 s (DefaultTimeoutStartSec=), and a check may take an hour.
 const startLimit = 10 * time.Second
 
-// start starts the tasks in running. It tells the service manager when all tasks are ready, or after
-// startLimit.
+// start starts the tasks in running, and notifies the service manager when all
+// are ready or after startLimit.
 func (g *group) start(ctx context.Context, running *errgroup.Group, tasks []task) {
 	var starting []string
 	ready := make(chan string, len(tasks))

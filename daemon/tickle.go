@@ -23,7 +23,8 @@ func (k *kernel) Connections() ([]cluster.Connection, error) {
 	return list, err
 }
 
-// Tickle makes clients find out that their connections are gone.
+// Tickle sends tickle ACKs, so that clients find out that their connections are
+// gone.
 func (k *kernel) Tickle(connections []cluster.Connection) error {
 	list := make([]vip.Connection, 0, len(connections))
 	for _, c := range connections {
@@ -32,8 +33,8 @@ func (k *kernel) Tickle(connections []cluster.Connection) error {
 	return k.Binder.Tickle(list)
 }
 
-// inherit takes the connections that clients had to the previous holder. If nobody has time for them,
-// these clients notice the move later.
+// inherit queues the previous holder's client connections for a reset. If the
+// queue is full, they are dropped, and those clients notice the move later.
 func (g *group) inherit(connections []cluster.Connection) {
 	select {
 	case g.inherited <- connections:
@@ -41,11 +42,11 @@ func (g *group) inherit(connections []cluster.Connection) {
 	}
 }
 
-// startingPause is the time between two checks of whether the service has started.
+// startingPause is the polling interval while waiting for the service to start.
 const startingPause = 2 * time.Millisecond
 
-// runTickles resets the inherited connections, until ctx ends. It waits until the service is up,
-// since the clients connect again at once.
+// runTickles resets the inherited connections, until ctx is done. It first
+// waits for the service to be up, since the clients reconnect immediately.
 func (g *group) runTickles(ctx context.Context) error {
 	for {
 		select {

@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// CreateToken makes a token for new members.
+// CreateToken creates a join token.
 func (h *host) CreateToken(ctx context.Context, use control.TokenUse) (control.NewToken, error) {
 	text, t, err := h.node.PKI.CreateToken(ctx, cluster.Use{TTL: use.TTL.Duration(), Uses: use.Uses})
 	if err != nil {
@@ -27,7 +27,7 @@ func (h *host) Tokens(context.Context) ([]control.Token, error) {
 	return tokens, nil
 }
 
-// RevokeToken ends a token.
+// RevokeToken revokes a join token.
 func (h *host) RevokeToken(ctx context.Context, id string) error {
 	return withExitCode(h.node.PKI.RevokeToken(ctx, id))
 }

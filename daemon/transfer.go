@@ -16,7 +16,7 @@ import (
 // take minutes.
 const settleTimeout = 10 * time.Second
 
-// Transfer moves the lease, and returns the outcome.
+// Transfer performs or schedules a switchover, and returns the outcome.
 func (a api) Transfer(ctx context.Context, t control.Transfer) (control.Moved, error) {
 	s, began := a.node.Ask(ctx), time.Now()
 	switch {
@@ -47,12 +47,12 @@ func (a api) Transfer(ctx context.Context, t control.Transfer) (control.Moved, e
 	return answer, err
 }
 
-// requester says who gives an order, and on which member.
+// requester describes who issued a command, and on which member.
 func (a api) requester(ctx context.Context) string {
 	return control.Asker(ctx) + " on " + a.cfg.settings().Node.Name
 }
 
-// stays answers a request to move the addresses to the present leader.
+// stays answers a switchover request whose target is already the leader.
 func stays(s cluster.Status) (control.Moved, error) {
 	if _, holds := s.Holder(); !holds {
 		return control.Moved{}, &control.Error{
@@ -62,7 +62,8 @@ func stays(s cluster.Status) (control.Moved, error) {
 	return control.Moved{From: s.Leader.Name, To: s.Leader.Name, Term: s.Term}, nil
 }
 
-// handOver is a hand-over that the holder has carried out, but whose outcome is not known yet.
+// handOver is a switchover that the holder has performed, but whose outcome is
+// not yet known.
 type handOver struct {
 	from  string    // the name of the previous holder
 	to    string    // the name of the member that was told to take over; empty if not known
@@ -70,8 +71,8 @@ type handOver struct {
 	began time.Time // when the hand-over was requested
 }
 
-// settle asks for the status until the new holder has started its service, or until something has
-// failed. After [settleTimeout] it returns the outcome so far.
+// settle polls the status until the new holder has started its service or
+// something has failed. After [settleTimeout] it returns the outcome so far.
 func (h handOver) settle(ctx context.Context, ask func(context.Context) cluster.Status) (control.Moved, error) {
 	late := time.After(settleTimeout)
 	for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
@@ -104,7 +105,7 @@ func (h handOver) isOver(s cluster.Status) bool {
 
 func (h handOver) wanted(holder cluster.Member) bool { return h.to == "" || h.to == holder.Name }
 
-// outcome says how the hand-over has ended, as far as the status s tells.
+// outcome returns the result of the switchover according to the status s.
 func (h handOver) outcome(s cluster.Status) (control.Moved, error) {
 	holder, holds := s.Holder()
 	gaveUp := slices.IndexFunc(s.History, func(c cluster.Change) bool { return c.Term > h.term && c.From == h.to })

@@ -6,7 +6,8 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// withheldSuffix makes the instance name of a group's second gate from that of its first.
+// withheldSuffix is appended to a group's instance name to name its second
+// gate.
 const withheldSuffix = ".withheld"
 
 // Withhold implements [withholder]. Nothing ever sets the deadline of that gate.

@@ -14,7 +14,7 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Witness asks all members at the same time.
+// Witness queries every member's view of the witness concurrently.
 func (a api) Witness(ctx context.Context) ([]control.WitnessView, error) {
 	s, w := a.node.Status(), a.node.Witness.Status()
 	if s.Cluster == "" || s.Removed {
@@ -89,7 +89,7 @@ func cutObject(location string) (in, name string) {
 	return u.String(), name
 }
 
-// AddWitness keeps a witness in a store.
+// AddWitness adds a witness in an object store.
 func (h *host) AddWitness(ctx context.Context, at control.WitnessPlace) error {
 	if now := witnessStatus(h.node.Witness.Status(), time.Now()); now != nil && now.URL == at.URL && now.Voter && !now.Lost {
 		return nil

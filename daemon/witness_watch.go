@@ -19,8 +19,8 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// OpenObject opens the object at a URL with the credentials in a file, or without a file with the
-// identity of this machine.
+// OpenObject opens the object at a URL, with the credentials in credentialsFile
+// or, if that is empty, with this machine's cloud identity.
 func OpenObject(location, credentialsFile string) (store.Register, error) {
 	in, name := cutObject(location)
 	s, err := store.Open(in, credentialsFile)
@@ -30,15 +30,15 @@ func OpenObject(location, credentialsFile string) (store.Register, error) {
 	return s.Register(name), nil
 }
 
-// witness looks after the witness in a store, if the cluster has one or is to have one.
+// witness manages the cluster's object-store witness.
 type witness struct {
 	cfg     *Config
 	node    *election.Node
-	refused atomic.Pointer[string] // why the witness of the configuration can't be added yet; nil if that is not so
+	refused atomic.Pointer[string] // why the configured witness cannot be added yet, or nil
 	without atomic.Pointer[string] // which other host can't use the witness, and why; nil if all can
 }
 
-// add adds a witness when all hosts have tried the store.
+// add adds a witness after all hosts have tested the store.
 func (w *witness) add(ctx context.Context, at string) error {
 	if err := w.node.TryStore(ctx, at); err != nil {
 		return err
@@ -60,9 +60,9 @@ func (w *witness) try(ctx context.Context, at string) error {
 	return err
 }
 
-// watch adds the witness of the configuration when the cluster
-// has two hosts. It does so once: an operator may remove the witness for good. A trial of a store costs
-// hundreds of requests, so after each failure the next trial waits longer, up to a minute.
+// watch adds the configured witness once the cluster has two hosts. It does so
+// only once, so that an operator can remove the witness permanently. Testing a
+// store costs hundreds of requests, so retries back off, up to a minute.
 func (w *witness) watch(ctx context.Context) error {
 	var next, asked time.Time
 	for wait := time.Second; poll.Sleep(ctx, coalesce.Wait(time.Second)); {
@@ -83,12 +83,13 @@ func (w *witness) watch(ctx context.Context) error {
 	return nil
 }
 
-// askInterval is the time after which a host asks the others whether they can use the witness. They look at
-// the store as often.
+// askInterval is how often a host asks the others whether they can use the
+// witness. They read the store at the same interval.
 const askInterval = 30 * time.Second
 
-// ask returns which other host can't use the store of the witness though this host can: a host
-// that has joined without the credentials, for example. It returns nil if there is none.
+// ask returns a warning if another host cannot use the witness's store although
+// this host can, for example because it joined without credentials. Otherwise
+// it returns nil.
 func (w *witness) ask(ctx context.Context, now cluster.WitnessStatus) *string {
 	if now.ID == "" || now.Trouble != "" {
 		return nil
@@ -103,7 +104,7 @@ func (w *witness) ask(ctx context.Context, now cluster.WitnessStatus) *string {
 	return nil
 }
 
-// provide tries to add the witness of the configuration, and notes why it can't be added.
+// provide tries to add the configured witness, and records any failure.
 func (w *witness) provide(ctx context.Context, at string) {
 	err := w.add(ctx, at)
 	if err == nil || ctx.Err() != nil {
@@ -115,15 +116,15 @@ func (w *witness) provide(ctx context.Context, at string) {
 	}
 }
 
-// isMissing reports whether this host leads two hosts or more that are all in contact, and never had a
-// witness in a store.
+// isMissing reports whether this host leads a cluster of at least two hosts,
+// all reachable, that has never had an object-store witness.
 func (w *witness) isMissing() bool {
 	s := w.node.Status()
 	return s.Leading && len(s.Members) > 1 && !w.node.Witness.HadOne() &&
 		!slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.Contact < 0 || m.Contact > s.Detect })
 }
 
-// witnessLog logs what becomes of a group's object in the store.
+// witnessLog logs state changes of a group's witness.
 type witnessLog struct {
 	cfg  *Config
 	node *election.Node
@@ -133,7 +134,7 @@ func (w witnessLog) watch(ctx context.Context) error {
 	var before cluster.WitnessStatus
 	for promised := ""; poll.Sleep(ctx, coalesce.Wait(time.Second)); {
 		now := w.node.Witness.Status()
-		if now.Lost && !now.Voter { // the leader of a group makes the object just before it gives it a vote
+		if now.Lost && !now.Voter { // a group's leader creates the object just before making it a voter
 			continue
 		}
 		w.log(before, now)
@@ -164,8 +165,9 @@ func (w witnessLog) log(before, now cluster.WitnessStatus) {
 	}
 }
 
-// logPromise logs for whom the vote of the witness is kept while this host knows of no leader. It returns the
-// name of that member, or "". before is what it returned last.
+// logPromise logs to whom the witness's vote is promised while this host knows
+// no leader. It returns that member's name, or "". before is its previous
+// result.
 func (w witnessLog) logPromise(before string, now cluster.WitnessStatus) string {
 	if now.Promised == "" || now.Promised == w.cfg.settings().Node.Name || w.node.Status().Leader.ID != "" {
 		return ""

@@ -1,9 +1,9 @@
-// Package drill rehearses failovers.
+// Package drill runs failover drills.
 //
-// A drill is run by one member, the conductor: a member that has no part in the move, if there is one.
-// The conductor tells the holder to begin, has the others watch, and records what came of it. The
-// holder moves the addresses by the ways that exist. So nothing has to be undone if the conductor is
-// lost.
+// One member, the conductor, coordinates a drill; if possible, it is neither
+// the holder nor the successor. It tells the holder to start, has the other
+// members probe the service, and records the outcome. The holder moves the VIPs
+// by the normal mechanisms, so nothing has to be undone if the conductor fails.
 package drill
 
 import (
@@ -28,11 +28,11 @@ import (
 )
 
 const (
-	watchBefore  = time.Second            // how long members watch the service before the addresses move
-	watchAfter   = time.Second            // how long they watch it after the new holder has started it
+	watchBefore  = time.Second            // how long members probe the service before the VIPs move
+	watchAfter   = time.Second            // how long they probe it after the new holder has started it
 	pollInterval = 100 * time.Millisecond // between two queries of the cluster
 
-	recordTimeout = 2 * time.Second // for the record of a drill when the daemon ends
+	recordTimeout = 2 * time.Second // for recording a drill at shutdown
 )
 
 // Config is what a [Runner] needs of its group.
@@ -41,7 +41,7 @@ type Config struct {
 	Agent    *agent.Agent
 	Monitor  *health.Monitor
 	Settings func() *config.Config
-	// Forecast says what a drill would lead to, or why it is refused.
+	// Forecast predicts the outcome of a drill, or says why it is refused.
 	Forecast func(s cluster.Status, kind, to string) (agent.Forecast, error)
 	Previous []cluster.DrillStep // what this host did in the drill that restarted the group; nil if none did
 	Ending   <-chan struct{}     // closed when the context of Run ends
@@ -51,9 +51,9 @@ type Config struct {
 // Runner does this host's part in the drills of one group.
 type Runner struct {
 	Config
-	jobs     chan func(context.Context) // see later
+	jobs     chan func(context.Context) // see [Runner.later]
 	drilling atomic.Bool                // this host holds, and is about to hand over in a drill
-	watching atomic.Pointer[watching]   // nil unless this host watches a drill
+	watching atomic.Pointer[watching]   // nil unless this host is probing for a drill
 	restart  atomic.Bool                // see Restarts
 }
 
@@ -63,8 +63,9 @@ func New(cfg Config) *Runner { return &Runner{Config: cfg, jobs: make(chan func(
 // Restarts reports whether a drill has stopped the agent, so that the group must start again.
 func (r *Runner) Restarts() bool { return r.restart.Load() }
 
-// Conductor returns the id of the member that runs a drill. That is a member that neither holds nor is
-// to take over: this host, or else the first. In a cluster of two it is the successor, since a drill may
+// Conductor returns the ID of the member that coordinates a drill. It prefers
+// one that is neither the holder nor the successor: this host, or else the
+// first such member. In a cluster of two it is the successor, since a drill may
 // stop the holder.
 func Conductor(s cluster.Status, f agent.Forecast) string {
 	id := s.ID
@@ -84,7 +85,7 @@ func Conductor(s cluster.Status, f agent.Forecast) string {
 	return id
 }
 
-// Call asks a member, or this host, for its part in a drill.
+// Call sends a drill step to a member, which may be this host.
 func (r *Runner) Call(ctx context.Context, id string, c election.DrillCall) (election.DrillAnswer, error) {
 	if id == r.Node.Status().ID {
 		return r.Handle(ctx, c)
@@ -92,7 +93,7 @@ func (r *Runner) Call(ctx context.Context, id string, c election.DrillCall) (ele
 	return r.Node.CallDrill(ctx, id, c)
 }
 
-// Handle does this host's part in a drill.
+// Handle performs a drill step on this host.
 func (r *Runner) Handle(ctx context.Context, c election.DrillCall) (election.DrillAnswer, error) {
 	switch c.Step {
 	case election.DrillConduct:
@@ -113,7 +114,8 @@ func (r *Runner) Handle(ctx context.Context, c election.DrillCall) (election.Dri
 
 var errSessionEnds = errors.New("vipd is being stopped on this host")
 
-// later runs f beside the call of a drill, until the session ends.
+// later runs f in the background, with a context that lasts until the session
+// ends.
 func (r *Runner) later(f func(ctx context.Context)) error {
 	select {
 	case r.jobs <- f:
@@ -123,7 +125,7 @@ func (r *Runner) later(f func(ctx context.Context)) error {
 	}
 }
 
-// Run runs what later gets.
+// Run runs the jobs passed to [Runner.later].
 func (r *Runner) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -137,7 +139,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	}
 }
 
-// conduct begins a drill, and then follows it to its end.
+// conduct starts a drill and monitors it in the background.
 func (r *Runner) conduct(ctx context.Context, c election.DrillCall) (election.DrillAnswer, error) {
 	c.Step = election.DrillBegin
 	begun, err := r.Call(ctx, r.Node.Status().Leader.ID, c)
@@ -150,12 +152,12 @@ func (r *Runner) conduct(ctx context.Context, c election.DrillCall) (election.Dr
 		d := r.follow(following, begun, c.Back)
 		recording, abort := context.WithCancel(context.WithoutCancel(ctx))
 		defer abort()
-		defer context.AfterFunc(ctx, func() { time.AfterFunc(recordTimeout, abort) })() // the end of vipd must not wait for a leader
+		defer context.AfterFunc(ctx, func() { time.AfterFunc(recordTimeout, abort) })() // shutdown must not wait for a leader
 		r.record(recording, d)
 	})
 }
 
-// follow returns what comes of a drill.
+// follow monitors a drill to its end and returns the outcome.
 func (r *Runner) follow(ctx context.Context, begun election.DrillAnswer, back bool) cluster.Drill {
 	d := begun.Drill
 	watchers := r.watchers(d)
@@ -210,8 +212,8 @@ func (r *Runner) watchers(d cluster.Drill) (ids []string) {
 	return ids
 }
 
-// awaitMove waits until another member than d.From holds and has started the service, and returns its
-// name, or what went wrong.
+// awaitMove waits until a member other than d.From holds and has started the
+// service. It returns that member's name, or what went wrong.
 func (r *Runner) awaitMove(ctx context.Context, d cluster.Drill) (to, failure string) {
 	for {
 		st := r.Node.Ask(ctx)
@@ -233,11 +235,12 @@ func (r *Runner) awaitMove(ctx context.Context, d cluster.Drill) (to, failure st
 	}
 }
 
-// returnLimit is how long a host may take until it is a well member again.
+// returnLimit is how long a host may take to become a healthy member again.
 func (r *Runner) returnLimit() time.Duration { return 2*time.Minute + 5*r.Settings().Detect }
 
-// awaitReturn waits until the holder before answers, and returns its answer. After a crash it is
-// silent for a while, and a new leader takes it for present at first.
+// awaitReturn waits until the previous holder responds, and returns its report.
+// After a simulated crash it is unreachable for a while, although a new leader
+// at first assumes that it is up.
 func (r *Runner) awaitReturn(ctx context.Context, d cluster.Drill) election.DrillAnswer {
 	ctx, cancel := context.WithTimeout(ctx, r.returnLimit())
 	defer cancel()
@@ -251,7 +254,8 @@ func (r *Runner) awaitReturn(ctx context.Context, d cluster.Drill) election.Dril
 	}
 }
 
-// awaitHealthy waits until all members are well again. It returns false if that takes too long.
+// awaitHealthy waits until all members are healthy again. It returns false on
+// timeout.
 func (r *Runner) awaitHealthy(ctx context.Context, limit time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -266,8 +270,8 @@ func (r *Runner) awaitHealthy(ctx context.Context, limit time.Duration) bool {
 	}
 }
 
-// moveBack moves the addresses back to the holder before, and says what came of that. That host has
-// just come back, and may need some seconds until it has all entries of the log.
+// moveBack switches back to the previous holder and describes the outcome. That
+// host has just returned, and may need a few seconds to catch up on the log.
 func (r *Runner) moveBack(ctx context.Context, d cluster.Drill) string {
 	ctx, cancel := context.WithTimeout(ctx, r.returnLimit())
 	defer cancel()

@@ -16,8 +16,8 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// begin checks once more, as only the holder can, whether there may be a drill, records that it
-// begins, and moves the addresses a second later.
+// begin runs on the holder. It rechecks that the drill is allowed, records its
+// start, and moves the VIPs a second later.
 func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.DrillAnswer, error) {
 	st := r.Node.Status()
 	f, err := r.Forecast(st, c.Drill.Kind, c.To)
@@ -61,7 +61,8 @@ func (r *Runner) record(ctx context.Context, d cluster.Drill) {
 	}
 }
 
-// rehearse makes the addresses leave this host, in a way that also exists without a drill.
+// rehearse triggers the drill's switchover or failure, by mechanisms that also
+// exist outside drills.
 func (r *Runner) rehearse(ctx context.Context, d cluster.Drill, to string) error {
 	st := r.Node.Status()
 	if _, err := r.Forecast(st, d.Kind, to); err != nil {
@@ -83,14 +84,14 @@ func (r *Runner) rehearse(ctx context.Context, d cluster.Drill, to string) error
 		name, _ := agent.FailingCheck(r.Agent.State().Health.Checks)
 		lasts := 2 * r.Settings().Detect
 		if len(r.Settings().Hooks.Prepare) > 0 {
-			lasts += r.Settings().Hooks.Timeout // a host that is well again meanwhile does not hand over
+			lasts += r.Settings().Hooks.Timeout // a host that recovers during the prepare hook does not hand over
 		}
 		r.Monitor.Fail(name, control.DrillLimit, lasts)
 	}
 	return nil
 }
 
-// stageText returns a stage of a planned move as a drill reports it.
+// stageText returns the name of a switchover stage in a drill report.
 func stageText(s agent.Stage) string {
 	return [...]string{
 		agent.Staying: "", agent.Preparing: "prepare", agent.Timing: "wait for the probes", agent.Draining: "drain",

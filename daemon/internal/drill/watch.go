@@ -11,13 +11,14 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// watching is the watch of this host over the service.
+// watching is this host's running probe of the service.
 type watching struct {
 	end  context.CancelFunc
 	seen chan cluster.DrillView
 }
 
-// beginWatch begins to watch the service, until endWatch, or for limit: the conductor may be lost.
+// beginWatch starts probing the service until endWatch is called, or for at
+// most limit in case the conductor fails.
 func (r *Runner) beginWatch(ctx context.Context, target string, limit time.Duration) error {
 	ctx, end := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	w := &watching{end, make(chan cluster.DrillView, 1)}
@@ -36,7 +37,8 @@ func (r *Runner) beginWatch(ctx context.Context, target string, limit time.Durat
 	return nil
 }
 
-// endWatch returns what this host has seen; nil if it did not watch.
+// endWatch stops probing and returns the result, or nil if this host was not
+// probing.
 func (r *Runner) endWatch() *cluster.DrillView {
 	w := r.watching.Swap(nil)
 	if w == nil {
@@ -47,8 +49,8 @@ func (r *Runner) endWatch() *cluster.DrillView {
 	return &seen
 }
 
-// watch watches the service until ctx ends. target is a URL on a floating address; tcp://IP:PORT
-// stands for a port.
+// watch probes the service until ctx is done. target is a URL on a VIP;
+// tcp://IP:PORT means a TCP connect.
 func (r *Runner) watch(ctx context.Context, target string) cluster.DrillView {
 	v := cluster.DrillView{Host: r.Settings().Node.Name, Target: r.Settings().Redact()(target)}
 	probe, ip := netcheck.ServiceProbe(target)
@@ -68,9 +70,9 @@ func (r *Runner) watch(ctx context.Context, target string) cluster.DrillView {
 	return v
 }
 
-// haveTwoAnswered says whether two hosts had the address at the same time, as the network has answered.
-// In a drill the address moves. So if one host answered all questions, that host is not a member, but a
-// cloud that answers for all addresses.
+// haveTwoAnswered says whether two hosts answered for the VIP at the same time.
+// The VIP moves in a drill, so a single host that answered throughout is not a
+// member, but a cloud network that answers for every address.
 func haveTwoAnswered(seen vip.Claimants, err error) string {
 	switch {
 	case err != nil:

@@ -18,7 +18,8 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Metadata is what an [Evacuator] asks the metadata service of Azure, see [azure.Metadata].
+// Metadata is a client of Azure's instance metadata service; see
+// [azure.Metadata].
 type Metadata interface {
 	VM(ctx context.Context) (string, error)
 	Events(ctx context.Context) ([]azure.Event, error)
@@ -28,8 +29,8 @@ type Metadata interface {
 const (
 	firstAnswerTimeout = 3 * time.Minute // the first call for events may take 2 min
 	answerTimeout      = 5 * time.Second
-	answerLifetime     = 5 * time.Minute  // how long an answer counts while no other comes
-	muteAfter          = 10 * time.Second // silence after which the others approve what a user wants of a host
+	answerLifetime     = 5 * time.Minute  // how long the last response stays valid
+	muteAfter          = 10 * time.Second // how long a host must be unreachable before the others approve its user-initiated events
 	retryDelay         = 30 * time.Second // after a hand-over that failed
 	moveDelay          = 10 * time.Minute // after a hand-over, whatever the metadata service says
 )
@@ -55,7 +56,8 @@ type Evacuator struct {
 	approved []string // ids of events; used only by Follow
 }
 
-// Group is what an [Evacuator] needs of a group, and what it has done about it. All exported fields are required.
+// Group holds a group's dependencies and evacuation state. All exported fields
+// are required.
 type Group struct {
 	Node     *election.Node
 	Transfer func(context.Context, election.Move) (election.Moved, error)
@@ -64,15 +66,15 @@ type Group struct {
 	Log      *zap.Logger
 
 	occasions []string  // of the last hand-overs, see [azure.HandOver]
-	notBefore time.Time // no hand-over before
+	notBefore time.Time // earliest time of the next switchover
 }
 
-// answer is what the metadata service has answered last.
+// answer is the latest response of the metadata service.
 type answer struct {
 	at      time.Time // before the first answer, the start of the session
 	vm      string    // empty if not known yet
 	events  []azure.Event
-	started bool // Azure has turned the events on
+	started bool // Azure has enabled scheduled events
 }
 
 // New returns an Evacuator. The caller runs [Evacuator.Poll] and [Evacuator.Follow].
@@ -97,7 +99,7 @@ func (m *Evacuator) Poll(ctx context.Context) error {
 	}
 }
 
-// ask returns the next answer. If there is none, ask returns last and the reason.
+// ask makes the next request. On error it returns last unchanged.
 func (m *Evacuator) ask(ctx context.Context, last answer) (next answer, err error) {
 	limit := answerTimeout
 	if !last.started {
@@ -119,7 +121,8 @@ func (m *Evacuator) ask(ctx context.Context, last answer) (next answer, err erro
 	return next, nil
 }
 
-// noteSilence keeps for the status whether the metadata service answers, and logs each change.
+// noteSilence records whether the metadata service responds, for the status,
+// and logs each change.
 func (m *Evacuator) noteSilence(since time.Time, err error) {
 	text := ""
 	if err != nil {
@@ -140,7 +143,7 @@ const silenceHint = "`curl -H Metadata:true http://169.254.169.254/metadata/inst
 // Imminent reports whether an event is about to interrupt this host.
 func (m *Evacuator) Imminent() bool { return m.imminent.Load() }
 
-// Warnings returns what comes, and what is done about it.
+// Warnings describes the upcoming events and how they are being handled.
 func (m *Evacuator) Warnings() []string {
 	var w []string
 	for _, n := range *m.notices.Load() {
@@ -152,7 +155,8 @@ func (m *Evacuator) Warnings() []string {
 	return w
 }
 
-// Follow does each second what the events ask for, until ctx ends. During a hand-over Follow waits.
+// Follow acts on the events once a second, until ctx is done. It blocks during
+// a switchover.
 func (m *Evacuator) Follow(ctx context.Context) error {
 	for poll.Sleep(ctx, time.Second) {
 		last := *m.last.Load()
@@ -192,8 +196,8 @@ func (m *Evacuator) status(ctx context.Context, read []azure.Event) cluster.Stat
 	return s
 }
 
-// view converts what this host knows for the decision about the events. A member that holds the addresses of a
-// group holds something too.
+// view builds the input of [azure.Decide]. A member that holds any group counts
+// as a holder.
 func (m *Evacuator) view(last answer, s cluster.Status) azure.View {
 	v := azure.View{Now: time.Now(), Read: last.events, Needed: s.Needed, Frozen: s.Frozen != nil}
 	slices.SortFunc(s.Members, func(a, b cluster.MemberStatus) int { return cluster.Compare(a.Member, b.Member) })
@@ -214,7 +218,7 @@ func (m *Evacuator) view(last answer, s cluster.Status) azure.View {
 	return v
 }
 
-// viewOf returns v for the decision whether one group hands over.
+// viewOf narrows v to one group, to decide whether that group hands over.
 func (m *Evacuator) viewOf(part *Group, v azure.View) azure.View {
 	s := part.Node.Status()
 	slices.SortFunc(s.Members, func(a, b cluster.MemberStatus) int { return cluster.Compare(a.Member, b.Member) })
@@ -244,7 +248,8 @@ func (m *Evacuator) act(ctx context.Context, p azure.Plan) {
 	})
 }
 
-// logNotices keeps the notices for the status, and logs what is new and what has gone.
+// logNotices stores the notices for the status, and logs those that are new or
+// gone.
 func (m *Evacuator) logNotices(notices []azure.Notice) {
 	before := *m.notices.Swap(&notices)
 	for _, n := range notices {
@@ -269,7 +274,8 @@ func (m *Evacuator) approve(ctx context.Context, id string) {
 	m.approved = append(m.approved, id)
 }
 
-// handOverAll hands over what this host holds, the cluster's addresses and those of the groups, and waits for that.
+// handOverAll concurrently hands over each group that this host leads and
+// should give up, and waits for them.
 func (m *Evacuator) handOverAll(ctx context.Context, v azure.View) {
 	var moving sync.WaitGroup
 	for _, part := range m.cfg.Groups() {
@@ -283,7 +289,8 @@ func (m *Evacuator) handOverAll(ctx context.Context, v azure.View) {
 	moving.Wait()
 }
 
-// handOver hands over what a group holds. If the time is short, the hand-over is hasty.
+// handOver hands over one group. If time is short, it skips the warm-up and the
+// drain time.
 func (g *Group) handOver(ctx context.Context, h azure.HandOver) {
 	cfg := g.Settings()
 	needs := cfg.DrainTime + cfg.LongestProbeWait() + 2*cfg.Hooks.Timeout

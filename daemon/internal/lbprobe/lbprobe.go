@@ -1,4 +1,5 @@
-// Package lbprobe times a switchover to the health probes of a load balancer, so that it follows at once.
+// Package lbprobe synchronizes a switchover with a load balancer's health
+// probes, so that the load balancer follows it immediately.
 package lbprobe
 
 import (
@@ -39,35 +40,38 @@ func (m *Timer) last() timing {
 	return timing{}
 }
 
-// timing is the moment of a planned move on which holder and successor have agreed, see
-// [handoverDelay]. The load balancer probes both hosts shortly before, and both keep it waiting for the
-// answer. So the holder says no, and the successor yes, just when the addresses move.
+// timing is the switchover time that the holder and the successor have agreed
+// on; see [handoverDelay]. The load balancer probes both hosts shortly before,
+// and both delay their response. The holder then fails its probe, and the
+// successor passes its own, just as the VIPs move.
 //
-// The answers only steer the load balancer. Whatever they are, the gates alone decide which host
-// takes packets: the successor drops what comes too early, and the old holder what comes too late.
+// The responses only steer the load balancer. The gates alone decide which host
+// accepts packets: the successor drops those that come too early, and the old
+// holder those that come too late.
 type timing struct {
 	at        time.Time
 	interval  time.Duration // between two probes of a host
-	successes int           // on the successor, how many the load balancer wants in a row; 0 on the holder
-	term      uint64        // on the successor, the term in which the holder holds
+	successes int           // on the successor, the load balancer's success threshold; 0 on the holder
+	term      uint64        // on the successor, the holder's term
 }
 
 const (
-	answerPause = 2 * time.Millisecond // between two looks at whether this host holds
-	lateness    = 20                   // probes may be late by this part of their interval
+	answerPause = 2 * time.Millisecond // polling interval while a response is delayed
+	lateness    = 20                   // probes may be late by their interval divided by this
 )
 
-// handoverDelay returns how long a holder should wait with the hand-over. At that moment both hosts were
-// probed within the last half of an interval, and the successor as often as the load balancer wants
-// successes. The wait is no longer than about one and a half intervals, and one more for each
-// further success. It is 0 if the load balancer does not probe both hosts, or if the wait would be
-// longer than longest. since is the time since the last probe of the successor.
+// handoverDelay returns how long a holder should wait before handing over. By
+// then both hosts have been probed within the last half interval, and the
+// successor as many times as the success threshold requires. The wait is at
+// most about one and a half intervals, plus one for each further success. It is
+// 0 if the load balancer does not probe both hosts, or if the wait would exceed
+// longest. since is the time since the successor's last probe.
 func handoverDelay(holder election.Rhythm, since time.Duration, successes int, longest time.Duration) time.Duration {
 	interval := holder.Interval
 	if since >= interval*3/2 {
 		return 0
 	}
-	no, yes := holder.Next, max(0, interval-since)+time.Duration(successes-1)*interval // the probes to answer so
+	no, yes := holder.Next, max(0, interval-since)+time.Duration(successes-1)*interval // when the deciding probe reaches the holder and the successor
 	for no < yes-interval/2 {
 		no += interval
 	}
@@ -80,26 +84,29 @@ func handoverDelay(holder election.Rhythm, since time.Duration, successes int, l
 	return 0
 }
 
-// lead is how long before the moment a host begins to keep the load balancer waiting.
+// lead returns how long before the switchover a host starts delaying its
+// responses.
 func (t timing) lead() time.Duration { return t.interval/2 + 2*t.interval/lateness }
 
-// delays reports whether the answer to a probe must wait at now. No answer takes longer than two
-// thirds of the interval: load balancers wait for all of it.
+// delays reports whether a probe response must be delayed at now. No delay
+// exceeds two thirds of the interval; load balancers wait for a whole one.
 func (t timing) delays(now time.Time) bool {
 	left := t.at.Sub(now)
 	return left < t.lead() && left > -t.interval/lateness
 }
 
-// invites reports whether the successor says yes at now although it does not hold: to as many probes
-// before the moment as the load balancer wants, and for one interval afterwards, in which the old
-// holder stops the service.
+// invites reports whether the successor passes probes at now although it does
+// not hold yet. It does so for enough probes before the switchover to reach the
+// threshold, and for one interval afterwards, while the old holder stops the
+// service.
 func (t timing) invites(now time.Time) bool {
 	left := t.at.Sub(now)
 	return t.successes > 0 && left < t.lead()+time.Duration(t.successes-1)*t.interval && left > -t.interval
 }
 
-// AwaitProbes agrees with the successor on the moment of a planned move, and blocks until then. If the
-// successor does not answer, or there is no reason to wait, AwaitProbes returns at once.
+// AwaitProbes agrees on a switchover time with the successor, and blocks until
+// then. It returns immediately if the successor does not respond or there is no
+// reason to wait.
 func (m *Timer) AwaitProbes(ctx context.Context, successor cluster.Member) {
 	address, interval, next := m.Probers.Rhythm()
 	if interval == 0 {
@@ -134,7 +141,8 @@ func (m *Timer) Schedule(holder election.Rhythm) time.Duration {
 	return wait
 }
 
-// DelayAnswer blocks around the moment of a planned move, until this host holds, or holds no more.
+// DelayAnswer delays a probe response around the switchover time, until this
+// host starts or stops serving.
 func (m *Timer) DelayAnswer(ctx context.Context) {
 	t, answered := m.last(), m.Answering()
 	for t.delays(time.Now()) && m.Answering() == answered && poll.Sleep(ctx, answerPause) {

@@ -34,21 +34,22 @@ func (c *Conflicts) Warning() string {
 	return ""
 }
 
-// A holder asks its neighbours whether another host has the addresses too: every fastInterval just after
-// the lease was gained and while another host answers, otherwise every slowInterval.
+// A holder probes for duplicate addresses every fastInterval just after gaining
+// the lease and during a conflict, and every slowInterval otherwise.
 const (
 	fastInterval = time.Second
 	slowInterval = 10 * time.Second
 )
 
-// Run probes the network until ctx ends. It runs beside the agent, so that neither binding nor a
-// switchover waits for an answer. Another member can't cause a conflict, because its gate is closed. The
-// cause is a second cluster, a forgotten keepalived, or an address in the network configuration of a host
-// without vipd. The holder only reports a conflict: if it gave the address up, a host that nobody chose
-// would have it alone.
+// Run probes the network until ctx is done. It runs separately from the agent,
+// so that neither binding nor a switchover waits for it. Another member cannot
+// cause a conflict, because its gate is closed. Typical causes are a second
+// cluster, a forgotten keepalived, or a static address on a host without vipd.
+// The holder only reports a conflict: giving up the VIP would leave it to a
+// host that nobody chose.
 //
-// A host counts only if it answers twice in a row. A single answer may be late, or may come from a switch
-// that has not noticed a move yet.
+// A host counts only if it answers twice in a row. A single reply may be late,
+// or may come from a switch that has not noticed a move yet.
 func (c *Conflicts) Run(ctx context.Context) error {
 	var before []string
 	asked := 0
@@ -65,7 +66,7 @@ func (c *Conflicts) Run(ctx context.Context) error {
 			c.note("")
 			continue
 		}
-		owners, err := c.Owners(1) // a question that gets lost is asked again soon enough
+		owners, err := c.Owners(1) // one request is enough: the next round follows soon
 		if err != nil {
 			c.Log.Warn("it is not known whether another host has the addresses", zap.Error(err))
 		}
@@ -89,7 +90,7 @@ func OwnersText(owners []vip.Owner) string {
 	return strings.Join(texts, ", ")
 }
 
-// note keeps the owners for the status, and logs each change.
+// note stores the owners for the status, and logs each change.
 func (c *Conflicts) note(owners string) {
 	c.found.Note(owners, c.Log, "no other host answers for the addresses any more", func() {
 		event.AddressConflict.Error(c.Log, zap.String("host", owners), zap.String("hint", conflictHint))

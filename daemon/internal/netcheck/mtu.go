@@ -52,7 +52,7 @@ func (c *MTU) Run(ctx context.Context) error {
 			}
 			size, err := c.LostSize(ctx, c.Own, peer.Addr())
 			if ctx.Err() != nil {
-				return nil //nolint:nilerr // what was not answered says nothing
+				return nil //nolint:nilerr // a cancelled probe proves nothing
 			}
 			if err != nil {
 				c.Log.Debug("it is not known whether large packets get through", zap.String("member", m.Name), zap.Error(err))
@@ -65,7 +65,7 @@ func (c *MTU) Run(ctx context.Context) error {
 	}
 }
 
-// note keeps the lost packets for the status, and logs each change.
+// note stores the result for the status, and logs each change.
 func (c *MTU) note(lost string) {
 	c.lost.Note(lost, c.Log, "large packets get through again", func() {
 		c.Log.Warn("large packets are lost, and small ones are not", zap.String("packets", lost), zap.String("hint", lostPacketsHint))

@@ -1,4 +1,4 @@
-// Package poll has what the daemon's polling loops share.
+// Package poll provides helpers for the daemon's polling loops.
 package poll
 
 import (

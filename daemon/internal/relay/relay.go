@@ -1,4 +1,5 @@
-// Package relay tells the kernels of the members where to pass on the packets for the VIPs.
+// Package relay tells the members' kernels where to forward packets for the
+// VIPs.
 package relay
 
 import (
@@ -17,7 +18,7 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-const greetings = 4 // within detect
+const greetings = 4 // keepalives per detect interval
 
 // Tunnel is the kernel's part of the relay, see [vip.Relay]. Each new gate has a new one.
 type Tunnel interface {
@@ -33,15 +34,16 @@ type Keeper struct {
 	Host     *election.Node // the default group's, which has the cluster's CA
 	GroupID  string         // empty for the default group
 	Settings func() *config.Config
-	Tunnel   func() Tunnel // returns nil if this host can't relay, or shall not
+	Tunnel   func() Tunnel // returns nil if the relay is disabled or unavailable
 	Log      *zap.Logger
 }
 
-// Run tells the kernel which hosts are members. While this host holds, Run also tells the other
-// members, whose kernels then pass packets on to this host.
+// Run keeps the kernel's member list up to date. While this host holds, it also
+// sends keepalives to the other members, whose kernels then forward packets to
+// it.
 func (k Keeper) Run(ctx context.Context) error {
 	var (
-		told    Tunnel // knows members and key
+		told    Tunnel // the tunnel that was last given the member list and the key
 		members []netip.Addr
 		key     uint32
 		failure string
@@ -86,7 +88,8 @@ func (k Keeper) peers() ([]netip.Addr, uint32) {
 	return members, key ^ crc32.ChecksumIEEE([]byte(k.GroupID))
 }
 
-// Target returns the holder to which this host passes packets on; false if it does not.
+// Target returns the holder to which this host forwards packets; false if it
+// does not.
 func (k Keeper) Target() (netip.Addr, bool) {
 	if r := k.Tunnel(); r != nil && !k.Node.Lease().Held {
 		return r.Holder()
@@ -94,8 +97,8 @@ func (k Keeper) Target() (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
-// Warning says why what arrives here for the addresses does not get to the holder; "" if it
-// does, or if nobody holds.
+// Warning says why packets for the VIPs that arrive here do not reach the
+// holder. It is "" if they do, or if there is no holder.
 func (k Keeper) Warning(now cluster.Status) string {
 	holder, holds := now.Holder()
 	_, relays := k.Target()
