@@ -100,7 +100,7 @@ func reloadText(r control.Reloaded, dry bool) string {
 	what := terminal.Plural(len(r.Changes), "change")
 	switch {
 	case len(r.Changes) == 0:
-		return r.File + ": no changes"
+		what = "no changes"
 	case dry:
 		what += " to apply"
 	default:
@@ -121,5 +121,5 @@ func reloadText(r control.Reloaded, dry bool) string {
 	for _, warning := range r.Warnings {
 		lines = append(lines, terminal.Wrap("! "+control.Plain(warning), terminal.Style{}.LineWidth()-2, "  ")...)
 	}
-	return fmt.Sprintf("%s: %s\n  %s", r.File, what, strings.Join(lines, "\n  "))
+	return strings.Join(append([]string{r.File + ": " + what}, lines...), "\n  ")
 }
