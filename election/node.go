@@ -173,7 +173,8 @@ func (n *Node) start() error {
 	for _, s := range n.view.Configuration().Servers {
 		if s.ID == n.self && s.Address != n.guard.LocalAddr() {
 			err = cluster.Mistake(fmt.Sprintf("node.address is %s, but the cluster knows this host at %s", n.guard.LocalAddr(), s.Address),
-				"set it back, run `vipd leave`, and then change it and join again")
+				"set it back, run `vipd leave`, and then change it and join again; "+
+					"if no host has the old address any more, run `vipd remove "+n.name+"` on another member, empty the data directory here, and join again")
 			return errors.Join(err, r.Shutdown().Error())
 		}
 	}

@@ -256,6 +256,29 @@ func TestAMemberMovesToAnotherAddress(t *testing.T) {
 	})
 }
 
+func TestAMemberWhoseAddressIsGoneJoinsAgain(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 4, half)
+		moved := hosts[3]
+		if err := moved.halt(); err != nil {
+			t.Fatal(err)
+		}
+		at := newHost(t, moved.net, 9, half).cfg
+		moved.cfg.Address, moved.cfg.Dial = at.Address, at.Dial
+		wants(t, moved.refuses(), "run `vipd remove vm4` on another member, empty the data directory here")
+		if err := hosts[0].node.Remove(t.Context(), "vm4"); err != nil {
+			t.Fatal(err)
+		}
+		moved.dir = t.TempDir()
+		moved.start()
+		if _, err := moved.join(hosts[0]); err != nil {
+			t.Fatal(err)
+		}
+		one(t, hosts)
+		haltAll(t, hosts)
+	})
+}
+
 func TestACopyOfAFreshHostGetsAnIDOfItsOwn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)

@@ -108,6 +108,9 @@ func awaitSegments(socket *net.IPConn, clients map[netip.AddrPort]bool) {
 	}
 }
 
+// ipvsLimit is how long the table of IPVS may take to read. No switchover waits for it.
+const ipvsLimit = time.Second
+
 // forwarded lists the TCP connections to the VIPs that DNAT or IPVS passes on. After an error it returns
 // those found so far.
 func (b *Binder) forwarded() (found []Connection, err error) {
@@ -123,7 +126,7 @@ func (b *Binder) forwarded() (found []Connection, err error) {
 		return found, errors.Join(err, failed)
 	}
 	defer table.Close()
-	balanced, failed := readIPVS(table, among(addresses(b.Config())), time.Now().Add(resetLimit))
+	balanced, failed := readIPVS(table, among(addresses(b.Config())), time.Now().Add(ipvsLimit))
 	return append(found, balanced...), errors.Join(err, failed)
 }
 

@@ -18,8 +18,8 @@ type Connection struct {
 }
 
 // Connections lists the TCP connections of the floating addresses on this host, also after the
-// addresses were removed: those of sockets, and those that DNAT or IPVS passes on. It gives up on each of
-// the three after 200 ms. With an error it returns the connections that it has found.
+// addresses were removed: those of sockets, and those that DNAT or IPVS passes on. It gives up after
+// 1.4 s. With an error it returns the connections that it has found.
 func (b *Binder) Connections() ([]Connection, error) {
 	local, localErr := b.localConnections()
 	forwarded, err := b.forwarded()

@@ -35,6 +35,8 @@ var hints = []hint{
 	{"`vipd leave` on the removed host makes it forget that", "the same, when it asks or joins", "TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain"},
 	{"if this host was removed from the cluster, `vipd leave` makes it forget that", "a member, while a host of another cluster answers at the address of a member", "TestAMemberThatCannotLeaveForgetsNothing"},
 	{"set it back, run `vipd leave`, and then change it", "a member whose node.address was changed", "TestAMemberMovesToAnotherAddress"},
+	{"has the old address any more, run `vipd remove ", "the same, when the old address is gone", "TestAMemberWhoseAddressIsGoneJoinsAgain"},
+	{"` on another member, empty the data directory here", "the same", "TestAMemberWhoseAddressIsGoneJoinsAgain"},
 	{"run `vipd transfer` first, or `vipd leave` on it", "the holder shall be removed", "TestOperatorsSession"},
 	{"` first, or `vipd leave` on it", "a member that leads a group shall be removed", "TestAMemberThatLeadsAGroupIsRemovedAfterATransfer"},
 	{"to take this host out all the same, stop vipd here", "leave, on a host that nobody can take over from", "TestAHostGoesWithAGroupThatNobodyElseHas"},
