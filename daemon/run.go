@@ -40,9 +40,6 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	if machine == "" {
 		log.Warn(ErrNoMachineID.Error(), zap.String("hint", hint.Of(ErrNoMachineID)))
 	}
-	running := sync.OnceFunc(func() {
-		event.Started.Info(log, zap.String("node", cfg.Node.Name), zap.Stringer("address", cfg.Node.Address), zap.String("version", version))
-	})
 	base := Config{
 		Version: version, Started: time.Now(), Level: level, JSON: json, Machine: machine, Now: boottime, Alarm: beat.KernelAlarm, LostSize: ping.LostSize,
 		Dial: link.DialFrom(cfg.Node.Address.Addr()), Wire: trust.TLS{Now: time.Now},
@@ -56,9 +53,6 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	}
 	whole.Notify = func(state string) {
 		_, _ = systemd.SdNotify(false, state) // without systemd this call does nothing
-		if state == systemd.SdNotifyReady {
-			running()
-		}
 	}
 	whole.Settings = new(atomic.Pointer[config.Config])
 	whole.Store = (&stores{file: func() string { return whole.Settings.Load().Witness.CredentialsFile }}).object
@@ -76,6 +70,11 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 func runInstance(ctx context.Context, in instance, base Config, cfg *config.Config, log *zap.Logger) error {
 	recorder := events.NewRecorder(cfg.Redact())
 	log = log.WithOptions(zap.WrapCore(recorder.Beside)).With(in.logFields()...)
+	if base.Cluster == nil {
+		base.Notify = onFirstReady(base.Notify, func() {
+			event.Started.Info(log, zap.String("node", cfg.Node.Name), zap.Stringer("address", cfg.Node.Address), zap.String("version", base.Version))
+		})
+	}
 	file := filepath.Join(cfg.DataDir, eventsFile)
 	restoreEvents(recorder, file, log)
 	socket, err := control.Claim(cfg.Socket)
@@ -109,6 +108,17 @@ func runInstance(ctx context.Context, in instance, base Config, cfg *config.Conf
 	defer startEventFile(ctx, recorder, file, log)()
 	defer startEventHook(ctx, recorder, base.Scripts, log)()
 	return runSessions(ctx, in, base, public.probe, session)
+}
+
+// onFirstReady returns notify, extended to call ready when the daemon first reports that it is ready.
+func onFirstReady(notify func(state string), ready func()) func(string) {
+	once := sync.OnceFunc(ready)
+	return func(state string) {
+		notify(state)
+		if state == systemd.SdNotifyReady {
+			once()
+		}
+	}
 }
 
 // runSessions runs one session after the other: a new one begins when the host has left its cluster, and

@@ -76,6 +76,11 @@ checks:
 	}
 }
 
+func TestTheStartOfTheDaemonIsAnEvent(t *testing.T) {
+	d := start(t, theHost(t), nil)
+	testkit.Eventually(t, "the event started", func() bool { return strings.Contains(d.answers("events", "-o", "json"), `"kind":"started"`) })
+}
+
 func TestSIGHUPReloadsAndADryRunTriesNewChecks(t *testing.T) {
 	d := start(t, theHost(t), nil)
 	d.answers("init")
@@ -97,7 +102,7 @@ func echoRequests(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RequestURI) })} //nolint:gosec // a test
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RequestURI) })}
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(func() { _ = server.Shutdown(context.Background()) })
 	return l.Addr().String()
