@@ -127,7 +127,7 @@ func TestAChangedConfigurationIsTakenOverWithoutAMove(t *testing.T) {
 // changesAddresses adds an address, first on the holder and then on the others, and takes it out.
 func (r *reloads) changesAddresses(t *testing.T, alive func(string)) {
 	r.edit(t, r.holder, 1, "preempt: true")
-	if said := r.types(t, r.holder, 0, "reload", "--dry-run"); !strings.Contains(said, "2 changes to come") {
+	if said := r.types(t, r.holder, 0, "reload", "--dry-run"); !strings.Contains(said, "2 changes to apply") {
 		t.Errorf("the dry run says %q", said)
 	}
 	if said := r.types(t, r.holder, 0, "reload"); !strings.Contains(said, "new: "+secondFloating+"/32 on eth0") {
