@@ -83,6 +83,9 @@ linters:
       # The switches that only the simulator's mutants are built with.
       - path: /mutants\.go$
         linters: [gochecknoglobals]
+      # The model still supplies the answers for the tests of the socket and of the CLI's formatting.
+      - path: _test\.go
+        text: "SA1019: .*control/controltest"
       # The functions in a table have one signature.
       - path: _test\.go
         text: unused-parameter

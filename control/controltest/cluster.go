@@ -1,6 +1,8 @@
 // Package controltest has a small working model of a cluster, for tests of code that asks a daemon.
 // The model keeps the promises of control.Daemon. It has no clock, no network and no kernel:
 // everything happens at once, at the instant [Now]. All methods may be called from any goroutine.
+//
+// Deprecated: The model is no longer extended, and may differ from the daemon. Test against a running vipd.
 package controltest
 
 import (

@@ -11,7 +11,7 @@ import (
 )
 
 // Witness says what a witness does.
-const Witness = "votes, and never holds the VIP"
+const Witness = "votes, and never holds the address"
 
 // host adds the state of the host that answers.
 func (p *printer) host() {
