@@ -12,18 +12,20 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// access decides which hosts may connect to this host, and which hosts this host may call. Its
-// methods run on any host.
+// access authorizes incoming and outgoing peer connections. Its methods run on
+// any host.
 type access struct {
 	*raftGroup
-	formerly []string // ids that the log at the start names as removed
+	formerly []string // IDs that the log listed as removed at startup
 }
 
-// admits says why a host with a proven identity may not connect; nil if that host may. A host that
-// was away may not know a new member yet. Only the leader can tell, and the leader may be that new
-// member. So a host that does not lead admits every host that has the certificate of a member,
-// unless this host knows that the member was removed. The configuration decides what an admitted
-// host may do besides leading, see ifMember and the rule "votes". (model/lag.pml)
+// admits authorizes an authenticated client, or returns why not.
+//
+// A host that was offline may not know a new member yet. Only the leader can
+// tell, and that new member may be the leader. A follower therefore admits any
+// host with a member certificate, unless it knows that the member was removed.
+// The Raft configuration decides what an admitted host may do other than lead,
+// see ifMember, the rule "votes" and model/lag.pml.
 func (a *access) admits(peer trust.Peer) error {
 	st := a.machine.State()
 	switch {
@@ -45,8 +47,9 @@ func (a *access) admits(peer trust.Peer) error {
 
 var errNeverJoined = errors.New("that host has a certificate of this cluster and did not join in time: it needs a new token")
 
-// expects says why the host that was called for raft at an address is not the member that the
-// configuration has there; nil if it is. That host may have yet to join, or may have been removed.
+// expects returns an error unless the peer on an outgoing Raft connection is
+// the member configured at address. The host there may not have joined yet, or
+// may have been removed.
 func (a *access) expects(peer trust.Peer, address string) error {
 	if slices.ContainsFunc(a.view.Configuration().Servers, func(s raft.Server) bool {
 		return s.ID == raft.ServerID(peer.ID) && s.Address == raft.ServerAddress(address)

@@ -17,10 +17,11 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// The methods in this file run on the leader, which makes hosts members.
+// The methods in this file run on the leader and add members.
 
-// admit makes m a member, at first without a vote. m gets its vote when it has caught up and the
-// vote does no harm, see promote. admit replaces a member of the same name that is gone.
+// admit adds m as a non-voter. It becomes a voter once it has caught up and its
+// vote does no harm, see [membership.promote]. A dead member with the same name
+// is replaced.
 func (r *roster) admit(ctx context.Context, m cluster.Member) (joined, error) {
 	if err := m.Check(); err != nil {
 		return joined{}, err
@@ -73,7 +74,7 @@ func (r *roster) admit(ctx context.Context, m cluster.Member) (joined, error) {
 	return answer, err
 }
 
-// doesNotFollow says why a host that has joined does not get its vote.
+// doesNotFollow explains why a host that has joined has not become a voter.
 func (r *roster) doesNotFollow(m cluster.Member, err error) error {
 	switch {
 	case errors.Is(err, cluster.ErrNoLeader):
@@ -85,9 +86,10 @@ func (r *roster) doesNotFollow(m cluster.Member, err error) error {
 	return hint.New(fmt.Sprintf("%s has not caught up with the others yet", m.Name), "it goes on, and gets its vote by itself: see `vipd status`")
 }
 
-// replace removes the members that m supersedes: members with the name or the address of m, but
-// with another id. A wiped disk leaves such a member behind. replace fails if such a member is
-// alive: a host that claims the address or the name of another does not displace it.
+// replace removes the members that m supersedes: those with its name or address
+// but another ID, as left behind by a wiped disk. It fails if such a member is
+// alive, so that a host cannot displace another by claiming its name or
+// address.
 func (r *roster) replace(ctx context.Context, m cluster.Member) error {
 	for _, s := range r.view.Configuration().Servers {
 		old, known := r.machine.State().Member(string(s.ID))
@@ -110,13 +112,15 @@ func (r *roster) replace(ctx context.Context, m cluster.Member) error {
 	return nil
 }
 
-// isAlive reports whether a member is heard of from now on. It blocks for up to T: a host that has
-// lost its disk may come back so soon that the member that it was still counts as reachable.
+// isAlive reports whether a member is still reachable after T, and blocks for
+// that long. A host with a wiped disk may return so quickly that its old
+// identity still counts as reachable.
 func (r *roster) isAlive(ctx context.Context, id raft.ServerID) bool {
 	return r.reachable(id) && pause(ctx, r.detect()) && r.reachable(id)
 }
 
-// awaitCaughtUp waits until the member id is in contact and has every entry that is committed now.
+// awaitCaughtUp waits until a member is reachable and has all currently
+// committed entries.
 func (r *roster) awaitCaughtUp(ctx context.Context, id raft.ServerID) error {
 	target := r.raft.CommitIndex()
 	return r.await(ctx, func() bool { return r.guard.Matched(id) >= target && r.reachable(id) })

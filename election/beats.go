@@ -12,7 +12,8 @@ import (
 
 // The methods in this file run on every host.
 
-// connectBeats connects to the member at address for heartbeats.
+// connectBeats opens a connection for batched heartbeats to the member at
+// address.
 func (p *peers) connectBeats(ctx context.Context, address string) (net.Conn, raft.ServerID, error) {
 	conn, err := p.port.ConnectBeats(ctx, address)
 	if err != nil {
@@ -21,7 +22,8 @@ func (p *peers) connectBeats(ctx context.Context, address string) (net.Conn, raf
 	return conn, raft.ServerID(link.PeerOf(conn).ID), nil
 }
 
-// takeBeats answers the heartbeats of other members until the port is closed.
+// takeBeats serves batched heartbeats from other members until the port is
+// closed.
 func (h *localHost) takeBeats() {
 	var serving sync.WaitGroup
 	defer serving.Wait()

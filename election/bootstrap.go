@@ -20,43 +20,45 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// Formation lets hosts find or found a cluster without an order.
+// Formation configures automatic bootstrap: hosts join or create a cluster
+// without an operator's command.
 type Formation struct {
 	Expect []netip.AddrPort       // all hosts, this host included; the same on all hosts
 	Secret func() ([]byte, error) // the same secret on all hosts; called each second; may block
 }
 
-// formInterval is how often a host that belongs to no cluster looks for the expected hosts.
+// formInterval is how often a host without a cluster polls the expected hosts.
 const formInterval = time.Second
 
-// formTimeout limits one attempt: the host that was asked may have died meanwhile.
+// formTimeout limits one attempt, since the peer may die in the middle of it.
 const formTimeout = time.Minute
 
-// forming is what a host that knows the secret says of itself.
+// forming is a host's bootstrap state, as reported to hosts that know the
+// secret.
 type forming struct {
 	Cluster string           `json:"cluster"` // empty if the host belongs to no cluster
-	Left    bool             `json:"left"`    // the host has left a cluster and waits for an order
+	Left    bool             `json:"left"`    // the host has left a cluster and waits for an explicit command
 	Expect  []netip.AddrPort `json:"expect"`
 }
 
-// bootstrap finds the cluster of the expected hosts, or founds it. Its methods run on any host. On
-// a member they only keep the secret up to date and answer other hosts.
+// bootstrap joins the expected hosts' cluster or creates it. Its methods run on
+// any host. On a member they only reload the secret and answer other hosts.
 type bootstrap struct {
 	*raftGroup
 	identity *ownIdentity
 	peers    *peers
 	joiner   *joiner
 
-	mu    sync.Mutex // of waits, sum and keys
-	waits string     // what the formation waits for
+	mu    sync.Mutex // guards the next three fields
+	waits string     // what bootstrap is waiting for
 	sum   [sha256.Size]byte
-	keys  *trust.Credentials // made from the secret with that sum
+	keys  *trust.Credentials // derived from the secret whose hash is sum
 
-	certified string // the cluster that has given this host a certificate; only for attempt
+	certified string // the cluster that issued this host's certificate; used only by [bootstrap.attempt]
 }
 
-// Formation says what the cluster that the hosts form by themselves waits for. It is empty if this
-// host is a member or forms no cluster. It runs on any host.
+// Formation says what automatic bootstrap is waiting for. It is empty if this
+// host is a member or bootstrap is not configured. It runs on any host.
 func (n *Node) Formation() string { return n.host.bootstrap.waitsFor() }
 
 func (b *bootstrap) waitsFor() string {
@@ -65,8 +67,9 @@ func (b *bootstrap) waitsFor() string {
 	return b.waits
 }
 
-// secretKeys returns the credentials made from the secret; nil if there is no secret, or if it could
-// not be read. It does not read the disk: a disk that hangs must not keep raft from making connections.
+// secretKeys returns the credentials derived from the secret, or nil if there
+// is none or it was unreadable. It uses a cached copy, so that a hung disk
+// cannot block Raft's connections.
 func (b *bootstrap) secretKeys() *trust.Credentials {
 	if b.settings.Load().Forms == nil {
 		return nil
@@ -91,8 +94,8 @@ func (b *bootstrap) readSecret(forms *Formation) error {
 	return err
 }
 
-// run joins the cluster of the expected hosts, or founds it, while this host is no member. It also
-// keeps the secret up to date.
+// run keeps trying to join or create the cluster while this host is not a
+// member. It also reloads the secret.
 func (b *bootstrap) run(ctx context.Context) {
 	for {
 		b.setWaits(b.attempt(ctx))
@@ -112,8 +115,8 @@ func (b *bootstrap) setWaits(what string) {
 	}
 }
 
-// attempt tries once to join or to found the cluster, if hosts form one. It returns the obstacle;
-// empty if there is none.
+// attempt tries once to join or create the cluster, if automatic bootstrap is
+// configured. It returns the reason for waiting, or "".
 func (b *bootstrap) attempt(ctx context.Context) string {
 	forms := b.settings.Load().Forms
 	if forms == nil {
@@ -153,14 +156,14 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	return ""
 }
 
-// expected is the answer of an expected host.
+// expected is the response of an expected host.
 type expected struct {
 	address string
 	forming
 }
 
-// askExpected asks all other expected hosts at once. others has their answers. silent says of each
-// remaining host why the host does not count.
+// askExpected queries all other expected hosts in parallel. others holds their
+// responses, and silent says why each remaining host does not count.
 func (b *bootstrap) askExpected(ctx context.Context, forms *Formation) (others []expected, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, link.HandshakeTimeout)
 	defer cancel()
@@ -204,7 +207,7 @@ func (b *bootstrap) askOne(ctx context.Context, forms *Formation, address string
 	return o, ""
 }
 
-// briefly says why a host did not answer, without the address of that host.
+// briefly returns the cause of a failed RPC without the peer's address.
 func briefly(err error) string {
 	if silent, ok := errors.AsType[*unreachable](err); ok {
 		return silent.cause().Error()
@@ -215,13 +218,13 @@ func briefly(err error) string {
 	return err.Error()
 }
 
-// withSecret returns a client with which this host shows that it knows the secret.
+// withSecret returns a client that authenticates with the bootstrap secret.
 func (b *bootstrap) withSecret() client {
 	return b.peers.as(trust.Form, trust.Keys{Secret: b.secretKeys()})
 }
 
-// join joins the cluster of the host o. The certificate of a failed attempt serves the next
-// attempt, unless a host refuses the connection with that certificate.
+// join joins the cluster of host o. The certificate from a failed attempt is
+// reused, unless a peer rejected it.
 func (b *bootstrap) join(ctx context.Context, o expected) string {
 	if b.certified != o.Cluster || b.identity.get().Cluster != o.Cluster {
 		err := b.joiner.enrol(ctx, b.withSecret(), o.address, enrolRequest{})
@@ -258,10 +261,11 @@ func (b *bootstrap) answer(ctx context.Context, _ none) (forming, error) {
 	return own, nil
 }
 
-// first returns the address of the host that founds the cluster.
+// first returns the address of the host that creates the cluster: the lowest
+// one.
 func (f *Formation) first() netip.AddrPort { return slices.MinFunc(f.Expect, netip.AddrPort.Compare) }
 
-// same reports whether both lists name the same hosts.
+// same reports whether expect lists the same hosts as f.
 func (f *Formation) same(expect []netip.AddrPort) bool {
 	a, b := slices.Clone(f.Expect), slices.Clone(expect)
 	slices.SortFunc(a, netip.AddrPort.Compare)

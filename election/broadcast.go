@@ -12,8 +12,8 @@ type broadcast struct {
 	next chan struct{} // closed by send; nil if no goroutine waits
 }
 
-// wait returns a channel that the next send closes. Call wait before you read the state that may
-// change.
+// wait returns a channel that the next send closes. Call it before reading the
+// state that may change.
 func (b *broadcast) wait() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -23,12 +23,13 @@ func (b *broadcast) wait() <-chan struct{} {
 	return b.next
 }
 
-// pollInterval is how often until checks its condition without a send. No send follows when a peer has
-// acknowledged an entry, when a configuration has arrived, or when something has merely expired.
+// pollInterval is how often [broadcast.until] rechecks its condition without a
+// send. Nothing is sent when a peer acknowledges an entry, a configuration
+// arrives or something expires.
 const pollInterval = 50 * time.Millisecond
 
-// until blocks until holds returns true, and returns false if ctx ends first. It calls holds at
-// once, after each send, and each pollInterval.
+// until blocks until the condition is true, and returns false if ctx is done
+// first. It checks immediately, after each send and every pollInterval.
 func (b *broadcast) until(ctx context.Context, holds func() bool) bool {
 	again := time.NewTicker(pollInterval)
 	defer again.Stop()
@@ -46,7 +47,7 @@ func (b *broadcast) until(ctx context.Context, holds func() bool) bool {
 	}
 }
 
-// send wakes all goroutines that wait. It never blocks, so raft may call it.
+// send wakes all waiters. It never blocks, so Raft may call it.
 func (b *broadcast) send() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -19,15 +19,16 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// DefaultPort is the port of an address without a port.
+// DefaultPort is the peer port for addresses that do not specify one.
 const DefaultPort = 7600
 
 const (
-	maxBody = 64 << 10 // bytes of a request or an answer
-	maxHops = 3        // calls until the leader has answered
+	maxBody = 64 << 10 // bytes of a request or response
+	maxHops = 3        // requests to reach the leader, including redirects
 )
 
-// client calls other hosts with certain keys. Its methods run on every host.
+// client sends RPCs with a given set of credentials. Its methods run on every
+// host.
 type client struct {
 	*raftGroup
 	port     *link.Lane
@@ -35,15 +36,15 @@ type client struct {
 	keys     trust.Keys
 }
 
-// leaderAway says that a member has named the leader, and that the leader does not answer this
-// host.
+// leaderAway means that a member redirected to the leader, but the leader is
+// unreachable from this host.
 type leaderAway struct{ error }
 
 func (e *leaderAway) Error() string {
 	return "the leader does not answer this host: " + e.error.Error()
 }
 
-// Hint says what to look at.
+// Hint says what to check.
 func (e *leaderAway) Hint() string {
 	return "all hosts must reach each other on the port of vipd (TCP), not only the one that was named; if the leader was lost just now, repeat the command"
 }
@@ -51,8 +52,8 @@ func (e *leaderAway) Hint() string {
 // Unwrap returns the cause.
 func (e *leaderAway) Unwrap() error { return e.error }
 
-// callLeader calls the host at from, and then the leader that this host names, with maxHops calls
-// at most.
+// callLeader calls the host at from and follows redirects to the leader, with
+// at most maxHops requests.
 func (c client) callLeader(ctx context.Context, from string, r route, in, out any) error {
 	address := from
 	for range maxHops {
@@ -84,7 +85,8 @@ func (c client) call(ctx context.Context, address string, r route, in, out any) 
 	if err != nil {
 		return err
 	}
-	// Dial uses the context of the call: the context of net/http would outlive the call.
+	// Dial with the RPC's context, because the one from net/http would outlive
+	// it.
 	dial := func(_ context.Context, _, address string) (net.Conn, error) { return c.dial(ctx, address) }
 	once := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}}
 	response, err := once.Do(request)
@@ -101,16 +103,18 @@ func (c client) call(ctx context.Context, address string, r route, in, out any) 
 	return decode(response, out)
 }
 
-// briefTimeout limits a call or a commit that the caller can do without.
+// briefTimeout limits a best-effort RPC or commit.
 const briefTimeout = time.Second
 
-// callTimeout limits a call whose answer takes no more than some entries of the log.
+// callTimeout limits an RPC that needs at most a few commits.
 const callTimeout = 2 * commitTimeout
 
-// limited returns a context for one call. The context ends after the timeout of the route. Unless the route
-// survives elections, it also ends when this host follows another leader than the host that was called: the
-// answer may never come, and the new leader does not know what the old leader was told. Calls survive if the old
-// leader answers after it has made way, or if the answer does not depend on who leads.
+// limited returns the context for one RPC, which expires after the route's
+// timeout. It is also cancelled when this host learns of a new leader other
+// than the callee: the response may never come, and the new leader does not
+// know the request. Routes with survivesElection are exempt, because the old
+// leader responds after stepping down or the response does not depend on the
+// leader.
 func (c client) limited(ctx context.Context, address string, r route) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	end := func() { cancel(nil) }
@@ -128,8 +132,8 @@ func (c client) limited(ctx context.Context, address string, r route) (context.C
 	return ctx, end
 }
 
-// watchLeader ends a call when this host follows a new leader, unless the new leader is the host at
-// address.
+// watchLeader cancels an RPC when the leader changes, unless the new leader is
+// the host at address.
 func (c client) watchLeader(ctx context.Context, cancel context.CancelCauseFunc, address string) {
 	was := c.view.Leader()
 	if c.changed.until(ctx, func() bool { now := c.view.Leader(); return now != "" && now != was && now != address }) {
@@ -137,7 +141,7 @@ func (c client) watchLeader(ctx context.Context, cancel context.CancelCauseFunc,
 	}
 }
 
-// unreachable says that no answer came from an address.
+// unreachable means that an address did not respond.
 type unreachable struct {
 	address string
 	err     error
@@ -145,7 +149,8 @@ type unreachable struct {
 
 func (e *unreachable) Error() string { return fmt.Sprintf("cannot reach %s: %v", e.address, e.cause()) }
 
-// cause returns the cause without the addresses that the error of a dial repeats.
+// cause returns the underlying error, without the addresses that a dial error
+// repeats.
 func (e *unreachable) cause() error {
 	if errors.Is(e.err, context.DeadlineExceeded) {
 		return os.ErrDeadlineExceeded // users need not know which timeout expired
@@ -160,7 +165,7 @@ func (e *unreachable) cause() error {
 	return dial.Err
 }
 
-// Hint says what to look at.
+// Hint says what to check.
 func (e *unreachable) Hint() string {
 	return "is vipd running there, and is the port open between the hosts?"
 }

@@ -14,9 +14,10 @@ import (
 
 // The methods in this file run on every host. Freeze and Thaw ask the leader.
 
-// SetPaused records, durably, whether an operator wants this host not to hold. It changes nothing
-// else: the caller reports the pause in the next Condition. On the node of the cluster it also counts for the
-// groups that do not run on this host now: dormant groups, and those that are added later.
+// SetPaused persists whether an operator has excluded this host from holding.
+// It does nothing else; the caller reports the pause in its next Condition. On
+// the default group's node, it also covers groups that are not running on this
+// host: dormant ones and those added later.
 func (n *Node) SetPaused(paused bool) error {
 	err := n.identity.change(func(id *datadir.Identity) error {
 		n.role.setPaused(id, paused)
@@ -35,10 +36,11 @@ func setPausedIn(id *datadir.Identity, g cluster.Group, paused bool) {
 	}
 }
 
-// Paused returns what SetPaused recorded last, in this life of the daemon or an earlier life.
+// Paused returns what SetPaused last stored, even before a restart.
 func (n *Node) Paused() bool { return n.role.paused(n.identity.get()) }
 
-// PauseMember asks another member, given by name or id, to pause or to resume. It needs no leader.
+// PauseMember asks another member, given by name or ID, to pause or resume. It
+// needs no leader.
 func (n *Node) PauseMember(ctx context.Context, who string, paused bool) error {
 	if err := n.peers.belongs(); err != nil {
 		return err
@@ -53,28 +55,30 @@ func (n *Node) PauseMember(ctx context.Context, who string, paused bool) error {
 	return nil
 }
 
-// handlePause carries out what an operator has ordered on another member.
+// handlePause executes a pause or resume that an operator requested on another
+// member.
 func (n *Node) handlePause(ctx context.Context, paused bool) error {
 	_, by, _ := n.find(callerOf(ctx).ID)
 	n.log.Info("an operator gives an order on another member", zap.Bool("paused", paused), zap.String("member", by.Name))
 	return n.handlers.Load().Pause(ctx, paused)
 }
 
-// Freeze asks the leader for no hand-over in the whole cluster from now on, except where a lease is
-// lost, a daemon is stopped, or a holder is not able to hold at all. A cluster that is frozen
-// already stays frozen, and keeps the name of the host that froze the cluster first. A freeze or
-// thaw on the node of the cluster also counts for dormant groups, and for those that are added later.
+// Freeze asks the leader to block switchovers across the cluster. The VIPs
+// still move if the lease is lost, the daemon is stopped or the holder becomes
+// ineligible. Freezing a frozen cluster keeps the name of the host that froze
+// it first. A freeze or thaw on the default group's node also covers dormant
+// groups and those added later.
 func (n *Node) Freeze(ctx context.Context) error {
 	return apiFreeze.callLeader(ctx, n.peers, cluster.Freeze{By: n.name, Time: time.Now()})
 }
 
-// Thaw ends the effect of Freeze.
+// Thaw undoes Freeze.
 func (n *Node) Thaw(ctx context.Context) error {
 	return apiThaw.callLeader(ctx, n.peers, none{})
 }
 
-// commitFreeze freezes the group of this node or, if f is nil, thaws it. That supersedes what the group has
-// missed. It runs on the leader.
+// commitFreeze freezes this node's group, or thaws it if f is nil. That
+// supersedes any freezes that the group has missed. It runs on the leader.
 func (r *membership) commitFreeze(ctx context.Context, f *cluster.Freeze) error {
 	return r.replicator.commit(ctx, cluster.Command{Freeze: f, Thaw: f == nil, FreezesSeen: r.missedFreezes()})
 }
@@ -98,22 +102,22 @@ func (r *membership) inheritFreeze(ctx context.Context) error {
 	return r.commitFreeze(ctx, r.host.cluster.machine.State().Frozen)
 }
 
-// Frozen says which host froze the cluster, as far as this host knows; nil if the cluster is not
-// frozen.
+// Frozen returns the freeze as far as this host knows, or nil if the cluster is
+// not frozen.
 func (n *Node) Frozen() *cluster.Freeze { return n.machine.State().Frozen }
 
-// Appointment returns the transfer that is ordered for later, as far as this host knows.
+// Appointment returns the scheduled switchover, as far as this host knows.
 func (n *Node) Appointment() cluster.Appointment { return n.machine.State().Appointment }
 
-// Appoint asks the leader to replace the appointment of a transfer; the zero value cancels it. The
-// caller on the member that leads then carries the transfer out.
+// Appoint asks the leader to replace the scheduled switchover; the zero value
+// cancels it. The daemon on whichever member leads at that time carries it out.
 func (n *Node) Appoint(ctx context.Context, a cluster.Appointment) error {
 	return apiAppoint.callLeader(ctx, n.peers, a)
 }
 
-// Preferred says why this host should hold rather than the present holder: this host is well, and
-// has the higher priority. It is empty if this host should not hold, or during its hold-down, see
-// [cluster.MemberStatus].
+// Preferred says why this host should preempt the current holder: it is healthy
+// and has a higher priority. It returns "" if it should not, or during its
+// hold-down, see [cluster.MemberStatus].
 func (n *Node) Preferred() string {
 	st := n.machine.State()
 	holder, known := st.Member(string(n.leader()))

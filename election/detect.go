@@ -44,7 +44,8 @@ func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
 	return nil
 }
 
-// settledTiming returns the present step. Like the other methods of the roster, it runs on the leader.
+// settledTiming returns the current step after a barrier. Like all methods of
+// the roster, it runs on the leader.
 func (r *roster) settledTiming(ctx context.Context) (cluster.Timing, error) {
 	err := r.replicator.settled(ctx)
 	return r.host.timing.latest(), err
@@ -90,7 +91,8 @@ func (r *roster) awaitApplied(ctx context.Context, step cluster.Timing) error {
 	}
 }
 
-// appliedEverywhere returns nil if all hosts, with or without a vote, have applied a step.
+// appliedEverywhere returns nil if all hosts, including non-voters, have
+// applied a step.
 func (r *roster) appliedEverywhere(ctx context.Context, step cluster.Timing) error {
 	for _, s := range slices.DeleteFunc(slices.Clone(r.view.Configuration().Servers), isStored) {
 		_, m, _ := r.find(string(s.ID))
@@ -146,7 +148,8 @@ func (r *roster) completeDetectChange(ctx context.Context, step cluster.Timing) 
 
 var errDetectChanging = hint.New("the cluster is changing detect", "repeat the command when `vipd status` on a member no longer says so")
 
-// allowsEnrolment returns why a host with that detect may not get a certificate now, or nil.
+// allowsEnrolment returns an error if a host with that detect must not get a
+// certificate now.
 func allowsEnrolment(now cluster.Timing, detect time.Duration) error {
 	switch {
 	case now.Number == 0:

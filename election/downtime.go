@@ -15,51 +15,53 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// downtimeTracker measures for how long nobody held the addresses, and tells the cluster. Its methods run
-// on every host.
+// downtimeTracker measures how long the VIPs had no holder and reports that to
+// the cluster. Its methods run on every host.
 //
-// No clock of a host is compared with that of another. The holder before knows how long ago it let
-// go, and asks the new holder how long that has held. The difference is exact, but for the time of the
-// answer on the network. If the holder before is lost, the new holder knows how long ago it heard
-// that host last. If the new holder was off then, the other members may know that. If all hosts were
-// off, the last stamp on a disk is left: only that one goes by the clock of a host.
+// It compares durations rather than the clocks of two hosts. The previous
+// holder knows how long ago it released the VIPs, and asks the new holder how
+// long it has held them; the difference is exact apart from network latency. If
+// the previous holder failed, the new one uses the time of its last contact
+// with it, or asks the other members if it was down itself. If all hosts were
+// down, only the last timestamp on disk remains, and only that case uses a wall
+// clock.
 type downtimeTracker struct {
 	*raftGroup
 	reporter *reporter // knows why this host lost its lease
 	peers    *peers
 	disk     datadir.Disk
-	started  lease.Instant // when this host was started
-	stamped  time.Time     // the last stamp before that; zero if there is none
-	due      chan struct{} // holds a token when there may be something to measure or to tell
+	started  lease.Instant // when the daemon started
+	stamped  time.Time     // the last timestamp on disk before that; zero if there is none
+	due      chan struct{} // signalled when there may be something to measure or report
 
-	mu      lease.Mutex // of the fields below
+	mu      lease.Mutex // guards the fields below
 	tenures []tenure    // the last ten, the newest last
-	why     string      // why this host does not hold; empty if not known
+	why     string      // why this host does not hold; empty if unknown
 	untold  []cluster.Measurement
 }
 
-// tenure is a time in which this host held without a break.
+// tenure is an uninterrupted period in which this host held the VIPs.
 type tenure struct {
 	term         uint64
-	began, ended lease.Instant // ended is 0 until the end
-	started      bool          // the service, by the notify script
-	stopping     lease.Instant // since when the notify script stops the service; 0 if it does not
-	first        bool          // of the term
-	claimed      bool          // this host has measured for how long nobody held before
-	followed     bool          // this host has measured for how long nobody held afterwards
+	began, ended lease.Instant // ended is 0 while it lasts
+	started      bool          // the notify script has started the service
+	stopping     lease.Instant // when the notify script began stopping the service; 0 if it has not
+	first        bool          // the first tenure of its term
+	claimed      bool          // the downtime before it has been measured
+	followed     bool          // the downtime after it has been measured
 }
 
-// mostKept is the number of tenures, and of measurements that the cluster has not taken yet.
+// mostKept limits the number of tenures and of unsent measurements.
 const mostKept = 10
 
-// SetTenure notes whether this host holds from now on. It does not block.
+// SetTenure records whether this host now holds the VIPs. It does not block.
 func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now, expired := w.now(), w.protocol.LastLoss().Ended
 	if last := w.last(); last.ended == 0 && (!t.Held || t.Term != last.term) {
 		last.ended = now
-		if expired > last.began && expired < now { // the gate closed by itself, while this host was frozen
+		if expired > last.began && expired < now { // the gate expired while this process was stalled
 			last.ended = expired
 		}
 	}
@@ -71,7 +73,8 @@ func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 	signal(w.due)
 }
 
-// last returns the last tenure; one that has ended if there is none. The caller has w.mu.
+// last returns the last tenure, or an ended placeholder if there is none. The
+// caller must hold w.mu.
 func (w *downtimeTracker) last() *tenure {
 	if len(w.tenures) == 0 {
 		return &tenure{ended: w.started, followed: true}
@@ -79,7 +82,7 @@ func (w *downtimeTracker) last() *tenure {
 	return &w.tenures[len(w.tenures)-1]
 }
 
-// hold notes that this host holds. The caller has w.mu.
+// hold records that this host holds the VIPs. The caller must hold w.mu.
 func (w *downtimeTracker) hold(t cluster.Tenure, now lease.Instant) {
 	if last := w.last(); last.ended != 0 {
 		begun := tenure{term: t.Term, began: now, first: t.Term != last.term}
@@ -100,12 +103,12 @@ func (w *downtimeTracker) hold(t cluster.Tenure, now lease.Instant) {
 	}
 }
 
-// add has the cluster told. The caller has w.mu.
+// add queues a measurement for the leader. The caller must hold w.mu.
 func (w *downtimeTracker) add(m cluster.Measurement) {
 	w.untold = append(w.untold[max(0, len(w.untold)+1-mostKept):], m)
 }
 
-// run measures and tells until ctx ends.
+// run measures and reports downtime until ctx is done.
 func (w *downtimeTracker) run(ctx context.Context) {
 	for {
 		select {
@@ -120,10 +123,11 @@ func (w *downtimeTracker) run(ctx context.Context) {
 	}
 }
 
-// firstWord is how long a new holder leaves it to the holder before to measure, after a planned move.
+// firstWord is how long a new holder waits after a switchover, to let the
+// previous holder measure the downtime first.
 const firstWord = time.Second
 
-// claim measures for how long nobody held before this host did.
+// claim measures the downtime before this host's tenures.
 func (w *downtimeTracker) claim(ctx context.Context) {
 	history := w.machine.State().History
 	for {
@@ -145,8 +149,8 @@ func (w *downtimeTracker) claim(ctx context.Context) {
 	}
 }
 
-// unclaimed returns a tenure of this host, with the history before it, if this host has not measured
-// yet for how long nobody held before. The tenure counts as claimed then.
+// unclaimed returns a tenure whose preceding downtime has not been measured,
+// with the history before it, and marks it as measured.
 func (w *downtimeTracker) unclaimed(history cluster.History) (tenure, cluster.History) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -162,7 +166,7 @@ func (w *downtimeTracker) unclaimed(history cluster.History) (tenure, cluster.Hi
 	return tenure{}, nil
 }
 
-// heldUntil returns the last instant at which some host held, as far as this host knows.
+// heldUntil returns when there last was a holder, as far as this host knows.
 func (w *downtimeTracker) heldUntil(history cluster.History) (lease.Instant, cluster.Accuracy) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -178,7 +182,8 @@ func (w *downtimeTracker) heldUntil(history cluster.History) (lease.Instant, clu
 		if c.To != w.name {
 			break
 		}
-		// This host had a lease in that term, and never held. Or it was started since.
+		// This host had a lease in that term but never held, or has restarted
+		// since.
 	}
 	if off := time.Since(w.stamped); !w.stamped.IsZero() && off > 0 {
 		return w.now().Add(-off), cluster.About
@@ -186,19 +191,21 @@ func (w *downtimeTracker) heldUntil(history cluster.History) (lease.Instant, clu
 	return w.started, cluster.AtLeast
 }
 
-// unheld returns for how long nobody has held, as far as this host knows.
+// unheld returns the current downtime, as far as this host knows.
 func (w *downtimeTracker) unheld() time.Duration {
 	until, _ := w.heldUntil(w.machine.State().History)
 	return max(0, w.now().Sub(until))
 }
 
-// lastHeld is the answer of a member that was asked when some host held last, before a certain term.
+// lastHeld is a member's estimate of when there last was a holder before a
+// given term.
 type lastHeld struct {
 	Ago      time.Duration    `json:"ago"`
 	Measured cluster.Accuracy `json:"measured"`
 }
 
-// answerLastHeld answers the holder of a term that has forgotten who held before.
+// answerLastHeld answers a new holder that does not know when its predecessor
+// last held.
 func (w *downtimeTracker) answerLastHeld(_ context.Context, term uint64) (lastHeld, error) {
 	before := slices.DeleteFunc(slices.Clone(w.machine.State().History), func(c cluster.Change) bool { return c.Term >= term })
 	until, accuracy := w.heldUntil(before)
@@ -230,11 +237,11 @@ func (w *downtimeTracker) ask(ctx context.Context, m cluster.Member, term uint64
 	return apiLastHeld.call(ctx, w.peers, m.Address, term)
 }
 
-// stampInterval is how often a member notes on its disk that some host holds.
+// stampInterval is how often a member records on disk that there is a holder.
 const stampInterval = time.Minute
 
-// stamp notes on the disk now and then, and when ctx ends, that some host holds. After all hosts were
-// off, nobody else remembers.
+// stamp records on disk that there is a holder, periodically and when ctx is
+// done. It is the only evidence left after all hosts were down.
 func (w *downtimeTracker) stamp(ctx context.Context) {
 	for running := true; running; {
 		running = pause(ctx, stampInterval)
@@ -247,12 +254,13 @@ func (w *downtimeTracker) stamp(ctx context.Context) {
 	}
 }
 
-// withoutDrift is how long the new holder may have held when the holder before asks it. Clocks drift by
-// up to 0.1 ms in a second, so two clocks then differ by 30 ms at most.
+// withoutDrift is the longest time that the new holder may have held for the
+// measurement to count as exact. Clocks drift by up to 0.1 ms per second, which
+// amounts to 30 ms by then.
 const withoutDrift = 5 * time.Minute
 
-// follow measures for how long nobody held after this host did. It reports whether there is nothing
-// to measure under the present leader.
+// follow measures the downtime after this host's last tenure. It returns true
+// if nothing is left to measure under the current leader.
 func (w *downtimeTracker) follow(ctx context.Context) bool {
 	w.mu.Lock()
 	last := *w.last()
@@ -265,7 +273,7 @@ func (w *downtimeTracker) follow(ctx context.Context) bool {
 	}
 	l, err := apiLead.callLeader(ctx, w.peers, none{})
 	if err != nil || !l.Holding.Held || l.Term <= last.term {
-		return errors.Is(err, errLegacyPeer) // the first release does not say since when it holds
+		return errors.Is(err, errLegacyPeer) // the first release does not report how long it has held
 	}
 	if l.Term > last.term+1 && w.raft.AppliedIndex() < l.Commit {
 		return false // another host may have held in between
@@ -275,7 +283,7 @@ func (w *downtimeTracker) follow(ctx context.Context) bool {
 		m.Stopping = last.ended.Sub(last.stopping)
 	}
 	if next := w.machine.State().History.Successor(last.term); next.Term != 0 && next.Term < l.Term {
-		m.Term = next.Term // that host holds no more, so only the reason is left to tell
+		m.Term = next.Term // that host no longer holds, so only the reason can be reported
 	} else if l.Holding.For < withoutDrift {
 		m.Unheld, m.Measured = w.now().Add(-l.Holding.For).Sub(last.ended), cluster.Exact
 	}
@@ -288,8 +296,8 @@ func (w *downtimeTracker) follow(ctx context.Context) bool {
 	return true
 }
 
-// tell tells the leader what this host has measured. It reports whether the leader knows all that it
-// can record.
+// tell sends the queued measurements to the leader. It returns true if the
+// leader has all that it can record.
 func (w *downtimeTracker) tell(ctx context.Context) bool {
 	for {
 		w.mu.Lock()
@@ -308,7 +316,8 @@ func (w *downtimeTracker) tell(ctx context.Context) bool {
 	}
 }
 
-// part measures and tells for the last time, for up to T but no longer than a second.
+// part measures and reports one last time before shutdown. It blocks for at
+// most T or one second, whichever is shorter.
 func (w *downtimeTracker) part(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, min(w.detect(), briefTimeout))
 	defer cancel()

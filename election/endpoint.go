@@ -19,11 +19,11 @@ type route struct {
 	survivesElection bool
 }
 
-// scope says which node of a host answers a call.
+// scope says which of a host's nodes serves an RPC.
 type scope int
 
 const (
-	perHost  scope = iota // the node of the cluster, whichever node calls
+	perHost  scope = iota // the default group's node, whichever node calls
 	perGroup              // the node of the caller's group, which may be the default group
 )
 
@@ -35,12 +35,13 @@ const (
 	uncertified                     // hosts that have only a token or the secret
 )
 
-// timeoutClass selects the time limit of a call. The zero value stands for callTimeout.
+// timeoutClass selects an RPC's timeout. The zero value means callTimeout.
 type timeoutClass int
 
 const (
-	// retryTimeout is for calls that a host repeats by itself, and must repeat soon: a leader that loses its power
-	// ends no connection, and may lead again at once.
+	// retryTimeout is for RPCs that a host retries on its own and must retry
+	// soon: a leader that loses power closes no connections, and may be the
+	// leader again right away.
 	retryTimeout timeoutClass = iota + 1
 	noTimeout                 // for calls that run the operator's scripts, or change the membership
 )
@@ -56,7 +57,8 @@ func (e endpoint[Request, Response]) call(ctx context.Context, p *peers, address
 	return e.callAs(ctx, p.in(e.scope).asMember(), address, in)
 }
 
-// callAs is call with other keys than those of a member. If only the leader answers, it follows redirects.
+// callAs is like call, with credentials other than a member's. For leader-only
+// RPCs it follows redirects.
 func (e endpoint[Request, Response]) callAs(ctx context.Context, c client, address string, in Request) (out Response, err error) {
 	if e.leader {
 		err = c.callLeader(ctx, address, route(e), in, &out)
@@ -72,7 +74,7 @@ func (e endpoint[Request, Response]) callLeader(ctx context.Context, p *peers, i
 	return out, err
 }
 
-// handle makes f answer the call.
+// handle registers f as the handler.
 func (e endpoint[Request, Response]) handle(r *router, f func(context.Context, Request) (Response, error)) {
 	if e.leader {
 		f = onLeader(r.node, f)
@@ -105,11 +107,11 @@ func (c command[Request]) handle(r *router, f func(context.Context, Request) err
 	endpoint[Request, none](c).handle(r, func(ctx context.Context, in Request) (none, error) { return none{}, f(ctx, in) })
 }
 
-// router has the handlers of one node, by who may call them.
+// router holds a node's handlers, grouped by who may call them.
 type router struct {
 	node        *raftGroup
 	members     *http.ServeMux
-	certified   *http.ServeMux // passes all other calls on to members, if the caller is a member
+	certified   *http.ServeMux // falls back to [router.members] if the caller is a member
 	uncertified *http.ServeMux
 }
 

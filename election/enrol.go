@@ -17,27 +17,28 @@ import (
 
 // The methods of the registrar in this file run on the leader.
 
-// enrolRequest is the request of a host for a certificate. The registrar trusts the host because of
-// its token, or because the handshake has shown that the host knows the secret.
+// enrolRequest asks for a join certificate. The host authenticates with its
+// token, or has proven in the handshake that it knows the bootstrap secret.
 type enrolRequest struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"`
 	Key     []byte `json:"key"` // PKIX
 	TokenID string `json:"token_id,omitempty"`
-	Secret  []byte `json:"secret,omitempty"` // of the token
+	Secret  []byte `json:"secret,omitempty"` // the token's secret
 
 	Detect time.Duration `json:"detect,omitempty"` // missing from versions that cannot change it
 }
 
 const maxNameSize = 63 // bytes, of a name or token id that an unknown host sends
 
-// enrolled is the answer to an enrolRequest.
+// enrolled is the response to an enrolRequest.
 type enrolled struct {
 	Cluster     string            `json:"cluster"`
 	Certificate trust.Certificate `json:"certificate"`
 }
 
-// enrol gives a host a certificate. The host may join with that certificate within the next hour.
+// enrol issues a join certificate, with which the host may join within the next
+// hour.
 func (r *registrar) enrol(ctx context.Context, a enrolRequest) (enrolled, error) {
 	from := callerOf(ctx)
 	if err := r.receives(from, a); err != nil {
@@ -55,7 +56,8 @@ func (r *registrar) enrol(ctx context.Context, a enrolRequest) (enrolled, error)
 	return answer, nil
 }
 
-// receives refuses a request that deserves neither a decision nor a line in the log.
+// receives rejects rate-limited and malformed requests, which are not worth
+// logging.
 func (r *registrar) receives(from caller, a enrolRequest) error {
 	if err := r.joinLimiter.allowed(from); err != nil {
 		return err
@@ -88,7 +90,7 @@ func (r *registrar) certify(ctx context.Context, from caller, a enrolRequest) (e
 	return enrolled{st.Cluster, certificate}, r.replicator.commit(ctx, cluster.Command{Enrol: &e})
 }
 
-// mayEnrol says why a host may not have a certificate; nil if the host may.
+// mayEnrol returns an error if the host must not receive a certificate.
 func (r *registrar) mayEnrol(from caller, a enrolRequest, e cluster.Enrolment) error {
 	st := r.machine.State()
 	t, known := st.Token(a.TokenID)
@@ -105,14 +107,15 @@ func (r *registrar) mayEnrol(from caller, a enrolRequest, e cluster.Enrolment) e
 	return st.MayEnrol(e)
 }
 
-// errTakenID refuses a host that would get the certificate of a member. A host with a vote has had
-// its certificate, and has the log that says so.
+// errTakenID rejects a request for a certificate with an existing voter's ID. A
+// real voter already has its certificate, and a log that says so.
 var errTakenID = hint.New("a member has the id of the host that wants to join", "the disk of the one that wants to join was copied or set back: stop vipd on that one, empty its data directory, start vipd and join with a token")
 
 var errNoToken = hint.New("a host needs a token to join", "type on a member: vipd token create")
 
-// joinLimiter limits how often a host may present tokens that are not good. Hosts that know the secret
-// have no limit: they need no token, and try until they are members.
+// joinLimiter rate-limits failed join attempts per host. Hosts that know the
+// bootstrap secret are exempt: they use no token and retry until they are
+// members.
 type joinLimiter struct {
 	mu    sync.Mutex
 	since time.Time
@@ -121,7 +124,7 @@ type joinLimiter struct {
 
 const (
 	guessing   = time.Minute
-	maxGuesses = 10 // of one host, each minute
+	maxGuesses = 10 // per host and minute
 )
 
 func (g *joinLimiter) allowed(from caller) error {

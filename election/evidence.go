@@ -11,27 +11,27 @@ import (
 	"github.com/vipd/vipd/events"
 )
 
-// eventsQuery asks a member for its events of a time. Two hosts agree on how long ago something
-// was, whatever their clocks show.
+// eventsQuery asks a member for its events in a time range. It uses ages, on
+// which hosts agree regardless of clock skew.
 type eventsQuery struct {
-	Oldest time.Duration `json:"oldest"` // how long ago the first event was, at most
-	Newest time.Duration `json:"newest"` // how long ago the last event was, at least
-	After  uint64        `json:"after"`  // the number of the last event that the from has
+	Oldest time.Duration `json:"oldest"` // maximum age
+	Newest time.Duration `json:"newest"` // minimum age
+	After  uint64        `json:"after"`  // number of the last event that the caller already has
 }
 
-// eventsAnswer has the events in the order of their numbers, as many as fit into an answer.
+// eventsAnswer holds as many events as fit into a response, ordered by number.
 type eventsAnswer struct {
-	Received time.Time      `json:"received"` // the question, by the clock of this member
+	Received time.Time      `json:"received"` // when the query arrived, by the responder's clock
 	Answered time.Time      `json:"answered"`
 	Complete time.Time      `json:"complete"` // see [events.Recorder.Complete]
 	Events   []events.Event `json:"events"`
 	More     bool           `json:"more"`
 }
 
-// eventBytes is how many bytes of events go into an answer.
+// eventBytes limits the size of the events in one response.
 const eventBytes = maxBody * 3 / 4
 
-// ownEvents answers for this host.
+// ownEvents answers a query from this host's recorder.
 func (n *Node) ownEvents(q eventsQuery) eventsAnswer {
 	recorder := n.handlers.Load().Events
 	a, size := eventsAnswer{Received: time.Now(), Complete: recorder.Complete()}, 0
@@ -39,9 +39,9 @@ func (n *Node) ownEvents(q eventsQuery) eventsAnswer {
 		if ago := a.Received.Round(0).Sub(e.Time); e.Number <= q.After || ago > q.Oldest || ago < q.Newest {
 			continue
 		}
-		text, err := json.Marshal(e) // as the answer has it, where < takes six bytes
+		text, err := json.Marshal(e) // as encoded in the response, where < takes six bytes
 		if err != nil || len(text) > eventBytes {
-			e.Details = json.RawMessage("{}") // it fits into no answer
+			e.Details = json.RawMessage("{}") // too large for any response
 		}
 		if size += len(text); size > eventBytes && len(a.Events) > 0 {
 			a.More = true
@@ -53,17 +53,18 @@ func (n *Node) ownEvents(q eventsQuery) eventsAnswer {
 	return a
 }
 
-// Account is what a member has noticed, with all times by the clock of this host.
+// Account holds a member's events, with all times converted to this host's
+// clock.
 type Account struct {
 	Events   []events.Event // the oldest first
 	Complete time.Time      // earlier events may be missing
-	// Ahead is how far the clock of the member was ahead of the clock of this host when it was asked.
-	// It is true to Within, whatever the network did.
+	// Ahead is the offset of the member's clock from this host's at the time of
+	// the query. Within bounds its error, whatever the network delays were.
 	Ahead, Within time.Duration
 }
 
-// EventsOf asks the member with an id for its events between two times. EventsOf blocks until the
-// member has answered, at most until ctx ends. It runs on every host.
+// EventsOf fetches a member's events between two times. It blocks until the
+// member responds or ctx is done. It runs on every host.
 func (n *Node) EventsOf(ctx context.Context, id string, from, to time.Time) (Account, error) {
 	server, _, _ := n.find(id)
 	q, account := eventsQuery{Oldest: time.Since(from), Newest: time.Since(to)}, Account{Within: time.Hour}
@@ -87,8 +88,9 @@ func (n *Node) EventsOf(ctx context.Context, id string, from, to time.Time) (Acc
 	return account, nil
 }
 
-// askEvents asks once, and measures how far the clock of the member is ahead. The time counts from when
-// the connection is there: to open it takes the hosts some steps.
+// askEvents sends one query and measures the member's clock offset. Timing
+// starts once the connection is established, to exclude the handshake's round
+// trips.
 func (n *Node) askEvents(ctx context.Context, of raft.Server, q eventsQuery) (a eventsAnswer, ahead, within time.Duration, err error) {
 	if of.ID == n.self {
 		return n.ownEvents(q), 0, 0, nil
@@ -105,8 +107,8 @@ func (n *Node) askEvents(ctx context.Context, of raft.Server, q eventsQuery) (a 
 	return a, ahead, within, nil
 }
 
-// clockAhead returns how far the clock of another host is ahead (RFC 5905 §8). sent and heard are by
-// the clock of this host, received and answered by that of the other.
+// clockAhead returns a peer's clock offset and its error bound (RFC 5905 §8).
+// sent and heard are by the local clock, received and answered by the peer's.
 func clockAhead(sent, received, answered, heard time.Time) (ahead, within time.Duration) {
 	there, back := received.Sub(sent), heard.Sub(answered)
 	return (there - back) / 2, (there + back) / 2

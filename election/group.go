@@ -12,26 +12,29 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 )
 
-// A group of addresses has a node of its own on every member of the cluster, with a log, a lease and
-// votes of its own. A host that does not have the group in its configuration is a witness there. The
-// node of a group shares the identity, the certificate and the port with the node of the cluster, and
-// its members are those of the cluster, see [namedGroup.follow].
+// Each named group has its own node on every member of the cluster, with its
+// own log, lease and votes. A host that does not configure the group acts as a
+// witness in it. The node shares the identity, certificate and port with the
+// default group's node, and its membership follows the cluster's, see
+// [namedGroup.follow].
 //
-// A group must never have two logs, since each log could have a holder. So a log begins in one of two
-// ways only:
+// A group must never have two logs, since each could elect a holder. A log is
+// therefore initialized in only two ways:
+//   - The cluster's log names the group's initial voters. Each of them,
+//     including an object-store witness, starts with an entry that names the
+//     same voters, see founding.go.
+//   - Every other member starts with an empty log and receives the entries from
+//     the group's leader.
 //
-//   - The log of the cluster names the voters that founded the group. Each of them begins with an entry
-//     that names the same voters, and so does a witness in a store, see founding.go.
-//   - Every other member begins with an empty log, and gets the entries from the leader of the group.
-//
-// Both happen once in the life of a member. A member notes in its identity that it has begun, before it
-// takes part. If the log is gone later, the member has forgotten its votes, and does not start.
+// A member does this only once, and records it in its identity before it
+// participates. If the log later disappears, the member has lost its votes and
+// refuses to start.
 
-// groups are the groups in which this host takes part now.
+// groups tracks the named groups that are running on this host.
 type groups struct {
 	mu   sync.Mutex
 	open []*raftGroup
-	left []*datadir.Store // the logs of a host that has left the cluster; closed
+	left []*datadir.Store // closed logs to delete after this host has left the cluster
 }
 
 func (g *groups) all() []*raftGroup {
@@ -71,26 +74,27 @@ func (g *groups) removeLogs() (err error) {
 	return err
 }
 
-// Groups returns the groups in which this host takes part: those whose logs it has begun, and those
-// that its cluster has founded since.
+// Groups returns this host's named groups: those whose logs it has initialized,
+// and those that the cluster has bootstrapped since.
 func (n *Node) Groups() []cluster.Group {
 	all := slices.Clone(n.identity.get().Begun)
 	for _, g := range n.host.cluster.machine.State().Groups {
-		if !n.HasBegun(g) && n.host.cluster.isMember() { // else a recovery was broken off, and needs the logs
+		if !n.HasBegun(g) && n.host.cluster.isMember() { // otherwise an interrupted recovery needs the logs
 			all = append(all, g)
 		}
 	}
 	return all
 }
 
-// Rests reports whether no member takes part in a group now, see [cluster.State].
+// Rests reports whether a group is dormant, see [cluster.State.Rests].
 func (n *Node) Rests(g cluster.Group) bool { return n.host.cluster.machine.State().Rests(g.ID) }
 
-// HasBegun reports whether this host has begun its log of a group.
+// HasBegun reports whether this host has initialized its log of a group.
 func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.hasBegun(g) }
 
-// OpenGroup is [Open] for the node of a group of addresses, beside the node of the cluster. It needs
-// of cfg only Witness, Disk, Gate, Log and Settings. The disk comes from [datadir.OpenGroup].
+// OpenGroup is like [Open] for a named group. It uses only the fields Witness,
+// Disk, Gate, Log and Settings of cfg. The disk must come from
+// [datadir.OpenGroup].
 func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	cfg.Gate.SetDeadline(0)
 	n.host.timing.mu.Lock() // so that the group misses no change of detect
@@ -110,8 +114,8 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	return m, nil
 }
 
-// begin makes sure that the disk has the log of this group and this member, and begins the log if this
-// member never did.
+// begin verifies that the disk holds this member's log of the group, or
+// initializes the log if this member never has.
 func (n *Node) begin() error {
 	own := datadir.Identity{ID: string(n.self), Cluster: n.group.ID}
 	if n.identity.hasBegun(n.group) {
@@ -130,7 +134,8 @@ func (n *Node) begin() error {
 	})
 }
 
-// found writes the first entry of the log, if this host is one of the founders.
+// found writes the first log entry if this host is one of the group's initial
+// voters.
 func (n *Node) found() error {
 	first := founders(n.group)
 	if !slices.Contains(ids(first.Servers), n.self) {

@@ -18,44 +18,46 @@ import (
 )
 
 const (
-	successorTimeout = time.Second     // for a successor that is merely behind
+	successorTimeout = time.Second     // for a successor that is just lagging
 	startupTimeout   = 5 * time.Second // for a named successor that has just started
 )
 
-// Mover moves the lease from the leader to another member. Its methods run on the leader. But Move
-// and Preempt run on every member, and answerReady and chosen on the successor.
+// Mover performs switchovers: it moves the lease from the leader to another
+// member. Its methods run on the leader, except that Move and Preempt run on
+// any member, and answerReady and [Mover.chosen] on the successor.
 type Mover struct {
 	*raftGroup
 	replicator *replicator
 	reporter   *reporter
 	peers      *peers
-	// unwellIn is the term in which this member last said that it would take over although unwell;
-	// 0 if this member was well then.
+	// unwellIn is the term in which this member last agreed to take over while
+	// unhealthy; 0 if it was healthy then.
 	unwellIn atomic.Uint64
 }
 
-// Move is a request to move the lease.
+// Move is a switchover request.
 type Move struct {
 	Target string        `json:"target"` // a member's name or id; empty: the best successor
 	Reason string        `json:"reason"`
 	Cause  cluster.Cause `json:"cause"`
-	Hasty  bool          `json:"hasty"` // without warming up the successor and without drain time
+	Hasty  bool          `json:"hasty"` // skip warming up the successor and the drain time
 }
 
-// Moved is the answer of a holder that has handed over.
+// Moved is the holder's response after a switchover.
 type Moved struct {
 	To      string `json:"to,omitempty"`         // the name of the member that was told to take over
-	HookErr string `json:"hook_error,omitempty"` // of the script that had to stop the service
+	HookErr string `json:"hook_error,omitempty"` // error of the script that stops the service
 }
 
-// Successor returns the member that would take over. That is the member target; or, if target is
-// empty, the best member that is in contact, has all entries and reports itself well. If least is
-// [lease.Unwell] and there is no such member, a member that is merely able to hold will do.
+// Successor returns the member that would take over: target or, if that is
+// empty, the best member that is reachable, caught up and healthy. If least is
+// [lease.Unwell] and there is no such member, an unhealthy but eligible one
+// will do. Only the leader can choose a successor.
 //
-// Successor fails if no member can take over, or if target can't. Before it fails it blocks for up
-// to 1.2 T, which is longer than a quarantine, but for no more than a second. If target itself
-// refuses, as a member does that has just started, the limit is five seconds instead of a second.
-// Only the leader knows the successor.
+// It fails if no member can take over, or target cannot. Before that it retries
+// for up to 1.2 T, which outlasts a quarantine, but at most one second. The
+// limit is five seconds instead if target itself refuses, as a member that has
+// just started does.
 func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
 	limit := successorTimeout
 	if target != "" {
@@ -77,11 +79,11 @@ func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitnes
 	}
 }
 
-// notYet says why a member that was asked would not take over now.
+// notYet is a member's refusal to take over right now.
 type notYet struct{ error }
 
-// hasHealthy reports whether another member is in contact and has reported itself well. That member
-// may merely be behind.
+// hasHealthy reports whether another member is reachable and healthy, even if
+// its log lags.
 func (v *Mover) hasHealthy() bool {
 	me := v.reporter.reported()
 	return slices.ContainsFunc(v.candidates(), func(id raft.ServerID) bool {
@@ -90,8 +92,8 @@ func (v *Mover) hasHealthy() bool {
 	})
 }
 
-// successorNow is Successor with a single attempt. It blocks only for the answers of the members
-// that it asks.
+// successorNow is a single attempt of Successor. It blocks only on the members
+// that it queries.
 func (v *Mover) successorNow(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
 	if !v.leading() {
 		return cluster.Member{}, cluster.ErrNoLeader
@@ -121,8 +123,8 @@ func Suffices(m cluster.Member, least lease.Fitness) bool {
 // ErrNoSuccessor says that no member can take over.
 var ErrNoSuccessor = hint.New("no other healthy member is in contact", "see `vipd status`")
 
-// NoSuccessor says why the member that an operator has named can't take over. what and advice are the
-// obstacle, see [cluster.MemberStatus.Obstacle].
+// NoSuccessor returns the error for a requested successor that cannot take
+// over. what and advice come from [cluster.MemberStatus.Obstacle].
 func NoSuccessor(name, what, advice string) error {
 	return hint.New(fmt.Sprintf("%s can't take over: %s", name, what), strings.TrimPrefix(advice+", or name another member, or none", ", or "))
 }
@@ -150,14 +152,16 @@ func (v *Mover) namedSuccessor(ctx context.Context, name string, least lease.Fit
 	return v.ready(ctx, m, least)
 }
 
-// ready asks m whether m would obey a take-over call now, and returns m as it is now. The leader
-// asks before it gives up the lease, since the last report of m may be old.
+// ready asks m whether it would accept TimeoutNow, and returns its current
+// record. The leader asks before giving up the lease, because m's last report
+// may be stale.
 //
-// A leader without a lease, such as a witness that was elected, gives up nothing. For such a leader
-// only a refusal counts: on a slow network no answer may ever be in time, and no member would hold.
-// If a leader without a lease is able to hold, and merely unwell, it waits longer for the answer: T
-// instead of T/4. Otherwise two unwell members that remember each other as well would pass the lead
-// to and fro.
+// A leader without a lease, such as an elected witness, has nothing to lose. It
+// treats only an explicit refusal as a failure: on a slow network every request
+// might time out, and there would never be a holder. If such a leader is
+// eligible but unhealthy, it waits T instead of T/4 for the response. Otherwise
+// two unhealthy members with stale records of each other would pass the
+// leadership back and forth.
 func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness) (cluster.Member, error) {
 	timeout := v.detect() / 4
 	if _, until := v.protocol.Current(); until == 0 && v.reporter.reported().Able {
@@ -169,7 +173,7 @@ func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 	if _, until := v.protocol.Current(); until == 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return m, nil
 	}
-	if now.ID == "" { // the first release only says that it would obey
+	if now.ID == "" { // the first release sends no record
 		now = m
 	}
 	if now = now.Beside(v.reporter.reported()); err == nil && !Suffices(now, least) {
@@ -181,9 +185,9 @@ func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 	return now, nil
 }
 
-// answerReady answers the leader, which is about to hand over to this member. If this member is
-// unwell and the leader still tells it to take over, this member knows that there was no better
-// member.
+// answerReady answers the leader's readiness check before a switchover. If this
+// member is unhealthy and is told to take over anyway, it knows that there was
+// no better one.
 func (v *Mover) answerReady(context.Context, none) (cluster.Member, error) {
 	me := v.reporter.reported()
 	me.Checks = nil
@@ -195,8 +199,8 @@ func (v *Mover) answerReady(context.Context, none) (cluster.Member, error) {
 	return me, v.protocol.MayObey()
 }
 
-// chosen reports whether the last leader handed over to this member although this member was
-// unwell.
+// chosen reports whether the last leader handed over to this member although it
+// was unhealthy.
 func (v *Mover) chosen() bool {
 	term := v.raft.CurrentTerm()
 	return v.unwellIn.Load()+1 == term && v.protocol.HasObeyed(term-1)
@@ -206,16 +210,16 @@ func (v *Mover) canSucceed(s raft.Server) bool {
 	return s.Suffrage == raft.Voter && v.reachable(s.ID) && v.guard.Matched(s.ID) >= v.raft.CommitIndex()
 }
 
-// Prepare makes another member warm the service up before this member stops the service, and blocks
-// until that is done.
+// Prepare makes the successor warm up the service before this member stops it,
+// and waits for that.
 func (v *Mover) Prepare(ctx context.Context, to cluster.Member) error {
 	err := apiPrepare.call(ctx, v.peers, to.Address, none{})
 	if err == nil {
 		return nil
 	}
 	if ctx.Err() != nil {
-		// The member was reached, or the call would have failed long before: the script there is
-		// slow.
+		// A connection failure would have come much sooner, so the member's script
+		// is slow.
 		err = context.Cause(ctx)
 	}
 	return fmt.Errorf("prepare %s: %w", to.Name, err)
@@ -223,14 +227,14 @@ func (v *Mover) Prepare(ctx context.Context, to cluster.Member) error {
 
 // Rhythm is a load balancer's probe schedule for a host. Hosts exchange durations, since their clocks differ.
 type Rhythm struct {
-	Address  string        `json:"address"`  // of the load balancer
-	Interval time.Duration `json:"interval"` // between two probes; 0: nobody probes the host regularly
+	Address  string        `json:"address"`  // the load balancer's address
+	Interval time.Duration `json:"interval"` // probe interval; 0 if the host is not probed regularly
 	Next     time.Duration `json:"next"`     // until the next probe
 }
 
-// Timing asks the successor how long to wait with the hand-over, so that the load balancer notices
-// it at once. mine is the rhythm of this host. Timing blocks for one call, but for no longer than a
-// second.
+// Timing asks the successor how long to delay the switchover so that the load
+// balancer notices it immediately. mine is this host's probe schedule. It
+// blocks for one RPC, at most a second.
 func (v *Mover) Timing(ctx context.Context, to cluster.Member, mine Rhythm) (wait time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
 	defer cancel()
@@ -240,11 +244,11 @@ func (v *Mover) Timing(ctx context.Context, to cluster.Member, mine Rhythm) (wai
 	return wait, nil
 }
 
-// maxConnections is how many connections fit into one call.
+// maxConnections is how many connections fit into one RPC.
 const maxConnections = 500
 
-// Bequeath sends this host's list of client connections to the new holder. It blocks for a call
-// for each 500 connections.
+// Bequeath sends this host's list of client connections to the new holder. It
+// blocks for one RPC per 500 connections.
 func (v *Mover) Bequeath(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
 	for some := range slices.Chunk(connections, maxConnections) {
 		if err := apiInherit.call(ctx, v.peers, to.Address, some); err != nil {
@@ -254,12 +258,12 @@ func (v *Mover) Bequeath(ctx context.Context, to cluster.Member, connections []c
 	return nil
 }
 
-// Intend records in the history why the coming hand-over happens, and who wants the hand-over. The
-// lease runs on. Intend blocks for one replicated entry, but for no more than a second. It fails
-// only if this member no longer leads. If a disk that hangs or is full prevents the record, Intend
-// logs that and returns nil: the hand-over shall go on.
+// Intend records the reason and the initiator of the coming switchover, without
+// affecting the lease. It blocks for one commit, at most a second, and fails
+// only if this member is no longer the leader. If a hung or full disk prevents
+// the record, it logs that and returns nil so that the switchover proceeds.
 func (v *Mover) Intend(reason string, cause cluster.Cause) error {
-	reason, _, _ = strings.Cut(reason, " (hint: ") // it will be history
+	reason, _, _ = strings.Cut(reason, " (hint: ") // the hint would be stale in the history
 	reason = cluster.Brief(reason)
 	err := v.replicator.commitSoon(cluster.Command{Intent: &cluster.Intent{Term: v.raft.CurrentTerm(), Reason: reason, Cause: cause}})
 	if err == nil || errors.Is(err, cluster.ErrNoLeader) {
@@ -269,13 +273,14 @@ func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 	return nil
 }
 
-// HandOver gives up the lease of term for good, closes the gate, and only then tells another member
-// to take over. If term is 0, HandOver takes the present term. If this member leads in another term
-// by now, HandOver fails and gives up nothing.
+// HandOver permanently gives up the lease of term, closes the gate, and only
+// then tells the successor to take over. A term of 0 means the current one. If
+// the term has changed, it fails without giving anything up.
 //
-// HandOver blocks until another member leads. It fails if raft can't pass the lead on, or if no
-// member has taken over within 2 T; this member then falls silent, so that the other members elect.
-// In both cases this member holds nothing any more.
+// It blocks until another member is the leader. It fails if Raft cannot
+// transfer the leadership or nobody takes over within 2 T; this member then
+// stops sending heartbeats, which forces an election. Either way, this member
+// no longer holds the lease.
 func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) error {
 	switch now := v.raft.CurrentTerm(); {
 	case term == 0:
@@ -286,7 +291,8 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 	v.protocol.Abdicate(term)
 	future := v.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address))
 	failed := make(chan error, 1)
-	// At its shutdown raft may never answer a transfer that it has not begun.
+	// During shutdown, Raft may never complete a transfer that it has not
+	// started.
 	go func() { failed <- future.Error() }()
 	ctx, cancel := context.WithTimeout(ctx, 2*v.detect())
 	defer cancel()
@@ -308,8 +314,8 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 	}
 }
 
-// Move asks the leader to hand over, and blocks until another member leads. That member may not
-// hold the addresses yet.
+// Move asks the leader for a switchover and blocks until another member leads.
+// That member may not hold the VIPs yet.
 func (v *Mover) Move(ctx context.Context, m Move) (Moved, error) {
 	return apiHandOver.callLeader(ctx, v.peers, m)
 }

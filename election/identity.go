@@ -10,13 +10,13 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// ownIdentity is the identity of this host, on the disk and in memory. Its methods run on every
-// host.
+// ownIdentity is this host's identity, persisted on disk and cached in memory.
+// Its methods run on every host.
 type ownIdentity struct {
 	store     *datadir.Store
 	rewriting lease.Mutex
 
-	mu sync.Mutex // of id
+	mu sync.Mutex // guards id
 	id datadir.Identity
 }
 
@@ -29,14 +29,14 @@ func (o *ownIdentity) get() datadir.Identity {
 // ruleOneLog is the name of a rule, see mutants.go.
 const ruleOneLog = "one log"
 
-// hasBegun reports whether this host has begun its log of a group. It must not begin that log anew (Rule
-// "one log").
+// hasBegun reports whether this host has initialized its log of a group. It
+// must never do so again (Rule "one log").
 func (o *ownIdentity) hasBegun(g cluster.Group) bool {
 	return !leftOut(ruleOneLog) && slices.ContainsFunc(o.get().Begun, func(b cluster.Group) bool { return b.ID == g.ID })
 }
 
-// change changes the identity, first on the disk. The disk may hang. Meanwhile only other calls of
-// change wait.
+// change updates the identity, first on disk and then in memory. A hung disk
+// blocks only other calls of change.
 func (o *ownIdentity) change(change func(*datadir.Identity) error) error {
 	o.rewriting.Lock()
 	defer o.rewriting.Unlock()

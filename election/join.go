@@ -17,8 +17,8 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// joiner makes this host a member of a cluster, and takes it out. Its methods run on the host that
-// founds, joins or leaves a cluster. But resumeFounding runs on the leader.
+// joiner makes this host create, join or leave a cluster. Its methods run on
+// that host, except resumeFounding, which runs on the leader.
 type joiner struct {
 	*raftGroup
 	identity   *ownIdentity
@@ -27,13 +27,13 @@ type joiner struct {
 	reporter   *reporter
 	peers      *peers
 	claims     *claims
-	entering   lease.Mutex   // locked while this host founds or joins a cluster
-	left       chan struct{} // closed by forget
-	forget     func()        // makes [Node.Run] end, and [Node.Close] remove the data of this host
+	entering   lease.Mutex   // held while this host creates or joins a cluster
+	left       chan struct{} // closed by [joiner.forget]
+	forget     func()        // makes [Node.Run] return and [Node.Close] delete this host's data
 }
 
-// Init founds a cluster with this host as the only member. On a member it does nothing and returns
-// true.
+// Init bootstraps a cluster with this host as its only member. On a member it
+// does nothing and returns true.
 func (j *joiner) Init(ctx context.Context) (already bool, err error) {
 	j.entering.Lock()
 	defer j.entering.Unlock()
@@ -49,7 +49,7 @@ func (j *joiner) Init(ctx context.Context) (already bool, err error) {
 	return false, j.found(ctx)
 }
 
-// found founds a cluster of this host alone.
+// found bootstraps a single-member cluster.
 func (j *joiner) found(ctx context.Context) error {
 	id := datadir.NewID()
 	authority, credentials, err := newAuthority(id, string(j.self))
@@ -72,7 +72,7 @@ func (j *joiner) found(ctx context.Context) error {
 	return j.membership.change(ctx, func() error { return j.establish(ctx, id, authority) })
 }
 
-// newAuthority makes the CA of a cluster, and the certificate of its first member.
+// newAuthority creates a cluster's CA and its first member's credentials.
 func newAuthority(cluster, member string) (trust.Authority, *trust.Credentials, error) {
 	now := time.Now()
 	authority, err := trust.NewAuthority(cluster, now)
@@ -86,8 +86,8 @@ func newAuthority(cluster, member string) (trust.Authority, *trust.Credentials, 
 	return authority, credentials, nil
 }
 
-// establish writes the state of a new cluster into the log. The claim of the founder comes first: it is
-// granted already, and no other member may claim before it is in the log.
+// establish commits the initial state of a new cluster. This host's claim comes
+// first: it is already granted, so it must precede any other member's.
 func (j *joiner) establish(ctx context.Context, id string, a trust.Authority) error {
 	claim, me := j.identity.get().Claim, j.reporter.reported()
 	for _, c := range []cluster.Command{{Claim: &claim}, {Found: &cluster.State{Cluster: id, Detect: j.detect(), Authority: a}}, {Member: &me}} {
@@ -98,7 +98,8 @@ func (j *joiner) establish(ctx context.Context, id string, a trust.Authority) er
 	return nil
 }
 
-// resumeFounding completes the work of a founder that was killed before its CA was in the log.
+// resumeFounding completes a bootstrap that was killed before the CA was
+// committed.
 func (j *joiner) resumeFounding(ctx context.Context) error {
 	return j.membership.change(ctx, func() error {
 		if err := j.replicator.settled(ctx); err != nil || j.machine.State().Cluster != "" {
@@ -124,13 +125,13 @@ func (j *joiner) awaitLeader(ctx context.Context) error {
 	return nil
 }
 
-// Join makes this host a member of the cluster of the host at peer, which may be any member. It
-// blocks until this host has its vote, which takes a few times T, or until this host has to wait
-// for a third host to get the vote. token comes from [PKI.CreateToken] on a member; it may be empty
-// on a host that has begun to join before.
+// Join makes this host a member of the cluster of peer, which may be any
+// member. It blocks until this host is a voter, which takes a few T, or has to
+// wait for a third host to become one. token comes from [PKI.CreateToken] on a
+// member, and may be empty when resuming an earlier join.
 //
-// On a member Join returns true. If that member has no vote yet, or was removed, Join first asks
-// the leader again to let this host in.
+// On a member, Join returns true. If that member is not a voter yet or was
+// removed, it first asks the leader again to admit it.
 func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, err error) {
 	if own, _ := withPort(peer); own == j.address.String() {
 		return false, hint.New(peer+" is this host itself", "name another host, one that is a member")
@@ -163,7 +164,7 @@ func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, er
 func (j *joiner) joinAgain(ctx context.Context, peer string) (already bool, err error) {
 	info, err := apiCluster.call(ctx, j.peers, peer, none{})
 	if err != nil {
-		// After any other error, no host shall begin anew.
+		// No other error may advise wiping the data directory.
 		if errors.Is(err, trust.ErrNotOfCluster) {
 			return false, link.Refuse(err,
 				fmt.Sprintf("this host belongs to cluster %s, and the host at %s does not: %v", j.identity.get().Cluster, peer, err),
@@ -174,10 +175,10 @@ func (j *joiner) joinAgain(ctx context.Context, peer string) (already bool, err 
 	if j.hasVote(j.self) && slices.Contains(info.Voters, j.self) {
 		return true, nil
 	}
-	return true, j.enter(ctx, peer) // this host has no vote yet, or was removed
+	return true, j.enter(ctx, peer) // this host is not a voter yet, or was removed
 }
 
-// enrol gets this host a certificate of the cluster of the host at peer.
+// enrol obtains a join certificate from the cluster of peer.
 func (j *joiner) enrol(ctx context.Context, as client, peer string, a enrolRequest) error {
 	info, err := apiCluster.callAs(ctx, as, peer, none{})
 	if err != nil {
@@ -208,7 +209,7 @@ func (j *joiner) enrol(ctx context.Context, as client, peer string, a enrolReque
 	return j.adopt(answer.Cluster, credentials, cluster.Claim{})
 }
 
-// enter makes this host, which has a certificate, a member.
+// enter asks the leader to admit this host, which must have a certificate.
 func (j *joiner) enter(ctx context.Context, peer string) error {
 	me := j.reporter.reported()
 	var answer joined
@@ -218,16 +219,17 @@ func (j *joiner) enter(ctx context.Context, peer string) error {
 	if !j.changed.until(ctx, func() bool { return j.hasVote(j.self) || answer.Waiting && j.isMember() }) {
 		return fmt.Errorf("wait to be told of the vote: %w", context.Cause(ctx))
 	}
-	// Raft knows the members before the state has their names, which the operator is to see.
+	// Raft knows the members before the replicated state has their names, which
+	// the operator should see.
 	naming, cancel := context.WithTimeout(ctx, max(j.detect(), time.Second))
 	defer cancel()
 	j.changed.until(naming, func() bool { _, known := j.machine.State().Member(string(j.self)); return known })
 	return nil
 }
 
-// adopt records, durably, that this host belongs to a cluster from now on, and that its claim there is
-// granted. It fails if this host has the log of another cluster: entries of that log would pass for
-// entries of the new cluster where the terms are the same.
+// adopt persists this host's cluster, credentials and granted claim. It fails
+// if the host has another cluster's log, whose entries could be mistaken for
+// the new cluster's where the terms match.
 func (j *joiner) adopt(cluster string, credentials *trust.Credentials, granted cluster.Claim) error {
 	return j.identity.change(func(id *datadir.Identity) error {
 		if id.Cluster != cluster && len(j.view.Configuration().Servers) > 0 {
@@ -239,19 +241,20 @@ func (j *joiner) adopt(cluster string, credentials *trust.Credentials, granted c
 	})
 }
 
-// Remove takes the member with a name or id out of the cluster.
+// Remove removes a member, given by name or ID, from the cluster.
 func (j *joiner) Remove(ctx context.Context, name string) error {
 	return apiRemove.callLeader(ctx, j.peers, name)
 }
 
-// Removable asks the leader why Remove would be refused now; nil if it would not.
+// Removable is a dry run of Remove.
 func (j *joiner) Removable(ctx context.Context, name string) error {
 	return apiRemovable.callLeader(ctx, j.peers, name)
 }
 
-// Leave takes this host out of its cluster; [Node.Run] then returns [ErrLeft]. First it calls makeWay,
-// which must hand over all that this host leads. From then on until Leave returns, this host does not
-// preempt: it would take back what it has just handed over.
+// Leave removes this host from its cluster; [Node.Run] then returns [ErrLeft].
+// It first calls makeWay, which must hand over every group that this host
+// leads. Until Leave returns, this host does not preempt, or it would take back
+// what it just handed over.
 func (j *joiner) Leave(ctx context.Context, makeWay func(context.Context) error) error {
 	if !j.isMember() && j.identity.get().Cluster == "" {
 		return cluster.ErrNotMember
@@ -261,7 +264,8 @@ func (j *joiner) Leave(ctx context.Context, makeWay func(context.Context) error)
 	if err := makeWay(ctx); err != nil {
 		return err
 	}
-	// Ask also if this host is not in the configuration any more: that may not be settled.
+	// Ask even if this host is no longer in the configuration, since that may not
+	// be committed.
 	if len(j.view.Configuration().Servers) > 0 {
 		if err := j.askToLeave(ctx); err != nil {
 			return err
@@ -271,16 +275,17 @@ func (j *joiner) Leave(ctx context.Context, makeWay func(context.Context) error)
 	return nil
 }
 
-// askToLeave asks any member to take this host out: a host that was removed while it was cut off
-// knows no leader.
+// askToLeave tries every member, because a host that was removed while
+// partitioned knows no leader.
 func (j *joiner) askToLeave(ctx context.Context) error {
 	if servers := j.view.Configuration().Servers; len(servers) == 1 && servers[0].ID == j.self {
 		return hint.New("this host is the last member", "to give the cluster up, stop vipd and empty the data directory")
 	}
 	return j.peers.duringElections(ctx, func() error {
 		err := apiLeave.callLeader(ctx, j.peers, string(j.self))
-		// strange: all other members are of another cluster, since this host was removed and then
-		// the CA was replaced. A witness in a store answers nobody.
+		// strange means that all other members seem to be in another cluster,
+		// because this host was removed and the CA rotated afterwards. An
+		// object-store witness answers no RPCs.
 		strange := true
 		for _, s := range j.view.Configuration().Servers {
 			if err == nil || errors.Is(err, cluster.ErrRemoved) {
@@ -291,7 +296,8 @@ func (j *joiner) askToLeave(ctx context.Context) error {
 				strange = strange && errors.Is(err, trust.ErrNotOfCluster)
 			}
 		}
-		// A host that still hears a leader was not removed: the call has merely met a replacement of the CA.
+		// A host that still hears from a leader was not removed; the RPC just raced
+		// with a CA rotation.
 		heard, _ := j.protocol.LastHeard()
 		if strange && j.now().Sub(heard) > j.detect() || errors.Is(err, cluster.ErrRemoved) {
 			return nil

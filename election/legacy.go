@@ -39,7 +39,7 @@ func (p *peers) askLegacyLeader(ctx context.Context) (cluster.LeaderView, error)
 	return l, nil
 }
 
-// answerContacts answers a follower of the first release.
+// answerContacts serves followers that run the first release.
 func (n *Node) answerContacts(context.Context, none) (map[string]time.Duration, error) {
 	if !n.leading() {
 		return nil, cluster.ErrNoLeader
