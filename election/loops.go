@@ -27,12 +27,12 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// nearEnd returns how long before its end a lease counts as ending. That is enough to reset all
-// connections. And it is less than a lease ever has left while members are heard: 0.2 T where 5 % of
-// the packets are lost (TestSteady).
+// nearEnd returns how long before expiry a lease counts as ending. That is
+// enough to reset all connections, yet less than a lease ever has left while
+// peers respond: 0.2 T at 5 % packet loss (TestSteady).
 func (m *raftGroup) nearEnd() time.Duration { return min(m.detect()/25, 20*time.Millisecond) }
 
-// Lease returns the lease of this member as of now.
+// Lease returns this member's current lease.
 func (n *Node) Lease() cluster.Lease {
 	term, until := n.protocol.Current()
 	left := max(0, until.Sub(n.now()))
@@ -40,13 +40,13 @@ func (n *Node) Lease() cluster.Lease {
 	return cluster.Lease{Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.Mover.chosen(), Superseded: n.protocol.Superseded()}
 }
 
-// Changed returns a channel that holds a token after the lease began, was about to end, ended or
-// moved to another term, and after the replicated state or the leader may have changed. The channel
-// is for one reader.
+// Changed returns a channel that is signalled when the lease is acquired, is
+// about to expire, ends or changes term, and when the replicated state or the
+// leader may have changed. It supports one reader.
 func (n *Node) Changed() <-chan struct{} { return n.watched }
 
-// watchLease turns the end of the lease, and the moment before, into events. It records this member
-// as the holder of each term in which this member gets the lease.
+// watchLease signals the lease's imminent and actual expiry. It also records
+// this member as the holder of each term in which it acquires the lease.
 func (n *Node) watchLease(ctx context.Context) {
 	var was cluster.Lease
 	var recorded uint64
@@ -54,7 +54,7 @@ func (n *Node) watchLease(ctx context.Context) {
 		applied := n.applied.wait()
 		if changed {
 			signal(n.watched)
-			n.Holders.sinceChange() // notes when the change came
+			n.Holders.sinceChange() // records when the change was seen
 			n.Holders.logChange()
 			signal(n.PKI.due)
 			signal(n.downtimeTracker.due)
@@ -99,9 +99,10 @@ func (n *Node) watchLease(ctx context.Context) {
 	}
 }
 
-// keepConnected keeps a connection to each other member open until ctx ends. After the loss of a leader
-// the votes then wait for no handshakes, which take much processor time where there are many groups. Each
-// group makes its own at another time.
+// keepConnected keeps a connection to every other member open until ctx is
+// done. Votes after a leader failure then need no handshakes, which are
+// expensive with many groups. The interval is randomized to spread the groups
+// out.
 func (n *Node) keepConnected(ctx context.Context) {
 	another := func() time.Duration { return 5*time.Second + time.Duration(rand.Int63n(int64(10*time.Second))) } //nolint:gosec // no secret
 	for pause(ctx, another()) {
@@ -114,7 +115,7 @@ func (n *Node) keepConnected(ctx context.Context) {
 	}
 }
 
-// signal puts a token into a channel that has room for a single token. It never blocks.
+// signal does a non-blocking send on a channel of capacity one.
 func signal(tokens chan struct{}) {
 	select {
 	case tokens <- struct{}{}:

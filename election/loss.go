@@ -11,8 +11,9 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// WhyLost says why this host lost its last lease, with what to look at; empty if that is not known,
-// or if this host has given up the lease. It runs on every host.
+// WhyLost explains why this host lost its last lease and what to check. It
+// returns "" if that is unknown or the lease was given up. It runs on every
+// host.
 func (r *reporter) WhyLost() string {
 	switch l := r.protocol.LastLoss(); {
 	case l.Ended == 0:
@@ -24,7 +25,8 @@ func (r *reporter) WhyLost() string {
 	case l.Unable:
 		return "this host can't hold the addresses: " + r.reported().Reason
 	case l.Looked < l.Ended.Add(-r.nearEnd()):
-		// watchLease looks just before the end of a lease. But it did not, so this process was stopped.
+		// watchLease checks just before a lease expires. It did not, so this
+		// process was stalled.
 		pause := l.Noticed.Sub(slices.Max(append(slices.Collect(maps.Values(l.Acked)), l.Looked)))
 		return fmt.Sprintf("this host did nothing for about %d ms: vipd was frozen, or the hypervisor or too much load left it no processor time", pause.Milliseconds())
 	default:
@@ -32,12 +34,13 @@ func (r *reporter) WhyLost() string {
 	}
 }
 
-// silentAt names the voters whose acknowledgements did not suffice for the lease any more; empty if
-// there are none.
+// silentAt names the voters whose acknowledgements were too old to sustain the
+// lease, or returns "" if there are none.
 func (r *reporter) silentAt(l lease.Loss) string {
 	var silent []string
 	for _, id := range r.view.Voters() {
-		// A member that has acknowledged nothing in this term is silent at least since the term began.
+		// A member with no acknowledgement in this term has been unreachable at
+		// least since it began.
 		heard := max(l.Acked[id], r.protocol.LedSince())
 		if id != r.self && heard.Add(r.protocol.Length()) <= l.Ended {
 			_, m, _ := r.find(string(id))
@@ -50,7 +53,8 @@ func (r *reporter) silentAt(l lease.Loss) string {
 	return "no answer from " + strings.Join(silent, " and ") + ": look at the network of this host, and whether the others run"
 }
 
-// clock returns an instant as the clock of this host shows it, with the day if that was long ago.
+// clock formats an instant as local wall-clock time, with the date if it was
+// long ago.
 func (r *reporter) clock(at lease.Instant) string {
 	ago := r.now().Sub(at)
 	if layout := "15:04:05.000"; ago < 12*time.Hour {

@@ -9,26 +9,27 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// A member whose disk was emptied or replaced comes back as a host that belongs to no cluster. If
-// the operator founded a cluster there, two hosts would hold the addresses. Both sides can notice
-// the loss: the other members call that host, and the host answers that it is no member.
+// A member whose disk was wiped or replaced comes back as a host without a
+// cluster. If the operator bootstrapped a cluster there, the result would be
+// split brain. Both sides can detect the loss: the other members connect to the
+// host, and it answers that it is not a member.
 //
-// The methods in this file run on every host, and find out whether this host has lost its data.
-// lostMembers finds the other members that have lost their data.
+// The methods in this file run on every host and detect whether it has lost its
+// data. lostMembers finds other members that have.
 
-// TakenForMember returns the address of a host that takes this host for a member of its cluster,
-// although this host belongs to no cluster: this host has lost its data. The address is empty if
-// there is no such host.
+// TakenForMember detects data loss. It returns the address of a host that
+// treats this one as a member although it belongs to no cluster, or "" if there
+// is none.
 func (j *joiner) TakenForMember() string {
-	// Not all members may have heard that this host has left.
+	// Some members may not know yet that this host has left.
 	if me := j.identity.get(); me.Cluster != "" || me.Left {
 		return ""
 	}
 	return j.peers.port.TakenForMemberBy()
 }
 
-// MayFound says why a cluster founded on this host would have the same addresses as another
-// cluster; nil if this host knows of no such cluster.
+// MayFound returns an error if bootstrapping here would duplicate an existing
+// cluster with the same VIPs, as far as this host knows.
 func (j *joiner) MayFound() error {
 	if other := j.TakenForMember(); other != "" {
 		return hint.New(fmt.Sprintf("this host has lost its data: %s takes it for a member of a cluster that exists", other),
@@ -37,9 +38,10 @@ func (j *joiner) MayFound() error {
 	return nil
 }
 
-// lostMembers says which members can't take part because their disks are empty or have other data,
-// and how to bring those members back. foreign says why the host at an address is not the member
-// that belongs there. forms says whether the hosts form a cluster by themselves.
+// lostMembers lists the members whose disks are empty or hold another cluster's
+// data, with advice on restoring them. foreign says why the host at an address
+// is not the expected member. forms says whether automatic bootstrap is
+// configured.
 func lostMembers(s cluster.Status, foreign func(address string) error, forms bool) []string {
 	var lost []string
 	for _, m := range s.Members {
@@ -55,7 +57,7 @@ func lostMembers(s cluster.Status, foreign func(address string) error, forms boo
 	return lost
 }
 
-// wayBack says how a member that has lost its data joins again.
+// wayBack says how a member that has lost its data can rejoin.
 func wayBack(s cluster.Status, forms bool) string {
 	switch {
 	case s.Leader.ID == "":

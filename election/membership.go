@@ -19,8 +19,8 @@ type membership struct {
 	replicator *replicator
 	peers      *peers
 	witness    *Witness
-	changing   chan struct{} // holds a token during a change of membership
-	last       lease.Instant // when the last step ended; only for the owner of the token
+	changing   chan struct{} // semaphore held during a membership change
+	last       lease.Instant // when the last step ended; guarded by [membership.changing]
 }
 
 // roster decides which hosts are members of the cluster (admit.go, remove.go) and which groups exist
@@ -30,7 +30,8 @@ type roster struct {
 	groups *groups
 }
 
-// change runs f while no other change of membership runs. f may call step and rest.
+// change runs f exclusively of other membership changes. f may call
+// [membership.step] and [membership.rest].
 func (r *membership) change(ctx context.Context, f func() error) error {
 	select {
 	case r.changing <- struct{}{}:
@@ -41,9 +42,10 @@ func (r *membership) change(ctx context.Context, f func() error) error {
 	return f()
 }
 
-// step performs one change of raft's configuration, T after the last step of this member. By then
-// no lease rests on the configuration before the present configuration, whose majorities need not
-// overlap with those of the next configuration. No lease of another leader is left either.
+// step performs one Raft configuration change, at least T after this member's
+// previous one. By then no lease depends on the configuration before the
+// current one, whose majorities need not overlap with the next one's. Any other
+// leader's lease has expired too.
 func (r *membership) step(ctx context.Context, f func() raft.IndexFuture) error {
 	defer r.guard.Attend()()
 	if err := r.rest(ctx); err != nil {
@@ -53,15 +55,15 @@ func (r *membership) step(ctx context.Context, f func() raft.IndexFuture) error 
 	return r.replicator.confirmed(ctx, f())
 }
 
-// rest blocks until T after the last step of this member, and for the moment that raft needs after Attend.
-// It fails when ctx has ended.
+// rest waits until T after this member's last step, and at least for the moment
+// that Raft needs after Attend. It fails if ctx is done.
 func (r *membership) rest(ctx context.Context) error {
 	pause(ctx, max(r.last.Add(r.protocol.Bound()).Sub(r.now()), time.Millisecond))
-	return context.Cause(ctx) // nobody waits for a step any more that would begin now
+	return context.Cause(ctx) // do not start a step that nobody waits for
 }
 
-// await blocks until condition holds, for commitTimeout at most. It fails when this host does not
-// lead.
+// await blocks until condition is true, for at most commitTimeout. It fails if
+// this host is not the leader.
 func (r *membership) await(ctx context.Context, condition func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
@@ -75,7 +77,7 @@ func (r *membership) await(ctx context.Context, condition func() bool) error {
 	return nil
 }
 
-// recordReport replicates what a member reports of itself.
+// recordReport commits a member's report about itself.
 func (r *membership) recordReport(ctx context.Context, m cluster.Member) error {
 	if s, _, known := r.find(m.ID); !known || string(s.ID) != m.ID {
 		return cluster.UnknownMember(m.ID)
@@ -85,7 +87,7 @@ func (r *membership) recordReport(ctx context.Context, m cluster.Member) error {
 	}
 	st := r.machine.State()
 	known, _ := st.Member(m.ID)
-	if _, taken := st.Namesake(m); taken && known.Name != "" { // history and hold-down go by names
+	if _, taken := st.Namesake(m); taken && known.Name != "" { // the history and hold-down are keyed by name
 		if m.Name = known.Name; reflect.DeepEqual(known, m) {
 			return nil
 		}

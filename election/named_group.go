@@ -42,7 +42,7 @@ func (r *namedGroup) removeData() error {
 	return nil
 }
 
-// mayVote allows the voters of the cluster.
+// mayVote allows only the cluster's voters.
 func (r *namedGroup) mayVote(waiting []raft.ServerID) []raft.ServerID {
 	return slices.DeleteFunc(waiting, func(id raft.ServerID) bool { return !r.cluster.hasVote(id) })
 }
@@ -57,7 +57,8 @@ func (r *namedGroup) setPaused(id *datadir.Identity, paused bool) { setPausedIn(
 
 func (*namedGroup) reportedGroups() []string { return nil }
 
-// keepFollowing makes the members of the group those of the cluster, while this host leads the group.
+// keepFollowing keeps the group's membership in sync with the cluster's while
+// this host leads the group.
 func (r *namedGroup) keepFollowing(ctx context.Context) {
 	for {
 		changed := r.cluster.changed.wait()
@@ -79,9 +80,10 @@ func (r *namedGroup) keepFollowing(ctx context.Context) {
 	}
 }
 
-// follow takes the steps from the members of the group to those of the cluster. What counts is what the
-// cluster has committed: a member is on record after the step that admitted it, and is on record as
-// removed after the step that removed it. A leader that is about to be removed makes way for another one.
+// follow reconciles the group's membership with the cluster's, one step at a
+// time. It goes by the cluster's committed state, in which a member is recorded
+// after the step that added it, and recorded as removed after the step that
+// removed it. A leader that is about to be removed steps down.
 func (r *namedGroup) follow(ctx context.Context) error {
 	st := r.cluster.machine.State()
 	if st.Leaving == string(r.self) {
@@ -92,7 +94,7 @@ func (r *namedGroup) follow(ctx context.Context) error {
 		if gone := slices.Contains(st.Removed, string(s.ID)) || string(s.ID) == st.Leaving; !gone || s.ID == r.self {
 			continue
 		}
-		if err := r.ensureRecord(ctx, s.ID); err != nil { // see knows
+		if err := r.ensureRecord(ctx, s.ID); err != nil { // see [raftGroup.knows]
 			return err
 		}
 		if err := r.drop(ctx, s.ID); err != nil {
@@ -126,8 +128,8 @@ func (r *namedGroup) follow(ctx context.Context) error {
 	return nil
 }
 
-// followWitness creates the object of a witness that is not a member of the group yet, and records the witness:
-// no host reports it.
+// followWitness creates the object for a witness that is not in the group yet,
+// and commits its member record, since no host reports for it.
 func (r *namedGroup) followWitness(ctx context.Context, id raft.ServerID) error {
 	if !r.isIn(id) {
 		if err := r.membership.witness.prepare(ctx); err != nil {

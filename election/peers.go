@@ -15,7 +15,7 @@ type peers struct {
 	port *link.Lane
 }
 
-// in returns the peers that make the calls of a scope.
+// in returns the peers to use for RPCs of scope s.
 func (p *peers) in(s scope) *peers {
 	if s == perHost {
 		return p.host.peers
@@ -23,7 +23,7 @@ func (p *peers) in(s scope) *peers {
 	return p
 }
 
-// keys returns what this host shows to other hosts, and what this host trusts.
+// keys returns this host's handshake credentials.
 func (p *peers) keys() trust.Keys {
 	return trust.Keys{Member: p.host.identity.get().Credentials, Secret: p.host.bootstrap.secretKeys()}
 }
@@ -45,12 +45,12 @@ func (p *peers) callLeader(ctx context.Context, r route, in, out any) error {
 	}
 	err := p.asMember().callLeader(ctx, address, r, in, out)
 	if _, silent := errors.AsType[*unreachable](err); silent {
-		return cluster.ErrNoLeader // that host was the leader, and is not any more
+		return cluster.ErrNoLeader // that host is no longer the leader
 	}
 	return err
 }
 
-// belongs says why this host has no other members to call; nil if it is in a cluster.
+// belongs returns an error if this host is not in a cluster.
 func (p *peers) belongs() error {
 	switch {
 	case p.host.identity.get().Cluster == "":
@@ -61,9 +61,9 @@ func (p *peers) belongs() error {
 	return nil
 }
 
-// duringElections repeats f while f fails for want of a leader, for commitTimeout at most. A change
-// of membership is no less wanted because the leader was lost meanwhile. f must do no harm if the
-// change was already made.
+// duringElections retries f while it fails for lack of a leader, for at most
+// commitTimeout, so that a membership change survives a leader failure. f must
+// be idempotent.
 func (p *peers) duringElections(ctx context.Context, f func() error) error {
 	trying, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()

@@ -18,9 +18,9 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// PKI is the public key infrastructure of the cluster as this host sees it: the certificate of this
-// host, the CA and the join tokens. Its methods run on any member, and ask the leader for what only
-// the leader does.
+// PKI is this host's view of the cluster's public key infrastructure: its
+// certificate, the CA and the join tokens. Its methods run on any member and
+// forward leader-only operations.
 type PKI struct {
 	*raftGroup
 	identity  *ownIdentity
@@ -28,17 +28,17 @@ type PKI struct {
 	registrar *registrar
 	peers     *peers
 	reporter  *reporter
-	due       chan struct{} // holds a token after the replicated state may have changed
+	due       chan struct{} // signalled when the replicated state may have changed
 }
 
 const (
-	rootWarning   = 365 * 24 * time.Hour // the CA is replaced this long before its end
-	trustInterval = 10 * time.Second     // how often keep looks for due work without a signal
+	rootWarning   = 365 * 24 * time.Hour // the CA is rotated this long before it expires
+	trustInterval = 10 * time.Second     // how often [PKI.keep] runs without a signal
 )
 
-// keep keeps the certificate of this host valid and up to date with the CA, and closes the
-// connections of hosts that are not trusted any more. On the leader it also completes removals and
-// a replacement of the CA.
+// keep renews this host's certificate as needed and closes connections to hosts
+// that are no longer trusted. On the leader, it also completes pending removals
+// and CA rotations.
 func (p *PKI) keep(ctx context.Context) {
 	for {
 		if err := p.renew(); err != nil {
@@ -59,10 +59,10 @@ func (p *PKI) keep(ctx context.Context) {
 	}
 }
 
-// renew replaces the certificate of this host, if that is due. The new certificate is on the disk
-// before the cluster is told. The CA is on the disk too, so that a host whose certificate has ended
-// can renew it: without a valid certificate this host gets no leader, and can't know which entries
-// of its log are final.
+// renew replaces this host's certificate if it is due, and persists it before
+// reporting it to the cluster. The CA is persisted too, so that a host can
+// renew an expired certificate: without a valid one it cannot reach a leader,
+// and so cannot know which of its log entries are committed.
 func (p *PKI) renew() error {
 	me, authority := p.identity.get(), p.machine.State().Authority
 	own := me.Credentials
@@ -80,7 +80,7 @@ func (p *PKI) renew() error {
 		return nil
 	}
 	err = p.identity.change(func(id *datadir.Identity) error {
-		if id.Credentials == own { // else this host has joined another cluster meanwhile
+		if id.Credentials == own { // otherwise this host has joined another cluster in the meantime
 			id.Credentials, id.Authority = cmp.Or(renewed, own), authority
 		}
 		return nil
@@ -93,8 +93,9 @@ func (p *PKI) renew() error {
 	return nil
 }
 
-// stillTrusted reports whether a connection may go on. Connections of the members' protocol end by
-// themselves, and may be what tells a member of its removal.
+// stillTrusted reports whether a connection may stay open. Member RPC
+// connections always may: they are short-lived, and may be telling a member of
+// its removal.
 func (p *PKI) stillTrusted(peer trust.Peer) bool {
 	if !trust.IsRaft(peer.Protocol) {
 		return true
@@ -103,11 +104,11 @@ func (p *PKI) stillTrusted(peer trust.Peer) bool {
 	return own != nil && own.Trusts(peer.Roots) && p.access.admits(peer) == nil
 }
 
-// Rotate replaces the CA of the cluster, and with the CA the certificates of all members, and
-// revokes all tokens. It blocks until the old CA is gone, or ctx ends. If ctx ends first,
-// the replacement goes on, and ends when each member has a new certificate. If a replacement is
-// under way already, Rotate waits for its end, and begins another replacement: a key may have been
-// stolen since.
+// Rotate replaces the cluster's CA and all member certificates, and revokes all
+// tokens. It blocks until the old CA is retired or ctx is done. In the latter
+// case, the rotation continues until every member has a new certificate. If a
+// rotation is already in progress, Rotate waits for it and starts another,
+// since a key may have been compromised in the meantime.
 func (p *PKI) Rotate(ctx context.Context) error {
 	for {
 		before := p.machine.State().Authority
@@ -128,15 +129,15 @@ func (p *PKI) rotateFrom(ctx context.Context, before trust.Authority) error {
 	return nil
 }
 
-// Trust is how this host and its cluster authenticate each other.
+// Trust is the state of this host's certificate and the cluster's CA.
 type Trust struct {
-	Authority string    // fingerprint of the CA of this host's certificate; "" if no member
-	Ends      time.Time // the end of the certificate of this host
-	Rotating  bool      // the CA is being replaced
-	Waiting   []string  // the members without a certificate of the new CA, by name
+	Authority string    // fingerprint of the CA that signed this host's certificate; "" on a non-member
+	Ends      time.Time // when this host's certificate expires
+	Rotating  bool      // a CA rotation is in progress
+	Waiting   []string  // names of the members that lack a certificate from the new CA
 }
 
-// Trust says how this host and its cluster authenticate each other.
+// Trust returns the state of this host's certificate and the cluster's CA.
 func (p *PKI) Trust() Trust {
 	st := p.machine.State()
 	t := Trust{Rotating: st.Authority.Changing(), Waiting: outdated(st, p.view.Configuration())}
@@ -146,8 +147,8 @@ func (p *PKI) Trust() Trust {
 	return t
 }
 
-// outdated returns the members without a certificate of the new CA, by name, while the CA is
-// being replaced.
+// outdated returns the names of the members that lack a certificate from the
+// new CA during a rotation.
 func outdated(st cluster.State, c raft.Configuration) []string {
 	if !st.Authority.Changing() {
 		return nil
@@ -155,7 +156,7 @@ func outdated(st cluster.State, c raft.Configuration) []string {
 	var names []string
 	for _, s := range c.Servers {
 		switch m, known := st.Member(string(s.ID)); {
-		case lease.IsStored(s.ID): // calls nobody
+		case lease.IsStored(s.ID): // has no certificate
 		case !known:
 			names = append(names, string(s.Address))
 		case m.Authority != st.Authority.Fingerprint():
@@ -165,8 +166,8 @@ func outdated(st cluster.State, c raft.Configuration) []string {
 	return names
 }
 
-// CreateToken makes a token. text is what a host that joins has to show. Nobody can find out text
-// later.
+// CreateToken creates a join token. text is what the joining host must present;
+// it cannot be retrieved later.
 func (p *PKI) CreateToken(ctx context.Context, u cluster.Use) (text string, t cluster.Token, err error) {
 	if err := u.Check(); err != nil {
 		return "", t, err
@@ -187,7 +188,8 @@ func (p *PKI) Tokens() []cluster.Token {
 	return tokens
 }
 
-// RevokeToken ends a token. It returns a [cluster.UnknownError] if there is no such token.
+// RevokeToken revokes a token. It returns a [cluster.UnknownError] if there is
+// no such token.
 func (p *PKI) RevokeToken(ctx context.Context, id string) error {
 	return apiRevoke.callLeader(ctx, p.peers, id)
 }

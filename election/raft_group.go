@@ -20,35 +20,37 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// raftGroup is this host's part in one Raft log. All parts of a node read it. Its methods run on every host.
+// raftGroup is this host's instance of one Raft group, shared by all components
+// of a node. Its methods run on every host.
 type raftGroup struct {
 	host    *localHost
 	role    role
 	group   cluster.Group // the zero value for the default group
 	self    raft.ServerID
-	name    string         // of this host
-	address netip.AddrPort // of this host
+	name    string         // this host's name
+	address netip.AddrPort // this host's address
 	now     func() lease.Instant
 	log     *zap.Logger
 
-	earlier  func() map[string]string // the names of the members by id, as the log had them at the start
+	earlier  func() map[string]string // member names by ID, from the log at startup
 	machine  *cluster.Machine
 	view     *lease.View
 	protocol *lease.Protocol
-	guard    *lease.Guard // nil until the node has started, as raft is
+	guard    *lease.Guard // nil until the node has started, like [raftGroup.raft]
 	raft     *raft.Raft
 	calls    *transport.Transport
 	data     *datadir.Store
 	settings atomic.Pointer[Settings]
 	changed  broadcast // sent when the replicated state, raft's state, the leader or the lease changes
-	admitted sync.Map  // raft.ServerID to Instant: when this leader admitted the member
+	admitted sync.Map  // raft.ServerID → lease.Instant: when this leader admitted the member
 }
 
-// detect returns the present T of this host.
+// detect returns this host's current T.
 func (m *raftGroup) detect() time.Duration { return m.protocol.Detect() }
 
-// leading reports whether this member is the leader, with or without a lease. A leader that has
-// abdicated or fallen silent does not count: it merely waits for its successor.
+// leading reports whether this member is the leader, with or without a lease. A
+// leader that has abdicated or stopped sending heartbeats does not count, since
+// it is only waiting for its successor.
 func (m *raftGroup) leading() bool {
 	if m.raft.State() != raft.Leader {
 		return false
@@ -63,18 +65,19 @@ func (m *raftGroup) leader() raft.ServerID {
 	return id
 }
 
-// isIn reports whether id is in the configuration that this host knows.
+// isIn reports whether id is in this host's latest Raft configuration.
 func (m *raftGroup) isIn(id raft.ServerID) bool {
 	return slices.ContainsFunc(m.view.Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 }
 
-// isMember reports whether this host is in the configuration that this host knows.
+// isMember reports whether this host is in its own latest Raft configuration.
 func (m *raftGroup) isMember() bool { return m.isIn(m.self) }
 
-// hasVote reports whether id is a voter in the configuration that this host knows.
+// hasVote reports whether id is a voter in this host's latest Raft
+// configuration.
 func (m *raftGroup) hasVote(id raft.ServerID) bool { return slices.Contains(m.view.Voters(), id) }
 
-// find returns the member with a name or id.
+// find looks up a member by name or ID.
 func (m *raftGroup) find(who string) (raft.Server, cluster.Member, bool) {
 	st := m.machine.State()
 	for _, s := range m.view.Configuration().Servers {
@@ -95,23 +98,26 @@ func (m *raftGroup) find(who string) (raft.Server, cluster.Member, bool) {
 	return raft.Server{}, cluster.Member{}, false
 }
 
-// reachable reports whether a peer has acknowledged a call sent less than T ago.
+// reachable reports whether a peer has acknowledged a request sent within the
+// last T.
 func (m *raftGroup) reachable(id raft.ServerID) bool {
 	return id == m.self || m.now().Sub(m.protocol.LastAcked(id)) < m.detect()
 }
 
-// contact returns how long ago a member was heard; -1 if this host can't know.
+// contact returns the time since the last contact with a member, or -1 if this
+// host cannot know.
 func (m *raftGroup) contact(id, leader raft.ServerID) time.Duration {
 	if id == m.self {
 		return 0
 	}
-	// A member not heard in this term has been silent at least since the term began.
+	// A member with no contact in this term has been unreachable at least since
+	// it began.
 	at := max(m.protocol.LastAcked(id), m.protocol.LedSince())
 	if admitted, ok := m.admitted.Load(id); ok {
 		at = max(at, admitted.(lease.Instant))
 	}
 	last, heard := m.protocol.LastHeard()
-	led := leader == "" && last < at // this host is cut off, and led before
+	led := leader == "" && last < at // this host is partitioned and was the leader before
 	if leader != m.self && !led {
 		if at = last; heard != id {
 			return -1
@@ -137,7 +143,7 @@ func (m *raftGroup) quorumWithout(gone raft.ServerID) quorum {
 	return q
 }
 
-// candidates returns the other voters, the most recently heard voter first.
+// candidates returns the other voters, most recent contact first.
 func (m *raftGroup) candidates() []raft.ServerID {
 	ids := slices.DeleteFunc(m.view.Voters(), func(id raft.ServerID) bool { return id == m.self })
 	slices.SortFunc(ids, func(a, b raft.ServerID) int {
@@ -146,7 +152,8 @@ func (m *raftGroup) candidates() []raft.ServerID {
 	return ids
 }
 
-// grace returns how long the lost leader waits to regain its lease; 0 if it does not wait.
+// grace returns how long the previous leader waits to regain its lease, or 0 if
+// it does not.
 func (m *raftGroup) grace() time.Duration {
 	_, lost := m.protocol.Lost()
 	if leader, _ := m.machine.State().Member(string(lost)); leader.Healthy {
@@ -155,8 +162,8 @@ func (m *raftGroup) grace() time.Duration {
 	return 0
 }
 
-// order returns the voters except the lost leader, the best candidate first. All members know the
-// same order.
+// order returns the voters except the failed leader, best candidate first. All
+// members compute the same order.
 func (m *raftGroup) order() []raft.ServerID {
 	_, lost := m.protocol.LastHeard()
 	ids := slices.DeleteFunc(m.view.Voters(), func(id raft.ServerID) bool { return id == lost })
@@ -164,8 +171,8 @@ func (m *raftGroup) order() []raft.ServerID {
 	return ids
 }
 
-// comparing returns [cluster.Compare] for what this host knows of the members, as successors of
-// holder.
+// comparing returns a comparator that ranks members as successors of holder,
+// see [cluster.Compare].
 func (m *raftGroup) comparing(holder raft.ServerID) func(a, b raft.ServerID) int {
 	st := m.machine.State()
 	known := func(id raft.ServerID) cluster.Member {
@@ -178,9 +185,9 @@ func (m *raftGroup) comparing(holder raft.ServerID) func(a, b raft.ServerID) int
 	}
 }
 
-// isPair reports whether voters are two hosts that may both hold. Two such voters are worse than a
-// single voter: when either is lost, the other can't elect. A member of which nothing is known yet
-// counts as a host that may hold.
+// isPair reports whether voters are exactly two hosts that can both hold. That
+// is worse than a single voter, because losing either loses the quorum. A
+// member without a record is assumed to be able to hold.
 func (m *raftGroup) isPair(voters []raft.ServerID) bool {
 	return len(voters) == 2 && !slices.ContainsFunc(voters, func(id raft.ServerID) bool {
 		_, known, _ := m.find(string(id))
@@ -188,14 +195,14 @@ func (m *raftGroup) isPair(voters []raft.ServerID) bool {
 	})
 }
 
-// formingTime is how long two hosts may have the only votes before that is logged. While a cluster
-// is formed, two hosts have the only votes for a moment.
+// formingTime is how long two hosts may be the only voters before a warning is
+// logged. That state is briefly normal during bootstrap.
 const formingTime = time.Minute
 
-// watch logs that two hosts have the only votes. On the leader it also logs which members fall silent
-// and which members are back.
+// watch warns if two hosts are the only voters. On the leader, it also logs
+// when members become unreachable and when they return.
 func (m *raftGroup) watch(ctx context.Context) {
-	// more is the last time when two hosts did not have the only votes.
+	// more is the last time at which the voters were not such a pair.
 	silent, told, more := make(map[raft.ServerID]bool), false, m.now()
 	for m.rest(ctx, coalesce.Wait(max(m.detect(), time.Second))) {
 		if voters := m.view.Voters(); !m.knowsAll(voters) || !m.isPair(voters) {
@@ -211,7 +218,7 @@ func (m *raftGroup) watch(ctx context.Context) {
 		for _, id := range m.candidates() {
 			_, other, known := m.find(string(id))
 			gone := !m.reachable(id)
-			if !known || gone == silent[id] || lease.IsStored(id) { // the daemon logs what becomes of a store
+			if !known || gone == silent[id] || lease.IsStored(id) { // the daemon logs the state of the object store
 				continue
 			}
 			switch silent[id] = gone; {
@@ -226,7 +233,8 @@ func (m *raftGroup) watch(ctx context.Context) {
 	}
 }
 
-// rest is pause, and logs when the pause was much too long: then this process stood still.
+// rest is like [pause], and logs a stall of this process if the sleep took much
+// too long.
 func (m *raftGroup) rest(ctx context.Context, d time.Duration) bool {
 	began := m.now()
 	goesOn := pause(ctx, d)

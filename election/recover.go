@@ -19,34 +19,35 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Recovery is a member, not running, that may become the only member of a new cluster because the
-// majority of the old cluster is lost for ever. No program can know whether the majority is lost.
-// If the other members were merely cut off, there would be a holder among them beside this host.
+// Recovery turns a stopped member into the only member of a new cluster after a
+// permanent quorum loss. No program can verify that the loss is permanent. If
+// the other members are merely partitioned, they keep a holder too, and the
+// result is split brain.
 type Recovery struct {
 	Cluster string           // the id of the old cluster
 	Self    cluster.Member   // this host, as the other members know it
-	Others  []cluster.Member // all other members, in the order of their names
-	Term    uint64           // of the last entry that this host has
-	Index   uint64           // of that entry
+	Others  []cluster.Member // all other members, sorted by name
+	Term    uint64           // term of this host's last log entry
+	Index   uint64           // index of that entry
 
 	cfg     Config
 	group   func(name string) (datadir.Disk, error)
 	store   *datadir.Store
 	machine *cluster.Machine
-	stored  bool           // this host and the witness in a store are a majority, in the cluster and in its groups
+	stored  bool           // this host and the object-store witness form a quorum, in the cluster and in its groups
 	timing  cluster.Timing // of the new cluster
 }
 
-// How long [Recovery.Perform] waits for each member that is said to be lost.
+// How long [Recovery.Perform] waits for each member that is declared lost.
 const (
 	answerTimeout = time.Second
-	storeTimeout  = 10 * time.Second // a witness in a store
+	storeTimeout  = 10 * time.Second // for an object-store witness
 )
 
-// OpenRecovery reads the disk of a member. It needs the fields Address, Detect, Disk, Machine, Dial
-// and Log of cfg, and Store if the cluster has a witness in a store. group opens the disk of a group of
-// addresses. OpenRecovery fails on a host that belongs to no cluster. [Recovery.Close] closes the disk; on an
-// error OpenRecovery does so.
+// OpenRecovery reads a member's disk. It uses the fields Address, Detect, Disk,
+// Machine, Dial and Log of cfg, and Store if the cluster has an object-store
+// witness. group opens a named group's disk. It fails on a host that belongs to
+// no cluster. It closes the disk on error; otherwise [Recovery.Close] does.
 func OpenRecovery(cfg Config, group func(name string) (datadir.Disk, error)) (*Recovery, error) {
 	r := &Recovery{cfg: cfg, group: group, store: &datadir.Store{Disk: cfg.Disk}, machine: cluster.NewMachine(nil)}
 	err := inspect.Contain(r.read)
@@ -93,7 +94,8 @@ func (r *Recovery) read() error {
 	return nil
 }
 
-// witnessSuffices reports whether one host and a witness in a store are a majority.
+// witnessSuffices reports whether one host and an object-store witness form a
+// quorum.
 func witnessSuffices(c raft.Configuration) bool {
 	voters := lease.Voters(c)
 	return slices.ContainsFunc(voters, lease.IsStored) && len(voters) < 4
@@ -105,7 +107,8 @@ func (r *Recovery) raftConfig(self string) *raft.Config {
 	return c
 }
 
-// replay applies the log to the machine, which has the newest snapshot.
+// replay applies the log on top of the newest snapshot, which the state machine
+// must already have.
 func (r *Recovery) replay() error {
 	snapshots, err := r.store.List()
 	if err != nil {
@@ -124,15 +127,15 @@ func (r *Recovery) replay() error {
 			return fmt.Errorf("entry %d: %w", i, err)
 		}
 		if entry.Type == raft.LogCommand {
-			r.machine.Apply(&entry) // skips a command of a later version, as all members do
+			r.machine.Apply(&entry) // skips commands from a newer version, as all members do
 		}
 		r.Term, r.Index = entry.Term, entry.Index
 	}
 	return nil
 }
 
-// sort tells this host from the other members. The id of this host may be new already, if a
-// recovery was broken off.
+// sort separates this host from the other members. Its ID may already be new,
+// after an interrupted recovery.
 func (r *Recovery) sort(servers []raft.Server, self string) {
 	for _, s := range servers {
 		m, known := r.machine.State().Member(string(s.ID))
@@ -150,11 +153,12 @@ func (r *Recovery) sort(servers []raft.Server, self string) {
 	slices.SortFunc(r.Others, func(a, b cluster.Member) int { return cluster.CompareNames(a.Name, b.Name) })
 }
 
-// Perform makes this host, under a new id, the only member of a new cluster, and returns the id of
-// that cluster. The new cluster keeps the replicated state of the old cluster and of its groups, but for the
-// members, the CA and the tokens. lost must name each of the other members, by name or id. Perform fails if
-// one of them answers. If Perform is broken off, this host is a member of no cluster, and Perform
-// must be repeated.
+// Perform makes this host, under a new ID, the only member of a new cluster,
+// and returns that cluster's ID. The replicated state of the old cluster and
+// its groups is kept, except for the members, the CA and the tokens. lost must
+// list every other member by name or ID, and Perform fails if any of them
+// responds. If it is interrupted, this host belongs to no cluster until it is
+// run again.
 func (r *Recovery) Perform(ctx context.Context, lost []string) (founded string, err error) {
 	if err := r.agree(lost); err != nil {
 		return "", err
@@ -183,7 +187,7 @@ func (r *Recovery) Perform(ctx context.Context, lost []string) (founded string, 
 	return self.Cluster, nil
 }
 
-// agree returns an error unless lost names all other members and nothing else.
+// agree returns an error unless lost names exactly the other members.
 func (r *Recovery) agree(lost []string) error {
 	if len(r.Others) == 0 {
 		return hint.New("this host is the only member: there is nothing to recover", "start vipd")
@@ -204,7 +208,7 @@ func (r *Recovery) agree(lost []string) error {
 	return nil
 }
 
-// silent returns an error if one of the other members answers.
+// silent returns an error if any other member responds.
 func (r *Recovery) silent(ctx context.Context) error {
 	for _, m := range r.Others {
 		if m.Address == cluster.StoredAddress {
@@ -225,7 +229,8 @@ func (r *Recovery) silent(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// withoutWitness returns an error if this host can read the object of the witness, and needs nobody else.
+// withoutWitness returns an error if this host can read the witness's object
+// and forms a quorum with it.
 func (r *Recovery) withoutWitness(ctx context.Context) error {
 	w := r.machine.State().Witness
 	if r.cfg.Store == nil || w.ID == "" || !r.stored {
@@ -233,12 +238,12 @@ func (r *Recovery) withoutWitness(ctx context.Context) error {
 	}
 	object, err := r.cfg.Store(w.URL)
 	if err != nil {
-		return nil // who can't open the store has lost the witness
+		return nil // a witness whose store cannot be opened counts as lost
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	if witness.Check(ctx, object, raft.ServerID(w.ID), w.Key) != nil {
-		return nil // so has who can't read the object
+		return nil // so does one whose object cannot be read
 	}
 	return hint.New("the witness in the store answers, so it is not lost", "start vipd here: this host and the witness are a majority")
 }

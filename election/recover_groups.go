@@ -14,14 +14,14 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// oldLog is the log that a host has of a group of its old cluster.
+// oldLog is this host's log of a group from the old cluster.
 type oldLog struct {
 	cluster.Group
 	*datadir.Store
 }
 
-// openGroups opens the logs that this host has of the groups of the old cluster. A group of which this host has
-// no entry begins anew.
+// openGroups opens this host's logs of the old cluster's groups. A group for
+// which it has no entries starts from scratch.
 func (r *Recovery) openGroups() (logs []oldLog, err error) {
 	for _, g := range r.machine.State().Groups {
 		disk, err := r.group(g.Name)
@@ -39,8 +39,9 @@ func (r *Recovery) openGroups() (logs []oldLog, err error) {
 	return logs, nil
 }
 
-// needsAnotherHost reports whether a group can't elect with this host and a witness in a store. A host was lost
-// before the group had the witness.
+// needsAnotherHost reports whether this host and an object-store witness do not
+// form a quorum in a group, because a host failed before the group had the
+// witness.
 func (r *Recovery) needsAnotherHost(g oldLog) bool {
 	_, wire := raft.NewInmemTransport(raft.ServerAddress(r.cfg.Address.String()))
 	var c raft.Configuration
@@ -58,8 +59,9 @@ func closeAll(logs []oldLog) (err error) {
 	return err
 }
 
-// found makes self the only member of its new cluster, and of the groups. The log of the cluster comes last:
-// until then the recovery can be repeated.
+// found makes self the only member of the new cluster and its groups. The
+// cluster's log is rewritten last, so that the recovery can be repeated until
+// then.
 func (r *Recovery) found(self datadir.Identity, authority trust.Authority, groups []oldLog) error {
 	for _, g := range groups {
 		if err := r.refound(g.Store, self.ID, func(st *cluster.State) { st.Members = nil }); err != nil {
@@ -81,8 +83,8 @@ func (r *Recovery) found(self datadir.Identity, authority trust.Authority, group
 	})
 }
 
-// refound makes this host, under a new id, the only member that a log has. change says what else is new in
-// the replicated state.
+// refound makes this host, under a new ID, the only member in a log. change
+// applies any further changes to the replicated state.
 func (r *Recovery) refound(log *datadir.Store, self string, change func(*cluster.State)) error {
 	term, err := log.GetUint64([]byte("CurrentTerm"))
 	if err != nil {
@@ -95,7 +97,8 @@ func (r *Recovery) refound(log *datadir.Store, self string, change func(*cluster
 	return raft.RecoverCluster(r.raftConfig(self), &founding{cluster.NewMachine(nil), reason, change}, log, log, log, wire, only)
 }
 
-// founding is the replicated state of an old log. Its snapshot is the state with which the new log begins.
+// founding is the state machine of an old log. Its snapshot is the new log's
+// initial state.
 type founding struct {
 	*cluster.Machine
 	reason cluster.Intent

@@ -13,14 +13,14 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// registrar signs certificates, makes join tokens and replaces the CA. Its methods run on the
-// leader.
+// registrar issues certificates and join tokens, and rotates the CA. Its
+// methods run on the leader.
 type registrar struct {
 	*raftGroup
 	port        *link.Port
 	replicator  *replicator
 	roster      *roster
-	joiner      *joiner // completes the founding of a cluster
+	joiner      *joiner // completes an interrupted bootstrap
 	joinLimiter joinLimiter
 }
 
@@ -61,14 +61,15 @@ func (r *registrar) revoke(ctx context.Context, id string) error {
 	return nil
 }
 
-// complete ends removals and a replacement of the CA that are under way, also those of an earlier
-// leader.
+// complete finishes pending removals and CA rotations, including an earlier
+// leader's. It also bootstraps new groups and marks unused ones dormant.
 func (r *registrar) complete(ctx context.Context) error {
 	return errors.Join(r.roster.endRemovals(ctx), r.endRotation(ctx), r.roster.foundGroups(ctx), r.roster.markDormantGroups(ctx))
 }
 
-// beginRotation puts a new CA beside the present CA. It does nothing if a replacement is under way,
-// or if before is not the fingerprint of the present CA any more: a caller may ask twice.
+// beginRotation adds a new CA next to the current one. It is idempotent: it
+// does nothing if a rotation is in progress or before is no longer the current
+// CA's fingerprint.
 func (r *registrar) beginRotation(ctx context.Context, before string) error {
 	st := r.machine.State()
 	if st.Authority.Changing() || st.Authority.Fingerprint() != before {
@@ -82,9 +83,9 @@ func (r *registrar) beginRotation(ctx context.Context, before string) error {
 	return r.replicator.commit(ctx, cluster.Command{Authority: &next})
 }
 
-// endRotation drops the old CA when all members have certificates of the new CA. It begins a
-// rotation long before the only CA ends. If the cluster has no CA, a founder was killed, and
-// endRotation completes the founding.
+// endRotation retires the old CA once all members have certificates from the
+// new one. It also starts a rotation long before the CA expires. If there is no
+// CA, the bootstrap was interrupted, and it completes that.
 func (r *registrar) endRotation(ctx context.Context) error {
 	a := r.machine.State().Authority
 	switch {
@@ -95,7 +96,7 @@ func (r *registrar) endRotation(ctx context.Context) error {
 	case !a.Changing() || len(r.outdated()) > 0:
 		return nil
 	}
-	return r.roster.change(ctx, func() error { // no host that does not know the new CA joins meanwhile
+	return r.roster.change(ctx, func() error { // keeps hosts that lack the new CA from joining meanwhile
 		if len(r.outdated()) > 0 {
 			return nil
 		}

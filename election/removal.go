@@ -14,7 +14,8 @@ import (
 
 // The methods in this file track whether this host was removed from its cluster.
 
-// toldRemoved handles the message of another member that id was removed from the cluster.
+// toldRemoved handles another member's notice that id was removed from the
+// cluster.
 func (h *localHost) toldRemoved(id raft.ServerID) error {
 	if id != h.cluster.self {
 		return errors.New("that member does not live here")
@@ -23,9 +24,10 @@ func (h *localHost) toldRemoved(id raft.ServerID) error {
 	return nil
 }
 
-// noteRemoved notes that another member takes this host for a removed member. This host then has no
-// part in anything, since no member talks to this host. If the other member was wrong, the next
-// call of a leader shows that. So nothing is erased except on order, see [Node.Leave].
+// noteRemoved records that another member considers this host removed. The host
+// is then idle, since no member talks to it. If that member was wrong, the
+// leader's next RPC will show it, so no data is erased without an explicit
+// command, see [Node.Leave].
 func (h *localHost) noteRemoved() {
 	if !h.isRemoved() && !h.isLeaving() {
 		event.SelfRemoved.Warn(h.cluster.log, zap.String("hint", hint.Of(cluster.ErrWasRemoved)))
@@ -33,10 +35,11 @@ func (h *localHost) noteRemoved() {
 	h.removed.Store(int64(h.cluster.now()))
 }
 
-// isLeaving reports whether this host is leaving the cluster by its own will.
+// isLeaving reports whether this host is leaving the cluster voluntarily.
 func (h *localHost) isLeaving() bool { return h.leaving.Load() }
 
-// isRemoved reports whether this host was told of its removal, and has heard no leader since.
+// isRemoved reports whether this host was told of its removal and has not heard
+// from a leader since.
 func (h *localHost) isRemoved() bool {
 	heard, _ := h.cluster.protocol.LastHeard()
 	told := lease.Instant(h.removed.Load())

@@ -17,11 +17,11 @@ import (
 
 // The methods in this file run on the leader, which removes members.
 
-// noticeTimeout limits the call that tells a removed member of the removal.
+// noticeTimeout limits the RPC that notifies a removed member.
 const noticeTimeout = time.Second
 
-// leave removes a member that wants to leave. It also succeeds if that host is no member any
-// more.
+// leave removes a member at its own request. It also succeeds if the host is no
+// longer a member.
 func (r *roster) leave(ctx context.Context, id string) error {
 	if _, _, ok := r.find(id); !ok {
 		return r.replicator.settled(ctx)
@@ -32,8 +32,8 @@ func (r *roster) leave(ctx context.Context, id string) error {
 	return r.remove(ctx, id)
 }
 
-// ledBy returns a group that a member leads, if the member is in contact; nil if there is none. Abandoned
-// groups do not count: nobody could take them over.
+// ledBy returns a group that the member leads, if it is reachable, or nil.
+// Abandoned groups do not count, since nobody could take them over.
 func (r *roster) ledBy(id raft.ServerID) *raftGroup {
 	for _, g := range r.groups.all() {
 		if g.leader() == id && r.reachable(id) && !r.machine.State().Abandoned(g.group.Name) {
@@ -49,8 +49,9 @@ func (m *raftGroup) isWitness(id raft.ServerID) bool {
 	return member.Witness
 }
 
-// remove removes the member with a name or id. It does not remove the leader, which must hand over
-// first. It fails if too few of the remaining voters can be reached for an election.
+// remove removes a member, given by name or ID. It refuses to remove the
+// leader, which must hand over first, and fails if the remaining reachable
+// voters would not form a quorum.
 func (r *roster) remove(ctx context.Context, who string) error {
 	r.awaitContact(ctx, who)
 	return r.change(ctx, func() error {
@@ -66,8 +67,9 @@ func (r *roster) remove(ctx context.Context, who string) error {
 	})
 }
 
-// awaitContact gives a leader that has just taken over the time to hear from the members that would
-// remain without who. It blocks for detect at most, but for no longer than a second.
+// awaitContact gives a new leader time to hear from the members that would
+// remain without who. It blocks for at most T or one second, whichever is
+// shorter.
 func (r *roster) awaitContact(ctx context.Context, who string) {
 	ctx, cancel := context.WithTimeout(ctx, min(r.detect(), briefTimeout))
 	defer cancel()
@@ -91,10 +93,10 @@ func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
 	if s.ID == r.self {
 		return s, m, hint.New(m.Name+" holds the addresses now", "run `vipd transfer` first, or `vipd leave` on it")
 	}
-	if g := r.ledBy(s.ID); g != nil && !g.isWitness(s.ID) { // a witness leads where nobody can hold, and makes way, see follow
+	if g := r.ledBy(s.ID); g != nil && !g.isWitness(s.ID) { // a witness only leads where nobody can hold, and steps down, see [namedGroup.follow]
 		return s, m, hint.New(m.Name+" leads group "+g.group.Name+" now", "run `vipd transfer -g "+g.group.Name+"` first, or `vipd leave` on it")
 	}
-	alone := r.reachable(s.ID) && r.lonely(s.ID) != "" // the host that is left needs nobody, see drop
+	alone := r.reachable(s.ID) && r.lonely(s.ID) != "" // the remaining host is a quorum on its own, see [membership.drop]
 	if rest := r.quorumWithout(s.ID); rest.reachable < rest.needed && !alone {
 		return s, m, hint.New(fmt.Sprintf("without %s only %d of the remaining members can be reached, and %d are needed", m.Name, rest.reachable, rest.needed),
 			"bring back the members that are down, or remove those first")
@@ -102,8 +104,8 @@ func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
 	return s, m, nil
 }
 
-// removeServer removes s from raft's configuration and from the replicated state. Then it tries to
-// tell s.
+// removeServer removes s from the Raft configuration and the replicated state,
+// and then tries to notify it.
 func (r *roster) removeServer(ctx context.Context, s raft.Server) error {
 	if err := r.dropFromGroups(ctx, s.ID); err != nil {
 		return err
@@ -125,9 +127,10 @@ func (r *roster) removeServer(ctx context.Context, s raft.Server) error {
 	return nil
 }
 
-// drop takes a member out of raft's configuration. If a witness in a store would be left with a single host,
-// that step needs the vote of the witness. If the store does not answer, the witness loses its vote first,
-// which the host that goes must confirm.
+// drop removes a member from the Raft configuration. If that would leave an
+// object-store witness with a single host, the step needs the witness's vote.
+// If the store is unreachable, the witness is demoted first, which the
+// departing host must acknowledge.
 func (r *membership) drop(ctx context.Context, id raft.ServerID) error {
 	if r.lonely(id) != "" && !r.witness.answers() {
 		if !r.hears(ctx, id) {
@@ -140,7 +143,8 @@ func (r *membership) drop(ctx context.Context, id raft.ServerID) error {
 	return r.step(ctx, func() raft.IndexFuture { return r.raft.RemoveServer(id, 0, commitTimeout) })
 }
 
-// hears reports whether a member acknowledges a call that leaves from now on. It blocks for T at most.
+// hears reports whether a member acknowledges a request sent from now on. It
+// blocks for at most T.
 func (r *membership) hears(ctx context.Context, id raft.ServerID) bool {
 	began := r.now()
 	for r.protocol.LastAcked(id) < began {
@@ -151,8 +155,9 @@ func (r *membership) hears(ctx context.Context, id raft.ServerID) bool {
 	return true
 }
 
-// endRemovals puts on record that members were removed, if an earlier leader took these members
-// only out of raft's configuration. A member that an earlier leader was about to remove stays.
+// endRemovals records the removal of members that an earlier leader only
+// removed from the Raft configuration. A removal that had not got that far is
+// cancelled.
 func (r *membership) endRemovals(ctx context.Context) error {
 	gone := func() []cluster.Member {
 		return slices.DeleteFunc(slices.Clone(r.machine.State().Members), func(m cluster.Member) bool { return r.isIn(raft.ServerID(m.ID)) })
@@ -160,7 +165,8 @@ func (r *membership) endRemovals(ctx context.Context) error {
 	if len(gone()) == 0 && r.machine.State().Leaving == "" {
 		return nil
 	}
-	// Outside of change, gone may return a member whose removal is still under way.
+	// Outside [membership.change], gone may return a member whose removal is
+	// still in progress.
 	return r.change(ctx, func() error {
 		if err := r.replicator.settled(ctx); err != nil {
 			return err

@@ -15,25 +15,26 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// commitTimeout limits the wait for one entry of the replicated log.
+// commitTimeout limits the wait for one log entry to commit.
 const commitTimeout = 10 * time.Second
 
-// maxEntry is the maximum size of an entry in bytes. Raft puts several entries into one call, and
-// all of them together must fit into the call.
+// maxEntry is the maximum size of a log entry in bytes. Raft batches several
+// entries, and the whole batch must fit into one RPC.
 const maxEntry = maxBody
 
 var errLate = errors.New("not confirmed by a majority within " + briefTimeout.String())
 
-// replicator adds entries to the replicated log. Its methods work on the leader; on any other
-// member they fail with [cluster.ErrNoLeader]. But drain and end run on every host.
+// replicator commits entries to the replicated log. Its methods fail with
+// [cluster.ErrNoLeader] on any member but the leader, except [replicator.drain]
+// and [replicator.end], which run on every host.
 type replicator struct {
 	*raftGroup
-	ended      chan struct{}  // closed when raft has ended
-	unanswered atomic.Int64   // requests to raft
-	late       sync.WaitGroup // commits that may go on after commitSoon
+	ended      chan struct{}  // closed when Raft has shut down
+	unanswered atomic.Int64   // pending Raft futures
+	late       sync.WaitGroup // commits that may outlive commitSoon
 }
 
-// commit replicates c, and blocks until a majority has c.
+// commit replicates c and blocks until it is committed.
 func (r *replicator) commit(ctx context.Context, c cluster.Command) error {
 	body, err := json.Marshal(c)
 	if err != nil {
@@ -52,7 +53,8 @@ func (r *replicator) commit(ctx context.Context, c cluster.Command) error {
 	return nil
 }
 
-// commitSoon is commit, but blocks for a second at most. After errLate, c may still take effect.
+// commitSoon is like [replicator.commit], but blocks for at most a second.
+// After errLate, c may still take effect.
 func (r *replicator) commitSoon(c cluster.Command) error {
 	done := make(chan error, 1)
 	r.late.Go(func() { done <- r.commit(context.Background(), c) })
@@ -64,19 +66,19 @@ func (r *replicator) commitSoon(c cluster.Command) error {
 	}
 }
 
-// settled blocks until a majority has all entries of this leader, its configuration included,
-// and this leader has applied them.
+// settled is a Raft barrier: it blocks until all of this leader's entries,
+// including its configuration, are committed and applied locally.
 func (r *replicator) settled(ctx context.Context) error {
 	return r.confirmed(ctx, r.raft.Barrier(commitTimeout))
 }
 
-// confirmed blocks until a majority has confirmed f, for commitTimeout at most.
+// confirmed waits for f to commit, for at most commitTimeout.
 func (r *replicator) confirmed(ctx context.Context, f raft.Future) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	done := make(chan error, 1)
 	r.unanswered.Add(1)
-	go func() { // at its shutdown raft may never answer a request that is under way
+	go func() { // during shutdown, Raft may never complete a pending future
 		done <- f.Error()
 		r.unanswered.Add(-1)
 	}()
@@ -93,15 +95,16 @@ func (r *replicator) confirmed(ctx context.Context, f raft.Future) error {
 	}
 }
 
-// drain blocks until raft has answered all requests, for limit at most. At its shutdown raft
-// forgets the requests that it has not answered.
+// drain waits up to limit for all pending futures, which Raft would abandon at
+// shutdown.
 func (r *replicator) drain(limit time.Duration) {
 	for until := time.Now().Add(limit); r.unanswered.Load() > 0 && time.Now().Before(until); {
 		time.Sleep(time.Millisecond)
 	}
 }
 
-// end wakes all callers that still wait for raft. It is called when raft has ended.
+// end wakes all callers that are still waiting for Raft. Call it after Raft has
+// shut down.
 func (r *replicator) end() {
 	close(r.ended)
 	r.late.Wait()

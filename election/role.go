@@ -26,7 +26,7 @@ type role interface {
 	// removeData is called after close, if the host has left its cluster.
 	removeData() error
 
-	// mayVote returns those of the waiting members that may get a vote.
+	// mayVote returns the waiting members that may become voters.
 	mayVote(waiting []raft.ServerID) []raft.ServerID
 	// witness returns the group's object in the witness's store; the zero value if there is none.
 	witness() cluster.Witness

@@ -17,9 +17,9 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// The functions in this file run on the host that is called.
+// The functions in this file are the server side of the peer RPCs.
 
-// serve answers the requests from a listener until ctx ends.
+// serve serves requests from a listener until ctx is done.
 func serve(ctx context.Context, from net.Listener, handler http.Handler) error {
 	server := &http.Server{
 		Handler: handler, ReadHeaderTimeout: link.HandshakeTimeout, ReadTimeout: link.HandshakeTimeout, MaxHeaderBytes: 4 << 10,
@@ -72,8 +72,8 @@ func answer(w http.ResponseWriter, out any, err error) {
 	_ = json.NewEncoder(w).Encode(out)
 }
 
-// onLeader wraps a function that only the leader runs. Other members answer with the address of the
-// leader.
+// onLeader wraps a leader-only handler. Other members respond with a redirect
+// to the leader.
 func onLeader[In, Out any](m *raftGroup, f func(context.Context, In) (Out, error)) func(context.Context, In) (Out, error) {
 	return func(ctx context.Context, in In) (out Out, err error) {
 		if m.leading() {
@@ -86,19 +86,21 @@ func onLeader[In, Out any](m *raftGroup, f func(context.Context, In) (Out, error
 	}
 }
 
-// redirect is the address of the leader, returned by a member that does not lead.
+// redirect is the error that a follower returns to point to the leader's
+// address.
 type redirect raft.ServerAddress
 
 func (e redirect) Error() string { return "the leader is " + string(e) }
 
-// refusal is an error on the wire. Leader is the address of the host to ask instead.
+// refusal is the wire format of an error. Leader is the address of the host to
+// ask instead.
 type refusal struct {
 	Message string `json:"error"`
 	Hint    string `json:"hint,omitempty"`
 	Leader  string `json:"leader,omitempty"`
 	None    bool   `json:"no_leader,omitempty"`
 	Unknown bool   `json:"unknown,omitempty"` // the request named something that does not exist
-	Removed bool   `json:"removed,omitempty"` // the caller was a member
+	Removed bool   `json:"removed,omitempty"` // the caller was removed from the cluster
 }
 
 func toRefusal(err error) refusal {
@@ -127,15 +129,16 @@ func (r refusal) err() error {
 	return errors.New(r.Message)
 }
 
-// ifMember refuses callers that are no members as far as this host knows. If this host does not
-// know a new member yet, it can't do anything for that member: this host does not lead.
+// ifMember rejects callers that this host does not know as members. If it
+// merely has not learned of a new member yet, it is not the leader and could do
+// nothing for it anyway.
 func ifMember(m *raftGroup, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch from := callerOf(r.Context()); {
 		case !from.Joins && m.isIn(raft.ServerID(from.ID)):
 			next.ServeHTTP(w, r)
 		case !from.Joins && !m.leading():
-			answer(w, nil, cluster.ErrNoLeader) // the caller asks again
+			answer(w, nil, cluster.ErrNoLeader) // makes the caller retry
 		default:
 			answer(w, nil, errNoMember)
 		}

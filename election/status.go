@@ -14,10 +14,10 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// The methods in this file run on every host. StatusOfAll and Ask also ask the leader. But
-// answerLead runs on the leader.
+// The methods in this file run on every host, except answerLead, which runs on
+// the leader. StatusOfAll and Ask also query the leader.
 
-// Status returns a copy of what this host knows without a call to another host. It does not block.
+// Status returns this host's local view of the cluster. It does not block.
 func (n *Node) Status() cluster.Status {
 	st := n.machine.State()
 	leader := n.leader()
@@ -27,7 +27,7 @@ func (n *Node) Status() cluster.Status {
 	}
 	for _, server := range n.view.Configuration().Servers {
 		_, m, _ := n.find(string(server.ID))
-		if server.ID == n.self { // this host knows more of itself than the cluster has heard
+		if server.ID == n.self { // the local record is newer than the replicated one
 			m = n.reported()
 		}
 		seen := cluster.MemberStatus{Member: m, Voter: server.Suffrage == raft.Voter, Contact: n.contact(server.ID, leader)}
@@ -35,7 +35,7 @@ func (n *Node) Status() cluster.Status {
 			seen.HoldDown = time.Now().Add(wait)
 		}
 		s.Members = append(s.Members, seen)
-		// Raft does not know that this host has made way.
+		// Raft does not know that this host has abdicated.
 		if server.ID == leader && (leader != n.self || s.Leading || s.Lease.Held) {
 			s.Leader = m
 		}
@@ -65,17 +65,19 @@ func (n *Node) Status() cluster.Status {
 	return s
 }
 
-// StatusOfAll is Ask, and then waits, within the same time, until this host has applied all entries
-// that the leader had committed. So after `vipd freeze` all members report the freeze.
+// StatusOfAll is like Ask, but also waits, within the same timeout, until this
+// host has applied everything that the leader had committed. All members
+// therefore report a freeze right after `vipd freeze`.
 func (n *Node) StatusOfAll(ctx context.Context) cluster.Status {
 	return n.completeStatus(ctx, func(ctx context.Context, l cluster.LeaderView) {
 		n.changed.until(ctx, func() bool { return n.raft.AppliedIndex() >= l.Commit })
 	})
 }
 
-// Ask is Status with what only the leader knows: whether the leader holds the addresses, and when
-// each member was heard last. A follower asks the leader, for up to T but no longer than a second.
-// Without an answer, what only the leader knows stays unknown.
+// Ask returns Status plus what only the leader knows: whether it holds the
+// VIPs, and its last contact with each member. A follower queries the leader
+// for at most T or one second, whichever is shorter. Without a response, those
+// fields stay unknown.
 func (n *Node) Ask(ctx context.Context) cluster.Status {
 	return n.completeStatus(ctx, func(context.Context, cluster.LeaderView) {})
 }
@@ -100,8 +102,8 @@ func (n *Node) completeStatus(ctx context.Context, wait func(context.Context, cl
 	return s
 }
 
-// ownHolding says whether this host holds the addresses now. It checks the lease once more, since
-// the code that binds the addresses may be held up.
+// ownHolding reports whether this host holds the VIPs. It rechecks the lease,
+// since the code that binds them may be stalled.
 func (n *Node) ownHolding() cluster.Holding {
 	h, l := n.handlers.Load().Holding(), n.Lease()
 	if h.Held = h.Held && l.Held && h.Term == l.Term; !h.Held {
@@ -110,7 +112,7 @@ func (n *Node) ownHolding() cluster.Holding {
 	return h
 }
 
-// answerLead answers a member that asks for what only the leader knows.
+// answerLead serves a member's query for the leader-only state.
 func (n *Node) answerLead(ctx context.Context, _ none) (cluster.LeaderView, error) {
 	caller, _ := n.machine.State().Member(callerOf(ctx).ID)
 	return cluster.LeaderView{
@@ -119,7 +121,8 @@ func (n *Node) answerLead(ctx context.Context, _ none) (cluster.LeaderView, erro
 	}, nil
 }
 
-// contacts returns the time since this leader last heard each member, by id.
+// contacts returns the time since this leader's last contact with each member,
+// by ID.
 func (n *Node) contacts() map[string]time.Duration {
 	contacts := make(map[string]time.Duration)
 	for _, s := range n.view.Configuration().Servers {
@@ -128,14 +131,14 @@ func (n *Node) contacts() map[string]time.Duration {
 	return contacts
 }
 
-// Figures are measurements of this host for monitoring.
+// Figures holds this host's election metrics.
 type Figures struct {
 	lease.Figures
 	Writes     datadir.Writes
-	RoundTrips map[string]time.Duration // of the calls of this leader to each member, by id; empty on a follower
+	RoundTrips map[string]time.Duration // from this leader to each member, by ID; empty on a follower
 }
 
-// Figures returns the present measurements. It does not block.
+// Figures returns the current metrics. It does not block.
 func (n *Node) Figures() Figures {
 	f := Figures{Figures: n.protocol.Figures(), Writes: n.store.Writes(), RoundTrips: make(map[string]time.Duration)}
 	for id, took := range f.Figures.RoundTrips {
@@ -146,7 +149,8 @@ func (n *Node) Figures() Figures {
 	return f
 }
 
-// DiskFails reports whether writes to the data directory fail, hang or were late.
+// DiskFails reports whether writes to the data directory fail, hang or were
+// recently slow.
 func (n *Node) DiskFails() bool { return len(n.store.Trouble()) > 0 }
 
 // Leading reports whether this member is the leader, with or without a lease. A leader that waits

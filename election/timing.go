@@ -20,7 +20,7 @@ const ruleDetectOrder = "detect"
 type timing struct {
 	host *localHost
 
-	mu     lease.Mutex // of detect and bound; also held while a group is opened
+	mu     lease.Mutex // guards detect and bound; also held while a group is opened
 	detect time.Duration
 	bound  time.Duration // see [lease.Protocol.Bound]
 

@@ -10,12 +10,13 @@ import (
 
 // The methods in this file run on every host.
 
-// Tunnel returns the fixed IPv4 addresses of the other members that can hold, in order, and a number
-// that only members know. The number changes with the CA. It is 0 on a host without a cluster.
+// Tunnel returns the sorted IPv4 node addresses of the other members that can
+// hold, and a tunnel key that only members know. The key changes with the CA,
+// and is 0 on a host without a cluster.
 func (n *Node) Tunnel() (members []netip.Addr, key uint32) {
 	st := n.machine.State()
 	authority := st.Authority
-	if authority.IsZero() { // just started, and not in contact yet
+	if authority.IsZero() { // just started; the log is not applied yet
 		authority = n.identity.get().Authority
 	}
 	secret := authority.Secret("tunnel")
@@ -32,6 +33,7 @@ func (n *Node) Tunnel() (members []netip.Addr, key uint32) {
 	return members, binary.BigEndian.Uint32(secret)
 }
 
-// NextChange returns a channel that is closed at the next change of the replicated state, the leader
-// or the lease of this host. Call NextChange before you read the state that may change.
+// NextChange returns a channel that is closed at the next change of the
+// replicated state, the leader or this host's lease. Call it before reading the
+// state that may change.
 func (n *Node) NextChange() <-chan struct{} { return n.changed.wait() }

@@ -15,16 +15,17 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// The methods in this file run on the leader, which gives members their votes.
+// The methods in this file run on the leader, and promote and demote voters.
 
-// promote gives votes to the members that have caught up, or do so within T. A second host gets no
-// vote before there is a third host, or a witness in a store, unless the operator wants a pair. A
-// witness in a store has a vote only beside two hosts that have one: beside a single host it would
-// only be one more thing that can fail (Rule "identity").
+// promote makes voters of the members that have caught up or do so within T. A
+// second host stays a non-voter until there is a third host or an object-store
+// witness, unless the operator allows a pair. An object-store witness only
+// votes alongside two voting hosts; with a single host, it would just be
+// another point of failure (Rule "identity").
 func (r *membership) promote(ctx context.Context) error {
 	caughtUp := r.raft.CommitIndex()
 	settling, cancel := context.WithTimeout(ctx, r.detect())
-	_ = r.awaitKnown(settling) // a member whose disk is full never catches up, and holds up nobody
+	_ = r.awaitKnown(settling) // a member with a full disk never catches up, and must not block the others
 	cancel()
 	for _, id := range r.role.mayVote(r.waiting(caughtUp)) {
 		_, m, member := r.find(string(id))
@@ -35,7 +36,8 @@ func (r *membership) promote(ctx context.Context) error {
 			return err
 		}
 		if !r.electable(id) {
-			// The member was lost meanwhile: if it had a vote, the others might not be a majority.
+			// The member has become unreachable, and promoting it could cost the
+			// quorum.
 			continue
 		}
 		if err := r.step(ctx, func() raft.IndexFuture { return r.raft.AddVoter(id, raft.ServerAddress(m.Address), 0, commitTimeout) }); err != nil {
@@ -48,13 +50,13 @@ func (r *membership) promote(ctx context.Context) error {
 	return nil
 }
 
-// hostsWithout returns how many hosts have a vote, not counting gone.
+// hostsWithout returns the number of voting hosts, not counting gone.
 func (r *membership) hostsWithout(gone raft.ServerID) int {
 	return len(slices.DeleteFunc(r.view.Voters(), func(id raft.ServerID) bool { return id == gone || lease.IsStored(id) }))
 }
 
-// lonely returns the witness in a store that has a vote and, without gone, would have it beside a single
-// host; empty if there is none.
+// lonely returns the voting object-store witness if, without gone, it would be
+// left with a single voting host. Otherwise it returns "".
 func (r *membership) lonely(gone raft.ServerID) raft.ServerID {
 	voters := r.view.Voters()
 	i := slices.IndexFunc(voters, lease.IsStored)
@@ -64,8 +66,8 @@ func (r *membership) lonely(gone raft.ServerID) raft.ServerID {
 	return voters[i]
 }
 
-// demote takes the vote from a witness that is left with a single host, or will be left so when gone has
-// gone.
+// demote demotes a witness that is left with a single host, or will be once
+// gone is removed.
 func (r *membership) demote(ctx context.Context, gone raft.ServerID) error {
 	id := r.lonely(gone)
 	if id == "" {
@@ -74,15 +76,15 @@ func (r *membership) demote(ctx context.Context, gone raft.ServerID) error {
 	return r.step(ctx, func() raft.IndexFuture { return r.raft.DemoteVoter(id, 0, commitTimeout) })
 }
 
-// electable reports whether id is in contact, and whether a majority of the voters would be in
-// contact if id were a voter.
+// electable reports whether id is reachable, and a quorum would be reachable if
+// it were a voter.
 func (r *membership) electable(id raft.ServerID) bool {
 	voters := append(r.view.Voters(), id)
 	in := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool { return !r.reachable(id) })
 	return r.reachable(id) && len(in) > len(voters)/2
 }
 
-// waiting returns the members in contact without a vote that have the log up to an entry.
+// waiting returns the reachable non-voters whose logs have reached index.
 func (r *membership) waiting(index uint64) []raft.ServerID {
 	var ids []raft.ServerID
 	for _, s := range r.view.Configuration().Servers {
@@ -96,7 +98,8 @@ func (r *membership) waiting(index uint64) []raft.ServerID {
 	return ids
 }
 
-// keepPromoting gives the votes that had to wait, while this host leads. It runs on every member.
+// keepPromoting retries pending promotions while this host is the leader. It
+// runs on every member.
 func (r *roster) keepPromoting(ctx context.Context) {
 	for pause(ctx, coalesce.Wait(time.Second)) {
 		if !r.leading() || len(r.waiting(0)) == 0 && r.lonely("") == "" {
@@ -108,10 +111,10 @@ func (r *roster) keepPromoting(ctx context.Context) {
 	}
 }
 
-// awaitKnown waits until every member in contact has every entry that is committed now. Raft
-// refuses its vote to a candidate that raft does not know as a voter yet. If the leader were lost
-// before all members know of a new voter, the new voter and a member that does not know of that
-// voter could not elect.
+// awaitKnown waits until every reachable member has all currently committed
+// entries. Raft does not vote for a candidate that it does not know as a voter.
+// If the leader failed before all members learned of a new voter, that voter
+// and an uninformed member could not elect a leader.
 func (r *membership) awaitKnown(ctx context.Context) error {
 	target := r.raft.CommitIndex()
 	return r.await(ctx, func() bool {

@@ -18,8 +18,8 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// Witness is the third vote of two hosts: an object in a store, which all members reach and none of
-// them runs. Its exported methods may be called on every host.
+// Witness is the tiebreaker for two hosts: an object in an object store that
+// all members can reach. Its exported methods may be called on any host.
 type Witness struct {
 	*raftGroup
 	replicator *replicator
@@ -29,16 +29,16 @@ type Witness struct {
 	present atomic.Pointer[present]
 }
 
-// present is the witness that the cluster has now.
+// present is the cluster's current witness.
 type present struct {
 	cluster.Witness
 	voter *witness.Voter // nil if this host can't open the object
-	err   error          // why not
+	err   error          // why the object cannot be opened
 	end   context.CancelFunc
 }
 
-// voter returns the witness as raft calls it; nil if there is none, or this host can't open the
-// object.
+// voter returns the witness's Raft peer, or nil if there is no witness or this
+// host cannot open its object.
 func (w *Witness) voter() *witness.Voter {
 	if p := w.present.Load(); p != nil {
 		return p.voter
@@ -46,13 +46,14 @@ func (w *Witness) voter() *witness.Voter {
 	return nil
 }
 
-// answers reports whether the object can be read now. It blocks for some seconds at most.
+// answers reports whether the object is readable. It blocks for at most a few
+// seconds.
 func (w *Witness) answers() bool {
 	v := w.voter()
 	return v != nil && v.Answers()
 }
 
-// run keeps a voter for the witness of the cluster until ctx ends.
+// run maintains a voter for the current witness until ctx is done.
 func (w *Witness) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -67,7 +68,8 @@ func (w *Witness) run(ctx context.Context) {
 	}
 }
 
-// meet begins to work with another witness, if there is another.
+// meet switches to the current witness if it has changed or could not be
+// opened.
 func (w *Witness) meet(ctx context.Context, running *sync.WaitGroup) {
 	was, now := w.present.Load(), w.role.witness()
 	if was == nil && now.ID == "" || was != nil && was.ID == now.ID && was.err == nil {
@@ -98,9 +100,10 @@ func (w *Witness) meet(ctx context.Context, running *sync.WaitGroup) {
 	w.present.Store(p)
 }
 
-// defined returns where the witness is that the configuration names. A host that has just started has
-// not applied its log yet: it must know the witness to elect a leader, and applies the log only then.
-// The entry with the witness always comes before the configuration that names it.
+// defined returns the witness that the Raft configuration names. A host that
+// has just started needs it to elect a leader, but only applies its log after
+// that, so it searches the log. The witness's entry always precedes the
+// configuration that names it.
 func (w *Witness) defined() cluster.Witness {
 	now := w.machine.State().Witness
 	for _, s := range w.view.Configuration().Servers {
@@ -115,7 +118,7 @@ func (w *Witness) defined() cluster.Witness {
 	return now
 }
 
-// logged looks for a witness in the log of this host.
+// logged searches this host's log for a witness.
 func (w *Witness) logged(id string) (found cluster.Witness) {
 	for c := range w.store.Logged() {
 		if c.Witness != nil && c.Witness.ID == id {
@@ -134,28 +137,29 @@ func (w *Witness) register(at string) (store.Register, error) {
 	return w.host.openStore(at)
 }
 
-// caughtUp reports whether all other hosts with a vote have all entries that are committed.
+// caughtUp reports whether all other voting hosts have all committed entries.
 func (w *Witness) caughtUp() bool {
 	return !slices.ContainsFunc(w.candidates(), func(id raft.ServerID) bool {
 		return !lease.IsStored(id) && w.guard.Matched(id) < w.raft.CommitIndex()
 	})
 }
 
-// Add makes the object in the store at a URL, and gives it a vote. It asks the leader, which lets each
-// member read the object first. Add blocks until the witness has its vote, and the second host as
-// well, in all groups: some multiples of detect, and some round trips to the store.
+// Add asks the leader to create a witness object in the store at a URL and make
+// it a voter. The leader first has each member read the object. Add blocks
+// until the witness and the second host are voters in all groups, which takes a
+// few T and a few round trips to the store.
 func (w *Witness) Add(ctx context.Context, at string) error {
 	return apiAddWitness.callLeader(ctx, w.peers, at)
 }
 
-// Remove takes the vote from the witness, and empties the object. It asks the leader, and blocks for
-// some round trips to the store.
+// Remove asks the leader to remove the witness and empty its object. It blocks
+// for a few round trips to the store.
 func (w *Witness) Remove(ctx context.Context) error {
 	return apiRemoveWitness.callLeader(ctx, w.peers, none{})
 }
 
-// Status returns what this host knows of the witness, without a call. The ID is empty if there is no
-// witness.
+// Status returns this host's local view of the witness. The ID is empty if
+// there is none.
 func (w *Witness) Status() cluster.WitnessStatus {
 	p := w.present.Load()
 	if p == nil {
@@ -177,8 +181,8 @@ func (w *Witness) Status() cluster.WitnessStatus {
 	return s
 }
 
-// prepare makes the object of this group, unless an earlier leader has made it. It is called before the
-// witness becomes a member of the group.
+// prepare creates this group's object unless an earlier leader has. Call it
+// before adding the witness to the group.
 func (w *Witness) prepare(ctx context.Context) error {
 	now := w.role.witness()
 	r, err := w.register(now.URL)
@@ -191,7 +195,8 @@ func (w *Witness) prepare(ctx context.Context) error {
 	return nil
 }
 
-// createFounder makes the object of a group that is about to be founded with the witness.
+// createFounder creates the object for a group that is about to be bootstrapped
+// with the witness.
 func (w *Witness) createFounder(ctx context.Context, g cluster.Group) error {
 	now := w.role.witness().For(g.ID)
 	r, err := w.register(now.URL)

@@ -16,13 +16,14 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// witnessAdmin adds and removes the witness in a store. Its methods run on the leader of the cluster.
+// witnessAdmin adds and removes the object-store witness. Its methods run on
+// the cluster's leader.
 type witnessAdmin struct {
 	*Witness
 	roster *roster
 }
 
-// establish makes a witness and gives it a vote when it has the log.
+// establish creates a witness and promotes it once it has caught up.
 func (w witnessAdmin) establish(ctx context.Context, at string) error {
 	return w.roster.change(ctx, func() error {
 		now := w.machine.State().Witness
@@ -33,14 +34,15 @@ func (w witnessAdmin) establish(ctx context.Context, at string) error {
 		if err != nil {
 			return err
 		}
-		// The configuration must not name a witness that the log does not have, see defined. And without its
-		// record a witness would pass for a host.
+		// Commit both before the configuration change. The configuration must not
+		// name a witness that the log lacks, see [Witness.defined], and without its
+		// member record a witness would be mistaken for a host.
 		for _, c := range []cluster.Command{{Witness: &made}, {Member: w.asMember(made)}} {
 			if err := w.replicator.commit(ctx, c); err != nil {
 				return err
 			}
 		}
-		if now.ID != "" { // it never became a member, or an earlier removal was broken off
+		if now.ID != "" { // it never became a member, or its removal was interrupted
 			w.empty(ctx, now)
 		}
 		id := raft.ServerID(made.ID)
@@ -62,7 +64,7 @@ func (w witnessAdmin) establish(ctx context.Context, at string) error {
 	})
 }
 
-// create makes the object, and lets all members read it.
+// create creates the object and verifies that all members can read it.
 func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witness, err error) {
 	u, err := url.Parse(at)
 	if err != nil {
@@ -89,7 +91,7 @@ func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witne
 	return made, nil
 }
 
-// asMember returns the witness as the status shows it among the members.
+// asMember returns the witness's member record.
 func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
 	m := &cluster.Member{ID: made.ID, Name: "witness", Address: string(witness.Address), Version: "-", Witness: true, Groups: []string{}, Reason: "an object in a store"}
 	if _, taken := w.machine.State().Namesake(*m); taken {
@@ -98,8 +100,8 @@ func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
 	return m
 }
 
-// dismiss takes the witness out of the cluster, and before that out of its groups. Then it empties the
-// objects.
+// dismiss removes the witness from the groups and then from the cluster, and
+// empties its objects.
 func (w witnessAdmin) dismiss(ctx context.Context, _ none) error {
 	return w.roster.change(ctx, func() error {
 		now := w.machine.State().Witness
@@ -125,7 +127,7 @@ func (w witnessAdmin) dismiss(ctx context.Context, _ none) error {
 	})
 }
 
-// empty empties the objects of a witness that is no member: that of the cluster, and one for each group.
+// empty empties a former witness's objects: the cluster's and each group's.
 func (w witnessAdmin) empty(ctx context.Context, gone cluster.Witness) {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()

@@ -1,13 +1,13 @@
-// Package events keeps the last events of this host in memory.
+// Package events keeps this host's recent events in memory.
 //
-// An event is an entry of the log. The daemon logs as it always does, and a [Recorder] beside the
-// output keeps the entries, also those below the level of the output. So there is one way to tell
-// that something has happened.
+// An event is a log entry. The daemon logs as usual, and a [Recorder] teed into
+// the logger keeps the entries, including those below the output level. Logging
+// is therefore the only way to emit an event.
 //
-// An event is notable if its message has a [Kind]: an operator or a program may look for such
-// events. All other events are the fine ones from which `vipd explain` learns how something came
-// about. Fine events never push out notable ones.
+// An event is notable if its message has a [Kind]; operators and programs may
+// look for those. All others are fine-grained events, from which `vipd explain`
+// reconstructs what happened. They never evict notable ones.
 //
-// All functions may be called from any goroutine. To record an event never blocks, whatever the
-// readers do.
+// All functions are safe for concurrent use. Recording never blocks, whatever
+// the readers do.
 package events

@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// Write writes events as JSON lines: one event in each line.
+// Write writes events as JSON Lines.
 func Write(w io.Writer, all []Event) error {
 	encoder := json.NewEncoder(w)
 	encoder.SetEscapeHTML(false) // people read this too
@@ -18,8 +18,8 @@ func Write(w io.Writer, all []Event) error {
 	return nil
 }
 
-// Read reads what [Write] has written. With an error it returns the events before the first line that
-// is none.
+// Read reads what [Write] has written. On error, it returns the events before
+// the first invalid line.
 func Read(r io.Reader) (found []Event, err error) {
 	for decoder := json.NewDecoder(r); ; {
 		var e Event

@@ -15,34 +15,34 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// Limits of a [Recorder]. The oldest events go first.
+// Limits of a [Recorder]. The oldest events are evicted first.
 const (
 	mostNotable, notableBytes = 512, 256 << 10
 	mostFine, fineBytes       = 4096, 1 << 20
-	longDetails               = 16 << 10 // bytes of one event; the rest is cut
-	mostRepeats               = 10       // debug lines with the same message in a minute; the rest is left out
+	longDetails               = 16 << 10 // bytes per event; the rest is truncated
+	mostRepeats               = 10       // debug entries per message and minute; the rest is dropped
 )
 
-// Recorder keeps the last events. [NewRecorder] makes one.
+// Recorder keeps the most recent events. Create one with [NewRecorder].
 type Recorder struct {
-	encoder zapcore.Encoder // of the details
+	encoder zapcore.Encoder // encodes the details
 	redact  atomic.Pointer[func(string) string]
 
-	mu            sync.Mutex // held for moments only
+	mu            sync.Mutex // only held briefly
 	last          uint64     // the number of the last event
 	complete      time.Time
-	minute        time.Time      // when repeats was empty
-	repeats       map[string]int // how often each debug message came since
+	minute        time.Time      // start of the current rate-limit window
+	repeats       map[string]int // debug entries in the window, by message
 	notable, fine queue
-	news          chan struct{} // closed when a notable event comes
+	news          chan struct{} // closed when a notable event is recorded
 }
 
-// NewRecorder returns a recorder without events. redact takes secrets out of the details of an event,
-// which it gets as JSON; nil if there are none.
+// NewRecorder returns an empty recorder. redact removes secrets from an event's
+// JSON details, and may be nil.
 func NewRecorder(redact func(string) string) *Recorder {
 	r := &Recorder{
 		encoder: zapcore.NewJSONEncoder(zapcore.EncoderConfig{SkipLineEnding: true, EncodeTime: zapcore.RFC3339NanoTimeEncoder, EncodeDuration: zapcore.StringDurationEncoder}),
-		last:    uint64(time.Now().UnixMicro()), // so the numbers grow over a restart
+		last:    uint64(time.Now().UnixMicro()), // so that numbers increase across restarts
 		notable: queue{most: mostNotable, mostBytes: notableBytes},
 		fine:    queue{most: mostFine, mostBytes: fineBytes},
 		news:    make(chan struct{}),
@@ -54,7 +54,8 @@ func NewRecorder(redact func(string) string) *Recorder {
 	return r
 }
 
-// Redact replaces the function that takes secrets out of the details of later events.
+// Redact replaces the function that removes secrets from the details of later
+// events.
 func (r *Recorder) Redact(redact func(string) string) {
 	if redact == nil {
 		redact = func(details string) string { return details }
@@ -62,8 +63,8 @@ func (r *Recorder) Redact(redact func(string) string) {
 	r.redact.Store(&redact)
 }
 
-// Beside returns a core that records each entry, whatever its level, and hands the entry to out if
-// out wants entries of that level. It is for [zap.WrapCore].
+// Beside returns a tee that records every entry, whatever its level, and passes
+// those that out enables on to out. Use it with [zap.WrapCore].
 func (r *Recorder) Beside(out zapcore.Core) zapcore.Core {
 	return zapcore.NewTee(out, core{recorder: r})
 }
@@ -75,7 +76,7 @@ func (r *Recorder) Last() uint64 {
 	return r.last
 }
 
-// Notable returns the notable events with greater numbers than after, the oldest first.
+// Notable returns the notable events numbered above after, oldest first.
 func (r *Recorder) Notable(after uint64) []Event {
 	found, _ := r.since(after)
 	return found
@@ -90,16 +91,16 @@ func (r *Recorder) All() []Event {
 	return all
 }
 
-// Complete returns since when all events are there: since the start, or since the last event that had
-// to go.
+// Complete returns the time since which no event is missing: startup, or the
+// last evicted event.
 func (r *Recorder) Complete() time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.complete
 }
 
-// Follow yields the notable events with greater numbers than after, and then each new one, until ctx
-// ends. A reader that is too slow misses the oldest events.
+// Follow yields the notable events numbered above after, and then each new one,
+// until ctx is done. A slow reader misses the oldest events.
 func (r *Recorder) Follow(ctx context.Context, after uint64) iter.Seq[Event] {
 	return func(yield func(Event) bool) {
 		for {
@@ -128,8 +129,8 @@ func (r *Recorder) since(after uint64) ([]Event, <-chan struct{}) {
 	return slices.Clone(r.notable.events[i:]), r.news
 }
 
-// Restore adds events of an earlier life of the daemon, the oldest first. Call Restore before anything
-// is recorded.
+// Restore adds events from before a restart, oldest first. Call it before
+// anything is recorded.
 func (r *Recorder) Restore(earlier []Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -139,8 +140,8 @@ func (r *Recorder) Restore(earlier []Event) {
 	}
 }
 
-// wants reports whether an entry is to be recorded. While a member is down, raft says the same many
-// times a second, and would push out all else.
+// wants rate-limits debug entries. While a member is down, Raft repeats the
+// same message many times a second, which would evict everything else.
 func (r *Recorder) wants(e zapcore.Entry) bool {
 	if e.Level != zapcore.DebugLevel {
 		return true
@@ -163,7 +164,7 @@ func (r *Recorder) add(e Event) {
 	r.keep(e)
 }
 
-// keep stores an event; the caller has r.mu.
+// keep stores an event. The caller must hold r.mu.
 func (r *Recorder) keep(e Event) {
 	q := &r.fine
 	if e.Kind != "" {
@@ -176,13 +177,13 @@ func (r *Recorder) keep(e Event) {
 	}
 }
 
-// queue holds events up to a number and a size.
+// queue holds events up to a maximum count and size.
 type queue struct {
 	events                 []Event // the oldest first
 	bytes, most, mostBytes int
 }
 
-// add returns the time of the last event that had to go.
+// add appends e and returns the time of the last event that it evicted.
 func (q *queue) add(e Event) (lost time.Time) {
 	q.events = append(q.events, e)
 	q.bytes += e.size()
@@ -198,7 +199,7 @@ func (q *queue) add(e Event) (lost time.Time) {
 // core records the entries of a logger.
 type core struct {
 	recorder *Recorder
-	with     []zapcore.Field // the fields of each entry
+	with     []zapcore.Field // fields added to every entry
 }
 
 // Enabled implements [zapcore.Core].
@@ -239,11 +240,11 @@ func (e Event) Redacted(redact func(string) string) Event {
 	return e
 }
 
-// jsonText matches a string in JSON.
+// jsonText matches a JSON string.
 var jsonText = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 
-// withoutSecrets redacts the texts of a JSON object. A secret may read like a number or like true, and
-// without those the object would be none.
+// withoutSecrets redacts only the strings in a JSON object. A secret may look
+// like a number or true, and replacing those would make the JSON invalid.
 func withoutSecrets(object string, redact func(string) string) string {
 	if redact(object) == object {
 		return object
@@ -251,12 +252,13 @@ func withoutSecrets(object string, redact func(string) string) string {
 	return jsonText.ReplaceAllStringFunc(object, redact)
 }
 
-// cut returns a JSON object. Of a long object it keeps the beginning, as text.
+// cut returns object unchanged or, if it is too long, an object that holds its
+// beginning as a string.
 func cut(object string) json.RawMessage {
 	if len(object) <= longDetails {
 		return json.RawMessage(object)
 	}
-	text, _ := json.Marshal(map[string]string{"cut": object[:longDetails]}) // texts can be encoded
+	text, _ := json.Marshal(map[string]string{"cut": object[:longDetails]}) // a string map always encodes
 	return text
 }
 
