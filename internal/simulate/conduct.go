@@ -107,6 +107,9 @@ func (w *world) opensFor(h *host) {
 	if h.clock.now() < h.kernel.leased {
 		return // under the lease that the host has already
 	}
+	if h.paused.term != 0 && h.daemon.agent.State().Lease.Held && h.daemon.agent.State().Lease.Term == h.paused.term {
+		return // the same, but the gate has waited for a grant
+	}
 	if p := h.paused; p.by != nil && p.by == h.disk.contents() && time.Since(p.since) > w.hearing() && time.Since(h.disturbed) > w.tolerance() {
 		w.fails("%s begins a lease, and has been paused for %s", h.name, time.Since(p.since))
 	}
@@ -116,6 +119,7 @@ func (w *world) opensFor(h *host) {
 type pausing struct {
 	by    *data // the disk with the note; nil: the host was not paused
 	since time.Time
+	term uint64 // of the lease that the host had then; 0 if none
 }
 
 // bindsFor checks whether the host h may bind the address, and notes that h has bound it. From then
@@ -125,7 +129,7 @@ func (w *world) bindsFor(h *host, now lease.Instant) {
 	if h.settings.Node.Witness {
 		w.fails("%s is a witness, and binds the address", h.name)
 	}
-	if len(h.settings.Hooks.Fence) == 0 {
+	if len(h.settings.Hooks.Fence) == 0 || h.world.vips != nil && !h.daemon.settings.Load().Hooks.Notifies() { // a default group that is not in the file
 		return
 	}
 	h.owed = true

@@ -18,6 +18,15 @@
 //   - After the last fault a member holds within 8 × detect + 5 s, and in the end the preferred
 //     host holds if it preempts.
 //
+// In the profile [Operations] an operator adds, renames and removes groups, moves VIPs between them, adds and
+// removes the witness and replaces hosts, all during faults. Then these invariants hold as well:
+//
+//   - No VIP is behind two open gates, in whichever groups.
+//   - When a group is removed, its STOP hook ends before another group starts the service on its VIPs.
+//   - A reload applies the whole file, or changes nothing and loses no grant.
+//   - A healthy majority with the same files serves each VIP, and can remove the lost host.
+//   - A healthy cluster reports no warning.
+//
 // The simulation can delay a whole process, or one goroutine of a process. A goroutine can be
 // delayed wherever it sends, receives, reads the clock, writes to the disk, stores to the gate or
 // asks the kernel, even while it holds the lock of the rules. Between two such places a goroutine

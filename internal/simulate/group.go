@@ -14,39 +14,65 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// A run may have a second group of addresses, which the same daemons serve. A world of its own watches
-// over that group, with the same invariants: it has a kernel, a disk and scripts for each host. Network,
-// clocks and processes are those of the first world. A lock of the first world may be held while one of
-// the second is taken, and never the other way round.
+// A run may have named groups, which the same daemons serve. Each has a world of its own, with the same
+// invariants, and with a kernel, a disk and scripts for each host. The network, the clocks and the processes
+// belong to the default group's world. Its lock may be held while that of a named group is taken, never
+// the reverse.
 
-// newGroup returns the world of the second group. Other hosts are preferred there, and one host may not
-// have the group in its configuration.
-func newGroup(w *world, c *chance) *world {
+// addGroup adds the world of a named group. Its hosts have the reverse order of priorities.
+func (w *world) addGroup(name string) *world {
 	in := &world{
 		profile: w.profile, detect: w.detect, began: w.began, chance: w.chance, network: w.network, ledger: newLedger(),
-		timeline: &timeline{outer: w.timeline},
+		timeline: &timeline{outer: w.timeline, group: name}, vips: w.vips,
 	}
 	in.profile.Relay, in.profile.Varied = false, false
-	witness := c.below(2 * len(w.hosts)) // none, if there is no host of that number
 	for i, h := range w.hosts {
 		settings := in.settings(h.name, h.address)
 		settings.VIP.Addresses = []vip.Address{{Prefix: netip.MustParsePrefix("42.159.241.127/32"), Interface: "eth0"}}
-		settings.Group, settings.Preempt, settings.Node.Priority = "web", true, 100+10*(len(w.hosts)-i)
+		settings.Group, settings.Preempt, settings.Node.Priority = name, true, 100+10*(len(w.hosts)-i)
+		settings.Node.Witness = h.settings.Node.Witness
 		g := &host{
 			world: in, name: h.name, address: h.address, clock: h.clock, disk: &disk{chance: w.chance, data: newData()},
-			log: in.timeline.logger(h.name), settings: settings,
+			log: in.timeline.logger(h.name), settings: settings, parent: h,
 		}
-		g.settings.Node.Witness = i == witness || h.settings.Node.Witness
-		h.group = g
+		h.groups = append(h.groups, g)
+		h.group = h.groups[0]
 		in.hosts = append(in.hosts, g)
 	}
+	w.groups = append(w.groups, in)
+	w.group = w.groups[0]
 	return in
 }
 
-// takePart runs the sessions of a daemon in the second group.
+// addWebGroup adds the group "web". One host may lack it in its file.
+func (w *world) addWebGroup(c *chance) {
+	in := w.addGroup("web")
+	if i := c.below(2 * len(w.hosts)); i < len(in.hosts) {
+		in.hosts[i].settings.Node.Witness = true
+	}
+}
+
+// parts returns the host in the default group and in each named group.
+func (h *host) parts() []*host { return append([]*host{h}, h.groups...) }
+
+// in returns the host in a group; "" is the default group.
+func (h *host) in(group string) *host {
+	parts := h.parts()
+	return parts[slices.IndexFunc(parts, func(part *host) bool { return part.settings.Group == group })]
+}
+
+// session returns the running session of the host's group; nil if there is none, or it is still starting.
+func (h *host) session() *vipd {
+	if d := h.world.daemonOf(h); d != nil && d.ready.Load() {
+		return d
+	}
+	return nil
+}
+
+// takePart runs the sessions of a daemon in a named group.
 func (d *vipd) takePart(ctx context.Context, s *daemon.Session, g cluster.Group) error {
-	for h := d.host.group; ; {
-		in := d.beginGroup(s.Node().HasBegun(g))
+	for h := d.host.in(g.Name); ; {
+		in := d.beginGroup(h, s.Node().HasBegun(g))
 		if in == nil {
 			return errDead
 		}
@@ -66,10 +92,9 @@ func (d *vipd) takePart(ctx context.Context, s *daemon.Session, g cluster.Group)
 	}
 }
 
-// beginGroup returns the part of a daemon in the second group; nil if the daemon is dead. By then the next
-// daemon may be there.
-func (d *vipd) beginGroup(begun bool) *vipd {
-	h := d.host.group
+// beginGroup returns the daemon's part in the named group of h. It returns nil if the daemon is dead,
+// since its successor may be running already.
+func (d *vipd) beginGroup(h *host, begun bool) *vipd {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
 	if d.process.dead.Load() {
@@ -83,28 +108,25 @@ func (d *vipd) beginGroup(begun bool) *vipd {
 	return h.daemon
 }
 
-// dies does to the second group what the death of the daemon does.
+// dies applies the death of the daemon to the named groups.
 func (h *host) dies(power bool) {
-	g := h.group
-	if g == nil {
-		return
-	}
-	g.world.mu.Lock()
-	defer g.world.mu.Unlock()
-	if g.daemon != nil {
-		g.daemon.handle.crash()
-		g.daemon = nil
-	}
-	if power {
-		g.losePower()
+	for _, g := range h.groups {
+		g.world.mu.Lock()
+		if g.daemon != nil {
+			g.daemon.handle.crash()
+			g.daemon = nil
+		}
+		if power {
+			g.losePower()
+		}
+		g.world.mu.Unlock()
 	}
 }
 
 // wipe empties the disk of a host, with the logs of all groups.
 func (h *host) wipe() {
-	h.disk.wipe()
-	if h.group != nil {
-		h.group.disk.wipe()
+	for _, part := range h.parts() {
+		part.disk.wipe()
 	}
 }
 
@@ -114,12 +136,16 @@ var groupFaults = []string{
 	"gate removed", "address removed", "transfer", "pause", "freeze", "drill", "service dies", "service does not start",
 }
 
-// victim returns the nemesis that a fault works for: that of the second group, or n itself.
+// victim returns the nemesis of the group that a fault hits: that of a named group, or n itself.
 func (n *nemesis) victim(kind string) *nemesis {
-	if n.world.group == nil || !slices.Contains(groupFaults, kind) || n.dice.in(2) {
+	if n.group == nil || !slices.Contains(groupFaults, kind) || n.dice.in(2) {
 		return n
 	}
-	return &nemesis{world: n.world.group, dice: n.dice, mended: n.mended}
+	in := n.group
+	if names := n.plan.groups(); len(names) > 0 {
+		in = n.hosts[0].in(names[n.dice.below(len(names))]).world
+	}
+	return &nemesis{world: in, dice: n.dice, mended: n.mended}
 }
 
 // calmGroup checks that the second group works again after the cluster does, and that each member of the

@@ -34,25 +34,34 @@ type host struct {
 	disk    *disk
 	log     *zap.Logger
 
+	groups   []*host       // this host in the named groups
+	group    *host         // the first of groups; nil if there is none
+	parent   *host         // in a named group: this host in the default group; else nil
+	stopTime time.Duration // the longest time that the STOP hook takes without a fault
+	shell    chan struct{} // holds a token while an operator edits the file and reloads
+
 	// guarded by world.mu
 	kernel    kernel
 	service   service
 	daemon    *vipd                    // the living daemon; nil if there is none
 	disturbed time.Time                // until when the host was, or is, stopped, slow or obstructed by its kernel
 	down      bool                     // the daemon shall not start
+	retired   bool                     // an operator is replacing the host, so no fault restarts its daemon
 	ids       []string                 // the ids with which this host has joined
 	changing  bool                     // an operator is changing the membership of this host
 	reached   time.Time                // when a client's packet that came in here got to the holder
 	heard     map[netip.Addr]time.Time // when the host got a datagram from each member's tunnel
 
-	owed   bool      // the host had the address, and the next holder must fence the host
-	paused pausing   // by an operator
-	resume bool      // an operator shall resume the host after the round
-	frozen time.Time // since when the daemon is known to know that the cluster is frozen
-	group  *host     // this host in the second group; nil if there is none
-	kept   *vipd     // the daemon that must not hand over because the cluster is frozen
+	owed    bool    // the host had the address, and the next holder must fence the host
+	paused  pausing // by an operator
+	resume  bool    // an operator shall resume the host after the round
+	resumes resumes
+	frozen  time.Time // since when the daemon is known to know that the cluster is frozen
+	kept    *vipd     // the daemon that must not hand over because the cluster is frozen
 
 	settings      config.Config                        // the configuration of the daemon, without the checks
+	layout        atomic.Pointer[layout]               // the groups in the file; nil: those of settings and group
+	portTaken     atomic.Bool                          // a reload fails to move the ports
 	edited        atomic.Bool                          // the operator has added hooks.prepare to the file, or taken it out, and taken the holder check out
 	edit          atomic.Pointer[func(*config.Config)] // what else the operator has changed in the file; nil: nothing
 	neighbour     atomic.Pointer[netip.Addr]           // an address for which another machine answers
@@ -95,7 +104,7 @@ func newHost(w *world, i int) *host {
 		world: w, name: name, address: address,
 		clock: clock{w.began, lease.Instant(w.chance.upTo(1000 * time.Hour)), 1 + drift*(2*w.chance.unit()-1)},
 		disk:  &disk{chance: w.chance, data: newData()}, log: w.timeline.logger(name), settings: w.settings(name, address),
-		heard: make(map[netip.Addr]time.Time),
+		heard: make(map[netip.Addr]time.Time), shell: make(chan struct{}, 1),
 	}
 }
 
@@ -103,7 +112,7 @@ func newHost(w *world, i int) *host {
 func (h *host) boot() {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
-	if h.daemon != nil || h.world.over || h.down {
+	if h.daemon != nil || h.world.over || h.down || h.retired {
 		return
 	}
 	d := h.spawn()
@@ -133,7 +142,7 @@ func (d *vipd) live() {
 		}
 		w := d.host.world
 		w.mu.Lock()
-		if w.over || d.host.daemon != nil || d.host.down {
+		if w.over || d.host.daemon != nil || d.host.down || d.host.retired {
 			w.mu.Unlock()
 			return
 		}
@@ -170,6 +179,7 @@ func (h *host) losePower() {
 	h.service = service{broken: h.service.broken}
 	h.kernel.set(h.clock.now(), 0)
 	h.kernel.armed, h.kernel.bound, h.kernel.leased, h.kernel.relay = false, false, 0, nil
+	h.world.vips.gateChanged(h)
 }
 
 // run runs the daemon until it ends, and returns its error.
@@ -201,15 +211,19 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 	h := d.host
 	d.settings = new(atomic.Pointer[config.Config])
 	d.settings.Store(settings)
+	if !settings.Hooks.Notifies() {
+		d.detachHooks()
+	}
 	monitor, scripts := health.NewMonitor(settings.Checks, h.log), hooks.NewRunner(settings.Hooks, zap.NewNop())
 	monitor.RunInstead(d.check)
 	scripts.RunInstead(d.execute)
 	return daemon.Config{
 		Settings: d.settings, Read: func() (*config.Config, error) { return h.file(), nil }, Fit: func(context.Context, *config.Config) error { return nil },
-		Listen: listen, Owners: h.owners, JSON: new(atomic.Bool),
+		Listen: h.listen, Owners: h.owners, JSON: new(atomic.Bool),
 		Version: "simulated", Started: time.Now(), Left: d.left, Log: h.log, Level: zap.NewAtomicLevel(), Events: events.NewRecorder(nil),
 		Now: d.now, Kernel: calls{h, d.process}, Disk: d.handle, Monitor: monitor, Scripts: scripts, Azure: h.azure, Probers: new(control.Probers),
 		LostSize: func(context.Context, netip.Addr, netip.Addr) (int, error) { return 0, nil },
+		TryStore: func(context.Context, string) error { return nil },
 		Serve:    d.serve, Notify: func(string) {},
 		Observe: func(n *election.Node) (agent.Mover, agent.Holders) {
 			o := observed{n.Mover, n.Holders, d}
@@ -222,8 +236,8 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 var takenPort = netip.MustParseAddrPort("10.11.12.1:1")
 
 // listen implements [daemon.Config].Listen.
-func listen(_ context.Context, next *config.Config) ([]health.Check, error) {
-	if next.Probe.Listen != takenPort {
+func (h *host) listen(_ context.Context, next *config.Config) ([]health.Check, error) {
+	if next.Probe.Listen != takenPort && !h.portTaken.Load() {
 		return nil, nil
 	}
 	time.Sleep(100 * time.Millisecond)
@@ -250,7 +264,9 @@ func (h *host) file() *config.Config {
 	} else if h.edited.Load() {
 		c.Hooks.Prepare = nil
 	}
-	if h.group != nil && !h.group.settings.Node.Witness {
+	if l := h.layout.Load(); l != nil {
+		l.applyTo(&c, h)
+	} else if h.group != nil && !h.group.settings.Node.Witness {
 		c.Groups = []*config.Config{h.group.file()}
 	}
 	if edit := h.edit.Load(); edit != nil {

@@ -103,6 +103,7 @@ func (c calls) do(f func(k *kernel, now lease.Instant) error) error {
 	if c.process.dead.Load() {
 		return errDead
 	}
+	defer w.vips.gateChanged(c.host)
 	return f(&c.host.kernel, c.host.clock.now())
 }
 
@@ -294,6 +295,7 @@ func (c calls) Change(next vip.Config, _ time.Duration) error {
 			return errKernel
 		}
 		k.gated = addresses
+		c.host.world.vips.addressesChanged(c.host)
 		return nil
 	})
 }

@@ -68,6 +68,16 @@ var faults = map[string]func(*nemesis){
 	"object deleted":         deleteObject,
 	"holder fades":           fade,
 	"object set back":        setBack,
+	"add group":              reconfigure(layout.addGroup),
+	"remove group":           reconfigure(layout.removeGroup),
+	"rename group":           reconfigure(layout.renameGroup),
+	"move address":           reconfigure(layout.moveAddress),
+	"add address":            reconfigure(layout.addAddress),
+	"remove address":         reconfigure(layout.removeAddress),
+	"failing reload":         failingReload,
+	"add witness":            addWitness,
+	"remove witness":         removeWitness,
+	"replace host":           replaceHost,
 }
 
 func newNemesis(w *world, seed uint64) *nemesis {
@@ -103,13 +113,13 @@ func (n *nemesis) round() {
 
 // mend ends the faults that have not ended by themselves.
 func (n *nemesis) mend() {
-	if n.group != nil {
+	if n.profile.Groups {
 		n.group.resumeAll()
 	}
 	for _, h := range n.hosts {
 		h.mend()
 		n.mu.Lock()
-		h.down = false
+		h.down, h.retired = false, false
 		if h.daemon != nil {
 			h.daemon.process.stumbles.Store(0)
 			h.daemon.process.resume()
@@ -133,8 +143,8 @@ func (h *host) mend() {
 	defer h.world.mu.Unlock()
 	h.kernel.faults = kernelFaults{}
 	h.service.broken, h.service.dead = false, time.Time{}
-	if h.group != nil {
-		h.group.mend()
+	for _, g := range h.groups {
+		g.mend()
 	}
 }
 

@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/vipd/vipd/control"
@@ -18,31 +19,29 @@ func (n *nemesis) pause() {
 		return
 	}
 	n.timeline.add(h.name, "operator: pause, for %s", d)
-	mended, resumed := n.mended, false
+	mended, resumed := n.mended, new(atomic.Bool)
 	n.running.Go(func() {
-		if !x.setPaused(true, mended) {
-			return
-		}
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		if n.totals.Pauses++; !resumed {
-			h.paused = pausing{by: h.disk.contents(), since: time.Now()}
+		if !resumed.Load() && x.setPaused(true, mended) {
+			n.count(&n.totals.Pauses)
 		}
 	})
-	n.mu.Lock()
-	h.resume = true
-	n.mu.Unlock()
+	for _, part := range h.parts() { // the pause of the default group also covers dormant groups
+		part.world.mu.Lock()
+		part.resume = true
+		part.world.mu.Unlock()
+	}
 	n.later(d, func() {
-		n.mu.Lock()
-		resumed, h.paused = true, pausing{}
-		n.mu.Unlock()
+		resumed.Store(true)
 		n.timeline.add(h.name, "operator: resume")
 		x.setPaused(false, mended)
 	})
 }
 
-// setPaused does what `vipd pause` and `vipd resume` do. If given is closed before the daemon gets
-// the order, setPaused does nothing.
+// resumes counts the resume commands that can reach one group of a host.
+type resumes struct{ begun, ended int }
+
+// setPaused does what `vipd pause` and `vipd resume` do. If given is closed or the session has ended before
+// the daemon gets the command, setPaused does nothing.
 func (d *vipd) setPaused(paused bool, given <-chan struct{}) bool {
 	d.process.pass()
 	select {
@@ -50,11 +49,52 @@ func (d *vipd) setPaused(paused bool, given <-chan struct{}) bool {
 		return false
 	default:
 	}
-	order := d.operators.Resume
-	if paused {
-		order = d.operators.Pause
+	switch {
+	case d.host.session() != d:
+		return false
+	case paused:
+		return d.pause()
 	}
-	return !d.process.dead.Load() && order(context.Background(), control.Target{}) == nil && !d.process.dead.Load()
+	return d.resume()
+}
+
+// pause pauses the host, and expects it to begin no lease from then on, unless a resume has overlapped the
+// command: the daemon may have carried out the two in either order.
+func (d *vipd) pause() bool {
+	h, w := d.host, d.host.world
+	w.mu.Lock()
+	before := h.resumes
+	w.mu.Unlock()
+	if d.operators.Pause(context.Background(), control.Target{}) != nil || d.process.dead.Load() {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if h.resumes.begun == before.ended && h.daemon == d {
+		h.paused = pausing{by: h.disk.contents(), since: time.Now()}
+		if l := d.agent.State().Lease; l.Held {
+			h.paused.term = l.Term
+		}
+	}
+	return true
+}
+
+// resume resumes the host. In the default group that also covers the groups that are not in the host's file.
+func (d *vipd) resume() bool {
+	var covered []*host
+	for _, part := range d.host.parts() {
+		if part == d.host || d.settings.Load().In(part.settings.Group).Node.Witness {
+			covered = append(covered, part)
+			part.world.mu.Lock()
+			part.resumes.begun, part.paused = part.resumes.begun+1, pausing{}
+			part.world.mu.Unlock()
+		}
+	}
+	err := d.operators.Resume(context.Background(), control.Target{})
+	for _, part := range covered {
+		part.world.count(&part.resumes.ended)
+	}
+	return err == nil && !d.process.dead.Load()
 }
 
 // resumeAll undoes all pauses of a round, also on a host that has noted the pause and whose daemon

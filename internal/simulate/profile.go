@@ -13,6 +13,7 @@ type Profile struct {
 	Pair     bool           // two hosts may have the only votes
 	Varied   bool           // each host is configured differently, see vary; otherwise all alike, without optional settings
 	Groups   bool           // there is a second group of addresses
+	Operated bool           // an operator changes the groups, the witness and the hosts, see [Operations]
 	Relay    bool           // hosts pass clients' packets on to the holder
 	Without  string         // the rule of the relay that is left out; see relay.go
 	Detect   time.Duration  // 0: drawn at random from 50 ms to 1 min
@@ -69,6 +70,28 @@ func (p Profile) withStore() Profile {
 	return p
 }
 
+// Operations returns a profile in which an operator changes the groups, the witness and the hosts during
+// faults. The seed chooses between three hosts and two hosts with a witness in a store.
+func Operations(seed uint64) Profile {
+	c := newChance(seed, 3)
+	p := Profile{
+		Nodes: 3, Operated: true, Rounds: 3, Faults: 40, Every: 1 + 3*c.unit(),
+		Detect: c.between(300*time.Millisecond, time.Minute).Round(time.Millisecond),
+		Weight: map[string]int{
+			"add group": 3, "remove group": 2, "rename group": 4, "move address": 4, "add address": 2, "remove address": 1, "failing reload": 6,
+			"replace host": 2, "pause": 3, "transfer": 3, "drill": 1,
+			"partition": 4, "one-way cut": 2, "slow link": 1, "connections reset": 1,
+			"process killed": 3, "power lost": 2, "stopped in good order": 2, "process stopped": 2, "goroutines held up": 2,
+			"slow disk": 2, "service unwell": 2, "hook slow": 2, "hook fails": 1,
+		},
+	}
+	if c.in(2) {
+		p.Nodes, p.Stored = 2, true
+		maps.Copy(p.Weight, map[string]int{"add witness": 3, "remove witness": 3, "store away": 2, "store slow": 2})
+	}
+	return p
+}
+
 // Totals counts what happened in a run, or in many runs.
 type Totals struct {
 	Runs      int
@@ -85,6 +108,9 @@ type Totals struct {
 	Freezes   int     // acknowledged freezes
 	Drills    int     // drills that have begun
 	Rotations int     // acknowledged rotations of the CA
+	Reloads   int     // applied reloads of an operator who changes the groups
+	Refusals  int     // refused reloads of that operator
+	Outages   int     // how often the groups were changed while a host was down, and all had a holder
 	Relayed   int     // clients' packets that another host has passed on to the holder
 	Preferred int     // how often the best host was to preempt, and held in the end
 	Mended    int     // how often a holder was found after the faults had stopped
@@ -107,6 +133,9 @@ func (t *Totals) Add(o Totals) {
 	t.Freezes += o.Freezes
 	t.Drills += o.Drills
 	t.Rotations += o.Rotations
+	t.Reloads += o.Reloads
+	t.Refusals += o.Refusals
+	t.Outages += o.Outages
 	t.Relayed += o.Relayed
 	t.Preferred += o.Preferred
 	t.Mended += o.Mended
@@ -115,6 +144,6 @@ func (t *Totals) Add(o Totals) {
 
 // String returns the totals in one line.
 func (t Totals) String() string {
-	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d fencings, %d pauses, %d freezes, %d drills, %d rotations, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times, and %d times the best one",
-		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.Fencings, t.Pauses, t.Freezes, t.Drills, t.Rotations, t.Relayed, t.Mended, t.Worst, t.Preferred)
+	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d fencings, %d pauses, %d freezes, %d drills, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times, and %d times the best one",
+		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.Fencings, t.Pauses, t.Freezes, t.Drills, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended, t.Worst, t.Preferred)
 }

@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -44,7 +45,7 @@ func Run(t *testing.T, seed uint64, p Profile) (r Result) {
 		w.totals.Detects = float64(w.totals.Virtual) / float64(w.detect)
 		r = Result{Totals: w.totals, Broken: w.broken, Overlap: w.overlap, Timeline: w.timeline.String()}
 		w.mu.Unlock()
-		if g := w.group; g != nil {
+		for _, g := range w.groups {
 			g.mu.Lock()
 			r.Totals.Add(g.totals)
 			r.Broken, r.Overlap = append(r.Broken, g.broken...), r.Overlap || g.overlap
@@ -80,8 +81,9 @@ func (w *world) play(n *nemesis) {
 		if w.failed() {
 			return
 		}
-		w.calm()
-		if w.group != nil && !w.failed() {
+		if w.profile.Operated {
+			n.recoverAndLoseHost()
+		} else if w.calm(); w.group != nil && !w.failed() {
 			w.calmGroup()
 		}
 		if w.failed() {
@@ -191,7 +193,7 @@ func (w *world) note(format string, args ...any) {
 }
 
 func (w *world) failed() bool {
-	if w.group != nil && w.group.failed() {
+	if slices.ContainsFunc(w.groups, (*world).failed) {
 		return true
 	}
 	w.mu.Lock()

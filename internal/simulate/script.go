@@ -57,6 +57,9 @@ type script struct {
 	up      bool      // the last notify was MASTER and succeeded
 	failed  bool      // the last notify failed
 	warm    bool      // prepare has run since the last notify
+
+	// The next notify need not follow from the last: the agent has run without hooks, or runs on after STOP.
+	detached bool
 }
 
 // down reports whether the service is certainly stopped: the last notify was to stop the service,
@@ -70,14 +73,23 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	d.process.pass()
 	h := d.host
 	trouble := h.scripts.trouble(e.State)
-	h.world.probed(d, e.State, d.session.Answering())
+	stop, orders := e.State == string(agent.Stop), d.agent.State().Orders
+	removed := stop && !orders.Stopping // the default group has left the file, and its probe port is closed
+	h.world.probed(d, e.State, !removed && d.session.Answering())
 	h.world.hookBegins(d, e)
+	if removed {
+		d.detachHooks()
+	}
+	took := h.world.chance.upTo(5*time.Millisecond) + h.world.chance.upTo(time.Duration(trouble.slow.Load()))
+	if stop && h.stopTime > 0 {
+		took += h.world.chance.upTo(h.stopTime)
+	}
 	select {
-	case <-time.After(h.world.chance.upTo(5*time.Millisecond) + h.world.chance.upTo(time.Duration(trouble.slow.Load()))):
+	case <-time.After(took):
 	case <-ctx.Done():
 	}
 	d.process.pass()
-	h.world.probed(d, e.State, d.session.Answering())
+	h.world.probed(d, e.State, !removed && d.session.Answering())
 	err := context.Cause(ctx)
 	if err == nil && trouble.fails.Load() {
 		err = errors.New("exit status 1")
@@ -89,11 +101,24 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	return err
 }
 
+func (d *vipd) detachHooks() {
+	d.host.world.mu.Lock()
+	defer d.host.world.mu.Unlock()
+	d.script.detached = true
+}
+
 // cutOff cuts the power of a host, as a fence hook that asks the hypervisor does. Delayed actions
 // of the host then have no effect. The host starts again a while later.
 func (w *world) cutOff(name string) {
 	h := w.named(name)
 	if h == nil {
+		return
+	}
+	if h.parent != nil {
+		w.mu.Lock()
+		h.owed = false
+		w.mu.Unlock()
+		h.parent.world.cutOff(name)
 		return
 	}
 	w.mu.Lock()

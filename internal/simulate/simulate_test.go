@@ -24,7 +24,7 @@ var (
 	seeds     = flag.Uint64("seeds", 16, "how many seeds, unless -hours is given")
 	hours     = flag.Float64("hours", 0, "simulated hours")
 	detect    = flag.Duration("detect", 0, "the detect time; 0: another for each seed")
-	rule      = flag.String("rule", "", "the profile that looks for what this rule prevents, instead of everything")
+	rule      = flag.String("rule", "", `the profile that looks for what this rule prevents, or "store" or "operations"; by default a mix`)
 	child     = flag.Uint64("child", 0, "used by the test itself: it is one of so many processes")
 )
 
@@ -78,6 +78,8 @@ func profile(seed uint64) Profile {
 	switch {
 	case *rule == "store":
 		p = Everything(seed).withStore()
+	case *rule == "operations", !narrow && seed%8 == 6:
+		p = Operations(seed)
 	case !narrow:
 		p = Everything(seed)
 	}

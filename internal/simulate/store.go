@@ -24,6 +24,8 @@ type storage struct {
 	last    *host              // gets one more answer, which comes late
 }
 
+const storeURL = "simulated://store"
+
 // careless makes the store replace an object whatever its version is. A mutant needs that.
 var careless atomic.Bool
 
@@ -278,15 +280,20 @@ func (s *storage) mend() {
 func (w *world) attest(d *vipd) error {
 	ctx, cancel := context.WithTimeout(context.Background(), w.patience())
 	defer cancel()
-	s := d.node.Witness.Status()
 	if slices.ContainsFunc(w.alive(), func(o *vipd) bool { return o.ready.Load() && o.node.Witness.Status().Lost }) {
 		w.timeline.add(d.host.name, "operator: remove the witness: %s", orDone(d.node.Witness.Remove(ctx)))
 		return nil
 	}
-	if s.ID != "" && slices.ContainsFunc(d.node.Status().Members, func(m cluster.MemberStatus) bool { return m.ID == s.ID }) {
+	if d.hasWitness() {
 		return nil
 	}
-	err := d.node.Witness.Add(ctx, "simulated://store")
+	err := d.node.Witness.Add(ctx, storeURL)
 	w.timeline.add(d.host.name, "operator: add a witness: %s", orDone(err))
 	return err
+}
+
+// hasWitness reports whether a witness in the store is a member, as far as the daemon knows.
+func (d *vipd) hasWitness() bool {
+	id := d.node.Witness.Status().ID
+	return id != "" && slices.ContainsFunc(d.node.Status().Members, func(m cluster.MemberStatus) bool { return m.ID == id })
 }

@@ -13,17 +13,18 @@ import (
 // timeline keeps the last events of a run.
 type timeline struct {
 	began time.Time
-	outer *timeline // not nil for the second group, whose events go there
+	outer *timeline // receives the events of a named group; else nil
+	group string    // the name of that group
 
 	mu    sync.Mutex
-	last  [500]string
+	last  [1000]string
 	count int
 }
 
 func (l *timeline) add(who, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if l.outer != nil {
-		l.outer.add(who, "(web) %s", text)
+		l.outer.add(who, "(%s) %s", l.group, text)
 		return
 	}
 	l.mu.Lock()

@@ -39,7 +39,10 @@ type world struct {
 
 	steadiness Steadiness
 
-	group *world // the second group of addresses; nil if there is none
+	groups []*world  // of the named groups
+	group  *world    // the first of groups; nil if there is none
+	vips   *vipTable // shared by all groups; nil unless the profile is Operated
+	plan   layout    // what the operator wants in all files; used only by the goroutine that plays the rounds
 }
 
 // farthest is the longest time of a segment with which commands still work: commands wait for some
@@ -68,7 +71,10 @@ func newWorld(seed uint64, p Profile) *world {
 		w.vary(newChance(seed, 4))
 	}
 	if p.Groups {
-		w.group = newGroup(w, newChance(seed, 5))
+		w.addWebGroup(newChance(seed, 5))
+	}
+	if p.Operated {
+		w.addOperatedGroups(newChance(seed, 5))
 	}
 	return w
 }
@@ -162,6 +168,7 @@ func (w *world) hookBegins(d *vipd, e hooks.Event) {
 func (w *world) roleBegins(d *vipd, e hooks.Event) {
 	h, s := d.host, &d.script
 	switch {
+	case s.detached:
 	case e.State == s.last && !s.warm && (e.State != string(agent.Master) || e.Term < s.term):
 		w.fails("%s: notify %s comes twice", h.name, e.State)
 	case s.last == string(agent.Stop):
@@ -171,11 +178,12 @@ func (w *world) roleBegins(d *vipd, e hooks.Event) {
 	}
 	if e.State == string(agent.Master) {
 		s.term, s.since = e.Term, time.Now()
+		w.vips.serviceStarts(d)
 		if now := h.clock.now(); h.kernel.closedFor(now) > w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
 			w.fails("%s: notify MASTER, and the gate has been closed for %s", h.name, h.kernel.closedFor(now))
 		}
 	}
-	s.up, s.warm = false, false
+	s.up, s.warm, s.detached = false, false, false
 }
 
 func (w *world) hookEnds(d *vipd, e hooks.Event, err error) {
@@ -186,6 +194,9 @@ func (w *world) hookEnds(d *vipd, e hooks.Event, err error) {
 	}
 	if d.script.running = ""; e.State != prepare && e.State != fence {
 		d.script.last, d.script.up, d.script.failed = e.State, err == nil && e.State == string(agent.Master), err != nil
+		if e.State != string(agent.Master) {
+			w.vips.serviceStopped(d.host)
+		}
 		if err == nil {
 			d.host.notified(agent.Role(e.State))
 		}
@@ -198,8 +209,8 @@ func (w *world) hookEnds(d *vipd, e hooks.Event, err error) {
 // inspect checks what changes without a call: addresses that should be gone, and what the members
 // report.
 func (w *world) inspect() {
-	if w.group != nil {
-		w.group.inspect()
+	for _, g := range w.groups {
+		g.inspect()
 	}
 	w.ask()
 	w.mu.Lock()
@@ -260,10 +271,10 @@ func (h *host) disturb(d time.Duration) {
 		return
 	}
 	h.disturbed = until
-	if g := h.group; g != nil {
+	for _, g := range h.groups {
 		g.world.mu.Lock()
-		defer g.world.mu.Unlock()
 		g.disturbed = until
+		g.world.mu.Unlock()
 	}
 }
 
@@ -305,11 +316,10 @@ func (w *world) stop() {
 	w.mu.Lock()
 	w.over = true
 	w.mu.Unlock()
-	if w.group != nil {
-		w.group.mu.Lock()
-		w.group.over = true
-		w.group.mu.Unlock()
-		defer w.group.running.Wait()
+	for _, g := range w.groups {
+		g.mu.Lock()
+		g.over = true
+		g.mu.Unlock()
 	}
 	for _, h := range w.hosts {
 		h.mend()
@@ -318,6 +328,9 @@ func (w *world) stop() {
 		}
 	}
 	w.running.Wait()
+	for _, g := range w.groups {
+		g.running.Wait()
+	}
 }
 
 func (w *world) daemonOf(h *host) *vipd {

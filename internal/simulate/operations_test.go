@@ -1,0 +1,125 @@
+package simulate
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/hooks"
+)
+
+// operated runs test on three healthy hosts with a layout. configure, if not nil, changes each group of each
+// host before the start.
+func operated(t *testing.T, plan layout, configure func(*host), test func(t *testing.T, w *world)) {
+	t.Helper()
+	setRandom(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(1, Profile{Nodes: 3, Detect: time.Second, Operated: true})
+		defer func() {
+			w.stop()
+			time.Sleep(time.Minute)
+		}()
+		w.plan = plan
+		for _, h := range w.hosts {
+			h.layout.Store(&plan)
+			for _, part := range h.parts() {
+				if part.settings.Preempt, part.stopTime = false, 0; configure != nil {
+					configure(part)
+				}
+			}
+		}
+		if w.assemble() {
+			w.converge()
+		}
+		if !w.failed() {
+			test(t, w)
+		}
+		if w.failed() || t.Failed() {
+			t.Errorf("%s", w.timeline)
+		}
+	})
+}
+
+// holderOf returns the host that serves a VIP in a group; nil if there is none.
+func (w *world) holderOf(group, address string) *host {
+	for _, h := range w.hosts {
+		if h.in(group).serves(address) {
+			return h
+		}
+	}
+	return nil
+}
+
+// takeOver transfers a group to h.
+func (h *host) takeOver(t *testing.T, group string) {
+	t.Helper()
+	if d := h.in(group).session(); !d.node.Lease().Held {
+		if _, err := d.operators.Transfer(t.Context(), control.Transfer{Node: h.name}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+	}
+}
+
+func mustDeploy(t *testing.T, l layout, hosts ...*host) {
+	t.Helper()
+	for _, h := range hosts {
+		if err := h.deploy(l, nil, nil); err != nil {
+			t.Errorf("%s: %v", h.name, err)
+		}
+	}
+	time.Sleep(10 * time.Second)
+}
+
+func TestEachInvariantAcrossGroupsIsSeenToBeBroken(t *testing.T) {
+	for want, wrong := range map[string]func(old, next *vipd){
+		"two gates are open around": func(old, next *vipd) {
+			open(old, time.Second)
+			open(next, time.Second)
+		},
+		"before vm1 in group web has stopped it": func(old, next *vipd) {
+			old.host.world.hookBegins(old, hooks.Event{State: "MASTER"})
+			open(next, time.Second)
+			next.host.world.hookBegins(next, hooks.Event{State: "MASTER"})
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(1, Profile{Nodes: 2, Detect: time.Second, Operated: true})
+			old, next := w.hosts[0].in("web"), w.hosts[1].in("www")
+			old.kernel.gated, next.kernel.gated = []string{inside}, []string{another, inside}
+			wrong(old.spawn(), next.spawn())
+			if broken := strings.Join(next.world.broken, "; "); !strings.Contains(broken, want) {
+				t.Errorf("got %q, want %q", broken, want)
+			}
+		})
+	}
+}
+
+// A standby is restored, with its file, from a backup made before a rename.
+func TestARestoredHostDoesNotServeAnAddressThatHasChangedGroups(t *testing.T) {
+	before, after := layout{"web": {inside}}, layout{"www": {inside}}
+	operated(t, before, nil, func(t *testing.T, w *world) {
+		holder := w.holderOf("web", inside)
+		h := w.others(holder)[0]
+		h.retire()
+		backup := make(map[*host]*data)
+		for _, part := range h.parts() {
+			backup[part] = part.disk.contents().clone()
+		}
+		h.reinstate()
+		time.Sleep(5 * time.Second)
+		mustDeploy(t, after, append(w.others(holder), holder)...)
+		h.retire()
+		for part, contents := range backup {
+			part.disk.data = contents
+		}
+		h.layout.Store(&before)
+		h.reinstate()
+		time.Sleep(30 * time.Second)
+		if w.holderOf("web", inside) != nil || w.holderOf("www", inside) == nil {
+			t.Error("the address is not with the new group alone")
+		}
+	})
+}

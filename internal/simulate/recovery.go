@@ -1,0 +1,274 @@
+package simulate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// What follows each round of an Operated profile: the checks that the cluster recovers, and that it works
+// without one of its hosts.
+
+// recoverAndLoseHost checks the recovery from a round, and from the outage of a host after it.
+func (n *nemesis) recoverAndLoseHost() {
+	if n.converge(); n.failed() {
+		return
+	}
+	n.dice = newChance(n.seed, 1000+n.begun)
+	n.begun++
+	if n.outage(); !n.failed() {
+		n.converge()
+	}
+}
+
+// recoveryTime is how long a VIP may wait for a holder: for an election in the cluster and one in the group,
+// for the STOP hook of another group, and for the founding of its own.
+func (w *world) recoveryTime() time.Duration {
+	return 2*(boundDetects*w.detect+boundConstant+storedBound(w.profile, w.detect)) + hookTimeout
+}
+
+// maxRepairs limits how often an operator's repair restarts the wait for a healthy cluster.
+const maxRepairs = 20
+
+// converge finishes the operator's changes. Then each VIP must have a holder, and no host may warn.
+func (w *world) converge() {
+	if err := w.deployEverywhere(); err != nil {
+		w.note("the plan %s can't be applied: %v", w.plan, err)
+		return
+	}
+	problem := ""
+	for began, repairs := time.Now(), 0; !w.failed() && time.Since(began) < w.recoveryTime()+time.Minute; time.Sleep(w.detect) {
+		if repairs < maxRepairs && w.repair() {
+			began, repairs = time.Now(), repairs+1
+			continue
+		}
+		if problem = w.unserved(w.plan); problem == "" {
+			problem = w.anyWarning()
+		}
+		if problem == "" {
+			w.count(&w.totals.Mended)
+			return
+		}
+	}
+	if !w.failed() {
+		w.note("all hosts are healthy and have %s, and %s", w.plan, problem)
+	}
+}
+
+// deployEverywhere deploys the plan until all hosts have applied it. Two holders that would swap VIPs both
+// refuse, each because of the other; then the operator restarts one.
+func (w *world) deployEverywhere() (err error) {
+	for deadline := time.Now().Add(3 * w.recoveryTime()); time.Now().Before(deadline) && !w.failed(); {
+		var refusing *host
+		if refusing, err = w.deployTo(w.hosts, w.plan); err == nil {
+			break
+		}
+		if strings.Contains(err.Error(), "the holder last") {
+			refusing.restart()
+		}
+	}
+	return err
+}
+
+// deployTo deploys a layout to some hosts, in up to three passes. It returns a host that has not applied it, and why.
+func (w *world) deployTo(hosts []*host, l layout) (refusing *host, err error) {
+	for range 3 {
+		refusing, err = nil, nil
+		for _, h := range hosts {
+			if refusal := h.deploy(l, nil, nil); refusal != nil {
+				refusing, err = h, fmt.Errorf("%s: %w", h.name, refusal)
+			}
+		}
+		if err == nil {
+			break
+		}
+		time.Sleep(w.detect + time.Second)
+	}
+	return refusing, err
+}
+
+func (h *host) restart() {
+	if d := h.world.daemonOf(h); d != nil {
+		d.kill("operator: restarts the daemon", false)
+	}
+	h.boot()
+}
+
+// repair does what the warnings of the faults ask an operator to do, and reports whether there was anything.
+func (w *world) repair() bool {
+	if w.resumeSessions() {
+		return true
+	}
+	for _, h := range w.hosts {
+		if slices.ContainsFunc(h.parts(), (*host).hasFailedHook) {
+			h.restart()
+			return true
+		}
+	}
+	if d := w.serving(false); d != nil && w.profile.Stored && !d.hasWitness() {
+		_ = w.attest(d) // the timeline has the error
+		return true
+	}
+	return gatherAgain(w)
+}
+
+// resumeSessions resumes all paused groups on all hosts, and reports whether there was one.
+func (w *world) resumeSessions() (resumed bool) {
+	for _, h := range w.hosts {
+		for _, part := range h.parts() {
+			if d := part.session(); d != nil && d.agent.State().Orders.Paused {
+				w.timeline.add(h.name, "operator: resumes %s", part.label())
+				d.setPaused(false, nil)
+				resumed = true
+			}
+		}
+	}
+	return resumed
+}
+
+func (h *host) hasFailedHook() bool {
+	d := h.session()
+	if d == nil {
+		return false
+	}
+	s := d.agent.State()
+	return s.Hook.Err != "" || strings.Contains(s.Backoff.Failure, "hook failed")
+}
+
+// unserved describes a VIP of a layout that no host serves in its group; "" if there is none.
+func (w *world) unserved(l layout) string {
+	for _, name := range l.groups() {
+		for _, a := range l[name] {
+			if !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.in(name).serves(a) }) {
+				return a + " has no holder"
+			}
+		}
+	}
+	return ""
+}
+
+// anyWarning describes a warning in the status of some host; "" if there is none.
+func (w *world) anyWarning() string {
+	ctx, cancel := context.WithTimeout(context.Background(), w.patience())
+	defer cancel()
+	for _, h := range w.hosts {
+		d := h.session()
+		if d == nil {
+			return h.name + " does not run"
+		}
+		s, err := d.operators.Status(ctx)
+		if warnings := s.Complete().AllWarnings(); err != nil || len(warnings) > 0 {
+			return fmt.Sprintf("%s warns: %q (%v)", h.name, warnings, err)
+		}
+	}
+	return ""
+}
+
+// outage takes one host of a healthy cluster down, before or during a change of the groups. The other hosts
+// must serve what their files agree on. In the end the host returns, or is replaced.
+func (n *nemesis) outage() {
+	lost := pick(n.dice, n.hosts)
+	survivors := n.others(lost)
+	if n.dice.in(2) {
+		n.loseDuringChange(lost, survivors)
+	} else {
+		n.loseBeforeChange(lost, survivors)
+	}
+	if n.failed() {
+		return
+	}
+	n.count(&n.totals.Outages)
+	if n.dice.in(2) {
+		n.replace(lost, survivors[0])
+	}
+	lost.reinstate()
+}
+
+// loseBeforeChange changes the groups while a host is known to be down. A reload must be refused, or leave no
+// VIP without a holder.
+func (n *nemesis) loseBeforeChange(lost *host, survivors []*host) {
+	lost.retire()
+	n.awaitHolders(n.plan)
+	time.Sleep(3 * n.detect) // a new leader takes a silent member for present at first
+	for range 1 + n.dice.below(3) {
+		if !n.failed() && n.deployOrRevert(survivors, n.plan.edit(n.dice)) {
+			n.awaitHolders(n.plan)
+		}
+	}
+}
+
+// loseDuringChange takes a host down after some hosts have reloaded, and may restart another. The VIPs that the
+// lost host claims for another group have to wait for it, and so has a new group with such a VIP.
+func (n *nemesis) loseDuringChange(lost *host, survivors []*host) {
+	before, after, id := n.plan, n.plan.edit(n.dice), n.await(lost.session).node.Status().ID
+	for _, h := range n.others(nil)[:1+n.dice.below(len(n.hosts))] {
+		_ = h.deploy(after, nil, nil) // deployOrRevert repeats it
+		time.Sleep(n.dice.upTo(n.detect))
+	}
+	lost.retire()
+	if n.dice.in(2) {
+		survivors[0].restart()
+	}
+	time.Sleep(n.recoveryTime() / 2)
+	if !n.deployOrRevert(survivors, after) {
+		return
+	}
+	expected := n.plan
+	for name, vips := range n.plan {
+		for other, claimed := range n.await(survivors[0].session).node.Claimed(id) {
+			if _, disputed := shared(vips, claimed); !disputed || other == name {
+				continue
+			}
+			if expected = expected.without(claimed...); !before.has(name) || !after.has(name) {
+				expected = expected.without(vips...)
+			}
+		}
+	}
+	n.awaitHolders(expected)
+}
+
+// deployOrRevert makes next the plan if the hosts apply it, and else deploys the old plan again. It reports
+// whether the hosts agree in the end.
+func (w *world) deployOrRevert(hosts []*host, next layout) bool {
+	if _, err := w.deployTo(hosts, next); err == nil {
+		w.plan = next
+		return true
+	}
+	_, err := w.deployTo(hosts, w.plan)
+	return err == nil
+}
+
+// awaitHolders checks that each VIP of a layout gets a holder while one host is down.
+func (w *world) awaitHolders(l layout) {
+	for began := time.Now(); !w.failed() && w.unserved(l) != ""; time.Sleep(w.detect / 4) {
+		w.resumeSessions() // a dormant group wakes with its old pause
+		if problem := w.unserved(l); problem != "" && time.Since(began) > w.recoveryTime() {
+			w.note("a healthy majority has %s, and %s", w.plan, problem)
+		}
+	}
+}
+
+// replace checks that a healthy majority can remove a lost host.
+func (w *world) replace(lost, by *host) {
+	w.mu.Lock()
+	ids := slices.Clone(lost.ids)
+	w.ledger.begins(ids...)
+	w.mu.Unlock()
+	err := errNotRunning
+	for began := time.Now(); err != nil && time.Since(began) < 2*w.recoveryTime(); time.Sleep(w.detect) {
+		ctx, cancel := context.WithTimeout(context.Background(), w.patience())
+		if d := by.session(); d != nil {
+			err = d.removeRetired(ctx, lost)
+			w.timeline.add(by.name, "operator: remove %s: %s", lost.name, orDone(err))
+		}
+		cancel()
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.ledger.ends(out, err, ids...)
+	if w.countChange(err); err != nil {
+		w.fails("a healthy majority can't remove %s: %v", lost.name, err)
+	}
+}
