@@ -32,6 +32,12 @@ type transaction struct {
 	undo    []func(context.Context) error
 }
 
+// The rules of a transaction that the simulator's mutants leave out.
+const (
+	ruleClaimUntilCommit  = "claim until commit"
+	ruleClaimUntilStopped = "claim until stopped"
+)
+
 // groupChange is one group's part of a transaction.
 type groupChange struct {
 	*group
@@ -107,6 +113,9 @@ func (t *transaction) prepare(ctx context.Context) error {
 func (t *transaction) acquireGrants(ctx context.Context) error {
 	for _, c := range t.staying() {
 		c.claim(slices.Concat(addressStrings(c.now), except(addressStrings(c.next), t.moving)))
+		if leftOut(ruleClaimUntilCommit) {
+			c.claim(except(addressStrings(c.next), t.moving))
+		}
 		t.undo = append(t.undo, func(context.Context) error { c.claim(addressStrings(c.now)); return nil })
 	}
 	for _, c := range t.staying() {
@@ -205,6 +214,9 @@ const movedGrantTimeout = 5 * time.Second
 func (c *groupChange) commit(ctx context.Context) (err error) {
 	if c.restarts {
 		c.cfg.Settings.Store(c.next)
+		if leftOut(ruleClaimUntilStopped) {
+			c.claim(addressStrings(c.next))
+		}
 		c.stopOnce()
 		return nil
 	}

@@ -55,12 +55,15 @@ func (r *roster) foundGroups(ctx context.Context) error {
 	})
 }
 
+// ruleWitnessFounds is the name of a rule, see mutants.go.
+const ruleWitnessFounds = "the witness is a founder"
+
 func isStored(s raft.Server) bool { return lease.IsStored(s.ID) }
 
 // foundingVoters returns the voters of the cluster, except a witness that is about to lose its vote.
 func (r *roster) foundingVoters() []raft.Server {
 	return slices.DeleteFunc(slices.Clone(r.view.Configuration().Servers), func(s raft.Server) bool {
-		return s.Suffrage != raft.Voter || s.ID == r.lonely("")
+		return s.Suffrage != raft.Voter || s.ID == r.lonely("") || leftOut(ruleWitnessFounds) && isStored(s)
 	})
 }
 
