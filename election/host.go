@@ -78,11 +78,14 @@ func (h *localHost) witness() cluster.Witness { return h.voter.defined() }
 
 func (*localHost) paused(id datadir.Identity) bool { return id.Paused }
 
-// setPaused also covers the groups that do not run now, which cannot record a pause themselves.
+// setPaused also covers the dormant groups, which cannot record a pause themselves. A group in this host's file is
+// not dormant, even while it starts.
 func (h *localHost) setPaused(id *datadir.Identity, paused bool) {
 	id.Paused = paused
-	for _, g := range slices.DeleteFunc(slices.Clone(id.Begun), h.groups.isOpen) {
-		setPausedIn(id, g, paused)
+	for _, g := range id.Begun {
+		if !h.groups.isOpen(g) && !slices.Contains(h.reportedGroups(), g.Name) {
+			setPausedIn(id, g, paused)
+		}
 	}
 }
 

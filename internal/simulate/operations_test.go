@@ -123,3 +123,22 @@ func TestARestoredHostDoesNotServeAnAddressThatHasChangedGroups(t *testing.T) {
 		}
 	})
 }
+
+func TestAResumeOfTheDefaultGroupLeavesAStartingGroupPaused(t *testing.T) {
+	operated(t, layout{"": {outside}, "web": {inside}}, nil, func(t *testing.T, w *world) {
+		h := w.hosts[0]
+		web := h.in("web")
+		if !web.session().pause() {
+			t.Fatal("the pause has failed")
+		}
+		web.disk.set(diskFaults{delay: 20 * time.Second})
+		h.restart()
+		if !w.await(h.session).resume() || web.session() != nil {
+			t.Fatal("the resume has failed, or the group has started before it")
+		}
+		web.disk.set(diskFaults{})
+		if !w.await(web.session).agent.State().Orders.Paused {
+			t.Error("group web is resumed too")
+		}
+	})
+}
