@@ -110,17 +110,19 @@ func (h *host) validate(ctx context.Context, next *config.Config, changes []conf
 // refuseStranding returns an error if next moves an address out of a group for which an absent member claims
 // it. The new group would get no grant until that member has reloaded too.
 func (h *host) refuseStranding(ctx context.Context, next *config.Config) error {
-	var moving []string
-	for _, part := range h.cfg.settings().All() {
-		moving = append(moving, leaving(part, next)...)
+	var added []string
+	for _, part := range next.All() {
+		added = append(added, except(addressStrings(part), addressStrings(h.cfg.settings().In(part.Group)))...)
 	}
-	if len(moving) == 0 {
+	if len(added) == 0 {
 		return nil
 	}
 	s := h.node.Ask(ctx)
 	if s.Reachable < 0 { // nothing is known of the members
-		if slices.ContainsFunc(h.all(), func(g *group) bool { return g.serves() && len(leaving(g.cfg.settings(), next)) > 0 }) {
-			return hint.New(moving[0]+" can't move to another group while the cluster has no leader", "see `vipd status`, and repeat the command")
+		for _, g := range h.all() {
+			if moving := leaving(g.cfg.settings(), next); len(moving) > 0 && g.serves() {
+				return hint.New(moving[0]+" can't move to another group while the cluster has no leader", "see `vipd status`, and repeat the command")
+			}
 		}
 		return nil
 	}
@@ -130,7 +132,7 @@ func (h *host) refuseStranding(ctx context.Context, next *config.Config) error {
 		}
 		for name, claimed := range h.node.Claimed(m.ID) {
 			for _, a := range except(claimed, addressStrings(next.In(name))) {
-				if slices.Contains(moving, a) {
+				if slices.Contains(added, a) {
 					return hint.New(fmt.Sprintf("%s would have no holder until %s is back: that host still has it in another group", a, m.Name),
 						fmt.Sprintf("start vipd on %[1]s first, or `vipd remove %[1]s` if it is gone for good", m.Name))
 				}

@@ -142,3 +142,16 @@ func TestAResumeOfTheDefaultGroupLeavesAStartingGroupPaused(t *testing.T) {
 		}
 	})
 }
+
+func TestNoGroupGetsAnAddressThatAnAbsentHostHasInAnother(t *testing.T) {
+	operated(t, layout{"web": {inside, another}}, nil, func(t *testing.T, w *world) {
+		lost := w.hosts[2]
+		lost.retire()
+		time.Sleep(10 * time.Second)
+		mustDeploy(t, layout{"web": {inside}}, w.others(lost)...)
+		err := w.hosts[0].deploy(layout{"web": {inside}, "db": {another}}, nil, nil)
+		if err == nil || !strings.Contains(err.Error(), "until "+lost.name+" is back") {
+			t.Errorf("the reload says %v", err)
+		}
+	})
+}
