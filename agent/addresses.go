@@ -135,7 +135,7 @@ func (d *decision) letGo() {
 	d.unbind()
 	d.Hook.want(d.roleWithoutLease(), 0)
 	if d.Orders.Stopping && !d.Lease.Leading && !d.Addresses.Bound && (d.Hook.settled() || d.Orders.Urgent) {
-		d.exit()
+		d.finishStop()
 	}
 }
 

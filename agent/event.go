@@ -92,7 +92,8 @@ type (
 	TransferAsked struct{ Request }
 	// StopAsked is a shutdown request. Hasty skips the successor's warm-up and
 	// the drain time. A second Hasty request also stops waiting for hooks.
-	StopAsked struct{ Hasty bool }
+	// With Resume the stop is a drill: the agent hands over and then continues as a standby.
+	StopAsked struct{ Hasty, Resume bool }
 	// Tick occurs once a second.
 	Tick struct{}
 )

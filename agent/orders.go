@@ -6,6 +6,7 @@ type Orders struct {
 	Stopping bool
 	Hasty    bool // skip the successor's warm-up and the drain time
 	Urgent   bool // also do not wait for hooks
+	Resume   bool // the stop is a drill: after the hand-over the agent goes on as a standby
 	Done     bool // the agent has stopped
 }
 
@@ -23,6 +24,7 @@ func (d *decision) noteStop(e StopAsked) {
 	o := &d.Orders
 	o.Urgent = o.Urgent || o.Hasty && e.Hasty
 	o.Hasty = o.Hasty || e.Hasty
+	o.Resume = e.Resume && (o.Resume || !o.Stopping)
 	o.Stopping = true
 	d.Search.restart()
 }
@@ -36,4 +38,14 @@ func (d *decision) exit() {
 	d.Orders.Done = true
 	d.tellCondition()
 	d.do(Exit{})
+}
+
+// finishStop is called when a stopping host leads no longer and has released everything.
+func (d *decision) finishStop() {
+	if !d.Orders.Resume {
+		d.exit()
+		return
+	}
+	d.Orders = Orders{Paused: d.Orders.Paused}
+	d.tellCondition()
 }

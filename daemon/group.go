@@ -103,6 +103,7 @@ func (g *group) addFeatures() {
 	cfg := &g.cfg
 	g.drills = drill.New(drill.Config{
 		Node: g.node, Agent: g.agent, Monitor: cfg.Monitor, Settings: cfg.settings, Forecast: forecastDrill, Previous: cfg.Rehearsed, Ending: g.ending, Log: cfg.Log,
+		CarriesGroups: func() bool { return g == g.host.main && len(g.host.activeGroups()) > 0 },
 	})
 	g.probes = lbprobe.Timer{Node: g.node, Probers: cfg.Probers, Settings: cfg.settings, State: g.agent.State, Answering: g.answering, Log: cfg.Log}
 	g.relay = relay.Keeper{Node: g.node, Host: g.host.node, GroupID: cfg.Group.ID, Settings: cfg.settings, Tunnel: func() relay.Tunnel { return cfg.Kernel.Relay() }, Log: cfg.Log}

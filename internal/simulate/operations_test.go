@@ -155,3 +155,19 @@ func TestNoGroupGetsAnAddressThatAnAbsentHostHasInAnother(t *testing.T) {
 		}
 	})
 }
+
+func TestAStopDrillOfTheDefaultGroupLeavesTheOtherGroupsAlone(t *testing.T) {
+	operated(t, layout{"": {outside}, "web": {inside}}, nil, func(t *testing.T, w *world) {
+		h := w.holderOf("", outside)
+		h.takeOver(t, "web")
+		web := h.in("web").session()
+		before := web.hookState()
+		w.rehearse(t, h.session(), control.DrillOrder{Kind: "stop", Back: true})
+		if after := web.hookState(); after != before || !h.in("web").serves(inside) {
+			t.Errorf("the hooks of group web were at %+v, and are at %+v", before, after)
+		}
+		if !strings.Contains(w.timeline.String(), "notify STOP begins") {
+			t.Error("the STOP hook has not run")
+		}
+	})
+}

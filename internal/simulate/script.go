@@ -77,7 +77,7 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	removed := stop && !orders.Stopping // the default group has left the file, and its probe port is closed
 	h.world.probed(d, e.State, !removed && d.session.Answering())
 	h.world.hookBegins(d, e)
-	if removed {
+	if removed || stop && orders.Resume {
 		d.detachHooks()
 	}
 	took := h.world.chance.upTo(5*time.Millisecond) + h.world.chance.upTo(time.Duration(trouble.slow.Load()))

@@ -43,9 +43,12 @@ type Config struct {
 	Settings func() *config.Config
 	// Forecast predicts the outcome of a drill, or says why it is refused.
 	Forecast func(s cluster.Status, kind, to string) (agent.Forecast, error)
-	Previous []cluster.DrillStep // what this host did in the drill that restarted the group; nil if none did
-	Ending   <-chan struct{}     // closed when the context of Run ends
-	Log      *zap.Logger
+	// CarriesGroups reports whether other groups would stop with this one. Then a stop drill runs the STOP hook
+	// and hands over, but restarts nothing.
+	CarriesGroups func() bool
+	Previous      []cluster.DrillStep // what this host did in the drill that restarted the group; nil if none did
+	Ending        <-chan struct{}     // closed when the context of Run ends
+	Log           *zap.Logger
 }
 
 // Runner does this host's part in the drills of one group.
@@ -55,13 +58,16 @@ type Runner struct {
 	drilling atomic.Bool                // this host holds, and is about to hand over in a drill
 	watching atomic.Pointer[watching]   // nil unless this host is probing for a drill
 	restart  atomic.Bool                // see Restarts
+	resumed  atomic.Bool                // the last stop drill restarted nothing, so Previous is older
 }
 
 // New returns a Runner. The caller calls [Runner.Run].
 func New(cfg Config) *Runner { return &Runner{Config: cfg, jobs: make(chan func(context.Context))} }
 
 // Restarts reports whether a drill has stopped the agent, so that the group must start again.
-func (r *Runner) Restarts() bool { return r.restart.Load() }
+func (r *Runner) Restarts() bool {
+	return r.restart.Load() || r.Agent.State().Orders.Resume // without a successor the agent ends after all
+}
 
 // Conductor returns the ID of the member that coordinates a drill. It prefers
 // one that is neither the holder nor the successor: this host, or else the
@@ -104,7 +110,7 @@ func (r *Runner) Handle(ctx context.Context, c election.DrillCall) (election.Dri
 		return election.DrillAnswer{}, r.beginWatch(ctx, c.Target, control.DrillLimit)
 	case election.DrillTell:
 		steps := r.Previous
-		if c.Drill.From != r.Settings().Node.Name || c.Drill.Kind != cluster.DrillStop || steps == nil {
+		if c.Drill.From != r.Settings().Node.Name || c.Drill.Kind != cluster.DrillStop || steps == nil || r.resumed.Load() {
 			steps = r.Steps(c.Drill)
 		}
 		return election.DrillAnswer{Steps: steps, View: r.endWatch()}, nil

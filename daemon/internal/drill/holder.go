@@ -76,8 +76,10 @@ func (r *Runner) rehearse(ctx context.Context, d cluster.Drill, to string) error
 		_, err := r.Agent.Transfer(ctx, election.Move{Target: to, Reason: "asked for by " + d.By, Cause: cluster.ByOperator})
 		return err
 	case cluster.DrillStop:
-		r.restart.Store(true)
-		r.Agent.Report(agent.StopAsked{})
+		resume := r.CarriesGroups()
+		r.restart.Store(!resume)
+		r.resumed.Store(resume)
+		r.Agent.Report(agent.StopAsked{Resume: resume})
 	case cluster.DrillCrash:
 		r.Node.Vanish(max(3*r.Settings().Detect, 3*time.Second))
 	case cluster.DrillCheck:
