@@ -20,13 +20,10 @@ import (
 // such a VIP does not block the rest of its group, it is withheld: placed
 // behind a second gate that never opens.
 type placement struct {
-	want     *config.Config // what the group is configured to have
-	active   *config.Config // what its gate, agent and hooks have
-	withheld []vip.Address
-	// established says that the group has had all its addresses granted here, so its service does not replace
-	// that of another group.
-	established bool
-	postponed   bool // the group's first hooks wait for a grant: another group may still run the service
+	want      *config.Config // what the group is configured to have
+	active    *config.Config // what its gate, agent and hooks have
+	withheld  []vip.Address
+	postponed bool // the group's first hooks wait for a grant: another group may still run the service
 }
 
 // withholder is a [Kernel] with a second gate. With any other, one address without a grant blocks its group.
@@ -38,8 +35,7 @@ type withholder interface {
 // place returns the placement of want under the current grants.
 func (g *group) place(want *config.Config) *placement {
 	before, p := g.placed.Load(), &placement{want: want, active: want}
-	had := addressStrings(before.active)
-	p.established = len(had) > 0 && (before.established || g.claims.granted(had) == nil)
+	established := g.isEstablished()
 	if g.claims.granted(addressStrings(want)) == nil {
 		return p
 	}
@@ -53,7 +49,7 @@ func (g *group) place(want *config.Config) *placement {
 		}
 	}
 	needed := len(disputed) > 0 || g.node.Lease().Held // otherwise the grant is imminent
-	safe := p.established || len(disputed) == len(missing) && g.sourcesRemain(disputed)
+	safe := established || len(disputed) == len(missing) && g.sourcesRemain(disputed)
 	switch active := *want; {
 	case len(missing) < len(want.VIP.Addresses) && (len(before.withheld) > 0 || needed && safe && g.canWithhold()):
 		active.VIP, active.Hooks.Addresses = without(want, missing).VIP, except(want.Hooks.Addresses, missing)
@@ -63,6 +59,16 @@ func (g *group) place(want *config.Config) *placement {
 		p.active, p.postponed = &active, true
 	}
 	return p
+}
+
+// isEstablished reports whether the group has had all its addresses granted on this host, even before a restart.
+// Then its service does not replace that of another group.
+func (g *group) isEstablished() bool {
+	had := addressStrings(g.placed.Load().active)
+	if len(had) > 0 && g.claims.granted(had) == nil {
+		g.host.node.Establish(g.name)
+	}
+	return len(had) > 0 && g.host.node.Established(g.name)
 }
 
 // sourcesRemain reports whether all other groups that claim one of the addresses are still in this host's

@@ -66,7 +66,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity) *Node {
 	h.cluster, h.peers, h.voter, h.handlers = n.raftGroup, n.peers, n.Witness, &n.handlers
 	h.identity.store = n.store
 	h.roster = &roster{membership: n.membership, groups: h.groups}
-	n.claims = &claims{raftGroup: n.raftGroup, identity: h.identity, replicator: n.replicator, peers: n.peers, unclaimed: id.Claim.Number == 0}
+	n.claims = &claims{raftGroup: n.raftGroup, identity: h.identity, replicator: n.replicator, peers: n.peers, unclaimed: id.Claim.Number == 0, established: id.Established}
 	left := make(chan struct{})
 	n.joiner = &joiner{
 		raftGroup: n.raftGroup, identity: h.identity, replicator: n.replicator, membership: n.membership, reporter: n.reporter, peers: n.peers,

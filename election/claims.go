@@ -39,6 +39,8 @@ type claims struct {
 	own      map[string][]string // by the name of the group
 	asked    map[string][]string // own, when the cluster was asked last; nil before the first time
 	disputes []cluster.Dispute   // about own; nil while the cluster has not answered
+
+	established []string // see Establish; replaced, never modified
 }
 
 // Claim says which floating addresses, without prefix lengths, this host may put on its links for a group; ""
@@ -51,6 +53,7 @@ func (c *claims) Claim(group string, addresses []string) {
 	maps.Copy(own, c.own)
 	if own[group] = slices.Sorted(slices.Values(addresses)); len(addresses) == 0 {
 		delete(own, group)
+		c.pruneEstablished(func(name string) bool { return name == group })
 	}
 	if !maps.EqualFunc(c.own, own, slices.Equal) {
 		c.own, c.disputes = own, nil
@@ -165,7 +168,7 @@ func (c *claims) keepClaimed(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := c.changed.wait()
 		if c.isMember() && !c.hasLegacyPeer() {
-			if err := c.settle(ctx, c.next()); err != nil {
+			if err := errors.Join(c.saveEstablished(), c.settle(ctx, c.next())); err != nil {
 				c.log.Debug("the cluster does not know yet which addresses this host has", zap.Error(err))
 			}
 		}

@@ -35,6 +35,8 @@ type Identity struct {
 	// group name.
 	Claim   cluster.Claim       `json:"claim,omitzero"`
 	Granted map[string][]string `json:"granted,omitempty"`
+	// The groups that have had all their VIPs granted on this host.
+	Established []string `json:"established,omitempty"`
 
 	Credentials *trust.Credentials `json:"credentials,omitempty"` // certificate and key of this host
 	// The CA that renews the credentials if they have expired by the next start.

@@ -171,3 +171,20 @@ func TestAStopDrillOfTheDefaultGroupLeavesTheOtherGroupsAlone(t *testing.T) {
 		}
 	})
 }
+
+// Group db is merged into web. Its holder crashes before it reloads, and the other hosts restart.
+func TestAMergeBlocksNoOtherAddressAfterARestart(t *testing.T) {
+	operated(t, layout{"web": {inside}, "db": {another}}, nil, func(t *testing.T, w *world) {
+		lost := w.holderOf("db", another)
+		lost.takeOver(t, "web")
+		mustDeploy(t, layout{"web": {inside, another}}, w.others(lost)...)
+		lost.retire()
+		for _, h := range w.others(lost) {
+			h.restart()
+		}
+		time.Sleep(20 * time.Second)
+		if own, merged := w.holderOf("web", inside) != nil, w.holderOf("web", another) != nil; !own || merged {
+			t.Errorf("the group's own address is served: %t; the disputed one: %t", own, merged)
+		}
+	})
+}

@@ -1,0 +1,45 @@
+package election
+
+import (
+	"slices"
+
+	"github.com/vipd/vipd/election/datadir"
+)
+
+// Establish records that a group has had all its addresses granted on this host. The record survives a
+// restart, and ends when the group claims no address. Establish does not wait for the disk.
+func (c *claims) Establish(group string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !slices.Contains(c.established, group) && len(c.own[group]) > 0 && len(c.identity.get().Granted[group]) > 0 {
+		c.established = append(slices.Clone(c.established), group)
+		c.changed.send()
+	}
+}
+
+// Established reports what [claims.Establish] has recorded.
+func (c *claims) Established(group string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Contains(c.established, group)
+}
+
+// pruneEstablished forgets the groups for which stale is true. The caller holds c.mu.
+func (c *claims) pruneEstablished(stale func(group string) bool) {
+	c.established = slices.DeleteFunc(slices.Clone(c.established), stale)
+}
+
+// saveEstablished writes the established groups to the disk, if they have changed.
+func (c *claims) saveEstablished() error {
+	c.mu.Lock()
+	c.pruneEstablished(func(group string) bool { return len(c.own[group]) == 0 }) // removed while the daemon was down
+	groups := c.established
+	c.mu.Unlock()
+	if slices.Equal(groups, c.identity.get().Established) {
+		return nil
+	}
+	return c.identity.change(func(id *datadir.Identity) error {
+		id.Established = groups
+		return nil
+	})
+}
