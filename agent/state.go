@@ -29,12 +29,15 @@ type Policy struct {
 	WaitForHook   bool          // the probe succeeds only after the MASTER hook has, and while the holder checks pass
 	HolderChecks  bool          // there are checks that run only on the holder, see [Service]
 	Bare          bool          // all VIPs are in named groups, so lease and role changes are not logged
+	Replaces      bool          // with this change the service replaces that of another group, whose holder may need fencing
 }
 
 // notePolicy applies a new policy. Whatever started under the old one
 // continues: a wait, a hook, or a lease acquired without fencing.
 func (d *decision) notePolicy(e PolicyChanged) {
-	if e.Fence && !d.Policy.Fence {
+	if e.Replaces {
+		d.Fencing.begin(0) // ask whom to fence, even under the present lease
+	} else if e.Fence && !d.Policy.Fence {
 		d.Fencing.begin(d.Lease.Term)
 	}
 	if d.Policy.HolderChecks && !e.HolderChecks {

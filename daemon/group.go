@@ -90,7 +90,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	}
 	g.agent = agent.New(agent.Config{
 		Policy: policy(c), Paused: node.Paused(),
-		Election: node, Mover: mover, Holders: holders, Kernel: k, Hooks: g.hooks, ValidFor: func() time.Duration { return validity(g.cfg.settings().Detect) },
+		Election: node, Mover: mover, Holders: grantedHolders{holders, k}, Kernel: k, Hooks: g.hooks, ValidFor: func() time.Duration { return validity(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 	})
 	cfg.Monitor.SetEnvironment(g.checkEnvironment)

@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/poll"
 
 	systemd "github.com/coreos/go-systemd/v22/daemon"
+	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/vipd/vipd/election"
@@ -83,6 +84,10 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 		_ = h.node.AwaitGrant(soon, g.name, addressStrings(g.cfg.settings())) // otherwise the hook would get FAULT whenever a group is added
 		cancel()
 		g.agent.Run(ctx)
+		g.alive.Store(0) // an agent that has ended does not hang
+		if err := g.requestFencing(ctx, h.cfg.settings()); err != nil {
+			g.cfg.Log.Error("the service may still run on this host", zap.Error(err), zap.String("hint", "stop it"))
+		}
 	}
 	return &Session{group: g, stop: g.stop, run: func(ctx context.Context) error {
 		h.addGroup(g)

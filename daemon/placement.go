@@ -112,8 +112,10 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		g.placed.Store(after)
 		g.cfg.Events.Redact(want.Redact()) // before the first call of a new script
 		g.cfg.Scripts.Set(next.Hooks)
+		p := policy(next)
+		p.Replaces = before.postponed && !after.postponed
 		return agent.PolicyChanged{
-			Policy: policy(next), Added: len(next.VIP.Without(now.VIP).Addresses) > 0,
+			Policy: p, Added: len(next.VIP.Without(now.VIP).Addresses) > 0,
 			Untold: !now.Hooks.Notifies() && next.Hooks.Notifies(),
 		}, nil
 	})

@@ -184,7 +184,7 @@ func (t *transaction) rollback(ctx context.Context) error {
 func (t *transaction) commit(ctx context.Context) (warnings []string) {
 	before := t.host.cfg.settings()
 	for _, c := range t.changes {
-		if err := c.commit(ctx); err != nil {
+		if err := c.commit(ctx, t.file); err != nil {
 			warnings = append(warnings, "group "+c.displayName()+": "+hint.Text(err))
 		}
 	}
@@ -211,7 +211,7 @@ func (t *transaction) commit(ctx context.Context) (warnings []string) {
 const movedGrantTimeout = 5 * time.Second
 
 // commit makes next the group's configuration.
-func (c *groupChange) commit(ctx context.Context) (err error) {
+func (c *groupChange) commit(ctx context.Context, file *config.Config) (err error) {
 	if c.restarts {
 		c.cfg.Settings.Store(c.next)
 		if leftOut(ruleClaimUntilStopped) {
@@ -223,7 +223,9 @@ func (c *groupChange) commit(ctx context.Context) (err error) {
 	if c.now.Hooks.Notifies() && !c.next.Hooks.Notifies() && len(c.next.VIP.Addresses) == 0 {
 		// The default group was removed from the file. It keeps running for the
 		// cluster, but its service must stop.
-		err = c.hooks.stopService(ctx, c.agent.State(), c.next.Hooks)
+		if err = c.hooks.stopService(ctx, c.agent.State(), c.next.Hooks); err != nil {
+			err = errors.Join(err, c.requestFencing(ctx, file))
+		}
 	}
 	c.cfg.Settings.Store(c.next)
 	if failed := c.activate(ctx, c.next); c.stops.Load() == 0 {

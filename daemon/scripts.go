@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"github.com/vipd/vipd/daemon/internal/poll"
@@ -21,15 +22,29 @@ type scripts struct {
 	runner    *hooks.Runner
 	node      *election.Node
 	notifying lease.Mutex // held during Run and stopService
+	started   atomic.Bool // no hook has stopped the service since the last MASTER hook began
 }
 
 // Run runs the notify hook for a change of role.
 func (x *scripts) Run(ctx context.Context, role, previous agent.Role, term uint64, reason string) error {
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
-	return x.runner.Notify(ctx, hooks.Event{
+	return x.notify(ctx, hooks.Event{
 		State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.node.Status().Leader.Name,
 	})
+}
+
+// notify runs the notify hooks. The caller holds x.notifying.
+func (x *scripts) notify(ctx context.Context, e hooks.Event) error {
+	master := e.State == string(agent.Master)
+	if master {
+		x.started.Store(true)
+	}
+	err := x.runner.Notify(ctx, e)
+	if !master && err == nil {
+		x.started.Store(false)
+	}
+	return err
 }
 
 // stopService runs the STOP hooks although the agent keeps running, and then
@@ -38,7 +53,7 @@ func (x *scripts) stopService(ctx context.Context, s agent.State, next hooks.Con
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
 	defer x.runner.Set(next)
-	err := x.runner.Notify(ctx, hooks.Event{
+	err := x.notify(ctx, hooks.Event{
 		State: string(agent.Stop), Previous: string(s.Hook.Role), Term: s.Lease.Term, Reason: "the group has left the configuration", Leader: x.node.Status().Leader.Name,
 	})
 	if err != nil {

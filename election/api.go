@@ -67,6 +67,8 @@ var (
 	apiDrill   = endpoint[DrillCall, DrillAnswer]{path: "/drill", scope: perGroup, survivesElection: true}
 	apiDrilled = command[cluster.Drill]{path: "/drilled", scope: perGroup, leader: true}
 
+	apiUnstopped = command[cluster.Holder]{path: "/unstopped", scope: perGroup, leader: true}
+
 	apiReport   = command[cluster.Member]{path: "/report", scope: perGroup, leader: true, timeout: retryTimeout}
 	apiLead     = endpoint[none, cluster.LeaderView]{path: "/lead", scope: perGroup, leader: true}
 	apiContacts = endpoint[none, map[string]time.Duration]{path: "/contacts", scope: perGroup} // see askLegacyLeader
@@ -141,6 +143,7 @@ func (n *Node) routes() *router {
 	apiDrilled.handle(r, func(ctx context.Context, d cluster.Drill) error {
 		return n.replicator.commit(ctx, cluster.Command{Drill: &d})
 	})
+	apiUnstopped.handle(r, n.Holders.recordUnstopped)
 	apiReport.handle(r, n.membership.recordReport)
 	apiLead.handle(r, n.answerLead)
 	apiContacts.handle(r, n.answerContacts)

@@ -106,9 +106,27 @@ func (h *Holders) Claim(ctx context.Context) (Claim, error) {
 	}
 	var c Claim
 	for _, p := range st.Unfenced {
-		c.Unfenced = append(c.Unfenced, cluster.Member{ID: p.ID, Name: p.Name, Address: p.Address})
+		m := cluster.Member{ID: p.ID, Name: p.Name, Address: p.Address}
+		if p.ID != string(h.self) {
+			c.Unfenced = append(c.Unfenced, m)
+		} else if err := h.Fenced(ctx, m, term); err != nil { // this host takes over its own service, see RequestFencing
+			return Claim{}, err
+		}
 	}
 	return c, nil
+}
+
+// RequestFencing asks the leader to record that the group's next holder has to fence this host, which may still run
+// the service of a group that this one replaces.
+func (n *Node) RequestFencing(ctx context.Context) error {
+	return apiUnstopped.callLeader(ctx, n.peers, cluster.Holder{ID: string(n.self), Name: n.name, Address: n.address.String()})
+}
+
+func (h *Holders) recordUnstopped(ctx context.Context, host cluster.Holder) error {
+	if host.ID != callerOf(ctx).ID {
+		return errors.New("a host can request only its own fencing")
+	}
+	return h.replicator.commit(ctx, cluster.Command{Unstopped: &host})
 }
 
 // Fenced records that a member that the claim of a term named has been fenced, or shall count as

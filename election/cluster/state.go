@@ -101,6 +101,9 @@ type Command struct {
 
 	Measurement *Measurement `json:"measurement,omitempty"` // for the last change of holder or an earlier one
 
+	// A member that the next holder has to fence, since it may still run the service of a group that this one replaces.
+	Unstopped *Holder `json:"unstopped,omitempty"`
+
 	Released bool    `json:"released,omitempty"` // with Term: the holder of that term has released the VIPs
 	By       *Holder `json:"by,omitempty"`       // with Holder: the new holder, if it uses fencing
 	Term     uint64  `json:"term,omitempty"`
@@ -146,6 +149,8 @@ func (s State) Apply(c Command) State {
 		s = s.record(*c.Holder, c.By)
 	case c.Fenced != nil && s.holds(c.Term):
 		s.Unfenced = slices.DeleteFunc(slices.Clone(s.Unfenced), func(p Holder) bool { return p == *c.Fenced })
+	case c.Unstopped != nil && !slices.Contains(s.Unfenced, *c.Unstopped):
+		s.Unfenced = append(slices.Clone(s.Unfenced), *c.Unstopped)
 	case c.Measurement != nil:
 		s = s.measured(*c.Measurement)
 	case c.Released:

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -187,4 +188,34 @@ func TestAMergeBlocksNoOtherAddressAfterARestart(t *testing.T) {
 			t.Errorf("the group's own address is served: %t; the disputed one: %t", own, merged)
 		}
 	})
+}
+
+func TestARenamedGroupFencesAHolderThatHasNotStoppedTheService(t *testing.T) {
+	withFence := func(h *host) { h.settings.Hooks.Fence = []string{"fence"} }
+	for _, names := range [][2]string{{"web", "www"}, {"", "www"}, {"web", ""}} {
+		for fails, want := range map[bool]int{false: 0, true: 1} {
+			from, to := names[0], names[1]
+			t.Run(fmt.Sprintf("%q to %q, STOP fails: %t", from, to, fails), func(t *testing.T) {
+				operated(t, layout{from: {inside}}, withFence, func(t *testing.T, w *world) {
+					old := w.holderOf(from, inside)
+					if to == "" {
+						w.others(old)[0].takeOver(t, "")
+					}
+					mustDeploy(t, layout{to: {inside}}, w.others(old)...)
+					old.in(from).scripts.notify.fails.Store(fails)
+					w.running.Go(func() { _ = old.deploy(layout{to: {inside}}, nil, nil) }) // fencing may cut it off
+					for end := time.Now().Add(time.Minute); w.holderOf(to, inside) == nil; time.Sleep(time.Millisecond) {
+						if time.Now().After(end) {
+							t.Fatalf("the renamed group has no holder\n%s", w.timeline)
+						}
+					}
+					w.mu.Lock()
+					defer w.mu.Unlock()
+					if w.totals.Fencings != want {
+						t.Errorf("the service has started after %d fencings, want %d", w.totals.Fencings, want)
+					}
+				})
+			})
+		}
+	}
 }
