@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/vipd/vipd/health"
@@ -31,26 +32,32 @@ type Change struct {
 func Difference(before, after *Config) []Change {
 	var changes []Change
 	was, is := before.settings(), after.settings()
+	wasInherited, isInherited := sync.OnceValue(before.inheritedSettings), sync.OnceValue(after.inheritedSettings)
 	for _, s := range was {
-		if to, known := find(is, s.key); to.text != s.text && (known || !before.isInherited(s)) {
+		if to, known := find(is, s.key); to.text != s.text && (known || !s.isIn(wasInherited())) {
 			changes = append(changes, Change{Key: s.key, From: s.text, To: to.text, restart: to.restart}) // a group that goes needs no restart
 		}
 	}
 	for _, s := range is {
-		if _, known := find(was, s.key); !known && !after.isInherited(s) {
+		if _, known := find(was, s.key); !known && !s.isIn(isInherited()) {
 			changes = append(changes, Change{Key: s.key, To: s.text})
 		}
 	}
 	return changes
 }
 
-// isInherited reports whether s is a group's setting that is inherited from the
-// top level or has its default value.
-func (c *Config) isInherited(s setting) bool {
-	return slices.ContainsFunc(c.Groups, func(g *Config) bool {
-		plain, found := find(c.common(g.Group).settings()[1:], s.key)
-		return found && plain.text == s.text
-	})
+// inheritedSettings returns the settings that the groups would have from the top level, or by default.
+func (c *Config) inheritedSettings() (all []setting) {
+	for _, g := range c.Groups {
+		all = append(all, c.common(g.Group).settings()[1:]...)
+	}
+	return all
+}
+
+// isIn reports whether all has the key of s with the same value.
+func (s setting) isIn(all []setting) bool {
+	other, found := find(all, s.key)
+	return found && other.text == s.text
 }
 
 // Obstacles returns a problem, with a hint, for each change that cannot be
@@ -106,11 +113,11 @@ func (c *Config) settings() []setting {
 // path.
 func (c *Config) ofGroup(all []setting) []setting {
 	path := "groups." + c.Group
-	own := []setting{{path, "a group", ""}}
+	own, keys := []setting{{path, "a group", ""}}, keysOfGroup()
 	for _, s := range all {
 		if s.key == "node.priority" {
 			own = append(own, setting{path + ".priority", s.text, s.restart})
-		} else if slices.Contains(keysOfGroup(), strings.FieldsFunc(s.key, func(r rune) bool { return r == '.' || r == '[' })[0]) {
+		} else if slices.Contains(keys, strings.FieldsFunc(s.key, func(r rune) bool { return r == '.' || r == '[' })[0]) {
 			own = append(own, setting{path + "." + s.key, s.text, s.restart})
 		}
 	}
