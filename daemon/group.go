@@ -38,6 +38,7 @@ type group struct {
 
 	claims  claims
 	placed  atomic.Pointer[placement] // changed only under host.reloads
+	blocked atomic.Pointer[error]     // see transaction.keepBlocked
 	recheck chan struct{}             // see [group.wake]
 
 	ending  chan struct{} // closed when the tasks are cancelled
@@ -82,7 +83,12 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		ending: make(chan struct{}), pausing: make(chan struct{}, 1), inherited: make(chan []cluster.Connection, 100),
 	}
 	g.placed.Store(&placement{want: c, active: c})
-	k.granted = func(part *config.Config) error { return g.claims.granted(addressStrings(part)) }
+	k.granted = func(part *config.Config) error {
+		if reason := g.blocked.Load(); reason != nil {
+			return *reason
+		}
+		return g.claims.granted(addressStrings(part))
+	}
 	g.claim(addressStrings(c))
 	mover, holders := agent.Mover(node.Mover), agent.Holders(node.Holders)
 	if cfg.Observe != nil {

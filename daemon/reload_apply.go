@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
@@ -89,6 +90,7 @@ func (t *transaction) staying() []*groupChange {
 }
 
 func (t *transaction) prepare(ctx context.Context) error {
+	t.keepBlocked()
 	if err := t.acquireGrants(ctx); err != nil {
 		return err
 	}
@@ -106,6 +108,23 @@ func (t *transaction) prepare(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// keepBlocked keeps the groups that lack a grant from serving until the commit, and those that restart until
+// their end. Such a group would otherwise start its service as soon as prepare takes the disputed VIPs out.
+func (t *transaction) keepBlocked() {
+	for _, c := range t.changes {
+		if err := c.kernel.check(); err != nil && c.blocked.CompareAndSwap(nil, &err) {
+			t.undo = append(t.undo, func(context.Context) error { c.unblock(); return nil })
+		}
+	}
+}
+
+// unblock ends the effect of keepBlocked.
+func (g *group) unblock() {
+	if g.blocked.Swap(nil) != nil && g.kernel.check() == nil {
+		g.agent.Report(agent.Bindable{Err: hint.Text(g.kernel.Bindable())})
+	}
 }
 
 // acquireGrants claims the addresses that are new to this host. A holder would bind them at once, so it
@@ -231,6 +250,7 @@ func (c *groupChange) commit(ctx context.Context, file *config.Config) (err erro
 	if failed := c.activate(ctx, c.next); c.stops.Load() == 0 {
 		err = errors.Join(err, failed)
 	}
+	c.unblock()
 	c.cfg.Monitor.Set(slices.Concat(c.next.Checks, c.checks))
 	c.cfg.JSON.Store(c.next.Log.JSON)
 	if c.next.Log.Level != c.now.Log.Level { // otherwise keep a level that an operator has set

@@ -119,7 +119,7 @@ func (w *world) opensFor(h *host) {
 type pausing struct {
 	by    *data // the disk with the note; nil: the host was not paused
 	since time.Time
-	term uint64 // of the lease that the host had then; 0 if none
+	term  uint64 // of the lease that the host had then; 0 if none
 }
 
 // bindsFor checks whether the host h may bind the address, and notes that h has bound it. From then

@@ -219,3 +219,22 @@ func TestARenamedGroupFencesAHolderThatHasNotStoppedTheService(t *testing.T) {
 		}
 	}
 }
+
+// One host leads a group whose only VIP is disputed, and moves the VIP back.
+func TestAGroupThatLosesItsDisputedAddressStartsNoService(t *testing.T) {
+	before := layout{"": {inside}}
+	operated(t, before, nil, func(t *testing.T, w *world) {
+		h := w.others(w.holderOf("", inside))[0]
+		mustDeploy(t, layout{"web": {inside}}, h)
+		web := h.in("web").session()
+		h.refusesChange.Store(true)
+		if err := h.deploy(before, nil, nil); err == nil {
+			t.Error("the reload is not refused")
+		}
+		h.refusesChange.Store(false)
+		mustDeploy(t, before, h)
+		if !web.hookState().since.IsZero() {
+			t.Error("the MASTER hook of group web has run")
+		}
+	})
+}
