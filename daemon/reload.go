@@ -127,19 +127,29 @@ func (h *host) refuseStranding(ctx context.Context, next *config.Config) error {
 		return nil
 	}
 	for _, m := range s.Hosts() {
-		if m.ID == s.ID || !m.Stopped && m.Contact >= 0 && m.Contact <= s.Detect {
+		a, conflicts := h.claimedElsewhere(m.ID, added, next)
+		if m.ID == s.ID || !conflicts {
 			continue
 		}
-		for name, claimed := range h.node.Claimed(m.ID) {
-			for _, a := range except(claimed, addressStrings(next.In(name))) {
-				if slices.Contains(added, a) {
-					return hint.New(fmt.Sprintf("%s would have no holder until %s is back: that host still has it in another group", a, m.Name),
-						fmt.Sprintf("start vipd on %[1]s first, or `vipd remove %[1]s` if it is gone for good", m.Name))
-				}
-			}
+		// A new leader takes a silent member for present at first, so the member must also respond.
+		if m.Stopped || m.Contact < 0 || m.Contact > s.Detect || !h.node.Responds(ctx, m.ID) {
+			return hint.New(fmt.Sprintf("%s would have no holder until %s is back: that host still has it in another group", a, m.Name),
+				fmt.Sprintf("start vipd on %[1]s first, or `vipd remove %[1]s` if it is gone for good", m.Name))
 		}
 	}
 	return nil
+}
+
+// claimedElsewhere returns one of the addresses that a member claims for another group than next has it in.
+func (h *host) claimedElsewhere(id string, addresses []string, next *config.Config) (address string, found bool) {
+	for name, claimed := range h.node.Claimed(id) {
+		for _, a := range except(claimed, addressStrings(next.In(name))) {
+			if slices.Contains(addresses, a) {
+				return a, true
+			}
+		}
+	}
+	return "", false
 }
 
 // refuseDisputed returns an error if a group that this host serves would get an address that another member has

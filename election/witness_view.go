@@ -22,6 +22,14 @@ func (n *Node) WitnessOf(ctx context.Context, id string) (s cluster.WitnessStatu
 	return apiWitness.call(ctx, n.peers, string(server.Address), none{})
 }
 
+// Responds reports whether a member answers a call now. It blocks for a few seconds at most.
+func (n *Node) Responds(ctx context.Context, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 3*briefTimeout)
+	defer cancel()
+	_, err := n.WitnessOf(ctx, id) // any call without an effect will do
+	return err == nil
+}
+
 // TryStore has all hosts test at the same time whether a store can keep a witness. The error is that
 // of the first host that says no; the other hosts then stop.
 func (n *Node) TryStore(ctx context.Context, at string) error {

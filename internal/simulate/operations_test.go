@@ -238,3 +238,18 @@ func TestAGroupThatLosesItsDisputedAddressStartsNoService(t *testing.T) {
 		}
 	})
 }
+
+// A new leader takes a silent member for present at first.
+func TestNoAddressMovesRightAfterAHostThatClaimsItIsLost(t *testing.T) {
+	operated(t, layout{"": {outside, inside}}, nil, func(t *testing.T, w *world) {
+		lost := w.holderOf("", outside)
+		lost.retire()
+		for w.holderOf("", outside) == nil {
+			time.Sleep(time.Millisecond)
+		}
+		err := w.holderOf("", outside).deploy(layout{"": {outside}, "web": {inside}}, nil, nil)
+		if err == nil || !strings.Contains(err.Error(), "until "+lost.name+" is back") {
+			t.Errorf("the reload says %v", err)
+		}
+	})
+}

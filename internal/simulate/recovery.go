@@ -186,12 +186,11 @@ func (n *nemesis) outage() {
 	lost.reinstate()
 }
 
-// loseBeforeChange changes the groups while a host is known to be down. A reload must be refused, or leave no
+// loseBeforeChange changes the groups while a host is down. A reload must be refused, or leave no
 // VIP without a holder.
 func (n *nemesis) loseBeforeChange(lost *host, survivors []*host) {
 	lost.retire()
 	n.awaitHolders(n.plan)
-	time.Sleep(3 * n.detect) // a new leader takes a silent member for present at first
 	for range 1 + n.dice.below(3) {
 		if !n.failed() && n.deployOrRevert(survivors, n.plan.edit(n.dice)) {
 			n.awaitHolders(n.plan)
