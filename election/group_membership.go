@@ -23,7 +23,7 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 	for _, g := range r.machine.State().Groups {
 		st := r.machine.State()
 		i := slices.IndexFunc(open, func(m *raftGroup) bool { return m.group.ID == g.ID })
-		if i < 0 || !st.Abandoned(g.Name) || st.Rests(g.ID) || st.Leaving != "" || !r.sameMembers(open[i]) {
+		if i < 0 || !st.Abandoned(g.Name) || st.Rests(g.ID) || st.Leaving != "" || !r.sameMembers(open[i]) || !open[i].isReplicated() {
 			continue
 		}
 		g = st.AtRest(g)
@@ -131,6 +131,15 @@ func (m *raftGroup) knows(id raft.ServerID) bool {
 func (r *membership) cancelRemoval(ctx context.Context) error {
 	if r.machine.State().Leaving == "" {
 		return nil
+	}
+	for _, g := range r.machine.State().Groups { // a dormant group may have dropped the member, and must stay awake to add it
+		if len(g.Rested) == 0 {
+			continue
+		}
+		g.Rested = nil
+		if err := r.replicator.commit(ctx, cluster.Command{Group: &g}); err != nil {
+			return err
+		}
 	}
 	return r.replicator.commit(ctx, cluster.Command{Leaving: new(string)})
 }

@@ -253,3 +253,28 @@ func TestNoAddressMovesRightAfterAHostThatClaimsItIsLost(t *testing.T) {
 		}
 	})
 }
+
+// The dormant group has dropped the member before the removal fails in another group.
+func TestADormantGroupGetsItsMemberBackAfterAFailedRemoval(t *testing.T) {
+	both := layout{"web": {inside}, "db": {another}}
+	operated(t, both, nil, func(t *testing.T, w *world) {
+		first := w.hosts[0]
+		mustDeploy(t, both.without(inside), w.hosts...)
+		first.takeOver(t, "")
+		first.takeOver(t, "db")
+		for _, h := range w.hosts {
+			h.in("db").disk.set(diskFaults{hang: make(chan struct{})})
+		}
+		if err := first.session().node.Remove(t.Context(), "vm3"); err == nil {
+			t.Error("the removal succeeds")
+		}
+		for _, h := range w.hosts {
+			h.mend()
+		}
+		time.Sleep(30 * time.Second)
+		first.retire()
+		time.Sleep(10 * time.Second)
+		mustDeploy(t, both, w.others(first)...)
+		w.awaitHolders(both)
+	})
+}
