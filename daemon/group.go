@@ -186,8 +186,11 @@ func (g *group) answering() bool {
 		return false
 	default:
 	}
+	g.kernel.mu.Lock()
+	granted := g.kernel.free // the agent learns of a missing grant only when it renews the addresses
+	g.kernel.mu.Unlock()
 	state, lease := g.agent.State(), g.node.Lease()
-	return state.Answering() && lease.Held && lease.Term == state.Lease.Term
+	return granted && state.Answering() && lease.Held && lease.Term == state.Lease.Term
 }
 
 // elect runs the group's election.

@@ -278,3 +278,17 @@ func TestADormantGroupGetsItsMemberBackAfterAFailedRemoval(t *testing.T) {
 		w.awaitHolders(both)
 	})
 }
+
+// The leader of the default group has had no VIP, and gets one that another group still has.
+func TestLoadBalancersAreNotSentToALeaderWithoutAGrant(t *testing.T) {
+	operated(t, layout{"web": {inside}}, nil, func(t *testing.T, w *world) {
+		h := w.others(w.holderOf("web", inside))[0]
+		h.takeOver(t, "")
+		if err := h.deploy(layout{"": {inside}}, nil, nil); err != nil {
+			t.Error(err)
+		}
+		if h.session().session.Answering() {
+			t.Error("the probe says yes behind a closed gate")
+		}
+	})
+}
