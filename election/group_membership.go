@@ -19,6 +19,9 @@ import (
 // markDormantGroups puts the groups to rest that no member has in its configuration any more. The logs stay as they
 // are, and the groups go on with them if they are in a configuration again.
 func (r *roster) markDormantGroups(ctx context.Context) error {
+	if r.votesAreChanging() {
+		return nil // a dormant group would miss the change
+	}
 	open := r.groups.all()
 	for _, g := range r.machine.State().Groups {
 		st := r.machine.State()
@@ -33,6 +36,13 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 		r.log.Info("a group of addresses is in no file any more, and rests", zap.String("group", g.Name))
 	}
 	return nil
+}
+
+// votesAreChanging reports whether a member is yet to get its vote, or a witness to lose it. The second of two
+// hosts does not count: it waits for a third member, whose arrival wakes the groups.
+func (r *roster) votesAreChanging() bool {
+	servers := r.view.Configuration().Servers
+	return r.lonely("") != "" || len(servers) > 2 && len(r.view.Voters()) < len(servers)
 }
 
 // awaitGroups waits until all groups have the voters of the cluster. Until then the loss of a host may cost a

@@ -292,3 +292,29 @@ func TestLoadBalancersAreNotSentToALeaderWithoutAGrant(t *testing.T) {
 		}
 	})
 }
+
+// The group leaves all files while a host that has just joined waits for its vote.
+func TestADormantGroupHasTheVoteOfAHostThatWasJoining(t *testing.T) {
+	both := layout{"web": {inside}, "db": {another}}
+	operated(t, both, nil, func(t *testing.T, w *world) {
+		first, third := w.hosts[0], w.hosts[2]
+		third.retire()
+		time.Sleep(10 * time.Second)
+		w.replace(third, first)
+		third.layout.Store(new(both.without(inside)))
+		third.reinstate()
+		time.Sleep(5 * time.Second)
+		third.disk.set(diskFaults{delay: time.Second})
+		w.running.Go(func() { _ = w.join(third, first.session()) }) // awaitHolders shows a failure
+		for len(first.session().node.Status().Members) < 3 {
+			time.Sleep(time.Millisecond)
+		}
+		mustDeploy(t, both.without(inside), w.others(third)...)
+		third.mend()
+		time.Sleep(10 * time.Second)
+		first.retire()
+		time.Sleep(10 * time.Second)
+		mustDeploy(t, both, w.others(first)...)
+		w.awaitHolders(both)
+	})
+}
