@@ -8,7 +8,7 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// The host that gets the order and the host that holds are lost before the time comes.
+// The host that gets the command and the host that holds are lost before the time comes.
 func TestATransferForLaterIsCarriedOutByWhoeverHoldsThen(t *testing.T) {
 	setRandom(t, 1)
 	synctest.Test(t, func(t *testing.T) {
@@ -28,7 +28,7 @@ func TestATransferForLaterIsCarriedOutByWhoeverHoldsThen(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		order(control.Transfer{Node: holder.host.name, At: time.Now().Add(30 * time.Second)}) // the next order replaces this one
+		order(control.Transfer{Node: holder.host.name, At: time.Now().Add(30 * time.Second)}) // the next command replaces this one
 		at := time.Now().Add(10 * time.Minute)
 		order(control.Transfer{Node: target.name, At: at})
 		holder.kill("is killed", true)

@@ -147,7 +147,7 @@ func preemptsAfter(t *testing.T, delay time.Duration, p Profile, test func(t *te
 		for w.serving(true) != w.daemonOf(w.hosts[0]) {
 			time.Sleep(time.Second)
 		}
-		time.Sleep(6 * time.Minute) // who loses the lease sooner has a hold-down
+		time.Sleep(6 * time.Minute) // a host that loses the lease sooner gets a hold-down
 		test(t, w, c)
 		if t.Failed() {
 			t.Log(w.timeline)

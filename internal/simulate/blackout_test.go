@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// After a power cut the record of the cluster still says that all hosts are well, but their checks
+// After a power cut the record of the cluster still says that all hosts are healthy, but their checks
 // fail now. The lead must not go from host to host, with an election each time, until all hosts
 // have reported; see letsGo.
 func TestHostsThatComeBackUnwellDoNotPassTheLeadAround(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Agent and election decide together about the invariants of this file. So the invariants are about
+// The invariants in this file depend on both the agent and the election. So they concern
 // the effects of both on the world outside: gate, address, scripts, and the call by which a holder
 // hands over.
 
@@ -22,7 +22,7 @@ type observed struct {
 	vipd *vipd
 }
 
-// HandOver checks that the host has let go of the address before the lease is given up.
+// HandOver checks that the host has released the address before the lease is given up.
 func (o observed) HandOver(ctx context.Context, to cluster.Member, term uint64) error {
 	o.vipd.host.world.handsOver(o.vipd)
 	if m := o.vipd.agent.State().Move; m.Stage != agent.Staying && m.Cause == cluster.ByItself && m.Request == 0 {
@@ -40,14 +40,14 @@ func (w *world) handsOver(d *vipd) {
 }
 
 // letsGo is called when a host hands over by its own decision. Checks run once a second at most, so
-// no host has reason to do so more often. Unwell hosts must not pass the lead around with an
+// no host has reason to do so more often. Unhealthy hosts must not pass the lead around with an
 // election each time.
 func (w *world) letsGo(h *host) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.gone = append(slices.DeleteFunc(w.gone, func(at time.Time) bool { return time.Since(at) > time.Second }), time.Now())
 	most := 2 * len(w.hosts)
-	if w.profile.Stored { // a host that can't hold is elected whenever the other is silent, and makes way when it is back
+	if w.profile.Stored { // a host that can't hold is elected whenever the other is silent, and hands over when it is back
 		most = max(most, int(time.Second/(2*w.detect)))
 	}
 	if len(w.gone) > most {
@@ -56,13 +56,13 @@ func (w *world) letsGo(h *host) {
 	}
 }
 
-// Released checks that the host has let go of everything before the host says so.
+// Released checks that the host has released everything before the host says so.
 func (o observed) Released(term uint64) error {
 	o.vipd.host.world.releases(o.vipd)
 	return o.Holders.Released(term)
 }
 
-// releases is called when a holder is about to record that it has let go of everything: after the
+// releases is called when a holder is about to record that it has released everything: after the
 // record nobody needs to fence the holder. (If the record fails, a later holder fences this host
 // without need.)
 func (w *world) releases(d *vipd) {
@@ -98,7 +98,7 @@ func (w *world) probed(d *vipd, script string, use bool) {
 // hearing is how long an undisturbed agent may take to act on an event.
 func (w *world) hearing() time.Duration { return w.detect/10 + 10*time.Millisecond }
 
-// opensFor checks whether the host h may open its gate. The caller has w.mu.
+// opensFor checks whether the host h may open its gate. The caller holds w.mu.
 func (w *world) opensFor(h *host) {
 	h.kept = nil
 	if h.settings.Node.Witness {
@@ -115,16 +115,16 @@ func (w *world) opensFor(h *host) {
 	}
 }
 
-// pausing says that a host was told not to hold, and has noted the pause on a disk.
+// pausing says that a host was told not to hold, and has recorded the pause on a disk.
 type pausing struct {
-	by    *data // the disk with the note; nil: the host was not paused
+	by    *data // the disk that has recorded it; nil: the host was not paused
 	since time.Time
 	term  uint64 // of the lease that the host had then; 0 if none
 }
 
-// bindsFor checks whether the host h may bind the address, and notes that h has bound it. From then
-// on the next host that binds the address must fence h first, unless h lets go in order. A delayed
-// goroutine that binds behind a closed gate does not count. The caller has w.mu.
+// bindsFor checks whether the host h may bind the address, and records that h has bound it. From then
+// on the next host that binds the address must fence h first, unless h releases it cleanly. A delayed
+// goroutine that binds behind a closed gate does not count. The caller holds w.mu.
 func (w *world) bindsFor(h *host, now lease.Instant) {
 	if h.settings.Node.Witness {
 		w.fails("%s is a witness, and binds the address", h.name)
@@ -145,7 +145,7 @@ func (w *world) bindsFor(h *host, now lease.Instant) {
 }
 
 // closesFor is called when a host gives up a lease that would run on. In a frozen cluster the lease
-// must stay where it is. The caller has w.mu.
+// must stay where it is. The caller holds w.mu.
 func (w *world) closesFor(h *host) {
 	d := h.kept
 	if h.kept = nil; d == nil || d != h.daemon || w.thawing || d.stopping || !h.kernel.armed || time.Since(h.disturbed) <= w.tolerance() {
@@ -154,9 +154,9 @@ func (w *world) closesFor(h *host) {
 	w.fails("%s gives up its lease, and the cluster is frozen", h.name)
 }
 
-// keep notes which host must keep its lease because the cluster is frozen. That is a host that
+// keep records which host must keep its lease because the cluster is frozen. That is a host that
 // serves, that has known of the freeze long enough to act, that nothing disturbs, and that had not
-// begun a hand-over before. The caller has w.mu.
+// begun a hand-over before. The caller holds w.mu.
 func (w *world) keep(h *host) {
 	d, now := h.daemon, h.clock.now()
 	if d == nil || !d.ready.Load() || d.node.Frozen() == nil {
@@ -175,8 +175,8 @@ func (w *world) keep(h *host) {
 	}
 }
 
-// settled reports whether the agent neither hands over nor is about to. An unwell host that
-// releases the addresses when no host is well never counts as settled, nor does a host that stops.
+// settled reports whether the agent neither hands over nor is about to. An unhealthy host that
+// releases the addresses when no host is healthy never counts as settled, nor does a host that stops.
 func (d *vipd) settled() bool {
 	s := d.agent.State()
 	return s.Move.Stage == agent.Staying && s.Search.Request == nil && !s.Orders.Stopping && (s.Health.Healthy || !s.Policy.Release)

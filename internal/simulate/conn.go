@@ -156,7 +156,7 @@ func (f *flow) take(b []byte) (n int, until time.Time, err error) {
 	return 0, until, nil
 }
 
-// write sends b, and reports whether nobody reads the flow any more. The caller has the network's
+// write sends b, and reports whether nobody reads the flow any more. The caller holds the network's
 // lock.
 func (f *flow) write(n *network, b []byte) (unread bool) {
 	return f.send(n, segment{bytes: append([]byte(nil), b...)})

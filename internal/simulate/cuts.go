@@ -11,7 +11,7 @@ func (n *nemesis) cut(from, to *host, cut bool) {
 	n.network.change(from.address, to.address, func(l *link) { l.cut = cut })
 }
 
-// cutFor cuts links, and repairs them after d.
+// cutFor cuts links, and heals them after d.
 func (n *nemesis) cutFor(d time.Duration, pairs [][2]*host) {
 	for _, p := range pairs {
 		n.cut(p[0], p[1], true)
@@ -117,7 +117,7 @@ func (n *nemesis) silence() {
 	}
 }
 
-// flap cuts and repairs a link again and again.
+// flap cuts and heals a link again and again.
 func (n *nemesis) flap() {
 	a := n.host()
 	b := n.others(a)[0]

@@ -26,7 +26,7 @@ type disk struct {
 
 // diskFaults says how the disk of a host behaves at present.
 type diskFaults struct {
-	delay time.Duration // the longest time of a write
+	delay time.Duration // the highest latency of a write
 	fails int           // one write in so many fails; 0: none fails
 	hang  chan struct{} // writes wait until hang is closed; may be nil
 }

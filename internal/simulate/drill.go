@@ -6,7 +6,7 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// drill begins a drill, which is refused unless all members are well. Other faults then come in the
+// drill begins a drill, which is refused unless all members are healthy. Other faults then come in the
 // middle of it.
 func (n *nemesis) drill() {
 	d, kinds := n.anyAlive(), control.DrillKinds()

@@ -11,7 +11,7 @@ import (
 )
 
 // What `vipd simulate` says must then happen, with any configuration of the hosts. A forecast
-// assumes that a cluster without a well host goes on holding, and says so.
+// assumes that a cluster without a healthy host goes on holding, and says so.
 func TestAForecastIsWhatThenHappens(t *testing.T) {
 	for seed := range uint64(16) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -38,7 +38,7 @@ type mishap struct {
 	happen  func(d *vipd)
 }
 
-// The last two mishaps affect a check: a witness has no checks.
+// The last two faults affect a check: a witness has no checks.
 var mishaps = []mishap{
 	{func(*agent.Suppose, string) {}, func(*vipd) {}},
 	{func(s *agent.Suppose, name string) { s.Pause = append(s.Pause, name) }, func(d *vipd) { d.setPaused(true, nil) }},
@@ -55,8 +55,8 @@ func (d *vipd) lose() {
 	d.kill("is lost", true)
 }
 
-// compare draws a mishap for each host, asks for a forecast, and then causes the mishaps. The
-// holder comes last, so that it does not hand over to a host that is about to have a mishap too.
+// compare draws a fault for each host, asks for a forecast, and then injects the faults. The
+// holder comes last, so that it does not hand over to a host that is about to fail too.
 func (w *world) compare(t *testing.T, c *chance) {
 	holder := w.serving(true)
 	if holder == nil {
@@ -99,7 +99,7 @@ func (w *world) compare(t *testing.T, c *chance) {
 }
 
 // mayElect reports whether an election may have this outcome. Now and then an election chooses not
-// the best of the remaining hosts but another host that is well too.
+// the best of the remaining hosts but another host that is healthy too.
 func mayElect(f agent.Forecast, name string) bool {
 	fit := func(name string) bool {
 		return slices.ContainsFunc(f.Members, func(m agent.MemberForecast) bool { return m.Name == name && m.Fit })

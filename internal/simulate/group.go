@@ -130,7 +130,7 @@ func (h *host) wipe() {
 	}
 }
 
-// groupFaults are the faults and orders that may concern one group only.
+// groupFaults are the faults and commands that may concern one group only.
 var groupFaults = []string{
 	"slow disk", "failing disk", "hanging disk", "service unwell", "hook fails", "hook slow", "address refused", "unbind refused",
 	"gate removed", "address removed", "transfer", "pause", "freeze", "drill", "service dies", "service does not start",
@@ -148,7 +148,7 @@ func (n *nemesis) victim(kind string) *nemesis {
 	return &nemesis{world: in, dice: n.dice, mended: n.mended}
 }
 
-// calmGroup checks that the second group works again after the cluster does, and that each member of the
+// calmGroup checks that the named group works again after the cluster does, and that each member of the
 // cluster votes there.
 func (w *world) calmGroup() {
 	g := w.group
@@ -181,7 +181,7 @@ func allVote(s cluster.Status, hosts int) bool {
 	return len(s.Hosts()) == hosts && !slices.ContainsFunc(s.Hosts(), func(m cluster.MemberStatus) bool { return !m.Voter })
 }
 
-// abandon takes the second group out of the files of all hosts for a while, so that the group rests.
+// abandon takes the named group out of the files of all hosts for a while, so that it becomes dormant.
 func abandon(n *nemesis) {
 	if n.group == nil {
 		return
@@ -190,7 +190,7 @@ func abandon(n *nemesis) {
 	n.later(n.while(), func() { editAll(n, func(*config.Config) {}) })
 }
 
-// editAll changes the files of all hosts, and has the daemons take them over.
+// editAll changes the files of all hosts, and reloads the daemons.
 func editAll(n *nemesis, change func(*config.Config)) {
 	for _, h := range n.hosts {
 		h.edit.Store(&change)
@@ -205,7 +205,7 @@ func (d *vipd) reload(ctx context.Context) error {
 	return err
 }
 
-// regroup has the daemon of a host take the file over, in which the second group is again.
+// regroup reloads the daemon of a host with the named group back in its file.
 func (h *host) regroup() {
 	if h.edit.Swap(nil) == nil {
 		return

@@ -69,7 +69,7 @@ type host struct {
 	sick          atomic.Bool
 	lame          atomic.Bool // the check with a weight fails
 	scripts       scripts
-	azure         daemon.Metadata // nil: the host takes no notice of scheduled events
+	azure         daemon.Metadata // nil: the host ignores scheduled events
 }
 
 // restartDelay is how long systemd waits before it restarts a daemon that has died.
@@ -90,7 +90,7 @@ type vipd struct {
 	operators control.Daemon // the API for operators
 
 	script script
-	asked  atomic.Bool // a question for the status is under way
+	asked  atomic.Bool // a status query is in flight
 
 	// guarded by world.mu
 	known    bool   // id is set
@@ -119,7 +119,7 @@ func (h *host) boot() {
 	h.world.running.Go(func() { d.live() })
 }
 
-// spawn makes a new process; the caller has world.mu.
+// spawn makes a new process; the caller holds world.mu.
 func (h *host) spawn() *vipd {
 	p := &process{began: time.Now(), chance: h.world.chance, starved: h.world.profile.Starvation, killed: make(chan struct{})}
 	d := &vipd{host: h, process: p, handle: h.disk.open(p)}
@@ -174,7 +174,7 @@ func (d *vipd) kill(how string, power bool) bool {
 	return true
 }
 
-// losePower clears the state of the kernel. The caller has world.mu.
+// losePower clears the state of the kernel. The caller holds world.mu.
 func (h *host) losePower() {
 	h.service = service{broken: h.service.broken}
 	h.kernel.set(h.clock.now(), 0)
@@ -196,7 +196,7 @@ func (d *vipd) run() error {
 	return d.runSession(context.Background(), cfg)
 }
 
-// runSession runs one session of the cluster or of the second group, and returns its error.
+// runSession runs one session of the cluster or of a named group, and returns its error.
 func (d *vipd) runSession(ctx context.Context, cfg daemon.Config) error {
 	session, err := daemon.Open(cfg)
 	if err != nil {

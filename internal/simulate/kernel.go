@@ -25,7 +25,7 @@ type kernel struct {
 	lastOpen   lease.Instant // the last known instant at which the gate was open
 	opened     time.Time     // when the gate was opened last
 	reset      lease.Instant // when clients last got a reset: a closed gate drops the resets
-	leased     lease.Instant // the end of a lease during which the gate was armed anew, which closes the gate
+	leased     lease.Instant // the end of a lease during which the gate was armed again, which closes the gate
 	faults     kernelFaults
 	relay      *relay // nil if none is configured
 
@@ -36,7 +36,7 @@ type kernel struct {
 	drift chan struct{} // belongs to the living daemon; holds a token after a change
 }
 
-// kernelFaults says which orders the kernel refuses at present.
+// kernelFaults says which calls the kernel refuses at present.
 type kernelFaults struct{ arm, bind, unbind bool }
 
 func (k *kernel) isOpen(now lease.Instant) bool { return now < k.deadline }
@@ -123,7 +123,7 @@ func (c calls) SetDeadline(boottime int64) {
 	})
 }
 
-// Arm puts a closed gate in force.
+// Arm attaches a closed gate.
 func (c calls) Arm() error {
 	return c.do(func(k *kernel, now lease.Instant) error {
 		if k.faults.arm {
@@ -143,7 +143,7 @@ func (c calls) Arm() error {
 	})
 }
 
-// Check returns an error if the gate is not in force.
+// Check returns an error if the gate is not attached.
 func (c calls) Check() error {
 	return c.do(func(k *kernel, _ lease.Instant) error {
 		if !k.armed {
@@ -204,7 +204,7 @@ func (calls) Connections() ([]cluster.Connection, error) { return nil, nil }
 // Tickle has nobody to tell.
 func (calls) Tickle([]cluster.Connection) error { return nil }
 
-// Unbind takes the address off.
+// Unbind removes the address.
 func (c calls) Unbind() error {
 	return c.do(func(k *kernel, _ lease.Instant) error {
 		if k.faults.unbind {
@@ -254,13 +254,13 @@ func (calls) Foreign() ([]string, error) { return nil, nil }
 // Owners finds none. The world itself notices two open gates.
 func (calls) Owners(int) ([]vip.Owner, error) { return nil, nil }
 
-// Close closes the gate and takes the address off.
+// Close closes the gate and removes the address.
 func (c calls) Close() error {
 	c.SetDeadline(0)
 	return c.Unbind()
 }
 
-// Clear closes the gate, takes the address off, and removes the gate.
+// Clear closes the gate, removes the address, and removes the gate.
 func (c calls) Clear() error {
 	if err := c.Close(); err != nil {
 		return err
@@ -284,7 +284,7 @@ func (c calls) Announce() error { return c.do(func(*kernel, lease.Instant) error
 // AnnounceAdded does nothing.
 func (c calls) AnnounceAdded() error { return c.Announce() }
 
-// Change notes which addresses are behind the gate. The simulation binds them as one.
+// Change records which addresses are behind the gate. The simulation binds them as one.
 func (c calls) Change(next vip.Config, _ time.Duration) error {
 	addresses := ips(next.Addresses)
 	if c.host.refusesChange.Load() {
@@ -300,7 +300,7 @@ func (c calls) Change(next vip.Config, _ time.Duration) error {
 	})
 }
 
-// Withhold notes which addresses are behind the gate that never opens.
+// Withhold records which addresses are behind the gate that never opens.
 func (c calls) Withhold(addresses []vip.Address) error {
 	if c.host.refusesChange.Load() && len(addresses) > 0 {
 		return errKernel

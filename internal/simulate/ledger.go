@@ -31,7 +31,7 @@ func newLedger() ledger {
 	return ledger{members: make(map[string]membership), ended: make(map[string]time.Time), history: make(map[uint64]cluster.Change)}
 }
 
-// begins notes that a change of members is under way.
+// begins records that a change of members is under way.
 func (l *ledger) begins(ids ...string) {
 	for _, id := range ids {
 		if l.members[id] != tainted {
@@ -40,7 +40,7 @@ func (l *ledger) begins(ids ...string) {
 	}
 }
 
-// ends notes how a change of members has ended.
+// ends records how a change of members has ended.
 func (l *ledger) ends(now membership, err error, ids ...string) {
 	for _, id := range ids {
 		l.ended[id] = time.Now()

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// nemesis draws the faults of a run from its seed, and repairs them.
+// nemesis draws the faults of a run from its seed, and heals them.
 type nemesis struct {
 	*world
 	seed    uint64
@@ -90,7 +90,7 @@ func newNemesis(w *world, seed uint64) *nemesis {
 	return n
 }
 
-// round lets faults happen for a while, and then repairs everything.
+// round injects faults for a while, and then heals them all.
 func (n *nemesis) round() {
 	n.mended, n.changed = make(chan struct{}), 0
 	n.mu.Lock()
@@ -133,7 +133,7 @@ func (n *nemesis) mend() {
 	n.resumeAll()
 }
 
-// mend makes the disk, the service, the scripts and the kernel of a host well.
+// mend makes the disk, the service, the scripts and the kernel of a host healthy.
 func (h *host) mend() {
 	h.disk.set(diskFaults{})
 	h.sick.Store(false)
@@ -208,8 +208,8 @@ func (n *nemesis) kill() { n.fell(n.host(), "is killed", false, func() {}) }
 
 func (n *nemesis) powerLoss() { n.fell(n.host(), "loses its power", true, func() {}) }
 
-// blackout cuts the power of all hosts at once. When the hosts are back, their services are unwell,
-// while the record of the cluster still says that all hosts are well.
+// blackout cuts the power of all hosts at once. When the hosts are back, their services are unhealthy,
+// while the record of the cluster still says that all hosts are healthy.
 func (n *nemesis) blackout() {
 	for _, h := range n.hosts {
 		h.sick.Store(true)

@@ -47,7 +47,7 @@ func newNetwork(c *chance, near link) *network {
 	}
 }
 
-// link returns the link in one direction between two hosts. The caller has n.mu.
+// link returns the link in one direction between two hosts. The caller holds n.mu.
 func (n *network) link(from, to string) *link {
 	l := n.links[[2]string{from, to}]
 	if l == nil {
@@ -202,7 +202,7 @@ func (n *network) abandon(address string, p *process, power bool) {
 	}
 }
 
-// unread notes that nobody reads f any more. The caller has n.mu.
+// unread records that nobody reads f any more. The caller holds n.mu.
 func (n *network) unread(f *flow) {
 	f.close()
 	delete(n.flows, f)

@@ -167,7 +167,7 @@ func removeWitness(n *nemesis) {
 	}
 }
 
-// countChange counts a change of membership that has succeeded. The caller has w.mu.
+// countChange counts a change of membership that has succeeded. The caller holds w.mu.
 func (w *world) countChange(err error) {
 	if err == nil {
 		w.totals.Changes++

@@ -188,8 +188,8 @@ func (w *world) gather() error {
 	return err
 }
 
-// gatherAgain makes every host a voter again if one is no voter any more, and reports whether that was so.
-// An order to leave that was given before the repair may take effect later, see tainted.
+// gatherAgain joins the hosts that have lost their vote, and reports whether there were any.
+// A leave command from before the faults ended may take effect later, see tainted.
 func gatherAgain(w *world) bool {
 	d := w.serving(false)
 	if d == nil || len(w.notVoters(d.node.Status())) == 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// while draws how long an order of an operator stays in force: from 1 to 20 times detect.
+// while draws how long a pause or freeze lasts: from 1 to 20 times detect.
 func (n *nemesis) while() time.Duration { return n.dice.between(n.times(1), n.times(20)) }
 
 // pause keeps a host from holding for a while, as `vipd pause` does.
@@ -97,7 +97,7 @@ func (d *vipd) resume() bool {
 	return err == nil && !d.process.dead.Load()
 }
 
-// resumeAll undoes all pauses of a round, also on a host that has noted the pause and whose daemon
+// resumeAll undoes all pauses of a round, also on a host that has recorded the pause and whose daemon
 // is down.
 func (w *world) resumeAll() {
 	w.mu.Lock()
@@ -157,7 +157,7 @@ func (n *nemesis) rotate() {
 	})
 }
 
-// reload has a daemon take a changed configuration over.
+// reload reloads a daemon with a changed configuration.
 func (n *nemesis) reload() {
 	d := n.anyAlive()
 	if d == nil {
@@ -177,7 +177,7 @@ func (w *world) holderOrAny() *vipd {
 	return nil
 }
 
-// startThaw notes that the lease may move again until the end of the round. The order itself may
+// startThaw records that the lease may move again until the end of the round. The command itself may
 // arrive late.
 func (w *world) startThaw() {
 	w.mu.Lock()

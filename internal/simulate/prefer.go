@@ -15,7 +15,7 @@ const preferring = 2 * (10*time.Second + 2*hookTimeout)
 // time costs by the heartbeat.
 const worthwhile = 20
 
-// awaitBest checks that the host with the highest priority holds when all is well, if this host
+// awaitBest checks that the host with the highest priority holds when all is healthy, if this host
 // preempts.
 func (w *world) awaitBest() {
 	best := w.best()
@@ -98,7 +98,7 @@ func (w *world) waitsUntil(h *host) time.Time {
 }
 
 // leastBackoff returns the shortest remaining backoff of the members. If a cluster releases the
-// addresses when no host is well, no member holds before the end of this backoff.
+// addresses when no host is healthy, no member holds before the end of this backoff.
 func (w *world) leastBackoff() time.Duration {
 	least := time.Duration(-1)
 	for _, d := range w.alive() {

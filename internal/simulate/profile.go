@@ -12,15 +12,15 @@ type Profile struct {
 	Stored   bool           // a witness in a store has the third vote of two hosts
 	Pair     bool           // two hosts may have the only votes
 	Varied   bool           // each host is configured differently, see vary; otherwise all alike, without optional settings
-	Groups   bool           // there is a second group of addresses
+	Groups   bool           // there is the named group "web"
 	Operated bool           // an operator changes the groups, the witness and the hosts, see [Operations]
 	Relay    bool           // hosts pass clients' packets on to the holder
 	Without  string         // the rule of the relay that is left out; see relay.go
 	Detect   time.Duration  // 0: drawn at random from 50 ms to 1 min
-	Rounds   int            // of faults, each followed by calm
+	Rounds   int            // of faults, each followed by a check of the recovery
 	Every    float64        // detect times between faults, on average
 	Faults   float64        // detect times of faults in a round
-	Far      float64        // the longest time of a segment on a good link, in detect times; 0: 0.2 ms; see farthest
+	Far      float64        // the highest latency of a healthy link, in detect times; 0: 0.2 ms; see farthest
 	Hesitate int            // one in so many calls is delayed between two steps of the rules; 0: none; see hesitate
 	Weight   map[string]int // how often each kind of fault is drawn, by name
 

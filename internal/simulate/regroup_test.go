@@ -85,7 +85,7 @@ func (h *host) writes(addresses map[string][]string) {
 // rewrites has an operator change the file.
 func (h *host) rewrites(change func(*config.Config)) { h.edit.Store(&change) }
 
-// reloads has the daemon take the file over.
+// reloads reloads the daemon.
 func (h *host) reloads(t *testing.T) {
 	t.Helper()
 	if _, err := h.world.daemonOf(h).operators.Reload(t.Context(), control.Reload{}); err != nil {
@@ -101,7 +101,7 @@ func (d *vipd) notifying() (state string, failed bool) {
 }
 
 // has waits until the host has exactly these addresses for a group, and may bind them. A group without addresses
-// rests after a while.
+// becomes dormant after a while.
 func (h *host) has(t *testing.T, group string, addresses ...string) {
 	t.Helper()
 	in := h
@@ -148,7 +148,7 @@ func TestAGroupThatBeginsDuringAReloadHasTheLatestConfiguration(t *testing.T) {
 	})
 }
 
-// A group goes from the file, and its only address moves to the outermost level. The host holds both.
+// A group goes from the file, and its only address moves to the default group. The host holds both.
 func TestAHolderMovesAnAddressOutOfAGroupWithOneReload(t *testing.T) {
 	inGroups(t, 1, func(t *testing.T, w *world) {
 		h := w.hosts[0]
@@ -419,7 +419,7 @@ func TestAGroupRestsWhileItIsInNoFile(t *testing.T) {
 	})
 }
 
-// A group that is in no file has no holder that could hand over. But it has a leader until it rests, and
+// A group that is in no file has no holder that could hand over. But it has a leader until it is dormant, and
 // again while a member goes.
 func TestAnyHostLeavesWhileAGroupIsInNoFile(t *testing.T) {
 	two := control.Leaving{TwoVoters: true}

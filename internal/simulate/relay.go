@@ -54,7 +54,7 @@ type datagram struct {
 	from   netip.Addr
 	key    uint32
 	term   uint64 // of a greeting
-	forged bool   // a stranger has sent the datagram
+	forged bool   // a non-member has sent the datagram
 	packet packet // if kind is carries
 }
 
@@ -134,7 +134,7 @@ func (w *world) at(ip netip.Addr) *host {
 	return nil
 }
 
-// sends sends a datagram to a member. The caller has world.mu.
+// sends sends a datagram to a member. The caller holds world.mu.
 func (h *host) sends(to netip.Addr, d datagram) {
 	w, receiver := h.world, h.world.at(to)
 	if receiver == nil {
@@ -151,7 +151,7 @@ func (h *host) sends(to netip.Addr, d datagram) {
 	}
 }
 
-// receives handles a datagram from the tunnel, as the program from_tunnel does. The caller has
+// receives handles a datagram from the tunnel, as the program from_tunnel does. The caller holds
 // world.mu.
 func (h *host) receives(d datagram) {
 	r, w := h.kernel.relay, h.world
@@ -175,7 +175,7 @@ func (h *host) receives(d datagram) {
 	}
 }
 
-// greeted notes who holds, and answers. The caller has world.mu.
+// greeted records who holds, and answers. The caller holds world.mu.
 func (h *host) greeted(d datagram) {
 	r, now := h.kernel.relay, h.clock.now()
 	until := now.Add(h.world.detect)
@@ -195,7 +195,7 @@ func (h *host) greeted(d datagram) {
 	h.sends(d.from, datagram{kind: answers})
 }
 
-// enters handles a client's packet for the address, as the gate does. The caller has world.mu.
+// enters handles a client's packet for the address, as the gate does. The caller holds world.mu.
 func (h *host) enters(p packet) {
 	k, w, now := &h.kernel, h.world, h.clock.now()
 	switch r := k.relay; {
@@ -209,7 +209,7 @@ func (h *host) enters(p packet) {
 	}
 }
 
-// takes checks that the host may take a packet for the address. The caller has world.mu.
+// takes checks that the host may take a packet for the address. The caller holds world.mu.
 func (h *host) takes(p packet) {
 	w := h.world
 	if !h.kernel.isOpen(h.clock.now()) {
@@ -221,7 +221,7 @@ func (h *host) takes(p packet) {
 	}
 }
 
-// passesOn checks that the host may pass a packet on to the holder that it knows. The caller has
+// passesOn checks that the host may pass a packet on to the holder that it knows. The caller holds
 // world.mu.
 func (h *host) passesOn(p packet) {
 	w, r, now := h.world, h.kernel.relay, h.clock.now()
@@ -291,8 +291,8 @@ func (w *world) connects(d *vipd) {
 // without reports whether a rule of the relay is left out.
 func (p Profile) without(rule string) bool { return p.Without == rule }
 
-// inject sends greetings and packets into the tunnels of all hosts, as strangers do who have an address
-// of their own and the key, or who forge the address of a member and do not know the key.
+// inject sends greetings and packets into the tunnels of all hosts, like non-members that have an address
+// of their own and the key, or that forge the address of a member and do not know the key.
 func (n *nemesis) inject() {
 	n.timeline.add("nemesis", "strangers send into the tunnels")
 	n.mu.Lock()

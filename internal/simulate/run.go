@@ -15,13 +15,13 @@ import (
 // Result is the outcome of one run.
 type Result struct {
 	Totals   Totals
-	Broken   []string // the invariants that did not hold
+	Broken   []string // the violated invariants
 	Overlap  bool     // two gates were open at once
 	Timeline string
 }
 
 // The bound for the time from the last fault until a member holds and serves, in detect times plus
-// a constant. If a cluster releases the addresses when no host is well, the backoff of the hosts
+// a constant. If a cluster releases the addresses when no host is healthy, the backoff of the hosts
 // comes first, see leastBackoff. Fence and prepare hooks do not lengthen the bound: a lease is
 // held, with its gate open, while the previous holder is being fenced, and a leader without the
 // lease prepares no successor.
@@ -132,7 +132,7 @@ func storedBound(p Profile, detect time.Duration) time.Duration {
 	return lease.StoredDetect(detect) + 15*time.Second
 }
 
-// calm checks that the cluster works again after the repair.
+// calm checks that a host holds soon after the faults have ended.
 func (w *world) calm() {
 	mended := time.Now()
 	bound := boundDetects*w.detect + boundConstant + w.leastBackoff() + storedBound(w.profile, w.detect)
@@ -156,7 +156,7 @@ func (w *world) calm() {
 	w.settled()
 }
 
-// settled checks that the cluster is well again: a member serves, and knows the whole history.
+// settled checks that the cluster is healthy again: a member serves, and knows the whole history.
 func (w *world) settled() {
 	problem := ""
 	for end := time.Now().Add(time.Minute + 8*w.detect); time.Now().Before(end); time.Sleep(w.detect / 10) {

@@ -29,7 +29,7 @@ func (t *trouble) end() {
 	t.slow.Store(0)
 }
 
-// scripts holds the trouble of each script of one host.
+// scripts holds the fault of each script of one host.
 type scripts struct{ notify, prepare, fence trouble }
 
 func (s *scripts) trouble(state string) *trouble {

@@ -31,7 +31,7 @@ func (w *world) holderCheck() health.Check {
 }
 
 // notified does to the service what a notify script has done that succeeded. A service needs longer to
-// start than fall allows, so only the start period keeps it from failing. The caller has world.mu.
+// start than fall allows, so only the start period keeps it from failing. The caller holds world.mu.
 func (h *host) notified(role agent.Role) {
 	switch s := &h.service; {
 	case role != agent.Master:
@@ -60,7 +60,7 @@ func (h *host) breakService(broken bool) {
 	h.service.broken = broken
 }
 
-// answers reports whether the service would answer a client. The caller has world.mu.
+// answers reports whether the service would answer a client. The caller holds world.mu.
 func (s *service) answers() bool {
 	return !s.listens.IsZero() && !time.Now().Before(s.listens) && s.dead.IsZero()
 }
@@ -91,7 +91,7 @@ func (w *world) checksService(ctx context.Context, d *vipd) bool {
 }
 
 // inspectService checks that an undisturbed holder notices in time that its service is dead: it reports
-// the service as down, and makes way for any host that is ready. The caller has w.mu.
+// the service as down, and hands over to any host that is ready. The caller holds w.mu.
 func (w *world) inspectService(h *host) {
 	d, s := h.daemon, &h.service
 	if d == nil || !d.ready.Load() {

@@ -8,24 +8,24 @@ import (
 	"time"
 )
 
-// Steady has the troubles that some networks and hosts always have. The holder should stay the same
+// Steady has the permanent faults of some networks and hosts. The holder should stay the same
 // under them. There are no other faults, and the clocks run alike.
 var Steady = map[string]Profile{
 	"loss":       {Nodes: 3, Detect: 500 * time.Millisecond, Loss: 0.05},
 	"starvation": {Nodes: 3, Detect: 500 * time.Millisecond, Starvation: &starved},
 }
 
-// Starvation says how long a daemon waits for the CPU. Each duration is drawn anew.
+// Starvation says how long a daemon waits for the CPU. Each duration is drawn again.
 //
 // A goroutine waits at some of its steps (see process). Its thread is ready, but another thread
 // runs for one or several slices of the scheduler (3 ms on Linux). Most of these waits are short,
 // so they are exponentially distributed.
 //
-// Now and then the whole process stands still, because something keeps all threads from running at
+// Now and then the whole process stalls, because something keeps all threads from running at
 // once. Examples are a control group that has used up its quota (for the rest of a period of 100
 // ms), a hypervisor that runs another guest, and a page that must be read from the disk. Many of
 // these stops are short and some are long, so they follow a Pareto distribution, up to a bound. A
-// holder that stands still for longer than its lease loses the lease in any case.
+// holder that stalls for longer than its lease loses the lease in any case.
 type Starvation struct {
 	OneIn    int           // one step in so many waits
 	Wait     time.Duration // average wait of a step
@@ -49,7 +49,7 @@ func (s *Starvation) wait(c *chance) time.Duration {
 	return min(c.exponential(s.Wait), s.MostWait)
 }
 
-// stop draws how long a process stands still.
+// stop draws how long a process stalls.
 func (s *Starvation) stop(c *chance) time.Duration {
 	least := math.Pow(float64(s.Stop)/float64(s.MostStop), s.Tail) // the part of the tail that is beyond the bound
 	return time.Duration(float64(s.Stop) * math.Pow(1-c.unit()*(1-least), -1/s.Tail))
@@ -63,7 +63,7 @@ type Steadiness struct {
 	Renewals int           // renewals of a running lease
 	Gap      time.Duration // longest time between two renewals
 	Least    time.Duration // shortest time that was left of a lease at a renewal
-	Broken   []string      // the invariants that did not hold
+	Broken   []string      // the violated invariants
 	Timeline string
 
 	holder *host

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// TestSteady runs five minutes of each trouble, or as many hours as the flag -hours says.
+// TestSteady runs five minutes of each profile, or as many hours as the flag -hours says.
 func TestSteady(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as TestSimulate does
 	defer debug.SetGCPercent(debug.SetGCPercent(800))

@@ -19,7 +19,7 @@ type storage struct {
 
 	// guarded by world.mu
 	objects map[string]*object // by URL
-	slow    time.Duration      // the longest time of a request, or of an answer
+	slow    time.Duration      // the highest latency of a request or a response
 	away    map[*host]bool     // hosts that do not reach the store
 	last    *host              // gets one more answer, which comes late
 }
@@ -82,7 +82,7 @@ func (a access) request(ctx context.Context, f func(o *object) answer) answer {
 			a.objects[a.url] = o
 		}
 		result := answer{err: errNoStore}
-		if o.back == 0 || a.process.began.Before(o.since) { // who starts now does not know what the store has lost
+		if o.back == 0 || a.process.began.Before(o.since) { // a daemon that starts now does not know what the store has lost
 			result = f(o)
 		}
 		a.mu.Unlock()
@@ -248,7 +248,7 @@ func deleteObject(n *nemesis) {
 	})
 }
 
-// setBack restores an earlier version of the object for a time. Who has read a later one notices. No
+// setBack restores an earlier version of the object for a time. A host that has read a later one notices. No
 // rule can help a daemon that starts meanwhile; docs/design.md says so, and such a daemon does not
 // reach the store.
 func setBack(n *nemesis) {

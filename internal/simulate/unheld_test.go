@@ -17,7 +17,7 @@ import (
 // the truth.
 func TestTheHistorySaysForHowLongNobodyHeld(t *testing.T) {
 	const detect = 500 * time.Millisecond
-	const slack = 5 * time.Millisecond // calls between the hosts, and the looks of held
+	const slack = 5 * time.Millisecond // calls between the hosts, and the polling of held
 	tests := map[string]struct {
 		happens         func(w *world, holder *vipd)
 		measured        cluster.Accuracy

@@ -29,13 +29,13 @@ type world struct {
 
 	mu      sync.Mutex // no goroutine waits while it holds mu
 	over    bool
-	broken  []string    // the invariants that did not hold, in words
+	broken  []string    // the invariants that were violated
 	overlap bool        // two gates were open at once
 	thawing bool        // the lease may move again, although the cluster was frozen in this round
 	gone    []time.Time // when hosts handed over by their own decision, within the last second
 	ledger  ledger
 	totals  Totals
-	slowest time.Duration // the longest time of a datagram between two relays
+	slowest time.Duration // the highest latency between two relays
 
 	steadiness Steadiness
 
@@ -45,7 +45,7 @@ type world struct {
 	plan   layout    // what the operator wants in all files; used only by the goroutine that plays the rounds
 }
 
-// farthest is the longest time of a segment with which commands still work: commands wait for some
+// farthest is the highest one-way latency at which commands still work; they time out after a few
 // seconds.
 const farthest = 500 * time.Millisecond
 
@@ -85,7 +85,7 @@ func (w *world) tolerance() time.Duration { return 2*w.longestStumble() + 10*tim
 
 func (w *world) longestStumble() time.Duration { return w.detect }
 
-// fails notes that an invariant did not hold. The caller has w.mu.
+// fails records that an invariant was violated. The caller holds w.mu.
 func (w *world) fails(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	w.timeline.add("INVARIANT", "%s", text)
@@ -127,7 +127,7 @@ func (w *world) gateMoved(h *host, opens bool) {
 	}
 }
 
-// binds is called whenever an address is bound or renewed. The caller has w.mu.
+// binds is called whenever an address is bound or renewed. The caller holds w.mu.
 func (w *world) binds(h *host, now lease.Instant) {
 	closed := h.kernel.closedFor(now)
 	if closed > h.settings.Grace+w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
@@ -164,7 +164,7 @@ func (w *world) hookBegins(d *vipd, e hooks.Event) {
 	}
 }
 
-// roleBegins is called when the notify script starts. The caller has w.mu.
+// roleBegins is called when the notify script starts. The caller holds w.mu.
 func (w *world) roleBegins(d *vipd, e hooks.Event) {
 	h, s := d.host, &d.script
 	switch {
@@ -264,7 +264,7 @@ func (w *world) saw(d *vipd, s cluster.Status, asked time.Time) {
 	}
 }
 
-// disturb notes that a host can't be expected to act for the next d. The caller has w.mu.
+// disturb records that a host can't be expected to act for the next d. The caller holds w.mu.
 func (h *host) disturb(d time.Duration) {
 	until := time.Now().Add(d)
 	if !until.After(h.disturbed) {

@@ -325,7 +325,7 @@ func TestALeaderThatCannotHoldHandsOverOnASlowNetwork(t *testing.T) {
 	})
 }
 
-// The operator who gave the order may have lost the connection, and the order takes effect after the repair.
+// The operator who ran the command may have lost the connection, and it takes effect after the faults have ended.
 func TestAHostThatLeavesLateJoinsAgain(t *testing.T) {
 	setRandom(t, 1)
 	synctest.Test(t, func(t *testing.T) {
