@@ -14,7 +14,7 @@ func TestATransferForLaterIsCarriedOutByWhoeverHoldsThen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 3, Detect: time.Second})
 		defer w.stop()
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		time.Sleep(time.Minute)

@@ -82,8 +82,8 @@ func (c *cloud) hasApproved(id string) bool {
 	return slices.Contains(c.approved, id)
 }
 
-// course is how a scheduled event goes, from its announcement to its end.
-type course struct {
+// eventFlow is how a scheduled event goes, from its announcement to its end.
+type eventFlow struct {
 	azure.Event
 	notice    time.Duration // from the announcement to the start without approval
 	started   time.Duration // from the start until the event has gone
@@ -92,7 +92,7 @@ type course struct {
 
 // play announces an event, starts it when it is approved or due, and waits until it has gone. It
 // calls interrupt when the event starts.
-func (c *cloud) play(f course, interrupt func()) {
+func (c *cloud) play(f eventFlow, interrupt func()) {
 	due := time.Now().Add(f.notice)
 	c.world.timeline.add("azure", "%s of %v in %s", f.Kind, f.VMs, f.notice)
 	f.NotBefore = due.UTC().Truncate(time.Second)
@@ -141,7 +141,7 @@ func preemptsAfter(t *testing.T, delay time.Duration, p Profile, test func(t *te
 			h.settings.Preempt, h.settings.PreemptDelay = true, delay
 		}
 		w.hosts[0].settings.Node.Priority = 150 // preempts
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		for w.serving(true) != w.daemonOf(w.hosts[0]) {
@@ -170,16 +170,16 @@ func (w *world) moves(t *testing.T) int {
 // highest priority.
 func TestTheAddressIsAwayWhenAzureInterruptsItsHolder(t *testing.T) {
 	tests := map[string]struct {
-		course
+		eventFlow
 		blind bool // the holder gets no answer from its own metadata service
 	}{
-		"live migration":              {course{azure.Event{Kind: "Freeze", Lasts: 5 * time.Second}, 15 * time.Minute, 5 * time.Minute, 0}, false},
-		"maintenance of the hardware": {course{azure.Event{Kind: "Freeze", Lasts: 9 * time.Second}, 15 * time.Minute, 10 * time.Minute, 0}, true},
-		"a user restarts it":          {course{azure.Event{Kind: "Reboot", User: true}, 15 * time.Minute, 10 * time.Minute, 0}, false},
-		"the platform redeploys it":   {course{azure.Event{Kind: "Redeploy"}, 15 * time.Minute, 10 * time.Minute, 0}, false},
-		"a user redeploys it":         {course{azure.Event{Kind: "Redeploy", User: true}, 15 * time.Minute, 10 * time.Minute, 0}, true},
-		"a spot machine is taken":     {course{azure.Event{Kind: "Preempt"}, 30 * time.Second, time.Minute, 0}, false},
-		"cancelled":                   {course{azure.Event{Kind: "Freeze", VMs: []string{"another"}}, 15 * time.Minute, 0, 5 * time.Minute}, false},
+		"live migration":              {eventFlow{azure.Event{Kind: "Freeze", Lasts: 5 * time.Second}, 15 * time.Minute, 5 * time.Minute, 0}, false},
+		"maintenance of the hardware": {eventFlow{azure.Event{Kind: "Freeze", Lasts: 9 * time.Second}, 15 * time.Minute, 10 * time.Minute, 0}, true},
+		"a user restarts it":          {eventFlow{azure.Event{Kind: "Reboot", User: true}, 15 * time.Minute, 10 * time.Minute, 0}, false},
+		"the platform redeploys it":   {eventFlow{azure.Event{Kind: "Redeploy"}, 15 * time.Minute, 10 * time.Minute, 0}, false},
+		"a user redeploys it":         {eventFlow{azure.Event{Kind: "Redeploy", User: true}, 15 * time.Minute, 10 * time.Minute, 0}, true},
+		"a spot machine is taken":     {eventFlow{azure.Event{Kind: "Preempt"}, 30 * time.Second, time.Minute, 0}, false},
+		"cancelled":                   {eventFlow{azure.Event{Kind: "Freeze", VMs: []string{"another"}}, 15 * time.Minute, 0, 5 * time.Minute}, false},
 	}
 	for what, test := range tests {
 		t.Run(what, func(t *testing.T) {
@@ -190,7 +190,7 @@ func TestTheAddressIsAwayWhenAzureInterruptsItsHolder(t *testing.T) {
 				c.mu.Unlock()
 				others := len(test.VMs) > 0
 				test.ID, test.VMs = "event", append(test.VMs, "PROD-"+holder.host.name)
-				c.play(test.course, func() {
+				c.play(test.eventFlow, func() {
 					if d := w.serving(true); d == nil || d == holder {
 						t.Errorf("%s serves when %s is interrupted", name(d), name(holder))
 					}
@@ -220,7 +220,7 @@ func TestMembersThatAUserRestartsAtTheSameTimeAreInterruptedOneAfterAnother(t *t
 	onAzure(t, func(t *testing.T, w *world, c *cloud) {
 		var flows sync.WaitGroup
 		for _, h := range w.hosts {
-			f := course{azure.Event{ID: h.name, Kind: "Reboot", User: true, VMs: []string{"prod-" + h.name}}, 15 * time.Minute, 4 * time.Minute, 0}
+			f := eventFlow{azure.Event{ID: h.name, Kind: "Reboot", User: true, VMs: []string{"prod-" + h.name}}, 15 * time.Minute, 4 * time.Minute, 0}
 			flows.Go(func() { c.play(f, func() {}) })
 		}
 		flows.Wait()
@@ -259,7 +259,7 @@ func TestWhatAUserWantsOfASilentHostIsApprovedByAnother(t *testing.T) {
 		w.daemonOf(w.hosts[2]).lose()
 		time.Sleep(time.Minute)
 		began := time.Now()
-		c.play(course{azure.Event{ID: "event", Kind: "Reboot", User: true, VMs: []string{"prod-vm3"}}, 15 * time.Minute, 0, 0}, func() {})
+		c.play(eventFlow{azure.Event{ID: "event", Kind: "Reboot", User: true, VMs: []string{"prod-vm3"}}, 15 * time.Minute, 0, 0}, func() {})
 		if took := time.Since(began); took > 5*time.Second {
 			t.Errorf("the restart begins after %s", took)
 		}
@@ -312,7 +312,7 @@ func restartsWhileItsEventRuns(t *testing.T, w *world, c *cloud) {
 	}
 	silence(func(h *host) bool { return h != holder.host })
 	reboot := azure.Event{ID: "event", Kind: "Reboot", User: true, VMs: []string{"prod-" + holder.host.name}}
-	c.play(course{reboot, 15 * time.Minute, 10 * time.Minute, 0}, func() {
+	c.play(eventFlow{reboot, 15 * time.Minute, 10 * time.Minute, 0}, func() {
 		holder.lose()
 		time.Sleep(30 * time.Second)
 		w.mu.Lock()
@@ -330,10 +330,10 @@ func restartsWhileItsEventRuns(t *testing.T, w *world, c *cloud) {
 
 // The host holds both groups. Something makes it harder to move one of them.
 func TestAllGroupsAreAwayWhenAzureInterruptsTheirHolder(t *testing.T) {
-	spot := course{azure.Event{Kind: "Preempt"}, 30 * time.Second, time.Minute, 0}
-	restart := course{azure.Event{Kind: "Reboot", User: true}, 15 * time.Minute, time.Minute, 0}
+	spot := eventFlow{azure.Event{Kind: "Preempt"}, 30 * time.Second, time.Minute, 0}
+	restart := eventFlow{azure.Event{Kind: "Reboot", User: true}, 15 * time.Minute, time.Minute, 0}
 	for what, test := range map[string]struct {
-		course
+		eventFlow
 		given func(t *testing.T, w *world)
 	}{
 		"a spot machine is taken": {spot, func(*testing.T, *world) {}},
@@ -346,7 +346,7 @@ func TestAllGroupsAreAwayWhenAzureInterruptsTheirHolder(t *testing.T) {
 		}},
 		"the other hosts are unwell outside of the group": {restart, func(t *testing.T, w *world) {
 			for _, h := range w.hosts[1:] {
-				h.sick.Store(true)
+				h.unhealthy.Store(true)
 			}
 		}},
 	} {
@@ -359,7 +359,7 @@ func TestAllGroupsAreAwayWhenAzureInterruptsTheirHolder(t *testing.T) {
 				test.given(t, w)
 				time.Sleep(time.Minute)
 				test.ID, test.VMs = "event", []string{"prod-" + holder.host.name}
-				c.play(test.course, func() {
+				c.play(test.eventFlow, func() {
 					if in := w.group.serving(true); in == nil || in.host.name == holder.host.name {
 						t.Errorf("%s holds the group when %s is interrupted", name(in), name(holder))
 					}
@@ -379,7 +379,7 @@ func TestAGroupThatNobodyHasDelaysNoEvent(t *testing.T) {
 		time.Sleep(time.Minute)
 		for _, h := range w.hosts {
 			began := time.Now()
-			c.play(course{azure.Event{ID: h.name, Kind: "Reboot", User: true, VMs: []string{"prod-" + h.name}}, 15 * time.Minute, time.Minute, 0}, func() {})
+			c.play(eventFlow{azure.Event{ID: h.name, Kind: "Reboot", User: true, VMs: []string{"prod-" + h.name}}, 15 * time.Minute, time.Minute, 0}, func() {})
 			if took := time.Since(began); took > 3*time.Minute {
 				t.Errorf("the restart of %s is over after %s", h.name, took)
 			}

@@ -9,7 +9,7 @@ import (
 
 // After a power cut the record of the cluster still says that all hosts are healthy, but their checks
 // fail now. The lead must not go from host to host, with an election each time, until all hosts
-// have reported; see letsGo.
+// have reported; see checkHandOverRate.
 func TestHostsThatComeBackUnwellDoNotPassTheLeadAround(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -27,13 +27,13 @@ func TestAHolderThatIsStoppedHandsOverToAHostThatIsUnwellIfThereIsNoOther(t *tes
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 3, Detect: 10 * time.Second})
 		defer w.stop()
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		time.Sleep(time.Minute)
 		old := w.serving(true)
 		for _, h := range w.hosts {
-			h.sick.Store(h != old.host)
+			h.unhealthy.Store(h != old.host)
 		}
 		time.Sleep(time.Minute)
 		w.mu.Lock()

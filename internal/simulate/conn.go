@@ -34,7 +34,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	if err := c.in.broken(); err != nil {
 		return 0, err
 	}
-	if c.out.write(c.network, b) && !c.network.dark[c.out.to] && !c.network.link(c.out.to, c.out.from).cut {
+	if c.out.write(c.network, b) && !c.network.poweredOff[c.out.to] && !c.network.link(c.out.to, c.out.from).cut {
 		c.in.reset() // nobody reads at the other end any more
 	}
 	return len(b), nil
@@ -94,7 +94,7 @@ func newFlow(from, to string, writer, reader *process) *flow {
 	return &flow{from: from, to: to, writer: writer, reader: reader, wake: make(chan struct{}, 1)}
 }
 
-func (f *flow) rouse() {
+func (f *flow) notifyReader() {
 	select {
 	case f.wake <- struct{}{}:
 	default:
@@ -185,7 +185,7 @@ func (f *flow) send(n *network, s segment) (unread bool) {
 		f.arrived = s.at
 	}
 	f.segments = append(f.segments, s)
-	f.rouse()
+	f.notifyReader()
 	return false
 }
 
@@ -211,12 +211,12 @@ func (f *flow) sendAgain(delay time.Duration) {
 			f.arrived = f.segments[i].at
 		}
 	}
-	f.rouse()
+	f.notifyReader()
 }
 
 // loseSome loses some of the segments that were on their way when the sender's power failed, and
 // every segment after the first lost one.
-func (f *flow) loseSome(c *chance) {
+func (f *flow) loseSome(c *random) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.finished = true
@@ -232,21 +232,21 @@ func (f *flow) reset() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.isReset, f.segments = true, nil
-	f.rouse()
+	f.notifyReader()
 }
 
 func (f *flow) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.closed, f.segments = true, nil
-	f.rouse()
+	f.notifyReader()
 }
 
 func (f *flow) limit(t time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.deadline = t
-	f.rouse()
+	f.notifyReader()
 }
 
 func (f *flow) broken() error {

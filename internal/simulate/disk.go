@@ -17,7 +17,7 @@ import (
 
 // disk is what a host keeps without power. Writes may be slow, hang for a while, or fail.
 type disk struct {
-	chance *chance
+	random *random
 
 	mu     sync.Mutex
 	data   *data
@@ -109,7 +109,7 @@ func (h *handle) crash() {
 	durable := h.data
 	h.data = durable.clone()
 	for w := range h.pending {
-		if h.disk.chance.in(2) {
+		if h.disk.random.in(2) {
 			w.do(durable)
 		}
 	}
@@ -134,12 +134,12 @@ func (h *handle) write(do func(*data)) error {
 		<-faults.hang
 	}
 	if faults.delay > 0 && !h.process.dead.Load() {
-		time.Sleep(h.disk.chance.upTo(faults.delay))
+		time.Sleep(h.disk.random.upTo(faults.delay))
 	}
 	h.mu.Lock()
 	delete(h.pending, w)
-	failed := faults.fails > 0 && !h.process.dead.Load() && h.disk.chance.in(faults.fails)
-	if !failed || h.disk.chance.in(2) { // a write that fails may have been done all the same
+	failed := faults.fails > 0 && !h.process.dead.Load() && h.disk.random.in(faults.fails)
+	if !failed || h.disk.random.in(2) { // a write that fails may have been done all the same
 		do(h.data)
 	}
 	h.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 // middle of it.
 func (n *nemesis) drill() {
 	d, kinds := n.anyAlive(), control.DrillKinds()
-	order := control.DrillOrder{Kind: kinds[n.dice.below(len(kinds))], Back: n.dice.in(2)}
+	order := control.DrillOrder{Kind: kinds[n.rng.below(len(kinds))], Back: n.rng.in(2)}
 	if d == nil {
 		return
 	}

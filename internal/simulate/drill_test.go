@@ -16,7 +16,7 @@ func TestAfterEachDrillTheClusterIsWellAgain(t *testing.T) {
 		for _, h := range w.hosts {
 			h.clock.rate = 1 // else a worse candidate may notice a loss long before the best
 		}
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		done := make(chan struct{})
@@ -39,7 +39,7 @@ func TestDrillsOfTwoHosts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 2, Pair: true, Detect: time.Second})
 		defer w.stop()
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		for _, h := range w.hosts {

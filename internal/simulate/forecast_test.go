@@ -22,29 +22,29 @@ func TestAForecastIsWhatThenHappens(t *testing.T) {
 				for _, h := range w.hosts {
 					h.settings.ReleaseUnwell, h.settings.Hooks.Fence = false, nil // a host that is fenced starts again
 				}
-				if !w.assemble() {
+				if !w.formCluster() {
 					t.Fatal(w.broken)
 				}
 				time.Sleep(5 * time.Minute) // until the hold-down of each host is over
-				w.compare(t, newChance(seed, 5))
+				w.compare(t, newRandom(seed, 5))
 			})
 		})
 	}
 }
 
-// mishap is a fault of a host that a forecast can suppose and the simulation can cause.
-type mishap struct {
+// hostFault is a fault of a host that a forecast can suppose and the simulation can cause.
+type hostFault struct {
 	suppose func(s *agent.Suppose, name string)
 	happen  func(d *vipd)
 }
 
 // The last two faults affect a check: a witness has no checks.
-var mishaps = []mishap{
+var hostFaults = []hostFault{
 	{func(*agent.Suppose, string) {}, func(*vipd) {}},
 	{func(s *agent.Suppose, name string) { s.Pause = append(s.Pause, name) }, func(d *vipd) { d.setPaused(true, nil) }},
 	{func(s *agent.Suppose, name string) { s.Lose = append(s.Lose, name) }, (*vipd).lose},
-	{func(s *agent.Suppose, name string) { s.Fail = append(s.Fail, "service@"+name) }, func(d *vipd) { d.host.sick.Store(true) }},
-	{func(s *agent.Suppose, name string) { s.Fail = append(s.Fail, "weighted@"+name) }, func(d *vipd) { d.host.lame.Store(true) }},
+	{func(s *agent.Suppose, name string) { s.Fail = append(s.Fail, "service@"+name) }, func(d *vipd) { d.host.unhealthy.Store(true) }},
+	{func(s *agent.Suppose, name string) { s.Fail = append(s.Fail, "weighted@"+name) }, func(d *vipd) { d.host.weightedFails.Store(true) }},
 }
 
 // lose cuts the power of a host, for good.
@@ -57,7 +57,7 @@ func (d *vipd) lose() {
 
 // compare draws a fault for each host, asks for a forecast, and then injects the faults. The
 // holder comes last, so that it does not hand over to a host that is about to fail too.
-func (w *world) compare(t *testing.T, c *chance) {
+func (w *world) compare(t *testing.T, c *random) {
 	holder := w.serving(true)
 	if holder == nil {
 		t.Fatalf("nobody holds\n%s", w.timeline)
@@ -68,9 +68,9 @@ func (w *world) compare(t *testing.T, c *chance) {
 		}
 	}
 	var suppose agent.Suppose
-	happens := make(map[*host]mishap)
+	happens := make(map[*host]hostFault)
 	for _, h := range w.hosts {
-		possible := mishaps
+		possible := hostFaults
 		if h.settings.Node.Witness {
 			possible = possible[:3]
 		}

@@ -25,14 +25,14 @@ func TestTheHolderGoesOnAfterAShortLossOfQuorum(t *testing.T) {
 			for _, h := range w.hosts {
 				h.settings.Grace = 5 * time.Second
 			}
-			if !w.assemble() {
+			if !w.formCluster() {
 				t.Fatal(w.broken)
 			}
 			time.Sleep(10 * time.Second)
 			holder := w.serving(true)
 			started := holder.script.since
-			n := &nemesis{world: w, mended: make(chan struct{}), dice: newChance(seed, 1000)}
-			n.scatterFor(2 * time.Second)
+			n := &nemesis{world: w, healed: make(chan struct{}), rng: newRandom(seed, 1000)}
+			n.isolateAllFor(2 * time.Second)
 			time.Sleep(2 * time.Second)
 			if w.serving(false) != nil {
 				t.Fatal("a host holds without a quorum")

@@ -22,7 +22,7 @@ import (
 // addGroup adds the world of a named group. Its hosts have the reverse order of priorities.
 func (w *world) addGroup(name string) *world {
 	in := &world{
-		profile: w.profile, detect: w.detect, began: w.began, chance: w.chance, network: w.network, ledger: newLedger(),
+		profile: w.profile, detect: w.detect, began: w.began, random: w.random, network: w.network, ledger: newLedger(),
 		timeline: &timeline{outer: w.timeline, group: name}, vips: w.vips,
 	}
 	in.profile.Relay, in.profile.Varied = false, false
@@ -32,7 +32,7 @@ func (w *world) addGroup(name string) *world {
 		settings.Group, settings.Preempt, settings.Node.Priority = name, true, 100+10*(len(w.hosts)-i)
 		settings.Node.Witness = h.settings.Node.Witness
 		g := &host{
-			world: in, name: h.name, address: h.address, clock: h.clock, disk: &disk{chance: w.chance, data: newData()},
+			world: in, name: h.name, address: h.address, clock: h.clock, disk: &disk{random: w.random, data: newData()},
 			log: in.timeline.logger(h.name), settings: settings, parent: h,
 		}
 		h.groups = append(h.groups, g)
@@ -45,7 +45,7 @@ func (w *world) addGroup(name string) *world {
 }
 
 // addWebGroup adds the group "web". One host may lack it in its file.
-func (w *world) addWebGroup(c *chance) {
+func (w *world) addWebGroup(c *random) {
 	in := w.addGroup("web")
 	if i := c.below(2 * len(w.hosts)); i < len(in.hosts) {
 		in.hosts[i].settings.Node.Witness = true
@@ -69,8 +69,8 @@ func (h *host) session() *vipd {
 	return nil
 }
 
-// takePart runs the sessions of a daemon in a named group.
-func (d *vipd) takePart(ctx context.Context, s *daemon.Session, g cluster.Group) error {
+// runGroup runs the sessions of a daemon in a named group.
+func (d *vipd) runGroup(ctx context.Context, s *daemon.Session, g cluster.Group) error {
 	for h := d.host.in(g.Name); ; {
 		in := d.beginGroup(h, s.Node().HasBegun(g))
 		if in == nil {
@@ -138,19 +138,19 @@ var groupFaults = []string{
 
 // victim returns the nemesis of the group that a fault hits: that of a named group, or n itself.
 func (n *nemesis) victim(kind string) *nemesis {
-	if n.group == nil || !slices.Contains(groupFaults, kind) || n.dice.in(2) {
+	if n.group == nil || !slices.Contains(groupFaults, kind) || n.rng.in(2) {
 		return n
 	}
 	in := n.group
 	if names := n.plan.groups(); len(names) > 0 {
-		in = n.hosts[0].in(names[n.dice.below(len(names))]).world
+		in = n.hosts[0].in(names[n.rng.below(len(names))]).world
 	}
-	return &nemesis{world: in, dice: n.dice, mended: n.mended}
+	return &nemesis{world: in, rng: n.rng, healed: n.healed}
 }
 
-// calmGroup checks that the named group works again after the cluster does, and that each member of the
+// checkGroupRecovery checks that the named group works again after the cluster does, and that each member of the
 // cluster votes there.
-func (w *world) calmGroup() {
+func (w *world) checkGroupRecovery() {
 	g := w.group
 	bound := boundDetects*w.detect + boundConstant + time.Duration(len(w.hosts))*2*w.detect + storedBound(w.profile, w.detect)
 	for began := time.Now(); ; time.Sleep(w.detect / 20) {
@@ -161,13 +161,13 @@ func (w *world) calmGroup() {
 		switch {
 		case w.failed():
 			return
-		case gatherAgain(w):
+		case rejoinAll(w):
 			began = time.Now()
 		case time.Since(began) <= bound:
 		case d == nil:
-			g.note("the group has no holder %s after the cluster is whole", bound)
+			g.fail("the group has no holder %s after the cluster is whole", bound)
 		default:
-			g.note("not all vote in the group %s after the cluster is whole: %+v", bound, d.node.Status().Members)
+			g.fail("not all vote in the group %s after the cluster is whole: %+v", bound, d.node.Status().Members)
 		}
 	}
 	g.mu.Lock()
@@ -181,13 +181,13 @@ func allVote(s cluster.Status, hosts int) bool {
 	return len(s.Hosts()) == hosts && !slices.ContainsFunc(s.Hosts(), func(m cluster.MemberStatus) bool { return !m.Voter })
 }
 
-// abandon takes the named group out of the files of all hosts for a while, so that it becomes dormant.
-func abandon(n *nemesis) {
+// suspendGroup takes the named group out of the files of all hosts for a while, so that it becomes dormant.
+func suspendGroup(n *nemesis) {
 	if n.group == nil {
 		return
 	}
 	editAll(n, func(c *config.Config) { c.Groups = nil })
-	n.later(n.while(), func() { editAll(n, func(*config.Config) {}) })
+	n.later(n.commandSpan(), func() { editAll(n, func(*config.Config) {}) })
 }
 
 // editAll changes the files of all hosts, and reloads the daemons.
@@ -205,8 +205,8 @@ func (d *vipd) reload(ctx context.Context) error {
 	return err
 }
 
-// regroup reloads the daemon of a host with the named group back in its file.
-func (h *host) regroup() {
+// restoreGroup reloads the daemon of a host with the named group back in its file.
+func (h *host) restoreGroup() {
 	if h.edit.Swap(nil) == nil {
 		return
 	}

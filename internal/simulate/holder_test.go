@@ -27,7 +27,7 @@ func TestTheHolderIsWhoeverHolds(t *testing.T) {
 	}{
 		"all hosts are unwell, and hold nothing then": {func(h *host) { h.settings.ReleaseUnwell = true }, func(w *world, _ *host) {
 			for _, h := range w.hosts {
-				h.sick.Store(true)
+				h.unhealthy.Store(true)
 			}
 		}, false, "leads, and does not hold: not able: all hosts are unwell"},
 		"both hosts are paused, and a witness is left": {func(h *host) { h.settings.Node.Witness = h.name == "vm3" }, func(w *world, holder *host) {
@@ -54,7 +54,7 @@ func TestTheHolderIsWhoeverHolds(t *testing.T) {
 				for _, h := range w.hosts {
 					test.policy(h)
 				}
-				if !w.assemble() {
+				if !w.formCluster() {
 					t.Fatal(w.broken)
 				}
 				time.Sleep(10 * time.Second)

@@ -52,12 +52,12 @@ type host struct {
 	reached   time.Time                // when a client's packet that came in here got to the holder
 	heard     map[netip.Addr]time.Time // when the host got a datagram from each member's tunnel
 
-	owed    bool    // the host had the address, and the next holder must fence the host
-	paused  pausing // by an operator
-	resume  bool    // an operator shall resume the host after the round
-	resumes resumes
-	frozen  time.Time // since when the daemon is known to know that the cluster is frozen
-	kept    *vipd     // the daemon that must not hand over because the cluster is frozen
+	needsFencing bool        // the host had the address, and the next holder must fence the host
+	paused       pauseRecord // by an operator
+	resume       bool        // an operator shall resume the host after the round
+	resumes      resumes
+	frozen       time.Time // since when the daemon is known to know that the cluster is frozen
+	pinned       *vipd     // the daemon that must not hand over because the cluster is frozen
 
 	settings      config.Config                        // the configuration of the daemon, without the checks
 	layout        atomic.Pointer[layout]               // the groups in the file; nil: those of settings and group
@@ -66,8 +66,8 @@ type host struct {
 	edit          atomic.Pointer[func(*config.Config)] // what else the operator has changed in the file; nil: nothing
 	neighbour     atomic.Pointer[netip.Addr]           // an address for which another machine answers
 	refusesChange atomic.Bool                          // the kernel refuses a change of the addresses
-	sick          atomic.Bool
-	lame          atomic.Bool // the check with a weight fails
+	unhealthy     atomic.Bool
+	weightedFails atomic.Bool // the check with a weight fails
 	scripts       scripts
 	azure         daemon.Metadata // nil: the host ignores scheduled events
 }
@@ -102,8 +102,8 @@ func newHost(w *world, i int) *host {
 	name, address := fmt.Sprintf("vm%d", i+1), fmt.Sprintf("10.11.12.%d:7600", 4+i)
 	return &host{
 		world: w, name: name, address: address,
-		clock: clock{w.began, lease.Instant(w.chance.upTo(1000 * time.Hour)), 1 + drift*(2*w.chance.unit()-1)},
-		disk:  &disk{chance: w.chance, data: newData()}, log: w.timeline.logger(name), settings: w.settings(name, address),
+		clock: clock{w.began, lease.Instant(w.random.upTo(1000 * time.Hour)), 1 + drift*(2*w.random.unit()-1)},
+		disk:  &disk{random: w.random, data: newData()}, log: w.timeline.logger(name), settings: w.settings(name, address),
 		heard: make(map[netip.Addr]time.Time), shell: make(chan struct{}, 1),
 	}
 }
@@ -121,7 +121,7 @@ func (h *host) boot() {
 
 // spawn makes a new process; the caller holds world.mu.
 func (h *host) spawn() *vipd {
-	p := &process{began: time.Now(), chance: h.world.chance, starved: h.world.profile.Starvation, killed: make(chan struct{})}
+	p := &process{began: time.Now(), random: h.world.random, starved: h.world.profile.Starvation, killed: make(chan struct{})}
 	d := &vipd{host: h, process: p, handle: h.disk.open(p)}
 	h.kernel.drift = make(chan struct{}, 1)
 	h.daemon = d
@@ -133,7 +133,7 @@ func (d *vipd) live() {
 	for {
 		err := d.run()
 		d.ended.Store(!d.process.dead.Load())
-		d.host.world.noFault(err)
+		d.host.world.checkExit(err)
 		if !d.kill(fmt.Sprintf("ended: %v", err), false) {
 			return // the fault that killed the daemon also starts the next
 		}
@@ -162,7 +162,7 @@ func (d *vipd) kill(how string, power bool) bool {
 		return false
 	}
 	w.timeline.add(h.name, "%s", how)
-	w.network.abandon(h.address, d.process, power)
+	w.network.dropConnections(h.address, d.process, power)
 	d.handle.crash()
 	if power {
 		h.losePower()
@@ -191,7 +191,7 @@ func (d *vipd) run() error {
 	}
 	cfg.Store = d.openStore
 	if d.host.group != nil {
-		cfg.TakePart = d.takePart
+		cfg.TakePart = d.runGroup
 	}
 	return d.runSession(context.Background(), cfg)
 }
@@ -321,7 +321,7 @@ func (d *vipd) check(ctx context.Context, c health.Check) error {
 	if c.Holder {
 		return d.checkService(ctx)
 	}
-	if c.Weight == 0 && d.host.sick.Load() || c.Weight != 0 && d.host.lame.Load() {
+	if c.Weight == 0 && d.host.unhealthy.Load() || c.Weight != 0 && d.host.weightedFails.Load() {
 		return errors.New("exit status 1")
 	}
 	return ctx.Err()

@@ -21,7 +21,7 @@ type kernel struct {
 	disarmed   lease.Instant // when the gate was disarmed, if armed is false
 	bound      bool
 	validUntil lease.Instant // when the kernel removes the address
-	lasting    bool          // the kernel never removes the address, only the daemon does
+	noExpiry   bool          // the kernel never removes the address, only the daemon does
 	lastOpen   lease.Instant // the last known instant at which the gate was open
 	opened     time.Time     // when the gate was opened last
 	reset      lease.Instant // when clients last got a reset: a closed gate drops the resets
@@ -40,7 +40,7 @@ type kernel struct {
 type kernelFaults struct{ arm, bind, unbind bool }
 
 func (k *kernel) isOpen(now lease.Instant) bool { return now < k.deadline }
-func (k *kernel) has(now lease.Instant) bool    { return k.bound && (k.lasting || now < k.validUntil) }
+func (k *kernel) has(now lease.Instant) bool    { return k.bound && (k.noExpiry || now < k.validUntil) }
 
 // closedFor returns how long the gate has been closed; 0 if the gate is open.
 func (k *kernel) closedFor(now lease.Instant) time.Duration {
@@ -115,9 +115,9 @@ func (c calls) SetDeadline(boottime int64) {
 		k.set(now, lease.Instant(boottime))
 		switch {
 		case k.isOpen(now):
-			c.host.world.gateMoved(c.host, !was)
+			c.host.world.checkGates(c.host, !was)
 		case was:
-			c.host.world.closesFor(c.host)
+			c.host.world.checkClose(c.host)
 		}
 		return nil
 	})
@@ -162,8 +162,8 @@ func (c calls) Bind(validFor time.Duration) error {
 		if k.faults.bind {
 			return errKernel
 		}
-		c.host.world.binds(c.host, now)
-		c.host.world.bindsFor(c.host, now)
+		c.host.world.checkBind(c.host, now)
+		c.host.world.checkFenced(c.host, now)
 		k.bound, k.validUntil = true, now.Add((validFor + time.Second - 1).Truncate(time.Second))
 		return nil
 	})

@@ -28,7 +28,7 @@ var (
 const maxGroups = 3
 
 // addOperatedGroups adds a world for each group that the operator may create, and writes the first files.
-func (w *world) addOperatedGroups(c *chance) {
+func (w *world) addOperatedGroups(c *random) {
 	w.vips = newVIPTable()
 	for _, name := range groupNames[1:] {
 		preempt := c.in(3)
@@ -105,35 +105,35 @@ func (l layout) without(vips ...string) layout {
 	return next
 }
 
-func pick[T any](c *chance, list []T) T { return list[c.below(len(list))] }
+func pick[T any](c *random, list []T) T { return list[c.below(len(list))] }
 
 // edit makes a random edit.
-func (l layout) edit(c *chance) layout {
-	return pick(c, []func(*chance) layout{
+func (l layout) edit(c *random) layout {
+	return pick(c, []func(*random) layout{
 		l.addGroup, l.addGroup, l.removeGroup, l.renameGroup, l.moveAddress, l.moveAddress, l.addAddress, l.removeAddress,
 	})(c)
 }
 
-func (l layout) addGroup(c *chance) layout {
+func (l layout) addGroup(c *random) layout {
 	if len(l) == maxGroups || len(l.unusedVIPs()) == 0 {
 		return l
 	}
 	return l.with(pick(c, l.unusedNames()), pick(c, l.unusedVIPs()))
 }
 
-func (l layout) removeGroup(c *chance) layout {
+func (l layout) removeGroup(c *random) layout {
 	if len(l) == 1 {
 		return l
 	}
 	return l.without(l[pick(c, l.groups())]...)
 }
 
-func (l layout) renameGroup(c *chance) layout {
+func (l layout) renameGroup(c *random) layout {
 	return l.with(pick(c, l.unusedNames()), l[pick(c, l.groups())]...)
 }
 
 // moveAddress moves a VIP to another group. That may split a group, or merge two.
-func (l layout) moveAddress(c *chance) layout {
+func (l layout) moveAddress(c *random) layout {
 	from := pick(c, l.groups())
 	targets := slices.DeleteFunc(l.groups(), func(name string) bool { return name == from })
 	if len(l) < maxGroups {
@@ -142,14 +142,14 @@ func (l layout) moveAddress(c *chance) layout {
 	return l.with(pick(c, targets), pick(c, l[from]))
 }
 
-func (l layout) addAddress(c *chance) layout {
+func (l layout) addAddress(c *random) layout {
 	if len(l.unusedVIPs()) == 0 {
 		return l
 	}
 	return l.with(pick(c, l.groups()), pick(c, l.unusedVIPs()))
 }
 
-func (l layout) removeAddress(c *chance) layout {
+func (l layout) removeAddress(c *random) layout {
 	if vips := l[pick(c, l.groups())]; len(vips) > 1 {
 		return l.without(pick(c, vips))
 	}

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	enough   = 2000 // the number of seeds to search for each rule
-	controls = 40   // the number of these seeds, the last ones, that also run with the whole protocol: a search may take long
+	maxSeeds     = 2000 // the number of seeds to search for each rule
+	controlSeeds = 40   // the number of these seeds, the last ones, that also run with the whole protocol: a search may take long
 )
 
 // TestMutants leaves out one rule at a time, and each time the test must find two open gates.
@@ -57,7 +57,7 @@ func leaveOut(t *testing.T, rule string, p Profile) {
 		return
 	}
 	var all Totals
-	for seed := max(*firstSeed, last-min(last, controls-1)); seed <= last; seed++ {
+	for seed := max(*firstSeed, last-min(last, controlSeeds-1)); seed <= last; seed++ {
 		r := runSeed(t, seed, p)
 		all.Add(r.Totals)
 		for _, broken := range r.Broken {
@@ -70,11 +70,11 @@ func leaveOut(t *testing.T, rule string, p Profile) {
 // missed returns the first seed in which two gates are open without the rule.
 func missed(t *testing.T, rule string, p Profile) (seed uint64, ok bool) {
 	lease.LeaveOut = rule
-	careless.Store(rule == "condition")
-	defer func() { lease.LeaveOut = ""; careless.Store(false) }()
+	ignoresVersions.Store(rule == "condition")
+	defer func() { lease.LeaveOut = ""; ignoresVersions.Store(false) }()
 	began := time.Now()
 	var all Totals
-	for seed = *firstSeed; seed < *firstSeed+enough; seed++ {
+	for seed = *firstSeed; seed < *firstSeed+maxSeeds; seed++ {
 		r := runSeed(t, seed, p)
 		all.Add(r.Totals)
 		if r.Overlap {
@@ -89,14 +89,14 @@ func missed(t *testing.T, rule string, p Profile) (seed uint64, ok bool) {
 // hesitate delays a goroutine between two steps of the rules now and then. Where raft acknowledges
 // heartbeats beside its main loop, which happens only in a mutant, see shortcut.
 func hesitate() {
-	w := hesitating.Load()
+	w := currentWorld.Load()
 	if w == nil || w.profile.Hesitate == 0 {
 		return
 	}
 	if onShortcut() {
-		time.Sleep(heldUp.wait(w))
-	} else if w.chance.in(w.profile.Hesitate) {
-		time.Sleep(w.chance.upTo(w.detect))
+		time.Sleep(delayedHeartbeats.wait(w))
+	} else if w.random.in(w.profile.Hesitate) {
+		time.Sleep(w.random.upTo(w.detect))
 	}
 }
 
@@ -108,7 +108,7 @@ type shortcut struct {
 	last, until time.Time
 }
 
-var heldUp shortcut
+var delayedHeartbeats shortcut
 
 func (s *shortcut) wait(w *world) time.Duration {
 	s.mu.Lock()
@@ -117,8 +117,8 @@ func (s *shortcut) wait(w *world) time.Duration {
 	if s.world != w {
 		s.world, s.last, s.until = w, now, now
 	}
-	if now.Sub(s.last) > w.detect/2 && w.chance.in(2) {
-		s.until = now.Add(w.chance.upTo(w.detect))
+	if now.Sub(s.last) > w.detect/2 && w.random.in(2) {
+		s.until = now.Add(w.random.upTo(w.detect))
 	}
 	s.last = now
 	return s.until.Sub(now)

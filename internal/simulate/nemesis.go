@@ -12,8 +12,8 @@ type nemesis struct {
 	*world
 	seed    uint64
 	begun   uint64
-	dice    *chance // for the present fault: its numbers do not depend on earlier faults
-	mended  chan struct{}
+	rng     *random // for the present fault: its numbers do not depend on earlier faults
+	healed  chan struct{}
 	kinds   []string // each kind as often as its weight
 	changed int      // changes of membership in this round
 }
@@ -22,7 +22,7 @@ type nemesis struct {
 // of the round.
 var faults = map[string]func(*nemesis){
 	"partition":              (*nemesis).partition,
-	"all apart":              (*nemesis).scatter,
+	"all apart":              (*nemesis).isolateAll,
 	"one-way cut":            (*nemesis).oneWay,
 	"bridge":                 (*nemesis).bridge,
 	"silence":                (*nemesis).silence,
@@ -37,11 +37,11 @@ var faults = map[string]func(*nemesis){
 	"stopped in good order":  (*nemesis).stopService,
 	"disk wiped":             (*nemesis).wipe,
 	"process stopped":        (*nemesis).stopProcess,
-	"goroutines held up":     (*nemesis).holdUp,
+	"goroutines held up":     (*nemesis).stallGoroutines,
 	"slow disk":              (*nemesis).slowDisk,
 	"failing disk":           (*nemesis).failingDisk,
 	"hanging disk":           (*nemesis).hangingDisk,
-	"service unwell":         (*nemesis).unwell,
+	"service unwell":         (*nemesis).failCheck,
 	"service dies":           serviceDies,
 	"service does not start": serviceBreaks,
 	"hook fails":             (*nemesis).failingHook,
@@ -58,16 +58,16 @@ var faults = map[string]func(*nemesis){
 	"drill":                  (*nemesis).drill,
 	"rotate":                 (*nemesis).rotate,
 	"reload":                 (*nemesis).reload,
-	"group in no file":       abandon,
-	"weighted check fails":   (*nemesis).lame,
-	"prepare hook":           (*nemesis).troublePrepare,
-	"fence hook":             (*nemesis).troubleFence,
+	"group in no file":       suspendGroup,
+	"weighted check fails":   (*nemesis).failWeightedCheck,
+	"prepare hook":           (*nemesis).injectPrepareFault,
+	"fence hook":             (*nemesis).injectFenceFault,
 	"strangers":              (*nemesis).inject,
 	"store away":             storeAway,
 	"store slow":             storeSlow,
 	"object deleted":         deleteObject,
-	"holder fades":           fade,
-	"object set back":        setBack,
+	"holder fades":           isolateGradually,
+	"object set back":        rollBackObject,
 	"add group":              reconfigure(layout.addGroup),
 	"remove group":           reconfigure(layout.removeGroup),
 	"rename group":           reconfigure(layout.renameGroup),
@@ -92,102 +92,102 @@ func newNemesis(w *world, seed uint64) *nemesis {
 
 // round injects faults for a while, and then heals them all.
 func (n *nemesis) round() {
-	n.mended, n.changed = make(chan struct{}), 0
+	n.healed, n.changed = make(chan struct{}), 0
 	n.mu.Lock()
 	n.thawing = false
 	n.mu.Unlock()
 	for end := time.Now().Add(n.times(n.profile.Faults)); time.Now().Before(end) && !n.failed(); {
-		n.dice = newChance(n.seed, 1000+n.begun)
+		n.rng = newRandom(n.seed, 1000+n.begun)
 		n.begun++
-		time.Sleep(n.times(-n.profile.Every * math.Log(1-n.dice.unit())))
-		kind := n.kinds[n.dice.below(len(n.kinds))]
+		time.Sleep(n.times(-n.profile.Every * math.Log(1-n.rng.unit())))
+		kind := n.kinds[n.rng.below(len(n.kinds))]
 		n.mu.Lock()
 		n.totals.Faults++
 		n.mu.Unlock()
 		faults[kind](n.victim(kind))
 	}
 	n.timeline.add("nemesis", "mends all")
-	close(n.mended)
-	n.mend()
+	close(n.healed)
+	n.heal()
 }
 
-// mend ends the faults that have not ended by themselves.
-func (n *nemesis) mend() {
+// heal ends the faults that have not ended by themselves.
+func (n *nemesis) heal() {
 	if n.profile.Groups {
 		n.group.resumeAll()
 	}
 	for _, h := range n.hosts {
-		h.mend()
+		h.heal()
 		n.mu.Lock()
 		h.down, h.retired = false, false
 		if h.daemon != nil {
-			h.daemon.process.stumbles.Store(0)
+			h.daemon.process.stalls.Store(0)
 			h.daemon.process.resume()
 		}
 		n.mu.Unlock()
 		h.boot()
-		h.regroup()
+		h.restoreGroup()
 	}
-	n.network.mend()
-	n.store.mend()
+	n.network.heal()
+	n.store.heal()
 	n.resumeAll()
 }
 
-// mend makes the disk, the service, the scripts and the kernel of a host healthy.
-func (h *host) mend() {
+// heal makes the disk, the service, the scripts and the kernel of a host healthy.
+func (h *host) heal() {
 	h.disk.set(diskFaults{})
-	h.sick.Store(false)
-	h.lame.Store(false)
-	h.scripts.mend()
+	h.unhealthy.Store(false)
+	h.weightedFails.Store(false)
+	h.scripts.heal()
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
 	h.kernel.faults = kernelFaults{}
 	h.service.broken, h.service.dead = false, time.Time{}
 	for _, g := range h.groups {
-		g.mend()
+		g.heal()
 	}
 }
 
 func (n *nemesis) times(x float64) time.Duration { return time.Duration(x * float64(n.detect)) }
 
 // span draws how long a fault lasts: from 0.05 to 6 times detect.
-func (n *nemesis) span() time.Duration { return n.dice.between(n.times(0.05), n.times(6)) }
+func (n *nemesis) span() time.Duration { return n.rng.between(n.times(0.05), n.times(6)) }
 
 // host draws a host. The holder is drawn more often than the others.
 func (n *nemesis) host() *host {
-	if d := n.serving(false); d != nil && n.dice.in(3) {
+	if d := n.serving(false); d != nil && n.rng.in(3) {
 		return d.host
 	}
-	return n.hosts[n.dice.below(len(n.hosts))]
+	return n.hosts[n.rng.below(len(n.hosts))]
 }
 
 // others returns all hosts but one, in random order.
 func (n *nemesis) others(not *host) []*host {
 	hosts := slices.DeleteFunc(slices.Clone(n.hosts), func(h *host) bool { return h == not })
 	for i := range hosts {
-		j := i + n.dice.below(len(hosts)-i)
+		j := i + n.rng.below(len(hosts)-i)
 		hosts[i], hosts[j] = hosts[j], hosts[i]
 	}
 	return hosts
 }
 
-// later undoes a fault after d. At the end of the round mend does that instead.
+// later undoes a fault after d. At the end of the round heal does that instead.
 func (n *nemesis) later(d time.Duration, undo func()) {
-	mended := n.mended
+	healed := n.healed
 	n.running.Go(func() {
 		select {
 		case <-time.After(d):
 			undo()
-		case <-mended:
+		case <-healed:
 		}
 	})
 }
 
 // --- crashes ---
 
-// fell kills a daemon, and starts the daemon again later.
-func (n *nemesis) fell(h *host, how string, power bool, between func()) {
-	d := n.dice.between(n.times(0.02), n.times(4))
+// crash kills a daemon, and starts the daemon again later.
+func (n *nemesis) crash(h *host, how string, power bool, between func()) {
+	d := n.rng.between(n.times(0.02), n.times(4))
 	n.mu.Lock()
 	h.down = true
 	n.mu.Unlock()
@@ -204,20 +204,20 @@ func (n *nemesis) fell(h *host, how string, power bool, between func()) {
 	})
 }
 
-func (n *nemesis) kill() { n.fell(n.host(), "is killed", false, func() {}) }
+func (n *nemesis) kill() { n.crash(n.host(), "is killed", false, func() {}) }
 
-func (n *nemesis) powerLoss() { n.fell(n.host(), "loses its power", true, func() {}) }
+func (n *nemesis) powerLoss() { n.crash(n.host(), "loses its power", true, func() {}) }
 
 // blackout cuts the power of all hosts at once. When the hosts are back, their services are unhealthy,
 // while the record of the cluster still says that all hosts are healthy.
 func (n *nemesis) blackout() {
 	for _, h := range n.hosts {
-		h.sick.Store(true)
-		n.fell(h, "loses its power, as all do, and comes back unwell", true, func() {})
+		h.unhealthy.Store(true)
+		n.crash(h, "loses its power, as all do, and comes back unwell", true, func() {})
 	}
 	n.later(n.times(10), func() {
 		for _, h := range n.hosts {
-			h.sick.Store(false)
+			h.unhealthy.Store(false)
 		}
 	})
 }
@@ -236,7 +236,7 @@ func (n *nemesis) wipe() {
 		busy := h.changing
 		n.mu.Unlock()
 		if !busy {
-			n.fell(h, "loses its disk", true, h.wipe)
+			n.crash(h, "loses its disk", true, h.wipe)
 		}
 	}
 }
@@ -253,7 +253,7 @@ func (n *nemesis) stopService() {
 	n.mu.Unlock()
 	n.running.Go(func() { x.session.Stop() })
 	if n.profile.Varied {
-		n.hurry(x)
+		n.repeatStop(x)
 	}
 	n.later(d, func() {
 		n.mu.Lock()
@@ -266,7 +266,7 @@ func (n *nemesis) stopService() {
 // --- pauses ---
 
 func (n *nemesis) stopProcess() {
-	h, d := n.host(), n.dice.between(n.times(0.05), n.times(3))
+	h, d := n.host(), n.rng.between(n.times(0.05), n.times(3))
 	x := n.daemonOf(h)
 	if x == nil {
 		return
@@ -285,8 +285,8 @@ func (n *nemesis) stopProcess() {
 	})
 }
 
-func (n *nemesis) holdUp() {
-	h, d, count, span := n.host(), n.dice.between(n.times(0.01), n.longestStumble()), 1+n.dice.below(30), n.span()
+func (n *nemesis) stallGoroutines() {
+	h, d, count, span := n.host(), n.rng.between(n.times(0.01), n.longestStall()), 1+n.rng.below(30), n.span()
 	x := n.daemonOf(h)
 	if x == nil {
 		return
@@ -295,14 +295,14 @@ func (n *nemesis) holdUp() {
 	n.mu.Lock()
 	h.disturb(min(time.Duration(count)*d, span+d))
 	n.mu.Unlock()
-	x.process.stumble.Store(int64(d))
-	x.process.stumbles.Store(int32(count))
-	n.later(span, func() { x.process.stumbles.Store(0) })
+	x.process.maxStall.Store(int64(d))
+	x.process.stalls.Store(int32(count))
+	n.later(span, func() { x.process.stalls.Store(0) })
 }
 
 // --- disk ---
 
-func (n *nemesis) troubleDisk(f diskFaults, what string) {
+func (n *nemesis) injectDiskFault(f diskFaults, what string) {
 	h, d := n.host(), n.span()
 	n.timeline.add(h.name, "disk %s for %s", what, d)
 	h.disk.set(f)
@@ -310,22 +310,22 @@ func (n *nemesis) troubleDisk(f diskFaults, what string) {
 }
 
 func (n *nemesis) slowDisk() {
-	n.troubleDisk(diskFaults{delay: n.dice.between(n.times(0.02), n.times(1))}, "is slow")
+	n.injectDiskFault(diskFaults{delay: n.rng.between(n.times(0.02), n.times(1))}, "is slow")
 }
 
-func (n *nemesis) failingDisk() { n.troubleDisk(diskFaults{fails: 1 + n.dice.below(4)}, "fails") }
+func (n *nemesis) failingDisk() { n.injectDiskFault(diskFaults{fails: 1 + n.rng.below(4)}, "fails") }
 
 func (n *nemesis) hangingDisk() {
-	n.troubleDisk(diskFaults{hang: make(chan struct{})}, "hangs")
+	n.injectDiskFault(diskFaults{hang: make(chan struct{})}, "hangs")
 }
 
 // --- health, hooks, kernel ---
 
-func (n *nemesis) unwell() {
+func (n *nemesis) failCheck() {
 	h, d := n.host(), n.span()
 	n.timeline.add(h.name, "service unwell for %s", d)
-	h.sick.Store(true)
-	n.later(d, func() { h.sick.Store(false) })
+	h.unhealthy.Store(true)
+	n.later(d, func() { h.unhealthy.Store(false) })
 }
 
 func (n *nemesis) failingHook() {
@@ -337,7 +337,7 @@ func (n *nemesis) failingHook() {
 
 func (n *nemesis) slowHook() {
 	h, d := n.host(), n.span()
-	slow := n.dice.between(n.times(0.1), n.times(3))
+	slow := n.rng.between(n.times(0.1), n.times(3))
 	n.timeline.add(h.name, "hooks take up to %s for %s", slow, d)
 	h.scripts.notify.slow.Store(int64(slow))
 	n.later(d, func() { h.scripts.notify.slow.Store(0) })

@@ -16,14 +16,14 @@ import (
 // process has closed the connection or has died. Such data may arrive after newer data on a newer
 // connection.
 type network struct {
-	chance *chance
+	random *random
 	near   link // the properties of a good link
 
-	mu        sync.Mutex
-	links     map[[2]string]*link // by sender and receiver
-	listeners map[string]*listener
-	dark      map[string]bool // hosts without power, which do not even refuse connections
-	flows     map[*flow]struct{}
+	mu         sync.Mutex
+	links      map[[2]string]*link // by sender and receiver
+	listeners  map[string]*listener
+	poweredOff map[string]bool // hosts without power, which do not even refuse connections
+	flows      map[*flow]struct{}
 }
 
 // link is one direction between two hosts.
@@ -40,10 +40,10 @@ const (
 	backlog        = 64
 )
 
-func newNetwork(c *chance, near link) *network {
+func newNetwork(c *random, near link) *network {
 	return &network{
-		chance: c, near: near, links: make(map[[2]string]*link), listeners: make(map[string]*listener),
-		dark: make(map[string]bool), flows: make(map[*flow]struct{}),
+		random: c, near: near, links: make(map[[2]string]*link), listeners: make(map[string]*listener),
+		poweredOff: make(map[string]bool), flows: make(map[*flow]struct{}),
 	}
 }
 
@@ -70,16 +70,16 @@ func (n *network) change(from, to string, f func(*link)) {
 	for fl := range n.flows {
 		switch {
 		case fl.from != from || fl.to != to:
-		case l.cut && n.chance.in(2):
+		case l.cut && n.random.in(2):
 			fl.hold()
 		case !l.cut:
-			fl.sendAgain(n.chance.upTo(retransmission) + l.delay)
+			fl.sendAgain(n.random.upTo(retransmission) + l.delay)
 		}
 	}
 }
 
-// mend makes all links good again.
-func (n *network) mend() {
+// heal makes all links good again.
+func (n *network) heal() {
 	n.mu.Lock()
 	ends := slices.Collect(maps.Keys(n.links))
 	n.mu.Unlock()
@@ -92,7 +92,7 @@ func (n *network) mend() {
 // caller has n.mu.
 func (n *network) latency(from, to string) (time.Duration, bool) {
 	l := n.link(from, to)
-	d := l.delay + n.chance.upTo(l.jitter)
+	d := l.delay + n.random.upTo(l.jitter)
 	for again := retransmission; n.loses(l) && again < time.Minute; again *= 2 {
 		d += again
 	}
@@ -103,7 +103,7 @@ func (n *network) latency(from, to string) (time.Duration, bool) {
 // segment is lost.
 func (n *network) once(from, to string) (time.Duration, bool) {
 	l := n.link(from, to)
-	return l.delay + n.chance.upTo(l.jitter), !l.cut && !n.loses(l)
+	return l.delay + n.random.upTo(l.jitter), !l.cut && !n.loses(l)
 }
 
 // datagram returns how long a datagram takes; false if it is lost.
@@ -113,7 +113,7 @@ func (n *network) datagram(from, to string) (time.Duration, bool) {
 	return n.once(from, to)
 }
 
-func (n *network) loses(l *link) bool { return l.loss > 0 && n.chance.unit() < l.loss }
+func (n *network) loses(l *link) bool { return l.loss > 0 && n.random.unit() < l.loss }
 
 // listen lets a process accept connections at an address.
 func (n *network) listen(address string, p *process) *listener {
@@ -124,7 +124,7 @@ func (n *network) listen(address string, p *process) *listener {
 		return l
 	}
 	n.listeners[address] = l
-	n.dark[address] = false
+	n.poweredOff[address] = false
 	return l
 }
 
@@ -136,7 +136,7 @@ func (n *network) dial(ctx context.Context, p *process, from, to string) (net.Co
 		n.mu.Lock()
 		there, through := n.once(from, to)
 		back, answered := n.once(to, from)
-		answered = answered && through && !n.dark[to]
+		answered = answered && through && !n.poweredOff[to]
 		n.mu.Unlock()
 		wait := there + back
 		if !answered {
@@ -178,21 +178,21 @@ func (n *network) connect(p *process, from, to string) (*conn, error) {
 	return here, nil
 }
 
-// abandon ends all connections of a process that has died. If the host has lost its power, the
+// dropConnections ends all connections of a process that has died. If the host has lost its power, the
 // peers are not told, and some of the data on its way is lost.
-func (n *network) abandon(address string, p *process, power bool) {
+func (n *network) dropConnections(address string, p *process, power bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if l := n.listeners[address]; l != nil && l.process == p {
 		delete(n.listeners, address)
 	}
 	if power {
-		n.dark[address] = true
+		n.poweredOff[address] = true
 	}
 	for f := range n.flows {
 		switch {
 		case f.from == address && power:
-			f.loseSome(n.chance)
+			f.loseSome(n.random)
 		case f.from == address && f.writer == p:
 			f.finish(n)
 		}
@@ -213,7 +213,7 @@ func (n *network) breakSome(a, b string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for f := range n.flows {
-		if (f.from == a && f.to == b || f.from == b && f.to == a) && n.chance.in(2) {
+		if (f.from == a && f.to == b || f.from == b && f.to == a) && n.random.in(2) {
 			f.reset()
 		}
 	}

@@ -16,29 +16,29 @@ import (
 // may fail; recovery.go finishes them.
 
 // reconfigure returns the action that edits the plan and deploys it to all hosts.
-func reconfigure(edit func(layout, *chance) layout) func(*nemesis) {
-	return func(n *nemesis) { n.rollOut(edit(n.plan, n.dice), false) }
+func reconfigure(edit func(layout, *random) layout) func(*nemesis) {
+	return func(n *nemesis) { n.rollOut(edit(n.plan, n.rng), false) }
 }
 
 // failingReload deploys an edit that fails on some hosts after it has passed validation.
-func failingReload(n *nemesis) { n.rollOut(n.plan.edit(n.dice), true) }
+func failingReload(n *nemesis) { n.rollOut(n.plan.edit(n.rng), true) }
 
 // rollOut deploys a plan to all hosts: at once or one by one, in random order or to the holders last.
 func (n *nemesis) rollOut(plan layout, failing bool) {
-	hosts, atOnce, cancelled := n.others(nil), n.dice.in(4), n.mended
-	if n.dice.in(2) {
+	hosts, atOnce, cancelled := n.others(nil), n.rng.in(4), n.healed
+	if n.rng.in(2) {
 		slices.SortStableFunc(hosts, func(a, b *host) int { return a.countServed(n.plan) - b.countServed(n.plan) })
 	}
 	n.plan = plan
 	var delay time.Duration
 	for _, h := range hosts {
 		var obstacle *atomic.Bool
-		if part := h.in(pick(n.dice, plan.groups())); failing && n.dice.in(2) {
-			obstacle = pick(n.dice, []*atomic.Bool{&h.portTaken, &part.portTaken, &part.refusesChange})
+		if part := h.in(pick(n.rng, plan.groups())); failing && n.rng.in(2) {
+			obstacle = pick(n.rng, []*atomic.Bool{&h.portTaken, &part.portTaken, &part.refusesChange})
 		}
 		n.later(delay, func() { _ = h.deploy(plan, obstacle, cancelled) }) // the timeline has the error
 		if !atOnce {
-			delay += n.dice.between(n.times(0.1), n.times(3)+time.Second)
+			delay += n.rng.between(n.times(0.1), n.times(3)+time.Second)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func (h *host) deploy(l layout, obstacle *atomic.Bool, cancelled <-chan struct{}
 // checkedReload reloads, and checks that "applied" and "nothing was changed" are true.
 func (d *vipd) checkedReload() error {
 	h, w := d.host, d.host.world
-	ctx, cancel := context.WithTimeout(context.Background(), w.patience())
+	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
 	before, grants := d.settings.Load(), d.grants()
 	err := d.reload(ctx)
@@ -97,7 +97,7 @@ func (d *vipd) checkedReload() error {
 	}
 	if err == nil {
 		if missing := config.Difference(d.settings.Load(), h.file()); len(missing) > 0 {
-			w.note("%s: the reload has succeeded without applying %+v", h.name, missing)
+			w.fail("%s: the reload has succeeded without applying %+v", h.name, missing)
 		}
 		w.count(&w.totals.Reloads)
 		return nil
@@ -107,11 +107,11 @@ func (d *vipd) checkedReload() error {
 		return fmt.Errorf("%w: %s", err, refusal.Details)
 	}
 	if d.settings.Load() != before {
-		w.note("%s: a refused reload has changed the configuration", h.name)
+		w.fail("%s: a refused reload has changed the configuration", h.name)
 	}
 	for _, g := range grants {
 		if g.isRunning() && !d.isGranted(g) {
-			w.note("%s: a refused reload has given up %s", g.session.host.label(), g.vip)
+			w.fail("%s: a refused reload has given up %s", g.session.host.label(), g.vip)
 		}
 	}
 	w.count(&w.totals.Refusals)
@@ -180,7 +180,7 @@ func replaceHost(n *nemesis) {
 	if !n.mayChange() {
 		return
 	}
-	h, round := n.host(), &nemesis{world: n.world, mended: n.mended}
+	h, round := n.host(), &nemesis{world: n.world, healed: n.healed}
 	h.retire()
 	n.later(n.span(), func() {
 		if d := round.holderOrAny(); d != nil {

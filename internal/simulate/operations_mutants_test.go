@@ -34,7 +34,7 @@ func findWithout(t *testing.T, rule string, first uint64, want string) uint64 {
 	t.Helper()
 	lease.LeaveOut = rule
 	defer func() { lease.LeaveOut = "" }()
-	for seed := first; seed < first+enough/10; seed++ {
+	for seed := first; seed < first+maxSeeds/10; seed++ {
 		if broken := strings.Join(runSeed(t, seed, Operations(seed)).Broken, "\n"); strings.Contains(broken, want) {
 			t.Logf("seed %d: %s", seed, broken)
 			return seed

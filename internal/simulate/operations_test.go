@@ -31,7 +31,7 @@ func operated(t *testing.T, plan layout, configure func(*host), test func(t *tes
 				}
 			}
 		}
-		if w.assemble() {
+		if w.formCluster() {
 			w.converge()
 		}
 		if !w.failed() {
@@ -269,7 +269,7 @@ func TestADormantGroupGetsItsMemberBackAfterAFailedRemoval(t *testing.T) {
 			t.Error("the removal succeeds")
 		}
 		for _, h := range w.hosts {
-			h.mend()
+			h.heal()
 		}
 		time.Sleep(30 * time.Second)
 		first.retire()
@@ -310,7 +310,7 @@ func TestADormantGroupHasTheVoteOfAHostThatWasJoining(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		mustDeploy(t, both.without(inside), w.others(third)...)
-		third.mend()
+		third.heal()
 		time.Sleep(10 * time.Second)
 		first.retire()
 		time.Sleep(10 * time.Second)

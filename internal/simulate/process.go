@@ -10,15 +10,15 @@ import (
 // the clock and stores to the gate. Computations go on, since code between two such places can't be
 // stopped. So a process may act on a reading of the clock any time later.
 type process struct {
-	chance  *chance
+	random  *random
 	starved *Starvation // nil: the process is not starved
 
 	began    time.Time
 	killed   chan struct{}                 // closed when the process is dead
 	dead     atomic.Bool                   // the process has no effect any more
 	stopped  atomic.Pointer[chan struct{}] // closed when the process continues
-	stumbles atomic.Int32                  // how many of the next steps are delayed
-	stumble  atomic.Int64                  // the longest delay, in nanoseconds
+	stalls   atomic.Int32                  // how many of the next steps are delayed
+	maxStall atomic.Int64                  // the longest delay, in nanoseconds
 }
 
 // pass delays the calling goroutine while the process is stopped. Sometimes pass delays only this
@@ -32,12 +32,12 @@ func (p *process) pass() {
 		<-*stopped
 	}
 	if p.starved != nil && !p.dead.Load() {
-		if d := p.starved.wait(p.chance); d > 0 {
+		if d := p.starved.wait(p.random); d > 0 {
 			time.Sleep(d)
 		}
 	}
-	if p.stumbles.Load() > 0 && !p.dead.Load() && p.chance.in(3) && p.stumbles.Add(-1) >= 0 {
-		time.Sleep(p.chance.upTo(time.Duration(p.stumble.Load())))
+	if p.stalls.Load() > 0 && !p.dead.Load() && p.random.in(3) && p.stalls.Add(-1) >= 0 {
+		time.Sleep(p.random.upTo(time.Duration(p.maxStall.Load())))
 		p.pass() // the process may have been stopped meanwhile
 	}
 }

@@ -20,7 +20,7 @@ type Profile struct {
 	Rounds   int            // of faults, each followed by a check of the recovery
 	Every    float64        // detect times between faults, on average
 	Faults   float64        // detect times of faults in a round
-	Far      float64        // the highest latency of a healthy link, in detect times; 0: 0.2 ms; see farthest
+	Far      float64        // the highest latency of a healthy link, in detect times; 0: 0.2 ms; see maxLatency
 	Hesitate int            // one in so many calls is delayed between two steps of the rules; 0: none; see hesitate
 	Weight   map[string]int // how often each kind of fault is drawn, by name
 
@@ -33,7 +33,7 @@ type Profile struct {
 // other or far apart, with rare or frequent faults. Some seeds have a pair instead, which shrinks
 // to one host and grows again.
 func Everything(seed uint64) Profile {
-	c := newChance(seed, 3)
+	c := newRandom(seed, 3)
 	far := max(0, 0.4*c.unit()-0.2)
 	p := Profile{Nodes: 3 + 2*c.below(2), Rounds: 4, Every: 0.5 + 3*c.unit(), Faults: 40, Far: far, Weight: map[string]int{
 		"partition": 6, "all apart": 3, "one-way cut": 4, "bridge": 2, "flapping link": 3, "shifting majority": 3, "slow link": 4, "loss": 2, "connections reset": 3,
@@ -47,7 +47,7 @@ func Everything(seed uint64) Profile {
 	if p.Groups {
 		p.Weight["group in no file"] = 4
 	}
-	if p.Monitored = newChance(seed, 6).in(2); p.Monitored {
+	if p.Monitored = newRandom(seed, 6).in(2); p.Monitored {
 		p.Weight["service dies"], p.Weight["service does not start"] = 5, 3
 	}
 	if c.in(6) {
@@ -73,7 +73,7 @@ func (p Profile) withStore() Profile {
 // Operations returns a profile in which an operator changes the groups, the witness and the hosts during
 // faults. The seed chooses between three hosts and two hosts with a witness in a store.
 func Operations(seed uint64) Profile {
-	c := newChance(seed, 3)
+	c := newRandom(seed, 3)
 	p := Profile{
 		Nodes: 3, Operated: true, Rounds: 3, Faults: 40, Every: 1 + 3*c.unit(),
 		Detect: c.between(300*time.Millisecond, time.Minute).Round(time.Millisecond),

@@ -16,7 +16,7 @@ func (n *nemesis) recoverAndLoseHost() {
 	if n.converge(); n.failed() {
 		return
 	}
-	n.dice = newChance(n.seed, 1000+n.begun)
+	n.rng = newRandom(n.seed, 1000+n.begun)
 	n.begun++
 	if n.outage(); !n.failed() {
 		n.converge()
@@ -35,7 +35,7 @@ const maxRepairs = 20
 // converge finishes the operator's changes. Then each VIP must have a holder, and no host may warn.
 func (w *world) converge() {
 	if err := w.deployEverywhere(); err != nil {
-		w.note("the plan %s can't be applied: %v", w.plan, err)
+		w.fail("the plan %s can't be applied: %v", w.plan, err)
 		return
 	}
 	problem := ""
@@ -53,7 +53,7 @@ func (w *world) converge() {
 		}
 	}
 	if !w.failed() {
-		w.note("all hosts are healthy and have %s, and %s", w.plan, problem)
+		w.fail("all hosts are healthy and have %s, and %s", w.plan, problem)
 	}
 }
 
@@ -108,10 +108,10 @@ func (w *world) repair() bool {
 		}
 	}
 	if d := w.serving(false); d != nil && w.profile.Stored && !d.hasWitness() {
-		_ = w.attest(d) // the timeline has the error
+		_ = w.ensureWitness(d) // the timeline has the error
 		return true
 	}
-	return gatherAgain(w)
+	return rejoinAll(w)
 }
 
 // resumeSessions resumes all paused groups on all hosts, and reports whether there was one.
@@ -151,7 +151,7 @@ func (w *world) unserved(l layout) string {
 
 // anyWarning describes a warning in the status of some host; "" if there is none.
 func (w *world) anyWarning() string {
-	ctx, cancel := context.WithTimeout(context.Background(), w.patience())
+	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
 	for _, h := range w.hosts {
 		d := h.session()
@@ -169,9 +169,9 @@ func (w *world) anyWarning() string {
 // outage takes one host of a healthy cluster down, before or during a change of the groups. The other hosts
 // must serve what their files agree on. In the end the host returns, or is replaced.
 func (n *nemesis) outage() {
-	lost := pick(n.dice, n.hosts)
+	lost := pick(n.rng, n.hosts)
 	survivors := n.others(lost)
-	if n.dice.in(2) {
+	if n.rng.in(2) {
 		n.loseDuringChange(lost, survivors)
 	} else {
 		n.loseBeforeChange(lost, survivors)
@@ -180,7 +180,7 @@ func (n *nemesis) outage() {
 		return
 	}
 	n.count(&n.totals.Outages)
-	if n.dice.in(2) {
+	if n.rng.in(2) {
 		n.replace(lost, survivors[0])
 	}
 	lost.reinstate()
@@ -191,8 +191,8 @@ func (n *nemesis) outage() {
 func (n *nemesis) loseBeforeChange(lost *host, survivors []*host) {
 	lost.retire()
 	n.awaitHolders(n.plan)
-	for range 1 + n.dice.below(3) {
-		if !n.failed() && n.deployOrRevert(survivors, n.plan.edit(n.dice)) {
+	for range 1 + n.rng.below(3) {
+		if !n.failed() && n.deployOrRevert(survivors, n.plan.edit(n.rng)) {
 			n.awaitHolders(n.plan)
 		}
 	}
@@ -201,13 +201,13 @@ func (n *nemesis) loseBeforeChange(lost *host, survivors []*host) {
 // loseDuringChange takes a host down after some hosts have reloaded, and may restart another. The VIPs that the
 // lost host claims for another group have to wait for it, and so has a new group with such a VIP.
 func (n *nemesis) loseDuringChange(lost *host, survivors []*host) {
-	before, after, id := n.plan, n.plan.edit(n.dice), n.await(lost.session).node.Status().ID
-	for _, h := range n.others(nil)[:1+n.dice.below(len(n.hosts))] {
+	before, after, id := n.plan, n.plan.edit(n.rng), n.await(lost.session).node.Status().ID
+	for _, h := range n.others(nil)[:1+n.rng.below(len(n.hosts))] {
 		_ = h.deploy(after, nil, nil) // deployOrRevert repeats it
-		time.Sleep(n.dice.upTo(n.detect))
+		time.Sleep(n.rng.upTo(n.detect))
 	}
 	lost.retire()
-	if n.dice.in(2) {
+	if n.rng.in(2) {
 		survivors[0].restart()
 	}
 	time.Sleep(n.recoveryTime() / 2)
@@ -244,7 +244,7 @@ func (w *world) awaitHolders(l layout) {
 	for began := time.Now(); !w.failed() && w.unserved(l) != ""; time.Sleep(w.detect / 4) {
 		w.resumeSessions() // a dormant group wakes with its old pause
 		if problem := w.unserved(l); problem != "" && time.Since(began) > w.recoveryTime() {
-			w.note("a healthy majority has %s, and %s", w.plan, problem)
+			w.fail("a healthy majority has %s, and %s", w.plan, problem)
 		}
 	}
 }
@@ -257,7 +257,7 @@ func (w *world) replace(lost, by *host) {
 	w.mu.Unlock()
 	err := errNotRunning
 	for began := time.Now(); err != nil && time.Since(began) < 2*w.recoveryTime(); time.Sleep(w.detect) {
-		ctx, cancel := context.WithTimeout(context.Background(), w.patience())
+		ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 		if d := by.session(); d != nil {
 			err = d.removeRetired(ctx, lost)
 			w.timeline.add(by.name, "operator: remove %s: %s", lost.name, orDone(err))
@@ -268,6 +268,6 @@ func (w *world) replace(lost, by *host) {
 	defer w.mu.Unlock()
 	w.ledger.ends(out, err, ids...)
 	if w.countChange(err); err != nil {
-		w.fails("a healthy majority can't remove %s: %v", lost.name, err)
+		w.failLocked("a healthy majority can't remove %s: %v", lost.name, err)
 	}
 }

@@ -30,7 +30,7 @@ func inGroups(t *testing.T, hosts int, test func(t *testing.T, w *world)) {
 			time.Sleep(time.Minute)
 		}()
 		w.group.allMayHold()
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		for w.serving(true) == nil || w.group.serving(true) == nil {
@@ -47,10 +47,10 @@ func TestAllVoteInAGroupAsSoonAsTheyHaveJoined(t *testing.T) {
 	setRandom(t, 1)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 3, Detect: 100 * time.Millisecond, Groups: true})
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
-		if d := w.hosts[0].takesPart(); !allVote(d.node.Status(), 3) {
+		if d := w.hosts[0].groupSession(); !allVote(d.node.Status(), 3) {
 			t.Errorf("the members are %+v", d.node.Status().Members)
 		}
 		w.stop()
@@ -315,18 +315,18 @@ func TestAnAddressIsBehindOneOpenGateWhateverTheFilesSay(t *testing.T) {
 	}
 	for seed := range uint64(2) {
 		inGroups(t, 3, func(t *testing.T, w *world) {
-			dice := newChance(seed, 7)
+			rng := newRandom(seed, 7)
 			for range 40 {
-				h := w.hosts[dice.below(3)]
-				h.writes(places[dice.below(len(places))])
-				if d := w.daemonOf(h); dice.in(4) {
+				h := w.hosts[rng.below(3)]
+				h.writes(places[rng.below(len(places))])
+				if d := w.daemonOf(h); rng.in(4) {
 					d.kill("is killed", false)
 					h.boot()
 				} else if d.ready.Load() {
 					_, err := d.operators.Reload(t.Context(), control.Reload{})
 					w.timeline.add(h.name, "reload: %v", err)
 				}
-				for end := time.Now().Add(dice.upTo(10 * time.Second)); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+				for end := time.Now().Add(rng.upTo(10 * time.Second)); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 					for _, address := range []string{outside, inside, another} {
 						if open := openGates(w, address); len(open) > 1 {
 							t.Fatalf("seed %d: the gate around %s is open on %v\n%s", seed, address, open, w.timeline)
@@ -334,7 +334,7 @@ func TestAnAddressIsBehindOneOpenGateWhateverTheFilesSay(t *testing.T) {
 					}
 				}
 			}
-			if agree(t, w, places[dice.below(len(places))]); w.failed() {
+			if agree(t, w, places[rng.below(len(places))]); w.failed() {
 				t.Errorf("seed %d: %q\n%s", seed, append(w.broken, w.group.broken...), w.timeline)
 			}
 		})
@@ -376,8 +376,8 @@ func agree(t *testing.T, w *world, place map[string][]string) {
 	}
 }
 
-// inNoFile has all hosts take the group out of their files.
-func (w *world) inNoFile(t *testing.T) {
+// removeWebGroup has all hosts take the group out of their files.
+func (w *world) removeWebGroup(t *testing.T) {
 	t.Helper()
 	for _, h := range w.hosts {
 		h.writes(map[string][]string{"": {outside}})
@@ -385,8 +385,8 @@ func (w *world) inNoFile(t *testing.T) {
 	}
 }
 
-// takesPart returns the daemon of a host in the group; nil if it takes no part.
-func (h *host) takesPart() *vipd {
+// groupSession returns the daemon of a host in the group; nil if it takes no part.
+func (h *host) groupSession() *vipd {
 	if d := h.group.world.daemonOf(h.group); d != nil && d.ready.Load() {
 		return d
 	}
@@ -397,10 +397,10 @@ func (h *host) takesPart() *vipd {
 func TestAGroupRestsWhileItIsInNoFile(t *testing.T) {
 	inGroups(t, 3, func(t *testing.T, w *world) {
 		before := w.group.serving(true).node.Status().History
-		w.inNoFile(t)
+		w.removeWebGroup(t)
 		time.Sleep(10 * time.Second)
 		for _, h := range w.hosts {
-			if h.takesPart() != nil {
+			if h.groupSession() != nil {
 				t.Errorf("%s takes part in a group that nobody has", h.name)
 			}
 		}
@@ -448,7 +448,7 @@ func TestAnyHostLeavesWhileAGroupIsInNoFile(t *testing.T) {
 // Nobody could take the group over, so the operator must insist.
 func TestAHostGoesWithAGroupThatNobodyElseHas(t *testing.T) {
 	inGroups(t, 3, func(t *testing.T, w *world) {
-		w.inNoFile(t)
+		w.removeWebGroup(t)
 		h := w.serving(true).host
 		h.writes(map[string][]string{"": {outside}, "web": {inside}})
 		h.reloads(t)
@@ -473,7 +473,7 @@ func (w *world) shrinks(t *testing.T, h *host, pause time.Duration, goes func(ct
 			t.Fatal(err)
 		}
 	}
-	w.inNoFile(t)
+	w.removeWebGroup(t)
 	time.Sleep(pause)
 	err := goes(t.Context(), h, w.serving(true))
 	for range 10 { // the group may be about to let go

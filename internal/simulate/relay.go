@@ -161,7 +161,7 @@ func (h *host) receives(d datagram) {
 		return
 	}
 	if d.forged {
-		w.fails("%s takes what a stranger sends into the tunnel", h.name)
+		w.failLocked("%s takes what a stranger sends into the tunnel", h.name)
 		return
 	}
 	h.heard[d.from] = time.Now()
@@ -213,7 +213,7 @@ func (h *host) enters(p packet) {
 func (h *host) takes(p packet) {
 	w := h.world
 	if !h.kernel.isOpen(h.clock.now()) {
-		w.fails("%s takes a packet for the address, and its gate is closed", h.name)
+		w.failLocked("%s takes a packet for the address, and its gate is closed", h.name)
 	}
 	p.entry.reached = time.Now()
 	if p.relayed {
@@ -227,10 +227,10 @@ func (h *host) passesOn(p packet) {
 	w, r, now := h.world, h.kernel.relay, h.clock.now()
 	to := w.at(r.holder)
 	if p.relayed {
-		w.fails("%s passes on a packet that has come through a tunnel", h.name)
+		w.failLocked("%s passes on a packet that has come through a tunnel", h.name)
 	}
 	if r.term < r.latest && now < r.latestUntil {
-		w.fails("%s passes packets on to the holder of term %d, and has heard of term %d", h.name, r.term, r.latest)
+		w.failLocked("%s passes packets on to the holder of term %d, and has heard of term %d", h.name, r.term, r.latest)
 	}
 	if to == nil {
 		return // no host has greeted yet
@@ -239,10 +239,10 @@ func (h *host) passesOn(p packet) {
 	// A holder greets until its lease ends, also if its gate was armed again, and so closed, before.
 	closed := min(to.kernel.closedFor(to.clock.now()), to.clock.now().Sub(to.kernel.leased))
 	if closed > counts+w.slowest && time.Since(to.disturbed) > counts+w.slowest {
-		w.fails("%s passes packets on to %s, whose gate has been closed for %s", h.name, to.name, closed)
+		w.failLocked("%s passes packets on to %s, whose gate has been closed for %s", h.name, to.name, closed)
 	}
 	if silent := time.Since(to.heard[h.ip()]); now < r.proven && min(silent, time.Since(r.since)) > 2*counts+w.slowest {
-		w.fails("%s counts as an entrance, and %s has heard nothing from there for %s", h.name, to.name, silent)
+		w.failLocked("%s counts as an entrance, and %s has heard nothing from there for %s", h.name, to.name, silent)
 	}
 }
 
@@ -273,7 +273,7 @@ func (w *world) connects(d *vipd) {
 	}
 	w.mu.Unlock()
 	time.Sleep(bound)
-	if w.profile.Relay && gatherAgain(w) {
+	if w.profile.Relay && rejoinAll(w) {
 		return
 	}
 	w.mu.Lock()
@@ -283,7 +283,7 @@ func (w *world) connects(d *vipd) {
 	}
 	for _, h := range w.hosts {
 		if r := relays[h]; r != nil && r == h.kernel.relay && h.kernel.armed && h.reached.Before(began) {
-			w.fails("nothing that has come in at %s for %s has got to %s, which holds", h.name, bound, d.host.name)
+			w.failLocked("nothing that has come in at %s for %s has got to %s, which holds", h.name, bound, d.host.name)
 		}
 	}
 }

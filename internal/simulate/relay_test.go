@@ -18,7 +18,7 @@ func TestLoadBalancersMaySendToEachHostThatRelays(t *testing.T) {
 		for _, h := range w.hosts {
 			h.settings.Probe.Listen = netip.MustParseAddrPort("0.0.0.0:761")
 		}
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		time.Sleep(10 * time.Second)

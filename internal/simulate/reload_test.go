@@ -258,7 +258,7 @@ func TestInitAsksTheNetworkForTheAddressesOfAllGroups(t *testing.T) {
 
 func TestANewGroupTakesNoAddressThatAnotherMachineHas(t *testing.T) {
 	inGroups(t, 3, func(t *testing.T, w *world) {
-		w.inNoFile(t)
+		w.removeWebGroup(t)
 		time.Sleep(10 * time.Second)
 		for _, h := range w.hosts {
 			h.writes(map[string][]string{"": {outside}, "web": {another}})
@@ -320,7 +320,7 @@ func TestAllMembersSeeThatAHookFailedToStopTheService(t *testing.T) {
 func TestTheSocketOfAGroupSendsHostRequestsToTheHost(t *testing.T) {
 	inGroups(t, 3, func(t *testing.T, w *world) {
 		standby := w.others(w.serving(true).host)
-		socket := standby[0].takesPart().operators
+		socket := standby[0].groupSession().operators
 		if err := socket.Remove(t.Context(), control.Removal{Node: standby[1].name, DryRun: true}); err != nil {
 			t.Errorf("remove: %v", err)
 		}
@@ -332,7 +332,7 @@ func TestTheSocketOfAGroupSendsHostRequestsToTheHost(t *testing.T) {
 
 func TestTheStatusOfAGroupNamesTheActiveGroups(t *testing.T) {
 	inGroups(t, 3, func(t *testing.T, w *world) {
-		s, err := w.serving(true).host.takesPart().operators.Status(t.Context())
+		s, err := w.serving(true).host.groupSession().operators.Status(t.Context())
 		if err != nil || !slices.Equal(s.Active, []string{s.Group}) {
 			t.Errorf("the active groups are %q, want %q: %v", s.Active, s.Group, err)
 		}
@@ -353,7 +353,7 @@ func withWitness(t *testing.T, test func(t *testing.T, w *world)) {
 		for _, h := range w.group.hosts {
 			h.settings.Preempt = false
 		}
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		time.Sleep(20 * time.Second)

@@ -17,14 +17,14 @@ func TestAHolderThatIsCutOffResetsConnectionsBeforeItsGateCloses(t *testing.T) {
 			for _, h := range w.hosts {
 				h.settings.Grace = 0
 			}
-			if !w.assemble() {
+			if !w.formCluster() {
 				t.Fatal(w.broken)
 			}
 			time.Sleep(10 * time.Second)
 			holder := w.serving(true).host
 			cut := holder.clock.now()
-			n := &nemesis{world: w, mended: make(chan struct{}), dice: newChance(seed, 1000)}
-			n.scatterFor(2 * time.Second)
+			n := &nemesis{world: w, healed: make(chan struct{}), rng: newRandom(seed, 1000)}
+			n.isolateAllFor(2 * time.Second)
 			time.Sleep(time.Second)
 			w.mu.Lock()
 			defer w.mu.Unlock()

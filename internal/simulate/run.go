@@ -32,11 +32,11 @@ const (
 
 // Run runs one seed of a profile on virtual time.
 func Run(t *testing.T, seed uint64, p Profile) (r Result) {
-	defer forgiveLeak()
+	defer ignoreLeak()
 	synctest.Test(t, func(*testing.T) {
 		w := newWorld(seed, p)
-		hesitating.Store(w)
-		defer hesitating.Store(nil)
+		currentWorld.Store(w)
+		defer currentWorld.Store(nil)
 		w.timeline.add("run", "seed %d, %d hosts, detect %s", seed, p.Nodes, w.detect)
 		w.play(newNemesis(w, seed))
 		w.stop()
@@ -56,21 +56,21 @@ func Run(t *testing.T, seed uint64, p Profile) (r Result) {
 	return r
 }
 
-// forgiveLeak lets a run end although one of its goroutines never ends. If raft is shut down before
+// ignoreLeak lets a run end although one of its goroutines never ends. If raft is shut down before
 // a hand-over has begun, raft never answers the hand-over, and there is no way to stop waiting for
 // the answer, see Node.HandOver.
-func forgiveLeak() {
+func ignoreLeak() {
 	if p := recover(); p != nil && !strings.Contains(fmt.Sprint(p), "main bubble goroutine has exited") {
 		panic(p)
 	}
 }
 
-// hesitating is the present run, for hesitate.
-var hesitating atomic.Pointer[world]
+// currentWorld is the present run, for hesitate.
+var currentWorld atomic.Pointer[world]
 
 // play founds a cluster and runs the rounds, until an invariant fails.
 func (w *world) play(n *nemesis) {
-	if !w.assemble() {
+	if !w.formCluster() {
 		return
 	}
 	done := make(chan struct{})
@@ -83,8 +83,8 @@ func (w *world) play(n *nemesis) {
 		}
 		if w.profile.Operated {
 			n.recoverAndLoseHost()
-		} else if w.calm(); w.group != nil && !w.failed() {
-			w.calmGroup()
+		} else if w.checkRecovery(); w.group != nil && !w.failed() {
+			w.checkGroupRecovery()
 		}
 		if w.failed() {
 			return
@@ -95,17 +95,17 @@ func (w *world) play(n *nemesis) {
 	}
 }
 
-// assemble founds a cluster of all hosts.
-func (w *world) assemble() bool {
+// formCluster founds a cluster of all hosts.
+func (w *world) formCluster() bool {
 	for _, h := range w.hosts {
 		h.boot()
 	}
-	if err := w.found(); err != nil {
-		w.note("cannot found the cluster: %v", err)
+	if err := w.initCluster(); err != nil {
+		w.fail("cannot found the cluster: %v", err)
 		return false
 	}
-	if err := w.gather(); err != nil {
-		w.note("not all can join: %v", err)
+	if err := w.joinAll(); err != nil {
+		w.fail("not all can join: %v", err)
 		return false
 	}
 	return true
@@ -132,24 +132,24 @@ func storedBound(p Profile, detect time.Duration) time.Duration {
 	return lease.StoredDetect(detect) + 15*time.Second
 }
 
-// calm checks that a host holds soon after the faults have ended.
-func (w *world) calm() {
-	mended := time.Now()
+// checkRecovery checks that a host holds soon after the faults have ended.
+func (w *world) checkRecovery() {
+	healed := time.Now()
 	bound := boundDetects*w.detect + boundConstant + w.leastBackoff() + storedBound(w.profile, w.detect)
 	for w.serving(false) == nil {
-		if time.Since(mended) > bound {
-			w.note("nobody holds %s after the last fault", bound)
+		if time.Since(healed) > bound {
+			w.fail("nobody holds %s after the last fault", bound)
 			return
 		}
 		time.Sleep(w.detect / 50)
 	}
-	took := time.Since(mended)
+	took := time.Since(healed)
 	w.mu.Lock()
 	w.totals.Mended++
 	w.totals.Worst = max(w.totals.Worst, float64(took)/float64(w.detect))
 	w.mu.Unlock()
-	if err := w.gather(); err != nil {
-		w.note("not all can join again: %v", err)
+	if err := w.joinAll(); err != nil {
+		w.fail("not all can join again: %v", err)
 		return
 	}
 	time.Sleep(2 * w.detect)
@@ -183,13 +183,13 @@ func (w *world) settled() {
 		}
 		problem = fmt.Sprintf("the history has lost terms %v", lost)
 	}
-	w.note("%s", problem)
+	w.fail("%s", problem)
 }
 
-func (w *world) note(format string, args ...any) {
+func (w *world) fail(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.fails("%s", fmt.Sprintf(format, args...))
+	w.failLocked("%s", fmt.Sprintf(format, args...))
 }
 
 func (w *world) failed() bool {

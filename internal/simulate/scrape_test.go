@@ -18,7 +18,7 @@ func TestScrapesOfAllHostsNameOneHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 3, Detect: 500 * time.Millisecond})
 		defer w.stop()
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		time.Sleep(10 * time.Second)

@@ -85,7 +85,7 @@ func (w *world) checksService(ctx context.Context, d *vipd) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if ctx.Err() == nil && !d.process.dead.Load() && !d.script.up {
-		w.fails("%s: the holder check runs, and the service is not started", d.host.name)
+		w.failLocked("%s: the holder check runs, and the service is not started", d.host.name)
 	}
 	return d.host.service.answers()
 }
@@ -111,7 +111,7 @@ func (w *world) inspectService(h *host) {
 		return
 	}
 	if holding.Service != cluster.ServiceDown || state.Told.Of(cluster.Member{}).Healthy {
-		w.fails("%s: the service has been dead for %s, and is reported as %q; the host says: %q", h.name, dead, holding.Service, state.Told.Reason)
+		w.failLocked("%s: the service has been dead for %s, and is reported as %q; the host says: %q", h.name, dead, holding.Service, state.Told.Reason)
 		s.checkedSince = time.Now() // report the failure only once
 	}
 }
@@ -142,7 +142,7 @@ func serviceDies(n *nemesis) {
 // serviceBreaks keeps the service from starting for a while, on one host or on all.
 func serviceBreaks(n *nemesis) {
 	hosts, d := []*host{n.host()}, 5*n.span()
-	if n.dice.in(2) {
+	if n.rng.in(2) {
 		hosts = n.hosts
 	}
 	for _, h := range hosts {

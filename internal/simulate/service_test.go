@@ -22,7 +22,7 @@ func monitored(t *testing.T, p Profile, policy func(h *host), test func(t *testi
 		for _, h := range w.hosts {
 			policy(h)
 		}
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		done := make(chan struct{})

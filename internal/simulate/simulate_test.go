@@ -89,13 +89,13 @@ func profile(seed uint64) Profile {
 	return p
 }
 
-// standstill is a real time that no seed should take.
-const standstill = 5 * time.Minute
+// seedTimeout is a real time that no seed should take.
+const seedTimeout = 5 * time.Minute
 
 // runSeed runs one seed. It seeds all sources of random numbers that can be seeded: raft uses
 // math/rand, and the ids of members come from crypto/rand.
 func runSeed(t *testing.T, seed uint64, p Profile) Result {
-	still := time.AfterFunc(standstill, func() {
+	still := time.AfterFunc(seedTimeout, func() {
 		panic(fmt.Sprintf("seed %d stands still: somebody holds a sync.Mutex while virtual time should pass, see package simulate", seed))
 	})
 	defer still.Stop()

@@ -42,7 +42,7 @@ var starved = Starvation{
 }
 
 // wait draws how long a step waits.
-func (s *Starvation) wait(c *chance) time.Duration {
+func (s *Starvation) wait(c *random) time.Duration {
 	if !c.in(s.OneIn) {
 		return 0
 	}
@@ -50,7 +50,7 @@ func (s *Starvation) wait(c *chance) time.Duration {
 }
 
 // stop draws how long a process stalls.
-func (s *Starvation) stop(c *chance) time.Duration {
+func (s *Starvation) stop(c *random) time.Duration {
 	least := math.Pow(float64(s.Stop)/float64(s.MostStop), s.Tail) // the part of the tail that is beyond the bound
 	return time.Duration(float64(s.Stop) * math.Pow(1-c.unit()*(1-least), -1/s.Tail))
 }
@@ -100,7 +100,7 @@ func (s *Steadiness) stored(h *host, was, left time.Duration) {
 // RunSteady runs a cluster for a while under a profile without temporary faults, and observes
 // whether the holder stays.
 func RunSteady(t *testing.T, seed uint64, p Profile, length time.Duration) (s Steadiness) {
-	defer forgiveLeak()
+	defer ignoreLeak()
 	synctest.Test(t, func(*testing.T) {
 		w := newWorld(seed, p)
 		for _, h := range w.hosts {
@@ -119,7 +119,7 @@ func RunSteady(t *testing.T, seed uint64, p Profile, length time.Duration) (s St
 
 // observe founds a cluster, lets it settle, and observes it.
 func (w *world) observe(length time.Duration) {
-	if !w.assemble() {
+	if !w.formCluster() {
 		return
 	}
 	over := make(chan struct{})
@@ -145,7 +145,7 @@ func (w *world) observe(length time.Duration) {
 
 // starve stops the daemon of a host now and then.
 func (h *host) starve(s *Starvation, over chan struct{}) {
-	c := h.world.chance
+	c := h.world.random
 	for {
 		select {
 		case <-time.After(c.exponential(s.Every)):

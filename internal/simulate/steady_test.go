@@ -70,7 +70,7 @@ func TestAHolderThatDoesNotStayIsSeen(t *testing.T) {
 }
 
 func TestStarvationIsMostlyShortAndBounded(t *testing.T) {
-	c, s := newChance(1, 1), starved
+	c, s := newRandom(1, 1), starved
 	var waits, stops []time.Duration
 	for range 10_000 {
 		waits, stops = append(waits, s.wait(c)), append(stops, s.stop(c))

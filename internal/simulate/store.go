@@ -18,16 +18,16 @@ type storage struct {
 	*world
 
 	// guarded by world.mu
-	objects map[string]*object // by URL
-	slow    time.Duration      // the highest latency of a request or a response
-	away    map[*host]bool     // hosts that do not reach the store
-	last    *host              // gets one more answer, which comes late
+	objects     map[string]*object // by URL
+	slow        time.Duration      // the highest latency of a request or a response
+	cutOffHosts map[*host]bool     // hosts that do not reach the store
+	last        *host              // gets one more answer, which comes late
 }
 
 const storeURL = "simulated://store"
 
-// careless makes the store replace an object whatever its version is. A mutant needs that.
-var careless atomic.Bool
+// ignoresVersions makes the store replace an object whatever its version is. A mutant needs that.
+var ignoresVersions atomic.Bool
 
 // object is one object with all its versions: version 1 is the first.
 type object struct {
@@ -69,11 +69,11 @@ func (a access) request(ctx context.Context, f func(o *object) answer) answer {
 	done := make(chan answer, 1)
 	a.running.Go(func() {
 		time.Sleep(a.way())
-		if a.isAway(a.host) || a.process.dead.Load() && a.chance.in(2) {
-			if a.chance.in(2) {
+		if a.isCutOff(a.host) || a.process.dead.Load() && a.random.in(2) {
+			if a.random.in(2) {
 				return
 			}
-			time.Sleep(a.chance.upTo(30 * time.Second))
+			time.Sleep(a.random.upTo(30 * time.Second))
 		}
 		a.mu.Lock()
 		o := a.objects[a.url]
@@ -87,12 +87,12 @@ func (a access) request(ctx context.Context, f func(o *object) answer) answer {
 		}
 		a.mu.Unlock()
 		if a.isLast() {
-			time.Sleep(a.chance.between(1500*time.Millisecond, 1900*time.Millisecond)) // the host waits a little longer
+			time.Sleep(a.random.between(1500*time.Millisecond, 1900*time.Millisecond)) // the host waits a little longer
 			done <- result
 			return
 		}
 		time.Sleep(a.way())
-		if !a.isAway(a.host) {
+		if !a.isCutOff(a.host) {
 			done <- result
 		}
 	})
@@ -113,7 +113,7 @@ func (s *storage) way() time.Duration {
 	s.mu.Lock()
 	slow := s.slow
 	s.mu.Unlock()
-	return 2*time.Millisecond + s.chance.exponential(4*time.Millisecond) + s.chance.upTo(slow)
+	return 2*time.Millisecond + s.random.exponential(4*time.Millisecond) + s.random.upTo(slow)
 }
 
 // isLast reports whether this is the last answer that the host gets.
@@ -123,14 +123,14 @@ func (a access) isLast() bool {
 	if a.last != a.host {
 		return false
 	}
-	a.last, a.away[a.host] = nil, true
+	a.last, a.cutOffHosts[a.host] = nil, true
 	return true
 }
 
-func (s *storage) isAway(h *host) bool {
+func (s *storage) isCutOff(h *host) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.away[h]
+	return s.cutOffHosts[h]
 }
 
 // Read implements [store.Register].
@@ -164,7 +164,7 @@ func (a access) Swap(ctx context.Context, is store.Version, content []byte) (sto
 		if was == "0" {
 			was = ""
 		}
-		if o.deleted || o.back > 0 || was != is && !careless.Load() {
+		if o.deleted || o.back > 0 || was != is && !ignoresVersions.Load() {
 			return answer{err: store.ErrConflict}
 		}
 		o.contents = append(o.contents, content)
@@ -178,11 +178,11 @@ func (a access) Swap(ctx context.Context, is store.Version, content []byte) (sto
 
 // storeSpan draws how long a fault of the store lasts.
 func storeSpan(n *nemesis) time.Duration {
-	return n.dice.between(n.times(0.1), n.times(4)+15*time.Second)
+	return n.rng.between(n.times(0.1), n.times(4)+15*time.Second)
 }
 
-// storeTrouble changes the store until d is over.
-func storeTrouble(n *nemesis, d time.Duration, set func(on bool)) {
+// injectStoreFault changes the store until d is over.
+func injectStoreFault(n *nemesis, d time.Duration, set func(on bool)) {
 	change := func(on bool) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -195,42 +195,42 @@ func storeTrouble(n *nemesis, d time.Duration, set func(on bool)) {
 // storeAway keeps a host, or all hosts, from the store.
 func storeAway(n *nemesis) {
 	hosts, d := []*host{n.host()}, storeSpan(n)
-	if n.dice.in(4) {
+	if n.rng.in(4) {
 		hosts = n.hosts
 	}
 	n.timeline.add("nemesis", "%s do not reach the store for %s", names(hosts), d)
-	storeTrouble(n, d, func(on bool) {
+	injectStoreFault(n, d, func(on bool) {
 		for _, h := range hosts {
-			n.store.away[h] = on
+			n.store.cutOffHosts[h] = on
 		}
 	})
 }
 
 func storeSlow(n *nemesis) {
-	d, slow := storeSpan(n), n.dice.between(5*time.Millisecond, 3*time.Second)
+	d, slow := storeSpan(n), n.rng.between(5*time.Millisecond, 3*time.Second)
 	n.timeline.add("nemesis", "the store takes up to %s a way for %s", slow, d)
-	storeTrouble(n, d, func(on bool) {
+	injectStoreFault(n, d, func(on bool) {
 		if n.store.slow = 0; on {
 			n.store.slow = slow
 		}
 	})
 }
 
-// fade cuts the holder off from the others. For a time it still reaches the store. Then it gets one more
+// isolateGradually cuts the holder off from the others. For a time it still reaches the store. Then it gets one more
 // answer, which comes late, and nothing any more.
-func fade(n *nemesis) {
+func isolateGradually(n *nemesis) {
 	d := n.serving(false)
 	if d == nil {
 		return
 	}
-	h, well, gone := d.host, n.dice.between(3*time.Second, 10*time.Second), 15*time.Second
+	h, well, gone := d.host, n.rng.between(3*time.Second, 10*time.Second), 15*time.Second
 	n.timeline.add("nemesis", "%s hears nobody but the store, and that for another %s", h.name, well)
 	for _, o := range n.others(h) {
 		n.cutFor(well+gone, [][2]*host{{h, o}, {o, h}})
 	}
 	n.later(well, func() {
-		storeTrouble(n, gone, func(on bool) {
-			if n.store.away[h], n.store.last = false, nil; on {
+		injectStoreFault(n, gone, func(on bool) {
+			if n.store.cutOffHosts[h], n.store.last = false, nil; on {
 				n.store.last = h
 			}
 		})
@@ -241,23 +241,23 @@ func fade(n *nemesis) {
 func deleteObject(n *nemesis) {
 	d := storeSpan(n)
 	n.timeline.add("nemesis", "the object is deleted for %s", d)
-	storeTrouble(n, d, func(on bool) {
+	injectStoreFault(n, d, func(on bool) {
 		for _, o := range n.store.objects {
 			o.deleted = on
 		}
 	})
 }
 
-// setBack restores an earlier version of the object for a time. A host that has read a later one notices. No
+// rollBackObject restores an earlier version of the object for a time. A host that has read a later one notices. No
 // rule can help a daemon that starts meanwhile; docs/design.md says so, and such a daemon does not
 // reach the store.
-func setBack(n *nemesis) {
+func rollBackObject(n *nemesis) {
 	if !n.mayChange() { // a host that notices has lost a voter: with a host removed as well, too few are left
 		return
 	}
-	d, versions := storeSpan(n), 1+n.dice.below(10)
+	d, versions := storeSpan(n), 1+n.rng.below(10)
 	n.timeline.add("nemesis", "the object is set back by %d versions for %s", versions, d)
-	storeTrouble(n, d, func(on bool) {
+	injectStoreFault(n, d, func(on bool) {
 		for _, o := range n.store.objects {
 			if o.back, o.since = 0, time.Now(); on {
 				o.back = max(0, min(versions, o.version()-1)) // a read may have come before the first version
@@ -266,19 +266,19 @@ func setBack(n *nemesis) {
 	})
 }
 
-// mend ends all faults of the store.
-func (s *storage) mend() {
+// heal ends all faults of the store.
+func (s *storage) heal() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.slow, s.last, s.away = 0, nil, make(map[*host]bool)
+	s.slow, s.last, s.cutOffHosts = 0, nil, make(map[*host]bool)
 	for _, o := range s.objects {
 		o.deleted, o.back = false, 0
 	}
 }
 
-// attest gives the cluster a witness in the store, and another one if a host takes the first for lost.
-func (w *world) attest(d *vipd) error {
-	ctx, cancel := context.WithTimeout(context.Background(), w.patience())
+// ensureWitness gives the cluster a witness in the store, and another one if a host takes the first for lost.
+func (w *world) ensureWitness(d *vipd) error {
+	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
 	if slices.ContainsFunc(w.alive(), func(o *vipd) bool { return o.ready.Load() && o.node.Witness.Status().Lost }) {
 		w.timeline.add(d.host.name, "operator: remove the witness: %s", orDone(d.node.Witness.Remove(ctx)))

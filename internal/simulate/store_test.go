@@ -67,7 +67,7 @@ func (c storeCase) run(t *testing.T, seed uint64, way time.Duration) time.Durati
 	for _, h := range w.hosts {
 		h.clock.rate = 1
 	}
-	if !w.assemble() {
+	if !w.formCluster() {
 		t.Fatalf("%q\n%s", w.broken, w.timeline)
 	}
 	time.Sleep(10 * time.Second)
@@ -76,7 +76,7 @@ func (c storeCase) run(t *testing.T, seed uint64, way time.Duration) time.Durati
 	if other == holder {
 		other = w.hosts[1]
 	}
-	n := &nemesis{world: w, mended: make(chan struct{}), dice: newChance(seed, 1000)}
+	n := &nemesis{world: w, healed: make(chan struct{}), rng: newRandom(seed, 1000)}
 	c.happens(n, holder, other)
 	unheld := time.Duration(0)
 	for began := time.Now(); time.Since(began) < 20*time.Second; time.Sleep(time.Millisecond) {
@@ -104,7 +104,7 @@ func TestNothingIsWrittenToTheStoreWhileBothHostsAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 2, Stored: true, Detect: storeDetect, Starvation: &starved})
 		defer w.stop()
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatalf("%q\n%s", w.broken, w.timeline)
 		}
 		time.Sleep(30 * time.Second)
@@ -152,7 +152,7 @@ func loseStore(w *world, hosts ...*host) {
 	w.store.mu.Lock()
 	defer w.store.mu.Unlock()
 	for _, h := range hosts {
-		w.store.away[h] = true
+		w.store.cutOffHosts[h] = true
 	}
 }
 
@@ -176,7 +176,7 @@ func TestAWitnessInAStoreHasNoVoteBesideASingleHost(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(1, Profile{Nodes: 2, Stored: true, Detect: storeDetect})
 				defer w.stop()
-				if !w.assemble() {
+				if !w.formCluster() {
 					t.Fatalf("%q\n%s", w.broken, w.timeline)
 				}
 				holder := w.serving(true)
@@ -184,7 +184,7 @@ func TestAWitnessInAStoreHasNoVoteBesideASingleHost(t *testing.T) {
 				if other == holder {
 					other = w.daemonOf(w.hosts[1])
 				}
-				n := &nemesis{world: w, mended: make(chan struct{}), dice: newChance(1, 1000)}
+				n := &nemesis{world: w, healed: make(chan struct{}), rng: newRandom(1, 1000)}
 				if err := leaves(t.Context(), n, holder, other); err != nil {
 					t.Fatal(err)
 				}
@@ -197,9 +197,9 @@ func TestAWitnessInAStoreHasNoVoteBesideASingleHost(t *testing.T) {
 				if w.serving(true) != holder {
 					t.Errorf("the host that is left needs the store\n%s", w.timeline)
 				}
-				w.store.mend()
+				w.store.heal()
 				other.host.returns()
-				if err := w.gather(); err != nil {
+				if err := w.joinAll(); err != nil {
 					t.Fatalf("%v\n%s", err, w.timeline)
 				}
 				if !w.serving(true).node.Witness.Status().Voter {
@@ -219,7 +219,7 @@ func TestTheStatusExplainsAWitnessInAStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 2, Stored: true, Detect: storeDetect})
 		defer w.stop()
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatalf("%q\n%s", w.broken, w.timeline)
 		}
 		time.Sleep(10 * time.Second)
@@ -243,9 +243,9 @@ func TestTheStatusExplainsAWitnessInAStore(t *testing.T) {
 		time.Sleep(65 * time.Second)
 		says(other, "this host can't use the store of the witness")
 		says(holder, other.name+" can't use the store of the witness")
-		w.store.mend()
+		w.store.heal()
 
-		n := &nemesis{world: w, mended: make(chan struct{}), dice: newChance(1, 1000)}
+		n := &nemesis{world: w, healed: make(chan struct{}), rng: newRandom(1, 1000)}
 		dies(n, other)
 		time.Sleep(20 * time.Second)
 		says(holder, "this host holds with the vote of the witness")

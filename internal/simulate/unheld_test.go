@@ -30,7 +30,7 @@ func TestTheHistorySaysForHowLongNobodyHeld(t *testing.T) {
 		}, cluster.AtMost, 0, detect * 95 / 100, "was silent for 500ms"},
 		"transfer": {func(w *world, d *vipd) {
 			if _, err := d.operators.Transfer(context.Background(), control.Transfer{}); err != nil {
-				w.note("transfer: %v", err)
+				w.fail("transfer: %v", err)
 			}
 		}, cluster.Exact, 0, 0, "asked for by "},
 		"SIGTERM": {func(w *world, d *vipd) {
@@ -43,14 +43,14 @@ func TestTheHistorySaysForHowLongNobodyHeld(t *testing.T) {
 		"cut off for a while": {func(w *world, d *vipd) {
 			w.isolate(d)
 			time.Sleep(3 * time.Second)
-			w.network.mend()
+			w.network.heal()
 		}, cluster.Exact, 0, 0, "was silent for 500ms"},
 		"no majority for a while": {func(w *world, _ *vipd) {
 			for _, d := range w.alive() {
 				w.isolate(d)
 			}
 			time.Sleep(5 * time.Second)
-			w.network.mend()
+			w.network.heal()
 		}, cluster.Exact, 0, 0, ""},
 		"the new holder was off, and only a host that can't hold has heard the holder before": {func(w *world, holder *vipd) {
 			others := slices.DeleteFunc(w.alive(), func(d *vipd) bool { return d == holder })
@@ -94,7 +94,7 @@ func TestTheHistorySaysForHowLongNobodyHeld(t *testing.T) {
 				for _, h := range w.hosts {
 					h.clock.rate = 1
 				}
-				if !w.assemble() {
+				if !w.formCluster() {
 					t.Fatal(w.broken)
 				}
 				time.Sleep(10 * time.Second)
@@ -126,7 +126,7 @@ func TestTheHistorySaysWhyAHolderWasLostAlsoAfterTheNextChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 3, Detect: 500 * time.Millisecond})
 		defer w.stop()
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		time.Sleep(10 * time.Second)
@@ -137,7 +137,7 @@ func TestTheHistorySaysWhyAHolderWasLostAlsoAfterTheNextChange(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(3 * time.Second)
-		w.network.mend()
+		w.network.heal()
 		time.Sleep(5 * time.Second)
 		history := w.serving(true).node.Status().History
 		c := history[len(history)-2]

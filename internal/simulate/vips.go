@@ -48,7 +48,7 @@ func (t *vipTable) gateChanged(h *host) {
 	for other, g := range t.gates {
 		if a, both := shared(g.vips, h.kernel.gated); both && other != h && other.clock.now() < g.deadline && !h.world.overlap {
 			h.world.overlap = true
-			h.world.fails("two gates are open around %s: %s, and %s", a, h.label(), other.label())
+			h.world.failLocked("two gates are open around %s: %s, and %s", a, h.label(), other.label())
 		}
 	}
 }
@@ -68,7 +68,7 @@ func (t *vipTable) serviceStarts(d *vipd) {
 	}
 	for other, s := range t.services {
 		if a, both := shared(s.vips, h.kernel.gated); both && other.world != h.world && !s.process.dead.Load() {
-			h.world.fails("%s starts the service of %s before %s has stopped it", h.label(), a, other.label())
+			h.world.failLocked("%s starts the service of %s before %s has stopped it", h.label(), a, other.label())
 		}
 	}
 }

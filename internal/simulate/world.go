@@ -20,22 +20,22 @@ type world struct {
 	profile  Profile
 	detect   time.Duration
 	began    time.Time
-	chance   *chance // for everything but the schedule of faults
+	random   *random // for everything but the schedule of faults
 	timeline *timeline
 	network  *network
 	store    *storage
 	hosts    []*host
 	running  sync.WaitGroup
 
-	mu      sync.Mutex // no goroutine waits while it holds mu
-	over    bool
-	broken  []string    // the invariants that were violated
-	overlap bool        // two gates were open at once
-	thawing bool        // the lease may move again, although the cluster was frozen in this round
-	gone    []time.Time // when hosts handed over by their own decision, within the last second
-	ledger  ledger
-	totals  Totals
-	slowest time.Duration // the highest latency between two relays
+	mu        sync.Mutex // no goroutine waits while it holds mu
+	over      bool
+	broken    []string    // the invariants that were violated
+	overlap   bool        // two gates were open at once
+	thawing   bool        // the lease may move again, although the cluster was frozen in this round
+	handOvers []time.Time // when hosts handed over by their own decision, within the last second
+	ledger    ledger
+	totals    Totals
+	slowest   time.Duration // the highest latency between two relays
 
 	steadiness Steadiness
 
@@ -45,67 +45,67 @@ type world struct {
 	plan   layout    // what the operator wants in all files; used only by the goroutine that plays the rounds
 }
 
-// farthest is the highest one-way latency at which commands still work; they time out after a few
+// maxLatency is the highest one-way latency at which commands still work; they time out after a few
 // seconds.
-const farthest = 500 * time.Millisecond
+const maxLatency = 500 * time.Millisecond
 
 func newWorld(seed uint64, p Profile) *world {
-	w := &world{profile: p, began: time.Now(), chance: newChance(seed, 1), ledger: newLedger()}
+	w := &world{profile: p, began: time.Now(), random: newRandom(seed, 1), ledger: newLedger()}
 	w.timeline = &timeline{began: w.began}
 	w.detect = p.Detect
 	if w.detect == 0 {
-		w.detect = w.chance.between(50*time.Millisecond, time.Minute).Round(time.Millisecond)
+		w.detect = w.random.between(50*time.Millisecond, time.Minute).Round(time.Millisecond)
 	}
 	near := link{delay: 100 * time.Microsecond, jitter: 100 * time.Microsecond}
 	if p.Far > 0 {
-		near = link{jitter: min(time.Duration(p.Far*float64(w.detect)), farthest)}
+		near = link{jitter: min(time.Duration(p.Far*float64(w.detect)), maxLatency)}
 	}
 	near.loss = p.Loss
-	w.store = &storage{world: w, objects: make(map[string]*object), away: make(map[*host]bool)}
-	w.network = newNetwork(w.chance, near)
+	w.store = &storage{world: w, objects: make(map[string]*object), cutOffHosts: make(map[*host]bool)}
+	w.network = newNetwork(w.random, near)
 	for i := range p.Nodes {
 		w.hosts = append(w.hosts, newHost(w, i))
-		w.hosts[i].kernel.lasting = seed%2 == 0
+		w.hosts[i].kernel.noExpiry = seed%2 == 0
 	}
 	if p.Varied {
-		w.vary(newChance(seed, 4))
+		w.vary(newRandom(seed, 4))
 	}
 	if p.Groups {
-		w.addWebGroup(newChance(seed, 5))
+		w.addWebGroup(newRandom(seed, 5))
 	}
 	if p.Operated {
-		w.addOperatedGroups(newChance(seed, 5))
+		w.addOperatedGroups(newRandom(seed, 5))
 	}
 	return w
 }
 
 // tolerance is how long a process may act on a lease that has ended. That is twice the longest delay of
 // a single goroutine, since a goroutine may be delayed twice.
-func (w *world) tolerance() time.Duration { return 2*w.longestStumble() + 10*time.Millisecond }
+func (w *world) tolerance() time.Duration { return 2*w.longestStall() + 10*time.Millisecond }
 
-func (w *world) longestStumble() time.Duration { return w.detect }
+func (w *world) longestStall() time.Duration { return w.detect }
 
 // fails records that an invariant was violated. The caller holds w.mu.
-func (w *world) fails(format string, args ...any) {
+func (w *world) failLocked(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	w.timeline.add("INVARIANT", "%s", text)
 	w.broken = append(w.broken, text)
 }
 
-// noFault checks why a daemon ended. No daemon may end because it was about to open its gate
+// checkExit checks why a daemon ended. No daemon may end because it was about to open its gate
 // against the rules.
-func (w *world) noFault(err error) {
+func (w *world) checkExit(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if errors.Is(err, lease.ErrFault) {
-		w.fails("%v", err)
+		w.failLocked("%v", err)
 	}
 }
 
-// gateMoved is called at every store that opens a gate or keeps a gate open. Nothing else opens a
+// checkGates is called at every store that opens a gate or keeps a gate open. Nothing else opens a
 // gate. So if two gates are ever open at once, this is true just after one of the stores. The
 // caller has w.mu.
-func (w *world) gateMoved(h *host, opens bool) {
+func (w *world) checkGates(h *host, opens bool) {
 	if opens {
 		w.timeline.add(h.name, "gate opens for %s", h.kernel.deadline.Sub(h.clock.now()))
 		w.totals.Openings++
@@ -113,7 +113,7 @@ func (w *world) gateMoved(h *host, opens bool) {
 		if h.daemon != nil && h.settings.Grace > 0 && h.kernel.has(h.clock.now()) && h.daemon.script.up {
 			w.totals.Regained++
 		}
-		w.opensFor(h)
+		w.checkOpen(h)
 	}
 	var open []string
 	for _, other := range w.hosts {
@@ -123,15 +123,15 @@ func (w *world) gateMoved(h *host, opens bool) {
 	}
 	if len(open) > 1 && !w.overlap {
 		w.overlap = true
-		w.fails("two gates are open: %s", strings.Join(open, ", "))
+		w.failLocked("two gates are open: %s", strings.Join(open, ", "))
 	}
 }
 
-// binds is called whenever an address is bound or renewed. The caller holds w.mu.
-func (w *world) binds(h *host, now lease.Instant) {
+// checkBind is called whenever an address is bound or renewed. The caller holds w.mu.
+func (w *world) checkBind(h *host, now lease.Instant) {
 	closed := h.kernel.closedFor(now)
 	if closed > h.settings.Grace+w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
-		w.fails("%s binds the address, and its gate has been closed for %s", h.name, closed)
+		w.failLocked("%s binds the address, and its gate has been closed for %s", h.name, closed)
 	}
 	if !h.kernel.has(now) {
 		w.timeline.add(h.name, "binds the address")
@@ -149,7 +149,7 @@ func (w *world) hookBegins(d *vipd, e hooks.Event) {
 	w.timeline.add(h.name, "notify %s begins: %s", e.State, e.Reason)
 	w.totals.Hooks++
 	if s.running != "" {
-		w.fails("%s: notify %s begins while %s runs", h.name, e.State, s.running)
+		w.failLocked("%s: notify %s begins while %s runs", h.name, e.State, s.running)
 	}
 	s.running = e.State
 	switch e.State {
@@ -157,7 +157,7 @@ func (w *world) hookBegins(d *vipd, e hooks.Event) {
 		s.warm = true
 	case fence:
 		if e.OldHolder == h.name {
-			w.fails("%s fences itself", h.name)
+			w.failLocked("%s fences itself", h.name)
 		}
 	default:
 		w.roleBegins(d, e)
@@ -170,17 +170,17 @@ func (w *world) roleBegins(d *vipd, e hooks.Event) {
 	switch {
 	case s.detached:
 	case e.State == s.last && !s.warm && (e.State != string(agent.Master) || e.Term < s.term):
-		w.fails("%s: notify %s comes twice", h.name, e.State)
+		w.failLocked("%s: notify %s comes twice", h.name, e.State)
 	case s.last == string(agent.Stop):
-		w.fails("%s: notify %s comes after STOP", h.name, e.State)
+		w.failLocked("%s: notify %s comes after STOP", h.name, e.State)
 	case e.Previous != s.last:
-		w.fails("%s: notify %s is told of %q as the state before, it was %q", h.name, e.State, e.Previous, s.last)
+		w.failLocked("%s: notify %s is told of %q as the state before, it was %q", h.name, e.State, e.Previous, s.last)
 	}
 	if e.State == string(agent.Master) {
 		s.term, s.since = e.Term, time.Now()
 		w.vips.serviceStarts(d)
 		if now := h.clock.now(); h.kernel.closedFor(now) > w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
-			w.fails("%s: notify MASTER, and the gate has been closed for %s", h.name, h.kernel.closedFor(now))
+			w.failLocked("%s: notify MASTER, and the gate has been closed for %s", h.name, h.kernel.closedFor(now))
 		}
 	}
 	s.up, s.warm, s.detached = false, false, false
@@ -212,12 +212,12 @@ func (w *world) inspect() {
 	for _, g := range w.groups {
 		g.inspect()
 	}
-	w.ask()
+	w.pollStatus()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, h := range w.hosts {
 		h.enters(packet{entry: h})
-		w.keep(h)
+		w.trackPinned(h)
 		w.inspectService(h)
 		now := h.clock.now()
 		if !h.kernel.has(now) || h.daemon == nil || time.Since(h.disturbed) <= 2*time.Second+w.tolerance() {
@@ -225,30 +225,30 @@ func (w *world) inspect() {
 		}
 		closed, unarmed := h.kernel.closedFor(now), h.kernel.unarmedFor(now)
 		if max(closed-h.settings.Grace, unarmed) > 2*time.Second+w.tolerance() {
-			w.fails("%s still has the address, and its gate has been closed for %s, away for %s", h.name, closed, unarmed)
+			w.failLocked("%s still has the address, and its gate has been closed for %s, away for %s", h.name, closed, unarmed)
 			h.disturbed = time.Now() // report the failure only once
 		}
 	}
 }
 
-// ask asks each member for its status. It does not wait for a member that does not answer.
-func (w *world) ask() {
+// pollStatus asks each member for its status. It does not wait for a member that does not answer.
+func (w *world) pollStatus() {
 	for _, d := range w.alive() {
 		if d.asked.Swap(true) {
 			continue
 		}
 		w.running.Go(func() {
 			asked := time.Now()
-			w.saw(d, d.node.Status(), asked)
-			w.probed(d, "", d.session.Answering())
+			w.checkStatus(d, d.node.Status(), asked)
+			w.checkProbe(d, "", d.session.Answering())
 			d.asked.Store(false)
 		})
 	}
 }
 
-// saw compares the status of a member with what is known. asked is when the status was requested.
+// checkStatus compares the status of a member with what is known. asked is when the status was requested.
 // The status of a dead daemon does not count.
-func (w *world) saw(d *vipd, s cluster.Status, asked time.Time) {
+func (w *world) checkStatus(d *vipd, s cluster.Status, asked time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if d.process.dead.Load() {
@@ -260,7 +260,7 @@ func (w *world) saw(d *vipd, s cluster.Status, asked time.Time) {
 	}
 	d.id = s.ID
 	for _, problem := range w.ledger.compare(s, asked, d.host.kernel.isOpen(d.host.clock.now())) {
-		w.fails("%s: %s", d.host.name, problem)
+		w.failLocked("%s: %s", d.host.name, problem)
 	}
 }
 
@@ -322,7 +322,7 @@ func (w *world) stop() {
 		g.mu.Unlock()
 	}
 	for _, h := range w.hosts {
-		h.mend()
+		h.heal()
 		if d := w.daemonOf(h); d != nil {
 			d.kill("the run is over", true)
 		}

@@ -52,23 +52,23 @@ func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 		"the lead is passed around": {func(w *world, a, b *vipd) {
 			for range w.hosts {
 				for _, h := range []*host{a.host, b.host, a.host} {
-					w.letsGo(h)
+					w.checkHandOverRate(h)
 				}
 			}
 		}, "in a second that a host did"},
 		"history changes": {func(w *world, a, _ *vipd) {
-			w.saw(a, cluster.Status{History: []cluster.Change{{Term: 3, To: "vm1"}}}, time.Now())
-			w.saw(a, cluster.Status{History: []cluster.Change{{Term: 3, To: "vm2"}}}, time.Now())
+			w.checkStatus(a, cluster.Status{History: []cluster.Change{{Term: 3, To: "vm1"}}}, time.Now())
+			w.checkStatus(a, cluster.Status{History: []cluster.Change{{Term: 3, To: "vm2"}}}, time.Now())
 		}, "its history says of term 3"},
 		"a join is lost": {func(w *world, a, _ *vipd) {
 			w.ledger.ends(in, nil, "x")
 			open(a, time.Second)
-			w.saw(a, cluster.Status{Lease: cluster.Lease{Held: true}}, time.Now())
+			w.checkStatus(a, cluster.Status{Lease: cluster.Lease{Held: true}}, time.Now())
 		}, "x, whose join was acknowledged, is no voter"},
 		"a removal is lost": {func(w *world, a, _ *vipd) {
 			w.ledger.ends(out, nil, "x")
 			open(a, time.Second)
-			w.saw(a, cluster.Status{Lease: cluster.Lease{Held: true}, Members: []cluster.MemberStatus{{Member: cluster.Member{ID: "x"}}}}, time.Now())
+			w.checkStatus(a, cluster.Status{Lease: cluster.Lease{Held: true}, Members: []cluster.MemberStatus{{Member: cluster.Member{ID: "x"}}}}, time.Now())
 		}, "x, whose leave or removal was acknowledged, is still a member"},
 		"a witness opens its gate": {func(_ *world, a, _ *vipd) {
 			a.host.settings.Node.Witness = true
@@ -79,7 +79,7 @@ func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 			_ = calls{a.host, a.process}.Bind(time.Second)
 		}, "is a witness, and binds"},
 		"a fault of the protocol": {func(w *world, _, _ *vipd) {
-			w.noFault(fmt.Errorf("run: %w", lease.ErrFault))
+			w.checkExit(fmt.Errorf("run: %w", lease.ErrFault))
 		}, "opened against the rules"},
 		"a crash is not fenced": {func(_ *world, a, b *vipd) {
 			bindUnderLease(a)
@@ -91,31 +91,31 @@ func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 			bindUnderLease(a)
 			w.hookBegins(a, hooks.Event{State: "MASTER"})
 			_ = calls{a.host, a.process}.Unbind()
-			w.handsOver(a)
+			w.checkHandOver(a)
 			time.Sleep(time.Minute)
 			bindUnderLease(b)
 		}, "has neither let go in order nor been fenced"},
 		"what was not let go is called so": {func(w *world, a, _ *vipd) {
 			w.hookBegins(a, hooks.Event{State: "MASTER"})
-			w.releases(a)
+			w.checkRelease(a)
 		}, "says that it has let go, and has not"},
 		"a hand-over with the address": {func(w *world, a, _ *vipd) {
 			bindUnderLease(a)
-			w.handsOver(a)
+			w.checkHandOver(a)
 		}, "hands over, and has the address"},
 		"fencing itself": {func(w *world, a, _ *vipd) {
 			w.hookBegins(a, hooks.Event{State: "FENCE", OldHolder: "vm1"})
 		}, "fences itself"},
 		"load balancers use a host that does not serve": {func(w *world, a, _ *vipd) {
 			time.Sleep(time.Minute)
-			w.probed(a, "", true)
+			w.checkProbe(a, "", true)
 		}, "load balancers are told to use this host, and its gate"},
 		"load balancers use a host that stops its service": {func(w *world, a, _ *vipd) {
 			open(a, time.Hour)
-			w.probed(a, "BACKUP", true)
+			w.checkProbe(a, "BACKUP", true)
 		}, "notify BACKUP stops the service, and load balancers are told"},
 		"a lease after a pause": {func(_ *world, a, _ *vipd) {
-			a.host.paused = pausing{by: a.host.disk.contents(), since: time.Now()}
+			a.host.paused = pauseRecord{by: a.host.disk.contents(), since: time.Now()}
 			time.Sleep(time.Minute)
 			open(a, time.Second)
 		}, "begins a lease, and has been paused"},
@@ -123,7 +123,7 @@ func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 			time.Sleep(time.Minute)
 			_ = calls{a.host, a.process}.Arm()
 			open(a, time.Hour)
-			a.host.kept = a
+			a.host.pinned = a
 			calls{a.host, a.process}.SetDeadline(0)
 		}, "gives up its lease, and the cluster is frozen"},
 		"the best host does not hold": {func(w *world, _, b *vipd) {
@@ -160,9 +160,9 @@ func TestWhoeverLetGoInOrderOrWasGatedNeedsNoFencing(t *testing.T) {
 				w.hookEnds(d, hooks.Event{State: state}, nil)
 			}
 			_ = calls{d.host, d.process}.Unbind()
-			w.releases(d)
+			w.checkRelease(d)
 		},
-		"fenced": func(w *world, d *vipd) { w.cutOff(d.host.name) },
+		"fenced": func(w *world, d *vipd) { w.fenceHost(d.host.name) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -208,10 +208,10 @@ func TestWhatADeadProcessDoesHasNoEffect(t *testing.T) {
 
 func TestAWriteThatACrashCutsOffIsDoneOrNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		seen, dice := make(map[bool]bool), newChance(1, 1)
+		seen, rng := make(map[bool]bool), newRandom(1, 1)
 		for range 50 {
-			disk := &disk{chance: dice, data: newData()}
-			p := &process{chance: disk.chance}
+			disk := &disk{random: rng, data: newData()}
+			p := &process{random: disk.random}
 			h := disk.open(p)
 			disk.set(diskFaults{hang: make(chan struct{})})
 			go func() { _ = h.StoreLog(&raft.Log{Index: 1}) }()
@@ -255,7 +255,7 @@ func TestWhatWasWrittenIntoACutLinkArrivesAfterItIsMended(t *testing.T) {
 		_, _ = oldHere.Write([]byte("old"))
 		_ = oldHere.Close()
 		time.Sleep(time.Minute)
-		w.network.mend()
+		w.network.heal()
 		_, _ = newHere.Write([]byte("new"))
 		buffer := make([]byte, 3)
 		if _, err := io.ReadFull(newThere, buffer); err != nil || string(buffer) != "new" {
@@ -309,7 +309,7 @@ func TestALeaderThatCannotHoldHandsOverOnASlowNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 3, Detect: time.Second, Far: 0.2})
 		defer w.stop()
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
 		h := w.serving(false).host
@@ -333,10 +333,10 @@ func TestAHostThatLeavesLateJoinsAgain(t *testing.T) {
 		defer w.stop()
 		best := w.hosts[2]
 		best.settings.Node.Priority, best.settings.Preempt = 200, true
-		if !w.assemble() {
+		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
-		for _, check := range []func(){w.calmGroup, w.awaitBest} {
+		for _, check := range []func(){w.checkGroupRecovery, w.awaitBest} {
 			time.Sleep(time.Minute)
 			d := w.daemonOf(best)
 			w.mu.Lock()

@@ -6,14 +6,14 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// preferring is the longest time until the best host has preempted, once nothing holds the host
+// preemptTimeout is the longest time until the best host has preempted, once nothing holds the host
 // back. The host asks the leader, is refused, and asks again after 10 s (preemptPause in package
 // agent). Each time the service is prepared on one host and stopped on the other.
-const preferring = 2 * (10*time.Second + 2*hookTimeout)
+const preemptTimeout = 2 * (10*time.Second + 2*hookTimeout)
 
-// worthwhile is how many detect times a run waits for a host that may not preempt yet. Simulated
+// maxPreemptWait is how many detect times a run waits for a host that may not preempt yet. Simulated
 // time costs by the heartbeat.
-const worthwhile = 20
+const maxPreemptWait = 20
 
 // awaitBest checks that the host with the highest priority holds when all is healthy, if this host
 // preempts.
@@ -22,7 +22,7 @@ func (w *world) awaitBest() {
 	if best == nil || !best.settings.Preempt || !w.isNear() {
 		return
 	}
-	bound := preferring + best.settings.PreemptDelay + 2*best.settings.DrainTime + boundDetects*w.detect + boundConstant
+	bound := preemptTimeout + best.settings.PreemptDelay + 2*best.settings.DrainTime + boundDetects*w.detect + boundConstant
 	for free := time.Now(); !w.failed(); time.Sleep(w.detect / 10) {
 		d := w.serving(true)
 		if d != nil && d.host == best {
@@ -32,17 +32,17 @@ func (w *world) awaitBest() {
 			return
 		}
 		back := w.waitsUntil(best)
-		if time.Until(back) > worthwhile*w.detect {
+		if time.Until(back) > maxPreemptWait*w.detect {
 			return
 		}
 		if !back.IsZero() {
 			free = back
 		}
-		if gatherAgain(w) {
+		if rejoinAll(w) {
 			free = time.Now()
 		}
 		if time.Since(free) > bound {
-			w.note("%s is the best host and preempts, and %s holds after %s", best.name, name(d), bound)
+			w.fail("%s is the best host and preempts, and %s holds after %s", best.name, name(d), bound)
 			return
 		}
 	}

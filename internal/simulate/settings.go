@@ -28,7 +28,7 @@ func (w *world) settings(name, address string) config.Config {
 
 // vary draws a configuration for each host. Settings that should be the same on all members are the
 // same.
-func (w *world) vary(c *chance) {
+func (w *world) vary(c *random) {
 	var common config.Config
 	if c.in(2) {
 		common.Hooks.Prepare = []string{"prepare"}

@@ -8,20 +8,20 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// while draws how long a pause or freeze lasts: from 1 to 20 times detect.
-func (n *nemesis) while() time.Duration { return n.dice.between(n.times(1), n.times(20)) }
+// commandSpan draws how long a pause or freeze lasts: from 1 to 20 times detect.
+func (n *nemesis) commandSpan() time.Duration { return n.rng.between(n.times(1), n.times(20)) }
 
 // pause keeps a host from holding for a while, as `vipd pause` does.
 func (n *nemesis) pause() {
-	h, d := n.host(), n.while()
+	h, d := n.host(), n.commandSpan()
 	x := n.daemonOf(h)
 	if x == nil || !x.ready.Load() {
 		return
 	}
 	n.timeline.add(h.name, "operator: pause, for %s", d)
-	mended, resumed := n.mended, new(atomic.Bool)
+	healed, resumed := n.healed, new(atomic.Bool)
 	n.running.Go(func() {
-		if !resumed.Load() && x.setPaused(true, mended) {
+		if !resumed.Load() && x.setPaused(true, healed) {
 			n.count(&n.totals.Pauses)
 		}
 	})
@@ -33,7 +33,7 @@ func (n *nemesis) pause() {
 	n.later(d, func() {
 		resumed.Store(true)
 		n.timeline.add(h.name, "operator: resume")
-		x.setPaused(false, mended)
+		x.setPaused(false, healed)
 	})
 }
 
@@ -71,7 +71,7 @@ func (d *vipd) pause() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if h.resumes.begun == before.ended && h.daemon == d {
-		h.paused = pausing{by: h.disk.contents(), since: time.Now()}
+		h.paused = pauseRecord{by: h.disk.contents(), since: time.Now()}
 		if l := d.agent.State().Lease; l.Held {
 			h.paused.term = l.Term
 		}
@@ -86,7 +86,7 @@ func (d *vipd) resume() bool {
 		if part == d.host || d.settings.Load().In(part.settings.Group).Node.Witness {
 			covered = append(covered, part)
 			part.world.mu.Lock()
-			part.resumes.begun, part.paused = part.resumes.begun+1, pausing{}
+			part.resumes.begun, part.paused = part.resumes.begun+1, pauseRecord{}
 			part.world.mu.Unlock()
 		}
 	}
@@ -104,7 +104,7 @@ func (w *world) resumeAll() {
 	defer w.mu.Unlock()
 	for _, h := range w.hosts {
 		if h.resume {
-			h.resume, h.paused = false, pausing{}
+			h.resume, h.paused = false, pauseRecord{}
 			w.running.Go(func() { w.resume(h) })
 		}
 	}
@@ -127,7 +127,7 @@ func (w *world) isOver() bool {
 
 // freeze keeps the lease where it is for a while.
 func (n *nemesis) freeze() {
-	d, lasts := n.anyAlive(), n.while()
+	d, lasts := n.anyAlive(), n.commandSpan()
 	if d == nil {
 		return
 	}
@@ -163,7 +163,7 @@ func (n *nemesis) reload() {
 	if d == nil {
 		return
 	}
-	d.host.edited.Store(n.dice.in(2))
+	d.host.edited.Store(n.rng.in(2))
 	n.command(d, "reload", d.reload, func(error) {})
 }
 
@@ -191,43 +191,43 @@ func (w *world) thaw(holder *vipd) {
 		return
 	}
 	w.startThaw()
-	ctx, cancel := context.WithTimeout(context.Background(), w.patience())
+	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
 	w.timeline.add(holder.host.name, "operator: thaw: %s", orDone(holder.node.Thaw(ctx)))
 }
 
-// hurry tells a stopping daemon up to twice more to stop.
-func (n *nemesis) hurry(d *vipd) {
-	for range n.dice.below(3) {
+// repeatStop tells a stopping daemon up to twice more to stop.
+func (n *nemesis) repeatStop(d *vipd) {
+	for range n.rng.below(3) {
 		n.timeline.add(d.host.name, "is told to stop once more")
 		n.running.Go(func() { d.session.Stop() })
 	}
 }
 
-// lame makes the check with a weight fail.
-func (n *nemesis) lame() {
+// failWeightedCheck makes the check with a weight fail.
+func (n *nemesis) failWeightedCheck() {
 	h, d := n.host(), n.span()
 	n.timeline.add(h.name, "weighted check fails for %s", d)
-	h.lame.Store(true)
-	n.later(d, func() { h.lame.Store(false) })
+	h.weightedFails.Store(true)
+	n.later(d, func() { h.weightedFails.Store(false) })
 }
 
-// troubleScript makes a script fail or slow on all hosts, because the script talks to the same
+// injectHookFault makes a script fail or slow on all hosts, because the script talks to the same
 // service everywhere.
-func (n *nemesis) troubleScript(state string) {
-	d, fails, slow := n.span(), n.dice.in(2), n.dice.between(n.times(0.1), n.times(3))
+func (n *nemesis) injectHookFault(state string) {
+	d, fails, slow := n.span(), n.rng.in(2), n.rng.between(n.times(0.1), n.times(3))
 	if fails {
 		slow = 0
 	}
 	n.timeline.add("nemesis", "%s hooks for %s: fail %v, take up to %s", state, d, fails, slow)
 	for _, h := range n.hosts {
-		t := h.scripts.trouble(state)
+		t := h.scripts.faultOf(state)
 		t.fails.Store(fails)
 		t.slow.Store(int64(slow))
 		n.later(d, t.end)
 	}
 }
 
-func (n *nemesis) troublePrepare() { n.troubleScript(prepare) }
+func (n *nemesis) injectPrepareFault() { n.injectHookFault(prepare) }
 
-func (n *nemesis) troubleFence() { n.troubleScript(fence) }
+func (n *nemesis) injectFenceFault() { n.injectHookFault(fence) }

@@ -18,21 +18,21 @@ const (
 	fence   = "FENCE"
 )
 
-// trouble says what is wrong with a script of a host.
-type trouble struct {
+// hookFault says what is wrong with a script of a host.
+type hookFault struct {
 	fails atomic.Bool
 	slow  atomic.Int64 // the longest delay, in nanoseconds
 }
 
-func (t *trouble) end() {
+func (t *hookFault) end() {
 	t.fails.Store(false)
 	t.slow.Store(0)
 }
 
 // scripts holds the fault of each script of one host.
-type scripts struct{ notify, prepare, fence trouble }
+type scripts struct{ notify, prepare, fence hookFault }
 
-func (s *scripts) trouble(state string) *trouble {
+func (s *scripts) faultOf(state string) *hookFault {
 	switch state {
 	case prepare:
 		return &s.prepare
@@ -42,7 +42,7 @@ func (s *scripts) trouble(state string) *trouble {
 	return &s.notify
 }
 
-func (s *scripts) mend() {
+func (s *scripts) heal() {
 	s.notify.end()
 	s.prepare.end()
 	s.fence.end()
@@ -72,30 +72,30 @@ func (s *script) down() bool {
 func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	d.process.pass()
 	h := d.host
-	trouble := h.scripts.trouble(e.State)
+	fault := h.scripts.faultOf(e.State)
 	stop, orders := e.State == string(agent.Stop), d.agent.State().Orders
 	removed := stop && !orders.Stopping // the default group has left the file, and its probe port is closed
-	h.world.probed(d, e.State, !removed && d.session.Answering())
+	h.world.checkProbe(d, e.State, !removed && d.session.Answering())
 	h.world.hookBegins(d, e)
 	if removed || stop && orders.Resume {
 		d.detachHooks()
 	}
-	took := h.world.chance.upTo(5*time.Millisecond) + h.world.chance.upTo(time.Duration(trouble.slow.Load()))
+	took := h.world.random.upTo(5*time.Millisecond) + h.world.random.upTo(time.Duration(fault.slow.Load()))
 	if stop && h.stopTime > 0 {
-		took += h.world.chance.upTo(h.stopTime)
+		took += h.world.random.upTo(h.stopTime)
 	}
 	select {
 	case <-time.After(took):
 	case <-ctx.Done():
 	}
 	d.process.pass()
-	h.world.probed(d, e.State, !removed && d.session.Answering())
+	h.world.checkProbe(d, e.State, !removed && d.session.Answering())
 	err := context.Cause(ctx)
-	if err == nil && trouble.fails.Load() {
+	if err == nil && fault.fails.Load() {
 		err = errors.New("exit status 1")
 	}
 	if err == nil && e.State == fence && !d.process.dead.Load() {
-		h.world.cutOff(e.OldHolder)
+		h.world.fenceHost(e.OldHolder)
 	}
 	h.world.hookEnds(d, e, err)
 	return err
@@ -107,22 +107,22 @@ func (d *vipd) detachHooks() {
 	d.script.detached = true
 }
 
-// cutOff cuts the power of a host, as a fence hook that asks the hypervisor does. Delayed actions
+// fenceHost cuts the power of a host, as a fence hook that asks the hypervisor does. Delayed actions
 // of the host then have no effect. The host starts again a while later.
-func (w *world) cutOff(name string) {
+func (w *world) fenceHost(name string) {
 	h := w.named(name)
 	if h == nil {
 		return
 	}
 	if h.parent != nil {
 		w.mu.Lock()
-		h.owed = false
+		h.needsFencing = false
 		w.mu.Unlock()
-		h.parent.world.cutOff(name)
+		h.parent.world.fenceHost(name)
 		return
 	}
 	w.mu.Lock()
-	h.down, h.owed = true, false
+	h.down, h.needsFencing = true, false
 	d := h.daemon
 	w.totals.Fencings++
 	w.mu.Unlock()
@@ -131,7 +131,7 @@ func (w *world) cutOff(name string) {
 		h.losePower()
 		w.mu.Unlock()
 	}
-	off := w.chance.upTo(2 * w.detect)
+	off := w.random.upTo(2 * w.detect)
 	w.running.Go(func() {
 		time.Sleep(off)
 		w.mu.Lock()

@@ -28,7 +28,7 @@ func (n *nemesis) cutFor(d time.Duration, pairs [][2]*host) {
 func (n *nemesis) partition() {
 	h := n.host()
 	others := n.others(h)
-	group := append([]*host{h}, others[:n.dice.below(len(n.hosts)/2)]...)
+	group := append([]*host{h}, others[:n.rng.below(len(n.hosts)/2)]...)
 	var pairs [][2]*host
 	for _, a := range group {
 		for _, b := range n.hosts {
@@ -42,10 +42,10 @@ func (n *nemesis) partition() {
 	n.cutFor(d, pairs)
 }
 
-// scatter cuts all links for a while: no host has a quorum.
-func (n *nemesis) scatter() { n.scatterFor(n.span()) }
+// isolateAll cuts all links for a while: no host has a quorum.
+func (n *nemesis) isolateAll() { n.isolateAllFor(n.span()) }
 
-func (n *nemesis) scatterFor(d time.Duration) {
+func (n *nemesis) isolateAllFor(d time.Duration) {
 	var pairs [][2]*host
 	for _, a := range n.hosts {
 		for _, b := range n.others(a) {
@@ -70,8 +70,8 @@ func names(hosts []*host) (text string) {
 func (n *nemesis) oneWay() {
 	h := n.host()
 	others := n.others(h)
-	others = others[:1+n.dice.below(len(others))]
-	out := n.dice.in(2)
+	others = others[:1+n.rng.below(len(others))]
+	out := n.rng.in(2)
 	var pairs [][2]*host
 	for _, o := range others {
 		if out {
@@ -87,7 +87,7 @@ func (n *nemesis) oneWay() {
 
 // bridge leaves one host in contact with all, and divides the others into two groups.
 func (n *nemesis) bridge() {
-	h := n.hosts[n.dice.below(len(n.hosts))]
+	h := n.hosts[n.rng.below(len(n.hosts))]
 	others := n.others(h)
 	left, right := others[:len(others)/2], others[len(others)/2:]
 	var pairs [][2]*host
@@ -109,7 +109,7 @@ func (n *nemesis) silence() {
 	if d := n.serving(false); d != nil {
 		h = d.host
 	}
-	d := n.dice.between(n.times(0.6), n.times(1.1))
+	d := n.rng.between(n.times(0.6), n.times(1.1))
 	n.timeline.add("nemesis", "silence around %s for %s", h.name, d)
 	for i, o := range n.others(h) {
 		n.cutFor(d+n.times(float64(i)), [][2]*host{{h, o}, {o, h}})
@@ -121,17 +121,17 @@ func (n *nemesis) silence() {
 func (n *nemesis) flap() {
 	a := n.host()
 	b := n.others(a)[0]
-	period := n.dice.between(n.times(0.05), n.times(2))
-	count := 2 + n.dice.below(12)
+	period := n.rng.between(n.times(0.05), n.times(2))
+	count := 2 + n.rng.below(12)
 	n.timeline.add("nemesis", "link between %s and %s flaps %d times, %s each", a.name, b.name, count, period)
-	mended := n.mended
+	healed := n.healed
 	n.running.Go(func() {
 		for i := range 2 * count {
 			n.cut(a, b, i%2 == 0)
 			n.cut(b, a, i%2 == 0)
 			select {
 			case <-time.After(period):
-			case <-mended:
+			case <-healed:
 				n.cut(a, b, false)
 				n.cut(b, a, false)
 				return
@@ -154,8 +154,8 @@ func (n *nemesis) shift() {
 	for _, h := range far {
 		both(h, true)
 	}
-	steps := 2 + n.dice.below(6)
-	mended := n.mended
+	steps := 2 + n.rng.below(6)
+	healed := n.healed
 	n.running.Go(func() {
 		defer func() {
 			for _, h := range others {
@@ -166,18 +166,18 @@ func (n *nemesis) shift() {
 			select {
 			case <-time.After(d):
 				return true
-			case <-mended:
+			case <-healed:
 				return false
 			}
 		}
 		for range steps {
-			i, j, cut := n.chance.below(len(near)), n.chance.below(len(far)), n.chance.in(2)
+			i, j, cut := n.random.below(len(near)), n.random.below(len(far)), n.random.in(2)
 			near[i], far[j] = far[j], near[i]
 			for _, h := range []*host{far[j], near[i]} {
 				if !cut {
 					h = map[*host]*host{far[j]: near[i], near[i]: far[j]}[h]
 				}
-				if !wait(n.chance.upTo(n.times(1.2))) {
+				if !wait(n.random.upTo(n.times(1.2))) {
 					return
 				}
 				both(h, slices.Contains(far, h))
@@ -190,10 +190,10 @@ func (n *nemesis) shift() {
 func (n *nemesis) slowLink() {
 	a := n.host()
 	b := n.others(a)[0]
-	if n.dice.in(2) {
+	if n.rng.in(2) {
 		a, b = b, a
 	}
-	delay, jitter, d := n.dice.between(n.times(0.02), n.times(1)), n.dice.between(n.times(0.02), n.times(1)), n.span()
+	delay, jitter, d := n.rng.between(n.times(0.02), n.times(1)), n.rng.between(n.times(0.02), n.times(1)), n.span()
 	n.timeline.add("nemesis", "%s → %s takes %s + %s for %s", a.name, b.name, delay, jitter, d)
 	n.network.change(a.address, b.address, func(l *link) { l.delay, l.jitter = delay, jitter })
 	n.later(d, func() {
@@ -203,7 +203,7 @@ func (n *nemesis) slowLink() {
 
 // lossy loses some segments from and to a host.
 func (n *nemesis) lossy() {
-	h, loss, d := n.host(), 0.6*n.dice.unit(), n.span()
+	h, loss, d := n.host(), 0.6*n.rng.unit(), n.span()
 	n.timeline.add("nemesis", "%s loses %.0f %% for %s", h.name, 100*loss, d)
 	set := func(loss float64) {
 		for _, o := range n.hosts {

@@ -12,17 +12,17 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// patience is how long operators wait for a command.
-func (w *world) patience() time.Duration { return 30*time.Second + 4*w.detect }
+// commandTimeout is how long operators wait for a command.
+func (w *world) commandTimeout() time.Duration { return 30*time.Second + 4*w.detect }
 
 // command runs an operator's command on a living daemon. The end of the round cancels the command.
 func (n *nemesis) command(d *vipd, what string, f func(context.Context) error, then func(error)) {
 	n.timeline.add(d.host.name, "operator: %s", what)
-	ctx, cancel := context.WithTimeout(context.Background(), n.patience())
-	mended := n.mended
+	ctx, cancel := context.WithTimeout(context.Background(), n.commandTimeout())
+	healed := n.healed
 	n.running.Go(func() {
 		select {
-		case <-mended:
+		case <-healed:
 			cancel()
 		case <-ctx.Done():
 		}
@@ -52,7 +52,7 @@ func (n *nemesis) anyAlive() *vipd {
 	if len(ds) == 0 {
 		return nil
 	}
-	return ds[n.dice.below(len(ds))]
+	return ds[n.rng.below(len(ds))]
 }
 
 // transfer moves the lease. Any member may be asked, and any member may be the target.
@@ -62,10 +62,10 @@ func (n *nemesis) transfer() {
 		return
 	}
 	target := ""
-	if n.dice.in(2) {
-		target = n.hosts[n.dice.below(len(n.hosts))].name
+	if n.rng.in(2) {
+		target = n.hosts[n.rng.below(len(n.hosts))].name
 	}
-	move := election.Move{Target: target, Reason: "asked for by an operator", Cause: cluster.ByOperator, Hasty: n.profile.Varied && n.dice.in(3)}
+	move := election.Move{Target: target, Reason: "asked for by an operator", Cause: cluster.ByOperator, Hasty: n.profile.Varied && n.rng.in(3)}
 	n.mu.Lock()
 	before := n.totals.Openings
 	n.mu.Unlock()
@@ -78,7 +78,7 @@ func (n *nemesis) transfer() {
 		}
 		n.totals.Transfers++
 		if old != nil && n.totals.Openings == before && old.host.kernel.isOpen(old.host.clock.now()) {
-			n.fails("a transfer was acknowledged, and %s has held all the time", old.host.name)
+			n.failLocked("a transfer was acknowledged, and %s has held all the time", old.host.name)
 		}
 	})
 }
@@ -103,7 +103,7 @@ func (d *vipd) leave(ctx context.Context) error {
 
 // remove takes a host out of the cluster by a command on another.
 func (n *nemesis) remove() {
-	d, h := n.anyAlive(), n.hosts[n.dice.below(len(n.hosts))]
+	d, h := n.anyAlive(), n.hosts[n.rng.below(len(n.hosts))]
 	if d == nil || !n.mayChange() {
 		return
 	}
@@ -133,10 +133,10 @@ func (n *nemesis) changeMember(d *vipd, h *host, what string, f func(context.Con
 	})
 }
 
-// found founds the cluster on the first host.
-func (w *world) found() error {
+// initCluster founds the cluster on the first host.
+func (w *world) initCluster() error {
 	first := w.await(func() *vipd { return w.daemonOf(w.hosts[0]) })
-	ctx, cancel := context.WithTimeout(context.Background(), w.patience())
+	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
 	_, err := first.node.Init(ctx)
 	if err != nil {
@@ -160,9 +160,9 @@ func (w *world) await(f func() *vipd) *vipd {
 	}
 }
 
-// gather makes every host a voter. If that takes unreasonably long, gather returns the error of the
+// joinAll makes every host a voter. If that takes unreasonably long, gather returns the error of the
 // last attempt.
-func (w *world) gather() error {
+func (w *world) joinAll() error {
 	err := errors.New("nobody has held for long enough")
 	for end := time.Now().Add(20*w.detect + 10*time.Minute); time.Now().Before(end); time.Sleep(w.detect / 4) {
 		holder := w.serving(false)
@@ -171,7 +171,7 @@ func (w *world) gather() error {
 		}
 		w.thaw(holder)
 		if w.profile.Stored {
-			if e := w.attest(holder); e != nil {
+			if e := w.ensureWitness(holder); e != nil {
 				err = e
 			}
 		}
@@ -188,15 +188,15 @@ func (w *world) gather() error {
 	return err
 }
 
-// gatherAgain joins the hosts that have lost their vote, and reports whether there were any.
+// rejoinAll joins the hosts that have lost their vote, and reports whether there were any.
 // A leave command from before the faults ended may take effect later, see tainted.
-func gatherAgain(w *world) bool {
+func rejoinAll(w *world) bool {
 	d := w.serving(false)
 	if d == nil || len(w.notVoters(d.node.Status())) == 0 {
 		return false
 	}
-	if err := w.gather(); err != nil {
-		w.note("not all can join again: %v", err)
+	if err := w.joinAll(); err != nil {
+		w.fail("not all can join again: %v", err)
 	}
 	return true
 }
@@ -235,7 +235,7 @@ func (w *world) join(h *host, peer *vipd) error {
 		h.ids = append(h.ids, id)
 	}
 	w.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), w.patience())
+	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
 	err := d.join(ctx, peer)
 	if d.process.dead.Load() && !d.ended.Load() {
