@@ -90,10 +90,10 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
-		reason: "keepalived may know config and hint, and no other package of ours: it turns text into text",
+		reason: "keepalived may know config, hint and the syntax of vip/route, and no other package of ours: it turns text into text",
 		forbids: func(importer, imported string) bool {
 			own, ours := strings.CutPrefix(imported, module)
-			return ours && within(importer, "keepalived") && !within(own, "config", "hint")
+			return ours && within(importer, "keepalived") && !within(own, "config", "hint", "vip/route")
 		},
 		testsFree: true,
 	},

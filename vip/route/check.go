@@ -1,0 +1,99 @@
+package route
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/hint"
+)
+
+// Check returns what would keep the routes of s from being added once the VIPs are bound, as far as a standby
+// host can tell: an interface that is missing or down, an unreachable gateway, or an unknown source address.
+// It ignores routes with no_track, and changes nothing.
+func (s Set) Check(vips []netip.Prefix) error {
+	if len(s.Routes) == 0 {
+		return nil
+	}
+	k, err := openKernel()
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	addrs, err := k.AddrList(nil, netlink.FAMILY_ALL)
+	if errors.Is(err, netlink.ErrDumpInterrupted) {
+		return nil // the change that interrupted it causes another check
+	} else if err != nil {
+		return fmt.Errorf("list addresses: %w", err)
+	}
+	c := checker{kernel: k, own: slices.Clone(vips)}
+	for _, a := range addrs {
+		c.own = append(c.own, prefixOf(a.IPNet))
+	}
+	c.direct = slices.Clone(c.own)
+	for _, r := range s.Routes {
+		if r.kind == "" && !r.hasGateway() {
+			c.direct = append(c.direct, r.to)
+		}
+	}
+	for _, r := range s.Routes {
+		if err := c.check(r); err != nil && !r.optional {
+			return fmt.Errorf("%s: %w", name(r), err)
+		}
+	}
+	return nil
+}
+
+type checker struct {
+	*kernel
+	own    []netip.Prefix // the addresses of this host as the holder
+	direct []netip.Prefix // the networks that it then reaches without a gateway
+}
+
+func (c checker) check(r Route) error {
+	if r.source.IsValid() && !slices.ContainsFunc(c.own, func(p netip.Prefix) bool { return p.Addr() == r.source }) {
+		return hint.New("this host does not have the address "+r.source.String(), sourceHint)
+	}
+	for _, h := range r.hops {
+		if h.dev != "" {
+			link, err := c.link(h.dev)
+			if err != nil {
+				return err
+			}
+			if link.Flags&net.FlagUp == 0 {
+				return hint.New(h.dev+" is down", "ip link set "+h.dev+" up")
+			}
+		}
+		// In another table, routes that this check does not see may lead to the gateway.
+		if h.via.IsValid() && !h.onlink && r.table == unix.RT_TABLE_MAIN && !c.reaches(h.via) {
+			return hint.New("the gateway is not on a network of this host", gatewayHint)
+		}
+	}
+	return nil
+}
+
+// reaches reports whether a gateway is on a directly connected network.
+func (c checker) reaches(gateway netip.Addr) bool {
+	if gateway.IsLinkLocalUnicast() || slices.ContainsFunc(c.direct, func(p netip.Prefix) bool { return p.Contains(gateway) }) {
+		return true
+	}
+	found, err := c.RouteGet(gateway.AsSlice())
+	return err == nil && len(found) > 0 && found[0].Gw == nil
+}
+
+// Interfaces lists the interfaces that the routes without no_track name.
+func (s Set) Interfaces() (names []string) {
+	for _, r := range s.Routes {
+		for _, h := range r.hops {
+			if h.dev != "" && !r.optional && !slices.Contains(names, h.dev) {
+				names = append(names, h.dev)
+			}
+		}
+	}
+	return names
+}
