@@ -14,10 +14,11 @@ type (
 	LeaseChanged Lease
 	// HealthChanged carries the result of the health checks.
 	HealthChanged struct {
-		Healthy bool
-		Reason  string
-		Checks  []cluster.Check
-		Service ServiceVerdict
+		Healthy  bool
+		Reason   string
+		Checks   []cluster.Check
+		Service  ServiceVerdict
+		Excluded string // see [Health]
 	}
 	// PolicyChanged carries the new policy after a reload. Added means that there
 	// are new VIPs, which are bound if the others are. Untold means that the

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
@@ -32,6 +33,8 @@ func (s State) judge() (lease.Fitness, string) {
 		return lease.Unable, paused
 	case !s.Health.Known:
 		return lease.Unable, "not every check has run yet"
+	case s.Health.Excluded != "":
+		return lease.Unable, cmp.Or(ailment, "an exclusive check does not pass here: "+s.Health.Excluded)
 	case s.Orders.Paused:
 		return lease.Unwell, paused
 	case s.Health.Healthy && ailment == "":
@@ -58,6 +61,12 @@ func (s State) ailment() string {
 		return s.Backoff.Failure
 	}
 	return s.Backoff.Failure + "; may try again at " + s.Backoff.Until.Format(time.TimeOnly)
+}
+
+// onlyExcluded reports whether nothing but an exclusive check keeps this host from holding. That is the
+// normal state of a standby host.
+func (s State) onlyExcluded() bool {
+	return s.Health.Excluded != "" && s.Gate.Armed && s.ailment() == ""
 }
 
 // released reports whether this host gives up the VIPs because no host is

@@ -4,18 +4,19 @@ import "github.com/vipd/vipd/election/cluster"
 
 // Health is the latest result of the health checks.
 type Health struct {
-	Known   bool // every check has reported a result
-	Healthy bool
-	Reason  string          // why the host is not healthy
-	Checks  []cluster.Check // the result of each check
+	Known    bool // every check has reported a result
+	Healthy  bool
+	Reason   string          // why the host is not healthy
+	Checks   []cluster.Check // the result of each check
+	Excluded string          // why an exclusive check fails; empty if none does
 }
 
 // noteHealth records a health result. The first result, and every change
 // between healthy and unhealthy, restarts the search for a successor.
 func (d *decision) noteHealth(e HealthChanged) {
-	if !d.Health.Known || d.Health.Healthy != e.Healthy {
+	if !d.Health.Known || d.Health.Healthy != e.Healthy || (d.Health.Excluded == "") != (e.Excluded == "") {
 		d.Search.restart()
 	}
-	d.Health = Health{Known: true, Healthy: e.Healthy, Reason: e.Reason, Checks: e.Checks}
+	d.Health = Health{Known: true, Healthy: e.Healthy, Reason: e.Reason, Checks: e.Checks, Excluded: e.Excluded}
 	d.noteService(e.Service)
 }

@@ -101,7 +101,7 @@ func (s State) roleWithoutLease() Role {
 	switch {
 	case s.Orders.Stopping:
 		return Stop
-	case s.Orders.Paused, s.Policy.Witness, s.fitness() == lease.Ready:
+	case s.Orders.Paused, s.Policy.Witness, s.onlyExcluded(), s.fitness() == lease.Ready:
 		return Backup
 	case !s.Health.Known && s.Gate.Armed && s.Hook.Role == "":
 		return "" // not known yet

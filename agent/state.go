@@ -94,7 +94,7 @@ func (s State) condition() election.Condition {
 	fitness, reason := s.judge()
 	base := cmp.Or(s.Policy.Priority, cluster.DefaultPriority)
 	return election.Condition{
-		Fitness: fitness, Reason: reason, Preempt: s.Policy.Preempt, Paused: s.Orders.Paused,
+		Fitness: fitness, Reason: reason, Preempt: s.Policy.Preempt, Paused: s.Orders.Paused, Excluded: s.onlyExcluded(),
 		Priority: cluster.Priority(base, s.Health.Checks), Base: base, Checks: s.Health.Checks, StopFailure: s.Hook.stopFailure(),
 	}
 }

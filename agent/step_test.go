@@ -92,6 +92,8 @@ func (s *scenario) parse(t *testing.T, command string) Event {
 		return Bindable{Err: failure}
 	case "health":
 		return HealthChanged{Healthy: failure == "", Reason: failure}
+	case "exclusive":
+		return HealthChanged{Healthy: true, Excluded: failure}
 	case "service":
 		v := ServiceVerdict{ID: s.state.Service.ID, Up: true}
 		if rest != "up" {

@@ -33,6 +33,7 @@ func (r *reader) checks(v value, c *Config) {
 			Weight:   r.number(m.get("weight"), 0, numbers{-heaviest, heaviest}),
 		}
 		r.when(m, &check)
+		r.exclusive(m.get("exclusive"), &check)
 		if first, twice := seen[check.Name]; twice && check.Name != "" {
 			r.refuse(name, "give each check a name of its own", "%s is the name of %s already", quote(check.Name), first)
 		} else {
@@ -41,6 +42,16 @@ func (r *reader) checks(v value, c *Config) {
 		c.Checks = append(c.Checks, check)
 		r.places.checks = append(r.places.checks, looked)
 		r.places.users = append(r.places.users, m.get("user"))
+	}
+}
+
+// exclusive reads whether a check is meant to pass on one host only.
+func (r *reader) exclusive(v value, check *health.Check) {
+	switch check.Exclusive = r.boolean(v, false); {
+	case check.Exclusive && check.Holder:
+		r.refuse(v, "remove when", "cannot be combined with when: holder, because the check decides which host holds")
+	case check.Exclusive && check.Weight != 0:
+		r.refuse(v, "remove weight", "cannot be combined with a weight, because a host on which the check fails never holds")
 	}
 }
 

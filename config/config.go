@@ -37,6 +37,8 @@ type Config struct {
 	// VIP lists the VIPs and their options. A witness has none. VIP.Instance is
 	// Socket.
 	VIP vip.Config
+	// NoAddress says that the group only elects a holder, for its hooks and routes: vip.addresses is none.
+	NoAddress bool
 	// Detect is the failure detection time: how long a holder may be unreachable
 	// before a failover, 50 ms … 60 s. All members need the same value.
 	Detect time.Duration

@@ -140,6 +140,9 @@ func (c *Config) values() (all []setting) {
 }
 
 func addressSettings(path string, c *Config) (all []setting) {
+	if c.NoAddress {
+		return []setting{{key: path, text: noAddress}}
+	}
 	for i, a := range c.VIP.Addresses {
 		ip := a.Prefix.Addr()
 		if isOnAnotherLink(a, c.VIP.Addresses[:i]) {
@@ -220,6 +223,9 @@ func CheckText(h health.Check) string {
 	text := fmt.Sprintf("%s; interval %s, timeout %s, fall %d, rise %d", probeText(h.Probe), FormatDuration(h.Interval), FormatDuration(h.Timeout), h.Fall, h.Rise)
 	if h.Weight != 0 {
 		text += fmt.Sprintf(", weight %+d", h.Weight)
+	}
+	if h.Exclusive {
+		text += "; exclusive"
 	}
 	if h.Holder {
 		text += "; on the holder only"

@@ -138,6 +138,9 @@ func schemaOf(path string, manual map[string]string) map[string]any {
 		types = append(types, "array")
 		schema["items"] = schemaOf(path+"[]", manual)
 	}
+	if path == "vip.addresses" {
+		types, schema["pattern"] = append(types, "string"), "^"+noAddress+"$"
+	}
 	switch len(types) {
 	case 0: // only some words are allowed
 	case 1:
@@ -161,7 +164,7 @@ func scalar(kind, value string) (schema map[string]any, types []string) {
 		return map[string]any{"pattern": `^([0-9.]+(ns|us|µs|ms|s|m|h))+$`}, []string{"string"}
 	case "an absolute path", "a command":
 		return map[string]any{"pattern": "^/"}, []string{"string"}
-	case "an IP address", "a floating address", "a URL":
+	case "an IP address", "a floating address", "a URL", "a route", "a rule":
 		return map[string]any{}, []string{"string"}
 	case "a text", "a word":
 		return map[string]any{}, []string{"string", "number", "boolean"}

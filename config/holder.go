@@ -29,6 +29,9 @@ func readService(r *reader, m mapping, c *Config) {
 	r.relay(m.get("relay"), c)
 	r.topLevel(m, c, perGroup)
 	r.vip(r.mapping(m.get("vip")), c)
+	if c.NoAddress {
+		r.refuseWithoutAddress(m, "relay", "drill")
+	}
 	r.checks(m.get("checks"), c)
 	r.hooks(m.get("hooks"), c)
 	r.probe(m.get("probe"), c)

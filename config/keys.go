@@ -82,6 +82,10 @@ func keys() []key {
 		},
 		{path: "vip.track_carrier", kind: "true or false", example: "false"},
 		{path: "vip.forward", kind: "true or false", example: "true", field: shown(func(c *Config) string { return strconv.FormatBool(!c.VIP.NoForward) })},
+		{path: "vip.routes", kind: "a list", example: "[default via 192.0.2.1]", field: shown(func(c *Config) string { return listText(c.VIP.Routing.Routes) })},
+		{path: "vip.routes[]", kind: "a route", example: "default via 192.0.2.1"},
+		{path: "vip.rules", kind: "a list", example: "[from 192.0.2.10 table 100]", field: shown(func(c *Config) string { return listText(c.VIP.Routing.Rules) })},
+		{path: "vip.rules[]", kind: "a rule", example: "from 192.0.2.10 table 100"},
 		{path: "quiet", kind: "true or false", example: "true", scope: inherited, field: boolField(func(c *Config) *bool { return &c.VIP.Quiet })},
 		{
 			path: "relay", kind: "true, false or direct", example: "true", scope: perGroup, restart: restart + "; on one host after the other",
@@ -135,6 +139,7 @@ func keys() []key {
 		{path: "checks[].file.absent", kind: "true or false", example: "true"},
 		{path: "checks[].when", kind: "always or holder", example: "holder"},
 		{path: "checks[].start_period", kind: "a duration", example: "10s"},
+		{path: "checks[].exclusive", kind: "true or false", example: "true"},
 		{path: "checks[].weight", kind: "a whole number", example: "-20"},
 		{path: "checks[].interval", kind: "a duration", example: "1s"},
 		{path: "checks[].timeout", kind: "a duration", example: "1s"},

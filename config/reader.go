@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/vipd/vipd/vip/route"
 )
 
 // reader walks a file's YAML tree and collects all problems. After a problem
@@ -18,6 +20,8 @@ type reader struct {
 	group    string   // copied to each new problem
 	places   places
 	taken    taken
+	routes   []located[route.Route] // of all groups so far
+	rules    []located[route.Rule]
 }
 
 // taken records the addresses and ports used so far in the file, across all

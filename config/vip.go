@@ -23,9 +23,14 @@ func (r *reader) vip(m mapping, c *Config) {
 	track := r.boolean(m.get("track_carrier"), true)
 	c.VIP.NoForward = !r.boolean(m.get("forward"), true)
 	list := r.need(m, "addresses")
+	c.VIP.Routing = r.routing(m)
+	if c.NoAddress = isNoAddress(list); c.NoAddress {
+		r.refuseWithoutAddress(m, "interface", "announce", "announce_interval", "track_carrier", "forward")
+		return
+	}
 	items := r.list(list)
 	if list.node != nil && list.node.Kind == yaml.SequenceNode && len(items) == 0 {
-		r.refuse(list, "write, for example, "+keyAt(list.path).assignment(), "the list is empty, and without an address there is nothing to do")
+		r.refuse(list, "write, for example, "+keyAt(list.path).assignment()+"; or addresses: none for a group that only runs hooks", "the list is empty")
 	}
 	for _, item := range items {
 		a := r.floating(item, common, link, track)

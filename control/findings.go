@@ -215,7 +215,7 @@ func (s Status) memberFindings() []string {
 		case m.Witness, m.Paused: // need not be healthy
 		case s.otherAddresses(m) != "":
 			found = append(found, fmt.Sprintf("%s has other addresses: %s; it takes over only if no other host can. Change its file, and type `vipd reload` there", m.Name, s.otherAddresses(m)))
-		case !m.Healthy && !(m.Self && s.Node.State == StateFault) && !((m.Self || m.Leader) && s.warns(m.Reason)):
+		case !m.Healthy && !m.Excluded && !(m.Self && s.Node.State == StateFault) && !((m.Self || m.Leader) && s.warns(m.Reason)):
 			found = append(found, Because(m.Name+" is not healthy", m.Reason))
 		}
 	}
@@ -237,7 +237,7 @@ func (s Status) memberFindings() []string {
 // leader, which binds them; "" if they do not, or if that is not known.
 func (s Status) otherAddresses(m Member) string {
 	leader := s.leader()
-	if leader == nil || len(leader.Addresses) == 0 || len(m.Addresses) == 0 {
+	if leader == nil || !leader.reportsAddresses() || !m.reportsAddresses() {
 		return ""
 	}
 	var parts []string

@@ -13,7 +13,7 @@ func (s Status) GroupName() string { return cmp.Or(s.Group, s.Instance) }
 // Bare reports whether all addresses of the cluster are in groups, as far as this host knows. Then
 // this status is only about the members.
 func (s Status) Bare() bool {
-	return len(s.Groups) > 0 && len(s.VIP.Addresses) == 0 && (s.Holder == nil || len(s.Holder.Addresses) == 0) &&
+	return len(s.Groups) > 0 && !s.NoAddress() && len(s.VIP.Addresses) == 0 && (s.Holder == nil || len(s.Holder.Addresses) == 0) &&
 		!slices.ContainsFunc(s.Cluster.Members, func(m Member) bool { return len(m.Addresses) > 0 })
 }
 

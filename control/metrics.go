@@ -181,7 +181,7 @@ func clusterMetrics() []metric {
 		{"vipd_member_healthy", "gauge", "1 if the member is healthy and reachable; only for members that this host hears from.", memberHealth},
 		{"vipd_member_addresses_differ", "gauge", "1 if the configuration of the member has other addresses than that of the leader.", func(s Scrape) []sample {
 			return members(func(m Member) []sample {
-				if len(m.Addresses) == 0 || s.leader() == nil {
+				if !m.reportsAddresses() || s.leader() == nil {
 					return nil
 				}
 				return one(number(s.otherAddresses(m) != ""), "member", m.Name)

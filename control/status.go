@@ -148,6 +148,10 @@ type Member struct {
 	Why      string    `json:"why"` // why the member holds or does not; one sentence
 	// StopFailure says how the member's last hook failed, if that hook had to stop the service.
 	StopFailure string `json:"stop_failure,omitempty"`
+	// NoAddress says that the member has the group without an address.
+	NoAddress bool `json:"no_address,omitempty"`
+	// Excluded says that only an exclusive check keeps the member from holding. Able and Healthy are false, but that is no fault.
+	Excluded bool `json:"excluded,omitempty"`
 }
 
 // MemberCheck is a health check of a member, as that member last reported.
@@ -198,6 +202,10 @@ type VIP struct {
 	Bound     bool     `json:"bound"`               // all addresses are bound, or could not be removed
 	Answering bool     `json:"answering"`           // this host serves clients
 	RelaysTo  string   `json:"relays_to,omitempty"` // the fixed address of the holder to which this host passes packets on
+
+	NoAddress bool         `json:"no_address,omitempty"` // the group is configured without an address
+	Routes    []RouteState `json:"routes,omitempty"`
+	Rules     []RouteState `json:"rules,omitempty"`
 }
 
 // Probe is the health probe of load balancers on this host.
@@ -222,6 +230,8 @@ type Check struct {
 	Weight   int       `json:"weight"`   // as in MemberCheck
 	When     string    `json:"when"`     // one of the When constants
 	State    string    `json:"state"`    // one of the Check constants; Known is false unless the check is running
+	// Exclusive says that the check is meant to pass on one host only.
+	Exclusive bool `json:"exclusive,omitempty"`
 }
 
 // Hooks is the state of the notify script of this host.

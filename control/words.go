@@ -40,7 +40,7 @@ func (s Status) Health(m Member) string {
 		return "?"
 	case m.Witness, m.Paused:
 		return "-"
-	case m.Healthy:
+	case m.Healthy, m.Excluded:
 		return "healthy"
 	}
 	return "UNHEALTHY"

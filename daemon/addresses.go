@@ -5,6 +5,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/vip"
+	"github.com/vipd/vipd/vip/route"
 )
 
 // ips lists addresses without their prefix lengths, the form used in claims.
@@ -31,6 +32,12 @@ func without(c *config.Config, some []string) *config.Config {
 	rest.VIP.Addresses = slices.DeleteFunc(slices.Clone(c.VIP.Addresses), func(a vip.Address) bool { return slices.Contains(some, a.Prefix.Addr().String()) })
 	if len(rest.VIP.Addresses) == len(c.VIP.Addresses) {
 		return c
+	}
+	for _, a := range c.VIP.Without(rest.VIP).Addresses {
+		rest.VIP.Routing = rest.VIP.Routing.WithoutSource(a.Prefix.Addr())
+	}
+	if len(rest.VIP.Addresses) == 0 {
+		rest.VIP.Routing = route.Set{}
 	}
 	return &rest
 }

@@ -16,7 +16,7 @@ import (
 
 // healthChanged converts a verdict for the agent and the cluster.
 func healthChanged(v health.Verdict) agent.HealthChanged {
-	e := agent.HealthChanged{Healthy: v.Healthy, Reason: v.Reason, Service: agent.ServiceVerdict(v.Service)}
+	e := agent.HealthChanged{Healthy: v.Healthy, Reason: v.Reason, Excluded: v.Excluded, Service: agent.ServiceVerdict(v.Service)}
 	for _, c := range v.Checks {
 		e.Checks = append(e.Checks, cluster.Check{Name: c.Name, Healthy: c.Healthy, Weight: c.Weight, Reason: c.Reason, Holder: c.Holder})
 	}
@@ -52,7 +52,7 @@ func memberStatus(m cluster.MemberStatus, s cluster.Status) control.Member {
 		Able: m.Able, Healthy: m.Healthy, Reason: m.Reason, Version: m.Version,
 		Priority: m.EffectivePriority(), Base: m.Base, Preempt: m.Preempt, HoldDown: m.HoldDown, Why: m.Why,
 		Witness: m.Witness, Paused: m.Paused, Stopped: m.Stopped && m.Contact > s.Detect, Addresses: m.Addresses,
-		StopFailure: m.StopFailure,
+		StopFailure: m.StopFailure, NoAddress: m.NoAddress, Excluded: m.Excluded,
 	}
 	for _, check := range m.Checks {
 		member.Checks = append(member.Checks, control.MemberCheck{Name: check.Name, Healthy: check.Healthy, Weight: check.Weight, Reason: check.Reason, When: when(check.Holder)})
@@ -93,7 +93,7 @@ func checkStatus(r health.Result) control.Check {
 	return control.Check{
 		When: when(r.Holder), State: state,
 		Name: r.Name, Healthy: r.Healthy, Known: r.Known, Since: byClock(r.Since), LastRun: byClock(r.Last),
-		Took: control.Millis(r.Took), Failures: r.Failures, Timeouts: r.Timeouts, Reason: r.Reason, Output: r.Output, Weight: r.Weight,
+		Took: control.Millis(r.Took), Failures: r.Failures, Timeouts: r.Timeouts, Reason: r.Reason, Output: r.Output, Weight: r.Weight, Exclusive: r.Exclusive,
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // CloseGate installs a closed gate and leaves it in the kernel. It holds the
 // socket lock, so no daemon can start meanwhile.
 func CloseGate(cfg vip.Config) (err error) {
-	if len(cfg.Addresses) == 0 { // a witness
+	if len(cfg.Addresses) == 0 && cfg.Routing.Empty() && len(journaledRoutes(cfg.Instance)) == 0 { // as on a witness
 		return nil
 	}
 	socket, err := control.Claim(cfg.Instance)
@@ -23,6 +23,10 @@ func CloseGate(cfg vip.Config) (err error) {
 		return fmt.Errorf("nothing was closed: %w", err)
 	}
 	defer func() { err = errors.Join(err, socket.Unlock()) }()
+	defer func() { err = errors.Join(err, clearRoutes(cfg)) }()
+	if len(cfg.Addresses) == 0 {
+		return nil
+	}
 	if err := clearWithheld(cfg.Instance); err != nil {
 		return err
 	}
@@ -44,7 +48,7 @@ func Release(cfg vip.Config) (removed []netip.Addr, err error) {
 	}
 	defer func() { err = errors.Join(err, socket.Unlock()) }()
 	removed, err = vip.Clear(cfg)
-	return removed, errors.Join(err, clearWithheld(cfg.Instance))
+	return removed, errors.Join(err, clearWithheld(cfg.Instance), clearRoutes(cfg))
 }
 
 // armed installs a closed gate. A VIP may still be behind the gate of another

@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/vip"
+	"github.com/vipd/vipd/vip/route"
 )
 
 // Kernel is a session's interface to the kernel's VIP and gate state.
@@ -57,7 +58,8 @@ type Relay interface {
 // else.
 type kernel struct {
 	*vip.Binder
-	log *zap.Logger
+	routes *route.Manager
+	log    *zap.Logger
 
 	changes *vip.Changes // changes by other programs that Check has not yet examined
 	watched *vip.Changes // for a named group, the default group's watcher, which it shares; else nil
@@ -76,7 +78,7 @@ type kernel struct {
 var errNeverArmed = errors.New("the gate was never armed")
 
 func newKernel(cfg vip.Config, log *zap.Logger) *kernel {
-	k := &kernel{Binder: vip.NewBinder(cfg), log: log, changes: vip.NewChanges()}
+	k := &kernel{Binder: vip.NewBinder(cfg), routes: route.NewManager(cfg.Instance, cfg.Routing, log), log: log, changes: vip.NewChanges()}
 	k.broken.Store(&errNeverArmed)
 	return k
 }
@@ -117,7 +119,10 @@ func (k *kernel) Bind(validFor time.Duration) error {
 	if g := k.gate.Load(); g != nil {
 		g.Admit()
 	}
-	return k.Renew(validFor, k.changes)
+	if err := k.Renew(validFor, k.changes); err != nil {
+		return err
+	}
+	return k.routes.Install()
 }
 
 // ResetConnections resets the connections to the VIPs, and blocks new ones
@@ -144,7 +149,9 @@ func (k *kernel) reset(b *vip.Binder) error {
 
 // Bindable returns why clients could not reach the addresses on this host. Bind succeeds without a carrier,
 // so that a holder which no other host can replace keeps its addresses and connections.
-func (k *kernel) Bindable() error { return cmp.Or(k.Binder.Bindable(), k.Carrier()) }
+func (k *kernel) Bindable() error {
+	return cmp.Or(k.Binder.Bindable(), k.Carrier(), checkRoutes(k.Config()), checkRouteCarrier(k.Config()))
+}
 
 // Relay returns the relay of the gate.
 func (k *kernel) Relay() Relay {
@@ -191,6 +198,7 @@ func (k *kernel) disarm(cfg vip.Config) error {
 // Check asks the kernel whether the gate is active. Once found broken, the gate
 // counts as broken until Arm succeeds.
 func (k *kernel) Check() error {
+	k.routes.Recheck()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if g := k.gate.Load(); k.Broken() == nil && g != nil {
@@ -257,8 +265,12 @@ func (k *kernel) Change(next vip.Config, validFor time.Duration) error {
 	if reflect.DeepEqual(before, next) {
 		return nil
 	}
-	if err := k.exchange(before, next, validFor); err != nil {
-		if undone := k.exchange(next, before, validFor); undone != nil {
+	err := k.bindReplacements(before, next, validFor)
+	if err == nil {
+		err = k.exchangeWithRoutes(before, next, validFor)
+	}
+	if err != nil {
+		if undone := k.exchangeWithRoutes(next, before, validFor); undone != nil {
 			err = errors.Join(err, fmt.Errorf("undo that: %w", undone))
 		}
 		return err

@@ -79,7 +79,7 @@ func (g *group) sourcesRemain(addresses []string) (remain bool) {
 			if name == g.name || len(except(addresses, claimed)) == len(addresses) {
 				continue
 			}
-			if remain = len(g.host.cfg.settings().In(name).VIP.Addresses) > 0; !remain {
+			if remain = g.host.cfg.settings().In(name).HasVIP(); !remain {
 				return false
 			}
 		}
@@ -214,5 +214,5 @@ func (g *group) followGrants(ctx context.Context) error {
 // lease. A leader may hold the lease without them, if there are none or they
 // are not granted.
 func (g *group) serves() bool {
-	return g.node.Lease().Held && len(g.placed.Load().active.VIP.Addresses) > 0 && g.agent.State().Addresses.Complete
+	return g.node.Lease().Held && g.placed.Load().active.HasVIP() && g.agent.State().Addresses.Complete
 }

@@ -19,6 +19,9 @@ import (
 // holding the addresses. Only root learns the latter. Try changes nothing.
 func Try(ctx context.Context, cfg *config.Config) error {
 	for _, group := range cfg.All() {
+		if err := checkRoutes(group.VIP); err != nil {
+			return fmt.Errorf("this host can't add a route as configured: %w", err)
+		}
 		if len(group.VIP.Addresses) == 0 || os.Geteuid() != 0 {
 			continue
 		}
@@ -114,6 +117,16 @@ func sharedByGroups(a, b *config.Config) string {
 		ip := ours.Prefix.Addr()
 		if slices.ContainsFunc(b.VIP.Addresses, func(theirs vip.Address) bool { return theirs.Prefix.Addr() == ip }) {
 			return "floating address, " + ip.String()
+		}
+	}
+	for _, r := range a.VIP.Routing.Routes {
+		if slices.ContainsFunc(b.VIP.Routing.Routes, r.Conflicts) {
+			return "route, " + r.String()
+		}
+	}
+	for _, r := range a.VIP.Routing.Rules {
+		if slices.ContainsFunc(b.VIP.Routing.Rules, r.Conflicts) {
+			return "rule, " + r.String()
 		}
 	}
 	if a.Probe.Listen.IsValid() && a.Probe.Listen == b.Probe.Listen {

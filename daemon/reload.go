@@ -22,6 +22,7 @@ import (
 func validateOnHost(ctx context.Context, c *config.Config) error {
 	problems := []error{c.CheckHost(), tryAddress(ctx, c.Node.Address.Addr()), conflictWithInstances(c), c.Admin.TLS.Check()}
 	for _, g := range c.All() {
+		problems = append(problems, checkRoutes(g.VIP))
 		if len(g.VIP.Addresses) > 0 {
 			b := vip.NewBinder(g.VIP)
 			problems = append(problems, vip.Try(g.VIP), b.Bindable(), refuseForeign(b))
@@ -74,11 +75,12 @@ func (h *host) Reload(ctx context.Context, r control.Reload) (control.Reloaded, 
 	}
 	answer := control.Reloaded{File: next.File, Warnings: []string{}}
 	if !r.DryRun && len(changes) > 0 {
+		lostRoutes := h.watchStaticRoutes(next)
 		warnings, err := h.apply(ctx, h.all(), next)
 		if err != nil {
 			return control.Reloaded{}, refusal(err)
 		}
-		answer.Warnings = append(answer.Warnings, warnings...)
+		answer.Warnings = append(answer.Warnings, slices.Concat(warnings, lostRoutes())...)
 	}
 	if !r.DryRun || len(changes) == 0 {
 		h.pending.Set("")

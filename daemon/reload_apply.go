@@ -239,7 +239,7 @@ func (c *groupChange) commit(ctx context.Context, file *config.Config) (err erro
 		c.stopOnce()
 		return nil
 	}
-	if c.now.Hooks.Notifies() && !c.next.Hooks.Notifies() && len(c.next.VIP.Addresses) == 0 {
+	if c.now.Hooks.Notifies() && !c.next.Hooks.Notifies() && !c.next.HasVIP() {
 		// The default group was removed from the file. It keeps running for the
 		// cluster, but its service must stop.
 		if err = c.hooks.stopService(ctx, c.agent.State(), c.next.Hooks); err != nil {

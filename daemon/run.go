@@ -30,6 +30,7 @@ import (
 	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/ping"
 	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/vip"
 )
 
 // Run runs vipd until ctx ends. Before Run returns, the service is stopped, the lease handed over
@@ -82,6 +83,9 @@ func runInstance(ctx context.Context, in instance, base Config, cfg *config.Conf
 		return err
 	}
 	defer func() { _ = socket.Unlock() }() // the end of the process unlocks the socket anyway
+	if err := clearRoutes(vip.Config{Instance: cfg.Socket}); err != nil {
+		log.Warn("cannot remove the routes that an earlier run left", zap.Error(err))
+	}
 	operators, err := socket.Listen(log)
 	if err != nil {
 		return err

@@ -19,7 +19,7 @@ func (c *Config) settings() *config.Config { return c.Settings.Load() }
 func membership(cfg *config.Config) election.Settings {
 	return election.Settings{
 		Addresses: floating(cfg.VIP), Pair: cfg.AllowTwoVoters, Grace: cfg.Grace, Fences: len(cfg.Hooks.Fence) > 0, Forms: formation(cfg),
-		Groups: groupNames(cfg),
+		Groups: groupNames(cfg), NoAddress: cfg.NoAddress,
 	}
 }
 
@@ -69,7 +69,7 @@ func policy(cfg *config.Config) agent.Policy {
 		Prepare: len(cfg.Hooks.Prepare) > 0, PrepareLimit: cfg.Hooks.Timeout + prepareGrace,
 		AwaitProbes: cfg.LongestProbeWait() > 0, StopLast: cfg.StopLast, Bequeath: followsAnnouncements(cfg), Fence: len(cfg.Hooks.Fence) > 0, FenceProceeds: cfg.FenceProceeds, WaitForHook: cfg.Probe.WaitForHook,
 		HolderChecks: slices.ContainsFunc(cfg.Checks, func(c health.Check) bool { return c.Holder }),
-		Bare:         len(cfg.VIP.Addresses) == 0 && len(cfg.Groups) > 0,
+		Bare:         !cfg.HasVIP() && len(cfg.Groups) > 0,
 	}
 }
 

@@ -85,6 +85,8 @@ func (a api) gateStatus(now lease.Instant) control.Gate {
 func (a api) vipStatus() control.VIP {
 	here, cfg := a.agent.State().Addresses, a.cfg.settings().VIP
 	v := control.VIP{Addresses: floating(cfg), Bound: here.Complete || here.UnbindErr != "", Answering: a.answering()}
+	routing := a.routing()
+	v.Routes, v.Rules, v.NoAddress = routeStates(routing.Routes), routeStates(routing.Rules), a.cfg.settings().NoAddress
 	if holder, known := a.relay.Target(); known {
 		v.RelaysTo = holder.String()
 	}
@@ -145,6 +147,7 @@ func (a api) warnings(s cluster.Status) []string {
 	if warning := a.relay.Warning(s); warning != "" {
 		w = append(w, warning)
 	}
+	w = append(w, a.routing().Warnings...)
 	if state.Fencing.Err != "" {
 		w = append(w, "a holder before could not be fenced: "+state.Fencing.Err)
 	}

@@ -206,7 +206,7 @@ func (h *Holders) logChange() {
 	h.mu.Lock()
 	h.changes = h.changes.Plus(history.Since(before))
 	h.mu.Unlock()
-	if s := h.settings.Load(); len(s.Addresses) == 0 && len(s.Groups) > 0 {
+	if s := h.settings.Load(); len(s.Addresses) == 0 && !s.NoAddress && len(s.Groups) > 0 {
 		return // all addresses are in groups
 	}
 	event.HolderChanged.Info(h.log, zap.String("from", last.From), zap.String("to", last.To), zap.Uint64("term", last.Term), zap.String("reason", last.Why()), zap.Bool("asked", last.Asked))

@@ -62,6 +62,7 @@ type Settings struct {
 	Fences    bool          // a holder that did not let go is fenced; the same on all members
 	Forms     *Formation    // nil: this host founds or joins a cluster on order only
 	Groups    []string      // the names of the groups of addresses in the configuration of this host
+	NoAddress bool          // the group is configured without an address
 }
 
 // inOrder returns a copy whose addresses are in the order in which all hosts report them.

@@ -25,13 +25,14 @@ type Condition struct {
 	Checks   []cluster.Check
 
 	StopFailure string // see [cluster.Member]
+	Excluded    bool   // see [cluster.Member]
 }
 
 // Of returns m in the condition c.
 func (c Condition) Of(m cluster.Member) cluster.Member {
 	m.Able, m.Healthy, m.Reason = c.Fitness != lease.Unable, c.Fitness == lease.Ready, c.Reason
 	m.Priority, m.Base, m.Preempt, m.Paused, m.Checks = c.Priority, c.Base, c.Preempt, c.Paused, c.Checks
-	m.StopFailure = c.StopFailure
+	m.StopFailure, m.Excluded = c.StopFailure, c.Excluded
 	return m
 }
 
@@ -142,6 +143,7 @@ func (r *reporter) reported() cluster.Member {
 	defer r.mu.Unlock()
 	m, s := r.condition.Of(r.member), r.settings.Load()
 	m.Addresses, m.Grace, m.Reach = s.Addresses, s.Grace, r.reach
+	m.NoAddress = s.NoAddress
 	if r.cloud != nil {
 		m.Cloud = *r.cloud
 	} else {
@@ -154,7 +156,7 @@ func (r *reporter) reported() cluster.Member {
 		m.Authority = id.Credentials.Authority()
 	}
 	if len(trouble) > 0 {
-		m.Healthy, m.Reason = false, cluster.Brief(trouble[0])
+		m.Healthy, m.Excluded, m.Reason = false, false, cluster.Brief(trouble[0])
 	}
 	return m
 }

@@ -37,6 +37,9 @@ type Check struct {
 	// StartPeriod is how long after the service starts a holder check's failures
 	// are ignored. The first success ends the period.
 	StartPeriod time.Duration
+	// Exclusive says that the check is meant to pass on one host only. It decides Verdict.Excluded
+	// instead of Verdict.Healthy. Weight must be 0, and Holder false.
+	Exclusive bool
 }
 
 // pause returns the delay from the start of one run to the next. Whole-second
@@ -100,6 +103,8 @@ type Result struct {
 	Timeouts int
 	// Failures is the current number of consecutive failures.
 	Failures int
+	// Exclusive is that of the check.
+	Exclusive bool
 }
 
 // Verdict is the combined health of this host. Known, Healthy and Reason
@@ -118,4 +123,6 @@ type Verdict struct {
 	Checks []Result
 	// Service is the combined result of the holder checks.
 	Service ServiceVerdict
+	// Excluded is Reason for the exclusive checks, which Healthy and Reason leave out; empty if they all pass.
+	Excluded string
 }

@@ -61,7 +61,7 @@ func NewMonitor(checks []Check, log *zap.Logger) *Monitor {
 	m.start = m.startProbe
 	results := make([]Result, len(checks))
 	for i, c := range checks {
-		results[i] = Result{Name: c.Name, Weight: c.Weight, Holder: c.Holder, Standby: c.Holder, Healthy: c.Holder}
+		results[i] = Result{Name: c.Name, Weight: c.Weight, Exclusive: c.Exclusive, Holder: c.Holder, Standby: c.Holder, Healthy: c.Holder}
 	}
 	m.verdict = summarize(results)
 	m.Set(checks)
@@ -189,6 +189,7 @@ func (m *Monitor) adopt(ctx context.Context) (begin []func(chan<- outcome)) {
 			w.judgement.known, w.judgement.healthy, w.result.Healthy = true, true, true
 		}
 		w.judgement.fall, w.judgement.rise, w.result.Weight = max(c.Fall, 1), max(c.Rise, 1), c.Weight
+		w.result.Exclusive = c.Exclusive
 		running := m.scope(ctx, w)
 		m.watched = append(m.watched, w)
 		begin = append(begin, func(outcomes chan<- outcome) { m.repeat(running, w, old, outcomes) })
@@ -275,7 +276,7 @@ func (m *Monitor) take(o outcome) (changed bool) {
 	if changed {
 		r.Since = o.ended
 		level := zap.InfoLevel
-		if !r.Healthy {
+		if !r.Healthy && !r.Exclusive {
 			level = zap.WarnLevel
 		}
 		fields := []zap.Field{zap.String("check", r.Name), zap.Bool("healthy", r.Healthy), zap.String("reason", r.Reason), zap.String("output", r.Output)}
@@ -322,16 +323,20 @@ const mostNamed = 5
 // summarize combines the results of all checks into a verdict.
 func summarize(results []Result) Verdict {
 	v := Verdict{Known: true, Healthy: true, Checks: results}
-	var deciding []Result
+	var deciding, exclusive []Result
 	for _, r := range results {
 		if r.Weight != 0 || r.Holder {
 			continue
 		}
 		v.Known = v.Known && (r.Known || r.Healthy)
+		if r.Exclusive {
+			exclusive = append(exclusive, r)
+			continue
+		}
 		v.Healthy = v.Healthy && r.Healthy
 		deciding = append(deciding, r)
 	}
-	v.Reason = reasons(deciding)
+	v.Reason, v.Excluded = reasons(deciding), reasons(exclusive)
 	return v
 }
 

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	routing "github.com/vipd/vipd/vip/route"
 )
 
 // Address is a floating address and the link where the address belongs.
@@ -48,6 +50,8 @@ type Config struct {
 	// socket, at most 107 bytes; only one process at a time can claim the path. Filters with this
 	// path in their label belong to this daemon, from this run or an earlier run.
 	Instance string
+	// Routing is the routes and rules that move with the addresses. A [routing.Manager] applies them.
+	Routing routing.Set
 }
 
 // Without returns c with only the addresses that other lacks. An address that has another link, label

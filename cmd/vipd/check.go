@@ -204,7 +204,7 @@ func configText(c *config.Config) string {
 		rows = append(rows, []string{"witness", statustext.Witness})
 	}
 	rows = append(rows, []string{"detect", config.FormatDuration(c.Detect)})
-	if len(c.VIP.Addresses) > 0 {
+	if c.HasVIP() {
 		rows = append(rows, holderRows(c)...)
 	}
 	if len(c.Formation.Expect) > 0 {
@@ -239,7 +239,15 @@ func holderRows(c *config.Config) [][]string {
 	for _, a := range c.VIP.Addresses {
 		rows = append(rows, []string{"address", fmt.Sprintf("%s on %s", control.Address(a.Prefix.String()), a.Interface)})
 	}
+	for _, r := range c.VIP.Routing.Routes {
+		rows = append(rows, []string{"route", r.String()})
+	}
+	for _, r := range c.VIP.Routing.Rules {
+		rows = append(rows, []string{"rule", r.String()})
+	}
 	switch {
+	case c.NoAddress:
+		rows = append(rows, []string{"address", "none: no gate stops the service of a host that has lost the lease"})
 	case !c.VIP.Announce:
 		rows = append(rows, []string{"announce", "moves are not announced to neighbours (announce: false)"})
 	case slices.ContainsFunc(c.VIP.Addresses, func(a vip.Address) bool { return a.Interface == "lo" }):

@@ -149,12 +149,20 @@ func host(s control.Status) []entry {
 	switch {
 	case !s.Gate.Armed:
 		gate.Text, gate.Mood = control.Because("NOT ARMED", control.Plain(s.Gate.Error)), "bad"
+	case s.VIP.NoAddress:
+		gate.Text = "none, since the group has no address"
 	case s.Gate.Open:
 		gate.Text = "open"
 	}
 	entries := []entry{{"state", control.Because(n.State+" since "+control.Clock(n.Since, s.Time), control.Plain(s.Unrepeated(n.Reason))), ""}}
 	if !n.Witness {
 		entries = append(entries, gate)
+	}
+	for _, r := range s.VIP.Routes {
+		entries = append(entries, entry{"route", control.Plain(r.String()), ""})
+	}
+	for _, r := range s.VIP.Rules {
+		entries = append(entries, entry{"rule", control.Plain(r.String()), ""})
 	}
 	if n.Backoff != nil {
 		entries = append(entries, entry{"back-off", control.Plain(n.Backoff.Text(s.Time)), "warn"})
@@ -168,6 +176,8 @@ func host(s control.Status) []entry {
 			e.Text, e.Mood = control.Because("waiting for the service to start", control.Plain(c.Reason)), "warn"
 		case !c.Known:
 			e.Text, e.Mood = "has not run yet", ""
+		case c.Exclusive && !c.Healthy:
+			e.Text, e.Mood = control.Because("exclusive, and does not pass here", control.Plain(c.Reason)), ""
 		case !c.Healthy:
 			e.Text, e.Mood = control.Because("unhealthy since "+control.Clock(c.Since, s.Time), control.Plain(s.CheckReason(c))), "bad"
 		}
@@ -191,6 +201,9 @@ func host(s control.Status) []entry {
 
 func addresses(s control.Status) string {
 	list := s.Addresses()
+	if len(list) == 0 && s.NoAddress() {
+		return "the lease"
+	}
 	if len(list) == 0 {
 		return "the address"
 	}

@@ -50,6 +50,11 @@ type Member struct {
 	// Only in the default group's log: the names of the groups that the member
 	// configures; nil if its version predates groups.
 	Groups []string `json:"groups"`
+
+	// NoAddress says that the member has the group without an address, which an empty Addresses does not.
+	NoAddress bool `json:"no_address,omitempty"`
+	// Excluded says that only an exclusive check keeps the member from holding, which is no fault.
+	Excluded bool `json:"excluded,omitempty"`
 }
 
 // Check is the result of one check of a member.
@@ -66,12 +71,20 @@ type Check struct {
 // Beside evaluates m as a successor of holder. It returns m, marked unhealthy
 // if it would bind different VIPs.
 func (m Member) Beside(holder Member) Member {
-	if len(m.Addresses) > 0 && len(holder.Addresses) > 0 && !slices.Equal(m.Addresses, holder.Addresses) {
-		m.Healthy = false
+	if own, held := m.binds(), holder.binds(); own != "" && held != "" && own != held {
+		m.Healthy, m.Excluded = false, false
 		m.Reason = fmt.Sprintf("it would bind %s, and %s binds %s: vip.addresses differ in their files",
-			strings.Join(m.Addresses, ", "), holder.Name, strings.Join(holder.Addresses, ", "))
+			own, holder.Name, held)
 	}
 	return m
+}
+
+// binds lists the member's addresses for a message; "" if they are not known.
+func (m Member) binds() string {
+	if m.NoAddress {
+		return "no address"
+	}
+	return strings.Join(m.Addresses, ", ")
 }
 
 // Compare orders members by suitability as holder, best first: by health, then

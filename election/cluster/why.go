@@ -40,6 +40,8 @@ func (m MemberStatus) Obstacle(detect time.Duration) (what, hint string) {
 		return "a witness, which votes and never holds", "write the addresses into its file if it shall hold them"
 	case m.Paused:
 		return "paused by an operator", "run `vipd resume " + m.Name + "`"
+	case m.Excluded:
+		return m.Reason, "switch the service over with its own tools, and the VIP follows"
 	case !m.Able:
 		return "not able: " + m.Reason, "mend that"
 	case !m.Voter:

@@ -31,6 +31,8 @@ func (p *printer) host() {
 		p.entry("lease", p.lease())
 		p.entry("gate", p.gate())
 		p.bound()
+		p.routing("route", p.s.VIP.Routes)
+		p.routing("rule", p.s.VIP.Rules)
 		if p.s.Probe.Listen != "" {
 			p.entry("probe", p.probe())
 		}
@@ -71,6 +73,8 @@ func (p *printer) gate() string {
 	switch {
 	case !g.Armed:
 		return control.Because("NOT ARMED", g.Error)
+	case p.s.VIP.NoAddress:
+		return "none, since the group has no address"
 	case g.Open:
 		return "armed, open for " + control.Span(g.Remaining.Duration())
 	default:
@@ -121,6 +125,8 @@ func (p *printer) check(c control.Check) string {
 		return control.Because(c.Name+": waiting for the service to start", why(c))
 	case !c.Known:
 		return c.Name + ": has not run yet"
+	case c.Exclusive && !c.Healthy:
+		return control.Because(c.Name+": exclusive, and does not pass here", why(c))
 	}
 	last := fmt.Sprintf("ran %s ago, took %s", control.Span(p.now.Sub(c.LastRun)), control.Span(c.Took.Duration()))
 	judgement := "healthy"

@@ -141,6 +141,9 @@ func (p *printer) holding() string {
 func (p *printer) addresses() string {
 	switch list := p.s.Addresses(); len(list) {
 	case 0:
+		if p.s.NoAddress() {
+			return "the lease"
+		}
 		return "the address"
 	case 1:
 		return control.Address(list[0])

@@ -1,0 +1,137 @@
+package daemon
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/vip"
+	"github.com/vipd/vipd/vip/route"
+)
+
+// Unbind removes the VIPs, and then their routes and rules.
+func (k *kernel) Unbind() error {
+	defer k.routes.Remove()
+	return k.Binder.Unbind()
+}
+
+// checkRouteCarrier returns an error if an interface of a route has no carrier. That of a VIP is left to its
+// track_carrier.
+func checkRouteCarrier(cfg vip.Config) error {
+	var links vip.Config
+	for _, name := range cfg.Routing.Interfaces() {
+		if !slices.ContainsFunc(cfg.Addresses, func(a vip.Address) bool { return a.Interface == name }) {
+			links.Addresses = append(links.Addresses, vip.Address{Interface: name})
+		}
+	}
+	if err := vip.NewBinder(links).Carrier(); err != nil {
+		return hint.Add(err, "check the cable and the switch port, or add no_track to the routes through it")
+	}
+	return nil
+}
+
+// checkRoutes returns what would keep the routes of a group from being added on this host.
+func checkRoutes(cfg vip.Config) error {
+	var vips []netip.Prefix
+	for _, a := range cfg.Addresses {
+		vips = append(vips, a.Prefix)
+	}
+	return cfg.Routing.Check(vips)
+}
+
+// exchangeWithRoutes is exchange for the routes and rules too.
+func (k *kernel) exchangeWithRoutes(before, next vip.Config, validFor time.Duration) error {
+	if err := k.routes.Change(next.Routing); err != nil {
+		return err
+	}
+	if err := k.exchange(before, next, validFor); err != nil || validFor == 0 || k.Broken() != nil {
+		return err
+	}
+	k.routes.Recheck()
+	return k.routes.Install()
+}
+
+// bindReplacements binds one new IPv4 VIP on each interface that is about to lose one, behind a gate around
+// the old and the new VIPs. When an interface loses its last IPv4 address, the kernel deletes all its routes.
+func (k *kernel) bindReplacements(before, next vip.Config, validFor time.Duration) error {
+	var early vip.Config
+	gone, old := before.Without(next).Addresses, ips(before.Addresses)
+	for _, a := range next.Addresses {
+		beside := func(o vip.Address) bool { return o.Interface == a.Interface && o.Prefix.Addr().Is4() }
+		ip := a.Prefix.Addr()
+		if ip.Is4() && !slices.Contains(old, ip.String()) && slices.ContainsFunc(gone, beside) && !slices.ContainsFunc(early.Addresses, beside) {
+			early.Addresses = append(early.Addresses, a)
+		}
+	}
+	g := k.gate.Load()
+	if len(early.Addresses) == 0 || validFor == 0 || g == nil || k.Broken() != nil {
+		return nil
+	}
+	before.Addresses = slices.Concat(before.Addresses, early.Addresses)
+	if err := g.Change(before); err != nil {
+		return err
+	}
+	return vip.NewBinder(early).Bind(validFor)
+}
+
+// watchStaticRoutes is called before a reload. The function that it returns warns of the routes that vipd does
+// not manage and that the kernel has since deleted with a VIP.
+func (h *host) watchStaticRoutes(next *config.Config) (warnings func() []string) {
+	_, linux := h.cfg.Kernel.(*kernel)
+	var before []string
+	if linux && slices.ContainsFunc(h.all(), func(g *group) bool {
+		return g.serves() && len(g.cfg.settings().VIP.Without(next.In(g.name).VIP).Addresses) > 0
+	}) {
+		before, _ = route.Static() // the warning is not worth refusing the reload
+	}
+	return func() []string {
+		if len(before) == 0 {
+			return nil
+		}
+		after, err := route.Static()
+		if lost := except(before, after); err == nil && len(lost) > 0 {
+			return []string{fmt.Sprintf("the kernel deleted routes together with a VIP: %.500s; list them in vip.routes, and vipd maintains them", strings.Join(lost, ", "))}
+		}
+		return nil
+	}
+}
+
+// routing returns the state of the group's routes and rules.
+func (g *group) routing() route.Status {
+	if k, linux := g.cfg.Kernel.(*kernel); linux {
+		return k.routes.Status()
+	}
+	return route.Status{}
+}
+
+func routeStates(states []route.State) (converted []control.RouteState) {
+	for _, s := range states {
+		converted = append(converted, control.RouteState(s))
+	}
+	return converted
+}
+
+// journaledRoutes lists the instances of the daemon with this socket, its named groups included, that have a journal
+// of routes. A group may have left the file since it wrote its journal.
+func journaledRoutes(socket string) []string {
+	prefix, suffix, _ := strings.Cut(config.GroupSocket(socket, "\x00"), "\x00")
+	return slices.DeleteFunc(route.Journaled(filepath.Dir(socket)), func(instance string) bool {
+		return instance != socket && !(strings.HasPrefix(instance, prefix) && strings.HasSuffix(instance, suffix))
+	})
+}
+
+// clearRoutes removes the routes and rules that an earlier process left. The caller has claimed cfg.Instance.
+func clearRoutes(cfg vip.Config) error {
+	err := route.Clear(cfg.Instance, cfg.Routing)
+	for _, instance := range journaledRoutes(cfg.Instance) {
+		err = errors.Join(err, route.Clear(instance, route.Set{}))
+	}
+	return err
+}
