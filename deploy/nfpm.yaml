@@ -32,6 +32,10 @@ contents:
   - {src: deploy/examples/*.conf, dst: /usr/share/doc/vipd/examples/, file_info: {mode: 0644}}
   - {src: deploy/examples/50-vipd.rules, dst: /usr/share/doc/vipd/examples/50-vipd.rules, file_info: {mode: 0644}}
   - {src: deploy/examples/vipd.yaml, dst: /usr/share/doc/vipd/examples/vipd.yaml, file_info: {mode: 0644}}
+  - {src: deploy/examples/bgp/*, dst: /usr/share/doc/vipd/examples/bgp/, file_info: {mode: 0644}}
+  - {src: deploy/examples/haproxy/*, dst: /usr/share/doc/vipd/examples/haproxy/, file_info: {mode: 0644}}
+  - {src: deploy/examples/nat-gateway/*, dst: /usr/share/doc/vipd/examples/nat-gateway/, file_info: {mode: 0644}}
+  - {src: deploy/examples/patroni/*, dst: /usr/share/doc/vipd/examples/patroni/, file_info: {mode: 0644}}
   - {src: deploy/prometheus/alerts.yml, dst: /usr/share/doc/vipd/examples/prometheus-alerts.yml, file_info: {mode: 0644}}
   - {src: deploy/grafana/vipd.json, dst: /usr/share/doc/vipd/examples/grafana-dashboard.json, file_info: {mode: 0644}}
   - {src: README.md, dst: /usr/share/doc/vipd/README.md, file_info: {mode: 0644}}
@@ -53,6 +57,10 @@ contents:
   - {dst: /usr/share/doc/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/docs, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/doc/vipd/examples/bgp, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/doc/vipd/examples/haproxy, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/doc/vipd/examples/nat-gateway, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/doc/vipd/examples/patroni, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/licenses/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}
   # Unlike dpkg, rpm does not prompt about these, and an upgrade would delete them if they were no
   # longer packaged (%config in spec(5)).

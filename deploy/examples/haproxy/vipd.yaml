@@ -1,0 +1,13 @@
+# /etc/vipd/vipd.yaml for HAProxy on all hosts; see docs/recipes.md. Only node.address differs between hosts.
+node:
+  address: 10.11.12.4
+vip:
+  interface: eth0
+  addresses: [10.11.12.20]
+checks:
+  - name: haproxy
+    http: {url: "http://127.0.0.1:8404/healthz"}
+    interval: 250ms
+    timeout: 1s
+    fall: 2
+    rise: 2
