@@ -45,7 +45,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			Node: node("vm1", "10.11.12.4:7600"),
 			VIP: vip.Config{
 				Addresses: []vip.Address{address("42.159.241.126/32", "eth0")},
-				Announce:  true, AnnounceInterval: 10 * time.Second,
+				Announce:  true, AnnounceInterval: 3 * time.Second,
 				Instance: "/run/vipd/checks.sock",
 			},
 			PreemptDelay: 30 * time.Second,
@@ -83,7 +83,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			Node: node("vm1", "10.11.12.4:7600"),
 			VIP: vip.Config{
 				Addresses: []vip.Address{address("42.159.241.126/32", "eth0")},
-				Announce:  true, AnnounceInterval: 10 * time.Second,
+				Announce:  true, AnnounceInterval: 3 * time.Second,
 				Instance: "/run/vipd/smallest.sock",
 			},
 			Detect:       500 * time.Millisecond,
@@ -97,7 +97,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			Node: node("vm1", "10.11.12.4:7600"),
 			VIP: vip.Config{
 				Addresses: []vip.Address{address("42.159.241.126/32", "eth0")},
-				Announce:  true, AnnounceInterval: 10 * time.Second,
+				Announce:  true, AnnounceInterval: 3 * time.Second,
 				Instance: "/run/vipd/vipd.sock",
 			},
 			Detect:       500 * time.Millisecond,
@@ -121,7 +121,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 					{Prefix: netip.MustParsePrefix("192.0.2.10/24"), Interface: "eth1", Label: "eth1:web", Scope: "link"},
 					{Prefix: netip.MustParsePrefix("192.0.2.11/32"), Interface: "lo", Label: "lo", Scope: "host"},
 				},
-				Quiet: true, AnnounceInterval: 10 * time.Second,
+				Quiet: true, AnnounceInterval: 3 * time.Second,
 				Instance: "/srv/vipd/sock",
 			},
 			Detect: 50 * time.Millisecond,
@@ -169,7 +169,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			Node: node("vm1", "10.11.12.4:7600"),
 			VIP: vip.Config{
 				Addresses: []vip.Address{address("42.159.241.126/32", "lo")},
-				Announce:  true, AnnounceInterval: 10 * time.Second,
+				Announce:  true, AnnounceInterval: 3 * time.Second,
 				Instance: "/run/vipd/relay.sock",
 				Relay:    &vip.RelayConfig{Own: netip.MustParseAddr("10.11.12.4"), Port: 7600, Direct: true, Valid: 500 * time.Millisecond, Memory: "/run/vipd/relay.sock.relay"},
 			},

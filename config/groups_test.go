@@ -43,7 +43,7 @@ func groupBeside() Config {
 	}
 	top := Config{
 		Name: "groups-beside", Node: node("vm1", "10.11.12.4:7600"),
-		VIP:    vip.Config{Addresses: []vip.Address{address("192.0.2.10/32", "eth0")}, Announce: true, AnnounceInterval: 10 * time.Second, Instance: "/srv/sock"},
+		VIP:    vip.Config{Addresses: []vip.Address{address("192.0.2.10/32", "eth0")}, Announce: true, AnnounceInterval: 3 * time.Second, Instance: "/srv/sock"},
 		Detect: 500 * time.Millisecond, PreemptDelay: 30 * time.Second, ReleaseUnwell: true,
 		Checks: check(80), DrillProbe: "tcp://192.0.2.10:80",
 		Hooks:   told(hooks.Config{Timeout: 30 * time.Second, Instance: "groups-beside", Interface: "eth0"}, "192.0.2.10"),
@@ -62,7 +62,7 @@ func ownOf(top Config, name string, addresses ...vip.Address) *Config {
 	c.Checks, c.DrillProbe = nil, ""
 	c.DataDir += "/groups/" + name
 	c.Socket = strings.TrimSuffix(top.Socket, ".sock") + "+" + name + strings.TrimPrefix(top.Socket, strings.TrimSuffix(top.Socket, ".sock"))
-	c.VIP = vip.Config{Addresses: addresses, Announce: true, AnnounceInterval: 10 * time.Second, Quiet: top.VIP.Quiet, Instance: c.Socket}
+	c.VIP = vip.Config{Addresses: addresses, Announce: true, AnnounceInterval: 3 * time.Second, Quiet: top.VIP.Quiet, Instance: c.Socket}
 	c.Hooks = hooks.Config{Timeout: 30 * time.Second, Instance: name, Priority: top.Node.Priority}
 	for _, a := range addresses {
 		c.Hooks.Addresses, c.Hooks.Interface = []string{a.Prefix.Addr().String()}, a.Interface

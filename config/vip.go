@@ -57,7 +57,8 @@ func isOnAnotherLink(a vip.Address, earlier []vip.Address) bool {
 	return len(same) > 0 && !slices.ContainsFunc(same, func(b vip.Address) bool { return b.Interface == a.Interface })
 }
 
-const defaultAnnounceInterval = 10 * time.Second
+// No member can see a client's ARP cache, so only the refresh limits an outage that a wrong entry causes.
+const defaultAnnounceInterval = 3 * time.Second
 
 // announceInterval reads vip.announce_interval.
 func (r *reader) announceInterval(v value, announce bool) time.Duration {

@@ -54,7 +54,7 @@ func TestALinkLocalAddressMayBeOnSeveralInterfaces(t *testing.T) {
 }
 
 func TestAnnounceInterval(t *testing.T) {
-	for keys, want := range map[string]time.Duration{"": 10 * time.Second, ", announce_interval: 0s": 0, ", announce_interval: 1m": time.Minute} {
+	for keys, want := range map[string]time.Duration{"": 3 * time.Second, ", announce_interval: 0s": 0, ", announce_interval: 1m": time.Minute} {
 		if c, err := parseVIP("addresses: [192.0.2.1]" + keys); err != nil || c.VIP.AnnounceInterval != want {
 			t.Errorf("%q: %+v, %v; want %s", keys, c, err, want)
 		}

@@ -88,7 +88,6 @@ func (r *rig) start(h *lab.Host, vipd string) (d *lab.Daemon, err error) {
 	}
 	cfg.More = fmt.Sprintf("grace: %s\nrelay: true\nprobe: {listen: %q}", r.grace, netip.AddrPortFrom(h.Address, lab.ProbePort))
 	cfg.More += fmt.Sprintf("\nchecks: [{name: service, tcp: %[1]d, interval: 250ms, timeout: 2s, fall: 2, rise: 1}]\ndrill: {probe: %[1]d}", servicePort)
-	cfg.VIP = "announce_interval: 2s" // no member can see a client's ARP cache, so the refresh must come within unservedLimit
 	if r.store != nil {
 		lines, err := h.UseStore()
 		if err != nil {

@@ -23,7 +23,6 @@ type VipdConfig struct {
 	Fence        string        // path of the fence script, "" for none; needs Notify
 	Check        string        // path of the check script, which runs each second with fall 2 and rise 2; "" for none
 	Node         string        // more keys of node, as "priority: 150"
-	VIP          string        // one more key of vip, as "announce_interval: 2s"; not with Groups
 	More         string        // more lines of the file, for settings without a field here
 	RestartDelay time.Duration // 0 means 1 s, as in deploy/vipd.service
 	Environment  []string      // as "GOMAXPROCS=1"
@@ -105,9 +104,6 @@ func (h *Host) vipdYAML(cfg VipdConfig) string {
 	}
 	for i := range cfg.Further {
 		line("    - %s/32", FurtherAddress(i))
-	}
-	if cfg.VIP != "" {
-		line("  %s", cfg.VIP)
 	}
 	if cfg.Detect > 0 {
 		line("detect: %v", cfg.Detect)

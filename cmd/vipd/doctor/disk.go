@@ -32,7 +32,7 @@ func disk(_ context.Context, h *Host) ([]Finding, error) {
 }
 
 // changeDetect is the remedy where a network or a disk can't be made better.
-const changeDetect = `or raise detect: "Changing the configuration" in docs/operations.md`
+const changeDetect = "or raise detect with `vipd detect DURATION`"
 
 // syncedWrite returns the median time of some writes to a new file, which it removes.
 func syncedWrite(name string) (time.Duration, error) {

@@ -46,7 +46,7 @@ func TryStore(ctx context.Context, at config.Witness, detect time.Duration, try 
 		What: fmt.Sprintf("a write to %s takes up to %s", at.URL, control.Span(speed.SlowestWrite)),
 		Why: fmt.Sprintf("with detect %s, the loss of the standby host takes the VIP down for up to %s: the lease expires before the witness has renewed it",
 			config.FormatDuration(detect), control.Span(speed.SlowestWrite-most)),
-		Remedy: fmt.Sprintf("use a store closer to the hosts, or raise detect to %s or more; or accept this short, rare outage", config.FormatDuration(enough)),
+		Remedy: fmt.Sprintf("use a store closer to the hosts, or run `vipd detect %s`; or accept this short, rare outage", config.FormatDuration(enough)),
 	}}
 }
 
