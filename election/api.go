@@ -11,9 +11,10 @@ import (
 	"github.com/vipd/vipd/events"
 )
 
-// The calls between hosts. Paths and bodies are the wire format, which earlier releases speak too.
+// The peer RPCs. Paths and bodies are the wire format, which must stay
+// compatible with earlier releases.
 
-// Calls of hosts that are not members yet.
+// RPCs from hosts that are not members yet.
 //
 //nolint:gochecknoglobals // never changed
 var (
@@ -23,14 +24,14 @@ var (
 	apiJoin    = endpoint[cluster.Member, joined]{path: "/join", callers: certified, leader: true, timeout: noTimeout}
 )
 
-// Calls of members that concern the whole cluster.
+// Cluster-wide RPCs between members.
 //
 //nolint:gochecknoglobals // never changed
 var (
 	apiRemove    = command[string]{path: "/remove", leader: true, timeout: noTimeout} // a name or an ID
 	apiRemovable = command[string]{path: "/removable", leader: true}                  // the same, as a dry run
 	apiLeave     = command[string]{path: "/leave", leader: true, timeout: noTimeout}  // the caller's ID
-	apiRemoved   = command[raft.ServerID]{path: "/removed"}                           // the ID of the host that is called
+	apiRemoved   = command[raft.ServerID]{path: "/removed"}                           // the recipient's ID
 
 	apiToken  = endpoint[tokenRequest, newToken]{path: "/token", leader: true}
 	apiRevoke = command[string]{path: "/revoke", leader: true} // the token's ID
@@ -50,7 +51,7 @@ var (
 	apiRemoveWitness = command[none]{path: "/witness/remove", leader: true, timeout: noTimeout}
 )
 
-// Calls of members that concern one group.
+// Per-group RPCs between members.
 //
 //nolint:gochecknoglobals // never changed
 var (
@@ -77,21 +78,21 @@ var (
 	apiLastHeld = endpoint[uint64, lastHeld]{path: "/lastheld", scope: perGroup} // before that term
 )
 
-// clusterInfo is what a host says of its cluster to a host that wants to join.
+// clusterInfo describes the cluster to a host that wants to join.
 type clusterInfo struct {
 	Cluster string          `json:"cluster"`
 	Detect  time.Duration   `json:"detect"`
 	Voters  []raft.ServerID `json:"voters"`
 }
 
-// joined is the answer to a host that wants to join.
+// joined is the response to a join request.
 type joined struct {
-	Waiting bool `json:"waiting"` // the vote of the new member waits for a third host
+	Waiting bool `json:"waiting"` // the new member stays a non-voter until a third host joins
 }
 
 var errNotHere = errors.New("this host does not do that")
 
-// route registers the calls that concern the whole cluster.
+// route registers the cluster-wide RPCs.
 func (h *localHost) route(r *router) {
 	admin := witnessAdmin{h.voter, h.roster}
 	apiCluster.handle(r, func(context.Context, none) (clusterInfo, error) {
@@ -153,33 +154,37 @@ func (n *Node) routes() *router {
 	return r
 }
 
-// Handlers are the functions with which a node makes its host act. Each may be nil.
+// Handlers are the callbacks through which a node acts on its host. Each may be
+// nil.
 type Handlers struct {
-	// Move performs a hand-over that another member has asked for.
+	// Move performs a switchover that another member has requested.
 	Move func(context.Context, Move) (Moved, error)
-	// Prepare warms the service up: another host is about to hand over to this host.
+	// Prepare warms up the service before a switchover to this host.
 	Prepare func(context.Context) error
-	// Timing says how long the holder, which is about to hand over to this host, should wait so that
-	// the load balancer notices at once. It gets the rhythm of the holder, and must not block.
+	// Timing returns how long the holder should delay a switchover to this host
+	// so that the load balancer notices it immediately. It receives the holder's
+	// probe schedule and must not block.
 	Timing func(Rhythm) time.Duration
-	// Inherit gets the connections that the clients of the holder before had when it handed over to
-	// this host. It must not block.
+	// Inherit receives the previous holder's client connections after a
+	// switchover to this host. It must not block.
 	Inherit func([]cluster.Connection)
-	// Pause keeps this host from holding, or lets it hold again, on the order of an operator.
+	// Pause excludes this host from holding, or readmits it, at an operator's
+	// request.
 	Pause func(ctx context.Context, paused bool) error
-	// Drill does this host's part in a drill.
+	// Drill performs this host's part in a drill.
 	Drill func(context.Context, DrillCall) (DrillAnswer, error)
-	// TryStore tests from this host whether a store can keep a witness. It takes some seconds.
+	// TryStore tests from this host whether an object store is suitable for a
+	// witness. It takes a few seconds.
 	TryStore func(ctx context.Context, url string) error
-	// Holding says whether this host holds the addresses. It must not block. If Holding is nil, the
-	// lease alone decides.
+	// Holding reports whether this host holds the VIPs. It must not block. If it
+	// is nil, the lease alone decides.
 	Holding func() cluster.Holding
-	// Events has what this host has noticed. Other members may ask for that.
+	// Events is this host's event recorder, which other members may query.
 	Events *events.Recorder
 }
 
-// handleWith makes the members' API and the status use h, with a default for each function that is
-// nil. It runs on every host.
+// handleWith installs h for the peer RPCs and the status, with defaults for nil
+// functions. It runs on every host.
 func (n *Node) handleWith(h Handlers) {
 	if h.Move == nil {
 		h.Move = func(context.Context, Move) (Moved, error) { return Moved{}, errNotHere }

@@ -12,7 +12,8 @@ import (
 	"github.com/vipd/vipd/election/link"
 )
 
-// assemble connects the parts of a node. The caller sets its role, its port and the parts that it has from the host.
+// assemble wires up a node's components. The caller sets its role, its port and
+// the components that it shares with the host.
 func (h *localHost) assemble(cfg Config) *Node {
 	identity := h.identity
 	detect, bound := h.timing.detect, h.timing.bound
@@ -56,8 +57,9 @@ func (h *localHost) assemble(cfg Config) *Node {
 	return n
 }
 
-// newDefaultGroup makes the node of the default group, and the host with it. The port accepts no connections yet: the node knows
-// which hosts to admit only after it has read the log.
+// newDefaultGroup creates the default group's node along with the host. The
+// port does not accept connections yet, because the node must read its log to
+// know which hosts to admit.
 func newDefaultGroup(cfg Config, id datadir.Identity) *Node {
 	h := &localHost{identity: &ownIdentity{id: id}, groups: new(groups), openStore: cfg.Store}
 	h.timing = newTiming(h, cfg.Detect)
@@ -88,7 +90,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity) *Node {
 	return n
 }
 
-// newNamedGroup makes the node of a named group.
+// newNamedGroup creates the node of a named group.
 func (h *localHost) newNamedGroup(g cluster.Group, cfg Config) *Node {
 	n := h.assemble(cfg)
 	n.group, n.role = g, &namedGroup{membership: n.membership, cluster: h.cluster, store: n.store}

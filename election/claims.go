@@ -17,35 +17,37 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// claims keeps each floating address in one group (Rule "one group"). Each group has a holder of its own,
-// so an address in two groups could be on two hosts. Hosts have different files while an operator moves an
-// address from one group to another.
+// claims keeps each VIP in a single group (Rule "one group"). Each group has
+// its own holder, so a VIP in two groups could be on two hosts. The hosts'
+// configurations do differ while an operator moves a VIP between groups.
 //
-// A host claims its addresses in the log of the cluster before it binds them, and takes the claim back after
-// it has taken the addresses off. The leader grants the addresses that no member claims for another group.
-// Of two such claims the later one meets the earlier one in the log. A grant lasts as long as the claim. It
-// is noted in the identity of the host, so a restart needs no new grant. model/grants.pml has the same rules.
+// A host claims its VIPs in the cluster's log before binding them, and
+// withdraws the claim after unbinding them. The leader grants those that no
+// member claims for another group; of two conflicting claims, the later one
+// always finds the earlier one in the log. A grant lasts as long as its claim
+// and is stored in the host's identity, so it survives a restart.
+// model/grants.pml has the same rules.
 //
-// The methods run on every host, but record runs on the leader. The node of the cluster has the claims of
-// all groups.
+// The methods run on every host, except [claims.record], which runs on the
+// leader. The default group's node handles the claims of all groups.
 type claims struct {
 	*raftGroup
 	identity   *ownIdentity
 	replicator *replicator
 	peers      *peers
-	unclaimed  bool // this host had never claimed when it started
+	unclaimed  bool // this host had never made a claim when it started
 
 	mu       sync.Mutex
-	own      map[string][]string // by the name of the group
-	asked    map[string][]string // own, when the cluster was asked last; nil before the first time
-	disputes []cluster.Dispute   // about own; nil while the cluster has not answered
+	own      map[string][]string // by group name
+	asked    map[string][]string // [claims.own] as last sent to the cluster; nil before that
+	disputes []cluster.Dispute   // conflicts affecting [claims.own]; nil until the cluster responds
 
 	established []string // see Establish; replaced, never modified
 }
 
-// Claim says which floating addresses, without prefix lengths, this host may put on its links for a group; ""
-// is the outermost level of the configuration. Call Claim before addresses are added, and after others have
-// been taken off.
+// Claim declares the VIPs, without prefix lengths, that this host may bind for
+// a group; "" is the default group. Call it before binding new VIPs and after
+// unbinding old ones.
 func (c *claims) Claim(group string, addresses []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,11 +69,13 @@ func (c *claims) get() map[string][]string {
 	return c.own
 }
 
-// noted returns the claim and the grants on the disk of this host. A host writes each claim to its disk before it
-// tells the cluster. If the cluster has a claim that the disk lacks, the disk was restored, and its grants are void:
-// that claim may have given them up. outdated is then the number of that claim, and otherwise 0.
+// noted returns the claim and grants stored on this host's disk. A host
+// persists each claim before sending it. If the cluster has a claim that the
+// disk lacks, the disk was restored from a backup and its grants are void,
+// since that claim may have given them up. outdated is then that claim's
+// number, and 0 otherwise.
 func (c *claims) noted() (last cluster.Claim, granted map[string][]string, outdated uint64) {
-	known, recorded := c.machine.State().ClaimOf(string(c.self)) // before the disk, which may get the next claim meanwhile
+	known, recorded := c.machine.State().ClaimOf(string(c.self)) // read first: the next claim may be written to disk meanwhile
 	id := c.identity.get()
 	if recorded && known.Number >= id.Claim.Number && !known.Equal(id.Claim) {
 		return id.Claim, nil, known.Number
@@ -79,8 +83,8 @@ func (c *claims) noted() (last cluster.Claim, granted map[string][]string, outda
 	return id.Claim, id.Granted, 0
 }
 
-// next returns what the cluster is to know. From now on an address that is not in there is not granted,
-// even if this host claims the address again before the cluster is asked.
+// next returns the claim to send. From now on, an address that it omits is not
+// granted, even if this host claims it again before the claim is sent.
 func (c *claims) next() cluster.Claim {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -95,8 +99,9 @@ func (c *claims) next() cluster.Claim {
 	return cluster.Claim{ID: string(c.self), Number: last.Number + 1, Addresses: c.own}
 }
 
-// Granted returns nil if this host may bind the addresses for a group; else why it may not: a
-// [cluster.Dispute], or that the cluster has not answered yet.
+// Granted returns nil if this host may bind the addresses for a group.
+// Otherwise it returns a [cluster.Dispute], or an error saying that the cluster
+// has not responded yet.
 func (c *claims) Granted(group string, addresses []string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -115,8 +120,9 @@ func (c *claims) Granted(group string, addresses []string) error {
 	return hint.New("the cluster has not said yet that no other group has the addresses", "it does so as soon as it has a leader")
 }
 
-// AwaitGrant blocks until addresses that this host claims for a group are granted, or until it is known why
-// they are not. Without an answer of the leader it fails after a few seconds.
+// AwaitGrant blocks until the addresses that this host claims for a group are
+// granted or disputed. It fails after a few seconds if the leader does not
+// respond.
 func (c *claims) AwaitGrant(ctx context.Context, group string, addresses []string) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -129,38 +135,41 @@ func (c *claims) AwaitGrant(ctx context.Context, group string, addresses []strin
 	return err
 }
 
-// AwaitsFirstGrant reports whether this host had never claimed addresses when it started, and the cluster
-// has not answered its first claim yet. That is so after a join, and at the first start after an upgrade
-// from a version without groups. It does not replace [claims.Granted].
+// AwaitsFirstGrant reports whether this host had never made a claim when it
+// started, and the cluster has not answered its first one yet. That is the case
+// after a join, and on the first start after an upgrade from a version without
+// groups. It does not replace [claims.Granted].
 func (c *claims) AwaitsFirstGrant() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.unclaimed && len(c.identity.get().Granted) == 0 && len(c.disputes) == 0
 }
 
-// Disputes returns the addresses that members have in more than one group.
+// Disputes returns the addresses that are claimed in more than one group.
 func (c *claims) Disputes() []cluster.Dispute { return c.machine.State().Disputes() }
 
-// Foresee returns the disputes that there would be if this host claimed these addresses, by group.
+// Foresee is a dry run of a claim: it returns the conflicts that would exist if
+// this host claimed these addresses, by group.
 func (c *claims) Foresee(addresses map[string][]string) []cluster.Dispute {
 	claim := cluster.Claim{ID: string(c.self), Number: math.MaxUint64, Addresses: addresses}
 	return c.machine.State().Apply(cluster.Command{Claim: &claim}).Disputes()
 }
 
-// hasLegacyPeer reports whether a member runs a version of vipd without groups. Then there are no groups.
+// hasLegacyPeer reports whether any member predates groups, in which case there
+// are none.
 func (c *claims) hasLegacyPeer() bool {
 	return slices.ContainsFunc(c.machine.State().Members, func(m cluster.Member) bool { return m.Groups == nil })
 }
 
-// has reports whether a sorted list has an address.
+// has reports whether a sorted list contains address.
 func has(sorted []string, address string) bool {
 	_, found := slices.BinarySearch(sorted, address)
 	return found
 }
 
-// keepClaimed tells the cluster what this host claims, whenever that has changed, until ctx ends. It begins
-// T after the start: until then addresses from before the start may be behind an open gate. The disk may
-// hang.
+// keepClaimed sends this host's claim to the cluster whenever it changes, until
+// ctx is done. It first waits T, because addresses from before the restart may
+// still be behind an open gate. It may block on a hung disk.
 func (c *claims) keepClaimed(ctx context.Context) {
 	if !pause(ctx, c.protocol.Bound()) {
 		return
@@ -180,8 +189,9 @@ func (c *claims) keepClaimed(ctx context.Context) {
 	}
 }
 
-// settle gives up the grants that a claim no longer has, and then has the cluster record the claim, unless
-// the cluster has it and there is nothing more to grant. The answer of the leader costs an entry of the log.
+// settle drops the grants that are no longer claimed, and then submits the
+// claim to the leader. That costs a log entry, so it is skipped if the cluster
+// already has the claim and nothing more can be granted.
 func (c *claims) settle(ctx context.Context, own cluster.Claim) error {
 	last, before, outdated := c.noted()
 	known, _ := c.machine.State().ClaimOf(own.ID)
@@ -216,7 +226,8 @@ func (c *claims) settle(ctx context.Context, own cluster.Claim) error {
 	return c.note(own, granted(disputes))
 }
 
-// learn keeps the disputes about the addresses of a claim, and logs them if they are news.
+// learn stores the conflicts that affect a claim, and logs them if they have
+// changed.
 func (c *claims) learn(own cluster.Claim, all []cluster.Dispute) {
 	about := slices.DeleteFunc(all, func(d cluster.Dispute) bool {
 		return len(pick(own, func(_, address string) bool { return has(d.Addresses, address) })) == 0
@@ -224,7 +235,7 @@ func (c *claims) learn(own cluster.Claim, all []cluster.Dispute) {
 	same := func(a, b cluster.Dispute) bool { return a.Places == b.Places && slices.Equal(a.Addresses, b.Addresses) }
 	c.mu.Lock()
 	news := maps.EqualFunc(c.own, own.Addresses, slices.Equal) && !slices.EqualFunc(c.disputes, about, same)
-	if news { // else the cluster is about to answer the next claim
+	if news { // otherwise unchanged, or a newer claim is about to be answered
 		c.disputes = about
 	}
 	c.mu.Unlock()
@@ -237,7 +248,7 @@ func (c *claims) learn(own cluster.Claim, all []cluster.Dispute) {
 	}
 }
 
-// pick returns the addresses of a claim that are wanted, by group.
+// pick filters a claim's addresses, by group.
 func pick(c cluster.Claim, wanted func(group, address string) bool) map[string][]string {
 	picked := make(map[string][]string)
 	for group, addresses := range c.Addresses {
@@ -250,7 +261,7 @@ func pick(c cluster.Claim, wanted func(group, address string) bool) map[string][
 	return picked
 }
 
-// note writes the claim and the grants of this host to its disk, if they have changed.
+// note persists this host's claim and grants if they have changed.
 func (c *claims) note(own cluster.Claim, granted map[string][]string) error {
 	if id := c.identity.get(); id.Claim.Equal(own) && maps.EqualFunc(id.Granted, granted, slices.Equal) {
 		return nil
@@ -262,18 +273,18 @@ func (c *claims) note(own cluster.Claim, granted map[string][]string) error {
 	})
 }
 
-// record puts the claim of a member into the log, and returns the disputed addresses by their places, see
-// [cluster.Dispute]. All other addresses of the claim are granted.
+// record commits a member's claim and returns the disputed addresses, keyed by
+// [cluster.Dispute.Places]. All its other addresses are granted.
 func (c *claims) record(ctx context.Context, claim cluster.Claim) (map[string][]string, error) {
 	if claim.ID != callerOf(ctx).ID {
 		return nil, errors.New("a host claims for itself")
 	}
 	if _, known := c.machine.State().Member(claim.ID); !known {
-		return nil, errors.New("the cluster has just admitted that host") // its claim would not meet those of others
+		return nil, errors.New("the cluster has just admitted that host") // its claim would not be checked against the others
 	}
 	var err error
 	if known, _ := c.machine.State().ClaimOf(claim.ID); known.Equal(claim) {
-		err = c.replicator.settled(ctx) // else this host may lead no longer
+		err = c.replicator.settled(ctx) // confirm that this host is still the leader
 	} else {
 		err = c.replicator.commit(ctx, cluster.Command{Claim: &claim})
 	}

@@ -14,14 +14,15 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// The methods in this file run on the leader of the cluster, which founds the groups. model/founding.pml has
-// the same rules.
+// The methods in this file run on the cluster's leader and bootstrap named
+// groups. model/founding.pml has the same rules.
 
 // foundingTimeout limits the write that creates the witness's object for a new group.
 const foundingTimeout = 2 * time.Second
 
-// foundGroups founds the groups that members have in their configurations and that have no log yet. The founders
-// are the voters of the cluster, so a new group can elect whenever the cluster can.
+// foundGroups bootstraps the configured groups that have no log yet. Their
+// initial voters are the cluster's, so a new group has a quorum whenever the
+// cluster does.
 func (r *roster) foundGroups(ctx context.Context) error {
 	if len(r.machine.State().Unfounded()) == 0 {
 		return nil
@@ -37,8 +38,9 @@ func (r *roster) foundGroups(ctx context.Context) error {
 		for _, name := range r.machine.State().Unfounded() {
 			g, err := r.newGroup(ctx, name, voters)
 			if err != nil {
-				// The hosts found the group alone, and add the witness later. The failed write may have created an
-				// object that names other founders, so the group gets another ID.
+				// Bootstrap with the hosts alone and add the witness later. The failed
+				// write may have created an object that names other initial voters, so
+				// the group gets a new ID.
 				if voters = slices.DeleteFunc(voters, isStored); r.canElect(voters) {
 					g, err = r.newGroup(ctx, name, voters)
 				}
@@ -73,9 +75,10 @@ func (r *roster) canElect(voters []raft.Server) bool {
 	return len(reachable) > len(voters)/2
 }
 
-// newGroup returns the record of a group with a new ID. If a witness in a store is among the voters, newGroup
-// creates its object. That must happen before the group is on record: afterwards, a missing object may be one
-// that was deleted after it voted.
+// newGroup returns the record of a group with a new ID. If the voters include
+// an object-store witness, it creates the witness's object. That must happen
+// before the group is committed: afterwards, a missing object could be one that
+// was deleted after it voted.
 func (r *roster) newGroup(ctx context.Context, name string, voters []raft.Server) (cluster.Group, error) {
 	g := cluster.Group{ID: datadir.NewID(), Name: name}
 	for _, s := range voters {

@@ -16,8 +16,8 @@ import (
 
 // The methods in this file run on the leader of the cluster, which tracks the groups and removes members from them.
 
-// markDormantGroups puts the groups to rest that no member has in its configuration any more. The logs stay as they
-// are, and the groups go on with them if they are in a configuration again.
+// markDormantGroups marks the groups that no member configures any more as
+// dormant. Their logs are kept, and resumed if they are configured again.
 func (r *roster) markDormantGroups(ctx context.Context) error {
 	if r.votesAreChanging() {
 		return nil // a dormant group would miss the change
@@ -45,9 +45,10 @@ func (r *roster) votesAreChanging() bool {
 	return r.lonely("") != "" || len(servers) > 2 && len(r.view.Voters()) < len(servers)
 }
 
-// awaitGroups waits until all groups have the voters of the cluster. Until then the loss of a host may cost a
-// group its majority, although the cluster keeps one. It returns the name of a group that still lags after the
-// timeout, or "". The timeout is extended by the time that the changes of membership need.
+// awaitGroups waits until all groups have the cluster's voters. Until then,
+// losing a host may cost a group its quorum although the cluster keeps its own.
+// It returns the name of a group that still lags after the timeout, or "". The
+// timeout is extended by the time that membership changes take.
 func (r *roster) awaitGroups(ctx context.Context, timeout time.Duration) (lagging string) {
 	ctx, cancel := context.WithTimeout(ctx, timeout+8*r.detect())
 	defer cancel()
@@ -69,8 +70,9 @@ func (r *roster) laggingGroup() string {
 	return ""
 }
 
-// isReplicated reports whether the reachable members have this host's log, and so its configuration. A follower
-// has its log from another host.
+// isReplicated reports whether the reachable members have this host's log, and
+// thus its configuration. It is always true on a follower, whose log came from
+// another host.
 func (m *raftGroup) isReplicated() bool {
 	last := m.raft.LastIndex()
 	return !m.leading() || !slices.ContainsFunc(m.candidates(), func(id raft.ServerID) bool {
@@ -78,7 +80,8 @@ func (m *raftGroup) isReplicated() bool {
 	})
 }
 
-// sameMembers reports whether a group has followed all changes of the members of the cluster.
+// sameMembers reports whether a group's Raft configuration matches the
+// cluster's.
 func (r *roster) sameMembers(group *raftGroup) bool {
 	own, its := r.view.Configuration().Servers, group.view.Configuration().Servers
 	return len(own) == len(its) && !slices.ContainsFunc(own, func(s raft.Server) bool { return !slices.Contains(its, s) })
@@ -92,8 +95,9 @@ func ids(servers []raft.Server) []raft.ServerID {
 	return all
 }
 
-// dropFromGroups has all groups drop a member that is about to be removed from the cluster. Afterwards
-// the member could not acknowledge that, and two voters need each other for the step to one voter.
+// dropFromGroups removes a member from all groups before it is removed from the
+// cluster. Afterwards it could not acknowledge the change, and going from two
+// voters to one needs both.
 func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 	if len(r.machine.State().Groups) == 0 {
 		return nil
@@ -102,7 +106,7 @@ func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 	if err := r.replicator.commit(ctx, cluster.Command{Leaving: &leaving}); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout+8*r.detect()) // that member may have to make way first
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout+8*r.detect()) // the member may have to step down first
 	defer cancel()
 	late := ""
 	dropped := r.changed.until(ctx, func() bool {
@@ -117,8 +121,9 @@ func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 	return nil
 }
 
-// groupOf returns the name of a group that has a member, or may have that member: this host can't tell while
-// it takes no part in the group, as when it starts or stops. The result is empty if there is no such group.
+// groupOf returns the name of a group that has or may have the member, or "" if
+// there is none. This host cannot tell for a group that it is not running, as
+// during startup or shutdown.
 func (r *roster) groupOf(id raft.ServerID) string {
 	open := r.groups.all()
 	for _, g := range r.machine.State().Groups {
@@ -130,8 +135,8 @@ func (r *roster) groupOf(id raft.ServerID) string {
 	return ""
 }
 
-// knows reports whether id is a member, or was one until a step that is not settled yet: the record of a member
-// goes after the step.
+// knows reports whether id is a member or its removal is not complete yet: the
+// replicated record is deleted after the configuration change.
 func (m *raftGroup) knows(id raft.ServerID) bool {
 	_, recorded := m.machine.State().Member(string(id))
 	return recorded || m.isIn(id)

@@ -14,21 +14,22 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// Holders is the history of the holders. Its exported methods and record run on the leader that
-// holds the lease, and add to the history. The other methods, and Changes, read the history on every
-// host.
+// Holders maintains the history of holders. Its exported methods and
+// [Holders.record] add to the history, and run on the leader that has the
+// lease. Changes and the remaining methods read it on any host.
 type Holders struct {
 	*raftGroup
 	replicator *replicator
-	logged     uint64 // the last term whose change of holder was logged, or came before the start
+	logged     uint64 // last term whose change of holder was logged or predates startup
 
-	mu      sync.Mutex // of the fields below
+	mu      sync.Mutex // guards the fields below
 	seen    sighting
-	changes cluster.Changes // since the start of this host
+	changes cluster.Changes // since startup
 }
 
-// whyHere says why this host holds in term after the change last. It says only what this host knows. If
-// the holder before has recorded why it hands over, that counts instead.
+// whyHere explains, from local knowledge, why this host became the holder in
+// term after the change last. A reason that the previous holder recorded takes
+// precedence.
 func (h *Holders) whyHere(last cluster.Change, term uint64) string {
 	heard := h.protocol.HeardIn(last.Term)
 	switch {
@@ -44,7 +45,7 @@ func (h *Holders) whyHere(last cluster.Change, term uint64) string {
 	return "nobody knows why"
 }
 
-// recordMeasured adds to the history what a member has measured.
+// recordMeasured adds a member's measurement to the history.
 func (h *Holders) recordMeasured(ctx context.Context, m cluster.Measurement) error {
 	switch history := h.machine.State().History; {
 	case history.Last().Term < m.Term:
@@ -55,23 +56,25 @@ func (h *Holders) recordMeasured(ctx context.Context, m cluster.Measurement) err
 	return h.replicator.commit(ctx, cluster.Command{Measurement: &m})
 }
 
-// Review returns what the members remember of the changes of holder since an instant.
+// Review returns the availability record since the given time.
 func (h *Holders) Review(since time.Time) cluster.Record { return h.machine.State().Review(since) }
 
-// Unheld returns for how long nobody has held in all, since the cluster was founded.
+// Unheld returns the total downtime since the cluster was bootstrapped.
 func (h *Holders) Unheld() time.Duration { return h.machine.State().Unheld }
 
-// Claim is the fencing plan of a new holder: what stands between it and the addresses.
+// Claim is a new holder's fencing plan: what it must do before it binds the
+// VIPs.
 type Claim struct {
-	// Unfenced are the members that held before, did not let go in order, and are not known to be
-	// fenced, in the order in which they held. These members may still write to what holders share.
+	// Unfenced lists the earlier holders that did not release gracefully and are
+	// not known to be fenced, oldest first. They may still be writing to shared
+	// storage.
 	Unfenced []cluster.Member
 }
 
 // record records this member as the holder of term.
 func (h *Holders) record(ctx context.Context, term uint64) error {
 	if err := h.replicator.settled(ctx); err != nil {
-		return err // this member leads no longer
+		return err // this member is no longer the leader
 	}
 	holder := cluster.Change{Time: time.Now(), To: h.name, Term: term, Reason: "the first holder"}
 	last := h.machine.State().History.Last()
@@ -88,10 +91,10 @@ func (h *Holders) record(ctx context.Context, term uint64) error {
 	return h.replicator.commit(ctx, c)
 }
 
-// Claim records this member as the holder of the term of its lease, and returns the members that
-// this member has to fence before it binds the addresses. All later holders know of a holder that
-// calls Claim before it binds the addresses, whatever happens to that holder. Claim blocks for two
-// entries of the log.
+// Claim records this member as the holder of its lease's term, and returns the
+// members that it must fence before binding the VIPs. If a holder calls Claim
+// before binding, all later holders know of it, whatever happens to it. Claim
+// blocks for two commits.
 func (h *Holders) Claim(ctx context.Context) (Claim, error) {
 	term, until := h.protocol.Current()
 	if until == 0 {
@@ -129,8 +132,8 @@ func (h *Holders) recordUnstopped(ctx context.Context, host cluster.Holder) erro
 	return h.replicator.commit(ctx, cluster.Command{Unstopped: &host})
 }
 
-// Fenced records that a member that the claim of a term named has been fenced, or shall count as
-// fenced. It blocks for one entry of the log.
+// Fenced records that a member from the fencing plan of term has been fenced,
+// or is to be treated as fenced. It blocks for one commit.
 func (h *Holders) Fenced(ctx context.Context, m cluster.Member, term uint64) error {
 	if err := h.replicator.commit(ctx, cluster.Command{Fenced: &cluster.Holder{ID: m.ID, Name: m.Name, Address: m.Address}, Term: term}); err != nil {
 		return fmt.Errorf("record that %s is fenced: %w", m.Name, err)
@@ -138,10 +141,10 @@ func (h *Holders) Fenced(ctx context.Context, m cluster.Member, term uint64) err
 	return nil
 }
 
-// Released records that this holder has let go of all that it held in a term: the service has been
-// stopped, the addresses are off. Without this record the next holder fences this host. Released
-// blocks for one entry of the log, or two after a lease was regained, and for a second each at most.
-// It does nothing in a cluster without fencing.
+// Released records that this holder has stopped the service and unbound the
+// VIPs that it held in term. Without that record, the next holder fences this
+// host. It blocks for one commit, or two after a regained lease, at most a
+// second each. It does nothing if fencing is disabled.
 func (h *Holders) Released(term uint64) error {
 	if !h.settings.Load().Fences {
 		return nil
@@ -159,8 +162,8 @@ func (h *Holders) Released(term uint64) error {
 	return nil
 }
 
-// sighting is when this host saw the last change of holder. A change that came before the start of
-// this host counts as seen at the start, or later.
+// sighting is when this host saw the last change of holder. A change from
+// before startup counts as seen at startup or later.
 type sighting struct {
 	term uint64
 	at   lease.Instant
@@ -177,21 +180,23 @@ func (h *Holders) sinceChange() time.Duration {
 	return now.Sub(h.seen.at)
 }
 
-// holdDown returns for how long a member may not preempt, see [cluster.History].
+// holdDown returns how much longer a member must not preempt, see
+// [cluster.History.HoldDown].
 func (h *Holders) holdDown(name string) time.Duration {
 	since := h.sinceChange()
 	return h.machine.State().History.HoldDown(name, since)
 }
 
-// Changes returns the changes of holder that came since the start of this host.
+// Changes counts the changes of holder since startup.
 func (h *Holders) Changes() cluster.Changes {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.changes
 }
 
-// logChange logs the newest change of holder, on every member, and counts all new changes. It
-// leaves out changes that are replayed after a restart, see [Node.start].
+// logChange logs the newest change of holder, on every member, and counts all
+// new ones. It skips changes that are replayed after a restart, see
+// [Node.start].
 func (h *Holders) logChange() {
 	history := h.machine.State().History
 	last := history.Last()
@@ -207,7 +212,7 @@ func (h *Holders) logChange() {
 	h.changes = h.changes.Plus(history.Since(before))
 	h.mu.Unlock()
 	if s := h.settings.Load(); len(s.Addresses) == 0 && !s.NoAddress && len(s.Groups) > 0 {
-		return // all addresses are in groups
+		return // the default group has no VIPs
 	}
 	event.HolderChanged.Info(h.log, zap.String("from", last.From), zap.String("to", last.To), zap.Uint64("term", last.Term), zap.String("reason", last.Why()), zap.Bool("asked", last.Asked))
 }

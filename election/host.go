@@ -19,7 +19,7 @@ import (
 // localHost is what all groups on this host share: identity, port, heartbeats and membership of the cluster. It is also
 // the [role] of the default group, with which it starts and stops.
 type localHost struct {
-	cluster  *raftGroup // of the default group; its log carries the state of the cluster
+	cluster  *raftGroup // the default group, whose log carries the cluster-wide state
 	peers    *peers     // of the default group, like the next two
 	voter    *Witness
 	handlers *atomic.Pointer[Handlers]
@@ -58,7 +58,8 @@ func (h *localHost) close() {
 	h.port.Close()
 }
 
-// removeData removes the identity first: a host that has its identity does not start without the logs of its groups.
+// removeData removes the identity first, because a host with an identity
+// refuses to start without its groups' logs.
 func (h *localHost) removeData() error {
 	if err := h.identity.store.Remove(); err != nil {
 		return err
@@ -66,7 +67,8 @@ func (h *localHost) removeData() error {
 	return h.groups.removeLogs()
 }
 
-// mayVote gives a second host no vote before there is a third voter, unless the operator wants a pair.
+// mayVote keeps a second host a non-voter until there is a third voter, unless
+// the operator allows a pair.
 func (h *localHost) mayVote(waiting []raft.ServerID) []raft.ServerID {
 	if n := h.cluster; !n.settings.Load().Pair && n.isPair(append(n.view.Voters(), waiting...)) {
 		return nil

@@ -31,41 +31,42 @@ import (
 
 // The methods in this file run on every host.
 
-// Config is what a member needs. All fields are required, unless their comments say otherwise.
+// Config configures a [Node]. All fields are required unless noted otherwise.
 type Config struct {
 	Name     string         // unique in the cluster
-	Address  netip.AddrPort // the fixed address of this host
+	Address  netip.AddrPort // this host's node IP and peer port
 	Version  string
 	Detect   time.Duration // 50 ms to 60 s; must equal the cluster's, unless that was changed, see [Node.SetDetect]
-	Witness  bool          // votes and never holds
+	Witness  bool          // votes but never holds
 	Disk     datadir.Disk  // closed by the node, also when Open fails
-	Machine  string        // tells this machine from its clones, see [datadir.MachineID]; empty if nothing does
+	Machine  string        // distinguishes this machine from its clones, see [datadir.MachineID]; may be empty
 	Listener net.Listener
 	Dial     link.Dialer
 	Wire     trust.Wire // secures the connections of Listener and Dial
-	Left     bool       // this host has left its cluster, and joins the next cluster on order only
+	Left     bool       // this host has left its cluster, and joins another only on an explicit command
 	Gate     lease.Gate
 	Now      func() lease.Instant // CLOCK_BOOTTIME
-	Alarm    beat.Alarm           // of the heartbeats, see [beat.Config]
+	Alarm    beat.Alarm           // times the heartbeats, see [beat.Config]
 	Log      *zap.Logger          // must not block
-	// Store opens the object under a URL with the credentials of this host, see [store.Open]. If nil,
-	// this host reaches no store.
+	// Store opens the object at a URL with this host's credentials, see
+	// [store.Open]. If it is nil, this host cannot use an object store.
 	Store func(url string) (store.Register, error)
 	Settings
 }
 
 // Settings may change while a member runs, see [Node.Set].
 type Settings struct {
-	Addresses []string      // floating addresses with prefixes, in any order; none on a witness
-	Pair      bool          // the leader lets two hosts have the only votes, without a witness
-	Grace     time.Duration // how long this host waits, with address and service, to regain a lost lease
-	Fences    bool          // a holder that did not let go is fenced; the same on all members
-	Forms     *Formation    // nil: this host founds or joins a cluster on order only
-	Groups    []string      // the names of the groups of addresses in the configuration of this host
+	Addresses []string      // VIPs with prefix lengths, in any order; none on a witness
+	Pair      bool          // as the leader, allow two hosts to be the only voters, without a witness
+	Grace     time.Duration // how long this host keeps its VIPs and service while trying to regain a lost lease
+	Fences    bool          // fence holders that did not release gracefully; must be the same on all members
+	Forms     *Formation    // nil disables automatic bootstrap
+	Groups    []string      // names of the groups in this host's configuration
 	NoAddress bool          // the group is configured without an address
 }
 
-// inOrder returns a copy whose addresses are in the order in which all hosts report them.
+// inOrder returns a copy with sorted addresses, so that all hosts report them
+// alike.
 func (s Settings) inOrder() *Settings {
 	s.Addresses = slices.Sorted(slices.Values(s.Addresses))
 	return &s
@@ -74,8 +75,9 @@ func (s Settings) inOrder() *Settings {
 // closeTimeout is how long [Node.Close] waits for the disk.
 const closeTimeout = 5 * time.Second
 
-// ErrLeft ends [Node.Run] after this host has left its cluster on order. [Node.Close] then removes
-// the data of this host; after that a new Node may be opened.
+// ErrLeft is returned by [Node.Run] after an operator made this host leave its
+// cluster. [Node.Close] then deletes the host's data, after which a new Node
+// may be opened.
 var ErrLeft = errors.New("this host has left the cluster")
 
 // Node is one group on this host: its Raft log, its lease and its votes. [Open] returns the node of the default
@@ -83,15 +85,15 @@ var ErrLeft = errors.New("this host has left the cluster")
 // Methods that concern the host, such as Join, do the same on every node.
 type Node struct {
 	*raftGroup
-	*reporter // its exported methods are methods of Node for callers, as are those of the next two
+	*reporter // embedded for its exported methods, like the next three
 	*joiner
 	*downtimeTracker
 	*claims
 
-	Mover   *Mover   // must not be changed, like the next three
-	Holders *Holders // the record of the holders
+	Mover   *Mover   // must not be reassigned, like the next three
+	Holders *Holders // the history of holders
 	PKI     *PKI
-	Witness *Witness // in a store
+	Witness *Witness // the object-store witness
 
 	store      *datadir.Store
 	identity   *ownIdentity
@@ -101,12 +103,12 @@ type Node struct {
 	handlers   atomic.Pointer[Handlers]
 	applied    broadcast      // sent after each change of the replicated state
 	watched    chan struct{}  // see Changed
-	background sync.WaitGroup // work that ends soon after raft has
+	background sync.WaitGroup // goroutines that end soon after Raft does
 }
 
-// Open closes the gate, reads the disk and starts to take part. It fails on a clone, on a directory
-// in use, and where the detect of the cluster differs from the configured detect. The caller runs
-// [Node.Run] and then [Node.Close].
+// Open closes the gate, reads the disk and starts Raft. It fails on a cloned
+// machine, on a directory in use, and if the configured detect differs from the
+// cluster's. The caller must call [Node.Run] and then [Node.Close].
 func Open(cfg Config) (*Node, error) {
 	cfg.Gate.SetDeadline(0)
 	st := &datadir.Store{Disk: cfg.Disk}
@@ -130,7 +132,7 @@ func Open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// Set replaces the settings, and tells the cluster. It does not block.
+// Set replaces the settings and reports them to the cluster. It does not block.
 func (n *Node) Set(s Settings) {
 	n.settings.Store(s.inOrder())
 	signal(n.reporter.due)
@@ -141,7 +143,7 @@ func detectDiffers(here, there time.Duration) error {
 		fmt.Sprintf("write `detect: %s` and restart vipd; `vipd detect %s` changes it for the whole cluster", there, here))
 }
 
-// start builds the transport, and raft on top of the transport.
+// start creates the transport and starts Raft on top of it.
 func (n *Node) start() error {
 	timeout := rpcTimeout(n.detect())
 	calls := transport.New(inspect.Layer{StreamLayer: n.peers.port.Raft(), Patience: timeout}, timeout, n.log)
@@ -149,7 +151,7 @@ func (n *Node) start() error {
 	n.calls = calls
 	n.guard = lease.NewGuard(witness.Wire{Network: calls, Voter: n.Witness.voter}, n.protocol, n.view, lease.Ranking{Order: n.order, Handicap: n.handicap, Grace: n.grace}, n.host.beat, n.log)
 	var r *raft.Raft
-	err := inspect.Contain(func() (err error) { // raft panics where entries are missing
+	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
 		r, err = raft.NewRaft(n.raftConfig(), n.machine, &lease.Journal{LogStore: n.store, Guard: n.guard}, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
 		return err
@@ -196,8 +198,9 @@ func (n *Node) raftConfig() *raft.Config {
 	return c
 }
 
-// Run takes part until ctx ends, and then returns nil. It returns [ErrLeft] when this host has left
-// its cluster, and another error when the disk can't be relied on.
+// Run runs the node until ctx is done, and then returns nil. It returns
+// [ErrLeft] if this host has left its cluster, and another error if the disk
+// has become unreliable.
 func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.handleWith(h)
 	g, ctx := errgroup.WithContext(ctx)
@@ -207,7 +210,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	g.Go(func() error { n.watch(ctx); return nil })
 	g.Go(func() error { n.downtimeTracker.run(ctx); return nil })
 	g.Go(func() error { n.Witness.run(ctx); return nil })
-	// Some of the next write to the disk, which may hang.
+	// Some of the following goroutines write to the disk, which may hang.
 	n.background.Go(func() { n.downtimeTracker.stamp(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
 	routes := n.routes()
@@ -226,17 +229,19 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	return g.Wait()
 }
 
-// Part tells the cluster that this host is stopped in order, so that this host does not count as
-// lost, and for how long nobody held after this host. Call Part between [Node.Run] and [Node.Close].
-// It blocks for up to 2 T but no longer than two seconds. It does nothing if no other member leads.
+// Part announces a graceful shutdown, so that this host does not count as
+// failed, and reports the downtime after its last tenure. Call it between
+// [Node.Run] and [Node.Close]. It blocks for at most 2 T or two seconds,
+// whichever is shorter. It does nothing unless another member is the leader.
 func (n *Node) Part(ctx context.Context) {
 	n.reporter.part(ctx)
 	n.downtimeTracker.part(ctx)
 }
 
-// Close gives up the lease, stops taking part and closes all files. After this host has left its
-// cluster, Close also removes the data of this host. Close waits for a disk that hangs for
-// closeTimeout at most. Then Close fails, and only the end of the process helps.
+// Close gives up the lease, stops Raft and closes all files. If this host has
+// left its cluster, it also deletes the host's data. It waits at most
+// closeTimeout for a hung disk and then fails, after which the process must
+// exit.
 func (n *Node) Close() error {
 	n.reporter.SetCondition(Condition{Fitness: lease.Unable, Reason: "stopping"})
 	n.protocol.Abdicate(n.raft.CurrentTerm())
@@ -256,7 +261,7 @@ func (n *Node) shutDown() error {
 	n.host.beat.Leave(n.group.ID)
 	n.guard.End()
 	end := n.raft.Shutdown()
-	n.peers.port.Close() // ends the calls to other members, for which raft waits
+	n.peers.port.Close() // aborts the outgoing RPCs that Raft waits for
 	err := end.Error()   // closes the transport as well
 	n.replicator.end()
 	n.role.close()

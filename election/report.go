@@ -14,21 +14,21 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Condition is what a host tells its cluster about itself.
+// Condition is the health and priority that a host reports to its cluster.
 type Condition struct {
 	Fitness  lease.Fitness
 	Reason   string // why Fitness is not Ready
-	Priority int    // 1 to 254, with the weights of its checks; higher is preferred
-	Base     int    // the priority without the weights of the checks
+	Priority int    // 1 to 254, including the check weights; higher is preferred
+	Base     int    // the priority without the check weights
 	Preempt  bool   // this host takes over from a holder of lower priority
-	Paused   bool   // an operator wants this host not to hold
+	Paused   bool   // an operator has excluded this host from holding
 	Checks   []cluster.Check
 
 	StopFailure string // see [cluster.Member]
 	Excluded    bool   // see [cluster.Member]
 }
 
-// Of returns m in the condition c.
+// Of returns m updated with c.
 func (c Condition) Of(m cluster.Member) cluster.Member {
 	m.Able, m.Healthy, m.Reason = c.Fitness != lease.Unable, c.Fitness == lease.Ready, c.Reason
 	m.Priority, m.Base, m.Preempt, m.Paused, m.Checks = c.Priority, c.Base, c.Preempt, c.Paused, c.Checks
@@ -36,28 +36,29 @@ func (c Condition) Of(m cluster.Member) cluster.Member {
 	return m
 }
 
-// Equal reports whether c and o say the same.
+// Equal reports whether c and o are identical.
 func (c Condition) Equal(o Condition) bool { return reflect.DeepEqual(c, o) }
 
-// reporter reports this host to the cluster. Its methods run on every host.
+// reporter reports this host's state to the cluster. Its methods run on every
+// host.
 type reporter struct {
 	*raftGroup
-	member   cluster.Member // this host without its condition and its settings
+	member   cluster.Member // the static part of this host's record
 	store    *datadir.Store
 	identity *ownIdentity
 	peers    *peers
-	due      chan struct{} // holds a token after the report has changed
+	due      chan struct{} // signalled when the report has changed
 
-	applying lease.Mutex // orders the calls of applyFitness
+	applying lease.Mutex // serializes applyFitness
 
 	mu        sync.Mutex
 	condition Condition
 	reach     cluster.Reach
-	cloud     *cluster.Cloud // nil before the first call of SetCloud or recall
+	cloud     *cluster.Cloud // nil until SetCloud or [reporter.recall] is called
 }
 
-// SetCondition says how readily this member stands for election, and tells the cluster. The cluster
-// gets only the beginning of a long reason.
+// SetCondition sets this member's eligibility and health, and reports them to
+// the cluster. Long reasons are truncated.
 func (r *reporter) SetCondition(c Condition) {
 	if r.member.Witness {
 		c.Fitness, c.Reason = lease.Unable, "a witness"
@@ -96,8 +97,8 @@ func (r *reporter) SetReach(reach cluster.Reach) {
 	}
 }
 
-// SetCloud tells the cluster what this host has learned from its cloud. Until the first call the
-// cluster keeps what it knows from before the start of this host.
+// SetCloud reports this host's view of the cloud's scheduled events. Until the
+// first call, the cluster keeps what this host reported before its restart.
 func (r *reporter) SetCloud(c cluster.Cloud) {
 	r.mu.Lock()
 	r.cloud = &c
@@ -105,8 +106,8 @@ func (r *reporter) SetCloud(c cluster.Cloud) {
 	signal(r.due)
 }
 
-// recall asks the leader what the cluster knows from before the start of this host. The log of this
-// host does not say that yet.
+// recall fetches from the leader the cloud state that this host reported before
+// its restart, which the local state does not have yet.
 func (r *reporter) recall(ctx context.Context) error {
 	if r.knowsCloud() {
 		return nil
@@ -129,14 +130,14 @@ func (r *reporter) knowsCloud() bool {
 	return r.cloud != nil
 }
 
-// HasTurn reports whether the cluster has given this host the turn that it asked for, see
+// HasTurn reports whether this host has the maintenance lock, see
 // [cluster.Cloud].
 func (r *reporter) HasTurn() bool {
 	me, _ := r.machine.State().Member(string(r.self))
 	return me.Cloud.Turn
 }
 
-// reported returns what the cluster should know of this host.
+// reported returns this host's current member record.
 func (r *reporter) reported() cluster.Member {
 	disk, trouble, id := r.diskFitness(), r.store.Trouble(), r.identity.get()
 	r.mu.Lock()
@@ -172,9 +173,9 @@ func (r *reporter) diskFitness() lease.Fitness {
 	return lease.Ready
 }
 
-// handicap returns how much later than the other members this member stands for election if it is
-// not well. The delay is longer than the clocks of the members differ, and than the last calls of
-// the leader to the members lie apart.
+// handicap returns this member's extra campaign delay if it is not healthy. The
+// delay exceeds both the members' clock drift and the spread of the leader's
+// last heartbeats.
 func (r *reporter) handicap() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -188,8 +189,8 @@ func (r *reporter) handicap() time.Duration {
 	}
 }
 
-// part tells the cluster that this host is stopped in order. It blocks for up to T but no longer than a
-// second.
+// part reports a graceful shutdown to the cluster. It blocks for at most T or
+// one second, whichever is shorter.
 func (r *reporter) part(ctx context.Context) {
 	if r.leader() == r.self || !r.isMember() {
 		return
@@ -203,8 +204,8 @@ func (r *reporter) part(ctx context.Context) {
 	}
 }
 
-// keepReported reports this host to the cluster whenever the state that the cluster knows differs,
-// and whenever members come or change their version.
+// keepReported sends this host's record to the leader whenever the replicated
+// one differs, and whenever members join or change their version.
 func (r *reporter) keepReported(ctx context.Context) {
 	var last report
 	for {
@@ -232,15 +233,17 @@ func (r *reporter) keepReported(ctx context.Context) {
 	}
 }
 
-// report is what a host tells the cluster of itself, and what the cluster knew of the host then.
+// report is a record that this host sent, along with the replicated record at
+// that time.
 type report struct {
 	me, known cluster.Member
 	versions  string
 	at        lease.Instant
 }
 
-// reportRetryInterval is how often a host repeats a report that the cluster has not taken over. A leader
-// leaves out a name that another member has, and what a later version of vipd has added.
+// reportRetryInterval is how often a host repeats a report that the cluster did
+// not fully apply. A leader drops a duplicate name, and any fields from a newer
+// version.
 const reportRetryInterval = 10 * time.Second
 
 func (r report) isNews(last report) bool {

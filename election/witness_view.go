@@ -12,8 +12,8 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// WitnessOf returns what the member with an id knows of the witness in a store. It blocks until the
-// member has answered, at most until ctx ends. It runs on every host.
+// WitnessOf returns a member's view of the object-store witness. It blocks
+// until the member responds or ctx is done. It runs on every host.
 func (n *Node) WitnessOf(ctx context.Context, id string) (s cluster.WitnessStatus, err error) {
 	server, _, _ := n.find(id)
 	if server.ID == n.self {
@@ -30,8 +30,9 @@ func (n *Node) Responds(ctx context.Context, id string) bool {
 	return err == nil
 }
 
-// TryStore has all hosts test at the same time whether a store can keep a witness. The error is that
-// of the first host that says no; the other hosts then stop.
+// TryStore makes all hosts test concurrently whether an object store is
+// suitable for a witness. The first failure is returned and cancels the other
+// tests.
 func (n *Node) TryStore(ctx context.Context, at string) error {
 	trying, ctx := errgroup.WithContext(ctx)
 	for _, s := range n.view.Configuration().Servers {
@@ -60,7 +61,7 @@ func (n *Node) tryStoreOn(ctx context.Context, s raft.Server, at string) error {
 	return apiTryStore.call(ctx, n.peers, string(s.Address), at)
 }
 
-// HadOne reports whether the cluster has or had a witness in a store.
+// HadOne reports whether the cluster has ever had an object-store witness.
 func (w *Witness) HadOne() bool {
 	now := w.host.cluster.machine.State().Witness
 	return now.ID != "" || now.Removed
