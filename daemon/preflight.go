@@ -15,8 +15,9 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// Try returns what would keep a daemon with this configuration from running on this host, or from
-// holding the addresses. Only root learns the latter. Try changes nothing.
+// Try runs preflight checks: it returns why a daemon with this configuration
+// could not run on this host or, when run as root, could not hold the VIPs. It
+// changes nothing.
 func Try(ctx context.Context, cfg *config.Config) error {
 	for _, group := range cfg.All() {
 		if err := checkRoutes(group.VIP); err != nil {
@@ -47,8 +48,8 @@ func Try(ctx context.Context, cfg *config.Config) error {
 	return nil
 }
 
-// conflictWithMember compares a changed configuration with the running daemon. Settings that belong
-// to the cluster can't be changed by a restart.
+// conflictWithMember compares a changed configuration with the running daemon.
+// Cluster-wide settings cannot be changed by a restart.
 func conflictWithMember(ctx context.Context, cfg *config.Config) error {
 	if control.Ended(cfg.Socket) {
 		return nil
@@ -69,8 +70,8 @@ func conflictWithMember(ctx context.Context, cfg *config.Config) error {
 	return nil
 }
 
-// conflictWithInstances compares the configuration with those of the other instances on this host, which
-// lie in the same directory.
+// conflictWithInstances checks for conflicts with this host's other instances,
+// whose files are in the same directory.
 func conflictWithInstances(cfg *config.Config) error {
 	files, err := filepath.Glob(filepath.Join(filepath.Dir(cfg.File), "*.yaml"))
 	if err != nil {
@@ -89,8 +90,8 @@ func conflictWithInstances(cfg *config.Config) error {
 	return nil
 }
 
-// shared names the first thing that two instances on one host have in common but must not share; empty
-// if there is none.
+// shared describes the first resource that two instances both use but must not
+// share, or returns "".
 func shared(a, b *config.Config) string {
 	for _, ours := range a.All() {
 		for _, theirs := range b.All() {
@@ -135,9 +136,9 @@ func sharedByGroups(a, b *config.Config) string {
 	return ""
 }
 
-// refuseForeign returns an error if this host has the floating address from another program than
-// vipd. The daemon starts on such a host all the same, and keeps the address silent: if the daemon
-// refused to start, and all hosts were configured alike, no host would hold.
+// refuseForeign returns an error if another program has added a VIP to this
+// host. The daemon starts anyway, and its gate blocks the VIP: if it refused to
+// start and all hosts were configured alike, none would hold.
 func refuseForeign(host interface{ Foreign() ([]string, error) }) error {
 	foreign, err := host.Foreign()
 	if err != nil || len(foreign) == 0 {

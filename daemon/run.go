@@ -33,9 +33,10 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// Run runs vipd until ctx ends. Before Run returns, the service is stopped, the lease handed over
-// and the addresses taken off. If this host leaves its cluster, Run goes on without a cluster. level
-// is the level of log, and json says whether its lines are JSON. Operators can change both.
+// Run runs vipd until ctx is done. Before it returns, the service is stopped,
+// the lease is handed over and the VIPs are removed. If this host leaves its
+// cluster, Run continues without one. level and json control the level and
+// format of log; operators can change both at run time.
 func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logger, level zap.AtomicLevel, json *atomic.Bool) error {
 	machine := datadir.MachineID()
 	if machine == "" {
@@ -66,8 +67,8 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	return runInstance(ctx, hostInstance{}, whole, cfg, log)
 }
 
-// runInstance runs the sessions of the cluster or of one group, and what outlives these sessions: the
-// events, the socket for operators, the public ports, and the scripts.
+// runInstance runs the sessions of one group, and owns what outlives them: the
+// events, the control socket, the public ports and the scripts.
 func runInstance(ctx context.Context, in instance, base Config, cfg *config.Config, log *zap.Logger) error {
 	recorder := events.NewRecorder(cfg.Redact())
 	log = log.WithOptions(zap.WrapCore(recorder.Beside)).With(in.logFields()...)
@@ -82,7 +83,7 @@ func runInstance(ctx context.Context, in instance, base Config, cfg *config.Conf
 	if err != nil {
 		return err
 	}
-	defer func() { _ = socket.Unlock() }() // the end of the process unlocks the socket anyway
+	defer func() { _ = socket.Unlock() }() // process exit releases the lock anyway
 	if err := clearRoutes(vip.Config{Instance: cfg.Socket}); err != nil {
 		log.Warn("cannot remove the routes that an earlier run left", zap.Error(err))
 	}
@@ -91,7 +92,7 @@ func runInstance(ctx context.Context, in instance, base Config, cfg *config.Conf
 		return err
 	}
 	defer operators.Close()
-	session := new(atomic.Pointer[group]) // the present session; nil while there is none
+	session := new(atomic.Pointer[group]) // the running group; nil between sessions
 	public := ports{probe: openProbe(ctx, cfg.Probe.Listen, session, log)}
 	in.openPorts(ctx, &public, cfg, session, recorder, log)
 	defer public.close()
@@ -125,8 +126,9 @@ func onFirstReady(notify func(state string), ready func()) func(string) {
 	}
 }
 
-// runSessions runs one session after the other: a new one begins when the host has left its cluster, and
-// when vipd was stopped in a drill. probe answers load balancers during all of them.
+// runSessions runs sessions in turn. A new one starts after the host has left
+// its cluster, or after a drill has stopped vipd. probe serves load balancers
+// throughout.
 func runSessions(ctx context.Context, in instance, cfg Config, probe *probe, present *atomic.Pointer[group]) error {
 	for {
 		now := cfg.settings()
@@ -148,9 +150,10 @@ func runSessions(ctx context.Context, in instance, cfg Config, probe *probe, pre
 	}
 }
 
-// escalateShutdown passes each further signal on to [Session.Stop], which then stops faster. If the whole host
-// is being shut down, escalateShutdown does not wait for another signal: systemd stops the service at the same
-// time as vipd, so no connection could end in the drain time.
+// escalateShutdown forwards each further signal to [Session.Stop], which then
+// stops faster. If the whole host is shutting down, it escalates without
+// waiting for a signal: systemd stops the service at the same time as vipd, so
+// draining would be pointless.
 func (h *host) escalateShutdown() {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
