@@ -17,7 +17,7 @@ func TestMutantsOfOperations(t *testing.T) {
 		first uint64 // a seed that has found it; goroutine order varies, so the search goes on from there
 	}{
 		"the witness is a founder": {"a healthy majority", 1},
-		"claim until commit":       {"a refused reload has given up", 1},
+		"claim until commit":       {"a refused reload has given up", 2},
 		"claim until stopped":      {"has stopped it", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
