@@ -285,7 +285,7 @@ func (c calls) Announce() error { return c.do(func(*kernel, lease.Instant) error
 func (c calls) AnnounceAdded() error { return c.Announce() }
 
 // Change records which addresses are behind the gate. The simulation binds them as one.
-func (c calls) Change(next vip.Config, _ time.Duration) error {
+func (c calls) Change(next vip.Config, validFor time.Duration) error {
 	addresses := ips(next.Addresses)
 	if c.host.refusesChange.Load() {
 		time.Sleep(100 * time.Millisecond)
@@ -293,6 +293,9 @@ func (c calls) Change(next vip.Config, _ time.Duration) error {
 	return c.do(func(k *kernel, _ lease.Instant) error {
 		if c.host.refusesChange.Load() && !slices.Equal(k.gated, addresses) {
 			return errKernel
+		}
+		if _, kept := shared(k.gated, addresses); !kept && len(addresses) > 0 && validFor == 0 {
+			k.bound = false // the old addresses are gone, and the new ones are not to be bound yet
 		}
 		k.gated = addresses
 		c.host.world.vips.addressesChanged(c.host)
