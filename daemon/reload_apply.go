@@ -242,9 +242,8 @@ func (c *groupChange) commit(ctx context.Context, file *config.Config) (err erro
 	if c.now.Hooks.Notifies() && !c.next.Hooks.Notifies() && !c.next.HasVIP() {
 		// The default group was removed from the file. It keeps running for the
 		// cluster, but its service must stop.
-		if err = c.hooks.stopService(ctx, c.agent.State(), c.next.Hooks); err != nil {
-			err = errors.Join(err, c.requestFencing(ctx, file))
-		}
+		err = c.hooks.stopService(ctx, c.agent.State().Lease.Term, c.next.Hooks)
+		err = errors.Join(err, c.requestFencing(ctx, file))
 	}
 	c.cfg.Settings.Store(c.next)
 	if failed := c.activate(ctx, c.next); c.stops.Load() == 0 {

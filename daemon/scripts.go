@@ -22,6 +22,7 @@ type scripts struct {
 	runner    *hooks.Runner
 	node      *election.Node
 	notifying lease.Mutex // held during Run and stopService
+	last      string      // the state of the last notify; guarded by notifying
 	started   atomic.Bool // no hook has stopped the service since the last MASTER hook began
 }
 
@@ -36,6 +37,7 @@ func (x *scripts) Run(ctx context.Context, role, previous agent.Role, term uint6
 
 // notify runs the notify hooks. The caller holds x.notifying.
 func (x *scripts) notify(ctx context.Context, e hooks.Event) error {
+	x.last = e.State
 	master := e.State == string(agent.Master)
 	if master {
 		x.started.Store(true)
@@ -49,12 +51,15 @@ func (x *scripts) notify(ctx context.Context, e hooks.Event) error {
 
 // stopService runs the STOP hooks although the agent keeps running, and then
 // replaces the hooks with next. No call from the agent can come in between.
-func (x *scripts) stopService(ctx context.Context, s agent.State, next hooks.Config) error {
+func (x *scripts) stopService(ctx context.Context, term uint64, next hooks.Config) error {
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
 	defer x.runner.Set(next)
+	if x.last == string(agent.Stop) {
+		return nil // the daemon is shutting down
+	}
 	err := x.notify(ctx, hooks.Event{
-		State: string(agent.Stop), Previous: string(s.Hook.Role), Term: s.Lease.Term, Reason: "the group has left the configuration", Leader: x.node.Status().Leader.Name,
+		State: string(agent.Stop), Previous: x.last, Term: term, Reason: "the group has left the configuration", Leader: x.node.Status().Leader.Name,
 	})
 	if err != nil {
 		return fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)

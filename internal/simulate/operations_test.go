@@ -318,3 +318,17 @@ func TestADormantGroupHasTheVoteOfAHostThatWasJoining(t *testing.T) {
 		w.awaitHolders(both)
 	})
 }
+
+func TestTheDefaultGroupGetsOneStopIfItIsRemovedDuringAShutdown(t *testing.T) {
+	operated(t, layout{"": {outside}, "web": {inside}}, nil, func(t *testing.T, w *world) {
+		h := w.holderOf("", outside)
+		d := h.session()
+		h.scripts.notify.slow.Store(int64(hookTimeout))
+		d.session.Stop()
+		for d.hookState().running != "STOP" {
+			time.Sleep(time.Millisecond)
+		}
+		_ = h.deploy(layout{"web": {inside}}, nil, nil) // the daemon may end before it answers
+		time.Sleep(2 * hookTimeout)                     // the invariants of the hooks do the rest
+	})
+}
