@@ -113,6 +113,7 @@ verify: root deps ## as root: the slow checks, before a release and after a chan
 	$(GO) test -tags browser ./control/page ./internal/chaos -count=1 -run 'Page'
 	$(GO) run ./internal/remains $(GO) test -tags integration,stores -p 1 -count=1 ./store/server ./internal/lab \
 		-run '^Test(AHundredClustersFitIntoLittleMemory|ARestartIsShort|TwoHostsWithAWitnessOnAServer)$$'
+	$(GO) run ./internal/remains $(GO) test -tags integration -parallel 4 -count=1 ./internal/lab -run '^TestScenarios$$' -args -all-cells
 	for target in model mutants simulate steady race upgrade kernels reproduce acceptance; do $(MAKE) $$target; done
 
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
