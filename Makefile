@@ -120,8 +120,8 @@ verify: root deps ## as root: the slow checks, before a release and after a chan
 HOURS ?= $(if $(SEEDS),0,100)
 SEED  ?=
 SEEDS ?=
-simulate: ## simulate clusters under random faults in virtual time; HOURS=… SEED=…
-	$(GO) test ./internal/simulate -count=1 -timeout 0 -run '^TestSimulate$$' -v -args -hours $(HOURS) -seed $(or $(SEED),1) $(if $(SEEDS),-seeds $(SEEDS))
+simulate: ## simulate clusters under random faults in virtual time; HOURS=… SEED=… PROFILE=…
+	$(GO) test ./internal/simulate -count=1 -timeout 0 -run '^TestSimulate$$' -v -args -rule '$(PROFILE)' -hours $(HOURS) -seed $(or $(SEED),1) $(if $(SEEDS),-seeds $(SEEDS))
 
 steady: HOURS = 24
 steady: ## check that simulated 5 % packet loss and CPU starvation cause no failover; HOURS=…
