@@ -13,21 +13,23 @@ import (
 	"github.com/vipd/vipd/events"
 )
 
-// Admin is what a host tells monitoring and browsers.
+// Admin holds what the admin endpoint serves: metrics, events and the status
+// page.
 type Admin struct {
-	// Scrape returns what monitoring learns of each group, the outermost level of the configuration
-	// first; nothing while the daemon starts. It is called for each GET and HEAD of /metrics and /readyz,
-	// from any goroutine, and must not block.
+	// Scrape returns the metrics of each group, the default group first, or
+	// nothing while the daemon starts. It is called concurrently for each GET and
+	// HEAD of /metrics and /readyz, and must not block.
 	Scrape func() []Scrape
-	Events *events.Recorder // whose notable events /v1/events returns
-	Page   http.Handler     // of /ui and /ui/events
+	Events *events.Recorder // source of /v1/events
+	Page   http.Handler     // serves /ui and /ui/events
 	TLS    *tls.Config      // nil for plain HTTP
 }
 
-// ServeAdmin answers monitoring and browsers on l until ctx ends, and closes l. The error is nil
-// after an orderly end. The paths are /metrics (for Prometheus), /healthz (200 while the daemon
-// runs), /readyz (200 while this host is a member of a cluster that has a leader, else 503),
-// /v1/events and those of the page, to which / leads. [serveStrangers] has the limits.
+// ServeAdmin serves the admin endpoint on l until ctx is done, and closes l. It
+// returns nil after a clean shutdown. The paths are /metrics (for Prometheus),
+// /healthz (200 while the daemon runs), /readyz (200 while this host is a
+// member of a cluster that has a leader, else 503), /v1/events, and the status
+// page, to which / redirects. See [serveStrangers] for the limits.
 func ServeAdmin(ctx context.Context, l net.Listener, a Admin, log *zap.Logger) error {
 	if err := serveStrangers(ctx, l, a.handler(), a.TLS, log); err != nil {
 		return fmt.Errorf("answer monitoring on %s: %w", l.Addr(), err)
@@ -37,7 +39,7 @@ func ServeAdmin(ctx context.Context, l net.Listener, a Admin, log *zap.Logger) e
 
 func (a Admin) handler() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("GET /{$}", http.RedirectHandler("/ui", http.StatusFound)) // people type no path
+	mux.Handle("GET /{$}", http.RedirectHandler("/ui", http.StatusFound)) // for a browser pointed at the bare address
 	mux.Handle("GET /ui", a.Page)
 	mux.Handle("GET /ui/events", a.Page)
 	mux.HandleFunc("GET /v1/events", func(w http.ResponseWriter, r *http.Request) {
@@ -68,7 +70,8 @@ func (a Admin) handler() http.Handler {
 	return mux
 }
 
-// unready says what a host lacks to take part in all groups; "" if it lacks nothing.
+// unready returns why the host is not ready in all of its groups, or "" if it
+// is.
 func unready(all []Scrape) string {
 	if len(all) == 0 {
 		return "starting"

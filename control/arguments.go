@@ -8,13 +8,13 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// maxName is the greatest length of a name, id or address in an order, in bytes: a host name of the
-// DNS (RFC 1035 §2.3.4) and a port.
+// maxName is the maximum length of a name, ID or address in a request, in
+// bytes: a DNS name (RFC 1035 §2.3.4) and a port.
 const maxName = 255 + len(":65535")
 
-// arguments is the body of an order.
+// arguments is the request body of a command.
 type arguments interface {
-	check() error // an error is a mistake of the client
+	check() error // an error is a usage error
 }
 
 type noArguments struct{}
@@ -65,7 +65,7 @@ func (a revokeArguments) check() error {
 	if a.ID == "" {
 		return UsageError("", "revoke needs the id of a token")
 	}
-	if len(a.ID) > maxTokenID { // this may be the token itself, which must not get into a message
+	if len(a.ID) > maxTokenID { // this may be the token itself, which must not appear in a message
 		return UsageError("", "that is not a token id; `vipd token list` shows them")
 	}
 	return checkName("the id", a.ID)
@@ -87,8 +87,8 @@ func (t Transfer) check() error {
 	return checkName("the node", t.Node)
 }
 
-// checkName refuses a text that can be neither a name nor an address, before the text gets into a
-// log or on the network.
+// checkName rejects text that cannot be a name or an address, before it reaches
+// a log or the network.
 func checkName(what, name string) error {
 	if len(name) > maxName {
 		return UsageError("", "%s is longer than %d bytes", what, maxName)
@@ -99,7 +99,8 @@ func checkName(what, name string) error {
 	return nil
 }
 
-// checkToken refuses a text that can be no token. The error does not repeat the text.
+// checkToken rejects text that cannot be a token. The error does not include
+// the text.
 func checkToken(token string) error {
 	if len(token) > maxName || strings.ContainsFunc(token, odd) {
 		return UsageError("", "the token is too long or contains invalid characters")

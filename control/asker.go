@@ -17,8 +17,9 @@ import (
 
 type askerKey struct{}
 
-// withAsker stores the user and the process of a connection in ctx. ctx ends when the connection
-// is closed: the HTTP server itself does not notice that while there are requests to read.
+// withAsker stores the client's credentials in ctx, and cancels ctx when the
+// connection is closed: the HTTP server does not notice that while it has
+// requests to read.
 func withAsker(ctx context.Context, c net.Conn) context.Context {
 	if s, ok := c.(*connlimit.Conn[uint32]); ok {
 		var end context.CancelFunc
@@ -63,15 +64,17 @@ func askerOf(ctx context.Context) (who unix.Ucred, known bool) {
 	return who, known
 }
 
-// Asker names the user who has asked, for other people: the user who logged in, if that user has become
-// root since. It is "an operator" if that is not known.
+// Asker returns the client's user name, for messages. It prefers the login
+// user, so that sudo does not hide it. It returns "an operator" if the client
+// is unknown.
 func Asker(ctx context.Context) string {
 	who, known := askerOf(ctx)
 	if !known {
 		return "an operator"
 	}
 	uid := strconv.FormatUint(uint64(who.Uid), 10)
-	// The kernel keeps the user of the login (loginuid in proc_pid_loginuid(5)); 2³²−1 if there was none.
+	// The kernel keeps the login UID (proc_pid_loginuid(5)); it is 2³²−1 if there
+	// was no login.
 	login, err := os.ReadFile(fmt.Sprintf("/proc/%d/loginuid", who.Pid))
 	if text := strings.TrimSpace(string(login)); err == nil && text != "" && text != "4294967295" {
 		uid = text
@@ -91,5 +94,6 @@ func askerFields(ctx context.Context) []zap.Field {
 	return []zap.Field{zap.Uint32("uid", who.Uid), zap.Int32("pid", who.Pid)}
 }
 
-// mayOrder reports whether a user may give orders: root, and the user that the daemon runs as.
+// mayOrder reports whether a user is privileged, and so may run commands that
+// change state: root, and the daemon's own user.
 func mayOrder(who unix.Ucred) bool { return who.Uid == 0 || int(who.Uid) == os.Geteuid() }

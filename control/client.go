@@ -20,12 +20,13 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// maxAnswer is the longest answer that the client reads, in bytes: the events of some members.
+// maxAnswer is the maximum size of a response, in bytes. It fits the events of
+// several members.
 const maxAnswer = 32 << 20
 
-// Client asks a daemon through its socket. It implements [Daemon]. Each error is an [Error], is
-// [fs.ErrPermission], or is caused by the end of ctx. The client waits some seconds for the answer to a question, and some
-// minutes for the answer to an order.
+// Client calls a daemon over its control socket. It implements [Daemon]. Every
+// error is an [Error], matches [fs.ErrPermission], or is caused by ctx. Queries
+// time out after a few seconds, and commands after a few minutes.
 type Client struct {
 	socket, unit string
 	http         http.Client
@@ -43,11 +44,11 @@ func NewClient(socket, unit string) *Client {
 	}
 }
 
-// absence is how long a restart of the daemon may take.
+// absence is how long the client waits for a restarting daemon.
 const absence = time.Second
 
-// dial connects to a socket. If no process listens there but a daemon did before, dial tries again
-// until absence is over.
+// dial connects to a socket. If nothing is listening but a daemon has used the
+// socket before, it retries for [absence].
 func dial(ctx context.Context, socket string) (net.Conn, error) {
 	const pause = 50 * time.Millisecond
 	for began := time.Now(); ; {
@@ -210,19 +211,19 @@ func (c *Client) SetLogLevel(ctx context.Context, l LogLevel) error {
 	return err
 }
 
-// order gives an order without arguments and without a result.
+// order sends a command that has no arguments and no result.
 func (c *Client) order(ctx context.Context, name string) error {
 	_, err := exchange[done](ctx, c, http.MethodPost, name, noArguments{})
 	return err
 }
 
-// exchange sends one request and reads the answer, a JSON value.
+// exchange sends one request and decodes the JSON response.
 func exchange[A any](ctx context.Context, c *Client, method, name string, arguments any) (a A, err error) {
 	err = c.ask(ctx, method, name, arguments, func(text []byte) error { return json.Unmarshal(text, &a) })
 	return a, err
 }
 
-// ask sends one request and lets read take the answer.
+// ask sends one request and passes the response body to read.
 func (c *Client) ask(ctx context.Context, method, name string, arguments any, read func([]byte) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, patience(method), errNoAnswer)
 	defer cancel()
@@ -261,8 +262,8 @@ func newRequest(ctx context.Context, method, name string, arguments any) (*http.
 
 var errNoAnswer = errors.New("the daemon took too long")
 
-// patience is how long the client waits for an answer: a little longer than the limit of the
-// server.
+// patience returns the client's timeout, which is slightly longer than the
+// server's.
 func patience(method string) time.Duration {
 	if method == http.MethodGet {
 		return questionLimit + time.Second
@@ -270,7 +271,7 @@ func patience(method string) time.Duration {
 	return orderLimit + time.Second
 }
 
-// refusal returns the error in the daemon's answer.
+// refusal decodes an error response.
 func refusal(status string, text []byte) error {
 	var e Error
 	if err := json.Unmarshal(text, &e); err != nil || e.Message == "" {
@@ -282,7 +283,7 @@ func refusal(status string, text []byte) error {
 	return &e
 }
 
-// explain returns an error of the connection in words for the operator.
+// explain converts a connection error to a message for the operator.
 func (c *Client) explain(ctx context.Context, err error) error {
 	switch {
 	case nobody(err):
@@ -292,7 +293,7 @@ func (c *Client) explain(ctx context.Context, err error) error {
 		}
 	case errors.Is(err, fs.ErrPermission):
 		return hint.Explain(err, "no permission to use "+c.socket, "use sudo; members of the group "+askers+" can run read-only commands without it")
-	case errors.Is(context.Cause(ctx), errNoAnswer), errors.Is(err, syscall.EAGAIN): // the kernel has room for no further question
+	case errors.Is(context.Cause(ctx), errNoAnswer), errors.Is(err, syscall.EAGAIN): // EAGAIN: the listen backlog is full
 		return &Error{
 			Message: "the daemon does not answer on " + c.socket,
 			Advice:  "systemd restarts a daemon that hangs for 30 s; if this persists, `top` shows whether the host is overloaded", Code: CodeFailed,

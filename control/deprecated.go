@@ -1,6 +1,6 @@
 package control
 
-// This file keeps the names of the first release that have since moved or changed.
+// Aliases for names from the first release that have since moved or changed.
 
 // Fence is the earlier name of [Gate].
 //

@@ -12,7 +12,8 @@ type Tuner interface {
 	SetDetect(context.Context, Detect) error
 }
 
-// Detect is the silence after which a holder counts as lost.
+// Detect is the failure detection time: how long a holder may be unreachable
+// before a failover.
 type Detect struct {
 	Detect Millis `json:"detect_ms"`
 }

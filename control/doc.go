@@ -1,17 +1,19 @@
-// Package control is the interface between operators and the daemon: a small HTTP/1.1 API with JSON
-// bodies on a unix socket, the server of this API, and the client that the commands use.
+// Package control is the operator API: HTTP/1.1 with JSON bodies on a Unix
+// socket. It contains the server, and the client that the commands use.
 //
-// A client can't disturb the daemon: bodies, headers, connections and times are limited. Each
-// request gets an answer. Each refusal is one sentence with a hint and an exit code. At most one
-// process at a time serves a socket.
+// A client cannot disturb the daemon: bodies, headers, connections and
+// durations are limited. Every request gets a response, and every error is one
+// sentence with a hint and an exit code. At most one process serves a socket at
+// a time.
 //
-// The package decides nothing: the [Daemon] behind the server carries out the requests. The
-// permissions of the socket file say which users may ask: the owner of the file and the group vipd.
-// Only root and the user that the daemon runs as may give orders. The server checks the user of
-// each connection.
+// The package makes no decisions: the [Daemon] behind the server executes the
+// requests. The socket's permissions determine who may send read-only queries:
+// its owner and the group vipd. Only root and the daemon's own user may send
+// commands that change state ("orders" in the API's names); the server checks
+// the peer credentials of each connection.
 //
-// The package also answers the health probe that load balancers send over the network: one word,
-// for any client.
+// The package also serves, to any client on the network, the load balancer
+// health probe and the admin endpoint.
 //
-// All functions may be called from any goroutine.
+// All functions are safe for concurrent use.
 package control

@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// DrillOrder is an order to rehearse a move.
+// DrillOrder is a request to run a failover drill.
 type DrillOrder struct {
 	Kind string `json:"kind"`           // one of [DrillKinds]
-	Node string `json:"node,omitempty"` // in a transfer: the member that is to take over, by name or id; "": the best placed
-	Back bool   `json:"back,omitempty"` // the addresses move back afterwards
-	// DryRun changes nothing. The answer says who would take over from whom.
+	Node string `json:"node,omitempty"` // for a transfer, the name or ID of the successor; "" means the best candidate
+	Back bool   `json:"back,omitempty"` // move the VIPs back afterwards
+	// DryRun changes nothing. The response says who would take over from whom.
 	DryRun bool `json:"dry_run,omitempty"`
 }
 
-// DrillLimit is the longest time of a drill. A move may wait for the operator's scripts and for the
-// drain time.
+// DrillLimit is the maximum duration of a drill. A switchover may wait for the
+// operator's scripts and for the drain time.
 const DrillLimit = 15 * time.Minute
 
-// DrillKinds returns the kinds of drills, the gentlest first.
+// DrillKinds returns the kinds of drill, least disruptive first.
 func DrillKinds() []string { return []string{"transfer", "check", "stop", "crash"} }
 
 func (o DrillOrder) check() error {
@@ -32,24 +32,24 @@ func (o DrillOrder) check() error {
 	return checkName("the node", o.Node)
 }
 
-// Drill is a rehearsal of a move, and what came of it.
+// Drill is a failover drill and its outcome.
 type Drill struct {
 	Term     uint64    `json:"term"` // in which From held; no other drill has the same term
 	Kind     string    `json:"kind"`
 	Time     time.Time `json:"time,omitzero"` // when the drill began
-	By       string    `json:"by"`            // who gave the order, and on which member
-	From     string    `json:"from"`          // the name of the holder before
-	Foretold string    `json:"foretold"`      // the name of the member that was to take over
+	By       string    `json:"by"`            // who requested it, and on which member
+	From     string    `json:"from"`          // the name of the previous holder
+	Foretold string    `json:"foretold"`      // the name of the predicted successor
 	Why      string    `json:"why"`           // why that member
 
-	// Over says that the fields below are known.
+	// Over reports whether the drill has finished and the fields below are set.
 	Over    bool        `json:"over"`
 	To      string      `json:"to"`        // the name of the holder afterwards
-	Failure string      `json:"failure"`   // why the drill failed; "" if it did
-	Back    string      `json:"back"`      // what became of the move back; "" if nobody asked for it
-	Outage  *Millis     `json:"outage_ms"` // the longest time without a good answer; nil if no member could watch
-	Unheld  *Millis     `json:"unheld_ms"` // for how long nobody held, as the history says; nil if not known
-	Whole   Millis      `json:"whole_ms"`  // from the beginning until all members were healthy again; 0: not known
+	Failure string      `json:"failure"`   // why the drill failed; "" on success
+	Back    string      `json:"back"`      // outcome of moving back; "" if not requested
+	Outage  *Millis     `json:"outage_ms"` // longest outage that a probing member saw; nil if none could probe
+	Unheld  *Millis     `json:"unheld_ms"` // time without a holder, from the history; nil if unknown
+	Whole   Millis      `json:"whole_ms"`  // time from the start until all members were healthy again; 0 if unknown
 	Steps   []DrillStep `json:"steps"`
 	Views   []DrillView `json:"views"`
 }
@@ -62,19 +62,20 @@ type DrillStep struct {
 	Err  string `json:"error"`
 }
 
-// DrillView is what one member saw of the service from outside.
+// DrillView is the result of one member's probes of the service.
 type DrillView struct {
 	Host    string `json:"host"`
 	Target  string `json:"target"`  // a URL; tcp://IP:PORT for a port
-	Failure string `json:"failure"` // why the member could not watch; "" if it could
+	Failure string `json:"failure"` // why the member could not probe; "" if it could
 	Asked   int    `json:"asked"`
-	Lost    int    `json:"lost"` // the questions without a good answer
+	Lost    int    `json:"lost"` // failed probes
 	Outage  Millis `json:"outage_ms"`
-	// Two says whether two hosts answered: "yes", "no", or why the member can't know.
+	// Two says whether two hosts answered (a split brain): "yes", "no", or why
+	// the member cannot tell.
 	Two string `json:"two"`
 }
 
-// complete replaces nil lists.
+// complete replaces nil slices with empty ones.
 func (d Drill) complete() Drill {
 	d.Steps, d.Views = listed(d.Steps), listed(d.Views)
 	return d

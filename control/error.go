@@ -7,20 +7,20 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Exit codes of the commands, for scripts of operators.
+// Exit codes of the commands.
 const (
-	CodeFailed   = 1 // the order or question failed
-	CodeUsage    = 2 // a mistake in the command or in the configuration
+	CodeFailed   = 1 // the command failed
+	CodeUsage    = 2 // invalid command or configuration
 	CodeNoLeader = 3 // there is no leader now
 
-	CodeFinal = 78 // the daemon needs a repair by an operator (EX_CONFIG, sysexits.h(3head))
+	CodeFinal = 78 // an operator must fix something before the daemon can run (EX_CONFIG, sysexits.h(3head))
 )
 
-// Error is a refusal with a text for people. The daemon sends it to the command as JSON.
+// Error is an error for an operator. The daemon sends it to the client as JSON.
 type Error struct {
 	Message string `json:"error"`          // what went wrong, with which values; one sentence
 	Advice  string `json:"hint,omitempty"` // what the operator can do
-	// Details are further lines for people, if one sentence does not say it all.
+	// Details holds further lines, if one sentence is not enough.
 	Details string `json:"details,omitempty"`
 	Code    int    `json:"code"` // one of the Code constants
 }
@@ -33,8 +33,9 @@ func (e *Error) Hint() string { return e.Advice }
 // ExitCode is the exit code of the command.
 func (e *Error) ExitCode() int { return e.Code }
 
-// TwoVotersRemain says that a cluster that survives one loss now would survive none without the named
-// member. Daemons of the second release refuse the removal with this error unless [Leaving] allows it.
+// TwoVotersRemain returns the error that removing the named member would leave
+// a cluster that tolerates no failure. Daemons of the second release refuse the
+// removal with it unless [Leaving] allows that.
 func TwoVotersRemain(name string) error {
 	return &Error{
 		Message: "without " + name + " two members have the only votes, and the loss of either would stop the service",
@@ -42,9 +43,9 @@ func TwoVotersRemain(name string) error {
 	}
 }
 
-// ErrorOf returns err as an [Error]: the text of err, the hint if an error in the chain has a
-// Hint() string, and the exit code if an error in the chain has an ExitCode() int that returns one
-// of the Code constants. Otherwise the code is [CodeFailed].
+// ErrorOf converts err to an [Error]. It takes the hint from a Hint() string
+// method in the chain, and the exit code from an ExitCode() int method if that
+// returns one of the Code constants. The default code is [CodeFailed].
 func ErrorOf(err error) *Error {
 	e := &Error{Message: err.Error(), Advice: hint.Of(err), Code: CodeFailed}
 	if known, ok := errors.AsType[*Error](err); ok {
@@ -59,7 +60,8 @@ func ErrorOf(err error) *Error {
 	return e
 }
 
-// UsageError returns the refusal of a wrong request. advice says how to ask correctly.
+// UsageError returns an error with [CodeUsage] for an invalid request. advice
+// says how to correct it.
 func UsageError(advice, format string, args ...any) *Error {
 	return &Error{Message: fmt.Sprintf(format, args...), Advice: advice, Code: CodeUsage}
 }

@@ -8,17 +8,17 @@ import (
 	"github.com/vipd/vipd/events"
 )
 
-// eventLines is an answer in JSON lines.
+// eventLines is a response in JSON Lines format.
 type eventLines []events.Event
 
 func (l eventLines) write(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/jsonl")
 	w.Header().Set("Cache-Control", "no-store")
-	_ = events.Write(w, l) // fails if the client has hung up, which is no error
+	_ = events.Write(w, l) // fails only if the client has disconnected
 }
 
-// readAfter returns the number of the last event that the client has seen. The query may come from
-// any client.
+// readAfter parses the number of the last event that the client has seen from
+// an untrusted query.
 func readAfter(query string) (uint64, error) {
 	values, err := url.ParseQuery(query)
 	if err != nil {

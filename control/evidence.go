@@ -7,34 +7,35 @@ import (
 	"github.com/vipd/vipd/events"
 )
 
-// Evidence is what the members of a cluster have noticed in some time. All times are by the clock of
-// the host that was asked.
+// Evidence holds the events that a cluster's members recorded in a period. All
+// times are on the clock of the host that was queried.
 type Evidence struct {
 	Members []Account `json:"members"`
 }
 
-// Account is what one member has noticed.
+// Account holds one member's events.
 type Account struct {
 	Name string `json:"name"`
-	// Missing says why nothing is known of what the member has noticed; "" if the events are there.
+	// Missing says why the member's events are unavailable; "" if they are
+	// included.
 	Missing string `json:"missing"`
-	// Complete is since when no event is missing; zero if nothing is known.
+	// Complete is the time from which no event is missing; zero if unknown.
 	Complete time.Time `json:"complete,omitzero"`
-	// Ahead is how far the clock of the member was ahead when the member was asked. The value is
-	// true to Within.
+	// Ahead is the member's clock offset at the time of the query, accurate to
+	// Within.
 	Ahead  Millis         `json:"ahead_ms"`
 	Within Millis         `json:"within_ms"`
-	Events []events.Event `json:"events"` // the oldest first
+	Events []events.Event `json:"events"` // oldest first
 }
 
-// Period is a stretch of time.
+// Period is a time range.
 type Period struct{ From, To time.Time }
 
 func (t Period) query() string {
 	return url.Values{"from": {t.From.Format(time.RFC3339Nano)}, "to": {t.To.Format(time.RFC3339Nano)}}.Encode()
 }
 
-// readPeriod is the inverse of query. The text may come from any client.
+// readPeriod is the inverse of [Period.query]. Its input is untrusted.
 func readPeriod(query string) (Period, error) {
 	values, err := url.ParseQuery(query)
 	if err != nil {

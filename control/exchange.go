@@ -14,14 +14,15 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// question handles a question: the answer is the result of ask.
+// question returns the handler of a read-only query, which responds with the
+// result of ask.
 func question[A any](g *guard, ask func(context.Context) (A, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		answer(w, r, questionLimit, inTurn(g, ask))
 	})
 }
 
-// inTurn returns ask with a wait before the call, until g lets the client ask.
+// inTurn wraps ask so that it first waits for g's concurrency limit.
 func inTurn[A any](g *guard, ask func(context.Context) (A, error)) func(context.Context) (A, error) {
 	return func(ctx context.Context) (a A, err error) {
 		over, err := g.await(ctx)
@@ -33,9 +34,9 @@ func inTurn[A any](g *guard, ask func(context.Context) (A, error)) func(context.
 	}
 }
 
-// order handles an order: it reads the arguments from the body, calls do, and answers with the
-// result. g refuses clients without the right to order. The log gets the client, the order and the
-// outcome.
+// order returns the handler of a command: it decodes the arguments from the
+// body, calls do, and responds with the result. g rejects unprivileged clients.
+// The client, the command and the outcome are logged.
 func order[Q arguments, A any](g *guard, do func(context.Context, Q) (A, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := g.admit(r.Context(), r.URL.Path); err != nil {
@@ -75,8 +76,8 @@ func answer[A any](w http.ResponseWriter, r *http.Request, limit time.Duration, 
 	writeJSON(w, http.StatusOK, a)
 }
 
-// readArguments reads the body: nothing, or one JSON object with no other keys than the fields of
-// Q.
+// readArguments decodes and validates the body, which must be empty or one JSON
+// object with only the fields of Q.
 func readArguments[Q arguments](w http.ResponseWriter, r *http.Request) (Q, error) {
 	var q Q
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
@@ -134,6 +135,6 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	e := json.NewEncoder(w)
-	e.SetEscapeHTML(false) // people read texts like "join <peer>"
-	_ = e.Encode(v)        // fails if the client has hung up, which is no error
+	e.SetEscapeHTML(false) // keep texts like "join <peer>" readable
+	_ = e.Encode(v)        // fails only if the client has disconnected
 }

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// findings returns what an operator should look at, as plain sentences, the gravest first. The
-// result depends on the status alone. The sentence about a fault stays the same while the fault
-// lasts, so that a new sentence means a new fault.
+// findings derives warnings from the status alone, most severe first. A
+// warning's text stays the same while its fault lasts, so that a new text means
+// a new fault.
 func (s Status) findings() []string {
 	if s.Cluster.ID == "" || len(s.Cluster.Members) == 0 {
 		return s.localFindings()
@@ -19,7 +19,7 @@ func (s Status) findings() []string {
 	return append(found, s.localFindings()...)
 }
 
-// localFindings are the findings for which this host needs no answer of the leader.
+// localFindings returns the findings that need no information from the leader.
 func (s Status) localFindings() []string {
 	if s.Cluster.ID == "" {
 		return append([]string{s.outside()}, s.hostFindings()...)
@@ -30,7 +30,8 @@ func (s Status) localFindings() []string {
 	return slices.Concat(s.hostFindings(), s.weightFindings(), s.trustFindings(), s.frozenFindings(), s.witnessFindings(), s.memberFindings(), s.sizeFindings())
 }
 
-// formingFindings says what keeps this host from joining the hosts of cluster.expect.
+// formingFindings says what keeps this host from bootstrapping with the hosts
+// of cluster.expect.
 func (s Status) formingFindings() []string {
 	if s.Cluster.Forming == "" {
 		return nil
@@ -52,7 +53,7 @@ func (s Status) weightFindings() []string {
 	return found
 }
 
-// outside says how a host that is in no cluster gets into a cluster.
+// outside describes a host that is in no cluster, and how it can join one.
 func (s Status) outside() string {
 	if s.Cluster.Forming != "" {
 		return "this host forms a cluster with the others of cluster.expect: " + s.Cluster.Forming
@@ -63,8 +64,8 @@ func (s Status) outside() string {
 	return "this host is in no cluster: to join one, `vipd token create` on a member prints what to type here; only if there is none yet, `vipd init` founds it"
 }
 
-// holderFindings says that no member holds the addresses or can hold them, or what is wrong with a
-// holder on another host.
+// holderFindings reports a missing holder or quorum, and problems of a holder
+// on another host.
 func (s Status) holderFindings() []string {
 	var found []string
 	if q := s.Cluster.Quorum; q.Reachable != nil && *q.Reachable < q.Needed {
@@ -75,7 +76,7 @@ func (s Status) holderFindings() []string {
 		found = append(found, s.Holder.serviceFindings()...)
 	}
 	switch leader := s.leader(); {
-	case s.Bare() && leader != nil: // nobody needs to hold
+	case s.Bare() && leader != nil: // no VIPs to hold
 	case s.Holder != nil && s.Holder.Name != s.Node.Name:
 		return append(found, s.Holder.findings()...)
 	case s.Holder != nil || s.Node.State == StateMaster: // hostFindings says more about this host
@@ -91,7 +92,7 @@ func (s Status) holderFindings() []string {
 	return found
 }
 
-// whyNotHeld says of each member that is no witness why it does not hold.
+// whyNotHeld lists why each member, other than witnesses, does not hold.
 func (s Status) whyNotHeld() string {
 	var reasons []string
 	for _, m := range s.Cluster.Members {
@@ -111,7 +112,7 @@ func (s Status) leader() *Member {
 	return &s.Cluster.Members[i]
 }
 
-// findings says what is wrong with the service on another host that holds.
+// findings reports problems with the service on a remote holder.
 func (h Holder) findings() []string {
 	switch {
 	case h.Failure != "":
@@ -159,18 +160,18 @@ func (s Status) hookFindings() []string {
 	case h.Running != "" && took > slowHook:
 		return []string{fmt.Sprintf("the notify script (%s) has been running since %s", h.Running, since)}
 	case slices.ContainsFunc(s.Warnings, func(w string) bool { return h.LastError != "" && strings.Contains(w, h.LastError) }):
-		return nil // it is said already why this host should hand over
+		return nil // another warning already includes the error
 	case h.Running == "" && h.LastError != "":
 		return []string{Because("the last run of the notify script ("+h.LastState+") failed", h.LastError)}
 	}
 	return nil
 }
 
-// lateRenewal is the remaining time of a certificate below which the renewal must have failed. The
-// renewal begins when two thirds of the certificate's year remain.
+// lateRenewal is the remaining certificate lifetime below which renewal must
+// have failed. Renewal starts when two thirds of the certificate's year remain.
 const lateRenewal = 60 * 24 * time.Hour
 
-// trustFindings says what may soon keep the hosts from trusting each other.
+// trustFindings reports an expiring certificate and a stalled CA rotation.
 func (s Status) trustFindings() []string {
 	var found []string
 	switch left := s.Trust.Ends.Sub(s.Time); {
@@ -197,7 +198,7 @@ func (s Status) frozenFindings() []string {
 		f.By, f.Time.In(s.Time.Location()).Format("2006-01-02 15:04"))} // without the seconds: groups are frozen one by one
 }
 
-// clock returns t as text, in the time zone of the daemon.
+// clock formats t in the daemon's time zone.
 func (s Status) clock(t time.Time) string {
 	return t.In(s.Time.Location()).Format(time.DateTime)
 }
@@ -233,8 +234,8 @@ func (s Status) memberFindings() []string {
 	return found
 }
 
-// otherAddresses says how the addresses in the configuration of a member differ from those of the
-// leader, which binds them; "" if they do not, or if that is not known.
+// otherAddresses describes how a member's configured VIPs differ from the
+// leader's; "" if they do not, or if that is unknown.
 func (s Status) otherAddresses(m Member) string {
 	leader := s.leader()
 	if leader == nil || !leader.reportsAddresses() || !m.reportsAddresses() {
@@ -260,7 +261,7 @@ func (s Status) warns(of string) bool {
 	return of != "" && slices.ContainsFunc(s.Warnings, func(w string) bool { return strings.Contains(w, of) })
 }
 
-// sizeFindings says that the cluster is too small to lose a member.
+// sizeFindings warns if the cluster is too small to tolerate a failure.
 func (s Status) sizeFindings() []string {
 	voters, witnesses := s.voters()
 	switch {

@@ -7,19 +7,19 @@ import (
 	"strings"
 )
 
-// Suppose is what might happen to a cluster: members by name or id, and failing checks as
-// "CHECK@NODE".
+// Suppose is a what-if scenario for a cluster. Members are given by name or ID,
+// and failing checks as "CHECK@NODE".
 type Suppose struct {
 	Fail, Lose, Pause []string
 }
 
-// Forecast says what a [Suppose] would lead to.
+// Forecast is the predicted outcome of a [Suppose].
 type Forecast struct {
-	Before string `json:"before"` // the holder now, "" if no member holds
-	After  string `json:"after"`  // the holder then, "" if no member would hold
+	Before string `json:"before"` // the current holder; "" if there is none
+	After  string `json:"after"`  // the predicted holder; "" if there would be none
 	Why    string `json:"why"`
-	// Planned says that the addresses would move in a hand-over. Otherwise a move interrupts the
-	// service for about the detect time.
+	// Planned reports a graceful switchover. Otherwise a move is a failover, with
+	// a downtime of about the detect time.
 	Planned bool `json:"planned"`
 	// Members says for each member why that member would hold or not.
 	Members []ForecastMember `json:"members"`
@@ -29,11 +29,11 @@ type Forecast struct {
 type ForecastMember struct {
 	Name     string `json:"name"`
 	Priority int    `json:"priority"`
-	Fit      bool   `json:"fit"` // the member could hold and would be healthy
+	Fit      bool   `json:"fit"` // the member would be eligible and healthy
 	Why      string `json:"why"`
 }
 
-// maxSupposed is the greatest number of events in a [Suppose].
+// maxSupposed is the maximum number of items in a [Suppose].
 const maxSupposed = 64
 
 // query returns s as the query of a URL.
@@ -41,7 +41,7 @@ func (s Suppose) query() string {
 	return url.Values{"fail": s.Fail, "lose": s.Lose, "pause": s.Pause}.Encode()
 }
 
-// readSuppose is the inverse of query. The text may come from any client.
+// readSuppose is the inverse of [Suppose.query]. Its input is untrusted.
 func readSuppose(query string) (Suppose, error) {
 	values, err := url.ParseQuery(query)
 	if err != nil {

@@ -6,18 +6,19 @@ import (
 	"strings"
 )
 
-// GroupName returns the name of the group. The outermost level of a configuration has the name of the
-// configuration.
+// GroupName returns the group's name. The default group is named after the
+// instance.
 func (s Status) GroupName() string { return cmp.Or(s.Group, s.Instance) }
 
-// Bare reports whether all addresses of the cluster are in groups, as far as this host knows. Then
-// this status is only about the members.
+// Bare reports whether the default group has no VIPs because all are in named
+// groups, as far as this host knows. This status is then only about the
+// membership.
 func (s Status) Bare() bool {
 	return len(s.Groups) > 0 && !s.NoAddress() && len(s.VIP.Addresses) == 0 && (s.Holder == nil || len(s.Holder.Addresses) == 0) &&
 		!slices.ContainsFunc(s.Cluster.Members, func(m Member) bool { return len(m.Addresses) > 0 })
 }
 
-// Parts returns a status for each group that has addresses, the outermost level of the configuration
+// Parts returns the status of each group that is in use, the default group
 // first.
 func (s Status) Parts() []Status {
 	groups := slices.DeleteFunc(slices.Clone(s.Groups), Status.abandoned)
@@ -27,10 +28,12 @@ func (s Status) Parts() []Status {
 	return append([]Status{s}, groups...)
 }
 
-// Grouped reports whether there is more to say than what s says of the outermost level.
+// Grouped reports whether named groups are in use, so that s alone is not the
+// whole status.
 func (s Status) Grouped() bool { return s.Bare() || len(s.Parts()) > 1 }
 
-// abandoned reports whether no member has the group in its configuration any more: all only vote there.
+// abandoned reports whether no member configures the group any more: all are
+// witnesses in it.
 func (s Status) abandoned() bool {
 	return s.Group != "" && len(s.Cluster.Members) > 0 && !slices.ContainsFunc(s.Cluster.Members, func(m Member) bool { return !m.Witness })
 }
@@ -46,8 +49,9 @@ func (s Status) Unheld() []string {
 	return names
 }
 
-// AllWarnings returns the warnings of s and of its groups, each text once. What concerns some groups
-// only begins with their names. A warning that has a warning of the cluster as its reason is left out.
+// AllWarnings returns the warnings of s and its groups, without duplicates. A
+// warning that applies to only some groups is prefixed with their names. A
+// warning that contains one of the default group's as its reason is omitted.
 func (s Status) AllWarnings() []string {
 	parts := s.Parts()
 	var texts []string

@@ -9,28 +9,30 @@ import (
 	"go.uber.org/zap"
 )
 
-// refusalPause is the least time between two log lines about refused orders of the same user.
+// refusalPause is the minimum interval between log lines about one user's
+// rejected commands.
 const refusalPause = time.Minute
 
-// othersAtOnce is how many questions of users without the right to order are answered at the same
-// time.
+// othersAtOnce is the maximum number of concurrent queries by unprivileged
+// users.
 const othersAtOnce = 2
 
-// guard refuses orders of users without the right to order, and limits how many of their questions
-// are answered at a time.
+// guard rejects commands from unprivileged users, and limits their concurrent
+// queries.
 type guard struct {
 	log   *zap.Logger
 	turns chan struct{}
 
 	mu   sync.Mutex
-	told map[uint32]time.Time // when the log last named each user
+	told map[uint32]time.Time // when each user was last logged
 }
 
 func newGuard(log *zap.Logger) *guard {
 	return &guard{log: log, turns: make(chan struct{}, othersAtOnce), told: make(map[uint32]time.Time)}
 }
 
-// await blocks until the client may ask its question. The caller must call over after the answer.
+// await blocks until the client's query may run. The caller must call the
+// returned function when it is done.
 func (g *guard) await(ctx context.Context) (over func(), err error) {
 	if who, known := askerOf(ctx); known && mayOrder(who) {
 		return func() {}, nil
@@ -43,7 +45,8 @@ func (g *guard) await(ctx context.Context) (over func(), err error) {
 	}
 }
 
-// admit returns why the client may not give the order of that path, nil if the client may.
+// admit returns an error unless the client is privileged. path is the command,
+// for the log.
 func (g *guard) admit(ctx context.Context, path string) error {
 	who, known := askerOf(ctx)
 	if known && mayOrder(who) {
@@ -59,8 +62,8 @@ func (g *guard) admit(ctx context.Context, path string) error {
 	return e
 }
 
-// isNews reports whether the log has no line about that user within refusalPause. If so, it notes
-// that the caller writes a line now.
+// isNews rate-limits logging: it returns true at most once per refusalPause for
+// each user.
 func (g *guard) isNews(uid uint32) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

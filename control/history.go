@@ -7,21 +7,23 @@ import (
 	"time"
 )
 
-// AvailabilityWindow is the time over which the status sums up for how long nobody held.
+// AvailabilityWindow is the period over which the status sums up downtime.
 const AvailabilityWindow = 30 * 24 * time.Hour
 
-// History is what the members remember of a window of time. The JSON form is as stable as that of
-// [Status].
+// History holds the recorded changes of holder in a time window. Its JSON form
+// is as stable as that of [Status].
 type History struct {
-	Time         time.Time    `json:"time"` // the moment of this answer
+	Time         time.Time    `json:"time"` // when this response was made
 	Availability Availability `json:"availability"`
-	Changes      []Change     `json:"changes"` // the newest first
-	Days         []Day        `json:"days"`    // of busy days long ago only the sums are left; the latest first
+	Changes      []Change     `json:"changes"` // newest first
+	Days         []Day        `json:"days"`    // daily totals for old, busy days whose changes were discarded; newest first
 }
 
-// Availability says for how much of a window of time some member held the addresses.
+// Availability is the share of a time window in which some member held the
+// VIPs.
 type Availability struct {
-	// Since is the beginning of the window; later if the members remember less.
+	// Since is the start of the window, or of the recorded history if that is
+	// later.
 	Since time.Time `json:"since"`
 	// Until is the end: now, or when this host last knew of a holder.
 	Until time.Time `json:"until"`
@@ -29,22 +31,23 @@ type Availability struct {
 	Sum
 }
 
-// Day sums up changes of holder of one day.
+// Day holds the totals of one day.
 type Day struct {
 	Date string `json:"date"` // "2026-12-23", in UTC
 	Sum
 }
 
-// Sum sums up changes of holder.
+// Sum holds totals over changes of holder.
 type Sum struct {
 	Changes Changes `json:"changes"`
-	Unheld  Millis  `json:"unheld_ms"`  // for how long nobody held, in all
-	Longest Millis  `json:"longest_ms"` // for how long nobody held at most at a time
-	Asked   Millis  `json:"asked_ms"`   // the part of Unheld for which an operator has asked
-	Unknown int     `json:"unknown"`    // changes of which no member knows for how long nobody held
+	Unheld  Millis  `json:"unheld_ms"`  // total downtime
+	Longest Millis  `json:"longest_ms"` // longest single downtime
+	Asked   Millis  `json:"asked_ms"`   // the part of Unheld caused by operators' requests
+	Unknown int     `json:"unknown"`    // changes whose downtime is unknown
 }
 
-// Available returns the availability from since until until. s has what happened in between.
+// Available computes the availability between since and until from that
+// period's totals s.
 func Available(since, until time.Time, s Sum) Availability {
 	a := Availability{Since: since, Until: until, Ratio: 1, Sum: s}
 	if window := until.Sub(since); window > 0 {
@@ -58,7 +61,7 @@ func (a Availability) Percent() string {
 	return strconv.FormatFloat(math.Floor(a.Ratio*1e6)/1e4, 'f', -1, 64)
 }
 
-// complete returns h without null lists.
+// complete replaces nil slices with empty ones.
 func (h History) complete() History {
 	h.Changes, h.Days = listed(h.Changes), listed(h.Days)
 	return h
@@ -73,7 +76,7 @@ func historyQuery(window time.Duration) string {
 	return "?" + url.Values{sinceKey: {strconv.FormatInt(window.Milliseconds(), 10)}}.Encode()
 }
 
-// readWindow is the inverse of historyQuery. The text may come from any client.
+// readWindow is the inverse of historyQuery. Its input is untrusted.
 func readWindow(query string) (time.Duration, error) {
 	values, err := url.ParseQuery(query)
 	if err != nil {

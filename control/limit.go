@@ -9,8 +9,8 @@ import (
 	"github.com/vipd/vipd/connlimit"
 )
 
-// limited is a listener with a limited number of open connections. Further connections wait in the
-// kernel.
+// limited is a listener with a limit on open connections. Further connections
+// wait in the listen backlog.
 type limited struct {
 	net.Listener
 	places chan struct{}
@@ -30,8 +30,9 @@ func (l *limited) Accept() (net.Conn, error) {
 	return &place{Conn: c, leave: sync.OnceFunc(func() { <-l.places })}, nil
 }
 
-// reserving gives users without the right to order only a part of the places, shared out by user.
-// Such users can't keep out root, the user of the daemon, or one another.
+// reserving is a listener that gives unprivileged users only some of the
+// connection slots, shared fairly between them. They cannot lock out root, the
+// daemon's user, or each other.
 type reserving struct {
 	*limited
 	others *connlimit.Limiter[uint32]
@@ -54,7 +55,7 @@ func (l *reserving) Accept() (net.Conn, error) {
 	return l.others.Add(c, who.Uid), nil
 }
 
-// place is a connection that takes a place until it is closed.
+// place is a connection that occupies a slot until it is closed.
 type place struct {
 	net.Conn
 	leave func()

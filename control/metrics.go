@@ -9,51 +9,52 @@ import (
 	"time"
 )
 
-// Scrape is what monitoring learns of one host.
+// Scrape holds the values behind one group's metrics on this host.
 type Scrape struct {
-	Status                // of this host, made without a question to another host
+	Status                // this host's local view; no other host is queried
 	Term    uint64        // of the election
-	Rivals  bool          // another host answers for the addresses while this host holds them
+	Rivals  bool          // address conflict: another host answers for the VIPs that this host holds
 	Disk    bool          // the disk fails or hangs
 	Scarce  bool          // the host is running out of disk space, inodes, file descriptors or conntrack entries
-	Pending bool          // the configuration file says something else than the daemon has
-	Relay   bool          // this host passes packets on while another host holds
-	Scripts []Script      // of the operator, as far as configured
-	Changes Changes       // that this host has seen since the start of its daemon
-	Unheld  time.Duration // for how long nobody has held, in all
+	Pending bool          // the configuration file has unapplied changes
+	Relay   bool          // the relay is enabled
+	Scripts []Script      // the configured hooks
+	Changes Changes       // seen by this host since the daemon started
+	Unheld  time.Duration // total downtime
 	Tokens  []Token       // that the cluster knows
 	Figures Figures
 
 	UnreachableFrom int // how many standbys report that the end-to-end check of the VIPs fails
 }
 
-// Figures are measurements of the daemon. Numbers and sums are since its start.
+// Figures are the daemon's measurements. Counters start when the daemon does.
 type Figures struct {
 	Renewals  uint64        // of leases
-	Lowest    time.Duration // the least that was left of a lease in the last minute; negative if there was no lease
-	Late      time.Duration // the most by which a timer woke late in the last minute
-	Dropped   uint64        // packets, by the gate; since the gate was armed
-	Announced uint64        // how often an address was announced
-	Mended    int           // changes of other programs that were undone
+	Lowest    time.Duration // minimum remaining lease time in the last minute; negative if there was no lease
+	Late      time.Duration // maximum timer wake-up delay in the last minute
+	Dropped   uint64        // packets dropped by the gate since it was armed
+	Announced uint64        // VIP announcements sent
+	Mended    int           // changes by other programs that were reverted
 	Writes    Writes
-	// RoundTrips is how long the last call to each member took, by id. Only a leader has it.
+	// RoundTrips is the duration of the last RPC to each member, by ID. Only a
+	// leader has it.
 	RoundTrips map[string]time.Duration
 }
 
-// Writes are the writes to the data directory that have ended.
+// Writes holds statistics on completed writes to the data directory.
 type Writes struct {
 	Ended int
-	Took  time.Duration // all together
-	Hangs int           // how often a write did not come back in time
+	Took  time.Duration // total duration
+	Hangs int           // writes that timed out
 }
 
-// Script counts the calls of one script of the operator that have ended since the start of the
-// daemon.
+// Script holds statistics on the finished calls of one hook since the daemon
+// started.
 type Script struct {
-	Script   string // notify, prepare or fence
+	Script   string // configuration key under hooks
 	Calls    int
 	Failures int
-	Timeouts int           // of the failures, the calls that took too long
+	Timeouts int           // failures that were timeouts
 	Failed   bool          // the last call has failed
 	Took     time.Duration // of the last call
 }
@@ -62,8 +63,8 @@ type Script struct {
 type Changes struct {
 	Operator int `json:"operator"` // an operator asked for the hand-over, or stopped the holder
 	Cloud    int `json:"cloud"`    // the cloud was about to interrupt the holder
-	Holder   int `json:"holder"`   // the holder was unfit, or a better host took over
-	Loss     int `json:"loss"`     // the holder was lost
+	Holder   int `json:"holder"`   // the holder was unhealthy, or was preempted
+	Loss     int `json:"loss"`     // the holder failed
 }
 
 // metric is one metric for Prometheus. Its name and its labels are stable.
@@ -76,10 +77,10 @@ type metric struct {
 
 type sample struct {
 	value  float64
-	labels []string // names and values in turn
+	labels []string // alternating names and values
 }
 
-// hostMetrics are about the host that answers.
+// hostMetrics returns the metrics about this host.
 func hostMetrics() []metric {
 	return []metric{
 		{"vipd_build_info", "gauge", "Always 1; the label is the version of the daemon.", func(s Scrape) []sample {
@@ -145,8 +146,9 @@ func hostMetrics() []metric {
 	}
 }
 
-// clusterMetrics are about the cluster as this host sees it. Each has the label cluster besides.
-// A host in no cluster has none of these.
+// clusterMetrics returns the metrics about the cluster as this host sees it.
+// They also have the label "cluster". A host in no cluster exports none of
+// them.
 func clusterMetrics() []metric {
 	return []metric{
 		{"vipd_holder", "gauge", "1 if this host holds the addresses; the label is its name.", unlessBare(func(s Scrape) []sample {
@@ -205,7 +207,8 @@ func clusterMetrics() []metric {
 	}
 }
 
-// unlessBare leaves a metric about the holder out where nobody needs to hold.
+// unlessBare omits a metric about the holder if the group has no VIPs to hold;
+// see [Status.Bare].
 func unlessBare(read func(Scrape) []sample) func(Scrape) []sample {
 	return func(s Scrape) []sample {
 		if s.Bare() {
@@ -310,7 +313,8 @@ func members(read func(Member) []sample) func(Scrape) []sample {
 	}
 }
 
-// witness makes a metric that a host has if its cluster has a witness in a store.
+// witness makes a metric that exists only if the cluster has an object-store
+// witness.
 func witness(read func(Witness) float64) func(Scrape) []sample {
 	return func(s Scrape) []sample {
 		if s.Cluster.Witness == nil {
@@ -346,8 +350,9 @@ func number(b bool) float64 {
 
 func seconds(d Millis) float64 { return d.Duration().Seconds() }
 
-// exposition returns all metrics of a host, which has a Scrape for each group, in the text format of
-// Prometheus, version 0.0.4 (https://prometheus.io/docs/instrumenting/exposition_formats/).
+// exposition renders a host's metrics, from one Scrape per group, in the
+// Prometheus text format 0.0.4
+// (https://prometheus.io/docs/instrumenting/exposition_formats/).
 func exposition(all []Scrape) []byte {
 	all = slices.DeleteFunc(slices.Clone(all), func(s Scrape) bool { return s.abandoned() })
 	var text bytes.Buffer
@@ -361,8 +366,8 @@ func exposition(all []Scrape) []byte {
 	return text.Bytes()
 }
 
-// write writes a metric. The samples of one Scrape have the labels common besides their own. A metric
-// without samples is left out.
+// write renders a metric, adding the labels from common to each sample. A
+// metric without samples is omitted.
 func (m metric) write(to *bytes.Buffer, all []Scrape, common func(Scrape) []string) {
 	head := fmt.Sprintf("# HELP %s %s\n# TYPE %s %s\n", m.name, m.help, m.name, m.kind)
 	for _, scrape := range all {
@@ -377,7 +382,7 @@ func (m metric) write(to *bytes.Buffer, all []Scrape, common func(Scrape) []stri
 	}
 }
 
-// escape returns the value of a label as the text format wants it.
+// escape escapes a label value for the text format.
 func escape(value string) string {
 	value = strings.ReplaceAll(strings.ToValidUTF8(value, "?"), `\`, `\\`)
 	return strings.ReplaceAll(strings.ReplaceAll(value, `"`, `\"`), "\n", `\n`)

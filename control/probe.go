@@ -11,28 +11,29 @@ import (
 	"go.uber.org/zap"
 )
 
-// Role is what a load balancer is told of this host.
+// Role is this host's response to a load balancer probe.
 type Role string
 
-// A load balancer sends to hosts whose role [Role.Passes].
+// The roles. A load balancer sends traffic to hosts whose role [Role.Passes].
 const (
 	RoleHolder    Role = "holder"
 	RoleSuccessor Role = "successor" // the holder is about to hand over to this host
-	RoleRelay     Role = "relay"     // passes packets on to the holder
-	RoleDraining  Role = "draining"  // still passes packets on, but is about to go away
+	RoleRelay     Role = "relay"     // forwards packets to the holder
+	RoleDraining  Role = "draining"  // still forwards packets, but is about to go away
 	RoleStandby   Role = "standby"
 )
 
 // Passes reports whether the role passes the probe of a load balancer.
 func (r Role) Passes() bool { return r != RoleStandby && r != RoleDraining }
 
-// ServeProbe answers the health probe of a load balancer on l until ctx ends, and closes l. The
-// answer to GET, HEAD and OPTIONS of any path is the role of this host, with status 200 if it
-// [Role.Passes] and 503 otherwise. The error is nil after an orderly end.
+// ServeProbe serves load balancer health probes on l until ctx is done, and
+// closes l. It returns nil after a clean shutdown. The response to GET, HEAD
+// and OPTIONS on any path is this host's role, with status 200 if it
+// [Role.Passes] and 503 otherwise.
 //
-// Requests are not logged; probers remembers their senders. role is called for each such request,
-// from any goroutine, and may block for some seconds, which do not count for the limits of
-// [serveStrangers].
+// Requests are not logged; probers records their senders. role is called
+// concurrently for each request. It may block for a few seconds, which do not
+// count against the timeouts of [serveStrangers].
 func ServeProbe(ctx context.Context, l net.Listener, role func(context.Context) Role, probers *Probers, log *zap.Logger) error {
 	if err := serveStrangers(ctx, l, probe(role, probers), nil, log); err != nil {
 		return fmt.Errorf("answer probes on %s: %w", l.Addr(), err)
@@ -58,7 +59,8 @@ func probe(role func(context.Context) Role, probers *Probers) http.Handler {
 	})
 }
 
-// unhurried calls role without the time limits of the connection, which begin anew afterwards.
+// unhurried calls role with the connection's deadlines suspended, and restarts
+// them afterwards.
 func unhurried(ctx context.Context, w http.ResponseWriter, role func(context.Context) Role) Role {
 	limit := func(deadline time.Time) {
 		c := http.NewResponseController(w)

@@ -17,20 +17,22 @@ type Prober struct {
 // maxProbers is how many probers are remembered. Any host on the network may send probes.
 const maxProbers = 8
 
-// Probers remembers which hosts have sent a probe last. The zero value remembers none yet.
+// Probers records the most recent senders of probes. The zero value is ready
+// for use.
 type Probers struct {
 	mu   sync.Mutex
 	last []prober // the newest first
 }
 
-// prober is a prober with the times between its last three probes; 0 if there were fewer probes.
+// prober is a Prober with the intervals between its last three probes; 0 if
+// there were fewer.
 type prober struct {
 	Prober
 	gap, gapBefore time.Duration
 }
 
-// interval returns the time between two probes; 0 if not known yet. A probe that was lost makes one
-// gap longer, so the shorter gap counts.
+// interval estimates the probe interval, or returns 0 if it is unknown. It
+// takes the shorter of the last two, because a lost probe makes one longer.
 func (p prober) interval() time.Duration {
 	if p.gapBefore == 0 {
 		return p.gap
@@ -49,9 +51,10 @@ func (p *Probers) Last() []Prober {
 	return last
 }
 
-// Rhythm returns the address of the load balancer, the time between two of its probes, and the time
-// until its next probe; all are zero if nobody probes regularly. The most frequent prober counts as
-// the load balancer: monitoring asks less often.
+// Rhythm returns the load balancer's probe schedule: its address, its interval,
+// and the time until its next probe. All are zero if no host probes regularly.
+// The most frequent prober counts as the load balancer, since monitoring polls
+// less often.
 func (p *Probers) Rhythm() (address string, interval, next time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -64,7 +67,7 @@ func (p *Probers) Rhythm() (address string, interval, next time.Duration) {
 	return address, interval, next
 }
 
-// note remembers the sender of a probe.
+// note records the sender of a probe.
 func (p *Probers) note(r *http.Request) {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {

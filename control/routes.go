@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// done is the answer to an order without a result.
+// done is the response to a command that has no result.
 type done struct{}
 
 // routes returns the handler of the API, which docs/api.md documents.
@@ -84,7 +84,8 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 	return mux
 }
 
-// query returns the handler of a question with arguments, which read takes out of the URL.
+// query returns the handler of a read-only query with arguments, which read
+// parses from the URL.
 func query[Q, R any](g *guard, read func(string) (Q, error), ask func(context.Context, Q) (R, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		q, err := read(r.URL.RawQuery)
@@ -96,7 +97,7 @@ func query[Q, R any](g *guard, read func(string) (Q, error), ask func(context.Co
 	}
 }
 
-// command returns the handler of an order without a result.
+// command returns the handler of a command that has no result.
 func command[A arguments](g *guard, do func(context.Context, A) error) http.Handler {
 	return order(g, func(ctx context.Context, arguments A) (done, error) { return done{}, do(ctx, arguments) })
 }

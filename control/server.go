@@ -11,24 +11,27 @@ import (
 	"go.uber.org/zap"
 )
 
-// Limits of the server. The commands stay below all of them.
+// Server limits. vipd's own commands stay within all of them.
 const (
 	maxConnections = 32
-	maxOthers      = 24      // of maxConnections, for users without the right to order
+	maxOthers      = 24      // of maxConnections, for unprivileged users
 	maxHeader      = 8 << 10 // bytes
 	maxBody        = 4 << 10 // bytes
 
-	questionLimit = 5 * time.Second // for a question, which may wait a second for the leader
-	orderLimit    = 5 * time.Minute // for an order, which may wait for the operator's scripts
-	slowAsker     = 5 * time.Second // to read a request, and to write an answer
+	questionLimit = 5 * time.Second // for a query, which may wait a second for the leader
+	orderLimit    = 5 * time.Minute // for a command, which may wait for the operator's scripts
+	slowAsker     = 5 * time.Second // to read a request, and to write a response
 	idleLimit     = 30 * time.Second
-	partingLimit  = 2 * time.Second // for unfinished answers when the server ends
+	partingLimit  = 2 * time.Second // for requests in progress at shutdown
 )
 
-// Serve answers on l for d until ctx ends, and closes l. Unfinished answers then have two more
-// seconds, so that the client that ordered the end gets its answer. All users with access to the
-// socket may ask questions. Only root and the user of this process may give orders. The log names
-// the user and the process of each order. The error is nil after an orderly end.
+// Serve serves d on l until ctx is done, and closes l. It returns nil after a
+// clean shutdown. Requests in progress then get two more seconds, so that a
+// client whose command ended the session still gets its response.
+//
+// Any user with access to the socket may send queries. Only root and this
+// process's user may send commands, which are logged with the client's UID and
+// PID.
 func Serve(ctx context.Context, l net.Listener, d Daemon, log *zap.Logger) error {
 	server := &http.Server{
 		Handler:           routes(d, log),
@@ -54,7 +57,8 @@ func Serve(ctx context.Context, l net.Listener, d Daemon, log *zap.Logger) error
 	return fmt.Errorf("answer on %s: %w", l.Addr(), err)
 }
 
-// stop gives unfinished answers partingLimit to finish, then cuts the connections.
+// stop gives requests in progress partingLimit to finish, then closes the
+// connections.
 func stop(ctx context.Context, server *http.Server) {
 	ctx, cancel := context.WithTimeout(ctx, partingLimit)
 	defer cancel()

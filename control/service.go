@@ -25,8 +25,8 @@ const (
 	CheckStandby  = "standby"  // a holder check does not run, because this host does not run the service
 )
 
-// Backoff is the time for which a host does not take over after it has failed to hold the addresses
-// or to run the service.
+// Backoff is the period in which a host does not take over, after it has failed
+// to hold the VIPs or to run the service.
 type Backoff struct {
 	Reason   string    `json:"reason"`
 	Until    time.Time `json:"until"`

@@ -16,28 +16,28 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxSocketPath is the greatest length of a socket's path in bytes: sun_path of unix(7) has 108
-// bytes with the final zero.
+// maxSocketPath is the maximum length of a socket's path in bytes: sun_path in
+// unix(7) has 108, including the terminating NUL.
 const maxSocketPath = 107
 
 const lockSuffix = ".lock"
 
-// askers is the group whose members may ask questions, if the group exists.
+// askers is the group whose members may send read-only queries, if it exists.
 const askers = "vipd"
 
-// Socket is the right to serve one socket path. At most one process has this right. The kernel
-// takes the right back when the process ends, however the process ends.
+// Socket is an exclusive lock on a control socket's path. The kernel releases
+// it when the process exits, however that happens.
 type Socket struct {
 	path string
 	lock *os.File
 }
 
-// Claim takes the right to serve the socket at path. It makes the directory of path (mode 0755) if
-// there is none. If another process has the right, Claim fails at once with an [Error]. The socket
-// file stays untouched.
+// Claim locks the socket path, creating its directory (mode 0755) if necessary.
+// If another process holds the lock, it fails immediately with an [Error]. The
+// socket file itself is not touched.
 //
-// The right is a lock (flock(2)) on path + ".lock". The lock file is never removed: otherwise two
-// processes could lock two files of the same name.
+// The lock is an flock(2) on path + ".lock". That file is never removed;
+// otherwise two processes could lock two different files of the same name.
 func Claim(path string) (*Socket, error) {
 	if path == "" || len(path) > maxSocketPath {
 		return nil, UsageError("", "the socket's path %q must have 1 to %d bytes", path, maxSocketPath)
@@ -56,8 +56,9 @@ func Claim(path string) (*Socket, error) {
 	return &Socket{path: path, lock: lock}, nil
 }
 
-// Ended reports whether a daemon has served the socket at path and has ended. For a path that this
-// process can't see, such as a path in another container, the result is false.
+// Ended reports whether a daemon served the socket at path and has exited. It
+// returns false for a path that this process cannot see, such as one in another
+// container.
 func Ended(path string) bool {
 	if _, err := os.Lstat(path + lockSuffix); err != nil {
 		return false
@@ -66,10 +67,11 @@ func Ended(path string) bool {
 	return err == nil && s.Unlock() == nil
 }
 
-// Claimed returns the paths that match a pattern (see [filepath.Match]) and that daemons have claimed
-// since the host was started, whether these daemons still run or not.
+// Claimed returns the socket paths that match pattern (see [filepath.Match])
+// and that daemons have claimed since boot, whether or not they are still
+// running.
 func Claimed(pattern string) []string {
-	found, _ := filepath.Glob(pattern + lockSuffix) // a pattern that is wrong finds nothing
+	found, _ := filepath.Glob(pattern + lockSuffix) // an invalid pattern matches nothing
 	for i, lock := range found {
 		found[i] = strings.TrimSuffix(lock, lockSuffix)
 	}
@@ -87,18 +89,19 @@ func claimError(path string, err error) error {
 	return fmt.Errorf("lock %s: %w", path+lockSuffix, err)
 }
 
-// Listen makes the socket and listens on it. A socket that a dead daemon left is replaced; a file
-// that is no socket is not. If this host has a group "vipd", the group may use the socket (mode
-// 0660), otherwise only the owner (0600). If the daemon may not give the socket to the group, the
-// mode is 0600 and log says so. Closing the [Listener] removes the socket.
+// Listen creates the socket and listens on it. It replaces a stale socket, but
+// no other kind of file. If the group "vipd" exists, it gets access (mode
+// 0660); otherwise only the owner does (0600). If the daemon may not change the
+// socket's group, the mode is 0600 and a warning is logged. Closing the
+// [Listener] removes the socket.
 func (s *Socket) Listen(log *zap.Logger) (*Listener, error) {
 	if info, err := os.Lstat(s.path); err == nil && info.Mode().Type() != fs.ModeSocket {
 		return nil, UsageError("", "listen on %s: there is something else by that name", s.path)
 	}
 	fresh := aside(s.path)
 	_ = os.Remove(fresh)
-	// The socket is bound under another name and then renamed. So the socket at path never has a
-	// looser mode, and a client finds either the old socket or the new one.
+	// Bind under a temporary name and rename, so that the socket at path never
+	// has a looser mode, and a client finds either the old socket or the new one.
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: fresh, Net: "unix"})
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", s.path, err)
@@ -112,8 +115,8 @@ func (s *Socket) Listen(log *zap.Logger) (*Listener, error) {
 	return &Listener{UnixListener: l, path: s.path}, nil
 }
 
-// letIn sets which users may connect to the socket at path: the group askers if possible, else the
-// owner alone.
+// letIn sets the socket's permissions: access for the group [askers] if
+// possible, else for the owner only.
 func letIn(path string, log *zap.Logger) error {
 	group, err := user.LookupGroup(askers)
 	if _, unknown := errors.AsType[user.UnknownGroupError](err); unknown || errors.Is(err, fs.ErrNotExist) {
@@ -137,8 +140,8 @@ func letIn(path string, log *zap.Logger) error {
 	return os.Chmod(path, 0o660) //nolint:gosec // the group may ask
 }
 
-// aside returns another name in the directory of path that is no longer than path: the kernel would
-// refuse a longer name.
+// aside returns a temporary name next to path. It is no longer than path, which
+// may already be at the kernel's limit.
 func aside(path string) string {
 	if name, ok := strings.CutSuffix(path, "~"); ok {
 		return name + "+"
@@ -146,7 +149,7 @@ func aside(path string) string {
 	return path[:len(path)-1] + "~"
 }
 
-// Unlock gives the right back. It does not close listeners.
+// Unlock releases the lock. It does not close listeners.
 func (s *Socket) Unlock() error {
 	if err := s.lock.Close(); err != nil {
 		return fmt.Errorf("unlock %s: %w", s.lock.Name(), err)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Span returns a duration in words, with two units at most, for warnings and the status.
+// Span formats a duration with at most two units, for warnings and the status.
 func Span(d time.Duration) string {
 	switch d = max(d, 0); {
 	case d < time.Second:

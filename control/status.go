@@ -7,26 +7,26 @@ import (
 
 // The four states of a host, with the names that keepalived gives its notify scripts.
 const (
-	StateMaster = "MASTER" // the host holds the lease and the addresses
-	StateBackup = "BACKUP" // the host does not hold: it is ready to, paused, or a witness
+	StateMaster = "MASTER" // the host holds the lease and the VIPs
+	StateBackup = "BACKUP" // standby: ready to take over, paused, or a witness
 	StateFault  = "FAULT"  // the host can't or must not hold: failing check, gate not armed, …
 	StateStop   = "STOP"   // vipd is shutting down
 )
 
-// Status is what one host knows of itself and of its cluster at one moment. The JSON form is
-// stable: fields are added, never renamed or removed. Times are in RFC 3339; an unknown time is
-// left out. Lists are never null.
+// Status is a snapshot of one host's view of itself and its cluster. The JSON
+// form is stable: fields are added, never renamed or removed. Times are in RFC
+// 3339; an unknown time is omitted. Lists are never null.
 type Status struct {
-	Time time.Time `json:"time"` // the moment of this status
+	Time time.Time `json:"time"` // when the snapshot was taken
 	// Instance is the name of the configuration, such as vipd for /etc/vipd/vipd.yaml.
 	Instance string `json:"instance"`
-	// Group is the name of the group of addresses that the status is about; "" for the outermost level of
-	// the configuration.
+	// Group is the name of the group that this status describes; "" for the
+	// default group.
 	Group   string  `json:"group"`
 	Node    Node    `json:"node"`
 	Cluster Cluster `json:"cluster"`
-	// Holder is the member that holds the addresses as far as this host knows, nil if no member
-	// holds or this host can't know.
+	// Holder is the member that holds the VIPs; nil if there is none or this host
+	// does not know.
 	Holder *Holder `json:"holder"`
 	Lease  Lease   `json:"lease"`
 	Gate   Gate    `json:"gate"`
@@ -40,31 +40,32 @@ type Status struct {
 	Trust  Trust   `json:"trust"`
 	// History lists the last changes of holder, the newest first.
 	History []Change `json:"history"`
-	// Availability is about the last 30 days; nil while this host knows of no holder ever.
+	// Availability covers the last 30 days; nil if this host knows of no holder
+	// so far.
 	Availability *Availability `json:"availability"`
-	// Warnings are plain sentences about what an operator should look at. The server adds the
-	// warnings that follow from the rest of the status.
+	// Warnings are sentences about what needs an operator's attention. The server
+	// appends those that follow from the rest of the status.
 	Warnings []string `json:"warnings"`
-	// Groups are the statuses of all groups that the cluster has, by name. Only the status of the
-	// outermost level has them.
+	// Groups are the statuses of the named groups, sorted by name. Only the
+	// default group's status has them.
 	Groups []Status `json:"groups"`
-	// Active are the names of the groups in which this host takes part, or is about to: all but those that
-	// are dormant. The entries of Groups do not repeat them.
+	// Active lists the named groups that this host runs or is about to run: all
+	// that are not dormant. It is not repeated in the entries of Groups.
 	Active []string `json:"active_groups"`
 }
 
-// Node is the host that answers.
+// Node describes the responding host.
 type Node struct {
 	Name    string    `json:"name"`
-	ID      string    `json:"id"`      // random, chosen when the data directory was made
-	Address string    `json:"address"` // host:port of the own address
+	ID      string    `json:"id"`      // random, chosen when the data directory was created
+	Address string    `json:"address"` // the node address, as host:port
 	Version string    `json:"version"`
 	State   string    `json:"state"`  // one of the State constants
 	Reason  string    `json:"reason"` // why the host is in that state
 	Since   time.Time `json:"since,omitzero"`
 	Uptime  Millis    `json:"uptime_ms"` // of the daemon
-	// Priority is the configured priority, changed by the weights of the checks, from 1 to 254. The
-	// host with the greatest priority is preferred as holder.
+	// Priority is the configured priority adjusted by the check weights, from 1
+	// to 254. The host with the highest priority is preferred as holder.
 	Priority int  `json:"priority"`
 	Paused   bool `json:"paused"`  // an operator has paused this host
 	Witness  bool `json:"witness"` // this host votes and never holds
@@ -72,27 +73,29 @@ type Node struct {
 	Backoff *Backoff `json:"backoff"`
 }
 
-// Cluster is the cluster of the host that answers.
+// Cluster describes the responding host's cluster.
 type Cluster struct {
 	ID      string   `json:"id"`        // "" while this host is in no cluster
-	Detect  Millis   `json:"detect_ms"` // the silence after which a holder counts as lost
+	Detect  Millis   `json:"detect_ms"` // how long a holder may be unreachable before a failover
 	Quorum  Quorum   `json:"quorum"`
 	Members []Member `json:"members"`
 	Frozen  *Frozen  `json:"frozen"` // nil if the cluster is not frozen
 	// DetectChanged says that `vipd detect` was used, so that detect in the configuration is ignored.
 	DetectChanged bool `json:"detect_changed,omitempty"`
-	// Witness is the witness in a store, as this host sees it; nil if the cluster has none.
+	// Witness is this host's view of the object-store witness; nil if the cluster
+	// has none.
 	Witness *Witness `json:"witness"`
-	// Appointment is the transfer that an operator has ordered for later; nil if there is none.
+	// Appointment is the scheduled switchover; nil if there is none.
 	Appointment *Appointment `json:"appointment"`
-	// Forming is what this host waits for while it forms a cluster with the hosts of
-	// cluster.expect; "" on all other hosts.
+	// Forming says what this host is waiting for during automatic bootstrap;
+	// otherwise it is "".
 	Forming string `json:"forming"`
 	// Removed says that this host was removed from its cluster. The host then knows nothing of the
 	// members.
 	Removed bool `json:"removed"`
-	// Claimant is the address of a host that takes this host for a member of its cluster although
-	// this host is in no cluster: this host has lost its data. "" if there is no such host.
+	// Claimant is the address of a host that considers this host a member
+	// although it is in no cluster, which means that this host has lost its data.
+	// It is "" if there is no such host.
 	Claimant string `json:"claimant"`
 }
 
@@ -102,34 +105,34 @@ type Frozen struct {
 	Time time.Time `json:"time"`
 }
 
-// Appointment is a transfer that an operator has ordered for later.
+// Appointment is a scheduled switchover.
 type Appointment struct {
 	At   time.Time `json:"at"`
-	Node string    `json:"node"` // the name of the member that is to take over; "": the best placed
-	By   string    `json:"by"`   // who gave the order, and on which member
+	Node string    `json:"node"` // the name of the successor; "" means the best candidate
+	By   string    `json:"by"`   // who requested it, and on which member
 }
 
 // Quorum is how many voters a holder needs, and how many the leader reaches.
 type Quorum struct {
 	Needed    int  `json:"needed"`
-	Reachable *int `json:"reachable"` // with the leader; nil if no leader answers
+	Reachable *int `json:"reachable"` // including the leader; nil if no leader responds
 }
 
-// Member is one host of the cluster, or a witness in a store, as the host that answers sees it.
+// Member is a host or an object-store witness, as the responding host sees it.
 type Member struct {
 	Name    string `json:"name"`
 	ID      string `json:"id"`
 	Address string `json:"address"` // host:port
 	Voter   bool   `json:"voter"`   // false until a new member has caught up
 	Leader  bool   `json:"leader"`
-	Self    bool   `json:"self"` // the host that answers
-	Able    bool   `json:"able"` // false for a witness, while paused, without an armed gate, …
+	Self    bool   `json:"self"` // the responding host
+	Able    bool   `json:"able"` // eligible to hold; false for a witness, while paused, without an armed gate, …
 	Healthy bool   `json:"healthy"`
 	Reason  string `json:"reason"` // why the member is not healthy
 	Version string `json:"version"`
-	// Contact is the time since the leader last heard of that member. If the leader does not
-	// answer, this host knows only when it last heard of the leader: Contact of the other members
-	// is nil.
+	// Contact is the time since the leader last heard from the member. If the
+	// leader does not respond, this host knows only when it last heard from the
+	// leader, and Contact is nil for the other members.
 	Contact  *Millis       `json:"contact_ms"`
 	Priority int           `json:"priority"`      // as in Node; 1 while the cloud is about to interrupt the member
 	Base     int           `json:"base_priority"` // the configured priority; 0 if not known
@@ -137,13 +140,13 @@ type Member struct {
 	Witness  bool          `json:"witness"`
 	Store    string        `json:"store"` // the URL of the store in which this witness is; "" for a host
 	Paused   bool          `json:"paused"`
-	Stopped  bool          `json:"stopped"` // vipd was stopped there in order and does not run
+	Stopped  bool          `json:"stopped"` // vipd was stopped gracefully there
 	Checks   []MemberCheck `json:"checks"`
 	// Addresses are the addresses that the member would bind; empty if it is a witness or runs an
 	// earlier version.
 	Addresses []string `json:"addresses"`
-	// HoldDown is the end of the time in which that member does not take the addresses from a
-	// healthy holder, even with a greater priority.
+	// HoldDown is the time until which the member does not preempt a healthy
+	// holder, even with a higher priority.
 	HoldDown time.Time `json:"hold_down_until,omitzero"`
 	Why      string    `json:"why"` // why the member holds or does not; one sentence
 	// StopFailure says how the member's last hook failed, if that hook had to stop the service.
@@ -163,7 +166,7 @@ type MemberCheck struct {
 	When    string `json:"when"`   // as in Check
 }
 
-// Holder is the member that holds the addresses.
+// Holder is the member that holds the VIPs.
 type Holder struct {
 	Name  string    `json:"name"`
 	Term  uint64    `json:"term"`
@@ -178,7 +181,7 @@ type Holder struct {
 	Service string `json:"service"`
 }
 
-// Lease is the right of this host to hold the addresses.
+// Lease is this host's time-limited right to hold the VIPs.
 type Lease struct {
 	Held      bool   `json:"held"`
 	Term      uint64 `json:"term"` // the term in which this host has or last had the lease
@@ -186,8 +189,8 @@ type Lease struct {
 	Length    Millis `json:"length_ms"` // of a lease that has just been renewed
 }
 
-// Gate is the packet filter in the kernel of this host. It drops packets of the floating addresses
-// unless the lease runs.
+// Gate is the packet filter in this host's kernel. It drops the VIPs' packets
+// unless the lease is valid.
 type Gate struct {
 	Armed     bool   `json:"armed"`
 	Open      bool   `json:"open"`
@@ -195,13 +198,13 @@ type Gate struct {
 	Error     string `json:"error"`        // why the gate is not armed
 }
 
-// VIP is the state of the floating addresses on this host.
+// VIP is the state of the VIPs on this host.
 type VIP struct {
 	Interface string   `json:"interface"`
 	Addresses []string `json:"addresses"`
 	Bound     bool     `json:"bound"`               // all addresses are bound, or could not be removed
 	Answering bool     `json:"answering"`           // this host serves clients
-	RelaysTo  string   `json:"relays_to,omitempty"` // the fixed address of the holder to which this host passes packets on
+	RelaysTo  string   `json:"relays_to,omitempty"` // the node IP of the holder to which this host forwards packets
 
 	NoAddress bool         `json:"no_address,omitempty"` // the group is configured without an address
 	Routes    []RouteState `json:"routes,omitempty"`
@@ -211,20 +214,20 @@ type VIP struct {
 // Probe is the health probe of load balancers on this host.
 type Probe struct {
 	Listen  string   `json:"listen"`  // host:port; "" if this host answers no probes
-	Answer  Role     `json:"answer"`  // what load balancers are told now; "" if this host answers no probes
-	Probers []Prober `json:"probers"` // who has asked last, the newest first
+	Answer  Role     `json:"answer"`  // the current response; "" if this host answers no probes
+	Probers []Prober `json:"probers"` // the most recent clients, newest first
 }
 
-// Check is a health check of this host with the last judgement.
+// Check is the state of one of this host's health checks.
 type Check struct {
 	Name     string    `json:"name"`
 	Healthy  bool      `json:"healthy"`
 	Known    bool      `json:"known"`          // false until the check has run once
-	Since    time.Time `json:"since,omitzero"` // of the judgement
+	Since    time.Time `json:"since,omitzero"` // when Healthy last changed
 	LastRun  time.Time `json:"last_run,omitzero"`
 	Took     Millis    `json:"took_ms"`
-	Failures int       `json:"failures"` // in a row
-	Timeouts int       `json:"timeouts"` // runs that took too long, since the start of the daemon
+	Failures int       `json:"failures"` // consecutive
+	Timeouts int       `json:"timeouts"` // runs that timed out since the daemon started
 	Reason   string    `json:"reason"`   // of the last failure
 	Output   string    `json:"output"`   // of the last run
 	Weight   int       `json:"weight"`   // as in MemberCheck
@@ -244,14 +247,14 @@ type Hooks struct {
 	LastError  string    `json:"last_error"`    // of that run, "" after a success
 }
 
-// Trust is how this host and the other members know each other.
+// Trust is the state of this host's certificate and of the cluster's CA.
 type Trust struct {
-	// Authority is the SHA-256 of the certification authority that has signed the member
-	// certificate of this host, in hexadecimal; "" while the host has no such certificate.
+	// Authority is the hexadecimal SHA-256 fingerprint of the CA that signed this
+	// host's member certificate; "" while it has none.
 	Authority string `json:"authority"`
 	// Ends is when that certificate expires. The host renews the certificate long before.
 	Ends     time.Time `json:"certificate_ends,omitzero"`
-	Rotating bool      `json:"rotating"` // the authority is being replaced
+	Rotating bool      `json:"rotating"` // the CA is being rotated
 	Waiting  []string  `json:"waiting"`  // names of the members without a new certificate
 }
 
@@ -262,12 +265,13 @@ type Change struct {
 	To      string    `json:"to"`
 	Term    uint64    `json:"term"`
 	Reason  string    `json:"reason"`
-	Planned bool      `json:"planned"` // From handed over
-	Asked   bool      `json:"asked"`   // an operator wanted the change
-	Again   bool      `json:"again"`   // To had lost the addresses, and has them again in the same term
+	Planned bool      `json:"planned"` // a switchover: From handed over
+	Asked   bool      `json:"asked"`   // an operator requested it
+	Again   bool      `json:"again"`   // To lost the VIPs and regained them in the same term
 	Drill   string    `json:"drill"`   // the kind of the drill that caused the change; "" if none did
-	// Unheld is for how long nobody held before. Measured says how well that is known: "exact", "at
-	// most", "about", "at least", or "" if no member has measured it.
+	// Unheld is the time without a holder before the change. Measured says how
+	// accurate that is: "exact", "at most", "about", "at least", or "" if no
+	// member measured it.
 	Unheld   Millis `json:"unheld_ms"`
 	Measured string `json:"measured"`
 	Stopping Millis `json:"stopping_ms"` // how long the notify script of From had been stopping the service before; 0 if not known
@@ -275,8 +279,8 @@ type Change struct {
 	Lost     string `json:"lost"`        // why From lost its lease, as From itself says; "" if From says nothing
 }
 
-// Complete returns s as the server sends it: without null lists, and with the findings after the
-// warnings of the daemon.
+// Complete returns s as the server sends it: without null lists, and with the
+// derived warnings appended to the daemon's.
 func (s Status) Complete() Status {
 	s = s.normalized()
 	s.Warnings = append(s.Warnings, s.findings()...)

@@ -17,18 +17,21 @@ import (
 	"github.com/vipd/vipd/connlimit"
 )
 
-// Limits for requests that any host on the network may send.
+// Limits for unauthenticated requests from the network.
 const (
 	maxStrangers   = 256             // connections
 	strangerHeader = 4 << 10         // bytes
-	slowStranger   = 2 * time.Second // to read a request, and to write an answer
+	slowStranger   = 2 * time.Second // to read a request, and to write a response
 )
 
-// serveStrangers answers on l until ctx ends, and closes l. The error is nil after an orderly end.
+// serveStrangers serves unauthenticated clients on l until ctx is done, and
+// closes l. It returns nil after a clean shutdown. secure is nil for plain
+// HTTP.
 //
-// A connection carries one request, with two seconds to read the request and two seconds to write
-// the answer. At most 256 connections are open at a time. A further connection replaces the oldest
-// connection of the address (IPv6: the /64) that has the most. secure is nil for plain HTTP.
+// A connection carries one request, with two seconds each to read the request
+// and write the response. At most 256 connections are open at a time. A further
+// one evicts the oldest connection of the address (for IPv6, the /64) that has
+// the most.
 func serveStrangers(ctx context.Context, l net.Listener, h http.Handler, secure *tls.Config, log *zap.Logger) error {
 	server := &http.Server{
 		Handler:                      h,
@@ -53,9 +56,9 @@ func serveStrangers(ctx context.Context, l net.Listener, h http.Handler, secure 
 	return err
 }
 
-// serverLog takes the lines of an HTTP server. What a stranger says in a handshake is for debugging
-// only, and always the same message: else strangers could fill the log, and push all other events out of
-// the recorder.
+// serverLog adapts an HTTP server's error log. Failed TLS handshakes are logged
+// at debug level with a constant message; otherwise any client could flood the
+// log and push all other events out of the recorder.
 type serverLog struct{ *zap.Logger }
 
 func (l serverLog) Write(line []byte) (int, error) {

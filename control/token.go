@@ -21,8 +21,8 @@ type TokenUse struct {
 // can't be read again later.
 type NewToken struct {
 	ID          string    `json:"id"`
-	Text        string    `json:"token"`        // what the joining host shows
-	JoinCommand string    `json:"join_command"` // the command to type on the joining host
+	Text        string    `json:"token"`        // the secret that the joining host presents
+	JoinCommand string    `json:"join_command"` // the command to run on the joining host
 	Expires     time.Time `json:"expires"`
 	TokenUse
 }

@@ -6,37 +6,37 @@ import (
 	"time"
 )
 
-// The states of a member towards the witness in a store.
+// The modes in which a member uses the object-store witness.
 const (
-	WitnessCalm     = "calm"     // the other hosts answer: this member writes nothing, and needs no store to hold
-	WitnessDegraded = "degraded" // this member renews its lease in the store, because too few hosts answer
+	WitnessCalm     = "calm"     // normal: the other hosts respond, so this member writes nothing and does not depend on the store
+	WitnessDegraded = "degraded" // too few hosts respond, so this member renews its lease in the store
 )
 
-// Witness is the witness in a store, as one member sees it.
+// Witness is one member's view of the object-store witness.
 type Witness struct {
 	URL      string    `json:"url"`    // of the store
 	Object   string    `json:"object"` // its name in the store
 	Voter    bool      `json:"voter"`  // false until the witness has the log
 	State    string    `json:"state"`  // one of the Witness constants
 	Since    time.Time `json:"since,omitzero"`
-	Contact  *Millis   `json:"contact_ms"` // since the store last answered this member; nil: never yet
-	Write    Millis    `json:"write_ms"`   // 99 of 100 writes of this member took no longer; 0: no write yet
-	Promised string    `json:"promised"`   // the member to which the vote is promised; "" while all is calm
-	Counter  uint64    `json:"counter"`    // of writes, in the newest version that this member has seen; never goes back
+	Contact  *Millis   `json:"contact_ms"` // time since the store last responded to this member; nil if it never has
+	Write    Millis    `json:"write_ms"`   // 99th percentile of this member's write latency; 0 before the first write
+	Promised string    `json:"promised"`   // the member to which the vote is promised; "" in normal mode
+	Counter  uint64    `json:"counter"`    // write counter in the latest version that this member has seen; never decreases
 	Behind   uint64    `json:"behind"`     // entries of the log that the witness lacks; only the leader knows
 	Size     int       `json:"size"`       // of the object, in bytes
 	Trouble  string    `json:"trouble"`    // why the last call to the store failed; "" after a success
-	Lost     bool      `json:"lost"`       // the object is gone or was set back, and the witness must be replaced
+	Lost     bool      `json:"lost"`       // the object was deleted or rolled back, and the witness must be replaced
 }
 
-// WitnessView is what one member says of the witness in a store.
+// WitnessView is a member's name and its view of the object-store witness.
 type WitnessView struct {
 	Name    string `json:"name"`    // of the member
-	Missing string `json:"missing"` // why the member does not say anything; "" if it does
+	Missing string `json:"missing"` // why the member's view is unavailable; "" if it is included
 	Witness
 }
 
-// WitnessPlace is an order to keep a witness in a store.
+// WitnessPlace is a request to add a witness in the object store at URL.
 type WitnessPlace struct {
 	URL string `json:"url"`
 }
@@ -51,12 +51,12 @@ func (w WitnessPlace) check() error {
 	return nil
 }
 
-// maxURL is the greatest length of the URL of a store, in bytes.
+// maxURL is the maximum length of a store's URL, in bytes.
 const maxURL = 1000
 
-// Slow returns for how long the holder is silent when the other hosts are lost, because a write to the
-// store takes too long for detect; 0 if the lease goes on. The holder begins to write when 3/8 of
-// detect have passed, and its lease ends when 6/8 have passed.
+// Slow returns the downtime that the store's write latency causes when the
+// other hosts fail, or 0 if the lease would be renewed in time. The holder
+// starts to write after 3/8 of detect, and its lease expires after 6/8.
 func (w Witness) Slow(detect Millis) Millis { return max(0, w.Write-detect*3/8) }
 
 // witnessFindings says what is wrong with the witness in a store, as far as this host sees it.
@@ -80,8 +80,8 @@ func (s Status) witnessFindings() []string {
 	return nil
 }
 
-// rival says that the witness has promised its vote to a member that this host does not hear; "" if it has
-// not.
+// rival reports that the witness's vote is promised to a member that this host
+// cannot reach; otherwise it returns "".
 func (s Status) rival() string {
 	w := s.Cluster.Witness
 	if w == nil || w.Trouble != "" || w.Promised == "" || w.Promised == s.Node.Name {
@@ -92,7 +92,8 @@ func (s Status) rival() string {
 		w.Promised, Span(lasts.Duration()))
 }
 
-// witnessHealth says in a word for people whether the witness in a store is of use to this host.
+// witnessHealth returns the object-store witness's health, as seen by this
+// host, in one word.
 func (s Status) witnessHealth() string {
 	switch w := s.Cluster.Witness; {
 	case w == nil:

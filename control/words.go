@@ -8,7 +8,7 @@ import (
 	"unicode"
 )
 
-// Role returns what a member is in the cluster, in a word for people.
+// Role returns a member's role in the cluster, for display.
 func (s Status) Role(m Member) string {
 	switch {
 	case s.Holder != nil && s.Holder.Name == m.Name:
@@ -26,8 +26,9 @@ func (s Status) Role(m Member) string {
 	}
 }
 
-// Health returns the health that a member last reported, or that the member is silent, in a word for
-// people. What is bad is in capitals. The result is "-" for a member that can't hold anyway.
+// Health returns a member's last reported health, or that it is unreachable,
+// for display. Bad states are in capitals. The result is "-" for a member that
+// cannot hold anyway.
 func (s Status) Health(m Member) string {
 	switch {
 	case m.Stopped:
@@ -70,8 +71,8 @@ func (s Status) CheckReason(c Check) string {
 	return c.Reason
 }
 
-// Addresses returns the floating addresses of the holder. While no holder is known, they are those in the file of this
-// host or, if this host only votes, of another member.
+// Addresses returns the holder's VIPs. If no holder is known, it returns those
+// configured on this host or, if this host only votes, on another member.
 func (s Status) Addresses() []string {
 	if s.Holder != nil && len(s.Holder.Addresses) > 0 {
 		return s.Holder.Addresses
@@ -88,8 +89,8 @@ func (s Status) Addresses() []string {
 // ClockStopped occurs in [Change.Lost] if the previous holder was paused together with its clock.
 const ClockStopped = "its clock stood still"
 
-// Gap says for how long nobody held before the change, and how well that is known; "" for the first
-// holder.
+// Gap formats the downtime before the change, with its accuracy; "" for the
+// first holder.
 func (c Change) Gap() string {
 	switch {
 	case c.From == "":
@@ -102,7 +103,7 @@ func (c Change) Gap() string {
 	return c.Measured + " " + Span(c.Unheld.Duration())
 }
 
-// Text says for how much of the time somebody held.
+// Text describes the availability in one line.
 func (a Availability) Text(now time.Time) string {
 	text := fmt.Sprintf("held for %s %% of %s", a.Percent(), Span(a.Until.Sub(a.Since)))
 	if away := now.Sub(a.Until); away > time.Second {
@@ -111,7 +112,8 @@ func (a Availability) Text(now time.Time) string {
 	return text
 }
 
-// Clock returns t in the zone of now: the time of day, and the date if t is on another day.
+// Clock formats t in the zone of now: the time of day, with the date if t is on
+// another day.
 func Clock(t, now time.Time) string {
 	t = t.In(now.Location())
 	switch {
@@ -123,8 +125,9 @@ func Clock(t, now time.Time) string {
 	return t.Format("2006-01-02 15:04")
 }
 
-// Plain makes text harmless for a terminal and a browser: every space becomes a blank, and every other
-// character that can't be printed a question mark. Among those are the ones that turn a text around.
+// Plain sanitizes text for a terminal or a browser. White space becomes a plain
+// space, and every other unprintable character, including bidirectional
+// overrides, a question mark.
 func Plain(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -137,7 +140,7 @@ func Plain(text string) string {
 	}, text)
 }
 
-// Address returns an address without the prefix length of a single address (/32 or /128).
+// Address strips a /32 or /128 prefix length from an address.
 func Address(address string) string {
 	if strings.Contains(address, ":") {
 		return strings.TrimSuffix(address, "/128")

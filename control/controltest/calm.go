@@ -65,8 +65,8 @@ func (h *Host) Freeze(ctx context.Context) error {
 	return nil
 }
 
-// needLeader refuses an order that only the leader of this host's cluster can carry out, if there
-// is no leader.
+// needLeader rejects a command that needs a leader if this host's cluster has
+// none.
 func (h *Host) needLeader() error {
 	if !h.cluster.has(h.name) {
 		return noMember(control.CodeFailed)

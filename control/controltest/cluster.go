@@ -26,8 +26,8 @@ const ClusterID = "3f9c2b7e"
 // Cluster is the whole model: all hosts, and the one cluster that some of them form.
 type Cluster struct {
 	mu      sync.Mutex
-	name    string // of the group of addresses; "" at the outermost level
-	address string // that floats
+	name    string // the group's name; "" for the default group
+	address string // the VIP
 	groups  []*Cluster
 	hosts   []*Host
 	members []string // by name, in the order in which they joined
@@ -35,7 +35,7 @@ type Cluster struct {
 	holder  string   // "" while no host holds
 	term    uint64
 	history []control.Change // the newest first
-	asked   bool             // an operator ordered the newest change
+	asked   bool             // an operator requested the newest change
 	paused  []string         // by name
 	frozen  *control.Frozen
 	tokens  []control.Token // the newest first
@@ -94,7 +94,7 @@ func (c *Cluster) Host(name string) *Host {
 	return c.hosts[i]
 }
 
-// Cut separates all hosts from each other: from now on no host holds.
+// Cut partitions all hosts from each other: from now on no host holds.
 func (c *Cluster) Cut() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,14 +112,14 @@ func (c *Cluster) give(to, reason string) {
 	c.holder, c.asked = to, false
 }
 
-// giveOnOrder is give on an operator's order.
+// giveOnOrder is [Cluster.give] at an operator's request.
 func (c *Cluster) giveOnOrder(to, reason string) {
 	c.give(to, reason)
 	c.asked = true
 }
 
-// Events implements control.Daemon. The model tells of changes of holder only, which all members
-// notice.
+// Events implements control.Daemon. The model reports only changes of holder,
+// which all members see.
 func (h *Host) Events(ctx context.Context, after uint64) ([]events.Event, error) {
 	unlock, err := h.lock(ctx)
 	if err != nil {
@@ -182,7 +182,7 @@ func (h *Host) lock(ctx context.Context) (unlock func(), err error) {
 	return h.cluster.mu.Unlock, nil
 }
 
-// needLeader refuses an order that only a leader can carry out, if there is no leader.
+// needLeader rejects a command that needs a leader if there is none.
 func (c *Cluster) needLeader() error {
 	if c.holder != "" {
 		return nil

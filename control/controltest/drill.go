@@ -8,8 +8,8 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// Drill implements control.Daemon. In the model a drill is over at once, and costs 30 ms without an
-// answer, or 500 ms if the holder is lost.
+// Drill implements control.Daemon. In the model a drill finishes immediately,
+// with an outage of 30 ms, or 500 ms for a crash.
 func (h *Host) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, error) {
 	unlock, err := h.lock(ctx)
 	if err != nil {

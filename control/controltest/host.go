@@ -143,7 +143,7 @@ func (h *Host) Transfer(ctx context.Context, t control.Transfer) (control.Moved,
 	return control.Moved{From: from, To: to, Term: c.term, Took: took}, nil
 }
 
-// appoint notes a transfer for later, which never comes in the model.
+// appoint schedules a switchover, which never becomes due in the model.
 func (c *Cluster) appoint(h *Host, t control.Transfer) (control.Moved, error) {
 	if t.Node != "" {
 		if err := c.needMember(t.Node); err != nil {

@@ -1,3 +1,4 @@
-// Package explain tells what happened when the addresses moved: in sentences, from what the members
-// have noticed. The package calculates only, and the same events always give the same text.
+// Package explain turns the members' events around a change of holder into a
+// readable incident report. It does no I/O, and the same events always give the
+// same text.
 package explain

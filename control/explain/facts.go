@@ -8,32 +8,32 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// facts are the turning points of an incident. A time is zero if nobody has noticed it, or if who
-// noticed it does not answer.
+// facts are the key events of an incident. One is zero if no member recorded
+// it, or if the member that did is unreachable.
 type facts struct {
-	events   []seen // from the last change of holder before this one on
-	lost     bool   // the holder before did not hand over
+	events   []seen // all events since the previous change of holder
+	lost     bool   // a failover: the previous holder did not hand over
 	stages   stages
-	handOver seen // the holder before begins to hand over
-	loss     seen // the holder before says that it has lost its lease, and why
-	restart  seen // vipd on the holder before was started after it had held
+	handOver seen // the previous holder starts to hand over
+	loss     seen // the previous holder reports that it lost its lease, and why
+	restart  seen // vipd restarted on the previous holder
 	waits    seen // a member waits for the vote of the witness in a store
-	late     seen // the last start of vipd on a member while the election went on
+	late     seen // the last start of vipd on a member during the election
 	check    seen // the failed check that caused a switchover
 	stopped  seen // the hook that stopped the service on the previous holder
 	started  seen // the hook that started the service on the new holder
-	failure  seen // the script that should start the service has failed
+	failure  seen // the hook that should have started the service failed
 }
 
-// stages are the times between which the addresses moved, in the order in which they come.
+// stages are the milestones of a change of holder, in order.
 type stages struct {
-	silent  time.Time // the holder before was heard for the last time, or began to stop the service
-	noticed time.Time // a member noticed the silence
+	silent  time.Time // the previous holder was last heard from, or began to stop the service
+	noticed time.Time // a member detected the failure
 	gained  time.Time // the new holder had the lease
 	served  time.Time // the new holder had started the service
 }
 
-// examine finds the turning points.
+// examine finds the key events.
 func (i Incident) examine() facts {
 	c, all := i.Change, i.all()
 	if c.To == "" {
@@ -44,7 +44,7 @@ func (i Incident) examine() facts {
 	if c.Again { // the holder has had more than one lease in this term
 		gained = last(all, c.Time.Add(time.Second), func(s seen) bool { return s.is(c.To, "lease_gained") })
 	}
-	if gained.by == "" { // the new holder does not answer; others have noticed a moment later
+	if gained.by == "" { // the new holder is unreachable; use when others saw the change
 		gained = first(all, time.Time{}, func(s seen) bool { return s.Kind == "holder_changed" && s.Detail("term") == fmt.Sprint(c.Term) })
 	}
 	f.stages.gained = gained.Time
@@ -82,14 +82,14 @@ func (i Incident) examine() facts {
 	return f
 }
 
-// examineUnheld is examine for an incident that lasts: the members look for a new holder since the
-// stage "gained".
+// examineUnheld is [Incident.examine] for an ongoing outage. stages.gained is
+// then when the members started looking for a new holder.
 func (i Incident) examineUnheld(all []seen) facts {
 	held := last(all, i.Change.Time, func(s seen) bool { return s.Kind == "holder_changed" })
 	f := facts{lost: true, events: since(all, held.Time)}
 	f.loss = last(f.events, i.Change.Time, func(s seen) bool { return s.is(i.Change.From, "lease_lost") })
 	f.stages.gained = f.loss.Time
-	if f.loss.by == "" { // the last holder does not answer
+	if f.loss.by == "" { // the last holder is unreachable
 		f.stages.gained = first(f.events, time.Time{}, func(s seen) bool { return s.by != i.Change.From && s.has(event.ElectionStarted) }).Time
 	}
 	return f

@@ -10,15 +10,15 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// Incident is a change of holder, with what the members have noticed around it.
+// Incident is a change of holder, with the members' events around it.
 type Incident struct {
 	Change control.Change `json:"change"`
 	Detect control.Millis `json:"detect_ms"`
 	control.Evidence
 }
 
-// The time around a change of holder in which events belong to it. A planned move may take minutes to
-// drain, and the script of the new holder minutes to start the service.
+// The window of events that belong to a change of holder. A switchover may take
+// minutes to drain, and the new holder's script minutes to start the service.
 const (
 	Before = 15 * time.Minute
 	After  = 5 * time.Minute
@@ -29,19 +29,19 @@ func Around(c control.Change) control.Period {
 	return control.Period{From: c.Time.Add(-Before), To: c.Time.Add(After)}
 }
 
-// Unheld returns the change of holder that explains why nobody holds now: last is the last change, and
-// nobody has taken over from its holder.
+// Unheld returns a pseudo change that stands for an ongoing outage: last is the
+// most recent change, and no member has taken over from its holder.
 func Unheld(last control.Change, now time.Time) control.Change {
 	return control.Change{Time: now, From: last.To, Term: last.Term}
 }
 
-// seen is an event, and the member that noticed it.
+// seen is an event and the member that recorded it.
 type seen struct {
 	events.Event
 	by string
 }
 
-// all returns the events of all members in the order of time.
+// all returns the events of all members in chronological order.
 func (i Incident) all() []seen {
 	var found []seen
 	for _, m := range i.Members {
@@ -66,10 +66,10 @@ func (s seen) has(t event.Type, details ...string) bool {
 	return true
 }
 
-// is reports whether the event is of that kind and was noticed by that member.
+// is reports whether the event is of that kind and was recorded by that member.
 func (s seen) is(by, kind string) bool { return s.by == by && s.Kind == kind }
 
-// account returns what a member said; nil if no member has that name.
+// account returns a member's events; nil if no member has that name.
 func (i Incident) account(name string) *control.Account {
 	at := slices.IndexFunc(i.Members, func(m control.Account) bool { return m.Name == name })
 	if at < 0 {
@@ -78,7 +78,7 @@ func (i Incident) account(name string) *control.Account {
 	return &i.Members[at]
 }
 
-// first returns the first event that fits, from a time on; the zero seen if there is none.
+// first returns the first matching event at or after from, or the zero value.
 func first(found []seen, from time.Time, fits func(seen) bool) seen {
 	for _, s := range found {
 		if !s.Time.Before(from) && fits(s) {
@@ -88,7 +88,7 @@ func first(found []seen, from time.Time, fits func(seen) bool) seen {
 	return seen{}
 }
 
-// last returns the last event that fits, up to a time; the zero seen if there is none.
+// last returns the last matching event at or before to, or the zero value.
 func last(found []seen, to time.Time, fits func(seen) bool) seen {
 	for _, s := range slices.Backward(found) {
 		if !s.Time.After(to) && fits(s) {
@@ -98,7 +98,7 @@ func last(found []seen, to time.Time, fits func(seen) bool) seen {
 	return seen{}
 }
 
-// withoutAdvice returns a reason without what to look at.
+// withoutAdvice strips the hint from a reason.
 func withoutAdvice(reason string) string {
 	reason, _, _ = strings.Cut(reason, " (hint: ")
 	reason, _, _ = strings.Cut(reason, ": look at ")

@@ -10,21 +10,22 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// Story is an incident as text for people.
+// Story is a readable report of an incident.
 type Story struct {
-	Headline []string   // sentences: what an operator woken at three needs
-	Noticed  [][]string // a row for each event: when, how long after the row before, who noticed it, and what it was
+	Headline []string   // the summary, in sentences
+	Noticed  [][]string // the timeline; each row has the time, the delay since the previous row, the member and the event
 	Advice   []string   // what would have shortened the interruption
 	Gaps     []string   // which evidence is missing
 }
 
-// Story tells an incident. Times are in zone.
+// Story writes the report of an incident. Times are in zone.
 func (i Incident) Story(zone *time.Location) Story {
 	f := i.examine()
 	return Story{i.headline(f, zone), i.timeline(f, zone), f.advice(i.Detect.Duration()), i.gaps(f, zone)}
 }
 
-// headline says who holds since when and why, for how long nobody did, and what to do now.
+// headline says who holds, since when and why, how long the downtime was, and
+// what to do now.
 func (i Incident) headline(f facts, zone *time.Location) []string {
 	c, at := i.Change, f.stages.gained.In(zone).Format(time.DateTime)
 	var lines []string
@@ -62,7 +63,7 @@ func (f facts) outageBefore(c control.Change) []string {
 	return []string{fmt.Sprintf("Before that, check %s had been failing for at least %s: clients may have had no service then either.", f.check.Detail("check"), control.Span(failing))}
 }
 
-// unheld is headline for an incident that lasts.
+// unheld is [Incident.headline] for an ongoing outage.
 func (i Incident) unheld(f facts, zone *time.Location) []string {
 	since := "for an unknown time"
 	if at := f.stages.gained; !at.IsZero() {
@@ -74,7 +75,7 @@ func (i Incident) unheld(f facts, zone *time.Location) []string {
 	}
 }
 
-// culprit says why the holder before was lost.
+// culprit says why the previous holder failed.
 func (i Incident) culprit(f facts) string {
 	from, account := i.Change.From, i.account(i.Change.From)
 	reason := cmp.Or(f.loss.Detail("reason"), i.Change.Lost)
@@ -158,13 +159,15 @@ func (f facts) advice(detect time.Duration) []string {
 	return found
 }
 
-// tells reports whether there are events of a member from a time on, until clients were served again.
+// tells reports whether a member has events between from and the restoration of
+// service.
 func (f facts) tells(by string, from time.Time) bool {
 	s := first(f.events, from, func(s seen) bool { return s.by == by })
 	return s.by != "" && !s.Time.After(f.stages.end())
 }
 
-// gaps says which evidence is missing, and how well the times of the members fit together.
+// gaps lists the missing evidence, and the uncertainty between the members'
+// clocks.
 func (i Incident) gaps(f facts, zone *time.Location) []string {
 	var found []string
 	var within control.Millis
@@ -176,7 +179,7 @@ func (i Incident) gaps(f facts, zone *time.Location) []string {
 		switch {
 		case m.Missing != "":
 			found = append(found, fmt.Sprintf("The events of %s: %s", m.Name, m.Missing))
-		case m.Complete.After(began) && !f.tells(m.Name, began): // it may have read from its disk what it noticed
+		case m.Complete.After(began) && !f.tells(m.Name, began): // it may have restored earlier events from its disk
 			found = append(found, fmt.Sprintf("The events of %s before %s: vipd started then, or has discarded them.", m.Name, m.Complete.In(zone).Format(time.DateTime)))
 		}
 		within = max(within, m.Within)

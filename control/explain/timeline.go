@@ -10,18 +10,19 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// mostRows is how many events the text has. With -o json there are all.
+// mostRows is the maximum number of events in the text output. With -o json
+// there is no limit.
 const mostRows = 40
 
-// timeline returns a row for each event that an operator understands: when it was, how long after the
-// row before, who noticed it, and what it was.
+// timeline returns a row for each event that matters to an operator: the time,
+// the delay since the previous row, the member and the event.
 func (i Incident) timeline(f facts, zone *time.Location) [][]string {
 	from, to := f.stages.gained.Add(-4*time.Second-4*i.Detect.Duration()), f.stages.end().Add(time.Second)
 	if h := f.handOver; h.by != "" && h.Time.Before(from) {
 		from = h.Time.Add(-time.Second)
 	}
 	if begin := f.loss.Time.Add(-10 * time.Second); f.loss.by != "" && !f.lost && begin.Before(from) {
-		from = begin // for so long a holder may go on without the store of its witness
+		from = begin // a holder may keep going this long without its witness's store
 	}
 	if i.Change.To == "" {
 		to = i.Change.Time
@@ -48,7 +49,8 @@ func (i Incident) timeline(f facts, zone *time.Location) [][]string {
 	return rows[max(0, len(rows)-mostRows):]
 }
 
-// sentence tells what a member noticed; "" if only a developer would understand it.
+// sentence describes an event, or returns "" if it is only of interest to
+// developers.
 func (s seen) sentence() string {
 	d := func(name string) string { return withoutAdvice(s.Detail(name)) }
 	switch event.Type(s.Message) {
@@ -84,7 +86,7 @@ func (s seen) sentence() string {
 	}
 }
 
-// notable is sentence for the events that have a kind.
+// notable is [seen.sentence] for events that have a kind.
 func (s seen) notable(d func(string) string) string {
 	switch s.Kind {
 	case "lease_gained":
@@ -117,7 +119,7 @@ func (s seen) notable(d func(string) string) string {
 	return ""
 }
 
-// span returns a detail that is a duration, in words.
+// span formats a detail that is a duration.
 func (s seen) span(name string) string {
 	d, err := time.ParseDuration(s.Detail(name))
 	if err != nil {

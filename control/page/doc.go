@@ -1,10 +1,11 @@
-// Package page shows the status of a host and of its cluster in a browser.
+// Package page serves the status page of a host and its cluster.
 //
-// The page is one document without other files, and can only be read. The server writes all of its
-// text, so the page also works without JavaScript. With JavaScript the page follows the status over
-// server-sent events. The status contains texts of other hosts and of scripts: the template escapes
-// them, and the Content-Security-Policy allows no other script than that of the page.
+// The page is a single, read-only document. It is rendered on the server, so it
+// also works without JavaScript; with JavaScript it updates itself through
+// server-sent events. The status contains text from other hosts and from
+// scripts: the template escapes it, and the Content-Security-Policy allows only
+// the page's own script.
 //
-// However many browsers look, the package asks for the status at most once a second. All functions
-// may be called from any goroutine.
+// However many browsers are connected, the status is fetched at most once a
+// second. All functions are safe for concurrent use.
 package page

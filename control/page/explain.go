@@ -14,22 +14,23 @@ const (
 	askAgain = time.Minute     // a member that comes back may know more
 )
 
-// explainer asks the members about the last change of holder, while somebody looks at the page.
+// explainer fetches the report on the last change of holder while the page is
+// being viewed.
 type explainer struct {
 	host   Host
-	asking chan struct{} // holds a token while the members are asked
+	asking chan struct{} // semaphore: held while the members are queried
 	last   atomic.Pointer[explained]
 }
 
-// explained is what the members have said about a change of holder.
+// explained is the cached report on a change of holder.
 type explained struct {
 	change control.Change
 	at     time.Time
 	story  explain.Story
 }
 
-// of returns what the members have said about the last change of holder in s; the zero Story if they
-// were not asked yet.
+// of returns the report on the last change of holder in s, or the zero Story if
+// it has not been fetched yet.
 func (e *explainer) of(s control.Status) explain.Story {
 	if last := e.last.Load(); last != nil && len(s.History) > 0 && same(last.change, s.History[0]) {
 		return last.story
@@ -39,7 +40,8 @@ func (e *explainer) of(s control.Status) explain.Story {
 
 func same(a, b control.Change) bool { return a.Term == b.Term && a.Time.Equal(b.Time) }
 
-// due reports whether it is time to ask the members. The clock of the new holder may be wrong.
+// due reports whether it is time to query the members. The new holder's clock
+// may be wrong.
 func (e *explainer) due(s control.Status) bool {
 	if len(s.History) == 0 {
 		return false
@@ -51,7 +53,8 @@ func (e *explainer) due(s control.Status) bool {
 	return age < explain.After && time.Since(last.at) >= askAgain
 }
 
-// ask asks the members if it is time, and nobody does so already. It may take some seconds.
+// ask queries the members if that is due and no query is running. It may take a
+// few seconds.
 func (e *explainer) ask(ctx context.Context, s control.Status) {
 	select {
 	case e.asking <- struct{}{}:

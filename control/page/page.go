@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	fresh       = time.Second            // how long a status is good for all browsers
-	beat        = 200 * time.Millisecond // between two pulses
+	fresh       = time.Second            // how long a status is cached for all browsers
+	beat        = 200 * time.Millisecond // interval between pulses
 	maxWatchers = 32
-	slowWatcher = 2 * time.Second // to take an event
+	slowWatcher = 2 * time.Second // write timeout for an event
 )
 
 // Host is the host that the page shows.
@@ -34,18 +34,20 @@ type Host interface {
 	Status(ctx context.Context) (control.Status, bool)
 	// Events returns the notable events of the host, the oldest first. It must not block.
 	Events() []events.Event
-	// Explain collects what all members have noticed of a change of holder. It may take some seconds.
+	// Explain collects all members' events around a change of holder. It may take
+	// a few seconds.
 	Explain(ctx context.Context, c control.Change) (explain.Incident, error)
-	// Pulse returns what changes all the time. It must not block.
+	// Pulse returns the live countdown. It must not block.
 	Pulse() Pulse
-	// In returns the same host as it is in one group of addresses; nil if there is no such group.
+	// In returns the host's view of one group; nil if there is no such group.
 	In(group string) Host
 }
 
-// Pulse is a time that runs out unless the holder is well: the rest of the lease on the holder, and
-// on another host the time until the holder counts as lost.
+// Pulse is a countdown that a healthy holder keeps resetting: the remaining
+// lease on the holder, and elsewhere the time until the holder counts as
+// unreachable.
 type Pulse struct {
-	What string         `json:"what"` // for people; "" if nobody is known to hold
+	What string         `json:"what"` // the label; "" if no holder is known
 	Left control.Millis `json:"left_ms"`
 	Of   control.Millis `json:"of_ms"` // Left after a renewal
 }
@@ -61,15 +63,15 @@ type Page struct {
 	host     Host
 	template *template.Template
 	policy   string        // the Content-Security-Policy
-	turn     chan struct{} // held by who reads or changes seen
+	turn     chan struct{} // semaphore that guards the cached status
 	seen     seen
-	watchers chan struct{} // holds a token for each open stream of events
+	watchers chan struct{} // semaphore that limits the open event streams
 	explains explainer
 	groups   sync.Map // from the name of a group to its *Page
 	part     bool     // this is the page of one of several groups
 }
 
-// seen is a status as all browsers see it.
+// seen is a rendered status, shared by all browsers.
 type seen struct {
 	at      time.Time
 	status  control.Status
@@ -102,8 +104,8 @@ func (p *Page) of(group string) *Page {
 	return kept.(*Page) //nolint:forcetypeassert // see groups
 }
 
-// hash returns the source that allows what stands in the element of the document, see
-// https://www.w3.org/TR/CSP3/#grammardef-hash-source.
+// hash returns the CSP hash source for the content of an element of the
+// document; see https://www.w3.org/TR/CSP3/#grammardef-hash-source.
 func hash(element string) string {
 	_, text, _ := strings.Cut(document, "<"+element+">")
 	text, _, _ = strings.Cut(text, "</"+element+">")
@@ -147,7 +149,7 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NewResponseController(w).Flush() != nil {
 		return
 	}
-	p.explains.ask(r.Context(), now.status) // for the next look
+	p.explains.ask(r.Context(), now.status) // for the next request
 }
 
 func (p *Page) pulse() Pulse {
@@ -156,7 +158,7 @@ func (p *Page) pulse() Pulse {
 	return now
 }
 
-// write fills in a part of the document.
+// write renders a part of the document.
 func (p *Page) write(part string, data any) (template.HTML, error) {
 	var text strings.Builder
 	if err := p.template.ExecuteTemplate(&text, part, data); err != nil {
@@ -165,7 +167,8 @@ func (p *Page) write(part string, data any) (template.HTML, error) {
 	return template.HTML(text.String()), nil //nolint:gosec // the template has escaped it
 }
 
-// look returns the status of the last second, and asks the host if nobody has done so.
+// look returns the cached status, refreshing it if it is more than a second
+// old.
 func (p *Page) look(ctx context.Context) (seen, error) {
 	select {
 	case p.turn <- struct{}{}:
@@ -176,7 +179,7 @@ func (p *Page) look(ctx context.Context) (seen, error) {
 	if time.Since(p.seen.at) < fresh {
 		return p.seen, nil
 	}
-	status, running := p.host.Status(context.WithoutCancel(ctx)) // for others too
+	status, running := p.host.Status(context.WithoutCancel(ctx)) // the result is shared with other requests
 	v := view{Title: "vipd is starting"}
 	if running {
 		v = newView(status, p.host.Events(), p.explains.of(status))
@@ -194,7 +197,8 @@ func (p *Page) look(ctx context.Context) (seen, error) {
 	return p.seen, nil
 }
 
-// follow sends the pulse at each beat, and the status when it has changed, until the browser goes.
+// follow streams the pulse periodically, and the status whenever it changes,
+// until the browser disconnects.
 func (p *Page) follow(w http.ResponseWriter, r *http.Request) {
 	select {
 	case p.watchers <- struct{}{}:
@@ -204,7 +208,7 @@ func (p *Page) follow(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	ctx, stream := r.Context(), http.NewResponseController(w)
-	_ = stream.SetReadDeadline(time.Time{}) // else the server would take the end of its patience for that of the connection
+	_ = stream.SetReadDeadline(time.Time{}) // otherwise the server's read timeout would cancel the request
 	w.Header().Set("Content-Type", "text/event-stream")
 	beats, shown := time.NewTicker(beat), seen{}
 	defer beats.Stop()
@@ -238,7 +242,7 @@ func (p *Page) follow(w http.ResponseWriter, r *http.Request) {
 func event(name string, data any) string {
 	text, err := json.Marshal(data)
 	if err != nil {
-		panic(err) // the types of this package can be written
+		panic(err) // this package's types always marshal
 	}
 	return fmt.Sprintf("event: %s\ndata: %s\n\n", name, text)
 }

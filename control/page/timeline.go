@@ -14,14 +14,14 @@ type lane struct {
 	Bars []bar
 }
 
-// bar is a time in which a member held, in percent of the timeline.
+// bar is a period in which a member held, in percent of the timeline.
 type bar struct {
 	At, Length float64
 	Tip        string
 }
 
-// timeline shows who held, from the oldest of the listed changes on, and when that was. It moves on
-// once a minute.
+// timeline returns who held when, starting at the oldest listed change, and
+// that start time. It advances once a minute.
 func timeline(s control.Status) (lanes []lane, began string) {
 	if len(s.History) == 0 {
 		return nil, ""

@@ -13,11 +13,11 @@ import (
 	"github.com/vipd/vipd/events"
 )
 
-// view is what the template shows. It contains no time that changes by itself, apart from the
-// timeline, so that the page changes only if something has happened.
+// view is the template's data. Apart from the timeline it contains no running
+// time, so the page changes only when something has happened.
 type view struct {
 	Title    string
-	Mood     string // a class of the style: good, warn or bad
+	Mood     string // CSS class: good, warn or bad
 	Since    string
 	Warnings []string
 	Groups   []group // empty on the page of one group
@@ -27,7 +27,7 @@ type view struct {
 	Lanes    []lane
 	Began    string // when the timeline begins
 	Changes  []change
-	Held     string        // for how much of the time somebody held
+	Held     string        // the availability
 	Story    explain.Story // of the last change
 	Host     []entry
 	Events   []noticed
@@ -42,10 +42,10 @@ type member struct {
 
 type change struct{ When, From, To, Gap, Reason string }
 
-// noticed is an event of the host that answers.
+// noticed is an event of the responding host.
 type noticed struct{ When, Text, Details, Mood string }
 
-// entry is a fact about the host that answers.
+// entry is a fact about the responding host.
 type entry struct{ Name, Text, Mood string }
 
 // How much the page lists. `vipd history` and `vipd events` have the rest.
@@ -143,7 +143,7 @@ func newMember(s control.Status, m control.Member) member {
 	return shown
 }
 
-// host returns what there is to say about the host that answers.
+// host returns the facts about the responding host.
 func host(s control.Status) []entry {
 	n, gate := s.Node, entry{"gate", "closed", ""}
 	switch {
