@@ -101,13 +101,14 @@ func (b bundle) configuration(context.Context) (string, error) {
 // part is a file of the bundle.
 type part struct{ name, text string }
 
-// source makes a part.
+// source produces one part.
 type source struct {
 	name string
 	make func(context.Context) (string, error)
 }
 
-// parts collects all that is there, without secrets. What can't be had is a part with the reason.
+// parts collects all parts, with secrets removed. An unavailable part contains
+// the reason instead.
 func (b bundle) parts(ctx context.Context) []part {
 	sources := []source{
 		{"versions.txt", b.versions},
@@ -134,8 +135,8 @@ func (b bundle) parts(ctx context.Context) []part {
 	return parts
 }
 
-// noticed returns what all members have noticed of one group: around the last move, and in the last
-// minutes, whether the address moved or not.
+// noticed returns the sources for all members' events in one group: those
+// around the last move, and those of the last few minutes.
 func (b bundle) noticed(ctx context.Context, prefix string, daemon *control.Client) []source {
 	last, unexplained := incident(ctx, daemon, "", b.now)
 	return []source{
@@ -175,13 +176,14 @@ func inJSON(v any, err error) (string, error) {
 // configuration, whose secrets are not known.
 var secretOption = regexp.MustCompile(`(?i)((?:^|[\s\["',])--?[\w-]*(?:pass|pwd|secret|token|key|auth|cred)[\w-]*["']?[= ,]+["']?)[^\s"',\]]+`)
 
-// withoutTokens removes join tokens and witness tokens. A token may stand in the log of a shell.
+// withoutTokens removes join tokens and witness tokens, which may appear in a
+// logged command line.
 func withoutTokens(text string) string {
 	return regexp.MustCompile(`(vipdw?1\.)[\w-]+`).ReplaceAllString(text, "${1}…")
 }
 
-// writeBundle writes the parts below the directory dir of an archive. Only the user can read the file.
-// A file that exists stays as it is.
+// writeBundle writes the parts to a tar.gz archive under the directory dir.
+// Only the user can read the file, and an existing file is not overwritten.
 func writeBundle(file, dir string, parts []part, now time.Time) (err error) {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// clock is a time to come, given as in RFC 3339 or as the hour and minute of a clock.
+// clock is a flag value for a future time, given in RFC 3339 or as a time of
+// day.
 type clock time.Time
 
 // String, Set and Type implement [github.com/spf13/pflag.Value].
@@ -16,7 +17,7 @@ func (c *clock) String() string {
 	return ""
 }
 
-// Set refuses a text that is no time.
+// Set parses text as a time.
 func (c *clock) Set(text string) error {
 	t, err := next(text, time.Now())
 	*c = clock(t)
@@ -26,7 +27,8 @@ func (c *clock) Set(text string) error {
 // Type names the value for the help.
 func (*clock) Type() string { return "TIME" }
 
-// next returns the time that a text means at now, in the time zone of now. A time of day is the next one.
+// next parses text as a time in the zone of now. A time of day means its next
+// occurrence.
 func next(text string, now time.Time) (time.Time, error) {
 	t, ofDay, ok := timeOf(text, now)
 	if !ok {
@@ -38,8 +40,8 @@ func next(text string, now time.Time) (time.Time, error) {
 	return t, nil
 }
 
-// timeOf reads a time as people write it, in the time zone of now unless the text has a zone. A time of
-// day gets the date of now.
+// timeOf parses a time in one of several common layouts, in the zone of now
+// unless text has its own. A time of day gets the date of now, and sets ofDay.
 func timeOf(text string, now time.Time) (t time.Time, ofDay, ok bool) {
 	for _, layout := range []string{"15:04", time.TimeOnly} {
 		if t, err := time.Parse(layout, text); err == nil {

@@ -40,8 +40,8 @@ func completionFor(shell string, described, plain func(*cobra.Command, io.Writer
 	return c
 }
 
-// members completes the name of a member as the only argument. Without an answer of the daemon there
-// is nothing to offer.
+// members completes a member's name as the only argument. It offers nothing if
+// the daemon does not respond.
 func (o *options) members(c *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp

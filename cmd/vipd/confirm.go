@@ -18,8 +18,8 @@ func dryRunFlag(c *cobra.Command, dry *bool) {
 	c.Flags().BoolVar(dry, dryRun, false, "show what would happen without changing anything")
 }
 
-// confirms makes c ask a user at a terminal before it runs, and adds the flag --yes. Without a
-// terminal there is nobody to ask, and c runs.
+// confirms makes c ask for confirmation before it runs, and adds the flag
+// --yes. If standard input is not a terminal, c runs without asking.
 func confirms(c *cobra.Command, question string) *cobra.Command {
 	yes := c.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 	run := c.RunE
@@ -40,7 +40,7 @@ func confirms(c *cobra.Command, question string) *cobra.Command {
 func agrees(c *cobra.Command, question string) bool {
 	c.PrintErr(question + " [y/N] ")
 	answer := make(chan string, 1)
-	go func() { // Ctrl-C does not end the call of Read; the end of the process does
+	go func() { // Ctrl-C does not interrupt Read; the goroutine ends with the process
 		line, _ := bufio.NewReader(c.InOrStdin()).ReadString('\n') // no answer is a no
 		answer <- strings.ToLower(strings.TrimSpace(line))
 	}()

@@ -1,3 +1,4 @@
-// Command vipd is the daemon that holds a floating address, and the commands for operators. The
-// daemon itself is package daemon. This package has the flags, the texts and the exit codes.
+// Command vipd is the VIP failover daemon and its operator commands. The daemon
+// itself is in package daemon; this package has the flags, the output and the
+// exit codes.
 package main

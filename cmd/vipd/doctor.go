@@ -12,7 +12,8 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// How long vipd doctor may watch the heartbeats. Without --watch it takes a short look.
+// How long vipd doctor measures the heartbeats: without --watch, and the range
+// of --watch.
 const (
 	shortWatch = 2 * time.Second
 	leastWatch = 10 * time.Second
@@ -56,7 +57,8 @@ The exit code is 0 if no problem was found, and 1 otherwise.`,
 	return o.says(c)
 }
 
-// examine prints the report. It returns an error if something would go wrong, for the exit code.
+// examine runs the checks and prints the report. It returns an error if there
+// are findings, to set the exit code.
 func (o *options) examine(c *cobra.Command, cfg *config.Config, watch time.Duration) error {
 	if watch > 0 {
 		c.PrintErrf("watching the heartbeats for %s; Ctrl-C stops early\n", config.FormatDuration(watch))

@@ -60,8 +60,9 @@ All members must be healthy. The drill continues if this command is interrupted.
 	return confirms(o.asksGroup(c), "the VIP will move and clients will be interrupted; continue?")
 }
 
-// awaitDrill waits until a drill is over, and returns it, followed by the drills before. The daemon here may
-// be the one that is stopped in the drill, so it may be away for a while.
+// awaitDrill waits until a drill is over, and returns it followed by the
+// earlier drills. It ignores errors, because the drill may be stopping the
+// local daemon.
 func awaitDrill(ctx context.Context, daemon *control.Client, begun control.Drill) ([]control.Drill, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, control.DrillLimit+time.Minute, &control.Error{
 		Message: "the member that runs the drill reported no result", Advice: "`vipd status` shows the current state", Code: control.CodeFailed,
@@ -81,7 +82,8 @@ func awaitDrill(ctx context.Context, daemon *control.Client, begun control.Drill
 	}
 }
 
-// drillText returns the report on a drill. before are the drills before it, the newest first.
+// drillText formats the report on a drill. before lists the earlier drills,
+// newest first.
 func drillText(d control.Drill, before []control.Drill) string {
 	lines := []string{fmt.Sprintf("%s → %s in a drill (%s)", d.From, terminal.Name(d.To), d.Kind)}
 	add := func(format string, args ...any) { lines = append(lines, "  "+fmt.Sprintf(format, args...)) }

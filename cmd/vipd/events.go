@@ -38,7 +38,7 @@ With -o json, each line is a JSON object.`,
 		if err != nil {
 			return err
 		}
-		for ; ; found, _ = eventsOf(c.Context(), parts, last) { // a daemon that restarts has no answer
+		for ; ; found, _ = eventsOf(c.Context(), parts, last) { // ignore errors while the daemon restarts
 			if err := o.showEvents(c, found); err != nil || !*follow {
 				return err
 			}
@@ -52,8 +52,8 @@ With -o json, each line is a JSON object.`,
 	return o.asksGroup(c)
 }
 
-// eventsOf returns the events of all parts, the oldest first. last has the number of the last event of
-// each part that was returned before.
+// eventsOf returns the new events of all parts, oldest first. last holds, for
+// each part, the number of the last event already returned, and is updated.
 func eventsOf(ctx context.Context, parts []grouped, last []uint64) ([]events.Event, error) {
 	var all []events.Event
 	for i, p := range parts {
@@ -87,7 +87,7 @@ func (o *options) showEvents(c *cobra.Command, found []events.Event) error {
 	return nil
 }
 
-// eventText returns an event as the log has it.
+// eventText formats an event as a log line.
 func eventText(e events.Event) string {
 	line := fmt.Sprintf("%s %-5s %s %s", e.Time.Local().Format("2006-01-02 15:04:05.000"), strings.ToUpper(e.Level), e.Message, e.Details)
 	return control.Plain(strings.TrimSuffix(line, " {}"))

@@ -38,7 +38,8 @@ zone. Members keep events for hours to days, and only saved events survive a res
 	})
 }
 
-// incident collects what there is about the change of holder that which means, see explainCommand.
+// incident collects the events around the change of holder that which selects;
+// see [choose].
 func incident(ctx context.Context, daemon *control.Client, which string, now time.Time) (explain.Incident, error) {
 	s, err := daemon.Status(ctx)
 	if err != nil {
@@ -49,7 +50,7 @@ func incident(ctx context.Context, daemon *control.Client, which string, now tim
 		return explain.Incident{}, err
 	}
 	period := explain.Around(change)
-	if which == "" && s.Holder == nil { // nobody may have held for days
+	if which == "" && s.Holder == nil { // the outage may have lasted for days
 		change, period.To = explain.Unheld(change, now), now
 	}
 	evidence, err := daemon.Evidence(ctx, period)
@@ -59,7 +60,8 @@ func incident(ctx context.Context, daemon *control.Client, which string, now tim
 	return explain.Incident{Change: change, Detect: s.Cluster.Detect, Evidence: evidence}, nil
 }
 
-// choose returns the change that which means: the Nth, the nearest to a time, or for "" the first.
+// choose returns the change that which selects: the Nth most recent, the
+// nearest to a time, or for "" the latest.
 func choose(history []control.Change, which string, now time.Time) (control.Change, error) {
 	if len(history) == 0 {
 		return control.Change{}, &control.Error{Message: "the VIP has not moved yet", Code: control.CodeFailed}

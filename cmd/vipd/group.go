@@ -15,7 +15,8 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// asksGroup is asks for a command about the addresses of one group. It adds the flag --group.
+// asksGroup is [options.asks] for a command that applies to a group. It also
+// adds the flag --group.
 func (o *options) asksGroup(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVarP(&o.group, "group", "g", "", "the VIP group `NAME`, if the configuration has groups")
 	completeFlag(c, "group", func(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
@@ -38,8 +39,8 @@ func groupsOf(s control.Status) []string {
 	return names
 }
 
-// askingGroup is asking for a command about the addresses of one group. Without --group that is the
-// outermost level of the configuration, or the only group.
+// askingGroup is [options.asking] for a command that applies to one group.
+// Without --group, that is the default group, or the only group.
 func (o *options) askingGroup(ask func(context.Context, *cobra.Command, *control.Client, []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
 		daemon, err := o.groupClient(c.Context())
@@ -105,8 +106,9 @@ func (o *options) statusClient(ctx context.Context) (*control.Client, error) {
 	return o.groupClient(ctx)
 }
 
-// groupsAt returns the groups that the daemon with that socket has had since the host was started. It
-// asks nobody, so that no group is forgotten while the daemon starts.
+// groupsAt returns the groups that the daemon with that socket has run since
+// boot. It reads the lock files instead of querying the daemon, so that no
+// group is missed while the daemon starts.
 func groupsAt(socket string) []string {
 	pattern := config.GroupSocket(socket, "*")
 	before, after, _ := strings.Cut(pattern, "*")
@@ -123,8 +125,8 @@ type grouped struct {
 	group string
 }
 
-// parts returns a client for the group that --group names, and without the flag for each group, the
-// outermost level of the configuration first.
+// parts returns a client for the group that --group names or, without the flag,
+// for every group, the default group first.
 func (o *options) parts(ctx context.Context) ([]grouped, error) {
 	socket, unit, err := o.daemon()
 	if err != nil {
@@ -147,7 +149,7 @@ func (o *options) parts(ctx context.Context) ([]grouped, error) {
 	return all, err
 }
 
-// inGroups gives an order to each of [options.parts], whatever happens to one.
+// inGroups sends a command to each of [options.parts], continuing after errors.
 func (o *options) inGroups(ctx context.Context, order func(*control.Client) error) error {
 	all, err := o.parts(ctx)
 	if err != nil {
@@ -162,7 +164,7 @@ func (o *options) inGroups(ctx context.Context, order func(*control.Client) erro
 		}
 	}
 	if len(failures) == len(all) && len(texts) == 1 {
-		return errors.Unwrap(failures[0]) // it concerns no group in particular
+		return errors.Unwrap(failures[0]) // the same error everywhere: omit the group
 	}
 	return errors.Join(failures...)
 }

@@ -101,7 +101,7 @@ keys: if it may be compromised, run vipd rotate.`,
 	return o.warnsOfTwoVoters(confirms(o.asks(c), "remove that host from the cluster permanently?"))
 }
 
-// wouldRemoveText says what a cluster could bear without a member.
+// wouldRemoveText describes the cluster's fault tolerance without a member.
 func wouldRemoveText(s control.Status, node string) string {
 	voters := 0
 	for _, m := range s.Cluster.Members {
@@ -157,7 +157,7 @@ scheduled: a new one replaces it.`,
 	return o.asksGroup(c)
 }
 
-// appointedText says what was ordered for later, in a group if one was named.
+// appointedText describes a scheduled switchover, in a group if one was named.
 func appointedText(m control.Moved, at time.Time, group string) string {
 	cancel := "vipd transfer --cancel"
 	if group != "" {

@@ -15,8 +15,9 @@ import (
 	"github.com/vipd/vipd/health"
 )
 
-// finalError ends a daemon that can't run until an operator has corrected something. systemd does
-// not start the daemon again (RestartPreventExitStatus= in the units).
+// finalError is a permanent error: the daemon cannot run until an operator
+// fixes something, and systemd does not restart it (RestartPreventExitStatus=
+// in the units).
 type finalError struct{ error }
 
 func (e finalError) Unwrap() error { return e.error }
@@ -34,9 +35,9 @@ func final(err error) error {
 	return err
 }
 
-// loadMember reads the configuration and compares the configuration with this host. Problems that
-// only keep the host from holding the addresses are returned as misfit: the cluster still needs the
-// vote of this host.
+// loadMember loads the configuration and validates it against this host.
+// Problems that only prevent the host from holding are returned separately and
+// not as an error, because the cluster still needs its vote.
 func loadMember(file string) (cfg *config.Config, misfit *config.Errors, err error) {
 	if cfg, err = config.Load(file); err != nil {
 		return nil, nil, err
@@ -48,7 +49,7 @@ func loadMember(file string) (cfg *config.Config, misfit *config.Errors, err err
 	return cfg, nil, err
 }
 
-// logHostProblems logs what a host lacks that votes but should not hold.
+// logHostProblems logs the problems that let this host vote but not hold.
 func logHostProblems(misfit *config.Errors, log *zap.Logger) {
 	if misfit == nil {
 		return
@@ -58,7 +59,8 @@ func logHostProblems(misfit *config.Errors, log *zap.Logger) {
 	}
 }
 
-// groupField names a group in a line of the log. The outermost level has no name there.
+// groupField returns the log field for a group's name. The default group has
+// none.
 func groupField(name string) zap.Field {
 	if name == "" {
 		return zap.Skip()
@@ -66,7 +68,8 @@ func groupField(name string) zap.Field {
 	return zap.String("group", name)
 }
 
-// addMisfitChecks keeps this host from holding the addresses of the groups that lack something.
+// addMisfitChecks adds a failing health check to each group that has a problem
+// on this host, so that the host does not hold it.
 func addMisfitChecks(cfg *config.Config, misfit *config.Errors) {
 	for _, group := range cfg.All() {
 		if misfit != nil && slices.ContainsFunc(misfit.Problems, func(p config.Problem) bool { return p.Group == group.Group }) {
@@ -75,11 +78,12 @@ func addMisfitChecks(cfg *config.Config, misfit *config.Errors) {
 	}
 }
 
-// misfitCheck is unwell until the host has everything that its configuration names.
+// misfitCheck returns a check that fails until the host has everything that the
+// configuration refers to.
 func misfitCheck(cfg *config.Config) health.Check {
-	file := *cfg // a copy: misfitCheck is about to be added to the checks of cfg
+	file := *cfg // a copy, since this check is about to be added to cfg
 	file.Groups = nil
-	var mended atomic.Bool // later failures show where the missing thing is used
+	var mended atomic.Bool // passes for good once set: later failures show up where the resource is used
 	return health.Check{Name: "configuration", Interval: time.Second, Timeout: 5 * time.Second, Probe: health.Own{
 		What: "compare " + cfg.File + " with this host",
 		Try: func(context.Context) error {

@@ -21,7 +21,7 @@ type options struct {
 	format format
 }
 
-// asks adds the flags --socket and -o to c, a command that asks the daemon.
+// asks adds the flags --socket and -o to c, a command that calls the daemon.
 func (o *options) asks(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVar(&o.socket, "socket", "", "ask the daemon at `PATH`, without reading the configuration")
 	return o.says(c)
@@ -42,7 +42,7 @@ func (o *options) daemon() (socket, unit string, err error) {
 		return o.socket, unitOf(o.socket), nil
 	}
 	socket = config.SocketOf(o.config)
-	if _, err := os.Stat(socket); err != nil { // the daemon does not run, maybe because of its file
+	if _, err := os.Stat(socket); err != nil { // the daemon is not running, perhaps because the file is invalid
 		if _, err := config.Load(o.config); err != nil {
 			return "", "", fmt.Errorf("%w\nhint: a running daemon can be asked without its configuration: add --socket PATH", err)
 		}
@@ -56,8 +56,8 @@ func unitOf(file string) string {
 	return config.Unit(strings.TrimSuffix(base, filepath.Ext(base)))
 }
 
-// asking returns the RunE function of a command that asks the daemon. ask gets the command, for its
-// output, a client and the arguments.
+// asking returns the RunE function of a command that calls the daemon. ask
+// receives the command, for its output, a client and the arguments.
 func (o *options) asking(ask func(context.Context, *cobra.Command, *control.Client, []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
 		client, err := o.client()

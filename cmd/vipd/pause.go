@@ -37,9 +37,10 @@ It also ends a back-off after a failed check with when: holder.`,
 	}, (*control.Client).Resume, "%[1]s may hold the VIP again%[2]s")
 }
 
-// targeting completes c as a command that gives an order to this host or to another member, about one
-// group or all groups. It prints text if the order has succeeded. text gets the name of the host, and for one
-// group which it is, and the flag that names the group.
+// targeting sets up c as a command for this host or another member, in one
+// group or all. On success it prints the format string text with the host's
+// name, the phrase " in group G" and the flag " -g G"; the last two are empty
+// without --group.
 func (o *options) targeting(c *cobra.Command, order func(*control.Client, context.Context, control.Target) error, text string) *cobra.Command {
 	c.Args, c.ValidArgsFunction = optionalArgument("the name of one member", "vm2", "for this host"), o.members
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -76,8 +77,9 @@ func thawCommand(o *options) *cobra.Command {
 	}, (*control.Client).Thaw, "%[1]s is not frozen: the VIP may move")
 }
 
-// simple completes c as a command that gives an order about one group or all groups. It prints text if
-// the order has succeeded. text gets what the order is about, and the flag that names the group.
+// simple sets up c as a command without arguments, for one group or all. On
+// success it prints the format string text with the subject ("the cluster" or
+// "group G") and the flag " -g G", which is empty without --group.
 func (o *options) simple(c *cobra.Command, order func(*control.Client, context.Context) error, text string) *cobra.Command {
 	c.Args = noArguments
 	c.RunE = func(c *cobra.Command, _ []string) error {

@@ -8,11 +8,10 @@ import (
 	"syscall"
 )
 
-// runBelow runs this program with the same arguments as a child, forwards signals to the child,
-// waits for its end and returns its exit code. Process 1 of a container needs that. The kernel
-// makes process 1 the parent of all orphaned processes, and an ended process stays a zombie until
-// its parent waits for it. When process 1 ends, the kernel ends all other processes of the
-// container.
+// runBelow acts as a minimal init, for when vipd is PID 1 in a container. It
+// runs this program as a child with the same arguments, forwards signals to it,
+// reaps zombies, and returns the child's exit code. The kernel reparents all
+// orphans to PID 1, and kills the container's other processes when it exits.
 func runBelow() (code int, err error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -27,7 +26,7 @@ func runBelow() (code int, err error) {
 	go func() {
 		for s := range signals {
 			if s != syscall.SIGCHLD && s != syscall.SIGURG { // these two signals are for this process
-				_ = syscall.Kill(daemon.Pid, s.(syscall.Signal)) // the child may just have ended
+				_ = syscall.Kill(daemon.Pid, s.(syscall.Signal)) // the child may just have exited
 			}
 		}
 	}()

@@ -13,8 +13,9 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// severity is the exit code of a plugin for monitoring (Monitoring Plugins Development Guidelines,
-// "Plugin Return Codes"). As an error it ends the command with that code and prints nothing.
+// severity is the exit code of a Nagios-compatible plugin (Monitoring Plugins
+// Development Guidelines, "Plugin Return Codes"). As an error, it ends the
+// command with that code and prints nothing.
 type severity int
 
 const (
@@ -28,7 +29,8 @@ func (s severity) String() string { return [...]string{"OK", "WARNING", "CRITICA
 
 func (s severity) Error() string { return s.String() }
 
-// plugin prints the status as a plugin for monitoring does: one line, with performance data.
+// plugin prints the status as a monitoring plugin does: one line, with
+// performance data.
 func (o *options) plugin(c *cobra.Command) error {
 	var s control.Status
 	daemon, err := o.statusClient(c.Context())
@@ -51,7 +53,8 @@ func (o *options) plugin(c *cobra.Command) error {
 	return conclude(c, severityOK, statustext.Line(s), performance(s)...)
 }
 
-// conclude prints the line, in which a "|" begins the performance data.
+// conclude prints the plugin's line, in which "|" starts the performance data,
+// and returns the severity unless it is OK.
 func conclude(c *cobra.Command, s severity, text string, data ...string) error {
 	line := fmt.Sprintf("VIPD %s: %s", s, strings.ReplaceAll(oneLine(text), "|", "/"))
 	if len(data) > 0 {
@@ -63,8 +66,8 @@ func conclude(c *cobra.Command, s severity, text string, data ...string) error {
 	return s
 }
 
-// performance returns the figures of a status. "2:" is the range outside of which the number of
-// voters is critical.
+// performance returns the performance data of a status. A threshold such as
+// "2:" is the range outside of which the number of voters is critical.
 func performance(s control.Status) []string {
 	data := []string{fmt.Sprintf("warnings=%d", len(s.AllWarnings()))}
 	if n := s.Cluster.Quorum; n.Reachable != nil {

@@ -38,7 +38,7 @@ powered off and will never return with their disks, then name each of them.`,
 	}
 	c.Flags().StringSliceVar(&without, "without", nil, "recover without these `NODES`, which must be all other members")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		cfg, _, err := loadMember(o.config) // the recovery needs the host's own address, to hear whether the other members answer
+		cfg, _, err := loadMember(o.config) // recovery needs the node IP, to check whether the other members respond
 		if err != nil {
 			return err
 		}
@@ -51,7 +51,7 @@ powered off and will never return with their disks, then name each of them.`,
 	return o.says(c)
 }
 
-// remains is what a member knows of its cluster.
+// remains is the cluster state on a member's disk.
 type remains struct {
 	Cluster string   `json:"cluster"` // the id
 	Others  []string `json:"others"`  // the names of all other members
@@ -64,8 +64,9 @@ type recovered struct {
 	Cluster string `json:"cluster"` // the id of the new cluster
 }
 
-// recoverMember does what the flag asks for, and returns the result, also as text. Meanwhile no
-// daemon can start.
+// recoverMember shows the member's state or, if without is set, performs the
+// recovery. It returns the result as a value and as text. It holds the socket
+// lock, so no daemon can start meanwhile.
 func recoverMember(ctx context.Context, cfg *config.Config, without []string) (found any, text string, err error) {
 	socket, err := control.Claim(cfg.Socket)
 	if err != nil {
@@ -108,7 +109,8 @@ then, here:                %s --uses %d
 then, on each other host:  empty its data directory, start vipd, and run the printed command`, name, cluster, unit, create, others)
 }
 
-// remainsText lists what a member knows, and what an operator must consider.
+// remainsText describes the member's state, and what an operator must consider
+// before recovering.
 func remainsText(r *election.Recovery, file string) string {
 	rows := [][]string{{"MEMBER", "ADDRESS", ""}, {control.Plain(r.Self.Name), control.Plain(r.Self.Address), "this host"}}
 	var names []string

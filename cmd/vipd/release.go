@@ -48,8 +48,8 @@ another host holds it. Refused while the daemon runs: stop it, or use vipd trans
 	return o.says(c)
 }
 
-// left returns what a dead daemon may have left, for each group. For a daemon given by its socket, only
-// the gate knows what there is.
+// left returns, for each group, what a dead daemon may have left behind. With
+// --socket, the VIPs are known only from the gate itself.
 func (o *options) left() ([]vip.Config, error) {
 	if o.socket != "" {
 		return []vip.Config{{Instance: o.socket}}, nil

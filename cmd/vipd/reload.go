@@ -78,8 +78,8 @@ func failingChecks(ctx context.Context, file string, changes []control.Setting) 
 	return warnings
 }
 
-// refuseBroken returns what is wrong with the file, as far as the file itself shows it. Only a right
-// file names the socket of the daemon.
+// refuseBroken validates the file before the daemon is called, because only a
+// valid file reliably names the daemon's socket.
 func (o *options) refuseBroken(c *cobra.Command) error {
 	cfg, err := config.Load(o.config)
 	if err != nil {

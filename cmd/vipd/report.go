@@ -13,7 +13,7 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// report prints err for a person, if err is not nil, and returns the exit code.
+// report prints err, if it is not nil, and returns the exit code.
 func report(stderr io.Writer, err error) int {
 	if err == nil {
 		return 0
@@ -32,14 +32,14 @@ func report(stderr io.Writer, err error) int {
 	return code
 }
 
-// errorText returns the text of err for a person, and the exit code.
+// errorText formats err for an operator, and returns the exit code.
 func errorText(err error) (string, int) {
 	if _, ok := errors.AsType[*config.Errors](err); ok {
 		code := control.CodeUsage
 		if _, final := errors.AsType[finalError](err); final {
 			code = control.CodeFinal
 		}
-		return err.Error() + "\n", code // the text has its own form, with many lines
+		return err.Error() + "\n", code // already formatted, on several lines
 	}
 	e := control.ErrorOf(err)
 	text := "vipd: " + oneLine(e.Message) + "\n"
@@ -52,8 +52,8 @@ func errorText(err error) (string, int) {
 	return text, e.Code
 }
 
-// hintFor returns the hint of the error. An error about permissions without a hint gets the usual
-// hint.
+// hintFor returns the error's hint. A permission error without one gets a
+// default hint.
 func hintFor(err error, e *control.Error) string {
 	if e.Advice == "" && errors.Is(err, fs.ErrPermission) {
 		return "are you root? use sudo"

@@ -51,7 +51,7 @@ through your notify script. If the leader fails, another host takes over.`,
 	)
 }
 
-// group completes c as a command that only has subcommands.
+// group sets up c as a command that only has subcommands.
 func group(c *cobra.Command, commands ...*cobra.Command) *cobra.Command {
 	c.DisableFlagsInUseLine, c.SuggestionsMinimumDistance = true, 2
 	c.Args, c.RunE = knownCommand, needCommand
@@ -59,7 +59,7 @@ func group(c *cobra.Command, commands ...*cobra.Command) *cobra.Command {
 	return c
 }
 
-// knownCommand refuses the first word that is not the name of a command of root.
+// knownCommand rejects an unknown subcommand of root, suggesting similar ones.
 func knownCommand(root *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -72,7 +72,7 @@ func knownCommand(root *cobra.Command, args []string) error {
 	return control.UsageError(advice, "unknown command %q", args[0])
 }
 
-// needCommand shows the help to a user who has typed only vipd, or only a group of commands.
+// needCommand shows the help when a subcommand is missing.
 func needCommand(root *cobra.Command, _ []string) error {
 	root.SetOut(root.ErrOrStderr())
 	if err := root.Help(); err != nil {

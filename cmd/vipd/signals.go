@@ -13,8 +13,8 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// survived returns the signals that by default end a process, but that are sent for other reasons
-// than to end the process (signal(7)).
+// survived returns the signals that terminate a process by default, but are not
+// sent for that purpose (signal(7)).
 func survived() []os.Signal {
 	return []os.Signal{
 		syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGALRM, syscall.SIGVTALRM, syscall.SIGIO, syscall.SIGXCPU,
@@ -23,9 +23,10 @@ func survived() []os.Signal {
 	}
 }
 
-// heedSignals keeps the signals of [survived] from ending this process, because the end would cost
-// the lease. The returned context also ends at SIGQUIT; before that, quit gets the stacks of all
-// goroutines. SIGHUP calls reload. Programs that this process starts handle signals by default.
+// heedSignals installs the daemon's signal handling. The signals of [survived]
+// no longer terminate it, which would cost the lease. SIGHUP calls reload.
+// SIGQUIT passes the stacks of all goroutines to quit, and then cancels the
+// returned context. Child processes keep the default handling.
 func heedSignals(ctx context.Context, log *zap.Logger, reload func(context.Context), quit func(stacks []byte)) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	incoming := make(chan os.Signal, 16)

@@ -49,7 +49,7 @@ member.`,
 	return o.asks(c)
 }
 
-// lifetime is the value of a flag: a duration, also in days.
+// lifetime is a duration flag value that also accepts days.
 type lifetime time.Duration
 
 func (l *lifetime) String() string {

@@ -10,9 +10,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// warnsOfTwoVoters makes c warn before it takes the last spare voter out of a cluster, and adds the flag
-// --two-voters. The member is the argument of c, or else this host. The warning comes before the question
-// that c asks at a terminal.
+// warnsOfTwoVoters makes c warn before it removes a cluster's last redundant
+// voter, and adds the flag --two-voters. The member is c's argument, or else
+// this host. The warning precedes the confirmation prompt.
 func (o *options) warnsOfTwoVoters(c *cobra.Command) *cobra.Command {
 	accepted := c.Flags().Bool("two-voters", false, "do not warn if two voters remain, of which the service needs both")
 	run := c.RunE
@@ -26,8 +26,9 @@ func (o *options) warnsOfTwoVoters(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// spareVoter returns the name of the member that c is to take out, and whether that deserves a warning. If
-// the daemon does not answer, the command itself will say so.
+// spareVoter returns the name of the member that c will remove, and whether to
+// warn about that. If the daemon does not respond, the command itself reports
+// it.
 func (o *options) spareVoter(c *cobra.Command, args []string, accepted bool) (name string, spare bool) {
 	daemon, err := o.client()
 	if accepted || err != nil {
@@ -52,8 +53,9 @@ func (o *options) spareVoter(c *cobra.Command, args []string, accepted bool) (na
 	return name, true
 }
 
-// spareOf returns the name of the member who, a name or an id, and whether it is a running voter beside
-// exactly two other voters. Without a leader nobody can be taken out.
+// spareOf returns the name of the member who, a name or ID, and whether it is a
+// running voter with exactly two other voters. Without a leader no member can
+// be removed.
 func spareOf(s control.Status, who string) (name string, spare bool) {
 	others, led := 0, false
 	for _, m := range s.Cluster.Members {
@@ -68,8 +70,9 @@ func spareOf(s control.Status, who string) (name string, spare bool) {
 	return name, led && spare && others == 2
 }
 
-// insist sends an order that takes a member out, and sends it again with TwoVoters if the daemon demands
-// that. Daemons of the second release do so, and those of the first release refuse the field.
+// insist sends a removal request, and resends it with TwoVoters if the daemon
+// requires that. Daemons of the second release do; those of the first reject
+// the field.
 func insist(send func(control.Leaving) error) error {
 	err := send(control.Leaving{})
 	if e, ok := errors.AsType[*control.Error](err); ok && e.Advice == hint.Of(control.TwoVotersRemain("")) {

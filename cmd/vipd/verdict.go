@@ -11,18 +11,18 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// verdict is what vipd check says of one file. Its lists are never nil.
+// verdict is the result of vipd check for one file. Its lists are never nil.
 type verdict struct {
 	File     string           `json:"file"`
-	Problems []config.Problem `json:"problems"` // empty if the file is right
+	Problems []config.Problem `json:"problems"` // empty if the file is valid
 	Warnings []string         `json:"warnings"`
 
-	text     string // for people; empty if there are problems
+	text     string // the text output; empty if there are problems
 	warnings []error
 	err      error // nil if there are no problems
 }
 
-// accepted is the verdict on a file without problems. text is for people.
+// accepted returns the verdict on a valid file, with text as its text output.
 func accepted(file, text string, warnings []error) verdict {
 	v := verdict{File: file, Problems: []config.Problem{}, Warnings: []string{}, text: text, warnings: warnings}
 	for _, w := range warnings {

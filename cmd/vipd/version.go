@@ -25,8 +25,8 @@ func programVersion() string {
 	return moduleVersion(info.Main.Version)
 }
 
-// moduleVersion writes a commit without a tag before it as `git describe --always` does, so that
-// both ways to build it give the same version.
+// moduleVersion converts an untagged pseudo-version to the form of `git
+// describe --always`, so that `go install` and make report the same version.
 func moduleVersion(v string) string {
 	if untagged := regexp.MustCompile(`^v0\.0\.0-\d{14}-([0-9a-f]{7})[0-9a-f]{5}(\+dirty)?$`).FindStringSubmatch(v); untagged != nil {
 		return untagged[1] + strings.Replace(untagged[2], "+", "-", 1)

@@ -12,8 +12,9 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// watchStatus shows the status each second until ctx ends, also while the daemon restarts. On a terminal
-// it replaces what the terminal shows. Elsewhere it prints a line for each change.
+// watchStatus shows the status every second until ctx is done, even across a
+// daemon restart. On a terminal it redraws the screen; otherwise it prints a
+// line for each change.
 func watchStatus(ctx context.Context, c *cobra.Command, daemon *control.Client) error {
 	for last := ""; ctx.Err() == nil; {
 		text, line, err := seen(ctx, c, daemon)
@@ -41,7 +42,8 @@ func watchStatus(ctx context.Context, c *cobra.Command, daemon *control.Client) 
 	return nil
 }
 
-// seen returns the status for a terminal and as one line. If there is no answer, both say why.
+// seen fetches the status, formatted for a terminal and as one line. If the
+// daemon does not respond, both say why.
 func seen(ctx context.Context, c *cobra.Command, daemon *control.Client) (text, line string, err error) {
 	s, err := daemon.Status(ctx)
 	if err != nil {

@@ -50,7 +50,7 @@ on any member while all hosts are up.`,
 	})
 }
 
-// bearsText says how many voters the cluster can lose.
+// bearsText says how many voter failures the cluster tolerates.
 func bearsText(s control.Status) string {
 	voters := 0
 	for _, m := range s.Cluster.Members {
@@ -111,8 +111,8 @@ A degraded host cannot reach another host, and holds with the witness's vote.`,
 	})
 }
 
-// witnessText returns what the members say of the witness: first whether it works, then a line for
-// each host, then what is wrong.
+// witnessText formats the members' views of the witness: a summary, a line for
+// each host, and the problems.
 func witnessText(views []control.WitnessView, now time.Time) string {
 	i := slices.IndexFunc(views, func(v control.WitnessView) bool { return v.Missing == "" })
 	if i < 0 {
@@ -129,7 +129,8 @@ func witnessText(views []control.WitnessView, now time.Time) string {
 	return strings.Join(slices.Concat(lines, terminal.Table(rows, terminal.NameWidth), wrong), "\n")
 }
 
-// witnessVerdict says in a few words whether the witness is of use to the hosts that answer.
+// witnessVerdict summarizes whether the witness is usable by the hosts that
+// responded.
 func witnessVerdict(views []control.WitnessView) string {
 	some := func(is func(control.WitnessView) bool) bool {
 		return slices.ContainsFunc(views, func(v control.WitnessView) bool { return v.Missing == "" && is(v) })

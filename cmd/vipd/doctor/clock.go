@@ -16,7 +16,7 @@ func clockStatus() (int32, error) {
 	return now.Status, nil
 }
 
-// clock asks the kernel whether a time service keeps the clock right (adjtimex(2)).
+// clock asks the kernel whether the clock is synchronized (adjtimex(2)).
 func clock(_ context.Context, h *Host) ([]Finding, error) {
 	status, err := h.clock()
 	switch {

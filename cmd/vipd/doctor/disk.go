@@ -31,7 +31,8 @@ func disk(_ context.Context, h *Host) ([]Finding, error) {
 	}}, nil
 }
 
-// changeDetect is the remedy where a network or a disk can't be made better.
+// changeDetect is the alternative remedy if the network or the disk cannot be
+// improved.
 const changeDetect = "or raise detect with `vipd detect DURATION`"
 
 // syncedWrite returns the median time of some writes to a new file, which it removes.

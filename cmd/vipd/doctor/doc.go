@@ -1,7 +1,8 @@
-// Package doctor examines a host, its daemon and its way to the other hosts. It says what would go
-// wrong, what would come of that, and what to do. It changes nothing.
+// Package doctor diagnoses a host, its daemon and its connectivity to the other
+// hosts. It reports each problem with its effect and a remedy, and changes
+// nothing.
 //
-// Each check is a function in the table of [checks]. A check reports only what it has seen: a
-// warning without a cause would teach operators to ignore warnings. What a check could not look at,
-// it says.
+// Each check is a function listed in [checks]. A check reports only what it has
+// observed, because false alarms teach operators to ignore warnings. It also
+// reports what it could not examine.
 package doctor

@@ -13,15 +13,15 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// Finding is one thing that would go wrong. Its texts are single lines without a full stop.
+// Finding is one problem. Its texts are single lines without a full stop.
 type Finding struct {
 	Check  string `json:"check"`  // the name of the check; [Host.Examine] sets it
-	What   string `json:"what"`   // what was seen
-	Why    string `json:"why"`    // what would come of it
-	Remedy string `json:"remedy"` // what to type or to change; never empty
+	What   string `json:"what"`   // what was observed
+	Why    string `json:"why"`    // its effect
+	Remedy string `json:"remedy"` // what to run or change; never empty
 }
 
-// Unknown says what a check could not look at.
+// Unknown says what a check could not examine.
 type Unknown struct {
 	Check  string `json:"check"`
 	Reason string `json:"reason"`
@@ -29,9 +29,9 @@ type Unknown struct {
 
 // Report is the result of all checks. Lists are never nil.
 type Report struct {
-	Findings []Finding `json:"findings"` // empty if nothing would go wrong
+	Findings []Finding `json:"findings"` // empty if there are no problems
 	Unknown  []Unknown `json:"unknown"`
-	Well     []string  `json:"well"` // the names of the checks that have found nothing
+	Well     []string  `json:"well"` // the names of the checks that passed
 	Watched  *Watched  `json:"watched"`
 }
 
@@ -40,7 +40,7 @@ type Host struct {
 	cfg   *config.Config
 	watch time.Duration // how long to watch the heartbeats
 
-	files fs.FS // all files of the host, from its root directory
+	files fs.FS // the host's file system, from its root
 	// run runs a program, and returns what it prints.
 	run func(ctx context.Context, argv ...string) (string, error)
 	// clock returns the status of the kernel's clock (adjtimex(2)).
@@ -49,7 +49,7 @@ type Host struct {
 	tryStore func(ctx context.Context, at config.Witness) (store.Speed, error)
 
 	status  control.Status // of the daemon
-	silent  error          // why the daemon does not answer; nil if it does
+	silent  error          // why the daemon does not respond; nil if it does
 	watched *Watched       // what the check "heartbeats" has measured
 }
 
@@ -61,16 +61,16 @@ func NewHost(ctx context.Context, cfg *config.Config, daemon control.Daemon, wat
 	return h
 }
 
-// check looks for things of one kind that would go wrong.
+// check looks for one kind of problem.
 type check struct {
 	name string // one or two words, for the report
-	// look returns what it has seen to be wrong. The error says what it could not look at; it may
-	// return both. look ends soon after ctx.
+	// look returns the problems found. The error says what it could not examine;
+	// it may return both. It must return promptly once ctx is done.
 	look func(ctx context.Context, h *Host) ([]Finding, error)
 }
 
-// checks lists all checks, in the order of the report. A new check is a function in this package and
-// a line here. Its test shows it failing.
+// checks lists all checks, in the order of the report. To add one, write a
+// function in this package, list it here, and add a test in which it fails.
 func checks() []check {
 	return []check{
 		{"daemon", daemonWarns},
@@ -95,12 +95,14 @@ func checks() []check {
 	}
 }
 
-// patience is how long a check may take, but for watching the heartbeats.
+// patience is the timeout of a check, in addition to the time for watching the
+// heartbeats.
 const patience = 30 * time.Second
 
-// Examine runs all checks, one after the other. It takes some seconds, up to half a minute for each
-// check that hangs, and the time for which the heartbeats are watched. When ctx ends, Examine skips
-// the checks that have not begun, and reports what it has watched so far.
+// Examine runs all checks in turn. It takes a few seconds, plus the time for
+// watching the heartbeats, plus up to half a minute for each check that hangs.
+// If ctx is done, it skips the remaining checks and reports what it has
+// measured so far.
 func (h *Host) Examine(ctx context.Context) Report {
 	r := Report{Findings: []Finding{}, Unknown: []Unknown{}, Well: []string{}}
 	for _, c := range checks() {
@@ -120,7 +122,7 @@ func (h *Host) Examine(ctx context.Context) Report {
 	return r
 }
 
-// within calls look, and leaves look behind if it takes longer than limit.
+// within runs the check, and abandons it if it takes longer than limit.
 func (c check) within(ctx context.Context, limit time.Duration, h *Host) ([]Finding, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)

@@ -11,8 +11,8 @@ import (
 	"github.com/vipd/vipd/config"
 )
 
-// firewall looks for a port that other hosts need and that no rule of nftables lets through. It
-// does not see the rules of a cloud, nor those of the older iptables.
+// firewall finds ports that other hosts need but that nftables blocks. It
+// cannot see cloud security rules or legacy iptables.
 func firewall(ctx context.Context, h *Host) ([]Finding, error) {
 	rules, err := h.readRuleset(ctx)
 	if err != nil {
@@ -41,7 +41,7 @@ type need struct {
 	why  string
 }
 
-// needed lists the ports to which other hosts send.
+// needed lists the ports that other hosts connect to.
 func (h *Host) needed() []need {
 	own := h.cfg.Node.Address.Port()
 	needs := []need{{port{"tcp", own}, "the other hosts of the cluster can't connect to this one: it neither votes nor takes over"}}

@@ -13,17 +13,17 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// detects returns the values of detect that are tried, the smallest first.
+// detects returns the candidate values of detect, in ascending order.
 func detects() []time.Duration {
 	return []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second, 3 * time.Second}
 }
 
-// longestWay is the longest round trip for which a value of detect is meant (docs/install.md,
-// "Requirements").
+// longestWay returns the maximum round-trip time that a value of detect
+// supports (docs/install.md, "Requirements").
 func longestWay(detect time.Duration) time.Duration { return detect / 25 }
 
-// heartbeats watches for a while what the heartbeats between the hosts meet: delays on the way, and
-// a host that gets no processor time.
+// heartbeats measures the conditions that heartbeats face: network delay and
+// loss, and CPU starvation on this host.
 func heartbeats(ctx context.Context, h *Host) ([]Finding, error) {
 	peers, unknown := h.peers()
 	before := h.processorTime()
@@ -56,7 +56,8 @@ func (w *Watched) limitAdvice(present time.Duration) {
 	}
 }
 
-// judge says what would go wrong with the detect that the cluster has.
+// judge returns the problems that the measurements imply for the cluster's
+// current detect.
 func (h *Host) judge(w *Watched) []Finding {
 	detect, found := h.detect(), []Finding(nil)
 	text := config.FormatDuration(detect)
@@ -108,7 +109,8 @@ func times(n int) string {
 	return strconv.Itoa(n) + " times"
 }
 
-// processorTime is the time of all processors since the boot, in ticks (proc_stat(5)).
+// processorTime is the total time of all CPUs since boot, in ticks
+// (proc_stat(5)).
 type processorTime struct{ all, stolen float64 }
 
 func (h *Host) processorTime() processorTime {
@@ -128,7 +130,7 @@ func (h *Host) processorTime() processorTime {
 	return t
 }
 
-// stolenUntil returns how many percent of the time since t were stolen.
+// stolenUntil returns the CPU steal between t and now, in percent.
 func (t processorTime) stolenUntil(now processorTime) float64 {
 	if now.all <= t.all {
 		return 0

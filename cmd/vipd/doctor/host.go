@@ -51,7 +51,7 @@ func (h *Host) peers() ([]peer, error) {
 
 // read returns the text of a file, and "" if it can't be read.
 func (h *Host) read(name string) string {
-	text, _ := fs.ReadFile(h.files, name) // a missing file says nothing, as an empty one
+	text, _ := fs.ReadFile(h.files, name) // a missing file is treated as empty
 	return string(text)
 }
 
@@ -61,22 +61,22 @@ func (h *Host) sysctl(name string) int {
 	return value
 }
 
-// linkSetting returns the value of net.ipv4.conf for a link that is in force: the greater one of
-// the link's own and that of "all" (ip-sysctl).
+// linkSetting returns the effective value of a net.ipv4.conf setting for an
+// interface: the maximum of its own and that of "all" (ip-sysctl).
 func (h *Host) linkSetting(link, name string) int {
 	return max(h.sysctl("ipv4/conf/all/"+name), h.sysctl("ipv4/conf/"+link+"/"+name))
 }
 
-// runs reports whether a process with that name runs. The kernel cuts names after 15 letters
-// (proc_pid_comm(5)).
+// runs reports whether a process with that name is running. The kernel
+// truncates names to 15 bytes (proc_pid_comm(5)).
 func (h *Host) runs(program string) bool {
-	names, _ := fs.Glob(h.files, "proc/[0-9]*/comm") // the pattern is good
+	names, _ := fs.Glob(h.files, "proc/[0-9]*/comm") // the pattern is valid
 	return slices.ContainsFunc(names, func(name string) bool {
 		return strings.TrimSpace(h.read(name)) == program[:min(len(program), 15)]
 	})
 }
 
-// linkOf returns the name of the link that has an address; "" if no link has.
+// linkOf returns the name of the interface that has ip, or "".
 func linkOf(ip netip.Addr) string {
 	links, _ := net.Interfaces() // the check "configuration" reports a missing address
 	for _, link := range links {
@@ -89,7 +89,7 @@ func linkOf(ip netip.Addr) string {
 
 func prefixesOn(link net.Interface) []netip.Prefix {
 	var found []netip.Prefix
-	addresses, _ := link.Addrs() // the link may just have gone
+	addresses, _ := link.Addrs() // the interface may just have been removed
 	for _, a := range addresses {
 		if p, err := netip.ParsePrefix(a.String()); err == nil {
 			found = append(found, p)
@@ -103,8 +103,9 @@ func isLoopback(link string) bool {
 	return err == nil && l.Flags&net.FlagLoopback != 0
 }
 
-// lineWith returns the first line of a file that names a floating address and for which about
-// returns true: its number, from 1, and the address. The number is 0 if there is no such line.
+// lineWith finds the first line of a file that mentions a VIP and satisfies
+// about. It returns the line number, counting from 1, and the VIP. The number
+// is 0 if there is no such line.
 func (h *Host) lineWith(file string, about func(line string) bool) (number int, ip netip.Addr) {
 	for line := range strings.Lines(h.read(file)) {
 		number++
@@ -126,7 +127,7 @@ func (h *Host) lineWith(file string, about func(line string) bool) (number int, 
 
 func notInAddress(r rune) bool { return !strings.ContainsRune("0123456789abcdefABCDEF.:", r) }
 
-// floats reports whether an address is a floating address.
+// floats reports whether ip is a VIP.
 func (h *Host) floats(ip netip.Addr) bool {
 	return slices.ContainsFunc(h.cfg.Floating(), func(a vip.Address) bool { return a.Prefix.Addr() == ip })
 }

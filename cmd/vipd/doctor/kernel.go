@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// loopbackNetworks finds whole networks on a loopback link. There the kernel takes each address of
-// the network for this host's own (fib_add_ifaddr in net/ipv4/fib_frontend.c).
+// loopbackNetworks finds whole subnets on a loopback interface, where the
+// kernel treats every address of the subnet as local (fib_add_ifaddr in
+// net/ipv4/fib_frontend.c).
 func loopbackNetworks(context.Context, *Host) ([]Finding, error) {
 	links, err := net.Interfaces()
 	var found []Finding
@@ -33,9 +34,10 @@ func loopbackNetworks(context.Context, *Host) ([]Finding, error) {
 	return found, err
 }
 
-// sourceCheck finds links on which the kernel drops packets of clients, because it would answer on
-// another link (rp_filter in ip-sysctl, RFC 3704 §2.2). That such a link exists is no fault: it may
-// have clients in its own network only. So there must be dropped packets too.
+// sourceCheck finds interfaces on which strict reverse path filtering drops
+// clients' packets, because the reply would leave on another interface
+// (rp_filter in ip-sysctl, RFC 3704 §2.2). Such an interface may serve only its
+// own subnet, so it is reported only if packets have been dropped.
 func sourceCheck(_ context.Context, h *Host) ([]Finding, error) {
 	gateways, drops := h.gatewayLinks(), h.sourceDrops()
 	if len(gateways) == 0 || drops == "" || drops == "0" {
@@ -57,8 +59,8 @@ func sourceCheck(_ context.Context, h *Host) ([]Finding, error) {
 	return found, nil
 }
 
-// clientLinks lists the links on which packets for the floating addresses arrive. Packets for an
-// address on a loopback link arrive on the link of node.address.
+// clientLinks lists the interfaces on which packets for the VIPs arrive. For a
+// VIP on a loopback interface, that is the interface of node.address.
 func (h *Host) clientLinks() []string {
 	var links []string
 	for _, a := range h.cfg.Floating() {
@@ -73,7 +75,8 @@ func (h *Host) clientLinks() []string {
 	return links
 }
 
-// gatewayLinks lists the links with a default route of IPv4 (proc_net(5), route).
+// gatewayLinks lists the interfaces with an IPv4 default route (proc_net(5),
+// route).
 func (h *Host) gatewayLinks() []string {
 	var links []string
 	for line := range strings.Lines(h.read("proc/thread-self/net/route")) {
@@ -85,8 +88,9 @@ func (h *Host) gatewayLinks() []string {
 	return links
 }
 
-// sourceDrops returns how many packets the source check has dropped since the boot; "" if that is not
-// known. The names stand in one line, the numbers in the next.
+// sourceDrops returns how many packets reverse path filtering has dropped since
+// boot, or "" if that is unknown. The file has the counters' names on one line
+// and their values on the next.
 func (h *Host) sourceDrops() string {
 	var names []string
 	for line := range strings.Lines(h.read("proc/thread-self/net/netstat")) {
@@ -99,9 +103,10 @@ func (h *Host) sourceDrops() string {
 	return ""
 }
 
-// answersARP finds a holder that would answer the ARP requests of its network for an address on lo.
-// There a load balancer with direct server return has the address as well. An operator whose
-// network takes no notice of ARP says so with announce: false.
+// answersARP finds a holder that would answer ARP requests for a VIP on lo. In
+// that setup a load balancer with direct server return has the address too.
+// announce: false declares that the network ignores ARP, and turns the check
+// off.
 func answersARP(_ context.Context, h *Host) ([]Finding, error) {
 	up := linkOf(h.cfg.Node.Address.Addr())
 	quiet := make(map[netip.Addr]bool)

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// mayMatch reports whether a match of a rule may be true for the first packet of another host to a
-// port.
+// mayMatch reports whether a rule's match could be true for another host's
+// first packet to a port.
 func mayMatch(match any, to port) bool {
 	if op := text(match, "op"); op != "==" && op != "in" {
 		return true
@@ -47,7 +47,7 @@ func isOneOf(value any, protocol string) bool {
 func contains(value, want any) bool {
 	switch v := value.(type) {
 	case string:
-		return v == want || strings.HasPrefix(v, "@") // a set with a name
+		return v == want || strings.HasPrefix(v, "@") // a named set
 	case float64:
 		return v == want
 	case []any:
@@ -72,7 +72,7 @@ func field(object any, name string) any {
 	return fields[name]
 }
 
-// text is field for a text.
+// text is [field] for a string value.
 func text(object any, name string) string {
 	s, _ := field(object, name).(string)
 	return s

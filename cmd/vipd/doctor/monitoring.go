@@ -14,7 +14,8 @@ import (
 	"github.com/vipd/vipd/config"
 )
 
-// monitoring asks vipd on admin.listen. It does not see who else can do so.
+// monitoring checks that vipd responds on admin.listen. It cannot tell who else
+// can reach it.
 func monitoring(ctx context.Context, h *Host) ([]Finding, error) {
 	admin := h.cfg.Admin
 	at := admin.Listen
@@ -41,7 +42,7 @@ func monitoring(ctx context.Context, h *Host) ([]Finding, error) {
 	return nil, fmt.Errorf("vipd answers on %s%s, and it is not known who can ask there: let only the monitoring system through", at, secure)
 }
 
-// askAdmin returns an error if it isn't vipd that answers at an address.
+// askAdmin returns an error unless vipd responds on the admin endpoint.
 func askAdmin(ctx context.Context, admin config.Admin) error {
 	if err := admin.TLS.Check(); err != nil {
 		return err
@@ -60,7 +61,7 @@ func askAdmin(ctx context.Context, admin config.Admin) error {
 			return errors.New("another program has the port")
 		}
 		if admin.TLS.ClientCA != "" {
-			return nil // this process has no certificate to ask with
+			return nil // this process has no client certificate
 		}
 		conn = secure
 	}

@@ -13,10 +13,11 @@ import (
 	"github.com/vipd/vipd/ping"
 )
 
-// connectTime is enough for a second attempt of the kernel, which follows after 1 s (RFC 6298 §2).
+// connectTime allows for one SYN retransmission, which follows after 1 s (RFC
+// 6298 §2).
 const connectTime = 2500 * time.Millisecond
 
-// ports connects to the port of each other host, from the address from which vipd does.
+// ports connects to each other host's peer port, from the node IP as vipd does.
 func ports(ctx context.Context, h *Host) ([]Finding, error) {
 	peers, err := h.peers()
 	dial := link.DialFrom(h.cfg.Node.Address.Addr())

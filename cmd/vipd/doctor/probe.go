@@ -12,10 +12,10 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// probeQuiet is longer than load balancers usually wait between two probes.
+// probeQuiet is longer than the usual probe interval of load balancers.
 const probeQuiet = 2 * time.Minute
 
-// probe says that no load balancer asks this host.
+// probe checks that a load balancer is probing this host.
 func probe(_ context.Context, h *Host) (found []Finding, err error) {
 	for _, s := range h.status.Parts() {
 		if s.Probe.Listen != "" {
@@ -26,11 +26,11 @@ func probe(_ context.Context, h *Host) (found []Finding, err error) {
 	return found, err
 }
 
-// probed says that no load balancer asks for the addresses of one group.
+// probed checks that a load balancer is probing one group.
 func (h *Host) probed(s control.Status) ([]Finding, error) {
 	others := slices.DeleteFunc(slices.Clone(s.Probe.Probers), func(p control.Prober) bool {
 		ip, err := netip.ParseAddr(p.Address)
-		return err != nil || linkOf(ip) != "" // an operator who tries the probe here
+		return err != nil || linkOf(ip) != "" // ignore an operator's local test
 	})
 	what := "no load balancer has probed this host on " + s.Probe.Listen
 	switch {
@@ -47,7 +47,7 @@ func (h *Host) probed(s control.Status) ([]Finding, error) {
 	}}, nil
 }
 
-// azure is what the firmware of Azure's virtual machines says.
+// azure is the DMI chassis asset tag of Azure VMs.
 const azure = "7783-7084-3265-9085-8269-3286-77"
 
 func (h *Host) probeRemedy(listen string) string {

@@ -18,12 +18,12 @@ func networkFiles() []string {
 	}
 }
 
-// otherPrograms finds programs that give a floating address to this host, now or at the next boot.
-// The check "kernel" finds addresses that are there already.
+// otherPrograms finds programs that add a VIP to this host, now or at the next
+// boot. The check "kernel" finds VIPs that are already present.
 func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 	var found []Finding
 	add := func(pattern, remedy string) {
-		names, _ := fs.Glob(h.files, pattern) // the patterns are good
+		names, _ := fs.Glob(h.files, pattern) // the patterns are valid
 		for _, name := range names {
 			if line, ip := h.lineWith(name, givesAddress); line > 0 {
 				found = append(found, Finding{
@@ -50,7 +50,8 @@ func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 	return found, nil
 }
 
-// givesAddress reports whether a line may give an address to a link. A line about a route does not.
+// givesAddress reports whether a line may assign an address to an interface. A
+// line about a route does not.
 func givesAddress(line string) bool { return !aboutRoutes.MatchString(line) }
 
 var (

@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// ruleset is what `nft --json list ruleset` prints (libnftables-json(5)), as far as it decides about
-// a new TCP connection, or a datagram, from another host. What this package does not understand counts as letting
-// the connection in: so a port that is called closed is closed.
+// ruleset is the part of `nft --json list ruleset` (libnftables-json(5)) that
+// affects a new TCP connection or a datagram from another host. Anything that
+// this package does not understand is assumed to accept, so a port that is
+// reported as closed really is.
 type ruleset struct {
-	bases []chain // the chains that see all packets for this host
+	bases []chain // the base chains of the input hook
 	rules map[chainName][]rule
 }
 
@@ -33,7 +34,7 @@ type rule []map[string]any
 
 // parseRuleset reads the rules for one version of IP, "ip" or "ip6".
 func parseRuleset(text, version string) (ruleset, error) {
-	text = text[max(0, strings.IndexByte(text, '{')):] // a warning may stand before, or behind
+	text = text[max(0, strings.IndexByte(text, '{')):] // skip a warning before the JSON; the decoder ignores one after it
 	var all struct {
 		Nftables []struct {
 			Chain *chain
@@ -71,8 +72,8 @@ func (r ruleset) closedTo(to port) (chain, bool) {
 	return r.bases[i], true
 }
 
-// remedy returns the command that opens a port in a chain, in the language of the program that has
-// made the chain.
+// remedy returns the command that opens a port in a chain, for the tool that
+// manages that chain.
 func (r ruleset) remedy(c chain, to port) string {
 	_, ufw := r.rules[chainName{c.Family, c.Table, "ufw-before-input"}]
 	switch {
@@ -86,11 +87,11 @@ func (r ruleset) remedy(c chain, to port) string {
 	return fmt.Sprintf("nft insert rule %s %s %s %s dport %d accept, and the same in /etc/nftables.conf", c.Family, c.Table, c.Name, to.protocol, to.number)
 }
 
-// fate is what becomes of a packet in a chain.
+// fate is a chain's verdict on a packet.
 type fate int
 
 const (
-	undecided fate = iota // the chain before, or the policy, decides
+	undecided fate = iota // the calling chain or the policy decides
 	accepted              // perhaps only if it comes from certain hosts
 	dropped
 )
@@ -104,9 +105,10 @@ func (r ruleset) fate(in chainName, to port) fate {
 	return undecided
 }
 
-// judge returns what a rule does with a connection. ends is false if the next rule is asked too.
+// judge returns a rule's verdict on a connection. ends is false if evaluation
+// continues with the next rule.
 func (r ruleset) judge(in chainName, one rule, to port) (f fate, ends bool) {
-	always := true // the rule is for all connections
+	always := true // the rule matches every connection
 	for _, statement := range one {
 		for kind, body := range statement {
 			switch kind {
@@ -139,7 +141,7 @@ func (r ruleset) judge(in chainName, one rule, to port) (f fate, ends bool) {
 func (r ruleset) mapAccepts(in chainName, body any, to port) bool {
 	pairs, known := field(field(body, "data"), "set").([]any)
 	if !known {
-		return true // a map with a name
+		return true // a named map
 	}
 	return slices.ContainsFunc(pairs, func(pair any) bool {
 		p, ok := pair.([]any)

@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// services finds services that start at boot and listen on a floating address: at boot no host has
-// the address.
+// services finds services that start at boot and listen on a VIP, which no host
+// has at boot.
 func services(_ context.Context, h *Host) ([]Finding, error) {
-	units, _ := fs.Glob(h.files, "etc/systemd/system/*.wants/*.service") // the pattern is good
+	units, _ := fs.Glob(h.files, "etc/systemd/system/*.wants/*.service") // the pattern is valid
 	var found []Finding
 	for _, unit := range units {
 		name := strings.TrimSuffix(path.Base(unit), ".service")
@@ -41,10 +41,10 @@ func services(_ context.Context, h *Host) ([]Finding, error) {
 	return found, nil
 }
 
-// listensOnFloating looks for a floating address in the files of a service that say where it
-// listens. It returns the place, as file:line, and the address.
+// listensOnFloating looks for a VIP in a service's listen directives. It
+// returns the position, as file:line, and the VIP.
 func (h *Host) listensOnFloating(folder string) (where string, ip netip.Addr) {
-	const largest = 1 << 20 // bytes; what is larger is no configuration
+	const largest = 1 << 20 // bytes; a larger file is not configuration
 	_ = fs.WalkDir(h.files, folder, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return nil //nolint:nilerr // most services have no such folder

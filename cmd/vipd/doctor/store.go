@@ -12,7 +12,8 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// witnessStore tries the store of the witness, and compares its write times with detect.
+// witnessStore tests the witness's store, and compares its write latency with
+// detect.
 func witnessStore(ctx context.Context, h *Host) ([]Finding, error) {
 	at := h.cfg.Witness
 	if w := h.status.Cluster.Witness; w != nil {
@@ -21,12 +22,13 @@ func witnessStore(ctx context.Context, h *Host) ([]Finding, error) {
 	if at.URL == "" {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience-5*time.Second) // so that the store is blamed, see within
+	ctx, cancel := context.WithTimeout(ctx, patience-5*time.Second) // time out first, so that the finding names the store; see [check.within]
 	defer cancel()
 	return TryStore(ctx, at, h.detect(), h.tryStore), nil
 }
 
-// TryStore returns what would go wrong with a witness in a store. try is [OpenAndTry], but for tests.
+// TryStore returns the problems of a witness's store. try is [OpenAndTry],
+// except in tests.
 func TryStore(ctx context.Context, at config.Witness, detect time.Duration, try func(context.Context, config.Witness) (store.Speed, error)) []Finding {
 	speed, err := try(ctx, at)
 	if err != nil {
@@ -35,8 +37,8 @@ func TryStore(ctx context.Context, at config.Witness, detect time.Duration, try 
 			Remedy: cmp.Or(hint.Of(err), "check the network path from this host to the store"),
 		}}
 	}
-	// A holder that misses the other hosts begins to write when 3/8 of detect have passed, and its lease
-	// ends after 6/8.
+	// A holder that loses contact with the other hosts starts to write after 3/8
+	// of detect, and its lease expires after 6/8.
 	most := detect * 3 / 8
 	if speed.SlowestWrite < most {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// Text returns the findings for people, and then what was not looked at and what is well. Remedies
-// are not wrapped: a command must stay in one line, or it can't be copied.
+// Text formats the findings, then what could not be checked, then what passed.
+// Remedies are not wrapped, so that a command can be copied.
 func (r Report) Text(style terminal.Style) string {
 	var lines []string
 	entry := func(label, text string) []string { return entry(label, text, style.LineWidth()) }
@@ -52,7 +52,7 @@ func entry(label, text string, width int) []string {
 	return lines
 }
 
-// Text returns what was watched as tables, with the recommended detect.
+// Text formats the measurements as tables, with the recommended detect.
 func (w *Watched) Text() string {
 	rows := [][]string{{"HOST", "ROUND TRIP", "LONGEST", "LOST"}}
 	for _, way := range w.Ways {

@@ -5,21 +5,22 @@ import (
 	"time"
 )
 
-// beat is the time between two echo requests to the same host. It is the shortest time between two
-// heartbeats with the smallest detect of the trials.
+// beat is the interval between echo requests to one host. It is the shortest
+// heartbeat interval with the smallest candidate detect.
 const beat = 10 * time.Millisecond
 
-// trial is the lease that this host would have as the holder, with one value of detect. The answers
-// to echo requests stand for the answers to heartbeats. All times count from the start of the watch.
+// trial simulates the lease that this host would have as the holder with one
+// value of detect. Echo replies stand in for heartbeat responses. All times are
+// relative to the start of the watch.
 type trial struct {
 	detect time.Duration
-	needed int             // how many other hosts must have answered: with this host, a majority
-	newest []time.Duration // by host: when the last request that the host has answered left
+	needed int             // how many other hosts must respond for a majority
+	newest []time.Duration // by host: the send time of the last request that it answered
 
-	ends   time.Duration // of the lease; before the start if there was no lease yet
-	lost   bool          // the lease has run out and was not renewed since
-	lapses int           // how often it has run out
-	spare  time.Duration // what was left of the lease when it was renewed, at the least
+	ends   time.Duration // when the lease expires; negative if there was none yet
+	lost   bool          // the lease has expired and was not renewed since
+	lapses int           // how often it has expired
+	spare  time.Duration // minimum time remaining at a renewal
 }
 
 func newTrial(detect time.Duration, peers int) *trial {
@@ -27,9 +28,10 @@ func newTrial(detect time.Duration, peers int) *trial {
 	return &trial{detect: detect, needed: (peers + 1) / 2, newest: slices.Repeat([]time.Duration{never}, peers), ends: never, lost: true, spare: detect}
 }
 
-// answered notes that a host has answered the request with that number, which left at sent.
-// Heartbeats go out at least each fifth of detect (Rule "send time" says how they renew the lease),
-// so the trial counts only requests with that distance.
+// answered records a host's reply to the request with that number, which was
+// sent at sent. Heartbeats are sent at least every fifth of detect (the rule
+// "send time" says how they renew the lease), so only requests at that spacing
+// count.
 func (t *trial) answered(peer, number int, sent, now time.Duration) {
 	if number%max(1, int(t.detect/5/beat)) != 0 {
 		return
@@ -44,7 +46,7 @@ func (t *trial) answered(peer, number int, sent, now time.Duration) {
 	t.lost = t.ends <= now
 }
 
-// look counts the lease as lost if it has run out.
+// look counts a lapse if the lease has expired.
 func (t *trial) look(now time.Duration) {
 	if !t.lost && t.ends <= now {
 		t.lost = true
@@ -52,6 +54,6 @@ func (t *trial) look(now time.Duration) {
 	}
 }
 
-// suits reports whether the lease never ran out, and never came near that: at least a quarter of
-// detect was left each time. If all is quiet, half of detect is left.
+// suits reports whether the lease never expired or came close: at least a
+// quarter of detect was always left. Under ideal conditions half is left.
 func (t *trial) suits() bool { return t.lapses == 0 && t.spare >= t.detect/4 }

@@ -17,7 +17,7 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// daemonWarns repeats what the daemon warns of in `vipd status`.
+// daemonWarns reports the daemon's warnings from `vipd status`.
 func daemonWarns(_ context.Context, h *Host) ([]Finding, error) {
 	var found []Finding
 	if h.silent != nil {
@@ -54,7 +54,7 @@ func splitRemedy(warning string) (what, remedy string) {
 	return warning, "see https://github.com/vipd/vipd/blob/main/docs/troubleshooting.md"
 }
 
-// configuration compares the file with this host, as `vipd check` does.
+// configuration validates the file against this host, as `vipd check` does.
 func configuration(_ context.Context, h *Host) ([]Finding, error) {
 	if name := h.daemonUser(); name != "" && name != "root" {
 		return nil, fmt.Errorf("vipd runs as %s here, and files that are right for root may be wrong for that user: `sudo -u %s vipd check` compares them", name, name)
@@ -90,8 +90,9 @@ func (h *Host) daemonUser() string {
 	return u.Username
 }
 
-// kernel tries what a daemon needs of the kernel: the gate, the links and its own address. It also
-// finds floating addresses that something else than vipd has put on this host.
+// kernel tests what a daemon needs from the kernel: the gate, the interfaces
+// and the node IP. It also finds VIPs that another program has added to this
+// host.
 func kernel(ctx context.Context, h *Host) ([]Finding, error) {
 	err := daemon.Try(ctx, h.cfg)
 	if err == nil {
@@ -103,8 +104,8 @@ func kernel(ctx context.Context, h *Host) ([]Finding, error) {
 	}}, nil
 }
 
-// sameAddresses compares the floating addresses of the hosts, as their daemons report them. The
-// cluster keeps them sorted; their order in the file does not count.
+// sameAddresses compares the VIPs that the hosts' daemons report, ignoring
+// their order.
 func sameAddresses(_ context.Context, h *Host) ([]Finding, error) {
 	var found []Finding
 	for _, s := range h.status.Parts() {

@@ -13,19 +13,20 @@ import (
 	"github.com/vipd/vipd/ping"
 )
 
-// Watched is what heartbeats between this host and the others would have met.
+// Watched holds measurements of the conditions that heartbeats from this host
+// would face.
 type Watched struct {
-	Time   control.Millis `json:"time_ms"`        // how long this host has watched
-	Ways   []Way          `json:"ways"`           // to the other hosts
-	Late   control.Millis `json:"late_ms"`        // the greatest delay of a timer on this host
-	Stolen float64        `json:"stolen_percent"` // processor time that the hypervisor gave to others
+	Time   control.Millis `json:"time_ms"`        // duration of the measurement
+	Ways   []Way          `json:"ways"`           // one for each other host
+	Late   control.Millis `json:"late_ms"`        // maximum timer delay on this host
+	Stolen float64        `json:"stolen_percent"` // CPU steal, in percent
 	Trials []Trial        `json:"trials"`         // empty if too few hosts answer echo requests
-	// Detect is the smallest value of the trials that suits this host and its network; 0 if none
-	// does.
+	// Detect is the smallest candidate value that suits this host and its
+	// network; 0 if none does.
 	Detect control.Millis `json:"recommended_detect_ms"`
 }
 
-// Way is the way to another host and back, as echo requests have found it.
+// Way holds ping statistics for the path to another host.
 type Way struct {
 	Host      string         `json:"host"`
 	Asked     int            `json:"asked"` // echo requests, 100 each second
@@ -40,16 +41,18 @@ type Trial struct {
 	Lapses int            `json:"lapses"`
 }
 
-// remembered is how many requests are remembered for their answers: 10 s.
+// remembered is how many requests are tracked while awaiting a reply: 10 s
+// worth.
 const remembered = 1000
 
-// watch sends echo requests and notes the answers. Its fields are guarded by mu.
+// watch sends echo requests and records the replies. Its fields are guarded by
+// mu.
 type watch struct {
 	began time.Time
 
 	mu     sync.Mutex
 	last   int                       // the number of the last request
-	sent   [remembered]time.Duration // when each of the last requests left, by number
+	sent   [remembered]time.Duration // send time of each recent request, by number
 	ways   []Way
 	trials []*trial
 	late   time.Duration
@@ -81,7 +84,7 @@ func watchPeers(ctx context.Context, own netip.Addr, peers []peer, detects []tim
 	return w, nil
 }
 
-// ask sends requests until d is over. A request that is late is not made up for.
+// ask sends requests for d. Missed intervals are not made up for.
 func (w *watch) ask(ctx context.Context, conns []*ping.Conn, d time.Duration) {
 	for next := time.Duration(0); next < d; {
 		select {
@@ -97,7 +100,7 @@ func (w *watch) ask(ctx context.Context, conns []*ping.Conn, d time.Duration) {
 	}
 }
 
-// begin notes a request that was due at that time.
+// begin records a request that was due at the given time.
 func (w *watch) begin(due time.Duration) (number int, now time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -114,7 +117,7 @@ func (w *watch) begin(due time.Duration) (number int, now time.Duration) {
 	return w.last, now
 }
 
-// listen notes the answers of a host until its connection is closed.
+// listen records a host's replies until its connection is closed.
 func (w *watch) listen(peer int, conn *ping.Conn) {
 	for {
 		seq, _, err := conn.Answer()
@@ -127,7 +130,7 @@ func (w *watch) listen(peer int, conn *ping.Conn) {
 	}
 }
 
-// answered notes an answer. seq is the number of the request modulo 65536.
+// answered records a reply. seq is the request's number modulo 65536.
 func (w *watch) answered(peer, seq int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -146,7 +149,7 @@ func (w *watch) answered(peer, seq int) {
 	}
 }
 
-// result returns what was watched.
+// result returns the measurements.
 func (w *watch) result() *Watched {
 	r := &Watched{Time: control.Millis(time.Since(w.began)), Ways: w.ways, Late: control.Millis(w.late), Trials: []Trial{}}
 	for _, t := range w.trials {

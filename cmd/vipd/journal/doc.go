@@ -1,3 +1,4 @@
-// Package journal is the log of the daemon. The log never blocks, even if its reader hangs. Under
-// systemd the lines are entries with fields, otherwise text or JSON.
+// Package journal implements the daemon's log. Logging never blocks, even if
+// the reader hangs. Under systemd it writes journal entries with fields;
+// otherwise text or JSON lines.
 package journal

@@ -13,7 +13,8 @@ import (
 	"github.com/vipd/vipd/events"
 )
 
-// Socket is where journald takes entries with fields (https://systemd.io/JOURNAL_NATIVE_PROTOCOL).
+// Socket is journald's native protocol socket
+// (https://systemd.io/JOURNAL_NATIVE_PROTOCOL).
 const Socket = "/run/systemd/journal/socket"
 
 // journald sends entries to the socket of journald. Its methods are for one goroutine.
@@ -32,7 +33,7 @@ func (j *journald) send(entry []byte) error {
 		if _, err := j.conn.Write(entry); err == nil {
 			return nil
 		}
-		j.close() // the socket may have been made anew
+		j.close() // the socket may have been recreated
 	}
 	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: j.socket, Net: "unixgram"})
 	if err != nil {
@@ -69,7 +70,7 @@ func nativeEntry(e zapcore.Entry, text string, details []zapcore.Field) []byte {
 	return entry
 }
 
-// appendField adds a field to an entry. A value with several lines needs its length before it.
+// appendField adds a field to an entry. A multi-line value is length-prefixed.
 func appendField(entry []byte, name, value string) []byte {
 	value = cut(value)
 	if !strings.Contains(value, "\n") {
@@ -80,8 +81,8 @@ func appendField(entry []byte, name, value string) []byte {
 	return append(entry, value+"\n"...)
 }
 
-// fieldName returns the name of a detail in the journal, which takes only capitals, digits and
-// underscores, 64 of them at most.
+// fieldName converts a key to a journal field name, which has at most 64
+// capitals, digits and underscores.
 func fieldName(key string) string {
 	name := []byte("VIPD_" + strings.ToUpper(key))
 	for i, c := range name {
@@ -92,7 +93,7 @@ func fieldName(key string) string {
 	return string(name[:min(len(name), 64)])
 }
 
-// valueText returns a value in the words of the text form.
+// valueText formats a value as the text format does.
 func valueText(value any) string {
 	switch v := value.(type) {
 	case string:

@@ -15,15 +15,16 @@ const (
 	sameTexts  = 256         // how many texts are remembered within that time
 )
 
-// repeats keeps lines with the same text from filling the log.
+// repeats rate-limits identical lines.
 type repeats struct {
 	form  form
 	since time.Time
-	times map[string]int // how often each text came since then
+	times map[string]int // occurrences of each text in this window
 }
 
-// take returns what to write when a line comes. The line is left out if its text has come too
-// often. Once a minute, reports on the lines left out come first.
+// take returns the lines to write for l, which is suppressed if its text has
+// occurred too often. Once a minute, summaries of the suppressed lines come
+// first.
 func (r *repeats) take(l line, now time.Time) []line {
 	var out []line
 	if now.Sub(r.since) >= sameWithin {
@@ -40,7 +41,7 @@ func (r *repeats) take(l line, now time.Time) []line {
 	return append(out, l)
 }
 
-// rest returns the lines that report how many lines were left out.
+// rest returns the summaries of the suppressed lines.
 func (r *repeats) rest() []line {
 	var out []line
 	for _, text := range slices.Sorted(maps.Keys(r.times)) {

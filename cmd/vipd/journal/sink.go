@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	sinkLines   = 1024        // most lines that wait
-	sinkLine    = 16 << 10    // most bytes of a line; the rest is cut
+	sinkLines   = 1024        // maximum number of queued lines
+	sinkLine    = 16 << 10    // maximum bytes per line; the rest is cut
 	sinkParting = time.Second // how long Close waits for the last lines
 )
 
-// Sink takes lines and writes them to a file that may hang, such as a full pipe or a stopped
-// journald. A write to the sink never blocks. While too many lines wait, the sink drops and counts
-// new lines, and logs their number as soon as the file takes lines again. The sink also drops lines
-// that repeat, see [repeats].
+// Sink queues lines for a writer that may hang, such as a full pipe or a
+// stopped journald. Writing to the Sink never blocks. While the queue is full,
+// new lines are dropped and counted, and their number is logged once the writer
+// recovers. The Sink also suppresses repeated lines; see [repeats].
 type Sink struct {
 	out     io.Writer
 	journal journald
@@ -62,14 +62,13 @@ func cut(text string) string {
 	return text[:sinkLine] + "…\n"
 }
 
-// Write takes a line from the logger itself, which says that an entry can't be logged. It never
-// blocks or fails.
+// Write accepts zap's internal error messages. It never blocks or fails.
 func (s *Sink) Write(text []byte) (int, error) {
 	s.add(line{text: string(text), whole: string(text)})
 	return len(text), nil
 }
 
-// Sync does nothing, as Sync of the logger.
+// Sync does nothing, like the logger's Sync.
 func (s *Sink) Sync() error { return nil }
 
 // Dropped returns the number of lines lost so far.
@@ -78,7 +77,8 @@ func (s *Sink) Dropped() uint64 { return s.dropped.Load() }
 // Last sets a text of any length to be written after the last line.
 func (s *Sink) Last(text []byte) { s.last.Store(&text) }
 
-// Close writes the lines that still wait, for a second at most. Lines written later are lost.
+// Close flushes the queued lines, for at most a second. Lines written later are
+// lost.
 func (s *Sink) Close() {
 	close(s.ending)
 	select {
@@ -112,7 +112,8 @@ func (s *Sink) run() {
 	}
 }
 
-// put reports whether all lines were written. If not, the reader is gone, for now or for good.
+// put writes lines and reports whether it wrote them all. If not, the reader is
+// gone, temporarily or permanently.
 func (s *Sink) put(lines []line) bool {
 	for i, l := range lines {
 		if err := s.deliver(l); err != nil {

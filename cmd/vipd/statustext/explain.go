@@ -9,9 +9,9 @@ import (
 	"github.com/vipd/vipd/control/explain"
 )
 
-// Incident returns what `vipd explain` prints: first what an operator woken at three needs, then what
-// each member noticed when, then what would have shortened the interruption, and which evidence is
-// missing. Times are in zone.
+// Incident returns the output of `vipd explain`: the summary, the timeline,
+// what would have shortened the downtime, and which evidence is missing. Times
+// are in zone.
 func Incident(i explain.Incident, zone *time.Location, style terminal.Style) string {
 	story := i.Story(zone)
 	var lines []string

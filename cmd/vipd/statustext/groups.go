@@ -54,7 +54,7 @@ func (p *printer) groupsHeadline() {
 	}
 }
 
-// table adds rows, of which the first has the titles.
+// table adds a table whose first row is the header.
 func (p *printer) table(rows [][]string) {
 	lines := terminal.Table(rows, terminal.NameWidth)
 	p.add("")
@@ -84,7 +84,7 @@ func (p *printer) health(m control.Member) string {
 	return p.s.Health(m)
 }
 
-// role returns what a member is, whatever it holds.
+// role returns a member's role, regardless of what it leads or holds.
 func role(m control.Member) string {
 	m.Leader = false
 	return control.Status{}.Role(m)

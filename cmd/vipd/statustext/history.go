@@ -32,7 +32,7 @@ func (p *printer) wrap(indent, text string) {
 	}
 }
 
-// changes lists the changes of holder. Below each change stands why it came.
+// changes lists the changes of holder, each with its reason below it.
 func (p *printer) changes(changes []control.Change) {
 	if len(changes) == 0 {
 		return
@@ -61,8 +61,8 @@ func moved(c control.Change) string {
 	return terminal.Name(c.From) + " → " + terminal.Name(c.To)
 }
 
-// away says how long it took from the call of the script that stopped the service until the script that
-// started it had ended.
+// away formats the service's downtime, from the start of the hook that stopped
+// it to the end of the hook that started it.
 func away(c control.Change) string {
 	if c.Started == 0 || c.From == "" {
 		return ""
@@ -70,7 +70,7 @@ func away(c control.Change) string {
 	return control.Span((c.Stopping + c.Unheld + c.Started).Duration())
 }
 
-// summed says how often the holder changed, and for how long nobody held.
+// summed formats the number of changes of holder and the downtime.
 func summed(s control.Sum) string {
 	n := s.Changes.Operator + s.Changes.Cloud + s.Changes.Holder + s.Changes.Loss
 	if n == 0 && s.Unheld == 0 {

@@ -13,7 +13,7 @@ import (
 // Witness says what a witness does.
 const Witness = "votes, and never holds the address"
 
-// host adds the state of the host that answers.
+// host adds the state of the responding host.
 func (p *printer) host() {
 	n := p.s.Node
 	n.Reason = p.s.Unrepeated(n.Reason)
@@ -97,7 +97,7 @@ func (p *printer) bound() {
 	}
 }
 
-// probe says what load balancers are told, and which of them has asked last.
+// probe describes the current probe response and the most recent prober.
 func (p *printer) probe() string {
 	q := p.s.Probe
 	if len(q.Probers) == 0 {
@@ -168,8 +168,8 @@ func (p *printer) hooks() string {
 	}
 }
 
-// trust names the CA of the cluster and the end of this host's certificate. 16 digits are enough to
-// compare two CAs.
+// trust shows the cluster's CA and the expiry of this host's certificate. 16
+// digits of the fingerprint are enough to compare two CAs.
 func (p *printer) trust() string {
 	t := p.s.Trust
 	text := fmt.Sprintf("CA %.16s, certificate until %s", t.Authority, t.Ends.In(p.now.Location()).Format(time.DateOnly))

@@ -9,8 +9,9 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// storeWidth is how much of the URL of a store the table of the members has, so that a health has its place
-// on a terminal of 80 columns. `vipd witness status` shows all of the URL.
+// storeWidth limits a store's URL in the member table, so that the health
+// column fits on an 80-column terminal. `vipd witness status` shows the whole
+// URL.
 const storeWidth = 24
 
 // members adds the table of the members.
@@ -79,7 +80,8 @@ func (p *printer) reasons() {
 	}
 }
 
-// advice is what [hint.Text] adds to an error. The warnings at the top have the advice already.
+// advice matches the hint that [hint.Text] appends to an error. The warnings at
+// the top already show it.
 var advice = regexp.MustCompile(` \(hint: [^()]*\)`)
 
 func (p *printer) why(m control.Member) string {

@@ -10,14 +10,15 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// handOvers is how many changes of holder are shown, the newest. -o json prints all.
+// handOvers is how many recent changes of holder are shown. -o json prints all.
 const handOvers = 5
 
-// telling is the age from which on the availability of a cluster says something.
+// telling is the minimum length of history for which the availability is
+// meaningful.
 const telling = 24 * time.Hour
 
-// printer writes a status for an operator woken at three in the morning: the most important things
-// first, one thing on each line.
+// printer formats a status for quick reading: the most important things first,
+// one per line.
 type printer struct {
 	s     control.Status
 	now   time.Time
@@ -56,7 +57,7 @@ func Text(s control.Status, zone *time.Location, style terminal.Style) string {
 	return strings.Join(p.lines, "\n")
 }
 
-// add appends lines, made harmless for a terminal and cut to width.
+// add appends lines, sanitized for a terminal and truncated to the width.
 func (p *printer) add(lines ...string) {
 	for _, line := range lines {
 		p.lines = append(p.lines, terminal.Fit(control.Plain(line), p.width))
@@ -85,7 +86,7 @@ func (p *printer) headline() {
 	p.appointment(p.s)
 }
 
-// appointment says which transfer was ordered for later.
+// appointment describes the scheduled switchover, if any.
 func (p *printer) appointment(s control.Status) {
 	a := s.Cluster.Appointment
 	if a == nil {
@@ -136,8 +137,8 @@ func (p *printer) holding() string {
 	}
 }
 
-// addresses returns the floating address. Of several addresses it returns the first and the number
-// of the rest.
+// addresses returns the VIP or, if there are several, the first and the number
+// of the others.
 func (p *printer) addresses() string {
 	switch list := p.s.Addresses(); len(list) {
 	case 0:

@@ -36,9 +36,9 @@ func IsTerminal(stream any) bool {
 	return err == nil
 }
 
-// Redraw returns what makes the terminal show text in place of everything else, without flicker: it
-// overwrites each line from the top, and clears what is left (ECMA-48 §8.3.21, 8.3.41, 8.3.39). Lines
-// for which there is no room are left out.
+// Redraw returns the control sequences and text that replace the screen's
+// content without flicker: they overwrite each line from the top and clear the
+// rest (ECMA-48 §8.3.21, 8.3.41, 8.3.39). Lines that do not fit are omitted.
 func (s Screen) Redraw(text string) string {
 	const home, clearLine, clearBelow = "\x1b[H", "\x1b[K", "\x1b[J"
 	lines := strings.Split(text, "\n")

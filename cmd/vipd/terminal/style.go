@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-// The width of a line, in characters. Longer lines are hard to read.
+// The range of line widths, in characters. Longer lines are hard to read.
 const (
 	leastWidth = 60
 	mostWidth  = 100
@@ -15,10 +15,11 @@ const (
 // Style is how text looks on a certain output.
 type Style struct {
 	Colours bool // lines are coloured (ECMA-48 §8.3.117); otherwise they stay unchanged
-	Width   int  // the greatest length of a line, in characters; 0: the default, see LineWidth
+	Width   int  // maximum line length in characters; 0 means the default, see LineWidth
 }
 
-// LineWidth returns the greatest length of a line, in characters: 60 … 100, 100 by default.
+// LineWidth returns the maximum line length in characters: 60 … 100, 100 by
+// default.
 func (s Style) LineWidth() int { return cmp.Or(s.Width, mostWidth) }
 
 // Bold is for headings.
