@@ -68,6 +68,7 @@ var faults = map[string]func(*nemesis){
 	"object deleted":         deleteObject,
 	"holder fades":           isolateGradually,
 	"object set back":        rollBackObject,
+	"change detect":          changeDetect,
 	"add group":              reconfigure(layout.addGroup),
 	"remove group":           reconfigure(layout.removeGroup),
 	"rename group":           reconfigure(layout.renameGroup),

@@ -78,6 +78,11 @@ func profile(seed uint64) Profile {
 	switch {
 	case *rule == "store":
 		p = Everything(seed).withStore()
+	case *rule == "detect" && seed%3 == 1:
+		p.Groups = true
+	case *rule == "detect" && seed%3 == 2:
+		p = withDetectChanges(stored("store away"))
+		p.Detect = 20 * time.Second // above 5 s, the promise of the witness depends on detect
 	case *rule == "operations", !narrow && seed%8 == 6:
 		p = Operations(seed)
 	case !narrow:
