@@ -122,7 +122,7 @@ func (k *kernel) Bind(validFor time.Duration) error {
 	if err := k.Renew(validFor, k.changes); err != nil {
 		return err
 	}
-	return k.routes.Install()
+	return k.installRoutes()
 }
 
 // ResetConnections resets the connections to the VIPs, and blocks new ones
@@ -173,6 +173,11 @@ func (k *kernel) Arm() error {
 	if len(cfg.Addresses) == 0 {
 		return k.disarm(cfg)
 	}
+	return k.arm(cfg)
+}
+
+// arm installs a closed gate for cfg. The next renewal of the lease opens it.
+func (k *kernel) arm(cfg vip.Config) error {
 	g, err := armed(cfg, k.log)
 	k.broken.Store(&err)
 	if err != nil {
@@ -294,14 +299,16 @@ func (k *kernel) exchange(before, next vip.Config, validFor time.Duration) error
 		return k.disarm(next)
 	}
 	g := k.gate.Load()
-	armed := g != nil && k.Broken() == nil // otherwise the agent arms a gate for next, and then binds the new VIPs
-	if len(before.Addresses) == 0 {
-		k.broken.Store(&errNeverArmed)
+	armed := k.Broken() == nil // otherwise the agent arms a gate for next, and then binds the new VIPs
+	var err error
+	switch {
+	case armed && g == nil: // the group's first VIPs
+		err = k.arm(next)
+	case armed:
+		err = g.Change(next)
 	}
-	if armed {
-		if err := g.Change(next); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
 	k.Set(next)
 	if validFor == 0 || !armed {

@@ -22,6 +22,18 @@ func (k *kernel) Unbind() error {
 	return k.Binder.Unbind()
 }
 
+// installRoutes adds the missing routes and rules. A route may fail because another program has just deleted
+// a VIP. That is drift and no reason for a failover: the agent sees the deletion, and binds again.
+func (k *kernel) installRoutes() error {
+	err := k.routes.Install()
+	if err != nil {
+		if bound, unknown := k.Bound(); !bound && unknown == nil {
+			return nil
+		}
+	}
+	return err
+}
+
 // checkRouteCarrier returns an error if an interface of a route has no carrier. That of a VIP is left to its
 // track_carrier.
 func checkRouteCarrier(cfg vip.Config) error {

@@ -133,37 +133,27 @@ func TestRoutesFollowTheVIP(t *testing.T) {
 	awaitRouting(t, first)
 	awaitRouting(t, second, want...)
 
-	f.daemons[second].Kill()
-	f.edit(second, web, "")
-	f.types(t, second, 0, "close")
-	awaitRouting(t, second)
-}
-
-// The VIP is the only address of eth1, so the kernel flushes the interface's routes if it is unbound first.
-func TestAReloadKeepsOrReportsTheOperatorsRoutes(t *testing.T) {
-	t.Parallel()
-	f := newFiles(t, func(*Host) string {
-		return "vip: {interface: eth1, addresses: [203.0.113.10/24], routes: [blackhole 10.1.0.0/16]}"
-	})
-	holder := f.holderOf()
-	if err := holder.IP("route add 10.8.0.0/16 via 203.0.113.1", "route add 10.9.0.0/16 via 203.0.113.1 src 203.0.113.10"); err != nil {
+	// The VIP is the only IPv4 address of eth1, so the kernel flushes the interface's routes if it is unbound first.
+	if err := second.IP("route add 10.8.0.0/16 via 203.0.113.1", "route add 10.9.0.0/16 via 203.0.113.1 src 203.0.113.10"); err != nil {
 		t.Fatal(err)
 	}
-	f.edit(holder, "203.0.113.10", "203.0.113.11")
-	r, err := holder.Vipd(t.Context(), "reload")
+	f.edit(second, "203.0.113.10", "203.0.113.11")
+	r, err := second.Vipd(t.Context(), "reload")
 	if said := r.Stdout + r.Stderr; err != nil || r.Code != 0 || !strings.Contains(said, "10.9.0.0/16") || strings.Contains(said, "10.8.0.0/16") {
-		t.Errorf("the reload should report the route with the old source, and no other: %+v, %v", r, err)
+		t.Errorf("the reload should report the operator's route with the old source, and no other: %+v, %v", r, err)
 	}
-	if routes, err := holder.Run(t.Context(), "ip", "route"); !strings.Contains(routes, "10.8.0.0/16") {
-		t.Errorf("a route is lost: %v\n%s", err, routes)
+	if routes, err := second.Run(t.Context(), "ip", "route"); !strings.Contains(routes, "10.8.0.0/16") {
+		t.Errorf("the operator's route is lost: %v\n%s", err, routes)
 	}
+	awaitRouting(t, second, "src 203.0.113.11", want[1], want[2], "from 203.0.113.11 lookup 100")
 
-	f.daemons[holder].Kill()
-	f.edit(holder, ", routes: [blackhole 10.1.0.0/16]", "")
-	if err := f.daemons[holder].Restart(); err != nil {
+	f.daemons[second].Kill()
+	f.edit(second, "203.0.113.11", "203.0.113.10")
+	f.edit(second, web, "")
+	if err := f.daemons[second].Restart(); err != nil {
 		t.Fatal(err)
 	}
-	awaitRouting(t, holder)
+	awaitRouting(t, second)
 }
 
 func TestAGroupWithoutAnAddressGivesHooksGrowingTerms(t *testing.T) {
@@ -212,8 +202,13 @@ groups: {cron: {vip: {addresses: none}}}`, h.lab.Dir)
 
 	f.edit(second, "{addresses: none, routes", "{interface: eth0, addresses: [42.159.241.126], routes")
 	f.types(t, second, 0, "reload")
-	awaitVIP(t, []*Host{second}, f.Floating)
+	if withVIP(t, f.Hosts, f.Floating) != second {
+		t.Errorf("%s has not bound the group's first address in the reload", second)
+	}
 	f.everyPluginSays(t, 1, "has other addresses")
+	if _, err := f.Client.Run(t.Context(), "sh", "-c", fmt.Sprintf("ip route replace %[1]s dev eth0 && ping -c 1 -i 0.2 -w 30 %[1]s", f.Floating)); err != nil {
+		t.Error(err)
+	}
 
 	f.daemons[second].Kill()
 	awaitNewTerm()
