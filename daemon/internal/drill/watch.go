@@ -53,6 +53,10 @@ func (r *Runner) endWatch() *cluster.DrillView {
 // tcp://IP:PORT means a TCP connect.
 func (r *Runner) watch(ctx context.Context, target string) cluster.DrillView {
 	v := cluster.DrillView{Host: r.Settings().Node.Name, Target: r.Settings().Redact()(target)}
+	if r.Settings().NoAddress {
+		v.Failure = "the group has no address"
+		return v
+	}
 	probe, ip := netcheck.ServiceProbe(target)
 	if probe == nil {
 		v.Failure = "it is not known where the service listens: write drill.probe into the file of the holder"
