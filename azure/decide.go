@@ -7,72 +7,73 @@ import (
 	"time"
 )
 
-// View is what a member of a cluster knows when it decides.
+// View is a member's input to [Decide].
 type View struct {
-	Now        time.Time // also gives the zone of the times in texts
-	Read       []Event   // what this host has read in its metadata service
-	Hosts      []Host    // the members, this host among them; the best successor first
-	Needed     int       // voters without which nobody holds
-	Frozen     bool      // the addresses shall stay where they are
-	Undrained  bool      // a load balancer still sends new connections to this host, for it to relay
-	HandedOver []string  // the occasions of earlier hand-overs, see [HandOver]
+	Now        time.Time // also sets the time zone for messages
+	Read       []Event   // the events from this host's metadata service
+	Hosts      []Host    // all members, including this host; best successor first
+	Needed     int       // quorum size
+	Frozen     bool      // switchovers are blocked
+	Undrained  bool      // a load balancer still sends new connections to this host, which relays them
+	HandedOver []string  // the Occasion of each earlier switchover, see [HandOver]
 }
 
 // Host is a member of the cluster.
 type Host struct {
 	Name   string
-	VM     string // the name of its virtual machine; empty if not known
+	VM     string // the name of its virtual machine; empty if unknown
 	Self   bool   // this host
-	Leads  bool   // holds the addresses or is about to
-	Fit    bool   // could take the addresses over
+	Leads  bool   // holds the VIPs or is about to
+	Fit    bool   // eligible to take over the VIPs
 	Voter  bool
-	Heard  bool    // is in contact
-	Mute   bool    // has been silent for long
-	Turn   bool    // has the turn: the cluster gives the turn to one member at a time
-	Events []Event // what the member has read
+	Heard  bool    // reachable
+	Mute   bool    // unreachable for a long time
+	Turn   bool    // has the maintenance lock, which the cluster gives to one member at a time
+	Events []Event // the events that the member has reported
 }
 
-// Plan is what this host does now.
+// Plan lists the actions that this host should take now.
 type Plan struct {
-	Report     []Event   // what the other members should know
-	Endangered bool      // an event concerns this host, which is to rank last among the healthy members
-	Imminent   bool      // such an event is near, so load balancers should take this host out
-	Turn       bool      // this host asks the cluster for the turn
-	HandOver   *HandOver // nil: none
-	Approve    []string  // ids of events
-	Notices    []Notice  // of all events that concern members, sorted by id
+	Report     []Event   // events to report to the other members
+	Endangered bool      // an event affects this host, which should rank last among the healthy members
+	Imminent   bool      // such an event is near, so load balancers should drain this host
+	Turn       bool      // request the maintenance lock
+	HandOver   *HandOver // nil if no switchover is due
+	Approve    []string  // IDs of the events to approve
+	Notices    []Notice  // one for each event that affects members, sorted by ID
 }
 
-// HandOver is a hand-over to the member To, because of Event.
+// HandOver is a switchover to the member To because of Event.
 type HandOver struct {
 	To       string
 	Reason   string
-	Occasion string // there is one hand-over for each occasion
+	Occasion string // deduplication key: one switchover per occasion
 	Event
 }
 
-// Notice says what comes and what is done about it, for operators. The text stays the same while
-// nothing changes.
+// Notice tells operators about an event and vipd's response. The text is stable
+// while nothing changes.
 type Notice struct {
 	Event
 	Text string
 }
 
 const (
-	early       = time.Hour // the usual notice is up to 15 min; of failing hardware, days
-	maxReported = 8         // events that a host reports; each goes into the replicated state
+	early       = time.Hour // the usual notice is up to 15 min; days for failing hardware
+	maxReported = 8         // events per host, since each goes into the replicated state
 )
 
-// danger is what threatens a host.
+// danger is how imminent a host's interruption is.
 type danger int
 
 const (
 	none    danger = iota
-	distant        // the hardware may fail, or something comes in days
+	distant        // the hardware may fail, or the event is days away
 	near
 )
 
-// danger returns how near an event is. A distant event comes near in the end.
+// danger returns how imminent an event is. A distant event eventually becomes
+// near.
 func (v View) danger(e Event) danger {
 	if !e.Started && e.NotBefore.Sub(v.Now) > early {
 		return distant
@@ -84,22 +85,24 @@ func (e Event) names(h Host) bool {
 	return h.VM != "" && slices.ContainsFunc(e.VMs, func(vm string) bool { return strings.EqualFold(vm, h.VM) })
 }
 
-// decision is a View with all events that the members in contact know.
+// decision is a View with the events of all members merged.
 type decision struct {
 	View
 	known []Event
 }
 
-// Decide says what this host does about the events that it or another member has read.
+// Decide returns this host's response to the events that it or another member
+// has read.
 //
-// A holder that an event concerns hands over to a host in less danger: once when the event is
-// announced, and once more when a distant event has come near. Until the event has gone, the host
-// ranks last among the healthy members.
+// An affected holder hands over to a host at lower risk: once when the event is
+// announced, and again when a distant event becomes near. Until the event is
+// over, the host ranks last among the healthy members.
 //
-// An event is approved when the members that it interrupts hold nothing. Only one member at a time
-// has the turn to be interrupted, and enough voters must remain. So of two events for two of three
-// voters, the second waits. Events that were announced long before, or that concern machines
-// outside the cluster as well, are left to Azure.
+// An event is approved once the members that it interrupts hold nothing. Only
+// the one member with the maintenance lock may be interrupted, and a quorum
+// must remain, so of two events for two of three voters, the second waits.
+// Events that were announced far in advance, or that also affect machines
+// outside the cluster, are left to Azure.
 func Decide(v View) Plan {
 	v.Read = v.ofMembers()
 	d := decision{v, v.all()}
@@ -126,8 +129,10 @@ func (v View) self() Host {
 	return Host{}
 }
 
-// asksTurn reports whether a host does not hold, and is interrupted now or would be after an approval.
-// No member approves an event before its host has the turn, so a host that relays asks only when it is drained.
+// asksTurn reports whether a host should request the maintenance lock: it is
+// not the holder, and is being interrupted or would be after an approval. No
+// member approves an event before its host has the lock, so a relaying host
+// asks only once it is drained.
 func (d decision) asksTurn(h Host) bool {
 	return !h.Leads && slices.ContainsFunc(d.known, func(e Event) bool {
 		return e.names(h) && (e.Started || !e.Distant && !e.Others && (h.Turn || !d.Undrained))
@@ -138,7 +143,8 @@ func contains(events []Event, id string) bool {
 	return slices.ContainsFunc(events, func(e Event) bool { return e.ID == id })
 }
 
-// ofMembers returns what this host has read about members, without the names of other machines.
+// ofMembers returns this host's events that affect members, without the names
+// of other machines.
 func (v View) ofMembers() []Event {
 	var events []Event
 	for _, e := range v.Read {
@@ -158,15 +164,16 @@ func (v View) ofMembers() []Event {
 
 func byID(a, b Event) int { return strings.Compare(a.ID, b.ID) }
 
-// wasDistant reports whether a member, this host too, has reported an event as distant.
+// wasDistant reports whether any member, including this host, has reported the
+// event as distant.
 func (v View) wasDistant(id string) bool {
 	return slices.ContainsFunc(v.Hosts, func(h Host) bool {
 		return slices.ContainsFunc(h.Events, func(e Event) bool { return e.ID == id && e.Distant })
 	})
 }
 
-// all returns the events that this host has read, and those of the other members. What a silent
-// member has reported counts only for that member.
+// all merges this host's events with those of the other members. An unreachable
+// member's events count only for that member.
 func (v View) all() []Event {
 	known := slices.Clone(v.Read)
 	for _, h := range v.Hosts {
@@ -210,7 +217,8 @@ func (d decision) handOver(self Host) *HandOver {
 	return nil
 }
 
-// successor returns the best host that is in less danger than the holder; empty if there is none.
+// successor returns the best host at lower risk than the holder, or "" if there
+// is none.
 func (d decision) successor(holder Host) string {
 	for _, h := range d.Hosts {
 		if h.Name != holder.Name && h.Fit && d.threat(h) < d.threat(holder) {
@@ -220,7 +228,7 @@ func (d decision) successor(holder Host) string {
 	return ""
 }
 
-// members returns the members that an event concerns.
+// members returns the members that an event affects.
 func (d decision) members(e Event) []Host {
 	return slices.DeleteFunc(slices.Clone(d.Hosts), func(h Host) bool { return !e.names(h) })
 }
@@ -234,7 +242,7 @@ func (d decision) text(e Event) string {
 	return e.text(strings.Join(names, " and "), d.Now.Location())
 }
 
-// judge reports whether e may start at once, and says so or why not.
+// judge reports whether e may be approved, with an explanation.
 func (d decision) judge(e Event) (approved bool, outcome string) {
 	switch {
 	case e.Started:
@@ -251,7 +259,7 @@ func (d decision) judge(e Event) (approved bool, outcome string) {
 			return false, d.whyHeld(h)
 		case !h.Mute:
 			live = append(live, h)
-		case !e.User: // a user wants to have a silent host back
+		case !e.User: // a user's event may be meant to recover an unreachable host
 			return false, "; vipd leaves that to Azure, since " + h.Name + " is silent"
 		}
 	}
@@ -283,7 +291,8 @@ func (d decision) whyHeld(holder Host) string {
 	return "; vipd approves that when " + holder.Name + " has handed over"
 }
 
-// remaining counts the voters in contact that neither e interrupts nor an event that has started.
+// remaining counts the reachable voters that neither e nor a started event
+// interrupts.
 func (d decision) remaining(e Event) int {
 	n := 0
 	for _, h := range d.Hosts {

@@ -1,7 +1,7 @@
-// Package azure deals with the scheduled events of Azure: what Azure is about to do to virtual
-// machines. [Metadata] reads the events and approves them. [Decide] says what a member of a cluster
-// does about the events, and is a pure function.
+// Package azure handles Azure Scheduled Events, which announce maintenance of
+// virtual machines. [Metadata] reads and approves the events. [Decide] is a
+// pure function that determines a member's response to them.
 //
-// The source of all facts about Azure in this package is
+// All facts about Azure in this package come from
 // https://learn.microsoft.com/azure/virtual-machines/linux/scheduled-events.
 package azure

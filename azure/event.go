@@ -10,17 +10,17 @@ import (
 	"unicode"
 )
 
-// Event is what Azure is about to do to virtual machines, or does now.
+// Event is upcoming or ongoing maintenance of virtual machines.
 type Event struct {
 	ID        string
 	Kind      string        // Freeze, Reboot, Redeploy, Preempt, Terminate, or a kind that Azure adds
 	VMs       []string      // names of virtual machines
-	User      bool          // a user of Azure has asked for the event; otherwise the platform has
-	Started   bool          // the machines may be interrupted at any moment, until the event has gone
-	NotBefore time.Time     // when the event starts if nobody approves it before; zero if not known
-	Lasts     time.Duration // how long the interruption lasts; 0 if not known
+	User      bool          // initiated by a user rather than the platform
+	Started   bool          // the machines may be interrupted at any moment until the event disappears
+	NotBefore time.Time     // when the event starts unless approved earlier; zero if unknown
+	Lasts     time.Duration // duration of the interruption; 0 if unknown
 	Distant   bool          // was announced more than an hour ahead; set by [Decide]
-	Others    bool          // concerns machines that are not in VMs as well; set by [Decide]
+	Others    bool          // also affects machines that are not in VMs; set by [Decide]
 }
 
 // announcement is an event as the metadata service describes it.
@@ -31,11 +31,11 @@ type announcement struct {
 	EventStatus       string
 	EventSource       string
 	NotBefore         string // empty once the event has started
-	DurationInSeconds *int   // 0: the event interrupts nothing; -1: not known
+	DurationInSeconds *int   // 0: no interruption; -1: unknown
 }
 
-// parse returns the events that interrupt virtual machines. It leaves out events of a form that
-// Azure does not describe.
+// parse returns the events that interrupt virtual machines. It skips events
+// that do not match Azure's documented format.
 func parse(text []byte) ([]Event, error) {
 	var document struct{ Events *[]announcement }
 	if err := json.Unmarshal(text, &document); err != nil {
@@ -57,7 +57,7 @@ func (a announcement) isKnown() bool {
 	return isWord(a.EventID) && isWord(a.EventType) && (a.EventStatus == "Scheduled" || a.EventStatus == "Started")
 }
 
-// isWord reports whether text can be an id, a type or a name of Azure.
+// isWord reports whether text is plausible as an Azure ID, type or name.
 func isWord(text string) bool {
 	const longest = 80
 	return text != "" && len(text) <= longest && !strings.ContainsFunc(text, func(c rune) bool { return c > unicode.MaxASCII || !unicode.IsGraphic(c) || c == ' ' })
@@ -83,7 +83,7 @@ func parseTime(text string) (time.Time, error) {
 	return http.ParseTime(text)
 }
 
-// text says what happens to who, with the time in zone.
+// text describes the event's effect on who, with the time in zone.
 func (e Event) text(who string, zone *time.Location) string {
 	text := "Azure " + e.does(who)
 	switch {

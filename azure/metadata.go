@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// The metadata service has this address for each virtual machine. Only the machine itself reaches
-// the service.
+// The Instance Metadata Service has the same address on every virtual machine,
+// and is only reachable from the machine itself.
 const (
 	service    = "http://169.254.169.254/metadata/"
 	nameOf     = service + "instance/compute/name?api-version=2021-02-01&format=text"
@@ -22,11 +22,12 @@ const (
 	maxHeaders = 16 << 10  // bytes
 )
 
-// Metadata asks the metadata service of Azure. It uses no proxy and follows no redirect. Each method
-// blocks until the answer has come or ctx ends. The methods may be called from any goroutine.
+// Metadata is a client for Azure's Instance Metadata Service. It uses no proxy
+// and follows no redirects. Its methods block until the response arrives or ctx
+// is done, and are safe for concurrent use.
 type Metadata struct{ transport *http.Transport }
 
-// NewMetadata returns a Metadata that connects within 2 s or fails.
+// NewMetadata returns a client with a connect timeout of 2 s.
 func NewMetadata() *Metadata {
 	return newMetadata((&net.Dialer{Timeout: 2 * time.Second}).DialContext)
 }
@@ -50,9 +51,9 @@ func (m *Metadata) VM(ctx context.Context) (string, error) {
 	return name, nil
 }
 
-// Events returns the events that interrupt virtual machines. All machines of an availability set or
-// of a placement group get the events of each other. The first call of all turns the events on, and
-// may take two minutes.
+// Events returns the events that interrupt virtual machines. All machines in an
+// availability set or placement group see each other's events. The very first
+// call enables Scheduled Events and may take two minutes.
 func (m *Metadata) Events(ctx context.Context) ([]Event, error) {
 	answer, err := m.ask(ctx, http.MethodGet, eventsOf, nil)
 	if err != nil {
@@ -61,8 +62,8 @@ func (m *Metadata) Events(ctx context.Context) ([]Event, error) {
 	return parse(answer)
 }
 
-// Approve lets Azure start an event before its time, for all machines that the event names. To
-// approve an event twice does no harm.
+// Approve lets Azure start an event early, for all machines that it names. It
+// is idempotent.
 func (m *Metadata) Approve(ctx context.Context, id string) error {
 	type start struct {
 		EventID string `json:"EventId"`
@@ -75,7 +76,7 @@ func (m *Metadata) Approve(ctx context.Context, id string) error {
 	return err
 }
 
-// ask returns the body of an answer with status 200.
+// ask sends a request and returns the body of a 200 response.
 func (m *Metadata) ask(ctx context.Context, method, url string, body []byte) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {

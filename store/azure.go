@@ -14,11 +14,12 @@ import (
 	"time"
 )
 
-// azureVersion is the version of the REST interface. Bearer tokens need 2017-11-09.
+// azureVersion is the REST API version. Bearer tokens need at least 2017-11-09.
 const azureVersion = "2021-12-02"
 
-// openAzure makes s a container of Azure Blob Storage. The account may be a whole host name, as
-// ACCOUNT.blob.core.chinacloudapi.cn in Azure China.
+// openAzure configures s for an Azure Blob Storage container. The account may
+// be a full host name, such as ACCOUNT.blob.core.chinacloudapi.cn in Azure
+// China.
 func (s *Store) openAzure(u *url.URL, file string, dial dialer) error {
 	values, err := parameters(u, "endpoint")
 	if err != nil {
@@ -46,7 +47,8 @@ func (s *Store) openAzure(u *url.URL, file string, dial dialer) error {
 	return err
 }
 
-// signAzure authorizes a request by a token, a shared access signature or the key of the account:
+// signAzure authorizes a request with a bearer token, a shared access signature
+// or the account key:
 // https://learn.microsoft.com/rest/api/storageservices/authorize-requests-to-azure-storage
 func signAzure(r *http.Request, account string, k keys, now time.Time) {
 	r.Header.Set("X-Ms-Date", now.UTC().Format(http.TimeFormat))
@@ -67,7 +69,7 @@ func signAzure(r *http.Request, account string, k keys, now time.Time) {
 	}
 }
 
-// azureText returns what the key of the account signs:
+// azureText returns the string to sign with the account key:
 // https://learn.microsoft.com/rest/api/storageservices/authorize-with-shared-key
 func azureText(r *http.Request, account string) string {
 	length := ""

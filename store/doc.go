@@ -1,11 +1,12 @@
-// Package store keeps small objects in a place that all members of a cluster reach and none of them
-// runs: Azure Blob Storage, Amazon S3 and servers that speak as S3 does. An object is a [Register]:
-// who replaces its content names the version to be replaced, and of several writers one wins.
+// Package store is a client for object stores that all members of a cluster can
+// reach: Azure Blob Storage, Amazon S3 and S3-compatible servers. Each object
+// is a [Register] with compare-and-swap semantics: a writer names the version
+// that it replaces, and only one of several concurrent writers wins.
 //
-// Not every store keeps that promise, so [Store.Try] tests it. The package does not know what the
-// content is for. Package storetest has a register in memory, and the test that each register has
-// to pass.
+// Not every store implements conditional writes correctly, so [Store.Try] tests
+// them. The package treats the content as opaque. Package storetest provides an
+// in-memory register and the contract test for all registers.
 //
-// All functions may be called from any goroutine. Functions with a context block for as long as
-// the context allows.
+// All functions are safe for concurrent use. Those with a context may block
+// until it is done.
 package store

@@ -13,34 +13,35 @@ import (
 )
 
 const (
-	fetchTimeout    = 30 * time.Second // for one fetch of credentials, with the retries of the library
-	fetchRetryDelay = 2 * time.Second  // the shortest time between two fetches
-	maxFetchDelay   = 30 * time.Second // the longest time between two fetches that fail
-	staticRefresh   = 5 * time.Minute  // between two fetches of credentials that do not expire
+	fetchTimeout    = 30 * time.Second // for one fetch of credentials, including the SDK's retries
+	fetchRetryDelay = 2 * time.Second  // minimum time between fetches
+	maxFetchDelay   = 30 * time.Second // maximum backoff after failed fetches
+	staticRefresh   = 5 * time.Minute  // refresh interval for credentials that do not expire
 )
 
 // A provider fetches the credentials that a cloud gives this machine.
 type provider struct {
 	cloud  string
-	advice string // what to do if there are none
+	advice string // the hint if there are none
 	// fetch returns credentials and their expiry; the zero time if they have none. clientID selects one of
 	// several identities, and may be empty.
 	fetch func(ctx context.Context, clientID string) (keys, time.Time, error)
 }
 
-// identity caches the credentials of a provider. A request waits only for the first ones: later ones are
-// fetched in the background, at half the lifetime of the present ones. While the provider fails, the old
-// credentials stay in use even after their expiry, since AWS extends them during such an outage.
+// identity caches a provider's credentials. A request waits only for the first
+// ones; later ones are fetched in the background, at half the lifetime of the
+// current ones. While the provider fails, the old credentials stay in use even
+// after they expire, since AWS extends them during such an outage.
 type identity struct {
 	provider
 	clientID string
 
 	mu       sync.Mutex
 	cached   keys          // nil before the first success
-	refused  bool          // the store has refused cached
-	expires  time.Time     // of cached; zero: never
-	err      error         // of the last fetch
-	delay    time.Duration // before the next fetch, since the last one failed or its result was refused
+	refused  bool          // the store has rejected the cached credentials
+	expires  time.Time     // expiry of the cached credentials; zero for never
+	err      error         // the last fetch's error
+	delay    time.Duration // backoff after a failed fetch or rejected credentials
 	fetched  time.Time     // when the last fetch ended
 	due      time.Time     // when the next fetch may begin
 	fetching chan struct{} // closed when the running fetch ends; nil if none runs
@@ -107,8 +108,8 @@ func (i *identity) noteRefusal() {
 	i.refused, i.due = true, i.fetched.Add(i.delay)
 }
 
-// configureForCredentials sets up a transport for the services that give out credentials. Those on this
-// machine or its hypervisor are never asked through a proxy.
+// configureForCredentials sets up a transport for credential services. Those on
+// this machine or its hypervisor are never contacted through a proxy.
 func configureForCredentials(t *http.Transport, dial dialer) {
 	t.DialContext, t.DisableKeepAlives = dial, true
 	t.TLSHandshakeTimeout, t.ResponseHeaderTimeout, t.MaxResponseHeaderBytes = connectTimeout, requestTimeout, 16<<10

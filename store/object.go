@@ -13,32 +13,32 @@ import (
 	"time"
 )
 
-// object is a register in a store. All stores speak of it by the same headers and status codes
-// (RFC 9110 §13.1): a version is an entity tag.
+// object is a register in a store. All stores use the same headers and status
+// codes for conditional requests (RFC 9110 §13.1); a version is an ETag.
 type object struct {
 	store     *Store
 	transport *http.Transport
 	url       string
 }
 
-// MaxContent is the size of the largest content of a register, in bytes.
+// MaxContent is the maximum size of a register's content in bytes.
 const MaxContent = 1 << 20
 
 // upload is the body of a request.
 type upload struct {
 	sum  [sha256.Size]byte
 	size int
-	body io.Reader // a *bytes.Reader, unless it is to come slowly
+	body io.Reader // a *bytes.Reader, except for a deliberately slow upload
 }
 
 func uploadOf(content []byte) upload {
 	return upload{sha256.Sum256(content), len(content), bytes.NewReader(content)}
 }
 
-// answer is what a store has answered.
+// answer is a store's response.
 type answer struct {
 	status  int
-	code    string // the store's own name of the error
+	code    string // the store's error code
 	header  http.Header
 	content []byte
 }
@@ -65,7 +65,7 @@ func (o object) Swap(ctx context.Context, is Version, content []byte) (Version, 
 	return o.put(ctx, is, uploadOf(content))
 }
 
-// put is Swap with a body that may come slowly.
+// put is like Swap, with a body that may be slow.
 func (o object) put(ctx context.Context, is Version, u upload) (Version, error) {
 	condition, value := "If-Match", string(is)
 	if is == "" {
@@ -92,8 +92,9 @@ func (o object) remove(ctx context.Context) error {
 	return err
 }
 
-// ask sends one request and returns the answer. The transport sends a PUT again only if nothing of
-// the first one has left this host: the request has no Idempotency-Key, see [http.Transport].
+// ask sends one request and returns the response. The transport retries a PUT
+// only if none of it was sent, because the request has no Idempotency-Key, see
+// [http.Transport].
 func (o object) ask(ctx context.Context, method, condition, value string, u upload) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -135,7 +136,8 @@ func (o object) ask(ctx context.Context, method, condition, value string, u uplo
 	return a, nil
 }
 
-// errorCode finds the name of an error in the XML with which all stores answer.
+// errorCode extracts the error code from the XML error body that all stores
+// use.
 func errorCode(body []byte) string {
 	if m := regexp.MustCompile(`<Code>(\w+)</Code>`).FindSubmatch(body); m != nil {
 		return string(m[1])
@@ -143,13 +145,15 @@ func errorCode(body []byte) string {
 	return ""
 }
 
-// refusesCredentials reports whether the store does not let the client in. S3 answers 400 to a bad session token.
+// refusesCredentials reports whether authentication or authorization failed. S3
+// returns 400 for a bad session token.
 func (a answer) refusesCredentials() bool {
 	return a.status == http.StatusUnauthorized || a.status == http.StatusForbidden ||
 		slices.Contains([]string{"ExpiredToken", "InvalidToken", "TokenRefreshRequired"}, a.code)
 }
 
-// skew returns how far the clock of the store is ahead; 0 if that is within maxSkew, or not known.
+// skew returns how far the store's clock is ahead, or 0 if that is unknown or
+// within maxSkew.
 func (a answer) skew() time.Duration {
 	if sent, err := http.ParseTime(a.header.Get("Date")); err == nil && time.Until(sent).Abs() > maxSkew {
 		return time.Until(sent)
@@ -157,13 +161,14 @@ func (a answer) skew() time.Duration {
 	return 0
 }
 
-// none reports whether there is no such object, in a bucket that is there.
+// none reports whether the bucket exists but the object does not.
 func (a answer) none() bool {
 	return a.status == http.StatusNotFound && (a.code == "NoSuchKey" || a.code == "BlobNotFound")
 }
 
-// conflict reports whether the object has another version than the request has named, or none. An
-// Azure blob with a lease is refused in the same way, but will be refused again.
+// conflict reports whether a write's precondition failed because the object has
+// another version or is missing. A leased Azure blob returns the same status,
+// but a retry would not help.
 func (a answer) conflict() bool {
 	return a.none() || a.status == http.StatusPreconditionFailed && a.code != "LeaseIdMissing" ||
 		a.status == http.StatusConflict && (a.code == "BlobAlreadyExists" || a.code == "ConditionalRequestConflict")

@@ -16,17 +16,17 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// remedies say what to do about the errors of one store.
+// remedies holds the hints for one store's errors.
 type remedies struct {
-	missing string // the bucket, container or cluster is not there
-	keys    string // the store does not know who asks
-	expired string // the session token has expired; "" for the advice of keys
-	rights  string // the store knows who asks, and does not let the client in
-	trust   string // the certificate of the store is not trusted
+	missing string // the bucket, container or cluster does not exist
+	keys    string // authentication failed
+	expired string // the session token has expired; "" to use the hint for authentication
+	rights  string // authorization failed
+	trust   string // the store's certificate is not trusted
 }
 
-// azureRemedies returns the remedies for a container. file has the key for it, or is "" for the identity of
-// the virtual machine.
+// azureRemedies returns the hints for a container. file holds its key, or is ""
+// if the VM's managed identity is used.
 func azureRemedies(account, container, file string) remedies {
 	firewall := ", and let this host through the firewall of account " + account
 	access := "give the identity the role \"Storage Blob Data Contributor\" on container " + container + " (that takes up to ten minutes)" + firewall
@@ -53,11 +53,12 @@ func s3Remedies(bucket, region, file string) remedies {
 	return r
 }
 
-// maxSkew is how far the clock of this host may be off. Stores refuse requests that are 15 minutes
-// old.
+// maxSkew is the tolerated clock skew. Stores reject requests that are 15
+// minutes old.
 const maxSkew = 5 * time.Minute
 
-// refusal turns an answer that is neither a success nor a conflict into an error.
+// refusal converts a response that is neither a success nor a conflict into an
+// error.
 func (s *Store) refusal(a answer) error {
 	text := fmt.Sprintf("the store answers with status %d %s", a.status, a.code)
 	if a.code == "" {
@@ -69,7 +70,7 @@ func (s *Store) refusal(a answer) error {
 	return hint.New(text, s.remedy(a))
 }
 
-// errTransient is the cause of a refusal that says nothing about the request.
+// errTransient is the cause of a failure that is unrelated to the request.
 var errTransient = errors.New("transient error of the store")
 
 func isTransient(status int) bool {
@@ -113,14 +114,15 @@ func (s *Store) remedy(a answer) string {
 	return "compare the URL with the one that the store shows"
 }
 
-// sasRemedy returns what to do about a refused shared access signature; "" if the store is not asked with one.
+// sasRemedy returns the hint for a rejected shared access signature, or "" if
+// none is in use.
 func (s *Store) sasRemedy() string {
-	k, _ := s.keys.read() // the request has reported any mistake
+	k, _ := s.keys.read() // the request has already reported any error
 	if k["azure_sas"] == "" || !slices.Contains(s.keys.names, "azure_sas") {
 		return ""
 	}
 	const generate = "`az storage container generate-sas --permissions racwd` makes a new one"
-	values, _ := url.ParseQuery(strings.TrimPrefix(k["azure_sas"], "?")) // what can be read is enough
+	values, _ := url.ParseQuery(strings.TrimPrefix(k["azure_sas"], "?")) // a partial result is enough
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", time.DateOnly} {
 		if expiry, err := time.Parse(layout, values.Get("se")); err == nil && expiry.Before(time.Now()) {
 			return fmt.Sprintf("azure_sas in %s expired on %s: %s", s.keys.file, expiry.Format(time.DateOnly), generate)
@@ -129,7 +131,8 @@ func (s *Store) sasRemedy() string {
 	return fmt.Sprintf("see whether azure_sas in %s is for this container and may read, write and delete (%s), and let this host through the firewall of the account", s.keys.file, generate)
 }
 
-// unreachable explains why there was no answer. The request may have arrived all the same.
+// unreachable explains why there was no response. The request may still have
+// arrived.
 func (s *Store) unreachable(at *url.URL, err error) error {
 	host, reach := at.Host, "see whether "+at.Hostname()+" is up, and let this host reach it by TCP, port "+cmp.Or(at.Port(), map[string]string{"http": "80", "https": "443"}[at.Scheme])
 	if errors.Is(err, context.DeadlineExceeded) {

@@ -14,8 +14,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// openS3 makes s a bucket of Amazon S3, or of a server that speaks as S3 does. The bucket is in the
-// path for such a server, unless style=host is given, and in the host name for Amazon.
+// openS3 configures s for a bucket on Amazon S3 or a compatible server. Amazon
+// gets virtual-hosted-style URLs, and other servers path-style ones unless
+// style=host is given.
 func (s *Store) openS3(u *url.URL, file string, dial dialer) error {
 	values, err := parameters(u, "region", "endpoint", "style")
 	if err != nil {
@@ -50,7 +51,7 @@ func (s *Store) openS3(u *url.URL, file string, dial dialer) error {
 	return err
 }
 
-// amazon returns the server of a region. Each partition of AWS has a domain of its own.
+// amazon returns a region's endpoint. Each AWS partition has its own domain.
 func amazon(region string) string {
 	for prefix, domain := range map[string]string{
 		"cn-": "amazonaws.com.cn", "eusc-": "amazonaws.eu",

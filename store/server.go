@@ -16,7 +16,8 @@ import (
 // Port is the TCP port of a `vipd witness serve`.
 const Port = "7610"
 
-// openServer makes s the part of a `vipd witness serve` that belongs to one cluster.
+// openServer configures s for one cluster's namespace on a `vipd witness
+// serve`.
 func (s *Store) openServer(u *url.URL, file string) error {
 	if _, err := parameters(u); err != nil {
 		return err
@@ -51,7 +52,7 @@ func (s *Store) openServer(u *url.URL, file string) error {
 	return err
 }
 
-// verify accepts the server that the token names.
+// verify checks the server's certificate against the token.
 func (s *Store) verify(c tls.ConnectionState, host string) error {
 	k, err := s.keys.read()
 	if err != nil {

@@ -17,39 +17,40 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Store is a place for registers. All members of a cluster name the place by the same URL.
+// Store is a container of registers. All members of a cluster use the same URL
+// for it.
 type Store struct {
-	base string // the URL of a register is this and the register's name
+	base string // URL prefix of the registers
 	sign signer
 	keys *keyring
 
 	transport *http.Transport
 	remedies  remedies
-	skew      atomic.Int64 // how far the clock of the store is ahead, in nanoseconds, once it has refused a request for that
+	skew      atomic.Int64 // the store's clock offset in nanoseconds, learned from a rejected request
 
 	mu        sync.Mutex
 	registers map[string]*warmRegister // by name
 }
 
-// A signer completes a request so that the store accepts it. payload is the SHA-256 of the body.
+// A signer authenticates a request. payload is the SHA-256 of the body.
 type signer func(r *http.Request, payload [32]byte, k keys, now time.Time) error
 
 // Open returns the store that a URL names:
 //
-//	azure://ACCOUNT/CONTAINER[/PREFIX]            Azure Blob Storage
-//	s3://BUCKET[/PREFIX]?region=REGION            Amazon S3, and others with &endpoint=URL
-//	vipd://HOST[:PORT]/CLUSTER                    a `vipd witness serve`
+//	azure://ACCOUNT/CONTAINER[/PREFIX]   Azure Blob Storage
+//	s3://BUCKET[/PREFIX]?region=REGION   Amazon S3, and others with &endpoint=URL
+//	vipd://HOST[:PORT]/CLUSTER           a `vipd witness serve`
 //
-// The members prove who they are with the keys in a file, see [readKeys], or without a file by the
-// identity that Azure or AWS gives their virtual machine. Open reads the file, and does not call
-// the store.
+// Members authenticate with the keys in credentialsFile, see [readKeys], or
+// without one with their virtual machine's Azure or AWS identity. Open reads
+// the file but does not contact the store.
 func Open(location, credentialsFile string) (*Store, error) {
 	return open(location, credentialsFile, (&net.Dialer{Timeout: connectTimeout}).DialContext)
 }
 
 type dialer = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// open is Open. It reaches every service that gives out credentials by dial.
+// open is like Open, and uses dial to reach the credential services.
 func open(location, file string, dial dialer) (*Store, error) {
 	u, err := url.Parse(location)
 	if err != nil {
@@ -75,14 +76,15 @@ func open(location, file string, dial dialer) (*Store, error) {
 const forms = "write azure://ACCOUNT/CONTAINER, s3://BUCKET?region=REGION or vipd://HOST/CLUSTER"
 
 const (
-	connectTimeout = 10 * time.Second // for TCP, and again for TLS: both go on after their request has ended
-	requestTimeout = 30 * time.Second // whatever the context of the caller allows
+	connectTimeout = 10 * time.Second // for TCP and again for TLS; both outlive their request
+	requestTimeout = 30 * time.Second // upper limit, whatever the caller's context allows
 	idleTimeout    = 90 * time.Second
 )
 
-// newTransport returns a transport that keeps connections open longer than members are silent in
-// quiet times, so that a write in an emergency need not wait for a handshake. There is no HTTP/2:
-// a request that has run out of time closes its connection, and the next request gets another one.
+// newTransport returns a transport whose idle timeout exceeds the members'
+// polling interval, so that an urgent write need not wait for a handshake.
+// HTTP/2 is disabled, so that a request that times out closes its connection
+// and the next one gets a fresh one.
 func newTransport() *http.Transport {
 	return &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
@@ -97,7 +99,8 @@ func newTransport() *http.Transport {
 	}
 }
 
-// Register returns the register with a name. The name has small letters, digits and hyphens.
+// Register returns the named register. The name consists of lowercase letters,
+// digits and hyphens.
 func (s *Store) Register(name string) Register {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,7 +110,8 @@ func (s *Store) Register(name string) Register {
 	return s.registers[name]
 }
 
-// Close closes the connections that are idle, and keeps none open until the next request.
+// Close closes idle connections and stops keeping them warm until the next
+// request.
 func (s *Store) Close() {
 	s.transport.CloseIdleConnections()
 	s.mu.Lock()
@@ -117,7 +121,8 @@ func (s *Store) Close() {
 	}
 }
 
-// parameters returns the parameters of a URL. Only those in known may be there.
+// parameters returns a URL's query parameters, and rejects any that are not in
+// known.
 func parameters(u *url.URL, known ...string) (url.Values, error) {
 	values := u.Query()
 	for name := range values {
@@ -128,7 +133,8 @@ func parameters(u *url.URL, known ...string) (url.Values, error) {
 	return values, nil
 }
 
-// path returns a path that ends in a slash. The path needs no escapes in URLs and signatures.
+// path normalizes text to end in a slash, and rejects characters that would
+// need escaping in URLs or signatures.
 func path(u *url.URL, text string) (string, error) {
 	p := strings.Trim(text, "/") + "/"
 	if !regexp.MustCompile(`^([A-Za-z0-9_~-][A-Za-z0-9._~-]*/)+$`).MatchString(p) {
@@ -137,7 +143,8 @@ func path(u *url.URL, text string) (string, error) {
 	return p, nil
 }
 
-// endpoint returns the parameter of that name without a slash at the end, or otherwise.
+// endpoint returns the endpoint parameter without a trailing slash, or the
+// default otherwise.
 func endpoint(values url.Values, otherwise string) (string, error) {
 	text := values.Get("endpoint")
 	if text == "" {

@@ -17,10 +17,10 @@ const (
 // Token lets a cluster use a `vipd witness serve`.
 type Token struct {
 	Secret [secretSize]byte
-	Pin    [sha256.Size]byte // of the key that the server has made for itself, see [Pin]
+	Pin    [sha256.Size]byte // pins the server's self-generated key, see [Pin]
 }
 
-// NewToken makes a token for a server.
+// NewToken generates a token for a server.
 func NewToken(pin [sha256.Size]byte) Token {
 	t := Token{Pin: pin}
 	_, _ = rand.Read(t.Secret[:]) // never fails, see crypto/rand
@@ -30,8 +30,8 @@ func NewToken(pin [sha256.Size]byte) Token {
 // Pin returns the hash of the public key of a certificate.
 func Pin(c *x509.Certificate) [sha256.Size]byte { return sha256.Sum256(c.RawSubjectPublicKeyInfo) }
 
-// Hash is the hash of the secret, which the server keeps. The secret is random and long, so a fast
-// hash is enough.
+// Hash returns the hash of the secret, which is what the server stores. The
+// secret is long and random, so a fast hash is sufficient.
 func (t Token) Hash() [sha256.Size]byte { return sha256.Sum256(t.Secret[:]) }
 
 // Text is the token in the form that an operator copies.
@@ -39,13 +39,13 @@ func (t Token) Text() string {
 	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(t.Secret[:], t.Pin[:]...))
 }
 
-// String hides the secret, in case a token gets into a log by accident.
+// String omits the secret, in case a token is logged by accident.
 func (t Token) String() string { return "token" }
 
 // GoString hides the secret as String does.
 func (t Token) GoString() string { return t.String() }
 
-// ParseToken reads the output of [Token.Text]. The error does not repeat the text.
+// ParseToken parses the output of [Token.Text]. Errors never include the text.
 func ParseToken(text string) (Token, error) {
 	var t Token
 	body, ok := strings.CutPrefix(text, tokenPrefix)
@@ -58,8 +58,8 @@ func ParseToken(text string) (Token, error) {
 	return t, nil
 }
 
-// verify accepts a server with the key that the token names, whatever its certificate says, and a
-// server whose certificate this host trusts for the name host.
+// verify accepts a server that has the pinned key, whatever its certificate
+// says, or whose certificate the system trusts for host.
 func (t Token) verify(chain []*x509.Certificate, host string) error {
 	if Pin(chain[0]) == t.Pin {
 		return nil

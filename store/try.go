@@ -16,27 +16,28 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Speed is how long a store takes, as seen from this host.
+// Speed is a store's latency as seen from this host.
 type Speed struct {
 	Read, Write  time.Duration // medians
-	SlowestWrite time.Duration // of 5 to 20
+	SlowestWrite time.Duration // of 5 to 20 writes
 }
 
 const (
-	rounds     = 20 // so often the writers race, within raceFor; and so many writes are measured, within measureFor
+	rounds     = 20 // maximum races within raceFor, and measured writes within measureFor
 	attempts   = 3
-	fewest     = 5 // writes that are measured in any case
-	writers    = 8 // at once
+	fewest     = 5 // minimum number of measured writes
+	writers    = 8 // concurrent writers
 	raceFor    = 10 * time.Second
 	measureFor = 3 * time.Second
-	bulk       = 400_000          // bytes: more than fits into the buffers on the way
-	answerIn   = 10 * time.Second // for a single request
-	standstill = 2 * time.Second  // for a write while another one stands still, and for tidying up
+	bulk       = 400_000          // bytes; more than the buffers along the path hold
+	answerIn   = 10 * time.Second // per request
+	standstill = 2 * time.Second  // for a write while another is stalled, and for cleanup
 )
 
-// Try tests whether the store keeps what [Register] promises: with a scratch object that nobody else
-// uses, from this host. If the store does not, or if it can't be used, the error says why and what
-// to do. Try takes some seconds. After a transient error of the store it begins again, twice at most.
+// Try tests from this host whether the store supports conditional writes as
+// [Register] requires, using a scratch object. If it does not, or is unusable,
+// the error says why and what to do. Try takes a few seconds, and retries up to
+// twice after a transient error.
 func (s *Store) Try(ctx context.Context) (Speed, error) {
 	for attempt := 1; ; attempt++ {
 		speed, err := s.tryOnce(ctx)
@@ -56,7 +57,7 @@ func (s *Store) tryOnce(ctx context.Context) (Speed, error) {
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), standstill)
 		defer cancel()
-		_ = t.object.remove(ctx) // if that fails here, it has failed in t.delete, or nothing works
+		_ = t.object.remove(ctx) // if this fails, [trial.delete] has failed too, or nothing works
 	}()
 	for _, step := range []func(context.Context) error{t.create, t.replace, t.measure, t.race, t.overtake, t.delete} {
 		if err := step(ctx); err != nil {
@@ -66,21 +67,21 @@ func (s *Store) tryOnce(ctx context.Context) (Speed, error) {
 	return t.speed, nil
 }
 
-// trial is a test of a store.
+// trial is one test run against a store.
 type trial struct {
 	object object
-	is     Version // the newest
+	is     Version // the current version
 	speed  Speed
 }
 
-// swap writes something new.
+// swap writes random content.
 func (t *trial) swap(ctx context.Context, is Version) (Version, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerIn)
 	defer cancel()
 	return t.object.Swap(ctx, is, []byte(rand.Text()))
 }
 
-// next replaces the newest version, while nobody else writes.
+// next replaces the current version, without competing writers.
 func (t *trial) next(ctx context.Context) error {
 	next, err := t.swap(ctx, t.is)
 	if errors.Is(err, ErrConflict) {
@@ -92,8 +93,9 @@ func (t *trial) next(ctx context.Context) error {
 	return err
 }
 
-// refuses tests that a write on condition that there is the version is comes to nothing. Some
-// servers close the connection with the refusal, which the next read finds out.
+// refuses verifies that a write conditional on a wrong version has no effect.
+// Some servers close the connection when they reject it, which the following
+// read discovers.
 func (t *trial) refuses(ctx context.Context, is Version, otherwise string) error {
 	_, err := t.swap(ctx, is)
 	if err == nil {
@@ -109,7 +111,7 @@ func (t *trial) refuses(ctx context.Context, is Version, otherwise string) error
 	return err
 }
 
-// version reads which version there is now.
+// version reads the current version.
 func (t *trial) version(ctx context.Context) (Version, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerIn)
 	defer cancel()
@@ -156,8 +158,8 @@ func (t *trial) measure(ctx context.Context) error {
 	return nil
 }
 
-// race has many replace the same version at once. Nobody need win each time: servers may refuse all
-// while they are busy.
+// race makes many writers replace the same version concurrently. A round may
+// have no winner, since a busy server may reject all of them.
 func (t *trial) race(ctx context.Context) error {
 	wins := 0
 	var failed error
@@ -182,8 +184,8 @@ func (t *trial) race(ctx context.Context) error {
 	return nil
 }
 
-// together returns the versions of the writers that have won, and one of the errors other than
-// ErrConflict.
+// together runs one round. It returns the winners' versions and one of the
+// errors other than ErrConflict.
 func (t *trial) together(ctx context.Context) (won []Version, failed error) {
 	var all sync.WaitGroup
 	var mu sync.Mutex
@@ -203,9 +205,10 @@ func (t *trial) together(ctx context.Context) (won []Version, failed error) {
 	return won, failed
 }
 
-// overtake begins an upload, and makes another write before the rest of the upload comes. That
-// happens when a host is cut off or stopped in the middle of a write. A store that looks at the
-// condition before the whole body has come lets the late upload win.
+// overtake stalls an upload halfway and makes another write before it
+// continues, as happens when a host is partitioned or paused in the middle of a
+// write. A store that checks the condition before it has the whole body lets
+// the late upload win.
 func (t *trial) overtake(ctx context.Context) error {
 	content := []byte(strings.Repeat(rand.Text(), bulk/26))
 	pause := &halt{reached: make(chan struct{}), on: make(chan struct{})}
@@ -241,9 +244,9 @@ func (t *trial) overtake(ctx context.Context) error {
 	return failed
 }
 
-// pass writes while an upload stands still.
+// pass writes while an upload is stalled.
 func (t *trial) pass(ctx context.Context) (Version, error) {
-	time.Sleep(t.speed.SlowestWrite + 100*time.Millisecond) // until the half has arrived
+	time.Sleep(t.speed.SlowestWrite + 100*time.Millisecond) // let the first half arrive
 	ctx, cancel := context.WithTimeout(ctx, standstill)
 	defer cancel()
 	next, err := t.swap(ctx, t.is)
@@ -257,7 +260,7 @@ func (t *trial) pass(ctx context.Context) (Version, error) {
 	return next, nil
 }
 
-// halt is a piece of a body that has no bytes and ends when on is closed.
+// halt is an empty reader that blocks until [halt.on] is closed.
 type halt struct{ reached, on chan struct{} }
 
 func (h *halt) Read([]byte) (int, error) {
@@ -266,8 +269,8 @@ func (h *halt) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// delete deletes the object, as an operator could, and tests that a late write does not bring the
-// object back.
+// delete deletes the object, as an operator might, and verifies that a late
+// write does not recreate it.
 func (t *trial) delete(ctx context.Context) error {
 	if err := t.object.remove(ctx); err != nil {
 		return fmt.Errorf("delete a scratch object: %w", err)

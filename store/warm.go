@@ -11,7 +11,7 @@ import (
 
 const (
 	warmFor         = 75 * time.Second // after the last use of a register; less than idleTimeout
-	minIdle         = time.Second      // a connection that ends sooner has not ended for being idle
+	minIdle         = time.Second      // a connection that closes sooner did not hit an idle timeout
 	minPingInterval = 3 * time.Second
 	relearnAfter    = time.Hour // since a restart of the server looks like a short idle timeout
 )
@@ -25,12 +25,12 @@ type warmRegister struct {
 
 	mu       sync.Mutex
 	version  Version       // the last one seen, so that a ping transfers no content
-	running  int           // requests
-	used     time.Time     // when the last request of the caller ended; zero after Close
+	running  int           // requests in flight
+	used     time.Time     // when the caller's last request ended; zero after Close
 	answered time.Time     // when the last request ended; zero if it failed
-	interval time.Duration // between two pings; 0: the store needs none
+	interval time.Duration // ping interval; 0 if the store needs no pings
 	learned  time.Time     // when interval was set
-	timer    *time.Timer   // of the next ping; may be nil
+	timer    *time.Timer   // for the next ping; may be nil
 }
 
 func newWarmRegister(s *Store, url string) *warmRegister {

@@ -6,9 +6,10 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// backoff spaces the attempts that follow a failure. It only delays requests, which no rule of the lease forbids.
+// backoff is an exponential backoff after failures. It only delays requests,
+// which no lease rule forbids.
 type backoff struct {
-	immediate    int // so many failures in a row are retried at once
+	immediate    int // number of consecutive failures that are retried immediately
 	first, limit time.Duration
 
 	failures int

@@ -11,24 +11,27 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// storeTimeout is how long the store may take for a call, with all that belongs to the call.
+// storeTimeout limits one RPC to the witness, including all its requests to the
+// store.
 const storeTimeout = 2 * time.Second
 
-// change is one call to the witness. All changes that wait for the store join one write.
+// change is one operation on the witness's object. All queued changes are
+// batched into one write.
 type change struct {
-	age   time.Duration      // how long ago the object may have been known to be the newest; 0: any time
-	apply func(*object) bool // changes a copy, and says whether to write it; it may be called again with a newer version
+	age   time.Duration      // maximum age of the cached object; 0 for no limit
+	apply func(*object) bool // modifies a copy and says whether to write it; may be called again on a newer version
 	done  chan written
-	err   error // set before done
+	err   error // set before done receives
 }
 
-// written says how an object was written.
+// written describes a completed write.
 type written struct {
-	sent     lease.Instant // when the write left this host; 0: nothing was written
-	promised uint64        // see [lease.Stored.Degraded]; 0: the vote is promised to nobody
+	sent     lease.Instant // the write's send time; 0 if nothing was written
+	promised uint64        // the epoch from [lease.Stored.Degraded]; 0 if the write made no promise
 }
 
-// change changes the object. It blocks for up to two times storeTimeout, and the back-off of work.
+// change applies a change to the object. It blocks for up to twice
+// storeTimeout, plus the backoff of [Voter.work].
 func (v *Voter) change(age time.Duration, apply func(*object) bool) (written, error) {
 	c := &change{age: age, apply: apply, done: make(chan written, 1)}
 	select {
@@ -39,7 +42,7 @@ func (v *Voter) change(age time.Duration, apply func(*object) bool) (written, er
 	return <-c.done, c.err
 }
 
-// look calls f with an object that was the newest not longer than age ago.
+// look calls f with a version of the object that was current at most age ago.
 func (v *Voter) look(age time.Duration, f func(*object)) error {
 	_, err := v.change(age, func(o *object) bool {
 		f(o)
@@ -48,10 +51,11 @@ func (v *Voter) look(age time.Duration, f func(*object)) error {
 	return err
 }
 
-// Answers reports whether the object can be read now. It blocks for up to two times storeTimeout.
+// Answers reports whether the object is readable. It blocks for up to twice
+// storeTimeout.
 func (v *Voter) Answers() bool { return v.look(1, func(*object) {}) == nil }
 
-// work makes the changes until ctx ends.
+// work applies the queued changes until ctx is done.
 func (v *Voter) work(ctx context.Context) {
 	retry := backoff{immediate: 2, first: 25 * time.Millisecond, limit: 500 * time.Millisecond}
 	for {
@@ -85,9 +89,9 @@ func (v *Voter) work(ctx context.Context) {
 	}
 }
 
-// perform makes some changes in one write, which lands only on the version that they were made from
-// (Rule "condition"). If another host has replaced the object meanwhile, perform begins anew with the
-// newest version.
+// perform applies a batch of changes in one conditional write, which succeeds
+// only on the version that they were applied to (Rule "condition"). If another
+// host has replaced the object, it retries on the newest version.
 func (v *Voter) perform(ctx context.Context, waiting []*change) (w written, err error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -111,8 +115,9 @@ func (v *Voter) perform(ctx context.Context, waiting []*change) (w written, err 
 	}
 }
 
-// swap replaces one version of the object by next. Whatever the write is for, it says that the vote
-// is promised to this host if this host is degraded, and else to nobody (Rule "stored promise").
+// swap replaces one version of the object with next. Whatever its purpose, each
+// write promises the vote to this host if it is degraded, and to nobody
+// otherwise (Rule "stored promise").
 func (v *Voter) swap(ctx context.Context, is store.Version, next *object) (written, error) {
 	w := written{promised: v.Protocol.Stored.Degraded()}
 	if next.Promised = ""; w.promised != 0 {
@@ -129,7 +134,7 @@ func (v *Voter) swap(ctx context.Context, is store.Version, next *object) (writt
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.store.note(w.sent, now, err)
-	if err != nil { // the write may have landed all the same: only the next look tells
+	if err != nil { // the write may still have succeeded; only the next read will tell
 		v.seen.stale = true
 		return written{}, err
 	}
@@ -138,8 +143,9 @@ func (v *Voter) swap(ctx context.Context, is store.Version, next *object) (writt
 	return w, nil
 }
 
-// newest returns the object, and reads it if what is known is too old for one of the changes. It fails for
-// good once the object was set back: what the object has said since is worth nothing.
+// newest returns the cached object, or reads it if the cache is too old for any
+// of the changes. Once the object was rolled back it fails permanently, because
+// nothing that it has said since can be trusted.
 func (v *Voter) newest(ctx context.Context, waiting []*change) (seen, error) {
 	if v.isSetBack() {
 		return seen{}, errSetBack
@@ -152,8 +158,8 @@ func (v *Voter) newest(ctx context.Context, waiting []*change) (seen, error) {
 	return v.learn(now, content, version, err)
 }
 
-// learn takes over what a request has read that left at sent. A version counts as seen from the
-// instant at which it has been read completely (Rule "stored vote").
+// learn records the result of a read that was sent at sent. A version counts as
+// observed from the moment its read completes (Rule "stored vote").
 func (v *Voter) learn(sent lease.Instant, content []byte, version store.Version, err error) (seen, error) {
 	now := v.Now()
 	var o *object
@@ -182,13 +188,13 @@ func (v *Voter) learn(sent lease.Instant, content []byte, version store.Version,
 	return v.seen, nil
 }
 
-// What a lost object means for the operator.
+// Errors for a deleted or rolled-back object.
 var (
 	errGone    = hint.New("the object of the witness is gone", "while both hosts are up, type `vipd witness remove` and then `vipd witness add`; and see who deletes objects there")
 	errSetBack = hint.New("the object of the witness was set back to an earlier version", "while both hosts are up, type `vipd witness remove` and then `vipd witness add`; and switch off what restores or replicates objects there")
 )
 
-// The rules that a build made only to be broken can leave out, see package lease.
+// The rules that builds for mutation tests can disable, see package lease.
 const (
 	ruleObservation = "stored vote"
 	ruleVersion     = "stored vote: this very version"

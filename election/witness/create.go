@@ -11,14 +11,15 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// Create makes the object of a new witness. Nothing else ever makes an object: a member that finds
-// none takes the witness for lost.
+// Create creates a new witness's object. Objects are never created implicitly:
+// a member that finds none treats the witness as lost.
 func Create(ctx context.Context, r store.Register, id raft.ServerID, key []byte) error {
 	return create(ctx, r, id, key, &object{Count: 1})
 }
 
-// CreateFounder is [Create] for a witness that is one of the founders of a log. The object gets the term and the
-// first entry that [raft.BootstrapCluster] gives the other founders.
+// CreateFounder is like [Create] for a witness that is one of a log's initial
+// voters. The object gets the term and the first entry that
+// [raft.BootstrapCluster] gives the others.
 func CreateFounder(ctx context.Context, r store.Register, id raft.ServerID, key []byte, founders raft.Configuration) error {
 	first := raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(founders)}
 	return create(ctx, r, id, key, &object{Count: 1, Term: 1, Entries: []raft.Log{first}})
@@ -33,7 +34,7 @@ func create(ctx context.Context, r store.Register, id raft.ServerID, key []byte,
 	return err
 }
 
-// Check returns why this host can't read the object of a witness.
+// Check returns an error if this host cannot read a witness's object.
 func Check(ctx context.Context, r store.Register, id raft.ServerID, key []byte) error {
 	sealed, _, err := r.Read(ctx, "")
 	if errors.Is(err, store.ErrNone) {
@@ -46,7 +47,7 @@ func Check(ctx context.Context, r store.Register, id raft.ServerID, key []byte) 
 	return err
 }
 
-// Empty replaces the object of a witness that was removed.
+// Empty overwrites a removed witness's object with a tombstone.
 func Empty(ctx context.Context, r store.Register) error {
 	_, version, err := r.Read(ctx, "")
 	if errors.Is(err, store.ErrNone) {

@@ -1,9 +1,11 @@
-// Package witness is the voter that is an object in a store. Such a witness has no process: whoever
-// calls the witness does what a follower would do, on the content of the object, and replaces the
-// object only if nobody has replaced it since. So the witness is a follower whose steps are atomic
-// and in one order, whoever makes them.
+// Package witness implements a Raft voter that is just an object in an object
+// store. It has no process: a member that sends it an RPC runs the follower's
+// logic on the object's content, and writes the result back with
+// compare-and-swap. The witness thus behaves like a follower whose steps are
+// atomic and totally ordered, whoever executes them.
 //
-// The object has the term and the vote of the witness, its log, and whom its vote is promised to.
-// Package lease has the rules by which a lease may rest on that promise. The object is encrypted
-// and authenticated with a key that only the members have.
+// The object holds the witness's term, vote and log, and the member to which
+// its vote is promised. Package lease has the rules by which a lease may depend
+// on that promise. The object is encrypted and authenticated with a key that
+// only members have.
 package witness

@@ -10,20 +10,20 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// figures is what this host has seen of the store.
+// figures holds this host's statistics on the store.
 type figures struct {
-	answered lease.Instant   // when the last request left that was answered
-	failing  lease.Instant   // when the first request left that failed since
-	trouble  error           // of the last request
-	lost     bool            // the object was set back
-	took     []time.Duration // of the last writes
-	size     int             // of the object in bytes
+	answered lease.Instant   // send time of the last successful request
+	failing  lease.Instant   // time of the first failure since then
+	trouble  error           // the last request's error
+	lost     bool            // the object was rolled back
+	took     []time.Duration // recent write latencies
+	size     int             // object size in bytes
 }
 
-// mostTimes is the number of writes of which the times are kept.
+// mostTimes is the number of write latencies to keep.
 const mostTimes = 100
 
-// note records how a request ended.
+// note records the result of a request.
 func (f *figures) note(sent, now lease.Instant, err error) {
 	switch f.trouble = err; {
 	case err == nil:
@@ -38,13 +38,14 @@ func (f *figures) wrote(took time.Duration, size int) {
 	f.size = size
 }
 
-// silence returns why the witness counts as silent; nil if the store has answered lately. So raft
-// steps down on a leader that reaches neither the other host nor the store.
+// silence returns an error if the witness counts as unreachable because the
+// store has not responded recently. That makes Raft step down on a leader that
+// reaches neither the other host nor the store.
 func (v *Voter) silence() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch f := v.store; {
-	case leftOut(ruleSendTime): // safety does not rest on this silence, which nearly hides what is missing
+	case leftOut(ruleSendTime): // safety does not depend on this check, but it would almost mask the mutant
 	case f.lost:
 		return errSetBack
 	case f.failing != 0 && (v.seen.object == nil || v.Now().Sub(f.failing) > 2*v.renewal()):
@@ -63,7 +64,8 @@ func (v *Voter) isSetBack() bool {
 
 var errUnread = errors.New("the object was not read yet")
 
-// Status returns what this host knows of the object and of the store. It does not block.
+// Status returns this host's view of the object and the store. It does not
+// block.
 func (v *Voter) Status() cluster.WitnessStatus {
 	now, degraded, changed := v.Now(), v.Protocol.Stored.Degraded() != 0, max(v.began, v.Protocol.Stored.Changed())
 	v.mu.Lock()

@@ -10,19 +10,20 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// format is the version of the stored object. An object without a version has format 1. Raise it only for a
-// change that a reader of the earlier format would misread. Every format must keep the seal, and the field
-// Format of a JSON object.
+// format is the version of the stored object. An object without a version has
+// format 1. Raise it only for a change that a reader of the earlier format
+// would misread. Every format must keep the encryption, and remain a JSON
+// object with the field Format.
 const format = 1
 
-// stored is the object as it is in the store, before it is sealed.
+// stored is the object's encoding before encryption.
 type stored struct {
 	object
 	Entries []entry `json:"Entries"`
 	Format  int     `json:"Format"`
 }
 
-// entry is a [raft.Log] whose stored names do not depend on that library.
+// entry is a [raft.Log] whose JSON names do not depend on that library.
 type entry struct {
 	Index      uint64       `json:"Index"`
 	Term       uint64       `json:"Term"`
@@ -43,10 +44,11 @@ func (o *object) encode() ([]byte, error) {
 	return json.Marshal(s)
 }
 
-// decode refuses an object of a newer format: a write of this host would drop what it does not know.
+// decode rejects an object in a newer format, because a write by this host
+// would drop the unknown fields.
 func decode(plain []byte) (*object, error) {
 	var s stored
-	err := json.Unmarshal(plain, &s) // sets Format also if other fields have changed their types
+	err := json.Unmarshal(plain, &s) // sets Format even if other fields have changed type
 	if s.Format > format {
 		return nil, hint.New(fmt.Sprintf("the object of the witness has format %d, and this version of vipd reads formats up to %d", s.Format, format),
 			"upgrade vipd on this host to the version of the other members")

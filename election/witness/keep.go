@@ -12,22 +12,23 @@ import (
 )
 
 const (
-	checkInterval = 30 * time.Second // between two looks while all is well
-	writeInterval = 24 * time.Hour   // between two writes while all is well, so that no store takes the object for forgotten
+	checkInterval = 30 * time.Second // between reads in normal mode
+	writeInterval = 24 * time.Hour   // between writes in normal mode, so that no store expires the object
 )
 
-// keeper decides when the lease rests on the witness. Only the goroutine of keep uses it.
+// keeper switches between normal and degraded mode. Only the goroutine of
+// [Voter.keep] uses it.
 type keeper struct {
 	*Voter
-	routine backoff // of the requests that are not urgent; guarded by checking
+	routine backoff // for non-urgent requests; guarded by [Voter.checking]
 	term    uint64
-	led     lease.Instant // since when this host leads in term, as seen here
-	steady  lease.Instant // since when the other hosts have answered soon; 0: they don't
-	renewed lease.Instant // when the last write was begun that the keeper wanted
+	led     lease.Instant // when the keeper first saw this host leading term
+	steady  lease.Instant // since when the other hosts have responded promptly; 0 if they do not
+	renewed lease.Instant // start of the last write that the keeper initiated
 }
 
-// keep looks after the object until ctx ends. While the other hosts answer, that is a look now and
-// then.
+// keep maintains the object until ctx is done. While the other hosts respond,
+// that is just an occasional read.
 func (v *Voter) keep(ctx context.Context) {
 	k := &keeper{Voter: v, routine: backoff{first: time.Second, limit: 5 * time.Second}}
 	for wait := time.Duration(0); ; {
@@ -40,9 +41,10 @@ func (v *Voter) keep(ctx context.Context) {
 	}
 }
 
-// step does what is due, and returns when to look again. Raft may enter a later term at any instant: the
-// term must be one that this host leads, since a promise of the witness counts for the leader of a term
-// (Rule "stored promise").
+// step does what is due and returns the delay until the next step. Raft may
+// enter a later term at any time, so it rechecks that the term is one that this
+// host leads: the witness's promise counts for the leader of a term (Rule
+// "stored promise").
 func (k *keeper) step() time.Duration {
 	for {
 		term := k.Raft.Term()
@@ -56,9 +58,10 @@ func (k *keeper) step() time.Duration {
 	}
 }
 
-// lead lets the lease of term rest on the witness before the other hosts count as lost, and on the other hosts
-// alone when they have answered for some time. It returns when to look again. The limits of 3/8 T and
-// T/4 lie above T/5, the longest pause between two heartbeats.
+// lead enters degraded mode before the other hosts count as failed, and returns
+// to normal mode once they have responded for a while. It returns the delay
+// until the next step. The thresholds of 3/8 T and T/4 exceed T/5, the longest
+// gap between heartbeats.
 func (k *keeper) lead(term uint64) time.Duration {
 	now, detect := k.Now(), k.Protocol.Detect()
 	if !slices.Contains(k.Raft.Voters(), k.ID) {
@@ -88,7 +91,7 @@ func (k *keeper) lead(term uint64) time.Duration {
 	case degraded && k.steady == 0 && now.Sub(k.renewed) >= k.renewal(), now.Sub(k.renewed) >= writeInterval:
 		k.renewed = now
 		k.running.Go(func() { k.renew(term) })
-	case !degraded && k.last().promisedTo(k.Self): // the write that took the promise back has failed
+	case !degraded && k.last().promisedTo(k.Self): // withdrawing the promise has failed
 		k.inBackground(false, k.withdraw)
 	default:
 		k.check(checkInterval)
@@ -99,7 +102,7 @@ func (k *keeper) lead(term uint64) time.Duration {
 	return max(heard.Add(detect*3/8).Sub(k.Now()), detect/40)
 }
 
-// degrade begins to rest the lease on the witness as well.
+// degrade enters degraded mode, in which the lease also depends on the witness.
 func (k *keeper) degrade() {
 	if k.Protocol.Stored.Degraded() == 0 {
 		k.Log.Debug("the other host does not answer soon: the lease rests on the witness as well")
@@ -108,22 +111,24 @@ func (k *keeper) degrade() {
 	}
 }
 
-// calm ends that, and then takes the promise back.
+// calm returns to normal mode and then withdraws the promise.
 func (k *keeper) calm(why string) {
 	k.Log.Debug("the lease does not rest on the witness any more", zap.String("reason", why))
 	k.Protocol.Stored.Cut()
-	k.running.Go(func() { _ = k.withdraw() }) // the next step repeats it
+	k.running.Go(func() { _ = k.withdraw() }) // the next step retries
 }
 
-// withdraw writes the object if it has a promise to this host. The write promises nothing, see swap.
+// withdraw rewrites the object if it holds a promise to this host. The new
+// version promises nothing, see [Voter.swap].
 func (k *keeper) withdraw() error {
 	_, err := k.change(0, func(o *object) bool { return o.Promised == k.Self })
 	return err
 }
 
-// renew writes the object as the leader of term. While the lease rests on the witness, a failed write is
-// followed by another until the next renewal is due. Each is a write of its own, made from a fresh read and
-// counted from its own send time (Rule "stored promise").
+// renew writes the object as the leader of term. In degraded mode, a failed
+// write is retried until the next renewal is due. Each retry is a separate
+// write, based on a fresh read and counted from its own send time (Rule "stored
+// promise").
 func (k *keeper) renew(term uint64) {
 	for began := k.Now(); ; {
 		leads := false
@@ -142,9 +147,10 @@ func (k *keeper) renew(term uint64) {
 	}
 }
 
-// follow takes back a promise to this host that nobody needs any more, and looks at the object before
-// the leader counts as lost: the wait for a promise to another begins with that look. It returns when
-// to look again.
+// follow withdraws an obsolete promise to this host. It also reads the object
+// before the leader counts as failed, because the wait for another member's
+// promise to expire starts with that read. It returns the delay until the next
+// step.
 func (k *keeper) follow() time.Duration {
 	now := k.Now()
 	if _, lease := k.Protocol.Current(); lease == 0 && (k.Protocol.Stored.Degraded() != 0 || k.last().promisedTo(k.Self)) && !k.Raft.Campaigning(k.Raft.Term()+1) {
@@ -159,15 +165,16 @@ func (k *keeper) follow() time.Duration {
 	return k.renewal() / 10
 }
 
-// check looks at the object unless a look is under way, or the object was known to be the newest not
-// longer than age ago.
+// check reads the object, unless a request is in flight or the cached version
+// was current at most age ago.
 func (k *keeper) check(age time.Duration) {
 	if k.Now().Sub(k.last().fresh) > age {
 		k.inBackground(age < checkInterval, func() error { return k.look(age, func(*object) {}) })
 	}
 }
 
-// inBackground starts a request, unless one is under way, or it is not urgent and the last one has just failed.
+// inBackground starts a request, unless one is in flight, or it is not urgent
+// and the last one has just failed.
 func (k *keeper) inBackground(urgent bool, request func() error) {
 	if k.checking.Swap(true) {
 		return

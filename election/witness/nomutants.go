@@ -2,5 +2,5 @@
 
 package witness
 
-// leftOut returns false in every build that is meant for use, see package lease.
+// leftOut always returns false in production builds, see package lease.
 func leftOut(string) bool { return false }

@@ -9,26 +9,27 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// object is the whole state of the witness. A version of it that others may know is never changed.
+// object is the witness's entire state. A version is immutable once it may have
+// been shared.
 type object struct {
-	Count    uint64        `json:"Count"`    // of the writes; it never goes back
-	Term     uint64        `json:"Term"`     // raft's
-	Vote     raft.ServerID `json:"Vote"`     // in Term; empty: nobody has the vote
-	Promised raft.ServerID `json:"Promised"` // whom the vote is promised to; empty: nobody
-	Snapshot snapshot      `json:"Snapshot"` // what came before Entries
+	Count    uint64        `json:"Count"`    // number of writes; never decreases
+	Term     uint64        `json:"Term"`     // Raft term
+	Vote     raft.ServerID `json:"Vote"`     // the vote in Term; empty if none
+	Promised raft.ServerID `json:"Promised"` // the member that the vote is promised to; empty if none
+	Snapshot snapshot      `json:"Snapshot"` // the log before Entries
 	Entries  []raft.Log    `json:"-"`        // see [stored]
 }
 
-// snapshot is the replicated state after an entry.
+// snapshot is the replicated state as of a log entry.
 type snapshot struct {
-	Index              uint64 `json:"Index"`         // of that entry
-	Term               uint64 `json:"Term"`          // of that entry
-	Configuration      []byte `json:"Configuration"` // of raft
+	Index              uint64 `json:"Index"`         // index of that entry
+	Term               uint64 `json:"Term"`          // term of that entry
+	Configuration      []byte `json:"Configuration"` // Raft configuration
 	ConfigurationIndex uint64 `json:"ConfigurationIndex"`
 	State              []byte `json:"State"`
 }
 
-// last returns the last entry.
+// last returns the index and term of the last entry.
 func (o *object) last() (index, term uint64) {
 	if n := len(o.Entries); n > 0 {
 		return o.Entries[n-1].Index, o.Entries[n-1].Term
@@ -36,14 +37,15 @@ func (o *object) last() (index, term uint64) {
 	return o.Snapshot.Index, o.Snapshot.Term
 }
 
-// ahead reports whether the log is ahead of a log with that last entry (Raft, §5.4.1).
+// ahead reports whether the log is more up to date than one with the given last
+// entry (Raft, §5.4.1).
 func (o *object) ahead(index, term uint64) bool {
 	i, t := o.last()
 	return t > term || t == term && i > index
 }
 
-// matches reports whether the log agrees with the log of a leader that has this entry. All entries of
-// the snapshot are committed, so each leader has them.
+// matches reports whether the log agrees with that of a leader that has this
+// entry. The snapshot's entries are committed, so every leader has them.
 func (o *object) matches(index, term uint64) bool {
 	if index <= o.Snapshot.Index {
 		return true
@@ -52,15 +54,15 @@ func (o *object) matches(index, term uint64) bool {
 	return i < uint64(len(o.Entries)) && o.Entries[i].Term == term
 }
 
-// follow enters the term of a leader or of a candidate.
+// follow adopts a leader's or candidate's term if it is newer.
 func (o *object) follow(term uint64) {
 	if term > o.Term {
 		o.Term, o.Vote = term, ""
 	}
 }
 
-// append takes over the entries of a leader, which follow one on which both logs agree. Entries that
-// differ from those of the leader go (Raft, figure 2).
+// append appends a leader's entries, whose predecessor must match, and deletes
+// conflicting ones (Raft, figure 2).
 func (o *object) append(entries []*raft.Log) {
 	for _, e := range entries {
 		if e.Index <= o.Snapshot.Index || o.matches(e.Index, e.Term) {
@@ -83,12 +85,12 @@ func (o *object) install(s snapshot) {
 	o.Snapshot = s
 }
 
-// maxEntries is how many entries the object keeps. A member that was away for longer gets the
-// snapshot.
+// maxEntries is how many entries the object keeps. A member that lags further
+// gets the snapshot.
 const maxEntries = 32
 
-// compact puts the committed entries into the snapshot if there are many. If the snapshot can't be
-// read, the entries stay.
+// compact folds the committed entries into the snapshot if there are too many.
+// If the snapshot is unreadable, the entries stay.
 func (o *object) compact(committed uint64) {
 	if len(o.Entries) <= maxEntries || committed <= o.Snapshot.Index {
 		return
@@ -107,14 +109,15 @@ func (o *object) compact(committed uint64) {
 	o.install(s)
 }
 
-// lists reports whether id is a member in the latest configuration that the log has. It need not be a
-// voter there: only a voter asks, so the entry that gives it a vote exists and has merely not arrived.
+// lists reports whether id is in the log's latest configuration. It need not be
+// a voter there: only voters request votes, so the entry that promotes it
+// exists and has just not arrived.
 func (o *object) lists(id raft.ServerID) bool {
 	return slices.ContainsFunc(o.configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 }
 
-// elects reports whether the two members are a majority of the voters in the latest configuration that the
-// log has.
+// elects reports whether a and b form a quorum in the log's latest
+// configuration.
 func (o *object) elects(a, b raft.ServerID) bool {
 	voters := lease.Voters(o.configuration())
 	rest := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool { return id == a || id == b })

@@ -12,7 +12,7 @@ import (
 // KeySize is the size of the key of an object in bytes (AES-256).
 const KeySize = 32
 
-// NewKey makes the key of a new object.
+// NewKey generates the key for a new object.
 func NewKey() []byte {
 	key := make([]byte, KeySize)
 	_, _ = rand.Read(key) // never fails, see crypto/rand
@@ -21,9 +21,10 @@ func NewKey() []byte {
 
 var errForged = errors.New("the object is not what a member has written")
 
-// seal encrypts the object. The id of the witness is authenticated too, so that the object of another
-// cluster is not taken for this one. No two results are equal, since each has a random nonce: a store
-// may name versions by their content.
+// seal encrypts the object. The witness's ID is authenticated too, so that
+// another cluster's object cannot be mistaken for this one. A random nonce
+// makes each result unique, which matters because a store may derive versions
+// from the content.
 func (o *object) seal(id raft.ServerID, key []byte) ([]byte, error) {
 	plain, err := o.encode()
 	if err != nil {
@@ -36,7 +37,7 @@ func (o *object) seal(id raft.ServerID, key []byte) ([]byte, error) {
 	return aead.Seal(nil, nil, plain, []byte(id)), nil //nolint:gosec // aead draws the nonce itself
 }
 
-// unseal returns the object that a member has sealed.
+// unseal decrypts and decodes an object.
 func unseal(sealed []byte, id raft.ServerID, key []byte) (*object, error) {
 	aead, err := sealer(key)
 	if err != nil {

@@ -6,15 +6,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// stand lets the witness stand for election itself, and lead for as long as it takes to give this host
-// the entries that this host lacks. If the host that had them is lost, nobody else can. The two must be a
-// majority: this host may lack the entry that has taken its vote. All rules for votes hold for this host
-// too. The witness never holds anything (Rule "stored vote").
+// stand makes the witness campaign, and lead just long enough to send this host
+// the entries that it lacks. If the host that had them has failed, nobody else
+// can. The two must form a quorum, because this host may lack the entry that
+// demoted it. All voting rules still apply to this host. The witness never
+// holds a lease (Rule "stored vote").
 func (v *Voter) stand(args *raft.RequestPreVoteRequest) {
 	if _, lease := v.Protocol.Current(); lease != 0 {
 		return
 	}
-	v.Protocol.Stored.Cut() // so that the write takes a promise to this host back
+	v.Protocol.Stored.Cut() // so that the write withdraws any promise to this host
 	var o object
 	stands := false
 	if _, err := v.change(0, func(next *object) bool {
@@ -34,7 +35,8 @@ func (v *Voter) stand(args *raft.RequestPreVoteRequest) {
 	}
 }
 
-// give sends this host the entries of the witness, which leads.
+// give replicates the witness's log to this host while the witness is the
+// leader.
 func (v *Voter) give(o *object) {
 	h := v.header()
 	for next, _ := o.last(); ; {
@@ -58,7 +60,8 @@ func (v *Voter) give(o *object) {
 	}
 }
 
-// giveSnapshot sends this host the snapshot of the witness, and reports whether this host has taken it.
+// giveSnapshot sends this host the witness's snapshot and reports whether it
+// was installed.
 func (v *Voter) giveSnapshot(o *object) bool {
 	h, s := v.header(), o.Snapshot
 	answer, err := v.Receive(&raft.InstallSnapshotRequest{

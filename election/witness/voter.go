@@ -16,60 +16,62 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// Address is the address of the witness in raft's configuration, which wants one.
+// Address is the witness's placeholder address in the Raft configuration.
 const Address raft.ServerAddress = cluster.StoredAddress
 
-// replica is what the voter asks of the raft of this host, see [lease.View]. The methods return at once.
+// replica is the voter's view of the local Raft instance, see [lease.View]. Its
+// methods do not block.
 type replica interface {
 	Term() uint64
 	Voters() []raft.ServerID
 	Campaigning(term uint64) bool
 }
 
-// Config is what a Voter needs. All fields are required.
+// Config configures a [Voter]. All fields are required.
 type Config struct {
 	ID       raft.ServerID
 	Key      []byte // KeySize bytes
 	Register store.Register
 	Self     raft.ServerID // this host
-	Detect   time.Duration // unused: T is that of Protocol
+	Detect   time.Duration // unused; T comes from Protocol
 	Now      func() lease.Instant
 	Protocol *lease.Protocol
 	Raft     replica
-	Receive  func(command any, data io.Reader) (any, error) // makes a call of the witness to this host, see [lease.Guard]
+	Receive  func(command any, data io.Reader) (any, error) // delivers an RPC from the witness to this host, see [lease.Guard]
 	Leading  func() bool                                    // this host leads
-	CaughtUp func() bool                                    // all other hosts have all that is committed
+	CaughtUp func() bool                                    // all other hosts have all committed entries
 	Log      *zap.Logger
 }
 
-// Voter answers the calls of this host to the witness. [Voter.Run] must run meanwhile.
+// Voter executes this host's RPCs to the witness. It only works while
+// [Voter.Run] is running.
 type Voter struct {
 	Config
-	began lease.Instant // when this host began to call the witness
+	began lease.Instant // when this Voter was created
 
 	changes  chan *change
-	ending   chan struct{} // closed when Run ends
+	ending   chan struct{} // closed when Run returns
 	running  sync.WaitGroup
-	checking atomic.Bool // a look at the object is under way
+	checking atomic.Bool // a background request is in flight
 
-	mu    lease.Mutex // of the fields below; only the goroutine of work changes them but vote
+	mu    lease.Mutex // guards the fields below; only [Voter.work] changes them, except [Voter.vote]
 	seen  seen
 	store figures
 	vote  vote
 }
 
-// seen is a version of the object.
+// seen is the cached version of the object.
 type seen struct {
-	*object // nil: not known
+	*object // nil if unknown
 	version store.Version
-	since   lease.Instant // when this host first knew the version
-	fresh   lease.Instant // when this host last knew that the version was the newest
-	stale   bool          // a write of this host has failed since, and may have landed
+	since   lease.Instant // when this host first observed the version
+	fresh   lease.Instant // when this host last confirmed that it is current
+	stale   bool          // a write by this host has failed since, and may have taken effect
 }
 
 func (s seen) promisedTo(id raft.ServerID) bool { return s.object != nil && s.Promised == id }
 
-// vote is the last vote that the witness gave this host.
+// vote is the last vote that the witness granted this host.
 type vote struct {
 	term uint64
 	written
@@ -83,17 +85,18 @@ func New(c Config) *Voter {
 	}
 }
 
-// promise returns how long the object must have been seen unchanged: 0.95 T'.
+// promise returns how long the object must be observed unchanged for a promise
+// to expire: 0.95 T'.
 func (v *Voter) promise() time.Duration { return lease.StoredPromise(v.Protocol.Bound()) }
 
-// renewal returns the time between two writes of a degraded leader: T'/5.
+// renewal returns the interval between a degraded leader's writes: T'/5.
 func (v *Voter) renewal() time.Duration { return lease.StoredDetect(v.Protocol.Detect()) / 5 }
 
-// Run works on the object until ctx ends.
+// Run serves the object until ctx is done.
 func (v *Voter) Run(ctx context.Context) {
 	v.running.Go(func() { v.keep(ctx) })
 	v.work(ctx)
-	close(v.ending) // keep may wait for a change
+	close(v.ending) // [Voter.keep] may be waiting for a change
 	v.running.Wait()
 }
 
@@ -107,9 +110,9 @@ func (v *Voter) last() seen {
 	return v.seen
 }
 
-// AppendEntries answers the leader, which is this host. A heartbeat, or a call whose entries the
-// object is known to have, is answered without a request to the store. Such an answer says nothing
-// of the promise.
+// AppendEntries handles the request of this host as the leader. A heartbeat, or
+// an empty request that matches the cached log, is answered without contacting
+// the store. Such a response implies no promise.
 func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.AppendEntriesResponse, err error) {
 	resp = raft.AppendEntriesResponse{RPCHeader: v.header(), Term: args.Term}
 	v.countVote(args.Term)
@@ -143,7 +146,8 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 	return resp, err
 }
 
-// InstallSnapshot replaces the log of the witness by a snapshot of the leader, which is this host.
+// InstallSnapshot replaces the witness's log with a snapshot from this host as
+// the leader.
 func (v *Voter) InstallSnapshot(args *raft.InstallSnapshotRequest, data io.Reader) (resp raft.InstallSnapshotResponse, err error) {
 	resp = raft.InstallSnapshotResponse{RPCHeader: v.header(), Term: args.Term}
 	state, err := io.ReadAll(data)
@@ -165,8 +169,9 @@ func (v *Voter) InstallSnapshot(args *raft.InstallSnapshotRequest, data io.Reade
 	return resp, err
 }
 
-// RequestPreVote answers this host, which is a candidate. If the log of the witness is ahead of that
-// of this host, the witness stands itself, see stand. A store that does not answer refuses.
+// RequestPreVote handles the request of this host as a candidate. If the
+// witness's log is more up to date, the witness campaigns itself, see
+// [Voter.stand]. An unreachable store counts as a rejection.
 func (v *Voter) RequestPreVote(args *raft.RequestPreVoteRequest) (resp raft.RequestPreVoteResponse) {
 	resp = raft.RequestPreVoteResponse{RPCHeader: v.header(), Term: args.Term}
 	ahead := false
@@ -182,7 +187,8 @@ func (v *Voter) RequestPreVote(args *raft.RequestPreVoteRequest) (resp raft.Requ
 	return resp
 }
 
-// RequestVote asks for the vote of the witness, until it has the vote or the election is over.
+// RequestVote requests the witness's vote, and retries until it is granted or
+// the election is over.
 func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVoteResponse, err error) {
 	resp = raft.RequestVoteResponse{RPCHeader: v.header(), Term: args.Term}
 	for began := v.Now(); ; {
@@ -214,16 +220,18 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 	}
 }
 
-// free reports whether this host may take the vote of the witness (Rule "stored vote"): nobody else
-// has its promise, or this host has seen this very version for longer than a promise. It is called
-// just before a write leaves.
+// free reports whether this host may take the witness's vote (Rule "stored
+// vote"): it is promised to nobody else, or this host has observed this exact
+// version for longer than a promise lasts. It is called just before a write is
+// sent.
 func (v *Voter) free(o *object) bool {
 	s := v.last()
 	unchanged := s.since != 0 && v.Now().Sub(s.since) >= v.promise()
 	return o.lists(v.Self) && (o.Promised == "" || o.Promised == v.Self || unchanged || leftOut(ruleObservation))
 }
 
-// noteVote remembers a vote, whose promise counts as soon as this host leads in that term.
+// noteVote records a vote, whose promise counts once this host is the leader of
+// that term.
 func (v *Voter) noteVote(term uint64, w written) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -232,7 +240,8 @@ func (v *Voter) noteVote(term uint64, w written) {
 	}
 }
 
-// countVote lets the promise that came with a vote count for the leader of that term.
+// countVote credits the promise that came with a vote to the leader of that
+// term.
 func (v *Voter) countVote(term uint64) {
 	v.mu.Lock()
 	voted := v.vote
@@ -245,8 +254,8 @@ func (v *Voter) countVote(term uint64) {
 	}
 }
 
-// count lets a write count for the lease of term if it has said that the vote of the witness is
-// promised to this host.
+// count credits a write to the lease of term if it promised the witness's vote
+// to this host.
 func (v *Voter) count(term uint64, w written) {
 	if w.promised != 0 {
 		v.Protocol.Stored.Written(v.ID, term, w.sent, w.promised)

@@ -10,17 +10,18 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Network is the transport that connects this host with the others.
+// Network is the transport to the other hosts.
 type Network interface {
 	raft.Transport
 	raft.WithPreVote
 	raft.WithClose
 }
 
-// Wire lets calls to the witness go to the object, and all others over the network.
+// Wire routes RPCs for the witness to its object, and all others to the
+// network.
 type Wire struct {
 	Network
-	Voter func() *Voter // nil if this host does not reach the object
+	Voter func() *Voter // returns nil if this host cannot use the object
 }
 
 var errNoStore = hint.New("this host can't use the store of the witness", "`vipd witness status` says why")

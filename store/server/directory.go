@@ -17,24 +17,24 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// Directory is where a server keeps all that it has. There is a folder for each cluster, with the
-// hash of the cluster's token and a file for each register.
+// Directory is a server's data directory. It has a subdirectory for each
+// cluster, with the hash of the cluster's token and one file per register.
 type Directory string
 
-// Cluster is what a server knows of a cluster.
+// Cluster summarizes a cluster's data on the server.
 type Cluster struct {
 	Name      string    `json:"name"`
 	Registers int       `json:"registers"`
-	Written   time.Time `json:"written,omitzero"` // the newest register; zero: there is none
+	Written   time.Time `json:"written,omitzero"` // time of the last write to a register; zero if there is none
 }
 
 const (
 	tokenFile = "token"
-	maxName   = 64 // letters of a name
+	maxName   = 64 // characters
 )
 
-// isName reports whether text may be the name of a cluster or of a register. Such a name is also the
-// name of a file.
+// isName reports whether text is a valid cluster or register name, and thus
+// safe as a file name.
 func isName(text string) bool {
 	return len(text) <= maxName && regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]*$`).MatchString(text)
 }
@@ -43,8 +43,9 @@ func (d Directory) folders() string { return filepath.Join(string(d), "clusters"
 
 func (d Directory) cluster(name string) string { return filepath.Join(d.folders(), name) }
 
-// Admit makes a token for a cluster, with which its hosts can use the server at once. The token
-// replaces an earlier one. The server keeps only a hash, so nobody can find the token out later.
+// Admit creates a token for a cluster, which replaces any earlier one and works
+// immediately. The server stores only a hash, so the token cannot be retrieved
+// later.
 func (d Directory) Admit(cluster string) (store.Token, error) {
 	if !isName(cluster) {
 		return store.Token{}, hint.New(fmt.Sprintf("%q can't be the name of a cluster", cluster), fmt.Sprintf("take up to %d letters, digits, hyphens and underscores", maxName))
@@ -64,7 +65,7 @@ func (d Directory) Admit(cluster string) (store.Token, error) {
 	return t, d.keep(filepath.Join(d.cluster(cluster), tokenFile), []byte(hex.EncodeToString(sum[:])))
 }
 
-// Expel deletes all that the server has of a cluster. A witness there is lost.
+// Expel deletes all of a cluster's data, including any witness.
 func (d Directory) Expel(cluster string) error {
 	if err := d.checkFormat(); err != nil {
 		return err
@@ -94,7 +95,7 @@ func (d Directory) Clusters() ([]Cluster, error) {
 		for _, file := range files {
 			info, err := file.Info()
 			if err != nil || !isRegister(file.Name()) {
-				continue // it was replaced a moment ago, or is something else
+				continue // just replaced, or not a register
 			}
 			c.Registers++
 			if info.ModTime().After(c.Written) {
@@ -106,7 +107,7 @@ func (d Directory) Clusters() ([]Cluster, error) {
 	return found, err
 }
 
-// admits reports whether a secret is the one in the token of a cluster.
+// admits reports whether secret matches the cluster's token.
 func (d Directory) admits(cluster, secret string) bool {
 	var t store.Token
 	n, err := hex.Decode(t.Secret[:], []byte(secret[:min(len(secret), 2*len(t.Secret))]))
@@ -118,8 +119,8 @@ func (d Directory) admits(cluster, secret string) bool {
 	return err == nil && subtle.ConstantTimeCompare(want, []byte(hex.EncodeToString(sum[:]))) == 1
 }
 
-// keep writes a file that belongs to the owner of the directory: an operator makes tokens as root,
-// and the server need not be root.
+// keep atomically writes a file owned by the directory's owner. Operators
+// create tokens as root, but the server need not run as root.
 func (d Directory) keep(file string, content []byte) error {
 	part, err := os.OpenFile(file+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -132,7 +133,7 @@ func (d Directory) keep(file string, content []byte) error {
 	return errors.Join(os.Rename(part.Name(), file), syncFolder(filepath.Dir(file)))
 }
 
-// syncFolder makes the names in a folder durable (fsync(2)).
+// syncFolder makes a directory's entries durable (fsync(2)).
 func syncFolder(name string) error {
 	folder, err := os.Open(name) //nolint:gosec // isName has seen the name
 	if err != nil {
@@ -141,7 +142,7 @@ func syncFolder(name string) error {
 	return errors.Join(folder.Sync(), folder.Close())
 }
 
-// makeFolder makes a folder, and completes a folder that was left half made.
+// makeFolder creates a directory, or completes an interrupted creation.
 func (d Directory) makeFolder(name string) error {
 	if err := os.Mkdir(name, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
@@ -149,7 +150,7 @@ func (d Directory) makeFolder(name string) error {
 	return errors.Join(d.give(name), syncFolder(filepath.Dir(name)))
 }
 
-// give gives a file to the owner of the directory.
+// give changes a file's owner to the directory's.
 func (d Directory) give(name string) error {
 	info, err := os.Stat(string(d))
 	if err != nil {
@@ -161,13 +162,13 @@ func (d Directory) give(name string) error {
 
 const (
 	registerSuffix = ".register"
-	uploadSuffix   = ".upload" // not whole yet
+	uploadSuffix   = ".upload" // an incomplete upload
 )
 
 func isRegister(file string) bool { return strings.HasSuffix(file, registerSuffix) }
 
-// lock keeps other servers away from the directory until the file is closed: each decides alone
-// which write comes first.
+// lock excludes other servers from the directory until the file is closed,
+// since each would order writes on its own.
 func (d Directory) lock() (*os.File, error) {
 	file, err := os.OpenFile(filepath.Join(string(d), "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -179,8 +180,8 @@ func (d Directory) lock() (*os.File, error) {
 	return file, nil
 }
 
-// sweep removes the uploads that an earlier server has not finished, and makes durable what that
-// server has changed last. Clients may read it from now on.
+// sweep removes an earlier server's incomplete uploads and syncs its last
+// changes, which clients may read from now on.
 func (d Directory) sweep() error {
 	uploads, err := filepath.Glob(filepath.Join(d.cluster("*"), "*"+uploadSuffix))
 	for _, upload := range uploads {

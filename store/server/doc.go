@@ -1,10 +1,13 @@
-// Package server keeps the registers of many clusters on one machine, for those who have no store in
-// a cloud. Package store is the client. The server knows nothing of the content of the registers, and
-// takes no part in any cluster.
+// Package server is a small object store that holds the registers of many
+// clusters on one machine, for sites without a cloud store. Package store is
+// its client. The server treats the content as opaque and is not a member of
+// any cluster.
 //
-// A write that the server has acknowledged survives a crash of the machine. A write replaces only the
-// version that it names, which the server checks when the whole content has come. Each cluster has a
-// token, and a share of disk, requests and time that no other cluster can take away.
+// An acknowledged write survives a crash of the machine. A write replaces only
+// the version that it names, which is checked once the whole body has arrived.
+// Each cluster has a token and its own quota of disk space, requests and time,
+// which no other cluster can use up.
 //
-// A [Directory] may be used by several processes, and its functions may be called from any goroutine.
+// A [Directory] may be used by several processes, and its methods are safe for
+// concurrent use.
 package server

@@ -38,7 +38,8 @@ func (d Directory) checkFormat() error {
 	return nil
 }
 
-// markFormat records the format in a directory that has no such record. The caller has the lock.
+// markFormat creates the format file if it is missing. The caller must hold the
+// lock.
 func (d Directory) markFormat() error {
 	file := filepath.Join(string(d), formatFile)
 	if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {

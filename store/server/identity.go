@@ -21,9 +21,9 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// Certificate returns the files of the certificate that the server has made for itself, and of its
-// key. The first call makes them. Clients know the key by their token, so the certificate names no
-// host and lasts for a hundred years.
+// Certificate returns the paths of the server's self-signed certificate and its
+// key, and creates them on the first call. Clients pin the key through their
+// token, so the certificate names no host and is valid for a hundred years.
 func (d Directory) Certificate() (certificate, key string, err error) {
 	if _, err := os.Stat(string(d)); err != nil {
 		return "", "", hint.Add(fmt.Errorf("the directory of the server: %w", err), "start the server first: systemctl enable --now vipd-witness")
@@ -62,7 +62,7 @@ func (d Directory) certify(certificate, key string) error {
 	return d.keep(certificate, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: public}))
 }
 
-// pin returns what tokens say of the key.
+// pin returns the key hash that tokens carry.
 func (d Directory) pin() ([sha256.Size]byte, error) {
 	certificate, key, err := d.Certificate()
 	if err != nil {

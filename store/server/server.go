@@ -24,11 +24,11 @@ const (
 	maxConnections = 1000
 	maxHeader      = 8 << 10 // bytes
 	idle           = 2 * time.Minute
-	request        = 30 * time.Second // for a request and its answer
-	farewell       = 5 * time.Second  // for the requests under way at the end
+	request        = 30 * time.Second // for a request and its response
+	farewell       = 5 * time.Second  // for requests in flight at shutdown
 )
 
-// server answers clients.
+// server is the HTTP handler.
 type server struct {
 	directory Directory
 	log       *zap.Logger
@@ -38,8 +38,8 @@ type server struct {
 	tenants map[string]*tenant
 }
 
-// Serve answers clients until ctx ends, and finishes the requests that are under way then. It
-// returns an error if the disk fails in such a way that only a new start helps.
+// Serve serves clients until ctx is done, and then shuts down gracefully. It
+// returns an error after a disk failure that requires a restart.
 func Serve(ctx context.Context, listener net.Listener, identity *tls.Config, d Directory, log *zap.Logger) error {
 	if err := d.checkFormat(); err != nil {
 		return err
@@ -60,7 +60,7 @@ func Serve(ctx context.Context, listener net.Listener, identity *tls.Config, d D
 	s := &http.Server{
 		Handler:           &server{directory: d, log: log, stop: stop, tenants: make(map[string]*tenant)},
 		ReadHeaderTimeout: request, ReadTimeout: request, WriteTimeout: request, IdleTimeout: idle,
-		MaxHeaderBytes: maxHeader, ErrorLog: zap.NewStdLog(log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))), // strangers can cause these lines
+		MaxHeaderBytes: maxHeader, ErrorLog: zap.NewStdLog(log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))), // unauthenticated clients can trigger these lines
 	}
 	ended := make(chan error, 1)
 	limited := connlimit.Listener{Listener: listener, Limiter: connlimit.New[netip.Prefix](maxConnections)}
@@ -85,7 +85,8 @@ func Serve(ctx context.Context, listener net.Listener, identity *tls.Config, d D
 	return nil
 }
 
-// failure is an answer that is no success. Clients know the codes of Amazon S3.
+// failure is an error response. Its codes are those of Amazon S3, which the
+// client knows.
 type failure struct {
 	status int
 	code   string
@@ -106,7 +107,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f, ok := errors.AsType[failure](err)
 	if !ok {
 		f = failure{http.StatusInternalServerError, "InternalError"}
-		if r.Context().Err() == nil && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, os.ErrDeadlineExceeded) { // else the client is gone
+		if r.Context().Err() == nil && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, os.ErrDeadlineExceeded) { // otherwise the client has disconnected
 			s.log.Error("a request has failed", zap.String("cluster", cluster), zap.Error(err))
 		}
 	}
@@ -115,7 +116,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, "<Error><Code>%s</Code></Error>\n", f.code)
 }
 
-// answer answers a request, or returns why not.
+// answer serves a request or returns an error.
 func (s *server) answer(w http.ResponseWriter, r *http.Request, cluster, register string) error {
 	secret, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !s.directory.admits(cluster, secret) {
@@ -143,7 +144,7 @@ func (s *server) answer(w http.ResponseWriter, r *http.Request, cluster, registe
 	return failure{http.StatusMethodNotAllowed, "MethodNotAllowed"}
 }
 
-// tenant returns the cluster of that name, which has a token.
+// tenant returns the state of an authenticated cluster.
 func (s *server) tenant(name string) *tenant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -174,7 +175,7 @@ func get(w http.ResponseWriter, r *http.Request, t *tenant, register string) err
 		return nil
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	_, _ = io.Copy(w, content) // if the client is gone, nobody is to be told
+	_, _ = io.Copy(w, content) // there is nobody to report an error to if the client has disconnected
 	return nil
 }
 
@@ -197,8 +198,8 @@ func put(w http.ResponseWriter, r *http.Request, t *tenant, register string) err
 	return nil
 }
 
-// condition returns what a request demands of the version that it replaces. A write without a
-// condition is a mistake.
+// condition returns a request's precondition on the current version.
+// Unconditional writes are rejected.
 func condition(h http.Header) (func(version string) error, error) {
 	match, none := h.Get("If-Match"), h.Get("If-None-Match")
 	if (match == "") == (none != "*") {

@@ -15,22 +15,24 @@ import (
 	"time"
 )
 
-// What a cluster may use. A witness needs a register for the cluster and one for each group of addresses,
-// 33 at most; a witness that was removed leaves its registers. While the hosts don't hear each other, they make 5.3 requests a second for each register. If
-// some were refused then, the holder could lose its lease. A trial makes some 300 requests at once.
+// Per-cluster quotas. A witness needs one register for the cluster and one for
+// each group, 33 at most, and a removed witness leaves its registers behind.
+// While the hosts are partitioned, they make 5.3 requests per second per
+// register, and rejecting some could cost the holder its lease. A store test
+// makes a burst of about 300 requests.
 const (
 	maxRegisters = 1000
-	maxRate      = 250.0  // requests a second
+	maxRate      = 250.0  // requests per second
 	maxBurst     = 3000.0 // requests
 )
 
-// tenant is a cluster, as a running server sees it.
+// tenant is a cluster's state in a running server.
 type tenant struct {
 	folder string
-	turn   chan struct{} // taken by who looks at registers or changes them
+	turn   chan struct{} // lock for reading or changing registers
 
 	mu     sync.Mutex
-	credit float64 // requests, at the instant filled
+	credit float64 // token bucket, as of [tenant.filled]
 	filled time.Time
 }
 
@@ -38,7 +40,8 @@ func newTenant(folder string) *tenant {
 	return &tenant{folder: folder, turn: make(chan struct{}, 1), credit: maxBurst, filled: time.Now()}
 }
 
-// mayAsk counts a request, and reports whether the cluster has asked no more than its share.
+// mayAsk takes a token from the bucket, and reports whether the request is
+// within the rate limit.
 func (t *tenant) mayAsk(now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -51,7 +54,8 @@ func (t *tenant) mayAsk(now time.Time) bool {
 	return true
 }
 
-// take waits for the turn. The caller gives the turn back with <-t.turn.
+// take acquires the lock. The caller releases it by receiving from
+// [tenant.turn].
 func (t *tenant) take(ctx context.Context) error {
 	select {
 	case t.turn <- struct{}{}:
@@ -65,7 +69,7 @@ func (t *tenant) file(register string) string {
 	return filepath.Join(t.folder, register+registerSuffix)
 }
 
-// A file has the version of the register in its first line, and then the content.
+// A register's file has the version in its first line, followed by the content.
 
 // open returns the version and the content of a register. The caller closes the content. If the
 // register has no content, the version is "" and the reader nil.
@@ -88,7 +92,7 @@ func (t *tenant) open(register string) (version string, content io.ReadCloser, e
 	}{r, file}, nil
 }
 
-// receive writes a content that comes from a client into a file of its own, with a new version.
+// receive writes a request body to a temporary file with a new version.
 func (t *tenant) receive(content io.Reader) (upload, version string, err error) {
 	file, err := os.CreateTemp(t.folder, "*"+uploadSuffix)
 	if err != nil {
@@ -108,14 +112,15 @@ func (t *tenant) receive(content io.Reader) (upload, version string, err error) 
 	return file.Name(), version, err
 }
 
-// swap replaces a register if a condition holds for its version, and returns the new version. The
-// condition counts when the whole content has come.
+// swap replaces a register if the precondition holds for its version, and
+// returns the new version. The precondition is checked once the whole body has
+// arrived.
 func (t *tenant) swap(ctx context.Context, register string, content io.Reader, holds func(version string) error) (string, error) {
 	upload, version, err := t.receive(content)
 	if err != nil {
 		return "", err
 	}
-	defer os.Remove(upload) // in vain if it has become the register
+	defer os.Remove(upload) // fails harmlessly after the rename
 	if err := t.take(ctx); err != nil {
 		return "", err
 	}
@@ -154,8 +159,9 @@ func (t *tenant) remove(ctx context.Context, register string) error {
 	return t.settle()
 }
 
-// settle makes a change durable, and gives the turn back. If that fails, nobody knows what a crash
-// would leave: the turn is not given back, so that nobody reads what may not last.
+// settle makes a change durable and releases the lock. If the sync fails, the
+// state after a crash is unknown, so it keeps the lock to stop anyone from
+// reading data that may not last.
 func (t *tenant) settle() error {
 	if err := syncFolder(t.folder); err != nil {
 		return &unsettled{err}
@@ -164,7 +170,7 @@ func (t *tenant) settle() error {
 	return nil
 }
 
-// unsettled is an error after which a server has to start anew.
+// unsettled is a failed sync, after which the server must restart.
 type unsettled struct{ error }
 
 func (t *tenant) hasRoom() error {

@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// Contract tests what a [store.Register] promises. The register r has no content yet.
+// Contract tests the guarantees of a [store.Register]. r must be empty.
 func Contract(t *testing.T, r store.Register) {
 	t.Helper()
 	if _, _, err := r.Read(t.Context(), ""); !errors.Is(err, store.ErrNone) {
@@ -36,7 +36,8 @@ func Contract(t *testing.T, r store.Register) {
 	oneWins(t, r, third)
 }
 
-// oneWins has many write to one version at once.
+// oneWins verifies that exactly one of many concurrent writers replaces a
+// version.
 func oneWins(t *testing.T, r store.Register, is store.Version) {
 	t.Helper()
 	var writers sync.WaitGroup

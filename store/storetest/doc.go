@@ -1,5 +1,5 @@
-// Package storetest has a register in memory for tests and simulations, and the test that each
-// [store.Register] has to pass.
+// Package storetest provides an in-memory register for tests and simulations,
+// and the contract test that every [store.Register] must pass.
 //
-// All functions may be called from any goroutine. None blocks.
+// All functions are safe for concurrent use. None blocks.
 package storetest

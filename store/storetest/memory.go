@@ -47,7 +47,7 @@ func (m *Memory) Swap(ctx context.Context, is store.Version, content []byte) (st
 	return m.version, nil
 }
 
-// Delete takes the content away, as an operator could.
+// Delete deletes the content, as an operator might.
 func (m *Memory) Delete() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
