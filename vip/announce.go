@@ -13,21 +13,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Announce tells the neighbours on the link of each address that the address is now at this host.
-// It does nothing unless cfg.Announce is set.
+// Announce tells the neighbours on each VIP's interface that the VIP is now on
+// this host. It does nothing unless cfg.Announce is set.
 //
-// For IPv4, Announce broadcasts a gratuitous ARP request (RFC 5227 §3) and the same as a reply (RFC
-// 5944 §4.6), since some switches and hosts heed only the request or only the reply. For IPv6,
-// Announce sends an unsolicited neighbour advertisement to all nodes (RFC 4861 §7.2.6). Announce
-// skips links without such neighbours: loopback, links without ARP, links with other than Ethernet
-// addresses. So an address on lo is never announced. If neighbours must learn the address,
-// configure the address on the link of the neighbours.
+// For IPv4, it broadcasts a gratuitous ARP request (RFC 5227 §3) and a reply
+// (RFC 5944 §4.6), since some switches and hosts honour only one of them. For
+// IPv6, it sends an unsolicited neighbour advertisement to all nodes (RFC 4861
+// §7.2.6). It skips interfaces without such neighbours: loopback, NOARP and
+// non-Ethernet ones. A VIP on lo is therefore never announced; if neighbours
+// must learn it, configure it on their interface.
 //
-// Announce needs CAP_NET_RAW. Call Announce while the gate is open: a closed gate drops
-// announcements (ENOBUFS).
+// Announce needs CAP_NET_RAW. Call it while the gate is open, because a closed
+// gate drops announcements (ENOBUFS).
 func (b *Binder) Announce() error { return b.AnnounceOnly(b.Config().Addresses) }
 
-// AnnounceOnly is Announce for some of the addresses.
+// AnnounceOnly is like Announce for a subset of the VIPs.
 func (b *Binder) AnnounceOnly(some []Address) error {
 	if !b.Config().Announce {
 		return nil
@@ -47,10 +47,10 @@ func (b *Binder) AnnounceOnly(some []Address) error {
 	return errors.Join(problems...)
 }
 
-// Announced returns how often an address was announced.
+// Announced returns the total number of address announcements.
 func (b *Binder) Announced() uint64 { return b.announced.Load() }
 
-// announce returns how many addresses it has announced.
+// announce announces the segment's addresses and returns their number.
 func (s *segment) announce() (told uint64, err error) {
 	conn, err := s.listen(bpf.RetConstant{Val: 0}) // receives nothing
 	if err != nil {
@@ -60,8 +60,9 @@ func (s *segment) announce() (told uint64, err error) {
 	if s.is6 {
 		return s.tell(conn, net.HardwareAddr{0x33, 0x33, 0, 0, 0, 1}, func(mac [6]byte, ip netip.Addr) []byte { return unsolicitedNA(mac, ip, s.router) })
 	}
-	// All requests go before all replies: so most neighbours need not wait for a second packet about each
-	// of many addresses, and what a full queue drops is not both packets about an address.
+	// Send all requests before any reply. Most neighbours then learn each of many
+	// addresses from the first round, and a full queue does not drop both packets
+	// for one address.
 	for _, operation := range []byte{arpRequest, arpReply} {
 		told, err = s.tell(conn, broadcast(), func(mac [6]byte, ip netip.Addr) []byte { return gratuitousARP(operation, mac, ip) })
 		if err != nil {
@@ -71,7 +72,7 @@ func (s *segment) announce() (told uint64, err error) {
 	return told, err
 }
 
-// tell sends a packet about each address, and returns how many it has sent.
+// tell sends one packet per address and returns how many it sent.
 func (s *segment) tell(conn *packet.Conn, to net.HardwareAddr, about func(mac [6]byte, ip netip.Addr) []byte) (told uint64, err error) {
 	for _, ip := range s.addrs {
 		if _, err := conn.WriteTo(about(s.mac, ip), &packet.Addr{HardwareAddr: to}); err != nil {
@@ -90,9 +91,9 @@ const (
 	arpReply   = 2
 )
 
-// gratuitousARP says that ip is at mac. Sender and target are both ip. In a reply both hardware
-// addresses are mac (RFC 5944 §4.6); in a request the hardware address of the target is zero (RFC
-// 5227 §3).
+// gratuitousARP returns an ARP packet that maps ip to mac. Sender and target
+// are both ip. In a reply, both MAC addresses are mac (RFC 5944 §4.6); in a
+// request, the target's is zero (RFC 5227 §3).
 func gratuitousARP(operation byte, mac [6]byte, ip netip.Addr) []byte {
 	var target [6]byte
 	if operation == arpReply {
@@ -107,9 +108,9 @@ func arp(operation byte, senderMAC [6]byte, sender netip.Addr, targetMAC [6]byte
 	return slices.Concat(header, senderMAC[:], sender.AsSlice(), targetMAC[:], target.AsSlice())
 }
 
-// unsolicitedNA returns an IPv6 packet from ip to all nodes. The packet says that ip is at mac, and
-// overrides what the neighbours knew before. Without the Router flag, they delete their default routes
-// through ip (RFC 4861 §7.2.5).
+// unsolicitedNA returns a neighbour advertisement from ip to all nodes that
+// maps ip to mac, with the Override flag. Without the Router flag, neighbours
+// delete their default routes through ip (RFC 4861 §7.2.5).
 func unsolicitedNA(mac [6]byte, ip netip.Addr, router bool) []byte {
 	const routerFlag, override, targetLinkLayerAddress = 0x80, 0x20, 2
 	flags := byte(override)

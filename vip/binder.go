@@ -17,13 +17,13 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Binder puts the floating addresses on their links and takes the addresses off. An address is bound
-// if the kernel says so, whatever the Binder did before.
+// Binder adds the VIPs to their interfaces and removes them. The kernel's state
+// decides whether a VIP is bound, whatever the Binder did before.
 type Binder struct {
 	cfg       atomic.Pointer[Config]
 	renewal   atomic.Pointer[renewal] // the last one; nil before the first
 	announced atomic.Uint64           // see Announced
-	lists     *lists                  // of the connections of this host
+	lists     *lists                  // connection dumps, which several Binders may share
 }
 
 // NewBinder returns a Binder for cfg.Addresses. It does not touch the kernel.
@@ -33,31 +33,33 @@ func NewBinder(cfg Config) *Binder {
 	return b
 }
 
-// ListWith makes b and other list the connections of this host together. When many groups lose their leases at
-// once, one list is enough for all. It must be called before any other method.
+// ListWith makes b share its connection dumps with other, so that one dump
+// serves all groups when many lose their leases at once. Call it before any
+// other method.
 func (b *Binder) ListWith(other *Binder) { b.lists = other.lists }
 
 // Set replaces the configuration. It does not touch the kernel.
 func (b *Binder) Set(cfg Config) { b.cfg.Store(&cfg) }
 
-// Config returns the present configuration.
+// Config returns the current configuration.
 func (b *Binder) Config() Config { return *b.cfg.Load() }
 
-// Bind puts every address on its link for validFor from now, rounded up to whole seconds. Then the
-// kernel removes the address, unless Bind or Renew was called again. Bind is idempotent. After an
-// error some addresses may be bound. The error names the first address that is not, its link and,
-// where possible, the remedy.
+// Bind adds every VIP to its interface with a lifetime of validFor, rounded up
+// to whole seconds. The kernel then removes the VIP unless Bind or Renew is
+// called again. Bind is idempotent. After an error some VIPs may be bound; the
+// error names the first one that is not, its interface and, where possible, the
+// remedy.
 //
-// For an IPv4 address, valid_lft and preferred_lft are equal. An IPv6 address gets preferred_lft 0
-// (RFC 4862 §5.5.4): the address answers as usual, but this host does not choose the address as the
-// source of its own connections (RFC 6724 §5, rule 3), which would break when the address moves. An
-// IPv6 address skips duplicate address detection (IFA_F_NODAD), since the lease already guarantees
-// that no other host has the address.
+// For IPv4, valid_lft and preferred_lft are equal. An IPv6 VIP gets
+// preferred_lft 0 (RFC 4862 §5.5.4): it answers as usual, but is not selected
+// as the source of this host's own connections (RFC 6724 §5, rule 3), which
+// would break when it moves. It also skips duplicate address detection
+// (IFA_F_NODAD), since the lease already guarantees that no other host has it.
 //
-// Whatever the prefix length, Bind binds a host address, /32 or /128, without a route
-// (IFA_F_NOPREFIXROUTE). Otherwise the kernel would remove other addresses and routes of the
-// network together with the floating address; see [networkRoute], which is the route for a
-// shorter prefix.
+// Whatever the prefix length, Bind adds a host address, /32 or /128, without a
+// route (IFA_F_NOPREFIXROUTE). Otherwise the kernel would remove the subnet's
+// other addresses and routes along with the VIP. [networkRoute] provides the
+// route for a shorter prefix.
 func (b *Binder) Bind(validFor time.Duration) error {
 	o, err := b.order(validFor)
 	if err != nil {
@@ -70,9 +72,9 @@ func cannotBind(a Address, err error) error {
 	return fmt.Errorf("bind %s on %s: %w", a.Prefix, a.Interface, explainNetlink(err))
 }
 
-// Bindable returns what would make Bind fail, as far as that is visible beforehand: a link that is
-// missing or down, or IPv6 that is off on the link. Bindable changes nothing and costs one netlink
-// request for each link.
+// Bindable returns an error for the foreseeable reasons why Bind would fail: an
+// interface that is missing or down, or has IPv6 disabled. It changes nothing
+// and costs one netlink request per interface.
 func (b *Binder) Bindable() error {
 	links := make(usableLinks)
 	for _, a := range b.Config().Addresses {
@@ -83,8 +85,8 @@ func (b *Binder) Bindable() error {
 	return nil
 }
 
-// OtherNames returns the alternative names (ip-link(8), altname) of each link in this network
-// namespace, by the name of the link.
+// OtherNames returns the alternative names (ip-link(8), altname) of the
+// interfaces in this network namespace, by interface name.
 func OtherNames() (map[string][]string, error) {
 	links, err := consistent(netlink.LinkList)
 	if err != nil {
@@ -97,7 +99,8 @@ func OtherNames() (map[string][]string, error) {
 	return names, nil
 }
 
-// desired returns the address as the kernel shall have it: a line of `ip address show`.
+// desired returns the kernel's representation of a VIP, as `ip address show`
+// would list it.
 func desired(a Address, link, seconds int) (netlink.Addr, error) {
 	scope, err := scopeOf(a.Scope)
 	if err != nil {
@@ -132,7 +135,7 @@ func scopeOf(name string) (netlink.Scope, error) {
 	return 0, fmt.Errorf("scope %q is not one of global, link, host", name)
 }
 
-// usableLinks has the links that were found to be usable, for all addresses of one call.
+// usableLinks caches the interface lookups of one call.
 type usableLinks map[usage]usable
 
 type usage struct {
@@ -140,10 +143,10 @@ type usage struct {
 	is6  bool
 }
 
-// usable is a link that can carry an address.
+// usable is an interface that can carry a VIP.
 type usable struct {
 	index int
-	table uint32 // with the routes of the link, see tableOf
+	table uint32 // its routing table, see tableOf
 }
 
 func (l usableLinks) of(a Address) (usable, error) {
@@ -163,7 +166,7 @@ func (l usableLinks) of(a Address) (usable, error) {
 	return l[as], nil
 }
 
-// usableLink finds the link of an address. It fails if the link can't carry the address.
+// usableLink looks up a VIP's interface, and fails if that cannot carry it.
 func usableLink(a Address) (netlink.Link, error) {
 	link, err := netlink.LinkByName(a.Interface)
 	if _, missing := errors.AsType[netlink.LinkNotFoundError](err); missing {
@@ -181,20 +184,21 @@ func usableLink(a Address) (netlink.Link, error) {
 	return link, nil
 }
 
-// hasIPv6 reports whether a link takes IPv6 addresses (ip-sysctl, disable_ipv6). In a kernel
-// without IPv6 no link does.
+// hasIPv6 reports whether IPv6 is enabled on an interface (ip-sysctl,
+// disable_ipv6). It never is on a kernel without IPv6.
 func hasIPv6(link string) bool { return sysctl("ipv6/conf/"+link+"/disable_ipv6") == "0" }
 
-// Unbind removes the addresses from all links, whatever link and prefix length an address has, and
-// whichever program put the address there. It removes nothing else, and an IPv6 link-local address
-// only from its own interface. Unbind is idempotent. It
-// checks the result in the kernel: after nil, none of the addresses is left.
+// Unbind removes the VIPs from all interfaces, whatever their prefix length and
+// whoever added them. It removes nothing else, and an IPv6 link-local address
+// only from its own interface. Unbind is idempotent and verifies the result in
+// the kernel: if it returns nil, none of the VIPs is left.
 func (b *Binder) Unbind() error {
 	_, err := unbind(zoned(b.Config()))
 	return err
 }
 
-// unbind is Unbind for any addresses. It returns the addresses that it found on a link.
+// unbind is like Unbind for arbitrary addresses. It returns those that it
+// found.
 func unbind(addrs []netip.Addr) (removed []netip.Addr, err error) {
 	found, err := present(addrs)
 	if err != nil || len(found) == 0 {
@@ -225,11 +229,12 @@ func unbind(addrs []netip.Addr) (removed []netip.Addr, err error) {
 	if len(left) > 0 {
 		return nil, errors.Join(append(problems, fmt.Errorf("unbind: %s is still there", describe(left[0])))...)
 	}
-	return removed, nil // an address that could not be deleted had gone already
+	return removed, nil // any address that could not be deleted was already gone
 }
 
-// Present lists the addresses that are on any link of this host, with any prefix length, whichever
-// program put the address there. An entry reads "192.0.2.100/24 on eth0".
+// Present lists the VIPs that are on any interface of this host, whatever their
+// prefix length and whoever added them. An entry reads "192.0.2.100/24 on
+// eth0".
 func (b *Binder) Present() ([]string, error) {
 	found, err := present(zoned(b.Config()))
 	texts := make([]string, 0, len(found))
@@ -239,7 +244,8 @@ func (b *Binder) Present() ([]string, error) {
 	return texts, err
 }
 
-// Bound asks the kernel whether every address is on its link as Bind puts the address there.
+// Bound asks the kernel whether every VIP is on its interface in the form that
+// Bind adds.
 func (b *Binder) Bound() (bool, error) {
 	found, err := present(zoned(b.Config()))
 	if err != nil {
@@ -271,8 +277,9 @@ func (b *Binder) Bound() (bool, error) {
 	return true, nil
 }
 
-// present lists where the kernel has the addresses: on any link, with any prefix length. A link-local
-// address counts only on the link of its zone; without a zone, as in a label, only where vipd has bound it.
+// present lists the kernel's entries for the addresses, on any interface and
+// with any prefix length. A link-local address counts only on its zone's
+// interface; without a zone, as in a label, only where vipd has bound it.
 func present(addrs []netip.Addr) ([]netlink.Addr, error) {
 	all, err := consistent(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
 	if err != nil {
@@ -287,7 +294,8 @@ func present(addrs []netip.Addr) ([]netlink.Addr, error) {
 
 func hostPrefix(p netip.Prefix) netip.Prefix { return netip.PrefixFrom(p.Addr(), p.Addr().BitLen()) }
 
-// prefixOf returns an address as the kernel shows it; the zero Prefix if it is not an IP address.
+// prefixOf converts a netlink address, or returns the zero Prefix if it is not
+// an IP address.
 func prefixOf(addr netlink.Addr) netip.Prefix {
 	if addr.IPNet == nil {
 		return netip.Prefix{}

@@ -8,13 +8,15 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// Change makes the gate guard the addresses of cfg instead of its present ones, while the deadline
-// goes on: no packet of an address that stays is lost. Each link has programs of the gate at any
-// time. First take the addresses off that cfg lacks, since nothing guards them after Change. Bind
-// new addresses only after Change has succeeded. cfg.Instance, and cfg.Relay except Valid, must be as they were.
+// Change makes the gate guard the VIPs of cfg instead of its current ones. The
+// deadline stays in effect, every interface has gate programs at all times, and
+// no packet is lost for a VIP that stays. Unbind the VIPs that cfg lacks first,
+// since nothing guards them afterwards, and bind new ones only after Change has
+// succeeded. cfg.Instance and cfg.Relay, except for Valid, must not change.
 //
-// Change does not test the programs, as Arm does: call [Try] before. After an error the gate guards
-// what it guarded before; if even that fails, [Gate.Check] says so.
+// Unlike Arm, Change does not test the programs, so call [Try] first. After an
+// error, the gate guards what it did before; if even that fails, [Gate.Check]
+// reports it.
 func (g *Gate) Change(cfg Config) error {
 	next, err := loadTwins(cfg, g.table.FD())
 	if err != nil {
@@ -34,7 +36,8 @@ func (g *Gate) Change(cfg Config) error {
 	return nil
 }
 
-// exchange attaches twins to all links, and then removes the gate's other programs.
+// exchange attaches the new program pairs to all interfaces, and then removes
+// the gate's other programs.
 func (g *Gate) exchange(cfg Config, twins [2]twin) error {
 	g.cfg, g.twins, g.gated = cfg, twins, make(map[int]bool)
 	if !g.tcx {

@@ -11,22 +11,25 @@ import (
 )
 
 const (
-	claimPause    = 10 * time.Millisecond // between two questions
-	mostClaimants = 16                    // whose hardware addresses are remembered
+	claimPause    = 10 * time.Millisecond // between probes
+	mostClaimants = 16                    // MAC addresses to remember
 )
 
-// Claimants is what the neighbours said when they were asked again and again who has an address.
+// Claimants is the result of repeatedly probing which hosts answer for an
+// address.
 type Claimants struct {
-	// Hosts has the hardware addresses that answered, each once, in the order of their first answers.
+	// Hosts lists the distinct MAC addresses that replied, in order of their
+	// first reply.
 	Hosts []string
-	// Together says that several hosts answered the same question, twice in a row. A single time may
-	// be a host that gave its answer late.
+	// Together means split brain: several hosts replied to the same probe, twice
+	// in a row. A single occurrence may just be a late reply.
 	Together bool
 }
 
-// WatchClaimants asks the neighbours of this host every 10 ms, until ctx ends, who has ip, as
-// [Binder.Owners] does. This host must not have ip itself. A host with a closed gate does not answer.
-// It is an error if this host reaches ip through a router, or on a link without neighbours.
+// WatchClaimants probes for ip every 10 ms until ctx is done, as
+// [Binder.Owners] does. This host must not have ip itself. A host with a closed
+// gate does not reply. It fails if ip is behind a router or on an interface
+// without neighbours.
 func WatchClaimants(ctx context.Context, ip netip.Addr) (seen Claimants, err error) {
 	q, err := questionTo(ip)
 	if err != nil {
@@ -56,7 +59,7 @@ func WatchClaimants(ctx context.Context, ip netip.Addr) (seen Claimants, err err
 	return seen, nil
 }
 
-// with returns hosts with mac, if there is room.
+// with adds mac to hosts, unless it is a duplicate or the list is full.
 func with(hosts []string, mac string) []string {
 	if slices.Contains(hosts, mac) || len(hosts) == mostClaimants {
 		return hosts
@@ -64,7 +67,7 @@ func with(hosts []string, mac string) []string {
 	return append(hosts, mac)
 }
 
-// questionTo returns the question for an address on the link on which this host would send to it.
+// questionTo opens a probe for ip on the interface that routes to it.
 func questionTo(ip netip.Addr) (*question, error) {
 	routes, err := netlink.RouteGet(ip.AsSlice())
 	if err != nil {

@@ -9,14 +9,14 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// Clear removes what this run or an earlier run of cfg.Instance has in the kernel. It first removes
-// the addresses from all links: the addresses of cfg, and the addresses that the gate of the
-// instance guards. Only when these addresses have gone, Clear removes the gate. If an address can't
-// be removed, the gate stays. Clear returns the addresses that it removed.
+// Clear removes the kernel state of this or an earlier run of cfg.Instance. It
+// first removes the VIPs from all interfaces, both those of cfg and those that
+// the instance's gate guards, and only then the gate. If a VIP cannot be
+// removed, the gate stays. It returns the VIPs that it removed.
 //
-// Clear is idempotent and needs no Gate. It leaves the gates of other instances and other programs
-// alone. It also leaves clsact queueing disciplines: an empty clsact costs nothing, and another
-// program may have begun to use it.
+// Clear is idempotent and needs no Gate. It leaves other instances' gates and
+// other programs alone. It also leaves clsact qdiscs, since an empty one costs
+// nothing and another program may have started using it.
 func Clear(cfg Config) ([]netip.Addr, error) {
 	earlier, err := filtersOf(cfg.Instance)
 	if err != nil {
@@ -52,8 +52,8 @@ func removeGate(earlier []*netlink.BpfFilter) error {
 	return errors.Join(problems...)
 }
 
-// unbindOthers removes the addresses that an earlier run of the instance gated and that cfg does
-// not have. Only then may a gate around the addresses of cfg replace the earlier gate.
+// unbindOthers removes the VIPs that an earlier run of the instance gated and
+// cfg no longer has. Only then may the new gate replace the earlier one.
 func unbindOthers(cfg Config, earlier []*netlink.BpfFilter) error {
 	ours := addresses(cfg)
 	others := slices.DeleteFunc(gatedBy(earlier), func(a netip.Addr) bool { return slices.Contains(ours, a) })

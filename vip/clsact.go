@@ -12,12 +12,13 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// addClsact gives the interface the clsact qdisc, which has an ingress and an egress hook. It does
-// nothing if the interface has clsact already.
+// addClsact adds the clsact qdisc, which has an ingress and an egress hook,
+// unless the interface already has it.
 //
-// The older ingress qdisc occupies the same place and has no egress hook. addClsact replaces one
-// without filters, which does nothing. One with filters is the operator's to convert: the kernel
-// has no way to move filters to another qdisc.
+// The older ingress qdisc occupies the same slot and has no egress hook. One
+// without filters has no effect and is replaced. One with filters must be
+// converted by the operator, because the kernel cannot move filters to another
+// qdisc.
 func addClsact(link netlink.Link) error {
 	clsact := &netlink.Clsact{QdiscAttrs: netlink.QdiscAttrs{
 		LinkIndex: link.Attrs().Index, Handle: netlink.MakeHandle(0xffff, 0), Parent: netlink.HANDLE_CLSACT,

@@ -11,11 +11,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// translated is a TCP connection whose destination the firewall has changed (DNAT, REDIRECT), as for the
-// published port of a container. No socket of this host need have the VIP.
+// translated is a TCP connection whose destination the firewall has rewritten
+// (DNAT, REDIRECT), as for a container's published port. No local socket need
+// have the VIP.
 type translated struct {
 	Connection
-	entry []byte // the kernel's message about it, which also serves to delete it
+	entry []byte // the conntrack message, which also serves to delete the entry
 }
 
 // From linux/netfilter/nfnetlink_conntrack.h and nf_conntrack_common.h.

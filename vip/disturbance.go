@@ -15,10 +15,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// AwaitLinkChange blocks until the interface of an address has changed, or a link below it or a port of
-// it, and returns nil; or until ctx ends. The kernel reports that when the carrier returns, the hardware
-// address changes, a bond fails over or a virtual machine has migrated. Neighbours and switches may then
-// send to the wrong place.
+// AwaitLinkChange blocks until ctx is done or a VIP's interface, a lower device
+// or one of its ports changes, in which case it returns nil. The kernel reports
+// a change when the carrier returns, the MAC address changes, a bond fails over
+// or a virtual machine has migrated. Neighbours and switches may then have
+// stale entries.
 func (b *Binder) AwaitLinkChange(ctx context.Context) error {
 	socket, err := openNetlink(unix.RTNLGRP_LINK)
 	if err != nil {
@@ -45,8 +46,8 @@ func (b *Binder) AwaitLinkChange(ctx context.Context) error {
 	}
 }
 
-// carriersOf returns the indexes of the addresses' interfaces that have neighbours, and of the links below
-// them, as the bond below a VLAN.
+// carriersOf returns the indexes of the VIPs' interfaces that have neighbours,
+// and of their lower devices, such as the bond under a VLAN.
 func carriersOf(cfg Config) map[int]bool {
 	indexes, seen := make(map[int]bool), make(map[string]bool)
 	for _, a := range cfg.Addresses {
@@ -57,7 +58,7 @@ func carriersOf(cfg Config) map[int]bool {
 		link, err := netlink.LinkByName(a.Interface)
 		for err == nil && hasNeighbours(link.Attrs()) && !indexes[link.Attrs().Index] {
 			attrs := link.Attrs()
-			if indexes[attrs.Index] = true; attrs.ParentIndex == 0 || attrs.NetNsID >= 0 { // the index is one of another namespace
+			if indexes[attrs.Index] = true; attrs.ParentIndex == 0 || attrs.NetNsID >= 0 { // the parent is in another namespace
 				break
 			}
 			link, err = netlink.LinkByIndex(attrs.ParentIndex)
@@ -80,9 +81,10 @@ func concerns(m syscall.NetlinkMessage, links map[int]bool) bool {
 	return links[index] || len(master) == 4 && links[int(binary.NativeEndian.Uint32(master))]
 }
 
-// AwaitClaim blocks until another host has sent ARP or a neighbour advertisement as one of the addresses,
-// or until ctx ends. A virtual machine that wakes from a pause does so while its lease runs out: it answers
-// the requests that have queued up, those of [Binder.Owners] included.
+// AwaitClaim blocks until another host sends ARP or a neighbour advertisement
+// for one of the VIPs, or ctx is done. A virtual machine that resumes from a
+// pause does so until its lease expires: it answers the queued requests,
+// including those of [Binder.Owners].
 func (b *Binder) AwaitClaim(ctx context.Context) (Owner, error) {
 	all, err := segments(b.Config().Addresses)
 	if err != nil {
@@ -109,7 +111,8 @@ func (b *Binder) AwaitClaim(ctx context.Context) (Owner, error) {
 	}
 }
 
-// maxFiltered is how many addresses a socket filter compares. With more, this process does that.
+// maxFiltered is how many addresses a socket filter compares. With more, they
+// are compared in user space.
 const maxFiltered = 200
 
 // claims returns a socket filter for the packets in which a host may claim an address of the segment. It

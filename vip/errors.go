@@ -9,17 +9,17 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// SharedError is the error of Arm if another instance on this host gates one of the addresses, or
-// gated the address when that instance ended.
+// SharedError is returned by Arm if another instance on this host gates one of
+// the VIPs, or did when it exited.
 type SharedError struct {
 	Instance string // see [Config]
 	error
 }
 
-// explainBPF adds a hint to an error of bpf(2), where a remedy is known that always helps.
+// explainBPF adds a hint to an error from bpf(2) if there is a reliable remedy.
 func explainBPF(err error) error {
 	switch {
-	case errors.Is(err, ebpf.ErrNotSupported) && errors.Is(moreFiles(1), unix.EMFILE): // ebpf's probes take any error for a no
+	case errors.Is(err, ebpf.ErrNotSupported) && errors.Is(moreFiles(1), unix.EMFILE): // ebpf's feature probes treat any error as unsupported
 		return unix.EMFILE
 	case errors.Is(err, unix.EPERM) && mayUseBPF():
 		return hint.Add(err, "vipd has the capabilities, so something else forbids bpf(2): a seccomp filter, as containers have,"+
@@ -49,7 +49,7 @@ func isVerifierError(err error) bool {
 	return ok && len(verifier.Log) > 0
 }
 
-// moreFiles returns the reason why this process can't open n more files; nil if it can.
+// moreFiles returns an error if this process cannot open n more files.
 func moreFiles(n int) error {
 	for range n {
 		fd, err := unix.Open("/", unix.O_PATH|unix.O_CLOEXEC, 0)

@@ -21,10 +21,12 @@ import (
 // tickleWait is how long ResetTranslated waits for clients that do not answer. The switchover waits too.
 const tickleWait = 100 * time.Millisecond
 
-// ResetTranslated is [Binder.ResetConnections] for connections that the firewall has sent elsewhere (DNAT,
-// REDIRECT), as to a container. Their sockets are out of reach. So it deletes their conntrack entries and
-// tickles the clients, whose answers the kernel of this host then resets; see [Binder.Tickle]. That takes a
-// round trip, during which the addresses must stay bound and the gate open. It gives up after 300 ms.
+// ResetTranslated is like [Binder.ResetConnections] for connections that the
+// firewall has redirected (DNAT, REDIRECT), such as to a container. Their
+// sockets are out of reach, so it deletes their conntrack entries and sends
+// tickle ACKs, whose replies this host's kernel then resets; see
+// [Binder.Tickle]. That takes a round trip, during which the VIPs must stay
+// bound and the gate open. It gives up after 300 ms.
 func (b *Binder) ResetTranslated() error {
 	var open []Connection
 	err := b.eachTranslated(func(c conntrack, t translated) error {
@@ -150,7 +152,8 @@ func readIPVS(table io.Reader, isVIP func(netip.Addr) bool, deadline time.Time) 
 	return found, lines.Err()
 }
 
-// ipvsEnd reads an address and a port in hexadecimal; the zero value if they are none.
+// ipvsEnd parses a hexadecimal address and port, or returns the zero value if
+// they are invalid.
 func ipvsEnd(address, port string) netip.AddrPort {
 	bytes, _ := hex.DecodeString(strings.ReplaceAll(address, ":", ""))
 	ip, ok := netip.AddrFromSlice(bytes)

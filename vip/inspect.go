@@ -10,14 +10,16 @@ import (
 	"go.uber.org/zap"
 )
 
-// Check asks the kernel whether the gate is in place on both sides of every link.
+// Check verifies that the gate is attached in both directions on every
+// interface.
 //
-// Check attaches the programs to links that have appeared since the last call, and forgets links
-// that have gone. If another program has got before the gate on a link, tcx lets Check put the gate
-// first again; with tc filters that is an error. An error means that the caller can no longer rely
-// on the gate: one of the gate's programs was removed or replaced, or a link could not be gated.
-// Then the addresses must come off the links until Arm has succeeded again. Check costs a list of
-// all links, and some system calls for each link.
+// It gates interfaces that have appeared since the last call and forgets
+// deleted ones. If another program was attached in front of the gate, it moves
+// the gate back to the front with tcx, and fails with tc filters. After an
+// error, the caller can no longer rely on the gate: one of its programs was
+// removed or replaced, or an interface could not be gated. The VIPs must then
+// stay unbound until Arm succeeds again. Check costs one dump of the interfaces
+// and a few system calls for each.
 func (g *Gate) Check() error {
 	g.looked = time.Now()
 	g.updateZones()
@@ -44,11 +46,12 @@ func (g *Gate) Check() error {
 	return errors.Join(problems...)
 }
 
-// fullLook is how old the last look at all links may be.
+// fullLook is the maximum time between full checks of all interfaces.
 const fullLook = 20 * time.Second
 
-// CheckChanges is Check for a caller that runs Watch and WatchOrder. It looks only at the links that have
-// changed since the last call, unless the last look at everything was 20 s ago.
+// CheckChanges is an incremental Check for a caller that runs Watch and
+// WatchOrder. It checks only the interfaces that have changed since the last
+// call, unless the last full check is 20 s old.
 func (g *Gate) CheckChanges(changes *Changes) error {
 	err := g.checkSome(changes.take())
 	if err == nil && g.tcx {
@@ -73,11 +76,11 @@ func (g *Gate) checkSome(links map[int]bool, all bool) error {
 	return errors.Join(problems...)
 }
 
-// checkIndex is checkLink for the index of a link that may have gone. A new link may have the index
-// now.
+// checkIndex is like checkLink for an index whose interface may have been
+// deleted or replaced.
 func (g *Gate) checkIndex(index int, gone bool) error {
 	if !gone && g.tcx && g.gated[index] && g.verifyTCX(index) == nil {
-		return nil // done without a request for the link, which takes much longer
+		return nil // avoids the much slower interface lookup
 	}
 	link, err := netlink.LinkByIndex(index)
 	if _, missing := errors.AsType[netlink.LinkNotFoundError](err); missing {
@@ -88,13 +91,13 @@ func (g *Gate) checkIndex(index int, gone bool) error {
 		return fmt.Errorf("check gate: find link %d: %w", index, explainNetlink(err))
 	}
 	if gone && (!g.tcx || g.verifyTCX(index) != nil) {
-		delete(g.gated, index) // the index belongs to a new link that is not gated yet
+		delete(g.gated, index) // the index now belongs to a new, ungated interface
 	}
 	return g.checkLink(link)
 }
 
-// checkLink gates a new link, and checks the gate of a known link. A link that has gone meanwhile
-// is no error.
+// checkLink gates a new interface or verifies a known one. It succeeds if the
+// interface has disappeared.
 func (g *Gate) checkLink(link netlink.Link) error {
 	index := link.Attrs().Index
 	var err error
@@ -119,8 +122,8 @@ func (g *Gate) checkLink(link netlink.Link) error {
 	return nil
 }
 
-// nameXDP logs the links with XDP programs, each link once. An XDP program gets packets before the
-// gate. What the XDP program answers or forwards by itself gets past the gate.
+// nameXDP logs each interface with an XDP program once. XDP runs before the
+// gate, so whatever it answers or forwards itself bypasses the gate.
 func (g *Gate) nameXDP(links []netlink.Link) {
 	found := make(map[int]bool)
 	var names []string

@@ -56,7 +56,7 @@ func CheckInterfaces(cfg Config) error {
 		if err := checkPort(link); err != nil {
 			return err
 		}
-		if !cfg.Announce || !hasNeighbours(link.Attrs()) { // something else than ARP brings the packets
+		if !cfg.Announce || !hasNeighbours(link.Attrs()) { // delivery does not depend on ARP
 			continue
 		}
 		if err := checkSubnet(a.Prefix.Addr(), link, own); err != nil {
@@ -69,7 +69,8 @@ func CheckInterfaces(cfg Config) error {
 	return nil
 }
 
-// checkPort refuses a port of a bridge, bond or the like: its master takes all that arrives there.
+// checkPort rejects a port of a bridge, bond or similar, whose master receives
+// all its traffic.
 func checkPort(link netlink.Link) error {
 	top := link
 	for top.Attrs().MasterIndex != 0 {
@@ -87,14 +88,15 @@ func checkPort(link netlink.Link) error {
 	}
 	name, master := link.Attrs().Name, top.Attrs().Name
 	advice := "set interface: " + master
-	if top.Type() == "openvswitch" { // the master is the datapath, which is no interface to use
+	if top.Type() == "openvswitch" { // the master is the datapath, which is not a usable interface
 		advice = fmt.Sprintf("set interface to the bridge that `ovs-vsctl port-to-br %s` prints", name)
 	}
 	return hint.New(fmt.Sprintf("%s is a port of %s, which takes the packets that arrive there", name, master), advice)
 }
 
-// checkSubnet refuses a link that is in other subnets only, while another link is in that of ip. A link
-// without addresses may be a second one to the same segment.
+// checkSubnet rejects an interface that is only in other subnets while another
+// one is in that of ip. An interface without addresses is accepted, since it
+// may be a second one on the same segment.
 func checkSubnet(ip netip.Addr, link netlink.Link, own []netlink.Addr) error {
 	numbered := false
 	var better netlink.Addr

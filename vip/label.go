@@ -12,27 +12,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The gate's filters are the first that tc asks. Their names begin with filterWord.
+// The gate's tc filters run first. Their names begin with filterWord.
 const (
-	filterWord     = "vipd_fence" // an older word for the gate, so that vipd knows its filters after an upgrade
+	filterWord     = "vipd_fence" // the gate's former name, kept so that vipd recognises its filters after an upgrade
 	filterPriority = 1
 	filterNameSize = 256 // CLS_BPF_NAME_LEN
 )
 
-// labelChain is a chain of filters on lo that the kernel never asks. A program that is attached by
-// tcx has no room for a label. So the same program is also a filter in this chain, and the filter
-// has the label.
+// labelChain is a filter chain on lo that the kernel never runs. A tcx
+// attachment has no room for a label, so the same program is also added to this
+// chain as a filter, which carries the label.
 const labelChain = 7600
 
-// label is what the name of a filter says: the addresses that the filter gates, and the instance.
-// In the kernel it reads
+// label is the content of a filter's name: the VIPs that it gates, and the
+// instance. In the kernel it reads
 //
 //	vipd_fence 192.0.2.100,2001:db8::100 /run/vipd/vipd.sock
 //
-// A dead daemon leaves its filters, and addresses may still be bound behind these filters. With the
-// label the kernel remembers the addresses for exactly as long as the filter exists, though the
-// configuration may name other addresses by then. The addresses are removed before the filter is
-// replaced or removed.
+// A dead daemon leaves its filters behind, and VIPs may still be bound behind
+// them. The label makes the kernel remember those VIPs for exactly as long as
+// the filter exists, even if the configuration has changed since. They are
+// unbound before the filter is replaced or removed.
 type label struct {
 	instance string
 	addrs    []netip.Addr
@@ -46,7 +46,7 @@ func (l label) String() string {
 	return filterWord + " " + strings.Join(words, ",") + " " + l.instance
 }
 
-// readLabel reads the name of a filter. The path of an instance may contain blanks.
+// readLabel parses a filter's name. The instance's path may contain spaces.
 func readLabel(name string) (label, bool) {
 	words := strings.SplitN(name, " ", 3)
 	if len(words) != 3 || words[0] != filterWord {
@@ -63,7 +63,7 @@ func readLabel(name string) (label, bool) {
 	return l, true
 }
 
-// labelOf reads the label of a filter; false if no vipd made the filter.
+// labelOf returns a filter's label, or false if it is not a vipd filter.
 func labelOf(filter netlink.Filter) (label, bool) {
 	bpf, ok := filter.(*netlink.BpfFilter)
 	if !ok || !bpf.DirectAction || bpf.Priority != filterPriority {
@@ -82,7 +82,7 @@ func programOf(filter netlink.Filter) ebpf.ProgramID {
 	return ebpf.ProgramID(filter.(*netlink.BpfFilter).Id) //nolint:gosec // the kernel's, an unsigned number
 }
 
-// remember makes sure that lo has the labels of this gate's tcx programs.
+// remember ensures that lo has the labels of this gate's tcx programs.
 func (g *Gate) remember() error {
 	lo := &netlink.GenericLink{LinkAttrs: netlink.LinkAttrs{Index: loopback, Name: "lo"}}
 	if err := addClsact(lo); err != nil {
@@ -125,9 +125,9 @@ func attachLabels(program *ebpf.Program, all []label) error {
 	return nil
 }
 
-// labels returns the labels for the filters of cfg. A name has room for at least eight IPv4 or
-// three IPv6 addresses. If there are more addresses, the same program is attached once for each
-// name.
+// labels returns the labels for the filters of cfg. A name has room for at
+// least eight IPv4 or three IPv6 addresses. With more, the same program is
+// attached once per name.
 func labels(cfg Config) []label {
 	all := []label{{instance: cfg.Instance}}
 	for _, addr := range addresses(cfg) {
@@ -142,9 +142,9 @@ func labels(cfg Config) []label {
 	return all
 }
 
-// handle is the number by which tc knows the filter with the part-th label of an instance. The
-// paths of two instances give the same number in one of a billion cases. Then each instance finds
-// its filters replaced, and does not hold.
+// handle returns the tc handle of the filter with an instance's part-th label.
+// Two instances' paths collide with a probability of one in a billion; each
+// then finds its filters replaced and does not hold.
 func handle(instance string, part int) uint32 {
 	sum := fnv.New32a()
 	_, _ = sum.Write([]byte(instance)) // never fails

@@ -126,8 +126,9 @@ func zoneKeys(cfg Config) (keys []uint64) {
 	return keys
 }
 
-// matchZoned is match6 that leaves out a link-local address on a link where it is not gated, see
-// [Gate.updateZones]. name must be unique in the program.
+// matchZoned is like match6, but skips a link-local address on an interface
+// where it is not gated, see [Gate.updateZones]. name must be unique in the
+// program.
 func matchZoned(name string, offset int16, addrs []netip.Addr, hit string, page int) asm.Instructions {
 	code := match6(offset, slices.DeleteFunc(slices.Clone(addrs), isLinkLocal), hit)
 	if !slices.ContainsFunc(addrs, isLinkLocal) {

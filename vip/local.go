@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Foreign lists the reasons why this host accepts packets for floating addresses although no vipd
-// has bound the addresses. The reason is an address that another program has put on a link, or a
-// local route that contains the address, as the agents of some clouds make. On such a host only the
-// gate keeps the address silent. Foreign costs a list of all addresses and a list of all local
+// Foreign lists the reasons why this host accepts packets for VIPs that no vipd
+// has bound: an address that another program added, or a local route that
+// contains the VIP, as some cloud agents create. On such a host, only the gate
+// blocks the VIP. Foreign costs one dump of the addresses and one of the local
 // routes.
 func (b *Binder) Foreign() ([]string, error) {
 	found, err := present(zoned(b.Config()))
@@ -39,8 +39,8 @@ func (b *Binder) Foreign() ([]string, error) {
 	return foreign, nil
 }
 
-// localRoutes lists the prefixes for which this host accepts packets, without the routes that the
-// kernel itself has added for each address.
+// localRoutes lists the prefixes of the local routes, except those that the
+// kernel added for its addresses.
 func localRoutes() ([]netip.Prefix, error) {
 	routes, err := consistent(func() ([]netlink.Route, error) {
 		return netlink.RouteListFiltered(netlink.FAMILY_ALL, &netlink.Route{Table: unix.RT_TABLE_LOCAL, Type: unix.RTN_LOCAL},

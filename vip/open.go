@@ -15,7 +15,7 @@ const (
 	resetAck           = 0x14       // the flags RST and ACK
 )
 
-// assembleOpen decides about a packet of a floating address while the gate is open.
+// assembleOpen handles a VIP's packet while the gate is open.
 func assembleOpen(d direction, cfg Config, page int) asm.Instructions {
 	switch {
 	case d == ingress:
@@ -26,7 +26,7 @@ func assembleOpen(d direction, cfg Config, page int) asm.Instructions {
 	return section("open", otherwise())
 }
 
-// assembleArrivals drops a packet that begins a connection while [Gate.StopAdmitting] is in force.
+// assembleArrivals drops a SYN while [Gate.StopAdmitting] is in effect.
 func assembleArrivals(page int) asm.Instructions {
 	return slices.Concat(
 		section("open", asm.Instructions{
@@ -45,10 +45,10 @@ func assembleArrivals(page int) asm.Instructions {
 	)
 }
 
-// assembleAnswers drops a refusal: the reset with which the kernel answers a SYN if no program
-// listens on the port. Only such a reset has the flag ACK and the sequence number 0 (RFC 9293
-// §3.10.7.1). So the resets of connections pass. A program on this host gets its refusals: it may
-// wait for the service.
+// assembleAnswers drops the RST with which the kernel refuses a SYN to a closed
+// port. Only that RST has the ACK flag and sequence number 0 (RFC 9293
+// §3.10.7.1), so resets of established connections pass. Local clients still
+// get it, since they may be waiting for the service.
 func assembleAnswers() asm.Instructions {
 	return slices.Concat(
 		section("open", asm.Instructions{
@@ -67,9 +67,10 @@ func assembleAnswers() asm.Instructions {
 	)
 }
 
-// onTCP runs the code of decide on TCP packets, and passes all others. The TCP header is in the
-// buffer, at the offset that decide gets. Packets with IP options or extension headers pass: the
-// kernel writes none into a reset, and clients write none into a SYN.
+// onTCP runs the code from decide on TCP packets and passes all others. The TCP
+// header is in the buffer at the offset given to decide. Packets with IP
+// options or extension headers pass: the kernel adds none to a RST, and clients
+// add none to a SYN.
 func onTCP(decide func(header int16) asm.Instructions) asm.Instructions {
 	return slices.Concat(
 		asm.Instructions{

@@ -14,33 +14,37 @@ import (
 	"golang.org/x/net/bpf"
 )
 
-// Owner is another host that answers for a floating address.
+// Owner is another host that answers for a VIP.
 type Owner struct {
 	Addr      netip.Addr
-	Interface string // the link on which the answer came
+	Interface string // the interface on which the reply arrived
 	MAC       net.HardwareAddr
 }
 
-// String returns the owner in the form that helps an operator to find the host.
+// String describes the owner so that an operator can find the host.
 func (o Owner) String() string { return fmt.Sprintf("%s on %s for %s", o.MAC, o.Interface, o.Addr) }
 
-// Questions is how often to ask for each address when the result is final. A packet may be lost.
+// Questions is the number of probes per address for a conclusive result, since
+// packets may be lost.
 const Questions = 3
 
-// answerTime is the time to wait for an answer to each question. RFC 5227 (§1.1) waits for seconds, for
-// the sake of slow networks; a host on the same link answers in a millisecond.
+// answerTime is the reply timeout for each probe. RFC 5227 (§1.1) waits for
+// seconds to allow for slow networks, but an on-link host replies within a
+// millisecond.
 const answerTime = 100 * time.Millisecond
 
-// Owners asks the neighbours on the link of each address whether another host has the address, and
-// returns the hosts that answer. It asks until a host answers, up to the given number of times, and
-// waits 0.1 s each time. Owners asks by ARP probe (RFC 5227 §2.1.1) and by the neighbour solicitation of
-// duplicate address detection (RFC 4862 §5.4.2). Both questions have no sender address, so the
-// neighbours' tables do not change, and Linux does not answer as a proxy.
+// Owners performs duplicate address detection for the VIPs and returns the
+// hosts that reply. It probes up to the given number of times, waiting 0.1 s
+// each time, and stops at the first reply. It uses ARP probes (RFC 5227 §2.1.1)
+// and DAD neighbour solicitations (RFC 4862 §5.4.2). Neither has a sender
+// address, so neighbour caches do not change and Linux does not reply as a
+// proxy.
 //
-// A host with a closed gate does not answer. So while this host holds, no member of a healthy
-// cluster is ever an owner. This host itself is never an owner. Owners asks only where Announce
-// announces: it does nothing without cfg.Announce, and skips the links that Announce skips. A link
-// that is missing or down has no neighbours. Owners needs CAP_NET_RAW.
+// A host with a closed gate does not reply, so while this host holds, no member
+// of a healthy cluster is an owner. This host itself never is. Owners probes
+// only where Announce announces: it does nothing without cfg.Announce, and
+// skips the same interfaces, as well as those that are missing or down. It
+// needs CAP_NET_RAW.
 func (b *Binder) Owners(questions int) ([]Owner, error) {
 	if !b.Config().Announce {
 		return nil, nil
@@ -72,7 +76,8 @@ func (b *Binder) Owners(questions int) ([]Owner, error) {
 	return found, nil
 }
 
-// askAll opens a question for each segment of the addresses. The caller closes them, also after an error.
+// askAll opens a probe for each segment of the addresses. The caller must close
+// them, even after an error.
 func askAll(some []Address) (asked []*question, err error) {
 	all, err := segments(some)
 	if err != nil {
@@ -94,8 +99,8 @@ func closeAll(asked []*question) {
 	}
 }
 
-// hardwareAddresses lists the hardware addresses of this host. With two links in the same network,
-// this host answers its own question (arp_ignore in ip-sysctl).
+// hardwareAddresses lists this host's MAC addresses. With two interfaces in one
+// network, it replies to its own probes (arp_ignore in ip-sysctl).
 func hardwareAddresses() ([]string, error) {
 	links, err := consistent(netlink.LinkList)
 	own := make([]string, 0, len(links))
@@ -105,20 +110,20 @@ func hardwareAddresses() ([]string, error) {
 	return own, err
 }
 
-// question asks the neighbours on a segment for its addresses.
+// question probes a segment for its addresses.
 type question struct {
 	*segment
 	conn *packet.Conn
 }
 
-// ask opens the socket for a question. The caller closes the socket.
+// ask opens a probe's socket, which the caller must close.
 func (s *segment) ask() (*question, error) {
 	conn, err := s.listen(answers(s.is6)...)
 	return &question{s, conn}, err
 }
 
-// answers returns a socket filter that accepts only packets that may answer a question. The packets
-// begin with the ARP or IPv6 header.
+// answers returns a socket filter that accepts only possible replies to a
+// probe. The packets begin with the ARP or IPv6 header.
 func answers(is6 bool) []bpf.Instruction {
 	take, leave := bpf.RetConstant{Val: 1 << 16}, bpf.RetConstant{Val: 0}
 	if !is6 {
@@ -147,7 +152,7 @@ func (q *question) send() error {
 	return nil
 }
 
-// whoHas returns the packet that asks for an address, and where to send it.
+// whoHas returns the probe packet for an address, and its destination.
 func (q *question) whoHas(ip netip.Addr) (to net.HardwareAddr, payload []byte) {
 	if last := ip.As16(); q.is6 {
 		return net.HardwareAddr{0x33, 0x33, 0xff, last[13], last[14], last[15]}, probeNS(ip) // RFC 2464 §7
@@ -155,7 +160,8 @@ func (q *question) whoHas(ip netip.Addr) (to net.HardwareAddr, payload []byte) {
 	return broadcast(), arp(arpRequest, q.mac, netip.IPv4Unspecified(), [6]byte{}, ip)
 }
 
-// answer returns the first other host that answers for each address before the deadline.
+// answer returns, for each address, the first other host that replies before
+// the deadline.
 func (q *question) answer(own []string, deadline time.Time) (found []Owner) {
 	for open := slices.Clone(q.addrs); len(open) > 0; {
 		host := q.hear(own, deadline)
@@ -170,7 +176,8 @@ func (q *question) answer(own []string, deadline time.Time) (found []Owner) {
 	return found
 }
 
-// hear returns the next other host that answers; the zero Owner if none does before the deadline.
+// hear returns the next other host that replies, or the zero Owner at the
+// deadline.
 func (q *question) hear(own []string, deadline time.Time) Owner {
 	_ = q.conn.SetReadDeadline(deadline) // can't fail on an open socket
 	buffer := make([]byte, 256)
@@ -189,9 +196,9 @@ func (q *question) hear(own []string, deadline time.Time) Owner {
 	}
 }
 
-// subject returns the address that a host has according to its packet; the zero Addr if the packet
-// answers no question. An ARP reply counts only if the reply is to this host. So an announcement
-// that an old holder made a moment ago does not count.
+// subject returns the address that a reply claims, or the zero Addr if the
+// packet is not a reply to a probe. An ARP reply counts only if it is addressed
+// to this host, which excludes a previous holder's recent announcements.
 func (q *question) subject(p []byte) netip.Addr {
 	var ip netip.Addr
 	switch {
@@ -203,8 +210,8 @@ func (q *question) subject(p []byte) netip.Addr {
 	return ip
 }
 
-// probeNS returns an IPv6 packet without a sender address that asks which host has ip (RFC 4861
-// §4.3).
+// probeNS returns a neighbour solicitation for ip with the unspecified source
+// address (RFC 4861 §4.3).
 func probeNS(ip netip.Addr) []byte {
 	last := ip.As16()
 	group := netip.AddrFrom16([16]byte{0xff, 2, 11: 1, 12: 0xff, 13: last[13], 14: last[14], 15: last[15]}) // RFC 4291 §2.7.1

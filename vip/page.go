@@ -11,26 +11,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// page is the memory that this process shares with the programs in the kernel. All instants are in
-// nanoseconds of CLOCK_BOOTTIME.
+// page is the memory that this process shares with the BPF programs. All times
+// are CLOCK_BOOTTIME nanoseconds.
 type page struct {
-	deadline atomic.Int64 // the gate is open before this instant
+	deadline atomic.Int64 // the gate is open before this time
 
-	noNew atomic.Uint32 // not 0: the gate lets no new TCP connection in, see [Gate.StopAdmitting]
+	noNew atomic.Uint32 // nonzero: block new TCP connections, see [Gate.StopAdmitting]
 
-	// The relay, see [Relay]. Only the kernel writes what it learns from greetings.
-	held   atomic.Uint64    // the last term in which this host has greeted
-	room   atomic.Uint32    // the size of the largest frame that fits into a packet of the tunnel
-	until  atomic.Int64     // the holder is known before this instant
-	proven atomic.Int64     // the way to the holder and back works before this instant
-	term   atomic.Uint64    // in which the holder holds
-	holder atomic.Uint32    // the address of the holder, as struct bpf_tunnel_key has addresses
-	keys   [2]atomic.Uint32 // the present key of the tunnel, and the key before
+	// The relay's state, see [Relay]. Only the kernel writes what it learns from
+	// keepalives.
+	held   atomic.Uint64    // the last term in which this host sent a keepalive
+	room   atomic.Uint32    // the largest frame that fits into one tunnel packet
+	until  atomic.Int64     // the holder is known until this time
+	proven atomic.Int64     // the round trip to the holder is known to work until this time
+	term   atomic.Uint64    // the holder's term
+	holder atomic.Uint32    // the holder's address, in the format of struct bpf_tunnel_key
+	keys   [2]atomic.Uint32 // the current and the previous tunnel key
 
-	dropped atomic.Uint64 // packets; the kernel counts
+	dropped atomic.Uint64 // dropped packets, counted by the kernel
 
 	// See [Gate.updateZones].
-	zoned atomic.Uint32           // not 0: link-local VIPs are gated only on lo and in zones
+	zoned atomic.Uint32           // nonzero: link-local VIPs are gated only on lo and in zones
 	zones [maxZones]atomic.Uint64 // keys, see zoneKey
 }
 
@@ -50,7 +51,8 @@ const (
 	pageZones    = int16(unsafe.Offsetof(page{}.zones))
 )
 
-// newPage creates a map of one value, and returns the value. The programs keep the map alive.
+// newPage creates a single-value map and maps the value into memory. The
+// programs keep the map alive.
 func newPage() (*ebpf.Map, *page, error) {
 	table, err := ebpf.NewMap(&ebpf.MapSpec{
 		Name: "vipd_page", Type: ebpf.Array, KeySize: 4, ValueSize: uint32(unsafe.Sizeof(page{})), MaxEntries: 1, Flags: unix.BPF_F_MMAPABLE,

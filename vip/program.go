@@ -19,7 +19,7 @@ const (
 func (d direction) String() string { return [...]string{"ingress", "egress"}[d] }
 
 const (
-	pass = netlink.TC_ACT_UNSPEC // go on with the next filter, if there is any
+	pass = netlink.TC_ACT_UNSPEC // continue with the next filter, if any
 	drop = netlink.TC_ACT_SHOT
 )
 
@@ -29,18 +29,19 @@ const (
 	first = asm.R7 // an IPv4 address
 )
 
-// elsewhere marks a packet that came in with a floating address as its sender: another host has
-// made the packet. The mark lies in skb->tc_index. The kernel keeps tc_index while it forwards the
-// packet. In packets that the kernel itself makes, tc_index starts at 0.
+// elsewhere marks a packet that arrived with a VIP as its source, and so
+// originated on another host. The mark is in skb->tc_index, which the kernel
+// preserves when forwarding and which is 0 in locally generated packets.
 const elsewhere = 0x7669
 
-// assemble returns the program for one direction. Read it from top to bottom. Each section ends in
-// a jump to "gated", where the deadline decides, to "known", which marks what other hosts send as a
-// floating address, or to "pass". The addresses are constants in the code. The program reads the
-// clock only for a packet that matches.
+// assemble returns the program for one direction. Read it from top to bottom.
+// Each section ends in a jump to "gated", where the deadline decides, to
+// "known", which marks packets that other hosts send from a VIP, or to "pass".
+// The VIPs are constants in the code. The program reads the clock only for
+// matching packets.
 func assemble(d direction, cfg Config, page int) asm.Instructions {
 	addrs := addresses(cfg)
-	speaks := [...]string{ingress: "known", egress: "gated"}[d] // for packets from a floating address
+	speaks := [...]string{ingress: "known", egress: "gated"}[d] // target for packets from a VIP
 	return slices.Concat(
 		asm.Instructions{
 			asm.Mov.Reg(skb, asm.R1),
@@ -64,9 +65,10 @@ func assemble(d direction, cfg Config, page int) asm.Instructions {
 	)
 }
 
-// assembleRelay drops a packet for which the gate is closed. With a relay, a packet that came in for
-// a floating address goes to the holder instead, unless the packet came through a tunnel already. A
-// neighbour that asks for the hardware address of a floating IPv6 address gets no answer, as before.
+// assembleRelay drops a packet that the closed gate rejects. With a relay, an
+// incoming packet for a VIP is tunnelled to the holder instead, unless it
+// already came through a tunnel. Neighbour solicitations for an IPv6 VIP are
+// not relayed.
 func assembleRelay(d direction, relay *RelayConfig, page int) asm.Instructions {
 	if d == egress || relay == nil {
 		return discard(page)
@@ -95,7 +97,7 @@ func assembleRelay(d direction, relay *RelayConfig, page int) asm.Instructions {
 	)
 }
 
-// assembleMark marks packets that come in with a floating address as their sender.
+// assembleMark marks incoming packets whose source is a VIP.
 func assembleMark(d direction) asm.Instructions {
 	if d == egress {
 		return nil
@@ -106,8 +108,9 @@ func assembleMark(d direction) asm.Instructions {
 	}), otherwise()...)
 }
 
-// assembleARP looks only at the sender, whatever the operation. Requests for an address may come
-// in: a request may be for a guest behind a bridge, and an answer of this host would not get out.
+// assembleARP checks only the sender, whatever the operation. Requests for a
+// VIP may come in: they may be meant for a guest behind a bridge, and this
+// host's reply would not get out anyway.
 func assembleARP(addrs []netip.Addr, speaks string) asm.Instructions {
 	if !slices.ContainsFunc(addrs, netip.Addr.Is4) {
 		return otherwise()
@@ -119,11 +122,11 @@ func assembleARP(addrs []netip.Addr, speaks string) asm.Instructions {
 	)
 }
 
-// assembleTagged handles frames with a second tag behind the tag that the kernel has removed. If
-// both are priority tags (VLAN 0, IEEE 802.1Q §9.6), the kernel removes the second tag as well
-// after the program has run, and the packet is for this link (__netif_receive_skb_core,
-// check_vlan_id). A frame with the number of a VLAN goes to the link of that VLAN, and the program
-// on that link sees the frame.
+// assembleTagged handles frames with a second VLAN tag behind the one that the
+// kernel has stripped. If both are priority tags (VLAN 0, IEEE 802.1Q §9.6),
+// the kernel strips the second one too after the program has run, and delivers
+// the packet on this interface (__netif_receive_skb_core, check_vlan_id). A
+// frame with a VLAN ID goes to that VLAN's interface, whose program sees it.
 func assembleTagged(d direction) asm.Instructions {
 	if d == egress {
 		return otherwise()
@@ -155,9 +158,9 @@ func assembleIPv4(d direction, addrs []netip.Addr, speaks string) asm.Instructio
 	return slices.Concat(code, asm.Instructions{asm.LoadMem(first, asm.RFP, buffer, asm.Word)}, match4(addrs, speaks), otherwise())
 }
 
-// assembleIPv6 looks at the packet's addresses and then, in a neighbour advertisement, at the
-// target. It ignores extension headers: the kernel sends neighbour advertisements without extension
-// headers.
+// assembleIPv6 checks the packet's addresses and then the target of a neighbour
+// advertisement. It ignores extension headers, which the kernel does not use in
+// neighbour advertisements.
 func assembleIPv6(d direction, addrs []netip.Addr, speaks string, page int) asm.Instructions {
 	if !slices.ContainsFunc(addrs, netip.Addr.Is6) {
 		return otherwise()
@@ -181,10 +184,11 @@ func assembleIPv6(d direction, addrs []netip.Addr, speaks string, page int) asm.
 	)
 }
 
-// assembleDeadline handles every packet that concerns a floating address, in both programs: go on to
-// the code of assembleOpen if now < deadline, else to the code of assembleClosed (Rule "gate"). The
-// program reads the deadline before the clock, so a pause between the two reads can only close the
-// gate. Both values are signed: a deadline below zero is past.
+// assembleDeadline handles every packet that involves a VIP, in both programs.
+// It continues with the code of assembleOpen if now < deadline, and with that
+// of assembleClosed otherwise (Rule "gate"). It reads the deadline before the
+// clock, so a stall between the two reads can only close the gate. The
+// comparison is signed, so a negative deadline is in the past.
 func assembleDeadline(page int) asm.Instructions {
 	return asm.Instructions{
 		asm.LoadMapValue(asm.R1, page, uint32(pageDeadline)),
@@ -194,15 +198,15 @@ func assembleDeadline(page int) asm.Instructions {
 	}
 }
 
-// assembleClosed decides about a packet that concerns a floating address while the gate is closed.
+// assembleClosed handles a packet that involves a VIP while the gate is closed.
 //
-// Egress passes only a packet that already came in from a link with that address as its sender:
-// another host made the packet, and this host forwards it. A packet that this host sends as the
-// address has no mark. Nor has a packet whose sender this host translates to the address.
+// Egress passes only a packet that arrived with the VIP as its source, which
+// another host sent and this one is forwarding. Packets that this host sends
+// from the VIP, or source-NATs to it, lack that mark.
 //
-// Ingress passes only a packet that is not for this host: a frame to another hardware address,
-// which the network stack leaves to bridges and the like, or a packet that the kernel would
-// forward. With noForward ingress passes nothing.
+// Ingress passes only a packet that is not for this host: a frame to another
+// MAC address, which the network stack leaves to bridges and the like, or a
+// packet that the kernel would forward. With noForward, ingress passes nothing.
 func assembleClosed(d direction, noForward bool) asm.Instructions {
 	switch {
 	case d == egress:
@@ -223,15 +227,15 @@ func assembleClosed(d direction, noForward bool) asm.Instructions {
 // Results of bpf_fib_lookup for a packet that the kernel would forward (linux/bpf.h).
 const (
 	routeFound      = 0 // BPF_FIB_LKUP_RET_SUCCESS
-	routeNoNeighbor = 7 // BPF_FIB_LKUP_RET_NO_NEIGH: the kernel asks for the hardware address first
-	routeFragment   = 8 // BPF_FIB_LKUP_RET_FRAG_NEEDED: the packet is too long for the next link
+	routeNoNeighbor = 7 // BPF_FIB_LKUP_RET_NO_NEIGH: the MAC address must be resolved first
+	routeFragment   = 8 // BPF_FIB_LKUP_RET_FRAG_NEEDED: the packet exceeds the outgoing MTU
 )
 
-// assembleRoute asks the kernel's routes where the kernel would send a packet. The packet passes if
-// the kernel would send the packet out of another link than the link that it came from. A packet
-// for this host, or for no host, is dropped. So is a packet that would go back out of the same
-// link: its sender is a neighbour that still believes that the address is here, and a rule of the
-// firewall might translate the packet to a local service.
+// assembleRoute does a FIB lookup, and passes the packet only if the kernel
+// would forward it through another interface than the one it arrived on. Local
+// and unroutable packets are dropped. So is one that would leave through the
+// same interface: its sender is a neighbour with a stale entry for the VIP, and
+// a firewall rule might redirect it to a local service.
 func assembleRoute() asm.Instructions {
 	return slices.Concat(
 		zeros(route, routeEnd),

@@ -17,64 +17,69 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// RelayConfig says how hosts pass packets for the floating addresses on to the holder.
+// RelayConfig configures how hosts forward packets for the VIPs to the holder.
 type RelayConfig struct {
-	// Own is the fixed IPv4 address of this host, at which the tunnels of the others end. The link
-	// with this address, the uplink, must be an Ethernet link.
+	// Own is this host's IPv4 node address, the tunnel endpoint. The interface
+	// that has it, the uplink, must be Ethernet.
 	Own netip.Addr
 	// Port is the UDP port of the tunnels, the same on all hosts.
 	Port uint16
-	// Direct makes the holder answer all clients itself. Without Direct, an answer leaves by the
-	// host where the client's packets came in, as some load balancers need.
+	// Direct enables direct server return: the holder replies to all clients
+	// itself. Without it, a reply leaves through the host that received the
+	// client's packets, as some load balancers require.
 	Direct bool
-	// Valid is how long a greeting of the holder counts.
+	// Valid is how long a keepalive from the holder stays valid.
 	Valid time.Duration
-	// Memory is a file in which the relay keeps members and key for the next run of the daemon, so
-	// that a new gate relays from its first moment; empty: none. It should not outlive a reboot.
+	// Memory is a file that saves the members and the key for the daemon's next
+	// run, so that a new gate relays from the start. It is optional, and should
+	// not survive a reboot.
 	Memory string
-	// Owner is the instance after which the link of the tunnel is named; empty for [Config].Instance. Gates in one
-	// process with the same Owner and Port share the link. Their keys must differ.
+	// Owner is the instance named in the tunnel interface's alias; empty means
+	// [Config].Instance. Gates in one process with the same Owner and Port share
+	// the interface. Their keys must differ.
 	Owner string
 }
 
-// tunnelIndex returns the index of the tunnel's link, beyond those that the kernel gives by itself.
+// tunnelIndex returns the tunnel interface's index, above those that the kernel
+// assigns.
 func (c *RelayConfig) tunnelIndex() int { return 1<<24 + int(c.Port) }
 
-// Relay makes each host an entrance: what arrives for a floating address on a host without the
-// lease goes through a tunnel to the holder, instead of being dropped.
+// Relay lets any host accept traffic for the VIPs: a host without the lease
+// tunnels it to the holder instead of dropping it.
 //
-// The tunnel is a VXLAN link (RFC 7348) whose packets three BPF programs write and read
-// (relay_program.go). A relayed packet enters the holder as if it had come in on the uplink, and
-// passes the gate there like any other packet. So a relay never delivers a packet, and a relay that
-// is wrong about the holder loses packets and does no other harm. A relayed packet is never relayed
-// again.
+// The tunnel is a VXLAN interface (RFC 7348) driven by three BPF programs
+// (relay_program.go). A relayed packet enters the holder as if it had arrived
+// on the uplink, and passes the gate there like any other. The relay itself
+// never delivers a packet, so one that is wrong about the holder can only lose
+// packets. No packet is relayed twice.
 //
-// The holder greets all members through the tunnel ([Relay.Greet]). The kernel of a member notes
-// the greeting and answers, even while the daemon there is dead or hangs. A greeting counts for
-// RelayConfig.Valid.
+// The holder sends keepalives ("greetings") to all members through the tunnel,
+// see [Relay.Greet]. A member's kernel records and answers them, even while its
+// daemon is dead or hung. A keepalive is valid for RelayConfig.Valid.
 //
-// Only packets from the address of a member, with the current key, are taken. The key is in plain
-// text in each packet: who can send packets as a member can also read the key. A packet that is
-// taken can do no more than reach the service, or leave as an answer.
+// Only packets from a member's address with the current key are accepted. The
+// key is in cleartext in each packet, so anyone who can spoof a member can also
+// read it. An accepted packet can do no more than reach the service or leave as
+// a reply.
 type Relay struct {
 	settings RelayConfig
 	log      *zap.Logger
 	page     *page
-	peers    *ebpf.Map // IPv4 address of a member → when the member answered last
-	flows    *ebpf.Map // flow → the member by which the flow came in; 0 for this host itself
+	peers    *ebpf.Map // member's IPv4 address → time of its last keepalive reply
+	flows    *ebpf.Map // flow → the member that it came through; 0 for this host
 
 	mu       sync.Mutex
-	cfg      Config // its Relay is settings, of which only Valid changes, under mu
+	cfg      Config // its Relay points to settings, where only Valid changes, under mu
 	programs relayPrograms
 	loaded   [3]*ebpf.Program // by place
-	socket   *net.UDPConn     // nil until this host has its own address
-	members  []netip.Addr     // the others
+	socket   *net.UDPConn     // nil until this host has its node address
+	members  []netip.Addr     // excluding this host
 	broken   error
 }
 
-const maxFlows = 1 << 16 // the kernel forgets the flow that was used least recently
+const maxFlows = 1 << 16 // the kernel evicts the least recently used flow
 
-// newRelay makes the tables. [Relay.check] does the rest.
+// newRelay creates the BPF maps. [Relay.check] does the rest.
 func newRelay(g *Gate) (*Relay, error) {
 	r := &Relay{settings: *g.cfg.Relay, cfg: g.cfg, log: g.log, page: g.page}
 	var err error
@@ -88,8 +93,8 @@ func newRelay(g *Gate) (*Relay, error) {
 	return r, nil
 }
 
-// check makes sure that the kernel relays. It logs why the kernel can't, once for each reason, and
-// the next call tries again.
+// check ensures that the relay is set up in the kernel. It logs each distinct
+// failure once, and the next call retries.
 func (r *Relay) check() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -100,23 +105,25 @@ func (r *Relay) check() {
 	r.broken = err
 }
 
-// change makes the kernel relay for the addresses of cfg. Members, key and flows stay.
+// change switches the relay to the VIPs of cfg. The members, key and flows are
+// kept.
 func (r *Relay) change(cfg Config) {
 	r.mu.Lock()
 	r.cfg, r.programs.cfg, r.settings.Valid = cfg, cfg, cfg.Relay.Valid
-	r.programs.uplink = 0 // so that restore loads the programs anew
+	r.programs.uplink = 0 // makes [Relay.restore] reload the programs
 	r.mu.Unlock()
 	r.check()
 }
 
-// Broken returns why the kernel does not relay; nil if it does, or would if a holder were known.
+// Broken returns why the relay does not work, or nil if it does or only lacks a
+// holder.
 func (r *Relay) Broken() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.broken
 }
 
-// listen opens the socket for greetings.
+// listen opens the socket for keepalives.
 func (r *Relay) listen() error {
 	if r.socket != nil {
 		return nil
@@ -132,7 +139,8 @@ func (r *Relay) listen() error {
 	return nil
 }
 
-// wholePackets forbids the kernel and the network to split the datagrams of a socket.
+// wholePackets disables fragmentation of a socket's datagrams, locally and
+// along the path.
 func wholePackets(socket *net.UDPConn) error {
 	raw, err := socket.SyscallConn()
 	if err != nil {
@@ -145,10 +153,12 @@ func wholePackets(socket *net.UDPConn) error {
 	return errors.Join(err, problem)
 }
 
-// errRelayClosed is the error of a relay whose gate was closed. Its descriptors may be others' by now.
+// errRelayClosed means that the relay's gate was closed. Its file descriptors
+// may have been reused.
 var errRelayClosed = errors.New("the relay is closed")
 
-// close closes what this process has of the relay. The programs and the link stay in the kernel.
+// close releases this process's handles. The programs and the tunnel interface
+// stay in the kernel.
 func (r *Relay) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -162,10 +172,11 @@ func (r *Relay) close() {
 	}
 }
 
-// SetMembers says which hosts are members, by their fixed IPv4 addresses without this host, and the
-// key of the tunnel, which is not 0. The key before counts until the next change. SetMembers also asks
-// the members who holds, and the kernel of the holder answers: a new relay need not wait for the next
-// greeting. SetMembers costs some system calls for each member.
+// SetMembers sets the other members' IPv4 node addresses and the tunnel key,
+// which must not be 0. The previous key stays valid until the next change. It
+// also asks the members who holds, which the holder's kernel answers, so a new
+// relay need not wait for the next keepalive. It costs a few system calls per
+// member.
 func (r *Relay) SetMembers(members []netip.Addr, key uint32) error {
 	err := r.noteMembers(members, key)
 	if err == nil {
@@ -203,25 +214,26 @@ func (r *Relay) noteMembers(members []netip.Addr, key uint32) error {
 		}
 	}
 	if r.broken == nil {
-		_ = r.tell(0, func(netip.Addr) uint32 { return asks }) // who is not reached now is heard later
+		_ = r.tell(0, func(netip.Addr) uint32 { return asks }) // a holder that is missed now sends a keepalive later
 	}
 	return nil
 }
 
-// number returns an IPv4 address as struct bpf_tunnel_key has addresses.
+// number converts an IPv4 address to the format of struct bpf_tunnel_key.
 func number(a netip.Addr) uint32 {
 	b := a.As4()
 	return binary.BigEndian.Uint32(b[:])
 }
 
-// Greet tells all members that this host holds in a term. The holder calls Greet when it gets the
-// lease, and then several times within RelayConfig.Valid. A greeting has the size of the largest
-// packet that the tunnel carries, so a network that loses large packets does not count as a way.
+// Greet sends a keepalive that tells all members that this host holds in term.
+// The holder calls it on acquiring the lease, and then several times per
+// RelayConfig.Valid. Keepalives are padded to the tunnel's largest packet, so a
+// path that drops large packets does not count as working.
 func (r *Relay) Greet(term uint64) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.broken != nil {
-		return nil // check has said so
+		return nil // [Relay.check] has logged it
 	}
 	r.page.held.Store(term)
 	err := r.tell(term, func(m netip.Addr) uint32 {
@@ -237,7 +249,7 @@ func (r *Relay) Greet(term uint64) error {
 	return nil
 }
 
-// tell sends each member a greeting. kind returns the kind of greeting for a member.
+// tell sends each member a keepalive of the type that kind returns for it.
 func (r *Relay) tell(term uint64, kind func(member netip.Addr) uint32) error {
 	var problems []error
 	for _, m := range r.members {
@@ -247,22 +259,24 @@ func (r *Relay) tell(term uint64, kind func(member netip.Addr) uint32) error {
 	return errors.Join(problems...)
 }
 
-// greeting returns a VXLAN header (RFC 7348 §5) and the frame behind the header.
+// greeting returns a keepalive: a VXLAN header (RFC 7348 §5) and the inner
+// frame.
 func (r *Relay) greeting(kind uint32, term uint64) []byte {
 	b := make([]byte, 0, r.programs.mtu)
-	b = binary.BigEndian.AppendUint32(b, 1<<27) // the network identifier is valid
+	b = binary.BigEndian.AppendUint32(b, 1<<27) // the VNI is valid
 	b = binary.BigEndian.AppendUint32(b, r.page.keys[0].Load()<<8)
-	b = append(b, 2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2) // any two hosts
+	b = append(b, 2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2) // arbitrary MAC addresses
 	b = binary.BigEndian.AppendUint16(b, greetingType)
 	b = binary.BigEndian.AppendUint32(b, kind)
 	b = binary.BigEndian.AppendUint32(b, 0)
 	b = binary.BigEndian.AppendUint64(b, term)
-	return b[:r.programs.mtu-28] // what IPv4 and UDP leave
+	return b[:r.programs.mtu-28] // the MTU minus the IPv4 and UDP headers
 }
 
-// Holder returns the member to which the kernel passes packets now, if the way there and back is
-// known to work. For RelayConfig.Valid after a move, it may be the way to the holder before that is
-// known to work. Holder costs no system call.
+// Holder returns the member that the kernel currently relays to, if the round
+// trip is known to work. For RelayConfig.Valid after a failover, that knowledge
+// may refer to the previous holder. It needs no request to the kernel beyond
+// reading the clock.
 func (r *Relay) Holder() (netip.Addr, bool) {
 	if Boottime() >= r.page.proven.Load() {
 		return netip.Addr{}, false

@@ -11,14 +11,14 @@ import (
 	"go.uber.org/zap"
 )
 
-// remembered is what a relay tells the relay of the next run. The kernel does not let a daemon
-// without CAP_SYS_ADMIN read the tables of an earlier run.
+// remembered is the relay state saved for the next run. Without CAP_SYS_ADMIN,
+// a daemon cannot read an earlier run's BPF maps.
 type remembered struct {
 	Members []netip.Addr `json:"members"`
 	Key     uint32       `json:"key"`
 }
 
-// remember keeps members and key for the next run.
+// remember saves the members and the key for the next run.
 func (r *Relay) remember(members []netip.Addr, key uint32) {
 	if r.settings.Memory == "" {
 		return
@@ -32,8 +32,8 @@ func (r *Relay) remember(members []netip.Addr, key uint32) {
 	}
 }
 
-// recall takes over what the last run has remembered, and asks who holds. What is wrong or missing
-// there costs only time: the caller of SetMembers knows better soon.
+// recall restores the last run's state and asks who holds. Stale or missing
+// state only costs time, since SetMembers soon corrects it.
 func (r *Relay) recall() {
 	var last remembered
 	text, err := os.ReadFile(r.settings.Memory)
@@ -45,7 +45,7 @@ func (r *Relay) recall() {
 	}
 }
 
-// forget removes what an earlier run has remembered.
+// forget deletes the saved state.
 func (c *RelayConfig) forget() error {
 	if c == nil || c.Memory == "" {
 		return nil

@@ -10,9 +10,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A UDP port can have only one VXLAN link of this kind, so the relays of a daemon's groups share it. Each has its own
-// key and its own program on the link, which leaves packets with another key to the next program. A last filter
-// drops what no relay has taken. The link is deleted with the last relay.
+// A UDP port can have only one such VXLAN interface, so the relays of a
+// daemon's groups share it. Each has its own key and its own program there,
+// which passes packets with other keys on to the next. A final filter drops
+// whatever no relay has taken. The interface is deleted with the last relay.
 const (
 	unclaimedName     = "vipd_unclaimed"
 	unclaimedPriority = relayPriority + 1
@@ -21,7 +22,7 @@ const (
 // tunnelMu keeps one relay from deleting the link while another one sets it up.
 var tunnelMu sync.Mutex //nolint:gochecknoglobals // the links belong to the whole process
 
-// dropUnclaimed makes sure that the link of the tunnel has the last filter.
+// dropUnclaimed ensures that the tunnel interface has the final filter.
 func dropUnclaimed(tunnel netlink.Link) error {
 	filters, err := filtersOn(tunnel, ingress)
 	if err == nil && slices.ContainsFunc(filters, func(f netlink.Filter) bool {
@@ -47,7 +48,8 @@ func dropUnclaimed(tunnel netlink.Link) error {
 	return nil
 }
 
-// leaveTunnel takes the relay of an instance off the link of a tunnel, and deletes the link if no other relay uses it.
+// leaveTunnel detaches an instance's relay from the tunnel interface, and
+// deletes the interface if no other relay uses it.
 func leaveTunnel(tunnel netlink.Link, instance string) error {
 	filters, err := filtersOn(tunnel, ingress)
 	if err != nil && exists(tunnel) {

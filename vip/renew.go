@@ -10,17 +10,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// renewal is an order that Renew gives again and again.
+// renewal is a cached batch of netlink requests that Renew resends.
 type renewal struct {
 	order
 	validFor time.Duration
-	heard    uint64    // what Changes had heard before the order was made
-	made     time.Time // when
+	heard    uint64    // the change counter of Changes before the batch was built
+	made     time.Time // when it was built
 }
 
-// Renew is Bind for a caller that runs Watch and binds the same addresses every second. It looks at the
-// links only if changes has heard of something since the last call, or if the last such look was 20 s
-// ago. Otherwise it costs a system call for each hundred addresses, and a few more.
+// Renew is like Bind, for a caller that runs Watch and rebinds the same VIPs
+// every second. It looks up the interfaces only if changes has seen something
+// since the last call, or the last lookup is 20 s old. Otherwise it costs one
+// system call per hundred addresses, plus a few.
 func (b *Binder) Renew(validFor time.Duration, changes *Changes) error {
 	next := renewal{validFor: validFor, heard: changes.heard.Load(), made: time.Now()}
 	if last := b.renewal.Load(); last != nil && last.cfg == b.cfg.Load() && last.validFor == validFor && last.heard == next.heard &&
@@ -35,13 +36,14 @@ func (b *Binder) Renew(validFor time.Duration, changes *Changes) error {
 	return next.carryOut()
 }
 
-// order is how Bind tells the kernel which addresses to put on which links.
+// order is the batch of netlink requests that binds a configuration's VIPs.
 type order struct {
 	cfg *Config
 	batch
 }
 
-// order looks up the links. It fails if a link can't carry its address.
+// order looks up the interfaces and builds the batch. It fails if an interface
+// cannot carry its VIP.
 func (b *Binder) order(validFor time.Duration) (order, error) {
 	if validFor <= 0 {
 		return order{}, fmt.Errorf("bind for %s: the lifetime must be positive", validFor)
@@ -65,7 +67,7 @@ func (b *Binder) order(validFor time.Duration) (order, error) {
 	return order{cfg, pack(slices.Concat(requests, routes))}, nil
 }
 
-// carryOut puts the addresses on their links, or renews their lifetimes.
+// carryOut binds the VIPs or renews their lifetimes.
 func (o order) carryOut() error {
 	answers, err := o.send()
 	if err != nil {
@@ -75,7 +77,7 @@ func (o order) carryOut() error {
 		if i < len(o.cfg.Addresses) && err != nil {
 			return cannotBind(o.cfg.Addresses[i], err)
 		}
-		if err != nil && !errors.Is(err, unix.EEXIST) { // a route may be there already
+		if err != nil && !errors.Is(err, unix.EEXIST) { // the route may already exist
 			return fmt.Errorf("bind the addresses: add the route to the network: %w", explainNetlink(err))
 		}
 	}

@@ -14,29 +14,30 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// resetLimit is the longest time that ResetConnections may take: the hand-over waits for the
-// result.
+// resetLimit is the timeout of ResetConnections, which a switchover waits for.
 const resetLimit = 200 * time.Millisecond
 
-// ackLimit is the longest time that the kernel may take to acknowledge a reset. The kernel
-// acknowledges before the request's system call returns.
+// ackLimit is the timeout for the kernel to acknowledge a reset. It does so
+// before the request's system call returns.
 const ackLimit = 100 * time.Millisecond
 
-// ResetConnections ends every TCP connection of the floating addresses. The kernel sends a RST to
-// the peer (RFC 9293 §3.10.5), so the peer connects again at once instead of waiting for an answer.
-// The process on this host gets ECONNABORTED. The call is of use only while the address is bound
-// and the gate is open.
+// ResetConnections aborts every TCP connection of the VIPs. The kernel sends
+// the peer a RST (RFC 9293 §3.10.5), so it reconnects immediately instead of
+// timing out. The local process gets ECONNABORTED. The call is only useful
+// while the VIPs are bound and the gate is open.
 //
-// Listeners stay, and so do connections that are opened during the call. ResetConnections gives up
-// after 200 ms; the error then says how many connections are left. If the kernel lacks
-// CONFIG_INET_DIAG_DESTROY, the error has a hint. Kernels of 2024 and before don't reset a
-// connection that its process has already closed, though the connection is counted.
+// Listeners and connections opened during the call are not affected. It gives
+// up after 200 ms, and the error then says how many connections are left. If
+// the kernel lacks CONFIG_INET_DIAG_DESTROY, the error has a hint. Kernels from
+// 2024 and earlier do not reset a connection that its process has already
+// closed, although it is counted.
 func (b *Binder) ResetConnections() error {
 	_, err := b.resetWithin(resetLimit)
 	return err
 }
 
-// resetWithin is ResetConnections with a time limit. It returns how many connections it ended.
+// resetWithin is like ResetConnections with a given timeout. It returns how
+// many connections it reset.
 func (b *Binder) resetWithin(limit time.Duration) (int, error) {
 	d, err := openDiag(time.Now().Add(limit))
 	if err != nil {
@@ -99,7 +100,7 @@ func openDiag(deadline time.Time) (*diag, error) {
 const openStates = 1<<unix.BPF_TCP_ESTABLISHED | 1<<unix.BPF_TCP_SYN_SENT | 1<<unix.BPF_TCP_SYN_RECV | 1<<unix.BPF_TCP_NEW_SYN_RECV |
 	1<<unix.BPF_TCP_FIN_WAIT1 | 1<<unix.BPF_TCP_FIN_WAIT2 | 1<<unix.BPF_TCP_CLOSE_WAIT | 1<<unix.BPF_TCP_LAST_ACK | 1<<unix.BPF_TCP_CLOSING
 
-// ownConnections lists the connections of the floating addresses.
+// ownConnections lists the connections of the VIPs.
 func (b *Binder) ownConnections(d *diag) ([]connection, error) {
 	all, err := b.lists.next(d.connections)
 	var found []connection
@@ -112,13 +113,14 @@ func (b *Binder) ownConnections(d *diag) ([]connection, error) {
 	return found, err
 }
 
-// lists makes lists of the connections of this host, for many Binders. For each list the kernel looks through
-// its table of all connections, which takes 8 ms on a host with 24 GB of memory, however few there are.
+// lists shares connection dumps among Binders. For each dump the kernel scans
+// its whole connection hash table, which takes 8 ms on a host with 24 GB of
+// memory, however few connections there are.
 type lists struct {
-	making sync.Mutex // held while a list is made
+	making sync.Mutex // held during a dump
 
 	mu      sync.Mutex
-	waiting *list // for all who have asked since the last list was begun; nil if nobody has
+	waiting *list // for all callers since the last dump started; nil if there are none
 }
 
 type list struct {
@@ -127,7 +129,8 @@ type list struct {
 	err   error
 }
 
-// next returns a list that was begun after the call. One of those who wait for the same list makes it.
+// next returns a dump that started after the call. One of the callers that wait
+// for it performs it.
 func (l *lists) next(dump func() ([]connection, error)) ([]connection, error) {
 	n := l.join()
 	n.once.Do(func() {
@@ -141,7 +144,7 @@ func (l *lists) next(dump func() ([]connection, error)) ([]connection, error) {
 	return n.found, n.err
 }
 
-// join returns the list that is begun next.
+// join returns the next dump to start.
 func (l *lists) join() *list {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -198,8 +201,8 @@ func (d *diag) resetAll(connections []connection) (int, error) {
 	return reset, nil
 }
 
-// destroy resets a connection; gone says that the connection had ended already. The cookie in the
-// id makes sure that the kernel does not destroy a listener instead.
+// destroy resets a connection; gone means that it had already ended. The cookie
+// in the ID prevents the kernel from destroying a listener instead.
 func (d *diag) destroy(c connection) (gone bool, err error) {
 	err = d.ask(nl.SOCK_DESTROY, unix.NLM_F_ACK, c, func([]byte) bool { return true })
 	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ESTALE) {
@@ -208,7 +211,8 @@ func (d *diag) destroy(c connection) (gone bool, err error) {
 	return false, err
 }
 
-// ask sends struct inet_diag_req_v2 (sock_diag(7)) and passes each message of the answer to take.
+// ask sends a struct inet_diag_req_v2 (sock_diag(7)) and passes each message of
+// the response to take.
 func (d *diag) ask(kind, flags int, c connection, take func([]byte) bool) error {
 	r := nl.NewNetlinkRequest(kind, flags)
 	r.Sockets = d.shared
@@ -218,11 +222,11 @@ func (d *diag) ask(kind, flags int, c connection, take func([]byte) bool) error 
 	return r.ExecuteIter(unix.NETLINK_SOCK_DIAG, 0, take)
 }
 
-// wait sets how long the socket waits for the next answers.
+// wait sets the socket's receive timeout.
 func (d *netlinkCall) wait(limit time.Duration) {
 	timeout := unix.NsecToTimeval(limit.Nanoseconds())
 	if limit < time.Microsecond {
-		timeout = unix.Timeval{Usec: -1} // 0 would mean for ever
+		timeout = unix.Timeval{Usec: -1} // 0 would mean no timeout
 	}
 	_ = d.socket.SetReceiveTimeout(&timeout) // only stores the value, can't fail
 }
@@ -245,8 +249,8 @@ func readConnection(message []byte) (connection, bool) {
 	return c, true
 }
 
-// local returns the address on this host's side. A socket of AF_INET6 may have an IPv4 address (RFC
-// 4291 §2.5.5.2).
+// local returns the local address. An AF_INET6 socket may have an IPv4-mapped
+// one (RFC 4291 §2.5.5.2).
 func (c connection) local() netip.Addr {
 	if c.family == unix.AF_INET {
 		return netip.AddrFrom4([4]byte(c.id[4:8]))

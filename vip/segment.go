@@ -11,20 +11,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// segment is a link on which neighbours find floating addresses by ARP, or by neighbour discovery.
-// All addresses of a segment share a packet socket, since the kernel takes milliseconds to close a
-// packet socket (synchronize_net in net/packet/af_packet.c).
+// segment is an interface on which neighbours resolve VIPs by ARP or by
+// neighbour discovery. All its addresses share one packet socket, since the
+// kernel takes milliseconds to close one (synchronize_net in
+// net/packet/af_packet.c).
 type segment struct {
-	link   string // the name of the link
+	link   string // interface name
 	index  int
-	mac    [6]byte // of this host
+	mac    [6]byte // the interface's MAC address
 	is6    bool
-	router bool // the link forwards IPv6
+	router bool // the interface forwards IPv6
 	addrs  []netip.Addr
 }
 
-// segments returns the segments of the addresses. Links that are missing or down, and links without
-// neighbours, have none.
+// segments groups the addresses into segments. It skips interfaces that are
+// missing, down or without neighbours.
 func segments(addresses []Address) ([]*segment, error) {
 	type key struct {
 		link string
@@ -51,7 +52,8 @@ func segments(addresses []Address) ([]*segment, error) {
 	return inOrder, nil
 }
 
-// newSegment returns the segment of an address, without addresses; nil if there are no neighbours.
+// newSegment returns an empty segment for a VIP's interface, or nil if that has
+// no neighbours.
 func newSegment(a Address) (*segment, error) {
 	link, err := netlink.LinkByName(a.Interface)
 	if _, missing := errors.AsType[netlink.LinkNotFoundError](err); missing {

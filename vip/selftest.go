@@ -13,11 +13,12 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// selfTest runs the programs in the kernel (BPF_PROG_TEST_RUN) on made-up packets for each address,
-// before the programs are attached. It leaves the gate closed, and nothing dropped.
+// selfTest runs the programs in the kernel (BPF_PROG_TEST_RUN) on synthetic
+// packets for each VIP, before they are attached. It leaves the gate closed and
+// the drop counter at zero.
 func (g *Gate) selfTest() error {
 	defer func() { g.SetDeadline(0); g.page.dropped.Store(0) }()
-	addrs, others := addresses(g.cfg), make(map[int]netip.Addr) // one other address of each length
+	addrs, others := addresses(g.cfg), make(map[int]netip.Addr) // one non-VIP address per family
 	for _, addr := range addrs {
 		if !others[addr.BitLen()].IsValid() {
 			others[addr.BitLen()] = foreign(addrs, addr)

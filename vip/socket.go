@@ -8,12 +8,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// answerSize is the size of the largest message of rtnetlink, in bytes.
+// answerSize is the maximum size of an rtnetlink message in bytes.
 const answerSize = 64 << 10
 
-// openNetlink opens a socket to rtnetlink that also hears what the kernel tells the groups
-// (RTNLGRP_…). A Read returns one message, or several that belong together. The sockets of package
-// netlink allocate answerSize for each Read.
+// openNetlink opens an rtnetlink socket subscribed to the given multicast
+// groups (RTNLGRP_…). Each Read returns one message or one batch. It is used
+// instead of package netlink's sockets, which allocate answerSize for each
+// Read.
 func openNetlink(groups ...uint) (*os.File, error) {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_ROUTE)
 	if err != nil {
@@ -30,14 +31,14 @@ func openNetlink(groups ...uint) (*os.File, error) {
 	return os.NewFile(uintptr(fd), "rtnetlink"), nil
 }
 
-// dropRenewals lets a socket hear nothing when only the lifetime of an address is renewed, as
-// [Binder.Bind] does every second. The kernel tells of a new address and of a renewed address in the
-// same way (RTM_NEWADDR). But an address that is new was changed last when it was made (cstamp and
-// tstamp of struct ifa_cacheinfo, in hundredths of a second).
+// dropRenewals filters out the notifications for mere lifetime renewals, which
+// [Binder.Bind] causes every second. The kernel sends RTM_NEWADDR for both new
+// and renewed addresses, but only a new one has equal creation and update times
+// (cstamp and tstamp in struct ifa_cacheinfo, in hundredths of a second).
 func dropRenewals(socket *os.File) error {
 	const attributes = unix.SizeofNlMsghdr + unix.SizeofIfAddrmsg
 	const made, changed = unix.SizeofRtAttr + 8, unix.SizeofRtAttr + 12
-	newAddress := binary.BigEndian.Uint16(binary.NativeEndian.AppendUint16(nil, unix.RTM_NEWADDR)) // the filter reads as from a network
+	newAddress := binary.BigEndian.Uint16(binary.NativeEndian.AppendUint16(nil, unix.RTM_NEWADDR)) // the filter loads in network byte order
 	program, err := bpf.Assemble([]bpf.Instruction{
 		bpf.LoadAbsolute{Off: 4, Size: 2}, // the type of the message
 		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: uint32(newAddress), SkipTrue: 10},

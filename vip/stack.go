@@ -34,8 +34,8 @@ const (
 	// Written by the programs.
 	route     = receivedKey - routeEnd // struct bpf_fib_lookup
 	tunnelKey = route - 32             // struct bpf_tunnel_key to send with
-	flow      = tunnelKey - flowSize   // the key of the table of flows
-	output    = flow - greetingSize    // bytes to write into the packet or into a table
+	flow      = tunnelKey - flowSize   // key of the flow map
+	output    = flow - greetingSize    // bytes to write into the packet or a map
 
 	slotSize = 8
 )

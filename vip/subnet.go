@@ -8,23 +8,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// networkMetric is the metric of the routes of networkRoute. Any route that the host has
-// for itself takes precedence.
+// networkMetric is the metric of the routes from networkRoute. Any of the
+// host's own routes takes precedence.
 const networkMetric = 1 << 24
 
-// networkRoute returns the request for a route to table; 0 is the main table. With the route, this
-// host reaches the hosts of p directly on a link, for as long as the address of p is bound there.
-// The kernel refuses the route if the address is in another VRF.
+// networkRoute returns the request for an on-link route to the subnet of p,
+// which lasts as long as p's address is bound on the interface. Table 0 is the
+// main table. The kernel rejects the route if the address is in another VRF.
 //
-// The kernel does that by itself for an address with such a prefix length, at a price. In IPv4 all
-// addresses with the same network and mask depend on the first of these addresses. The kernel
-// removes all with the first (__inet_del_ifa in net/ipv4/devinet.c), unless sysctl
-// promote_secondaries is set. This hits the host's own address as well, if that address went and
-// came back while the floating address was there. In IPv6 the addresses share a route, which gets
-// the short lifetime of the floating address (net/ipv6/addrconf.c).
+// The kernel would add such a route itself for an address with that prefix
+// length, but at a price. In IPv4, all addresses in a subnet depend on the
+// primary one and are removed with it (__inet_del_ifa in net/ipv4/devinet.c),
+// unless the sysctl promote_secondaries is set. That also hits the node IP if
+// it was removed and re-added while the VIP was bound. In IPv6, the addresses
+// share one route, which would get the VIP's short lifetime
+// (net/ipv6/addrconf.c).
 //
-// The kernel removes an IPv4 route together with its source address. It does not do so for an IPv6
-// route, so the IPv6 route has a lifetime.
+// The kernel removes an IPv4 route along with its source address. It does not
+// do so in IPv6, so that route has a lifetime.
 func networkRoute(p netip.Prefix, link int, table uint32, seconds int) *nl.NetlinkRequest {
 	address := p.Addr()
 	message := nl.NewRtMsg()
@@ -44,8 +45,7 @@ func networkRoute(p netip.Prefix, link int, table uint32, seconds int) *nl.Netli
 	return request
 }
 
-// tableOf returns the table with the routes of a link: the table of the link's VRF, or 0 without a
-// VRF.
+// tableOf returns the routing table of an interface's VRF, or 0 if it has none.
 func tableOf(link netlink.Link) (uint32, error) {
 	if link.Attrs().MasterIndex == 0 {
 		return 0, nil
@@ -61,10 +61,10 @@ func tableIn(master netlink.Link) uint32 {
 	return 0
 }
 
-// keepSecondaries is called before an address is removed, so that no other address goes with it.
-// Another program may have put the address there, as the first address of its network. So
-// keepSecondaries sets promote_secondaries on the link: then the next address takes the place of the
-// first. The sysctl stays set.
+// keepSecondaries ensures that removing an address removes no others. Another
+// program may have added it as its subnet's primary address, so this sets
+// promote_secondaries on the interface to make the next address take its place.
+// The sysctl stays set.
 func keepSecondaries(addr netlink.Addr) error {
 	if prefix := prefixOf(addr); prefix.Addr().Is4() && !prefix.IsSingleIP() && addr.Flags&unix.IFA_F_SECONDARY == 0 {
 		return promoteSecondaries(addr.LinkIndex)

@@ -87,9 +87,9 @@ func Neighbours(name string) (macs []string, err error) {
 	return macs, nil
 }
 
-// Resolve asks the neighbours once who has the addresses, as [Binder.Owners] does, and returns all
-// answers. It waits 0.1 s for each segment, or until enough
-// returns true for the answers so far.
+// Resolve probes once for the addresses, as [Binder.Owners] does, and returns
+// all replies. It waits 0.1 s per segment, or until enough returns true for the
+// replies so far.
 func Resolve(some []Address, enough func([]Owner) bool) ([]Owner, error) {
 	asked, err := askAll(some)
 	defer closeAll(asked)

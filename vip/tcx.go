@@ -21,17 +21,17 @@ func (d direction) tcx() ebpf.AttachType {
 	return [...]ebpf.AttachType{ingress: ebpf.AttachTCXIngress, egress: ebpf.AttachTCXEgress}[d]
 }
 
-// hasTCX reports whether the kernel has tcx (Linux 6.6). The kernel runs tcx programs before all tc
-// filters, in an order that the attaching process chooses. The programs need no queueing
-// discipline, of which a link has only one.
+// hasTCX reports whether the kernel supports tcx (Linux 6.6). tcx programs run
+// before all tc filters, in an order that the attaching process chooses. They
+// need no qdisc, of which an interface has only one.
 func hasTCX() (bool, error) {
 	_, err := programsOn(loopback, ingress)
 	return answersTCX(err)
 }
 
-// answersTCX reads from the error of programsOn whether the kernel has tcx. ErrNotSupported comes
-// from a kernel that also lacks programs of control groups (CONFIG_CGROUP_BPF): the library then
-// asks for those.
+// answersTCX infers tcx support from an error of programsOn. ErrNotSupported
+// comes from a kernel that also lacks cgroup programs (CONFIG_CGROUP_BPF),
+// which the library then probes for.
 func answersTCX(err error) (bool, error) {
 	if errors.Is(err, unix.EINVAL) || errors.Is(err, ebpf.ErrNotSupported) {
 		return false, nil
@@ -39,11 +39,12 @@ func answersTCX(err error) (bool, error) {
 	return err == nil, err
 }
 
-// maxAttempts limits how often a call is repeated because another process has changed the programs of a link.
+// maxAttempts limits the retries when another process changes an interface's
+// programs concurrently.
 const maxAttempts = 100
 
-// programsOn lists the tcx programs on one side of a link, in the order in which the kernel runs
-// them.
+// programsOn lists an interface's tcx programs for one direction, in execution
+// order.
 func programsOn(index int, d direction) (*bpflink.QueryResult, error) {
 	for attempt := 1; ; attempt++ {
 		result, err := bpflink.QueryPrograms(bpflink.QueryOptions{Target: index, Attach: d.tcx()})
@@ -57,9 +58,10 @@ func programsOn(index int, d direction) (*bpflink.QueryResult, error) {
 	}
 }
 
-// replace attaches the gate's programs to all links and removes what earlier runs left there. It
-// removes an old program only where the new program is attached, so a link is never without a
-// program. It removes the label of an old program only when that program is on no link any more.
+// replace attaches the gate's programs to all interfaces and removes those of
+// earlier runs. An old program is removed only where the new one is attached,
+// so an interface is never ungated. Its label is removed only once it is
+// attached nowhere.
 func (g *Gate) replace(earlier []*netlink.BpfFilter) error {
 	if err := g.refuseShared(); err != nil {
 		return err
@@ -82,7 +84,8 @@ func (g *Gate) replace(earlier []*netlink.BpfFilter) error {
 	return errors.Join(problems...)
 }
 
-// refuseShared returns an error if another vipd on this host gates an address of this instance.
+// refuseShared returns an error if another vipd on this host gates one of this
+// instance's VIPs.
 func (g *Gate) refuseShared() error {
 	filters, err := filtersOn(linkAt(loopback), ingress)
 	if err != nil {
@@ -121,8 +124,9 @@ func (g *Gate) programIDs() (map[ebpf.ProgramID]bool, error) {
 	return ids, nil
 }
 
-// attachTCX puts the gate's programs before all other programs on both sides of a link. A program
-// that is there already stays where it is, see [Gate.Change].
+// attachTCX attaches the gate's programs in front of all others, in both
+// directions. One that is already attached keeps its position, see
+// [Gate.Change].
 func (g *Gate) attachTCX(index int) error {
 	for _, d := range []direction{ingress, egress} {
 		if err := attachFirst(index, d, g.twins[0].programs[d]); err != nil && !errors.Is(err, unix.EEXIST) {
@@ -132,7 +136,8 @@ func (g *Gate) attachTCX(index int) error {
 	return nil
 }
 
-// attachFirst attaches the program itself. A bpf_link would end with this process.
+// attachFirst attaches the program directly, because a bpf_link would end with
+// this process.
 func attachFirst(index int, d direction, program *ebpf.Program) error {
 	err := bpflink.RawAttachProgram(bpflink.RawAttachProgramOptions{Target: index, Program: program, Attach: d.tcx(), Anchor: bpflink.Head()})
 	if err != nil {
@@ -141,8 +146,9 @@ func attachFirst(index int, d direction, program *ebpf.Program) error {
 	return nil
 }
 
-// verifyTCX makes sure that a link still has the gate's programs, and that the gate comes first.
-// Only programs of other vipds may come before the gate, since they let nothing past the gate.
+// verifyTCX ensures that an interface still has the gate's programs and that
+// they run first. Only other vipds' programs may precede them, since those let
+// nothing bypass the gate.
 func (g *Gate) verifyTCX(index int) error {
 	var order sides
 	for _, d := range []direction{ingress, egress} {
@@ -170,8 +176,8 @@ func (g *Gate) verifyTCX(index int) error {
 	return nil
 }
 
-// overtake puts the twin of the gate's program before all other programs, and then detaches the
-// program.
+// overtake moves the gate back to the front: it attaches the other copy of the
+// program first, and then detaches the current one.
 func (g *Gate) overtake(index int, d direction, ours, stranger ebpf.ProgramID) error {
 	twin := g.twins[0]
 	if twin.ids[d] == ours {
@@ -192,7 +198,7 @@ func (g *Gate) overtake(index int, d direction, ours, stranger ebpf.ProgramID) e
 func (g *Gate) isVipds(id ebpf.ProgramID) bool {
 	if !g.others[id] {
 		g.others = make(map[ebpf.ProgramID]bool)
-		filters, _ := filtersOn(linkAt(loopback), ingress) // after an error every program counts as a stranger
+		filters, _ := filtersOn(linkAt(loopback), ingress) // after an error, every program counts as foreign
 		for _, filter := range filters {
 			if _, vipds := labelOf(filter); vipds {
 				g.others[programOf(filter)] = true
@@ -202,7 +208,8 @@ func (g *Gate) isVipds(id ebpf.ProgramID) bool {
 	return g.others[id]
 }
 
-// detachAll detaches the programs of earlier runs from both sides of a link.
+// detachAll detaches earlier runs' programs from an interface, in both
+// directions.
 func detachAll(index int, earlier []*netlink.BpfFilter) error {
 	var ids []ebpf.ProgramID
 	for _, filter := range earlier {
@@ -211,10 +218,10 @@ func detachAll(index int, earlier []*netlink.BpfFilter) error {
 	return errors.Join(detach(index, ingress, ids...), detach(index, egress, ids...))
 }
 
-// detach detaches programs from one side of a link, as far as the programs are there. Without
-// CAP_SYS_ADMIN this process can't open the programs of a dead process. So detach names a program
-// by its place: the first program, or the program behind another program. The revision makes sure
-// that the place is still right.
+// detach detaches any of the given programs from one direction of an interface.
+// Without CAP_SYS_ADMIN, this process cannot open a dead process's programs, so
+// it addresses them by position: first, or after another program. The revision
+// ensures that the position is still valid.
 func detach(index int, d direction, ids ...ebpf.ProgramID) error {
 	for stale := 0; ; {
 		found, err := programsOn(index, d)

@@ -11,15 +11,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Connection is a TCP connection of a floating address.
+// Connection is a client's TCP connection to a VIP.
 type Connection struct {
-	Address netip.AddrPort // the floating address and the port of the service
+	Address netip.AddrPort // the VIP and the service port
 	Client  netip.AddrPort
 }
 
-// Connections lists the TCP connections of the floating addresses on this host, also after the
-// addresses were removed: those of sockets, and those that DNAT or IPVS passes on. It gives up after
-// 1.4 s. With an error it returns the connections that it has found.
+// Connections lists this host's TCP connections to the VIPs, even after the
+// VIPs were unbound: those of local sockets, and those that DNAT or IPVS
+// forwards. It gives up after 1.4 s. On error, it also returns the connections
+// found so far.
 func (b *Binder) Connections() ([]Connection, error) {
 	local, localErr := b.localConnections()
 	forwarded, err := b.forwarded()
@@ -43,12 +44,12 @@ func (b *Binder) localConnections() ([]Connection, error) {
 	return list, nil
 }
 
-// Tickle makes the clients of connections that another host had find out that their connections are
-// gone. It sends each client a segment that does not fit the connection (a "tickle ACK"). The
-// client answers with the segment that it expects (RFC 9293 §3.10.7.4), and the kernel of this host,
-// which does not know the connection, resets it. The gate must be open. Tickle leaves out
-// connections of other addresses than the floating addresses. The error is about the first client
-// that could not be reached.
+// Tickle sends tickle ACKs, so that the previous holder's clients learn that
+// their connections are gone. A client replies to the out-of-window segment
+// with the correct numbers (RFC 9293 §3.10.7.4), and this host's kernel, which
+// does not know the connection, resets it. The gate must be open. Connections
+// to other addresses than the VIPs are skipped. The error refers to the first
+// unreachable client.
 func (b *Binder) Tickle(connections []Connection) error {
 	var problems []error
 	ours := among(addresses(b.Config()))
@@ -64,7 +65,7 @@ func (b *Binder) Tickle(connections []Connection) error {
 }
 
 func tickle(family int, connections []Connection, cfg Config) error {
-	socket, err := unix.Socket(family, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_RAW) // raw(7): with the header, sends only
+	socket, err := unix.Socket(family, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_RAW) // raw(7): includes the IP header, send-only
 	if err != nil {
 		return fmt.Errorf("send to clients: %w", explainNetlink(err))
 	}
@@ -100,8 +101,8 @@ func destinations(c Connection, cfg Config) (all []unix.Sockaddr) {
 	return all
 }
 
-// acknowledgement returns an IP packet from the floating address to the client: a TCP segment
-// without data (RFC 9293 §3.1). The kernel fills in the checksum of the IPv4 header.
+// acknowledgement returns an IP packet with an empty TCP ACK from the VIP to
+// the client (RFC 9293 §3.1). The kernel fills in the IPv4 header checksum.
 func acknowledgement(c Connection, sequence uint32) []byte {
 	const flagACK = 0x10
 	from, to := c.Address.Addr().AsSlice(), c.Client.Addr().AsSlice()

@@ -11,24 +11,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// atOnce is how many requests go to the kernel in one system call. The answers to so many requests
-// fit into the buffer of a socket (net.core.rmem_default).
+// atOnce is the number of requests per system call. Their responses fit into a
+// socket's receive buffer (net.core.rmem_default).
 const atOnce = 100
 
-// ackSize is more than the largest answer to a request that changes something. The answer to a
-// request that failed repeats the request.
+// ackSize exceeds the largest netlink acknowledgement. An error response
+// includes the request.
 const ackSize = 1 << 10
 
-// transact sends requests to rtnetlink, in few system calls. It returns the answer to each request,
-// nil for success, or why there are no answers. The package netlink would need four system calls
-// for each request.
+// transact sends rtnetlink requests in batches. It returns each request's
+// result, nil for success, or an error if there are no results. Package netlink
+// would need four system calls per request.
 func transact(requests []*nl.NetlinkRequest) (answers []error, err error) {
 	return pack(requests).send()
 }
 
-// batch is requests to rtnetlink that can be sent again and again.
+// batch holds serialized rtnetlink requests that can be sent repeatedly.
 type batch struct {
-	messages [][]byte // each for one system call, with up to atOnce requests
+	messages [][]byte // one per system call, with up to atOnce requests each
 	requests int
 }
 
@@ -39,7 +39,7 @@ func pack(requests []*nl.NetlinkRequest) batch {
 		for i, r := range some {
 			r.Seq = uint32(len(b.messages)*atOnce + i) //nolint:gosec // there are not that many
 			if i < len(some)-1 {
-				r.Flags &^= unix.NLM_F_ACK // the kernel answers in order, and tells of failures in any case
+				r.Flags &^= unix.NLM_F_ACK // the kernel responds in order, and always reports failures
 			}
 			message = append(message, r.Serialize()...)
 		}
@@ -48,8 +48,8 @@ func pack(requests []*nl.NetlinkRequest) batch {
 	return b
 }
 
-// send is transact for requests that are packed already. It blocks while the kernel is busy with the
-// links.
+// send is like transact for a packed batch. It blocks while the kernel holds
+// the RTNL lock.
 func (b batch) send() (answers []error, err error) {
 	socket, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
 	if err != nil {
@@ -68,8 +68,8 @@ func (b batch) send() (answers []error, err error) {
 	return answers, nil
 }
 
-// readAnswers notes failures until the last request is answered. The kernel has given all answers when
-// the requests are written.
+// readAnswers records failures until the last request is acknowledged. The
+// kernel has queued all responses by the time the write returns.
 func readAnswers(socket int, answers []error) error {
 	buffer := make([]byte, ackSize)
 	for {
@@ -86,7 +86,7 @@ func readAnswers(socket int, answers []error) error {
 				return fmt.Errorf("the kernel answered a request with message %d", m.Header.Type)
 			}
 			if code := binary.NativeEndian.Uint32(m.Data); code != 0 {
-				answers[m.Header.Seq] = unix.Errno(-code) // the kernel writes the negative number
+				answers[m.Header.Seq] = unix.Errno(-code) // the kernel sends a negative errno
 			}
 			if int(m.Header.Seq) == len(answers)-1 {
 				return nil
@@ -95,8 +95,8 @@ func readAnswers(socket int, answers []error) error {
 	}
 }
 
-// addressRequest returns the request to put an address on a link (RTM_NEWADDR), or to take it off
-// (RTM_DELADDR).
+// addressRequest returns the request that adds (RTM_NEWADDR) or deletes
+// (RTM_DELADDR) an address.
 func addressRequest(kind, flags int, addr netlink.Addr) *nl.NetlinkRequest {
 	prefix := prefixOf(addr)
 	message := nl.NewIfAddrmsg(unix.AF_INET)

@@ -11,12 +11,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Try reports whether the daemon could arm a gate, and run its relay, on this host. It changes
-// nothing on the host's interfaces, and leaves nothing in the kernel.
+// Try tests whether the daemon could arm a gate and run its relay on this host.
+// It changes nothing on the host's interfaces and leaves nothing in the kernel.
 //
-// Try loads and tests the programs with no more than the capabilities of the systemd unit, and
-// looks for qdiscs and filters that are in their way. With CAP_SYS_ADMIN, as root in a shell has
-// it, Try also attaches the programs in a network namespace of its own.
+// It loads and tests the programs with at most the systemd unit's capabilities,
+// and looks for conflicting qdiscs and filters. With CAP_SYS_ADMIN, as in a
+// root shell, it also attaches the programs in a scratch network namespace.
 func Try(cfg Config) error { return try(cfg, hasTCX) }
 
 func try(cfg Config, hasTCX func() (bool, error)) error {
@@ -77,8 +77,8 @@ func (g *Gate) tryAttach() error {
 	return g.checkLink(lo)
 }
 
-// try loads the programs for a made-up uplink. In an isolated namespace it also creates the tunnel
-// and attaches them, with lo as the uplink.
+// try loads the programs for a dummy uplink. In an isolated namespace, it also
+// creates the tunnel and attaches them, with lo as the uplink.
 func (r *Relay) try(isolated bool) error {
 	r.programs.uplink, r.programs.mtu, r.programs.mac = loopback, 1500, make([]byte, 6)
 	if err := r.load(); err != nil || !isolated {
@@ -144,7 +144,7 @@ func inScratchNamespace(f func(isolated bool) error) error {
 	}
 	defer home.Close()
 	enterHome := func() error { return unix.Setns(int(home.Fd()), unix.CLONE_NEWNET) }
-	if enterHome() != nil || unix.Unshare(unix.CLONE_NEWNET) != nil { // first make sure of the way back
+	if enterHome() != nil || unix.Unshare(unix.CLONE_NEWNET) != nil { // first verify that it can return
 		return f(false)
 	}
 	defer func() {

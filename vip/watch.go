@@ -16,21 +16,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Changes collects the changes that Watch and WatchOrder have seen and Gate.CheckChanges has not looked
-// at yet. It may be used from any goroutine.
+// Changes collects the changes that Watch and WatchOrder have seen and
+// Gate.CheckChanges has not processed yet. It is safe for concurrent use.
 type Changes struct {
 	told  chan struct{}
-	heard atomic.Uint64 // the number of changes so far, also of addresses
+	heard atomic.Uint64 // total number of changes, including those of addresses
 
 	mu    sync.Mutex
-	links map[int]bool // by index; true if a link with that index has gone, though a new link may have the index now
-	all   bool         // some of the changes are unknown
+	links map[int]bool // by index; true if the interface was deleted, though the index may have been reused
+	all   bool         // some changes are unknown
 	also  []sharer
 
-	approved map[int]sides // by index: the programs on the links, as CheckChanges has found them in order
+	approved map[int]sides // by index: the program order that CheckChanges last approved
 }
 
-// sharer gets changes that other Changes have heard of, see Share.
+// sharer is a subscriber to another Changes, see Share.
 type sharer struct {
 	*Changes
 	of *Binder
@@ -41,8 +41,8 @@ func NewChanges() *Changes {
 	return &Changes{told: make(chan struct{}, 1), links: make(map[int]bool)}
 }
 
-// Told returns a channel that receives a value after a change. Several changes may give a single
-// value.
+// Told returns a channel that is signalled after a change. Signals may be
+// coalesced.
 func (c *Changes) Told() <-chan struct{} { return c.told }
 
 // take returns the changes since the last call.
@@ -54,7 +54,7 @@ func (c *Changes) take() (links map[int]bool, all bool) {
 	return links, all
 }
 
-// note adds a change of a link; index 0 stands for any link.
+// note records a change of an interface. Index 0 means any interface.
 func (c *Changes) note(index int, gone bool) {
 	c.mu.Lock()
 	c.all = c.all || index == 0
@@ -67,10 +67,10 @@ func (c *Changes) note(index int, gone bool) {
 	}
 }
 
-// Doubt makes everything count as changed.
+// Doubt marks everything as changed.
 func (c *Changes) Doubt() { c.note(0, false) }
 
-// tell reports a change of an address; the zero Addr stands for any address.
+// tell signals a change of an address. The zero Addr means any address.
 func (c *Changes) tell(address netip.Addr) {
 	c.mu.Lock()
 	also := c.also
@@ -83,10 +83,12 @@ func (c *Changes) tell(address netip.Addr) {
 	}
 }
 
-// Share adds to other all that is added to c, until stop is called, but of the addresses only those of b. So
-// one Watch is enough for many gates: each renewal of an address is a message to each Watch on the host. And
-// when many groups move, none has to look at its addresses for each move of another one. At first everything
-// counts as changed.
+// Share forwards the changes of c to other until stop is called, but address
+// changes only for b's VIPs. Initially, everything counts as changed.
+//
+// One Watch can thus serve many gates, which matters because each address
+// renewal is a message to every Watch on the host. And when many groups move,
+// none has to recheck its VIPs for the others' moves.
 func (c *Changes) Share(other *Changes, b *Binder) (stop func()) {
 	c.mu.Lock()
 	c.also = append(slices.Clone(c.also), sharer{other, b})
@@ -99,14 +101,14 @@ func (c *Changes) Share(other *Changes, b *Binder) (stop func()) {
 	}
 }
 
-// Watch notes changes of links, addresses and tc objects in the network namespace until ctx ends;
-// then it returns nil. Whenever Watch has subscribed, everything counts as changed, and Watch calls
-// ready. It is no change if Bind renews the lifetime of an address.
+// Watch records changes of interfaces, addresses and tc objects in the network
+// namespace until ctx is done, and then returns nil. After each subscription,
+// it marks everything as changed and calls ready. Lifetime renewals by Bind do
+// not count as changes.
 //
-// If the kernel could not keep up (ENOBUFS) or the subscription broke, Watch may have missed
-// changes. Then everything counts as changed, and Watch goes on. It returns an error only if it
-// can't subscribe. The kernel does not report when a program attaches a tcx program, see
-// [WatchOrder].
+// If messages were lost (ENOBUFS) or the subscription broke, it marks
+// everything as changed and continues. It returns an error only if it cannot
+// subscribe. The kernel does not report tcx attachments, see [WatchOrder].
 func Watch(ctx context.Context, changes *Changes, ready func()) error {
 	for ctx.Err() == nil {
 		if err := watch(ctx, changes, ready); err != nil {
@@ -116,7 +118,8 @@ func Watch(ctx context.Context, changes *Changes, ready func()) error {
 	return nil
 }
 
-// watch notes changes for the lifetime of a subscription. It fails only if it can't subscribe.
+// watch records changes for the lifetime of one subscription. It fails only if
+// it cannot subscribe.
 func watch(ctx context.Context, changes *Changes, ready func()) error {
 	socket, err := openNetlink(unix.RTNLGRP_LINK, unix.RTNLGRP_TC, unix.RTNLGRP_IPV4_IFADDR, unix.RTNLGRP_IPV6_IFADDR)
 	if err != nil {
@@ -126,14 +129,14 @@ func watch(ctx context.Context, changes *Changes, ready func()) error {
 	if err := dropRenewals(socket); err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // ends Read
+	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // unblocks Read
 	changes.Doubt()
 	ready()
 	noteAll(socket, changes)
 	return nil
 }
 
-// noteAll notes changes until it can't read any more. Lost messages are no failure.
+// noteAll records changes until a read fails. Lost messages are not a failure.
 func noteAll(socket io.Reader, changes *Changes) {
 	buffer := make([]byte, answerSize)
 	for {
@@ -162,10 +165,11 @@ func noteEach(messages []syscall.NetlinkMessage, changes *Changes) {
 	}
 }
 
-// addressIn returns the address of this host that a message about an address names (struct ifaddrmsg and
-// IFA_LOCAL, without a peer IFA_ADDRESS: rtnetlink(7)); the zero Addr if there is none.
+// addressIn returns the local address in an address message (struct ifaddrmsg
+// and IFA_LOCAL, or IFA_ADDRESS without a peer: rtnetlink(7)), or the zero Addr
+// if there is none.
 func addressIn(m syscall.NetlinkMessage) (found netip.Addr) {
-	if len(m.Data) < unix.SizeofIfAddrmsg || len(m.Data)%unix.RTA_ALIGNTO != 0 { // else ParseRouteAttr reads beyond the end
+	if len(m.Data) < unix.SizeofIfAddrmsg || len(m.Data)%unix.RTA_ALIGNTO != 0 { // otherwise ParseRouteAttr reads past the end
 		return found
 	}
 	attributes, _ := nl.ParseRouteAttr(m.Data[unix.SizeofIfAddrmsg:])
@@ -177,10 +181,10 @@ func addressIn(m syscall.NetlinkMessage) (found netip.Addr) {
 	return found
 }
 
-// linkOf returns the index of the link that a message about a link or tc object names, and whether
-// that link has gone (struct ifinfomsg and struct tcmsg: rtnetlink(7)). The index is 0 if the
-// message is too short. A bridge sends RTM_DELLINK too, for a link that has only left the bridge;
-// that link has not gone.
+// linkOf returns the interface index in a link or tc message, and whether the
+// interface was deleted (struct ifinfomsg and struct tcmsg: rtnetlink(7)). The
+// index is 0 if the message is too short. A bridge also sends RTM_DELLINK when
+// a port merely leaves it, which does not count as a deletion.
 func linkOf(m syscall.NetlinkMessage) (index int, gone bool) {
 	if len(m.Data) < unix.SizeofIfInfomsg {
 		return 0, false
@@ -188,7 +192,7 @@ func linkOf(m syscall.NetlinkMessage) (index int, gone bool) {
 	return int(binary.NativeEndian.Uint32(m.Data[4:])), m.Header.Type == unix.RTM_DELLINK && m.Data[0] == unix.AF_UNSPEC
 }
 
-// notify counts a change, and gives Told a value.
+// notify counts a change and signals Told.
 func (c *Changes) notify() {
 	c.heard.Add(1)
 	select {

@@ -10,12 +10,14 @@ import (
 	"github.com/vipd/vipd/coalesce"
 )
 
-// sides has the tcx programs on both sides of a link, in the order in which the kernel runs them.
+// sides lists an interface's tcx programs for both directions, in execution
+// order.
 type sides [2][]bpflink.AttachedProgram
 
-// WatchOrder notes each second the links whose tcx programs are not those that the last
-// [Gate.CheckChanges] has found in order, until ctx ends. The kernel does not report such changes, so
-// Watch can't hear of them. One WatchOrder is enough for all gates in a network namespace.
+// WatchOrder polls every second for interfaces whose tcx programs differ from
+// those that [Gate.CheckChanges] last approved, until ctx is done. The kernel
+// does not report such changes, so Watch cannot see them. One WatchOrder serves
+// all gates in a network namespace.
 func WatchOrder(ctx context.Context, changes *Changes) {
 	for {
 		select {
@@ -27,15 +29,16 @@ func WatchOrder(ctx context.Context, changes *Changes) {
 	}
 }
 
-// approve keeps what is in order on each link. The caller must not change the map afterwards.
+// approve stores the approved program order of each interface. The caller must
+// not modify the map afterwards.
 func (c *Changes) approve(inOrder map[int]sides) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.approved = inOrder
 }
 
-// noteOrder compares the programs with those that were approved. It reads the programs of each link once,
-// and keeps them in now for the other gates.
+// noteOrder compares the programs with the approved ones. It queries each
+// interface once and caches the result in now for the other gates.
 func (c *Changes) noteOrder(now map[int]sides) {
 	c.mu.Lock()
 	approved, also := c.approved, c.also
