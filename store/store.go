@@ -144,7 +144,7 @@ func path(u *url.URL, text string) (string, error) {
 }
 
 // endpoint returns the endpoint parameter without a trailing slash, or the
-// default otherwise.
+// given default if it is absent.
 func endpoint(values url.Values, otherwise string) (string, error) {
 	text := values.Get("endpoint")
 	if text == "" {

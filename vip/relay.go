@@ -275,8 +275,8 @@ func (r *Relay) greeting(kind uint32, term uint64) []byte {
 
 // Holder returns the member that the kernel currently relays to, if the round
 // trip is known to work. For RelayConfig.Valid after a failover, that knowledge
-// may refer to the previous holder. It needs no request to the kernel beyond
-// reading the clock.
+// may refer to the previous holder. It only reads the clock and the shared
+// page.
 func (r *Relay) Holder() (netip.Addr, bool) {
 	if Boottime() >= r.page.proven.Load() {
 		return netip.Addr{}, false

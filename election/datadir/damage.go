@@ -36,9 +36,9 @@ func unusable(path string, err error) error {
 		WayOut(err, "data_dir must be a directory of its own on a local disk; see `dmesg` for errors of the disk"))
 }
 
-// WayOut returns the hint for a read-only or full file system, and otherwise
-// for any other error. It also matches the error's text, because the stores do
-// not always wrap the errno.
+// WayOut returns the hint for a read-only or full file system. For any other
+// error it returns its second argument. It also matches the error's text,
+// because the stores do not always wrap the errno.
 func WayOut(err error, otherwise string) string {
 	switch {
 	case says(err, syscall.EROFS):
