@@ -28,7 +28,7 @@ func (k *kernel) installRoutes() error {
 	err := k.routes.Install()
 	if err != nil {
 		if bound, unknown := k.Bound(); !bound && unknown == nil {
-			return nil
+			return nil //nolint:nilerr // see above
 		}
 	}
 	return err
