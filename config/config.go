@@ -244,9 +244,12 @@ func unreadable(file string, err error) *Errors {
 func parse(file string, data []byte, hostname string) (*Config, error) {
 	r := &reader{source: newSource(file, data)}
 	c := &Config{File: file, Name: r.instance(file)}
-	if root, ok := (parser{r}).tree(data); ok {
+	root, parsed := (parser{r}).tree(data)
+	if parsed {
 		r.file(r.mapping(root), c, hostname)
+		r.limitAddresses(c)
 	}
+	r.blameLookalikes(parsed)
 	if err := inOrder(r.problems); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"go.yaml.in/yaml/v4"
 
@@ -31,6 +32,11 @@ func (r *reader) hooks(v value, c *Config) {
 		return
 	}
 	r.section(m, c)
+	if name, ok := r.text(m.get("instance")); ok {
+		if c.Hooks.Instance = name; name == "" || strings.ContainsFunc(name, unicode.IsControl) {
+			r.wrongKind(m.get("instance"))
+		}
+	}
 	r.places.hooks = make(map[string]value)
 	command := func(name string) []string {
 		v := m.get(name)

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/vipd/vipd/hint"
 )
 
 // step is one component of a path: a directory, a symbolic link or the file
@@ -120,12 +122,12 @@ func (c custody) file(v value, path string, more ...uint32) {
 func (s step) remedy(foreign, open bool) string {
 	var commands []string
 	if foreign && s.mode.Type() == fs.ModeSymlink {
-		commands = append(commands, "chown -h root "+s.path)
+		commands = append(commands, "chown -h root "+hint.Quote(s.path))
 	} else if foreign {
-		commands = append(commands, "chown root "+s.path)
+		commands = append(commands, "chown root "+hint.Quote(s.path))
 	}
 	if open {
-		commands = append(commands, "chmod go-w "+s.path)
+		commands = append(commands, "chmod go-w "+hint.Quote(s.path))
 	}
 	return strings.Join(commands, " && ")
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+
+	"github.com/vipd/vipd/hint"
 )
 
 const anyOfOthers = 0o077 // mode bits for the group and others
@@ -43,14 +45,14 @@ func (c custody) checkPrivate(v value, s step, chmod string) bool {
 	if s.uid == c.uid && s.bits&anyOfOthers == 0 {
 		return true
 	}
-	hint := chmod + s.path
+	advice := chmod + hint.Quote(s.path)
 	switch {
 	case s.uid != c.uid && c.uid != 0:
-		hint = "check as the user who runs vipd: sudo vipd check"
+		advice = "check as the user who runs vipd: sudo vipd check"
 	case s.uid != c.uid:
-		hint += " && chown root " + s.path
+		advice += " && chown root " + hint.Quote(s.path)
 	}
-	c.refuse(v, hint, "%q must be for %s alone: it belongs to %s and has mode %04o", s.path, userName(c.uid), userName(s.uid), s.bits)
+	c.refuse(v, advice, "%q must be for %s alone: it belongs to %s and has mode %04o", s.path, userName(c.uid), userName(s.uid), s.bits)
 	return false
 }
 

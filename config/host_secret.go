@@ -9,6 +9,7 @@ import (
 	"os"
 	"syscall"
 
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -50,7 +51,7 @@ func readSecret(path string) ([]byte, error) {
 // checkSecret rejects a file that contains no valid secret, or is not private
 // to vipd's user.
 func (c custody) checkSecret(v value, path string) {
-	how := "openssl rand -hex 32 >" + path + " && chmod 600 " + path + "; the same file on all hosts"
+	how := "openssl rand -hex 32 >" + hint.Quote(path) + " && chmod 600 " + hint.Quote(path) + "; the same file on all hosts"
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -77,8 +78,8 @@ func (c custody) checkConfidant(v value, path string, stat *syscall.Stat_t) {
 	switch {
 	case stat.Mode&0o7777&^owners != 0:
 		c.told[path] = true // one report per file is enough
-		c.refuse(v, "chmod 600 "+path+"; if others may have read it, make a new one", "%s has mode %04o, and what is in it is for vipd alone", quote(path), stat.Mode&0o7777)
+		c.refuse(v, "chmod 600 "+hint.Quote(path)+"; if others may have read it, make a new one", "%s has mode %04o, and what is in it is for vipd alone", quote(path), stat.Mode&0o7777)
 	case stat.Uid == 0 && c.uid != 0:
-		c.refuse(v, "chown "+userName(c.uid)+" "+path, "%s belongs to root, and vipd runs as %s", quote(path), userName(c.uid))
+		c.refuse(v, "chown "+userName(c.uid)+" "+hint.Quote(path), "%s belongs to root, and vipd runs as %s", quote(path), userName(c.uid))
 	}
 }

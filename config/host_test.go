@@ -128,7 +128,7 @@ hint: write the path of a file with lines -----BEGIN CERTIFICATE-----`,
 			`vipd.yaml:4:23: checks[0].script: "DIR/none.sh" does not exist
       - {name: a, script: DIR/none.sh}
                           ^
-hint: put the script there, or mend the path
+hint: put the script there, or correct the path
 
 vipd.yaml:5:24: checks[1].script: "DIR/none.sh --fast" does not exist
       - {name: b, script: [DIR/none.sh --fast]}
@@ -153,7 +153,7 @@ hint: chmod +x DIR/notify.sh
 vipd.yaml:10:12: hooks.prepare: "DIR/prepare.sh" does not exist
       prepare: DIR/prepare.sh
                ^
-hint: put the script there, or mend the path
+hint: put the script there, or correct the path
 
 vipd.yaml:11:11: hooks.fence: "DIR" is not a file
       fence: [DIR, vm1]

@@ -1,5 +1,7 @@
 package config
 
+import "github.com/vipd/vipd/hint"
+
 // DefaultFile is the configuration file of commands without --config.
 const DefaultFile = "/etc/vipd/vipd.yaml"
 
@@ -19,5 +21,5 @@ func Command(command, file string) string {
 	if file == DefaultFile {
 		return command
 	}
-	return command + " --config " + file
+	return command + " --config " + hint.Quote(file)
 }

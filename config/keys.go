@@ -182,6 +182,12 @@ func keys() []key {
 		},
 		{path: "hooks.event", kind: "a command", example: "/etc/vipd/event.sh", field: shown(func(c *Config) string { return commandText(c.Hooks.Event) })},
 		{path: "hooks.event[]", kind: "a word", example: "/etc/vipd/event.sh"},
+		{
+			path: "hooks.instance", kind: "a name", example: "VI_1",
+			field: shown(func(c *Config) string {
+				return choose(c.Hooks.Instance == cmp.Or(c.Group, c.Name), "", c.Hooks.Instance)
+			}),
+		},
 		{path: "hooks.user", kind: "the name of a user", example: "nobody", field: shown(func(c *Config) string { return c.Hooks.User.Name })},
 		{
 			path: "hooks.timeout", kind: "a duration", example: "30s",

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Errors are all problems of one file, sorted by place. There is at least one problem.
+// Errors are the problems of one file, sorted by place. There is at least one problem.
 type Errors struct {
 	Problems []Problem
 }
@@ -29,7 +29,7 @@ type Problem struct {
 	// Only [Config.CheckHost] sets it.
 	Group string `json:"-"`
 
-	excerpt string // the line with a caret below it
+	text string // of the line
 }
 
 // Prevents is what vipd can't do because of a problem.
@@ -55,10 +55,25 @@ func (e *Errors) Prevents() Prevents {
 	return gravest
 }
 
-// Error returns the problems as text for people, with a blank line between two problems.
+// maxProblems is how many problems of a file are shown.
+const maxProblems = 20
+
+// limited returns the first problems, and then one that counts the rest.
+func limited(problems []Problem) []Problem {
+	if len(problems) <= maxProblems+1 {
+		return problems
+	}
+	return append(problems[:maxProblems:maxProblems], Problem{
+		File:    problems[0].File,
+		Message: fmt.Sprintf("%d more problems are not shown", len(problems)-maxProblems),
+		Hint:    "fix the problems above, and check the file again",
+	})
+}
+
+// Error returns the first 20 problems as text, with a blank line between two problems.
 func (e *Errors) Error() string {
-	texts := make([]string, 0, len(e.Problems))
-	for _, p := range e.Problems {
+	var texts []string
+	for _, p := range limited(e.Problems) {
 		texts = append(texts, p.String())
 	}
 	return strings.Join(texts, "\n\n")
@@ -76,7 +91,7 @@ func (p Problem) String() string {
 	if p.Line == 0 {
 		return fmt.Sprintf("%s: %s\nhint: %s", p.File, p.Message, p.Hint)
 	}
-	return fmt.Sprintf("%s:%d:%d: %s\n%s\nhint: %s", p.File, p.Line, p.Column, p.Message, p.excerpt, p.Hint)
+	return fmt.Sprintf("%s:%d:%d: %s\n%s\nhint: %s", p.File, p.Line, p.Column, p.Message, excerpt(p.text, p.Column), p.Hint)
 }
 
 // inOrder returns the problems sorted by place, nil if there are no problems.
@@ -87,5 +102,9 @@ func inOrder(problems []Problem) error {
 	slices.SortStableFunc(problems, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
+	// Problems of the host are all kept, because each may concern another group.
+	if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Prevents != Starting || p.Group != "" }) {
+		problems = limited(problems)
+	}
 	return &Errors{Problems: problems}
 }

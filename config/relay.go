@@ -1,9 +1,16 @@
 package config
 
-import "github.com/vipd/vipd/vip"
+import (
+	"strings"
+
+	"github.com/vipd/vipd/vip"
+)
 
 // relay reads whether this host forwards packets for the VIPs to the holder.
 func (r *reader) relay(v value, c *Config) {
+	if v.node != nil && v.node.Tag == "!!bool" { // True and TRUE, as for other keys
+		v.node.Value = strings.ToLower(v.node.Value)
+	}
 	mode, own := r.choice(v, "false", "true", "direct"), c.Node.Address
 	if mode == "false" {
 		return

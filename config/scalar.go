@@ -32,6 +32,9 @@ func (r *reader) boolean(v value, unless bool) bool {
 	switch text, ok := r.text(v); {
 	case !ok:
 		return unless
+	case v.node.Tag == "!!str" && (text == "true" || text == "false"):
+		r.refuse(v, "remove the quotes", "%s is a string, not a boolean", quote(text))
+		return unless
 	case v.node.Tag != "!!bool":
 		r.wrongKind(v)
 		return unless
@@ -71,6 +74,10 @@ func (r *reader) number(v value, unless int, allowed numbers) int {
 		return unless
 	}
 	n, err := strconv.Atoi(text)
+	if err == nil && v.node.Tag == "!!str" {
+		r.refuse(v, "remove the quotes", "%s is a string, not a number", quote(text))
+		return unless
+	}
 	if err != nil || v.node.Tag != "!!int" {
 		r.wrongKind(v)
 		return unless

@@ -30,7 +30,7 @@ func (s source) problem(at position, hint, message string) Problem {
 	return Problem{
 		File: s.name, Line: at.line, Column: at.column,
 		Message: message, Hint: hint,
-		excerpt: s.excerpt(at),
+		text: s.lines[at.line-1],
 	}
 }
 
@@ -61,12 +61,12 @@ func (s source) around(at position) (before, on rune) {
 	return before, on
 }
 
-// excerpt shows at most width characters of the line, with a caret below the place.
-func (s source) excerpt(at position) string {
+// excerpt shows at most width characters of a line, with a caret below a column.
+func excerpt(text string, column int) string {
 	const width, lead = 100, 60
-	line := []rune(strings.Map(visible, s.lines[at.line-1]))
-	caret := at.column - 1
-	if cut := caret - lead; len(line) > width && cut > 0 {
+	line := []rune(strings.Map(visible, text))
+	caret := max(column-1, 0)
+	if cut := caret - lead; len(line) > width && cut > 0 && cut < len(line) {
 		line, caret = line[cut:], lead
 		line[0] = '…'
 	}

@@ -8,8 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -62,40 +60,6 @@ func (p parser) tree(data []byte) (value, bool) {
 
 func place(n *yaml.Node) position { return position{n.Line, n.Column} }
 
-// characters refuses what is not text, and what looks like a blank but is none and
-// so would silently become part of a word. In a comment the latter is harmless.
-func (p parser) characters() bool {
-	ok := true
-	for i, line := range p.lines {
-		column, comment, last := 0, false, ' '
-		for offset, c := range line {
-			column++
-			comment = comment || c == '#' && (last == ' ' || last == '\t')
-			last = c
-			if message, hint := badCharacter(c, line[offset:], comment); message != "" {
-				p.refuseAt(position{i + 1, column}, hint, "%s", message)
-				ok = false
-				break
-			}
-		}
-	}
-	return ok
-}
-
-func badCharacter(c rune, rest string, comment bool) (message, hint string) {
-	switch {
-	case c == utf8.RuneError && !strings.HasPrefix(rest, "\uFFFD"):
-		return fmt.Sprintf("the byte 0x%02x is not UTF-8 text", rest[0]), "save the file as UTF-8"
-	case c == '\t':
-		return "", ""
-	case unicode.IsControl(c), c == '\u2028', c == '\u2029', c == '\uFFFE', c == '\uFFFF':
-		return fmt.Sprintf("the control character U+%04X is not text", c), "delete the character and type the line anew"
-	case !comment && c > unicode.MaxASCII && (unicode.IsSpace(c) || unicode.Is(unicode.Cf, c)):
-		return fmt.Sprintf("U+%04X looks like a blank (or like nothing) but is another character", c), "delete the character and type a plain blank where one belongs"
-	}
-	return "", ""
-}
-
 // syntax reports an error of the YAML parser.
 func (p parser) syntax(err error) {
 	e, ok := errors.AsType[*yaml.LoadError](err)
@@ -131,10 +95,12 @@ func syntaxHint(message string, before, on rune) string {
 		return noVariables
 	case before == ']' || before == '}':
 		return `text that begins with [ or { must be in quotes, for example "[fd00::4]:7600"`
+	case on == '`':
+		return "delete the ``` lines if you copied them from a web page; put other text that begins with ` in quotes"
 	case has("cannot start any token"):
 		return fmt.Sprintf("put text that begins with %c in quotes", on)
 	case has("mapping values are not allowed"):
-		return "put text with a colon before a blank or at its end in quotes, or mend the indentation"
+		return "put text with a colon before a blank or at its end in quotes, or fix the indentation"
 	case has("expected ':'"):
 		return `write a colon and a blank after the key, as in "detect: 500ms"`
 	case has("expected ',' or"), has("expected node content"):
@@ -148,7 +114,7 @@ func syntaxHint(message string, before, on rune) string {
 	case has("unknown anchor"):
 		return "put text that begins with * in quotes"
 	}
-	return "mend the indentation: keys of one mapping, and the dashes of one list, stand in one column"
+	return "fix the indentation: keys of one mapping, and the dashes of one list, stand in one column"
 }
 
 // plain refuses anchors, aliases and tags. With them a value could be in another place, or be

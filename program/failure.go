@@ -31,7 +31,7 @@ func Explain(argv []string, err error) error {
 	case errors.Is(err, syscall.EPERM):
 		return hint.Add(named, "to run a script as another user takes root, CAP_SETUID and CAP_SETGID")
 	case errors.Is(err, fs.ErrPermission):
-		return hint.Add(named, "is it executable? chmod +x "+argv[0]+"; may the user of the script enter the folders above it?")
+		return hint.Add(named, "is it executable? chmod +x "+hint.Quote(argv[0])+"; may the user of the script enter the folders above it?")
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, exec.ErrNotFound):
 		return hint.Add(named, "is the path right, and is the program on the script's #! line installed?")
 	}

@@ -28,7 +28,7 @@ func Runnable(program string) error {
 	case !info.Mode().IsRegular():
 		return hint.Add(fmt.Errorf("%q is not a file", program), "write the path of a program")
 	case info.Mode().Perm()&0o111 == 0:
-		return hint.Add(fmt.Errorf("%q is not executable", program), "chmod +x "+program)
+		return hint.Add(fmt.Errorf("%q is not executable", program), "chmod +x "+hint.Quote(program))
 	}
 	var system unix.Statfs_t
 	if err := unix.Statfs(program, &system); err == nil && system.Flags&unix.ST_NOEXEC != 0 {
@@ -41,12 +41,15 @@ func missingHint(program string) string {
 	if strings.Contains(program, " ") {
 		return "in a list, every word is an item of its own: [/etc/vipd/check.sh, --fast]"
 	}
-	return "put the script there, or mend the path"
+	return "put the script there, or correct the path"
 }
 
 // interpreted checks that a script's #! interpreter exists. It accepts an
 // unreadable program, which may still be executable.
 func interpreted(program string) error {
+	if err := garbled(program); err != nil {
+		return err
+	}
 	line := firstLine(program)
 	command, script := strings.CutPrefix(line, "#!")
 	words := strings.Fields(command)
@@ -56,7 +59,7 @@ func interpreted(program string) error {
 	if strings.HasSuffix(line, "\r") {
 		return hint.Add(
 			fmt.Errorf("the lines of %q end as on Windows, and Linux looks for an interpreter of the name %q", program, words[0]+"\r"),
-			`sed -i 's/\r$//' `+program)
+			`sed -i 's/\r$//' `+hint.Quote(program))
 	}
 	if filepath.Base(words[0]) == "env" && len(words) > 1 && IsFile(words[0]) && !strings.HasPrefix(words[1], "-") {
 		words = words[1:]
@@ -70,7 +73,27 @@ func interpreted(program string) error {
 	} else if IsFile(words[0]) {
 		return nil
 	}
-	return hint.Add(fmt.Errorf("the interpreter of %q, %s, does not exist", program, words[0]), "install it, or mend the first line of the script")
+	return hint.Add(fmt.Errorf("the interpreter of %q, %s, does not exist", program, hint.Quote(words[0])), "install it, or correct the first line of the script")
+}
+
+// garbled returns an error if an editor or an input method has hidden the #! line of a script from the
+// kernel. /bin/sh would run such a script in place of its interpreter, and a check that must fail could
+// pass.
+func garbled(program string) error {
+	line, quoted := firstLine(program), hint.Quote(program)
+	switch {
+	case strings.HasPrefix(line, "\ufeff"):
+		return hint.Add(fmt.Errorf("%q begins with a byte order mark (U+FEFF), so Linux does not recognize its first line", program),
+			`sed -i '1s/^\xEF\xBB\xBF//; s/\r$//' `+quoted)
+	case strings.HasPrefix(line, "\xff\xfe"), strings.HasPrefix(line, "\xfe\xff"), strings.HasPrefix(line, "#\x00!"), strings.HasPrefix(line, "\x00#"):
+		return hint.Add(fmt.Errorf("%q is encoded in UTF-16", program), "save it as UTF-8 without a byte order mark, with LF line ends")
+	}
+	for _, typed := range []string{"＃！", "＃!", "#！"} {
+		if strings.HasPrefix(line, typed) {
+			return hint.Add(fmt.Errorf("line 1 of %q begins with %s (%U), which only looks like #!", program, typed, []rune(typed)), "type #! in ASCII")
+		}
+	}
+	return nil
 }
 
 // IsFile reports whether path is a regular file, or a link to one.

@@ -4,6 +4,7 @@ package program
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -32,6 +33,9 @@ func TestWhatCannotBeStartedIsSeenBeforehand(t *testing.T) {
 		"no interpreter":    {"", "#!/bin/bsh -e\n", 0o755, "/bin/bsh, does not exist", "install it"},
 		"none by env":       {"", "#!/usr/bin/env bsh\n", 0o755, "bsh, does not exist", "install it"},
 		"lines of Windows":  {"", "#!/bin/sh\r\nexit 0\r\n", 0o755, "end as on Windows", `sed -i 's/\r$//' `},
+		"byte order mark":   {"", "\ufeff#!/bin/bash\nexit 0\n", 0o755, "byte order mark", "sed -i"},
+		"UTF-16":            {"", "\xff\xfe#\x00!\x00", 0o755, "UTF-16", "UTF-8"},
+		"full-width":        {"", "#！/bin/bash\nexit 0\n", 0o755, "U+FF01", "ASCII"},
 		"not executable":    {"", "#!/bin/sh\n", 0o644, "is not executable", "chmod +x "},
 		"mounted as noexec": {noexec, "#!/bin/sh\n", 0o755, "mounted noexec", "somewhere else"},
 	} {
@@ -66,4 +70,20 @@ func run(t *testing.T, script string) error {
 		return Explain(argv, err)
 	}
 	return nil
+}
+
+func TestTheCommandsInHintsRepairAScriptWithAnOddName(t *testing.T) {
+	script := filepath.Join(t.TempDir(), "my $(script) 'a'")
+	if err := os.WriteFile(script, []byte("\ufeff#!/bin/sh\r\nexit 0\r\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // the mode, then the encoding
+		command := hint.Of(Runnable(script))
+		if out, err := exec.Command("/bin/sh", "-c", command).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", command, err, out)
+		}
+	}
+	if err := run(t, script); err != nil {
+		t.Error(err)
+	}
 }

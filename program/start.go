@@ -42,6 +42,9 @@ func Start(c Command, out io.Writer) (*Process, error) {
 	}
 	p, err := c.start(out)
 	if errors.Is(err, syscall.ENOEXEC) {
+		if err := garbled(c.Argv[0]); err != nil {
+			return nil, err
+		}
 		c.Argv = append([]string{"/bin/sh"}, c.Argv...)
 		return c.start(out)
 	}

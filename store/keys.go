@@ -38,7 +38,7 @@ func readKeys(file string) (keys, error) {
 		return nil, hint.Add(fmt.Errorf("read the credentials of the store: %w", err), "write the keys into that file, or take witness.credentials_file out")
 	}
 	if info.Mode().Perm()&anyOfOthers != 0 {
-		return nil, hint.New(fmt.Sprintf("%s has mode %04o, so others can read the credentials of the store", file, info.Mode().Perm()), "chmod 600 "+file)
+		return nil, hint.New(fmt.Sprintf("%s has mode %04o, so others can read the credentials of the store", file, info.Mode().Perm()), "chmod 600 "+hint.Quote(file))
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -46,7 +46,11 @@ The FILE - is standard input. The exit code is 2 if a file is invalid.`,
 		}
 		var verdicts []verdict
 		for _, file := range files {
-			verdicts = append(verdicts, checkFile(file, c.InOrStdin()))
+			v, err := interruptible(c.Context(), func() (verdict, error) { return checkFile(file, c.InOrStdin()), nil })
+			if err != nil {
+				return err
+			}
+			verdicts = append(verdicts, v)
 		}
 		return o.showVerdicts(c, verdicts...)
 	}
@@ -55,7 +59,7 @@ The FILE - is standard input. The exit code is 2 if a file is invalid.`,
 
 // checkHost reads a file and compares it with this host.
 func checkHost(c *cobra.Command, file string) verdict {
-	cfg, err := config.Load(file)
+	cfg, err := interruptible(c.Context(), func() (*config.Config, error) { return config.Load(file) })
 	if err == nil {
 		if err = cfg.CheckHost(); err != nil {
 			c.PrintErr(consequence(err))

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/vipd/vipd/cmd/vipd/terminal"
 )
 
 // format is the form of a result, as the flag -o says.
@@ -65,5 +66,5 @@ func jsonText(v any) (string, error) {
 	if err := e.Encode(v); err != nil {
 		return "", fmt.Errorf("print as JSON: %w", err)
 	}
-	return strings.TrimSuffix(text.String(), "\n"), nil
+	return terminal.EscapeJSON(strings.TrimSuffix(text.String(), "\n")), nil
 }

@@ -26,7 +26,9 @@ func importCommand(o *options) *cobra.Command {
 vipd.yaml for each host. For each line of the sources, stderr says whether vipd takes
 it over, changes it or drops it, and why. Nothing on this host is changed or started.
 
-Instances that move on their own become groups of one file.
+Lines that begin with ! need your review. Instances that move independently become
+groups of one file. A host is named after its file, or after its directory if all files
+have one name; @host lines use that name.
 
 With --to DIR, the files for a host go into a folder of DIR that is named after the
 host's file, to be copied to /etc/vipd there. A single file goes to stdout.`,
@@ -89,7 +91,7 @@ func sources(c *cobra.Command, files, addresses []string, witness string) ([]kee
 	}
 	var hosts []keepalived.Host
 	for i, file := range files {
-		in, err := keepalived.Open(file)
+		in, err := interruptible(c.Context(), func() (keepalived.Input, error) { return keepalived.Open(file) })
 		if err != nil {
 			return nil, err
 		}
@@ -144,7 +146,7 @@ func linesText(r *keepalived.Result) string {
 func save(files []keepalived.File, to string) ([]string, error) {
 	if err := os.Mkdir(to, 0o755); err != nil { //nolint:gosec // as open as the umask allows: nothing in it is secret
 		if errors.Is(err, os.ErrExist) {
-			return nil, control.UsageError("name a new folder", "%s is there already", to)
+			return nil, control.UsageError("name a new folder", "%s exists already", to)
 		}
 		return nil, err
 	}

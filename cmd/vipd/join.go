@@ -58,21 +58,39 @@ func peerArgument(c *cobra.Command, args []string) error {
 	return oneArgument("the address of any member", "10.11.12.4 --token TOKEN")(c, args)
 }
 
-// givenToken returns the token from the flag, or else from the environment; "" if there is none.
+// givenToken returns the token from the flag, or else from the environment; "" if there is none. It
+// removes the line breaks and spaces that a mail or a terminal may have inserted.
 func givenToken(c *cobra.Command, flag string) (string, error) {
 	if flag != "-" {
-		return strings.TrimSpace(cmp.Or(flag, os.Getenv(tokenVariable))), nil
+		return withoutSpace(cmp.Or(flag, os.Getenv(tokenVariable))), nil
 	}
-	const longest = 4 << 10 // the longest line, in bytes
-	line, err := bufio.NewReader(io.LimitReader(c.InOrStdin(), longest)).ReadString('\n')
-	if err != nil && !errors.Is(err, io.EOF) {
-		return "", fmt.Errorf("read the token from standard input: %w", err)
-	}
-	if line = strings.TrimSpace(line); line == "" {
-		return "", control.UsageError("vipd token create, on a member, prints one", "there is no token on standard input")
-	}
-	return line, nil
+	return interruptible(c.Context(), func() (string, error) { return readToken(c.InOrStdin()) })
 }
+
+// readToken returns the first line, with the lines after it if they complete a token that it begins.
+func readToken(stdin io.Reader) (string, error) {
+	const longest = 4 << 10 // bytes
+	lines := bufio.NewReader(io.LimitReader(stdin, longest))
+	var first, joined string
+	for {
+		line, err := lines.ReadString('\n')
+		if err != nil && !errors.Is(err, io.EOF) {
+			return "", fmt.Errorf("read the token from standard input: %w", err)
+		}
+		line = withoutSpace(line)
+		first, joined = cmp.Or(first, line), joined+line
+		switch _, invalid := trust.ParseToken(joined); {
+		case first == "":
+			return "", control.UsageError("vipd token create, on a member, prints one", "there is no token on standard input")
+		case invalid == nil:
+			return joined, nil
+		case line == "" || !strings.HasPrefix(first, "vipd"):
+			return first, nil
+		}
+	}
+}
+
+func withoutSpace(text string) string { return strings.Join(strings.Fields(text), "") }
 
 func joinedText(j control.Joined) string {
 	what := "joined"

@@ -19,6 +19,9 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	if !slices.Contains(os.Args, "run") { // the daemon handles a second signal by itself
+		context.AfterFunc(ctx, stop) // a second signal ends even a command that is stuck in a system call
+	}
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 )
@@ -110,7 +111,7 @@ func (f form) line(e zapcore.Entry, fields []zapcore.Field) (line, error) {
 		return line{}, err
 	}
 	defer encoded.Free()
-	text := encoded.String()
+	text := terminal.EscapeJSON(encoded.String())
 	switch now := e.Time.Format(timeLayout); {
 	case f.journald:
 		return line{text, fmt.Sprintf("<%d>%s", priority(e.Level), text), nativeEntry(e, text, fields)}, nil

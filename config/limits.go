@@ -1,0 +1,20 @@
+package config
+
+// maxAddressBytes limits the VIPs of one file, as JSON. A member replicates them in one Raft entry of at
+// most 64 KiB, together with its name and its checks.
+const maxAddressBytes = 60 << 10
+
+// limitAddresses refuses the first VIP that does not fit.
+func (r *reader) limitAddresses(c *Config) {
+	size, count := 0, 0
+	for _, group := range c.All() {
+		for _, a := range group.VIP.Addresses {
+			if size += len(`"` + a.Prefix.String() + `",`); size > maxAddressBytes {
+				r.refuseAt(r.taken.floats[a.Prefix.Addr()], "move the rest to another instance, or route a prefix to one VIP",
+					"too many VIPs: the first %d fill the %d KiB that the list may take", count, maxAddressBytes>>10)
+				return
+			}
+			count++
+		}
+	}
+}

@@ -1,0 +1,46 @@
+package hint
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Quote returns word as one argument of a shell command, so that the command in a hint can be pasted.
+// Characters that a terminal would interpret are escaped in the $'…' form of POSIX.1-2024.
+func Quote(word string) string {
+	special := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_@%+=:,./-", r)
+	}
+	unprintable := func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) }
+	switch {
+	case word != "" && !strings.ContainsFunc(word, special):
+		return word
+	case !strings.ContainsFunc(word, unprintable):
+		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+	var escaped strings.Builder
+	for _, b := range []byte(word) {
+		if b < ' ' || b > '~' || b == '\'' || b == '\\' {
+			fmt.Fprintf(&escaped, `\%03o`, b)
+		} else {
+			escaped.WriteByte(b)
+		}
+	}
+	return "$'" + escaped.String() + "'"
+}
+
+// Lookalike returns the ASCII character in whose place a Chinese or Japanese input method, or a word
+// processor, types r. It returns false if there is none.
+func Lookalike(r rune) (ascii rune, ok bool) {
+	if r >= '！' && r <= '～' { // the full-width forms are in ASCII order
+		return r - '！' + '!', true
+	}
+	for _, row := range []string{`"“”„«»「」`, `'‘’‚´`, "-‐‑‒–—―−", ".。｡", ",、", ":∶︰", "[【", "]】"} {
+		if r > unicode.MaxASCII && strings.ContainsRune(row, r) {
+			return rune(row[0]), true
+		}
+	}
+	return 0, false
+}
