@@ -3,179 +3,171 @@ package keepalived
 import (
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/vipd/vipd/keepalived/internal/command"
 )
 
-// heaviest is the greatest weight, as in keepalived.conf(5).
-const heaviest = 253
-
-// definedBy names the block that says what the items of a list look at; "" for track_interface, whose
-// items are links.
-func definedBy(list string) string {
-	switch list {
-	case "track_script":
-		return "vrrp_script"
-	case "track_process":
-		return "vrrp_track_process"
-	}
-	return ""
-}
-
-// checks turns what the instances track into checks.
-func (f file) checks() {
+// checks sets all_unhealthy and checks. carriers are the interfaces that need no check, because they
+// have a VIP.
+func (s section) checks(carriers map[string]bool) {
 	var checks []*yaml.Node
-	seen := make(map[string]bool)
-	for _, owner := range f.owners() {
-		for _, list := range owner.all("track_script", "track_process", "track_interface") {
-			list.taken("checks")
-			for _, item := range list.block {
-				if id := list.words[0] + " " + item.words[0]; seen[id] {
-					item.taken("checks, once for all instances")
-				} else if m, ok := f.check(list.words[0], item); ok {
-					seen[id] = true
-					checks = append(checks, m.Node)
-				}
+	used := make(names)
+	for _, t := range s.trackers {
+		if m, ok := s.check(t, used); ok {
+			checks = append(checks, m.Node)
+			if t.list == "track_interface" && t.weight == 0 {
+				carriers[t.name()] = true
 			}
 		}
 	}
+	// keepalived never holds in FAULT. Every host needs the setting if one has such a check.
+	release := s.tracks(func(t tracker) bool { return t.weight == 0 })
+	for _, link := range s.trackedLinks() {
+		if !carriers[link] {
+			release = true
+			m := newMapping()
+			m.set("name", used.unique(link), nil)
+			m.set("link", link, nil)
+			checks = append(checks, m.Node)
+		}
+	}
+	if release {
+		s.set("all_unhealthy", "release", nil)
+	}
 	if len(checks) > 0 {
-		f.set("checks", checks, nil)
+		s.set("checks", checks, nil)
 	}
 }
 
-// check returns the check for one item of a list.
-func (f file) check(list string, item *statement) (mapping, bool) {
-	m, name := newMapping(), item.words[0]
-	definition, looks, weight := item, look{"link", name, item}, item
-	if block := definedBy(list); block != "" {
-		definition = f.host.defined[block+" "+name]
-		if definition == nil {
-			item.dropped("there is no %s %s", block, name)
-			return m, false
+// check converts a tracker. It returns false if there can be no check for it.
+func (s section) check(t tracker, used names) (m mapping, ok bool) {
+	m = newMapping()
+	m.set("name", used.unique(t.name()), t.item)
+	switch {
+	case t.list == "track_script":
+		ok = s.scriptCheck(m, t)
+	case t.reverse:
+		t.ignore("vipd can reverse only a script: write one that exits with 0 when this host should hold, and add it to checks")
+	case t.list == "track_process":
+		ok = processCheck(m, t)
+	default:
+		m.set("link", t.name(), nil)
+		ok = true
+	}
+	if !ok {
+		return m, false
+	}
+	weight := t.weight
+	if t.reverse {
+		weight = -weight // of the negated command
+	}
+	if weight != 0 {
+		m.set("weight", weight, t.weightFrom)
+		t.weightFrom.taken("checks[].weight")
+		t.item.taken("a check that changes the priority")
+	} else {
+		if t.weightFrom.value() == "0" {
+			t.weightFrom.taken("a check without a weight")
 		}
-		looks, weight = f.lookOf(definition), definition.one("weight")
+		t.item.taken("a check, with all_unhealthy: release, so a host on which it fails never holds; if it passes on one host only, add exclusive: true")
 	}
-	switch reverse := slices.Contains(slices.Concat(weight.words, item.words), "reverse"); {
-	case looks.kind == "":
-		definition.dropped("it does not say what to run")
-		item.dropped("%s does not say what to run", name)
-		return m, false
-	case reverse && !slices.Contains(item.words, "noreverse"):
-		definition.dropped("see line %d", item.at.line)
-		item.dropped("vipd knows no reverse: write a script that ends with 0 when this host is well, and add it to checks")
-		return m, false
-	case weight != item && item.after("weight") != "":
-		weight.dropped("line %d gives another weight", item.at.line)
-		weight = item
-	}
-	definition.taken("checks")
-	m.set("name", f.names.unique(name), item)
-	m.set(looks.kind, looks.value, looks.from)
-	f.rules(m, definition, looks.kind)
-	if w := f.weight(weight); w != 0 {
-		m.set("weight", w, weight)
-	}
-	item.taken("checks")
-	if more := slices.DeleteFunc(slices.Clone(item.words[1:]), belongs); len(more) > 0 {
-		item.changed("checks, without %q: each item needs a line of its own", strings.Join(more, " "))
-	}
+	t.definition.taken("checks")
 	return m, true
 }
 
-// belongs reports whether a word may follow the name of an item.
-func belongs(word string) bool {
-	_, err := strconv.Atoi(word)
-	return err == nil || word == "weight" || word == "noreverse"
+func processCheck(m mapping, t tracker) bool {
+	line := t.definition.first("process")
+	if line.value() == "" {
+		t.ignore("%s names no process, so keepalived ignores it", t.name())
+		return false
+	}
+	name := path.Base(line.value())
+	m.set("process", name, line)
+	if line.taken("checks[].process"); name != line.value() || len(line.Words) > 2 {
+		line.changed("process: %s: vipd compares the name only, not the path or the arguments", name).review()
+	}
+	for _, count := range t.definition.all("quorum", "quorum_max") {
+		if count.keyword() == "quorum" && count.value() == "1" {
+			count.taken("one process is enough")
+		} else {
+			count.dropped("vipd does not count processes: use a script if the number matters").review()
+		}
+	}
+	return true
 }
 
-// starts reports whether a notify script names a service.
-func (f file) starts(service string) bool {
-	return slices.ContainsFunc(f.owners(), func(owner *statement) bool {
-		return slices.ContainsFunc(owner.all("notify_master"), func(s *statement) bool { return strings.Contains(s.value(), service) })
+func (s section) scriptCheck(m mapping, t tracker) bool {
+	line := t.definition.last("script")
+	c, err := command.Parse(line.Raw)
+	if err != nil {
+		t.ignore("keepalived does not run the script %s, because %v", t.name(), err)
+		return false
+	}
+	user := t.definition.last("user")
+	if builtin, ok := c.Builtin(); ok && !t.reverse {
+		m.set(builtin.Key, builtin.Value, line)
+		line.changed("%s: %s, which vipd checks without starting a program", builtin.Key, builtin.Value)
+		if word := c.ShellSyntax(); word != "" {
+			line.changed("without %s, which keepalived 2 passes as an argument", word)
+		}
+		if s.startsService(strings.TrimSuffix(builtin.Value, ".service")) && t.weight == 0 {
+			line.changed("notify_master starts this service, so the check fails on a standby: add when: holder").review()
+		}
+		noteKeepalived(line, c)
+		user.unused("vipd starts no program for this check")
+	} else {
+		argv := c.Argv()
+		if t.reverse {
+			argv = c.Negated()
+			t.item.changed("a check that negates the script, with the opposite weight; a timeout still counts as a failure")
+		}
+		m.set("script", commandValue(argv), line)
+		explainCommand(line, c, "checks[].script")
+		if user.missing() {
+			user = s.host.globals.last("script_user")
+		}
+		setUser(m, user.value(), user)
+	}
+	if len(c.Extra) > 0 {
+		line.changed("without %q, which keepalived ignores: only words within the quotes are arguments", strings.Join(c.Extra, " ")).review()
+	}
+	schedule(m, t)
+	return true
+}
+
+// schedule sets how often a script runs, and how often a result must repeat.
+func schedule(m mapping, t tracker) {
+	for _, key := range []string{"interval", "timeout"} {
+		line := t.definition.last(key)
+		switch {
+		case line.value() == "0":
+			m.set(key, time.Second, line)
+			line.changed("%s: 1s, as in keepalived", key)
+		case !line.missing():
+			m.set(key, line.seconds(50*time.Millisecond, time.Hour, time.Second), line)
+			line.taken("checks[].%s", key)
+		}
+	}
+	keys := []string{"fall", "rise"}
+	for i, keyword := range keys {
+		if t.reverse {
+			i = 1 - i
+		}
+		if line := t.definition.last(keyword); !line.missing() {
+			m.set(keys[i], line.number(1, 100, 1), line)
+			line.taken("checks[].%s", keys[i])
+		}
+	}
+}
+
+// startsService reports whether a notify_master line names a service.
+func (s section) startsService(name string) bool {
+	return slices.ContainsFunc(s.owners(), func(owner *statement) bool {
+		words := strings.Fields(owner.first("notify_master").value())
+		return slices.Contains(words, "start") && (slices.Contains(words, name) || slices.Contains(words, name+".service"))
 	})
-}
-
-// look is what a check looks at.
-type look struct {
-	kind  string // the key in the file; "" if nothing is said
-	value any
-	from  *statement
-}
-
-func (f file) lookOf(definition *statement) look {
-	if s := definition.one("process"); !s.missing() && s.value() != "" {
-		name := path.Base(s.value())
-		s.taken("process: %s", name)
-		return look{"process", name, s}
-	}
-	s := definition.one("script")
-	text := strings.Join(s.words[1:], " ")
-	if strings.TrimSpace(text) == "" {
-		return look{}
-	}
-	kind, value := parseCommand(text).check()
-	name, _ := value.(string)
-	switch {
-	case kind == "script":
-		s.taken("checks[].script")
-	case f.starts(strings.TrimSuffix(name, ".service")):
-		s.changed("%s: %s: it fails where a notify script has stopped the service: let it look at what the service needs (see docs/keepalived.md)", kind, name)
-	default:
-		s.changed("%s: %s: vipd looks by itself, without a program", kind, name)
-	}
-	return look{kind, value, s}
-}
-
-// rules adds when to look, and how often a result must repeat.
-func (f file) rules(m mapping, definition *statement, kind string) {
-	for _, word := range []string{"interval", "timeout"} {
-		if s := definition.one(word); !s.missing() {
-			m.set(word, s.seconds(50*time.Millisecond, time.Hour, time.Second), s)
-			s.taken("checks[].%s", word)
-		}
-	}
-	for _, word := range []string{"fall", "rise"} {
-		if s := definition.one(word); !s.missing() {
-			m.set(word, s.number(1, 100, 1), s)
-			s.taken("checks[].%s", word)
-		}
-	}
-	user := definition.one("user")
-	if kind != "script" {
-		user.dropped("vipd starts no program for this check")
-		return
-	}
-	if user.missing() {
-		user = f.host.scriptUser
-	}
-	if f.foreign(user) {
-		m.set("user", user.value(), user)
-	}
-}
-
-// weight returns the weight for vipd of a statement with the word weight. A failure that would make
-// another host the best needs no weight: without one, the host hands over at once, also where no host
-// preempts.
-func (f file) weight(s *statement) int {
-	w, _ := strconv.Atoi(s.after("weight")) // keepalived ignores what is no number
-	w = min(max(w, -heaviest), heaviest)
-	switch {
-	case w == 0:
-		s.taken("a host on which the check fails hands over")
-	case f.in[0].sync != nil:
-		s.changed("no weight, as in each vrrp_sync_group: a host on which the check fails hands over")
-		return 0
-	case f.gap < 0:
-		s.changed("checks[].weight; import the files of all hosts at once to learn whether a failure can move the address")
-	case max(w, -w) > f.gap:
-		s.changed("no weight: a host on which the check fails hands over at once, and the weight did no more")
-		return 0
-	default:
-		s.changed("checks[].weight: a failure does not move the address, here as there, since the priorities are %d apart; without a weight it would", f.gap)
-	}
-	return w
 }

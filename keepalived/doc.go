@@ -1,8 +1,10 @@
-// Package keepalived turns the keepalived.conf(5) of all hosts of a service into the files of vipd.
+// Package keepalived converts the keepalived.conf(5) files of all hosts of a service into vipd's
+// configuration.
 //
-// The files parse.go and scan.go read statements, and know nothing of vipd. The other files turn
-// these statements into a vipd.yaml for each host. Each statement gets a [Fate]: nothing is left out
-// silently, and a word that the package does not know is named.
+// The result behaves as the source does under keepalived 2, or the report says what differs. Every
+// statement gets a [Fate]. A difference that can change who holds a VIP, or which scripts run, is also
+// listed in [Result.Todo]. What keepalived ignores is not imported. docs/keepalived.md lists the
+// differences that apply to every configuration, and internal/oracle compares the rest with keepalived.
 //
 // The package writes no files and starts nothing. All functions may be called from any goroutine.
 package keepalived

@@ -11,23 +11,29 @@ import (
 // firstPort is the port of the first cluster on a host. Each further cluster has the next port.
 const firstPort = 7600
 
-// highest is the highest priority of a host in vipd.
-const highest = 254
+// maxPriority is the highest priority of a host in vipd.
+const maxPriority = 254
 
-// group is the instances that move together. It becomes a group of addresses, or a cluster of its own.
+// group is the instances that move together. It becomes a group in vipd.yaml, or a cluster of its own.
 type group struct {
-	name   string        // of the group, or of the file of its cluster
-	on     [][]*instance // for each host; a host may have none
-	ranks  []int         // node.priority of each host
-	gap    int           // how much the best host is ahead of the second; -1 if there is no second
-	detect time.Duration
+	name    string    // of the group, or of the file of its cluster
+	members []*member // for each host; nil if the host has none of the instances
+	detect  time.Duration
 }
 
-// groupsOf finds the groups: the instances of a vrrp_sync_group, and instances whose state and
-// priority are the same on each host.
-func groupsOf(hosts []host) []*group {
+// member is the part of a group on one host.
+type member struct {
+	host      *host
+	instances []*instance // at least one; the first decides the priority
+	trackers  []tracker
+	rank      int      // the priority in vipd
+	addresses []string // the VIPs that were written
+}
+
+// groupsOf joins the instances of a vrrp_sync_group, and instances that behave alike on every host.
+func groupsOf(hosts []*host) []*group {
 	var ids []string
-	on := make(map[string][]*instance) // the instance of each host, or nil
+	on := make(map[string][]*instance) // by id: the instance on each host, or nil
 	for h, host := range hosts {
 		for _, in := range host.instances {
 			if on[in.id] == nil {
@@ -36,121 +42,140 @@ func groupsOf(hosts []host) []*group {
 			on[in.id][h] = in
 		}
 	}
+	sets := make(disjointSets)
+	for _, id := range ids {
+		behaviour, synced := "", false
+		for h, in := range on[id] {
+			behaviour += "\n" + in.behaviour()
+			if in != nil && in.sync != nil {
+				sets.join(id, fmt.Sprintf("\nsync %d %s", h, in.sync.value()))
+				synced = true
+			}
+		}
+		if !synced {
+			sets.join(id, behaviour)
+		}
+	}
 	var groups []*group
 	known := make(map[string]*group)
 	for _, id := range ids {
-		moves := ""
-		for _, in := range on[id] {
-			moves += in.moves() + "\n"
-		}
-		g := known[moves]
+		g := known[sets.find(id)]
 		if g == nil {
-			g = &group{on: make([][]*instance, len(hosts))}
-			groups, known[moves] = append(groups, g), g
+			g = &group{members: make([]*member, len(hosts))}
+			groups, known[sets.find(id)] = append(groups, g), g
 		}
 		for h, in := range on[id] {
 			if in != nil {
-				g.on[h] = append(g.on[h], in)
+				g.members[h] = cmp.Or(g.members[h], &member{host: hosts[h]})
+				g.members[h].instances = append(g.members[h].instances, in)
 			}
 		}
 	}
-	names := make(names)
+	used := names{"vipd": 1} // the name of the top level
 	for _, g := range groups {
 		if g.name = "vipd"; len(groups) > 1 {
-			g.name = names.unique(strings.ReplaceAll(g.first().name(), ".", "_"))
+			g.name = used.unique(strings.ReplaceAll(g.first().name(), ".", "_"))
 		}
-		g.rank()
-		g.detect = g.patience()
+		for _, m := range g.present() {
+			m.trackers = distinct(m.instances)
+		}
+		g.assignRanks()
+		g.detect = g.timeout()
 	}
 	return groups
 }
 
+// disjointSets is a union-find structure: it maps an element to its parent, and a root to nothing.
+type disjointSets map[string]string
+
+func (d disjointSets) find(element string) string {
+	for d[element] != "" {
+		element = d[element]
+	}
+	return element
+}
+
+func (d disjointSets) join(a, b string) {
+	if a, b = d.find(a), d.find(b); a != b {
+		d[a] = b
+	}
+}
+
+// present returns the members that exist.
+func (g *group) present() []*member {
+	return slices.DeleteFunc(slices.Clone(g.members), func(m *member) bool { return m == nil })
+}
+
 // first returns an instance of the group.
-func (g *group) first() *instance {
-	i := slices.IndexFunc(g.on, func(in []*instance) bool { return len(in) > 0 })
-	return g.on[i][0]
+func (g *group) first() *instance { return g.present()[0].instances[0] }
+
+// tracks reports whether any host has a tracker that matches.
+func (g *group) tracks(match func(tracker) bool) bool {
+	return slices.ContainsFunc(g.present(), func(m *member) bool { return slices.ContainsFunc(m.trackers, match) })
 }
 
-// moves says what decides when an instance moves: its group, or its state and priority.
-func (i *instance) moves() string {
-	switch {
-	case i == nil:
-		return ""
-	case i.sync != nil:
-		return "group " + i.sync.value()
-	}
-	return fmt.Sprint(i.master(), i.priority())
-}
+func isWeighted(t tracker) bool { return t.weight != 0 }
 
-func (i *instance) master() bool { return strings.EqualFold(i.one("state").value(), "MASTER") }
-
-// priority returns the priority for keepalived, 1 to 255.
-func (i *instance) priority() int { return i.one("priority").number(1, 255, 100) }
-
-// name returns the name of the sync group or of the instance.
-func (i *instance) name() string {
-	if i.sync != nil {
-		return i.sync.value()
+// assignRanks sets each host's priority in vipd, in keepalived's order. Of two hosts with equal priority, the
+// MASTER comes first, as it does when keepalived starts. With weights the distances matter, so the
+// numbers stay.
+func (g *group) assignRanks() {
+	compare := func(a, b *member) int {
+		master := map[bool]int{true: 1}
+		x, y := a.instances[0], b.instances[0]
+		return cmp.Or(cmp.Compare(x.priority, y.priority), cmp.Compare(master[x.master], master[y.master]))
 	}
-	return i.value()
-}
-
-// rank gives each host its priority, in the order of keepalived. Of two hosts with the same priority
-// the MASTER comes first, as it does when keepalived starts.
-func (g *group) rank() {
-	type place struct{ host, priority, master int }
-	var order []place
-	for h, in := range g.on {
-		if len(in) == 0 {
-			continue
-		}
-		p := place{host: h, priority: in[0].priority()}
-		if in[0].master() {
-			p.master = 1
-		}
-		order = append(order, p)
-	}
-	compare := func(a, b place) int {
-		return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.master, b.master))
-	}
-	slices.SortFunc(order, compare)
-	values := make([]int, len(order))
-	for i, p := range order {
-		values[i] = p.priority
-		if i > 0 {
-			values[i] = max(p.priority, values[i-1]-compare(order[i-1], p))
+	order, weighted := g.present(), g.tracks(isWeighted)
+	slices.SortStableFunc(order, compare)
+	for i, m := range order {
+		if m.rank = m.instances[0].priority; i > 0 && !weighted {
+			m.rank = max(m.rank, order[i-1].rank+compare(m, order[i-1]))
 		}
 	}
-	g.ranks, g.gap = make([]int, len(g.on)), -1
-	for i, p := range slices.Backward(order) {
-		values[i] = min(values[i], highest)
-		if i+1 < len(order) {
-			values[i] = min(values[i], values[i+1]+compare(p, order[i+1]))
+	for i, m := range slices.Backward(order) {
+		if m.rank = min(m.rank, maxPriority); i+1 < len(order) && !weighted {
+			m.rank = min(m.rank, order[i+1].rank-compare(order[i+1], m))
 		}
-		g.ranks[p.host] = values[i]
-	}
-	if n := len(values); n > 1 {
-		g.gap = values[n-1] - values[n-2]
 	}
 }
 
-// patience returns for how long a holder may be silent, the same for all hosts: keepalived waits for
-// three advertisements.
-func (g *group) patience() time.Duration {
+// timeout returns how long a holder may be silent. All hosts must agree on it.
+func (g *group) timeout() time.Duration {
 	var longest time.Duration
-	for _, in := range g.on {
-		for _, i := range in {
-			longest = max(longest, i.one("advert_int").seconds(time.Millisecond, time.Hour, time.Second))
+	for _, m := range g.present() {
+		for _, in := range m.instances {
+			longest = max(longest, in.timeout())
 		}
 	}
-	return min(max(3*longest, 50*time.Millisecond), time.Minute)
+	return min(max(longest, 50*time.Millisecond), time.Minute)
 }
 
-// names counts how often each name was asked for.
+// compareAddresses marks a host whose VIPs differ from those of the first host.
+func (g *group) compareAddresses() {
+	members := g.present()
+	for _, m := range members[1:] {
+		if !slices.Equal(slices.Sorted(slices.Values(m.addresses)), slices.Sorted(slices.Values(members[0].addresses))) {
+			m.instances[0].changed("its addresses or prefix lengths differ from those on %s, and vipd moves a VIP only between hosts with the same list", members[0].host.name).review()
+		}
+	}
+}
+
+// owners returns what can have notify scripts: the instances, and then their sync groups.
+func (m *member) owners() []*statement {
+	var instances, syncs []*statement
+	for _, in := range m.instances {
+		instances = append(instances, in.statement)
+		if in.sync != nil && !slices.Contains(syncs, in.sync) {
+			syncs = append(syncs, in.sync)
+		}
+	}
+	return append(instances, syncs...)
+}
+
+// names counts how often each name was requested.
 type names map[string]int
 
-// unique returns a name that vipd accepts and that was not returned before, as near to text as
-// possible.
+// unique returns a valid name that it has not returned before, as close to text as possible.
 func (n names) unique(text string) string {
 	name := validName(text)
 	for n[name]++; n[name] > 1; n[name]++ {
@@ -162,7 +187,7 @@ func (n names) unique(text string) string {
 	return name
 }
 
-// validName returns text with '_' for what a name of vipd can't have.
+// validName returns text with '_' for each character that a name in vipd cannot have.
 func validName(text string) string {
 	name := strings.Map(func(c rune) rune {
 		if c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.ContainsRune("_.-", c) {

@@ -1,82 +1,124 @@
 package keepalived
 
 import (
-	"fmt"
-	"strings"
+	"cmp"
+	"slices"
+
+	"github.com/vipd/vipd/keepalived/internal/command"
 )
 
-// hooks turns the notify scripts into hooks. keepalived calls the script for a state first, and then
-// the script for all states, as vipd does.
-func (f file) hooks() {
-	hooks, found := newMapping(), 0
-	for _, name := range []string{"master", "backup", "fault", "stop"} {
-		scripts := f.notified("notify_"+name, name)
-		if found += len(scripts); len(scripts) == 1 {
-			hooks.set(name, parseCommand(scripts[0].value()).value(), scripts[0])
-		} else if len(scripts) > 1 {
-			hooks.set(name, []string{"/bin/sh", "-c", callAll(scripts, "")}, nil)
+// notification is a notify line that keepalived runs.
+type notification struct {
+	command.Command
+	line     *statement
+	kind     string // the first argument of notify: INSTANCE or GROUP
+	name     string
+	priority int
+}
+
+// hooks converts the notify scripts. keepalived starts the script for one state before the script for
+// all states, as vipd does.
+func (s section) hooks() {
+	hooks := newMapping()
+	var all []notification
+	for _, key := range []string{"master", "backup", "fault", "stop", "notify"} {
+		found := s.notifications(key)
+		if len(found) == 0 {
+			continue
+		}
+		all = append(all, found...)
+		if first := found[0]; len(found) == 1 && (key != "notify" || first.kind == "INSTANCE") {
+			hooks.set(key, commandValue(first.Argv()), first.line)
+			if key == "notify" {
+				s.notifyArguments(hooks, first)
+			}
+		} else {
+			hooks.set(key, s.batch(key, found), first.line)
 		}
 	}
-	general := f.notified("notify", "notify")
-	if len(general) == 1 && parseCommand(general[0].value()).plain() {
-		hooks.set("notify", parseCommand(general[0].value()).value(), general[0])
-	} else if len(general) > 0 {
-		hooks.set("notify", []string{"/bin/sh", "-c", callAll(general, ` "$@"`), "notify"}, nil)
+	if len(all) > 0 {
+		s.hookUser(hooks, all)
+		s.set("hooks", hooks, nil)
 	}
-	if found+len(general) == 0 {
-		return
-	}
-	if user := f.host.scriptUser; f.foreign(user) {
-		hooks.set("user", user.value(), user)
-	}
-	f.set("hooks", hooks, nil)
 }
 
-// foreign reports whether a statement names another user than root, who runs scripts anyway.
-func (f file) foreign(user *statement) bool {
-	if name := user.value(); name == "" || name == "root" {
-		user.taken("root runs the scripts")
-		return false
+// notifications returns the scripts of all instances and sync groups for a key of hooks.
+func (s section) notifications(key string) []notification {
+	keyword := "notify_" + key
+	if key == "notify" {
+		keyword = key
 	}
-	user.changed("the scripts run as this user if the unit of vipd gets the rights for that: see docs/configuration.md, who may change a script")
-	return true
-}
-
-// callAll returns lines for a shell that call the scripts of several instances, with arguments.
-func callAll(scripts []*statement, arguments string) string {
-	var lines strings.Builder
-	for _, s := range scripts {
-		fmt.Fprintf(&lines, "%s\n%s%s\n", s.comment(), parseCommand(s.value()).line(), arguments)
-	}
-	return lines.String()
-}
-
-// notified returns the statements of all instances that name a script with this keyword. name is that
-// of the hook.
-func (f file) notified(word, name string) []*statement {
-	var found []*statement
-	for _, owner := range f.owners() {
-		for _, s := range owner.all(word) {
-			if strings.TrimSpace(s.value()) == "" {
-				s.dropped("it does not say what to run")
-				continue
-			}
-			found = append(found, s)
-			s.taken("hooks.%s", name)
-			if word == "notify_master" {
-				s.changed("hooks.master: if the script fails, vipd hands the address on")
-			}
-			if word == "notify" {
-				why := "hooks.notify: if the script fails at MASTER, vipd hands the address on"
-				if f.name != owner.value() {
-					why += fmt.Sprintf("; the second argument is %s, not %s", f.name, owner.value())
-				}
-				s.changed("%s", why)
-			}
-			if len(s.words) > 2 {
-				s.changed("hooks.%s, without %q: the user of all hooks is hooks.user", name, strings.Join(s.words[2:], " "))
-			}
+	var found []notification
+	for i, owner := range s.owners() {
+		n := notification{line: owner.first(keyword), kind: "GROUP", name: owner.value()}
+		if n.line.missing() {
+			continue
 		}
+		if i < len(s.instances) {
+			n.kind, n.priority = "INSTANCE", s.instances[i].priority
+		}
+		var err error
+		if n.Command, err = command.Parse(n.line.Raw); err != nil {
+			n.line.dropped("keepalived does not run it, because %v", err).review()
+			continue
+		}
+		if key == "master" || key == "notify" {
+			n.line.changed("hooks.%s: if it fails at MASTER or runs longer than 30s, vipd hands the VIP over", key)
+		}
+		explainCommand(n.line, n.Command, "hooks."+key)
+		found = append(found, n)
 	}
 	return found
+}
+
+// notifyArguments makes vipd pass the arguments that keepalived passes to the one notify script.
+func (s section) notifyArguments(hooks mapping, n notification) {
+	if n.name != s.name {
+		hooks.set("instance", n.name, nil)
+	}
+	if n.priority != s.rank || slices.ContainsFunc(s.trackers, isWeighted) {
+		n.line.changed("its fourth argument is always %d", s.rank)
+	}
+}
+
+// batch returns one hook for several scripts, or for a script that needs other arguments than vipd's.
+func (s section) batch(key string, scripts []notification) []string {
+	var b command.Batch
+	for i, n := range scripts {
+		if key != "notify" {
+			b.Add(n.Command)
+		} else if b.AddNotify(n.Command, n.kind, n.name, n.priority); n.kind == "INSTANCE" && slices.ContainsFunc(s.trackers, isWeighted) {
+			n.line.changed("its fourth argument is always %d", n.priority)
+		}
+		if i+1 < len(scripts) {
+			n.line.changed("the next script of the group waits for it, and only the exit status of the last one counts")
+		}
+	}
+	return b.Argv()
+}
+
+// hookUser sets hooks.user. keepalived reads the word after a notify command as its user, but vipd has
+// one user for all hooks of a group.
+func (s section) hookUser(hooks mapping, scripts []notification) {
+	global := s.host.globals.last("script_user")
+	userOf := func(n notification) string {
+		if len(n.Extra) > 0 {
+			return n.Extra[0]
+		}
+		return cmp.Or(global.value(), "root")
+	}
+	chosen := scripts[max(slices.IndexFunc(scripts, func(n notification) bool { return len(n.Extra) == 0 }), 0)]
+	user, from := userOf(chosen), global
+	if len(chosen.Extra) > 0 {
+		from = chosen.line
+	}
+	setUser(hooks, user, from)
+	for _, n := range scripts {
+		if userOf(n) != user {
+			n.line.changed("it runs as %s, like all hooks of the group", user).review()
+		}
+		if len(n.Extra) > 0 && n.Extra[0] != "root" {
+			n.line.changed("keepalived reads %q as a user, and skips the script if there is none; an argument belongs within the quotes", n.Extra[0]).review()
+		}
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/keepalived/internal/syntax"
 )
 
 // TestGoodFilesBecomeThis imports each folder of testdata. The golden file has all that an operator
@@ -99,65 +100,6 @@ func TestAHostNeedsAnAddress(t *testing.T) {
 	}
 }
 
-func TestTheOrderOfTheHostsStays(t *testing.T) {
-	tests := []struct {
-		name string
-		have string // state and priority of each host
-		want string
-	}{
-		{"as they are", "MASTER 150, BACKUP 100", "[150 100]"},
-		{"equal, one master", "BACKUP 100, MASTER 100, BACKUP 100", "[100 101 100]"},
-		{"too high", "BACKUP 254, MASTER 255, BACKUP 253", "[253 254 252]"},
-		{"equal and as high as can be", "MASTER 255, BACKUP 255", "[254 253]"},
-		{"the master is not the best", "MASTER 90, BACKUP 100", "[90 100]"},
-		{"a gap is used up", "MASTER 100, BACKUP 100, BACKUP 101", "[101 100 102]"},
-	}
-	for _, test := range tests {
-		var hosts []Host
-		for i, text := range strings.Split(test.have, ", ") {
-			state, priority, _ := strings.Cut(text, " ")
-			conf := fmt.Sprintf("vrrp_instance V {\nstate %s\npriority %s\ninterface eth0\nvirtual_ipaddress {\n10.0.0.1\n}\n}", state, priority)
-			hosts = append(hosts, Host{Input{fmt.Sprintf("h%d", i), []byte(conf)}, fmt.Sprintf("10.0.0.%d", 4+i)})
-		}
-		var all []host
-		for _, h := range hosts {
-			root, err := parse(h.Config, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			all = append(all, newHost(h.Config.Name, h, root))
-		}
-		if got := fmt.Sprint(groupsOf(all)[0].ranks); got != test.want {
-			t.Errorf("%s: %s = %s, want %s", test.name, test.have, got, test.want)
-		}
-	}
-}
-
-func TestCommands(t *testing.T) {
-	tests := map[string]string{
-		`killall -0 haproxy`:                          "process haproxy",
-		`/usr/bin/killall -0 haproxy >/dev/null 2>&1`: "process haproxy",
-		`pgrep -x nginx`:                              "process nginx",
-		`pgrep -f nginx.conf`:                         "script [/bin/sh -c pgrep -f nginx.conf]",
-		`systemctl is-active -q sshd`:                 "unit sshd.service",
-		`systemctl is-active my.app`:                  "unit my.app.service",
-		`/usr/local/bin/check.sh a b`:                 "script /usr/local/bin/check.sh a b",
-		`/usr/bin/curl http://h/?a=1&b=2`:             "script [/usr/bin/curl http://h/?a=1&b=2]",
-		`curl -f 'http://h/?a=1&b=2'`:                 "script [/bin/sh -c curl -f 'http://h/?a=1&b=2']",
-		`/bin/a "b c" d\ e`:                           "script [/bin/a b c d e]",
-		`pidof a && pidof b`:                          "script [/bin/sh -c pidof a && pidof b]",
-		`! pidof a`:                                   "script [/bin/sh -c ! pidof a]",
-		"kill -0 `cat /run/a.pid`":                    "script [/bin/sh -c kill -0 `cat /run/a.pid`]",
-		`/bin/a 'open`:                                "script [/bin/sh -c /bin/a 'open]",
-	}
-	for text, want := range tests {
-		key, value := parseCommand(text).check()
-		if got := fmt.Sprint(key, " ", value); got != want {
-			t.Errorf("%s: %s, want %s", text, got, want)
-		}
-	}
-}
-
 // FuzzImport imports any bytes, as two hosts that include a file. Import answers soon; an error has a
 // place; otherwise each statement has a fate and a reason, and no password is shown.
 func FuzzImport(f *testing.F) {
@@ -198,22 +140,22 @@ func TestLargeFilesTakeNoTime(t *testing.T) {
 	const usual = "vrrp_instance V {\ninterface eth0\nvirtual_ipaddress {\n10.0.0.1\n}\n"
 	tests := map[string]struct{ before, repeated, after string }{
 		"unknown words":  {usual + "}\n", "virtual_ipadres%d\n", ""},
-		"instances":      {usual + "}\n", "vrrp_instance V {\npriority %d\nvirtual_router_id %[1]d\nvirtual_ipaddress {\n10.0.0.1\n}\n}\n", ""},
-		"same instances": {usual + "}\n", "vrrp_instance V {\nvirtual_ipaddress {\n10.0.0.1\n}\n} #%d\n", ""},
+		"instances":      {usual + "}\n", "vrrp_instance V%d {\npriority %[1]d\nvirtual_router_id %[1]d\nvirtual_ipaddress {\n10.0.0.1\n}\n}\n", ""},
+		"same instances": {usual + "}\n", "vrrp_instance V%d {\nvirtual_ipaddress {\n10.0.0.1\n}\n}\n", ""},
 		"groups":         {usual + "}\n", "vrrp_sync_group %d {\ngroup {\nV\n}\n}\n", ""},
 		"priorities":     {usual, "priority %d\n", "}"},
 		"tracked":        {usual + "track_interface {\n", "a%d\n", "}\n}"},
 		"addresses":      {usual + "virtual_ipaddress {\n", "::%x\n", "}\n}"},
 		"notify":         {usual, "notify /bin/a%d\n", "}"},
-		"one line":       {usual + "notify ", `\"%d'a'`, "\n}"},
-		"one address":    {usual + "virtual_ipaddress {\n10.0.0.2 ", `a%d `, "\n}\n}"},
+		"routes":         {usual + "virtual_routes {\n", "10.0.0.0/8 dev a%[1]d metric %[1]d\n", "}\n}"},
+		"hosts":          {usual + "}\n", "@vm%d a\n", ""},
 		"variables":      {"$a=1234567890\n" + usual, "$a%d=$a$a\n", "}"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			text := strings.Builder{}
 			text.WriteString(test.before)
-			for i := 1; text.Len() < most/4; i++ {
+			for i := 1; text.Len() < syntax.MaxSize/4; i++ {
 				fmt.Fprintf(&text, test.repeated, i)
 			}
 			text.WriteString(test.after)

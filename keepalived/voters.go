@@ -2,6 +2,7 @@ package keepalived
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -9,54 +10,84 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// members returns the fixed addresses of the hosts: of the files, of their peers, and of the witness.
-func members(hosts []host, witness string) []string {
-	var found []string
+// voters returns the fixed addresses of the members: the imported hosts, the witness, and unicast peers
+// for which there is no file. A host with instances on several networks has an address in each, so only
+// the peers on the network of node.address can be further hosts.
+func voters(hosts []*host, witness string) []string {
+	found := map[string]bool{}
+	owners := make(map[netip.Addr]string) // the name of the host with each known address
+	add := func(text, name string) {
+		if ip, err := netip.ParseAddr(text); err == nil {
+			owners[ip] = name
+		}
+	}
+	if add(witness, "the witness"); witness != "" {
+		found[witness] = true
+	}
 	for _, h := range hosts {
-		found = append(found, h.address)
+		found[h.address] = true
+		add(h.address, h.name)
+		for _, in := range h.instances {
+			add(in.source().value(), h.name)
+		}
+	}
+	for _, h := range hosts {
 		for _, in := range h.instances {
 			for _, list := range in.all("unicast_peer") {
-				list.taken("`vipd join` makes these hosts members")
-				for _, s := range list.block {
-					for _, word := range s.words {
-						if _, err := netip.ParseAddr(word); err == nil {
-							found = append(found, word)
-							s.taken("a host of the cluster")
-						}
-					}
+				list.changed("the members are set by `vipd join` or cluster.expect")
+			}
+			peers, source := in.items("unicast_peer"), in.source().value()
+			for _, line := range peers {
+				ip, err := netip.ParseAddr(line.keyword())
+				switch {
+				case err != nil:
+					line.dropped("it is not an IP address")
+				case owners[ip] != "":
+					line.taken("%s", owners[ip])
+				case source == h.address || source == "" && sameNetwork(ip, h.address):
+					found[ip.String()] = true
+					line.changed("counted as a member, but there is no file for it: import the files of all hosts at once").review()
+				case len(peers) >= len(hosts):
+					line.dropped("not counted as a member, because it is not on the network of node.address: if it is a further host, import its file too").review()
+				default:
+					line.dropped("it is not on the network of node.address, so it is taken for a second address of an imported host")
 				}
 			}
 		}
 	}
-	if witness != "" {
-		found = append(found, witness)
-	}
-	slices.Sort(found)
-	return slices.Compact(found)
+	return slices.Sorted(maps.Keys(found))
 }
 
-// missingVoter says what is missing for a majority that survives the loss of a host, "" if nothing
-// is.
-func missingVoter(members []string, witness string) string {
-	switch n := len(members); {
+// sameNetwork guesses whether two addresses are on one link: keepalived.conf has no netmask for them.
+func sameNetwork(peer netip.Addr, address string) bool {
+	bits := 64
+	if peer.Is4() {
+		bits = 24
+	}
+	ip, err := netip.ParseAddr(address)
+	return err == nil && netip.PrefixFrom(peer, bits).Contains(ip)
+}
+
+// missingVoter says what is missing for a quorum that survives the loss of a host; "" if nothing is.
+func missingVoter(voters []string, witness string) string {
+	switch n := len(voters); {
 	case n%2 == 0 && witness != "":
-		return fmt.Sprintf("with the witness there are %d voters, and an even number is no better than one less: import the files of all hosts at once, or leave the witness out", n)
+		return fmt.Sprintf("with the witness there are %d voters, which tolerate no more failures than %d: import the files of all hosts at once, or omit the witness", n, n-1)
 	case n == 1:
-		return "only one host is known: import the files of all hosts at once. vipd needs three hosts, and one of them may be a witness"
+		return "only one host is known: import the files of all hosts at once. vipd needs three voters, and one of them may be a witness"
 	case n%2 == 0:
-		return fmt.Sprintf("%d hosts can't outvote each other when they lose contact. The voter that is missing is a witness, which never holds the address. `vipd witness add` keeps one in a store, without a third machine; for a small third machine, import again with --witness and its fixed address", n)
+		return fmt.Sprintf("%d hosts have no quorum if they split evenly, so add a witness: `vipd witness add` keeps one in an object store; for a small third machine, import again with --witness and its fixed address", n)
 	}
 	return ""
 }
 
-// formation returns comments with the section that lets the hosts form their cluster by themselves,
-// "" as long as a voter is missing.
-func formation(members []string, port int) string {
-	if len(members)%2 == 0 || len(members) == 1 {
+// bootstrapComment returns the setting for automatic bootstrap as a comment; "" while a voter is missing.
+func bootstrapComment(voters []string, port int) string {
+	if len(voters)%2 == 0 || len(voters) == 1 {
 		return ""
 	}
 	var addresses []string
-	for _, address := range members {
+	for _, address := range voters {
 		addresses = append(addresses, withPort(address, port))
 	}
 	cluster, m := newMapping(), newMapping()

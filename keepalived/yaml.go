@@ -2,7 +2,6 @@ package keepalived
 
 import (
 	"strconv"
-	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v4"
@@ -15,8 +14,8 @@ type mapping struct{ *yaml.Node }
 
 func newMapping() mapping { return mapping{&yaml.Node{Kind: yaml.MappingNode}} }
 
-// set adds a key with its value. The file will name the statement from which the value comes; from
-// may be empty.
+// set adds a key with its value. A comment names the statement from which the value comes; from may be
+// nil.
 func (m mapping) set(key string, value any, from *statement) {
 	n := yamlOf(value)
 	if from != nil {
@@ -29,12 +28,12 @@ func (m mapping) set(key string, value any, from *statement) {
 func (m mapping) text() string {
 	data, err := yaml.Dump(m.Node, yaml.WithIndent(2), yaml.WithCompactSeqIndent(false), yaml.WithLineWidth(-1))
 	if err != nil {
-		panic(err) // every node that yamlOf makes has a form
+		panic(err) // every node that yamlOf makes can be encoded
 	}
 	return string(data)
 }
 
-// yamlOf returns the YAML of a value: a text, a number, true or false, a duration, a list or a mapping.
+// yamlOf returns the YAML of a value: a string, a number, true or false, a duration, a list or a mapping.
 func yamlOf(value any) *yaml.Node {
 	switch v := value.(type) {
 	case string:
@@ -48,10 +47,11 @@ func yamlOf(value any) *yaml.Node {
 	case []string:
 		list := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
 		for _, word := range v {
-			list.Content = append(list.Content, yamlOf(word))
-			if strings.Contains(word, "\n") {
-				list.Style = 0
+			item := yamlOf(word)
+			if printable(word) != word {
+				item.Style = yaml.DoubleQuotedStyle
 			}
+			list.Content = append(list.Content, item)
 		}
 		return list
 	case []*yaml.Node:

@@ -93,7 +93,7 @@ var rules = []rule{
 		reason: "keepalived may know config, hint and the syntax of vip/route, and no other package of ours: it turns text into text",
 		forbids: func(importer, imported string) bool {
 			own, ours := strings.CutPrefix(imported, module)
-			return ours && within(importer, "keepalived") && !within(own, "config", "hint", "vip/route")
+			return ours && within(importer, "keepalived") && !within(own, "keepalived", "config", "hint", "vip/route")
 		},
 		testsFree: true,
 	},

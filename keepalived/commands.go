@@ -1,0 +1,59 @@
+package keepalived
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/keepalived/internal/command"
+)
+
+// commandValue returns a command as a string if no word needs quotes, and otherwise as a list.
+func commandValue(argv []string) *yaml.Node {
+	if slices.ContainsFunc(argv, func(word string) bool { return hint.Quote(word) != word }) {
+		return yamlOf(argv)
+	}
+	return yamlOf(strings.Join(argv, " "))
+}
+
+// explainCommand sets the fate of a line whose command becomes key.
+func explainCommand(line *statement, c command.Command, key string) {
+	line.taken("%s", key)
+	switch program := c.Words[0]; {
+	case !strings.Contains(program, "/"):
+		line.changed("%s, through env, which searches PATH; keepalived ignores a missing program, and in vipd it fails", key)
+	case !path.IsAbs(program):
+		line.changed("%s: %s", key, strings.Join(c.Argv(), " "))
+	}
+	if word := c.ShellSyntax(); word != "" {
+		line.changed("%s is an argument, as in keepalived 2, which uses no shell: if you mean shell syntax, write [/bin/sh, -c, …]", word).review()
+	}
+	if c.Ambiguous {
+		line.changed("its backslashes are resolved twice, as up to keepalived 2.3.1; later versions pass other arguments").review()
+	}
+	if c.SendsSignals() {
+		line.changed("it can signal other users' processes only if vipd's unit gets CAP_KILL").review()
+	}
+	noteKeepalived(line, c)
+}
+
+// noteKeepalived marks a command that tests, starts or stops keepalived.
+func noteKeepalived(line *statement, c command.Command) {
+	if slices.Contains(c.Words, "keepalived") || slices.Contains(c.Words, "keepalived.service") {
+		line.changed("it names keepalived, which will no longer run").review()
+	}
+}
+
+// setUser sets the key user, unless the name is that of root, who runs scripts by default. from is the
+// user or script_user line; it may be missing.
+func setUser(m mapping, name string, from *statement) {
+	if name == "" || name == "root" {
+		from.taken("root runs the scripts")
+		return
+	}
+	m.set("user", name, from)
+	from.changed("user: %s, with that user's own groups; vipd's unit needs CAP_SETUID, CAP_SETGID and CAP_KILL for it", name).review()
+}

@@ -1,0 +1,286 @@
+package keepalived
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/vipd/vipd/config"
+)
+
+// instanceText returns a vrrp_instance with the address 10.0.0.ID.
+func instanceText(name string, id int, lines ...string) string {
+	return fmt.Sprintf("vrrp_instance %s {\ninterface eth0\nvirtual_router_id %d\nvirtual_ipaddress { 10.0.0.%[2]d }\n%s\n}\n", name, id, strings.Join(lines, "\n"))
+}
+
+func scriptText(name string, lines ...string) string {
+	return fmt.Sprintf("vrrp_script %s {\nscript /bin/%[1]s\n%s\n}\n", name, strings.Join(lines, "\n"))
+}
+
+// importTexts imports vm1.conf, vm2.conf, … for the hosts 10.0.0.1, 10.0.0.2, …, and validates the result.
+func importTexts(t *testing.T, texts ...string) *Result {
+	t.Helper()
+	var hosts []Host
+	for i, text := range texts {
+		hosts = append(hosts, Host{Input{fmt.Sprintf("vm%d.conf", i+1), []byte(text)}, fmt.Sprintf("10.0.0.%d", i+1)})
+	}
+	r, err := Import(hosts, Options{Read: Files})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range r.Files {
+		if _, err := config.Vet("-", strings.NewReader(f.Text)); err != nil {
+			t.Fatalf("%v\n%s", err, f.Text)
+		}
+	}
+	return r
+}
+
+var placeComment = regexp.MustCompile(` # \S+:\d+`)
+
+// oneLine returns a file without its comments on places, with each run of white space as one blank.
+func oneLine(f File) string {
+	return strings.Join(strings.Fields(placeComment.ReplaceAllString(f.Text, "")), " ")
+}
+
+func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
+	const sync = "vrrp_sync_group G {\ngroup { A B }\n%s\n}\n"
+	for _, test := range []struct {
+		name, text string
+		has, lacks string // in the file of vm1
+		todo       string // in Result.Todo; empty: nothing is there
+	}{
+		{
+			name: "a check without a weight releases the VIP", text: scriptText("a") + instanceText("A", 100, "track_script { a }"),
+			has: "all_unhealthy: release",
+		}, {
+			name: "instances with different checks stay apart",
+			text: scriptText("a") + scriptText("b") + instanceText("A", 100, "track_script { a }") + instanceText("B", 101, "track_script { b }"),
+			has:  "script: /bin/a B: priority: 100",
+		}, {
+			name: "instances that preempt differently stay apart", text: instanceText("A", 100, "nopreempt") + instanceText("B", 101),
+			has: "preempt: false B:",
+		}, {
+			name: "instances on different interfaces stay apart", text: instanceText("A", 100) + instanceText("B", 101, "interface eth1"),
+			has: "B: priority: 100 vip: interface: eth1",
+		}, {
+			name: "instances that behave alike are merged", text: instanceText("A", 100) + instanceText("B", 101),
+			has: "- 10.0.0.100 - 10.0.0.101", lacks: "groups",
+		}, {
+			name: "weights are kept", text: scriptText("a", "weight 20") + scriptText("b", "weight 9") + instanceText("A", 100, "track_script {\na\nb weight -5\n}"),
+			has: "weight: 20 - name: b script: /bin/b weight: -5", lacks: "all_unhealthy",
+		}, {
+			name: "reverse negates the script", text: scriptText("a", "weight 20 reverse", "fall 3") + instanceText("A", 100, "track_script { a }"),
+			has: `[/bin/sh, -c, '! "$@"', sh, /bin/a] rise: 3 weight: -20`,
+		}, {
+			name: "MASTER without a priority owns the address", text: scriptText("a", "weight -9") + instanceText("A", 100, "state MASTER", "track_script { a }"),
+			has: "priority: 254", lacks: "checks", todo: "at priority 255",
+		}, {
+			name: "MASTER overrides nopreempt", text: instanceText("A", 100, "state MASTER", "priority 100", "nopreempt", "preempt_delay 9"),
+			has: "preempt: true preempt_delay: 0s",
+		}, {
+			name: "master in lower case is BACKUP", text: instanceText("A", 100, "state master", "nopreempt"),
+			has: "preempt: false",
+		}, {
+			name:  "a weighted script in an instance of a sync group is ignored",
+			text:  scriptText("a", "weight -9") + fmt.Sprintf(sync, "") + instanceText("A", 100, "track_script { a }") + instanceText("B", 101),
+			lacks: "checks", todo: "sync group",
+		}, {
+			name: "a weighted script of a sync group counts",
+			text: scriptText("a", "weight -9") + fmt.Sprintf(sync, "track_script { a }") + instanceText("A", 100) + instanceText("B", 101),
+			has:  "weight: -9",
+		}, {
+			name: "the script of a sync group gets GROUP", text: fmt.Sprintf(sync, "notify /bin/n") + instanceText("A", 100) + instanceText("B", 101),
+			has: `"${1}" GROUP G "$state" 0`,
+		}, {
+			name: "the script of an instance gets its name", text: instanceText("A", 100, "notify /bin/n", "notify /bin/second"),
+			has: "notify: /bin/n instance: A", lacks: "second",
+		}, {
+			name: "a script that is defined too late is ignored", text: instanceText("A", 100, "track_script { a }") + scriptText("a"),
+			lacks: "checks", todo: "further down",
+		}, {
+			name: "arguments are text", text: scriptText("a", `script "/bin/a -p$x h;c $(id)"`) + instanceText("A", 100, "track_script { a }"),
+			has: "script: [/bin/a, -p$x, h;c, $(id)]", todo: "$(id) is an argument",
+		}, {
+			name: "words outside the quotes are no arguments", text: scriptText("a", "script /bin/a extra") + instanceText("A", 100, "track_script { a }"),
+			lacks: "extra", todo: `without "extra"`,
+		}, {
+			name: "the word after a notify command is a user", text: instanceText("A", 100, "notify_master /bin/n start"),
+			has: "master: /bin/n user: start", todo: `"start" as a user`,
+		}, {
+			name: "pgrep matches a part of a name", text: scriptText("a", `script "pgrep cache"`) + instanceText("A", 100, "track_script { a }"),
+			has: "script: /usr/bin/env pgrep cache",
+		}, {
+			name: "lines for hosts", text: instanceText("A", 100, "priority 100", "@vm1 priority 150", "@^vm1 nopreempt"),
+			has: "priority: 150", lacks: "preempt: false",
+		}, {
+			name: "lines for an unknown host", text: instanceText("A", 100, "@lb1 priority 150"),
+			has: "priority: 100", todo: "lb1.conf",
+		}, {
+			name: "a brace in the password ends the instance early", text: instanceText("A", 100, "authentication {\nauth_pass hun}ter2\n}", "priority 150"),
+			has: "priority: 100", todo: "wrong block",
+		}, {
+			name: "an address of the other family is ignored", text: instanceText("A", 100, "virtual_ipaddress { fd00::1 }", "virtual_ipaddress_excluded { fd00::2 }"),
+			has: "fd00::2", lacks: "fd00::1", todo: "other family",
+		}, {
+			name: "dont_track_primary", text: instanceText("A", 100, "dont_track_primary"),
+			has: "{address: 10.0.0.100, track_carrier: false}",
+		}, {
+			name: "no_track", text: instanceText("A", 100, "virtual_ipaddress { 10.1.0.1 dev eth1 no_track }"),
+			has: "- 10.0.0.100 - {address: 10.1.0.1, interface: eth1, track_carrier: false}",
+		}, {
+			name: "the interface of the instance is tracked without a VIP", text: "vrrp_instance A {\ninterface eth0\nvirtual_ipaddress { 10.1.0.1 dev eth1 }\n}",
+			has: "link: eth0",
+		}, {
+			name: "garp_master_refresh", text: "global_defs { vrrp_garp_master_refresh 60 }\n" + instanceText("A", 100) + instanceText("B", 101, "garp_master_refresh 5"),
+			has: "announce_interval: 5s",
+		}, {
+			name: "routes and rules", text: instanceText("A", 100, "virtual_routes { 10.9.0.0/16 via 10.0.0.9 table 7 }", "virtual_rules { from 10.0.0.100 table 7 }"),
+			has: "routes: - 10.9.0.0/16 via 10.0.0.9 table 7 rules: - from 10.0.0.100 table 7",
+		}, {
+			name: "a route that vipd cannot set", text: instanceText("A", 100, "virtual_routes { 10.9.0.0/16 via 10.0.0.9 congctl bbr }"),
+			lacks: "routes", todo: "congctl",
+		}, {
+			name: "no address", text: "vrrp_instance A {\ninterface eth0\nnotify_master /bin/n\n}",
+			has: "addresses: none", todo: "protects nothing",
+		}, {
+			name: "use_vmac", text: instanceText("A", 100, "use_vmac", "virtual_ipaddress { 10.0.0.7 dev vrrp.100 }"),
+			has: "- 10.0.0.100 - 10.0.0.7", todo: "virtual MAC",
+		}, {
+			name: "a lost check", text: instanceText("A", 100, "track_file { load }"),
+			lacks: "checks", todo: "check is lost",
+		}, {
+			name: "a real server whose failure stops keepalived",
+			text: instanceText("A", 100) + "virtual_server 10.0.0.100 3306 {\nreal_server 10.0.0.1 3306 {\nnotify_down /bin/n\nTCP_CHECK {\n}\n}\n}",
+			todo: `tcp: "10.0.0.1:3306"`,
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			r := importTexts(t, test.text, test.text, test.text)
+			file, todo := oneLine(r.Files[0]), strings.Join(r.Todo, "\n")
+			if !strings.Contains(file, test.has) || test.lacks != "" && strings.Contains(file, test.lacks) {
+				t.Errorf("want %q and not %q in\n%s", test.has, test.lacks, file)
+			}
+			if !strings.Contains(todo, test.todo) || test.todo == "" && todo != "" {
+				t.Errorf("want %q in the list to review:\n%s", test.todo, todo)
+			}
+			if report := fmt.Sprint(r.Lines, todo); strings.Contains(report, "ter2") {
+				t.Errorf("the report has a part of the password:\n%s", report)
+			}
+		})
+	}
+}
+
+func TestTheOrderOfTheHostsStays(t *testing.T) {
+	for have, want := range map[string]string{
+		"MASTER 150, BACKUP 100":             "150 100",
+		"BACKUP 100, MASTER 100, BACKUP 100": "100 101 100",
+		"BACKUP 254, MASTER 255, BACKUP 253": "253 254 252",
+		"MASTER 255, BACKUP 255":             "254 253",
+		"MASTER 90, BACKUP 100":              "90 100",
+		"MASTER 100, BACKUP 100, BACKUP 101": "101 100 102",
+	} {
+		var texts, got []string
+		for host := range strings.SplitSeq(have, ", ") {
+			state, priority, _ := strings.Cut(host, " ")
+			texts = append(texts, instanceText("A", 100, "state "+state, "priority "+priority))
+		}
+		for _, f := range importTexts(t, texts...).Files {
+			got = append(got, regexp.MustCompile(`priority: (\d+)`).FindStringSubmatch(f.Text)[1])
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: got %s, want %s", have, got, want)
+		}
+	}
+}
+
+func TestAHostOnTwoNetworksIsOneMember(t *testing.T) {
+	for _, withSource := range []bool{true, false} {
+		var texts []string
+		for host := 1; host <= 3; host++ {
+			text := ""
+			for i, network := range []string{"192.0.2", "10.0.0"} {
+				lines := []string{fmt.Sprintf("unicast_peer {\n%s.%d\n%[1]s.%[3]d\n}", network, host%3+1, (host+1)%3+1)}
+				if withSource {
+					lines = append(lines, fmt.Sprintf("unicast_src_ip %s.%d", network, host))
+				}
+				text += instanceText(fmt.Sprint("I", i), 100+i, lines...)
+			}
+			texts = append(texts, text)
+		}
+		if r := importTexts(t, texts...); !strings.Contains(r.Files[0].Text, "expect: [10.0.0.1, 10.0.0.2, 10.0.0.3]") || len(r.Todo) > 0 {
+			t.Errorf("unicast_src_ip: %t\n%s%q", withSource, r.Files[0].Text, r.Todo)
+		}
+	}
+}
+
+func TestDifferentAddressListsAreMarked(t *testing.T) {
+	usual := instanceText("A", 100)
+	r := importTexts(t, usual, usual, strings.Replace(usual, ".100 ", ".100/24 ", 1))
+	if len(r.Todo) != 1 || !strings.HasPrefix(r.Todo[0], "vm3.conf:1: ") {
+		t.Errorf("Todo = %q", r.Todo)
+	}
+}
+
+// writeFiles creates files below a new directory, and returns it.
+func writeFiles(t *testing.T, files map[string]string) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "copy [1]")
+	for name, text := range files {
+		name = filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestEachHostGetsItsOwnIncludes(t *testing.T) {
+	load := func(dir string, names ...string) *Result {
+		var hosts []Host
+		for i, name := range names {
+			in, err := Open(filepath.Join(dir, name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			hosts = append(hosts, Host{in, fmt.Sprintf("10.0.0.%d", i+1)})
+		}
+		r, err := Import(hosts, Options{Witness: "10.0.0.3", Read: Files})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	const absolute, relative = "include /etc/keepalived/*.d/*.conf", "include vm1/conf.d/*.conf"
+	dir := writeFiles(t, map[string]string{
+		"vm1/keepalived.conf": absolute, "vm1/conf.d/a.conf": instanceText("A", 100, "priority 150"), "vm1/conf.d/.a.conf": "{",
+		"vm2/keepalived.conf": absolute, "vm2/conf.d/a.conf": instanceText("A", 100, "priority 120"),
+		"vm1.conf": relative, "vm2.conf": relative,
+	})
+	r := load(dir, "vm1/keepalived.conf", "vm2/keepalived.conf")
+	if !strings.Contains(r.Files[0].Text, "priority: 150") || !strings.Contains(r.Files[1].Text, "priority: 120") || len(r.Todo) > 0 {
+		t.Errorf("with a directory for each host: %q, %q", r.Files, r.Todo)
+	}
+	if r = load(dir, "vm1.conf", "vm2.conf"); len(r.Todo) != 1 || !strings.Contains(r.Todo[0], "the same files were read for vm1") {
+		t.Errorf("with one directory: Todo = %q", r.Todo)
+	}
+}
+
+func TestAPatternIsNotReadBeyondTheLimit(t *testing.T) {
+	large := strings.Repeat("#", 600_000)
+	t.Chdir(writeFiles(t, map[string]string{"a": large, "b": large, "c": large}))
+	files, err := Files("*")
+	size := 0
+	for _, f := range files {
+		size += len(f.Data)
+	}
+	if err != nil || size != 1<<20+1 {
+		t.Errorf("read %d bytes, %v; want one more than the limit", size, err)
+	}
+}
