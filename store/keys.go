@@ -12,26 +12,26 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// keys are what a client proves its identity with, by the names that they have in a file.
+// keys are the credentials for a store, by their names in the credentials file.
 type keys map[string]string
 
-// keyNames are the names that a file may have. While a witness moves, the file has the keys of two
-// stores.
+// keyNames lists the valid names in a credentials file. While a witness is
+// being moved, the file holds the keys of two stores.
 func keyNames() []string {
 	return []string{
 		"azure_account_key", "azure_sas", "azure_client_id", "aws_access_key_id", "aws_secret_access_key", "aws_session_token", "token",
 	}
 }
 
-// anyOfOthers are the bits of a mode that let others than the owner use a file.
+// anyOfOthers are the permission bits for group and others.
 const anyOfOthers = 0o077
 
-// readKeys reads a file with lines such as
+// readKeys reads a credentials file with lines such as
 //
 //	aws_access_key_id = AKIAIOSFODNN7EXAMPLE
 //
-// which may also be the file that the tools of AWS use, of which the only profile or [default] counts. Only the owner of the file
-// may read it.
+// It may also be an AWS credentials file, of which the only profile or
+// [default] is used. The file must be accessible to its owner only.
 func readKeys(file string) (keys, error) {
 	info, err := os.Stat(file)
 	if err != nil {
@@ -91,8 +91,8 @@ func isAWSSetting(name string) bool {
 	}, name)
 }
 
-// CheckFile looks for mistakes in a file with credentials, whatever store they are for. The name of the file may
-// be empty, if there is none.
+// CheckFile validates a credentials file for any kind of store. An empty name
+// means that there is no file.
 func CheckFile(file string) error {
 	if file == "" {
 		return nil
@@ -101,7 +101,7 @@ func CheckFile(file string) error {
 	return err
 }
 
-// check looks for mistakes in the keys of a file.
+// check validates the keys from a file.
 func (k keys) check(file string) error {
 	if _, err := base64.StdEncoding.DecodeString(k["azure_account_key"]); err != nil {
 		return hint.New("azure_account_key in "+file+" is not whole", "copy key1 as `az storage account keys list` shows it")
@@ -117,19 +117,20 @@ func (k keys) check(file string) error {
 	return nil
 }
 
-// keyring returns the credentials for one store. It reads the operator's file at each use, and asks the
-// cloud for the identity of this machine if the file has no key for such a store.
+// keyring supplies the credentials for one store. It rereads the operator's
+// file on each use, and falls back to the machine's cloud identity if the file
+// has no key for this kind of store.
 type keyring struct {
 	file     string   // "" for none
-	names    []string // of the keys that this kind of store can use
+	names    []string // the keys that this kind of store can use
 	provider provider
 
 	mu       sync.Mutex
-	lastRead keys      // used while the file can't be read, until the store refuses them
+	lastRead keys      // used while the file is unreadable, until the store rejects them
 	identity *identity // nil until it is needed
 }
 
-// newKeyring returns a keyring. It reads the file, if there is one, to find mistakes.
+// newKeyring returns a keyring. It validates the file, if there is one.
 func newKeyring(file string, names []string, p provider) (*keyring, error) {
 	r := &keyring{file: file, names: names, provider: p}
 	_, err := r.read()
@@ -154,7 +155,7 @@ func (r *keyring) read() (keys, error) {
 
 // fileWithKey returns the name of the operator's file if it has a key for the store, else "".
 func (r *keyring) fileWithKey() string {
-	if k, _ := r.read(); r.suffices(k) { // newKeyring has looked for mistakes
+	if k, _ := r.read(); r.suffices(k) { // newKeyring has validated the file
 		return r.file
 	}
 	return ""

@@ -16,10 +16,10 @@ func (d direction) parent() uint32 {
 	return [...]uint32{ingress: netlink.HANDLE_MIN_INGRESS, egress: netlink.HANDLE_MIN_EGRESS}[d]
 }
 
-// attach puts both programs on the link as tc filters. Each filter replaces the filter of an
-// earlier run in one step: for the same priority and handle the kernel swaps the program in the
-// filter list (cls_bpf_change, list_replace_rcu). Before attach, the addresses that only the
-// earlier filter gated must have gone.
+// attach adds both programs to an interface as tc filters. Each replaces an
+// earlier run's filter atomically, because the kernel swaps the program of a
+// filter with the same priority and handle (cls_bpf_change, list_replace_rcu).
+// VIPs that only the earlier filter gated must already be unbound.
 func (g *Gate) attach(link netlink.Link) error {
 	if err := addClsact(link); err != nil {
 		return explainTC(fmt.Errorf("add the clsact queueing discipline: %w", err))
@@ -50,7 +50,7 @@ func (g *Gate) attach(link netlink.Link) error {
 	return nil
 }
 
-// verify checks that a link still has the filters of this gate. The error says what is wrong.
+// verify checks that an interface still has this gate's filters.
 func (g *Gate) verify(link netlink.Link) error {
 	for d, ours := range g.twins[0].ids {
 		found, err := g.attached(link, direction(d))
@@ -70,9 +70,9 @@ func (g *Gate) verify(link netlink.Link) error {
 	return nil
 }
 
-// attached returns the filters of this instance on one side of the link, by handle. It fails if the
-// kernel asks a filter of another program first, since that filter could let packets past the gate.
-// It also fails if another vipd gates an address of this instance.
+// attached returns this instance's filters for one direction, by handle. It
+// fails if another program's filter runs first, since that could let packets
+// bypass the gate, or if another vipd gates one of this instance's VIPs.
 func (g *Gate) attached(link netlink.Link, d direction) (map[uint32]*netlink.BpfFilter, error) {
 	filters, err := firstFilters(link, d)
 	if err != nil {
@@ -89,8 +89,8 @@ func (g *Gate) attached(link netlink.Link, d direction) (map[uint32]*netlink.Bpf
 	return found, nil
 }
 
-// firstFilters returns the filters that the kernel runs first on one side of the interface. It fails
-// if one of them is not the gate of a vipd.
+// firstFilters returns the filters that run first for one direction of an
+// interface. It fails if any is not a vipd gate.
 func firstFilters(link netlink.Link, d direction) ([]*netlink.BpfFilter, error) {
 	filters, err := filtersOn(link, d)
 	if err != nil {
@@ -100,7 +100,7 @@ func firstFilters(link netlink.Link, d direction) ([]*netlink.BpfFilter, error) 
 	for _, filter := range filters {
 		attrs := filter.Attrs()
 		if attrs.Chain != nil && *attrs.Chain != 0 || attrs.Priority > filterPriority {
-			continue // the kernel asks this filter after the gate's
+			continue // runs after the gate
 		}
 		if _, vipds := labelOf(filter); !vipds {
 			return nil, hint.Add(
@@ -112,8 +112,8 @@ func firstFilters(link netlink.Link, d direction) ([]*netlink.BpfFilter, error) 
 	return gates, nil
 }
 
-// shared returns an error if a filter of another instance gates an address of this instance: the
-// address would be silent though this instance holds the address.
+// shared returns an error if another instance's filter gates one of this
+// instance's VIPs, which would be blocked even while this instance holds it.
 func (g *Gate) shared(d direction, other label) error {
 	for _, addr := range addresses(g.cfg) {
 		if slices.Contains(other.addrs, addr) {
@@ -125,8 +125,8 @@ func (g *Gate) shared(d direction, other label) error {
 	return nil
 }
 
-// filtersOf lists the filters of an instance on every link. It skips a link that has gone
-// meanwhile.
+// filtersOf lists an instance's filters on all interfaces. It skips interfaces
+// that disappear meanwhile.
 func filtersOf(instance string) ([]*netlink.BpfFilter, error) {
 	links, err := consistent(netlink.LinkList)
 	if err != nil {
@@ -160,7 +160,7 @@ func gatedBy(filters []*netlink.BpfFilter) []netip.Addr {
 	return slices.Compact(addrs)
 }
 
-// removeFilter removes a filter. It is no error if the link of the filter has gone.
+// removeFilter removes a filter. It succeeds if the interface has disappeared.
 func removeFilter(filter *netlink.BpfFilter) error {
 	link := linkAt(filter.LinkIndex)
 	if err := netlink.FilterDel(filter); err != nil && exists(link) {
@@ -186,15 +186,16 @@ func explainTC(err error) error {
 	return explainNetlink(err)
 }
 
-// exists reports whether a link is still there. After an error it tells a real failure from a link
-// that has gone meanwhile.
+// exists reports whether an interface still exists. After an error, it
+// distinguishes a real failure from a deleted interface.
 func exists(link netlink.Link) bool {
 	_, err := netlink.LinkByIndex(link.Attrs().Index)
 	_, gone := errors.AsType[netlink.LinkNotFoundError](err)
 	return !gone
 }
 
-// consistent repeats a dump that a change has interrupted (NLM_F_DUMP_INTR), up to 10 times.
+// consistent retries a netlink dump that a concurrent change interrupted
+// (NLM_F_DUMP_INTR), up to 10 times.
 func consistent[T any](dump func() ([]T, error)) ([]T, error) {
 	for range 10 {
 		list, err := dump()
