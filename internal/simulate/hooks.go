@@ -74,7 +74,7 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	h := d.host
 	fault := h.scripts.faultOf(e.State)
 	stop, orders := e.State == string(agent.Stop), d.agent.State().Orders
-	removed := stop && !orders.Stopping // the default group has left the file, and its probe port is closed
+	removed := stop && e.Reason == "the group has left the configuration" // then its probe port is closed
 	h.world.checkProbe(d, e.State, !removed && d.session.Answering())
 	h.world.hookBegins(d, e)
 	if removed || stop && orders.Resume {

@@ -211,7 +211,8 @@ func (h *host) reinstate() {
 
 // removeRetired removes a retired host from the cluster, and then replaces its disk.
 func (d *vipd) removeRetired(ctx context.Context, h *host) error {
-	if err := d.operators.Remove(ctx, control.Removal{Node: h.name, Leaving: control.Leaving{TwoVoters: true}}); err != nil {
+	err := d.operators.Remove(ctx, control.Removal{Node: h.name, Leaving: control.Leaving{TwoVoters: true}})
+	if err != nil && control.ErrorOf(err).Code != control.CodeUsage { // no such member: an attempt that failed has taken effect
 		return err
 	}
 	h.world.mu.Lock()

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -44,7 +45,7 @@ func (w *world) converge() {
 			began, repairs = time.Now(), repairs+1
 			continue
 		}
-		if problem = w.unserved(w.plan); problem == "" {
+		if problem = cmp.Or(w.unserved(w.plan), w.notDormant()); problem == "" {
 			problem = w.anyWarning()
 		}
 		if problem == "" {
@@ -143,6 +144,19 @@ func (w *world) unserved(l layout) string {
 		for _, a := range l[name] {
 			if !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.in(name).serves(a) }) {
 				return a + " has no holder"
+			}
+		}
+	}
+	return ""
+}
+
+// notDormant describes a group that runs although it is in no file; "" if there is none. Such a group may still
+// be following a change of the members.
+func (w *world) notDormant() string {
+	for _, h := range w.hosts {
+		for _, g := range h.groups {
+			if !w.plan.has(g.settings.Group) && g.session() != nil {
+				return g.label() + " is not dormant"
 			}
 		}
 	}
