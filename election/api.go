@@ -68,6 +68,8 @@ var (
 	apiDrill   = endpoint[DrillCall, DrillAnswer]{path: "/drill", scope: perGroup, survivesElection: true}
 	apiDrilled = command[cluster.Drill]{path: "/drilled", scope: perGroup, leader: true}
 
+	apiServers = endpoint[none, []raft.Server]{path: "/servers", scope: perGroup, leader: true}
+
 	apiUnstopped = command[cluster.Holder]{path: "/unstopped", scope: perGroup, leader: true}
 
 	apiReport   = command[cluster.Member]{path: "/report", scope: perGroup, leader: true, timeout: retryTimeout}
@@ -144,6 +146,7 @@ func (n *Node) routes() *router {
 	apiDrilled.handle(r, func(ctx context.Context, d cluster.Drill) error {
 		return n.replicator.commit(ctx, cluster.Command{Drill: &d})
 	})
+	apiServers.handle(r, n.settledServers)
 	apiUnstopped.handle(r, n.Holders.recordUnstopped)
 	apiReport.handle(r, n.membership.recordReport)
 	apiLead.handle(r, n.answerLead)

@@ -110,6 +110,7 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 		m.peers.port.Close()
 		return nil, errors.Join(err, m.store.Close())
 	}
+	m.leaderPeers = m.peers
 	m.host.groups.add(m.raftGroup)
 	return m, nil
 }

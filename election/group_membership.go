@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 )
 
@@ -26,7 +27,7 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 	for _, g := range r.machine.State().Groups {
 		st := r.machine.State()
 		i := slices.IndexFunc(open, func(m *raftGroup) bool { return m.group.ID == g.ID })
-		if i < 0 || !st.Abandoned(g.Name) || st.Rests(g.ID) || st.Leaving != "" || !r.sameMembers(open[i]) || !open[i].isReplicated() {
+		if i < 0 || !st.Abandoned(g.Name) || st.Rests(g.ID) || st.Leaving != "" || !r.sameMembers(open[i]) || !r.leaderConfirms(ctx, open[i]) {
 			continue
 		}
 		g = st.AtRest(g)
@@ -36,6 +37,31 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 		r.log.Info("a group of addresses is in no file any more, and rests", zap.String("group", g.Name))
 	}
 	return nil
+}
+
+// leaderConfirms reports whether the leader of a group has settled on the members of the cluster. This host's log
+// of the group may be stale.
+func (r *roster) leaderConfirms(ctx context.Context, group *raftGroup) bool {
+	if group.leader() == "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*briefTimeout)
+	defer cancel()
+	servers, err := apiServers.callLeader(ctx, group.leaderPeers, none{})
+	return err == nil && sameServers(r.view.Configuration().Servers, servers)
+}
+
+// settledServers returns the configuration of the group once it is committed and the reachable hosts have it. It
+// runs on the leader.
+func (m *raftGroup) settledServers(context.Context, none) ([]raft.Server, error) {
+	servers, last := m.view.Configuration().Servers, m.raft.LastIndex()
+	lags := func(id raft.ServerID) bool {
+		return !lease.IsStored(id) && m.reachable(id) && m.guard.Matched(id) < last
+	}
+	if m.raft.CommitIndex() < last || slices.ContainsFunc(m.candidates(), lags) {
+		return nil, errors.New("the members of the group do not have its whole log yet")
+	}
+	return servers, nil
 }
 
 // votesAreChanging reports whether a member is yet to get its vote, or a witness to lose it. The second of two
@@ -83,7 +109,10 @@ func (m *raftGroup) isReplicated() bool {
 // sameMembers reports whether a group's Raft configuration matches the
 // cluster's.
 func (r *roster) sameMembers(group *raftGroup) bool {
-	own, its := r.view.Configuration().Servers, group.view.Configuration().Servers
+	return sameServers(r.view.Configuration().Servers, group.view.Configuration().Servers)
+}
+
+func sameServers(own, its []raft.Server) bool {
 	return len(own) == len(its) && !slices.ContainsFunc(own, func(s raft.Server) bool { return !slices.Contains(its, s) })
 }
 

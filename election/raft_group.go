@@ -32,17 +32,18 @@ type raftGroup struct {
 	now     func() lease.Instant
 	log     *zap.Logger
 
-	earlier  func() map[string]string // member names by ID, from the log at startup
-	machine  *cluster.Machine
-	view     *lease.View
-	protocol *lease.Protocol
-	guard    *lease.Guard // nil until the node has started, like [raftGroup.raft]
-	raft     *raft.Raft
-	calls    *transport.Transport
-	data     *datadir.Store
-	settings atomic.Pointer[Settings]
-	changed  broadcast // sent when the replicated state, raft's state, the leader or the lease changes
-	admitted sync.Map  // raft.ServerID → lease.Instant: when this leader admitted the member
+	earlier     func() map[string]string // member names by ID, from the log at startup
+	machine     *cluster.Machine
+	view        *lease.View
+	protocol    *lease.Protocol
+	guard       *lease.Guard // nil until the node has started, like [raftGroup.raft]
+	raft        *raft.Raft
+	calls       *transport.Transport
+	leaderPeers *peers // for calls from the cluster's leader to that of a named group; else nil
+	data        *datadir.Store
+	settings    atomic.Pointer[Settings]
+	changed     broadcast // sent when the replicated state, raft's state, the leader or the lease changes
+	admitted    sync.Map  // raft.ServerID → lease.Instant: when this leader admitted the member
 }
 
 // detect returns this host's current T.

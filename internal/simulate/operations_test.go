@@ -332,3 +332,36 @@ func TestTheDefaultGroupGetsOneStopIfItIsRemovedDuringAShutdown(t *testing.T) {
 		time.Sleep(2 * hookTimeout)                     // the invariants of the hooks do the rest
 	})
 }
+
+// The cluster's leader was down while the dormant group dropped it, so its own log of the group is stale.
+func TestNoGroupGoesDormantOnAStaleLog(t *testing.T) {
+	both := layout{"web": {inside}, "db": {another}}
+	operated(t, both, nil, func(t *testing.T, w *world) {
+		first, second, third := w.hosts[0], w.hosts[1], w.hosts[2]
+		mustDeploy(t, both.without(inside), w.hosts...)
+		first.takeOver(t, "")
+		first.takeOver(t, "db")
+		third.retire()
+		for _, h := range w.others(third) {
+			h.in("db").disk.set(diskFaults{hang: make(chan struct{})})
+		}
+		w.running.Go(func() { _ = first.session().node.Remove(t.Context(), "vm3") }) // group db makes it fail
+		time.Sleep(6 * time.Second)
+		for _, h := range w.others(third) {
+			h.in("web").disk.set(diskFaults{hang: make(chan struct{})})
+		}
+		time.Sleep(20 * time.Second)
+		third.reinstate()
+		time.Sleep(20 * time.Second)
+		third.takeOver(t, "")
+		time.Sleep(5 * time.Second)
+		for _, h := range w.hosts {
+			h.heal()
+		}
+		time.Sleep(30 * time.Second)
+		first.retire()
+		time.Sleep(10 * time.Second)
+		mustDeploy(t, both, second, third)
+		w.awaitHolders(both)
+	})
+}
