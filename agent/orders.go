@@ -6,7 +6,7 @@ type Orders struct {
 	Stopping bool
 	Hasty    bool // skip the successor's warm-up and the drain time
 	Urgent   bool // also do not wait for hooks
-	Resume   bool // the stop is a drill: after the hand-over the agent goes on as a standby
+	Resume   bool // the stop is a drill: after the switchover the agent continues as a standby
 	Done     bool // the agent has stopped
 }
 
@@ -40,7 +40,8 @@ func (d *decision) exit() {
 	d.do(Exit{})
 }
 
-// finishStop is called when a stopping host leads no longer and has released everything.
+// finishStop is called when a stopping host is no longer leader and has
+// released everything.
 func (d *decision) finishStop() {
 	if !d.Orders.Resume {
 		d.exit()

@@ -11,8 +11,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// characters refuses what is not text, and what looks like a space but would become part of a word. In
-// a comment the latter is harmless. A wrong encoding, and each wrong character, is reported once.
+// characters rejects invalid UTF-8, control characters and, outside comments,
+// characters that look like a space but would become part of a word. A wrong
+// encoding, and each wrong character, is reported once.
 func (p parser) characters() bool {
 	if first := p.lines[0]; strings.HasPrefix(first, "\xff\xfe") || strings.HasPrefix(first, "\xfe\xff") || strings.Count(first, "\x00") > max(1, len(first)/3) {
 		p.refuseAt(position{1, 1}, "save the file as UTF-8", "the file is encoded in UTF-16")

@@ -17,7 +17,7 @@ type key struct {
 	field
 }
 
-// scope says where a top-level key may stand.
+// scope says where a top-level key may appear.
 type scope int
 
 const (
@@ -27,13 +27,13 @@ const (
 	inherited               // in each group, with the top-level value as the default
 )
 
-// How to change what a reload cannot.
+// Hints for settings that a reload cannot apply.
 const (
 	restart  = "type `systemctl restart vipd`, which hands over first"
 	changeIt = "set it back; \"Changing the configuration\" in docs/operations.md says how to change it"
 )
 
-// keys lists all keys. All other keys are refused.
+// keys lists all valid keys.
 func keys() []key {
 	return []key{
 		{path: "node", kind: "a mapping", example: "{address: 10.11.12.4}"},

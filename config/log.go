@@ -10,5 +10,5 @@ type Log struct {
 
 func (r *reader) log(m mapping, c *Config) {
 	r.section(m, c)
-	c.Log.Level, _ = zapcore.ParseLevel(r.choice(m.get("level"), "info", "debug", "warn", "error")) // each of them is a level
+	c.Log.Level, _ = zapcore.ParseLevel(r.choice(m.get("level"), "info", "debug", "warn", "error")) // every choice parses
 }

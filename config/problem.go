@@ -25,28 +25,28 @@ type Problem struct {
 	Hint string `json:"hint"`
 	// Prevents says what vipd can't do until the problem is solved.
 	Prevents Prevents `json:"-"`
-	// Group is the only group that has the problem; "" if the problem concerns the outermost level.
+	// Group is the named group that has the problem, or "" for the top level.
 	// Only [Config.CheckHost] sets it.
 	Group string `json:"-"`
 
 	text string // of the line
 }
 
-// Prevents is what vipd can't do because of a problem.
+// Prevents is the severity of a problem: what vipd cannot do because of it.
 type Prevents int
 
-// The gravest comes first.
+// The severities, most severe first.
 const (
 	// Starting: vipd can't start until an operator solves the problem.
 	Starting Prevents = iota
-	// StartingNow: vipd can't start yet. The problem may pass by itself, for example an address
-	// that comes late.
+	// StartingNow: vipd can't start yet. The problem may be transient, such as an
+	// address that is assigned late.
 	StartingNow
 	// Holding: this host can vote but must not hold the addresses.
 	Holding
 )
 
-// Prevents returns the gravest Prevents of all problems.
+// Prevents returns the most severe Prevents of all problems.
 func (e *Errors) Prevents() Prevents {
 	gravest := Holding
 	for _, p := range e.Problems {
@@ -94,7 +94,8 @@ func (p Problem) String() string {
 	return fmt.Sprintf("%s:%d:%d: %s\n%s\nhint: %s", p.File, p.Line, p.Column, p.Message, excerpt(p.text, p.Column), p.Hint)
 }
 
-// inOrder returns the problems sorted by place, nil if there are no problems.
+// inOrder returns the problems as an [*Errors] sorted by position, or nil if
+// there are none.
 func inOrder(problems []Problem) error {
 	if len(problems) == 0 {
 		return nil

@@ -7,8 +7,8 @@ import (
 	"github.com/vipd/vipd/vip/route"
 )
 
-// mostRoutes is the greatest number of routes, and of rules, in a group. The holder verifies each of them
-// every second.
+// mostRoutes is the maximum number of routes, and of rules, in a group. The
+// holder verifies each of them every second.
 const mostRoutes = 256
 
 // located is a route or a rule with its line in the file.

@@ -13,7 +13,8 @@ type source struct {
 	lines []string
 }
 
-// position is a place in a file. Lines and columns count from 1; columns count characters.
+// position is a location in a file. Lines and columns count from 1; columns
+// count characters.
 type position struct{ line, column int }
 
 // byteOrderMark is at the beginning of some files that were saved on Windows. It has no meaning.
@@ -34,7 +35,8 @@ func (s source) problem(at position, hint, message string) Problem {
 	}
 }
 
-// clamp moves a place behind the end of the file or of a line to that end.
+// clamp moves a position past the end of the file or of a line back to that
+// end.
 func (s source) clamp(at position) position {
 	if at.line > len(s.lines) {
 		at = position{len(s.lines), utf8.RuneCountInString(s.lines[len(s.lines)-1]) + 1}
@@ -45,8 +47,8 @@ func (s source) clamp(at position) position {
 	return at
 }
 
-// around returns the character before a place and the character at that place; 0 for a missing
-// character.
+// around returns the characters before and at a position; 0 where there is
+// none.
 func (s source) around(at position) (before, on rune) {
 	if at.line < 1 || at.line > len(s.lines) {
 		return 0, 0
@@ -87,7 +89,7 @@ func visible(r rune) rune {
 	return r
 }
 
-// quote returns text from the file in the form for messages: in quotes, escaped and short.
+// quote quotes, escapes and truncates text from the file for use in a message.
 func quote(text string) string {
 	const longest = 60
 	if runes := []rune(text); len(runes) > longest {

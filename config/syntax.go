@@ -71,7 +71,7 @@ func (p parser) syntax(err error) {
 	opened := position{e.ContextMark.Line, e.ContextMark.Column}
 	unclosed := strings.Contains(e.ContextMsg, "a flow ") || strings.Contains(e.ContextMsg, "quoted scalar")
 	if opened.line > 0 && opened.line < at.line && (unclosed || strings.Contains(e.ContextMsg, "simple key")) {
-		at = opened // the place of the opening helps more than the next line
+		at = opened // the opening's position is more helpful than the next line's
 	}
 	before, on := p.around(at)
 	p.refuseAt(at, syntaxHint(e.Message, before, on), "not YAML: %s", syntaxMessage(e))
@@ -84,8 +84,9 @@ func syntaxMessage(e *yaml.LoadError) string {
 	return e.Message + " " + e.ContextMsg
 }
 
-// syntaxHint guesses the usual cause of a message of the parser (scanner.go and parser.go of
-// go.yaml.in/yaml/v4). before and on are the characters before and at the place.
+// syntaxHint guesses the usual cause of a parser message (scanner.go and
+// parser.go of go.yaml.in/yaml/v4). before and on are the characters before and
+// at the error.
 func syntaxHint(message string, before, on rune) string {
 	has := func(part string) bool { return strings.Contains(message, part) }
 	switch {
@@ -117,8 +118,8 @@ func syntaxHint(message string, before, on rune) string {
 	return "fix the indentation: keys of one mapping, and the dashes of one list, stand in one column"
 }
 
-// plain refuses anchors, aliases and tags. With them a value could be in another place, or be
-// another value, than a person reads in the file.
+// plain rejects anchors, aliases and tags, with which a value could differ from
+// what a reader sees at that place in the file.
 func (p parser) plain(n *yaml.Node) {
 	switch {
 	case n.Kind == yaml.AliasNode:

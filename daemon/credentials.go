@@ -10,7 +10,7 @@ import (
 // stores opens the objects of all groups. Those in one store share its credentials, so that the identity of
 // this machine is fetched once. The objects follow a reload of witness.credentials_file.
 type stores struct {
-	file func() string // the present path of the credentials
+	file func() string // returns the current path of the credentials file
 
 	mu     sync.Mutex
 	opened string                  // the path with which open was opened
@@ -26,7 +26,7 @@ func (s *stores) object(location string) (store.Register, error) {
 	return r, nil
 }
 
-// at returns the store at a URL, opened with the present credentials.
+// at returns the store at a URL, opened with the current credentials.
 func (s *stores) at(location string) (*store.Store, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

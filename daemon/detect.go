@@ -32,8 +32,9 @@ func (h *host) readFile() (*config.Config, error) {
 	return file.WithDetect(h.cfg.settings().Detect), nil
 }
 
-// followDetect applies each change of detect to the settings, like a reload. During a change the settings have the longer
-// value: how long an address and a relay's greeting stay valid must cover every host's detect.
+// followDetect applies each change of detect to the settings, like a reload.
+// During a change the settings have the longer value, because the lifetimes of
+// a VIP and of a relay keepalive must cover every host's detect.
 func (h *host) followDetect(ctx context.Context) error {
 	for ctx.Err() == nil {
 		changed := h.node.NextChange()

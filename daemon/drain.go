@@ -10,8 +10,10 @@ import (
 	"github.com/vipd/vipd/health"
 )
 
-// drains reports whether a relaying host fails the probe, so that it can go away without loss. The holder never
-// drains, and a host that relays knows a holder. So one entrance always remains, unless the holder can't be probed.
+// drains reports whether a relaying host fails the probe, so that it can go
+// away without loss. The holder never drains, and a host that relays knows a
+// holder. So the load balancer always keeps one backend, unless it cannot probe
+// the holder.
 func (g *group) drains() bool {
 	h := g.host
 	if !g.node.Paused() && h.stops.Load() == 0 && (h.azure == nil || !h.azure.Imminent()) {
@@ -20,11 +22,13 @@ func (g *group) drains() bool {
 	return !slices.ContainsFunc(g.node.Status().Leader.Checks, func(c cluster.Check) bool { return c.Name == probeCheck && !c.Healthy })
 }
 
-// drained reports whether this host can be interrupted without the loss of relayed connections that are new.
+// drained reports whether this host can be interrupted without losing new
+// relayed connections.
 func (g *group) drained() bool { return !g.isEntrance() || g.drain.Done() }
 
-// awaitDrain delays the end of a stopping daemon until the load balancers have taken this host out. A further signal
-// ends the wait. The haste of a system shutdown does not, since the network is about to go down.
+// awaitDrain delays shutdown until the load balancers have taken this host out
+// of rotation. A further signal ends the wait. A system shutdown does not,
+// since the network is about to go down.
 func (g *group) awaitDrain(ctx context.Context) {
 	if g.host.stops.Load() == 0 || g.drained() {
 		return

@@ -33,10 +33,10 @@ type host struct {
 	mu     sync.Mutex
 	groups []*group // sorted by name, so the default group is first
 
-	stopping   chan struct{} // closed by the first call of stop
+	stopping   chan struct{} // closed by the first stop request
 	stops      atomic.Int32
 	reloads    reloads
-	pending    poll.Result  // what the file says and this daemon does not have; empty if there is nothing
+	pending    poll.Result  // warning about unapplied changes in the file; empty if there are none
 	fileDetect atomic.Int64 // the detect in the file when it was last read
 	mtu        netcheck.MTU
 	witness    witness

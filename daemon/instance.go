@@ -19,8 +19,9 @@ type instance interface {
 	logFields() []zap.Field
 	// openPorts adds the ports that only this kind of instance has.
 	openPorts(ctx context.Context, p *ports, cfg *config.Config, present *atomic.Pointer[group], recorder *events.Recorder, log *zap.Logger)
-	// runSession takes the data directory and then runs a session. Only then may the session touch the kernel:
-	// before, addresses and gate may be those of another daemon.
+	// runSession locks the data directory and then runs a session. Only then may
+	// the session touch the kernel: until then the VIPs and the gate may belong
+	// to another daemon.
 	runSession(ctx context.Context, cfg Config, k *kernel, present *atomic.Pointer[group]) error
 	// survives reports whether err says that the host has left its cluster, and another session follows.
 	survives(err error) bool

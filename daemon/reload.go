@@ -133,7 +133,8 @@ func (h *host) refuseStranding(ctx context.Context, next *config.Config) error {
 		if m.ID == s.ID || !conflicts {
 			continue
 		}
-		// A new leader takes a silent member for present at first, so the member must also respond.
+		// A new leader at first assumes that every member is up, so the member must
+		// also respond.
 		if m.Stopped || m.Contact < 0 || m.Contact > s.Detect || !h.node.Responds(ctx, m.ID) {
 			return hint.New(fmt.Sprintf("%s would have no holder until %s is back: that host still has it in another group", a, m.Name),
 				fmt.Sprintf("start vipd on %[1]s first, or `vipd remove %[1]s` if it is gone for good", m.Name))

@@ -55,7 +55,8 @@ func (h *host) requestFencingIn(ctx context.Context, name string) error {
 	}
 }
 
-// grantedHolders delays the question whom to fence until the addresses are granted.
+// grantedHolders delays the query for hosts to fence until the VIPs are
+// granted.
 type grantedHolders struct {
 	agent.Holders
 	guard *grantGuard

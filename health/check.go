@@ -103,7 +103,7 @@ type Result struct {
 	Timeouts int
 	// Failures is the current number of consecutive failures.
 	Failures int
-	// Exclusive is that of the check.
+	// Exclusive is the check's Exclusive flag.
 	Exclusive bool
 }
 

@@ -40,7 +40,7 @@ type watched struct {
 	runner       runner
 	holding      *holding  // nil unless this is a running holder check
 	passed       bool      // a run has succeeded, which ends the start period
-	failingSince time.Time // start of the first of the present failed runs; zero after a success
+	failingSince time.Time // start of the current series of failed runs; zero after a success
 	drilled      bool      // the last failure was injected by a drill
 	end          context.CancelFunc
 	ended        chan struct{} // closed when the last run has finished

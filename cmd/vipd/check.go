@@ -57,7 +57,7 @@ The FILE - is standard input. The exit code is 2 if a file is invalid.`,
 	return o.says(c)
 }
 
-// checkHost reads a file and compares it with this host.
+// checkHost validates a file against this host.
 func checkHost(c *cobra.Command, file string) verdict {
 	cfg, err := interruptible(c.Context(), func() (*config.Config, error) { return config.Load(file) })
 	if err == nil {
@@ -74,7 +74,7 @@ func checkHost(c *cobra.Command, file string) verdict {
 	return accepted(file, configText(cfg), append(hostWarnings(c.Context(), cfg), fileWarnings(cfg)...))
 }
 
-// checkFile reads a file that may be for another host.
+// checkFile validates a file that may be for another host.
 func checkFile(file string, stdin io.Reader) verdict {
 	cfg, err := config.Vet(file, stdin)
 	if err != nil {
@@ -83,7 +83,7 @@ func checkFile(file string, stdin io.Reader) verdict {
 	return accepted(file, cfg.File+": ok", fileWarnings(cfg))
 }
 
-// fileWarnings returns what works but should be changed in the file, whatever host it is for.
+// fileWarnings returns the warnings that apply to the file on any host.
 func fileWarnings(cfg *config.Config) (warnings []error) {
 	for _, group := range cfg.All() {
 		warnings = append(warnings, group.Warnings()...)
@@ -99,7 +99,7 @@ func fileWarnings(cfg *config.Config) (warnings []error) {
 	return warnings
 }
 
-// hostWarnings returns what works on this host but should be changed.
+// hostWarnings returns the warnings that are specific to this host.
 func hostWarnings(ctx context.Context, cfg *config.Config) (warnings []error) {
 	if datadir.MachineID() == "" {
 		warnings = append(warnings, daemon.ErrNoMachineID)
@@ -124,8 +124,9 @@ func hostWarnings(ctx context.Context, cfg *config.Config) (warnings []error) {
 	return warnings
 }
 
-// tryAdmin returns why vipd can't answer monitoring; nil if it can. It tries any free port of
-// admin.listen, since a daemon may have the configured port.
+// tryAdmin returns why the admin endpoint could not start, or nil. It listens
+// on an ephemeral port of admin.listen's address, since a running daemon may
+// have the configured port.
 func tryAdmin(ctx context.Context, admin config.Admin) error {
 	at := admin.Listen
 	if !at.IsValid() {
@@ -142,25 +143,25 @@ func tryAdmin(ctx context.Context, admin config.Admin) error {
 	return listener.Close()
 }
 
-// networkOn returns the host's own network on the link of a floating address, and whether the
-// network of the floating address is wider.
+// networkOn returns the host's own subnet on a VIP's interface, and whether the
+// VIP's prefix is wider.
 func networkOn(a vip.Address) (own netip.Prefix, wider bool) {
 	link, err := net.InterfaceByName(a.Interface)
 	if err != nil || a.Prefix.IsSingleIP() {
 		return own, false
 	}
-	addrs, _ := link.Addrs() // without an answer there is nothing to report
+	addrs, _ := link.Addrs() // on error there is nothing to report
 	for _, addr := range addrs {
 		p, err := netip.ParsePrefix(addr.String())
-		if err == nil && p.Overlaps(a.Prefix) && (!own.IsValid() || p.Bits() < own.Bits()) { // the widest counts: floating addresses may be bound as /32
+		if err == nil && p.Overlaps(a.Prefix) && (!own.IsValid() || p.Bits() < own.Bits()) { // take the widest: VIPs may be bound as /32
 			own = p.Masked()
 		}
 	}
 	return own, own.Bits() > a.Prefix.Bits()
 }
 
-// consequence says what a daemon would do in spite of the problems, if some of them let the daemon
-// start.
+// consequence says what the daemon would do despite the problems, if some of
+// them do not prevent it from starting.
 func consequence(err error) string {
 	problems, ok := errors.AsType[*config.Errors](err)
 	if !ok {
@@ -184,12 +185,13 @@ func consequence(err error) string {
 // unprivileged is the first port that any user may listen on (ip_unprivileged_port_start in ip-sysctl).
 const unprivileged = 1024
 
-// unitPatience is TimeoutStopSec of the units that come with vipd.
+// unitPatience is the TimeoutStopSec of the shipped units.
 const unitPatience = 2 * time.Minute
 
-// longestStop is the longest time of a planned stop: the drain time or the wait for the load
-// balancer, and three hooks. These are a hook that runs when the stop begins, the prepare hook of the
-// successor, and the last hook. The first and the last may call two scripts each.
+// longestStop returns the worst-case duration of a graceful stop: the drain
+// time or the wait for the load balancer, plus three hooks. These are a hook
+// that is already running, the successor's prepare hook, and the STOP hook. The
+// first and the last may each run two scripts.
 func longestStop(c *config.Config) time.Duration {
 	longest := c.DrainTime + c.LongestProbeWait()
 	if c.Hooks.Notifies() {
@@ -201,7 +203,7 @@ func longestStop(c *config.Config) time.Duration {
 	return longest
 }
 
-// configText explains a configuration, with its defaults.
+// configText describes the effective configuration, including defaults.
 func configText(c *config.Config) string {
 	rows := [][]string{{"node", fmt.Sprintf("%s at %s", c.Node.Name, c.Node.Address)}}
 	if c.Node.Witness {
@@ -237,7 +239,7 @@ func configText(c *config.Config) string {
 	return strings.Join(lines, "\n  ")
 }
 
-// holderRows explains the settings of a host that may hold the address.
+// holderRows describes the settings of a host that can hold the VIPs.
 func holderRows(c *config.Config) [][]string {
 	rows := [][]string{{"priority", priorityText(c)}}
 	for _, a := range c.VIP.Addresses {

@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 )
 
-// format is the form of a result, as the flag -o says.
+// format is the output format, the value of the flag -o.
 type format string
 
 const (
@@ -32,7 +32,7 @@ func (f *format) Set(value string) error {
 // Type names the values for the help.
 func (f *format) Type() string { return "text|json" }
 
-// says adds the flag -o to c, a command with a result.
+// says adds the flag -o to c, a command that prints a result.
 func (o *options) says(c *cobra.Command) *cobra.Command {
 	o.format = formatText
 	c.Flags().VarP(&o.format, "output", "o", "the output format")
@@ -40,7 +40,7 @@ func (o *options) says(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// show prints the result of a command: v as JSON, or text, as the flag -o says.
+// show prints a command's result: v as JSON or text, depending on the flag -o.
 func (o *options) show(c *cobra.Command, v any, text string) error {
 	if o.format == formatJSON {
 		var err error
@@ -54,10 +54,10 @@ func (o *options) show(c *cobra.Command, v any, text string) error {
 	return nil
 }
 
-// done is the result of an order that has no other result than its success.
+// done is the JSON result of a command that only succeeds or fails.
 type done struct{}
 
-// jsonText returns v as JSON for people: indented, and with < and > unescaped.
+// jsonText returns v as indented JSON, with < and > unescaped.
 func jsonText(v any) (string, error) {
 	var text strings.Builder
 	e := json.NewEncoder(&text)

@@ -66,8 +66,8 @@ host's file, to be copied to /etc/vipd there. A single file goes to stdout.`,
 	return o.says(c)
 }
 
-// vetMade returns what vipd check would say against a file. The comments in the file name the lines
-// of the source.
+// vetMade validates a generated file as vipd check would. The comments in the
+// file name the source lines.
 func vetMade(f keepalived.File) error {
 	_, err := config.Vet("-", strings.NewReader(f.Text))
 	if wrong, ok := errors.AsType[*config.Errors](err); ok {
@@ -104,7 +104,7 @@ func sources(c *cobra.Command, files, addresses []string, witness string) ([]kee
 	return hosts, nil
 }
 
-// deliver writes the files and says what became of each line.
+// deliver writes the files and reports how each source line was handled.
 func (o *options) deliver(c *cobra.Command, r *keepalived.Result, to string) error {
 	text := strings.TrimSuffix(r.Files[0].Text, "\n")
 	switch {
@@ -123,10 +123,10 @@ func (o *options) deliver(c *cobra.Command, r *keepalived.Result, to string) err
 	return o.show(c, r, text)
 }
 
-// longestPlace is the greatest length of the name of a file with the number of a line.
+// longestPlace is the maximum width of the file:line column.
 const longestPlace = 200
 
-// linesText says what became of each line, and then what is left to do.
+// linesText reports how each source line was handled, and what is left to do.
 func linesText(r *keepalived.Result) string {
 	var text strings.Builder
 	var rows [][]string
@@ -142,7 +142,8 @@ func linesText(r *keepalived.Result) string {
 	return text.String()
 }
 
-// save writes the files into folders of a new folder, and returns their paths.
+// save writes the files into subdirectories of the new directory to, and
+// returns their paths.
 func save(files []keepalived.File, to string) ([]string, error) {
 	if err := os.Mkdir(to, 0o755); err != nil { //nolint:gosec // as open as the umask allows: nothing in it is secret
 		if errors.Is(err, os.ErrExist) {

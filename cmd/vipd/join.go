@@ -47,8 +47,8 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 	return o.asks(c)
 }
 
-// peerArgument requires the address of a member. It refuses a token in that place before the token
-// gets into a log.
+// peerArgument requires a member's address. It rejects a token in that
+// position, before the token can reach a log.
 func peerArgument(c *cobra.Command, args []string) error {
 	for _, arg := range args {
 		if _, err := trust.ParseToken(arg); err == nil {
@@ -108,9 +108,10 @@ func joinedText(j control.Joined) string {
 	return text
 }
 
-// hideToken moves a token from the arguments to the environment, and executes this program again in
-// the same process. All users of a host can read the arguments of a running process
-// (proc_pid_cmdline(5)). Only the user of the process can read its environment.
+// hideToken moves a token from the arguments to the environment, and
+// re-executes this program in the same process. Any user can read a running
+// process's arguments (proc_pid_cmdline(5)), but only its owner can read its
+// environment.
 func hideToken(args []string) error {
 	rest, token := cutToken(args)
 	if token == "" {

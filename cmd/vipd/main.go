@@ -25,8 +25,8 @@ func main() {
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
-// run executes the command in args and returns the exit code. Results go to stdout, everything else
-// to stderr. The end of ctx is a request to stop in good order.
+// run executes the command in args and returns the exit code. Results go to
+// stdout, everything else to stderr. Cancelling ctx requests a graceful stop.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root := newRoot() //nolint:contextcheck // cobra hands ctx to the command that is meant
 	root.SetArgs(args)

@@ -16,20 +16,20 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// Config says which lines the log has, and their form.
+// Config sets the log's level, format and destination.
 type Config struct {
 	Level zapcore.LevelEnabler
-	JSON  *atomic.Bool // each line is a JSON object, from now on; nil: no line is
+	JSON  *atomic.Bool // write JSON lines; may change at run time; nil means text
 	// Stream is JOURNAL_STREAM, see [Reads].
 	Stream string
-	// Socket is where journald takes entries: [Socket].
+	// Socket is the path of journald's native socket, normally [Socket].
 	Socket string
 }
 
-// Open returns a logger that never blocks, and the sink behind the logger. The caller closes the
-// sink at the end. If journald reads out, the lines go to journald directly, with fields to search
-// for. Lines that journald does not take there go to out with the priority first (sd-daemon(3)), and
-// without a time, since the journal adds the time.
+// Open returns a non-blocking logger and its sink, which the caller must close.
+// If out is connected to journald, entries are sent natively, with searchable
+// fields. If that fails, they go to out with a priority prefix (sd-daemon(3))
+// and without a timestamp, which the journal adds.
 func Open(out io.Writer, c Config) (*zap.Logger, *Sink) {
 	f := newForm(c.JSON, Reads(out, c.Stream))
 	lines := newSink(out, c.Socket, f)
@@ -40,7 +40,7 @@ func Open(out io.Writer, c Config) (*zap.Logger, *Sink) {
 type core struct {
 	zapcore.LevelEnabler
 	form  form
-	with  []zapcore.Field // the fields of each entry
+	with  []zapcore.Field // the fields added to every entry
 	lines *Sink
 }
 
@@ -67,18 +67,18 @@ func (c core) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	return err
 }
 
-// Sync implements [zapcore.Core]. It does nothing: a caller that waited for the log might wait for
-// ever. See [Sink.Close].
+// Sync implements [zapcore.Core]. It does nothing, because waiting for the log
+// could block forever. See [Sink.Close].
 func (core) Sync() error { return nil }
 
 // line is a line of the log.
 type line struct {
-	text  string // the same whenever the same is logged again
+	text  string // without the timestamp, so that repeats can be detected
 	whole string // text, with the time or the priority
 	entry []byte // for the socket of journald; nil if journald does not read the log
 }
 
-// form makes lines.
+// form formats lines.
 type form struct {
 	text, object zapcore.Encoder
 	json         *atomic.Bool // see [Config]
@@ -122,9 +122,9 @@ func (f form) line(e zapcore.Entry, fields []zapcore.Field) (line, error) {
 	}
 }
 
-// own makes a line that the log adds by itself.
+// own formats a line that the log itself emits.
 func (f form) own(level zapcore.Level, message string, fields ...zapcore.Field) line {
-	l, _ := f.line(zapcore.Entry{Level: level, Time: time.Now(), Message: message}, fields) // the fields are numbers and texts
+	l, _ := f.line(zapcore.Entry{Level: level, Time: time.Now(), Message: message}, fields) // numbers and strings always encode
 	return l
 }
 
@@ -147,9 +147,10 @@ func priority(l zapcore.Level) int {
 	}
 }
 
-// Reads reports whether journald reads the stream out. journalStream is JOURNAL_STREAM, which names
-// the device and inode of the journal's stream (systemd.exec(5)). A process may have inherited
-// JOURNAL_STREAM although its output goes elsewhere.
+// Reads reports whether out is connected to journald. journalStream is
+// JOURNAL_STREAM, which holds the device and inode of the journal's stream
+// (systemd.exec(5)). A process may have inherited the variable although its
+// output goes elsewhere.
 func Reads(out io.Writer, journalStream string) bool {
 	file, ok := out.(*os.File)
 	if !ok {

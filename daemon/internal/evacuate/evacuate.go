@@ -49,7 +49,7 @@ type Evacuator struct {
 	cfg Config
 
 	last     atomic.Pointer[answer]
-	silence  poll.Result // says that the metadata service does not answer; empty if it does
+	silence  poll.Result // warning that the metadata service is not responding; empty if it is
 	notices  atomic.Pointer[[]azure.Notice]
 	imminent atomic.Bool
 

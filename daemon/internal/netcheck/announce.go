@@ -37,10 +37,12 @@ type Announcer struct {
 }
 
 const (
-	// defendInterval is the least time between two bursts that answer claims, so that two hosts with the
-	// same address do not flood the network (RFC 5227 §2.4).
+	// defendInterval is the minimum interval between bursts that answer claims,
+	// so that two hosts with the same address do not flood the network (RFC 5227
+	// §2.4).
 	defendInterval = 10 * time.Second
-	// linkPause is the least time between two bursts for changes of links.
+	// linkPause is the minimum interval between bursts caused by interface
+	// changes.
 	linkPause = time.Second
 	minStep   = 50 * time.Millisecond
 )
@@ -70,7 +72,8 @@ func (a *Announcer) Run(ctx context.Context) error {
 
 func holds(s cluster.Status) bool { return s.Leading && s.Holding != nil && s.Holding.Held }
 
-// step is the time between two announcements of a burst, and between two looks at a silent member.
+// step is the interval between the announcements of a burst, and between checks
+// of an unreachable member.
 func step(s cluster.Status) time.Duration { return min(max(s.Detect/4, minStep), time.Second/2) }
 
 // serve announces until ctx ends, the term of first is over, or the configuration differs from cfg.
@@ -145,8 +148,9 @@ func (a *Announcer) watch(ctx context.Context, events chan<- string, pause time.
 	}
 }
 
-// silentMembers lists the hosts that have missed their heartbeats, or were not heard since the takeover. A
-// member that was stopped in order has closed its gate.
+// silentMembers lists the hosts that have missed their heartbeats, or have not
+// been heard from since the failover. A member that was stopped gracefully has
+// closed its gate.
 func silentMembers(s cluster.Status) (names []string) {
 	for _, m := range s.Hosts() {
 		if !m.Stopped && m.Contact >= min(s.Detect, max(s.Holding.For, s.Detect/2)) {
@@ -172,9 +176,9 @@ func (p *schedule) burst(s cluster.Status) {
 	}
 }
 
-// due reports whether to announce now, and takes it as done.
+// due reports whether to announce now, and records that as done.
 func (p *schedule) due(interval time.Duration) bool {
-	const early = 100 * time.Millisecond // or jitter would delay a refresh by a whole look
+	const early = 100 * time.Millisecond // otherwise jitter would delay a refresh by a whole polling interval
 	now, planned := time.Now(), len(p.pending)
 	p.pending = slices.DeleteFunc(p.pending, func(at time.Time) bool { return !at.After(now) })
 	if len(p.pending) == planned && (interval == 0 || now.Sub(p.last) < interval-early) {

@@ -35,7 +35,7 @@ type Reach struct {
 	shared   map[vip.Address]bool // members are known to be on the segment of these
 	next     int                  // where the next sample of the VIPs begins
 	term     uint64               // of the last round
-	since    time.Time            // when the present failure was first seen; zero without one
+	since    time.Time            // when the current failure was first seen; zero if there is none
 	reported cluster.Reach
 	logged   poll.Result
 }
@@ -85,15 +85,15 @@ func (r *Reach) round(ctx context.Context) time.Duration {
 		}
 	}
 	s, failure := r.Status(), ""
-	// The first round of a term is left out: a question could reach an IPv6 address while it is being bound,
-	// and the kernel would take it for a duplicate.
+	// Skip the first round of a term: a solicitation could reach an IPv6 address
+	// while it is being bound, and the kernel would mark it as a duplicate.
 	if s.Term == r.term && s.Leader.ID != s.ID && len(s.Leader.Reach.MACs) > 0 {
 		failure = r.check(ctx, s, candidates(vips, stations, s.Leader), service)
 	}
 	newTerm := s.Term != r.term
 	r.term = s.Term
 	if failure != "" && (!serves(r.Ask(ctx), s.Term) || ctx.Err() != nil) {
-		failure = "" // the status tells of a holder that is missing or starting
+		failure = "" // the status already reports a missing or starting holder
 	}
 	r.report(stations, r.confirmed(failure, began))
 	switch {
@@ -213,7 +213,7 @@ func (r *Reach) report(stations []vip.Station, failure string) {
 	}
 	slices.Sort(next.MACs)
 	if next.MACs = slices.Compact(next.MACs); len(next.MACs) > maxMACs {
-		next.MACs = nil // a part would make the others report failures
+		next.MACs = nil // a partial list would make the others report failures
 	}
 	if failure != "" {
 		next.Failure, next.Term, next.Seen = failure, r.term, r.reported.Seen
@@ -228,7 +228,8 @@ func (r *Reach) report(stations []vip.Station, failure string) {
 	})
 }
 
-// Unreachable returns a warning for each member that reports a failure of the present holder.
+// Unreachable returns a warning for each member that reports a failure of the
+// current holder.
 func Unreachable(s cluster.Status) (warnings []string) {
 	for _, m := range s.Members {
 		current := m.Contact >= 0 && m.Contact <= s.Detect || m.Contact < 0 && time.Since(time.Unix(m.Reach.Seen, 0)) < staleTime

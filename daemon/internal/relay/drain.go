@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	slowestProbe = 20 * time.Second // who probes less often is not taken for a load balancer
+	slowestProbe = 20 * time.Second // a client that probes less often is not considered a load balancer
 	propagation  = time.Second      // how long a load balancer may take to act on a failed probe
 	holderGap    = time.Second      // how long the holder may be unknown during a drain
 )
