@@ -21,7 +21,7 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: kernels templates help build install package repository image sbom reproduce demo takeover test race verify simulate steady mutate mutants fuzz bench chaos attack upgrade fixtures acceptance stores evidence model check deps clean
+.PHONY: kernels recipes templates help build install package repository image sbom reproduce demo takeover test race verify simulate steady mutate mutants fuzz bench chaos attack upgrade fixtures acceptance stores evidence model check deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
@@ -115,7 +115,7 @@ verify: root deps ## as root: the slow checks, before a release and after a chan
 	$(GO) run ./internal/remains $(GO) test -tags integration,stores -p 1 -count=1 ./store/server ./internal/lab \
 		-run '^Test(AHundredClustersFitIntoLittleMemory|ARestartIsShort|TwoHostsWithAWitnessOnAServer)$$'
 	$(GO) run ./internal/remains $(GO) test -tags integration -parallel 4 -count=1 ./internal/lab -run '^TestScenarios$$' -args -all-cells
-	for target in model mutants simulate steady race upgrade kernels reproduce acceptance; do $(MAKE) $$target; done
+	for target in model mutants simulate steady race upgrade recipes kernels reproduce acceptance; do $(MAKE) $$target; done
 
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
 HOURS ?= $(if $(SEEDS),0,100)
@@ -163,6 +163,9 @@ FROM ?=
 upgrade: root deps ## as root: rolling upgrade from each release, with switchovers between versions and a downgrade of one host; FROM=…
 	FROM='$(FROM)' $(GO) test -tags integration,upgrade ./internal/lab -count=1 -parallel 8 -timeout 20m -run '^TestRollingUpgrade$$' -v
 
+recipes: root deps-recipes ## as root: docs/recipes.md against HAProxy, Patroni, nftables and BIRD, with the outages that clients see
+	$(GO) run ./internal/remains $(GO) test -tags integration,stores ./internal/lab -count=1 -timeout 20m -run '^TestRecipe' -v
+
 fixtures: root deps ## as root: record the data that the release FROM=… stores, for the tests that open it
 	FROM='$(FROM)' $(GO) test -tags integration,upgrade,record ./internal/lab -count=1 -timeout 20m -run '^TestRecordFixture$$' -v
 	@$(call give_back,internal/compat/testdata)
@@ -207,7 +210,7 @@ check: ## static checks: formatting, vet, lint, API compatibility, vulnerabiliti
 	@tools/evidence age
 
 deps: ## as root: install the dependencies of all targets; each target also installs its own
-	tools/deps test kernels acceptance verify
+	tools/deps test kernels recipes acceptance verify
 
 deps-%: root FORCE
 	tools/deps $*
