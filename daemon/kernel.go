@@ -173,11 +173,11 @@ func (k *kernel) Arm() error {
 	if len(cfg.Addresses) == 0 {
 		return k.disarm(cfg)
 	}
-	return k.arm(cfg)
+	return k.installGate(cfg)
 }
 
-// arm installs a closed gate for cfg. The next renewal of the lease opens it.
-func (k *kernel) arm(cfg vip.Config) error {
+// installGate installs a closed gate for cfg. The next renewal of the lease opens it.
+func (k *kernel) installGate(cfg vip.Config) error {
 	g, err := armed(cfg, k.log)
 	k.broken.Store(&err)
 	if err != nil {
@@ -303,7 +303,7 @@ func (k *kernel) exchange(before, next vip.Config, validFor time.Duration) error
 	var err error
 	switch {
 	case armed && g == nil: // the group's first VIPs
-		err = k.arm(next)
+		err = k.installGate(next)
 	case armed:
 		err = g.Change(next)
 	}

@@ -28,7 +28,7 @@ func (k *kernel) installRoutes() error {
 	err := k.routes.Install()
 	if err != nil {
 		if bound, unknown := k.Bound(); !bound && unknown == nil {
-			return nil //nolint:nilerr // see above
+			return nil
 		}
 	}
 	return err
@@ -84,7 +84,7 @@ func (k *kernel) bindReplacements(before, next vip.Config, validFor time.Duratio
 	}
 	g := k.gate.Load()
 	if len(early.Addresses) == 0 || validFor == 0 || g == nil || k.Broken() != nil {
-		return nil
+		return nil //nolint:nilerr // without a working gate the agent binds the VIPs later
 	}
 	before.Addresses = slices.Concat(before.Addresses, early.Addresses)
 	if err := g.Change(before); err != nil {
