@@ -115,6 +115,7 @@ verify: root deps ## as root: the slow checks, before a release and after a chan
 	$(GO) run ./internal/remains $(GO) test -tags integration,stores -p 1 -count=1 ./store/server ./internal/lab \
 		-run '^Test(AHundredClustersFitIntoLittleMemory|ARestartIsShort|TwoHostsWithAWitnessOnAServer)$$'
 	$(GO) run ./internal/remains $(GO) test -tags integration -parallel 4 -count=1 ./internal/lab -run '^TestScenarios$$' -args -all-cells
+	$(GO) run ./internal/remains $(GO) test -tags integration -count=1 -timeout 30m -parallel 10 ./keepalived/internal/oracle -args -runs 200
 	for target in model mutants simulate steady race upgrade recipes kernels reproduce acceptance; do $(MAKE) $$target; done
 
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
