@@ -34,7 +34,7 @@ func Parse(line string) (Command, error) {
 	if err != nil {
 		return later, laterErr
 	}
-	c.Ambiguous = laterErr != nil || !slices.Equal(c.Words, later.Words)
+	c.Ambiguous = !slices.Equal(c.Words, later.Words)
 	return c, nil
 }
 
