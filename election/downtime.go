@@ -89,6 +89,7 @@ func (w *downtimeTracker) hold(t cluster.Tenure, now lease.Instant) {
 		if !begun.first {
 			w.add(cluster.Measurement{Term: t.Term, Again: true, Time: time.Now(), Unheld: now.Sub(last.ended), Lost: cmp.Or(w.why, w.reporter.WhyLost())})
 		}
+		w.guard.LogSlowFailover(t.Term)
 		last.followed, w.why = true, ""
 		w.tenures = append(w.tenures[max(0, len(w.tenures)+1-mostKept):], begun)
 	}

@@ -1,8 +1,10 @@
 package lease
 
 import (
+	"cmp"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -111,17 +113,52 @@ func (c *campaign) holds() bool {
 	return c.fresh(c.at)
 }
 
-// take reports whether this member may use a pre-vote granted by a peer. If two
-// members granted each other one, the lower-ranked member yields.
-func (c *campaign) take() bool {
+// takeFrom reports whether this member may use a pre-vote granted by peer. If
+// two members granted each other one, the lower-ranked member yields. preferred
+// is the one of the two that the peer ranks higher, or empty if it did not say.
+// The rankings differ while only one of them has applied a health report; both
+// would then yield, or neither. In that case the lower ID wins.
+func (c *campaign) takeFrom(peer, preferred raft.ServerID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	order := c.Order()
-	if c.fresh(c.at) && slices.Index(order, c.given) < slices.Index(order, c.self) {
-		return false
+	if c.fresh(c.at) {
+		winner := c.better(c.given)
+		if c.given == peer && preferred != "" && preferred != winner {
+			winner = min(c.self, peer)
+		}
+		if winner != c.self {
+			return false
+		}
 	}
 	c.taken = c.now()
 	return true
+}
+
+// tookWithin reports whether this member accepted a pre-vote less than d ago.
+func (c *campaign) tookWithin(d time.Duration) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.taken != 0 && c.now().Sub(c.taken) < d
+}
+
+// better returns whichever of this member and other ranks higher.
+func (c *campaign) better(other raft.ServerID) raft.ServerID {
+	if order := c.Order(); slices.Index(order, other) < slices.Index(order, c.self) {
+		return other
+	}
+	return c.self
+}
+
+// preferencePrefix marks the result of [campaign.better] in the address field
+// of a granted pre-vote. Raft and earlier releases do not read that field.
+const preferencePrefix = "prefers "
+
+// preferredIn returns the preference in a pre-vote response, if it has one.
+func preferredIn(resp *raft.RequestPreVoteResponse) raft.ServerID {
+	if id, ok := strings.CutPrefix(string(resp.Addr), preferencePrefix); ok {
+		return raft.ServerID(id)
+	}
+	return ""
 }
 
 func (c *campaign) fresh(at Instant) bool {
@@ -153,42 +190,88 @@ func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any
 	}
 	response, err := g.pass(call, c)
 	if v, is := response.(*raft.RequestPreVoteResponse); err == nil && is && v.Granted {
-		if !g.campaign.give(candidate) {
+		// With a slow disk, this member's own vote requests may not have left yet.
+		if g.standsIn(c.Term) && g.campaign.tookWithin(g.protocol.Detect()) || !g.campaign.give(candidate) {
 			return refused, nil
 		}
+		v.Addr = []byte(preferencePrefix + g.campaign.better(candidate))
 	}
 	return response, err
 }
 
 // RequestPreVote waits for this member's turn and then sends the request. It
-// retries a rejection while the campaign lasts: a pre-vote changes no state,
-// and the peer may not have detected the leader failure yet.
+// retries a rejection or an error while the campaign lasts: a pre-vote changes
+// no state, the peer may not have detected the leader failure yet, and Raft
+// itself would retry only after an election timeout.
 func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	p := g.protocol
 	start := p.now()
-	wait := g.campaign.delay()
-	for {
-		if err := sleep(wait, g.done); err != nil {
+	if since, lost := p.Lost(); lost != p.self {
+		g.stages.detected(since, start)
+	}
+	var failure error
+	for wait, failures := g.campaign.delay(), 0; ; {
+		if err := sleep(wait, g.ending); err != nil {
 			return err
 		}
 		if !g.raft.Campaigning(args.Term) || p.now().Sub(start) > max(3*p.Detect(), 2*electionTimeout(p.Detect(), p.raft.Configuration())) {
-			return errors.New("no longer a candidate")
+			return cmp.Or(failure, errors.New("no longer a candidate"))
 		}
 		wait = preVoteInterval(p.Detect())
 		if g.campaign.holds() || p.mayVote(args.Term, p.self, false) != nil {
 			continue
 		}
-		*resp = raft.RequestPreVoteResponse{}
-		err := g.wire.RequestPreVote(id, target, args, resp)
-		err = answered(id, args.Term, resp.RPCHeader, resp.Term, err)
-		if err == nil && resp.Granted && !g.campaign.take() {
-			continue // this member has yielded to a better candidate in the meantime
-		}
-		if err == nil && (resp.Granted || resp.Term > args.Term) {
+		switch *resp, failure = g.preVote(id, target, args); {
+		case failure != nil:
+			wait = retryDelay(p.Detect(), failures)
+			failures++
+		case resp.Granted && g.campaign.takeFrom(id, preferredIn(resp)):
+			g.stages.preVoted(p.now())
+			return nil
+		case !resp.Granted && resp.Term > args.Term:
 			return nil
 		}
-		if err != nil && !isBroken(err) {
+	}
+}
+
+// preVote sends one pre-vote request. It is hedged unless it goes to an object
+// store, which is always slow. The second attempt comes late: the first may be
+// waiting for a handshake, and on a busy host another one would slow it down.
+func (g *Guard) preVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest) (raft.RequestPreVoteResponse, error) {
+	call := func() (resp raft.RequestPreVoteResponse, err error) {
+		err = g.wire.RequestPreVote(id, target, args, &resp)
+		return resp, answered(id, args.Term, resp.RPCHeader, resp.Term, err)
+	}
+	if IsStored(id) {
+		return call()
+	}
+	return hedgedAfter(&g.hedge, 4*g.hedge.after(), call)
+}
+
+// RequestVote sends a hedged vote request. For up to T it retries an error,
+// which would otherwise cost an election timeout. An object-store witness has
+// its own retries.
+func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
+	p := g.protocol
+	start := p.now()
+	g.stages.stood(args.Term, args.LeadershipTransfer)
+	for failures := 0; ; failures++ {
+		*resp, err = hedged(&g.hedge, func() (raft.RequestVoteResponse, error) { return g.vote(id, target, args) })
+		if err == nil && resp.Granted {
+			g.stages.voted(args.Term, p.now())
+		}
+		if err == nil || IsStored(id) || !g.standsIn(args.Term) || p.now().Sub(start) > p.Detect() ||
+			sleep(retryDelay(p.Detect(), failures), g.ending) != nil || !g.standsIn(args.Term) {
 			return err
 		}
 	}
+}
+
+// standsIn reports whether this member is a candidate that has entered term.
+func (g *Guard) standsIn(term uint64) bool { return g.raft.Campaigning(term + 1) }
+
+// retryDelay returns the wait after a request has failed. The first retries
+// come quickly, since each may only discard a stale pooled connection.
+func retryDelay(detect time.Duration, earlierFailures int) time.Duration {
+	return min(time.Millisecond<<min(earlierFailures, 16), detect/5)
 }

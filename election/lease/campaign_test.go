@@ -42,10 +42,10 @@ func TestOfTwoThatGaveEachOtherAPreVoteTheBetterGoesFirst(t *testing.T) {
 	if !all["a"].give("b") || !all["b"].give("a") {
 		t.Fatal("a pre-vote was kept back, though nobody stands yet")
 	}
-	if !all["a"].take() {
+	if !all["a"].takeFrom("b", "") {
 		t.Error("a, the better one, does not use the pre-vote of b")
 	}
-	if all["b"].take() {
+	if all["b"].takeFrom("a", "") {
 		t.Error("b uses the pre-vote of a, and splits the votes")
 	}
 }
@@ -68,7 +68,7 @@ func TestWhoGavePreVoteHoldsItsOwnBackForAMoment(t *testing.T) {
 func TestWhoIsAboutToAskForVotesGivesNoPreVote(t *testing.T) {
 	clock := Instant(1)
 	a := campaigns(&clock, "a", "b")["a"]
-	if !a.take() {
+	if !a.takeFrom("b", "") {
 		t.Fatal("a may not stand")
 	}
 	if a.give("b") {
@@ -138,5 +138,22 @@ func TestOthersWaitForALostLeaderThatKeepsAddressesAndService(t *testing.T) {
 				t.Error("the others wait for too long")
 			}
 		})
+	}
+}
+
+func TestOneOfTwoCandidatesYieldsEvenIfTheirRankingsDiffer(t *testing.T) {
+	ab, ba := []raft.ServerID{"a", "b"}, []raft.ServerID{"b", "a"}
+	for _, c := range []struct {
+		ofA, ofB []raft.ServerID
+		want     raft.ServerID
+	}{{ab, ab, "a"}, {ba, ba, "b"}, {ab, ba, "a"}, {ba, ab, "a"}} {
+		clock := Instant(1)
+		a, b := campaigns(&clock, c.ofA...)["a"], campaigns(&clock, c.ofB...)["b"]
+		if !a.give("b") || !b.give("a") {
+			t.Fatal("a pre-vote was refused")
+		}
+		if byA, byB := a.takeFrom("b", b.better("a")), b.takeFrom("a", a.better("b")); byA != (c.want == "a") || byB != (c.want == "b") {
+			t.Errorf("rankings %v and %v: a stands %t, b stands %t, want only %s", c.ofA, c.ofB, byA, byB, c.want)
+		}
 	}
 }

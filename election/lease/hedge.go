@@ -31,13 +31,18 @@ type attempt[R any] struct {
 // the first success, or the first error if both fail. The lease rules apply to
 // each attempt separately, so call must include all their checks.
 func hedged[R any](h *hedge, call func() (R, error)) (R, error) {
+	return hedgedAfter(h, h.after(), call)
+}
+
+// hedgedAfter is [hedged] with another delay before the second attempt.
+func hedgedAfter[R any](h *hedge, delay time.Duration, call func() (R, error)) (R, error) {
 	ended := make(chan attempt[R], 2) // buffered, so that an abandoned attempt never blocks
 	try := func() {
 		response, err := call()
 		ended <- attempt[R]{response, err}
 	}
 	h.attempts.Go(try)
-	timer := time.NewTimer(h.after())
+	timer := time.NewTimer(delay)
 	defer timer.Stop()
 	select {
 	case only := <-ended:

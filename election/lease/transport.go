@@ -31,7 +31,7 @@ type replica interface {
 
 // Guard is the transport given to Raft. It wraps the real transport and passes
 // only the RPCs that the protocol allows. The methods that enforce the rules
-// are in guard.go. The rest is in this file, campaign.go (pre-votes), hedge.go
+// are in guard.go. The rest is in this file, campaign.go (elections), hedge.go
 // (hedged requests), snapshot.go (snapshot workarounds) and pacer.go
 // (suppressed heartbeats).
 type Guard struct {
@@ -39,6 +39,7 @@ type Guard struct {
 	protocol *Protocol
 	raft     replica
 	campaign *campaign
+	stages   stages
 	hedge    hedge
 	pacer    *pacer
 	log      *zap.Logger
@@ -127,12 +128,6 @@ func (g *Guard) Matched(id raft.ServerID) uint64 {
 	has, _ := g.progress.Load(id)
 	index, _ := has.(uint64)
 	return index
-}
-
-// RequestVote sends a hedged vote request.
-func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
-	*resp, err = hedged(&g.hedge, func() (raft.RequestVoteResponse, error) { return g.vote(id, target, args) })
-	return err
 }
 
 // Receive handles an RPC that this member issues on behalf of an object-store

@@ -3,6 +3,7 @@ package transport
 import (
 	"errors"
 	"io"
+	"net"
 	"os"
 	"time"
 
@@ -52,10 +53,22 @@ func (t *Transport) call(target raft.ServerAddress, kind byte, args, answer any)
 	refusal, err := l.ask(kind, args, nil, answer, t.timeout())
 	if err != nil {
 		_ = l.Close()
-		return err
+		return networkError(err)
 	}
 	t.pool(target).keep(l)
 	return refusal
+}
+
+// networkError returns the connection's error that is inside an error of the
+// codec, where [errors.Is] does not find it. Any other error is returned as is.
+func networkError(err error) error {
+	var wrapped interface{ Cause() error }
+	if errors.As(err, &wrapped) {
+		if inner, ok := errors.AsType[*net.OpError](wrapped.Cause()); ok {
+			return inner
+		}
+	}
+	return err
 }
 
 // InstallSnapshot sends a snapshot. The timeout grows with its size.
