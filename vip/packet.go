@@ -45,14 +45,45 @@ const (
 
 // match4 jumps to hit if the register first contains any of the IPv4 addresses.
 func match4(addrs []netip.Addr, hit string) asm.Instructions {
-	var code asm.Instructions
+	var values []uint32
 	for _, addr := range addrs {
 		if addr.Is4() {
-			b := addr.As4()
-			code = append(code, asm.JEq.Imm32(first, int32(binary.NativeEndian.Uint32(b[:])), hit)) //nolint:gosec // the same bits
+			values = append(values, binary.NativeEndian.Uint32(addr.AsSlice()))
 		}
 	}
-	return code
+	return matchWord(first, values, hit)
+}
+
+// matchWord jumps to hit if the lower 32 bits of r are any of the values.
+func matchWord(r asm.Register, values []uint32, hit string) asm.Instructions {
+	return search(r, slices.Compact(slices.Sorted(slices.Values(values))), hit)
+}
+
+// search is matchWord for sorted values, as a binary search. Its inner jumps are relative, so
+// nothing may be inserted into the code.
+func search(r asm.Register, sorted []uint32, hit string) asm.Instructions {
+	const linear = 8
+	if len(sorted) <= linear {
+		var code asm.Instructions
+		for _, v := range sorted {
+			code = append(code, asm.JEq.Imm32(r, int32(v), hit)) //nolint:gosec // the same bits
+		}
+		return code
+	}
+	half := len(sorted) / 2
+	lower, upper := search(r, sorted[:half], hit), search(r, sorted[half:], hit)
+	return slices.Concat(
+		asm.Instructions{skipping(asm.JGE.Imm32(r, int32(sorted[half]), ""), len(lower)+1)}, //nolint:gosec // the same bits
+		lower,
+		asm.Instructions{skipping(asm.Ja.Label(""), len(upper))},
+		upper,
+	)
+}
+
+// skipping makes a jump skip the next n instructions.
+func skipping(jump asm.Instruction, n int) asm.Instruction {
+	jump.Offset = int16(n) //nolint:gosec // a group has far fewer addresses
+	return jump
 }
 
 // match6 jumps to hit if the 16 bytes at offset of the buffer are any of the IPv6 addresses.

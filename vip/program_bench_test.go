@@ -3,6 +3,7 @@
 package vip
 
 import (
+	"fmt"
 	"net/netip"
 	"testing"
 	"time"
@@ -13,9 +14,18 @@ import (
 
 // BenchmarkPrograms reports the time that each program takes for a packet, as the kernel measures
 // it (BPF_PROG_TEST_RUN). The programs are loaded with the unit's capabilities, so they include the
-// speculation barriers that the verifier inserts for such a process.
+// speculation barriers that the verifier inserts for such a process. internal/bench reads the names.
 func BenchmarkPrograms(b *testing.B) {
-	cfg := testConfig(float4, float6)
+	for _, n := range []int{1, 1000} {
+		vips := []string{float6}
+		for i := range n - 1 {
+			vips = append(vips, netip.AddrFrom4([4]byte{198, 18, byte(i / 250), byte(1 + i%250)}).String())
+		}
+		b.Run(fmt.Sprint(n), func(b *testing.B) { benchmarkPrograms(b, testConfig(append(vips, float4)...)) })
+	}
+}
+
+func benchmarkPrograms(b *testing.B, cfg Config) {
 	cfg.Relay = &RelayConfig{Own: netip.MustParseAddr(addrA), Port: 7600, Valid: time.Hour}
 	var g *Gate
 	if err := withUnitCapabilities(func() (err error) {

@@ -189,22 +189,25 @@ func (p relayPrograms) fromUplink() asm.Instructions {
 			asm.LoadMem(asm.R0, skb, offsetIndex, asm.Word),
 			asm.JEq.Imm(asm.R0, arrived, "end"),
 		},
+		p.skipUnrelated(),
 		p.match(ingress, "direct"),
 		asm.Instructions{asm.Ja.Label("end")},
-		section("direct", p.forget()),
+		section("direct", p.forget("flow_forgotten")),
 		otherFlow("end"),
-		p.forget(),
+		p.forget("other_forgotten"),
 	)
 }
 
-// forget removes the flow on the stack from the table.
-func (p relayPrograms) forget() asm.Instructions {
-	return asm.Instructions{
+// forget removes the flow on the stack from the table. It looks first, since a removal takes a lock.
+func (p relayPrograms) forget(done string) asm.Instructions {
+	return append(p.lookUp(p.flows, flow),
+		asm.JEq.Imm(asm.R0, 0, done),
 		asm.LoadMapPtr(asm.R1, p.flows),
 		asm.Mov.Reg(asm.R2, asm.RFP),
 		asm.Add.Imm(asm.R2, flow),
 		asm.FnMapDeleteElem.Call(),
-	}
+		asm.Mov.Imm(asm.R0, 0).WithSymbol(done),
+	)
 }
 
 // toUplink sends the answers of the service back by the host where the client's packets came in.
@@ -217,6 +220,7 @@ func (p relayPrograms) toUplink() asm.Instructions {
 			asm.JEq.Imm(asm.R0, elsewhere, "end"), // another host has sent this answer, which only passes through
 			asm.LoadMapValue(asm.R9, p.page, 0),
 		},
+		p.skipUnrelated(),
 		p.match(egress, "from_service"),
 		p.match(ingress, "from_client"),
 		asm.Instructions{asm.Ja.Label("end")},

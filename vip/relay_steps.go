@@ -74,16 +74,67 @@ func (p relayPrograms) lookUp(table int, key int32) asm.Instructions {
 // remember notes by which member a flow came in; the member's address is on the stack. 0 stands for
 // this host. What is not TCP also counts for the fragments and errors that may come back.
 func (p relayPrograms) remember(name string, member int32) asm.Instructions {
-	note := asm.Instructions{
-		asm.LoadMapPtr(asm.R1, p.flows),
+	return slices.Concat(
+		p.note(name+"_flow", member), otherFlow(name+"_noted"), p.note(name+"_other", member),
+		asm.Instructions{asm.Mov.Imm(asm.R0, 0).WithSymbol(name + "_noted")},
+	)
+}
+
+// note is remember for the flow on the stack alone. It writes only a change, since an update takes
+// locks and costs several times as much as a lookup.
+func (p relayPrograms) note(name string, member int32) asm.Instructions {
+	return append(p.lookUp(p.flows, flow),
+		asm.JEq.Imm(asm.R0, 0, name+"_changed"),
+		asm.LoadMem(asm.R1, asm.R0, 0, asm.Word),
+		asm.LoadMem(asm.R2, asm.RFP, int16(member), asm.Word), //nolint:gosec // an offset in the stack
+		asm.JEq.Reg(asm.R1, asm.R2, name+"_current"),
+		asm.LoadMapPtr(asm.R1, p.flows).WithSymbol(name+"_changed"),
 		asm.Mov.Reg(asm.R2, asm.RFP),
 		asm.Add.Imm(asm.R2, flow),
 		asm.Mov.Reg(asm.R3, asm.RFP),
 		asm.Add.Imm(asm.R3, member),
 		asm.Mov.Imm(asm.R4, 0),
 		asm.FnMapUpdateElem.Call(),
+		asm.Mov.Imm(asm.R0, 0).WithSymbol(name+"_current"),
+	)
+}
+
+// skipUnrelated jumps to "end" unless the last four bytes of the packet's source or destination
+// are those of a floating address. It spares most packets of the uplink the work of match: its
+// loads (BPF_ABS) use no stack, so the verifier adds no speculation barriers. Such a load ends the
+// program if the frame is too short, hence the length checks.
+func (p relayPrograms) skipUnrelated() asm.Instructions {
+	ends := make(map[bool][]uint32) // by whether the address is IPv4
+	for _, a := range addresses(p.cfg) {
+		b := a.As16()
+		ends[a.Is4()] = append(ends[a.Is4()], binary.BigEndian.Uint32(b[12:]))
 	}
-	return slices.Concat(note, otherFlow(name+"_noted"), note, asm.Instructions{asm.Mov.Imm(asm.R0, 0).WithSymbol(name + "_noted")})
+	family := func(values []uint32, size, source, destination int32) asm.Instructions {
+		if len(values) == 0 {
+			return asm.Instructions{asm.Ja.Label("end")}
+		}
+		return slices.Concat(
+			asm.Instructions{
+				asm.LoadMem(asm.R0, skb, offsetLen, asm.Word),
+				asm.JLT.Imm(asm.R0, ethernetSize+size, "end"),
+				asm.LoadAbs(ethernetSize+source, asm.Word),
+			},
+			matchWord(asm.R0, values, "related"),
+			asm.Instructions{asm.LoadAbs(ethernetSize+destination, asm.Word)},
+			matchWord(asm.R0, values, "related"),
+			asm.Instructions{asm.Ja.Label("end")},
+		)
+	}
+	return slices.Concat(
+		asm.Instructions{
+			asm.LoadMem(asm.R0, skb, offsetProtocol, asm.Word),
+			asm.JEq.Imm(asm.R0, ethertype(unix.ETH_P_IPV6), "screen_ipv6"),
+			asm.JNE.Imm(asm.R0, ethertype(unix.ETH_P_IP), "end"),
+		},
+		family(ends[true], ipv4Size, ipv4Src, ipv4Src+4),
+		section("screen_ipv6", family(ends[false], ipv6Size, ipv6Src+12, ipv6Dst+12)),
+		asm.Instructions{asm.Mov.Imm(asm.R0, 0).WithSymbol("related")},
+	)
 }
 
 // otherFlow turns the flow on the stack into the flow of all packets without ports between the same
