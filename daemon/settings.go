@@ -53,12 +53,11 @@ func formation(cfg *config.Config) *election.Formation {
 // has time to report the result.
 const prepareGrace = 5 * time.Second
 
-// followsAnnouncements reports whether the packets of open connections go to the next holder as soon
-// as it announces the addresses. A load balancer leaves open connections at the old holder.
-func followsAnnouncements(cfg *config.Config) bool {
-	balanced := cfg.Probe.Listen.IsValid() || cfg.VIP.Relay != nil ||
-		slices.ContainsFunc(cfg.VIP.Addresses, func(a vip.Address) bool { return a.Interface == "lo" })
-	return cfg.VIP.Announce && !balanced
+// connectionsFollow reports whether the packets of open connections reach the next holder: through the
+// relay, or as soon as it announces the addresses. A load balancer alone leaves them at the old holder.
+func connectionsFollow(cfg *config.Config) bool {
+	balanced := cfg.Probe.Listen.IsValid() || slices.ContainsFunc(cfg.VIP.Addresses, func(a vip.Address) bool { return a.Interface == "lo" })
+	return cfg.VIP.Relay != nil || cfg.VIP.Announce && !balanced
 }
 
 // policy returns the part of the configuration that the agent needs.
@@ -67,7 +66,7 @@ func policy(cfg *config.Config) agent.Policy {
 		Priority: cfg.Node.Priority, Witness: cfg.Node.Witness,
 		Preempt: cfg.Preempt, PreemptDelay: cfg.PreemptDelay, Grace: cfg.Grace, DrainTime: cfg.DrainTime, Release: cfg.ReleaseUnwell,
 		Prepare: len(cfg.Hooks.Prepare) > 0, PrepareLimit: cfg.Hooks.Timeout + prepareGrace,
-		AwaitProbes: cfg.LongestProbeWait() > 0, StopLast: cfg.StopLast, Bequeath: followsAnnouncements(cfg), Fence: len(cfg.Hooks.Fence) > 0, FenceProceeds: cfg.FenceProceeds, WaitForHook: cfg.Probe.WaitForHook,
+		AwaitProbes: cfg.LongestProbeWait() > 0, StopLast: cfg.StopLast, Bequeath: connectionsFollow(cfg), Fence: len(cfg.Hooks.Fence) > 0, FenceProceeds: cfg.FenceProceeds, WaitForHook: cfg.Probe.WaitForHook,
 		HolderChecks: slices.ContainsFunc(cfg.Checks, func(c health.Check) bool { return c.Holder }),
 		Bare:         !cfg.HasVIP() && len(cfg.Groups) > 0,
 	}

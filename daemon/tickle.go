@@ -30,6 +30,9 @@ func (k *kernel) Tickle(connections []cluster.Connection) error {
 	for _, c := range connections {
 		list = append(list, vip.Connection(c))
 	}
+	if g := k.gate.Load(); g != nil && g.Relay() != nil {
+		return g.Relay().Tickle(k.Binder, list)
+	}
 	return k.Binder.Tickle(list)
 }
 

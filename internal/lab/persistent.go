@@ -15,10 +15,11 @@ import (
 
 // Break is the loss of a connection of a PersistentLoad.
 type Break struct {
-	At   time.Time      // when the connection was closed, or the request was sent that got no page
-	Away time.Duration  // from then until the first page on a new connection; 0 if there is none yet
-	From netip.AddrPort // the client's address and port of the lost connection
-	Err  error          // os.ErrDeadlineExceeded if there was no answer for a second; otherwise how the connection was closed
+	At      time.Time      // when the connection was closed, or the request was sent that got no page
+	Away    time.Duration  // from then until the first page on a new connection; 0 if there is none yet
+	From    netip.AddrPort // the client's address and port of the lost connection
+	Retries int            // how many connects failed until then; each would cost a real client a retransmission
+	Err     error          // os.ErrDeadlineExceeded if there was no answer for a second; otherwise how the connection was closed
 }
 
 // PersistentLoad is clients that keep their connections to the floating address. Each client requests
@@ -52,19 +53,21 @@ func (l *Lab) StartPersistentLoad(clients int) *PersistentLoad {
 
 // live is the life of one client.
 func (p *PersistentLoad) live(ctx context.Context) {
-	served := func() {} // notes that the client is served again after its last break
-	for ctx.Err() == nil {
+	served := func(int) {} // notes that the client is served again after its last break
+	for retries := 0; ctx.Err() == nil; {
 		conn, from, err := p.client.call(p.address)
 		if err != nil {
+			retries++
 			Pause(ctx, connectPause)
 			continue
 		}
-		lost, err := stay(ctx, conn, served)
+		lost, err := stay(ctx, conn, func() { served(retries) })
 		switch {
 		case lost.IsZero():
+			retries++
 			Pause(ctx, connectPause)
 		case ctx.Err() == nil:
-			served = p.note(Break{At: lost, From: from, Err: err})
+			served, retries = p.note(Break{At: lost, From: from, Err: err}), 0
 		}
 	}
 }
@@ -104,15 +107,15 @@ func idle(conn net.Conn, in *bufio.Reader) error {
 }
 
 // note adds a break, and returns a function that notes that its client is served again.
-func (p *PersistentLoad) note(lost Break) (served func()) {
+func (p *PersistentLoad) note(lost Break) (served func(retries int)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	i := len(p.breaks)
 	p.breaks = append(p.breaks, lost)
-	return func() {
+	return func(retries int) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.breaks[i].Away = time.Since(lost.At)
+		p.breaks[i].Away, p.breaks[i].Retries = time.Since(lost.At), retries
 	}
 }
 

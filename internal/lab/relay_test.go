@@ -4,6 +4,7 @@ package lab
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -120,5 +121,55 @@ func (s *session) enteredByAll(t *testing.T, holder *Host) {
 		if err != nil {
 			t.Errorf("%s, by %s: %v", holder, by, err)
 		}
+	}
+}
+
+// A client that is reset while nobody holds would lose its SYN, and retransmit it after a second.
+func TestASwitchoverWithTheRelayResetsClientsOnlyOnceTheSuccessorServes(t *testing.T) {
+	t.Parallel()
+	const clients = 10
+	binary, l, ctx := vipdOf(t), newTestLab(t, Config{}), t.Context()
+	prober := startProber(t, l)
+	for _, h := range l.Hosts {
+		if err := h.RunApache(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := h.StartVipd(VipdConfig{Binary: binary, Detect: detect, Interface: "lo", More: "relay: true\nprobe: {listen: 0.0.0.0:761}"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := l.FormCluster(ctx); err != nil {
+		t.Fatal(err)
+	}
+	allVote(t, l)
+	holder, err := prober.Whole(ctx, detect, l.Agreed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	(&session{Lab: l}).enteredByAll(t, holder)
+	counter := fmt.Sprintf("table ip early { chain input { type filter hook input priority 0; ip ttl %d tcp flags rst counter; }; }", holder.ttl())
+	if _, err := l.Client.Run(ctx, "nft", counter); err != nil {
+		t.Fatal(err)
+	}
+	load := l.StartPersistentLoad(clients)
+	err = WaitFor(long, func() (bool, error) {
+		sockets, err := holder.Run(ctx, "ss", "-Htn", "state", "established", "sport", "=", ":80")
+		return strings.Count(sockets, "\n") >= clients, err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	Pause(ctx, 5*persistentPause) // a client counts a break only after its first page
+	if _, err := holder.orders(ctx, "transfer"); err != nil {
+		t.Fatal(err)
+	}
+	err = WaitFor(long, func() (bool, error) {
+		return len(slices.DeleteFunc(load.Breaks(), func(b Break) bool { return b.Away == 0 })) >= clients, nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := l.Client.Run(ctx, "nft", "list", "table", "ip", "early"); err != nil || !strings.Contains(got, "packets 0 ") {
+		t.Errorf("the old holder has reset clients: %v\n%s", err, got)
 	}
 }

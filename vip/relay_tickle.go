@@ -1,0 +1,42 @@
+package vip
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"golang.org/x/sys/unix"
+)
+
+// Tickle is [Binder.Tickle] for connections that may enter by any member. A load balancer may
+// accept an answer only from the host to which it sends the connection, and a new holder does not
+// know that host. So each client is tickled from this host and then through each member. All these
+// packets pass the gate.
+func (r *Relay) Tickle(b *Binder, connections []Connection) error {
+	problems := []error{b.Tickle(connections)}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.broken != nil || r.settings.Direct {
+		return problems[0]
+	}
+	for _, member := range r.members {
+		for _, c := range connections {
+			if err := r.flows.Put(flowOf(c), number(member)); err != nil {
+				return fmt.Errorf("tickle clients through %s: %w", member, err)
+			}
+		}
+		problems = append(problems, b.Tickle(connections))
+	}
+	return errors.Join(problems...)
+}
+
+// flowOf returns the key of a TCP connection in the table of flows.
+func flowOf(c Connection) (key [flowSize]byte) {
+	client, floating := c.Client.Addr().As16(), c.Address.Addr().As16()
+	copy(key[flowClient:], client[:])
+	copy(key[flowFloating:], floating[:])
+	binary.BigEndian.PutUint16(key[flowPorts:], c.Client.Port())
+	binary.BigEndian.PutUint16(key[flowPorts+2:], c.Address.Port())
+	binary.NativeEndian.PutUint32(key[flowProtocol:], unix.IPPROTO_TCP)
+	return key
+}
