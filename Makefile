@@ -141,8 +141,8 @@ FUZZ     ?= .
 fuzz: ## fuzz each parser of external input for 10m, and save failures as test cases; FUZZTIME=… FUZZ=…
 	@tools/fuzz '$(FUZZTIME)' '$(FUZZ)'
 
-bench: root deps-bench build ## as root: measure downtime, compared with keepalived
-	$(GO) run ./internal/bench -vipd $(CURDIR)/bin/vipd -prepare
+bench: root deps-bench build ## as root: measure vipd and keepalived for about 20 minutes, and update the docs
+	@code=0; $(GO) run ./internal/bench -vipd $(CURDIR)/bin/vipd || code=$$?; $(call give_back,dist docs); exit $$code
 
 # SEED determines the faults. Without it, a random seed is chosen and printed.
 MINUTES ?= 2
@@ -190,7 +190,7 @@ templates: ## the Azure templates, the Ansible role and the workflow, validated 
 	tools/templates
 
 evidence: MINUTES = 60
-evidence: root deps-bench build ## as root: run bench, chaos, attack, simulate, steady and fuzz, and update the docs; MINUTES=… in total, at least 15
+evidence: root deps-bench build ## as root: run chaos, attack, simulate, steady and fuzz, and update the docs; MINUTES=… in total, at least 15
 	@code=0; tools/evidence $(CURDIR)/bin/vipd $(MINUTES) || code=$$?; $(call give_back,dist docs); exit $$code
 
 model: ## model-check the lease protocol with spin, with and without each rule; QUICK=1 for smaller bounds

@@ -7,115 +7,91 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
-	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/lab"
 )
 
-// idleness is the cost of a daemon while nothing happens, for all its processes together.
-type idleness struct {
-	CPU     float64 `json:"cpu"`           // share of one core
-	Memory  int64   `json:"memory_bytes"`  // resident, with the program and libraries, which processes share
-	Written int64   `json:"written_bytes"` // to disk
+const (
+	idleWindow   = 1500 * time.Millisecond
+	twentyGroups = "vipd, 20 groups"
+
+	idleCPU    = "idle CPU"    // percent of a core
+	idleMemory = "idle memory" // resident MiB
+)
+
+// measureIdle samples the holders' daemons while nothing happens. No prober runs.
+func measureIdle(ctx context.Context, b *bench, r *record) (err error) {
+	daemons := make(map[string]*lab.Daemon)
+	for _, s := range []system{plainVipd(), groupedVipd(twentyGroups, 20), defaultKeepalived()} {
+		a, failure := openArena(ctx, s, b.vipd)
+		if failure != nil {
+			return failure
+		}
+		defer func() { err = errors.Join(err, a.Close()) }()
+		holder, failure := a.holder(ctx)
+		if failure != nil {
+			return failure
+		}
+		daemons[s.name] = a.daemons[holder]
+	}
+	lab.Pause(ctx, 15*time.Second) // until the hosts have opened the connections that they keep
+	before := make(map[string]usage)
+	for range b.runs(cellRuns) + 1 {
+		for name, d := range daemons {
+			now, err := usageOf(d)
+			if err != nil {
+				return err
+			}
+			if last, ok := before[name]; ok {
+				r.add(key(name, idleCPU), 100*(now.cpu-last.cpu).Seconds()/now.at.Sub(last.at).Seconds())
+				r.add(key(name, idleMemory), float64(now.memory)/(1<<20))
+			}
+			before[name] = now
+		}
+		if lab.Pause(ctx, idleWindow); ctx.Err() != nil {
+			break
+		}
+	}
+	return ctx.Err()
 }
 
-func (i idleness) String() string {
-	return fmt.Sprintf("%.1f %% CPU, %.0f MiB", 100*i.CPU, float64(i.Memory)/(1<<20))
-}
-
-// usage is what the processes of a daemon have used so far.
+// usage is what a daemon's processes have used up to an instant.
 type usage struct {
-	ticks           int64 // of 10 ms, USER_HZ
-	memory, written int64
+	at     time.Time
+	cpu    time.Duration
+	memory int // resident bytes
 }
 
-// idle measures the daemons of the holder and of another host for length. Meanwhile the prober is
-// stopped.
-func (a *arena) idle(ctx context.Context, length time.Duration) (holds, follows idleness, err error) {
-	holder, err := a.settle(ctx)
-	if err != nil {
-		return holds, follows, err
-	}
-	if err := a.Prober.Stop(); err != nil {
-		return holds, follows, err
-	}
-	if holds, follows, err = idleBoth(ctx, a.Daemons[holder], a.Daemons[a.Others(holder)[0]], length); err != nil {
-		return holds, follows, err
-	}
-	a.Prober, err = a.StartProber()
-	return holds, follows, err
-}
-
-// idleBoth measures two daemons at the same time.
-func idleBoth(ctx context.Context, a, b *lab.Daemon, length time.Duration) (x, y idleness, err error) {
-	var measuring sync.WaitGroup
-	var failed error
-	measuring.Go(func() { y, failed = idleOf(ctx, b, length) })
-	x, err = idleOf(ctx, a, length)
-	measuring.Wait()
-	return x, y, errors.Join(err, failed)
-}
-
-// idleOf measures a daemon for length.
-func idleOf(ctx context.Context, d *lab.Daemon, length time.Duration) (idleness, error) {
-	before, err := usageOf(d)
-	if err != nil {
-		return idleness{}, err
-	}
-	lab.Pause(ctx, length)
-	after, err := usageOf(d)
-	if err != nil {
-		return idleness{}, err
-	}
-	cpu := time.Duration(after.ticks-before.ticks) * 10 * time.Millisecond
-	return idleness{
-		CPU: cpu.Seconds() / length.Seconds(), Memory: after.memory, Written: after.written - before.written,
-	}, ctx.Err()
-}
-
-// usageOf adds up the usage of all processes in the daemon's process group (proc(5): stat, io,
-// status).
+// usageOf adds up the processes in the daemon's process group.
 func usageOf(d *lab.Daemon) (usage, error) {
-	var sum usage
-	stats, err := filepath.Glob("/proc/[0-9]*/stat")
+	const groupField, residentField = 2, 21 // of proc_pid_stat(5), counted from the state
+	sum := usage{at: time.Now()}
+	processes, err := filepath.Glob("/proc/[0-9]*")
 	if err != nil {
 		return sum, err
 	}
-	found := false
-	for _, path := range stats {
-		dir := filepath.Dir(path)
+	for _, dir := range processes {
+		pid, err := strconv.ParseInt(filepath.Base(dir), 10, 32)
 		fields := lab.StatFields(filepath.Base(dir))
-		if len(fields) < 13 || fields[2] != strconv.Itoa(d.PID()) {
+		if err != nil || len(fields) <= residentField || fields[groupField] != strconv.Itoa(d.PID()) {
 			continue
 		}
-		found = true
-		sum.ticks += number(fields[11]) + number(fields[12])
-		sum.memory += valueIn(filepath.Join(dir, "status"), "VmRSS:") << 10
-		sum.written += valueIn(filepath.Join(dir, "io"), "write_bytes:")
+		var used unix.Timespec
+		pages, err := strconv.Atoi(fields[residentField])
+		if err := errors.Join(err, unix.ClockGettime(cpuClock(int32(pid)), &used)); err != nil {
+			return sum, fmt.Errorf("read the usage of process %d: %w", pid, err)
+		}
+		sum.cpu += time.Duration(used.Nano())
+		sum.memory += pages * os.Getpagesize()
 	}
-	if !found {
-		return sum, fmt.Errorf("no process of the group %d", d.PID())
+	if sum.memory == 0 {
+		return sum, errors.New("the daemon is not running")
 	}
 	return sum, nil
 }
 
-// valueIn returns the number after a word at the start of a line.
-func valueIn(path, word string) int64 {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return 0
-	}
-	for line := range strings.Lines(string(text)) {
-		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == word {
-			return number(fields[1])
-		}
-	}
-	return 0
-}
-
-func number(text string) int64 {
-	n, _ := strconv.ParseInt(text, 10, 64)
-	return n
-}
+// cpuClock is clock_getcpuclockid(3).
+func cpuClock(pid int32) int32 { return ^pid<<3 | 2 }

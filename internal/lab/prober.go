@@ -49,7 +49,6 @@ func (l *Lab) StartProber() (*Prober, error) {
 }
 
 // StartProberFor is StartProber for another floating address, with another time between two rounds.
-// Beside other probers each millisecond is too much: each prober hears the answers to all.
 func (l *Lab) StartProberFor(floating netip.Addr, interval time.Duration) (*Prober, error) {
 	var number [8]byte
 	rand.Read(number[:]) // never fails, see its documentation
@@ -64,6 +63,9 @@ func (l *Lab) StartProberFor(floating netip.Addr, interval time.Duration) (*Prob
 	ns := l.Client.ns
 	if err := ns.within(func() (err error) { p.socket, err = packetSocket(); return err }); err != nil {
 		return nil, fmt.Errorf("start the prober: %w", err)
+	}
+	if err := acceptOnly(p.socket, floating); err != nil {
+		return nil, errors.Join(fmt.Errorf("filter the prober's socket: %w", err), unix.Close(p.socket))
 	}
 	var probes []*probe
 	for _, h := range l.Hosts {
@@ -130,6 +132,17 @@ func packetSocket() (int, error) {
 		return 0, fmt.Errorf("bind a packet socket to eth0: %w", err)
 	}
 	return fd, nil
+}
+
+// acceptOnly makes a packet socket receive only the IPv4 packets from one source.
+func acceptOnly(socket int, source netip.Addr) error {
+	filter := []unix.SockFilter{
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: atIP + 12},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: binary.BigEndian.Uint32(source.AsSlice()), Jf: 1},
+		{Code: unix.BPF_RET | unix.BPF_K, K: 1 << 16},
+		{Code: unix.BPF_RET | unix.BPF_K},
+	}
+	return unix.SetsockoptSockFprog(socket, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]})
 }
 
 // receiveUntil notes the answers that arrive until end.

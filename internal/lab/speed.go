@@ -6,83 +6,70 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"sync/atomic"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// Speed says how fast small datagrams get from the client to an address.
-type Speed struct {
-	Answer  time.Duration `json:"answer_ns"` // from a datagram to its answer, on average
-	Arrived int           `json:"arrived"`   // datagrams in a second, while the client sends as many as it can
-}
-
-// MeasureSpeed sends datagrams from the client to an address that host h has: one after another for a
-// second, and then as many as possible for a second.
-func (l *Lab) MeasureSpeed(ctx context.Context, h *Host, to netip.Addr) (s Speed, err error) {
-	var service, client *net.UDPConn
-	err = h.ns.within(func() (err error) {
-		service, err = net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, 0)))
+// MeasureThroughput returns the bytes per second that one TCP connection carries from the client
+// to an address of h. One thread sends and receives, and the kernel forwards the packets on that
+// thread too. So the result depends on the CPU time of the whole path, and not on the scheduler.
+func (l *Lab) MeasureThroughput(ctx context.Context, h *Host, to netip.Addr, length time.Duration) (float64, error) {
+	var listener *net.TCPListener
+	err := h.ns.within(func() (err error) {
+		listener, err = net.ListenTCP("tcp4", net.TCPAddrFromAddrPort(netip.AddrPortFrom(to, 0)))
 		return err
 	})
 	if err != nil {
-		return s, fmt.Errorf("listen on %s: %w", h, err)
+		return 0, fmt.Errorf("listen on %s: %w", h, err)
 	}
-	defer service.Close()
-	err = l.Client.ns.within(func() (err error) {
-		client, err = net.DialUDP("udp4", nil, service.LocalAddr().(*net.UDPAddr))
-		return err
-	})
+	defer listener.Close()
+	sender, err := l.Client.dialer(5*time.Second, nil)(ctx, "tcp4", listener.Addr().String())
 	if err != nil {
-		return s, fmt.Errorf("send from the client: %w", err)
+		return 0, err
 	}
-	defer client.Close()
-	var arrived atomic.Int64
-	go reply(service, &arrived)
-
-	began, answered := time.Now(), 0
-	for ; time.Since(began) < time.Second && ctx.Err() == nil; answered++ {
-		if err := exchange(client); err != nil {
-			return s, fmt.Errorf("a datagram from the client to %s at %s: %w", to, h, err)
-		}
+	defer sender.Close()
+	if err := listener.SetDeadline(time.Now().Add(5 * time.Second)); err != nil {
+		return 0, err
 	}
-	s.Answer = time.Since(began) / time.Duration(max(1, answered))
-
-	before := arrived.Load()
-	for began = time.Now(); time.Since(began) < time.Second && ctx.Err() == nil; {
-		for range 100 {
-			if _, err := client.Write(make([]byte, unanswered)); err != nil {
-				return s, fmt.Errorf("send from the client: %w", err)
-			}
-		}
+	receiver, err := listener.AcceptTCP()
+	if err != nil {
+		return 0, err
 	}
-	s.Arrived = int(float64(arrived.Load()-before) / time.Since(began).Seconds())
-	return s, ctx.Err()
+	defer receiver.Close()
+	if _, err := pump(sender.(*net.TCPConn), receiver, length/5); err != nil { // slow start
+		return 0, err
+	}
+	return pump(sender.(*net.TCPConn), receiver, length)
 }
 
-const answered, unanswered = 64, 65 // the sizes of datagrams
-
-// exchange sends a datagram and waits for the answer. A lost datagram is an error.
-func exchange(client *net.UDPConn) error {
-	var b [answered]byte
-	_, err := client.Write(b[:])
-	err = errors.Join(err, client.SetReadDeadline(time.Now().Add(time.Second)))
-	if err == nil {
-		_, err = client.Read(b[:])
-	}
-	return err
-}
-
-// reply counts the datagrams, and answers those of one size, until the socket is closed.
-func reply(service *net.UDPConn, arrived *atomic.Int64) {
-	var b [unanswered]byte
-	for {
-		n, from, err := service.ReadFromUDPAddrPort(b[:])
+// pump alternates between writing and reading without ever blocking, and returns the bytes read
+// per second.
+func pump(sender, receiver *net.TCPConn, length time.Duration) (float64, error) {
+	buffer, received, began := make([]byte, 256<<10), 0, time.Now()
+	for time.Since(began) < length {
+		if _, err := atOnce(sender, unix.Write, buffer[:len(buffer)/2]); err != nil {
+			return 0, fmt.Errorf("send: %w", err)
+		}
+		n, err := atOnce(receiver, unix.Read, buffer)
 		if err != nil {
-			return
+			return 0, fmt.Errorf("receive: %w", err)
 		}
-		arrived.Add(1)
-		if n == answered {
-			_, _ = service.WriteToUDPAddrPort(b[:n], from) // the client reports a missing answer
-		}
+		received += n
 	}
+	return float64(received) / time.Since(began).Seconds(), nil
+}
+
+// atOnce reads or writes as much as is possible without waiting.
+func atOnce(conn *net.TCPConn, call func(fd int, b []byte) (int, error), b []byte) (n int, err error) {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	var failure error
+	err = raw.Control(func(fd uintptr) { n, failure = call(int(fd), b) })
+	if errors.Is(failure, unix.EAGAIN) || errors.Is(failure, unix.EINTR) {
+		return 0, err
+	}
+	return n, errors.Join(err, failure)
 }

@@ -1,0 +1,168 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// results has all samples of one commit.
+type results struct {
+	Commit   string             `json:"commit"`
+	Date     string             `json:"date"`
+	Machine  string             `json:"machine"`
+	Scale    float64            `json:"scale"`
+	Sections map[string]*record `json:"sections"`
+}
+
+// record has the samples of one section. It is safe for concurrent use.
+type record struct {
+	mu       sync.Mutex
+	Samples  map[string]samples `json:"samples"` // by key
+	Problems []string           `json:"problems"`
+}
+
+// key names a series of samples.
+func key(parts ...string) string { return strings.Join(parts, " / ") }
+
+func (r *record) add(key string, value float64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.Samples[key] = append(r.Samples[key], value)
+}
+
+func (r *record) fail(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.Problems = append(r.Problems, err.Error())
+}
+
+// newResults describes the commit and the machine.
+func newResults(ctx context.Context, scale float64) *results {
+	find := func(pattern string, args ...string) string {
+		out, _ := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput() // what is unknown stays empty
+		if m := regexp.MustCompile(pattern).FindSubmatch(out); m != nil {
+			return string(m[1])
+		}
+		return ""
+	}
+	commit := find(`^([0-9a-f]+)\n$`, "git", "rev-parse", "--short=7", "HEAD")
+	if find(`(\.go)\n`, "git", "status", "--porcelain") != "" {
+		commit += " with changes"
+	}
+	return &results{
+		Commit: commit, Date: time.Now().UTC().Format(time.DateOnly), Scale: scale, Sections: make(map[string]*record),
+		Machine: fmt.Sprintf("Linux %s, %d cores (%s), %s of memory, keepalived %s",
+			find(`^([0-9.]+)`, "uname", "-r"), runtime.NumCPU(), find(`Model name:\s+(.+)`, "lscpu"),
+			find(`Mem:\s+(\S+)`, "free", "-h")+"B", find(`v([0-9.]+)`, "keepalived", "--version")),
+	}
+}
+
+// resume takes the sections of an earlier run of the same commit and scale, if there is one.
+func (r *results) resume(path string) {
+	var earlier results
+	text, err := os.ReadFile(path)
+	if err == nil && json.Unmarshal(text, &earlier) == nil && earlier.Commit == r.Commit && earlier.Scale == r.Scale {
+		maps.Copy(r.Sections, earlier.Sections)
+	}
+}
+
+func (r *results) save(path string) error {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, text, 0o644)
+}
+
+// of returns a series of samples; it is empty if it was not measured.
+func (r *results) of(parts ...string) samples {
+	for _, section := range r.Sections {
+		if s, ok := section.Samples[key(parts...)]; ok {
+			return s
+		}
+	}
+	return nil
+}
+
+// problems lists the failed runs, each with the first line of its error.
+func (r *results) problems() (all []string) {
+	for _, name := range slices.Sorted(maps.Keys(r.Sections)) {
+		for _, p := range r.Sections[name].Problems {
+			line, _, _ := strings.Cut(p, "\n")
+			all = append(all, fmt.Sprintf("%s: %.200s", name, line))
+		}
+	}
+	return all
+}
+
+// vipdOverlaps returns how long two vipd hosts answered in each run, including its repair.
+func (r *results) vipdOverlaps() (all samples) {
+	for _, section := range r.Sections {
+		for name, s := range section.Samples {
+			if strings.HasPrefix(name, plain) && strings.HasSuffix(name, anyOverlap) {
+				all = append(all, s...)
+			}
+		}
+	}
+	return all
+}
+
+func (r *results) splitBrains() int { return r.vipdOverlaps().positive() }
+
+// samples is a series of measurements. Its statistics are NaN if it has too few.
+type samples []float64
+
+// quantile returns the nearest-rank quantile.
+func (s samples) quantile(share float64) float64 {
+	if len(s) == 0 {
+		return math.NaN()
+	}
+	return slices.Sorted(slices.Values(s))[max(1, int(math.Ceil(share*float64(len(s))-1e-9)))-1]
+}
+
+func (s samples) median() float64 { return s.quantile(0.5) }
+func (s samples) max() float64    { return s.quantile(1) }
+
+// percentile returns a percentile only if at least five samples lie beyond it.
+func (s samples) percentile(percent int) float64 {
+	if len(s)*(100-percent) < 5*100 {
+		return math.NaN()
+	}
+	return s.quantile(float64(percent) / 100)
+}
+
+func (s samples) sum() (sum float64) {
+	if len(s) == 0 {
+		return math.NaN()
+	}
+	for _, v := range s {
+		sum += v
+	}
+	return sum
+}
+
+func (s samples) mean() float64 { return s.sum() / float64(len(s)) }
+
+// positive counts the samples above 0.
+func (s samples) positive() int {
+	return len(slices.DeleteFunc(slices.Clone(s), func(v float64) bool { return v <= 0 }))
+}
+
+// over divides each sample by the one that base has from the same round.
+func (s samples) over(base samples) (ratios samples) {
+	for i := range min(len(s), len(base)) {
+		ratios = append(ratios, s[i]/base[i])
+	}
+	return ratios
+}
