@@ -7,8 +7,8 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// announceFor is how long the VIPs are announced, once a second, after binding.
-const announceFor = 5 * time.Second
+// announceDuration is how long the VIPs are announced, once a second, after binding.
+const announceDuration = 5 * time.Second
 
 // Addresses is the known state of the VIPs on this host.
 type Addresses struct {
@@ -21,9 +21,9 @@ type Addresses struct {
 	Obstacle  string    // why Bind would fail, such as a missing interface; empty if no cause is known
 }
 
-// placed reports whether this host bound the VIPs under a lease, fully or in
+// boundUnderLease reports whether this host bound the VIPs under a lease, fully or in
 // part. Otherwise any VIPs present are leftovers that could not be removed.
-func (a Addresses) placed() bool { return a.Complete || a.BindErr != "" }
+func (a Addresses) boundUnderLease() bool { return a.Complete || a.BindErr != "" }
 
 // noteBound records the result of [Bind]. A failure with a known cause needs no
 // backoff, because the agent sees when the cause goes away. Any other failure
@@ -63,9 +63,9 @@ func (d *decision) noteDrift(e Drifted) {
 	switch {
 	case !d.mayKeep():
 		d.do(Unbind{})
-	case d.waits():
+	case d.inGrace():
 		// the next tick binds what is missing
-	case e.Missing && d.Addresses.Complete && d.Move.keeps():
+	case e.Missing && d.Addresses.Complete && d.Move.keepsAddresses():
 		if d.Addresses.Obstacle == "" { // otherwise the VIP disappeared with its interface
 			d.Interference.note("took an address off while this host held it, and the routes with it as their source went too: add them again", d.now)
 		}
@@ -78,16 +78,16 @@ func (d *decision) noteDrift(e Drifted) {
 // keeps renewing while the service stops, which may take a long time.
 func (d *decision) renew() {
 	switch a := d.Addresses; {
-	case !a.Bound, d.isOver(): // [decision.outlast] ends the grace period
-	case !d.mayKeep(), !d.Move.keeps(), !a.placed():
+	case !a.Bound, d.graceExpired(): // [decision.updateGrace] ends the grace period
+	case !d.mayKeep(), !d.Move.keepsAddresses(), !a.boundUnderLease():
 		d.do(Unbind{})
 	default:
 		d.do(Bind{})
 		switch {
-		case d.waits():
-		case d.now.Sub(a.Since) < announceFor:
+		case d.inGrace():
+		case d.now.Sub(a.Since) < announceDuration:
 			d.do(Announce{})
-		case d.now.Sub(a.Added) < announceFor:
+		case d.now.Sub(a.Added) < announceDuration:
 			d.do(AnnounceAdded{})
 		}
 	}
@@ -99,16 +99,16 @@ func (d *decision) renew() {
 func (d *decision) hold() {
 	switch {
 	case !d.mayHold():
-		d.letGo()
+		d.release()
 	case !d.cleared():
 		d.unbind()
 		d.Hook.want(d.roleWithoutLease(), 0)
-		d.clear()
+		d.advanceFencing()
 	case d.Orders.Stopping:
 		// shutting down: start nothing new
 	case d.Addresses.Complete:
 		if d.Hook.WantedTerm != d.Lease.Term {
-			d.appear()
+			d.markServing()
 		}
 		d.runService()
 	case d.Addresses.BindErr == "" && d.mayBegin():
@@ -116,22 +116,22 @@ func (d *decision) hold() {
 	}
 }
 
-// appear records that the VIPs are reachable from now on, and announces them.
-func (d *decision) appear() {
+// markServing records that the VIPs are reachable from now on, and announces them.
+func (d *decision) markServing() {
 	d.Addresses.Since = d.now
 	d.do(Announce{})
 }
 
-// grow records that a reload added VIPs.
-func (a *Addresses) grow(now time.Time) { a.Added = now }
+// markAdded records that a reload added VIPs.
+func (a *Addresses) markAdded(now time.Time) { a.Added = now }
 
 // mayBegin reports whether this host may start binding the VIPs.
 func (d *decision) mayBegin() bool {
 	return d.fitness() == lease.Ready || (d.Search.Alone || d.Lease.Frozen) && !d.Orders.Paused
 }
 
-// letGo removes the VIPs and stops the service. During shutdown it then exits.
-func (d *decision) letGo() {
+// release removes the VIPs and stops the service. During shutdown it then exits.
+func (d *decision) release() {
 	d.unbind()
 	d.Hook.want(d.roleWithoutLease(), 0)
 	if d.Orders.Stopping && !d.Lease.Leading && !d.Addresses.Bound && (d.Hook.settled() || d.Orders.Urgent) {
@@ -144,7 +144,7 @@ func (d *decision) unbind() {
 	if !d.Addresses.Bound || d.Addresses.UnbindErr != "" {
 		return
 	}
-	if !d.Move.bequeaths() || !d.Policy.Bequeath {
+	if !d.Move.canSendConnections() || !d.Policy.Bequeath {
 		d.do(ResetConnections{})
 	}
 	d.do(Unbind{})

@@ -75,37 +75,37 @@ type Config struct {
 	// CheckService runs the holder checks until ctx is done, and returns when
 	// their last run has finished.
 	CheckService func(ctx context.Context, x StartChecks)
-	Alive        func() // feeds the watchdog about once a second; see [Agent.patiently] for the exception
+	Alive        func() // feeds the watchdog about once a second; see [Agent.callWithWatchdog] for the exception
 	Log          *zap.Logger
 }
 
 // Agent performs the actions that [Step] returns. Its methods are safe for
 // concurrent use.
 type Agent struct {
-	cfg      Config
-	events   chan Event
-	done     chan struct{}
-	beside   sync.WaitGroup // background goroutines
-	requests atomic.Int64
-	replies  map[int]chan Reply // used only by the Run goroutine
-	asks     chan ask
-	changes  chan change
-	state    atomic.Pointer[State]
-	laps     laps
+	cfg          Config
+	events       chan Event
+	done         chan struct{}
+	background   sync.WaitGroup // background goroutines
+	requests     atomic.Int64
+	replies      map[int]chan Reply // used only by the Run goroutine
+	requestQueue chan pendingRequest
+	changes      chan configChange
+	state        atomic.Pointer[State]
+	stages       stageTimer
 
 	// Used only by the Run goroutine:
-	fencing   context.CancelCauseFunc // cancels the fence hook; nil if none was started
-	fencingIn uint64                  // lease term for which the fence hook runs
-	warming   context.CancelCauseFunc // cancels the prepare hook; nil if none was started
-	checks    *holderChecks           // most recently started holder checks; nil if none
-	looking   chan view               // receives the result of the running drift check; nil if none is running
-	looked    time.Time               // when the last drift check started
-	placed    int                     // incremented when Addresses.Bound or Addresses.Complete changes
-	due       bool                    // a tick is deferred until the running drift check ends
+	cancelFence    context.CancelCauseFunc // cancels the fence hook; nil if none was started
+	fenceTerm      uint64                  // lease term for which the fence hook runs
+	cancelPrepare  context.CancelCauseFunc // cancels the prepare hook; nil if none was started
+	checks         *holderChecks           // most recently started holder checks; nil if none
+	driftDone      chan driftResult        // receives the result of the running drift check; nil if none is running
+	lastDriftCheck time.Time               // when the last drift check started
+	bindGeneration int                     // incremented when Addresses.Bound or Addresses.Complete changes
+	tickDeferred   bool                    // a tick is deferred until the running drift check ends
 }
 
-// ask is a request event whose sender waits for a reply.
-type ask struct {
+// pendingRequest is a request event whose sender waits for a reply.
+type pendingRequest struct {
 	event   Event
 	request int
 	reply   chan Reply
@@ -113,7 +113,7 @@ type ask struct {
 
 // New returns an agent. Call [Agent.Run] to start it.
 func New(cfg Config) *Agent {
-	a := &Agent{cfg: cfg, events: make(chan Event, 16), done: make(chan struct{}), replies: make(map[int]chan Reply), asks: make(chan ask), changes: make(chan change)}
+	a := &Agent{cfg: cfg, events: make(chan Event, 16), done: make(chan struct{}), replies: make(map[int]chan Reply), requestQueue: make(chan pendingRequest), changes: make(chan configChange)}
 	a.state.Store(&State{Policy: cfg.Policy, Orders: Orders{Paused: cfg.Paused}})
 	return a
 }
@@ -133,7 +133,7 @@ func (a *Agent) Report(e Event) {
 // Transfer performs the switchover m. It blocks until another member is leader.
 func (a *Agent) Transfer(ctx context.Context, m election.Move) (election.Moved, error) {
 	request := int(a.requests.Add(1))
-	r := a.ask(ctx, request, TransferAsked{Request{ID: request, Move: m}})
+	r := a.submit(ctx, request, TransferAsked{Request{ID: request, Move: m}})
 	return r.Moved, r.Err
 }
 
@@ -141,14 +141,14 @@ func (a *Agent) Transfer(ctx context.Context, m election.Move) (election.Moved, 
 // this host. It blocks until the hook exits.
 func (a *Agent) Prepare(ctx context.Context) error {
 	request := int(a.requests.Add(1))
-	return a.ask(ctx, request, PrepareAsked{request}).Err
+	return a.submit(ctx, request, PrepareAsked{request}).Err
 }
 
-// ask sends a request to the agent and waits for the reply.
-func (a *Agent) ask(ctx context.Context, request int, e Event) Reply {
-	q := ask{e, request, make(chan Reply, 1)}
+// submit sends a request to the agent and waits for the reply.
+func (a *Agent) submit(ctx context.Context, request int, e Event) Reply {
+	q := pendingRequest{e, request, make(chan Reply, 1)}
 	select {
-	case a.asks <- q:
+	case a.requestQueue <- q:
 	case <-a.done:
 		return Reply{Err: errStopping}
 	case <-ctx.Done():
@@ -169,64 +169,64 @@ func (a *Agent) ask(ctx context.Context, request int, e Event) Reply {
 // removed and the lease is handed over.
 //
 // ctx bounds hooks and switchovers. Cancelling it forces an exit: Run cancels
-// running work and waits up to [patience] for it to end.
+// running work and waits up to [shutdownTimeout] for it to end.
 func (a *Agent) Run(ctx context.Context) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	defer a.conclude(cancel)
+	defer a.shutdown(cancel)
 	tick := time.NewTimer(coalesce.Wait(time.Second))
 	defer tick.Stop()
 	released := a.perform(ctx, Unbind{})
-	a.take(ctx, a.patiently(ctx, func() Event { return GateChecked{Err: hint.Text(a.cfg.Kernel.Check())} }))
-	a.take(ctx, released)
+	a.process(ctx, a.callWithWatchdog(ctx, func() Event { return GateChecked{Err: hint.Text(a.cfg.Kernel.Check())} }))
+	a.process(ctx, released)
 	for !a.State().Orders.Done {
 		drift := a.cfg.Drift
-		if a.looking != nil {
+		if a.driftDone != nil {
 			drift = nil // leave the signal for the next drift check
 		}
 		select {
 		case e := <-a.events:
-			a.take(ctx, a.lease()) // the lease may have expired while this process was suspended
-			a.take(ctx, e)
-		case q := <-a.asks:
+			a.process(ctx, a.lease()) // the lease may have expired while this process was suspended
+			a.process(ctx, e)
+		case q := <-a.requestQueue:
 			a.replies[q.request] = q.reply
-			a.take(ctx, q.event)
+			a.process(ctx, q.event)
 		case c := <-a.changes:
 			c.reply <- a.reconfigure(ctx, c)
 		case <-a.cfg.Lease:
-			a.take(ctx, a.lease())
+			a.process(ctx, a.lease())
 		case <-drift:
-			a.look()
-		case v := <-a.looking:
-			a.see(ctx, v)
+			a.startDriftCheck()
+		case v := <-a.driftDone:
+			a.finishDriftCheck(ctx, v)
 		case <-tick.C:
 			tick.Reset(coalesce.Wait(time.Second))
 			a.cfg.Alive()
-			a.take(ctx, a.lease())
-			a.tick(ctx, pending(drift))
+			a.process(ctx, a.lease())
+			a.tick(ctx, tryReceive(drift))
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// patience is how long Run waits for cancelled work. It is longer than a killed
+// shutdownTimeout is how long Run waits for cancelled work. It is longer than a killed
 // hook needs to exit.
-const patience = 2 * time.Second
+const shutdownTimeout = 2 * time.Second
 
-// conclude cancels the background goroutines and waits for them. In a graceful
+// shutdown cancels the background goroutines and waits for them. In a graceful
 // shutdown the switchover has already finished.
-func (a *Agent) conclude(cancel context.CancelCauseFunc) {
-	close(a.done) // Report and [Agent.ask] now return immediately
+func (a *Agent) shutdown(cancel context.CancelCauseFunc) {
+	close(a.done) // Report and [Agent.submit] now return immediately
 	cancel(errStopping)
 	ended := make(chan struct{})
 	go func() {
-		a.beside.Wait()
+		a.background.Wait()
 		close(ended)
 	}()
 	select {
 	case <-ended:
-	case <-time.After(patience):
-		a.cfg.Log.Warn("something that was cancelled hangs; it is left behind", zap.Duration("waited", patience))
+	case <-time.After(shutdownTimeout):
+		a.cfg.Log.Warn("something that was cancelled hangs; it is left behind", zap.Duration("waited", shutdownTimeout))
 	}
 }
 
@@ -235,9 +235,9 @@ func (a *Agent) lease() Event {
 	return LeaseChanged{Held: l.Held, Ending: l.Ending, Leading: e.Leading(), Term: l.Term, Chosen: l.Chosen, Frozen: e.Frozen() != nil, Preferred: e.Preferred(), Superseded: l.Superseded}
 }
 
-// take passes e to [Step], performs the resulting actions, and processes their
+// process passes e to [Step], performs the resulting actions, and processes their
 // results in turn. It skips nil events, which stand for no result.
-func (a *Agent) take(ctx context.Context, e Event) {
+func (a *Agent) process(ctx context.Context, e Event) {
 	for queue := []Event{e}; len(queue) > 0; queue = queue[1:] {
 		if queue[0] == nil {
 			continue
@@ -245,15 +245,15 @@ func (a *Agent) take(ctx context.Context, e Event) {
 		before := a.State()
 		after, actions := Step(before, queue[0], time.Now())
 		a.state.Store(&after)
-		a.laps.note(before.Move.Stage, after.Move.Stage)
+		a.stages.record(before.Move.Stage, after.Move.Stage)
 		if after.Addresses.Bound != before.Addresses.Bound || after.Addresses.Complete != before.Addresses.Complete {
-			a.placed++
+			a.bindGeneration++
 		}
 		if was, is := before.tenure(), after.tenure(); was != is {
 			a.cfg.Election.SetTenure(is)
 		}
 		a.stopScripts(after)
-		a.tell(before, after, queue[0])
+		a.logChanges(before, after, queue[0])
 		for _, action := range actions {
 			answer := a.perform(ctx, action)
 			if _, ok := answer.(Bound); ok {

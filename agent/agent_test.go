@@ -227,7 +227,7 @@ func TestTheEndWaitsForAHookThatWasKilledUnlessItHangs(t *testing.T) {
 	}{
 		{0, 0, "hook STOP, hook done"},
 		{time.Second, time.Second, "hook STOP, hook done"},
-		{time.Hour, patience, "hook STOP"},
+		{time.Hour, shutdownTimeout, "hook STOP"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			h := start(t.Context())
@@ -341,7 +341,7 @@ func TestThePrepareHookRunsWhenAHolderAsks(t *testing.T) {
 		want(t, h.since(), "hook PREPARE, hook done")
 		h.elect(3, true)
 		h.since()
-		if err := h.agent.Prepare(t.Context()); !errors.Is(err, errLeads) {
+		if err := h.agent.Prepare(t.Context()); !errors.Is(err, errAlreadyLeader) {
 			t.Errorf("the holder itself is asked: %v", err)
 		}
 	})
@@ -409,7 +409,7 @@ func TestAMoveEndsWithTheLease(t *testing.T) {
 		}()
 		h.since()
 		h.elect(3, false)
-		if err := <-done; !errors.Is(err, errLost) {
+		if err := <-done; !errors.Is(err, errLeaseLost) {
 			t.Errorf("the transfer: %v", err)
 		}
 		want(t, h.since(), "reset, unbind, hook BACKUP, hook done")
@@ -418,7 +418,7 @@ func TestAMoveEndsWithTheLease(t *testing.T) {
 
 func TestASuccessorIsLookedAtAgainAfterItHasWarmedUp(t *testing.T) {
 	inBubble(t, func(t *testing.T, h *host) {
-		if err := h.agent.ready(t.Context(), Prepare{Warm: true, Recheck: true}); err == nil {
+		if err := h.agent.prepareSuccessor(t.Context(), Prepare{Warm: true, Recheck: true}); err == nil {
 			t.Error("it is lost, and was taken for prepared")
 		}
 		want(t, h.since(), "prepare ")

@@ -45,7 +45,7 @@ func (r *rival) successor(f FindSuccessor) Event {
 	if to.Healthy || to.Able && f.Least == lease.Unwell {
 		return Found{Request: f.Request, To: &to}
 	}
-	return Found{Request: f.Request, Err: errLost}
+	return Found{Request: f.Request, Err: errLeaseLost}
 }
 
 func (r *rival) member() cluster.Member {

@@ -4,8 +4,8 @@ import "time"
 
 const (
 	firstBackoff = 30 * time.Second
-	mostBackoff  = time.Hour
-	proven       = 5 * time.Minute // uptime of the service that resets the failure count
+	maxBackoff   = time.Hour
+	stablePeriod = 5 * time.Minute // uptime of the service that resets the failure count
 )
 
 // Backoff delays the next attempt to hold after this host failed to bind the
@@ -17,14 +17,14 @@ type Backoff struct {
 	Service  bool      // the service failed, and this host has holder checks
 }
 
-// length returns the backoff duration, which doubles with each consecutive
+// duration returns the backoff duration, which doubles with each consecutive
 // failure.
-func (b Backoff) length() time.Duration {
+func (b Backoff) duration() time.Duration {
 	d := firstBackoff
-	for i := 1; i < b.Failures && d < mostBackoff; i++ {
+	for i := 1; i < b.Failures && d < maxBackoff; i++ {
 		d *= 2
 	}
-	return min(d, mostBackoff)
+	return min(d, maxBackoff)
 }
 
 // fail starts a backoff after a failed attempt to hold. A failure during the
@@ -35,7 +35,7 @@ func (d *decision) fail(failure string, service bool) {
 		d.Search.restart()
 		b.Failures++
 	}
-	b.Until, b.Failure, b.Service = d.now.Add(b.length()), failure, service
+	b.Until, b.Failure, b.Service = d.now.Add(b.duration()), failure, service
 }
 
 // failService starts a backoff after a holder check failed. In a drill the
@@ -54,23 +54,23 @@ func (d *decision) failService(failure string, counts bool) {
 }
 
 // prolong restarts the backoff timer at now.
-func (b *Backoff) prolong(now time.Time) { b.Until = now.Add(b.length()) }
+func (b *Backoff) prolong(now time.Time) { b.Until = now.Add(b.duration()) }
 
-// cutShort makes the next tick end a backoff caused by a service failure, and
+// expire makes the next tick end a backoff caused by a service failure, and
 // resets the failure count.
-func (b *Backoff) cutShort(now time.Time) {
+func (b *Backoff) expire(now time.Time) {
 	if b.Failure != "" && b.Service {
 		b.Until, b.Failures = now, 0
 	}
 }
 
-// recover ends an expired backoff, and resets the failure count once the
+// updateBackoff ends an expired backoff, and resets the failure count once the
 // service has been up long enough. A host with no successor retries sooner,
 // unless it has holder checks.
-func (d *decision) recover() {
+func (d *decision) updateBackoff() {
 	b := &d.Backoff
 	if b.Failure == "" {
-		if d.Lease.Held && d.Addresses.Complete && d.isUp() && d.now.Sub(d.Service.Since) >= proven {
+		if d.Lease.Held && d.Addresses.Complete && d.isUp() && d.now.Sub(d.Service.Since) >= stablePeriod {
 			b.Failures = 0
 		}
 		return
@@ -80,7 +80,7 @@ func (d *decision) recover() {
 		d.retryService()
 		return
 	}
-	retry := d.Search.Alone && !b.Service && !d.now.Before(b.Until.Add(firstBackoff-b.length()))
+	retry := d.Search.Alone && !b.Service && !d.now.Before(b.Until.Add(firstBackoff-b.duration()))
 	if over {
 		d.endBackoff()
 	}

@@ -31,7 +31,7 @@ func Rehearse(s cluster.Status, kind, target string) (Forecast, error) {
 		}
 		return Forecast{Before: s.Leader.Name, After: to, Why: why, Planned: true}, err
 	}
-	suppose, err := supposed(s.Leader, kind)
+	suppose, err := drillScenario(s.Leader, kind)
 	if err != nil {
 		return Forecast{}, err
 	}
@@ -55,8 +55,8 @@ func Whole(s cluster.Status) error {
 	return nil
 }
 
-// supposed returns the failure that a drill injects on the holder.
-func supposed(holder cluster.Member, kind string) (Suppose, error) {
+// drillScenario returns the failure that a drill injects on the holder.
+func drillScenario(holder cluster.Member, kind string) (Suppose, error) {
 	if kind != cluster.DrillCheck {
 		return Suppose{Lose: []string{holder.ID}}, nil // a stopped holder also loses its vote
 	}

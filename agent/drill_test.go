@@ -57,10 +57,10 @@ func TestADrillIsForetoldOrRefused(t *testing.T) {
 }
 
 func TestTheStagesOfTheLastMoveAreMeasured(t *testing.T) {
-	var l laps
+	var l stageTimer
 	for _, move := range [][]Stage{{Staying, Preparing, Draining, Staying}, {Staying, Preparing, Hooking, Hooking, Unbinding, Moving, Staying, Staying}} {
 		for i := range move[1:] {
-			l.note(move[i], move[i+1])
+			l.record(move[i], move[i+1])
 		}
 	}
 	var got []Stage

@@ -6,8 +6,8 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// fencePause is the retry interval of a failing fence hook.
-const fencePause = 5 * time.Second
+// fenceRetryInterval is the retry interval of a failing fence hook.
+const fenceRetryInterval = 5 * time.Second
 
 // Fencing tracks the fencing of previous holders that did not release cleanly.
 // It applies only if a fence hook is configured.
@@ -21,12 +21,12 @@ type Fencing struct {
 	Again    time.Time        // when to retry the hook
 }
 
-// forget clears the errors of the previous term.
-func (f *Fencing) forget() { f.ClaimErr, f.Err = "", "" }
+// clearErrors clears the errors of the previous term.
+func (f *Fencing) clearErrors() { f.ClaimErr, f.Err = "", "" }
 
-// carry extends the last claim to term, because no other host has held in
+// extendTo extends the last claim to term, because no other host has held in
 // between.
-func (f *Fencing) carry(term uint64) { f.Claimed = term }
+func (f *Fencing) extendTo(term uint64) { f.Claimed = term }
 
 // begin enables fencing from the lease after term on.
 func (f *Fencing) begin(term uint64) { f.Claimed, f.Unfenced = term, nil }
@@ -37,9 +37,9 @@ func (s State) cleared() bool {
 	return !s.Policy.Fence || s.Fencing.Claimed == s.Lease.Term && len(s.Fencing.Unfenced) == 0
 }
 
-// clear advances fencing: it asks which holders must be fenced, then runs the
+// advanceFencing advances fencing: it asks which holders must be fenced, then runs the
 // fence hook for each.
-func (d *decision) clear() {
+func (d *decision) advanceFencing() {
 	f := &d.Fencing
 	switch {
 	case d.Orders.Stopping, !d.mayBegin(), f.Claiming:
@@ -48,7 +48,7 @@ func (d *decision) clear() {
 			f.Claiming = true
 			d.do(Claim{d.Lease.Term})
 		}
-	case !d.scripting() && (f.Err == "" || !d.now.Before(f.Again)):
+	case !d.scriptRunning() && (f.Err == "" || !d.now.Before(f.Again)):
 		f.Running = true
 		m := f.Unfenced[0]
 		d.do(RunFence{Previous: m, Term: d.Lease.Term, Reason: m.Name + " held before and has not let go in order"})
@@ -74,7 +74,7 @@ func (d *decision) noteFenced(e Fenced) {
 		return
 	}
 	if f.Err = e.Err; e.Err != "" && !d.Policy.FenceProceeds {
-		f.Again = d.now.Add(fencePause)
+		f.Again = d.now.Add(fenceRetryInterval)
 		return
 	}
 	d.do(RecordFenced{f.Unfenced[0], d.Lease.Term})

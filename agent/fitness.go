@@ -8,20 +8,20 @@ import (
 )
 
 const (
-	paused          = "paused by an operator"
-	everybodyUnwell = "all hosts are unwell, and all_unhealthy is release"
+	reasonPaused       = "paused by an operator"
+	reasonAllUnhealthy = "all hosts are unwell, and all_unhealthy is release"
 )
 
 func (s State) fitness() lease.Fitness {
-	fitness, _ := s.judge()
+	fitness, _ := s.fitnessAndReason()
 	return fitness
 }
 
-// judge returns this host's fitness and, unless it is Ready, the reason. An
+// fitnessAndReason returns this host's fitness and, unless it is Ready, the reason. An
 // unhealthy holder keeps the lease until a better host takes over. If there is
 // none, Policy.Release decides.
-func (s State) judge() (lease.Fitness, string) {
-	ailment := s.ailment()
+func (s State) fitnessAndReason() (lease.Fitness, string) {
+	problem := s.unhealthyReason()
 	switch {
 	case s.Orders.Done, s.Orders.Stopping && !s.Lease.Held:
 		return lease.Unable, "stopping"
@@ -30,26 +30,26 @@ func (s State) judge() (lease.Fitness, string) {
 	case !s.Gate.Armed:
 		return lease.Unable, "the gate is not armed: " + s.Gate.Err
 	case s.Orders.Paused && !s.Lease.Held:
-		return lease.Unable, paused
+		return lease.Unable, reasonPaused
 	case !s.Health.Known:
 		return lease.Unable, "not every check has run yet"
 	case s.Health.Excluded != "":
-		return lease.Unable, cmp.Or(ailment, "an exclusive check does not pass here: "+s.Health.Excluded)
+		return lease.Unable, cmp.Or(problem, "an exclusive check does not pass here: "+s.Health.Excluded)
 	case s.Orders.Paused:
-		return lease.Unwell, paused
-	case s.Health.Healthy && ailment == "":
+		return lease.Unwell, reasonPaused
+	case s.Health.Healthy && problem == "":
 		return lease.Ready, ""
 	case s.released():
-		return lease.Unable, everybodyUnwell
+		return lease.Unable, reasonAllUnhealthy
 	case s.Search.Alone && !s.Policy.Release:
-		return lease.LastResort, ailment
+		return lease.LastResort, problem
 	}
-	return lease.Unwell, ailment
+	return lease.Unwell, problem
 }
 
-// ailment returns why this host is unhealthy, or "". A failing check takes
+// unhealthyReason returns why this host is unhealthy, or "". A failing check takes
 // precedence over an obstacle, and an obstacle over a backoff.
-func (s State) ailment() string {
+func (s State) unhealthyReason() string {
 	switch {
 	case !s.Health.Healthy:
 		return s.Health.Reason
@@ -66,7 +66,7 @@ func (s State) ailment() string {
 // onlyExcluded reports whether nothing but an exclusive check keeps this host from holding. That is the
 // normal state of a standby host.
 func (s State) onlyExcluded() bool {
-	return s.Health.Excluded != "" && s.Gate.Armed && s.ailment() == ""
+	return s.Health.Excluded != "" && s.Gate.Armed && s.unhealthyReason() == ""
 }
 
 // released reports whether this host gives up the VIPs because no host is

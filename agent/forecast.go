@@ -47,7 +47,7 @@ func (f Suppose) Forecast(s cluster.Status) (Forecast, error) {
 	}
 	holder, _ := s.Holder()
 	forecast := Forecast{Before: holder.Name}
-	forecast.After, forecast.Why, forecast.Planned = next(then)
+	forecast.After, forecast.Why, forecast.Planned = predictHolder(then)
 	for _, m := range then.Members {
 		what, _ := m.Obstacle(s.Detect)
 		priority := m.EffectivePriority()
@@ -75,7 +75,7 @@ func Successor(s cluster.Status, target string) (string, error) {
 	case target == "":
 		return "", election.ErrNoSuccessor
 	}
-	m, err := named(s, target)
+	m, err := findMember(s, target)
 	if err != nil {
 		return "", err
 	}
@@ -91,43 +91,43 @@ func (f Suppose) after(s cluster.Status) (cluster.Status, error) {
 	s.Members = slices.Clone(s.Members)
 	for i := range s.Members {
 		if m := &s.Members[i]; m.Contact < 0 {
-			lose(m, s)
+			markUnreachable(m, s)
 		}
 	}
 	for _, name := range f.Lose {
-		m, err := named(s, name)
+		m, err := findMember(s, name)
 		if err != nil {
 			return s, err
 		}
-		lose(m, s)
+		markUnreachable(m, s)
 	}
 	for _, name := range f.Pause {
-		m, err := named(s, name)
+		m, err := findMember(s, name)
 		if err != nil {
 			return s, err
 		}
 		m.Paused = true
-		revise(m, s)
+		refreshCondition(m, s)
 	}
 	for _, at := range f.Fail {
 		check, name, ok := strings.Cut(at, "@")
 		if !ok {
 			return s, cluster.Unknown(fmt.Sprintf("%q does not say on which host", at), "write CHECK@NODE, for example appsvc@vm1")
 		}
-		m, err := named(s, name)
+		m, err := findMember(s, name)
 		if err == nil {
-			err = fail(m, check, m.ID == s.Leader.ID)
+			err = failCheck(m, check, m.ID == s.Leader.ID)
 		}
 		if err != nil {
 			return s, err
 		}
-		revise(m, s)
+		refreshCondition(m, s)
 	}
 	return s, nil
 }
 
-// named finds a member by name or ID.
-func named(s cluster.Status, name string) (*cluster.MemberStatus, error) {
+// findMember finds a member by name or ID.
+func findMember(s cluster.Status, name string) (*cluster.MemberStatus, error) {
 	i := slices.IndexFunc(s.Members, func(m cluster.MemberStatus) bool { return m.Name == name || m.ID == name })
 	if i < 0 {
 		return nil, cluster.UnknownMember(name)
@@ -135,10 +135,10 @@ func named(s cluster.Status, name string) (*cluster.MemberStatus, error) {
 	return &s.Members[i], nil
 }
 
-func lose(m *cluster.MemberStatus, s cluster.Status) { m.Contact = 2 * s.Detect }
+func markUnreachable(m *cluster.MemberStatus, s cluster.Status) { m.Contact = 2 * s.Detect }
 
-// fail marks a member's check as failed.
-func fail(m *cluster.MemberStatus, name string, holds bool) error {
+// failCheck marks a member's check as failed.
+func failCheck(m *cluster.MemberStatus, name string, holds bool) error {
 	i := slices.IndexFunc(m.Checks, func(c cluster.Check) bool { return c.Name == name })
 	if i < 0 {
 		var names []string
@@ -159,8 +159,8 @@ func fail(m *cluster.MemberStatus, name string, holds bool) error {
 	return nil
 }
 
-// revise recomputes the condition that a member's agent would report.
-func revise(m *cluster.MemberStatus, s cluster.Status) {
+// refreshCondition recomputes the condition that a member's agent would report.
+func refreshCondition(m *cluster.MemberStatus, s cluster.Status) {
 	reason := m.Reason
 	m.Member = stateOf(*m, s).condition().Of(m.Member)
 	m.Reason = cmp.Or(reason, m.Reason)
@@ -182,8 +182,8 @@ func stateOf(m cluster.MemberStatus, s cluster.Status) State {
 	}
 }
 
-// next predicts the next holder.
-func next(s cluster.Status) (name, why string, planned bool) {
+// predictHolder predicts the next holder.
+func predictHolder(s cluster.Status) (name, why string, planned bool) {
 	voters, left := 0, []cluster.MemberStatus(nil)
 	for _, m := range s.Members {
 		if !m.Voter {
@@ -199,13 +199,13 @@ func next(s cluster.Status) (name, why string, planned bool) {
 	slices.SortFunc(left, func(a, b cluster.MemberStatus) int { return cluster.Compare(a.Member, b.Member) })
 	i := slices.IndexFunc(left, func(m cluster.MemberStatus) bool { return m.ID == s.Leader.ID })
 	if i < 0 {
-		return elected(left[0].Member)
+		return predictFailover(left[0].Member)
 	}
 	s.Leader = left[i].Member
 	leader, others := stateOf(left[i], s), slices.Delete(slices.Clone(left), i, i+1)
 	if leader.fitness() != lease.Ready {
 		what, _ := left[i].Obstacle(s.Detect)
-		return relieved(leader, s.Leader, what, others)
+		return predictSwitchover(leader, s.Leader, what, others)
 	}
 	for _, m := range others {
 		if other := stateOf(m, s); other.wouldPreempt() {
@@ -215,9 +215,9 @@ func next(s cluster.Status) (name, why string, planned bool) {
 	return s.Leader.Name, "it is well, and stays", false
 }
 
-// elected predicts the outcome when the leader has failed and best is the best
+// predictFailover predicts the outcome when the leader has failed and best is the best
 // remaining member.
-func elected(best cluster.Member) (name, why string, planned bool) {
+func predictFailover(best cluster.Member) (name, why string, planned bool) {
 	switch {
 	case best.Healthy:
 		return best.Name, fmt.Sprintf("it is the best of those that are left (priority %d)", best.EffectivePriority()), false
@@ -227,9 +227,9 @@ func elected(best cluster.Member) (name, why string, planned bool) {
 	return "", "none of those that are left can hold", false
 }
 
-// relieved predicts the outcome when the leader m is unhealthy for the reason
+// predictSwitchover predicts the outcome when the leader m is unhealthy for the reason
 // what. others is sorted best first.
-func relieved(leader State, m cluster.Member, what string, others []cluster.MemberStatus) (
+func predictSwitchover(leader State, m cluster.Member, what string, others []cluster.MemberStatus) (
 	name, why string, planned bool,
 ) {
 	var best cluster.Member
@@ -239,7 +239,7 @@ func relieved(leader State, m cluster.Member, what string, others []cluster.Memb
 	switch {
 	case !leader.isUnfit():
 		return m.Name, fmt.Sprintf("it is %s, but the cluster is frozen", what), false
-	case election.Suffices(best, leader.least()):
+	case election.Suffices(best, leader.minSuccessorFitness()):
 		return best.Name, fmt.Sprintf("%s is %s; it is the best of the others (priority %d)", m.Name, what, best.EffectivePriority()), true
 	case !m.Able:
 		return "", fmt.Sprintf("%s is %s, and no other host can hold", m.Name, what), false

@@ -14,40 +14,40 @@ type Grace struct {
 	Until time.Time // zero outside a grace period
 }
 
-// waits reports whether this host is in a grace period.
-func (s State) waits() bool { return !s.Grace.Until.IsZero() }
+// inGrace reports whether this host is in a grace period.
+func (s State) inGrace() bool { return !s.Grace.Until.IsZero() }
 
-// isOver reports whether the grace period has expired.
-func (d *decision) isOver() bool { return d.waits() && !d.now.Before(d.Grace.Until) }
+// graceExpired reports whether the grace period has expired.
+func (d *decision) graceExpired() bool { return d.inGrace() && !d.now.Before(d.Grace.Until) }
 
-// outlast keeps the VIPs and the service for up to Policy.Grace after the lease
+// updateGrace keeps the VIPs and the service for up to Policy.Grace after the lease
 // expires, and carries them over into the next lease.
-func (d *decision) outlast() {
+func (d *decision) updateGrace() {
 	g, held := &d.Grace, d.Lease.Held
-	if !d.mayOutlast() || !held && d.isOver() {
+	if !d.graceAllowed() || !held && d.graceExpired() {
 		g.Until = time.Time{}
 		return
 	}
-	regained := held && (d.waits() || d.Hook.Term != d.Lease.Term)
-	d.Hook.carry(d.Lease.Term)
-	d.Fencing.carry(d.Lease.Term)
+	regained := held && (d.inGrace() || d.Hook.Term != d.Lease.Term)
+	d.Hook.extendTo(d.Lease.Term)
+	d.Fencing.extendTo(d.Lease.Term)
 	switch {
 	case regained:
 		g.Until = time.Time{}
 		d.do(Bind{}) // the VIPs may have been removed meanwhile
-		d.appear()
-	case !held && !d.waits():
+		d.markServing()
+	case !held && !d.inGrace():
 		g.Until = d.now.Add(d.Policy.Grace)
 		d.do(Wait{For: d.Policy.Grace}) // the result only wakes the agent
 	}
 }
 
-// mayOutlast reports whether the VIPs and the service may outlive the lease
+// graceAllowed reports whether the VIPs and the service may outlive the lease
 // under which the service runs. This host must be healthy and not in a
 // switchover, and no other member may have held since. That is certain if this
 // host has acknowledged no other leader and no term lies between that lease and
 // the current term, because a term has at most one leader.
-func (s State) mayOutlast() bool {
+func (s State) graceAllowed() bool {
 	h, l := s.Hook, s.Lease
 	runs := s.Addresses.Complete && h.Wanted == Master && h.Role == Master && (h.Running || h.Err == "")
 	stays := s.Move.Stage == Staying && s.fitness() == lease.Ready

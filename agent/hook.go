@@ -40,8 +40,8 @@ type Hook struct {
 // during a service restart.
 func (h *Hook) want(role Role, term uint64) { h.Wanted, h.WantedTerm = role, term }
 
-// carry records that the service keeps running under the lease of a new term.
-func (h *Hook) carry(term uint64) { h.Term, h.WantedTerm = term, term }
+// extendTo records that the service keeps running under the lease of a new term.
+func (h *Hook) extendTo(term uint64) { h.Term, h.WantedTerm = term, term }
 
 // repeat schedules the current role's hook to run again, unless it is running.
 func (h *Hook) repeat() { h.Again = !h.Running }
@@ -109,16 +109,16 @@ func (s State) roleWithoutLease() Role {
 	return Fault
 }
 
-// scripting reports whether a notify, prepare or fence hook is running. They
+// scriptRunning reports whether a notify, prepare or fence hook is running. They
 // run one at a time, and the agent decides on the next only when none is
 // running.
-func (s State) scripting() bool { return s.Hook.Running || s.Warmup.Running || s.Fencing.Running }
+func (s State) scriptRunning() bool { return s.Hook.Running || s.Warmup.Running || s.Fencing.Running }
 
 // startHook runs the hook for the desired role, unless another script is
 // running or this host is in a grace period. That hook takes over
 // responsibility for a warmed-up service.
 func (d *decision) startHook() {
-	if d.scripting() || d.waits() || d.Hook.Wanted == "" || d.Hook.settled() || d.Orders.Done {
+	if d.scriptRunning() || d.inGrace() || d.Hook.Wanted == "" || d.Hook.settled() || d.Orders.Done {
 		return
 	}
 	h := &d.Hook
@@ -131,12 +131,12 @@ func (d *decision) startHook() {
 
 // reason says why this host is in its role, for the hooks and the log.
 func (s State) reason() string {
-	_, ailment := s.judge()
+	_, problem := s.fitnessAndReason()
 	switch {
 	case s.Move.Stage != Staying:
 		return s.Move.Reason
-	case ailment != "":
-		return ailment
+	case problem != "":
+		return problem
 	case s.Hook.Role == Master:
 		return "the lease was gained"
 	case s.Hook.Previous == Master:

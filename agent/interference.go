@@ -17,7 +17,7 @@ type Interference struct {
 // note counts a change seen at now. Times resets after five minutes without a
 // change.
 func (i *Interference) note(what string, now time.Time) {
-	if now.Sub(i.Last) > proven {
+	if now.Sub(i.Last) > stablePeriod {
 		i.Times = 0
 	}
 	i.Times, i.Ever, i.Last, i.What = i.Times+1, i.Ever+1, now, what

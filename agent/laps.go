@@ -12,15 +12,15 @@ type Lap struct {
 	Took  time.Duration
 }
 
-// laps times the stages of this host's last switchover. Only the Run goroutine
-// calls [laps.note].
-type laps struct {
+// stageTimer times the stages of this host's last switchover. Only the Run goroutine
+// calls [stageTimer.record].
+type stageTimer struct {
 	since time.Time // when the current stage began
 	done  atomic.Pointer[[]Lap]
 }
 
-// note records a step's transition between stages, if any.
-func (l *laps) note(before, after Stage) {
+// record records a step's transition between stages, if any.
+func (l *stageTimer) record(before, after Stage) {
 	if before == after {
 		return
 	}
@@ -32,7 +32,7 @@ func (l *laps) note(before, after Stage) {
 	l.done.Store(&done)
 }
 
-func (l *laps) all() []Lap {
+func (l *stageTimer) all() []Lap {
 	if done := l.done.Load(); done != nil {
 		return *done
 	}
@@ -42,4 +42,4 @@ func (l *laps) all() []Lap {
 // Laps returns the durations of the completed stages of this host's last
 // switchover, in order. Stages that began and ended within one step are
 // omitted. The caller must not modify the slice.
-func (a *Agent) Laps() []Lap { return a.laps.all() }
+func (a *Agent) Laps() []Lap { return a.stages.all() }

@@ -17,19 +17,19 @@ type Lease struct {
 // it is eligible.
 func (l Lease) isPinned() bool { return l.Frozen && l.Held }
 
-// giveUp records that leadership was transferred.
-func (l *Lease) giveUp() { l.Held, l.Leading = false, false } // until the next LeaseChanged
+// markTransferred records that leadership was transferred.
+func (l *Lease) markTransferred() { l.Held, l.Leading = false, false } // until the next LeaseChanged
 
 // noteLease records the lease state. In a new term the VIPs may still be bound
 // from the previous one, with the gate closed in between. [decision.hold] then
-// reruns the MASTER hook, unless [decision.outlast] carries the service over.
+// reruns the MASTER hook, unless [decision.updateGrace] carries the service over.
 func (d *decision) noteLease(e LeaseChanged) {
 	was := d.Lease
 	d.Lease = Lease(e)
 	if e.Leading != was.Leading || e.Term != was.Term || e.Chosen != was.Chosen {
 		d.Search.restart()
 		if e.Leading && e.Chosen && (!d.Health.Healthy || d.Backoff.Failure != "") {
-			d.Search.giveUp() // the previous holder already searched for a better host
+			d.Search.markAlone() // the previous holder already searched for a better host
 		}
 	}
 	// Reset connections just before expiry: afterwards the gate drops the resets
@@ -42,6 +42,6 @@ func (d *decision) noteLease(e LeaseChanged) {
 		}
 	}
 	if e.Term != was.Term {
-		d.Fencing.forget()
+		d.Fencing.clearErrors()
 	}
 }

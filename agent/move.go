@@ -39,18 +39,18 @@ func (s Stage) String() string {
 	return [...]string{"staying", "preparing", "timing", "draining", "hooking", "unbinding", "moving"}[s]
 }
 
-// keeps reports whether the VIPs stay bound at this stage.
-func (m Move) keeps() bool { return m.Stage <= Hooking }
+// keepsAddresses reports whether the VIPs stay bound at this stage.
+func (m Move) keepsAddresses() bool { return m.Stage <= Hooking }
 
-// bequeaths reports whether the successor can be sent this host's connection
-// list; see [Agent.bequeath]. A successor that reports no addresses runs the
+// canSendConnections reports whether the successor can be sent this host's connection
+// list; see [Agent.sendConnections]. A successor that reports no addresses runs the
 // first release, which cannot reset connections.
-func (m Move) bequeaths() bool {
+func (m Move) canSendConnections() bool {
 	return m.Stage == Unbinding && m.To != nil && len(m.To.Addresses) > 0
 }
 
-// await returns a new ID for the next result that the switchover waits for.
-func (m *Move) await() int {
+// nextID returns a new ID for the next result that the switchover waits for.
+func (m *Move) nextID() int {
 	m.ID++
 	return m.ID
 }
@@ -62,20 +62,20 @@ func (m Move) awaits(id int) bool { return m.ID == id && m.Stage != Staying && m
 // end resets the switchover but keeps its last ID.
 func (m *Move) end() { *m = Move{ID: m.ID} }
 
-// leave starts a switchover. to is nil if this host stops without a successor.
-func (d *decision) leave(to *cluster.Member, asked *Request) {
+// startMove starts a switchover. to is nil if this host stops without a successor.
+func (d *decision) startMove(to *cluster.Member, asked *Request) {
 	if asked == nil {
 		d.refuseTransfer(errHandingOver)
 	}
-	_, ailment := d.judge()
-	m := Move{Stage: Preparing, ID: d.Move.ID, To: to, Reason: ailment}
+	_, problem := d.fitnessAndReason()
+	m := Move{Stage: Preparing, ID: d.Move.ID, To: to, Reason: problem}
 	switch {
 	case asked != nil:
 		m.Request, m.Reason, m.Cause, m.Hasty = asked.ID, asked.Reason, asked.Cause, asked.Hasty
 	case d.Orders.Stopping:
 		m.Reason, m.Cause = "the holder was stopped", cluster.ByOperator
 	}
-	if d.mayBind() && d.Addresses.placed() {
+	if d.mayBind() && d.Addresses.boundUnderLease() {
 		m.Term = d.Lease.Term
 	}
 	d.Search.end()
@@ -83,22 +83,22 @@ func (d *decision) leave(to *cluster.Member, asked *Request) {
 	switch {
 	case to == nil:
 		d.drain()
-	case d.hurries(), !to.Healthy: // an unhealthy successor has no service to warm up
+	case d.skipsDelays(), !to.Healthy: // an unhealthy successor has no service to warm up
 		d.prepare(false)
 	default:
 		d.prepare(true)
 	}
 }
 
-// hurries reports whether to skip the steps that only reduce client impact,
+// skipsDelays reports whether to skip the steps that only reduce client impact,
 // because the switchover is forced (Hasty) or this host is not serving.
-func (d *decision) hurries() bool { return d.Orders.Hasty || d.Move.Hasty || !d.serves() }
+func (d *decision) skipsDelays() bool { return d.Orders.Hasty || d.Move.Hasty || !d.serves() }
 
 func (d *decision) prepare(warm bool) {
 	m := &d.Move
 	recheck := m.Warm || warm || m.Stage != Preparing
 	m.Warm = warm
-	d.do(Prepare{ID: m.await(), To: *m.To, Warm: warm, Recheck: recheck, Reason: m.Reason, Cause: m.Cause})
+	d.do(Prepare{ID: m.nextID(), To: *m.To, Warm: warm, Recheck: recheck, Reason: m.Reason, Cause: m.Cause})
 }
 
 // notePrepared continues the switchover. If the successor fails to warm up, a
@@ -126,7 +126,7 @@ func (d *decision) notePrepared(e Prepared) {
 // mayWait reports whether the switchover can wait at no cost to clients,
 // because they still reach a healthy service.
 func (d *decision) mayWait() bool {
-	return !d.hurries() && d.Health.Healthy && d.Backoff.Failure == "" && d.Addresses.Obstacle == ""
+	return !d.skipsDelays() && d.Health.Healthy && d.Backoff.Failure == "" && d.Addresses.Obstacle == ""
 }
 
 // drain gives open connections time to finish or, without a drain time, waits
@@ -139,10 +139,10 @@ func (d *decision) drain() {
 		d.stopService()
 	case d.Policy.DrainTime > 0:
 		m.Stage = Draining
-		d.do(Wait{ID: m.await(), For: d.Policy.DrainTime})
+		d.do(Wait{ID: m.nextID(), For: d.Policy.DrainTime})
 	case d.Policy.AwaitProbes && m.To != nil:
 		m.Stage = Timing
-		d.do(AwaitProbes{ID: m.await(), To: *m.To})
+		d.do(AwaitProbes{ID: m.nextID(), To: *m.To})
 	default:
 		d.stopService()
 	}
@@ -168,10 +168,10 @@ func (d *decision) stopService() {
 	}
 }
 
-// proceed advances a switchover as each stage completes: stop the service,
+// advanceMove advances a switchover as each stage completes: stop the service,
 // remove the VIPs, give up the lease.
-func (d *decision) proceed() {
-	d.hasten()
+func (d *decision) advanceMove() {
+	d.cutDelaysShort()
 	if !d.mayBind() {
 		d.unbind() // no longer allowed to bind: remove the VIPs immediately
 	}
@@ -194,24 +194,24 @@ func (d *decision) proceed() {
 	if m.Stage == Unbinding && !d.Addresses.Bound {
 		m.Stage = Moving
 		d.Hook.want(m.Role, 0) // already done, unless Policy.StopLast is set
-		d.give()
+		d.transferLease()
 	}
 }
 
-// hasten cuts the warm-up or the wait short once it no longer benefits clients.
-func (d *decision) hasten() {
+// cutDelaysShort cuts the warm-up or the wait short once it no longer benefits clients.
+func (d *decision) cutDelaysShort() {
 	switch m := d.Move; {
-	case m.Stage == Preparing && m.Warm && d.hurries():
+	case m.Stage == Preparing && m.Warm && d.skipsDelays():
 		d.prepare(false)
 	case (m.Stage == Timing || m.Stage == Draining) && !d.mayWait():
 		d.stopService()
 	}
 }
 
-// abandon aborts a switchover if the lease or leadership is lost, or if its
+// abortMoveIfStale aborts a switchover if the lease or leadership is lost, or if its
 // reason has gone before draining began. From Moving on, only [HandedOver] ends
 // it.
-func (d *decision) abandon() {
+func (d *decision) abortMoveIfStale() {
 	m := &d.Move
 	if m.Stage == Staying || m.Stage == Moving {
 		return
@@ -222,15 +222,15 @@ func (d *decision) abandon() {
 		return
 	}
 	if m.Request != 0 {
-		d.do(Reply{Request: m.Request, Err: errLost})
+		d.do(Reply{Request: m.Request, Err: errLeaseLost})
 	}
 	m.end()
 }
 
-// give transfers leadership and records a clean release. The record stops later
+// transferLease transfers leadership and records a clean release. The record stops later
 // holders from fencing this host, so it is written even if this host's own
 // fence hook has since been removed.
-func (d *decision) give() {
+func (d *decision) transferLease() {
 	h := HandOver{To: d.Move.To, Term: d.Move.Term}
 	if d.Move.Clean && (d.Policy.Fence || d.Fencing.Claimed == d.Lease.Term) {
 		h.Released = d.Lease.Term
@@ -256,5 +256,5 @@ func (d *decision) noteHandedOver(e HandedOver) {
 		d.do(Reply{Request: m.Request, Moved: moved, Err: e.Err})
 	}
 	m.end()
-	d.Lease.giveUp()
+	d.Lease.markTransferred()
 }

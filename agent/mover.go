@@ -29,8 +29,8 @@ type Mover interface {
 	Preempt(ctx context.Context, reason string) error
 }
 
-// find looks for a successor.
-func (a *Agent) find(ctx context.Context, x FindSuccessor) Found {
+// findSuccessor looks for a successor.
+func (a *Agent) findSuccessor(ctx context.Context, x FindSuccessor) Found {
 	to, err := a.cfg.Mover.Successor(ctx, x.Target, x.Least)
 	if err != nil {
 		return Found{Request: x.Request, Err: err}
@@ -38,9 +38,9 @@ func (a *Agent) find(ctx context.Context, x FindSuccessor) Found {
 	return Found{Request: x.Request, To: &to}
 }
 
-// ready warms up and rechecks the successor as x requests, then records the
+// prepareSuccessor warms up and rechecks the successor as x requests, then records the
 // reason for the switchover.
-func (a *Agent) ready(ctx context.Context, x Prepare) error {
+func (a *Agent) prepareSuccessor(ctx context.Context, x Prepare) error {
 	if x.Warm {
 		warming, cancel := ctx, context.CancelFunc(func() {})
 		if limit := a.State().Policy.PrepareLimit; limit > 0 {
@@ -77,32 +77,32 @@ func (a *Agent) handOver(ctx context.Context, x HandOver) error {
 	if err := a.cfg.Mover.HandOver(ctx, *x.To, x.Term); err != nil {
 		return err
 	}
-	a.bequeath(ctx, *x.To)
+	a.sendConnections(ctx, *x.To)
 	return nil
 }
 
-// bequestLimit is the timeout for sending the connection list. Shutdown waits
+// sendConnectionsTimeout is the timeout for sending the connection list. Shutdown waits
 // for that call.
-const bequestLimit = time.Second
+const sendConnectionsTimeout = time.Second
 
-// bequeath sends the connection list to the new holder, which resets the
+// sendConnections sends the connection list to the new holder, which resets the
 // connections once its service is up; a client that was reset earlier would
 // reconnect too soon. This host only drops its sockets: its gate is closed, so
 // no reset reaches the clients.
-func (a *Agent) bequeath(ctx context.Context, to cluster.Member) {
+func (a *Agent) sendConnections(ctx context.Context, to cluster.Member) {
 	connections, err := a.cfg.Kernel.Connections()
 	if len(connections) > 0 {
 		err = a.cfg.Kernel.ResetConnections()
-		a.beside.Go(func() {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), bequestLimit)
+		a.background.Go(func() {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendConnectionsTimeout)
 			defer cancel()
-			a.tellLate(a.cfg.Mover.Bequeath(ctx, to, connections))
+			a.logResetError(a.cfg.Mover.Bequeath(ctx, to, connections))
 		})
 	}
-	a.tellLate(err)
+	a.logResetError(err)
 }
 
-func (a *Agent) tellLate(err error) {
+func (a *Agent) logResetError(err error) {
 	if err != nil {
 		a.cfg.Log.Warn("clients with open connections may notice the move late", zap.String("error", hint.Text(err)))
 	}

@@ -16,7 +16,7 @@ func (d *decision) notePause(e PauseChanged) {
 	}
 	d.Orders.Paused = e.Paused
 	if !e.Paused { // resuming means that maintenance on this host is finished
-		d.Backoff.cutShort(d.now)
+		d.Backoff.expire(d.now)
 	}
 }
 
@@ -36,7 +36,7 @@ func (d *decision) exit() {
 	d.refuseTransfer(errStopping)
 	d.refuseWarmup(errStopping)
 	d.Orders.Done = true
-	d.tellCondition()
+	d.reportCondition()
 	d.do(Exit{})
 }
 
@@ -48,5 +48,5 @@ func (d *decision) finishStop() {
 		return
 	}
 	d.Orders = Orders{Paused: d.Orders.Paused}
-	d.tellCondition()
+	d.reportCondition()
 }

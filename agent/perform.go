@@ -15,7 +15,7 @@ import (
 func (a *Agent) perform(ctx context.Context, action Action) Event {
 	switch x := action.(type) {
 	case Bind, ResetConnections, Unbind, Announce, AnnounceAdded, Arm:
-		return a.patiently(ctx, func() Event { return a.order(action) })
+		return a.callWithWatchdog(ctx, func() Event { return a.performKernel(action) })
 	case SetCondition:
 		a.cfg.Election.SetCondition(x.Condition)
 	case StartChecks:
@@ -24,41 +24,41 @@ func (a *Agent) perform(ctx context.Context, action Action) Event {
 		a.checks.stop()
 	case RunHook:
 		checks := a.checks
-		a.beside.Go(func() {
+		a.background.Go(func() {
 			checks.wait()
 			a.Report(HookDone{Role: x.Role, Err: hint.Text(a.cfg.Hooks.Run(ctx, x.Role, x.Previous, x.Term, x.Reason))})
 		})
 	case Wait:
-		a.beside.Go(func() { a.wait(ctx, x) })
+		a.background.Go(func() { a.wait(ctx, x) })
 	case Reply:
 		a.replies[x.Request] <- x
 		delete(a.replies, x.Request)
 	case RecordFenced:
-		a.beside.Go(func() { a.recordFenced(ctx, x) })
+		a.background.Go(func() { a.recordFenced(ctx, x) })
 	case RunFence:
 		fencing, cancel := context.WithCancelCause(ctx)
-		a.fencing, a.fencingIn = cancel, x.Term
-		a.beside.Go(func() {
+		a.cancelFence, a.fenceTerm = cancel, x.Term
+		a.background.Go(func() {
 			defer cancel(nil)
 			err := a.cfg.Hooks.Fence(fencing, x.Previous, x.Term, x.Reason)
 			a.Report(Fenced{Term: x.Term, Err: hint.Text(err), Void: context.Cause(fencing) != nil})
 		})
 	case RunPrepare:
 		warming, cancel := context.WithCancelCause(ctx)
-		a.warming = cancel
-		a.beside.Go(func() {
+		a.cancelPrepare = cancel
+		a.background.Go(func() {
 			defer cancel(nil)
 			a.Report(PrepareDone{Request: x.Request, Err: a.cfg.Hooks.Prepare(warming, x.Reason)})
 		})
 	case Exit:
 	default:
-		a.beside.Go(func() { a.Report(a.await(ctx, action)) })
+		a.background.Go(func() { a.Report(a.performBlocking(ctx, action)) })
 	}
 	return nil
 }
 
-// order executes an action on the kernel.
-func (a *Agent) order(action Action) Event {
+// performKernel executes an action on the kernel.
+func (a *Agent) performKernel(action Action) Event {
 	k := a.cfg.Kernel
 	switch action.(type) {
 	case Bind:
@@ -79,16 +79,16 @@ func (a *Agent) order(action Action) Event {
 	case Unbind:
 		return Unbound{Err: hint.Text(k.Unbind())}
 	case Announce:
-		a.tellSilence(k.Announce())
+		a.logAnnounceError(k.Announce())
 	case AnnounceAdded:
-		a.tellSilence(k.AnnounceAdded())
+		a.logAnnounceError(k.AnnounceAdded())
 	case Arm:
 		return GateChecked{Err: hint.Text(k.Arm())}
 	}
 	return nil
 }
 
-func (a *Agent) tellSilence(err error) {
+func (a *Agent) logAnnounceError(err error) {
 	if err != nil {
 		a.cfg.Log.Warn("cannot announce the addresses", zap.String("error", hint.Text(err)))
 	}
@@ -98,7 +98,7 @@ func (a *Agent) tellSilence(err error) {
 // another member may have become leader.
 func (a *Agent) mayBind() bool {
 	s, l := a.State(), a.cfg.Election.Lease()
-	return l.Term == s.Lease.Term && (l.Held || s.waits() && !l.Superseded)
+	return l.Term == s.Lease.Term && (l.Held || s.inGrace() && !l.Superseded)
 }
 
 // wait sleeps, then reports [Waited], unless ctx is done first.
@@ -110,13 +110,13 @@ func (a *Agent) wait(ctx context.Context, x Wait) {
 	}
 }
 
-// await executes an action that may block.
-func (a *Agent) await(ctx context.Context, action Action) Event {
+// performBlocking executes an action that may block.
+func (a *Agent) performBlocking(ctx context.Context, action Action) Event {
 	switch x := action.(type) {
 	case FindSuccessor:
-		return a.find(ctx, x)
+		return a.findSuccessor(ctx, x)
 	case Prepare:
-		return Prepared{ID: x.ID, Err: a.ready(ctx, x)}
+		return Prepared{ID: x.ID, Err: a.prepareSuccessor(ctx, x)}
 	case AwaitProbes:
 		a.cfg.AwaitProbes(ctx, x.To)
 		return Waited{x.ID}
@@ -134,12 +134,12 @@ func (a *Agent) await(ctx context.Context, action Action) Event {
 // being fenced may be the holder by now. It cancels the prepare hook once this
 // host has the lease, because the MASTER hook then starts the service.
 func (a *Agent) stopScripts(s State) {
-	if a.fencing != nil && (!s.Lease.Held || s.Lease.Term != a.fencingIn) {
-		a.fencing(errLeaseOver)
-		a.fencing = nil
+	if a.cancelFence != nil && (!s.Lease.Held || s.Lease.Term != a.fenceTerm) {
+		a.cancelFence(errLeaseOver)
+		a.cancelFence = nil
 	}
-	if a.warming != nil && s.Lease.Held {
-		a.warming(errGained)
-		a.warming = nil
+	if a.cancelPrepare != nil && s.Lease.Held {
+		a.cancelPrepare(errLeaseGained)
+		a.cancelPrepare = nil
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// preemptPause is the minimum interval between preemption requests.
-const preemptPause = 10 * time.Second
+// preemptRetryInterval is the minimum interval between preemption requests.
+const preemptRetryInterval = 10 * time.Second
 
 // Preemption tracks this host's attempt to replace a lower-priority holder.
 type Preemption struct {
@@ -39,5 +39,5 @@ func (s State) wouldPreempt() bool {
 }
 
 func (d *decision) notePreempted() {
-	d.Preemption.Asking, d.Preemption.NotBefore = false, d.now.Add(preemptPause)
+	d.Preemption.Asking, d.Preemption.NotBefore = false, d.now.Add(preemptRetryInterval)
 }

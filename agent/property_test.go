@@ -146,7 +146,7 @@ func (w *world) stopsLast() bool { return w.s.Policy.StopLast && w.s.Move.To != 
 
 func (w *world) unbind() Event {
 	serves := w.running != "" || w.last == Master
-	if w.s.mayBind() && !w.stopsLast() && w.s.Move.Stage != Staying && w.s.Addresses.placed() && serves && !w.s.Orders.Urgent {
+	if w.s.mayBind() && !w.stopsLast() && w.s.Move.Stage != Staying && w.s.Addresses.boundUnderLease() && serves && !w.s.Orders.Urgent {
 		w.t.Fatal("a planned move took the addresses off before the service was stopped")
 	}
 	if w.broken {
@@ -170,7 +170,7 @@ func (w *world) alone(a Action) {
 func (w *world) begin(a Action) {
 	switch a := a.(type) {
 	case RunHook, RunPrepare, RunFence:
-		if w.s.waits() {
+		if w.s.inGrace() {
 			w.t.Fatalf("%T while it waits to regain the lease", a)
 		}
 	}

@@ -23,8 +23,8 @@ type Request struct {
 // restart discards a "no successor" result, because conditions have changed.
 func (s *Search) restart() { s.Alone = false }
 
-// giveUp records that no member can take over.
-func (s *Search) giveUp() { s.Alone = true }
+// markAlone records that no member can take over.
+func (s *Search) markAlone() { s.Alone = true }
 
 // end records that a successor was found or is not needed.
 func (s *Search) end() { s.Request, s.Alone = nil, false }
@@ -64,17 +64,17 @@ func (d *decision) seekSuccessor() {
 		return
 	}
 	s.Running = true
-	f := FindSuccessor{Least: d.least()}
+	f := FindSuccessor{Least: d.minSuccessorFitness()}
 	if s.Request != nil {
 		f.Request, f.Target = s.Request.ID, s.Request.Target
 	}
 	d.do(f)
 }
 
-// least returns the minimum fitness of a successor. A host that is stopping or
+// minSuccessorFitness returns the minimum fitness of a successor. A host that is stopping or
 // ineligible hands over even to an unhealthy successor, unless Policy.Release
 // is set.
-func (s State) least() lease.Fitness {
+func (s State) minSuccessorFitness() lease.Fitness {
 	if (s.Orders.Stopping || s.fitness() == lease.Unable) && !s.Policy.Release {
 		return lease.Unwell
 	}
@@ -96,10 +96,10 @@ func (d *decision) noteFound(e Found) {
 		d.refuseTransfer(errFrozen)
 	case asked == nil && !d.isUnfit():
 	case e.To != nil:
-		d.leave(e.To, asked)
+		d.startMove(e.To, asked)
 	case d.Orders.Stopping:
-		d.leave(nil, nil)
+		d.startMove(nil, nil)
 	default:
-		d.Search.giveUp()
+		d.Search.markAlone()
 	}
 }

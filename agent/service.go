@@ -34,10 +34,10 @@ type ServiceVerdict struct {
 	Drill   bool // a drill is the only cause of Failure
 }
 
-// longestFailure is the maximum length of a failure text, in runes. It leaves
+// maxFailureLength is the maximum length of a failure text, in runes. It leaves
 // room for the backoff's end time in the reason sent to the cluster; see
 // [cluster.Brief].
-const longestFailure = 220
+const maxFailureLength = 220
 
 // isUp reports whether the service has been started, and passes the holder checks if there are any.
 func (s State) isUp() bool { return s.hasStarted() && (s.Service.Up || !s.Policy.HolderChecks) }
@@ -78,8 +78,8 @@ func (d *decision) noteService(v ServiceVerdict) {
 			d.endBackoff()
 		}
 	case v.Failure != "" && (s.Failure == "" || s.Drill && !v.Drill):
-		if text := []rune(v.Failure); len(text) > longestFailure {
-			v.Failure = string(text[:longestFailure]) + "…"
+		if text := []rune(v.Failure); len(text) > maxFailureLength {
+			v.Failure = string(text[:maxFailureLength]) + "…"
 		}
 		s.Up, s.Failure, s.Drill = false, "the service check failed: "+v.Failure, v.Drill
 		d.failService(s.Failure, !v.Drill && !s.Counted)
@@ -87,13 +87,13 @@ func (d *decision) noteService(v ServiceVerdict) {
 	}
 }
 
-// forgetService clears the holder checks' results after a reload has removed
+// clearServiceResults clears the holder checks' results after a reload has removed
 // all of them.
-func (d *decision) forgetService() {
+func (d *decision) clearServiceResults() {
 	s := &d.Service
 	s.Up, s.Failure, s.Failed = true, "", false
 	if d.Backoff.Service {
-		d.Backoff.cutShort(d.now)
+		d.Backoff.expire(d.now)
 	}
 }
 
@@ -159,7 +159,7 @@ func (a *Agent) startChecks(ctx context.Context, x StartChecks) {
 	ctx, stop := context.WithCancel(ctx)
 	before, checks := a.checks, &holderChecks{stop, make(chan struct{})}
 	a.checks = checks
-	a.beside.Go(func() {
+	a.background.Go(func() {
 		defer close(checks.ended)
 		defer stop()
 		before.wait()

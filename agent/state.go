@@ -41,17 +41,17 @@ func (d *decision) notePolicy(e PolicyChanged) {
 		d.Fencing.begin(d.Lease.Term)
 	}
 	if d.Policy.HolderChecks && !e.HolderChecks {
-		d.forgetService()
+		d.clearServiceResults()
 	}
 	d.Policy = e.Policy
-	if !d.Move.keeps() {
+	if !d.Move.keepsAddresses() {
 		return // this host is about to transfer leadership
 	}
 	if e.Untold && d.Hook.Role != "" {
 		d.Hook.repeat()
 	}
 	if e.Added && d.serves() {
-		d.Addresses.grow(d.now)
+		d.Addresses.markAdded(d.now)
 		d.do(AnnounceAdded{})
 	}
 }
@@ -79,9 +79,9 @@ type State struct {
 	Told         election.Condition // the condition last reported to the election
 }
 
-// tellCondition reports this host's condition to the election if it has
+// reportCondition reports this host's condition to the election if it has
 // changed.
-func (d *decision) tellCondition() {
+func (d *decision) reportCondition() {
 	if s := d.condition(); !s.Equal(d.Told) {
 		d.Told = s
 		d.do(SetCondition{s})
@@ -91,7 +91,7 @@ func (d *decision) tellCondition() {
 // condition returns the health and eligibility that this host reports to the
 // cluster.
 func (s State) condition() election.Condition {
-	fitness, reason := s.judge()
+	fitness, reason := s.fitnessAndReason()
 	base := cmp.Or(s.Policy.Priority, cluster.DefaultPriority)
 	return election.Condition{
 		Fitness: fitness, Reason: reason, Preempt: s.Policy.Preempt, Paused: s.Orders.Paused, Excluded: s.onlyExcluded(),
@@ -110,11 +110,11 @@ func (s State) Answering() bool {
 
 // Why returns the reason for this host's current role.
 func (s State) Why(now time.Time) string {
-	_, ailment := s.judge()
+	_, problem := s.fitnessAndReason()
 	switch {
-	case ailment != "":
-		return ailment
-	case s.waits():
+	case problem != "":
+		return problem
+	case s.inGrace():
 		left := s.Grace.Until.Sub(now) + time.Second - 1
 		return fmt.Sprintf("lost the lease, waiting %d s to regain it", left/time.Second)
 	case s.Hook.Role == Master:
@@ -128,7 +128,7 @@ func (s State) Why(now time.Time) string {
 // Holding returns the VIP and service status that this host reports at now.
 func (s State) Holding(now time.Time) cluster.Holding {
 	if !s.serves() {
-		return cluster.Holding{Term: s.Lease.Term, Failure: s.hindrance()}
+		return cluster.Holding{Term: s.Lease.Term, Failure: s.notServingReason()}
 	}
 	h := cluster.Holding{
 		Held: true, Term: s.Lease.Term, For: now.Sub(s.Addresses.Since), Failure: s.Backoff.Failure, Service: s.serviceState(),
@@ -144,13 +144,13 @@ func (s State) tenure() cluster.Tenure {
 	if s.serves() {
 		return cluster.Tenure{Held: true, Term: s.Lease.Term, Started: s.hasStarted()}
 	}
-	_, ailment := s.judge()
-	return cluster.Tenure{Why: cmp.Or(ailment, s.hindrance())}
+	_, problem := s.fitnessAndReason()
+	return cluster.Tenure{Why: cmp.Or(problem, s.notServingReason())}
 }
 
-// hindrance returns why this host is not serving although it has the lease, or
+// notServingReason returns why this host is not serving although it has the lease, or
 // "" if no reason is known.
-func (s State) hindrance() string {
+func (s State) notServingReason() string {
 	switch {
 	case s.obstacle() != "":
 		return s.obstacle()
@@ -169,7 +169,7 @@ func (s State) mayHold() bool { return s.Lease.Held && s.fitness() != lease.Unab
 func (s State) mayBind() bool { return s.mayHold() && s.cleared() }
 
 // mayKeep reports whether bound VIPs may stay bound.
-func (s State) mayKeep() bool { return s.mayBind() || s.waits() }
+func (s State) mayKeep() bool { return s.mayBind() || s.inGrace() }
 
 // serves reports whether clients can reach the VIPs on this host.
 func (s State) serves() bool { return s.mayBind() && s.Addresses.Complete }

@@ -100,8 +100,8 @@ func (d *decision) noteAnswer(e Event) {
 func (d *decision) noteTick() {
 	d.retry = true
 	d.Search.resume()
-	d.recover()
-	d.coolDown()
+	d.updateBackoff()
+	d.expireWarmup()
 	d.rearm()
 	d.renew()
 }
@@ -109,20 +109,20 @@ func (d *decision) noteTick() {
 // reconcile compares the actual state with the desired state and adds the
 // actions needed.
 func (d *decision) reconcile() {
-	d.tellCondition()
-	d.abandon()
-	d.outlast()
+	d.reportCondition()
+	d.abortMoveIfStale()
+	d.updateGrace()
 	if !d.Lease.Leading && !d.Search.Running {
-		d.refuseTransfer(errLost)
+		d.refuseTransfer(errLeaseLost)
 	}
 	switch {
 	case d.Orders.Done:
 		return
 	case d.Move.Stage != Staying:
-		d.proceed()
-	case d.waits():
+		d.advanceMove()
+	case d.inGrace():
 		// grace period: leave the VIPs and the service as they are
-	case d.mustLeave():
+	case d.mustHandOver():
 		d.seekSuccessor()
 		d.hold()
 	default:
@@ -134,8 +134,8 @@ func (d *decision) reconcile() {
 	d.warmUp()
 }
 
-// mustLeave reports whether this host is the leader and should hand over.
-func (s State) mustLeave() bool { return s.Search.Request != nil && s.Lease.Leading || s.isUnfit() }
+// mustHandOver reports whether this host is the leader and should hand over.
+func (s State) mustHandOver() bool { return s.Search.Request != nil && s.Lease.Leading || s.isUnfit() }
 
 // isUnfit reports whether this host is the leader but is stopping, ineligible
 // or unhealthy. In a frozen cluster an unhealthy holder stays as long as it is

@@ -59,8 +59,8 @@ type Notice struct {
 }
 
 const (
-	early       = time.Hour // the usual notice is up to 15 min; days for failing hardware
-	maxReported = 8         // events per host, since each goes into the replicated state
+	distantThreshold = time.Hour // the usual notice is up to 15 min; days for failing hardware
+	maxReported      = 8         // events per host, since each goes into the replicated state
 )
 
 // danger is how imminent a host's interruption is.
@@ -75,13 +75,13 @@ const (
 // danger returns how imminent an event is. A distant event eventually becomes
 // near.
 func (v View) danger(e Event) danger {
-	if !e.Started && e.NotBefore.Sub(v.Now) > early {
+	if !e.Started && e.NotBefore.Sub(v.Now) > distantThreshold {
 		return distant
 	}
 	return near
 }
 
-func (e Event) names(h Host) bool {
+func (e Event) affects(h Host) bool {
 	return h.VM != "" && slices.ContainsFunc(e.VMs, func(vm string) bool { return strings.EqualFold(vm, h.VM) })
 }
 
@@ -108,7 +108,7 @@ func Decide(v View) Plan {
 	d := decision{v, v.all()}
 	self := d.self()
 	p := Plan{
-		Report: v.Read, Endangered: d.threat(self) > none, Imminent: d.threat(self) == near, Turn: d.asksTurn(self), HandOver: d.handOver(self),
+		Report: v.Read, Endangered: d.threat(self) > none, Imminent: d.threat(self) == near, Turn: d.wantsLock(self), HandOver: d.handOver(self),
 	}
 	for _, e := range d.known {
 		approved, outcome := d.judge(e)
@@ -129,13 +129,13 @@ func (v View) self() Host {
 	return Host{}
 }
 
-// asksTurn reports whether a host should request the maintenance lock: it is
+// wantsLock reports whether a host should request the maintenance lock: it is
 // not the holder, and is being interrupted or would be after an approval. No
 // member approves an event before its host has the lock, so a relaying host
 // asks only once it is drained.
-func (d decision) asksTurn(h Host) bool {
+func (d decision) wantsLock(h Host) bool {
 	return !h.Leads && slices.ContainsFunc(d.known, func(e Event) bool {
-		return e.names(h) && (e.Started || !e.Distant && !e.Others && (h.Turn || !d.Undrained))
+		return e.affects(h) && (e.Started || !e.Distant && !e.Others && (h.Turn || !d.Undrained))
 	})
 }
 
@@ -178,7 +178,7 @@ func (v View) all() []Event {
 	known := slices.Clone(v.Read)
 	for _, h := range v.Hosts {
 		for _, e := range h.Events {
-			if h.Self || contains(known, e.ID) || !h.Heard && !e.names(h) {
+			if h.Self || contains(known, e.ID) || !h.Heard && !e.affects(h) {
 				continue
 			}
 			if !h.Heard {
@@ -195,7 +195,7 @@ func (v View) all() []Event {
 func (d decision) threat(h Host) danger {
 	most := none
 	for _, e := range d.known {
-		if e.names(h) {
+		if e.affects(h) {
 			most = max(most, d.danger(e))
 		}
 	}
@@ -210,7 +210,7 @@ func (d decision) handOver(self Host) *HandOver {
 	}
 	for _, e := range d.known {
 		occasion := fmt.Sprint(e.ID, " ", d.danger(e))
-		if e.names(self) && d.danger(e) == d.threat(self) && !slices.Contains(d.HandedOver, occasion) {
+		if e.affects(self) && d.danger(e) == d.threat(self) && !slices.Contains(d.HandedOver, occasion) {
 			return &HandOver{to, d.text(e), occasion, e}
 		}
 	}
@@ -230,7 +230,7 @@ func (d decision) successor(holder Host) string {
 
 // members returns the members that an event affects.
 func (d decision) members(e Event) []Host {
-	return slices.DeleteFunc(slices.Clone(d.Hosts), func(h Host) bool { return !e.names(h) })
+	return slices.DeleteFunc(slices.Clone(d.Hosts), func(h Host) bool { return !e.affects(h) })
 }
 
 func (d decision) text(e Event) string {
@@ -296,7 +296,7 @@ func (d decision) whyHeld(holder Host) string {
 func (d decision) remaining(e Event) int {
 	n := 0
 	for _, h := range d.Hosts {
-		gone := slices.ContainsFunc(d.known, func(o Event) bool { return (o.Started || o.ID == e.ID) && o.names(h) })
+		gone := slices.ContainsFunc(d.known, func(o Event) bool { return (o.Started || o.ID == e.ID) && o.affects(h) })
 		if h.Voter && h.Heard && !gone {
 			n++
 		}

@@ -85,7 +85,7 @@ func parseTime(text string) (time.Time, error) {
 
 // text describes the event's effect on who, with the time in zone.
 func (e Event) text(who string, zone *time.Location) string {
-	text := "Azure " + e.does(who)
+	text := "Azure " + e.action(who)
 	switch {
 	case e.Started:
 		text += " now"
@@ -100,7 +100,7 @@ func (e Event) text(who string, zone *time.Location) string {
 	return text
 }
 
-func (e Event) does(who string) string {
+func (e Event) action(who string) string {
 	switch e.Kind {
 	case "Freeze":
 		if e.Lasts > 0 {

@@ -15,11 +15,11 @@ import (
 // The Instance Metadata Service has the same address on every virtual machine,
 // and is only reachable from the machine itself.
 const (
-	service    = "http://169.254.169.254/metadata/"
-	nameOf     = service + "instance/compute/name?api-version=2021-02-01&format=text"
-	eventsOf   = service + "scheduledevents?api-version=2020-07-01"
-	maxAnswer  = 256 << 10 // bytes
-	maxHeaders = 16 << 10  // bytes
+	service     = "http://169.254.169.254/metadata/"
+	nameURL     = service + "instance/compute/name?api-version=2021-02-01&format=text"
+	eventsURL   = service + "scheduledevents?api-version=2020-07-01"
+	maxResponse = 256 << 10 // bytes
+	maxHeaders  = 16 << 10  // bytes
 )
 
 // Metadata is a client for Azure's Instance Metadata Service. It uses no proxy
@@ -40,7 +40,7 @@ func newMetadata(dial func(ctx context.Context, network, address string) (net.Co
 
 // VM returns the name of this virtual machine, which events use. The host name may differ.
 func (m *Metadata) VM(ctx context.Context) (string, error) {
-	answer, err := m.ask(ctx, http.MethodGet, nameOf, nil)
+	answer, err := m.do(ctx, http.MethodGet, nameURL, nil)
 	if err != nil {
 		return "", err
 	}
@@ -55,7 +55,7 @@ func (m *Metadata) VM(ctx context.Context) (string, error) {
 // availability set or placement group see each other's events. The very first
 // call enables Scheduled Events and may take two minutes.
 func (m *Metadata) Events(ctx context.Context) ([]Event, error) {
-	answer, err := m.ask(ctx, http.MethodGet, eventsOf, nil)
+	answer, err := m.do(ctx, http.MethodGet, eventsURL, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -72,12 +72,12 @@ func (m *Metadata) Approve(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	_, err = m.ask(ctx, http.MethodPost, eventsOf, body)
+	_, err = m.do(ctx, http.MethodPost, eventsURL, body)
 	return err
 }
 
-// ask sends a request and returns the body of a 200 response.
-func (m *Metadata) ask(ctx context.Context, method, url string, body []byte) ([]byte, error) {
+// do sends a request and returns the body of a 200 response.
+func (m *Metadata) do(ctx context.Context, method, url string, body []byte) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -88,14 +88,14 @@ func (m *Metadata) ask(ctx context.Context, method, url string, body []byte) ([]
 		return nil, fmt.Errorf("ask the metadata service: %w", err)
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
+	answer, err := io.ReadAll(io.LimitReader(response.Body, maxResponse+1))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read the answer of the metadata service: %w", err)
 	case response.StatusCode != http.StatusOK:
 		return nil, fmt.Errorf("the metadata service answers with status %d", response.StatusCode)
-	case len(answer) > maxAnswer:
-		return nil, fmt.Errorf("the answer of the metadata service is longer than %d bytes", maxAnswer)
+	case len(answer) > maxResponse:
+		return nil, fmt.Errorf("the answer of the metadata service is longer than %d bytes", maxResponse)
 	}
 	return answer, nil
 }

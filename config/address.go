@@ -49,8 +49,8 @@ func badNodeAddress(ip netip.Addr) (problem, hint string) {
 	return "", ""
 }
 
-// badFloating returns why ip cannot be a VIP, or "" if it can.
-func badFloating(ip netip.Addr) (problem, hint string) {
+// badVIP returns why ip cannot be a VIP, or "" if it can.
+func badVIP(ip netip.Addr) (problem, hint string) {
 	const floats = "write the address that the clients of the service use"
 	switch {
 	case ip.Is4In6():

@@ -11,10 +11,10 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// characters rejects invalid UTF-8, control characters and, outside comments,
+// checkCharacters rejects invalid UTF-8, control characters and, outside comments,
 // characters that look like a space but would become part of a word. A wrong
 // encoding, and each wrong character, is reported once.
-func (p parser) characters() bool {
+func (p parser) checkCharacters() bool {
 	if first := p.lines[0]; strings.HasPrefix(first, "\xff\xfe") || strings.HasPrefix(first, "\xfe\xff") || strings.Count(first, "\x00") > max(1, len(first)/3) {
 		p.refuseAt(position{1, 1}, "save the file as UTF-8", "the file is encoded in UTF-16")
 		return false

@@ -6,41 +6,41 @@ import (
 	"github.com/vipd/vipd/health"
 )
 
-// mostInARow is the maximum rise and fall, and [heaviest] the maximum weight,
+// maxRiseFall is the maximum rise and fall, and [maxWeight] the maximum weight,
 // as in keepalived.conf(5).
-const mostInARow, heaviest = 100, 253
+const maxRiseFall, maxWeight = 100, 253
 
-// startPeriod is the default of start_period. Many services do not listen yet when `systemctl start`
+// defaultStartPeriod is the default of start_period. Many services do not listen yet when `systemctl start`
 // returns, and without a start period the first check would fail on one host after the other.
-const startPeriod = 10 * time.Second
+const defaultStartPeriod = 10 * time.Second
 
 func (r *reader) checks(v value, c *Config) {
 	// A process takes milliseconds to start. With shorter times a check would always fail.
-	intervals, timeouts := span{50 * time.Millisecond, time.Hour}, span{10 * time.Millisecond, time.Hour}
+	intervals, timeouts := durationRange{50 * time.Millisecond, time.Hour}, durationRange{10 * time.Millisecond, time.Hour}
 	seen := make(map[string]string)
 	for _, item := range r.list(v) {
 		m := r.mapping(item)
 		interval := r.duration(m.get("interval"), time.Second, intervals)
-		name := r.need(m, "name")
-		probe, looked := r.tried(m)
+		name := r.required(m, "name")
+		probe, hostValue := r.probeOfCheck(m)
 		check := health.Check{
 			Name:     r.name(name),
 			Probe:    probe,
 			Interval: interval,
 			Timeout:  r.duration(m.get("timeout"), interval, timeouts),
-			Fall:     r.count(m.get("fall"), mostInARow),
-			Rise:     r.count(m.get("rise"), mostInARow),
-			Weight:   r.number(m.get("weight"), 0, numbers{-heaviest, heaviest}),
+			Fall:     r.count(m.get("fall"), maxRiseFall),
+			Rise:     r.count(m.get("rise"), maxRiseFall),
+			Weight:   r.number(m.get("weight"), 0, intRange{-maxWeight, maxWeight}),
 		}
 		r.when(m, &check)
 		r.exclusive(m.get("exclusive"), &check)
-		if first, twice := seen[check.Name]; twice && check.Name != "" {
+		if first, duplicate := seen[check.Name]; duplicate && check.Name != "" {
 			r.refuse(name, "give each check a name of its own", "%s is the name of %s already", quote(check.Name), first)
 		} else {
 			seen[check.Name] = item.path
 		}
 		c.Checks = append(c.Checks, check)
-		r.places.checks = append(r.places.checks, looked)
+		r.places.checks = append(r.places.checks, hostValue)
 		r.places.users = append(r.places.users, m.get("user"))
 	}
 }
@@ -62,9 +62,9 @@ func (r *reader) when(m mapping, check *health.Check) {
 	check.Holder = r.choice(when, "always", "holder") == "holder"
 	switch {
 	case check.Holder:
-		check.StartPeriod = r.duration(period, startPeriod, span{0, time.Hour})
+		check.StartPeriod = r.duration(period, defaultStartPeriod, durationRange{0, time.Hour})
 	case len(r.problems) == problems:
-		r.without(period, "when: holder")
+		r.requires(period, "when: holder")
 	}
 	if check.Holder && check.Weight != 0 {
 		r.refuse(m.get("weight"), "take weight out, and a failure causes a switchover; or write when: always",

@@ -9,7 +9,7 @@ import (
 )
 
 // The minimum and maximum number of hosts for automatic bootstrap.
-const fewestExpected, mostExpected = 2, 32
+const minExpected, maxExpected = 2, 32
 
 // cluster reads the settings for automatic bootstrap. node.address and the VIPs
 // must have been read first.
@@ -18,8 +18,8 @@ func (r *reader) cluster(v value, c *Config) {
 		return
 	}
 	m := r.mapping(v)
-	c.Formation.Expect = r.expect(r.need(m, "expect"), c)
-	r.places.secret = r.need(m, "secret_file")
+	c.Formation.Expect = r.expect(r.required(m, "expect"), c)
+	r.places.secret = r.required(m, "secret_file")
 	r.section(m, c)
 }
 
@@ -33,13 +33,13 @@ func (r *reader) expect(v value, c *Config) []netip.AddrPort {
 		if !address.IsValid() {
 			continue
 		}
-		if first, twice := seen[address]; twice {
+		if first, duplicate := seen[address]; duplicate {
 			r.refuse(item, "keep one of them", "%s stands here a second time; the first is in line %d", address, first.line)
-		} else if _, floats := r.taken.floats[address.Addr()]; floats {
+		} else if _, floats := r.taken.vips[address.Addr()]; floats {
 			r.refuse(item, "write the own address of a host, as its file has it in node.address", "%s floats", address.Addr())
 		}
 		seen[address] = item.at
-		r.taken.stay(address.Addr(), v.path)
+		r.taken.addHostAddress(address.Addr(), v.path)
 		all = append(all, address)
 	}
 	if items != nil && len(all) == len(items) {
@@ -52,14 +52,14 @@ func (r *reader) expect(v value, c *Config) []netip.AddrPort {
 // host.
 func (r *reader) checkExpected(v value, all []netip.AddrPort, own netip.AddrPort) {
 	switch {
-	case len(all) < fewestExpected || len(all) > mostExpected:
+	case len(all) < minExpected || len(all) > maxExpected:
 		r.refuse(v, "write the own addresses of all hosts, this one's too", "a cluster that forms itself has %d to %d hosts, not %d",
-			fewestExpected, mostExpected, len(all))
+			minExpected, maxExpected, len(all))
 	case own.IsValid() && !slices.Contains(all, own):
 		r.refuse(v, fmt.Sprintf("add %s; the list is the same on all hosts", own), "node.address, %s, is not among them", own)
 	}
 }
 
-func (c *Config) floats(ip netip.Addr) bool {
+func (c *Config) isVIP(ip netip.Addr) bool {
 	return slices.ContainsFunc(c.VIP.Addresses, func(a vip.Address) bool { return a.Prefix.Addr() == ip })
 }

@@ -209,15 +209,15 @@ func Vet(file string, stdin io.Reader) (*Config, error) {
 func SocketOf(file string) string {
 	data, _ := read(file) // an empty file yields the default
 	r := &reader{source: newSource(file, data)}
-	unless := DefaultSocket(r.instance(file))
+	fallback := DefaultSocket(r.instance(file))
 	root, ok := (parser{r}).tree(data)
 	if !ok {
-		return unless
+		return fallback
 	}
-	if socket := r.socket(r.mapping(root).get("socket"), unless); socket != "" {
+	if socket := r.socket(r.mapping(root).get("socket"), fallback); socket != "" {
 		return socket
 	}
-	return unless
+	return fallback
 }
 
 func read(file string) ([]byte, error) {
@@ -250,7 +250,7 @@ func parse(file string, data []byte, hostname string) (*Config, error) {
 		r.limitAddresses(c)
 	}
 	r.blameLookalikes(parsed)
-	if err := inOrder(r.problems); err != nil {
+	if err := sortedErrors(r.problems); err != nil {
 		return nil, err
 	}
 	c.source, c.places = r.source, r.places

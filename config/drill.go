@@ -14,24 +14,24 @@ import (
 // have been read first.
 func readDrill(r *reader, v value, c *Config) {
 	if v.node == nil {
-		c.DrillProbe = c.derived()
+		c.DrillProbe = c.defaultDrillProbe()
 		return
 	}
-	v = r.need(r.mapping(v), "probe")
+	v = r.required(r.mapping(v), "probe")
 	r.places.drill = v
 	text, ok := r.text(v)
 	port, isPort := parsePort(text)
 	switch {
 	case !ok || len(c.VIP.Addresses) == 0:
 	case isPort:
-		c.DrillProbe = c.onFloating(port)
+		c.DrillProbe = c.vipURL(port)
 	default:
 		c.DrillProbe = r.url(v)
 		u, err := url.Parse(c.DrillProbe)
 		if err != nil || c.DrillProbe == "" {
 			return
 		}
-		if ip, _ := netip.ParseAddr(u.Hostname()); !c.floats(ip) {
+		if ip, _ := netip.ParseAddr(u.Hostname()); !c.isVIP(ip) {
 			first := c.VIP.Addresses[0].Prefix.Addr()
 			r.refuse(v, "write a floating address in place of the host, for example http://"+bracketed(first)+"/, or a port alone",
 				"%s is no floating address, and the members watch whether clients reach one", quote(u.Hostname()))
@@ -47,16 +47,16 @@ func (c *Config) ExplicitDrillProbe() string {
 	return c.DrillProbe
 }
 
-// derived returns the port of the first TCP or HTTP check on the first VIP, as
+// defaultDrillProbe returns the port of the first TCP or HTTP check on the first VIP, as
 // a URL, or "" if there is none.
-func (c *Config) derived() string {
+func (c *Config) defaultDrillProbe() string {
 	for _, check := range c.Checks {
 		if len(c.VIP.Addresses) == 0 {
 			return ""
 		}
 		switch p := check.Probe.(type) {
 		case health.TCP:
-			return c.onFloating(p.Address.Port())
+			return c.vipURL(p.Address.Port())
 		case health.HTTP:
 			u, err := url.Parse(p.URL)
 			if err != nil {
@@ -66,14 +66,14 @@ func (c *Config) derived() string {
 			if !ok {
 				port = map[string]uint16{"http": 80, "https": 443}[strings.ToLower(u.Scheme)]
 			}
-			return c.onFloating(port)
+			return c.vipURL(port)
 		}
 	}
 	return ""
 }
 
-// onFloating returns a tcp:// URL for port on the first VIP.
-func (c *Config) onFloating(port uint16) string {
+// vipURL returns a tcp:// URL for port on the first VIP.
+func (c *Config) vipURL(port uint16) string {
 	return fmt.Sprintf("tcp://%s:%d", bracketed(c.VIP.Addresses[0].Prefix.Addr()), port)
 }
 

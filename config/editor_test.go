@@ -107,15 +107,15 @@ func schemaOf(path string, manual map[string]string) map[string]any {
 	if name, inGroup := strings.CutPrefix(path, "groups.NAME."); inGroup && slices.Contains(keysOfGroup(), name) {
 		return map[string]any{"$ref": "#/properties/" + name}
 	}
-	value, unless, meaning := cells(manual[path])
+	value, fallback, meaning := cells(manual[path])
 	schema, types := scalar(keyAt(path).kind, value)
 	if meaning != "" {
-		text := fmt.Sprintf("%s\n\nValue: %s. Default: %s.", meaning, value, unless)
+		text := fmt.Sprintf("%s\n\nValue: %s. Default: %s.", meaning, value, fallback)
 		schema["description"] = strings.ReplaceAll(text, "`", "")
 	}
 	if path == "groups" {
 		return map[string]any{
-			"type": "object", "additionalProperties": schemaOf("groups.NAME", manual), "minProperties": 1, "maxProperties": mostGroups,
+			"type": "object", "additionalProperties": schemaOf("groups.NAME", manual), "minProperties": 1, "maxProperties": maxGroups,
 			"propertyNames": map[string]any{"pattern": "^[A-Za-z0-9_][A-Za-z0-9_-]{0,62}$"},
 			"description":   "The groups of addresses that move on their own, by name.",
 		}
@@ -125,7 +125,7 @@ func schemaOf(path string, manual map[string]string) map[string]any {
 		properties, required := make(map[string]any), []string{}
 		for _, name := range names {
 			properties[name] = schemaOf(join(path, name), manual)
-			if _, unless, _ := cells(manual[join(path, name)]); strings.HasPrefix(unless, "must be given") {
+			if _, fallback, _ := cells(manual[join(path, name)]); strings.HasPrefix(fallback, "must be given") {
 				required = append(required, name)
 			}
 		}
@@ -189,7 +189,7 @@ func choices(value string) []any {
 }
 
 // cells returns the columns of a row of the manual as plain text, "" without a row.
-func cells(row string) (value, unless, meaning string) {
+func cells(row string) (value, fallback, meaning string) {
 	row = regexp.MustCompile(`\[([^]]+)\]\([^)]+\)`).ReplaceAllString(row, "$1") // links
 	row = strings.ReplaceAll(row, "see below", "see vipd.yaml(5)")
 	if columns := strings.Split(strings.Trim(row, "| "), " | "); len(columns) == 3 {

@@ -39,7 +39,7 @@ func choiceField(at func(*Config) *bool, off, on string) field {
 	return plainField(at, func(r *reader, v value) bool { return r.choice(v, off, on) == on }, func(is bool) string { return choose(is, on, off) })
 }
 
-func durationField(at func(*Config) *time.Duration, byDefault time.Duration, allowed span) field {
+func durationField(at func(*Config) *time.Duration, byDefault time.Duration, allowed durationRange) field {
 	return plainField(at, func(r *reader, v value) time.Duration { return r.duration(v, byDefault, allowed) }, FormatDuration)
 }
 
@@ -49,7 +49,7 @@ func pathField(at func(*Config) *string) field {
 
 // section reads the plain values of a section such as hooks.
 func (r *reader) section(m mapping, c *Config) {
-	path := anyItem(m.path)
+	path := normalizePath(m.path)
 	for _, k := range keys() {
 		if parent, name := k.split(); parent == path && k.read != nil {
 			k.read(r, m.get(name), c)

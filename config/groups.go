@@ -8,8 +8,8 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// mostGroups is the maximum number of groups in one file.
-const mostGroups = 32
+// maxGroups is the maximum number of groups in one file.
+const maxGroups = 32
 
 // All returns c and the groups of its file.
 func (c *Config) All() []*Config { return append([]*Config{c}, c.Groups...) }
@@ -34,21 +34,21 @@ func (r groups) read(v value) {
 	if m.node == nil || m.broken {
 		return
 	}
-	if len(m.values) == 0 || len(m.values) > mostGroups {
+	if len(m.values) == 0 || len(m.values) > maxGroups {
 		r.refuse(v, "write 1 to 32 groups; addresses that may always move together are one group", "there are %d groups", len(m.values))
 		return
 	}
 	for pair := range slices.Chunk(m.node.Content, 2) {
 		name := pair[0].Value
-		if group, ok := m.values[name]; ok && place(pair[0]) == group.key && r.named(group, name) {
+		if group, ok := m.values[name]; ok && place(pair[0]) == group.key && r.validName(group, name) {
 			r.top.Groups = append(r.top.Groups, r.group(group, name))
 		}
 	}
 }
 
-// named reports whether name is a valid group name. It becomes part of file
+// validName reports whether name is a valid group name. It becomes part of file
 // paths, and of key paths in messages.
-func (r groups) named(v value, name string) bool {
+func (r groups) validName(v value, name string) bool {
 	at := value{path: "groups", at: v.key}
 	switch {
 	case !isName(name) || strings.Contains(name, "."):
@@ -69,15 +69,15 @@ func (r groups) group(v value, name string) *Config {
 	}
 	file := r.places
 	r.places = places{}
-	c.Node.Priority = r.number(m.get("priority"), c.Node.Priority, numbers{lowest, highest})
+	c.Node.Priority = r.number(m.get("priority"), c.Node.Priority, intRange{minPriority, maxPriority})
 	readPolicy(r.reader, m, c)
 	readService(r.reader, m, c)
 	if relay := c.VIP.Relay; relay != nil {
 		relay.Valid, relay.Memory, relay.Owner = c.Detect, c.Socket+".relay", r.top.VIP.Instance
 	}
-	if len(c.Socket) > longestSocket {
+	if len(c.Socket) > maxSocketPath {
 		r.refuse(value{path: v.path, at: v.key}, "write a shorter name, or a shorter path for socket",
-			"the path of its socket, %s, is %d bytes long, and may have %d", quote(c.Socket), len(c.Socket), longestSocket)
+			"the path of its socket, %s, is %d bytes long, and may have %d", quote(c.Socket), len(c.Socket), maxSocketPath)
 	}
 	c.source, c.places, r.places = r.source, r.places, file
 	return c

@@ -20,7 +20,7 @@ func (r *reader) holder(m mapping, c *Config) {
 func readPolicy(r *reader, m mapping, c *Config) {
 	r.topLevel(m, c, inherited)
 	if v := m.get("preempt"); !c.Preempt && (v.node == nil || v.node.Tag == "!!bool") {
-		r.without(m.get("preempt_delay"), "preempt: true")
+		r.requires(m.get("preempt_delay"), "preempt: true")
 	}
 }
 
@@ -39,7 +39,7 @@ func readService(r *reader, m mapping, c *Config) {
 	drain := m.get("drain_time")
 	switch {
 	case m.get("probe").node == nil:
-		r.without(drain, "probe.listen")
+		r.requires(drain, "probe.listen")
 	case c.DrainTime > 0 && c.VIP.Relay != nil && !c.Probe.OnlyHolder:
 		r.refuse(drain, "take drain_time out, or add only_holder: true to probe",
 			"has no effect with relay, since load balancers go on sending to all hosts")

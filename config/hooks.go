@@ -15,13 +15,13 @@ import (
 	"github.com/vipd/vipd/hooks"
 )
 
-const hookTimeout = 30 * time.Second // default for hooks.timeout
+const defaultHookTimeout = 30 * time.Second // default for hooks.timeout
 
 // hooks reads the operator's scripts and the values that the scripts get.
 func (r *reader) hooks(v value, c *Config) {
 	m := r.mapping(v)
 	c.Hooks.Instance, c.Hooks.Priority = cmp.Or(c.Group, c.Name), c.Node.Priority
-	c.Hooks.Timeout = r.duration(m.get("timeout"), hookTimeout, span{100 * time.Millisecond, time.Hour})
+	c.Hooks.Timeout = r.duration(m.get("timeout"), defaultHookTimeout, durationRange{100 * time.Millisecond, time.Hour})
 	for i, a := range c.VIP.Addresses {
 		c.Hooks.Addresses = append(c.Hooks.Addresses, a.Prefix.Addr().String())
 		if i == 0 {
@@ -53,7 +53,7 @@ func (r *reader) hooks(v value, c *Config) {
 	}
 	c.Hooks.Notify, c.Hooks.Prepare, c.Hooks.Fence, c.Hooks.Event = command("notify"), command("prepare"), command("fence"), command("event")
 	if len(c.Hooks.States) == 0 {
-		r.need(m, "notify")
+		r.required(m, "notify")
 	}
 	fence := m.get("fence")
 	r.places.user = m.get("user")
@@ -63,13 +63,13 @@ func (r *reader) hooks(v value, c *Config) {
 			"lets the service run on two hosts at once, and fence is for services that must not")
 	}
 	if fence.node == nil {
-		r.without(m.get("fence_failure"), "fence")
+		r.requires(m.get("fence_failure"), "fence")
 	}
 }
 
-// without rejects v, if it is set, because it has no effect without the key
+// requires rejects v, if it is set, because it has no effect without the key
 // other.
-func (r *reader) without(v value, other string) {
+func (r *reader) requires(v value, other string) {
 	if v.node != nil {
 		_, name := keyAt(v.path).split()
 		r.refuse(v, fmt.Sprintf("add %s, or take %s out", other, name), "has no effect without %s", other)

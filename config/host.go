@@ -37,15 +37,15 @@ func (c *Config) CheckHost() error {
 	if err != nil {
 		return err
 	}
-	return c.compare(h)
+	return c.checkAgainst(h)
 }
 
 // host holds the facts about this host that CheckHost needs.
 type host struct {
-	links     map[string]net.Flags
-	addresses []netip.Addr
-	uid       uint32 // of the user that runs vipd
-	bound     bool   // the process lacks the capabilities to change its user
+	links        map[string]net.Flags
+	addresses    []netip.Addr
+	uid          uint32 // of the user that runs vipd
+	cannotSetIDs bool   // the process lacks the capabilities to change its user
 }
 
 func thisHost() (host, error) {
@@ -83,25 +83,25 @@ func thisHost() (host, error) {
 // thisProcess is like thisHost, without the interfaces and addresses.
 func thisProcess() (host, error) {
 	bound, err := mayNotSetIDs()
-	return host{uid: uint32(os.Geteuid()), bound: bound}, err //nolint:gosec // never negative
+	return host{uid: uint32(os.Geteuid()), cannotSetIDs: bound}, err //nolint:gosec // never negative
 }
 
-func (c *Config) compare(h host) error {
+func (c *Config) checkAgainst(h host) error {
 	r := &reader{source: c.source}
-	files := custody{reader: r, uid: h.uid, told: make(map[string]bool)}
+	files := permissionChecker{reader: r, uid: h.uid, reported: make(map[string]bool)}
 	if c.Group == "" {
-		c.compareNode(h, files)
+		c.checkNodeAgainst(h, files)
 	}
 	r.prevents = Holding
 	for _, group := range c.All() {
 		r.group = group.Group
-		group.compareService(h, files)
+		group.checkGroupAgainst(h, files)
 	}
-	return inOrder(r.problems)
+	return sortedErrors(r.problems)
 }
 
-// compareService checks one group's settings against the host.
-func (c *Config) compareService(h host, files custody) {
+// checkGroupAgainst checks one group's settings against the host.
+func (c *Config) checkGroupAgainst(h host, files permissionChecker) {
 	r := files.reader
 	c.checkLinks(r, h)
 	for i, check := range c.Checks {
@@ -117,17 +117,17 @@ func (c *Config) compareService(h host, files custody) {
 		files.command(c.places.hooks[script.Name], script.Command, user)
 	}
 	if ip := c.Probe.Listen.Addr(); ip.IsValid() && !ip.IsUnspecified() && !ip.IsLoopback() && !slices.Contains(h.addresses, ip) {
-		r.refuse(c.places.listen, h.ownAddresses(c), "%s is not an address of this host", ip)
+		r.refuse(c.places.listen, h.addressesHint(c), "%s is not an address of this host", ip)
 	}
 }
 
-// compareNode checks the host-wide settings against the host.
-func (c *Config) compareNode(h host, files custody) {
+// checkNodeAgainst checks the host-wide settings against the host.
+func (c *Config) checkNodeAgainst(h host, files permissionChecker) {
 	files.checkDataDir(c.places.dataDir, c.DataDir)
 	files.checkSocketDir(c.places.socket, c.Socket)
 	files.prevents = StartingNow
 	if own := c.Node.Address.Addr(); !slices.Contains(h.addresses, own) {
-		files.refuse(c.places.node, h.ownAddresses(c), "%s is not an address of this host", own)
+		files.refuse(c.places.node, h.addressesHint(c), "%s is not an address of this host", own)
 	}
 	if file := c.Formation.SecretFile; file != "" {
 		files.checkSecret(c.places.secret, file)
@@ -175,12 +175,12 @@ func checkCertificates(r *reader, v value, file string) {
 	}
 }
 
-// ownAddresses returns a hint that lists the candidates for node.address. VIPs
+// addressesHint returns a hint that lists the candidates for node.address. VIPs
 // are omitted, even if they are currently bound here.
-func (h host) ownAddresses(c *Config) string {
+func (h host) addressesHint(c *Config) string {
 	var usable []string
 	for _, ip := range h.addresses {
-		floats := slices.ContainsFunc(c.All(), func(group *Config) bool { return group.floats(ip) })
+		floats := slices.ContainsFunc(c.All(), func(group *Config) bool { return group.isVIP(ip) })
 		if problem, _ := badNodeAddress(ip); problem == "" && !floats && !slices.Contains(usable, ip.String()) {
 			usable = append(usable, ip.String())
 		}
@@ -206,7 +206,7 @@ func (h host) linkHint(name string) string {
 // command rejects a program that cannot be executed (execve(2)), and a program
 // or script that untrusted users could modify. Any argument that is the
 // absolute path of a file counts as a script.
-func (c custody) command(v value, command []string, as program.User) {
+func (c permissionChecker) command(v value, command []string, as program.User) {
 	var more []uint32
 	if as.Credential != nil {
 		more = []uint32{as.Credential.Uid}
@@ -218,7 +218,7 @@ func (c custody) command(v value, command []string, as program.User) {
 	}
 }
 
-func (c custody) executable(v value, file string) bool {
+func (c permissionChecker) executable(v value, file string) bool {
 	err := program.Runnable(file)
 	if err != nil {
 		c.refuse(v, hint.Of(err), "%v", err)

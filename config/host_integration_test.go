@@ -19,7 +19,7 @@ checks: [{name: appsvc, script: `+script+` --fast}, {name: nic, link: eth0}, {na
 hooks: {notify: [`+script+`, vip], prepare: `+script+`, fence: `+script+`}
 probe: {listen: "[fd00::4]:761"}
 `)
-	if err := c.compare(vm1()); err != nil {
+	if err := c.checkAgainst(vm1()); err != nil {
 		t.Error(err)
 	}
 }

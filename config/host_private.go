@@ -10,11 +10,11 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-const anyOfOthers = 0o077 // mode bits for the group and others
+const groupOtherBits = 0o077 // mode bits for the group and others
 
 // checkDataDir rejects a path that is not a directory, or is not private to
 // vipd's user. A missing directory is created at startup.
-func (c custody) checkDataDir(v value, path string) {
+func (c permissionChecker) checkDataDir(v value, path string) {
 	info, err := os.Stat(path)
 	if errors.Is(err, syscall.ENOTDIR) || err == nil && !info.IsDir() {
 		c.refuse(v, "name a directory that vipd may have for itself, or leave data_dir out", "%s is not a directory", quote(path))
@@ -24,7 +24,7 @@ func (c custody) checkDataDir(v value, path string) {
 		return
 	}
 	stat := info.Sys().(*syscall.Stat_t)
-	dir := step{path: path, bits: stat.Mode & 0o7777, uid: stat.Uid}
+	dir := pathComponent{path: path, bits: stat.Mode & 0o7777, uid: stat.Uid}
 	if !c.checkPrivate(v, dir, "if nothing else is in it, chmod 700 ") {
 		return
 	}
@@ -41,8 +41,8 @@ func (c custody) checkDataDir(v value, path string) {
 
 // checkPrivate rejects a file or directory that users other than vipd's can
 // access, and reports whether it passed.
-func (c custody) checkPrivate(v value, s step, chmod string) bool {
-	if s.uid == c.uid && s.bits&anyOfOthers == 0 {
+func (c permissionChecker) checkPrivate(v value, s pathComponent, chmod string) bool {
+	if s.uid == c.uid && s.bits&groupOtherBits == 0 {
 		return true
 	}
 	advice := chmod + hint.Quote(s.path)
@@ -58,14 +58,14 @@ func (c custody) checkPrivate(v value, s step, chmod string) bool {
 
 // checkSocketDir rejects a directory in which other users could replace vipd's
 // socket. A missing directory is created at startup.
-func (c custody) checkSocketDir(v value, socket string) {
+func (c permissionChecker) checkSocketDir(v value, socket string) {
 	info, err := os.Stat(filepath.Dir(socket))
 	if err != nil {
 		return
 	}
 	stat := info.Sys().(*syscall.Stat_t)
-	s := step{path: filepath.Dir(socket), mode: info.Mode(), bits: stat.Mode & 0o7777, uid: stat.Uid}
-	if foreign := !slices.Contains([]uint32{0, c.uid}, s.uid); foreign || s.shared() {
+	s := pathComponent{path: filepath.Dir(socket), mode: info.Mode(), bits: stat.Mode & 0o7777, uid: stat.Uid}
+	if foreign := !slices.Contains([]uint32{0, c.uid}, s.uid); foreign || s.writableByOthers() {
 		c.refuse(v, "name a folder that vipd has for itself, as /run/vipd, or leave socket out",
 			"others could put a socket of their own into %q: it belongs to %s and has mode %04o", s.path, userName(s.uid), s.bits)
 	}

@@ -50,7 +50,7 @@ func readSecret(path string) ([]byte, error) {
 
 // checkSecret rejects a file that contains no valid secret, or is not private
 // to vipd's user.
-func (c custody) checkSecret(v value, path string) {
+func (c permissionChecker) checkSecret(v value, path string) {
 	how := "openssl rand -hex 32 >" + hint.Quote(path) + " && chmod 600 " + hint.Quote(path) + "; the same file on all hosts"
 	info, err := os.Stat(path)
 	switch {
@@ -64,20 +64,20 @@ func (c custody) checkSecret(v value, path string) {
 		c.refuse(v, how, "%s is not a file", quote(path))
 		return
 	}
-	c.checkConfidant(v, path, info.Sys().(*syscall.Stat_t))
+	c.checkSecretAccess(v, path, info.Sys().(*syscall.Stat_t))
 	c.file(v, path)
 	if _, err := readSecret(path); err != nil && !errors.Is(err, fs.ErrPermission) { // already reported
 		c.refuse(v, how, "%v", err)
 	}
 }
 
-// checkConfidant rejects a secret file that other users can read, or that vipd
+// checkSecretAccess rejects a secret file that other users can read, or that vipd
 // cannot.
-func (c custody) checkConfidant(v value, path string, stat *syscall.Stat_t) {
+func (c permissionChecker) checkSecretAccess(v value, path string, stat *syscall.Stat_t) {
 	const owners = 0o600
 	switch {
 	case stat.Mode&0o7777&^owners != 0:
-		c.told[path] = true // one report per file is enough
+		c.reported[path] = true // one report per file is enough
 		c.refuse(v, "chmod 600 "+hint.Quote(path)+"; if others may have read it, make a new one", "%s has mode %04o, and what is in it is for vipd alone", quote(path), stat.Mode&0o7777)
 	case stat.Uid == 0 && c.uid != 0:
 		c.refuse(v, "chown "+userName(c.uid)+" "+hint.Quote(path), "%s belongs to root, and vipd runs as %s", quote(path), userName(c.uid))

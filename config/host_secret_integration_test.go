@@ -15,7 +15,7 @@ func TestTheSecretIsReadAnewAtEachUse(t *testing.T) {
 		file := filepath.Join(dir, "k")
 		fill(t, file, "\n "+secret+"\t\n")
 		c := accepted(t, smallest+strings.Replace(expecting, "DIR", dir, 1))
-		if err := c.compare(vm1()); err != nil {
+		if err := c.checkAgainst(vm1()); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range []string{secret, strings.ToUpper(secret)} {

@@ -168,7 +168,7 @@ hint: write the path of a program`,
 	defer os.Remove(short)
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			err := accepted(t, strings.ReplaceAll(test.file, "DIR", short)).compare(vm1())
+			err := accepted(t, strings.ReplaceAll(test.file, "DIR", short)).checkAgainst(vm1())
 			if err == nil {
 				t.Fatal("accepted")
 			}
@@ -182,21 +182,21 @@ hint: write the path of a program`,
 func TestAProbeMayListenOnAllAddressesAndOnALoopbackOne(t *testing.T) {
 	for _, listen := range []string{"0.0.0.0:761", "'[::]:761'", "127.0.0.2:761"} {
 		c := accepted(t, "node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [42.159.241.126]}\nprobe: {listen: "+listen+"}\n")
-		if err := c.compare(vm1()); err != nil {
+		if err := c.checkAgainst(vm1()); err != nil {
 			t.Error(err)
 		}
 	}
 }
 
 func TestAWitnessNeedsOnlyAnAddress(t *testing.T) {
-	if err := accepted(t, "node: {address: 10.11.12.4, witness: true}\n").compare(vm1()); err != nil {
+	if err := accepted(t, "node: {address: 10.11.12.4, witness: true}\n").checkAgainst(vm1()); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestAHostWithoutAnAddressIsToldSo(t *testing.T) {
 	c := accepted(t, "node: {address: 10.11.12.4}\nvip: {interface: lo, addresses: [42.159.241.126]}\n")
-	err := c.compare(host{links: vm1().links, addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")}})
+	err := c.checkAgainst(host{links: vm1().links, addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")}})
 	if err == nil || !strings.Contains(err.Error(), "hint: this host has no address yet that its peers could reach") {
 		t.Error(err)
 	}

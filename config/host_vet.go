@@ -37,7 +37,7 @@ func (c *Config) vet(v value, command []string, as value, name string) (program.
 		return program.User{}, err
 	}
 	r := &reader{source: c.source}
-	files := custody{reader: r, uid: h.uid, told: make(map[string]bool)}
+	files := permissionChecker{reader: r, uid: h.uid, reported: make(map[string]bool)}
 	user := h.account(r, as, name)
 	files.command(v, command, user)
 	if len(r.problems) > 0 {

@@ -16,12 +16,12 @@ import (
 // CheckHost.
 func (r *reader) http(v value) (probe health.HTTP, ca value) {
 	m := r.mapping(v)
-	where, tls := r.need(m, "url"), m.get("tls")
+	where, tls := r.required(m, "url"), m.get("tls")
 	probe = health.HTTP{
 		URL:    r.url(where),
 		Expect: r.statuses(m.get("expect")),
 		Body:   r.body(m.get("body")),
-		Host:   r.site(m.get("host"), ":[]"),
+		Host:   r.hostname(m.get("host"), ":[]"),
 	}
 	probe.TLS, ca = r.tls(tls)
 	if tls.node != nil && strings.HasPrefix(strings.ToLower(probe.URL), "http:") {
@@ -104,13 +104,13 @@ func (r *reader) body(v value) string {
 	return text
 }
 
-// site reads a host name. The characters in more are allowed too.
-func (r *reader) site(v value, more string) string {
+// hostname reads a host name. The characters in more are allowed too.
+func (r *reader) hostname(v value, more string) string {
 	text, ok := r.text(v)
-	strange := func(c rune) bool {
+	invalid := func(c rune) bool {
 		return c > unicode.MaxASCII || !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("._-"+more, c)
 	}
-	if ok && (text == "" || strings.ContainsFunc(text, strange)) {
+	if ok && (text == "" || strings.ContainsFunc(text, invalid)) {
 		r.wrongKind(v)
 	}
 	return text
@@ -121,7 +121,7 @@ func (r *reader) tls(v value) (tls health.TLS, ca value) {
 	ca = m.get("ca")
 	tls = health.TLS{
 		CA:         r.path(ca, ""),
-		ServerName: r.site(m.get("server_name"), ""),
+		ServerName: r.hostname(m.get("server_name"), ""),
 		Insecure:   r.boolean(m.get("insecure"), false),
 	}
 	if tls.Insecure && tls.CA != "" {

@@ -93,7 +93,7 @@ func keys() []key {
 		},
 		{
 			path: "detect", kind: "a duration", example: "500ms", restart: "set it back, or run `vipd detect DURATION` first, which changes it on all hosts",
-			field: durationField(func(c *Config) *time.Duration { return &c.Detect }, 500*time.Millisecond, span{50 * time.Millisecond, time.Minute}),
+			field: durationField(func(c *Config) *time.Duration { return &c.Detect }, 500*time.Millisecond, durationRange{50 * time.Millisecond, time.Minute}),
 		},
 		{
 			path: "all_unhealthy", kind: "hold or release", example: "hold", scope: inherited,
@@ -102,15 +102,15 @@ func keys() []key {
 		{path: "preempt", kind: "true or false", example: "true", scope: inherited, field: boolField(func(c *Config) *bool { return &c.Preempt })},
 		{
 			path: "preempt_delay", kind: "a duration", example: "30s", scope: inherited,
-			field: durationField(func(c *Config) *time.Duration { return &c.PreemptDelay }, 30*time.Second, span{0, time.Hour}),
+			field: durationField(func(c *Config) *time.Duration { return &c.PreemptDelay }, 30*time.Second, durationRange{0, time.Hour}),
 		},
 		{
 			path: "grace", kind: "a duration", example: "5s", scope: inherited,
-			field: durationField(func(c *Config) *time.Duration { return &c.Grace }, 0, span{0, time.Minute}),
+			field: durationField(func(c *Config) *time.Duration { return &c.Grace }, 0, durationRange{0, time.Minute}),
 		},
 		{
 			path: "drain_time", kind: "a duration", example: "10s", scope: perGroup,
-			field: durationField(func(c *Config) *time.Duration { return &c.DrainTime }, 0, span{0, 10 * time.Minute}),
+			field: durationField(func(c *Config) *time.Duration { return &c.DrainTime }, 0, durationRange{0, 10 * time.Minute}),
 		},
 		{path: "allow_two_voters", kind: "true or false", example: "true", field: boolField(func(c *Config) *bool { return &c.AllowTwoVoters })},
 		{path: "checks", kind: "a list", example: "[{name: appsvc, script: /etc/vipd/check.sh}]", scope: perGroup, field: field{settings: checkSettings}},
@@ -191,7 +191,7 @@ func keys() []key {
 		{path: "hooks.user", kind: "the name of a user", example: "nobody", field: shown(func(c *Config) string { return c.Hooks.User.Name })},
 		{
 			path: "hooks.timeout", kind: "a duration", example: "30s",
-			field: shown(func(c *Config) string { return FormatDuration(cmp.Or(c.Hooks.Timeout, hookTimeout)) }),
+			field: shown(func(c *Config) string { return FormatDuration(cmp.Or(c.Hooks.Timeout, defaultHookTimeout)) }),
 		},
 		{path: "probe", kind: "a mapping", example: "{listen: 10.11.12.4:761}", scope: perGroup},
 		{

@@ -10,7 +10,7 @@ func (r *reader) limitAddresses(c *Config) {
 	for _, group := range c.All() {
 		for _, a := range group.VIP.Addresses {
 			if size += len(`"` + a.Prefix.String() + `",`); size > maxAddressBytes {
-				r.refuseAt(r.taken.floats[a.Prefix.Addr()], "move the rest to another instance, or route a prefix to one VIP",
+				r.refuseAt(r.taken.vips[a.Prefix.Addr()], "move the rest to another instance, or route a prefix to one VIP",
 					"too many VIPs: the first %d fill the %d KiB that the list may take", count, maxAddressBytes>>10)
 				return
 			}

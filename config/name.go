@@ -74,11 +74,11 @@ func notInLink(c rune) bool {
 // user up.
 func (r *reader) user(v value) string {
 	text, ok := r.text(v)
-	strange := func(c rune) bool { return c == ':' || c == '/' || unicode.IsSpace(c) || !unicode.IsPrint(c) } // passwd(5)
+	invalid := func(c rune) bool { return c == ':' || c == '/' || unicode.IsSpace(c) || !unicode.IsPrint(c) } // passwd(5)
 	switch {
 	case !ok:
 		return ""
-	case text == "", text[0] == '-', strings.ContainsFunc(text, strange):
+	case text == "", text[0] == '-', strings.ContainsFunc(text, invalid):
 		r.refuse(v, "write a name as getent passwd shows it, for example "+keyAt(v.path).assignment(), "%s is not the name of a user", quote(text))
 		return ""
 	}

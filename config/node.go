@@ -11,16 +11,16 @@ import (
 const defaultPort = 7600
 
 // The range of priorities, as in keepalived.conf(5).
-const lowest, highest = 1, 254
+const minPriority, maxPriority = 1, 254
 
 func (r *reader) node(m mapping, c *Config, hostname string) {
 	c.Node.Name = r.nodeName(m, hostname)
-	address := r.need(m, "address")
+	address := r.required(m, "address")
 	c.Node.Address = r.nodeAddress(address)
 	r.places.node = address
-	r.taken.stay(c.Node.Address.Addr(), address.path)
+	r.taken.addHostAddress(c.Node.Address.Addr(), address.path)
 	r.taken.ports[c.Node.Address.Port()] = address.path + ", where the other hosts call"
-	c.Node.Priority = r.number(m.get("priority"), 100, numbers{lowest, highest})
+	c.Node.Priority = r.number(m.get("priority"), 100, intRange{minPriority, maxPriority})
 	r.section(m, c)
 }
 
@@ -29,13 +29,13 @@ func (r *reader) nodeName(m mapping, hostname string) string {
 	v := m.get("name")
 	if v.node != nil || m.broken {
 		name := r.name(v)
-		if isEverybodys(name) {
+		if isLocalhost(name) {
 			r.refuse(v, "write a name that no other host of the cluster has", "%s is the name of every host", quote(name))
 		}
 		return name
 	}
 	label, _, _ := strings.Cut(hostname, ".")
-	if !isName(label) || isEverybodys(label) {
+	if !isName(label) || isLocalhost(label) {
 		r.prevents = StartingNow // a booting host may get its name later, from DHCP
 		r.refuse(v, "add, for example, "+keyAt(v.path).assignment(),
 			"is missing, and the host name %s cannot stand in for it", quote(hostname))
@@ -44,9 +44,9 @@ func (r *reader) nodeName(m mapping, hostname string) string {
 	return label
 }
 
-// isEverybodys reports whether name is "localhost", the name of any
+// isLocalhost reports whether name is "localhost", the name of any
 // unconfigured host.
-func isEverybodys(name string) bool { return strings.EqualFold(name, "localhost") }
+func isLocalhost(name string) bool { return strings.EqualFold(name, "localhost") }
 
 // nodeAddress reads the address at which members reach a host.
 func (r *reader) nodeAddress(v value) netip.AddrPort {

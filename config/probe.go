@@ -27,10 +27,10 @@ func (r *reader) probe(v value, c *Config) {
 	r.section(m, c)
 	wait := m.get("wait_for_hook")
 	if c.VIP.Relay == nil {
-		r.without(m.get("only_holder"), "relay: true")
+		r.requires(m.get("only_holder"), "relay: true")
 	}
 	if c.Probe.WaitForHook && !c.Hooks.Notifies() {
-		r.without(wait, "hooks")
+		r.requires(wait, "hooks")
 	}
 	if c.Probe.WaitForHook && c.VIP.Relay != nil && !c.Probe.OnlyHolder {
 		r.refuse(wait, "take wait_for_hook out, or add only_holder: true", "has no effect with relay, since all hosts take connections")
@@ -43,18 +43,18 @@ func (r *reader) probe(v value, c *Config) {
 	if threshold.node != nil && c.VIP.Relay != nil && !c.Probe.OnlyHolder {
 		r.refuse(threshold, "take threshold out, or add only_holder: true", "has no effect with relay, since no move waits for the load balancer")
 	}
-	listen := r.need(m, "listen")
+	listen := r.required(m, "listen")
 	r.places.listen = listen
 	c.Probe.Listen = r.listen(listen, "load balancers ask")
 }
 
 // readAdmin reads the admin section.
 func readAdmin(r *reader, m mapping) Admin {
-	a := Admin{Listen: r.listen(r.need(m, "listen"), "monitoring asks")}
+	a := Admin{Listen: r.listen(r.required(m, "listen"), "monitoring asks")}
 	if v := m.get("tls"); v.node != nil {
 		tls := r.mapping(v)
 		a.TLS = trust.Files{
-			Certificate: r.path(r.need(tls, "certificate"), ""), Key: r.path(r.need(tls, "key"), ""), ClientCA: r.path(tls.get("client_ca"), ""),
+			Certificate: r.path(r.required(tls, "certificate"), ""), Key: r.path(r.required(tls, "key"), ""), ClientCA: r.path(tls.get("client_ca"), ""),
 		}
 	}
 	return a
@@ -79,7 +79,7 @@ func (r *reader) listen(v value, who string) netip.AddrPort {
 		r.refuse(v, hint, "%s", problem)
 		return netip.AddrPort{}
 	}
-	r.ownListen(v, at, who)
+	r.reserveListen(v, at, who)
 	return at
 }
 
@@ -110,15 +110,15 @@ func badListenHint(path, text string) string {
 	return "write a port from 1 to 65535, for example " + keyAt(path).assignment()
 }
 
-// ownListen rejects a listen address that is a VIP, or whose port the file
+// reserveListen rejects a listen address that is a VIP, or whose port the file
 // already uses.
-func (r *reader) ownListen(v value, at netip.AddrPort, who string) {
+func (r *reader) reserveListen(v value, at netip.AddrPort, who string) {
 	if key, taken := r.taken.ports[at.Port()]; taken {
 		r.refuse(v, "write another port", "%d is the port of %s", at.Port(), key)
 	}
 	r.taken.ports[at.Port()] = v.path + ", where " + who
-	if _, floats := r.taken.floats[at.Addr()]; floats {
+	if _, floats := r.taken.vips[at.Addr()]; floats {
 		r.refuse(v, "write this host's own address, which is always there", "%s floats", at.Addr())
 	}
-	r.taken.stay(at.Addr(), v.path)
+	r.taken.addHostAddress(at.Addr(), v.path)
 }

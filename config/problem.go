@@ -48,11 +48,11 @@ const (
 
 // Prevents returns the most severe Prevents of all problems.
 func (e *Errors) Prevents() Prevents {
-	gravest := Holding
+	worst := Holding
 	for _, p := range e.Problems {
-		gravest = min(gravest, p.Prevents)
+		worst = min(worst, p.Prevents)
 	}
-	return gravest
+	return worst
 }
 
 // maxProblems is how many problems of a file are shown.
@@ -94,9 +94,9 @@ func (p Problem) String() string {
 	return fmt.Sprintf("%s:%d:%d: %s\n%s\nhint: %s", p.File, p.Line, p.Column, p.Message, excerpt(p.text, p.Column), p.Hint)
 }
 
-// inOrder returns the problems as an [*Errors] sorted by position, or nil if
+// sortedErrors returns the problems as an [*Errors] sorted by position, or nil if
 // there are none.
-func inOrder(problems []Problem) error {
+func sortedErrors(problems []Problem) error {
 	if len(problems) == 0 {
 		return nil
 	}

@@ -27,15 +27,15 @@ type reader struct {
 // taken records the addresses and ports used so far in the file, across all
 // groups.
 type taken struct {
-	floats map[netip.Addr]position // the VIPs
-	stays  map[netip.Addr]string   // host addresses, with the key that names each
-	ports  map[uint16]string       // listen ports, with the key and purpose of each
+	vips          map[netip.Addr]position // the VIPs
+	hostAddresses map[netip.Addr]string   // host addresses, with the key that names each
+	ports         map[uint16]string       // listen ports, with the key and purpose of each
 }
 
-// stay records ip as a host address. The first key that names it is kept.
-func (t taken) stay(ip netip.Addr, key string) {
-	if _, known := t.stays[ip]; !known {
-		t.stays[ip] = key
+// addHostAddress records ip as a host address. The first key that names it is kept.
+func (t taken) addHostAddress(ip netip.Addr, key string) {
+	if _, known := t.hostAddresses[ip]; !known {
+		t.hostAddresses[ip] = key
 	}
 }
 
@@ -98,9 +98,9 @@ func (r *reader) given(v value) bool {
 	return true
 }
 
-// need returns the value of a required key, and reports a problem if it is
+// required returns the value of a required key, and reports a problem if it is
 // missing.
-func (r *reader) need(m mapping, name string) value {
+func (r *reader) required(m mapping, name string) value {
 	v := m.get(name)
 	if v.node != nil || m.broken {
 		return v
@@ -169,7 +169,7 @@ func (r *reader) entry(m mapping, k, n *yaml.Node) {
 	if n.Tag == "!!null" {
 		v.at = v.key // the parser's position for a missing value is useless
 	}
-	if first, twice := m.values[k.Value]; twice {
+	if first, duplicate := m.values[k.Value]; duplicate {
 		r.refuse(value{path: v.path, at: v.key}, "keep one of them", "stands here a second time; the first is in line %d", first.key.line)
 		return
 	}

@@ -15,9 +15,9 @@ import (
 // hidden replaces redacted text.
 const hidden = "…"
 
-// shortest is the minimum length of a secret. A shorter value, as in --auth=no,
+// minSecretLength is the minimum length of a secret. A shorter value, as in --auth=no,
 // would match inside unrelated words.
-const shortest = 4
+const minSecretLength = 4
 
 // secretName matches the name of an option whose value is a secret.
 var secretName = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|auth|cred`)
@@ -63,7 +63,7 @@ func (c *Config) Redact() func(string) string {
 	}
 	for _, command := range commands {
 		for _, secret := range secretValues(command) {
-			if len(secret) >= shortest {
+			if len(secret) >= minSecretLength {
 				hide(secret, hidden)
 			}
 		}

@@ -28,16 +28,16 @@ func (r *reader) text(v value) (text string, ok bool) {
 
 // boolean reads true or false, but not YAML 1.1's yes, no, on and off. A
 // missing key yields the default.
-func (r *reader) boolean(v value, unless bool) bool {
+func (r *reader) boolean(v value, fallback bool) bool {
 	switch text, ok := r.text(v); {
 	case !ok:
-		return unless
+		return fallback
 	case v.node.Tag == "!!str" && (text == "true" || text == "false"):
 		r.refuse(v, "remove the quotes", "%s is a string, not a boolean", quote(text))
-		return unless
+		return fallback
 	case v.node.Tag != "!!bool":
 		r.wrongKind(v)
-		return unless
+		return fallback
 	default:
 		return strings.EqualFold(text, "true")
 	}
@@ -62,44 +62,44 @@ func (r *reader) choice(v value, words ...string) string {
 }
 
 // count reads an integer from 1 to the given maximum. A missing key yields 1.
-func (r *reader) count(v value, most int) int { return r.number(v, 1, numbers{1, most}) }
+func (r *reader) count(v value, most int) int { return r.number(v, 1, intRange{1, most}) }
 
-// numbers is an inclusive range of integers.
-type numbers struct{ min, max int }
+// intRange is an inclusive range of integers.
+type intRange struct{ min, max int }
 
 // number reads an integer. A missing key yields the default.
-func (r *reader) number(v value, unless int, allowed numbers) int {
+func (r *reader) number(v value, fallback int, allowed intRange) int {
 	text, ok := r.text(v)
 	if !ok {
-		return unless
+		return fallback
 	}
 	n, err := strconv.Atoi(text)
 	if err == nil && v.node.Tag == "!!str" {
 		r.refuse(v, "remove the quotes", "%s is a string, not a number", quote(text))
-		return unless
+		return fallback
 	}
 	if err != nil || v.node.Tag != "!!int" {
 		r.wrongKind(v)
-		return unless
+		return fallback
 	}
 	if n < allowed.min || n > allowed.max {
 		r.refuse(v, fmt.Sprintf("write a number from %d to %d", allowed.min, allowed.max), "%d is out of range", n)
-		return unless
+		return fallback
 	}
 	return n
 }
 
-// span is an inclusive range of durations.
-type span struct{ min, max time.Duration }
+// durationRange is an inclusive range of durations.
+type durationRange struct{ min, max time.Duration }
 
-func (s span) String() string { return FormatDuration(s.min) + " to " + FormatDuration(s.max) }
+func (s durationRange) String() string { return FormatDuration(s.min) + " to " + FormatDuration(s.max) }
 
 // duration reads a duration in the syntax of [time.ParseDuration]. A missing
 // key yields the default.
-func (r *reader) duration(v value, unless time.Duration, allowed span) time.Duration {
+func (r *reader) duration(v value, fallback time.Duration, allowed durationRange) time.Duration {
 	text, ok := r.text(v)
 	if !ok {
-		return unless
+		return fallback
 	}
 	d, err := time.ParseDuration(text)
 	switch {
@@ -115,7 +115,7 @@ func (r *reader) duration(v value, unless time.Duration, allowed span) time.Dura
 	default:
 		return d
 	}
-	return unless
+	return fallback
 }
 
 // FormatDuration formats d as it would be written in the file: 2m, not 2m0s.
@@ -131,14 +131,14 @@ func FormatDuration(d time.Duration) string {
 }
 
 // path reads an absolute path. A missing key yields the default.
-func (r *reader) path(v value, unless string) string {
+func (r *reader) path(v value, fallback string) string {
 	text, ok := r.text(v)
 	if !ok {
-		return unless
+		return fallback
 	}
 	if problem := badPath(text); problem != "" {
 		r.refuse(v, "write, for example, "+keyAt(v.path).assignment(), "%s %s", quote(text), problem)
-		return unless
+		return fallback
 	}
 	return filepath.Clean(text)
 }
@@ -156,15 +156,15 @@ func badPath(text string) string {
 	return ""
 }
 
-// longestSocket is the length of sun_path without the final zero byte (unix(7)).
-const longestSocket = 107
+// maxSocketPath is the length of sun_path without the final zero byte (unix(7)).
+const maxSocketPath = 107
 
 // socket reads a path that fits into sun_path.
-func (r *reader) socket(v value, unless string) string {
-	path := r.path(v, unless)
-	if len(path) > longestSocket {
+func (r *reader) socket(v value, fallback string) string {
+	path := r.path(v, fallback)
+	if len(path) > maxSocketPath {
 		r.refuse(v, "write a shorter path, for example socket: /run/vipd/vipd.sock",
-			"%s is %d bytes long, and a socket's path may have %d", quote(path), len(path), longestSocket)
+			"%s is %d bytes long, and a socket's path may have %d", quote(path), len(path), maxSocketPath)
 	}
 	return path
 }

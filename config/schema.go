@@ -8,7 +8,7 @@ import (
 // keyAt returns the key for a concrete path, in which list items have indexes
 // and groups have names.
 func keyAt(path string) key {
-	path = anyItem(path)
+	path = normalizePath(path)
 	i := slices.IndexFunc(keys(), func(k key) bool { return k.path == path })
 	if i < 0 {
 		return key{path: path, kind: "a mapping", example: "node: {address: 10.11.12.4}"} // the file itself
@@ -16,9 +16,9 @@ func keyAt(path string) key {
 	return keys()[i]
 }
 
-// anyItem normalizes a path: both checks[2].name and groups.web.checks[2].name
+// normalizePath normalizes a path: both checks[2].name and groups.web.checks[2].name
 // become checks[].name, since most group keys are the same as at the top level.
-func anyItem(path string) string {
+func normalizePath(path string) string {
 	if group, ok := strings.CutPrefix(path, "groups."); ok {
 		_, own, inside := strings.Cut(group, ".")
 		switch {
@@ -64,7 +64,7 @@ func (k key) assignment() string {
 // namesIn lists the keys of one mapping.
 func namesIn(path string) []string {
 	var names []string
-	if path = anyItem(path); path == "groups.NAME" {
+	if path = normalizePath(path); path == "groups.NAME" {
 		names = keysOfGroup()
 	}
 	for _, k := range keys() {

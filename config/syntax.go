@@ -30,7 +30,7 @@ func (p parser) tree(data []byte) (value, bool) {
 		p.refuseAt(position{i + 1, 1}, "vipd import turns it into a configuration of vipd", "this is a configuration of keepalived")
 		return value{}, false
 	}
-	if !p.characters() {
+	if !p.checkCharacters() {
 		return value{}, false
 	}
 	loader, err := yaml.NewLoader(bytes.NewReader(data))
@@ -54,7 +54,7 @@ func (p parser) tree(data []byte) (value, bool) {
 		p.syntax(err)
 	}
 	root := document.Content[0]
-	p.plain(root)
+	p.rejectAliases(root)
 	return value{node: root, at: place(root), key: place(root)}, true
 }
 
@@ -118,9 +118,9 @@ func syntaxHint(message string, before, on rune) string {
 	return "fix the indentation: keys of one mapping, and the dashes of one list, stand in one column"
 }
 
-// plain rejects anchors, aliases and tags, with which a value could differ from
+// rejectAliases rejects anchors, aliases and tags, with which a value could differ from
 // what a reader sees at that place in the file.
-func (p parser) plain(n *yaml.Node) {
+func (p parser) rejectAliases(n *yaml.Node) {
 	switch {
 	case n.Kind == yaml.AliasNode:
 		p.refuseAt(place(n), "write the value out; text that begins with * goes in quotes", "aliases (*%s) are not supported", n.Value)
@@ -130,6 +130,6 @@ func (p parser) plain(n *yaml.Node) {
 		p.refuseAt(place(n), "leave the tag out; text that begins with ! goes in quotes", "tags (%s) are not supported", n.Tag)
 	}
 	for _, child := range n.Content {
-		p.plain(child)
+		p.rejectAliases(child)
 	}
 }

@@ -22,7 +22,7 @@ func (r *reader) vip(m mapping, c *Config) {
 	c.VIP.AnnounceInterval = r.announceInterval(m.get("announce_interval"), c.VIP.Announce)
 	track := r.boolean(m.get("track_carrier"), true)
 	c.VIP.NoForward = !r.boolean(m.get("forward"), true)
-	list := r.need(m, "addresses")
+	list := r.required(m, "addresses")
 	c.VIP.Routing = r.routing(m)
 	if c.NoAddress = isNoAddress(list); c.NoAddress {
 		r.refuseWithoutAddress(m, "interface", "announce", "announce_interval", "track_carrier", "forward")
@@ -33,12 +33,12 @@ func (r *reader) vip(m mapping, c *Config) {
 		r.refuse(list, "write, for example, "+keyAt(list.path).assignment()+"; or addresses: none for a group that only runs hooks", "the list is empty")
 	}
 	for _, item := range items {
-		a := r.floating(item, common, link, track)
+		a := r.vipEntry(item, common, link, track)
 		if !a.Prefix.IsValid() {
 			continue
 		}
 		if !isOnAnotherLink(a.Address, c.VIP.Addresses) {
-			r.compare(a)
+			r.checkUniqueVIP(a)
 		}
 		c.VIP.Addresses = append(c.VIP.Addresses, a.Address)
 		r.places.addresses = append(r.places.addresses, a.address)
@@ -62,7 +62,7 @@ const defaultAnnounceInterval = 3 * time.Second
 
 // announceInterval reads vip.announce_interval.
 func (r *reader) announceInterval(v value, announce bool) time.Duration {
-	interval := r.duration(v, defaultAnnounceInterval, span{0, 24 * time.Hour})
+	interval := r.duration(v, defaultAnnounceInterval, durationRange{0, 24 * time.Hour})
 	switch {
 	case interval > 0 && interval < time.Second:
 		r.refuse(v, "write a duration from 1s to 24h, or 0s to turn the refresh off", "%s is shorter than 1s", FormatDuration(interval))
@@ -80,22 +80,22 @@ func announceInterval(c vip.Config) time.Duration {
 	return c.AnnounceInterval
 }
 
-// floating is a VIP with the file positions of its parts.
-type floating struct {
+// vipEntry is a VIP with the file positions of its parts.
+type vipEntry struct {
 	vip.Address
 	address, label, scope value
 	link                  value // the interface, from vip.interface or from the address
 }
 
-// floating reads an item of vip.addresses: an address, or a mapping with one.
+// vipEntry reads an item of vip.addresses: an address, or a mapping with one.
 // common is the value vip.interface, link is the interface that it names, and
 // track is vip.track_carrier.
-func (r *reader) floating(item, common value, link string, track bool) floating {
-	a := floating{address: item, link: common}
+func (r *reader) vipEntry(item, common value, link string, track bool) vipEntry {
+	a := vipEntry{address: item, link: common}
 	a.Interface, a.Scope = link, "global" // rtnetlink(7)
 	if item.node.Kind == yaml.MappingNode {
 		m := r.mapping(item)
-		a.address, a.label, a.scope = r.need(m, "address"), m.get("label"), m.get("scope")
+		a.address, a.label, a.scope = r.required(m, "address"), m.get("label"), m.get("scope")
 		a.Label, _ = r.text(a.label)
 		a.Scope = r.choice(a.scope, "global", "link", "host")
 		track = r.boolean(m.get("track_carrier"), track)
@@ -112,7 +112,7 @@ func (r *reader) floating(item, common value, link string, track bool) floating 
 		r.refuse(a.address, fmt.Sprintf("name the link with the address: {address: %q, interface: %s}", ip, cmp.Or(link, "eth0")),
 			"%s is a link-local address, which only hosts on the same link can reach", ip)
 	}
-	r.agree(a)
+	r.validateVIP(a)
 	return a
 }
 
@@ -132,7 +132,7 @@ func (r *reader) prefix(v value) netip.Prefix {
 		r.refuse(v, badAddressHint(host), "%s is not an IP address", quote(host))
 		return netip.Prefix{}
 	}
-	if problem, hint := badFloating(ip); problem != "" {
+	if problem, hint := badVIP(ip); problem != "" {
 		r.refuse(v, hint, "%s", problem)
 		return netip.Prefix{}
 	}

@@ -13,7 +13,7 @@ import (
 func (c *Config) Warnings() []error {
 	var warnings []error
 	for _, check := range c.Checks {
-		if target := checkTarget(check.Probe); !check.Holder && c.floats(target) {
+		if target := checkTarget(check.Probe); !check.Holder && c.isVIP(target) {
 			warnings = append(warnings, hint.New(
 				fmt.Sprintf("check %s connects to the VIP %s, so it tests the holder from every host and fails on all of them at once", check.Name, target),
 				"add `when: holder` to the check, or point it at this host's own address"))

@@ -31,8 +31,8 @@ func New[K comparable](limit int) *Limiter[K] { return &Limiter[K]{limit: limit}
 // Add registers a client's connection, evicting another if necessary.
 func (l *Limiter[K]) Add(c net.Conn, client K) *Conn[K] {
 	added := &Conn[K]{Conn: c, client: client, limiter: l}
-	if loser := l.replace(added); loser != nil {
-		_ = loser.end()
+	if evicted := l.replace(added); evicted != nil {
+		_ = evicted.end()
 	}
 	return added
 }
@@ -53,16 +53,16 @@ func (l *Limiter[K]) replace(added *Conn[K]) *Conn[K] {
 	if len(l.open) <= l.limit {
 		return nil
 	}
-	most := l.greediest()
+	most := l.topClient()
 	i := slices.IndexFunc(l.open, func(o *Conn[K]) bool { return o.client == most })
-	loser := l.open[i]
+	evicted := l.open[i]
 	l.open = slices.Delete(l.open, i, i+1)
-	return loser
+	return evicted
 }
 
-// greediest returns the client with the most connections. A tie goes to the
+// topClient returns the client with the most connections. A tie goes to the
 // client with the oldest one.
-func (l *Limiter[K]) greediest() K {
+func (l *Limiter[K]) topClient() K {
 	count := map[K]int{}
 	for _, o := range l.open {
 		count[o.client]++

@@ -88,8 +88,8 @@ func TestWhoLosesAConnectionIsTold(t *testing.T) {
 	first, _ := net.Pipe()
 	second, _ := net.Pipe()
 	told := 0
-	loser := l.Add(first, "a")
-	loser.OnClose(func() { told++ })
+	evicted := l.Add(first, "a")
+	evicted.OnClose(func() { told++ })
 	winner := l.Add(second, "b")
 	if told != 1 {
 		t.Errorf("told %d times", told)

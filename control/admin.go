@@ -29,9 +29,9 @@ type Admin struct {
 // returns nil after a clean shutdown. The paths are /metrics (for Prometheus),
 // /healthz (200 while the daemon runs), /readyz (200 while this host is a
 // member of a cluster that has a leader, else 503), /v1/events, and the status
-// page, to which / redirects. See [serveStrangers] for the limits.
+// page, to which / redirects. See [servePublic] for the limits.
 func ServeAdmin(ctx context.Context, l net.Listener, a Admin, log *zap.Logger) error {
-	if err := serveStrangers(ctx, l, a.handler(), a.TLS, log); err != nil {
+	if err := servePublic(ctx, l, a.handler(), a.TLS, log); err != nil {
 		return fmt.Errorf("answer monitoring on %s: %w", l.Addr(), err)
 	}
 	return nil
@@ -53,26 +53,26 @@ func (a Admin) handler() http.Handler {
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		all := a.Scrape()
 		if len(all) == 0 {
-			say(w, http.StatusServiceUnavailable, "starting")
+			writeText(w, http.StatusServiceUnavailable, "starting")
 			return
 		}
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 		_, _ = w.Write(exposition(all))
 	})
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "running") })
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "running") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if missing := unready(a.Scrape()); missing != "" {
-			say(w, http.StatusServiceUnavailable, missing)
+		if missing := notReadyReason(a.Scrape()); missing != "" {
+			writeText(w, http.StatusServiceUnavailable, missing)
 			return
 		}
-		say(w, http.StatusOK, "ready")
+		writeText(w, http.StatusOK, "ready")
 	})
 	return mux
 }
 
-// unready returns why the host is not ready in all of its groups, or "" if it
+// notReadyReason returns why the host is not ready in all of its groups, or "" if it
 // is.
-func unready(all []Scrape) string {
+func notReadyReason(all []Scrape) string {
 	if len(all) == 0 {
 		return "starting"
 	}
@@ -87,7 +87,7 @@ func unready(all []Scrape) string {
 	return ""
 }
 
-func say(w http.ResponseWriter, status int, text string) {
+func writeText(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)

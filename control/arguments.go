@@ -93,7 +93,7 @@ func checkName(what, name string) error {
 	if len(name) > maxName {
 		return UsageError("", "%s is longer than %d bytes", what, maxName)
 	}
-	if strings.ContainsFunc(name, odd) {
+	if strings.ContainsFunc(name, isInvalidRune) {
 		return UsageError("", "%s %q contains characters that are invalid in a name", what, name)
 	}
 	return nil
@@ -102,12 +102,12 @@ func checkName(what, name string) error {
 // checkToken rejects text that cannot be a token. The error does not include
 // the text.
 func checkToken(token string) error {
-	if len(token) > maxName || strings.ContainsFunc(token, odd) {
+	if len(token) > maxName || strings.ContainsFunc(token, isInvalidRune) {
 		return UsageError("", "the token is too long or contains invalid characters")
 	}
 	return nil
 }
 
-func odd(r rune) bool {
+func isInvalidRune(r rune) bool {
 	return r == unicode.ReplacementChar || unicode.IsSpace(r) || !unicode.IsPrint(r)
 }

@@ -20,9 +20,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// maxAnswer is the maximum size of a response, in bytes. It fits the events of
+// maxResponse is the maximum size of a response, in bytes. It fits the events of
 // several members.
-const maxAnswer = 32 << 20
+const maxResponse = 32 << 20
 
 // Client calls a daemon over its control socket. It implements [Daemon]. Every
 // error is an [Error], matches [fs.ErrPermission], or is caused by ctx. Queries
@@ -44,16 +44,16 @@ func NewClient(socket, unit string) *Client {
 	}
 }
 
-// absence is how long the client waits for a restarting daemon.
-const absence = time.Second
+// restartWait is how long the client waits for a restarting daemon.
+const restartWait = time.Second
 
 // dial connects to a socket. If nothing is listening but a daemon has used the
-// socket before, it retries for [absence].
+// socket before, it retries for [restartWait].
 func dial(ctx context.Context, socket string) (net.Conn, error) {
 	const pause = 50 * time.Millisecond
 	for began := time.Now(); ; {
 		conn, err := new(net.Dialer).DialContext(ctx, "unix", socket)
-		if _, never := os.Stat(socket + lockSuffix); !nobody(err) || never != nil || time.Since(began) >= absence {
+		if _, never := os.Stat(socket + lockSuffix); !isNotListening(err) || never != nil || time.Since(began) >= restartWait {
 			return conn, err
 		}
 		select {
@@ -64,8 +64,8 @@ func dial(ctx context.Context, socket string) (net.Conn, error) {
 	}
 }
 
-// nobody reports whether err says that no process listens on the socket.
-func nobody(err error) bool {
+// isNotListening reports whether err says that no process listens on the socket.
+func isNotListening(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED)
 }
 
@@ -95,7 +95,7 @@ func (c *Client) Simulate(ctx context.Context, s Suppose) (Forecast, error) {
 
 // Events implements [Daemon].
 func (c *Client) Events(ctx context.Context, after uint64) (found []events.Event, err error) {
-	err = c.ask(ctx, http.MethodGet, fmt.Sprintf("events?after=%d", after), nil, func(text []byte) (err error) {
+	err = c.do(ctx, http.MethodGet, fmt.Sprintf("events?after=%d", after), nil, func(text []byte) (err error) {
 		found, err = events.Read(bytes.NewReader(text))
 		return err
 	})
@@ -157,10 +157,10 @@ func (c *Client) Resume(ctx context.Context, t Target) error {
 }
 
 // Freeze implements [Daemon].
-func (c *Client) Freeze(ctx context.Context) error { return c.order(ctx, "freeze") }
+func (c *Client) Freeze(ctx context.Context) error { return c.sendCommand(ctx, "freeze") }
 
 // Thaw implements [Daemon].
-func (c *Client) Thaw(ctx context.Context) error { return c.order(ctx, "thaw") }
+func (c *Client) Thaw(ctx context.Context) error { return c.sendCommand(ctx, "thaw") }
 
 // CreateToken implements [Daemon].
 func (c *Client) CreateToken(ctx context.Context, use TokenUse) (NewToken, error) {
@@ -190,10 +190,12 @@ func (c *Client) AddWitness(ctx context.Context, at WitnessPlace) error {
 }
 
 // RemoveWitness implements [Daemon].
-func (c *Client) RemoveWitness(ctx context.Context) error { return c.order(ctx, "witness/remove") }
+func (c *Client) RemoveWitness(ctx context.Context) error {
+	return c.sendCommand(ctx, "witness/remove")
+}
 
 // Rotate implements [Daemon].
-func (c *Client) Rotate(ctx context.Context) error { return c.order(ctx, "rotate") }
+func (c *Client) Rotate(ctx context.Context) error { return c.sendCommand(ctx, "rotate") }
 
 // Reload implements [Daemon].
 func (c *Client) Reload(ctx context.Context, r Reload) (Reloaded, error) {
@@ -211,21 +213,21 @@ func (c *Client) SetLogLevel(ctx context.Context, l LogLevel) error {
 	return err
 }
 
-// order sends a command that has no arguments and no result.
-func (c *Client) order(ctx context.Context, name string) error {
+// sendCommand sends a command that has no arguments and no result.
+func (c *Client) sendCommand(ctx context.Context, name string) error {
 	_, err := exchange[done](ctx, c, http.MethodPost, name, noArguments{})
 	return err
 }
 
 // exchange sends one request and decodes the JSON response.
 func exchange[A any](ctx context.Context, c *Client, method, name string, arguments any) (a A, err error) {
-	err = c.ask(ctx, method, name, arguments, func(text []byte) error { return json.Unmarshal(text, &a) })
+	err = c.do(ctx, method, name, arguments, func(text []byte) error { return json.Unmarshal(text, &a) })
 	return a, err
 }
 
-// ask sends one request and passes the response body to read.
-func (c *Client) ask(ctx context.Context, method, name string, arguments any, read func([]byte) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience(method), errNoAnswer)
+// do sends one request and passes the response body to read.
+func (c *Client) do(ctx context.Context, method, name string, arguments any, read func([]byte) error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, clientTimeout(method), errNoAnswer)
 	defer cancel()
 	request, err := newRequest(ctx, method, name, arguments)
 	if err != nil {
@@ -236,12 +238,12 @@ func (c *Client) ask(ctx context.Context, method, name string, arguments any, re
 		return c.explain(ctx, err)
 	}
 	defer response.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxResponse))
 	if err != nil {
 		return c.explain(ctx, err)
 	}
 	if response.StatusCode != http.StatusOK {
-		return refusal(response.Status, text)
+		return decodeError(response.Status, text)
 	}
 	if err := read(text); err != nil {
 		return &Error{Message: fmt.Sprintf("read the daemon's answer to %s: %v", name, err), Code: CodeFailed}
@@ -262,17 +264,17 @@ func newRequest(ctx context.Context, method, name string, arguments any) (*http.
 
 var errNoAnswer = errors.New("the daemon took too long")
 
-// patience returns the client's timeout, which is slightly longer than the
+// clientTimeout returns the client's timeout, which is slightly longer than the
 // server's.
-func patience(method string) time.Duration {
+func clientTimeout(method string) time.Duration {
 	if method == http.MethodGet {
-		return questionLimit + time.Second
+		return queryTimeout + time.Second
 	}
-	return orderLimit + time.Second
+	return commandTimeout + time.Second
 }
 
-// refusal decodes an error response.
-func refusal(status string, text []byte) error {
+// decodeError decodes an error response.
+func decodeError(status string, text []byte) error {
 	var e Error
 	if err := json.Unmarshal(text, &e); err != nil || e.Message == "" {
 		return &Error{Message: "the daemon answered " + status, Code: CodeFailed}
@@ -286,13 +288,13 @@ func refusal(status string, text []byte) error {
 // explain converts a connection error to a message for the operator.
 func (c *Client) explain(ctx context.Context, err error) error {
 	switch {
-	case nobody(err):
+	case isNotListening(err):
 		return &Error{
 			Message: "the daemon is not running: nobody listens on " + c.socket,
 			Advice:  "`systemctl status " + c.unit + "` says why; `systemctl start " + c.unit + "` starts it", Code: CodeFailed,
 		}
 	case errors.Is(err, fs.ErrPermission):
-		return hint.Explain(err, "no permission to use "+c.socket, "use sudo; members of the group "+askers+" can run read-only commands without it")
+		return hint.Explain(err, "no permission to use "+c.socket, "use sudo; members of the group "+readOnlyGroup+" can run read-only commands without it")
 	case errors.Is(context.Cause(ctx), errNoAnswer), errors.Is(err, syscall.EAGAIN): // EAGAIN: the listen backlog is full
 		return &Error{
 			Message: "the daemon does not answer on " + c.socket,

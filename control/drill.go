@@ -77,6 +77,6 @@ type DrillView struct {
 
 // complete replaces nil slices with empty ones.
 func (d Drill) complete() Drill {
-	d.Steps, d.Views = listed(d.Steps), listed(d.Views)
+	d.Steps, d.Views = nonNil(d.Steps), nonNil(d.Views)
 	return d
 }

@@ -14,16 +14,16 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// question returns the handler of a read-only query, which responds with the
+// queryHandler returns the handler of a read-only query, which responds with the
 // result of ask.
-func question[A any](g *guard, ask func(context.Context) (A, error)) http.Handler {
+func queryHandler[A any](g *guard, ask func(context.Context) (A, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer(w, r, questionLimit, inTurn(g, ask))
+		respond(w, r, queryTimeout, throttled(g, ask))
 	})
 }
 
-// inTurn wraps ask so that it first waits for g's concurrency limit.
-func inTurn[A any](g *guard, ask func(context.Context) (A, error)) func(context.Context) (A, error) {
+// throttled wraps ask so that it first waits for g's concurrency limit.
+func throttled[A any](g *guard, ask func(context.Context) (A, error)) func(context.Context) (A, error) {
 	return func(ctx context.Context) (a A, err error) {
 		over, err := g.await(ctx)
 		if err != nil {
@@ -34,12 +34,12 @@ func inTurn[A any](g *guard, ask func(context.Context) (A, error)) func(context.
 	}
 }
 
-// order returns the handler of a command: it decodes the arguments from the
+// commandHandler returns the handler of a command: it decodes the arguments from the
 // body, calls do, and responds with the result. g rejects unprivileged clients.
 // The client, the command and the outcome are logged.
-func order[Q arguments, A any](g *guard, do func(context.Context, Q) (A, error)) http.Handler {
+func commandHandler[Q arguments, A any](g *guard, do func(context.Context, Q) (A, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := g.admit(r.Context(), r.URL.Path); err != nil {
+		if err := g.authorize(r.Context(), r.URL.Path); err != nil {
 			writeJSON(w, http.StatusForbidden, ErrorOf(err))
 			return
 		}
@@ -48,10 +48,10 @@ func order[Q arguments, A any](g *guard, do func(context.Context, Q) (A, error))
 			writeError(w, err)
 			return
 		}
-		log := g.log.With(append(askerFields(r.Context()), zap.String("order", r.URL.Path), zap.Any("arguments", q))...)
+		log := g.log.With(append(callerFields(r.Context()), zap.String("order", r.URL.Path), zap.Any("arguments", q))...)
 		event.OperatorCommand.Info(log)
 		began := time.Now()
-		answer(w, r, orderLimit, func(ctx context.Context) (A, error) {
+		respond(w, r, commandTimeout, func(ctx context.Context) (A, error) {
 			a, err := do(ctx, q)
 			took := zap.Duration("took", time.Since(began))
 			if err != nil {
@@ -64,11 +64,11 @@ func order[Q arguments, A any](g *guard, do func(context.Context, Q) (A, error))
 	})
 }
 
-func answer[A any](w http.ResponseWriter, r *http.Request, limit time.Duration, ask func(context.Context) (A, error)) {
+func respond[A any](w http.ResponseWriter, r *http.Request, limit time.Duration, ask func(context.Context) (A, error)) {
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
 	defer cancel()
 	a, err := ask(ctx)
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(slowAsker)) // fails without a connection
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(ioTimeout)) // fails without a connection
 	if err != nil {
 		writeError(w, err)
 		return

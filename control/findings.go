@@ -22,7 +22,7 @@ func (s Status) findings() []string {
 // localFindings returns the findings that need no information from the leader.
 func (s Status) localFindings() []string {
 	if s.Cluster.ID == "" {
-		return append([]string{s.outside()}, s.hostFindings()...)
+		return append([]string{s.noClusterFinding()}, s.hostFindings()...)
 	}
 	if len(s.Cluster.Members) == 0 { // removed or not yet admitted: the daemon warns
 		return append(s.formingFindings(), s.hostFindings()...)
@@ -36,7 +36,7 @@ func (s Status) formingFindings() []string {
 	if s.Cluster.Forming == "" {
 		return nil
 	}
-	return []string{s.outside()}
+	return []string{s.noClusterFinding()}
 }
 
 // weightFindings names the weighted checks that fail on the holder. They only lower its priority, so the VIP
@@ -53,8 +53,8 @@ func (s Status) weightFindings() []string {
 	return found
 }
 
-// outside describes a host that is in no cluster, and how it can join one.
-func (s Status) outside() string {
+// noClusterFinding describes a host that is in no cluster, and how it can join one.
+func (s Status) noClusterFinding() string {
 	if s.Cluster.Forming != "" {
 		return "this host forms a cluster with the others of cluster.expect: " + s.Cluster.Forming
 	}
@@ -84,8 +84,8 @@ func (s Status) holderFindings() []string {
 		found = append(found, "nobody is known to hold the addresses: "+s.whyNotHeld())
 	case leader != nil:
 		found = append(found, fmt.Sprintf("nobody is known to hold the addresses: %s %s", leader.Name, leader.Why))
-	case s.rival() != "":
-		found = append(found, s.rival())
+	case s.promiseFinding() != "":
+		found = append(found, s.promiseFinding())
 	default:
 		found = append(found, "no leader is known here: too few members reach each other, or an election is under way; members that this host does not hear may have one")
 	}

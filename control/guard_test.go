@@ -22,7 +22,7 @@ import (
 
 // fromUser is a request over a connection of that user.
 func fromUser(uid uint32, r *http.Request) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), askerKey{}, unix.Ucred{Uid: uid, Pid: 4711}))
+	return r.WithContext(context.WithValue(r.Context(), callerKey{}, unix.Ucred{Uid: uid, Pid: 4711}))
 }
 
 func TestOrdersAreTakenFromRootAndTheDaemonsOwnUserOnly(t *testing.T) {
@@ -65,7 +65,7 @@ func TestARefusedUserGetsOneLineInTheLogEachMinute(t *testing.T) {
 			try(1000, "/v1/pause")
 		}
 		try(1001, "/v1/leave")
-		time.Sleep(refusalPause - time.Nanosecond)
+		time.Sleep(rejectionLogInterval - time.Nanosecond)
 		try(1000, "/v1/pause")
 		time.Sleep(time.Nanosecond)
 		try(1000, "/v1/freeze")
@@ -103,8 +103,8 @@ func TestWhoMayNotOrderCanKeepOutNobody(t *testing.T) {
 		conns = append(conns, accept(1000))
 	}
 	root, other := accept(0), accept(1001)
-	if len(l.places) != 3 || l.others.Open() != 2 {
-		t.Fatalf("%d places are taken, %d of them by others; want 3 and 2", len(l.places), l.others.Open())
+	if len(l.slots) != 3 || l.others.Open() != 2 {
+		t.Fatalf("%d places are taken, %d of them by others; want 3 and 2", len(l.slots), l.others.Open())
 	}
 	if _, err := conns[0].Write(nil); !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("the oldest of ten is still open (%v)", err)
@@ -112,8 +112,8 @@ func TestWhoMayNotOrderCanKeepOutNobody(t *testing.T) {
 	for _, c := range append(conns, root, other, other) {
 		_ = c.Close()
 	}
-	if len(l.places) != 0 || l.others.Open() != 0 {
-		t.Errorf("at the end %d places are taken, %d by others", len(l.places), l.others.Open())
+	if len(l.slots) != 0 || l.others.Open() != 0 {
+		t.Errorf("at the end %d places are taken, %d by others", len(l.slots), l.others.Open())
 	}
 }
 
@@ -121,7 +121,7 @@ func TestWorkForAConnectionThatLosesItsPlaceEnds(t *testing.T) {
 	l := connlimit.New[uint32](1)
 	first, _ := net.Pipe()
 	second, _ := net.Pipe()
-	ctx := withAsker(t.Context(), l.Add(first, 1000))
+	ctx := withCaller(t.Context(), l.Add(first, 1000))
 	if ctx.Err() != nil {
 		t.Fatal("it ended before")
 	}

@@ -63,7 +63,7 @@ func (a Availability) Percent() string {
 
 // complete replaces nil slices with empty ones.
 func (h History) complete() History {
-	h.Changes, h.Days = listed(h.Changes), listed(h.Days)
+	h.Changes, h.Days = nonNil(h.Changes), nonNil(h.Days)
 	return h
 }
 

@@ -13,58 +13,58 @@ import (
 // wait in the listen backlog.
 type limited struct {
 	net.Listener
-	places chan struct{}
+	slots chan struct{}
 }
 
 func limit(l net.Listener, connections int) *limited {
-	return &limited{Listener: l, places: make(chan struct{}, connections)}
+	return &limited{Listener: l, slots: make(chan struct{}, connections)}
 }
 
 func (l *limited) Accept() (net.Conn, error) {
-	l.places <- struct{}{}
+	l.slots <- struct{}{}
 	c, err := l.Listener.Accept()
 	if err != nil {
-		<-l.places
+		<-l.slots
 		return nil, err
 	}
-	return &place{Conn: c, leave: sync.OnceFunc(func() { <-l.places })}, nil
+	return &limitedConn{Conn: c, release: sync.OnceFunc(func() { <-l.slots })}, nil
 }
 
-// reserving is a listener that gives unprivileged users only some of the
+// reservingListener is a listener that gives unprivileged users only some of the
 // connection slots, shared fairly between them. They cannot lock out root, the
 // daemon's user, or each other.
-type reserving struct {
+type reservingListener struct {
 	*limited
 	others *connlimit.Limiter[uint32]
 	peer   func(net.Conn) (unix.Ucred, bool)
 }
 
-func reserve(l *limited, others int) *reserving {
-	return &reserving{limited: l, others: connlimit.New[uint32](others), peer: peer}
+func reserve(l *limited, others int) *reservingListener {
+	return &reservingListener{limited: l, others: connlimit.New[uint32](others), peer: peerCredentials}
 }
 
-func (l *reserving) Accept() (net.Conn, error) {
+func (l *reservingListener) Accept() (net.Conn, error) {
 	c, err := l.limited.Accept()
 	if err != nil {
 		return nil, err
 	}
 	who, known := l.peer(c)
-	if known && mayOrder(who) {
+	if known && isPrivileged(who) {
 		return c, nil
 	}
 	return l.others.Add(c, who.Uid), nil
 }
 
-// place is a connection that occupies a slot until it is closed.
-type place struct {
+// limitedConn is a connection that occupies a slot until it is closed.
+type limitedConn struct {
 	net.Conn
-	leave func()
+	release func()
 }
 
-func (p *place) Close() error {
-	defer p.leave()
+func (p *limitedConn) Close() error {
+	defer p.release()
 	return p.Conn.Close()
 }
 
 // NetConn returns the underlying connection, as [crypto/tls.Conn] does.
-func (p *place) NetConn() net.Conn { return p.Conn }
+func (p *limitedConn) NetConn() net.Conn { return p.Conn }

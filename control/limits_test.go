@@ -34,8 +34,8 @@ func TestAStuckDaemonIsGivenUpInTime(t *testing.T) {
 		method, path string
 		want         time.Duration
 	}{
-		"question": {http.MethodGet, "/v1/status", questionLimit},
-		"order":    {http.MethodPost, "/v1/leave", orderLimit},
+		"question": {http.MethodGet, "/v1/status", queryTimeout},
+		"order":    {http.MethodPost, "/v1/leave", commandTimeout},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -74,8 +74,8 @@ func TestTheClientGivesUpOnAFrozenDaemon(t *testing.T) {
 		if d := cmp.Diff(want, ErrorOf(err)); d != "" {
 			t.Errorf("error (-want +got):\n%s", d)
 		}
-		if took := time.Since(begin); took != questionLimit+time.Second {
-			t.Errorf("given up after %v, want %v", took, questionLimit+time.Second)
+		if took := time.Since(begin); took != queryTimeout+time.Second {
+			t.Errorf("given up after %v, want %v", took, queryTimeout+time.Second)
 		}
 	})
 }
@@ -107,10 +107,10 @@ func TestWhoMayNotOrderAsksInTurn(t *testing.T) {
 			go ask(0)
 		}
 		synctest.Wait()
-		if got := d.asked.Load(); got != root+othersAtOnce {
-			t.Errorf("%d were let through, want all %d of root and %d", got, root, othersAtOnce)
+		if got := d.asked.Load(); got != root+maxUnprivilegedQueries {
+			t.Errorf("%d were let through, want all %d of root and %d", got, root, maxUnprivilegedQueries)
 		}
-		time.Sleep(questionLimit) // then all questions have timed out
+		time.Sleep(queryTimeout) // then all questions have timed out
 	})
 }
 
@@ -145,8 +145,8 @@ func TestNoMoreConnectionsAreAcceptedThanThereArePlaces(t *testing.T) {
 		_ = first.Close()
 		_ = first.Close() // gives no second place back
 		synctest.Wait()
-		if len(accepted) != 2 || len(l.places) != 2 {
-			t.Errorf("after one has closed: %d waiting, %d places taken; want 2 and 2", len(accepted), len(l.places))
+		if len(accepted) != 2 || len(l.slots) != 2 {
+			t.Errorf("after one has closed: %d waiting, %d places taken; want 2 and 2", len(accepted), len(l.slots))
 		}
 	})
 }

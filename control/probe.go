@@ -33,9 +33,9 @@ func (r Role) Passes() bool { return r != RoleStandby && r != RoleDraining }
 //
 // Requests are not logged; probers records their senders. role is called
 // concurrently for each request. It may block for a few seconds, which do not
-// count against the timeouts of [serveStrangers].
+// count against the timeouts of [servePublic].
 func ServeProbe(ctx context.Context, l net.Listener, role func(context.Context) Role, probers *Probers, log *zap.Logger) error {
-	if err := serveStrangers(ctx, l, probe(role, probers), nil, log); err != nil {
+	if err := servePublic(ctx, l, probe(role, probers), nil, log); err != nil {
 		return fmt.Errorf("answer probes on %s: %w", l.Addr(), err)
 	}
 	return nil
@@ -51,7 +51,7 @@ func probe(role func(context.Context) Role, probers *Probers) http.Handler {
 			w.WriteHeader(http.StatusMethodNotAllowed)
 			return
 		}
-		now := unhurried(r.Context(), w, role)
+		now := withoutDeadlines(r.Context(), w, role)
 		if !now.Passes() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
@@ -59,15 +59,15 @@ func probe(role func(context.Context) Role, probers *Probers) http.Handler {
 	})
 }
 
-// unhurried calls role with the connection's deadlines suspended, and restarts
+// withoutDeadlines calls role with the connection's deadlines suspended, and restarts
 // them afterwards.
-func unhurried(ctx context.Context, w http.ResponseWriter, role func(context.Context) Role) Role {
+func withoutDeadlines(ctx context.Context, w http.ResponseWriter, role func(context.Context) Role) Role {
 	limit := func(deadline time.Time) {
 		c := http.NewResponseController(w)
 		_ = c.SetReadDeadline(deadline) // fails only on a connection that is closed
 		_ = c.SetWriteDeadline(deadline)
 	}
 	limit(time.Time{})
-	defer func() { limit(time.Now().Add(slowStranger)) }()
+	defer func() { limit(time.Now().Add(publicTimeout)) }()
 	return role(ctx)
 }

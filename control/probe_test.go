@@ -166,7 +166,7 @@ func TestTheProbeHangsUpOnWhoIsSlow(t *testing.T) {
 				c := p.dial()
 				defer c.Close()
 				behave(c)
-				time.Sleep(2*slowStranger - time.Since(began))
+				time.Sleep(2*publicTimeout - time.Since(began))
 				synctest.Wait()
 				if _, err := c.Write([]byte("x")); err == nil {
 					t.Errorf("%s later it still listens", time.Since(began))
@@ -180,7 +180,7 @@ func TestTheProbeHangsUpOnWhoIsSlow(t *testing.T) {
 func TestTheLimitsOfTheProbeDoNotCountWhileItsAnswerIsNotKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := startProbe(t)
-		p.takes.Store(int64(3 * slowStranger))
+		p.takes.Store(int64(3 * publicTimeout))
 		if got := p.ask(get); got != "503 standby\n" {
 			t.Errorf("got %q", got)
 		}
@@ -191,7 +191,7 @@ func TestNobodyKeepsAnotherFromTheProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := startProbe(t)
 		first := p.dial()
-		for range 2 * maxStrangers {
+		for range 2 * maxPublicConnections {
 			defer p.dial().Close()
 		}
 		synctest.Wait()
@@ -268,7 +268,7 @@ func FuzzProbe(f *testing.F) {
 			p.holds.Store(holds)
 			began := time.Now()
 			text := p.says(string(request))
-			if took := time.Since(began); took > 2*slowStranger {
+			if took := time.Since(began); took > 2*publicTimeout {
 				t.Errorf("it hung up after %s", took)
 			}
 			if n := strings.Count(text, "HTTP/1."); n > 1 {

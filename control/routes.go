@@ -15,68 +15,68 @@ type done struct{}
 func routes(d Daemon, log *zap.Logger) http.Handler {
 	g := newGuard(log)
 	mux := http.NewServeMux()
-	mux.Handle("GET /v1/status", question(g, func(ctx context.Context) (Status, error) {
+	mux.Handle("GET /v1/status", queryHandler(g, func(ctx context.Context) (Status, error) {
 		return status(ctx, d)
 	}))
-	mux.Handle("GET /v1/leader", question(g, d.Leader))
-	mux.Handle("GET /v1/history", query(g, readWindow, func(ctx context.Context, window time.Duration) (History, error) {
+	mux.Handle("GET /v1/leader", queryHandler(g, d.Leader))
+	mux.Handle("GET /v1/history", queryWithArguments(g, readWindow, func(ctx context.Context, window time.Duration) (History, error) {
 		h, err := d.History(ctx, window)
 		return h.complete(), err
 	}))
-	mux.Handle("GET /v1/simulate", query(g, readSuppose, func(ctx context.Context, s Suppose) (Forecast, error) {
+	mux.Handle("GET /v1/simulate", queryWithArguments(g, readSuppose, func(ctx context.Context, s Suppose) (Forecast, error) {
 		return simulate(ctx, d, s)
 	}))
-	mux.Handle("GET /v1/events", query(g, readAfter, func(ctx context.Context, after uint64) (eventLines, error) {
+	mux.Handle("GET /v1/events", queryWithArguments(g, readAfter, func(ctx context.Context, after uint64) (eventLines, error) {
 		return d.Events(ctx, after)
 	}))
-	mux.Handle("GET /v1/evidence", query(g, readPeriod, d.Evidence))
-	mux.Handle("GET /v1/tokens", question(g, func(ctx context.Context) ([]Token, error) {
+	mux.Handle("GET /v1/evidence", queryWithArguments(g, readPeriod, d.Evidence))
+	mux.Handle("GET /v1/tokens", queryHandler(g, func(ctx context.Context) ([]Token, error) {
 		tokens, err := d.Tokens(ctx)
-		return listed(tokens), err
+		return nonNil(tokens), err
 	}))
-	mux.Handle("GET /v1/log-level", question(g, d.LogLevel))
-	mux.Handle("POST /v1/log-level", command(g, d.SetLogLevel))
-	mux.Handle("POST /v1/init", order(g, d.Init))
-	mux.Handle("POST /v1/join", order(g, func(ctx context.Context, a joinArguments) (Joined, error) {
+	mux.Handle("GET /v1/log-level", queryHandler(g, d.LogLevel))
+	mux.Handle("POST /v1/log-level", commandWithoutResult(g, d.SetLogLevel))
+	mux.Handle("POST /v1/init", commandHandler(g, d.Init))
+	mux.Handle("POST /v1/join", commandHandler(g, func(ctx context.Context, a joinArguments) (Joined, error) {
 		return d.Join(ctx, a.Peer, a.Token)
 	}))
-	mux.Handle("POST /v1/remove", command(g, d.Remove))
-	mux.Handle("POST /v1/leave", command(g, d.Leave))
-	mux.Handle("POST /v1/transfer", order(g, d.Transfer))
-	mux.Handle("POST /v1/drill", order(g, func(ctx context.Context, o DrillOrder) (Drill, error) {
+	mux.Handle("POST /v1/remove", commandWithoutResult(g, d.Remove))
+	mux.Handle("POST /v1/leave", commandWithoutResult(g, d.Leave))
+	mux.Handle("POST /v1/transfer", commandHandler(g, d.Transfer))
+	mux.Handle("POST /v1/drill", commandHandler(g, func(ctx context.Context, o DrillOrder) (Drill, error) {
 		drill, err := d.Drill(ctx, o)
 		return drill.complete(), err
 	}))
-	mux.Handle("GET /v1/drills", question(g, func(ctx context.Context) ([]Drill, error) {
+	mux.Handle("GET /v1/drills", queryHandler(g, func(ctx context.Context) ([]Drill, error) {
 		drills, err := d.Drills(ctx)
 		for i := range drills {
 			drills[i] = drills[i].complete()
 		}
-		return listed(drills), err
+		return nonNil(drills), err
 	}))
-	mux.Handle("POST /v1/reload", order(g, func(ctx context.Context, r Reload) (Reloaded, error) {
+	mux.Handle("POST /v1/reload", commandHandler(g, func(ctx context.Context, r Reload) (Reloaded, error) {
 		a, err := d.Reload(ctx, r)
-		a.Changes = listed(a.Changes)
+		a.Changes = nonNil(a.Changes)
 		return a, err
 	}))
-	mux.Handle("POST /v1/token/create", order(g, d.CreateToken))
-	mux.Handle("POST /v1/token/revoke", command(g, func(ctx context.Context, a revokeArguments) error {
+	mux.Handle("POST /v1/token/create", commandHandler(g, d.CreateToken))
+	mux.Handle("POST /v1/token/revoke", commandWithoutResult(g, func(ctx context.Context, a revokeArguments) error {
 		return d.RevokeToken(ctx, a.ID)
 	}))
-	mux.Handle("GET /v1/witness", question(g, func(ctx context.Context) ([]WitnessView, error) {
+	mux.Handle("GET /v1/witness", queryHandler(g, func(ctx context.Context) ([]WitnessView, error) {
 		views, err := d.Witness(ctx)
-		return listed(views), err
+		return nonNil(views), err
 	}))
-	mux.Handle("POST /v1/witness/add", command(g, d.AddWitness))
+	mux.Handle("POST /v1/witness/add", commandWithoutResult(g, d.AddWitness))
 	if tuner, ok := d.(Tuner); ok {
-		mux.Handle("POST /v1/detect", command(g, tuner.SetDetect))
+		mux.Handle("POST /v1/detect", commandWithoutResult(g, tuner.SetDetect))
 	}
-	mux.Handle("POST /v1/pause", command(g, d.Pause))
-	mux.Handle("POST /v1/resume", command(g, d.Resume))
+	mux.Handle("POST /v1/pause", commandWithoutResult(g, d.Pause))
+	mux.Handle("POST /v1/resume", commandWithoutResult(g, d.Resume))
 	for name, do := range map[string]func(context.Context) error{
 		"freeze": d.Freeze, "thaw": d.Thaw, "rotate": d.Rotate, "witness/remove": d.RemoveWitness,
 	} {
-		mux.Handle("POST /v1/"+name, command(g, func(ctx context.Context, _ noArguments) error { return do(ctx) }))
+		mux.Handle("POST /v1/"+name, commandWithoutResult(g, func(ctx context.Context, _ noArguments) error { return do(ctx) }))
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		writeError(w, UsageError("", "vipd has no %s %s", r.Method, r.URL.Path))
@@ -84,27 +84,27 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 	return mux
 }
 
-// query returns the handler of a read-only query with arguments, which read
+// queryWithArguments returns the handler of a read-only query with arguments, which read
 // parses from the URL.
-func query[Q, R any](g *guard, read func(string) (Q, error), ask func(context.Context, Q) (R, error)) http.HandlerFunc {
+func queryWithArguments[Q, R any](g *guard, read func(string) (Q, error), ask func(context.Context, Q) (R, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		q, err := read(r.URL.RawQuery)
 		if err != nil {
 			writeError(w, err)
 			return
 		}
-		answer(w, r, questionLimit, inTurn(g, func(ctx context.Context) (R, error) { return ask(ctx, q) }))
+		respond(w, r, queryTimeout, throttled(g, func(ctx context.Context) (R, error) { return ask(ctx, q) }))
 	}
 }
 
-// command returns the handler of a command that has no result.
-func command[A arguments](g *guard, do func(context.Context, A) error) http.Handler {
-	return order(g, func(ctx context.Context, arguments A) (done, error) { return done{}, do(ctx, arguments) })
+// commandWithoutResult returns the handler of a command that has no result.
+func commandWithoutResult[A arguments](g *guard, do func(context.Context, A) error) http.Handler {
+	return commandHandler(g, func(ctx context.Context, arguments A) (done, error) { return done{}, do(ctx, arguments) })
 }
 
 func simulate(ctx context.Context, d Daemon, s Suppose) (Forecast, error) {
 	f, err := d.Simulate(ctx, s)
-	f.Members = listed(f.Members)
+	f.Members = nonNil(f.Members)
 	return f, err
 }
 

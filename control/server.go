@@ -13,16 +13,16 @@ import (
 
 // Server limits. vipd's own commands stay within all of them.
 const (
-	maxConnections = 32
-	maxOthers      = 24      // of maxConnections, for unprivileged users
-	maxHeader      = 8 << 10 // bytes
-	maxBody        = 4 << 10 // bytes
+	maxConnections  = 32
+	maxUnprivileged = 24      // of maxConnections, for unprivileged users
+	maxHeader       = 8 << 10 // bytes
+	maxBody         = 4 << 10 // bytes
 
-	questionLimit = 5 * time.Second // for a query, which may wait a second for the leader
-	orderLimit    = 5 * time.Minute // for a command, which may wait for the operator's scripts
-	slowAsker     = 5 * time.Second // to read a request, and to write a response
-	idleLimit     = 30 * time.Second
-	partingLimit  = 2 * time.Second // for requests in progress at shutdown
+	queryTimeout    = 5 * time.Second // for a query, which may wait a second for the leader
+	commandTimeout  = 5 * time.Minute // for a command, which may wait for the operator's scripts
+	ioTimeout       = 5 * time.Second // to read a request, and to write a response
+	idleTimeout     = 30 * time.Second
+	shutdownTimeout = 2 * time.Second // for requests in progress at shutdown
 )
 
 // Serve serves d on l until ctx is done, and closes l. It returns nil after a
@@ -35,11 +35,11 @@ const (
 func Serve(ctx context.Context, l net.Listener, d Daemon, log *zap.Logger) error {
 	server := &http.Server{
 		Handler:           routes(d, log),
-		ConnContext:       withAsker,
-		ReadHeaderTimeout: slowAsker,
-		ReadTimeout:       slowAsker,
-		WriteTimeout:      orderLimit + slowAsker,
-		IdleTimeout:       idleLimit,
+		ConnContext:       withCaller,
+		ReadHeaderTimeout: ioTimeout,
+		ReadTimeout:       ioTimeout,
+		WriteTimeout:      commandTimeout + ioTimeout,
+		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeader,
 		ErrorLog:          zap.NewStdLog(log),
 	}
@@ -48,7 +48,7 @@ func Serve(ctx context.Context, l net.Listener, d Daemon, log *zap.Logger) error
 		defer close(stopped)
 		stop(context.WithoutCancel(ctx), server)
 	})()
-	err := server.Serve(reserve(limit(l, maxConnections), maxOthers))
+	err := server.Serve(reserve(limit(l, maxConnections), maxUnprivileged))
 	if errors.Is(err, http.ErrServerClosed) {
 		<-stopped
 		return nil
@@ -57,10 +57,10 @@ func Serve(ctx context.Context, l net.Listener, d Daemon, log *zap.Logger) error
 	return fmt.Errorf("answer on %s: %w", l.Addr(), err)
 }
 
-// stop gives requests in progress partingLimit to finish, then closes the
+// stop gives requests in progress shutdownTimeout to finish, then closes the
 // connections.
 func stop(ctx context.Context, server *http.Server) {
-	ctx, cancel := context.WithTimeout(ctx, partingLimit)
+	ctx, cancel := context.WithTimeout(ctx, shutdownTimeout)
 	defer cancel()
 	if err := server.Shutdown(ctx); err != nil {
 		_ = server.Close()

@@ -22,8 +22,8 @@ const maxSocketPath = 107
 
 const lockSuffix = ".lock"
 
-// askers is the group whose members may send read-only queries, if it exists.
-const askers = "vipd"
+// readOnlyGroup is the group whose members may send read-only queries, if it exists.
+const readOnlyGroup = "vipd"
 
 // Socket is an exclusive lock on a control socket's path. The kernel releases
 // it when the process exits, however that happens.
@@ -98,7 +98,7 @@ func (s *Socket) Listen(log *zap.Logger) (*Listener, error) {
 	if info, err := os.Lstat(s.path); err == nil && info.Mode().Type() != fs.ModeSocket {
 		return nil, UsageError("", "listen on %s: there is something else by that name", s.path)
 	}
-	fresh := aside(s.path)
+	fresh := temporaryName(s.path)
 	_ = os.Remove(fresh)
 	// Bind under a temporary name and rename, so that the socket at path never
 	// has a looser mode, and a client finds either the old socket or the new one.
@@ -107,7 +107,7 @@ func (s *Socket) Listen(log *zap.Logger) (*Listener, error) {
 		return nil, fmt.Errorf("listen on %s: %w", s.path, err)
 	}
 	l.SetUnlinkOnClose(false)
-	if err := errors.Join(letIn(fresh, log), os.Rename(fresh, s.path)); err != nil {
+	if err := errors.Join(setPermissions(fresh, log), os.Rename(fresh, s.path)); err != nil {
 		_ = l.Close()
 		_ = os.Remove(fresh)
 		return nil, fmt.Errorf("listen on %s: %w", s.path, err)
@@ -115,24 +115,24 @@ func (s *Socket) Listen(log *zap.Logger) (*Listener, error) {
 	return &Listener{UnixListener: l, path: s.path}, nil
 }
 
-// letIn sets the socket's permissions: access for the group [askers] if
+// setPermissions sets the socket's permissions: access for the group [readOnlyGroup] if
 // possible, else for the owner only.
-func letIn(path string, log *zap.Logger) error {
-	group, err := user.LookupGroup(askers)
+func setPermissions(path string, log *zap.Logger) error {
+	group, err := user.LookupGroup(readOnlyGroup)
 	if _, unknown := errors.AsType[user.UnknownGroupError](err); unknown || errors.Is(err, fs.ErrNotExist) {
 		return os.Chmod(path, 0o600)
 	}
 	if err != nil {
-		return fmt.Errorf("look up the group %s: %w", askers, err)
+		return fmt.Errorf("look up the group %s: %w", readOnlyGroup, err)
 	}
 	gid, err := strconv.Atoi(group.Gid)
 	if err != nil {
-		return fmt.Errorf("look up the group %s: %w", askers, err)
+		return fmt.Errorf("look up the group %s: %w", readOnlyGroup, err)
 	}
 	switch err := os.Chown(path, -1, gid); {
 	case errors.Is(err, fs.ErrPermission):
-		log.Warn("the group "+askers+" may not ask this daemon: the socket can't be given to it", zap.Error(err),
-			zap.String("hint", "the unit needs SupplementaryGroups="+askers))
+		log.Warn("the group "+readOnlyGroup+" may not ask this daemon: the socket can't be given to it", zap.Error(err),
+			zap.String("hint", "the unit needs SupplementaryGroups="+readOnlyGroup))
 		return os.Chmod(path, 0o600)
 	case err != nil:
 		return err
@@ -140,9 +140,9 @@ func letIn(path string, log *zap.Logger) error {
 	return os.Chmod(path, 0o660) //nolint:gosec // the group may ask
 }
 
-// aside returns a temporary name next to path. It is no longer than path, which
+// temporaryName returns a temporary name next to path. It is no longer than path, which
 // may already be at the kernel's limit.
-func aside(path string) string {
+func temporaryName(path string) string {
 	if name, ok := strings.CutSuffix(path, "~"); ok {
 		return name + "+"
 	}

@@ -298,27 +298,27 @@ func (s Status) Complete() Status {
 func (s Status) normalized() Status {
 	s.Gate = cmp.Or(s.Gate, s.Fence)
 	s.Fence = s.Gate
-	s.Cluster.Members = listed(s.Cluster.Members)
+	s.Cluster.Members = nonNil(s.Cluster.Members)
 	for i := range s.Cluster.Members {
-		s.Cluster.Members[i].Checks = listed(s.Cluster.Members[i].Checks)
-		s.Cluster.Members[i].Addresses = listed(s.Cluster.Members[i].Addresses)
+		s.Cluster.Members[i].Checks = nonNil(s.Cluster.Members[i].Checks)
+		s.Cluster.Members[i].Addresses = nonNil(s.Cluster.Members[i].Addresses)
 	}
-	s.VIP.Addresses = listed(s.VIP.Addresses)
-	s.Probe.Probers = listed(s.Probe.Probers)
+	s.VIP.Addresses = nonNil(s.VIP.Addresses)
+	s.Probe.Probers = nonNil(s.Probe.Probers)
 	if s.Holder != nil {
 		h := *s.Holder
-		h.Addresses, s.Holder = listed(h.Addresses), &h
+		h.Addresses, s.Holder = nonNil(h.Addresses), &h
 	}
-	s.Checks = listed(s.Checks)
-	s.Trust.Waiting = listed(s.Trust.Waiting)
-	s.History = listed(s.History)
-	s.Warnings = listed(s.Warnings)
-	s.Groups, s.Active = listed(s.Groups), listed(s.Active)
+	s.Checks = nonNil(s.Checks)
+	s.Trust.Waiting = nonNil(s.Trust.Waiting)
+	s.History = nonNil(s.History)
+	s.Warnings = nonNil(s.Warnings)
+	s.Groups, s.Active = nonNil(s.Groups), nonNil(s.Active)
 	for i, group := range s.Groups {
 		s.Groups[i] = group.normalized()
 	}
 	return s
 }
 
-// listed returns a copy of list that is never nil.
-func listed[T any](list []T) []T { return append([]T{}, list...) }
+// nonNil returns a copy of list that is never nil.
+func nonNil[T any](list []T) []T { return append([]T{}, list...) }

@@ -45,7 +45,7 @@ func (w WitnessPlace) check() error {
 	if w.URL == "" {
 		return UsageError("", "a witness needs the URL of a store")
 	}
-	if strings.ContainsFunc(w.URL, odd) || len(w.URL) > maxURL {
+	if strings.ContainsFunc(w.URL, isInvalidRune) || len(w.URL) > maxURL {
 		return UsageError("", "the store's URL is too long or contains invalid characters")
 	}
 	return nil
@@ -80,9 +80,9 @@ func (s Status) witnessFindings() []string {
 	return nil
 }
 
-// rival reports that the witness's vote is promised to a member that this host
+// promiseFinding reports that the witness's vote is promised to a member that this host
 // cannot reach; otherwise it returns "".
-func (s Status) rival() string {
+func (s Status) promiseFinding() string {
 	w := s.Cluster.Witness
 	if w == nil || w.Trouble != "" || w.Promised == "" || w.Promised == s.Node.Name {
 		return ""

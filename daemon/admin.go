@@ -20,19 +20,19 @@ import (
 
 // admin serves the metrics and the status page.
 type admin struct {
-	session  func() *group // returns the running group to report on; nil between sessions
-	recorder *events.Recorder
-	alone    bool // report on this group only, not on all groups of the host
+	session     func() *group // returns the running group to report on; nil between sessions
+	recorder    *events.Recorder
+	singleGroup bool // report on this group only, not on all groups of the host
 }
 
 // openAdmin opens the endpoint for the metrics and the status page.
 func openAdmin(ctx context.Context, at config.Admin, session *atomic.Pointer[group], recorder *events.Recorder, log *zap.Logger) *endpoint {
 	a, e := admin{session: session.Load, recorder: recorder}, &endpoint{log: log}
-	e.answer = func(ctx context.Context, l net.Listener) error {
+	e.handle = func(ctx context.Context, l net.Listener) error {
 		return control.ServeAdmin(ctx, l, control.Admin{Scrape: a.scrape, Events: recorder, Page: page.New(a), TLS: e.at.TLS.Server()}, log)
 	}
 	if err := e.open(ctx, at); err != nil {
-		err = taken("admin.listen", err)
+		err = listenFailure("admin.listen", err)
 		log.Warn("monitoring can't ask this host yet", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 	if err := at.TLS.Check(); err != nil {
@@ -62,7 +62,7 @@ func (a admin) Status(ctx context.Context) (control.Status, bool) {
 		return control.Status{}, false
 	}
 	status, _ := g.api().Status(ctx) // never fails
-	if a.alone {
+	if a.singleGroup {
 		status.Groups = nil
 	}
 	return status.Complete(), true
@@ -105,7 +105,7 @@ func (a admin) In(name string) page.Host {
 // returns the time until the leader counts as unreachable.
 func (a admin) Pulse() page.Pulse {
 	g := a.session()
-	if g == nil || !a.alone && len(g.host.all()) > 1 {
+	if g == nil || !a.singleGroup && len(g.host.all()) > 1 {
 		return page.Pulse{}
 	}
 	st := g.node.Status()

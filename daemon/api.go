@@ -41,13 +41,17 @@ var _ control.Daemon = api{}
 func (g *group) api() api { return api{g, g.host} }
 
 // Pause keeps a host from holding the addresses.
-func (a api) Pause(ctx context.Context, t control.Target) error { return a.setPausedOn(ctx, t, true) }
+func (a api) Pause(ctx context.Context, t control.Target) error {
+	return a.setMemberPaused(ctx, t, true)
+}
 
 // Resume undoes Pause.
-func (a api) Resume(ctx context.Context, t control.Target) error { return a.setPausedOn(ctx, t, false) }
+func (a api) Resume(ctx context.Context, t control.Target) error {
+	return a.setMemberPaused(ctx, t, false)
+}
 
-// setPausedOn pauses or resumes this host or another member.
-func (a api) setPausedOn(ctx context.Context, t control.Target, paused bool) error {
+// setMemberPaused pauses or resumes this host or another member.
+func (a api) setMemberPaused(ctx context.Context, t control.Target, paused bool) error {
 	if t.Node == "" || t.Node == a.cfg.settings().Node.Name || t.Node == a.node.Status().ID {
 		return withExitCode(a.setPaused(ctx, paused))
 	}
@@ -110,12 +114,12 @@ func (a api) Leader(ctx context.Context) (control.Leader, error) {
 	s := a.node.Ask(ctx)
 	h, holds := s.Holder()
 	if !holds {
-		return control.Leader{}, nobodyHolds(s)
+		return control.Leader{}, noHolderError(s)
 	}
 	return control.Leader{Name: h.Name, ID: h.ID, Address: h.Address, Term: s.Term}, nil
 }
 
-func nobodyHolds(s cluster.Status) error {
+func noHolderError(s cluster.Status) error {
 	e := control.ErrorOf(s.NoLeader())
 	if s.Leader.ID != "" && !s.Removed {
 		e = &control.Error{Message: fmt.Sprintf("nobody is known to hold the addresses: %s %s", s.Leader.Name, s.WhyLeader()), Advice: "`vipd status` shows who could"}

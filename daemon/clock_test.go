@@ -18,7 +18,7 @@ func TestWhatWasBeforeTheClockWasSetIsToldByTheNewOne(t *testing.T) {
 		{booted, time.Minute, now.Add(-time.Minute)},
 		{now.Add(time.Hour), time.Minute, now.Add(-time.Minute)},
 	} {
-		if got := setRight(c.at, now, c.ago); !got.Equal(c.want) {
+		if got := correctedTime(c.at, now, c.ago); !got.Equal(c.want) {
 			t.Errorf("%s, %s ago: got %s, want %s", c.at, c.ago, got, c.want)
 		}
 	}

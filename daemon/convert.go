@@ -92,7 +92,7 @@ func checkStatus(r health.Result) control.Check {
 	}
 	return control.Check{
 		When: when(r.Holder), State: state,
-		Name: r.Name, Healthy: r.Healthy, Known: r.Known, Since: byClock(r.Since), LastRun: byClock(r.Last),
+		Name: r.Name, Healthy: r.Healthy, Known: r.Known, Since: correctForClockStep(r.Since), LastRun: correctForClockStep(r.Last),
 		Took: control.Millis(r.Took), Failures: r.Failures, Timeouts: r.Timeouts, Reason: r.Reason, Output: r.Output, Weight: r.Weight, Exclusive: r.Exclusive,
 	}
 }
@@ -166,17 +166,17 @@ func forecast(f agent.Forecast) control.Forecast {
 	return c
 }
 
-// byClock corrects a timestamp taken by this process for any wall clock step
+// correctForClockStep corrects a timestamp taken by this process for any wall clock step
 // since.
-func byClock(t time.Time) time.Time {
+func correctForClockStep(t time.Time) time.Time {
 	now := time.Now()
-	return setRight(t, now, now.Sub(t))
+	return correctedTime(t, now, now.Sub(t))
 }
 
-// setRight returns t or, if the wall clock has been stepped since t, now minus
+// correctedTime returns t or, if the wall clock has been stepped since t, now minus
 // ago, the monotonic time elapsed. After a power failure the clock may start at
 // 1970.
-func setRight(t, now time.Time, ago time.Duration) time.Time {
+func correctedTime(t, now time.Time, ago time.Duration) time.Time {
 	if t.IsZero() || (now.Round(0).Sub(t.Round(0))-ago).Abs() < time.Second {
 		return t
 	}

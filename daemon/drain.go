@@ -24,7 +24,7 @@ func (g *group) drains() bool {
 
 // drained reports whether this host can be interrupted without losing new
 // relayed connections.
-func (g *group) drained() bool { return !g.isEntrance() || g.drain.Done() }
+func (g *group) drained() bool { return !g.relaysAsStandby() || g.drain.Done() }
 
 // awaitDrain delays shutdown until the load balancers have taken this host out
 // of rotation. A further signal ends the wait. A system shutdown does not,

@@ -46,7 +46,7 @@ func (a api) Drills(context.Context) ([]control.Drill, error) {
 // forecastDrill predicts the outcome of a drill, or says why it is refused.
 func forecastDrill(s cluster.Status, kind, to string) (agent.Forecast, error) {
 	if _, holds := s.Holder(); !holds {
-		return agent.Forecast{}, nobodyHolds(s)
+		return agent.Forecast{}, noHolderError(s)
 	}
 	return agent.Rehearse(s, kind, to)
 }

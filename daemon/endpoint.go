@@ -19,9 +19,9 @@ import (
 
 // endpoint is a TCP listener for unauthenticated clients that outlives the
 // daemon's sessions. While its port is in use, it retries every second. Apart
-// from [endpoint.obstacle], its methods must not be called concurrently.
+// from [endpoint.listenError], its methods must not be called concurrently.
 type endpoint struct {
-	answer   func(ctx context.Context, l net.Listener) error
+	handle   func(ctx context.Context, l net.Listener) error
 	log      *zap.Logger
 	at       config.Admin // listen address and certificate; zero if not configured
 	listener net.Listener // nil while the port is in use
@@ -48,9 +48,9 @@ func (e *endpoint) open(ctx context.Context, at config.Admin) error {
 	return err
 }
 
-// move switches to another address or certificate. On error it goes back to the
+// reopen switches to another address or certificate. On error it goes back to the
 // previous ones.
-func (e *endpoint) move(ctx context.Context, to config.Admin) error {
+func (e *endpoint) reopen(ctx context.Context, to config.Admin) error {
 	before := e.at
 	if to == before {
 		return nil
@@ -74,8 +74,8 @@ func (e *endpoint) listen(ctx context.Context) error {
 	return err
 }
 
-// obstacle returns why the port is not available; nil if it is.
-func (e *endpoint) obstacle() error {
+// listenError returns why the port is not available; nil if it is.
+func (e *endpoint) listenError() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.err
@@ -84,7 +84,7 @@ func (e *endpoint) obstacle() error {
 func (e *endpoint) serve(ctx context.Context) {
 	for {
 		if e.listener != nil {
-			if err := e.answer(ctx, e.listener); err != nil {
+			if err := e.handle(ctx, e.listener); err != nil {
 				e.log.Error("a port is not answered", zap.Error(err))
 			}
 			e.listener = nil
@@ -102,15 +102,15 @@ type ports struct {
 	admin *endpoint // nil for a named group: the default group's endpoint serves all groups
 }
 
-// move switches to the listen addresses in next; see [Config].
-func (p ports) move(ctx context.Context, next *config.Config) ([]health.Check, error) {
+// reopen switches to the listen addresses in next; see [Config].
+func (p ports) reopen(ctx context.Context, next *config.Config) ([]health.Check, error) {
 	before := p.probe.at
-	if err := p.probe.move(ctx, config.Admin{Listen: next.Probe.Listen}); err != nil {
-		return nil, taken("probe.listen", err)
+	if err := p.probe.reopen(ctx, config.Admin{Listen: next.Probe.Listen}); err != nil {
+		return nil, listenFailure("probe.listen", err)
 	}
 	if p.admin != nil {
-		if err := p.admin.move(ctx, next.Admin); err != nil {
-			return nil, errors.Join(taken("admin.listen", err), p.probe.move(ctx, before))
+		if err := p.admin.reopen(ctx, next.Admin); err != nil {
+			return nil, errors.Join(listenFailure("admin.listen", err), p.probe.reopen(ctx, before))
 		}
 	}
 	return p.probe.checks(), nil
@@ -123,7 +123,7 @@ func (p ports) close() {
 	}
 }
 
-// taken adds the configuration key and a hint to a listen error.
-func taken(key string, err error) error {
+// listenFailure adds the configuration key and a hint to a listen error.
+func listenFailure(key string, err error) error {
 	return hint.Add(fmt.Errorf("%s: %w", key, err), "`ss -ltnp` shows who has the port")
 }

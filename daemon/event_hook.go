@@ -34,8 +34,8 @@ func startEventHook(ctx context.Context, recorder *events.Recorder, scripts *hoo
 			log.Warn("the event script has failed", zap.String("event", e.Kind), zap.String("error", hint.Text(err)))
 		}
 	}
-	var telling sync.WaitGroup
-	telling.Go(func() {
+	var wg sync.WaitGroup
+	wg.Go(func() {
 		for e := range recorder.Follow(following, last) {
 			tell(e)
 		}
@@ -48,7 +48,7 @@ func startEventHook(ctx context.Context, recorder *events.Recorder, scripts *hoo
 	return func() {
 		end()
 		defer time.AfterFunc(shutdownFlushTimeout, abort).Stop()
-		telling.Wait()
+		wg.Wait()
 		abort()
 	}
 }

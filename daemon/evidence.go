@@ -25,16 +25,16 @@ func (a api) Evidence(ctx context.Context, p control.Period) (control.Evidence, 
 	defer cancel()
 	hosts := s.Hosts()
 	names, accounts := memberNames(s.Members), make([]control.Account, len(hosts))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, m := range hosts {
-		asking.Go(func() { accounts[i] = a.account(ctx, m, p, names) })
+		wg.Go(func() { accounts[i] = a.memberEvents(ctx, m, p, names) })
 	}
-	asking.Wait()
+	wg.Wait()
 	return control.Evidence{Members: accounts}, nil
 }
 
-// account fetches one member's events.
-func (a api) account(ctx context.Context, m cluster.MemberStatus, p control.Period, names *strings.Replacer) control.Account {
+// memberEvents fetches one member's events.
+func (a api) memberEvents(ctx context.Context, m cluster.MemberStatus, p control.Period, names *strings.Replacer) control.Account {
 	seen, err := a.node.EventsOf(ctx, m.ID, p.From, p.To)
 	if err != nil {
 		return control.Account{Name: m.Name, Missing: hint.Text(err)}

@@ -14,9 +14,9 @@ import (
 	"github.com/vipd/vipd/config"
 )
 
-// read loads a configuration file and enables validation of its scripts before
+// loadConfig loads a configuration file and enables validation of its scripts before
 // each run.
-func read(file string) (*config.Config, error) {
+func loadConfig(file string) (*config.Config, error) {
 	c, err := config.Load(file)
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ func CloseGate(cfg vip.Config) (err error) {
 	if err := clearWithheld(cfg.Instance); err != nil {
 		return err
 	}
-	gate, err := armed(cfg, zap.NewNop())
+	gate, err := armGate(cfg, zap.NewNop())
 	if err != nil {
 		return err
 	}
@@ -51,9 +51,9 @@ func Release(cfg vip.Config) (removed []netip.Addr, err error) {
 	return removed, errors.Join(err, clearWithheld(cfg.Instance), clearRoutes(cfg))
 }
 
-// armed installs a closed gate. A VIP may still be behind the gate of another
+// armGate installs a closed gate. A VIP may still be behind the gate of another
 // instance; if that instance's daemon has exited, its gate is removed first.
-func armed(cfg vip.Config, log *zap.Logger) (*vip.Gate, error) {
+func armGate(cfg vip.Config, log *zap.Logger) (*vip.Gate, error) {
 	for {
 		g, err := vip.Arm(cfg, log)
 		other, shared := errors.AsType[*vip.SharedError](err)

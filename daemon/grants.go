@@ -28,9 +28,9 @@ type grantGuard struct {
 	checking lease.Mutex      // serializes grant checks, so that a stale result cannot overwrite a newer one
 	parts    []*config.Config // the configurations whose VIPs the gate may cover; never empty
 
-	mu       lease.Mutex // never held for long
-	free     bool        // all those VIPs are granted
-	deadline int64       // the requested deadline; passed on only while the VIPs are granted
+	mu         lease.Mutex // never held for long
+	allGranted bool        // all those VIPs are granted
+	deadline   int64       // the requested deadline; passed on only while the VIPs are granted
 }
 
 // guard sets the configurations whose VIPs the gate may cover. While the gate
@@ -59,10 +59,10 @@ func (k *grantGuard) check() error {
 func (k *grantGuard) allow(free bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if free == k.free {
+	if free == k.allGranted {
 		return
 	}
-	if k.free = free; free {
+	if k.allGranted = free; free {
 		k.Kernel.SetDeadline(k.deadline)
 	} else {
 		k.Kernel.SetDeadline(0)
@@ -73,7 +73,7 @@ func (k *grantGuard) allow(free bool) {
 func (k *grantGuard) SetDeadline(boottime int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.deadline = boottime; k.free || boottime == 0 {
+	if k.deadline = boottime; k.allGranted || boottime == 0 {
 		k.Kernel.SetDeadline(boottime)
 	}
 }
@@ -150,10 +150,10 @@ func (c *claims) granted(addresses []string) error {
 	return c.node.Granted(c.group, addresses)
 }
 
-// claimUnfounded updates the claims of the groups that have not been
+// claimForNewGroups updates the claims of the groups that have not been
 // bootstrapped. All other groups are running or about to, and update their own
 // claims, since only they know when their VIPs are unbound.
-func (h *host) claimUnfounded(now, next *config.Config) {
+func (h *host) claimForNewGroups(now, next *config.Config) {
 	founded := h.node.Groups()
 	for _, part := range slices.Concat(now.Groups, next.Groups) {
 		if !slices.ContainsFunc(founded, func(g cluster.Group) bool { return g.Name == part.Group }) {

@@ -61,7 +61,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	if err := cfg.Kernel.Arm(); err != nil {
 		cfg.Log.Error("the gate can't be armed; this host will not hold the addresses", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
-	if err := refuseForeign(cfg.Kernel); err != nil {
+	if err := checkNotForeign(cfg.Kernel); err != nil {
 		cfg.Log.Warn(err.Error(), zap.String("hint", hint.Of(err)))
 	}
 	if err := cfg.Kernel.Unbind(); err != nil {
@@ -96,7 +96,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	}
 	g.agent = agent.New(agent.Config{
 		Policy: policy(c), Paused: node.Paused(),
-		Election: node, Mover: mover, Holders: grantedHolders{holders, k}, Kernel: k, Hooks: g.hooks, ValidFor: func() time.Duration { return validity(g.cfg.settings().Detect) },
+		Election: node, Mover: mover, Holders: grantedHolders{holders, k}, Kernel: k, Hooks: g.hooks, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 	})
 	cfg.Monitor.SetEnvironment(g.checkEnvironment)
@@ -187,7 +187,7 @@ func (g *group) answering() bool {
 	default:
 	}
 	g.kernel.mu.Lock()
-	granted := g.kernel.free // the agent learns of a missing grant only when it renews the addresses
+	granted := g.kernel.allGranted // the agent learns of a missing grant only when it renews the addresses
 	g.kernel.mu.Unlock()
 	state, lease := g.agent.State(), g.node.Lease()
 	return granted && state.Answering() && lease.Held && lease.Term == state.Lease.Term

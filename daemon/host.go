@@ -93,8 +93,8 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 		h.addGroup(g)
 		defer h.removeGroup(g)
 		return g.run(ctx, runAgent, []task{
-			{"configuration", atOnce(func(ctx context.Context) error { return h.catchUp(ctx, g) })},
-			{"dormancy", atOnce(func(ctx context.Context) error { return h.stopWhenDormant(ctx, g) })},
+			{"configuration", readyAtStart(func(ctx context.Context) error { return h.catchUp(ctx, g) })},
+			{"dormancy", readyAtStart(func(ctx context.Context) error { return h.stopWhenDormant(ctx, g) })},
 		})
 	}}, nil
 }
@@ -128,9 +128,9 @@ func (h *host) evacuations() (all []*evacuate.Group) {
 
 // tasks returns the host-wide tasks.
 func (h *host) tasks() []task {
-	tasks := []task{{"witness", atOnce(h.witness.watch)}, {"packets", atOnce(h.mtu.Run)}, {"configuration file", atOnce(h.watchFile)}, {"detect", atOnce(h.followDetect)}}
+	tasks := []task{{"witness", readyAtStart(h.witness.watch)}, {"packets", readyAtStart(h.mtu.Run)}, {"configuration file", readyAtStart(h.watchFile)}, {"detect", readyAtStart(h.followDetect)}}
 	if h.azure != nil {
-		tasks = append(tasks, task{"metadata service", atOnce(h.azure.Poll)}, task{"scheduled events", atOnce(h.azure.Follow)})
+		tasks = append(tasks, task{"metadata service", readyAtStart(h.azure.Poll)}, task{"scheduled events", readyAtStart(h.azure.Follow)})
 	}
 	return tasks
 }
@@ -199,7 +199,7 @@ func (h *host) warnings() []string {
 	if refused := h.witness.refused.Load(); refused != nil {
 		w = append(w, "the witness of the configuration can't be added yet: "+*refused)
 	}
-	if without := h.witness.without.Load(); without != nil {
+	if without := h.witness.peerWarning.Load(); without != nil {
 		w = append(w, *without)
 	}
 	w = append(w, h.shortages()...)

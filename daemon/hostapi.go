@@ -21,7 +21,7 @@ import (
 // exist already, or if another host has the VIPs.
 func (h *host) Init(ctx context.Context, f control.Founding) (control.Formed, error) {
 	if h.node.Status().Cluster == "" && !f.Force {
-		if err := cmp.Or(h.node.MayFound(), h.refuseOwned()); err != nil {
+		if err := cmp.Or(h.node.MayFound(), h.checkNoOtherOwner()); err != nil {
 			return control.Formed{}, withExitCode(err)
 		}
 	}

@@ -71,8 +71,8 @@ type kernel struct {
 	mu     sync.Mutex            // serializes Check, Arm, Change and Close
 	broken atomic.Pointer[error] // why the gate is inactive, as of the last Check
 
-	second   *vip.Gate     // a gate that never opens, see Withhold; nil if no VIP is withheld
-	withheld []vip.Address // the VIPs behind that gate
+	withheldGate *vip.Gate     // a gate that never opens, see Withhold; nil if no VIP is withheld
+	withheld     []vip.Address // the VIPs behind that gate
 }
 
 var errNeverArmed = errors.New("the gate was never armed")
@@ -178,7 +178,7 @@ func (k *kernel) Arm() error {
 
 // installGate installs a closed gate for cfg. The next renewal of the lease opens it.
 func (k *kernel) installGate(cfg vip.Config) error {
-	g, err := armed(cfg, k.log)
+	g, err := armGate(cfg, k.log)
 	k.broken.Store(&err)
 	if err != nil {
 		return err
@@ -208,8 +208,8 @@ func (k *kernel) Check() error {
 	defer k.mu.Unlock()
 	if g := k.gate.Load(); k.Broken() == nil && g != nil {
 		err := g.CheckChanges(k.changes)
-		if err == nil && k.second != nil {
-			err = k.second.Check()
+		if err == nil && k.withheldGate != nil {
+			err = k.withheldGate.Check()
 		}
 		k.broken.Store(&err)
 	}
@@ -220,11 +220,11 @@ func (k *kernel) Check() error {
 // and tcx programs.
 func (k *kernel) Watch(ctx context.Context, ready func()) error {
 	if k.watched == nil {
-		var beside sync.WaitGroup
-		defer beside.Wait()
+		var wg sync.WaitGroup
+		defer wg.Wait()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		beside.Go(func() { vip.WatchOrder(ctx, k.changes) })
+		wg.Go(func() { vip.WatchOrder(ctx, k.changes) })
 		return vip.Watch(ctx, k.changes, ready)
 	}
 	defer k.watched.Share(k.changes, k.Binder)()
@@ -245,9 +245,9 @@ func (k *kernel) Close() error {
 	if g := k.gate.Swap(nil); g != nil {
 		g.Detach()
 	}
-	if k.second != nil {
-		k.second.Detach()
-		k.second = nil
+	if k.withheldGate != nil {
+		k.withheldGate.Detach()
+		k.withheldGate = nil
 	}
 	return k.Unbind()
 }
@@ -285,7 +285,7 @@ func (k *kernel) Change(next vip.Config, validFor time.Duration) error {
 	return nil
 }
 
-func (k *kernel) exchange(before, next vip.Config, validFor time.Duration) error {
+func (k *kernel) reconfigure(before, next vip.Config, validFor time.Duration) error {
 	if gone := vip.NewBinder(before.Without(next)); len(gone.Config().Addresses) > 0 {
 		if err := k.reset(gone); err != nil {
 			k.log.Warn("clients of the addresses that go may notice that late", zap.Error(err))

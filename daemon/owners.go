@@ -19,23 +19,23 @@ import (
 // all lists concurrently.
 func (h *host) owners(lists []vip.Config) ([]vip.Owner, error) {
 	found, problems := make([][]vip.Owner, len(lists)), make([]error, len(lists))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, list := range lists {
 		switch {
 		case len(list.Addresses) == 0:
 		case h.cfg.Owners != nil:
 			found[i], problems[i] = h.cfg.Owners(list)
 		default:
-			asking.Go(func() { found[i], problems[i] = vip.NewBinder(list).Owners(vip.Questions) })
+			wg.Go(func() { found[i], problems[i] = vip.NewBinder(list).Owners(vip.Questions) })
 		}
 	}
-	asking.Wait()
+	wg.Wait()
 	return slices.Concat(found...), errors.Join(problems...)
 }
 
-// refuseOwned returns an error that names the other machines that answer for an address of any group. It
+// checkNoOtherOwner returns an error that names the other machines that answer for an address of any group. It
 // is for a host without a cluster, where no named group runs yet.
-func (h *host) refuseOwned() error {
+func (h *host) checkNoOtherOwner() error {
 	var named []vip.Config
 	for _, part := range h.cfg.settings().Groups {
 		named = append(named, part.VIP)
@@ -45,13 +45,13 @@ func (h *host) refuseOwned() error {
 	if err := errors.Join(ownErr, err); err != nil {
 		h.cfg.Log.Warn("it is not known whether another host has the addresses", zap.Error(err))
 	}
-	return owned(slices.Concat(own, others))
+	return addressInUseError(slices.Concat(own, others))
 }
 
-// refuseTaken returns an error if a machine outside the cluster answers for an address that next adds. The
+// checkAddedNotInUse returns an error if a machine outside the cluster answers for an address that next adds. The
 // holder of a group checks that. A group that is new here may have no holder, so every host checks, but
 // ignores the addresses that another member claims: that member may answer by now.
-func (h *host) refuseTaken(ctx context.Context, next *config.Config) error {
+func (h *host) checkAddedNotInUse(ctx context.Context, next *config.Config) error {
 	if h.node.Status().Cluster == "" {
 		return nil // init checks
 	}
@@ -73,7 +73,7 @@ func (h *host) refuseTaken(ctx context.Context, next *config.Config) error {
 	}
 	return afterClaims(ctx, func() error {
 		claimed := except(h.claimedByOthers(), served)
-		return owned(slices.DeleteFunc(slices.Clone(owners), func(o vip.Owner) bool { return slices.Contains(claimed, o.Addr.String()) }))
+		return addressInUseError(slices.DeleteFunc(slices.Clone(owners), func(o vip.Owner) bool { return slices.Contains(claimed, o.Addr.String()) }))
 	})
 }
 
@@ -90,8 +90,8 @@ func (h *host) claimedByOthers() (all []string) {
 	return all
 }
 
-// owned returns an error that names the owners; nil if there are none.
-func owned(owners []vip.Owner) error {
+// addressInUseError returns an error that names the owners; nil if there are none.
+func addressInUseError(owners []vip.Owner) error {
 	if len(owners) == 0 {
 		return nil
 	}

@@ -36,7 +36,7 @@ func peerAddress(ctx context.Context, peer string, own netip.Addr, resolve looku
 	}
 	ip, err := netip.ParseAddr(host)
 	if err != nil {
-		if ip, err = resolved(ctx, family, host, own, resolve); err != nil {
+		if ip, err = resolveHost(ctx, family, host, own, resolve); err != nil {
 			return "", control.UsageError("name the address of a member: "+example, "%q has no IPv%d address here: %v", host, version, err)
 		}
 	}
@@ -51,9 +51,9 @@ func peerAddress(ctx context.Context, peer string, own netip.Addr, resolve looku
 	return address.String(), nil
 }
 
-// resolved looks up a host name. It skips loopback addresses, which a host's
+// resolveHost looks up a host name. It skips loopback addresses, which a host's
 // own name often has, unless own is one too.
-func resolved(ctx context.Context, family, host string, own netip.Addr, resolve lookup) (netip.Addr, error) {
+func resolveHost(ctx context.Context, family, host string, own netip.Addr, resolve lookup) (netip.Addr, error) {
 	found, err := resolve(ctx, family, host)
 	if err != nil {
 		return netip.Addr{}, err

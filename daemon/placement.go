@@ -92,7 +92,7 @@ func (g *group) sourcesRemain(addresses []string) (remain bool) {
 // to this host.
 func (g *group) canWithhold() bool {
 	_, ok := g.cfg.Kernel.(withholder)
-	return ok && refuseForeign(g.cfg.Kernel) == nil
+	return ok && checkNotForeign(g.cfg.Kernel) == nil
 }
 
 // activate applies want, as far as it is granted. On error nothing has changed.

@@ -41,7 +41,7 @@ func Try(ctx context.Context, cfg *config.Config) error {
 		return err
 	}
 	for _, group := range cfg.All() {
-		if err := refuseForeign(vip.NewBinder(group.VIP)); err != nil {
+		if err := checkNotForeign(vip.NewBinder(group.VIP)); err != nil {
 			return err
 		}
 	}
@@ -82,7 +82,7 @@ func conflictWithInstances(cfg *config.Config) error {
 		if err != nil || other.Name == cfg.Name {
 			continue // the other instance reports an invalid file itself
 		}
-		if what := shared(cfg, other); what != "" {
+		if what := sharedResource(cfg, other); what != "" {
 			return control.UsageError("each *.yaml there is an instance of its own, and needs its own; give a file that is none another ending",
 				"the instance of %s has the same %s", file, what)
 		}
@@ -90,9 +90,9 @@ func conflictWithInstances(cfg *config.Config) error {
 	return nil
 }
 
-// shared describes the first resource that two instances both use but must not
+// sharedResource describes the first resource that two instances both use but must not
 // share, or returns "".
-func shared(a, b *config.Config) string {
+func sharedResource(a, b *config.Config) string {
 	for _, ours := range a.All() {
 		for _, theirs := range b.All() {
 			if what := sharedByGroups(ours, theirs); what != "" {
@@ -136,10 +136,10 @@ func sharedByGroups(a, b *config.Config) string {
 	return ""
 }
 
-// refuseForeign returns an error if another program has added a VIP to this
+// checkNotForeign returns an error if another program has added a VIP to this
 // host. The daemon starts anyway, and its gate blocks the VIP: if it refused to
 // start and all hosts were configured alike, none would hold.
-func refuseForeign(host interface{ Foreign() ([]string, error) }) error {
+func checkNotForeign(host interface{ Foreign() ([]string, error) }) error {
 	foreign, err := host.Foreign()
 	if err != nil || len(foreign) == 0 {
 		return err

@@ -27,11 +27,11 @@ type probe struct {
 
 func openProbe(ctx context.Context, address netip.AddrPort, session *atomic.Pointer[group], log *zap.Logger) *probe {
 	p := &probe{endpoint: endpoint{log: log}, session: session}
-	p.answer = func(ctx context.Context, l net.Listener) error {
+	p.handle = func(ctx context.Context, l net.Listener) error {
 		return control.ServeProbe(ctx, l, p.role, &p.probers, log)
 	}
 	if err := p.open(ctx, config.Admin{Listen: address}); err != nil {
-		err = taken("probe.listen", err)
+		err = listenFailure("probe.listen", err)
 		log.Warn("load balancers can't ask this host, so it does not hold while another one can", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 	return p
@@ -53,7 +53,7 @@ func (p *probe) checks() []health.Check {
 	}
 	return []health.Check{{Name: probeCheck, Interval: listenRetry, Timeout: listenRetry, Probe: health.Own{
 		What: "listen for load balancers",
-		Try:  func(context.Context) error { return p.obstacle() },
+		Try:  func(context.Context) error { return p.listenError() },
 	}}}
 }
 
@@ -66,7 +66,7 @@ func (g *group) role(ctx context.Context) control.Role {
 	g.probes.DelayAnswer(ctx)
 	for began := time.Now(); ; {
 		now := g.roleNow()
-		if now != control.RoleStandby || !g.isEntrance() || time.Since(began) >= holderWait || !poll.Sleep(ctx, holderWait/100) {
+		if now != control.RoleStandby || !g.relaysAsStandby() || time.Since(began) >= holderWait || !poll.Sleep(ctx, holderWait/100) {
 			g.drain.Note(g.cfg.Probers.Last(), now.Passes())
 			return now
 		}
@@ -75,7 +75,7 @@ func (g *group) role(ctx context.Context) control.Role {
 
 func (g *group) roleNow() control.Role {
 	_, relays := g.relay.Target()
-	switch entrance := g.isEntrance(); {
+	switch entrance := g.relaysAsStandby(); {
 	case entrance && g.node.Lease().Held, !entrance && g.answering():
 		return control.RoleHolder
 	case entrance && relays && g.drains():
@@ -88,8 +88,8 @@ func (g *group) roleNow() control.Role {
 	return control.RoleStandby
 }
 
-// isEntrance reports whether this host accepts load balancer traffic as a
+// relaysAsStandby reports whether this host accepts load balancer traffic as a
 // standby, and relays it.
-func (g *group) isEntrance() bool {
+func (g *group) relaysAsStandby() bool {
 	return g.cfg.settings().VIP.Relay != nil && !g.cfg.settings().Probe.OnlyHolder
 }

@@ -25,7 +25,7 @@ func validateOnHost(ctx context.Context, c *config.Config) error {
 		problems = append(problems, checkRoutes(g.VIP))
 		if len(g.VIP.Addresses) > 0 {
 			b := vip.NewBinder(g.VIP)
-			problems = append(problems, vip.Try(g.VIP), b.Bindable(), refuseForeign(b))
+			problems = append(problems, vip.Try(g.VIP), b.Bindable(), checkNotForeign(b))
 		}
 	}
 	return errors.Join(problems...)
@@ -45,7 +45,7 @@ func tryPorts(ctx context.Context, now, next *config.Config) error {
 		}
 		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", at.String())
 		if err != nil {
-			return taken(key, err)
+			return listenFailure(key, err)
 		}
 		return listener.Close()
 	}
@@ -106,7 +106,7 @@ func (h *host) validate(ctx context.Context, next *config.Config, changes []conf
 	if err := h.refuseStranding(ctx, next); err != nil {
 		return err
 	}
-	return errors.Join(h.refuseDisputed(ctx, next), h.refuseTaken(ctx, next))
+	return errors.Join(h.refuseDisputed(ctx, next), h.checkAddedNotInUse(ctx, next))
 }
 
 // refuseStranding returns an error if next moves an address out of a group for which an absent member claims

@@ -213,7 +213,7 @@ func (t *transaction) commit(ctx context.Context) (warnings []string) {
 	for _, c := range t.staying() {
 		c.claim(addressStrings(c.next))
 	}
-	t.host.claimUnfounded(before, t.file)
+	t.host.claimForNewGroups(before, t.file)
 	ctx, cancel := context.WithTimeout(ctx, movedGrantTimeout)
 	defer cancel()
 	for _, c := range t.staying() {

@@ -63,7 +63,7 @@ func (k *kernel) exchangeWithRoutes(before, next vip.Config, validFor time.Durat
 	if err := k.routes.Change(next.Routing); err != nil {
 		return err
 	}
-	if err := k.exchange(before, next, validFor); err != nil || validFor == 0 || k.Broken() != nil {
+	if err := k.reconfigure(before, next, validFor); err != nil || validFor == 0 || k.Broken() != nil {
 		return err
 	}
 	k.routes.Recheck()
@@ -76,9 +76,9 @@ func (k *kernel) bindReplacements(before, next vip.Config, validFor time.Duratio
 	var early vip.Config
 	gone, old := before.Without(next).Addresses, ips(before.Addresses)
 	for _, a := range next.Addresses {
-		beside := func(o vip.Address) bool { return o.Interface == a.Interface && o.Prefix.Addr().Is4() }
+		wg := func(o vip.Address) bool { return o.Interface == a.Interface && o.Prefix.Addr().Is4() }
 		ip := a.Prefix.Addr()
-		if ip.Is4() && !slices.Contains(old, ip.String()) && slices.ContainsFunc(gone, beside) && !slices.ContainsFunc(early.Addresses, beside) {
+		if ip.Is4() && !slices.Contains(old, ip.String()) && slices.ContainsFunc(gone, wg) && !slices.ContainsFunc(early.Addresses, wg) {
 			early.Addresses = append(early.Addresses, a)
 		}
 	}

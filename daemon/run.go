@@ -97,7 +97,7 @@ func runInstance(ctx context.Context, in instance, base Config, cfg *config.Conf
 	in.openPorts(ctx, &public, cfg, session, recorder, log)
 	defer public.close()
 	base.Settings.Store(cfg)
-	base.Read, base.Listen = func() (*config.Config, error) { return read(cfg.File) }, public.move
+	base.Read, base.Listen = func() (*config.Config, error) { return loadConfig(cfg.File) }, public.reopen
 	base.Fit = func(ctx context.Context, next *config.Config) error {
 		return errors.Join(validateOnHost(ctx, next), tryPorts(ctx, base.Settings.Load(), next))
 	}

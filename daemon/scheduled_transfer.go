@@ -15,9 +15,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// appoint schedules a switchover. The target's health is not checked, since it
+// scheduleTransfer schedules a switchover. The target's health is not checked, since it
 // may change by then.
-func (a api) appoint(ctx context.Context, t control.Transfer, s cluster.Status) (control.Moved, error) {
+func (a api) scheduleTransfer(ctx context.Context, t control.Transfer, s cluster.Status) (control.Moved, error) {
 	to := ""
 	for _, m := range s.Members {
 		if t.Node == m.Name || t.Node == m.ID {

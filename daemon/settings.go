@@ -18,7 +18,7 @@ func (c *Config) settings() *config.Config { return c.Settings.Load() }
 // membership returns the part of the configuration that the election needs.
 func membership(cfg *config.Config) election.Settings {
 	return election.Settings{
-		Addresses: floating(cfg.VIP), Pair: cfg.AllowTwoVoters, Grace: cfg.Grace, Fences: len(cfg.Hooks.Fence) > 0, Forms: formation(cfg),
+		Addresses: prefixStrings(cfg.VIP), Pair: cfg.AllowTwoVoters, Grace: cfg.Grace, Fences: len(cfg.Hooks.Fence) > 0, Forms: formation(cfg),
 		Groups: groupNames(cfg), NoAddress: cfg.NoAddress,
 	}
 }
@@ -31,8 +31,8 @@ func groupNames(cfg *config.Config) []string {
 	return names
 }
 
-// floating lists the VIPs with their prefix lengths.
-func floating(cfg vip.Config) []string {
+// prefixStrings lists the VIPs with their prefix lengths.
+func prefixStrings(cfg vip.Config) []string {
 	var list []string
 	for _, a := range cfg.Addresses {
 		list = append(list, a.Prefix.String())
@@ -72,8 +72,8 @@ func policy(cfg *config.Config) agent.Policy {
 	}
 }
 
-// validity returns the kernel lifetime of a bound VIP, which the agent renews
+// addressLifetime returns the kernel lifetime of a bound VIP, which the agent renews
 // every second. It is short because interfaces that appear while the daemon is
 // dead have no gate. The trade-off: if interface changes block the kernel for
 // longer, the VIP disappears for a few milliseconds.
-func validity(detect time.Duration) time.Duration { return detect + 2*time.Second }
+func addressLifetime(detect time.Duration) time.Duration { return detect + 2*time.Second }

@@ -23,11 +23,11 @@ func (a api) Status(ctx context.Context) (control.Status, error) {
 	}
 	groups := a.host.all()
 	all := make([]control.Status, len(groups))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, g := range groups {
-		asking.Go(func() { all[i] = g.api().describe(g.node.StatusOfAll(ctx)) })
+		wg.Go(func() { all[i] = g.api().describe(g.node.StatusOfAll(ctx)) })
 	}
-	asking.Wait()
+	wg.Wait()
 	all[0].Groups, all[0].Active = all[1:], a.host.activeGroups()
 	return all[0], nil
 }
@@ -59,7 +59,7 @@ func (a api) nodeStatus(s cluster.Status) control.Node {
 	state, own := a.agent.State(), a.cfg.settings().Node
 	n := control.Node{
 		Name: own.Name, ID: s.ID, Address: own.Address.String(), Version: a.cfg.Version,
-		State: string(state.Hook.Role), Reason: state.Why(time.Now()), Since: byClock(state.Hook.Since), Uptime: control.Millis(time.Since(a.cfg.Started)),
+		State: string(state.Hook.Role), Reason: state.Why(time.Now()), Since: correctForClockStep(state.Hook.Since), Uptime: control.Millis(time.Since(a.cfg.Started)),
 		Priority: state.Told.Priority, Paused: state.Orders.Paused, Witness: own.Witness,
 	}
 	if b := state.Backoff; b.Failure != "" {
@@ -84,7 +84,7 @@ func (a api) gateStatus(now lease.Instant) control.Gate {
 
 func (a api) vipStatus() control.VIP {
 	here, cfg := a.agent.State().Addresses, a.cfg.settings().VIP
-	v := control.VIP{Addresses: floating(cfg), Bound: here.Complete || here.UnbindErr != "", Answering: a.answering()}
+	v := control.VIP{Addresses: prefixStrings(cfg), Bound: here.Complete || here.UnbindErr != "", Answering: a.answering()}
 	routing := a.routing()
 	v.Routes, v.Rules, v.NoAddress = routeStates(routing.Routes), routeStates(routing.Rules), a.cfg.settings().NoAddress
 	if holder, known := a.relay.Target(); known {
@@ -103,7 +103,7 @@ func (a api) probeStatus() control.Probe {
 	}
 	p := control.Probe{Listen: listen.String(), Answer: a.roleNow(), Probers: a.cfg.Probers.Last()}
 	for i := range p.Probers {
-		p.Probers[i].Last = byClock(p.Probers[i].Last)
+		p.Probers[i].Last = correctForClockStep(p.Probers[i].Last)
 	}
 	return p
 }
@@ -111,7 +111,7 @@ func (a api) probeStatus() control.Probe {
 func (a api) hooksStatus() control.Hooks {
 	state := a.agent.State()
 	h := control.Hooks{
-		Configured: a.cfg.settings().Hooks.Notifies(), Last: byClock(state.Hook.Since), LastState: string(state.Hook.Role),
+		Configured: a.cfg.settings().Hooks.Notifies(), Last: correctForClockStep(state.Hook.Since), LastState: string(state.Hook.Role),
 		LastTook: control.Millis(state.Hook.Took), LastError: state.Hook.Err,
 	}
 	if state.Hook.Running {

@@ -22,38 +22,38 @@ type task struct {
 
 func (g *group) tasks() []task {
 	return []task{
-		{"election", atOnce(g.elect)},
-		{"operators", atOnce(func(ctx context.Context) error { return g.cfg.Serve(ctx, g.api()) })},
+		{"election", readyAtStart(g.elect)},
+		{"operators", readyAtStart(func(ctx context.Context) error { return g.cfg.Serve(ctx, g.api()) })},
 		{"kernel", g.cfg.Kernel.Watch},
 		{"checks", g.runChecks},
-		{"rivals", atOnce(g.conflicts.Run)},
-		{"announcements", atOnce(g.runAnnouncer)},
-		{"end-to-end check", atOnce(g.runEndToEnd)},
-		{"relay", atOnce(g.relay.Run)},
-		{"inherited", atOnce(g.runTickles)},
-		{"scripts", atOnce(g.watchScripts)},
-		{"drills", atOnce(g.drills.Run)},
-		{"witness log", atOnce(witnessLog{&g.cfg, g.node}.watch)},
-		{"appointment", atOnce(g.runScheduledTransfer)},
-		{"grants", atOnce(g.watchGrants)},
-		{"placement", atOnce(g.followGrants)},
+		{"rivals", readyAtStart(g.conflicts.Run)},
+		{"announcements", readyAtStart(g.runAnnouncer)},
+		{"end-to-end check", readyAtStart(g.runEndToEnd)},
+		{"relay", readyAtStart(g.relay.Run)},
+		{"inherited", readyAtStart(g.runTickles)},
+		{"scripts", readyAtStart(g.watchScripts)},
+		{"drills", readyAtStart(g.drills.Run)},
+		{"witness log", readyAtStart(witnessLog{&g.cfg, g.node}.watch)},
+		{"appointment", readyAtStart(g.runScheduledTransfer)},
+		{"grants", readyAtStart(g.watchGrants)},
+		{"placement", readyAtStart(g.followGrants)},
 	}
 }
 
-// atOnce adapts run into a task that is ready immediately.
-func atOnce(run func(context.Context) error) func(context.Context, func()) error {
+// readyAtStart adapts run into a task that is ready immediately.
+func readyAtStart(run func(context.Context) error) func(context.Context, func()) error {
 	return func(ctx context.Context, ready func()) error {
 		ready()
 		return run(ctx)
 	}
 }
 
-// startLimit is how long the readiness notification waits for tasks. systemd
+// readyTimeout is how long the readiness notification waits for tasks. systemd
 // waits only 90 s (DefaultTimeoutStartSec=), and a check may take an hour.
-const startLimit = 10 * time.Second
+const readyTimeout = 10 * time.Second
 
 // start starts the tasks in running, and notifies the service manager when all
-// are ready or after startLimit.
+// are ready or after readyTimeout.
 func (g *group) start(ctx context.Context, running *errgroup.Group, tasks []task) {
 	var starting []string
 	ready := make(chan string, len(tasks))
@@ -62,7 +62,7 @@ func (g *group) start(ctx context.Context, running *errgroup.Group, tasks []task
 		running.Go(func() error { return t.run(ctx, sync.OnceFunc(func() { ready <- t.name })) })
 	}
 	running.Go(func() error {
-		for limit := time.After(startLimit); len(starting) > 0; {
+		for limit := time.After(readyTimeout); len(starting) > 0; {
 			select {
 			case name := <-ready:
 				starting = slices.DeleteFunc(starting, func(other string) bool { return other == name })

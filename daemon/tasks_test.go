@@ -19,7 +19,7 @@ func TestTheDaemonIsReadyWhenAllTasksAreOrTakeTooLong(t *testing.T) {
 	}{
 		"all at once":        {[]time.Duration{0, 0}, 0},
 		"one takes a while":  {[]time.Duration{0, time.Second, 0}, time.Second},
-		"one takes for ever": {[]time.Duration{0, time.Hour}, startLimit},
+		"one takes for ever": {[]time.Duration{0, time.Hour}, readyTimeout},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

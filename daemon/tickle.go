@@ -45,8 +45,8 @@ func (g *group) inherit(connections []cluster.Connection) {
 	}
 }
 
-// startingPause is the polling interval while waiting for the service to start.
-const startingPause = 2 * time.Millisecond
+// servicePollInterval is the polling interval while waiting for the service to start.
+const servicePollInterval = 2 * time.Millisecond
 
 // runTickles resets the inherited connections, until ctx is done. It first
 // waits for the service to be up, since the clients reconnect immediately.
@@ -73,7 +73,7 @@ func (g *group) awaitService(ctx context.Context) bool {
 		if h := g.agent.State().Holding(time.Now()); h.Held && h.Starting == 0 {
 			return true
 		}
-		if !poll.Sleep(ctx, startingPause) {
+		if !poll.Sleep(ctx, servicePollInterval) {
 			return false
 		}
 	}

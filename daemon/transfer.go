@@ -25,9 +25,9 @@ func (a api) Transfer(ctx context.Context, t control.Transfer) (control.Moved, e
 	case t.Cancel:
 		return control.Moved{}, withExitCode(a.node.Appoint(ctx, cluster.Appointment{}))
 	case !t.At.IsZero():
-		return a.appoint(ctx, t, s)
+		return a.scheduleTransfer(ctx, t, s)
 	case t.Node == s.Leader.Name || t.Node == s.Leader.ID:
-		return stays(s)
+		return alreadyLeader(s)
 	case t.DryRun:
 		to, err := agent.Successor(s, t.Node)
 		return control.Moved{From: s.Leader.Name, To: to, Term: s.Term}, withExitCode(err)
@@ -37,7 +37,7 @@ func (a api) Transfer(ctx context.Context, t control.Transfer) (control.Moved, e
 		return control.Moved{}, withExitCode(err)
 	}
 	m := handOver{from: s.Leader.Name, to: moved.To, term: s.Term, began: began}
-	answer, err := m.settle(ctx, a.node.Ask)
+	answer, err := m.awaitOutcome(ctx, a.node.Ask)
 	if err == nil && moved.HookErr != "" {
 		err = &control.Error{
 			Message: fmt.Sprintf("%s holds now, but the notify script failed on %s, which had to stop the service: %s", answer.To, answer.From, moved.HookErr),
@@ -52,8 +52,8 @@ func (a api) requester(ctx context.Context) string {
 	return control.Asker(ctx) + " on " + a.cfg.settings().Node.Name
 }
 
-// stays answers a switchover request whose target is already the leader.
-func stays(s cluster.Status) (control.Moved, error) {
+// alreadyLeader answers a switchover request whose target is already the leader.
+func alreadyLeader(s cluster.Status) (control.Moved, error) {
 	if _, holds := s.Holder(); !holds {
 		return control.Moved{}, &control.Error{
 			Message: s.Leader.Name + " " + s.WhyLeader(), Advice: "`vipd status` shows who could hold", Code: control.CodeFailed,
@@ -71,9 +71,9 @@ type handOver struct {
 	began time.Time // when the hand-over was requested
 }
 
-// settle polls the status until the new holder has started its service or
+// awaitOutcome polls the status until the new holder has started its service or
 // something has failed. After [settleTimeout] it returns the outcome so far.
-func (h handOver) settle(ctx context.Context, ask func(context.Context) cluster.Status) (control.Moved, error) {
+func (h handOver) awaitOutcome(ctx context.Context, ask func(context.Context) cluster.Status) (control.Moved, error) {
 	late := time.After(settleTimeout)
 	for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
 		s := ask(ctx)

@@ -59,7 +59,7 @@ func TestATransferIsAnsweredWithWhatBecameOfIt(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began, i := time.Now(), -1
 				h := handOver{from: "vm1", to: "vm2", term: 7, began: began}
-				moved, err := h.settle(t.Context(), func(context.Context) cluster.Status {
+				moved, err := h.awaitOutcome(t.Context(), func(context.Context) cluster.Status {
 					i = min(i+1, len(test.seen)-1)
 					return test.seen[i]
 				})
@@ -84,11 +84,11 @@ func TestATransferIsAnsweredWithWhatBecameOfIt(t *testing.T) {
 func TestATransferToALeaderThatDoesNotHoldIsNoSuccess(t *testing.T) {
 	m := cluster.Member{ID: "id-vm1", Name: "vm1"}
 	s := cluster.Status{Leader: m, Term: 7, Members: []cluster.MemberStatus{{Member: m, Why: "leads, and does not hold: paused by an operator"}}, Holding: &cluster.Holding{}}
-	if _, err := stays(s); err == nil || err.Error() != "vm1 leads, and does not hold: paused by an operator" {
+	if _, err := alreadyLeader(s); err == nil || err.Error() != "vm1 leads, and does not hold: paused by an operator" {
 		t.Errorf("got %v", err)
 	}
 	s.Holding.Held = true
-	if moved, err := stays(s); err != nil || moved.From != "vm1" || moved.To != "vm1" {
+	if moved, err := alreadyLeader(s); err != nil || moved.From != "vm1" || moved.To != "vm1" {
 		t.Errorf("got %+v, %v", moved, err)
 	}
 }

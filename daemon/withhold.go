@@ -26,15 +26,15 @@ func (k *kernel) armWithheld(addresses []vip.Address) (err error) {
 	if own := k.Config(); len(addresses) == 0 {
 		err = clearWithheld(own.Instance)
 	} else {
-		gate, err = armed(vip.Config{Instance: own.Instance + withheldSuffix, Addresses: addresses, NoForward: own.NoForward}, k.log)
+		gate, err = armGate(vip.Config{Instance: own.Instance + withheldSuffix, Addresses: addresses, NoForward: own.NoForward}, k.log)
 	}
 	if err != nil {
 		return err
 	}
-	if k.second != nil {
-		k.second.Detach()
+	if k.withheldGate != nil {
+		k.withheldGate.Detach()
 	}
-	k.second, k.withheld = gate, addresses
+	k.withheldGate, k.withheld = gate, addresses
 	return nil
 }
 

@@ -27,11 +27,11 @@ func (a api) Witness(ctx context.Context) ([]control.WitnessView, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerQueryTimeout)
 	defer cancel()
 	views := make([]control.WitnessView, len(hosts))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, m := range hosts {
-		asking.Go(func() { views[i] = a.witnessView(ctx, m.Member) })
+		wg.Go(func() { views[i] = a.witnessView(ctx, m.Member) })
 	}
-	asking.Wait()
+	wg.Wait()
 	return views, nil
 }
 

@@ -32,10 +32,10 @@ func OpenObject(location, credentialsFile string) (store.Register, error) {
 
 // witness manages the cluster's object-store witness.
 type witness struct {
-	cfg     *Config
-	node    *election.Node
-	refused atomic.Pointer[string] // why the configured witness cannot be added yet, or nil
-	without atomic.Pointer[string] // which other host can't use the witness, and why; nil if all can
+	cfg         *Config
+	node        *election.Node
+	refused     atomic.Pointer[string] // why the configured witness cannot be added yet, or nil
+	peerWarning atomic.Pointer[string] // which other host can't use the witness, and why; nil if all can
 }
 
 // add adds a witness after all hosts have tested the store.
@@ -67,8 +67,8 @@ func (w *witness) watch(ctx context.Context) error {
 	var next, asked time.Time
 	for wait := time.Second; poll.Sleep(ctx, coalesce.Wait(time.Second)); {
 		now, at := w.node.Witness.Status(), w.cfg.settings().Witness.URL
-		if time.Since(asked) > askInterval {
-			w.without.Store(w.ask(ctx, now))
+		if time.Since(asked) > witnessCheckInterval {
+			w.peerWarning.Store(w.checkPeers(ctx, now))
 			asked = time.Now()
 		}
 		switch {
@@ -76,21 +76,21 @@ func (w *witness) watch(ctx context.Context) error {
 			w.refused.Store(nil)
 			wait = time.Second
 		case time.Now().After(next):
-			w.provide(ctx, at)
+			w.addConfigured(ctx, at)
 			next, wait = time.Now().Add(wait), min(2*wait, time.Minute)
 		}
 	}
 	return nil
 }
 
-// askInterval is how often a host asks the others whether they can use the
+// witnessCheckInterval is how often a host asks the others whether they can use the
 // witness. They read the store at the same interval.
-const askInterval = 30 * time.Second
+const witnessCheckInterval = 30 * time.Second
 
-// ask returns a warning if another host cannot use the witness's store although
+// checkPeers returns a warning if another host cannot use the witness's store although
 // this host can, for example because it joined without credentials. Otherwise
 // it returns nil.
-func (w *witness) ask(ctx context.Context, now cluster.WitnessStatus) *string {
+func (w *witness) checkPeers(ctx context.Context, now cluster.WitnessStatus) *string {
 	if now.ID == "" || now.Trouble != "" {
 		return nil
 	}
@@ -104,8 +104,8 @@ func (w *witness) ask(ctx context.Context, now cluster.WitnessStatus) *string {
 	return nil
 }
 
-// provide tries to add the configured witness, and records any failure.
-func (w *witness) provide(ctx context.Context, at string) {
+// addConfigured tries to add the configured witness, and records any failure.
+func (w *witness) addConfigured(ctx context.Context, at string) {
 	err := w.add(ctx, at)
 	if err == nil || ctx.Err() != nil {
 		return

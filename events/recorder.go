@@ -17,10 +17,10 @@ import (
 
 // Limits of a [Recorder]. The oldest events are evicted first.
 const (
-	mostNotable, notableBytes = 512, 256 << 10
-	mostFine, fineBytes       = 4096, 1 << 20
-	longDetails               = 16 << 10 // bytes per event; the rest is truncated
-	mostRepeats               = 10       // debug entries per message and minute; the rest is dropped
+	maxNotable, notableBytes = 512, 256 << 10
+	maxFine, fineBytes       = 4096, 1 << 20
+	maxDetailsSize           = 16 << 10 // bytes per event; the rest is truncated
+	maxRepeats               = 10       // debug entries per message and minute; the rest is dropped
 )
 
 // Recorder keeps the most recent events. Create one with [NewRecorder].
@@ -34,7 +34,7 @@ type Recorder struct {
 	minute        time.Time      // start of the current rate-limit window
 	repeats       map[string]int // debug entries in the window, by message
 	notable, fine queue
-	news          chan struct{} // closed when a notable event is recorded
+	added         chan struct{} // closed when a notable event is recorded
 }
 
 // NewRecorder returns an empty recorder. redact removes secrets from an event's
@@ -43,9 +43,9 @@ func NewRecorder(redact func(string) string) *Recorder {
 	r := &Recorder{
 		encoder: zapcore.NewJSONEncoder(zapcore.EncoderConfig{SkipLineEnding: true, EncodeTime: zapcore.RFC3339NanoTimeEncoder, EncodeDuration: zapcore.StringDurationEncoder}),
 		last:    uint64(time.Now().UnixMicro()), // so that numbers increase across restarts
-		notable: queue{most: mostNotable, mostBytes: notableBytes},
-		fine:    queue{most: mostFine, mostBytes: fineBytes},
-		news:    make(chan struct{}),
+		notable: queue{maxEvents: maxNotable, maxBytes: notableBytes},
+		fine:    queue{maxEvents: maxFine, maxBytes: fineBytes},
+		added:   make(chan struct{}),
 
 		complete: time.Now(),
 		repeats:  make(map[string]int),
@@ -126,7 +126,7 @@ func (r *Recorder) since(after uint64) ([]Event, <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i := sort.Search(len(r.notable.events), func(i int) bool { return r.notable.events[i].Number > after })
-	return slices.Clone(r.notable.events[i:]), r.news
+	return slices.Clone(r.notable.events[i:]), r.added
 }
 
 // Restore adds events from before a restart, oldest first. Call it before
@@ -153,7 +153,7 @@ func (r *Recorder) wants(e zapcore.Entry) bool {
 		clear(r.repeats)
 	}
 	r.repeats[e.Message]++
-	return r.repeats[e.Message] <= mostRepeats
+	return r.repeats[e.Message] <= maxRepeats
 }
 
 func (r *Recorder) add(e Event) {
@@ -169,8 +169,8 @@ func (r *Recorder) keep(e Event) {
 	q := &r.fine
 	if e.Kind != "" {
 		q = &r.notable
-		close(r.news)
-		r.news = make(chan struct{})
+		close(r.added)
+		r.added = make(chan struct{})
 	}
 	if lost := q.add(e); lost.After(r.complete) {
 		r.complete = lost
@@ -179,15 +179,15 @@ func (r *Recorder) keep(e Event) {
 
 // queue holds events up to a maximum count and size.
 type queue struct {
-	events                 []Event // the oldest first
-	bytes, most, mostBytes int
+	events                     []Event // the oldest first
+	bytes, maxEvents, maxBytes int
 }
 
 // add appends e and returns the time of the last event that it evicted.
 func (q *queue) add(e Event) (lost time.Time) {
 	q.events = append(q.events, e)
 	q.bytes += e.size()
-	for len(q.events) > q.most || q.bytes > q.mostBytes {
+	for len(q.events) > q.maxEvents || q.bytes > q.maxBytes {
 		lost = q.events[0].Time
 		q.bytes -= q.events[0].size()
 		q.events[0] = Event{} // frees the details
@@ -227,7 +227,7 @@ func (c core) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	}
 	defer details.Free()
 	c.recorder.add(Event{
-		Time: e.Time, Kind: KindOf(e.Message).Name, Level: e.Level.String(), Message: e.Message, Details: cut(withoutSecrets(details.String(), *c.recorder.redact.Load())),
+		Time: e.Time, Kind: KindOf(e.Message).Name, Level: e.Level.String(), Message: e.Message, Details: truncate(withoutSecrets(details.String(), *c.recorder.redact.Load())),
 	})
 	return nil
 }
@@ -252,13 +252,13 @@ func withoutSecrets(object string, redact func(string) string) string {
 	return jsonText.ReplaceAllStringFunc(object, redact)
 }
 
-// cut returns object unchanged or, if it is too long, an object that holds its
+// truncate returns object unchanged or, if it is too long, an object that holds its
 // beginning as a string.
-func cut(object string) json.RawMessage {
-	if len(object) <= longDetails {
+func truncate(object string) json.RawMessage {
+	if len(object) <= maxDetailsSize {
 		return json.RawMessage(object)
 	}
-	text, _ := json.Marshal(map[string]string{"cut": object[:longDetails]}) // a string map always encodes
+	text, _ := json.Marshal(map[string]string{"cut": object[:maxDetailsSize]}) // a string map always encodes
 	return text
 }
 

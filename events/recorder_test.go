@@ -80,15 +80,15 @@ func TestFineEventsDoNotPushOutNotableOnes(t *testing.T) {
 	r := NewRecorder(nil)
 	log := zap.New(r.Beside(zapcore.NewNopCore()))
 	log.Info("vipd is running")
-	for i := range 2 * mostFine {
+	for i := range 2 * maxFine {
 		log.Info("something", zap.Int("number", i))
 	}
 	all := r.All()
-	if len(all) != mostFine+1 || all[0].Kind != "started" || all[1].Detail("number") != "4096" {
+	if len(all) != maxFine+1 || all[0].Kind != "started" || all[1].Detail("number") != "4096" {
 		t.Errorf("%d events are left, the first is %+v", len(all), all[0])
 	}
-	for range 2 * fineBytes / longDetails {
-		log.Info("something large", zap.ByteString("text", bytes.Repeat([]byte("x"), 2*longDetails)))
+	for range 2 * fineBytes / maxDetailsSize {
+		log.Info("something large", zap.ByteString("text", bytes.Repeat([]byte("x"), 2*maxDetailsSize)))
 	}
 	size := 0
 	for _, e := range r.All() {
@@ -108,7 +108,7 @@ func TestADebugLineThatRepeatsIsLeftOut(t *testing.T) {
 			log.Info("hook output")
 			time.Sleep(time.Second)
 		}
-		if n := len(r.All()); n != 2*60+2*mostRepeats {
+		if n := len(r.All()); n != 2*60+2*maxRepeats {
 			t.Errorf("%d events were kept", n)
 		}
 	})

@@ -42,10 +42,10 @@ type Check struct {
 	Exclusive bool
 }
 
-// pause returns the delay from the start of one run to the next. Whole-second
+// nextDelay returns the delay from the start of one run to the next. Whole-second
 // intervals are aligned with the daemon's other timers, so that an idle daemon
 // wakes only once a second.
-func (c Check) pause() time.Duration {
+func (c Check) nextDelay() time.Duration {
 	if c.Interval%time.Second == 0 {
 		return coalesce.Wait(c.Interval)
 	}

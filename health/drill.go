@@ -7,10 +7,10 @@ import (
 
 // drill is a temporary failure injected into a check.
 type drill struct {
-	check string
-	late  time.Time     // deadline for the check to become unhealthy; the drill ends otherwise
-	lasts time.Duration // how long to keep failing once the check is unhealthy
-	until time.Time     // end of the drill; zero until the check is unhealthy; owned by the Run goroutine
+	check    string
+	deadline time.Time     // deadline for the check to become unhealthy; the drill ends otherwise
+	duration time.Duration // how long to keep failing once the check is unhealthy
+	until    time.Time     // end of the drill; zero until the check is unhealthy; owned by the Run goroutine
 }
 
 var errDrill = errors.New("this is a drill")
@@ -20,17 +20,17 @@ var errDrill = errors.New("this is a drill")
 // check is not unhealthy within limit, which can happen with a long interval.
 // For a holder check it also ends when the check stops.
 func (m *Monitor) Fail(check string, limit, d time.Duration) {
-	m.drill.Store(&drill{check: check, late: time.Now().Add(limit), lasts: d})
+	m.drill.Store(&drill{check: check, deadline: time.Now().Add(limit), duration: d})
 }
 
 // fails reports whether a run of check that ended at now counts as failed.
 func (d *drill) fails(check string, now time.Time) bool {
-	return d != nil && d.check == check && (d.until.IsZero() && now.Before(d.late) || now.Before(d.until))
+	return d != nil && d.check == check && (d.until.IsZero() && now.Before(d.deadline) || now.Before(d.until))
 }
 
-// judged records that the check has become unhealthy.
-func (d *drill) judged(now time.Time) {
+// markUnhealthy records that the check has become unhealthy.
+func (d *drill) markUnhealthy(now time.Time) {
 	if d.until.IsZero() {
-		d.until = now.Add(d.lasts)
+		d.until = now.Add(d.duration)
 	}
 }

@@ -89,25 +89,25 @@ func (h HTTP) get(ctx context.Context) error {
 	transport := &http.Transport{DialContext: connect, TLSClientConfig: config, DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
-		return fmt.Errorf("%s: %w", h, spoken(err))
+		return fmt.Errorf("%s: %w", h, readableError(err))
 	}
 	defer response.Body.Close()
-	if err := h.expected(response.StatusCode); err != nil {
+	if err := h.checkStatus(response.StatusCode); err != nil {
 		return err
 	}
-	return h.searched(response.Body)
+	return h.checkBody(response.Body)
 }
 
-// spoken replaces io.EOF, the one net/http error that means nothing to an
+// readableError replaces io.EOF, the one net/http error that means nothing to an
 // operator.
-func spoken(err error) error {
+func readableError(err error) error {
 	if errors.Is(err, io.EOF) {
 		return errors.New("the server closed the connection without an answer")
 	}
 	return err
 }
 
-func (h HTTP) expected(status int) error {
+func (h HTTP) checkStatus(status int) error {
 	expect := h.Expect
 	if len(expect) == 0 {
 		expect = []StatusRange{{200, 399}}
@@ -122,7 +122,7 @@ func (h HTTP) expected(status int) error {
 	return fmt.Errorf("status %d, expected %s", status, strings.Join(texts, ", "))
 }
 
-func (h HTTP) searched(body io.Reader) error {
+func (h HTTP) checkBody(body io.Reader) error {
 	const most, shown = 64 << 10, 60
 	if h.Body == "" {
 		return nil

@@ -19,36 +19,36 @@ import (
 
 // Monitor runs checks and combines their results.
 type Monitor struct {
-	log     *zap.Logger
-	start   starter
-	env     func() []string // see SetEnvironment; may be nil
-	changed chan struct{}   // signals Run to apply new checks
-	watched []*watched      // owned by the Run goroutine; nil before the first checks
-	adopted *holding        // the holder session last applied; owned by the Run goroutine
-	drill   atomic.Pointer[drill]
+	log            *zap.Logger
+	start          starter
+	env            func() []string // see SetEnvironment; may be nil
+	changed        chan struct{}   // signals Run to apply new checks
+	states         []*checkState   // owned by the Run goroutine; nil before the first checks
+	appliedSession *holderSession  // the holder session last applied; owned by the Run goroutine
+	drill          atomic.Pointer[drill]
 
 	mu      sync.Mutex
-	checks  []Check  // see Set
-	holding *holding // nil unless the holder checks should run
+	checks  []Check        // see Set
+	session *holderSession // nil unless the holder checks should run
 	verdict Verdict
 }
 
-// watched is the runtime state of a check.
-type watched struct {
-	judgement    judgement
+// checkState is the runtime state of a check.
+type checkState struct {
+	state        riseFall
 	result       Result
 	runner       runner
-	holding      *holding  // nil unless this is a running holder check
-	passed       bool      // a run has succeeded, which ends the start period
-	failingSince time.Time // start of the current series of failed runs; zero after a success
-	drilled      bool      // the last failure was injected by a drill
+	session      *holderSession // nil unless this is a running holder check
+	passed       bool           // a run has succeeded, which ends the start period
+	failingSince time.Time      // start of the current series of failed runs; zero after a success
+	drilled      bool           // the last failure was injected by a drill
 	end          context.CancelFunc
 	ended        chan struct{} // closed when the last run has finished
 }
 
 // outcome is the result of one run of a check.
 type outcome struct {
-	of     *watched
+	of     *checkState
 	ended  time.Time
 	took   time.Duration
 	output string
@@ -88,11 +88,11 @@ func (m *Monitor) wake() {
 	}
 }
 
-// given returns the checks from the last Set, and the current holder session.
-func (m *Monitor) given() ([]Check, *holding) {
+// desired returns the checks from the last Set, and the current holder session.
+func (m *Monitor) desired() ([]Check, *holderSession) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.checks, m.holding
+	return m.checks, m.session
 }
 
 // SetEnvironment adds variables to the environment of scripts: the result of
@@ -141,12 +141,12 @@ func (m *Monitor) Run(ctx context.Context, report func(Verdict)) error {
 	for {
 		select {
 		case <-m.changed:
-			for _, begin := range m.adopt(ctx) {
+			for _, begin := range m.applyChecks(ctx) {
 				running.Go(func() { begin(outcomes) })
 			}
 			report(m.Verdict())
 		case o := <-outcomes:
-			if m.take(o) {
+			if m.record(o) {
 				report(m.Verdict())
 			}
 		case <-ctx.Done():
@@ -155,47 +155,47 @@ func (m *Monitor) Run(ctx context.Context, report func(Verdict)) error {
 	}
 }
 
-// adopt applies the pending checks. It returns a function to run for each check
+// applyChecks applies the pending checks. It returns a function to run for each check
 // that is new, has changed, or belongs to a new start of the service.
-func (m *Monitor) adopt(ctx context.Context) (begin []func(chan<- outcome)) {
-	checks, h := m.given()
-	before := m.watched
-	starting := h != nil && !h.Up && (h != m.adopted || !serviceVerdict(h, before).Up)
-	m.adopted = h
-	m.watched = make([]*watched, 0, len(checks))
+func (m *Monitor) applyChecks(ctx context.Context) (begin []func(chan<- outcome)) {
+	checks, h := m.desired()
+	before := m.states
+	starting := h != nil && !h.Up && (h != m.appliedSession || !serviceVerdict(h, before).Up)
+	m.appliedSession = h
+	m.states = make([]*checkState, 0, len(checks))
 	for _, c := range checks {
-		w := &watched{result: Result{Name: c.Name, Holder: c.Holder}, runner: runner{check: c, start: m.start}, ended: make(chan struct{})}
+		w := &checkState{result: Result{Name: c.Name, Holder: c.Holder}, runner: runner{check: c, start: m.start}, ended: make(chan struct{})}
 		if c.Holder {
-			w.holding = h
+			w.session = h
 		}
-		var old *watched
-		if i := slices.IndexFunc(before, func(w *watched) bool { return w.result.Name == c.Name }); i >= 0 {
+		var old *checkState
+		if i := slices.IndexFunc(before, func(w *checkState) bool { return w.result.Name == c.Name }); i >= 0 {
 			old = before[i]
 			w.result.Timeouts = old.result.Timeouts
 		}
-		switch continues := old != nil && old.result.Holder == c.Holder && old.holding == w.holding; {
+		switch continues := old != nil && old.result.Holder == c.Holder && old.session == w.session; {
 		case continues && old.runner.check.equals(c):
-			m.watched = append(m.watched, old)
+			m.states = append(m.states, old)
 			continue
 		case continues:
-			w.judgement, w.result, w.passed = old.judgement, old.result, old.passed
+			w.state, w.result, w.passed = old.state, old.result, old.passed
 		case c.Holder:
-			w.judgement.known, w.judgement.healthy, w.result.Healthy = true, true, true
+			w.state.known, w.state.healthy, w.result.Healthy = true, true, true
 			w.result.Standby, w.result.Starting = h == nil, starting
 			if old != nil && old.drilled {
 				m.drill.Store(nil) // the drill has moved the VIPs, which may come back immediately
 			}
 		case before != nil && c.Weight <= 0:
-			w.judgement.known, w.judgement.healthy, w.result.Healthy = true, true, true
+			w.state.known, w.state.healthy, w.result.Healthy = true, true, true
 		}
-		w.judgement.fall, w.judgement.rise, w.result.Weight = max(c.Fall, 1), max(c.Rise, 1), c.Weight
+		w.state.fall, w.state.rise, w.result.Weight = max(c.Fall, 1), max(c.Rise, 1), c.Weight
 		w.result.Exclusive = c.Exclusive
-		running := m.scope(ctx, w)
-		m.watched = append(m.watched, w)
-		begin = append(begin, func(outcomes chan<- outcome) { m.repeat(running, w, old, outcomes) })
+		running := m.checkContext(ctx, w)
+		m.states = append(m.states, w)
+		begin = append(begin, func(outcomes chan<- outcome) { m.runLoop(running, w, old, outcomes) })
 	}
 	for _, w := range before {
-		if !slices.Contains(m.watched, w) {
+		if !slices.Contains(m.states, w) {
 			w.end()
 		}
 	}
@@ -203,9 +203,9 @@ func (m *Monitor) adopt(ctx context.Context) (begin []func(chan<- outcome)) {
 	return begin
 }
 
-// repeat runs a check at its interval until ctx is done. It first waits for the
+// runLoop runs a check at its interval until ctx is done. It first waits for the
 // last run of old, the check's previous version, if there is one.
-func (m *Monitor) repeat(ctx context.Context, w, old *watched, outcomes chan<- outcome) {
+func (m *Monitor) runLoop(ctx context.Context, w, old *checkState, outcomes chan<- outcome) {
 	defer close(w.ended)
 	defer w.end()
 	if old != nil {
@@ -213,7 +213,7 @@ func (m *Monitor) repeat(ctx context.Context, w, old *watched, outcomes chan<- o
 		w.runner.last = old.runner.last
 	}
 	for passed := false; ctx.Err() == nil; {
-		next := time.After(w.runner.check.pause())
+		next := time.After(w.runner.check.nextDelay())
 		began := time.Now()
 		output, err := w.runner.run(ctx)
 		now := time.Now()
@@ -238,16 +238,16 @@ func (m *Monitor) repeat(ctx context.Context, w, old *watched, outcomes chan<- o
 	}
 }
 
-// take records an outcome and reports whether the check changed state. Outcomes
+// record records an outcome and reports whether the check changed state. Outcomes
 // of replaced checks are ignored.
-func (m *Monitor) take(o outcome) (changed bool) {
-	if !slices.Contains(m.watched, o.of) {
+func (m *Monitor) record(o outcome) (changed bool) {
+	if !slices.Contains(m.states, o.of) {
 		return false
 	}
 	w := o.of
-	j, r, d := &w.judgement, &w.result, m.drill.Load()
-	rehearses := d.fails(r.Name, o.ended)
-	if rehearses {
+	j, r, d := &w.state, &w.result, m.drill.Load()
+	injected := d.fails(r.Name, o.ended)
+	if injected {
 		o.err = errDrill
 	}
 	w.passed = w.passed || o.err == nil
@@ -256,21 +256,21 @@ func (m *Monitor) take(o outcome) (changed bool) {
 	} else if w.failingSince.IsZero() {
 		w.failingSince = o.ended.Add(-o.took)
 	}
-	if w.passed || rehearses || !w.inStartPeriod(o.ended.Add(-o.took)) {
+	if w.passed || injected || !w.inStartPeriod(o.ended.Add(-o.took)) {
 		changed = j.add(o.err == nil)
 	}
 	if o.err != nil {
-		changed = changed || w.holding != nil && !j.healthy && w.drilled != rehearses
-		w.drilled = rehearses
+		changed = changed || w.session != nil && !j.healthy && w.drilled != injected
+		w.drilled = injected
 	}
 	r.Starting = r.Starting && !w.passed && j.healthy
 	changed = changed || !r.Known && !r.Starting
-	if rehearses && !j.healthy {
-		d.judged(o.ended)
+	if injected && !j.healthy {
+		d.markUnhealthy(o.ended)
 	}
 	r.Known, r.Healthy, r.Failures = !r.Starting, j.healthy, j.failures
 	r.Last, r.Took, r.Output, r.Reason = o.ended, o.took, o.output, reason(o.err)
-	if _, late := errors.AsType[lateError](o.err); late {
+	if _, late := errors.AsType[timeoutError](o.err); late {
 		r.Timeouts++
 	}
 	if changed {
@@ -291,14 +291,14 @@ func (m *Monitor) take(o outcome) (changed bool) {
 
 // publish recomputes the verdict from the current results.
 func (m *Monitor) publish() {
-	results := make([]Result, 0, len(m.watched))
-	for _, w := range m.watched {
+	results := make([]Result, 0, len(m.states))
+	for _, w := range m.states {
 		results = append(results, w.result)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.verdict = summarize(results)
-	m.verdict.Service = serviceVerdict(m.adopted, m.watched)
+	m.verdict.Service = serviceVerdict(m.appliedSession, m.states)
 }
 
 // reasonLimit is the maximum length of a reason in bytes. An error may contain
@@ -316,9 +316,9 @@ func reason(err error) string {
 	return strings.ToValidUTF8(text[:reasonLimit], "") + "…"
 }
 
-// mostNamed is the maximum number of checks listed in a verdict's reason, which
+// maxListedChecks is the maximum number of checks listed in a verdict's reason, which
 // goes to the log, to scripts and to the whole cluster.
-const mostNamed = 5
+const maxListedChecks = 5
 
 // summarize combines the results of all checks into a verdict.
 func summarize(results []Result) Verdict {
@@ -353,8 +353,8 @@ func reasons(results []Result) string {
 			against = append(against, r.Name+": "+r.Reason)
 		}
 	}
-	if more := len(against) - mostNamed; more > 0 {
-		against = append(against[:mostNamed], fmt.Sprintf("and %d more", more))
+	if more := len(against) - maxListedChecks; more > 0 {
+		against = append(against[:maxListedChecks], fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(against, "; ")
 }

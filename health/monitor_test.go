@@ -185,7 +185,7 @@ func TestAReasonNamesTheFirstOfManyChecks(t *testing.T) {
 	for i := range results {
 		results[i] = Result{Name: "c", Known: true, Reason: "503"}
 	}
-	if got, want := summarize(results).Reason, strings.Repeat("c: 503; ", mostNamed)+"and 165 more"; got != want {
+	if got, want := summarize(results).Reason, strings.Repeat("c: 503; ", maxListedChecks)+"and 165 more"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -40,7 +40,7 @@ func (p Process) try(ctx context.Context) error {
 		if err != nil {
 			continue
 		}
-		if name, running := lookAt(pid); running && (name == p.Name || executes(pid) == p.Name) {
+		if name, running := processState(pid); running && (name == p.Name || executableName(pid) == p.Name) {
 			return nil
 		}
 		if ctx.Err() != nil {
@@ -50,22 +50,22 @@ func (p Process) try(ctx context.Context) error {
 	return fmt.Errorf("no process called %s runs", p.Name)
 }
 
-// executes returns the base name of a process's executable; empty if the
+// executableName returns the base name of a process's executable; empty if the
 // process has exited or is a kernel thread.
-func executes(pid int) string {
+func executableName(pid int) string {
 	file, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return calledWith(pid)
+		return commandName(pid)
 	case err != nil:
 		return ""
 	}
 	return filepath.Base(strings.TrimSuffix(file, " (deleted)")) // the file was replaced, as in an upgrade
 }
 
-// calledWith returns the base name of a process's argv[0], which any user can
+// commandName returns the base name of a process's argv[0], which any user can
 // read (proc_pid_cmdline(5)).
-func calledWith(pid int) string {
+func commandName(pid int) string {
 	line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	if err != nil {
 		return ""
@@ -92,7 +92,7 @@ func (p PIDFile) try(context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", p.Path, err)
 	}
-	if _, running := lookAt(pid); !running {
+	if _, running := processState(pid); !running {
 		return fmt.Errorf("process %d of %s does not run", pid, p.Path)
 	}
 	return nil
@@ -111,8 +111,8 @@ func parsePID(text []byte) (int, error) {
 	return int(pid), nil
 }
 
-// lookAt returns the name of a process and whether it is running.
-func lookAt(pid int) (name string, running bool) {
+// processState returns the name of a process and whether it is running.
+func processState(pid int) (name string, running bool) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return "", false // most likely the process has just ended

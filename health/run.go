@@ -39,7 +39,7 @@ func (r *runner) run(ctx context.Context) (output string, err error) {
 	if r.last, err = r.start(r.check, out); err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, r.check.Timeout, r.check.late())
+	ctx, cancel := context.WithTimeoutCause(ctx, r.check.Timeout, r.check.timeoutErr())
 	defer cancel()
 	err = r.last.Wait(ctx, killGrace)
 	if !r.last.Gone() {
@@ -48,15 +48,15 @@ func (r *runner) run(ctx context.Context) (output string, err error) {
 	return out.String(), err
 }
 
-// lateError is the error of a run that timed out.
-type lateError string
+// timeoutError is the error of a run that timed out.
+type timeoutError string
 
-func (e lateError) Error() string { return string(e) }
+func (e timeoutError) Error() string { return string(e) }
 
-func (c Check) late() lateError {
+func (c Check) timeoutErr() timeoutError {
 	switch c.Probe.(type) {
 	case Script, nil:
-		return lateError(fmt.Sprintf("still running after %v, killed", c.Timeout))
+		return timeoutError(fmt.Sprintf("still running after %v, killed", c.Timeout))
 	}
-	return lateError(fmt.Sprintf("%s: no answer within %v", c.Probe, c.Timeout))
+	return timeoutError(fmt.Sprintf("%s: no answer within %v", c.Probe, c.Timeout))
 }

@@ -33,8 +33,8 @@ type ServiceVerdict struct {
 	Drill bool
 }
 
-// holding is a holder session: one call of [Monitor.RunHolderChecks].
-type holding struct {
+// holderSession is a holder session: one call of [Monitor.RunHolderChecks].
+type holderSession struct {
 	Service
 	ctx   context.Context //nolint:containedctx // Run starts checks that end with the call
 	ended []chan struct{} // one for each started check; guarded by Monitor.mu
@@ -43,10 +43,10 @@ type holding struct {
 // RunHolderChecks enables the checks with [Check.Holder] until ctx is done. It
 // then kills their runs in progress and waits for them. Calls must not overlap.
 func (m *Monitor) RunHolderChecks(ctx context.Context, s Service) {
-	h := &holding{Service: s, ctx: ctx}
-	m.setHolding(h)
+	h := &holderSession{Service: s, ctx: ctx}
+	m.setSession(h)
 	<-ctx.Done()
-	m.setHolding(nil)
+	m.setSession(nil)
 	m.mu.Lock()
 	ended := h.ended // a check started later sees that ctx is done and does not run
 	m.mu.Unlock()
@@ -55,24 +55,24 @@ func (m *Monitor) RunHolderChecks(ctx context.Context, s Service) {
 	}
 }
 
-func (m *Monitor) setHolding(h *holding) {
+func (m *Monitor) setSession(h *holderSession) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.holding = h
+	m.session = h
 	m.wake()
 }
 
-// scope returns the context for w's runs. For a holder check on a standby it is
+// checkContext returns the context for w's runs. For a holder check on a standby it is
 // already cancelled.
-func (m *Monitor) scope(ctx context.Context, w *watched) context.Context {
-	if w.holding == nil {
+func (m *Monitor) checkContext(ctx context.Context, w *checkState) context.Context {
+	if w.session == nil {
 		ctx, w.end = context.WithCancel(ctx)
 		if w.runner.check.Holder {
 			w.end()
 		}
 		return ctx
 	}
-	held, cancel := context.WithCancel(w.holding.ctx)
+	held, cancel := context.WithCancel(w.session.ctx)
 	stop := context.AfterFunc(ctx, cancel)
 	w.end = func() {
 		stop()
@@ -80,18 +80,18 @@ func (m *Monitor) scope(ctx context.Context, w *watched) context.Context {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	w.holding.ended = append(w.holding.ended, w.ended)
+	w.session.ended = append(w.session.ended, w.ended)
 	return held
 }
 
 // inStartPeriod reports whether a run that started at began falls within w's
 // start period.
-func (w *watched) inStartPeriod(began time.Time) bool {
-	return w.holding != nil && began.Before(w.holding.Started.Add(w.runner.check.StartPeriod))
+func (w *checkState) inStartPeriod(began time.Time) bool {
+	return w.session != nil && began.Before(w.session.Started.Add(w.runner.check.StartPeriod))
 }
 
 // serviceVerdict combines the results of h's holder checks.
-func serviceVerdict(h *holding, all []*watched) ServiceVerdict {
+func serviceVerdict(h *holderSession, all []*checkState) ServiceVerdict {
 	if h == nil {
 		return ServiceVerdict{}
 	}
@@ -99,7 +99,7 @@ func serviceVerdict(h *holding, all []*watched) ServiceVerdict {
 	var failed []Result
 	drills := 0
 	for _, w := range all {
-		if w.holding != h {
+		if w.session != h {
 			continue
 		}
 		v.Up = v.Up && w.result.Healthy && !w.result.Starting

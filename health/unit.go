@@ -22,7 +22,7 @@ func (u Unit) try(ctx context.Context) error {
 		return fmt.Errorf("connect to systemd: %w", err)
 	}
 	defer systemd.Close()
-	state, err := u.ask(ctx, systemd, "ActiveState")
+	state, err := u.property(ctx, systemd, "ActiveState")
 	if err != nil {
 		return err
 	}
@@ -31,14 +31,14 @@ func (u Unit) try(ctx context.Context) error {
 		return nil
 	}
 	// A unit without a file is inactive as well.
-	if loaded, err := u.ask(ctx, systemd, "LoadState"); err == nil && loaded == "not-found" {
+	if loaded, err := u.property(ctx, systemd, "LoadState"); err == nil && loaded == "not-found" {
 		return fmt.Errorf("%s does not exist", u)
 	}
 	return fmt.Errorf("%s is %s", u, state)
 }
 
-// ask returns a property of the unit (org.freedesktop.systemd1(5)).
-func (u Unit) ask(ctx context.Context, systemd *dbus.Conn, property string) (string, error) {
+// property returns a property of the unit (org.freedesktop.systemd1(5)).
+func (u Unit) property(ctx context.Context, systemd *dbus.Conn, property string) (string, error) {
 	answer, err := systemd.GetUnitPropertyContext(ctx, u.Name, property)
 	if err != nil {
 		return "", fmt.Errorf("ask systemd about %s: %w", u, err)

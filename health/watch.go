@@ -28,12 +28,12 @@ func Watch(ctx context.Context, p Probe) Watched {
 	var (
 		asking  sync.WaitGroup
 		began   = time.Now()
-		answers []*answer
+		answers []*probeResult
 		ticks   = time.NewTicker(watchInterval)
 	)
 	defer ticks.Stop()
 	for ctx.Err() == nil {
-		a := &answer{at: time.Since(began)}
+		a := &probeResult{at: time.Since(began)}
 		answers = append(answers, a)
 		asking.Go(func() { a.err = once(context.WithoutCancel(ctx), p) })
 		select {
@@ -57,15 +57,15 @@ func once(ctx context.Context, p Probe) error {
 	return run.Wait(ctx, killGrace)
 }
 
-// answer is the result of one probe.
-type answer struct {
+// probeResult is the result of one probe.
+type probeResult struct {
 	at  time.Duration // when the probe started
 	err error         // nil on success
 }
 
 // summary aggregates probe results, given in start order. An outage lasts from
 // the first failed probe to the next successful one.
-func summary(answers []*answer) Watched {
+func summary(answers []*probeResult) Watched {
 	w := Watched{Asked: len(answers)}
 	var since time.Duration
 	for i, a := range answers {

@@ -20,9 +20,9 @@ func TestAnOutageLastsUntilTheNextGoodAnswer(t *testing.T) {
 		"----":         {Asked: 4, Lost: 4, Outage: 30 * time.Millisecond},
 		"-+++++------": {Asked: 12, Lost: 7, Outage: 50 * time.Millisecond},
 	} {
-		var list []*answer
+		var list []*probeResult
 		for i, c := range answers {
-			a := &answer{at: time.Duration(i) * watchInterval}
+			a := &probeResult{at: time.Duration(i) * watchInterval}
 			if c == '-' {
 				a.err = errNoAnswer
 			}

@@ -28,12 +28,12 @@ func (e timeoutError) Error() string {
 
 // Runner calls the scripts, one call at a time.
 type Runner struct {
-	mu   sync.Mutex // guards cfg
-	cfg  Config
-	log  *zap.Logger
-	turn chan struct{} // semaphore: held while a script runs
-	call func(ctx context.Context, s Script, e Event) error
-	look func(program string) error // checks that the program can be started
+	mu            sync.Mutex // guards cfg
+	cfg           Config
+	log           *zap.Logger
+	running       chan struct{} // semaphore: held while a script runs
+	call          func(ctx context.Context, s Script, e Event) error
+	checkRunnable func(program string) error // checks that the program can be started
 
 	tallies tallies
 }
@@ -41,8 +41,8 @@ type Runner struct {
 // NewRunner returns a Runner that calls the scripts of cfg and writes the output of the scripts to
 // log.
 func NewRunner(cfg Config, log *zap.Logger) *Runner {
-	r := &Runner{cfg: cfg, log: log, turn: make(chan struct{}, 1)}
-	r.call, r.look = r.execute, program.Runnable
+	r := &Runner{cfg: cfg, log: log, running: make(chan struct{}, 1)}
+	r.call, r.checkRunnable = r.execute, program.Runnable
 	return r
 }
 
@@ -63,7 +63,7 @@ func (r *Runner) config() Config {
 // simulations. The event's State identifies the script. f must return promptly
 // once ctx is done. Call RunInstead before any other method.
 func (r *Runner) RunInstead(f func(context.Context, Event) error) {
-	r.look = func(string) error { return nil }
+	r.checkRunnable = func(string) error { return nil }
 	r.call = func(ctx context.Context, _ Script, e Event) error { return f(ctx, e) }
 }
 
@@ -106,7 +106,7 @@ func (r *Runner) Tell(ctx context.Context, e Event) error {
 		return nil
 	}
 	e.State = "EVENT"
-	return r.complete(ctx, r.config().event(), e)
+	return r.runWithTimeout(ctx, r.config().event(), e)
 }
 
 // Runnable checks that the scripts a holder needs can be started: all except
@@ -117,7 +117,7 @@ func (r *Runner) Runnable() error {
 		if s.Name == "prepare" || s.Name == "event" {
 			continue
 		}
-		if err := r.look(s.Command[0]); err != nil {
+		if err := r.checkRunnable(s.Command[0]); err != nil {
 			return err
 		}
 	}
@@ -129,22 +129,22 @@ func (r *Runner) run(ctx context.Context, s Script, e Event) error {
 		return nil
 	}
 	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
+	case r.running <- struct{}{}:
+		defer func() { <-r.running }()
 	case <-ctx.Done():
 		return fmt.Errorf("wait for the call before it: %w", context.Cause(ctx))
 	}
 	event.HookStarted.Debug(r.log, zap.String("state", e.State))
 	began := time.Now()
-	if err := r.complete(ctx, s, e); err != nil {
+	if err := r.runWithTimeout(ctx, s, e); err != nil {
 		return err
 	}
 	event.HookFinished.Info(r.log, zap.String("state", e.State), zap.Duration("took", time.Since(began)))
 	return nil
 }
 
-// complete runs a script under the timeout and records the outcome.
-func (r *Runner) complete(ctx context.Context, s Script, e Event) error {
+// runWithTimeout runs a script under the timeout and records the outcome.
+func (r *Runner) runWithTimeout(ctx context.Context, s Script, e Event) error {
 	if r.config().Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, r.config().Timeout, timeoutError(r.config().Timeout))
@@ -160,7 +160,7 @@ func (r *Runner) complete(ctx context.Context, s Script, e Event) error {
 		s.Command = []string{s.Command[0], "…"}
 	}
 	err = program.Explain(r.config().argv(s, e), err)
-	if _, late := errors.AsType[timeoutError](err); late {
+	if _, timedOut := errors.AsType[timeoutError](err); timedOut {
 		return hint.Add(err, "make the script quicker (a service can be started without waiting for it) or raise hooks.timeout")
 	}
 	return err
@@ -199,7 +199,7 @@ func (r *Runner) env(e Event) []string {
 		"VIPD_STATE=" + e.State,
 		"VIPD_PREVIOUS=" + e.Previous,
 		"VIPD_TERM=" + strconv.FormatUint(e.Term, 10),
-		"VIPD_REASON=" + bounded(e.Reason),
+		"VIPD_REASON=" + truncateReason(e.Reason),
 		"VIPD_ADDRESSES=" + strings.Join(r.config().Addresses, " "),
 		"VIPD_INTERFACE=" + r.config().Interface,
 		"VIPD_LEADER=" + e.Leader,
@@ -217,7 +217,7 @@ func (r *Runner) env(e Event) []string {
 // (MAX_ARG_STRLEN).
 const maxReason = 4 << 10
 
-func bounded(reason string) string {
+func truncateReason(reason string) string {
 	reason = strings.ReplaceAll(reason, "\x00", "")
 	if len(reason) <= maxReason {
 		return reason

@@ -242,7 +242,7 @@ func TestCallsDoNotOverlap(t *testing.T) {
 
 func TestWaitingForTheTurnEndsWithTheContext(t *testing.T) {
 	r := runner(t, "#!/bin/sh\n")
-	r.turn <- struct{}{} // another call is running
+	r.running <- struct{}{} // another call is running
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := r.Notify(ctx, Event{State: "MASTER"}); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "wait for the call before it") {

@@ -32,7 +32,7 @@ func (t *tallies) add(script string, took time.Duration, err error) {
 	if n.Failed {
 		n.Failures++
 	}
-	if _, late := errors.AsType[timeoutError](err); late {
+	if _, timedOut := errors.AsType[timeoutError](err); timedOut {
 		n.Timeouts++
 	}
 	t.byScript[script] = n

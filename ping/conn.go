@@ -16,7 +16,7 @@ import (
 // goroutine each.
 type Conn struct {
 	*net.IPConn
-	six    bool
+	isIPv6 bool
 	packet [1 << 16]byte // receive buffer for Answer
 }
 
@@ -31,7 +31,7 @@ func Dial(own, peer netip.Addr) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Conn{IPConn: conn, six: peer.Is6()}, nil
+	return &Conn{IPConn: conn, isIPv6: peer.Is6()}, nil
 }
 
 // id returns this process's echo identifier, as in ping(8).
@@ -41,7 +41,7 @@ func id() int { return os.Getpid() & 0xffff }
 // modulo 65536.
 func (c *Conn) Ask(seq, size int) error {
 	request := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{ID: id(), Seq: seq & 0xffff, Data: make([]byte, size)}}
-	if c.six {
+	if c.isIPv6 {
 		request.Type = ipv6.ICMPTypeEchoRequest
 	}
 	packet, err := request.Marshal(nil) // the kernel computes the checksum of ICMPv6
@@ -69,7 +69,7 @@ func (c *Conn) Answer() (seq, size int, err error) {
 // echo parses message if it is an echo reply for this process.
 func (c *Conn) echo(message []byte) (*icmp.Echo, bool) {
 	protocol, reply := unix.IPPROTO_ICMP, icmp.Type(ipv4.ICMPTypeEchoReply)
-	if c.six {
+	if c.isIPv6 {
 		protocol, reply = unix.IPPROTO_ICMPV6, ipv6.ICMPTypeEchoReply
 	}
 	m, err := icmp.ParseMessage(protocol, message)

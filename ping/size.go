@@ -29,18 +29,18 @@ func LostSize(ctx context.Context, own, peer netip.Addr) (int, error) {
 	if peer.Is6() {
 		overhead = ipv6.HeaderLen + 8
 	}
-	largest, err := conn.unfragmented()
+	largest, err := conn.disableFragmentation()
 	if err != nil || !conn.answers(Size) || conn.answers(largest-overhead) {
 		return 0, err
 	}
 	return largest, nil
 }
 
-// unfragmented disables fragmentation on the connection (IP_MTU_DISCOVER,
+// disableFragmentation disables fragmentation on the connection (IP_MTU_DISCOVER,
 // ip(7)) and returns the known path MTU.
-func (c *Conn) unfragmented() (mtu int, err error) {
+func (c *Conn) disableFragmentation() (mtu int, err error) {
 	level, discover, size := unix.IPPROTO_IP, unix.IP_MTU_DISCOVER, unix.IP_MTU
-	if c.six {
+	if c.isIPv6 {
 		level, discover, size = unix.IPPROTO_IPV6, unix.IPV6_MTU_DISCOVER, unix.IPV6_MTU
 	}
 	raw, err := c.SyscallConn()

@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// patience is the timeout of [Output].
-const patience = 30 * time.Second
+// outputTimeout is the timeout of [Output].
+const outputTimeout = 30 * time.Second
 
 // Output runs a program and returns its combined standard output and standard
 // error. It kills the program after 30 s or when ctx is done. On failure the
 // error includes the output.
 func Output(ctx context.Context, argv ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, outputTimeout)
 	defer cancel()
 	var out strings.Builder
 	p, err := Start(Command{Argv: argv}, &out)

@@ -34,7 +34,7 @@ func Runnable(program string) error {
 	if err := unix.Statfs(program, &system); err == nil && system.Flags&unix.ST_NOEXEC != 0 {
 		return hint.Add(fmt.Errorf("%q lies on a file system that is mounted noexec", program), "put it somewhere else, for example into /etc/vipd")
 	}
-	return interpreted(program)
+	return checkInterpreter(program)
 }
 
 func missingHint(program string) string {
@@ -44,9 +44,9 @@ func missingHint(program string) string {
 	return "put the script there, or correct the path"
 }
 
-// interpreted checks that a script's #! interpreter exists. It accepts an
+// checkInterpreter checks that a script's #! interpreter exists. It accepts an
 // unreadable program, which may still be executable.
-func interpreted(program string) error {
+func checkInterpreter(program string) error {
 	if err := garbled(program); err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ type Command struct {
 // [*os.File], they can keep writing to it. Otherwise their output is closed
 // OutputGrace after the program exits.
 func Start(c Command, out io.Writer) (*Process, error) {
-	if err := c.User.usable(); err != nil {
+	if err := c.User.validate(); err != nil {
 		return nil, err
 	}
 	p, err := c.start(out)
@@ -84,14 +84,14 @@ func (c Command) start(out io.Writer) (*Process, error) {
 	if err := <-started; err != nil {
 		return nil, err
 	}
-	ordinaryOOM(cmd.Process.Pid)
+	resetOOMScore(cmd.Process.Pid)
 	return p, nil
 }
 
-// ordinaryOOM resets the program's oom_score_adj to the default (proc(5)).
+// resetOOMScore resets the program's oom_score_adj to the default (proc(5)).
 // Otherwise a service started by a script would inherit the value from vipd's
 // unit, which makes the kernel kill nearly everything else first. Failure is
 // ignored.
-func ordinaryOOM(pid int) {
+func resetOOMScore(pid int) {
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("0"), 0)
 }

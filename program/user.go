@@ -16,8 +16,8 @@ type User struct {
 	Home string
 }
 
-// usable rejects a name without a Credential: the script would run as root.
-func (u User) usable() error {
+// validate rejects a name without a Credential: the script would run as root.
+func (u User) validate() error {
 	if u.Name != "" && u.Credential == nil {
 		return fmt.Errorf("it is not known who the user %s is", u.Name)
 	}

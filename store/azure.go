@@ -64,14 +64,14 @@ func signAzure(r *http.Request, account string, k keys, now time.Time) {
 	default:
 		key, _ := base64.StdEncoding.DecodeString(k["azure_account_key"]) // checked by readKeys
 		mac := hmac.New(sha256.New, key)
-		mac.Write([]byte(azureText(r, account)))
+		mac.Write([]byte(azureStringToSign(r, account)))
 		r.Header.Set("Authorization", fmt.Sprintf("SharedKey %s:%s", account, base64.StdEncoding.EncodeToString(mac.Sum(nil))))
 	}
 }
 
-// azureText returns the string to sign with the account key:
+// azureStringToSign returns the string to sign with the account key:
 // https://learn.microsoft.com/rest/api/storageservices/authorize-with-shared-key
-func azureText(r *http.Request, account string) string {
+func azureStringToSign(r *http.Request, account string) string {
 	length := ""
 	if r.ContentLength > 0 {
 		length = strconv.FormatInt(r.ContentLength, 10)

@@ -13,7 +13,7 @@ import (
 func OpenWith(location, file string, dial dialer) (*Store, error) { return open(location, file, dial) }
 
 // Bulk is the size of the upload that Try lets be overtaken.
-const Bulk = bulk
+const Bulk = slowUploadSize
 
 // MakeContainer makes the bucket or the container of a store, and says whether it is there.
 func (s *Store) MakeContainer(ctx context.Context) (bool, error) {
@@ -46,7 +46,7 @@ func (s *Store) MakeContainer(ctx context.Context) (bool, error) {
 // FailLargeWrites makes the large upload of a trial fail before its body is read.
 func (s *Store) FailLargeWrites() {
 	s.transport.Proxy = func(r *http.Request) (*url.URL, error) {
-		if r.ContentLength > bulk/2 {
+		if r.ContentLength > slowUploadSize/2 {
 			return nil, errors.New("too large")
 		}
 		return nil, nil

@@ -23,8 +23,8 @@ func keyNames() []string {
 	}
 }
 
-// anyOfOthers are the permission bits for group and others.
-const anyOfOthers = 0o077
+// groupOtherBits are the permission bits for group and others.
+const groupOtherBits = 0o077
 
 // readKeys reads a credentials file with lines such as
 //
@@ -37,7 +37,7 @@ func readKeys(file string) (keys, error) {
 	if err != nil {
 		return nil, hint.Add(fmt.Errorf("read the credentials of the store: %w", err), "write the keys into that file, or take witness.credentials_file out")
 	}
-	if info.Mode().Perm()&anyOfOthers != 0 {
+	if info.Mode().Perm()&groupOtherBits != 0 {
 		return nil, hint.New(fmt.Sprintf("%s has mode %04o, so others can read the credentials of the store", file, info.Mode().Perm()), "chmod 600 "+hint.Quote(file))
 	}
 	text, err := os.ReadFile(file)

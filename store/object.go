@@ -45,13 +45,13 @@ type answer struct {
 
 // Read implements [Register].
 func (o object) Read(ctx context.Context, unless Version) ([]byte, Version, error) {
-	a, err := o.ask(ctx, http.MethodGet, "If-None-Match", string(unless), uploadOf(nil))
+	a, err := o.roundTrip(ctx, http.MethodGet, "If-None-Match", string(unless), uploadOf(nil))
 	switch {
 	case err != nil:
 		return nil, "", err
 	case a.status == http.StatusNotModified:
 		return nil, "", ErrUnchanged
-	case a.none():
+	case a.notFound():
 		return nil, "", ErrNone
 	case a.status != http.StatusOK:
 		return nil, "", o.store.refusal(a)
@@ -71,7 +71,7 @@ func (o object) put(ctx context.Context, is Version, u upload) (Version, error) 
 	if is == "" {
 		condition, value = "If-None-Match", "*"
 	}
-	a, err := o.ask(ctx, http.MethodPut, condition, value, u)
+	a, err := o.roundTrip(ctx, http.MethodPut, condition, value, u)
 	switch {
 	case err != nil:
 		return "", err
@@ -85,17 +85,17 @@ func (o object) put(ctx context.Context, is Version, u upload) (Version, error) 
 
 // remove deletes the object, whatever its version.
 func (o object) remove(ctx context.Context) error {
-	a, err := o.ask(ctx, http.MethodDelete, "", "", uploadOf(nil))
-	if err == nil && a.status/100 != 2 && !a.none() {
+	a, err := o.roundTrip(ctx, http.MethodDelete, "", "", uploadOf(nil))
+	if err == nil && a.status/100 != 2 && !a.notFound() {
 		err = o.store.refusal(a)
 	}
 	return err
 }
 
-// ask sends one request and returns the response. The transport retries a PUT
+// roundTrip sends one request and returns the response. The transport retries a PUT
 // only if none of it was sent, because the request has no Idempotency-Key, see
 // [http.Transport].
-func (o object) ask(ctx context.Context, method, condition, value string, u upload) (answer, error) {
+func (o object) roundTrip(ctx context.Context, method, condition, value string, u upload) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	k, err := o.store.keys.keys(ctx)
@@ -161,8 +161,8 @@ func (a answer) skew() time.Duration {
 	return 0
 }
 
-// none reports whether the bucket exists but the object does not.
-func (a answer) none() bool {
+// notFound reports whether the bucket exists but the object does not.
+func (a answer) notFound() bool {
 	return a.status == http.StatusNotFound && (a.code == "NoSuchKey" || a.code == "BlobNotFound")
 }
 
@@ -170,7 +170,7 @@ func (a answer) none() bool {
 // another version or is missing. A leased Azure blob returns the same status,
 // but a retry would not help.
 func (a answer) conflict() bool {
-	return a.none() || a.status == http.StatusPreconditionFailed && a.code != "LeaseIdMissing" ||
+	return a.notFound() || a.status == http.StatusPreconditionFailed && a.code != "LeaseIdMissing" ||
 		a.status == http.StatusConflict && (a.code == "BlobAlreadyExists" || a.code == "ConditionalRequestConflict")
 }
 

@@ -29,7 +29,7 @@ func (s *Store) openS3(u *url.URL, file string, dial dialer) error {
 	if region == "" {
 		return hint.New(u.Redacted()+" names no region", "add ?region=, and the region of the bucket, as eu-central-1")
 	}
-	server, err := endpoint(values, amazon(region))
+	server, err := endpoint(values, awsEndpoint(region))
 	if err != nil {
 		return err
 	}
@@ -51,8 +51,8 @@ func (s *Store) openS3(u *url.URL, file string, dial dialer) error {
 	return err
 }
 
-// amazon returns a region's endpoint. Each AWS partition has its own domain.
-func amazon(region string) string {
+// awsEndpoint returns a region's endpoint. Each AWS partition has its own domain.
+func awsEndpoint(region string) string {
 	for prefix, domain := range map[string]string{
 		"cn-": "amazonaws.com.cn", "eusc-": "amazonaws.eu",
 		"us-iso-": "c2s.ic.gov", "us-isob-": "sc2s.sgov.gov", "eu-isoe-": "cloud.adc-e.uk", "us-isof-": "csp.hci.ic.gov",

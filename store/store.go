@@ -54,7 +54,7 @@ type dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 func open(location, file string, dial dialer) (*Store, error) {
 	u, err := url.Parse(location)
 	if err != nil {
-		return nil, hint.Explain(err, fmt.Sprintf("%q is not the URL of a store", location), forms)
+		return nil, hint.Explain(err, fmt.Sprintf("%q is not the URL of a store", location), urlFormsHint)
 	}
 	s := &Store{transport: newTransport(), registers: make(map[string]*warmRegister)}
 	switch u.Scheme {
@@ -65,7 +65,7 @@ func open(location, file string, dial dialer) (*Store, error) {
 	case "vipd":
 		err = s.openServer(u, file)
 	default:
-		err = hint.New(fmt.Sprintf("%q is not the URL of a store", location), forms)
+		err = hint.New(fmt.Sprintf("%q is not the URL of a store", location), urlFormsHint)
 	}
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func open(location, file string, dial dialer) (*Store, error) {
 	return s, nil
 }
 
-const forms = "write azure://ACCOUNT/CONTAINER, s3://BUCKET?region=REGION or vipd://HOST/CLUSTER"
+const urlFormsHint = "write azure://ACCOUNT/CONTAINER, s3://BUCKET?region=REGION or vipd://HOST/CLUSTER"
 
 const (
 	connectTimeout = 10 * time.Second // for TCP and again for TLS; both outlive their request
@@ -127,7 +127,7 @@ func parameters(u *url.URL, known ...string) (url.Values, error) {
 	values := u.Query()
 	for name := range values {
 		if !slices.Contains(known, name) {
-			return nil, hint.New(fmt.Sprintf("%s has no parameter %q", u.Redacted(), name), forms)
+			return nil, hint.New(fmt.Sprintf("%s has no parameter %q", u.Redacted(), name), urlFormsHint)
 		}
 	}
 	return values, nil
@@ -138,7 +138,7 @@ func parameters(u *url.URL, known ...string) (url.Values, error) {
 func path(u *url.URL, text string) (string, error) {
 	p := strings.Trim(text, "/") + "/"
 	if !regexp.MustCompile(`^([A-Za-z0-9_~-][A-Za-z0-9._~-]*/)+$`).MatchString(p) {
-		return "", hint.New(fmt.Sprintf("%s is not the URL of a store", u.Redacted()), forms+"; names have letters, digits, dots, hyphens and underscores")
+		return "", hint.New(fmt.Sprintf("%s is not the URL of a store", u.Redacted()), urlFormsHint+"; names have letters, digits, dots, hyphens and underscores")
 	}
 	return p, nil
 }

@@ -23,15 +23,15 @@ type Speed struct {
 }
 
 const (
-	rounds     = 20 // maximum races within raceFor, and measured writes within measureFor
-	attempts   = 3
-	fewest     = 5 // minimum number of measured writes
-	writers    = 8 // concurrent writers
-	raceFor    = 10 * time.Second
-	measureFor = 3 * time.Second
-	bulk       = 400_000          // bytes; more than the buffers along the path hold
-	answerIn   = 10 * time.Second // per request
-	standstill = 2 * time.Second  // for a write while another is stalled, and for cleanup
+	rounds         = 20 // maximum races within raceFor, and measured writes within measureFor
+	attempts       = 3
+	minWrites      = 5 // minimum number of measured writes
+	writers        = 8 // concurrent writers
+	raceFor        = 10 * time.Second
+	measureFor     = 3 * time.Second
+	slowUploadSize = 400_000          // bytes; more than the buffers along the path hold
+	trialTimeout   = 10 * time.Second // per request
+	stallTimeout   = 2 * time.Second  // for a write while another is stalled, and for cleanup
 )
 
 // Try tests from this host whether the store supports conditional writes as
@@ -55,7 +55,7 @@ func (s *Store) Try(ctx context.Context) (Speed, error) {
 func (s *Store) tryOnce(ctx context.Context) (Speed, error) {
 	t := &trial{object: object{s, s.transport, s.base + "try-" + strings.ToLower(rand.Text())}}
 	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), standstill)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stallTimeout)
 		defer cancel()
 		_ = t.object.remove(ctx) // if this fails, [trial.delete] has failed too, or nothing works
 	}()
@@ -69,57 +69,57 @@ func (s *Store) tryOnce(ctx context.Context) (Speed, error) {
 
 // trial is one test run against a store.
 type trial struct {
-	object object
-	is     Version // the current version
-	speed  Speed
+	object  object
+	current Version // the current version
+	speed   Speed
 }
 
 // swap writes random content.
 func (t *trial) swap(ctx context.Context, is Version) (Version, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerIn)
+	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
 	return t.object.Swap(ctx, is, []byte(rand.Text()))
 }
 
 // next replaces the current version, without competing writers.
 func (t *trial) next(ctx context.Context) error {
-	next, err := t.swap(ctx, t.is)
+	next, err := t.swap(ctx, t.current)
 	if errors.Is(err, ErrConflict) {
-		return unsafe("it refuses a write to the newest version")
+		return unsafeStoreError("it refuses a write to the newest version")
 	}
 	if err == nil {
-		t.is = next
+		t.current = next
 	}
 	return err
 }
 
-// refuses verifies that a write conditional on a wrong version has no effect.
+// expectConflict verifies that a write conditional on a wrong version has no effect.
 // Some servers close the connection when they reject it, which the following
 // read discovers.
-func (t *trial) refuses(ctx context.Context, is Version, otherwise string) error {
+func (t *trial) expectConflict(ctx context.Context, is Version, otherwise string) error {
 	_, err := t.swap(ctx, is)
 	if err == nil {
-		return unsafe(otherwise)
+		return unsafeStoreError(otherwise)
 	}
 	if !errors.Is(err, ErrConflict) {
 		return err
 	}
 	now, err := t.version(ctx)
-	if err == nil && now != t.is {
-		return unsafe("it has made a write that it had refused")
+	if err == nil && now != t.current {
+		return unsafeStoreError("it has made a write that it had refused")
 	}
 	return err
 }
 
 // version reads the current version.
 func (t *trial) version(ctx context.Context) (Version, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerIn)
+	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
 	_, now, err := t.object.Read(ctx, "")
 	return now, err
 }
 
-func unsafe(why string) error {
+func unsafeStoreError(why string) error {
 	return hint.New("this store can't keep two hosts apart: "+why, "take another store: docs/witness.md lists some")
 }
 
@@ -127,27 +127,27 @@ func (t *trial) create(ctx context.Context) error {
 	if err := t.next(ctx); err != nil {
 		return err
 	}
-	return t.refuses(ctx, "", "it creates an object that is there already")
+	return t.expectConflict(ctx, "", "it creates an object that is there already")
 }
 
 func (t *trial) replace(ctx context.Context) error {
-	old := t.is
+	old := t.current
 	if err := t.next(ctx); err != nil {
 		return err
 	}
-	return t.refuses(ctx, old, "it replaces another version than the one that was named")
+	return t.expectConflict(ctx, old, "it replaces another version than the one that was named")
 }
 
 func (t *trial) measure(ctx context.Context) error {
 	var reads, writes []time.Duration
-	for began := time.Now(); len(writes) < fewest || len(writes) < rounds && time.Since(began) < measureFor; {
+	for began := time.Now(); len(writes) < minWrites || len(writes) < rounds && time.Since(began) < measureFor; {
 		start := time.Now()
 		if err := t.next(ctx); err != nil {
 			return err
 		}
 		writes = append(writes, time.Since(start))
 		start = time.Now()
-		if _, _, err := t.object.Read(ctx, t.is); err != nil && !errors.Is(err, ErrUnchanged) {
+		if _, _, err := t.object.Read(ctx, t.current); err != nil && !errors.Is(err, ErrUnchanged) {
 			return err
 		}
 		reads = append(reads, time.Since(start))
@@ -164,18 +164,18 @@ func (t *trial) race(ctx context.Context) error {
 	wins := 0
 	var failed error
 	for start, round := time.Now(), 0; round < rounds && time.Since(start) < raceFor; round++ {
-		won, err := t.together(ctx)
+		won, err := t.raceOnce(ctx)
 		if len(won) > 1 {
-			return unsafe(fmt.Sprintf("%d of %d writers have replaced the same version", len(won), writers))
+			return unsafeStoreError(fmt.Sprintf("%d of %d writers have replaced the same version", len(won), writers))
 		}
 		now, wrong := t.version(ctx)
 		switch {
 		case wrong != nil:
 			return wrong
-		case err == nil && now != append(won, t.is)[0]:
-			return unsafe("it has lost a write, or made one that it had refused")
+		case err == nil && now != append(won, t.current)[0]:
+			return unsafeStoreError("it has lost a write, or made one that it had refused")
 		}
-		t.is, failed = now, err
+		t.current, failed = now, err
 		wins += len(won)
 	}
 	if wins == 0 {
@@ -184,14 +184,14 @@ func (t *trial) race(ctx context.Context) error {
 	return nil
 }
 
-// together runs one round. It returns the winners' versions and one of the
+// raceOnce runs one round. It returns the winners' versions and one of the
 // errors other than ErrConflict.
-func (t *trial) together(ctx context.Context) (won []Version, failed error) {
+func (t *trial) raceOnce(ctx context.Context) (won []Version, failed error) {
 	var all sync.WaitGroup
 	var mu sync.Mutex
 	for range writers {
 		all.Go(func() {
-			v, err := t.swap(ctx, t.is)
+			v, err := t.swap(ctx, t.current)
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -210,46 +210,46 @@ func (t *trial) together(ctx context.Context) (won []Version, failed error) {
 // write. A store that checks the condition before it has the whole body lets
 // the late upload win.
 func (t *trial) overtake(ctx context.Context) error {
-	content := []byte(strings.Repeat(rand.Text(), bulk/26))
-	pause := &halt{reached: make(chan struct{}), on: make(chan struct{})}
+	content := []byte(strings.Repeat(rand.Text(), slowUploadSize/26))
+	pause := &stallReader{reached: make(chan struct{}), resume: make(chan struct{})}
 	slow := uploadOf(content)
-	slow.body = io.MultiReader(bytes.NewReader(content[:bulk/2]), pause, bytes.NewReader(content[bulk/2:]))
+	slow.body = io.MultiReader(bytes.NewReader(content[:slowUploadSize/2]), pause, bytes.NewReader(content[slowUploadSize/2:]))
 	var late error
 	ended := make(chan struct{})
-	long, cancel := context.WithTimeout(ctx, 3*answerIn)
+	long, cancel := context.WithTimeout(ctx, 3*trialTimeout)
 	defer cancel()
 	go func() {
 		defer close(ended)
-		_, late = t.object.put(long, t.is, slow)
+		_, late = t.object.put(long, t.current, slow)
 	}()
 	select {
 	case <-pause.reached:
 	case <-ended:
-		close(pause.on)
-		return fmt.Errorf("an upload of %d bytes: %w", bulk, cmp.Or(late, errors.New("the store accepts it before it has arrived")))
+		close(pause.resume)
+		return fmt.Errorf("an upload of %d bytes: %w", slowUploadSize, cmp.Or(late, errors.New("the store accepts it before it has arrived")))
 	}
-	next, err := t.pass(long)
-	close(pause.on)
+	next, err := t.writeDuringStall(long)
+	close(pause.resume)
 	if err != nil {
 		cancel()
 		<-ended
 		return err
 	}
 	<-ended
-	t.is = next
+	t.current = next
 	now, failed := t.version(ctx)
 	if late == nil || failed == nil && now != next {
-		return unsafe("an upload that comes late replaces what was written meanwhile")
+		return unsafeStoreError("an upload that comes late replaces what was written meanwhile")
 	}
 	return failed
 }
 
-// pass writes while an upload is stalled.
-func (t *trial) pass(ctx context.Context) (Version, error) {
+// writeDuringStall writes while an upload is stalled.
+func (t *trial) writeDuringStall(ctx context.Context) (Version, error) {
 	time.Sleep(t.speed.SlowestWrite + 100*time.Millisecond) // let the first half arrive
-	ctx, cancel := context.WithTimeout(ctx, standstill)
+	ctx, cancel := context.WithTimeout(ctx, stallTimeout)
 	defer cancel()
-	next, err := t.swap(ctx, t.is)
+	next, err := t.swap(ctx, t.current)
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrConflict) {
 		return "", hint.Explain(err, fmt.Sprintf("this store lets nobody write while an upload stands still: a host that dies in a write would hold up the others (%v)", err),
 			"take another store: docs/witness.md lists some")
@@ -260,12 +260,12 @@ func (t *trial) pass(ctx context.Context) (Version, error) {
 	return next, nil
 }
 
-// halt is an empty reader that blocks until [halt.on] is closed.
-type halt struct{ reached, on chan struct{} }
+// stallReader is an empty reader that blocks until [stallReader.resume] is closed.
+type stallReader struct{ reached, resume chan struct{} }
 
-func (h *halt) Read([]byte) (int, error) {
+func (h *stallReader) Read([]byte) (int, error) {
 	close(h.reached)
-	<-h.on
+	<-h.resume
 	return 0, io.EOF
 }
 
@@ -275,9 +275,9 @@ func (t *trial) delete(ctx context.Context) error {
 	if err := t.object.remove(ctx); err != nil {
 		return fmt.Errorf("delete a scratch object: %w", err)
 	}
-	_, err := t.swap(ctx, t.is)
+	_, err := t.swap(ctx, t.current)
 	if err == nil {
-		return unsafe("a late write brings a deleted object back")
+		return unsafeStoreError("a late write brings a deleted object back")
 	}
 	if _, err := t.version(ctx); !errors.Is(err, ErrNone) {
 		return fmt.Errorf("read an object that was deleted: got %w, want %w", err, ErrNone)

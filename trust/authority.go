@@ -25,9 +25,9 @@ const (
 	nodeLifetime = 365 * 24 * time.Hour // member certificates
 	joinLifetime = 48 * time.Hour       // join certificates
 
-	// backdating is how far a joining host's clock may lag behind the leader's.
+	// maxClockSkew is how far a joining host's clock may lag behind the leader's.
 	// With more skew, the host sees its certificate as not yet valid.
-	backdating = 24 * time.Hour
+	maxClockSkew = 24 * time.Hour
 )
 
 // Authority is a cluster's certificate authority (CA). During a rotation it has
@@ -142,7 +142,7 @@ type Certificate struct {
 // certificate, see [Credentials.Renewed]; otherwise the certificate just
 // expires. cluster and id must consist of 1–63 letters, digits and hyphens.
 func (a Authority) Certify(cluster, id string, public []byte, now time.Time) (Certificate, error) {
-	return a.sign(cluster, id, public, now.Add(-backdating), now.Add(joinLifetime))
+	return a.sign(cluster, id, public, now.Add(-maxClockSkew), now.Add(joinLifetime))
 }
 
 func (a Authority) sign(cluster, id string, public []byte, from, until time.Time) (Certificate, error) {
@@ -170,8 +170,8 @@ func (a Authority) sign(cluster, id string, public []byte, from, until time.Time
 	return c, nil
 }
 
-// stored is the encoding of an Authority in the replicated state.
-type stored struct {
+// storedAuthority is the encoding of an Authority in the replicated state.
+type storedAuthority struct {
 	Key   []byte   `json:"key"` // PKCS #8
 	Roots [][]byte `json:"roots"`
 	Cross []byte   `json:"cross,omitempty"`
@@ -188,7 +188,7 @@ func (a Authority) MarshalJSON() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := stored{Key: key, Roots: raw(a.roots), Generation: a.generation}
+	s := storedAuthority{Key: key, Roots: raw(a.roots), Generation: a.generation}
 	if a.cross != nil {
 		s.Cross = a.cross.Raw
 	}
@@ -197,7 +197,7 @@ func (a Authority) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON reads the output of MarshalJSON.
 func (a *Authority) UnmarshalJSON(text []byte) error {
-	var s *stored
+	var s *storedAuthority
 	if err := json.Unmarshal(text, &s); err != nil {
 		return err
 	}
@@ -213,7 +213,7 @@ func (a *Authority) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-func (s stored) authority() (a Authority, err error) {
+func (s storedAuthority) authority() (a Authority, err error) {
 	a.generation = s.Generation
 	if a.key, err = parseKey(s.Key); err != nil {
 		return a, err
@@ -234,7 +234,7 @@ func (a Authority) check() error {
 	if len(a.roots) == 0 || len(a.roots) > 2 {
 		return fmt.Errorf("%d roots", len(a.roots))
 	}
-	if !fits(a.key, a.newest()) {
+	if !matchesKey(a.key, a.newest()) {
 		return errors.New("the key is not that of the newest root")
 	}
 	if a.Changing() != (a.cross != nil) {
@@ -243,7 +243,7 @@ func (a Authority) check() error {
 	if a.cross == nil {
 		return nil
 	}
-	if !fits(a.key, a.cross) {
+	if !matchesKey(a.key, a.cross) {
 		return errors.New("the old root has signed another root")
 	}
 	return a.cross.CheckSignatureFrom(a.roots[0])
@@ -302,12 +302,12 @@ func parseKey(der []byte) (ed25519.PrivateKey, error) {
 	return own, nil
 }
 
-// isToJoin reports whether c is a join certificate from [Authority.Certify]. It
+// isJoinCertificate reports whether c is a join certificate from [Authority.Certify]. It
 // goes by the short lifetime, which hosts of every version can recognise.
-func isToJoin(c *x509.Certificate) bool { return c.NotAfter.Sub(c.NotBefore) < nodeLifetime }
+func isJoinCertificate(c *x509.Certificate) bool { return c.NotAfter.Sub(c.NotBefore) < nodeLifetime }
 
-// fits reports whether c certifies key's public key.
-func fits(key ed25519.PrivateKey, c *x509.Certificate) bool {
+// matchesKey reports whether c certifies key's public key.
+func matchesKey(key ed25519.PrivateKey, c *x509.Certificate) bool {
 	return key.Public().(ed25519.PublicKey).Equal(c.PublicKey)
 }
 

@@ -53,13 +53,13 @@ func (r Request) Credentials(c Certificate) (*Credentials, error) {
 	if len(chain) == 0 || len(roots) == 0 {
 		return nil, errors.New("no certificate")
 	}
-	if r.key == nil || !fits(r.key, chain[0]) {
+	if r.key == nil || !matchesKey(r.key, chain[0]) {
 		return nil, errors.New("the certificate is for another key")
 	}
 	if err := chain[0].CheckSignatureFrom(roots[len(roots)-1]); err != nil {
 		return nil, fmt.Errorf("the certificate is not signed by the newest root: %w", err)
 	}
-	cluster, id, err := nameIn(chain[0])
+	cluster, id, err := parseIdentity(chain[0])
 	if err != nil {
 		return nil, err
 	}
@@ -92,13 +92,13 @@ func (c *Credentials) Renewed(a Authority, now time.Time) (*Credentials, error) 
 	if a.IsZero() || a.generation < c.generation {
 		return nil, nil
 	}
-	if slices.EqualFunc(c.roots, a.roots, (*x509.Certificate).Equal) && !c.due(now) {
+	if slices.EqualFunc(c.roots, a.roots, (*x509.Certificate).Equal) && !c.needsRenewal(now) {
 		return nil, nil
 	}
 	return Issue(a, c.cluster, c.id, now)
 }
 
-func (c *Credentials) due(now time.Time) bool {
+func (c *Credentials) needsRenewal(now time.Time) bool {
 	return c.Joins() || c.Ends().Sub(now) < nodeLifetime*2/3
 }
 
@@ -121,7 +121,7 @@ func (c *Credentials) Ends() time.Time { return c.chain[0].NotAfter }
 
 // Joins reports whether c has a join certificate, which does not confer
 // membership.
-func (c *Credentials) Joins() bool { return isToJoin(c.chain[0]) }
+func (c *Credentials) Joins() bool { return isJoinCertificate(c.chain[0]) }
 
 // Authority returns the fingerprint of the newest root, which signed the
 // certificate. A host must persist c before it reports this fingerprint,
@@ -184,9 +184,9 @@ func (c *Credentials) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// show returns the chain to present in a TLS handshake. It includes the roots,
+// tlsCertificate returns the chain to present in a TLS handshake. It includes the roots,
 // so that a joining host can check them against the fingerprint in its token.
-func (c *Credentials) show() *tls.Certificate {
+func (c *Credentials) tlsCertificate() *tls.Certificate {
 	return &tls.Certificate{Certificate: append(raw(c.chain), raw(c.roots)...), PrivateKey: c.key, Leaf: c.chain[0]}
 }
 

@@ -56,35 +56,35 @@ const sameVersion = "install the same version of vipd on all hosts"
 // too: in TLS 1.3 the client's handshake completes before the server has
 // verified the client certificate, so a rejection only arrives with that read.
 func Explain(protocol string, err error) error {
-	if untrusted(err) {
-		return stranger(protocol)
+	if isUntrusted(err) {
+		return untrustedServerError(protocol)
 	}
-	if e := untimely(err, "the host that answers"); e != nil {
+	if e := validityError(err, "the host that answers"); e != nil {
 		return e
 	}
 	_, garbage := errors.AsType[tls.RecordHeaderError](err)
 	switch {
-	case garbage, alerted(err, versionNotSupported):
+	case garbage, isRemoteAlert(err, versionNotSupported):
 		return &Error{"what answers there does not speak TLS 1.3", "is it vipd, and of the same version as here?"}
-	case alerted(err, noApplicationProtocol) && protocol == Form:
+	case isRemoteAlert(err, noApplicationProtocol) && protocol == Form:
 		return &Error{"the host that answers has no secret to form a cluster with", "give it the same cluster.secret_file as here"}
-	case alerted(err, noApplicationProtocol) && protocol == Join: // the token proves that a cluster exists
+	case isRemoteAlert(err, noApplicationProtocol) && protocol == Join: // the token proves that a cluster exists
 		return &Error{"the host that answers belongs to no cluster", "name a host that is a member, as the one on which the token was made; if it is one, " + sameVersion}
-	case alerted(err, noApplicationProtocol) && strings.Contains(protocol, ofGroup):
+	case isRemoteAlert(err, noApplicationProtocol) && strings.Contains(protocol, groupSeparator):
 		return &Error{"the host that answers knows no groups of addresses", sameVersion}
-	case alerted(err, noApplicationProtocol):
+	case isRemoteAlert(err, noApplicationProtocol):
 		return ErrLostData
-	case alerted(err, unknownCA, badCertificate):
+	case isRemoteAlert(err, unknownCA, badCertificate):
 		return &Error{"the host that answers does not trust the certificate of this one", "are both of the same cluster, and not removed from it? its log says more"}
-	case alerted(err, expiredCertificate):
+	case isRemoteAlert(err, expiredCertificate):
 		return &Error{"the host that answers thinks that the certificate of this one has ended, or is of the future", clockHint}
 	}
 	return err
 }
 
-// stranger returns the error for a server whose certificate is not trusted for
+// untrustedServerError returns the error for a server whose certificate is not trusted for
 // protocol.
-func stranger(protocol string) error {
+func untrustedServerError(protocol string) error {
 	switch protocol {
 	case Join:
 		return &Error{"the host that answers is of another cluster than the token", "make the token on a member of the cluster that this host shall join; one that was made before `vipd rotate` is not good any more"}
@@ -97,10 +97,10 @@ func stranger(protocol string) error {
 // ExplainCaller translates a server-side handshake error into a message for the
 // operator. It returns [ErrGone] if the client disconnected without an alert.
 func ExplainCaller(err error) error {
-	if untrusted(err) {
+	if isUntrusted(err) {
 		return &Error{"the caller is not of this cluster", "a host that was set up anew must join again"}
 	}
-	if e := untimely(err, "the caller"); e != nil {
+	if e := validityError(err, "the caller"); e != nil {
 		return e
 	}
 	if header, ok := errors.AsType[tls.RecordHeaderError](err); ok {
@@ -109,7 +109,7 @@ func ExplainCaller(err error) error {
 		}
 		return &Error{"the caller does not speak TLS", "only hosts with vipd should be able to reach this port"}
 	}
-	if alerted(err, badCertificate, unknownCA, expiredCertificate) {
+	if isRemoteAlert(err, badCertificate, unknownCA, expiredCertificate) {
 		return &Error{"the caller does not trust the certificate of this host", "it is of another cluster, has a token for another one or another secret, or its clock is wrong; its own message says which"}
 	}
 	if isAny(err, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, net.ErrClosed) {
@@ -128,7 +128,7 @@ func Unspoken(protocols []string) error {
 	switch {
 	case slices.Equal(protocols, []string{Form}):
 		return &Error{"the caller wants to form a cluster, and this host has no secret for that", "give all hosts the same cluster.secret_file, or none"}
-	case IsRaft(only(protocols)):
+	case IsRaft(soleProtocol(protocols)):
 		return ErrTakenForMember
 	case slices.Equal(protocols, []string{Members}), slices.Equal(protocols, []string{Join}):
 		return &Error{"the caller wants a member of a cluster, and this host is none", "if it is to be one, `vipd token create` on a member prints what to type here"}
@@ -138,9 +138,9 @@ func Unspoken(protocols []string) error {
 
 const clockHint = "compare `date -u` on the two hosts, and have the clocks set by NTP (`timedatectl`)"
 
-// untimely translates the error for an expired or not yet valid certificate. It
+// validityError translates the error for an expired or not yet valid certificate. It
 // returns nil for any other error.
-func untimely(err error, whose string) error {
+func validityError(err error, whose string) error {
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	if !ok || invalid.Reason != x509.Expired {
 		return nil
@@ -151,17 +151,17 @@ func untimely(err error, whose string) error {
 	}
 }
 
-// untrusted reports whether err means that a certificate has no trusted root or
+// isUntrusted reports whether err means that a certificate has no trusted root or
 // belongs to another cluster.
-func untrusted(err error) bool {
+func isUntrusted(err error) bool {
 	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
 	_, other := errors.AsType[x509.HostnameError](err)
 	return unknown || other
 }
 
-// alerted reports whether the peer sent one of these TLS alerts. It compares
+// isRemoteAlert reports whether the peer sent one of these TLS alerts. It compares
 // strings because crypto/tls does not export the alert type that it wraps.
-func alerted(err error, alerts ...tls.AlertError) bool {
+func isRemoteAlert(err error, alerts ...tls.AlertError) bool {
 	remote, ok := errors.AsType[*net.OpError](err)
 	return ok && remote.Op == "remote error" && slices.ContainsFunc(alerts, func(a tls.AlertError) bool { return remote.Err.Error() == a.Error() })
 }

@@ -17,8 +17,8 @@ func memberName(cluster, id string) *url.URL {
 	return &url.URL{Scheme: "vipd", Host: cluster, Path: "/" + id}
 }
 
-// nameIn extracts the cluster and the member ID from a certificate.
-func nameIn(c *x509.Certificate) (cluster, id string, err error) {
+// parseIdentity extracts the cluster and the member ID from a certificate.
+func parseIdentity(c *x509.Certificate) (cluster, id string, err error) {
 	if len(c.URIs) == 1 && len(c.URIs[0].Path) > 1 {
 		cluster, id = c.URIs[0].Host, c.URIs[0].Path[1:]
 	}

@@ -30,14 +30,14 @@ func FromSecret(secret []byte, id string) (*Credentials, error) {
 		return nil, err
 	}
 	key := ed25519.NewKeyFromSeed(seed)
-	template := rootTemplate("vipd formation", anyTime().Add(-backdating), anyTime().Add(nodeLifetime))
+	template := rootTemplate("vipd formation", fixedTime().Add(-maxClockSkew), fixedTime().Add(nodeLifetime))
 	template.SerialNumber = big.NewInt(1) // fixed, so that the same secret yields the same root
 	root, err := sign(template, nil, key.Public(), key)
 	if err != nil {
 		return nil, err
 	}
-	return Issue(Authority{key: key, roots: []*x509.Certificate{root}}, formation, id, anyTime())
+	return Issue(Authority{key: key, roots: []*x509.Certificate{root}}, formation, id, fixedTime())
 }
 
-// anyTime is the fixed clock for handshakes based on the shared secret.
-func anyTime() time.Time { return time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) }
+// fixedTime is the fixed clock for handshakes based on the shared secret.
+func fixedTime() time.Time { return time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) }

@@ -21,69 +21,69 @@ var _ Wire = TLS{}
 // Client performs the client handshake. It presents the certificate for
 // protocol, except for Join, which needs no client certificate.
 func (w TLS) Client(ctx context.Context, conn net.Conn, protocol string, keys Keys) (net.Conn, Peer, error) {
-	c, err := w.calling(protocol, keys)
+	c, err := w.clientConfig(protocol, keys)
 	if err != nil {
 		return nil, Peer{}, err
 	}
 	secure := tls.Client(conn, c)
 	if err := secure.HandshakeContext(ctx); err != nil {
-		return nil, Peer{}, Explain(protocol, failed(err))
+		return nil, Peer{}, Explain(protocol, handshakeError(err))
 	}
 	if secure.ConnectionState().NegotiatedProtocol != protocol {
 		return nil, Peer{}, &Error{"what answers there speaks TLS, and is not vipd", "look who has that address"}
 	}
-	return begun(secure, keys.Root)
+	return identifyPeer(secure, keys.Root)
 }
 
 // Server performs the server handshake. It presents the certificate for the
 // protocol that the client requests.
 func (w TLS) Server(ctx context.Context, conn net.Conn, keys Keys) (net.Conn, Peer, error) {
-	var unspoken error
+	var unsupported error
 	c := w.config()
 	c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		own := keys.Shown(only(hello.SupportedProtos))
+		own := keys.Shown(soleProtocol(hello.SupportedProtos))
 		if own == nil {
-			unspoken = Unspoken(hello.SupportedProtos)
-			return w.refusing(), nil
+			unsupported = Unspoken(hello.SupportedProtos)
+			return w.rejectingConfig(), nil
 		}
-		return w.serving(hello.SupportedProtos[0], own), nil
+		return w.serverConfig(hello.SupportedProtos[0], own), nil
 	}
 	secure := tls.Server(conn, c)
 	if err := secure.HandshakeContext(ctx); err != nil {
-		return nil, Peer{}, cmp.Or(unspoken, ExplainCaller(failed(err)))
+		return nil, Peer{}, cmp.Or(unsupported, ExplainCaller(handshakeError(err)))
 	}
-	return begun(secure, "")
+	return identifyPeer(secure, "")
 }
 
-func failed(err error) error { return fmt.Errorf("the handshake failed: %w", err) }
+func handshakeError(err error) error { return fmt.Errorf("the handshake failed: %w", err) }
 
-// calling returns the client configuration.
-func (w TLS) calling(protocol string, keys Keys) (*tls.Config, error) {
+// clientConfig returns the client configuration.
+func (w TLS) clientConfig(protocol string, keys Keys) (*tls.Config, error) {
 	c, own := w.config(), keys.Shown(protocol)
 	c.NextProtos = []string{protocol}
 	if protocol == Join {
-		c.InsecureSkipVerify = true // only the root's fingerprint is known; verified by [pinned]
-		c.VerifyConnection = func(state tls.ConnectionState) error { return pinned(state, keys.Root, c.Time()) }
+		c.InsecureSkipVerify = true // only the root's fingerprint is known; verified by [verifyPinned]
+		c.VerifyConnection = func(state tls.ConnectionState) error { return verifyPinned(state, keys.Root, c.Time()) }
 		return c, nil
 	}
 	if own == nil {
 		return nil, errors.New("this host has no certificate for " + protocol)
 	}
 	if protocol == Form {
-		c.Time = anyTime
+		c.Time = fixedTime
 	}
 	c.RootCAs, c.ServerName = own.pool(), serverName(own.cluster)
-	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own.show(), nil }
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own.tlsCertificate(), nil }
 	return c, nil
 }
 
-// serving returns the server configuration for the protocol that the client
+// serverConfig returns the server configuration for the protocol that the client
 // requested.
-func (w TLS) serving(protocol string, own *Credentials) *tls.Config {
+func (w TLS) serverConfig(protocol string, own *Credentials) *tls.Config {
 	c := w.config()
-	c.NextProtos, c.Certificates = []string{protocol}, []tls.Certificate{*own.show()}
+	c.NextProtos, c.Certificates = []string{protocol}, []tls.Certificate{*own.tlsCertificate()}
 	if protocol == Form {
-		c.Time = anyTime
+		c.Time = fixedTime
 	}
 	if protocol != Join {
 		c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, own.pool()
@@ -91,10 +91,10 @@ func (w TLS) serving(protocol string, own *Credentials) *tls.Config {
 	return c
 }
 
-// refusing returns a configuration that fails every handshake: it shares no
+// rejectingConfig returns a configuration that fails every handshake: it shares no
 // protocol with any client, and has no certificate for clients that do not use
 // ALPN.
-func (w TLS) refusing() *tls.Config {
+func (w TLS) rejectingConfig() *tls.Config {
 	c := w.config()
 	c.NextProtos = []string{"none"}
 	return c
@@ -106,34 +106,34 @@ func (w TLS) config() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, Time: func() time.Time { return w.Now().UTC() }}
 }
 
-// only returns the sole element of protocols, or "" if there is not exactly
+// soleProtocol returns the sole element of protocols, or "" if there is not exactly
 // one.
-func only(protocols []string) string {
+func soleProtocol(protocols []string) string {
 	if len(protocols) != 1 {
 		return ""
 	}
 	return protocols[0]
 }
 
-// pinned verifies that the peer's chain leads to the root with the given
+// verifyPinned verifies that the peer's chain leads to the root with the given
 // fingerprint. During a rotation that may be the old root, reached through the
 // cross-signed new one.
-func pinned(state tls.ConnectionState, root string, now time.Time) error {
-	roots, between := x509.NewCertPool(), x509.NewCertPool()
+func verifyPinned(state tls.ConnectionState, root string, now time.Time) error {
+	roots, intermediates := x509.NewCertPool(), x509.NewCertPool()
 	for _, c := range state.PeerCertificates {
 		if fingerprint(c) == root {
 			roots.AddCert(c)
 		} else {
-			between.AddCert(c)
+			intermediates.AddCert(c)
 		}
 	}
-	_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, CurrentTime: now})
+	_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates, CurrentTime: now})
 	return err
 }
 
-// begun returns conn and the peer's identity after a completed handshake. pin
+// identifyPeer returns conn and the peer's identity after a completed handshake. pin
 // is the fingerprint of the root that a joining host trusts.
-func begun(conn *tls.Conn, pin string) (net.Conn, Peer, error) {
+func identifyPeer(conn *tls.Conn, pin string) (net.Conn, Peer, error) {
 	state := conn.ConnectionState()
 	var peer Peer
 	peer.Protocol, peer.Group = Spoken(state.NegotiatedProtocol)
@@ -147,9 +147,9 @@ func begun(conn *tls.Conn, pin string) (net.Conn, Peer, error) {
 		peer.Roots = append(peer.Roots, fingerprint(chain[len(chain)-1]))
 	}
 	var err error
-	if peer.Cluster, peer.ID, err = nameIn(state.PeerCertificates[0]); err != nil {
+	if peer.Cluster, peer.ID, err = parseIdentity(state.PeerCertificates[0]); err != nil {
 		return nil, Peer{}, err
 	}
-	peer.Joins = isToJoin(state.PeerCertificates[0])
+	peer.Joins = isJoinCertificate(state.PeerCertificates[0])
 	return conn, peer, nil
 }

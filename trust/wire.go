@@ -15,8 +15,8 @@ const (
 	Form    = "vipd-form/1"    // hosts with the same secret bootstrap a cluster
 )
 
-// ofGroup separates the protocol from the group in an ALPN name.
-const ofGroup = "#"
+// groupSeparator separates the protocol from the group in an ALPN name.
+const groupSeparator = "#"
 
 // InGroup returns the ALPN name of Raft or Members for a group's connections.
 // The default group is "".
@@ -24,13 +24,13 @@ func InGroup(protocol, group string) string {
 	if group == "" {
 		return protocol
 	}
-	return protocol + ofGroup + group
+	return protocol + groupSeparator + group
 }
 
 // Spoken splits an ALPN name into protocol and group. It is the inverse of
 // [InGroup].
 func Spoken(name string) (protocol, group string) {
-	protocol, group, _ = strings.Cut(name, ofGroup)
+	protocol, group, _ = strings.Cut(name, groupSeparator)
 	return protocol, group
 }
 

@@ -26,9 +26,9 @@ import (
 )
 
 func reportCommand(o *options) *cobra.Command {
-	return o.says(&cobra.Command{
+	return o.withOutputFlag(&cobra.Command{
 		Use:     "report [FILE]",
-		GroupID: groupLook,
+		GroupID: groupMonitoring,
 		Short:   "Write a support bundle: status, events, log, configuration",
 		Long: `Write an archive for a bug report, readable only by you: status, history, all members'
 events around the last move, the configuration, the recent log, and the versions of vipd
@@ -114,9 +114,9 @@ func (b bundle) parts(ctx context.Context) []part {
 		{"versions.txt", b.versions},
 		{"status.json", func(ctx context.Context) (string, error) { s, err := b.daemon.Status(ctx); return inJSON(s, err) }},
 	}
-	sources = append(sources, b.noticed(ctx, "", b.daemon)...)
+	sources = append(sources, b.eventSources(ctx, "", b.daemon)...)
 	for _, g := range b.cfg.Groups {
-		sources = append(sources, b.noticed(ctx, g.Group+"-", control.NewClient(g.Socket, config.Unit(g.Name)))...)
+		sources = append(sources, b.eventSources(ctx, g.Group+"-", control.NewClient(g.Socket, config.Unit(g.Name)))...)
 	}
 	sources = append(sources, source{"vipd.yaml", b.configuration},
 		source{"log.txt", func(ctx context.Context) (string, error) {
@@ -135,9 +135,9 @@ func (b bundle) parts(ctx context.Context) []part {
 	return parts
 }
 
-// noticed returns the sources for all members' events in one group: those
+// eventSources returns the sources for all members' events in one group: those
 // around the last move, and those of the last few minutes.
-func (b bundle) noticed(ctx context.Context, prefix string, daemon *control.Client) []source {
+func (b bundle) eventSources(ctx context.Context, prefix string, daemon *control.Client) []source {
 	last, unexplained := incident(ctx, daemon, "", b.now)
 	return []source{
 		{prefix + "explain.txt", func(context.Context) (string, error) {

@@ -54,7 +54,7 @@ The FILE - is standard input. The exit code is 2 if a file is invalid.`,
 		}
 		return o.showVerdicts(c, verdicts...)
 	}
-	return o.says(c)
+	return o.withOutputFlag(c)
 }
 
 // checkHost validates a file against this host.
@@ -87,8 +87,8 @@ func checkFile(file string, stdin io.Reader) verdict {
 func fileWarnings(cfg *config.Config) (warnings []error) {
 	for _, group := range cfg.All() {
 		warnings = append(warnings, group.Warnings()...)
-		if d := longestStop(group); d > unitPatience {
-			warnings = append(warnings, hint.New(fmt.Sprintf("%s: a planned stop may take %s, and vipd.service allows %s", cfg.File, config.FormatDuration(d), config.FormatDuration(unitPatience)),
+		if d := longestStop(group); d > unitStopTimeout {
+			warnings = append(warnings, hint.New(fmt.Sprintf("%s: a planned stop may take %s, and vipd.service allows %s", cfg.File, config.FormatDuration(d), config.FormatDuration(unitStopTimeout)),
 				"give the unit a longer TimeoutStopSec"))
 		}
 		if port := group.Probe.Listen.Port(); port >= unprivileged {
@@ -185,8 +185,8 @@ func consequence(err error) string {
 // unprivileged is the first port that any user may listen on (ip_unprivileged_port_start in ip-sysctl).
 const unprivileged = 1024
 
-// unitPatience is the TimeoutStopSec of the shipped units.
-const unitPatience = 2 * time.Minute
+// unitStopTimeout is the TimeoutStopSec of the shipped units.
+const unitStopTimeout = 2 * time.Minute
 
 // longestStop returns the worst-case duration of a graceful stop: the drain
 // time or the wait for the load balancer, plus three hooks. These are a hook

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// clock is a flag value for a future time, given in RFC 3339 or as a time of
+// timeFlag is a flag value for a future time, given in RFC 3339 or as a time of
 // day.
-type clock time.Time
+type timeFlag time.Time
 
 // String, Set and Type implement [github.com/spf13/pflag.Value].
-func (c *clock) String() string {
+func (c *timeFlag) String() string {
 	if t := time.Time(*c); !t.IsZero() {
 		return t.Format(time.RFC3339)
 	}
@@ -18,19 +18,19 @@ func (c *clock) String() string {
 }
 
 // Set parses text as a time.
-func (c *clock) Set(text string) error {
-	t, err := next(text, time.Now())
-	*c = clock(t)
+func (c *timeFlag) Set(text string) error {
+	t, err := parseFutureTime(text, time.Now())
+	*c = timeFlag(t)
 	return err
 }
 
 // Type names the value for the help.
-func (*clock) Type() string { return "TIME" }
+func (*timeFlag) Type() string { return "TIME" }
 
-// next parses text as a time in the zone of now. A time of day means its next
+// parseFutureTime parses text as a time in the zone of now. A time of day means its next
 // occurrence.
-func next(text string, now time.Time) (time.Time, error) {
-	t, ofDay, ok := timeOf(text, now)
+func parseFutureTime(text string, now time.Time) (time.Time, error) {
+	t, ofDay, ok := parseTime(text, now)
 	if !ok {
 		return t, errors.New("write 02:00, or 2026-12-24T02:00:00+01:00")
 	}
@@ -40,9 +40,9 @@ func next(text string, now time.Time) (time.Time, error) {
 	return t, nil
 }
 
-// timeOf parses a time in one of several common layouts, in the zone of now
+// parseTime parses a time in one of several common layouts, in the zone of now
 // unless text has its own. A time of day gets the date of now, and sets ofDay.
-func timeOf(text string, now time.Time) (t time.Time, ofDay, ok bool) {
+func parseTime(text string, now time.Time) (t time.Time, ofDay, ok bool) {
 	for _, layout := range []string{"15:04", time.TimeOnly} {
 		if t, err := time.Parse(layout, text); err == nil {
 			return time.Date(now.Year(), now.Month(), now.Day(), t.Hour(), t.Minute(), t.Second(), 0, now.Location()), true, true

@@ -20,7 +20,7 @@ func TestATimeIsTheNextOneInTheZoneOfTheHost(t *testing.T) {
 		"tomorrow":                  "",
 		"":                          "",
 	} {
-		got, err := next(text, now)
+		got, err := parseFutureTime(text, now)
 		if (err != nil) != (want == "") || err == nil && got.Format(time.RFC3339) != want {
 			t.Errorf("%q is %s, %v; want %q", text, got.Format(time.RFC3339), err, want)
 		}

@@ -18,16 +18,16 @@ func dryRunFlag(c *cobra.Command, dry *bool) {
 	c.Flags().BoolVar(dry, dryRun, false, "show what would happen without changing anything")
 }
 
-// confirms makes c ask for confirmation before it runs, and adds the flag
+// withConfirmation makes c ask for confirmation before it runs, and adds the flag
 // --yes. If standard input is not a terminal, c runs without asking.
-func confirms(c *cobra.Command, question string) *cobra.Command {
+func withConfirmation(c *cobra.Command, question string) *cobra.Command {
 	yes := c.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
 		dry, _ := c.Flags().GetBool(dryRun) // false if c has no such flag
 		if !*yes && !dry && terminal.IsTerminal(c.InOrStdin()) {
 			typed := strings.Join(append([]string{c.CommandPath()}, args...), " ")
-			if !agrees(c, control.Plain(typed+": "+question)) {
+			if !promptYesNo(c, control.Plain(typed+": "+question)) {
 				return &control.Error{Message: "nothing was done", Code: control.CodeFailed}
 			}
 		}
@@ -36,8 +36,8 @@ func confirms(c *cobra.Command, question string) *cobra.Command {
 	return c
 }
 
-// agrees asks a question, and reports whether the answer is yes.
-func agrees(c *cobra.Command, question string) bool {
+// promptYesNo asks a question, and reports whether the answer is yes.
+func promptYesNo(c *cobra.Command, question string) bool {
 	c.PrintErr(question + " [y/N] ")
 	answer := make(chan string, 1)
 	go func() { // Ctrl-C does not interrupt Read; the goroutine ends with the process

@@ -110,7 +110,7 @@ func (d *aDaemon) signal(s syscall.Signal) {
 func TestNoHarmlessSignalEndsTheDaemonAndQuitHandsOverFirst(t *testing.T) {
 	d := start(t, theHost(t), nil)
 	d.answers("init")
-	for _, s := range survived() {
+	for _, s := range nonFatalSignals() {
 		d.signal(s.(syscall.Signal))
 	}
 	d.answers("leader")

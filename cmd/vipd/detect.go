@@ -12,7 +12,7 @@ import (
 )
 
 func detectCommand(o *options) *cobra.Command {
-	return o.asks(&cobra.Command{
+	return o.withDaemonFlags(&cobra.Command{
 		Use:     "detect [DURATION]",
 		GroupID: groupCluster,
 		Short:   "Show or change the failure detection time of the cluster",
@@ -25,7 +25,7 @@ the command; the old value cancels it. Afterwards the cluster's value overrides
 detect in the configuration files.`,
 		Example: "  vipd detect 1s",
 		Args:    optionalArgument("one duration", "1s", "to see the present value"),
-		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
+		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			if len(args) == 0 {
 				s, err := daemon.Status(ctx)
 				if err != nil {

@@ -16,14 +16,14 @@ import (
 // of --watch.
 const (
 	shortWatch = 2 * time.Second
-	leastWatch = 10 * time.Second
+	minWatch   = 10 * time.Second
 	maxWatch   = 7 * 24 * time.Hour
 )
 
 func doctorCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "doctor",
-		GroupID: groupLook,
+		GroupID: groupMonitoring,
 		Short:   "Diagnose problems on this host and suggest fixes",
 		Long: `Examine this host, its daemon and its connections to the other hosts, and report each
 problem with its effect and a fix. Nothing is changed. Run it as root on each host; it
@@ -37,12 +37,12 @@ The exit code is 0 if no problem was found, and 1 otherwise.`,
 		Example: "  vipd doctor\n  vipd doctor --watch 10m",
 		Args:    noArguments,
 	}
-	var watch lifetime
+	var watch durationFlag
 	c.Flags().Var(&watch, "watch", "watch for `DURATION`, from 10s to 7d, and recommend a detect")
 	c.Flags().Lookup("watch").DefValue = "" // nothing to show in the help
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		d := time.Duration(watch)
-		if c.Flags().Changed("watch") && (d < leastWatch || d > maxWatch) {
+		if c.Flags().Changed("watch") && (d < minWatch || d > maxWatch) {
 			return control.UsageError(c.CommandPath()+" --watch 10m", "--watch takes a time from 10s to 7d")
 		}
 		cfg, err := config.Load(o.config)
@@ -54,7 +54,7 @@ The exit code is 0 if no problem was found, and 1 otherwise.`,
 		}
 		return o.examine(c, cfg, d)
 	}
-	return o.says(c)
+	return o.withOutputFlag(c)
 }
 
 // examine runs the checks and prints the report. It returns an error if there

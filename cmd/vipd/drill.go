@@ -33,7 +33,7 @@ All members must be healthy. The drill continues if this command is interrupted.
 		Args:    optionalArgument("one of "+strings.Join(control.DrillKinds(), ", "), "crash", "for a transfer"),
 
 		ValidArgs: control.DrillKinds(),
-		RunE: o.askingGroup(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
+		RunE: o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			order.Kind = cmp.Or(strings.Join(args, ""), "transfer")
 			drill, err := daemon.Drill(ctx, order)
 			if err != nil {
@@ -57,7 +57,7 @@ All members must be healthy. The drill continues if this command is interrupted.
 	c.Flags().BoolVar(&order.Back, "back", false, "move the VIP back afterwards")
 	completeFlag(c, "to", o.members)
 	dryRunFlag(c, &order.DryRun)
-	return confirms(o.asksGroup(c), "the VIP will move and clients will be interrupted; continue?")
+	return withConfirmation(o.withGroupFlags(c), "the VIP will move and clients will be interrupted; continue?")
 }
 
 // awaitDrill waits until a drill is over, and returns it followed by the

@@ -17,7 +17,7 @@ import (
 func eventsCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "events",
-		GroupID: groupLook,
+		GroupID: groupMonitoring,
 		Short:   "Show this host's recent events",
 		Long: `Show this host's recent events, oldest first: VIP moves, unreachable members, failed
 hooks, operator commands and so on.
@@ -49,7 +49,7 @@ With -o json, each line is a JSON object.`,
 			}
 		}
 	}
-	return o.asksGroup(c)
+	return o.withGroupFlags(c)
 }
 
 // eventsOf returns the new events of all parts, oldest first. last holds, for

@@ -16,9 +16,9 @@ import (
 )
 
 func explainCommand(o *options) *cobra.Command {
-	return o.asksGroup(&cobra.Command{
+	return o.withGroupFlags(&cobra.Command{
 		Use:     "explain [TIME|N]",
-		GroupID: groupLook,
+		GroupID: groupMonitoring,
 		Short:   "Explain a failover or switchover",
 		Long: `Collect all members' events around a move of the VIP, and show why it moved, the
 measured downtime, a timeline, and what would have shortened it.
@@ -28,7 +28,7 @@ the Nth most recent move, and TIME the move nearest to that time in this host's 
 zone. Members keep events for hours to days, and only saved events survive a restart.`,
 		Example: "  vipd explain\n  vipd explain 2\n  vipd explain 03:12\n  vipd explain '2026-11-28 03:12'",
 		Args:    optionalArgument("a time or a number", "03:12", "for the last move"),
-		RunE: o.askingGroup(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
+		RunE: o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			incident, err := incident(ctx, daemon, strings.Join(args, ""), time.Now())
 			if err != nil {
 				return err
@@ -75,7 +75,7 @@ func choose(history []control.Change, which string, now time.Time) (control.Chan
 		}
 		return history[n-1], nil
 	}
-	at, ofDay, ok := timeOf(which, now)
+	at, ofDay, ok := parseTime(which, now)
 	if !ok {
 		return control.Change{}, control.UsageError("vipd explain 03:12, or '2026-11-28 03:12', or the number of the move, 1 for the last", "%q is neither a time nor a number", which)
 	}

@@ -32,8 +32,8 @@ func (f *format) Set(value string) error {
 // Type names the values for the help.
 func (f *format) Type() string { return "text|json" }
 
-// says adds the flag -o to c, a command that prints a result.
-func (o *options) says(c *cobra.Command) *cobra.Command {
+// withOutputFlag adds the flag -o to c, a command that prints a result.
+func (o *options) withOutputFlag(c *cobra.Command) *cobra.Command {
 	o.format = formatText
 	c.Flags().VarP(&o.format, "output", "o", "the output format")
 	completeFlag(c, "output", cobra.FixedCompletions([]string{string(formatText), string(formatJSON)}, cobra.ShellCompDirectiveNoFileComp))

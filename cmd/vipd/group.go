@@ -15,9 +15,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// asksGroup is [options.asks] for a command that applies to a group. It also
+// withGroupFlags is [options.withDaemonFlags] for a command that applies to a group. It also
 // adds the flag --group.
-func (o *options) asksGroup(c *cobra.Command) *cobra.Command {
+func (o *options) withGroupFlags(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVarP(&o.group, "group", "g", "", "the VIP group `NAME`, if the configuration has groups")
 	completeFlag(c, "group", func(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		daemon, err := o.client()
@@ -27,7 +27,7 @@ func (o *options) asksGroup(c *cobra.Command) *cobra.Command {
 		s, _ := daemon.Status(c.Context()) // the zero Status has no groups
 		return groupsOf(s), cobra.ShellCompDirectiveNoFileComp
 	})
-	return o.asks(c)
+	return o.withDaemonFlags(c)
 }
 
 // groupsOf returns the names of the groups that have addresses.
@@ -39,9 +39,9 @@ func groupsOf(s control.Status) []string {
 	return names
 }
 
-// askingGroup is [options.asking] for a command that applies to one group.
+// withGroupClient is [options.withClient] for a command that applies to one group.
 // Without --group, that is the default group, or the only group.
-func (o *options) askingGroup(ask func(context.Context, *cobra.Command, *control.Client, []string) error) func(*cobra.Command, []string) error {
+func (o *options) withGroupClient(ask func(context.Context, *cobra.Command, *control.Client, []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
 		daemon, err := o.groupClient(c.Context())
 		if err != nil {

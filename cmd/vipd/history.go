@@ -14,7 +14,7 @@ import (
 func historyCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "history",
-		GroupID: groupLook,
+		GroupID: groupMonitoring,
 		Short:   "Show past holders of the VIP and the downtime between them",
 		Long: `Show which host held the VIP when, why it moved, and for how long it had no holder, as
 measured by the members. History is kept for at least a year; old busy days are reduced
@@ -22,14 +22,14 @@ to totals. Run it on any member.`,
 		Example: "  vipd history --since 30d",
 		Args:    noArguments,
 	}
-	var since lifetime
+	var since durationFlag
 	c.Flags().Var(&since, "since", "only the last `DURATION`, such as 12h or 30d")
-	c.RunE = o.askingGroup(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+	c.RunE = o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 		h, err := daemon.History(ctx, time.Duration(since))
 		if err != nil {
 			return err
 		}
 		return o.show(c, h, statustext.History(h, time.Local, terminal.StyleFor(c.OutOrStdout())))
 	})
-	return o.asksGroup(c)
+	return o.withGroupFlags(c)
 }

@@ -63,7 +63,7 @@ host's file, to be copied to /etc/vipd there. A single file goes to stdout.`,
 		}
 		return o.deliver(c, r, to)
 	}
-	return o.says(c)
+	return o.withOutputFlag(c)
 }
 
 // vetMade validates a generated file as vipd check would. The comments in the

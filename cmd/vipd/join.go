@@ -33,7 +33,7 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 		Args:    peerArgument,
 	}
 	flag := c.Flags().String("token", "", "the `TOKEN`, or - to read it from standard input")
-	c.RunE = o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
+	c.RunE = o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 		token, err := givenToken(c, *flag)
 		if err != nil {
 			return err
@@ -44,7 +44,7 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 		}
 		return o.show(c, joined, joinedText(joined))
 	})
-	return o.asks(c)
+	return o.withDaemonFlags(c)
 }
 
 // peerArgument requires a member's address. It rejects a token in that

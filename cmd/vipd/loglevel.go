@@ -9,7 +9,7 @@ import (
 )
 
 func logLevelCommand(o *options) *cobra.Command {
-	return o.asks(&cobra.Command{
+	return o.withDaemonFlags(&cobra.Command{
 		Use:     "log-level [LEVEL]",
 		GroupID: groupHost,
 		Short:   "Show or change the log level",
@@ -18,7 +18,7 @@ change lasts until the daemon restarts. To make it permanent, set log.level.`,
 		Example:   "  vipd log-level debug",
 		ValidArgs: control.LogLevels(),
 		Args:      optionalArgument("one level", "debug", "to see the level"),
-		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
+		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			if len(args) == 0 {
 				l, err := daemon.LogLevel(ctx)
 				if err != nil {

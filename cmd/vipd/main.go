@@ -14,7 +14,7 @@ func main() {
 		os.Exit(report(os.Stderr, err))
 	}
 	if os.Getpid() == 1 && slices.Contains(os.Args, "run") {
-		code, err := runBelow()
+		code, err := runAsInit()
 		os.Exit(max(code, report(os.Stderr, err)))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)

@@ -27,7 +27,7 @@ It is refused if a cluster with this VIP seems to exist already, because two clu
 mean split brain. A host that has lost its disk must join, not bootstrap again. Use
 --force only if the old cluster is permanently gone.`,
 		Args: noArguments,
-		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 			formed, err := daemon.Init(ctx, f)
 			if err != nil {
 				return err
@@ -37,7 +37,7 @@ mean split brain. A host that has lost its disk must join, not bootstrap again. 
 		}),
 	}
 	c.Flags().BoolVar(&f.Force, "force", false, "bootstrap even if a cluster seems to exist; if it does, two hosts will hold the VIP")
-	return o.asks(c)
+	return o.withDaemonFlags(c)
 }
 
 func foundedText(f control.Formed) string {
@@ -55,14 +55,14 @@ func leaveCommand(o *options) *cobra.Command {
 		Short:   "Remove this host from its cluster",
 		Long:    `Hand over this host's VIPs and remove it from its cluster permanently.`,
 		Args:    noArguments,
-		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-			if err := insist(func(l control.Leaving) error { return daemon.Leave(ctx, l) }); err != nil {
+		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+			if err := retryWithTwoVoters(func(l control.Leaving) error { return daemon.Leave(ctx, l) }); err != nil {
 				return err
 			}
 			return o.show(c, done{}, "this host is in no cluster now")
 		}),
 	}
-	return o.warnsOfTwoVoters(confirms(o.asks(c), "remove this host from its cluster permanently?"))
+	return o.withTwoVotersWarning(withConfirmation(o.withDaemonFlags(c), "remove this host from its cluster permanently?"))
 }
 
 func removeCommand(o *options) *cobra.Command {
@@ -78,9 +78,9 @@ keys: if it may be compromised, run vipd rotate.`,
 		Args:    oneArgument("the name or id of a member", "vm3"),
 
 		ValidArgsFunction: o.members,
-		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
+		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			r.Node = args[0]
-			err := insist(func(l control.Leaving) error {
+			err := retryWithTwoVoters(func(l control.Leaving) error {
 				r.Leaving = l
 				return daemon.Remove(ctx, r)
 			})
@@ -98,7 +98,7 @@ keys: if it may be compromised, run vipd rotate.`,
 		}),
 	}
 	dryRunFlag(c, &r.DryRun)
-	return o.warnsOfTwoVoters(confirms(o.asks(c), "remove that host from the cluster permanently?"))
+	return o.withTwoVotersWarning(withConfirmation(o.withDaemonFlags(c), "remove that host from the cluster permanently?"))
 }
 
 // wouldRemoveText describes the cluster's fault tolerance without a member.
@@ -114,7 +114,7 @@ func wouldRemoveText(s control.Status, node string) string {
 
 func transferCommand(o *options) *cobra.Command {
 	t := control.Transfer{}
-	var at clock
+	var at timeFlag
 	c := &cobra.Command{
 		Use:        "transfer [NODE]",
 		Aliases:    []string{"switchover"},
@@ -131,7 +131,7 @@ scheduled: a new one replaces it.`,
 		Args:    optionalArgument("the name of one member", "vm2", "for the best eligible member"),
 
 		ValidArgsFunction: o.members,
-		RunE: o.askingGroup(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
+		RunE: o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			t.Node = strings.Join(args, "")
 			t.At = time.Time(at)
 			moved, err := daemon.Transfer(ctx, t)
@@ -142,7 +142,7 @@ scheduled: a new one replaces it.`,
 				return o.show(c, moved, "no switchover is scheduled")
 			}
 			if !t.At.IsZero() {
-				return o.show(c, moved, appointedText(moved, t.At, o.group))
+				return o.show(c, moved, scheduledText(moved, t.At, o.group))
 			}
 			if t.DryRun && moved.From != moved.To {
 				return o.show(c, moved, control.Plain(moved.From+" would hand over to "+moved.To))
@@ -154,11 +154,11 @@ scheduled: a new one replaces it.`,
 	c.Flags().Var(&at, "at", "schedule the switchover: 02:00 for the next 02:00 in this host's time zone, or an RFC 3339 time")
 	c.Flags().BoolVar(&t.Cancel, "cancel", false, "cancel a switchover scheduled with --at")
 	dryRunFlag(c, &t.DryRun)
-	return o.asksGroup(c)
+	return o.withGroupFlags(c)
 }
 
-// appointedText describes a scheduled switchover, in a group if one was named.
-func appointedText(m control.Moved, at time.Time, group string) string {
+// scheduledText describes a scheduled switchover, in a group if one was named.
+func scheduledText(m control.Moved, at time.Time, group string) string {
 	cancel := "vipd transfer --cancel"
 	if group != "" {
 		cancel += " -g " + group

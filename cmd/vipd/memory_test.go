@@ -13,7 +13,7 @@ import (
 
 func TestTheMemoryIsClosedAndThatOfProgramsIsNot(t *testing.T) {
 	defer func() { _ = unix.Prctl(unix.PR_SET_DUMPABLE, 1, 0, 0, 0) }()
-	if err := closeMemory(); err != nil {
+	if err := disableCoreDumps(); err != nil {
 		t.Fatal(err)
 	}
 	if dumpable, err := unix.PrctlRetInt(unix.PR_GET_DUMPABLE, 0, 0, 0, 0); dumpable != 0 || err != nil {

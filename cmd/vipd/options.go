@@ -21,10 +21,10 @@ type options struct {
 	format format
 }
 
-// asks adds the flags --socket and -o to c, a command that calls the daemon.
-func (o *options) asks(c *cobra.Command) *cobra.Command {
+// withDaemonFlags adds the flags --socket and -o to c, a command that calls the daemon.
+func (o *options) withDaemonFlags(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVar(&o.socket, "socket", "", "ask the daemon at `PATH`, without reading the configuration")
-	return o.says(c)
+	return o.withOutputFlag(c)
 }
 
 // client returns a client of the daemon that the options name.
@@ -56,9 +56,9 @@ func unitOf(file string) string {
 	return config.Unit(strings.TrimSuffix(base, filepath.Ext(base)))
 }
 
-// asking returns the RunE function of a command that calls the daemon. ask
+// withClient returns the RunE function of a command that calls the daemon. ask
 // receives the command, for its output, a client and the arguments.
-func (o *options) asking(ask func(context.Context, *cobra.Command, *control.Client, []string) error) func(*cobra.Command, []string) error {
+func (o *options) withClient(ask func(context.Context, *cobra.Command, *control.Client, []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
 		client, err := o.client()
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 func pauseCommand(o *options) *cobra.Command {
-	return o.targeting(&cobra.Command{
+	return o.memberCommand(&cobra.Command{
 		Use:     "pause [NODE]",
 		GroupID: groupCluster,
 		Short:   "Take a host out of service for maintenance",
@@ -27,7 +27,7 @@ To leave the VIP where it is, as Patroni's pause does, use vipd freeze.`,
 }
 
 func resumeCommand(o *options) *cobra.Command {
-	return o.targeting(&cobra.Command{
+	return o.memberCommand(&cobra.Command{
 		Use:     "resume [NODE]",
 		GroupID: groupCluster,
 		Short:   "Return a paused host to service",
@@ -37,11 +37,11 @@ It also ends a back-off after a failed check with when: holder.`,
 	}, (*control.Client).Resume, "%[1]s may hold the VIP again%[2]s")
 }
 
-// targeting sets up c as a command for this host or another member, in one
+// memberCommand sets up c as a command for this host or another member, in one
 // group or all. On success it prints the format string text with the host's
 // name, the phrase " in group G" and the flag " -g G"; the last two are empty
 // without --group.
-func (o *options) targeting(c *cobra.Command, order func(*control.Client, context.Context, control.Target) error, text string) *cobra.Command {
+func (o *options) memberCommand(c *cobra.Command, order func(*control.Client, context.Context, control.Target) error, text string) *cobra.Command {
 	c.Args, c.ValidArgsFunction = optionalArgument("the name of one member", "vm2", "for this host"), o.members
 	c.RunE = func(c *cobra.Command, args []string) error {
 		t := control.Target{Node: strings.Join(args, "")}
@@ -54,11 +54,11 @@ func (o *options) targeting(c *cobra.Command, order func(*control.Client, contex
 		}
 		return o.show(c, done{}, fmt.Sprintf(text, cmp.Or(t.Node, "this host"), in, flag))
 	}
-	return o.asksGroup(c)
+	return o.withGroupFlags(c)
 }
 
 func freezeCommand(o *options) *cobra.Command {
-	return o.simple(&cobra.Command{
+	return o.clusterCommand(&cobra.Command{
 		Use:     "freeze",
 		GroupID: groupCluster,
 		Short:   "Keep the VIP on its current holder",
@@ -69,7 +69,7 @@ cannot hold at all. This applies to all groups, unless -g names one. Run it on a
 }
 
 func thawCommand(o *options) *cobra.Command {
-	return o.simple(&cobra.Command{
+	return o.clusterCommand(&cobra.Command{
 		Use:     "thaw",
 		GroupID: groupCluster,
 		Short:   "Let the VIP move again",
@@ -77,10 +77,10 @@ func thawCommand(o *options) *cobra.Command {
 	}, (*control.Client).Thaw, "%[1]s is not frozen: the VIP may move")
 }
 
-// simple sets up c as a command without arguments, for one group or all. On
+// clusterCommand sets up c as a command without arguments, for one group or all. On
 // success it prints the format string text with the subject ("the cluster" or
 // "group G") and the flag " -g G", which is empty without --group.
-func (o *options) simple(c *cobra.Command, order func(*control.Client, context.Context) error, text string) *cobra.Command {
+func (o *options) clusterCommand(c *cobra.Command, order func(*control.Client, context.Context) error, text string) *cobra.Command {
 	c.Args = noArguments
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := o.inGroups(c.Context(), func(daemon *control.Client) error { return order(daemon, c.Context()) }); err != nil {
@@ -92,5 +92,5 @@ func (o *options) simple(c *cobra.Command, order func(*control.Client, context.C
 		}
 		return o.show(c, done{}, fmt.Sprintf(text, what, flag))
 	}
-	return o.asksGroup(c)
+	return o.withGroupFlags(c)
 }

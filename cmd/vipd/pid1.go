@@ -8,11 +8,11 @@ import (
 	"syscall"
 )
 
-// runBelow acts as a minimal init, for when vipd is PID 1 in a container. It
+// runAsInit acts as a minimal init, for when vipd is PID 1 in a container. It
 // runs this program as a child with the same arguments, forwards signals to it,
 // reaps zombies, and returns the child's exit code. The kernel reparents all
 // orphans to PID 1, and kills the container's other processes when it exits.
-func runBelow() (code int, err error) {
+func runAsInit() (code int, err error) {
 	program, err := os.Executable()
 	if err != nil {
 		return 0, fmt.Errorf("find this program: %w", err)

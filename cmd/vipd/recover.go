@@ -48,11 +48,11 @@ powered off and will never return with their disks, then name each of them.`,
 		}
 		return o.show(c, found, text)
 	}
-	return o.says(c)
+	return o.withOutputFlag(c)
 }
 
-// remains is the cluster state on a member's disk.
-type remains struct {
+// storedState is the cluster state on a member's disk.
+type storedState struct {
 	Cluster string   `json:"cluster"` // the id
 	Others  []string `json:"others"`  // the names of all other members
 	Term    uint64   `json:"term"`    // of the last entry in the log
@@ -88,11 +88,11 @@ func recoverMember(ctx context.Context, cfg *config.Config, without []string) (f
 	}
 	defer func() { err = errors.Join(err, member.Close()) }()
 	if len(without) == 0 {
-		found := remains{Cluster: member.Cluster, Others: []string{}, Term: member.Term, Index: member.Index}
+		found := storedState{Cluster: member.Cluster, Others: []string{}, Term: member.Term, Index: member.Index}
 		for _, m := range member.Others {
 			found.Others = append(found.Others, m.Name)
 		}
-		return found, remainsText(member, cfg.File), nil
+		return found, storedStateText(member, cfg.File), nil
 	}
 	cluster, err := member.Perform(ctx, without)
 	if err != nil {
@@ -109,9 +109,9 @@ then, here:                %s --uses %d
 then, on each other host:  empty its data directory, start vipd, and run the printed command`, name, cluster, unit, create, others)
 }
 
-// remainsText describes the member's state, and what an operator must consider
+// storedStateText describes the member's state, and what an operator must consider
 // before recovering.
-func remainsText(r *election.Recovery, file string) string {
+func storedStateText(r *election.Recovery, file string) string {
 	rows := [][]string{{"MEMBER", "ADDRESS", ""}, {control.Plain(r.Self.Name), control.Plain(r.Self.Address), "this host"}}
 	var names []string
 	for _, m := range r.Others {

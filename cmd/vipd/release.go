@@ -22,7 +22,7 @@ another program then configures the VIP here, this host answers for it even whil
 another host holds it. Refused while the daemon runs: stop it, or use vipd transfer.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
-			all, err := o.left()
+			all, err := o.leftovers()
 			if err != nil {
 				return err
 			}
@@ -45,12 +45,12 @@ another host holds it. Refused while the daemon runs: stop it, or use vipd trans
 		},
 	}
 	c.Flags().StringVar(&o.socket, "socket", "", "remove what the daemon at `PATH` left, without reading the configuration")
-	return o.says(c)
+	return o.withOutputFlag(c)
 }
 
-// left returns, for each group, what a dead daemon may have left behind. With
+// leftovers returns, for each group, what a dead daemon may have left behind. With
 // --socket, the VIPs are known only from the gate itself.
-func (o *options) left() ([]vip.Config, error) {
+func (o *options) leftovers() ([]vip.Config, error) {
 	if o.socket != "" {
 		return []vip.Config{{Instance: o.socket}}, nil
 	}

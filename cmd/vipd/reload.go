@@ -32,7 +32,7 @@ listed, and the exit code is 2. systemctl reload vipd and SIGHUP also reload.`,
 		Args:    noArguments,
 	}
 	dryRunFlag(c, &order.DryRun)
-	ask := o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+	ask := o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 		reloaded, err := daemon.Reload(ctx, order)
 		if err != nil {
 			return err
@@ -44,13 +44,13 @@ listed, and the exit code is 2. systemctl reload vipd and SIGHUP also reload.`,
 	})
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if o.socket == "" {
-			if err := o.refuseBroken(c); err != nil {
+			if err := o.validateFile(c); err != nil {
 				return err
 			}
 		}
 		return ask(c, args)
 	}
-	return o.asks(c)
+	return o.withDaemonFlags(c)
 }
 
 // failingChecks tries the new and changed checks, and warns of those that fail. It runs no scripts, which need
@@ -78,9 +78,9 @@ func failingChecks(ctx context.Context, file string, changes []control.Setting) 
 	return warnings
 }
 
-// refuseBroken validates the file before the daemon is called, because only a
+// validateFile validates the file before the daemon is called, because only a
 // valid file reliably names the daemon's socket.
-func (o *options) refuseBroken(c *cobra.Command) error {
+func (o *options) validateFile(c *cobra.Command) error {
 	cfg, err := config.Load(o.config)
 	if err != nil {
 		c.PrintErrln("vipd: nothing was changed:")

@@ -14,9 +14,9 @@ import (
 
 // The groups of commands in the help.
 const (
-	groupCluster = "cluster"
-	groupLook    = "look"
-	groupHost    = "host"
+	groupCluster    = "cluster"
+	groupMonitoring = "look"
+	groupHost       = "host"
 )
 
 // newRoot returns the root command with all subcommands.
@@ -39,7 +39,7 @@ through your notify script. If the leader fails, another host takes over.`,
 	root.PersistentFlags().StringVar(&o.config, "config", config.DefaultFile, "the configuration `FILE`")
 	root.AddGroup(
 		&cobra.Group{ID: groupCluster, Title: "Cluster and VIP:"},
-		&cobra.Group{ID: groupLook, Title: "Monitoring:"},
+		&cobra.Group{ID: groupMonitoring, Title: "Monitoring:"},
 		&cobra.Group{ID: groupHost, Title: "This host:"},
 	)
 	root.SetHelpCommand(helpCommand())

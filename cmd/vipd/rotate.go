@@ -9,7 +9,7 @@ import (
 )
 
 func rotateCommand(o *options) *cobra.Command {
-	return confirms(o.asks(&cobra.Command{
+	return withConfirmation(o.withDaemonFlags(&cobra.Command{
 		Use:     "rotate",
 		GroupID: groupCluster,
 		Short:   "Rotate the cluster's CA and certificates",
@@ -21,7 +21,7 @@ the CA's key. Run vipd remove for that host first. The old CA stays valid until 
 offline member has returned or been removed; vipd status names them. Certificates are
 renewed automatically, without this command.`,
 		Args: noArguments,
-		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 			if err := daemon.Rotate(ctx); err != nil {
 				return err
 			}

@@ -22,10 +22,10 @@ waiting for hooks. SIGQUIT also prints the stacks of all goroutines. SIGHUP relo
 the configuration.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := closeMemory(); err != nil {
+			if err := disableCoreDumps(); err != nil {
 				return err
 			}
-			cfg, misfit, err := loadMember(o.config)
+			cfg, hostProblems, err := loadMember(o.config)
 			if err != nil {
 				return final(err)
 			}
@@ -34,10 +34,10 @@ the configuration.`,
 			json.Store(cfg.Log.JSON)
 			log, lines := journal.Open(c.ErrOrStderr(), journal.Config{Level: level, JSON: json, Stream: os.Getenv("JOURNAL_STREAM"), Socket: journal.Socket})
 			defer lines.Close()
-			logHostProblems(misfit, log)
-			addMisfitChecks(cfg, misfit)
+			logHostProblems(hostProblems, log)
+			addHostProblemChecks(cfg, hostProblems)
 			cfg.VetScripts()
-			return final(daemon.Run(heedSignals(c.Context(), log, reloadOnHangup(cfg, log), lines.Last), cfg, programVersion(), log, level, json))
+			return final(daemon.Run(handleSignals(c.Context(), log, reloadOnHangup(cfg, log), lines.Last), cfg, programVersion(), log, level, json))
 		},
 	}
 }

@@ -24,8 +24,8 @@ import (
 // witnessDir is where vipd-witness.service keeps its data.
 const witnessDir = "/var/lib/vipd-witness"
 
-// keptIn adds the flag --dir to c.
-func keptIn(c *cobra.Command, dir *string) *cobra.Command {
+// withDirFlag adds the flag --dir to c.
+func withDirFlag(c *cobra.Command, dir *string) *cobra.Command {
 	c.Flags().StringVar(dir, "dir", witnessDir, "where the server keeps its data, `DIRECTORY`")
 	return c
 }
@@ -33,7 +33,7 @@ func keptIn(c *cobra.Command, dir *string) *cobra.Command {
 func witnessServeCommand() *cobra.Command {
 	var dir, listen string
 	var own trust.Files
-	c := keptIn(&cobra.Command{
+	c := withDirFlag(&cobra.Command{
 		Use:   "serve",
 		Short: "Run a witness server (systemd does this)",
 		Long: `Serve witnesses for any number of clusters, in the foreground until SIGTERM or SIGINT.
@@ -49,7 +49,7 @@ it uses yours, which the clusters' hosts must trust.`,
 	c.Flags().StringVar(&own.Key, "key", "", "the key of the certificate, in `FILE`")
 	c.MarkFlagsRequiredTogether("certificate", "key")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if err := closeMemory(); err != nil {
+		if err := disableCoreDumps(); err != nil {
 			return err
 		}
 		if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -99,7 +99,7 @@ type admitted struct {
 
 func witnessTokenCreateCommand(o *options) *cobra.Command {
 	var dir string
-	return o.says(keptIn(&cobra.Command{
+	return o.withOutputFlag(withDirFlag(&cobra.Command{
 		Use:   "create CLUSTER",
 		Short: "Authorize a cluster and print its token",
 		Long: `Authorize a cluster, and print its token as the line to put into the file named by
@@ -128,7 +128,7 @@ keeps the witness.`,
 
 func witnessTokenListCommand(o *options) *cobra.Command {
 	var dir string
-	return o.says(keptIn(&cobra.Command{
+	return o.withOutputFlag(withDirFlag(&cobra.Command{
 		Use:   "list",
 		Short: "List the authorized clusters",
 		Long:  `List the clusters that may use this witness server, and when each last wrote.`,
@@ -161,7 +161,7 @@ func clustersText(clusters []server.Cluster, now time.Time) string {
 
 func witnessTokenRevokeCommand(o *options) *cobra.Command {
 	var dir string
-	return confirms(o.says(keptIn(&cobra.Command{
+	return withConfirmation(o.withOutputFlag(withDirFlag(&cobra.Command{
 		Use:   "revoke CLUSTER",
 		Short: "Revoke a cluster's token and delete its witness",
 		Long: `Revoke a cluster's token and delete its witness. Run vipd witness remove in that cluster

@@ -13,9 +13,9 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// survived returns the signals that terminate a process by default, but are not
+// nonFatalSignals returns the signals that terminate a process by default, but are not
 // sent for that purpose (signal(7)).
-func survived() []os.Signal {
+func nonFatalSignals() []os.Signal {
 	return []os.Signal{
 		syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGALRM, syscall.SIGVTALRM, syscall.SIGIO, syscall.SIGXCPU,
 		syscall.SIGPIPE, // the reader of the log is gone; the log counts the lost lines
@@ -23,14 +23,14 @@ func survived() []os.Signal {
 	}
 }
 
-// heedSignals installs the daemon's signal handling. The signals of [survived]
+// handleSignals installs the daemon's signal handling. The signals of [nonFatalSignals]
 // no longer terminate it, which would cost the lease. SIGHUP calls reload.
 // SIGQUIT passes the stacks of all goroutines to quit, and then cancels the
 // returned context. Child processes keep the default handling.
-func heedSignals(ctx context.Context, log *zap.Logger, reload func(context.Context), quit func(stacks []byte)) context.Context {
+func handleSignals(ctx context.Context, log *zap.Logger, reload func(context.Context), quit func(stacks []byte)) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	incoming := make(chan os.Signal, 16)
-	signal.Notify(incoming, append(survived(), syscall.SIGQUIT)...)
+	signal.Notify(incoming, append(nonFatalSignals(), syscall.SIGQUIT)...)
 	hangups := make(chan struct{}, 1) // signals during a reload cause one more
 	go func() {
 		for range hangups {

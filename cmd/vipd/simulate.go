@@ -14,7 +14,7 @@ import (
 func simulateCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "simulate",
-		GroupID: groupLook,
+		GroupID: groupMonitoring,
 		Short:   "Predict who would hold the VIP after a failure",
 		Long: `Predict who would hold the VIP, and why, if the given checks failed and the given
 members failed or were paused, all at once. Nothing is changed. Each flag can be
@@ -28,14 +28,14 @@ repeated.`,
 	c.Flags().StringArrayVar(&suppose.Pause, "pause", nil, "assume that `NODE` is paused")
 	completeFlag(c, "lose", o.members)
 	completeFlag(c, "pause", o.members)
-	c.RunE = o.askingGroup(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+	c.RunE = o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 		forecast, err := daemon.Simulate(ctx, suppose)
 		if err != nil {
 			return err
 		}
 		return o.show(c, forecast, forecastText(forecast))
 	})
-	return o.asksGroup(c)
+	return o.withGroupFlags(c)
 }
 
 // forecastText names the next holder first, and then gives the reason for each member.

@@ -14,27 +14,27 @@ import (
 func leaderCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "leader",
-		GroupID: groupLook,
+		GroupID: groupMonitoring,
 		Short:   "Print the name of the host that holds the VIP",
 		Long: `Print only the name of the host that holds the VIP. Run it on any member. The exit
 code is 3 if there is no holder.`,
 		Args: noArguments,
 	}
-	c.RunE = o.askingGroup(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+	c.RunE = o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 		leader, err := daemon.Leader(ctx)
 		if err != nil {
 			return err
 		}
 		return o.show(c, leader, control.Plain(leader.Name))
 	})
-	return o.asksGroup(c)
+	return o.withGroupFlags(c)
 }
 
 func statusCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "status",
 		SuggestFor: []string{"members", "list"},
-		GroupID:    groupLook,
+		GroupID:    groupMonitoring,
 		Short:      "Show the VIP's holder, the members and this host's state",
 		Long: `Show the VIP's holder, the members and this host's state. With groups, it shows a
 summary of all of them, and -g NAME shows one in full.
@@ -69,5 +69,5 @@ or the daemon does not respond, and 3 if this user cannot query the daemon.`,
 		}
 		return o.show(c, s, statustext.Text(s, time.Local, terminal.StyleFor(c.OutOrStdout())))
 	}
-	return o.asksGroup(c)
+	return o.withGroupFlags(c)
 }

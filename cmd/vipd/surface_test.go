@@ -20,7 +20,7 @@ var results = map[string]reflect.Type{
 	"vipd doctor":               reflect.TypeFor[doctor.Report](),
 	"vipd explain":              reflect.TypeFor[explain.Incident](),
 	"vipd import":               reflect.TypeFor[keepalived.Result](),
-	"vipd recover":              reflect.TypeFor[remains](),
+	"vipd recover":              reflect.TypeFor[storedState](),
 	"vipd recover --without":    reflect.TypeFor[recovered](),
 	"vipd release":              reflect.TypeFor[[]netip.Addr](),
 	"vipd report":               reflect.TypeFor[bundled](),

@@ -35,10 +35,10 @@ member.`,
 		Example: "  vipd token create\n  TOKEN=$(vipd token create --ttl 10m --uses 2)",
 		Args:    noArguments,
 	}
-	ttl := lifetime(time.Hour)
+	ttl := durationFlag(time.Hour)
 	c.Flags().Var(&ttl, "ttl", "how long it is valid, `DURATION` from 1m to 30d")
 	uses := c.Flags().Int("uses", 1, "how many hosts may join with it, `NUMBER` from 1 to 100")
-	c.RunE = o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+	c.RunE = o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 		made, err := daemon.CreateToken(ctx, control.TokenUse{TTL: control.Millis(ttl), Uses: *uses})
 		if err != nil {
 			return err
@@ -46,13 +46,13 @@ member.`,
 		c.PrintErrf("token %s is valid for %s; run there:\n  %s\n", made.ID, useText(made.TokenUse), made.JoinCommand)
 		return o.show(c, made, made.Text)
 	})
-	return o.asks(c)
+	return o.withDaemonFlags(c)
 }
 
-// lifetime is a duration flag value that also accepts days.
-type lifetime time.Duration
+// durationFlag is a duration flag value that also accepts days.
+type durationFlag time.Duration
 
-func (l *lifetime) String() string {
+func (l *durationFlag) String() string {
 	if *l == 0 {
 		return "" // the help then names no default
 	}
@@ -60,10 +60,10 @@ func (l *lifetime) String() string {
 }
 
 // Type names the kind of value for the help.
-func (l *lifetime) Type() string { return "duration" }
+func (l *durationFlag) Type() string { return "duration" }
 
 // Set accepts the format of [time.ParseDuration], and whole days such as 30d.
-func (l *lifetime) Set(text string) error {
+func (l *durationFlag) Set(text string) error {
 	d, err := time.ParseDuration(text)
 	if days, ok := strings.CutSuffix(text, "d"); ok {
 		d, err = time.ParseDuration(days + "h")
@@ -72,7 +72,7 @@ func (l *lifetime) Set(text string) error {
 	if err != nil {
 		return errors.New("write 30m, 12h or 2d")
 	}
-	*l = lifetime(d)
+	*l = durationFlag(d)
 	return nil
 }
 
@@ -89,14 +89,14 @@ func tokenListCommand(o *options) *cobra.Command {
 are listed for a week.`,
 		Args: noArguments,
 	}
-	c.RunE = o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+	c.RunE = o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 		tokens, err := daemon.Tokens(ctx)
 		if err != nil {
 			return err
 		}
 		return o.show(c, tokens, tokensText(tokens, time.Now()))
 	})
-	return o.asks(c)
+	return o.withDaemonFlags(c)
 }
 
 // tokensText returns the tokens as a table, with the times in the zone of now.
@@ -126,13 +126,13 @@ func tokenState(t control.Token, now time.Time) string {
 }
 
 func tokenRevokeCommand(o *options) *cobra.Command {
-	return o.asks(&cobra.Command{
+	return o.withDaemonFlags(&cobra.Command{
 		Use:     "revoke ID",
 		Short:   "Revoke a token",
 		Long:    `Revoke a token. ID is an id from vipd token list, or the token itself.`,
 		Example: "  vipd token revoke 5d41402a",
 		Args:    oneArgument("the id of a token", "5d41402a"),
-		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
+		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			id := args[0]
 			if t, err := trust.ParseToken(id); err == nil {
 				id = t.ID

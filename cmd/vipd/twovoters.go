@@ -10,10 +10,10 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// warnsOfTwoVoters makes c warn before it removes a cluster's last redundant
+// withTwoVotersWarning makes c warn before it removes a cluster's last redundant
 // voter, and adds the flag --two-voters. The member is c's argument, or else
 // this host. The warning precedes the confirmation prompt.
-func (o *options) warnsOfTwoVoters(c *cobra.Command) *cobra.Command {
+func (o *options) withTwoVotersWarning(c *cobra.Command) *cobra.Command {
 	accepted := c.Flags().Bool("two-voters", false, "do not warn if two voters remain, of which the service needs both")
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -70,10 +70,10 @@ func spareOf(s control.Status, who string) (name string, spare bool) {
 	return name, led && spare && others == 2
 }
 
-// insist sends a removal request, and resends it with TwoVoters if the daemon
+// retryWithTwoVoters sends a removal request, and resends it with TwoVoters if the daemon
 // requires that. Daemons of the second release do; those of the first reject
 // the field.
-func insist(send func(control.Leaving) error) error {
+func retryWithTwoVoters(send func(control.Leaving) error) error {
 	err := send(control.Leaving{})
 	if e, ok := errors.AsType[*control.Error](err); ok && e.Advice == hint.Of(control.TwoVotersRemain("")) {
 		return send(control.Leaving{TwoVoters: true})

@@ -38,7 +38,7 @@ func moduleVersion(v string) string {
 }
 
 func versionCommand(o *options) *cobra.Command {
-	return o.says(&cobra.Command{
+	return o.withOutputFlag(&cobra.Command{
 		Use:     "version",
 		GroupID: groupHost,
 		Short:   "Print the version of this program",

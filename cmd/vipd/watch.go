@@ -17,7 +17,7 @@ import (
 // line for each change.
 func watchStatus(ctx context.Context, c *cobra.Command, daemon *control.Client) error {
 	for last := ""; ctx.Err() == nil; {
-		text, line, err := seen(ctx, c, daemon)
+		text, line, err := fetchStatusText(ctx, c, daemon)
 		switch screen, ok := terminal.ScreenOf(c.OutOrStdout()); {
 		case ctx.Err() != nil:
 			return nil //nolint:nilerr // the end of ctx is the reason
@@ -42,9 +42,9 @@ func watchStatus(ctx context.Context, c *cobra.Command, daemon *control.Client) 
 	return nil
 }
 
-// seen fetches the status, formatted for a terminal and as one line. If the
+// fetchStatusText fetches the status, formatted for a terminal and as one line. If the
 // daemon does not respond, both say why.
-func seen(ctx context.Context, c *cobra.Command, daemon *control.Client) (text, line string, err error) {
+func fetchStatusText(ctx context.Context, c *cobra.Command, daemon *control.Client) (text, line string, err error) {
 	s, err := daemon.Status(ctx)
 	if err != nil {
 		text, _ = errorText(err)

@@ -27,7 +27,7 @@ witness serve.`,
 }
 
 func witnessAddCommand(o *options) *cobra.Command {
-	return o.asks(&cobra.Command{
+	return o.withDaemonFlags(&cobra.Command{
 		Use:   "add URL",
 		Short: "Add a witness in an object store",
 		Long: `Add a witness in the object store at URL. Each host first tests that the store supports
@@ -37,7 +37,7 @@ The hosts use their cloud identity, or the keys in witness.credentials_file. Run
 on any member while all hosts are up.`,
 		Example: "  vipd witness add azure://ACCOUNT/CONTAINER\n  vipd witness add 's3://BUCKET?region=eu-central-1'\n  vipd witness add vipd://witness.example.org/CLUSTER",
 		Args:    oneArgument("the URL of a store", "azure://ACCOUNT/CONTAINER"),
-		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
+		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			if err := daemon.AddWitness(ctx, control.WitnessPlace{URL: args[0]}); err != nil {
 				return err
 			}
@@ -45,13 +45,13 @@ on any member while all hosts are up.`,
 			if err != nil {
 				return err
 			}
-			return o.show(c, done{}, control.Plain("the witness in "+args[0]+" votes; "+bearsText(s))+slowText(s))
+			return o.show(c, done{}, control.Plain("the witness in "+args[0]+" votes; "+faultToleranceText(s))+slowText(s))
 		}),
 	})
 }
 
-// bearsText says how many voter failures the cluster tolerates.
-func bearsText(s control.Status) string {
+// faultToleranceText says how many voter failures the cluster tolerates.
+func faultToleranceText(s control.Status) string {
 	voters := 0
 	for _, m := range s.Cluster.Members {
 		if m.Voter {
@@ -71,14 +71,14 @@ func slowText(s control.Status) string {
 }
 
 func witnessRemoveCommand(o *options) *cobra.Command {
-	return confirms(o.asks(&cobra.Command{
+	return withConfirmation(o.withDaemonFlags(&cobra.Command{
 		Use:   "remove",
 		Short: "Remove the witness from the cluster",
 		Long: `Remove the witness from the cluster, even if its object or the whole store is lost.
 All hosts must be up. If two hosts remain, both are needed until you add another witness
 or a third host.`,
 		Args: noArguments,
-		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 			if err := daemon.RemoveWitness(ctx); err != nil {
 				return err
 			}
@@ -86,13 +86,13 @@ or a third host.`,
 			if err != nil {
 				return err
 			}
-			return o.show(c, done{}, "the cluster has no witness in a store now; "+bearsText(s))
+			return o.show(c, done{}, "the cluster has no witness in a store now; "+faultToleranceText(s))
 		}),
 	}), "remove the witness from the cluster?")
 }
 
 func witnessStatusCommand(o *options) *cobra.Command {
-	return o.asks(&cobra.Command{
+	return o.withDaemonFlags(&cobra.Command{
 		Use:   "status",
 		Short: "Show each host's view of the witness",
 		Long: `Show each host's view of the witness: whether the host needs it now, when the store
@@ -101,7 +101,7 @@ last responded, and how long writes take.
 In the normal state (calm), a host holds with the other hosts' votes and writes nothing.
 A degraded host cannot reach another host, and holds with the witness's vote.`,
 		Args: noArguments,
-		RunE: o.asking(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
 			views, err := daemon.Witness(ctx)
 			if err != nil {
 				return err

@@ -11,18 +11,18 @@ import (
 // facts are the key events of an incident. One is zero if no member recorded
 // it, or if the member that did is unreachable.
 type facts struct {
-	events   []seen // all events since the previous change of holder
-	lost     bool   // a failover: the previous holder did not hand over
+	events   []memberEvent // all events since the previous change of holder
+	lost     bool          // a failover: the previous holder did not hand over
 	stages   stages
-	handOver seen // the previous holder starts to hand over
-	loss     seen // the previous holder reports that it lost its lease, and why
-	restart  seen // vipd restarted on the previous holder
-	waits    seen // a member waits for the vote of the witness in a store
-	late     seen // the last start of vipd on a member during the election
-	check    seen // the failed check that caused a switchover
-	stopped  seen // the hook that stopped the service on the previous holder
-	started  seen // the hook that started the service on the new holder
-	failure  seen // the hook that should have started the service failed
+	handOver memberEvent // the previous holder starts to hand over
+	loss     memberEvent // the previous holder reports that it lost its lease, and why
+	restart  memberEvent // vipd restarted on the previous holder
+	waits    memberEvent // a member waits for the vote of the witness in a store
+	late     memberEvent // the last start of vipd on a member during the election
+	check    memberEvent // the failed check that caused a switchover
+	stopped  memberEvent // the hook that stopped the service on the previous holder
+	started  memberEvent // the hook that started the service on the new holder
+	failure  memberEvent // the hook that should have started the service failed
 }
 
 // stages are the milestones of a change of holder, in order.
@@ -40,62 +40,62 @@ func (i Incident) examine() facts {
 		return i.examineUnheld(all)
 	}
 	f := facts{lost: !c.Planned && !c.Again && c.From != c.To && c.From != ""}
-	gained := first(all, time.Time{}, func(s seen) bool { return s.is(c.To, "lease_gained") && s.Detail("term") == fmt.Sprint(c.Term) })
+	gained := first(all, time.Time{}, func(s memberEvent) bool { return s.is(c.To, "lease_gained") && s.Detail("term") == fmt.Sprint(c.Term) })
 	if c.Again { // the holder has had more than one lease in this term
-		gained = last(all, c.Time.Add(time.Second), func(s seen) bool { return s.is(c.To, "lease_gained") })
+		gained = last(all, c.Time.Add(time.Second), func(s memberEvent) bool { return s.is(c.To, "lease_gained") })
 	}
 	if gained.by == "" { // the new holder is unreachable; use when others saw the change
-		gained = first(all, time.Time{}, func(s seen) bool { return s.Kind == "holder_changed" && s.Detail("term") == fmt.Sprint(c.Term) })
+		gained = first(all, time.Time{}, func(s memberEvent) bool { return s.Kind == "holder_changed" && s.Detail("term") == fmt.Sprint(c.Term) })
 	}
 	f.stages.gained = gained.Time
 	if gained.by == "" {
 		f.stages.gained = c.Time
 	}
-	before := last(all, f.stages.gained, func(s seen) bool {
+	before := last(all, f.stages.gained, func(s memberEvent) bool {
 		return s.Kind == "holder_changed" && s.Detail("term") != fmt.Sprint(c.Term)
 	})
 	f.events = since(all, before.Time)
-	f.handOver = last(f.events, f.stages.gained, func(s seen) bool { return c.Planned && s.by == c.From && s.has(event.SwitchoverStarted) })
-	f.loss = first(f.events, time.Time{}, func(s seen) bool { return s.is(c.From, "lease_lost") })
-	f.restart = first(f.events, time.Time{}, func(s seen) bool { return s.is(c.From, "started") })
-	f.waits = last(f.events, f.stages.gained, func(s seen) bool { return s.has(event.WitnessAwaited) })
-	f.failure = first(f.events, f.stages.gained, func(s seen) bool { return s.by == c.To && s.has(event.HookFailed, "state", "MASTER") })
-	f.started = first(f.events, f.stages.gained, func(s seen) bool { return s.by == c.To && s.has(event.HookFinished, "state", "MASTER") })
+	f.handOver = last(f.events, f.stages.gained, func(s memberEvent) bool { return c.Planned && s.by == c.From && s.has(event.SwitchoverStarted) })
+	f.loss = first(f.events, time.Time{}, func(s memberEvent) bool { return s.is(c.From, "lease_lost") })
+	f.restart = first(f.events, time.Time{}, func(s memberEvent) bool { return s.is(c.From, "started") })
+	f.waits = last(f.events, f.stages.gained, func(s memberEvent) bool { return s.has(event.WitnessAwaited) })
+	f.failure = first(f.events, f.stages.gained, func(s memberEvent) bool { return s.by == c.To && s.has(event.HookFailed, "state", "MASTER") })
+	f.started = first(f.events, f.stages.gained, func(s memberEvent) bool { return s.by == c.To && s.has(event.HookFinished, "state", "MASTER") })
 	f.stages.served = f.started.Time
-	f.stopped = last(since(f.events, f.handOver.Time), f.stages.gained, func(s seen) bool {
+	f.stopped = last(since(f.events, f.handOver.Time), f.stages.gained, func(s memberEvent) bool {
 		return c.Planned && s.by == c.From && s.has(event.HookFinished) && s.Detail("state") != "MASTER"
 	})
-	f.check = last(all, f.stages.gained, func(s seen) bool {
+	f.check = last(all, f.stages.gained, func(s memberEvent) bool {
 		return s.by == c.From && s.has(event.CheckChanged, "healthy", "false") && strings.Contains(c.Reason, s.Detail("check")+": ")
 	})
 	if f.lost {
-		f.stages.noticed = first(f.events, time.Time{}, func(s seen) bool { return s.by != c.From && s.has(event.ElectionStarted) }).Time
+		f.stages.noticed = first(f.events, time.Time{}, func(s memberEvent) bool { return s.by != c.From && s.has(event.ElectionStarted) }).Time
 		if !f.stages.noticed.IsZero() {
 			f.stages.silent = f.stages.noticed.Add(-i.Detect.Duration())
-			f.late = last(since(f.events, f.stages.noticed), f.stages.gained, func(s seen) bool { return s.Kind == "started" })
+			f.late = last(since(f.events, f.stages.noticed), f.stages.gained, func(s memberEvent) bool { return s.Kind == "started" })
 		}
-	} else if f.loss = last(f.events, f.stages.gained, func(s seen) bool { return s.is(c.From, "lease_lost") }); f.loss.by != "" {
+	} else if f.loss = last(f.events, f.stages.gained, func(s memberEvent) bool { return s.is(c.From, "lease_lost") }); f.loss.by != "" {
 		f.stages.silent = f.loss.Time
 	} else {
-		f.stages.silent = first(f.events, f.handOver.Time, func(s seen) bool { return s.is(c.From, "state_changed") && s.Detail("previous") == "MASTER" }).Time
+		f.stages.silent = first(f.events, f.handOver.Time, func(s memberEvent) bool { return s.is(c.From, "state_changed") && s.Detail("previous") == "MASTER" }).Time
 	}
 	return f
 }
 
 // examineUnheld is [Incident.examine] for an ongoing outage. stages.gained is
 // then when the members started looking for a new holder.
-func (i Incident) examineUnheld(all []seen) facts {
-	held := last(all, i.Change.Time, func(s seen) bool { return s.Kind == "holder_changed" })
+func (i Incident) examineUnheld(all []memberEvent) facts {
+	held := last(all, i.Change.Time, func(s memberEvent) bool { return s.Kind == "holder_changed" })
 	f := facts{lost: true, events: since(all, held.Time)}
-	f.loss = last(f.events, i.Change.Time, func(s seen) bool { return s.is(i.Change.From, "lease_lost") })
+	f.loss = last(f.events, i.Change.Time, func(s memberEvent) bool { return s.is(i.Change.From, "lease_lost") })
 	f.stages.gained = f.loss.Time
 	if f.loss.by == "" { // the last holder is unreachable
-		f.stages.gained = first(f.events, time.Time{}, func(s seen) bool { return s.by != i.Change.From && s.has(event.ElectionStarted) }).Time
+		f.stages.gained = first(f.events, time.Time{}, func(s memberEvent) bool { return s.by != i.Change.From && s.has(event.ElectionStarted) }).Time
 	}
 	return f
 }
 
-func since(all []seen, from time.Time) []seen {
+func since(all []memberEvent, from time.Time) []memberEvent {
 	for i, s := range all {
 		if s.Time.After(from) {
 			return all[i:]

@@ -35,26 +35,26 @@ func Unheld(last control.Change, now time.Time) control.Change {
 	return control.Change{Time: now, From: last.To, Term: last.Term}
 }
 
-// seen is an event and the member that recorded it.
-type seen struct {
+// memberEvent is an event and the member that recorded it.
+type memberEvent struct {
 	events.Event
 	by string
 }
 
 // all returns the events of all members in chronological order.
-func (i Incident) all() []seen {
-	var found []seen
+func (i Incident) all() []memberEvent {
+	var found []memberEvent
 	for _, m := range i.Members {
 		for _, e := range m.Events {
-			found = append(found, seen{e, m.Name})
+			found = append(found, memberEvent{e, m.Name})
 		}
 	}
-	slices.SortStableFunc(found, func(a, b seen) int { return a.Time.Compare(b.Time) })
+	slices.SortStableFunc(found, func(a, b memberEvent) int { return a.Time.Compare(b.Time) })
 	return found
 }
 
 // has reports whether the event has that type, and details with these names and values.
-func (s seen) has(t event.Type, details ...string) bool {
+func (s memberEvent) has(t event.Type, details ...string) bool {
 	if event.Type(s.Message) != t {
 		return false
 	}
@@ -67,7 +67,7 @@ func (s seen) has(t event.Type, details ...string) bool {
 }
 
 // is reports whether the event is of that kind and was recorded by that member.
-func (s seen) is(by, kind string) bool { return s.by == by && s.Kind == kind }
+func (s memberEvent) is(by, kind string) bool { return s.by == by && s.Kind == kind }
 
 // account returns a member's events; nil if no member has that name.
 func (i Incident) account(name string) *control.Account {
@@ -79,23 +79,23 @@ func (i Incident) account(name string) *control.Account {
 }
 
 // first returns the first matching event at or after from, or the zero value.
-func first(found []seen, from time.Time, fits func(seen) bool) seen {
+func first(found []memberEvent, from time.Time, fits func(memberEvent) bool) memberEvent {
 	for _, s := range found {
 		if !s.Time.Before(from) && fits(s) {
 			return s
 		}
 	}
-	return seen{}
+	return memberEvent{}
 }
 
 // last returns the last matching event at or before to, or the zero value.
-func last(found []seen, to time.Time, fits func(seen) bool) seen {
+func last(found []memberEvent, to time.Time, fits func(memberEvent) bool) memberEvent {
 	for _, s := range slices.Backward(found) {
 		if !s.Time.After(to) && fits(s) {
 			return s
 		}
 	}
-	return seen{}
+	return memberEvent{}
 }
 
 // withoutAdvice strips the hint from a reason.

@@ -31,18 +31,18 @@ func (i Incident) headline(f facts, zone *time.Location) []string {
 	var lines []string
 	switch {
 	case c.To == "":
-		return i.unheld(f, zone)
+		return i.outageHeadline(f, zone)
 	case c.From == "":
 		return []string{fmt.Sprintf("%s became the first holder at %s.", c.To, at)}
 	case c.From == c.To, c.Again:
 		lines = append(lines, fmt.Sprintf("%s held again at %s: %s.", c.To, at, withoutAdvice(c.Reason)))
 		if f.loss.by != "" && !c.Again { // else that is the reason
-			lines = append(lines, i.culprit(f))
+			lines = append(lines, i.failureCause(f))
 		}
 	case f.lost:
 		lines = append(lines, fmt.Sprintf("%s failed, and %s took over the VIP at %s.", c.From, c.To, at))
 		if c.Drill == "" {
-			lines = append(lines, i.culprit(f))
+			lines = append(lines, i.failureCause(f))
 		}
 	default:
 		reason := withoutAdvice(strings.TrimPrefix(c.Reason, c.From+" handed over: "))
@@ -63,20 +63,20 @@ func (f facts) outageBefore(c control.Change) []string {
 	return []string{fmt.Sprintf("Before that, check %s had been failing for at least %s: clients may have had no service then either.", f.check.Detail("check"), control.Span(failing))}
 }
 
-// unheld is [Incident.headline] for an ongoing outage.
-func (i Incident) unheld(f facts, zone *time.Location) []string {
+// outageHeadline is [Incident.headline] for an ongoing outage.
+func (i Incident) outageHeadline(f facts, zone *time.Location) []string {
 	since := "for an unknown time"
 	if at := f.stages.gained; !at.IsZero() {
 		since = fmt.Sprintf("since %s (%s)", at.In(zone).Format(time.DateTime), control.Span(i.Change.Time.Sub(at)))
 	}
 	return []string{
-		fmt.Sprintf("THE VIP HAS NO KNOWN HOLDER, %s. %s held it last.", since, i.Change.From), i.culprit(f),
+		fmt.Sprintf("THE VIP HAS NO KNOWN HOLDER, %s. %s held it last.", since, i.Change.From), i.failureCause(f),
 		"`vipd status` says what keeps the others from taking over.",
 	}
 }
 
-// culprit says why the previous holder failed.
-func (i Incident) culprit(f facts) string {
+// failureCause says why the previous holder failed.
+func (i Incident) failureCause(f facts) string {
 	from, account := i.Change.From, i.account(i.Change.From)
 	reason := cmp.Or(f.loss.Detail("reason"), i.Change.Lost)
 	switch {
@@ -117,7 +117,7 @@ func (f facts) interruption(c control.Change) string {
 }
 
 func (f facts) hookBegan(by string) bool {
-	return first(f.events, f.stages.gained, func(s seen) bool { return s.by == by && s.has(event.HookStarted, "state", "MASTER") }).by != ""
+	return first(f.events, f.stages.gained, func(s memberEvent) bool { return s.by == by && s.has(event.HookStarted, "state", "MASTER") }).by != ""
 }
 
 // end returns when clients were served again.
@@ -159,10 +159,10 @@ func (f facts) advice(detect time.Duration) []string {
 	return found
 }
 
-// tells reports whether a member has events between from and the restoration of
+// hasEvents reports whether a member has events between from and the restoration of
 // service.
-func (f facts) tells(by string, from time.Time) bool {
-	s := first(f.events, from, func(s seen) bool { return s.by == by })
+func (f facts) hasEvents(by string, from time.Time) bool {
+	s := first(f.events, from, func(s memberEvent) bool { return s.by == by })
 	return s.by != "" && !s.Time.After(f.stages.end())
 }
 
@@ -179,7 +179,7 @@ func (i Incident) gaps(f facts, zone *time.Location) []string {
 		switch {
 		case m.Missing != "":
 			found = append(found, fmt.Sprintf("The events of %s: %s", m.Name, m.Missing))
-		case m.Complete.After(began) && !f.tells(m.Name, began): // it may have restored earlier events from its disk
+		case m.Complete.After(began) && !f.hasEvents(m.Name, began): // it may have restored earlier events from its disk
 			found = append(found, fmt.Sprintf("The events of %s before %s: vipd started then, or has discarded them.", m.Name, m.Complete.In(zone).Format(time.DateTime)))
 		}
 		within = max(within, m.Within)

@@ -49,7 +49,7 @@ func TestWhyNobodyHolds(t *testing.T) {
 	if err := json.Unmarshal([]byte(testkit.Read(t, "testdata/cut.json")), &i); err != nil {
 		t.Fatal(err)
 	}
-	lost := first(i.all(), time.Time{}, func(s seen) bool { return s.is("vm1", "lease_lost") })
+	lost := first(i.all(), time.Time{}, func(s memberEvent) bool { return s.is("vm1", "lease_lost") })
 	i.Change = Unheld(control.Change{From: "vm3", To: "vm1", Term: 8}, lost.Time.Add(time.Hour))
 	for n, m := range i.Members {
 		if m.Name != "vm1" {
@@ -83,7 +83,7 @@ func TestAnElectionThatWaitedForHosts(t *testing.T) {
 	if err := json.Unmarshal([]byte(testkit.Read(t, "testdata/killed.json")), &i); err != nil {
 		t.Fatal(err)
 	}
-	gained := first(i.all(), time.Time{}, func(s seen) bool { return s.is("vm2", "lease_gained") }).Time
+	gained := first(i.all(), time.Time{}, func(s memberEvent) bool { return s.is("vm2", "lease_gained") }).Time
 	for _, m := range i.Members {
 		for n, e := range m.Events {
 			if !e.Time.Before(gained) && e.Kind != "started" {

@@ -10,9 +10,9 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// mostRows is the maximum number of events in the text output. With -o json
+// maxRows is the maximum number of events in the text output. With -o json
 // there is no limit.
-const mostRows = 40
+const maxRows = 40
 
 // timeline returns a row for each event that matters to an operator: the time,
 // the delay since the previous row, the member and the event.
@@ -46,12 +46,12 @@ func (i Incident) timeline(f facts, zone *time.Location) [][]string {
 		before = s.Time
 		rows = append(rows, []string{s.Time.In(zone).Format("15:04:05.000"), later, s.by, what})
 	}
-	return rows[max(0, len(rows)-mostRows):]
+	return rows[max(0, len(rows)-maxRows):]
 }
 
 // sentence describes an event, or returns "" if it is only of interest to
 // developers.
-func (s seen) sentence() string {
+func (s memberEvent) sentence() string {
 	d := func(name string) string { return withoutAdvice(s.Detail(name)) }
 	switch event.Type(s.Message) {
 	case event.OperatorCommand:
@@ -86,8 +86,8 @@ func (s seen) sentence() string {
 	}
 }
 
-// notable is [seen.sentence] for events that have a kind.
-func (s seen) notable(d func(string) string) string {
+// notable is [memberEvent.sentence] for events that have a kind.
+func (s memberEvent) notable(d func(string) string) string {
 	switch s.Kind {
 	case "lease_gained":
 		return "acquires the lease and takes over the VIP"
@@ -120,7 +120,7 @@ func (s seen) notable(d func(string) string) string {
 }
 
 // span formats a detail that is a duration.
-func (s seen) span(name string) string {
+func (s memberEvent) span(name string) string {
 	d, err := time.ParseDuration(s.Detail(name))
 	if err != nil {
 		return "some time"
@@ -129,7 +129,7 @@ func (s seen) span(name string) string {
 }
 
 // duration returns a detail that is a duration, or 0.
-func (s seen) duration(name string) time.Duration {
+func (s memberEvent) duration(name string) time.Duration {
 	d, _ := time.ParseDuration(s.Detail(name))
 	return d
 }

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	settled  = 5 * time.Second // after a change of holder the service has usually been started
-	askAgain = time.Minute     // a member that comes back may know more
+	settled         = 5 * time.Second // after a change of holder the service has usually been started
+	refreshInterval = time.Minute     // a member that comes back may know more
 )
 
 // explainer fetches the report on the last change of holder while the page is
@@ -50,7 +50,7 @@ func (e *explainer) due(s control.Status) bool {
 	if last == nil || !same(last.change, s.History[0]) {
 		return age >= settled
 	}
-	return age < explain.After && time.Since(last.at) >= askAgain
+	return age < explain.After && time.Since(last.at) >= refreshInterval
 }
 
 // ask queries the members if that is due and no query is running. It may take a

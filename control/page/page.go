@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	fresh       = time.Second            // how long a status is cached for all browsers
-	beat        = 200 * time.Millisecond // interval between pulses
-	maxWatchers = 32
-	slowWatcher = 2 * time.Second // write timeout for an event
+	cacheLifetime = time.Second            // how long a status is cached for all browsers
+	pulseInterval = 200 * time.Millisecond // interval between pulses
+	maxWatchers   = 32
+	writeTimeout  = 2 * time.Second // write timeout for an event
 )
 
 // Host is the host that the page shows.
@@ -63,8 +63,8 @@ type Page struct {
 	host     Host
 	template *template.Template
 	policy   string        // the Content-Security-Policy
-	turn     chan struct{} // semaphore that guards the cached status
-	seen     seen
+	lock     chan struct{} // semaphore that guards the cached status
+	cached   seen
 	watchers chan struct{} // semaphore that limits the open event streams
 	explains explainer
 	groups   sync.Map // from the name of a group to its *Page
@@ -84,7 +84,7 @@ type seen struct {
 func New(host Host) *Page {
 	p := &Page{
 		host: host, template: template.Must(template.New("page").Parse(document)),
-		turn: make(chan struct{}, 1), watchers: make(chan struct{}, maxWatchers),
+		lock: make(chan struct{}, 1), watchers: make(chan struct{}, maxWatchers),
 		explains: explainer{host: host, asking: make(chan struct{}, 1)},
 	}
 	p.policy = "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'" +
@@ -127,15 +127,15 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if strings.HasSuffix(r.URL.Path, "/events") {
-		p.follow(w, r)
+		p.stream(w, r)
 		return
 	}
-	now, err := p.look(r.Context())
+	now, err := p.currentSnapshot(r.Context())
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	text, err := p.write("page", struct {
+	text, err := p.render("page", struct {
 		seen
 		Pulse Pulse
 	}{now, p.pulse()})
@@ -158,8 +158,8 @@ func (p *Page) pulse() Pulse {
 	return now
 }
 
-// write renders a part of the document.
-func (p *Page) write(part string, data any) (template.HTML, error) {
+// render renders a part of the document.
+func (p *Page) render(part string, data any) (template.HTML, error) {
 	var text strings.Builder
 	if err := p.template.ExecuteTemplate(&text, part, data); err != nil {
 		return "", fmt.Errorf("write the page: %w", err)
@@ -167,17 +167,17 @@ func (p *Page) write(part string, data any) (template.HTML, error) {
 	return template.HTML(text.String()), nil //nolint:gosec // the template has escaped it
 }
 
-// look returns the cached status, refreshing it if it is more than a second
+// currentSnapshot returns the cached status, refreshing it if it is more than a second
 // old.
-func (p *Page) look(ctx context.Context) (seen, error) {
+func (p *Page) currentSnapshot(ctx context.Context) (seen, error) {
 	select {
-	case p.turn <- struct{}{}:
-		defer func() { <-p.turn }()
+	case p.lock <- struct{}{}:
+		defer func() { <-p.lock }()
 	case <-ctx.Done():
 		return seen{}, ctx.Err()
 	}
-	if time.Since(p.seen.at) < fresh {
-		return p.seen, nil
+	if time.Since(p.cached.at) < cacheLifetime {
+		return p.cached, nil
 	}
 	status, running := p.host.Status(context.WithoutCancel(ctx)) // the result is shared with other requests
 	v := view{Title: "vipd is starting"}
@@ -185,21 +185,21 @@ func (p *Page) look(ctx context.Context) (seen, error) {
 		v = newView(status, p.host.Events(), p.explains.of(status))
 	}
 	v.Part = p.part
-	verdict, err := p.write("verdict", v)
+	verdict, err := p.render("verdict", v)
 	if err != nil {
 		return seen{}, err
 	}
-	details, err := p.write("details", v)
+	details, err := p.render("details", v)
 	if err != nil {
 		return seen{}, err
 	}
-	p.seen = seen{time.Now(), status, v.Title, verdict, details}
-	return p.seen, nil
+	p.cached = seen{time.Now(), status, v.Title, verdict, details}
+	return p.cached, nil
 }
 
-// follow streams the pulse periodically, and the status whenever it changes,
+// stream streams the pulse periodically, and the status whenever it changes,
 // until the browser disconnects.
-func (p *Page) follow(w http.ResponseWriter, r *http.Request) {
+func (p *Page) stream(w http.ResponseWriter, r *http.Request) {
 	select {
 	case p.watchers <- struct{}{}:
 		defer func() { <-p.watchers }()
@@ -210,13 +210,13 @@ func (p *Page) follow(w http.ResponseWriter, r *http.Request) {
 	ctx, stream := r.Context(), http.NewResponseController(w)
 	_ = stream.SetReadDeadline(time.Time{}) // otherwise the server's read timeout would cancel the request
 	w.Header().Set("Content-Type", "text/event-stream")
-	beats, shown := time.NewTicker(beat), seen{}
+	beats, shown := time.NewTicker(pulseInterval), seen{}
 	defer beats.Stop()
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	for {
 		news := event("pulse", p.pulse())
-		now, err := p.look(ctx)
+		now, err := p.currentSnapshot(ctx)
 		if err != nil {
 			return
 		}
@@ -226,7 +226,7 @@ func (p *Page) follow(w http.ResponseWriter, r *http.Request) {
 		if p.explains.due(now.status) {
 			asking.Go(func() { p.explains.ask(ctx, now.status) })
 		}
-		_ = stream.SetWriteDeadline(time.Now().Add(slowWatcher))
+		_ = stream.SetWriteDeadline(time.Now().Add(writeTimeout))
 		if _, err := io.WriteString(w, news); err != nil || stream.Flush() != nil {
 			return
 		}

@@ -224,7 +224,7 @@ func TestTheLastMoveIsExplained(t *testing.T) {
 		if got := strings.Contains(w.Body.String(), headline); got != want {
 			t.Errorf("explained: %t, want %t", got, want)
 		}
-		p.seen.at = time.Time{}
+		p.cached.at = time.Time{}
 	}
 	moved := well()
 	moved.Time = moved.History[0].Time.Add(time.Second)
@@ -258,7 +258,7 @@ func TestManyBrowsersAskTheHostOnceASecond(t *testing.T) {
 		next(t, stream(t, server.URL), "state")
 	}
 	h.mu.Lock()
-	if most := 2 + int(time.Since(began)/fresh); h.asked > most {
+	if most := 2 + int(time.Since(began)/cacheLifetime); h.asked > most {
 		t.Errorf("%d browsers have asked the host %d times", maxWatchers, h.asked)
 	}
 	h.mu.Unlock()

@@ -30,7 +30,7 @@ type view struct {
 	Held     string        // the availability
 	Story    explain.Story // of the last change
 	Host     []entry
-	Events   []noticed
+	Events   []eventRow
 	Zone     string
 }
 
@@ -42,8 +42,8 @@ type member struct {
 
 type change struct{ When, From, To, Gap, Reason string }
 
-// noticed is an event of the responding host.
-type noticed struct{ When, Text, Details, Mood string }
+// eventRow is an event of the responding host.
+type eventRow struct{ When, Text, Details, Mood string }
 
 // entry is a fact about the responding host.
 type entry struct{ Name, Text, Mood string }
@@ -91,13 +91,13 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 	}
 	v.Host = host(s)
 	for _, e := range slices.Backward(log[max(0, len(log)-shownEvents):]) {
-		v.Events = append(v.Events, newNoticed(e, s.Time))
+		v.Events = append(v.Events, newEventRow(e, s.Time))
 	}
 	return v
 }
 
-func newNoticed(e events.Event, now time.Time) noticed {
-	n := noticed{When: control.Clock(e.Time, now), Text: control.Plain(e.Message)}
+func newEventRow(e events.Event, now time.Time) eventRow {
+	n := eventRow{When: control.Clock(e.Time, now), Text: control.Plain(e.Message)}
 	switch e.Level {
 	case "warn":
 		n.Mood = "warn"

@@ -55,14 +55,14 @@ type Beat struct {
 	running sync.WaitGroup
 
 	mu     sync.Mutex
-	groups []group // copy-on-write
-	lines  []*line // outgoing connections; copy-on-write
-	count  uint64  // connections opened so far
-	dials  map[raft.ServerID]dial
+	groups []group     // copy-on-write
+	conns  []*peerConn // outgoing connections; copy-on-write
+	count  uint64      // connections opened so far
+	dials  map[raft.ServerID]dialState
 }
 
-// dial rate-limits connection attempts to one member.
-type dial struct {
+// dialState rate-limits connection attempts to one member.
+type dialState struct {
 	asked time.Time // last call of Line without a connection
 	since time.Time // last attempt, or first call of Line after an idle period
 }
@@ -78,7 +78,7 @@ func New(c Config) *Beat {
 	if c.Alarm == nil {
 		c.Alarm = GoAlarm
 	}
-	b := &Beat{cfg: c, due: make(chan struct{}, 1), dials: make(map[raft.ServerID]dial)}
+	b := &Beat{cfg: c, due: make(chan struct{}, 1), dials: make(map[raft.ServerID]dialState)}
 	b.ctx, b.end = context.WithCancel(context.Background())
 	b.running.Go(b.run)
 	return b
@@ -134,7 +134,7 @@ func (b *Beat) run() {
 // send.
 func (b *Beat) send() bool {
 	b.mu.Lock()
-	groups, lines := b.groups, b.lines
+	groups, lines := b.groups, b.conns
 	b.mu.Unlock()
 	spoke := false
 	for _, l := range lines {
@@ -149,15 +149,15 @@ func (b *Beat) send() bool {
 func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if i := slices.IndexFunc(b.lines, func(l *line) bool { return l.to == member }); i >= 0 {
+	if i := slices.IndexFunc(b.conns, func(l *peerConn) bool { return l.to == member }); i >= 0 {
 		select {
 		case b.due <- struct{}{}:
 		default:
 		}
-		if b.lines[i].late.Load() {
+		if b.conns[i].late.Load() {
 			return 0
 		}
-		return b.lines[i].number
+		return b.conns[i].number
 	}
 	now, d := time.Now(), b.dials[member]
 	if now.Sub(d.asked) > max(time.Second, b.detect()) {
@@ -177,9 +177,9 @@ func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 func (b *Beat) Warm(member raft.ServerID, at raft.ServerAddress) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	there := slices.ContainsFunc(b.lines, func(l *line) bool { return l.to == member })
+	there := slices.ContainsFunc(b.conns, func(l *peerConn) bool { return l.to == member })
 	if now := time.Now(); !there && now.Sub(b.dials[member].since) >= time.Second && b.ctx.Err() == nil {
-		b.dials[member] = dial{since: now}
+		b.dials[member] = dialState{since: now}
 		b.running.Go(func() { b.connect(member, string(at)) })
 	}
 }
@@ -194,18 +194,18 @@ func (b *Beat) connect(member raft.ServerID, address string) {
 	}
 	defer context.AfterFunc(b.ctx, func() { _ = conn.Close() })()
 	defer func() { _ = conn.Close() }()
-	l := newLine(id, conn, int(b.detect()/b.interval()))
-	if id != member || l.greet(b.cfg.Address) != nil {
+	l := newPeerConn(id, conn, int(b.detect()/b.interval()))
+	if id != member || l.sendAddress(b.cfg.Address) != nil {
 		return
 	}
 	b.mu.Lock()
 	b.count++
 	l.number = b.count
-	b.lines = append(slices.Clone(b.lines), l)
+	b.conns = append(slices.Clone(b.conns), l)
 	b.mu.Unlock()
-	l.listen()
+	l.readResponses()
 	b.mu.Lock()
-	b.lines = slices.DeleteFunc(slices.Clone(b.lines), func(other *line) bool { return other == l })
+	b.conns = slices.DeleteFunc(slices.Clone(b.conns), func(other *peerConn) bool { return other == l })
 	groups := b.groups
 	b.mu.Unlock()
 	for _, g := range groups {

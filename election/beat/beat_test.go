@@ -160,8 +160,8 @@ func TestANewLeaderFindsAConnection(t *testing.T) {
 			p.a.Warm("b", "10.0.0.2:7600")
 			pause(2 * time.Second)
 		}
-		if len(p.a.lines) != 1 {
-			t.Errorf("%d connections", len(p.a.lines))
+		if len(p.a.conns) != 1 {
+			t.Errorf("%d connections", len(p.a.conns))
 		}
 		if p.a.Line("b", "10.0.0.2:7600") == 0 {
 			t.Error("no beat reaches b")
@@ -258,10 +258,10 @@ func (endless) Write(b []byte) (int, error) { return len(b), nil }
 
 func TestABeatAllocatesNothing(t *testing.T) {
 	g := &scripted{term: 7}
-	groups, l := []group{{"", g, never}, {"web", g, never}}, newLine("b", endless{}, 6)
+	groups, l := []group{{"", g, never}, {"web", g, never}}, newPeerConn("b", endless{}, 6)
 	if n := testing.AllocsPerRun(100, func() {
 		l.send(groups, 1)
-		l.busy.Store(false)
+		l.inFlight.Store(false)
 	}); n != 0 {
 		t.Errorf("%v allocations a beat", n)
 	}
@@ -269,9 +269,9 @@ func TestABeatAllocatesNothing(t *testing.T) {
 
 // A member that has been taken over can send anything.
 func FuzzServe(f *testing.F) {
-	first := seal(append(begin(nil), "10.0.0.1:7600"...))
-	f.Add(slices.Concat(first, seal(appendHeartbeat(begin(nil), "", 7))))
-	f.Add(slices.Concat(first, seal(appendHeartbeat(appendHeartbeat(begin(nil), "web", 1), "mail", 1<<63))))
+	first := endFrame(append(beginFrame(nil), "10.0.0.1:7600"...))
+	f.Add(slices.Concat(first, endFrame(appendHeartbeat(beginFrame(nil), "", 7))))
+	f.Add(slices.Concat(first, endFrame(appendHeartbeat(appendHeartbeat(beginFrame(nil), "web", 1), "mail", 1<<63))))
 	f.Fuzz(func(_ *testing.T, sent []byte) {
 		b := New(Config{Detect: detect, Now: clock})
 		defer b.Close()

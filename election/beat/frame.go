@@ -14,24 +14,24 @@ import (
 // name and the term. A response is a status byte and the responder's term.
 // Responses are in the order of the heartbeats.
 const (
-	headSize   = 2
+	headerSize = 2
 	termSize   = 8
 	answerSize = 1 + termSize
 )
 
 // Response statuses.
 const (
-	nothing = iota // the group is unknown here, or its Raft refused to respond
-	rejection
-	success
+	statusNone = iota // the group is unknown here, or its Raft refused to respond
+	statusRejected
+	statusSuccess
 )
 
-// begin resets buffer to a placeholder for the frame length.
-func begin(buffer []byte) []byte { return append(buffer[:0], 0, 0) }
+// beginFrame resets buffer to a placeholder for the frame length.
+func beginFrame(buffer []byte) []byte { return append(buffer[:0], 0, 0) }
 
-// seal fills in the frame length.
-func seal(frame []byte) []byte {
-	binary.BigEndian.PutUint16(frame, uint16(len(frame)-headSize)) //nolint:gosec // 200 groups with the longest names fit
+// endFrame fills in the frame length.
+func endFrame(frame []byte) []byte {
+	binary.BigEndian.PutUint16(frame, uint16(len(frame)-headerSize)) //nolint:gosec // 200 groups with the longest names fit
 	return frame
 }
 
@@ -50,25 +50,25 @@ func nextHeartbeat(frame []byte) (group []byte, term uint64, rest []byte, err er
 }
 
 func appendAnswer(out []byte, a lease.Answer, err error) []byte {
-	kind := byte(rejection)
+	kind := byte(statusRejected)
 	switch {
 	case err != nil:
-		kind = nothing
+		kind = statusNone
 	case a.Success:
-		kind = success
+		kind = statusSuccess
 	}
 	return binary.BigEndian.AppendUint64(append(out, kind), a.Term)
 }
 
-// answerIn decodes the first response in frame. It returns false if the peer
+// parseAnswer decodes the first response in frame. It returns false if the peer
 // did not answer that heartbeat.
-func answerIn(frame []byte) (lease.Answer, bool) {
-	return lease.Answer{Term: binary.BigEndian.Uint64(frame[1:]), Success: frame[0] == success}, frame[0] != nothing
+func parseAnswer(frame []byte) (lease.Answer, bool) {
+	return lease.Answer{Term: binary.BigEndian.Uint64(frame[1:]), Success: frame[0] == statusSuccess}, frame[0] != statusNone
 }
 
 // frame is a reusable read buffer.
 type frame struct {
-	head [headSize]byte
+	head [headerSize]byte
 	body []byte
 }
 

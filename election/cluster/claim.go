@@ -85,7 +85,7 @@ func (s State) Disputes() []Dispute {
 		if len(names[a]) < 2 {
 			continue
 		}
-		where := places(names[a])
+		where := describePlacement(names[a])
 		if i := slices.IndexFunc(all, func(d Dispute) bool { return d.Places == where }); i >= 0 {
 			all[i].Addresses = append(all[i].Addresses, a)
 		} else {
@@ -95,8 +95,8 @@ func (s State) Disputes() []Dispute {
 	return all
 }
 
-// places describes which members have an address in which group.
-func places(members map[string][]string) string {
+// describePlacement describes which members have an address in which group.
+func describePlacement(members map[string][]string) string {
 	var texts []string
 	for _, group := range slices.Sorted(maps.Keys(members)) {
 		place := "in group " + group

@@ -28,9 +28,9 @@ type ScheduledEvent struct {
 	Others    bool          `json:"others,omitempty"`
 }
 
-// inTurn returns m with Cloud.Turn cleared if another member holds the
+// withMaintenanceLock returns m with Cloud.Turn cleared if another member holds the
 // maintenance lock.
-func (s State) inTurn(m Member) Member {
+func (s State) withMaintenanceLock(m Member) Member {
 	_, taken := s.find(func(o Member) bool { return o.ID != m.ID && o.Cloud.Turn })
 	m.Cloud.Turn = m.Cloud.Turn && !taken
 	return m

@@ -84,8 +84,8 @@ func (s State) withDrill(d Drill) []Drill {
 	return lastOf(append(others, d), maxDrills)
 }
 
-// ofDrill returns c, marked as a drill if the last drill caused it.
-func (s State) ofDrill(c Change, before uint64) Change {
+// markDrill returns c, marked as a drill if the last drill caused it.
+func (s State) markDrill(c Change, before uint64) Change {
 	if n := len(s.Drills); n > 0 && s.Drills[n-1].causes(c, before) {
 		c.Drill, c.Asked, c.Reason = s.Drills[n-1].Kind, true, "a drill: "+c.Reason
 	}

@@ -114,9 +114,9 @@ const (
 )
 
 const (
-	soon          = 5 * time.Minute // losing the lease within this time counts as flapping
+	flapThreshold = 5 * time.Minute // losing the lease within this time counts as flapping
 	firstHoldDown = time.Minute     // after the first flap; doubles with each further one
-	mostHoldDown  = time.Hour
+	maxHoldDown   = time.Hour
 )
 
 // HoldDown returns how much longer a member must not preempt because it
@@ -132,13 +132,13 @@ func (h History) HoldDown(name string, since time.Duration) time.Duration {
 	for i, ago := len(h)-2, since; i >= 0; i-- {
 		got, lost := h[i], h[i+1]
 		if got.To == name && lost.To != name && !lost.Asked {
-			if lost.Lasted == 0 || lost.Lasted >= soon || wait > 0 && ago-before > 2*mostHoldDown {
+			if lost.Lasted == 0 || lost.Lasted >= flapThreshold || wait > 0 && ago-before > 2*maxHoldDown {
 				break
 			}
 			if before = ago; wait == 0 {
 				last = ago
 			}
-			wait = min(max(2*wait, firstHoldDown), mostHoldDown)
+			wait = min(max(2*wait, firstHoldDown), maxHoldDown)
 		}
 		ago += lost.Lasted
 	}

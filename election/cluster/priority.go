@@ -8,13 +8,13 @@ const DefaultPriority = 100
 // Priority returns a host's priority, 1 to 254, after applying the check
 // weights to base. A base of 0 means [DefaultPriority].
 func Priority(base int, checks []Check) int {
-	return min(max(cmp.Or(base, DefaultPriority)+shift(checks), 1), 254)
+	return min(max(cmp.Or(base, DefaultPriority)+priorityAdjustment(checks), 1), 254)
 }
 
-// shift returns the priority adjustment from the check weights. As in
+// priorityAdjustment returns the priority adjustment from the check weights. As in
 // keepalived.conf(5), a negative weight applies while the check fails, and a
 // positive one while it succeeds.
-func shift(checks []Check) int {
+func priorityAdjustment(checks []Check) int {
 	sum := 0
 	for _, c := range checks {
 		if c.Healthy == (c.Weight > 0) {

@@ -119,9 +119,9 @@ func (s State) Apply(c Command) State {
 			s.Cluster, s.Detect, s.Authority = c.Found.Cluster, c.Found.Detect, c.Found.Authority
 		}
 	case c.Member != nil:
-		s.Members = append(without(s.Members, c.Member.ID), s.inTurn(*c.Member))
+		s.Members = append(without(s.Members, c.Member.ID), s.withMaintenanceLock(*c.Member))
 		slices.SortFunc(s.Members, func(a, b Member) int { return CompareNames(a.Name, b.Name) })
-		s.Enrolled = s.stillEnrolled(c.Member.ID)
+		s.Enrolled = s.enrolmentsExcept(c.Member.ID)
 	case c.Timing != nil:
 		s = s.withTiming(*c.Timing)
 	case c.Group != nil:
@@ -132,11 +132,11 @@ func (s State) Apply(c Command) State {
 		s.Leaving = *c.Leaving
 	case c.Forget != "":
 		s.Leaving = ""
-		s.Members, s.Enrolled = without(s.Members, c.Forget), s.stillEnrolled(c.Forget)
+		s.Members, s.Enrolled = without(s.Members, c.Forget), s.enrolmentsExcept(c.Forget)
 		s = s.withoutClaim(c.Forget)
 		s.Removed = lastOf(append(slices.Clone(s.Removed), c.Forget), maxRemoved)
 	case c.Authority != nil:
-		s = s.trusting(*c.Authority)
+		s = s.withAuthority(*c.Authority)
 	case c.Token != nil:
 		s.Tokens = s.withToken(*c.Token)
 	case c.Revoke != "":
@@ -152,7 +152,7 @@ func (s State) Apply(c Command) State {
 	case c.Unstopped != nil && !slices.Contains(s.Unfenced, *c.Unstopped):
 		s.Unfenced = append(slices.Clone(s.Unfenced), *c.Unstopped)
 	case c.Measurement != nil:
-		s = s.measured(*c.Measurement)
+		s = s.withMeasurement(*c.Measurement)
 	case c.Released:
 		s.Released = max(s.Released, c.Term)
 	case c.Freeze != nil:
@@ -193,16 +193,16 @@ func (s State) record(c Change, by *Holder) State {
 			c.Reason, c.Asked, c.Cloud, c.Planned = i.Reason, i.Cause == ByOperator, i.Cause == ByCloud, true
 		}
 	}
-	c = s.ofDrill(c, before)
-	s.Unfenced = s.owed(c, s.Released == before, by)
+	c = s.markDrill(c, before)
+	s.Unfenced = s.toFence(c, s.Released == before, by)
 	s.Holder = by
-	return s.remember(c)
+	return s.appendHistory(c)
 }
 
-// owed returns the hosts that the new holder, by, must fence: those still
+// toFence returns the hosts that the new holder, by, must fence: those still
 // unfenced, plus the last holder unless it released the VIPs. The list never
 // includes the new holder or an earlier host at its address.
-func (s State) owed(c Change, released bool, by *Holder) []Holder {
+func (s State) toFence(c Change, released bool, by *Holder) []Holder {
 	if by == nil {
 		return nil
 	}
@@ -251,12 +251,12 @@ func (s State) Versions() (text string) {
 // lastOf returns the last n of a list.
 func lastOf[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
 
-// trusting returns s after a CA change. It ignores a CA that is not the direct
+// withAuthority returns s after a CA change. It ignores a CA that is not the direct
 // successor of the current one. Each change revokes all tokens, because they
 // either name the old CA or were created while it was trusted. The start of a
 // rotation also cancels pending enrolments, whose certificates come from the
 // old CA.
-func (s State) trusting(a trust.Authority) State {
+func (s State) withAuthority(a trust.Authority) State {
 	if !a.Follows(s.Authority) {
 		return s
 	}

@@ -128,8 +128,8 @@ func FuzzRestore(f *testing.F) {
 		m := NewMachine(nil)
 		before := allocatedBytes()
 		err := m.Restore(io.NopCloser(bytes.NewReader(data)))
-		if took, most := allocatedBytes()-before, 8<<20+1<<10*uint64(len(data)); took > most { // an empty member is 300 times as large as in JSON
-			t.Errorf("%d bytes took %d of memory, want %d at most", len(data), took, most)
+		if took, limit := allocatedBytes()-before, 8<<20+1<<10*uint64(len(data)); took > limit { // an empty member is 300 times as large as in JSON
+			t.Errorf("%d bytes took %d of memory, want %d at most", len(data), took, limit)
 		}
 		if err != nil {
 			if diff := cmp.Diff(State{}, m.State()); diff != "" {

@@ -13,9 +13,9 @@ import (
 const EnrolmentLasts = time.Hour
 
 const (
-	maxTokens  = 100
-	keptAfter  = 7 * 24 * time.Hour // how long an expired token is kept
-	maxRemoved = 1000               // ids of 16 bytes
+	maxTokens      = 100
+	tokenRetention = 7 * 24 * time.Hour // how long an expired token is kept
+	maxRemoved     = 1000               // ids of 16 bytes
 
 	minTTL, maxTTL = time.Minute, 30 * 24 * time.Hour
 	maxUses        = 100
@@ -68,7 +68,7 @@ func (s State) Token(id string) (Token, bool) {
 
 // withToken adds t and drops tokens that expired long before it was created.
 func (s State) withToken(t Token) []Token {
-	kept := slices.DeleteFunc(slices.Clone(s.Tokens), func(old Token) bool { return old.Expires.Add(keptAfter).Before(t.Created) })
+	kept := slices.DeleteFunc(slices.Clone(s.Tokens), func(old Token) bool { return old.Expires.Add(tokenRetention).Before(t.Created) })
 	return lastOf(append(kept, t), maxTokens)
 }
 
@@ -123,7 +123,7 @@ func clockText(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 
 // response does not use the token twice.
 func (s State) enrol(e Enrolment) State {
 	again := s.hasEnrolled(e)
-	s.Enrolled = append(s.stillEnrolled(e.ID), e)
+	s.Enrolled = append(s.enrolmentsExcept(e.ID), e)
 	s.Enrolled = slices.DeleteFunc(s.Enrolled, func(o Enrolment) bool { return o.Expires.Before(e.Time) })
 	if !again {
 		s.Tokens = s.changeToken(e.Token, func(t *Token) { t.Left-- })
@@ -135,7 +135,7 @@ func (s State) hasEnrolled(e Enrolment) bool {
 	return slices.ContainsFunc(s.Enrolled, func(o Enrolment) bool { return o.ID == e.ID && o.Token == e.Token })
 }
 
-// stillEnrolled returns the enrolments of all hosts except id.
-func (s State) stillEnrolled(id string) []Enrolment {
+// enrolmentsExcept returns the enrolments of all hosts except id.
+func (s State) enrolmentsExcept(id string) []Enrolment {
 	return slices.DeleteFunc(slices.Clone(s.Enrolled), func(e Enrolment) bool { return e.ID == id })
 }

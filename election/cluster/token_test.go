@@ -60,7 +60,7 @@ func TestTheReplicatedStateForgetsTokensAndIDsInTheEnd(t *testing.T) {
 	if len(s.Tokens) != maxTokens || s.Tokens[0].ID != fmt.Sprint(maxTokens) {
 		t.Errorf("%d tokens, the first %v", len(s.Tokens), s.Tokens[0])
 	}
-	s = s.Apply(Command{Token: &Token{ID: "new", Created: now.Add(2 * keptAfter)}})
+	s = s.Apply(Command{Token: &Token{ID: "new", Created: now.Add(2 * tokenRetention)}})
 	if len(s.Tokens) != 1 {
 		t.Errorf("%d tokens are kept", len(s.Tokens))
 	}

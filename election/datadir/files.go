@@ -65,7 +65,7 @@ func Open(dir string, log *zap.Logger) (Disk, error) {
 		return nil, err
 	}
 	if err := makeDir(dir); err != nil {
-		return nil, unusable(dir, err)
+		return nil, openError(dir, err)
 	}
 	path := filepath.Join(dir, fileName)
 	info, err := os.Lstat(path)
@@ -73,12 +73,12 @@ func Open(dir string, log *zap.Logger) (Disk, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		err = create(dir)
 	case err == nil && !info.Mode().IsRegular():
-		return nil, damaged(path, errors.New("it is no file"))
+		return nil, corruptError(path, errors.New("it is no file"))
 	case err == nil:
-		err = readable(path)
+		err = verifyDB(path)
 	}
 	if err != nil {
-		return nil, unusable(path, err)
+		return nil, openError(path, err)
 	}
 	return open(dir, log)
 }
@@ -97,7 +97,7 @@ func OpenGroup(dir string, begun bool, log *zap.Logger) (Disk, error) {
 		return nil, hint.New(path+" is gone, and with it the votes of this host in a group of addresses", BeginAnew)
 	case !begun && err == nil:
 		if err := errors.Join(os.Remove(path), syncDir(dir)); err != nil {
-			return nil, unusable(path, err)
+			return nil, openError(path, err)
 		}
 	}
 	return Open(dir, log)
@@ -108,7 +108,7 @@ func open(dir string, log *zap.Logger) (Disk, error) {
 	path := filepath.Join(dir, fileName)
 	db, err := openDB(path)
 	if err != nil {
-		return nil, unusable(path, err)
+		return nil, openError(path, err)
 	}
 	snapshots, err := openSnapshots(dir, log)
 	if err != nil {
@@ -119,7 +119,7 @@ func open(dir string, log *zap.Logger) (Disk, error) {
 	}
 	file, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
-		return nil, errors.Join(unusable(path, err), db.Close())
+		return nil, errors.Join(openError(path, err), db.Close())
 	}
 	d := &dataDir{db, snapshots, dir, reserve{file: file}}
 	d.reserve.refill()
@@ -138,7 +138,7 @@ func openDB(path string) (db *boltdb.BoltStore, err error) {
 // timestamp: without a raft.db, they are leftovers from a former member.
 func create(dir string) error {
 	path, unfinished := filepath.Join(dir, fileName), filepath.Join(dir, newFileName)
-	if err := errors.Join(removeRest(dir), os.RemoveAll(unfinished)); err != nil {
+	if err := errors.Join(removeAuxiliaryFiles(dir), os.RemoveAll(unfinished)); err != nil {
 		return err
 	}
 	db, err := openDB(unfinished)
@@ -154,9 +154,9 @@ func create(dir string) error {
 	return errors.Join(os.Remove(unfinished), syncDir(dir))
 }
 
-// readable verifies the whole database, so that corruption is found now rather
+// verifyDB verifies the whole database, so that corruption is found now rather
 // than during an election.
-func readable(path string) error {
+func verifyDB(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
@@ -176,7 +176,7 @@ func readable(path string) error {
 		return checkLog(path)
 	})
 	if err != nil {
-		return damaged(path, err)
+		return corruptError(path, err)
 	}
 	return nil
 }
@@ -222,15 +222,15 @@ func lock(file *os.File) error {
 func openSnapshots(dir string, log *zap.Logger) (*raft.FileSnapshotStore, error) {
 	path := filepath.Join(dir, snapshotsDir)
 	if err := makeDir(path); err != nil {
-		return nil, unusable(path, err)
+		return nil, openError(path, err)
 	}
 	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, 2, raftlog.New(log))
 	if err != nil {
-		return nil, unusable(path, err)
+		return nil, openError(path, err)
 	}
 	names, err := snapshotNames(path)
 	if err != nil {
-		return nil, unusable(path, err)
+		return nil, openError(path, err)
 	}
 	if len(names) == 0 {
 		return snapshots, nil
@@ -238,7 +238,7 @@ func openSnapshots(dir string, log *zap.Logger) (*raft.FileSnapshotStore, error)
 	newest := names[len(names)-1]
 	_, content, err := snapshots.Open(newest)
 	if err != nil {
-		return nil, damaged(filepath.Join(path, newest), err)
+		return nil, corruptError(filepath.Join(path, newest), err)
 	}
 	return snapshots, content.Close()
 }
@@ -260,13 +260,13 @@ func snapshotNames(path string) ([]string, error) {
 			names = append(names, e.Name())
 		}
 	}
-	slices.SortFunc(names, func(a, b string) int { return slices.Compare(snapshotAge(a), snapshotAge(b)) })
+	slices.SortFunc(names, func(a, b string) int { return slices.Compare(snapshotSortKey(a), snapshotSortKey(b)) })
 	return names, err
 }
 
-// snapshotAge parses a snapshot's name into its sort key: term, index,
+// snapshotSortKey parses a snapshot's name into its sort key: term, index,
 // milliseconds.
-func snapshotAge(name string) []uint64 {
+func snapshotSortKey(name string) []uint64 {
 	age := make([]uint64, 3)
 	_, _ = fmt.Sscanf(name, "%d-%d-%d", &age[0], &age[1], &age[2])
 	return age
@@ -307,11 +307,11 @@ func (d *dataDir) Remove() error {
 	if err := errors.Join(os.Remove(filepath.Join(d.path, fileName)), syncDir(d.path)); err != nil {
 		return err
 	}
-	return removeRest(d.path)
+	return removeAuxiliaryFiles(d.path)
 }
 
-// removeRest removes the files that are meaningless without raft.db.
-func removeRest(dir string) error {
+// removeAuxiliaryFiles removes the files that are meaningless without raft.db.
+func removeAuxiliaryFiles(dir string) error {
 	var err error
 	for _, name := range []string{snapshotsDir, stampName, formatName} {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))

@@ -30,7 +30,7 @@ func checkFormat(dir string) error {
 		return nil
 	}
 	if err != nil {
-		return unusable(dir, err)
+		return openError(dir, err)
 	}
 	found, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	switch {

@@ -27,7 +27,7 @@ type health struct {
 // for one.
 func NewStore(d Disk, detect time.Duration, log *zap.Logger, changed func(hangs bool)) *Store {
 	h := &health{log: log, changed: changed, lost: make(chan error, 1)}
-	h.watchdog = newWatchdog(hangLimit(detect), h.notes)
+	h.watchdog = newWatchdog(hangLimit(detect), h.recordCondition)
 	return &Store{Disk: d, health: h}
 }
 
@@ -73,8 +73,8 @@ func (s *Store) Trouble() []string {
 	return trouble
 }
 
-// ended records and logs the result of a write.
-func (h *health) ended(err error) {
+// recordWrite records and logs the result of a write.
+func (h *health) recordWrite(err error) {
 	if err == nil && h.full.Load() {
 		return // a term or a vote still fits where an entry does not
 	}
@@ -92,8 +92,8 @@ func (h *health) ended(err error) {
 	}
 }
 
-// notes records and logs a change of condition reported by the watchdog.
-func (h *health) notes(c Condition) {
+// recordCondition records and logs a change of condition reported by the watchdog.
+func (h *health) recordCondition(c Condition) {
 	before := h.condition.Swap(&c)
 	switch {
 	case c.Hangs:

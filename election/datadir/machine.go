@@ -44,7 +44,7 @@ func (m hardware) differs(before hardware) string {
 	switch {
 	case m.id != "" && before.id != "" && !strings.EqualFold(m.id, before.id):
 		return fmt.Sprintf("its machine-id is %s, and was %s", m.id, before.id)
-	case m.uuid != "" && before.uuid != "" && plainUUID(m.uuid) != plainUUID(before.uuid):
+	case m.uuid != "" && before.uuid != "" && normalizeUUID(m.uuid) != normalizeUUID(before.uuid):
 		return fmt.Sprintf("its hardware UUID is %s, and was %s", m.uuid, before.uuid)
 	}
 	return ""
@@ -55,16 +55,16 @@ func (m hardware) with(before hardware) hardware {
 	return hardware{cmp.Or(m.id, before.id), cmp.Or(m.uuid, before.uuid)}
 }
 
-// plainUUID normalizes a machine's UUID, which kernels and hypervisors report
+// normalizeUUID normalizes a machine's UUID, which kernels and hypervisors report
 // in different forms. The result is in lower case. The first three fields may
 // have either byte order, so it picks the one that sorts first. (SMBIOS 3.7,
 // section 7.2.1, requires little-endian since version 2.6, but not all
 // hypervisors comply; see dmi_save_uuid in Linux.)
-func plainUUID(uuid string) string {
+func normalizeUUID(uuid string) string {
 	u := strings.ToLower(uuid)
 	if len(u) != len("00112233-4455-6677-8899-aabbccddeeff") {
 		return u
 	}
-	turned := u[6:8] + u[4:6] + u[2:4] + u[0:2] + "-" + u[11:13] + u[9:11] + "-" + u[16:18] + u[14:16] + u[18:]
-	return min(u, turned)
+	swapped := u[6:8] + u[4:6] + u[2:4] + u[0:2] + "-" + u[11:13] + u[9:11] + "-" + u[16:18] + u[14:16] + u[18:]
+	return min(u, swapped)
 }

@@ -25,7 +25,7 @@ type Store struct {
 	health  *health     // nil disables monitoring
 	started atomic.Bool // Raft is running on its own goroutines
 
-	given     atomic.Bool // a write has failed; no more are attempted
+	disabled  atomic.Bool // a write has failed; no more are attempted
 	truncated atomic.Bool // the log's tail was deleted and nothing has been appended since
 }
 
@@ -35,7 +35,7 @@ const keyIdentity = "vipd/identity"
 func (s *Store) SetUint64(key []byte, value uint64) error {
 	err := s.write(func() error { return s.Disk.SetUint64(key, value) })
 	if err != nil && s.started.Load() {
-		s.giveUp(err)
+		s.disableWrites(err)
 		runtime.Goexit() // otherwise Raft's main loop would panic without a useful message
 	}
 	return err
@@ -110,7 +110,7 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 	case err == nil:
 		s.truncated.Store(false)
 	case s.truncated.Load():
-		s.giveUp(err)
+		s.disableWrites(err)
 	}
 	return err
 }
@@ -165,27 +165,27 @@ func (w *watchedSink) Close() error {
 
 // write runs one write under the watchdog and records its result.
 func (s *Store) write(f func() error) error {
-	if s.given.Load() {
-		return errGivenUp
+	if s.disabled.Load() {
+		return errWritesDisabled
 	}
 	if s.health != nil {
 		defer s.health.watchdog.watch()()
 	}
 	err := inspect.Contain(f)
 	if s.health != nil {
-		s.health.ended(err)
+		s.health.recordWrite(err)
 	}
 	if err != nil && !isFull(err) {
-		s.giveUp(err) // bbolt would carry on as if the write had succeeded
+		s.disableWrites(err) // bbolt would carry on as if the write had succeeded
 	}
 	return err
 }
 
-var errGivenUp = errors.New("a write before has failed")
+var errWritesDisabled = errors.New("a write before has failed")
 
-// giveUp disables all writes, because the content of the disk is now unknown.
-func (s *Store) giveUp(err error) {
-	if s.health != nil && !s.given.Swap(true) {
+// disableWrites disables all writes, because the content of the disk is now unknown.
+func (s *Store) disableWrites(err error) {
+	if s.health != nil && !s.disabled.Swap(true) {
 		s.health.lost <- hint.New(fmt.Sprintf("data directory: a write failed: %v", err), WayOut(err, "see `dmesg` for errors of the disk; the daemon that is started next checks the files"))
 	}
 }

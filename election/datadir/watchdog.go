@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// calm is how long after a slow write the disk is considered healthy again.
-const calm = 10 * time.Second
+// recoveryPeriod is how long after a slow write the disk is considered healthy again.
+const recoveryPeriod = 10 * time.Second
 
 // hangLimit returns the time after which a write counts as hung. It is long
 // enough for a busy disk, and at least the failure detection timeout.
@@ -30,23 +30,23 @@ type Writes struct {
 // watchdog detects hung writes. It costs nothing while the disk is idle, and so
 // cannot detect that an idle disk hangs.
 type watchdog struct {
-	limit time.Duration   // per write, see [hangLimit]
-	tell  func(Condition) // called for each change, in order; must not block
+	limit    time.Duration   // per write, see [hangLimit]
+	onChange func(Condition) // called for each change, in order; must not block
 
 	// A channel used as the lock for the fields below. A sync.Mutex would stop
-	// virtual time (testing/synctest) while [watchdog.tell] waits.
-	token chan struct{}
-	begun []*time.Time  // start times of the pending writes, oldest first
-	ended time.Time     // when the last slow write completed
-	took  time.Duration // how long the last slow write took
-	last  Condition
-	count Writes
-	timer *time.Timer // calls [watchdog.look] at the next time-based change of condition
+	// virtual time (testing/synctest) while [watchdog.onChange] waits.
+	lock    chan struct{}
+	pending []*time.Time  // start times of the pending writes, oldest first
+	ended   time.Time     // when the last slow write completed
+	took    time.Duration // how long the last slow write took
+	last    Condition
+	count   Writes
+	timer   *time.Timer // calls [watchdog.check] at the next time-based change of condition
 }
 
 func newWatchdog(limit time.Duration, tell func(Condition)) *watchdog {
-	w := &watchdog{limit: limit, tell: tell, token: make(chan struct{}, 1)}
-	w.timer = time.AfterFunc(time.Hour, w.look)
+	w := &watchdog{limit: limit, onChange: tell, lock: make(chan struct{}, 1)}
+	w.timer = time.AfterFunc(time.Hour, w.check)
 	w.timer.Stop()
 	return w
 }
@@ -55,18 +55,18 @@ func newWatchdog(limit time.Duration, tell func(Condition)) *watchdog {
 // function when it completes.
 func (w *watchdog) watch() (ended func()) {
 	began := time.Now()
-	w.token <- struct{}{}
-	defer func() { <-w.token }()
-	w.begun = append(w.begun, &began)
+	w.lock <- struct{}{}
+	defer func() { <-w.lock }()
+	w.pending = append(w.pending, &began)
 	w.update(began)
-	return func() { w.ends(&began) }
+	return func() { w.finish(&began) }
 }
 
-func (w *watchdog) ends(began *time.Time) {
+func (w *watchdog) finish(began *time.Time) {
 	now := time.Now()
-	w.token <- struct{}{}
-	defer func() { <-w.token }()
-	w.begun = slices.DeleteFunc(w.begun, func(b *time.Time) bool { return b == began })
+	w.lock <- struct{}{}
+	defer func() { <-w.lock }()
+	w.pending = slices.DeleteFunc(w.pending, func(b *time.Time) bool { return b == began })
 	took := now.Sub(*began)
 	if took >= w.limit {
 		w.ended, w.took = now, took
@@ -75,15 +75,15 @@ func (w *watchdog) ends(began *time.Time) {
 	w.update(now)
 }
 
-func (w *watchdog) look() {
-	w.token <- struct{}{}
-	defer func() { <-w.token }()
+func (w *watchdog) check() {
+	w.lock <- struct{}{}
+	defer func() { <-w.lock }()
 	w.update(time.Now())
 }
 
 func (w *watchdog) writes() Writes {
-	w.token <- struct{}{}
-	defer func() { <-w.token }()
+	w.lock <- struct{}{}
+	defer func() { <-w.lock }()
 	return w.count
 }
 
@@ -97,7 +97,7 @@ func (w *watchdog) update(now time.Time) {
 		if w.last = c; c.Hangs {
 			w.count.Hangs++
 		}
-		w.tell(c)
+		w.onChange(c)
 	}
 	w.timer.Stop()
 	if next > 0 {
@@ -108,12 +108,12 @@ func (w *watchdog) update(now time.Time) {
 // condition returns the disk's condition and the time until it may change on
 // its own, or 0 if only a write can change it.
 func (w *watchdog) condition(now time.Time) (c Condition, next time.Duration) {
-	if len(w.begun) > 0 {
-		if next = w.begun[0].Add(w.limit).Sub(now); next <= 0 {
-			return Condition{true, "data directory: a write hangs since " + w.begun[0].Format(time.TimeOnly)}, 0
+	if len(w.pending) > 0 {
+		if next = w.pending[0].Add(w.limit).Sub(now); next <= 0 {
+			return Condition{true, "data directory: a write hangs since " + w.pending[0].Format(time.TimeOnly)}, 0
 		}
 	}
-	if rest := w.ended.Add(calm).Sub(now); rest > 0 {
+	if rest := w.ended.Add(recoveryPeriod).Sub(now); rest > 0 {
 		if next == 0 || rest < next {
 			next = rest
 		}
@@ -125,7 +125,7 @@ func (w *watchdog) condition(now time.Time) (c Condition, next time.Duration) {
 // SetDetect replaces the failure detection timeout that [NewStore] got.
 func (s *Store) SetDetect(detect time.Duration) {
 	w := s.health.watchdog
-	w.token <- struct{}{}
-	defer func() { <-w.token }()
+	w.lock <- struct{}{}
+	defer func() { <-w.lock }()
 	w.limit = hangLimit(detect)
 }

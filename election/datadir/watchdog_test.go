@@ -34,11 +34,11 @@ func TestTheWatchdogTellsOfAHangOnceAndOfItsEnd(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		first()
 		second()
-		time.Sleep(calm - time.Second)
+		time.Sleep(recoveryPeriod - time.Second)
 		third := w.watch()
 		time.Sleep(2 * time.Second)
 		third()
-		time.Sleep(2 * calm)
+		time.Sleep(2 * recoveryPeriod)
 		w.stop()
 		synctest.Wait()
 		if want := []string{"a write hangs", "one was late", "a write hangs", "one was late", "all is well"}; !slices.Equal(told, want) {

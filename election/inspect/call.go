@@ -49,16 +49,16 @@ func installSnapshot(c *raft.InstallSnapshotRequest, own uint64) error {
 
 // Raft permanently adopts any term that a peer sends, and the largest term
 // wraps around to 0. Real elections reach neither limit: at one per
-// millisecond, maxLeap takes 34 years.
+// millisecond, maxTermJump takes 34 years.
 const (
-	MaxTerm = 1 << 62 // the highest accepted term
-	maxLeap = 1 << 40 // maximum lead over the local term, so that one RPC cannot exhaust the terms
+	MaxTerm     = 1 << 62 // the highest accepted term
+	maxTermJump = 1 << 40 // maximum lead over the local term, so that one RPC cannot exhaust the terms
 )
 
 // Term rejects an implausible term from a peer. own is the local term. If it is
 // 0, this member is new and accepts any term up to [MaxTerm].
 func Term(term, own uint64) error {
-	if term > MaxTerm || own > 0 && term > own+maxLeap {
+	if term > MaxTerm || own > 0 && term > own+maxTermJump {
 		return fmt.Errorf("term %d is none", term)
 	}
 	return nil

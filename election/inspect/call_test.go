@@ -9,7 +9,7 @@ import (
 // One call can't bring a term from which the cluster does not recover.
 func TestATermFarAwayIsNotBelieved(t *testing.T) {
 	for own, terms := range map[uint64]map[uint64]bool{
-		5: {6: true, 5 + maxLeap: true, 6 + maxLeap: false, MaxTerm: false},
+		5: {6: true, 5 + maxTermJump: true, 6 + maxTermJump: false, MaxTerm: false},
 		0: {MaxTerm: true, MaxTerm + 1: false}, // a new host may join a cluster in any term
 	} {
 		for term, want := range terms {

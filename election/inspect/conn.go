@@ -32,7 +32,7 @@ func (l Layer) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := newBounded(&parts{Conn: conn, timeout: l.Patience}, 1, 1)
+	b := newValidatingConn(&parts{Conn: conn, timeout: l.Patience}, 1, 1)
 	if known, ok := conn.(interface{ CallerID() string }); ok {
 		b.caller = known.CallerID()
 	}
@@ -45,38 +45,38 @@ func (l Layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	return newBounded(&parts{Conn: conn}, 0, 2), nil
+	return newValidatingConn(&parts{Conn: conn}, 0, 2), nil
 }
 
-// keptBuffer is the largest buffer, in bytes, that a connection keeps between
+// maxKeptBuffer is the largest buffer, in bytes, that a connection keeps between
 // messages.
-const keptBuffer = 8 << 10
+const maxKeptBuffer = 8 << 10
 
-// bounded is a connection that validates each message before Raft reads its
+// validatingConn is a connection that validates each message before Raft reads its
 // first byte, because Raft's decoder allocates whatever size a length field
 // claims. Requests and responses alternate, so everything read between two
 // writes is one message. It consists of a fixed number of raw bytes and
 // MessagePack values, followed by snapshot data if there is any.
-type bounded struct {
+type validatingConn struct {
 	*parts
 	bytes, values int64
 	caller        string        // the client's ID; "" on the client side
 	in            *bufio.Reader // reads from [parts]
-	seen          bytes.Buffer  // validated by [bounded.look] but not yet read by Raft
-	begun         bool
+	seen          bytes.Buffer  // validated by [validatingConn.validate] but not yet read by Raft
+	validated     bool
 }
 
-func newBounded(p *parts, bytes, values int64) *bounded {
-	return &bounded{parts: p, bytes: bytes, values: values, in: bufio.NewReader(p)}
+func newValidatingConn(p *parts, bytes, values int64) *validatingConn {
+	return &validatingConn{parts: p, bytes: bytes, values: values, in: bufio.NewReader(p)}
 }
 
 // Read reads part of a request or response.
-func (c *bounded) Read(b []byte) (int, error) {
-	if !c.begun {
-		if err := c.look(); err != nil {
+func (c *validatingConn) Read(b []byte) (int, error) {
+	if !c.validated {
+		if err := c.validate(); err != nil {
 			return 0, err
 		}
-		c.begun = true
+		c.validated = true
 	}
 	if c.seen.Len() > 0 {
 		return c.seen.Read(b)
@@ -84,16 +84,16 @@ func (c *bounded) Read(b []byte) (int, error) {
 	return c.in.Read(b)
 }
 
-func (c *bounded) look() error {
-	if c.seen.Reset(); c.seen.Cap() > keptBuffer {
+func (c *validatingConn) validate() error {
+	if c.seen.Reset(); c.seen.Cap() > maxKeptBuffer {
 		c.seen = bytes.Buffer{}
 	}
-	s := &skimmer{in: c.in, seen: &c.seen}
+	s := &scanner{in: c.in, seen: &c.seen}
 	if err := s.skip(c.bytes); err != nil {
 		return err
 	}
 	if c.caller != "" {
-		return s.command(c.caller, c.seen.Bytes()[0] == stampedCall)
+		return s.command(c.caller, c.seen.Bytes()[0] == rpcTimeoutNow)
 	}
 	for range c.values {
 		if err := s.value(0); err != nil {
@@ -103,17 +103,17 @@ func (c *bounded) look() error {
 	return nil
 }
 
-// stampedCall is the type byte of TimeoutNow (rpcTimeoutNow in Raft's
+// rpcTimeoutNow is the type byte of TimeoutNow (rpcTimeoutNow in Raft's
 // net_transport.go), see [StampSize].
-const stampedCall = 3
+const rpcTimeoutNow = 3
 
 // StampSize is the length of the prefix of the sender's ID in a TimeoutNow
 // request. The prefix is the term in which the sender abdicated.
 const StampSize = 8
 
 // Write writes a request or response.
-func (c *bounded) Write(b []byte) (int, error) {
-	c.begun = false
+func (c *validatingConn) Write(b []byte) (int, error) {
+	c.validated = false
 	return c.parts.Write(b)
 }
 

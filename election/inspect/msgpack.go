@@ -8,10 +8,10 @@ import (
 	"io"
 )
 
-// skimmer scans MessagePack values
+// scanner scans MessagePack values
 // (https://github.com/msgpack/msgpack/blob/master/spec.md) without decoding
 // them. It only checks that they are complete and not too numerous.
-type skimmer struct {
+type scanner struct {
 	in     *bufio.Reader
 	seen   *bytes.Buffer // all bytes that were read
 	values int
@@ -20,7 +20,7 @@ type skimmer struct {
 // Value returns an error unless value is a complete MessagePack value, with no
 // more elements or nesting than Raft writes.
 func Value(value []byte) error {
-	s := &skimmer{in: bufio.NewReader(bytes.NewReader(value)), seen: new(bytes.Buffer)}
+	s := &scanner{in: bufio.NewReader(bytes.NewReader(value)), seen: new(bytes.Buffer)}
 	if err := s.value(0); !errors.Is(err, io.EOF) {
 		return err
 	}
@@ -31,7 +31,7 @@ func Value(value []byte) error {
 // certificate. It only accepts what Raft writes, a fixmap with fixstr keys.
 // With any other encoding, Raft's decoder might read a different ID than this
 // check does.
-func (s *skimmer) command(caller string, stamped bool) error {
+func (s *scanner) command(caller string, stamped bool) error {
 	fields, err := s.number(1)
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func (s *skimmer) command(caller string, stamped bool) error {
 var errNoCommand = errors.New("this is no call of raft")
 
 // text reads a fixstr, a string of less than 32 bytes.
-func (s *skimmer) text() (string, error) {
+func (s *scanner) text() (string, error) {
 	kind, err := s.number(1)
 	if err != nil {
 		return "", err
@@ -92,7 +92,7 @@ const (
 	maxDepth  = 16
 )
 
-func (s *skimmer) value(depth int) error {
+func (s *scanner) value(depth int) error {
 	if s.values++; s.values > maxValues || depth > maxDepth {
 		return fmt.Errorf("a call or an answer has more than %d values, or more than %d in one another", maxValues, maxDepth)
 	}
@@ -115,7 +115,7 @@ func (s *skimmer) value(depth int) error {
 }
 
 // long scans the rest of a value that is not of a fix type.
-func (s *skimmer) long(kind int64, depth int) error {
+func (s *scanner) long(kind int64, depth int) error {
 	switch kind {
 	case 0xcc, 0xd0: // numbers
 		return s.skip(1)
@@ -143,7 +143,7 @@ func (s *skimmer) long(kind int64, depth int) error {
 	return s.skip(n)
 }
 
-func (s *skimmer) list(n int64, depth int) error {
+func (s *scanner) list(n int64, depth int) error {
 	for range n {
 		if err := s.value(depth + 1); err != nil {
 			return err
@@ -153,7 +153,7 @@ func (s *skimmer) list(n int64, depth int) error {
 }
 
 // number reads a big-endian number of up to four bytes.
-func (s *skimmer) number(width int) (n int64, err error) {
+func (s *scanner) number(width int) (n int64, err error) {
 	for range width {
 		b, err := s.in.ReadByte()
 		if err != nil {
@@ -165,7 +165,7 @@ func (s *skimmer) number(width int) (n int64, err error) {
 	return n, nil
 }
 
-func (s *skimmer) skip(n int64) error {
+func (s *scanner) skip(n int64) error {
 	_, err := io.CopyN(s.seen, s.in, n)
 	return err
 }

@@ -19,7 +19,7 @@ func TestEachKindOfValueIsReadWhole(t *testing.T) {
 		"nothing in lists, maps and texts": "\x93\x90\x80\xa0",
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &skimmer{in: bufio.NewReader(strings.NewReader(value + "rest")), seen: new(bytes.Buffer)}
+			s := &scanner{in: bufio.NewReader(strings.NewReader(value + "rest")), seen: new(bytes.Buffer)}
 			if err := s.value(0); err != nil {
 				t.Fatal(err)
 			}

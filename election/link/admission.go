@@ -13,11 +13,11 @@ import (
 // have their own limits, so a flood from other addresses cannot lock members
 // out. TCP verifies the source address, except against an on-path attacker.
 const (
-	unauthenticatedAtOnce = 64  // concurrent handshakes, all non-members together
-	unauthenticatedRate   = 50  // connections per second, all non-members together
-	hostRate              = 25  // connections per second, each non-member
-	memberAtOnce          = 32  // concurrent handshakes, each member
-	memberRate            = 200 // connections per second, each member; members retry aggressively
+	maxUnauthenticatedHandshakes = 64  // concurrent handshakes, all non-members together
+	unauthenticatedRate          = 50  // connections per second, all non-members together
+	hostRate                     = 25  // connections per second, each non-member
+	maxMemberHandshakes          = 32  // concurrent handshakes, each member
+	memberRate                   = 200 // connections per second, each member; members retry aggressively
 )
 
 // admission limits the rate and concurrency of incoming handshakes. The rates
@@ -29,16 +29,16 @@ type admission struct {
 	now             func() time.Time
 	unauthenticated *connlimit.Limiter[netip.Prefix]
 
-	mu      sync.Mutex
-	members map[netip.Addr]*connlimit.Limiter[netip.Prefix]
-	second  time.Time            // start of the current one-second window
-	counted int                  // non-member connections in the window
-	came    map[netip.Prefix]int // connections in the window, by source
+	mu          sync.Mutex
+	members     map[netip.Addr]*connlimit.Limiter[netip.Prefix]
+	windowStart time.Time            // start of the current one-second window
+	counted     int                  // non-member connections in the window
+	bySource    map[netip.Prefix]int // connections in the window, by source
 }
 
 func newAdmission(isMember func(netip.Addr) bool) *admission {
 	return &admission{
-		isMember: isMember, now: time.Now, unauthenticated: connlimit.New[netip.Prefix](unauthenticatedAtOnce),
+		isMember: isMember, now: time.Now, unauthenticated: connlimit.New[netip.Prefix](maxUnauthenticatedHandshakes),
 		members: make(map[netip.Addr]*connlimit.Limiter[netip.Prefix]),
 	}
 }
@@ -49,7 +49,7 @@ func newAdmission(isMember func(netip.Addr) bool) *admission {
 func (a *admission) enter(conn net.Conn) (*connlimit.Conn[netip.Prefix], bool) {
 	from := connlimit.Origin(conn.RemoteAddr())
 	limiter := a.limiter(conn.RemoteAddr())
-	if !a.inTime(from, limiter == a.unauthenticated) {
+	if !a.allowRate(from, limiter == a.unauthenticated) {
 		return nil, false
 	}
 	return limiter.Add(conn, from), true
@@ -65,27 +65,27 @@ func (a *admission) limiter(caller net.Addr) *connlimit.Limiter[netip.Prefix] {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.members[address] == nil {
-		a.members[address] = connlimit.New[netip.Prefix](memberAtOnce)
+		a.members[address] = connlimit.New[netip.Prefix](maxMemberHandshakes)
 	}
 	return a.members[address]
 }
 
-// inTime reports whether a connection from this source is within the rate
+// allowRate reports whether a connection from this source is within the rate
 // limits, and counts it if so.
-func (a *admission) inTime(from netip.Prefix, unauthenticated bool) bool {
+func (a *admission) allowRate(from netip.Prefix, unauthenticated bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if now := a.now(); now.Sub(a.second) >= time.Second || now.Before(a.second) {
-		a.second, a.counted, a.came = now, 0, make(map[netip.Prefix]int)
+	if now := a.now(); now.Sub(a.windowStart) >= time.Second || now.Before(a.windowStart) {
+		a.windowStart, a.counted, a.bySource = now, 0, make(map[netip.Prefix]int)
 	}
 	switch {
-	case !unauthenticated && a.came[from] >= memberRate:
+	case !unauthenticated && a.bySource[from] >= memberRate:
 		return false
-	case unauthenticated && (a.came[from] >= hostRate || a.counted >= unauthenticatedRate):
+	case unauthenticated && (a.bySource[from] >= hostRate || a.counted >= unauthenticatedRate):
 		return false
 	case unauthenticated:
 		a.counted++
 	}
-	a.came[from]++
+	a.bySource[from]++
 	return true
 }

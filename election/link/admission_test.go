@@ -66,10 +66,10 @@ func TestHowManyHandshakesMayBeUnderWay(t *testing.T) {
 		hosts []string
 		want  int
 	}{
-		"a stranger":     {[]string{aStranger}, unauthenticatedAtOnce},
-		"a member":       {[]string{aMember}, memberAtOnce},
-		"many strangers": {manyHosts(), unauthenticatedAtOnce},
-		"both":           {append(manyHosts(), aMember), unauthenticatedAtOnce + memberAtOnce},
+		"a stranger":     {[]string{aStranger}, maxUnauthenticatedHandshakes},
+		"a member":       {[]string{aMember}, maxMemberHandshakes},
+		"many strangers": {manyHosts(), maxUnauthenticatedHandshakes},
+		"both":           {append(manyHosts(), aMember), maxUnauthenticatedHandshakes + maxMemberHandshakes},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -141,7 +141,7 @@ func TestAMemberGetsThroughBesideAFloodFromItsHost(t *testing.T) {
 		d.time = d.time.Add(time.Second)
 	}
 	own := d.let(1, aMember)
-	d.let(memberAtOnce-1, aMember)
+	d.let(maxMemberHandshakes-1, aMember)
 	if len(own) != 1 || stillOpen(own) != 1 {
 		t.Errorf("of the member's own %d came in and %d stayed", len(own), stillOpen(own))
 	}

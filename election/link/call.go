@@ -25,16 +25,16 @@ func (l *Lane) Connect(ctx context.Context, address, protocol string, keys trust
 
 // dial is Connect with a separate context, reaching, for establishing the TCP
 // connection.
-func (l *Lane) dial(ctx, reaching context.Context, address, protocol string, keys trust.Keys) (net.Conn, error) {
-	if l.mute.now() {
+func (l *Lane) dial(ctx, dialCtx context.Context, address, protocol string, keys trust.Keys) (net.Conn, error) {
+	if l.mute.active() {
 		return nil, errMute
 	}
-	plain, err := l.cfg.Dial(reaching, address)
+	plain, err := l.cfg.Dial(dialCtx, address)
 	if err != nil {
 		return nil, err
 	}
 	conn := l.track(asRawConn(plain), func() {})
-	secure, err := l.introduce(ctx, conn, address, protocol, keys)
+	secure, err := l.handshake(ctx, conn, address, protocol, keys)
 	if err != nil {
 		_ = conn.Close()
 		return nil, err
@@ -42,16 +42,16 @@ func (l *Lane) dial(ctx, reaching context.Context, address, protocol string, key
 	return secure, nil
 }
 
-// mostHandshakes limits the concurrent outgoing handshakes to one member,
+// maxHandshakes limits the concurrent outgoing handshakes to one member,
 // across all groups. When many groups hold elections on a busy host, more would
 // only slow each other down until all time out and are retried. The limit is
 // per member, because a stalled member completes none.
-const mostHandshakes = 4
+const maxHandshakes = 4
 
-// awaitTurn waits for a free handshake slot for address. The caller must call
+// acquireHandshakeSlot waits for a free handshake slot for address. The caller must call
 // end after the handshake.
-func (p *Port) awaitTurn(ctx context.Context, address string) (end func(), err error) {
-	kept, _ := p.shaking.LoadOrStore(address, make(chan struct{}, mostHandshakes))
+func (p *Port) acquireHandshakeSlot(ctx context.Context, address string) (end func(), err error) {
+	kept, _ := p.handshakeSlots.LoadOrStore(address, make(chan struct{}, maxHandshakes))
 	turns := kept.(chan struct{}) //nolint:forcetypeassert // nothing else is stored
 	select {
 	case turns <- struct{}{}:
@@ -61,8 +61,8 @@ func (p *Port) awaitTurn(ctx context.Context, address string) (end func(), err e
 	}
 }
 
-func (l *Lane) introduce(ctx context.Context, conn *tracked, address, protocol string, keys trust.Keys) (net.Conn, error) {
-	end, err := l.awaitTurn(ctx, address)
+func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protocol string, keys trust.Keys) (net.Conn, error) {
+	end, err := l.acquireHandshakeSlot(ctx, address)
 	if err != nil {
 		return nil, err
 	}
@@ -84,28 +84,28 @@ func (l *Lane) introduce(ctx context.Context, conn *tracked, address, protocol s
 		return nil, l.refusal(address, w.refusal(address))
 	}
 	if w.Away {
-		return nil, errAway
+		return nil, errGroupNotRunning
 	}
 	if trust.IsRaft(protocol) {
 		if err := l.expects(peer, address); err != nil {
 			return nil, fmt.Errorf("%s: %w", address, err)
 		}
-		l.beating.Store(address, w.Beats)
+		l.supportsBeats.Store(address, w.Beats)
 		peer.Joins = false // the peer is a member now and will soon replace its join certificate
 	}
 	if !stop() || !l.identify(conn, peer, l) {
 		return nil, net.ErrClosed
 	}
 	_ = conn.SetDeadline(time.Time{})
-	l.lost.answered(address, nil)
-	return &identified{secure, peer}, nil
+	l.sightings.recordOutgoing(address, nil)
+	return &authenticatedConn{secure, peer}, nil
 }
 
 // ConnectBeats opens a connection for batched heartbeats. It fails immediately
 // if the member's version does not support [trust.Beats], or if no Raft
 // connection has shown that yet.
 func (l *Lane) ConnectBeats(ctx context.Context, address string) (net.Conn, error) {
-	if speaks, _ := l.beating.Load(address); speaks != true {
+	if speaks, _ := l.supportsBeats.Load(address); speaks != true {
 		return nil, errors.New("the member takes no beats")
 	}
 	return l.Connect(ctx, address, trust.Beats, l.cfg.Keys())
@@ -117,13 +117,13 @@ func (p *Port) untrusted(address string, err error) error {
 	if !ok {
 		return err
 	}
-	p.lost.answered(address, reason)
+	p.sightings.recordOutgoing(address, reason)
 	return p.refusal(address, Refuse(reason, fmt.Sprintf("%s: %v", address, reason), reason.Hint()))
 }
 
 // refusal records that another host refused this host, and returns err.
 func (p *Port) refusal(address string, err *RefusedError) error {
-	if p.refusedBy.news(address, err, time.Now()) != "" {
+	if p.refusedBy.shouldLog(address, err, time.Now()) != "" {
 		p.cfg.Log.Warn("refused by another host", zap.String("reason", err.Error()), zap.String("hint", hint.Of(err)))
 	}
 	p.mu.Lock()

@@ -9,14 +9,14 @@ func TestAMemberGetsFewHandshakesAtATime(t *testing.T) {
 	var p Port
 	begin := func(ctx context.Context, address string) func() {
 		t.Helper()
-		end, err := p.awaitTurn(ctx, address)
+		end, err := p.acquireHandshakeSlot(ctx, address)
 		if (err != nil) != (ctx.Err() != nil) {
 			t.Errorf("a handshake with %s: %v", address, err)
 		}
 		return end
 	}
 	var end func()
-	for range mostHandshakes {
+	for range maxHandshakes {
 		end = begin(t.Context(), "10.11.12.5:7600")
 	}
 	over, cancel := context.WithCancel(t.Context())

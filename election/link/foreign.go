@@ -8,12 +8,12 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// noticed is how long a sighting stays valid. Members connect to each other
+// sightingTTL is how long a sighting stays valid. Members connect to each other
 // constantly.
-const noticed = 10 * time.Minute
+const sightingTTL = 10 * time.Minute
 
-// foreign records handshakes that suggest that a member has lost its data.
-type foreign struct {
+// foreignHosts records handshakes that suggest that a member has lost its data.
+type foreignHosts struct {
 	mu sync.Mutex
 	// The last host that connected to this host as a member while it belonged to
 	// no cluster.
@@ -27,9 +27,9 @@ type sighting struct {
 	at   time.Time
 }
 
-func (s sighting) counts() bool { return s.host != "" && time.Since(s.at) < noticed }
+func (s sighting) isValid() bool { return s.host != "" && time.Since(s.at) < sightingTTL }
 
-func (l *foreign) isCalled(by string, err error) {
+func (l *foreignHosts) recordIncoming(by string, err error) {
 	if !errors.Is(err, trust.ErrTakenForMember) {
 		return
 	}
@@ -38,8 +38,8 @@ func (l *foreign) isCalled(by string, err error) {
 	l.caller = sighting{host: by, at: time.Now()}
 }
 
-// answered records the result of an outgoing handshake.
-func (l *foreign) answered(address string, err error) {
+// recordOutgoing records the result of an outgoing handshake.
+func (l *foreignHosts) recordOutgoing(address string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.called, address)
@@ -55,10 +55,10 @@ func (l *foreign) answered(address string, err error) {
 // connected to this host as a member although it belonged to no cluster. It
 // returns "" if none did.
 func (p *Port) TakenForMemberBy() string {
-	l := &p.lost
+	l := &p.sightings
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.caller.counts() {
+	if !l.caller.isValid() {
 		return ""
 	}
 	return l.caller.host
@@ -68,10 +68,10 @@ func (p *Port) TakenForMemberBy() string {
 // a member's address is not part of this cluster. It returns nil if it is, or
 // if this host has not dialled the address in the last 10 min.
 func (p *Port) Foreign(address string) error {
-	l := &p.lost
+	l := &p.sightings
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if seen := l.called[address]; seen.counts() {
+	if seen := l.called[address]; seen.isValid() {
 		return seen.why
 	}
 	return nil

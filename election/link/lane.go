@@ -24,7 +24,7 @@ type Lane struct {
 	expects Expects
 	raft    *queue
 	members *queue
-	mute    muteness
+	mute    muteTimer
 }
 
 // Lane opens a group's lane. The caller must close it before opening another
@@ -46,11 +46,11 @@ func (l *Lane) Members() net.Listener { return l.members }
 // network and the handshake. A new leader calls itself just when time and CPU
 // are scarce. id is this host's ID.
 func (l *Lane) Inside(id string) (net.Conn, error) {
-	if l.mute.now() {
+	if l.mute.active() {
 		return nil, errMute
 	}
 	here, there := net.Pipe()
-	go l.members.put(&identified{there, trust.Peer{ID: id, Protocol: trust.Members, Group: l.group}})
+	go l.members.put(&authenticatedConn{there, trust.Peer{ID: id, Protocol: trust.Members, Group: l.group}})
 	return here, nil
 }
 
@@ -69,8 +69,8 @@ func (l *Lane) Close() {
 	l.Drop(func(p trust.Peer) bool { return p.Group != l.group })
 }
 
-// errAway means that the peer is not running the group, or not yet.
-var errAway = errors.New("that host does not take part in the group now")
+// errGroupNotRunning means that the peer is not running the group, or not yet.
+var errGroupNotRunning = errors.New("that host does not take part in the group now")
 
 // raftLayer adapts a lane to [raft.StreamLayer].
 type raftLayer struct {
@@ -90,7 +90,7 @@ func (r raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.
 		case <-ctx.Done():
 		}
 	}()
-	reaching, stop := context.WithTimeout(ctx, timeout/4)
+	dialCtx, stop := context.WithTimeout(ctx, timeout/4)
 	defer stop()
-	return r.lane.dial(ctx, reaching, string(address), trust.Raft, r.lane.cfg.Keys())
+	return r.lane.dial(ctx, dialCtx, string(address), trust.Raft, r.lane.cfg.Keys())
 }

@@ -9,10 +9,10 @@ import (
 
 var errMute = errors.New("this host is silent because of a drill")
 
-// muteness records until when a lane is muted.
-type muteness struct{ until atomic.Pointer[time.Time] }
+// muteTimer records until when a lane is muted.
+type muteTimer struct{ until atomic.Pointer[time.Time] }
 
-func (m *muteness) now() bool {
+func (m *muteTimer) active() bool {
 	until := m.until.Load()
 	return until != nil && time.Now().Before(*until)
 }
@@ -27,20 +27,20 @@ func (l *Lane) Mute(d time.Duration) {
 }
 
 // IsMute reports whether the lane is muted.
-func (l *Lane) IsMute() bool { return l.mute.now() }
+func (l *Lane) IsMute() bool { return l.mute.active() }
 
-func (c *tracked) isMute() bool { return c.lane != nil && c.lane.IsMute() }
+func (c *trackedConn) isMute() bool { return c.lane != nil && c.lane.IsMute() }
 
 // Read reads from the connection. It discards the data while the lane is muted.
-func (c *tracked) Read(b []byte) (int, error) {
+func (c *trackedConn) Read(b []byte) (int, error) {
 	for {
 		n, err := c.Conn.Read(b)
 		switch {
 		case err != nil:
 			return n, err
 		case c.isMute():
-			c.broke.Store(true)
-		case c.broke.Load():
+			c.broken.Store(true)
+		case c.broken.Load():
 			return 0, io.ErrUnexpectedEOF
 		default:
 			return n, nil
@@ -49,12 +49,12 @@ func (c *tracked) Read(b []byte) (int, error) {
 }
 
 // Write writes to the connection. It discards the data while the lane is muted.
-func (c *tracked) Write(b []byte) (int, error) {
+func (c *trackedConn) Write(b []byte) (int, error) {
 	switch {
 	case c.isMute():
-		c.broke.Store(true)
+		c.broken.Store(true)
 		return len(b), nil
-	case c.broke.Load():
+	case c.broken.Load():
 		return 0, io.ErrUnexpectedEOF
 	}
 	return c.Conn.Write(b)

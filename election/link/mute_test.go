@@ -15,7 +15,7 @@ import (
 func TestWhatIsSaidInASilenceNeverArrives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lane := &Lane{Port: &Port{open: make(map[net.Conn]trust.Peer)}}
-		ends := func() (*tracked, net.Conn) {
+		ends := func() (*trackedConn, net.Conn) {
 			here, there := net.Pipe()
 			conn := lane.track(here, func() {})
 			conn.lane = lane
@@ -47,7 +47,7 @@ func TestWhatIsSaidInASilenceNeverArrives(t *testing.T) {
 		if _, err := spoken.Write([]byte("more")); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Errorf("after the silence Write returns %v", err)
 		}
-		if lane.mute.now() || idle.broke.Load() {
+		if lane.mute.active() || idle.broken.Load() {
 			t.Error("the silence has no end, or has broken a connection on which nothing was lost")
 		}
 	})

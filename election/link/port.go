@@ -39,19 +39,19 @@ type Port struct {
 
 	refusing  refusals // rejections of clients by this host
 	refusedBy refusals // rejections of this host by others
-	lost      foreign
+	sightings foreignHosts
 
 	beats           *queue
 	unauthenticated *queue
 	serving         sync.WaitGroup
 
-	mu        sync.Mutex
-	lanes     map[string]*Lane        // by group
-	open      map[net.Conn]trust.Peer // nil after Close; the Peer is zero until the handshake completes
-	refused   *RefusedError           // the last rejection of this host by a member
-	refusedAt time.Time
-	beating   sync.Map // address → bool: the member supports batched heartbeats
-	shaking   sync.Map // address → chan struct{}: semaphore for outgoing handshakes, see awaitTurn
+	mu             sync.Mutex
+	lanes          map[string]*Lane        // by group
+	open           map[net.Conn]trust.Peer // nil after Close; the Peer is zero until the handshake completes
+	refused        *RefusedError           // the last rejection of this host by a member
+	refusedAt      time.Time
+	supportsBeats  sync.Map // address → bool: the member supports batched heartbeats
+	handshakeSlots sync.Map // address → chan struct{}: semaphore for outgoing handshakes, see acquireHandshakeSlot
 }
 
 // New returns a port that accepts no connections until [Port.Open]. The caller
@@ -95,27 +95,27 @@ func (p *Port) accept() {
 			continue
 		}
 		caller := newUnauthenticated(admitted)
-		p.serving.Go(func() { p.greet(caller, p.track(caller, admitted.Exempt)) })
+		p.serving.Go(func() { p.serveConn(caller, p.track(caller, admitted.Exempt)) })
 	}
 }
 
-// greet authenticates and authorizes a client, sends the welcome message, and
+// serveConn authenticates and authorizes a client, sends the welcome message, and
 // dispatches the connection by protocol.
-func (p *Port) greet(caller *unauthenticated, conn *tracked) {
+func (p *Port) serveConn(caller *unauthenticated, conn *trackedConn) {
 	ctx, cancel := context.WithTimeout(context.Background(), HandshakeTimeout)
 	defer cancel()
 	_ = conn.SetDeadline(time.Now().Add(HandshakeTimeout))
 	secure, peer, err := p.cfg.Wire.Server(ctx, conn, p.cfg.Keys())
 	if err != nil {
-		p.lost.isCalled(HostOf(conn.RemoteAddr()), err)
-		p.tell(conn.RemoteAddr(), err)
+		p.sightings.recordIncoming(HostOf(conn.RemoteAddr()), err)
+		p.logRefusal(conn.RemoteAddr(), err)
 		_ = conn.Close()
 		return
 	}
 	lane := p.laneOf(peer)
 	w := welcome{Away: lane == nil, Beats: true}
 	if err = p.cfg.Admits(peer); err != nil {
-		p.tell(conn.RemoteAddr(), err)
+		p.logRefusal(conn.RemoteAddr(), err)
 		w.Refused, w.Removed = err.Error(), errors.Is(err, cluster.ErrRemoved)
 	}
 	if err := writeFrame(secure, w); err != nil || w.Refused != "" || !p.identify(conn, peer, lane) {
@@ -124,10 +124,10 @@ func (p *Port) greet(caller *unauthenticated, conn *tracked) {
 	}
 	_ = conn.SetDeadline(time.Time{})
 	if trust.IsRaft(peer.Protocol) || peer.Protocol == trust.Members {
-		caller.recognise()
-		conn.leave()
+		caller.liftLimits()
+		conn.release()
 	}
-	known := &identified{secure, peer}
+	known := &authenticatedConn{secure, peer}
 	switch peer.Protocol {
 	case trust.Raft:
 		lane.raft.put(known)
@@ -148,31 +148,31 @@ func (p *Port) laneOf(peer trust.Peer) *Lane {
 	return p.lanes[peer.Group]
 }
 
-// identified is a connection with an authenticated peer.
-type identified struct {
+// authenticatedConn is a connection with an authenticated peer.
+type authenticatedConn struct {
 	net.Conn
 	peer trust.Peer
 }
 
 // CallerID returns the peer's member ID, which each of its requests must name
 // as the sender.
-func (c *identified) CallerID() string { return c.peer.ID }
+func (c *authenticatedConn) CallerID() string { return c.peer.ID }
 
 // PeerOf returns the authenticated peer of a connection that came from a Port.
 func PeerOf(conn net.Conn) trust.Peer {
-	if known, ok := conn.(*identified); ok {
+	if known, ok := conn.(*authenticatedConn); ok {
 		return known.peer
 	}
 	return trust.Peer{}
 }
 
-// tell logs why this host rejected a client.
-func (p *Port) tell(peer net.Addr, err error) {
+// logRefusal logs why this host rejected a client.
+func (p *Port) logRefusal(peer net.Addr, err error) {
 	if errors.Is(err, trust.ErrGone) {
 		return
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
-		err = errSilent
+		err = errHandshakeTimeout
 	}
 	host := HostOf(peer)
 	if reason := p.News(host, err); reason != "" {
@@ -182,9 +182,11 @@ func (p *Port) tell(peer net.Addr, err error) {
 
 // News deduplicates and rate-limits logs about rejected clients. It returns the
 // text to log, or "" to log nothing.
-func (p *Port) News(host string, err error) string { return p.refusing.news(host, err, time.Now()) }
+func (p *Port) News(host string, err error) string {
+	return p.refusing.shouldLog(host, err, time.Now())
+}
 
-var errSilent = errors.New("the caller did not say in time who it is")
+var errHandshakeTimeout = errors.New("the caller did not say in time who it is")
 
 // HostOf returns address without the port.
 func HostOf(address net.Addr) string {
@@ -230,7 +232,7 @@ func (p *Port) Drop(trusted func(trust.Peer) bool) {
 }
 
 // track registers conn until it is closed.
-func (p *Port) track(conn net.Conn, leave func()) *tracked {
+func (p *Port) track(conn net.Conn, leave func()) *trackedConn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.open == nil {
@@ -238,12 +240,12 @@ func (p *Port) track(conn net.Conn, leave func()) *tracked {
 	} else {
 		p.open[conn] = trust.Peer{}
 	}
-	return &tracked{Conn: conn, port: p, leave: leave}
+	return &trackedConn{Conn: conn, port: p, release: leave}
 }
 
 // identify records a connection's peer. It returns false if the connection or
 // its lane has been closed.
-func (p *Port) identify(conn *tracked, peer trust.Peer, lane *Lane) bool {
+func (p *Port) identify(conn *trackedConn, peer trust.Peer, lane *Lane) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	_, ok := p.open[conn.Conn]
@@ -254,19 +256,19 @@ func (p *Port) identify(conn *tracked, peer trust.Peer, lane *Lane) bool {
 	return ok
 }
 
-type tracked struct {
+type trackedConn struct {
 	net.Conn
-	port  *Port
-	lane  *Lane       // nil until the peer is authenticated
-	leave func()      // releases the connection's admission slot
-	broke atomic.Bool // data was discarded, see [Lane.Mute]
+	port    *Port
+	lane    *Lane       // nil until the peer is authenticated
+	release func()      // releases the connection's admission slot
+	broken  atomic.Bool // data was discarded, see [Lane.Mute]
 }
 
 // Close closes and unregisters the connection.
-func (c *tracked) Close() error {
+func (c *trackedConn) Close() error {
 	c.port.mu.Lock()
 	delete(c.port.open, c.Conn)
 	c.port.mu.Unlock()
-	c.leave()
+	c.release()
 	return c.Conn.Close()
 }

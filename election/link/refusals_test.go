@@ -22,10 +22,10 @@ func TestARefusalIsLoggedOnceForEachReason(t *testing.T) {
 		{"10.11.12.5", "removed", 0, "removed"},
 		{"10.11.12.5", "no TLS", 0, ""}, // by turns
 		{"10.11.12.6", "no TLS", 0, "no TLS"},
-		{"10.11.12.5", "no TLS", refusalsFor, "no TLS"},
+		{"10.11.12.5", "no TLS", refusalWindow, "no TLS"},
 	} {
 		now = now.Add(step.after)
-		if got := c.news(step.host, errors.New(step.reason), now); got != step.want {
+		if got := c.shouldLog(step.host, errors.New(step.reason), now); got != step.want {
 			t.Errorf("step %d: got %q, want %q", i, got, step.want)
 		}
 	}
@@ -42,7 +42,7 @@ func TestWhoSaysSomethingElseEachTimeDoesNotFillTheLog(t *testing.T) {
 			told := 0
 			for i := range 10_000 {
 				long := fmt.Errorf("%d%s", i, strings.Repeat("ü", 1000))
-				text := c.news(fmt.Sprint(i%test.hosts), long, time.Unix(0, 0))
+				text := c.shouldLog(fmt.Sprint(i%test.hosts), long, time.Unix(0, 0))
 				if utf8.RuneCountInString(text) > 300 {
 					t.Fatalf("%d characters", utf8.RuneCountInString(text))
 				}

@@ -30,11 +30,11 @@ func TestConnectionsSendSmallPacketsAndNoticeAHostThatVanishes(t *testing.T) {
 			}
 			defer accepted.Close()
 			for name, conn := range map[string]net.Conn{"called": called, "accepted": accepted} {
-				if size := option(t, conn, unix.IPPROTO_TCP, unix.TCP_MAXSEG); size > segment {
-					t.Errorf("%s: sends up to %d bytes in a packet, want %d at most", name, size, segment)
+				if size := option(t, conn, unix.IPPROTO_TCP, unix.TCP_MAXSEG); size > maxSegmentSize {
+					t.Errorf("%s: sends up to %d bytes in a packet, want %d at most", name, size, maxSegmentSize)
 				}
-				if after := option(t, conn, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT); after != int(goneAfter/time.Millisecond) {
-					t.Errorf("%s: waits %d ms for a host that is silent, want %s", name, after, goneAfter)
+				if after := option(t, conn, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT); after != int(userTimeout/time.Millisecond) {
+					t.Errorf("%s: waits %d ms for a host that is silent, want %s", name, after, userTimeout)
 				}
 				if option(t, conn, unix.SOL_SOCKET, unix.SO_KEEPALIVE) == 0 {
 					t.Errorf("%s: a host that vanishes while nothing is under way is not noticed", name)

@@ -19,17 +19,17 @@ const (
 // busy.
 type unauthenticated struct {
 	net.Conn
-	end   *time.Timer
-	heard atomic.Int64 // bytes received
-	known atomic.Bool
+	end      *time.Timer
+	received atomic.Int64 // bytes received
+	known    atomic.Bool
 }
 
 func newUnauthenticated(conn net.Conn) *unauthenticated {
 	return &unauthenticated{Conn: conn, end: time.AfterFunc(unauthenticatedTimeout, func() { _ = conn.Close() })}
 }
 
-// recognise lifts the limits once the client has authenticated as a member.
-func (s *unauthenticated) recognise() {
+// liftLimits lifts the limits once the client has authenticated as a member.
+func (s *unauthenticated) liftLimits() {
 	s.end.Stop()
 	s.known.Store(true)
 }
@@ -37,8 +37,8 @@ func (s *unauthenticated) recognise() {
 // Read reads from the connection, and fails once the client has sent too much.
 func (s *unauthenticated) Read(b []byte) (int, error) {
 	n, err := s.Conn.Read(b)
-	if s.heard.Add(int64(n)) > maxUnauthenticated && !s.known.Load() {
-		return 0, errTooMuch
+	if s.received.Add(int64(n)) > maxUnauthenticated && !s.known.Load() {
+		return 0, errReadLimit
 	}
 	return n, err
 }
@@ -49,4 +49,4 @@ func (s *unauthenticated) Close() error {
 	return s.Conn.Close()
 }
 
-var errTooMuch = errors.New("the caller says more than one has to say who is no member")
+var errReadLimit = errors.New("the caller says more than one has to say who is no member")

@@ -30,7 +30,7 @@ func TestAStrangerHasFewWords(t *testing.T) {
 		known bool
 		want  error
 	}{
-		"a stranger": {false, errTooMuch},
+		"a stranger": {false, errReadLimit},
 		"a member":   {true, nil},
 	}
 	for name, test := range tests {
@@ -40,7 +40,7 @@ func TestAStrangerHasFewWords(t *testing.T) {
 				s := newUnauthenticated(ours)
 				defer s.Close()
 				if test.known {
-					s.recognise()
+					s.liftLimits()
 				}
 				go func() {
 					_, _ = theirs.Write(make([]byte, 2*maxUnauthenticated))

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// shown lists the Raft warnings and errors that operators need because nothing
+// operatorMessages lists the Raft warnings and errors that operators need because nothing
 // else reports them: unreadable data on disk, and snapshots that cannot be
 // taken or installed.
 //
@@ -19,7 +19,7 @@ import (
 // members, lost leases and leaders itself, and package datadir reports failed
 // writes. Much of what Raft calls an error is normal while a host is down or
 // catching up. testdata/messages.txt lists all messages.
-func shown() []string {
+func operatorMessages() []string {
 	return []string{
 		"failed to get last log index", "failed to get last vote term", "failed to get last vote candidate",
 		"failed to get log", "failed to get log entry", "failed to get previous log", "failed to append entry",
@@ -28,9 +28,9 @@ func shown() []string {
 	}
 }
 
-// isUsual reports whether a line's fields contain an expected error, such as a
+// isExpected reports whether a line's fields contain an expected error, such as a
 // compacted log entry or a postponed snapshot.
-func isUsual(details []any) bool {
+func isExpected(details []any) bool {
 	return slices.ContainsFunc(details, func(detail any) bool {
 		err, ok := detail.(error)
 		return ok && (errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, raft.ErrNothingNewToSnapshot) || errors.Is(err, raft.ErrRaftShutdown) ||
@@ -38,8 +38,8 @@ func isUsual(details []any) bool {
 	})
 }
 
-func matters(message string, details []any) bool {
-	return slices.Contains(shown(), message) && !isUsual(details)
+func isForOperator(message string, details []any) bool {
+	return slices.Contains(operatorMessages(), message) && !isExpected(details)
 }
 
 // raftLogger forwards Raft's log lines to zap. The zap core must not block,
@@ -59,7 +59,7 @@ func New(log *zap.Logger) hclog.Logger {
 // Error logs at error level if operators need the line, and at debug level
 // otherwise.
 func (l raftLogger) Error(msg string, args ...any) {
-	if matters(msg, args) {
+	if isForOperator(msg, args) {
 		l.log.Errorw("raft: "+msg, args...)
 		return
 	}
@@ -69,7 +69,7 @@ func (l raftLogger) Error(msg string, args ...any) {
 // Warn logs at warning level if operators need the line, and at debug level
 // otherwise.
 func (l raftLogger) Warn(msg string, args ...any) {
-	if matters(msg, args) {
+	if isForOperator(msg, args) {
 		l.log.Warnw("raft: "+msg, args...)
 		return
 	}

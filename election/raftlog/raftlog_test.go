@@ -55,7 +55,7 @@ func TestOnlyWhatNobodyElseTellsIsShown(t *testing.T) {
 // errors. Then somebody has to decide which of them an operator needs, and run the test with -update.
 func TestEachWarningOfRaftWasDecidedOn(t *testing.T) {
 	said := warnings(t)
-	for _, message := range shown() {
+	for _, message := range operatorMessages() {
 		if !slices.Contains(said, message) {
 			t.Errorf("raft does not say %q", message)
 		}
@@ -63,7 +63,7 @@ func TestEachWarningOfRaftWasDecidedOn(t *testing.T) {
 	var list strings.Builder
 	for _, message := range said {
 		level := "debug"
-		if matters(message, nil) {
+		if isForOperator(message, nil) {
 			level = "shown"
 		}
 		fmt.Fprintf(&list, "%s  %s\n", level, message)

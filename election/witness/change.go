@@ -37,13 +37,13 @@ func (v *Voter) change(age time.Duration, apply func(*object) bool) (written, er
 	select {
 	case v.changes <- c:
 	case <-v.ending:
-		return written{}, errEnded
+		return written{}, errStopped
 	}
 	return <-c.done, c.err
 }
 
-// look calls f with a version of the object that was current at most age ago.
-func (v *Voter) look(age time.Duration, f func(*object)) error {
+// read calls f with a version of the object that was current at most age ago.
+func (v *Voter) read(age time.Duration, f func(*object)) error {
 	_, err := v.change(age, func(o *object) bool {
 		f(o)
 		return false
@@ -53,7 +53,7 @@ func (v *Voter) look(age time.Duration, f func(*object)) error {
 
 // Answers reports whether the object is readable. It blocks for up to twice
 // storeTimeout.
-func (v *Voter) Answers() bool { return v.look(1, func(*object) {}) == nil }
+func (v *Voter) Answers() bool { return v.read(1, func(*object) {}) == nil }
 
 // work applies the queued changes until ctx is done.
 func (v *Voter) work(ctx context.Context) {
@@ -147,20 +147,20 @@ func (v *Voter) swap(ctx context.Context, is store.Version, next *object) (writt
 // of the changes. Once the object was rolled back it fails permanently, because
 // nothing that it has said since can be trusted.
 func (v *Voter) newest(ctx context.Context, waiting []*change) (seen, error) {
-	if v.isSetBack() {
-		return seen{}, errSetBack
+	if v.isRolledBack() {
+		return seen{}, errRolledBack
 	}
 	s, now := v.last(), v.Now()
 	if s.object != nil && !s.stale && !slices.ContainsFunc(waiting, func(c *change) bool { return c.age != 0 && now.Sub(s.fresh) > c.age }) {
 		return s, nil
 	}
 	content, version, err := v.Register.Read(ctx, s.version)
-	return v.learn(now, content, version, err)
+	return v.recordRead(now, content, version, err)
 }
 
-// learn records the result of a read that was sent at sent. A version counts as
+// recordRead records the result of a read that was sent at sent. A version counts as
 // observed from the moment its read completes (Rule "stored vote").
-func (v *Voter) learn(sent lease.Instant, content []byte, version store.Version, err error) (seen, error) {
+func (v *Voter) recordRead(sent lease.Instant, content []byte, version store.Version, err error) (seen, error) {
 	now := v.Now()
 	var o *object
 	if err == nil {
@@ -175,7 +175,7 @@ func (v *Voter) learn(sent lease.Instant, content []byte, version store.Version,
 	case errors.Is(err, store.ErrNone):
 		err = errGone
 	case err == nil && v.seen.object != nil && o.Count < v.seen.Count:
-		v.store.lost, err = true, errSetBack
+		v.store.lost, err = true, errRolledBack
 	}
 	if v.store.note(sent, now, err); err != nil || unchanged {
 		return v.seen, err
@@ -190,8 +190,8 @@ func (v *Voter) learn(sent lease.Instant, content []byte, version store.Version,
 
 // Errors for a deleted or rolled-back object.
 var (
-	errGone    = hint.New("the object of the witness is gone", "while both hosts are up, type `vipd witness remove` and then `vipd witness add`; and see who deletes objects there")
-	errSetBack = hint.New("the object of the witness was set back to an earlier version", "while both hosts are up, type `vipd witness remove` and then `vipd witness add`; and switch off what restores or replicates objects there")
+	errGone       = hint.New("the object of the witness is gone", "while both hosts are up, type `vipd witness remove` and then `vipd witness add`; and see who deletes objects there")
+	errRolledBack = hint.New("the object of the witness was set back to an earlier version", "while both hosts are up, type `vipd witness remove` and then `vipd witness add`; and switch off what restores or replicates objects there")
 )
 
 // The rules that builds for mutation tests can disable, see package lease.

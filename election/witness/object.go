@@ -54,8 +54,8 @@ func (o *object) matches(index, term uint64) bool {
 	return i < uint64(len(o.Entries)) && o.Entries[i].Term == term
 }
 
-// follow adopts a leader's or candidate's term if it is newer.
-func (o *object) follow(term uint64) {
+// adoptTerm adopts a leader's or candidate's term if it is newer.
+func (o *object) adoptTerm(term uint64) {
 	if term > o.Term {
 		o.Term, o.Vote = term, ""
 	}
@@ -109,16 +109,16 @@ func (o *object) compact(committed uint64) {
 	o.install(s)
 }
 
-// lists reports whether id is in the log's latest configuration. It need not be
+// hasMember reports whether id is in the log's latest configuration. It need not be
 // a voter there: only voters request votes, so the entry that promotes it
 // exists and has just not arrived.
-func (o *object) lists(id raft.ServerID) bool {
+func (o *object) hasMember(id raft.ServerID) bool {
 	return slices.ContainsFunc(o.configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 }
 
-// elects reports whether a and b form a quorum in the log's latest
+// isQuorum reports whether a and b form a quorum in the log's latest
 // configuration.
-func (o *object) elects(a, b raft.ServerID) bool {
+func (o *object) isQuorum(a, b raft.ServerID) bool {
 	voters := lease.Voters(o.configuration())
 	rest := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool { return id == a || id == b })
 	return len(rest) < len(voters)-len(voters)/2

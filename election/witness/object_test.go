@@ -63,7 +63,7 @@ func TestTheWitnessAnswersLeadersAsAFollowerOfRaftDoes(t *testing.T) {
 				}
 				got := o.matches(args.PrevLogEntry, args.PrevLogTerm)
 				if got {
-					o.follow(term)
+					o.adoptTerm(term)
 					o.append(args.Entries)
 				}
 				last, _ := o.last()
@@ -113,7 +113,7 @@ func TestTheSnapshotOfTheWitnessIsThatOfAMember(t *testing.T) {
 	if index, _ := o.last(); index != 100 || !o.matches(100, 1) || !o.matches(5, 1) || o.matches(101, 1) {
 		t.Errorf("the log ends with %d", index)
 	}
-	if !o.lists(self) || o.lists("b") {
+	if !o.hasMember(self) || o.hasMember("b") {
 		t.Error("the configuration is lost")
 	}
 }
@@ -161,11 +161,11 @@ func TestTheWitnessStandsOnlyWhereItsVoteAndThatOfTheHostAreAMajority(t *testing
 		o := &object{Snapshot: snapshot{Configuration: raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{
 			{ID: "a", Suffrage: c.host}, {ID: "b", Suffrage: c.other}, {ID: "store-1", Suffrage: c.witness},
 		}})}}
-		if got := o.elects("store-1", "a"); got != c.want {
+		if got := o.isQuorum("store-1", "a"); got != c.want {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
-	if new(object).elects("store-1", "a") {
+	if new(object).isQuorum("store-1", "a") {
 		t.Error("an empty log elects")
 	}
 }

@@ -94,9 +94,9 @@ func (v *Voter) renewal() time.Duration { return lease.StoredDetect(v.Protocol.D
 
 // Run serves the object until ctx is done.
 func (v *Voter) Run(ctx context.Context) {
-	v.running.Go(func() { v.keep(ctx) })
+	v.running.Go(func() { v.maintain(ctx) })
 	v.work(ctx)
-	close(v.ending) // [Voter.keep] may be waiting for a change
+	close(v.ending) // [Voter.maintain] may be waiting for a change
 	v.running.Wait()
 }
 
@@ -115,9 +115,9 @@ func (v *Voter) last() seen {
 // the store. Such a response implies no promise.
 func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.AppendEntriesResponse, err error) {
 	resp = raft.AppendEntriesResponse{RPCHeader: v.header(), Term: args.Term}
-	v.countVote(args.Term)
+	v.creditVote(args.Term)
 	if len(args.Entries) == 0 {
-		if err := v.silence(); err != nil {
+		if err := v.checkReachable(); err != nil {
 			return resp, err
 		}
 		o := v.last().object
@@ -134,14 +134,14 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 		if !resp.Success || len(args.Entries) == 0 {
 			return false
 		}
-		o.follow(args.Term)
+		o.adoptTerm(args.Term)
 		o.append(args.Entries)
 		resp.LastLog, _ = o.last()
 		o.compact(min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries))))
 		return true
 	})
 	if err == nil && resp.Success {
-		v.count(args.Term, w)
+		v.creditWrite(args.Term, w)
 	}
 	return resp, err
 }
@@ -159,30 +159,30 @@ func (v *Voter) InstallSnapshot(args *raft.InstallSnapshotRequest, data io.Reade
 		if resp.Success = resp.Term == args.Term; !resp.Success {
 			return false
 		}
-		o.follow(args.Term)
+		o.adoptTerm(args.Term)
 		o.install(snapshot{args.LastLogIndex, args.LastLogTerm, args.Configuration, args.ConfigurationIndex, state})
 		return true
 	})
 	if err == nil && resp.Success {
-		v.count(args.Term, w)
+		v.creditWrite(args.Term, w)
 	}
 	return resp, err
 }
 
 // RequestPreVote handles the request of this host as a candidate. If the
 // witness's log is more up to date, the witness campaigns itself, see
-// [Voter.stand]. An unreachable store counts as a rejection.
+// [Voter.campaign]. An unreachable store counts as a rejection.
 func (v *Voter) RequestPreVote(args *raft.RequestPreVoteRequest) (resp raft.RequestPreVoteResponse) {
 	resp = raft.RequestPreVoteResponse{RPCHeader: v.header(), Term: args.Term}
 	ahead := false
-	err := v.look(v.renewal()/10, func(o *object) {
+	err := v.read(v.renewal()/10, func(o *object) {
 		resp.Term = max(args.Term, o.Term)
-		free := v.free(o)
+		free := v.mayTakeVote(o)
 		ahead = free && o.ahead(args.LastLogIndex, args.LastLogTerm)
 		resp.Granted = free && !ahead && o.Term <= args.Term
 	})
 	if resp.Granted = resp.Granted && err == nil; err == nil && ahead {
-		v.stand(args)
+		v.campaign(args)
 	}
 	return resp
 }
@@ -195,7 +195,7 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 		w, err := v.change(v.renewal()/10, func(o *object) bool {
 			resp.Term = max(args.Term, o.Term)
 			resp.Granted = o.Term < args.Term || o.Term == args.Term && (o.Vote == "" || o.Vote == v.Self)
-			resp.Granted = resp.Granted && v.Raft.Term() == args.Term && v.free(o) && !o.ahead(args.LastLogIndex, args.LastLogTerm)
+			resp.Granted = resp.Granted && v.Raft.Term() == args.Term && v.mayTakeVote(o) && !o.ahead(args.LastLogIndex, args.LastLogTerm)
 			if !resp.Granted || o.Term == args.Term && o.Vote == v.Self {
 				return false
 			}
@@ -215,19 +215,19 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-v.ending:
-			return resp, errEnded
+			return resp, errStopped
 		}
 	}
 }
 
-// free reports whether this host may take the witness's vote (Rule "stored
+// mayTakeVote reports whether this host may take the witness's vote (Rule "stored
 // vote"): it is promised to nobody else, or this host has observed this exact
 // version for longer than a promise lasts. It is called just before a write is
 // sent.
-func (v *Voter) free(o *object) bool {
+func (v *Voter) mayTakeVote(o *object) bool {
 	s := v.last()
 	unchanged := s.since != 0 && v.Now().Sub(s.since) >= v.promise()
-	return o.lists(v.Self) && (o.Promised == "" || o.Promised == v.Self || unchanged || leftOut(ruleObservation))
+	return o.hasMember(v.Self) && (o.Promised == "" || o.Promised == v.Self || unchanged || leftOut(ruleObservation))
 }
 
 // noteVote records a vote, whose promise counts once this host is the leader of
@@ -240,9 +240,9 @@ func (v *Voter) noteVote(term uint64, w written) {
 	}
 }
 
-// countVote credits the promise that came with a vote to the leader of that
+// creditVote credits the promise that came with a vote to the leader of that
 // term.
-func (v *Voter) countVote(term uint64) {
+func (v *Voter) creditVote(term uint64) {
 	v.mu.Lock()
 	voted := v.vote
 	if voted.term == term {
@@ -250,16 +250,16 @@ func (v *Voter) countVote(term uint64) {
 	}
 	v.mu.Unlock()
 	if voted.term == term {
-		v.count(term, voted.written)
+		v.creditWrite(term, voted.written)
 	}
 }
 
-// count credits a write to the lease of term if it promised the witness's vote
+// creditWrite credits a write to the lease of term if it promised the witness's vote
 // to this host.
-func (v *Voter) count(term uint64, w written) {
+func (v *Voter) creditWrite(term uint64, w written) {
 	if w.promised != 0 {
 		v.Protocol.Stored.Written(v.ID, term, w.sent, w.promised)
 	}
 }
 
-var errEnded = errors.New("this host does not call the witness any more")
+var errStopped = errors.New("this host does not call the witness any more")

@@ -49,7 +49,7 @@ var targets = []target{
 	{
 		dir: "agent", slow: "^$", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go"},
 		tests:     []string{"fence_test.go", "step_test.go", "lease_test.go", "property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go"},
-		functions: []string{"Step", "noteLease", "noteDrift", "hold", "letGo", "unbind", "cleared", "clear", "noteClaimed", "noteFenced", "mayHold", "mayBind"},
+		functions: []string{"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind"},
 	},
 	{
 		dir: "vip", files: []string{"gate.go", "binder.go"}, tests: []string{"program_test.go", "subnet_test.go", "binder_test.go", "clear_test.go", "drift_test.go"},

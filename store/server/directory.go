@@ -54,15 +54,15 @@ func (d Directory) Admit(cluster string) (store.Token, error) {
 	if err != nil {
 		return store.Token{}, err
 	}
-	if err := d.makeFolder(d.folders()); err != nil {
+	if err := d.makeDir(d.folders()); err != nil {
 		return store.Token{}, err
 	}
-	if err := d.makeFolder(d.cluster(cluster)); err != nil {
+	if err := d.makeDir(d.cluster(cluster)); err != nil {
 		return store.Token{}, err
 	}
 	t := store.NewToken(pin)
 	sum := t.Hash()
-	return t, d.keep(filepath.Join(d.cluster(cluster), tokenFile), []byte(hex.EncodeToString(sum[:])))
+	return t, d.writeFile(filepath.Join(d.cluster(cluster), tokenFile), []byte(hex.EncodeToString(sum[:])))
 }
 
 // Expel deletes all of a cluster's data, including any witness.
@@ -119,22 +119,22 @@ func (d Directory) admits(cluster, secret string) bool {
 	return err == nil && subtle.ConstantTimeCompare(want, []byte(hex.EncodeToString(sum[:]))) == 1
 }
 
-// keep atomically writes a file owned by the directory's owner. Operators
+// writeFile atomically writes a file owned by the directory's owner. Operators
 // create tokens as root, but the server need not run as root.
-func (d Directory) keep(file string, content []byte) error {
+func (d Directory) writeFile(file string, content []byte) error {
 	part, err := os.OpenFile(file+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = part.Write(content)
-	if err := errors.Join(err, d.give(part.Name()), part.Sync(), part.Close()); err != nil {
+	if err := errors.Join(err, d.chown(part.Name()), part.Sync(), part.Close()); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(part.Name(), file), syncFolder(filepath.Dir(file)))
+	return errors.Join(os.Rename(part.Name(), file), syncDir(filepath.Dir(file)))
 }
 
-// syncFolder makes a directory's entries durable (fsync(2)).
-func syncFolder(name string) error {
+// syncDir makes a directory's entries durable (fsync(2)).
+func syncDir(name string) error {
 	folder, err := os.Open(name) //nolint:gosec // isName has seen the name
 	if err != nil {
 		return err
@@ -142,16 +142,16 @@ func syncFolder(name string) error {
 	return errors.Join(folder.Sync(), folder.Close())
 }
 
-// makeFolder creates a directory, or completes an interrupted creation.
-func (d Directory) makeFolder(name string) error {
+// makeDir creates a directory, or completes an interrupted creation.
+func (d Directory) makeDir(name string) error {
 	if err := os.Mkdir(name, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return errors.Join(d.give(name), syncFolder(filepath.Dir(name)))
+	return errors.Join(d.chown(name), syncDir(filepath.Dir(name)))
 }
 
-// give changes a file's owner to the directory's.
-func (d Directory) give(name string) error {
+// chown changes a file's owner to the directory's.
+func (d Directory) chown(name string) error {
 	info, err := os.Stat(string(d))
 	if err != nil {
 		return err
@@ -189,7 +189,7 @@ func (d Directory) sweep() error {
 	}
 	clusters, wrong := filepath.Glob(d.cluster("*"))
 	for _, cluster := range clusters {
-		err = errors.Join(err, syncFolder(cluster))
+		err = errors.Join(err, syncDir(cluster))
 	}
 	return errors.Join(err, wrong)
 }

@@ -45,5 +45,5 @@ func (d Directory) markFormat() error {
 	if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return d.keep(file, fmt.Appendln(nil, format))
+	return d.writeFile(file, fmt.Appendln(nil, format))
 }

@@ -56,10 +56,10 @@ func (d Directory) certify(certificate, key string) error {
 	if err != nil {
 		return err
 	}
-	if err := d.keep(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})); err != nil {
+	if err := d.writeFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})); err != nil {
 		return err
 	}
-	return d.keep(certificate, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: public}))
+	return d.writeFile(certificate, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: public}))
 }
 
 // pin returns the key hash that tokens carry.

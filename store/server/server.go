@@ -21,11 +21,11 @@ import (
 )
 
 const (
-	maxConnections = 1000
-	maxHeader      = 8 << 10 // bytes
-	idle           = 2 * time.Minute
-	request        = 30 * time.Second // for a request and its response
-	farewell       = 5 * time.Second  // for requests in flight at shutdown
+	maxConnections  = 1000
+	maxHeader       = 8 << 10 // bytes
+	idleTimeout     = 2 * time.Minute
+	requestTimeout  = 30 * time.Second // for a request and its response
+	shutdownTimeout = 5 * time.Second  // for requests in flight at shutdown
 )
 
 // server is the HTTP handler.
@@ -59,7 +59,7 @@ func Serve(ctx context.Context, listener net.Listener, identity *tls.Config, d D
 	defer stop(nil)
 	s := &http.Server{
 		Handler:           &server{directory: d, log: log, stop: stop, tenants: make(map[string]*tenant)},
-		ReadHeaderTimeout: request, ReadTimeout: request, WriteTimeout: request, IdleTimeout: idle,
+		ReadHeaderTimeout: requestTimeout, ReadTimeout: requestTimeout, WriteTimeout: requestTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxHeader, ErrorLog: zap.NewStdLog(log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))), // unauthenticated clients can trigger these lines
 	}
 	ended := make(chan error, 1)
@@ -70,7 +70,7 @@ func Serve(ctx context.Context, listener net.Listener, identity *tls.Config, d D
 		return err
 	case <-ctx.Done():
 	}
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewell)
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
 	if err := s.Shutdown(last); err != nil {
 		log.Warn("some requests were not finished", zap.Error(err))
@@ -79,7 +79,7 @@ func Serve(ctx context.Context, listener net.Listener, identity *tls.Config, d D
 	if err := <-ended; !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
-	if failed, ok := errors.AsType[*unsettled](context.Cause(ctx)); ok {
+	if failed, ok := errors.AsType[*syncError](context.Cause(ctx)); ok {
 		return fmt.Errorf("the disk does not keep what is written: %w", failed)
 	}
 	return nil
@@ -101,7 +101,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		return
 	}
-	if failed, ok := errors.AsType[*unsettled](err); ok {
+	if failed, ok := errors.AsType[*syncError](err); ok {
 		s.stop(failed)
 	}
 	f, ok := errors.AsType[failure](err)
@@ -123,7 +123,7 @@ func (s *server) answer(w http.ResponseWriter, r *http.Request, cluster, registe
 		return failure{http.StatusUnauthorized, "InvalidToken"}
 	}
 	t := s.tenant(cluster)
-	if !t.mayAsk(time.Now()) {
+	if !t.allow(time.Now()) {
 		return failure{http.StatusTooManyRequests, "SlowDown"}
 	}
 	if !isName(register) {
@@ -157,11 +157,11 @@ func (s *server) tenant(name string) *tenant {
 }
 
 func get(w http.ResponseWriter, r *http.Request, t *tenant, register string) error {
-	if err := t.take(r.Context()); err != nil {
+	if err := t.acquire(r.Context()); err != nil {
 		return err
 	}
 	version, content, err := t.open(register)
-	<-t.turn
+	<-t.lock
 	if err != nil {
 		return err
 	}

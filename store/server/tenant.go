@@ -29,36 +29,36 @@ const (
 // tenant is a cluster's state in a running server.
 type tenant struct {
 	folder string
-	turn   chan struct{} // lock for reading or changing registers
+	lock   chan struct{} // lock for reading or changing registers
 
 	mu     sync.Mutex
-	credit float64 // token bucket, as of [tenant.filled]
+	tokens float64 // token bucket, as of [tenant.filled]
 	filled time.Time
 }
 
 func newTenant(folder string) *tenant {
-	return &tenant{folder: folder, turn: make(chan struct{}, 1), credit: maxBurst, filled: time.Now()}
+	return &tenant{folder: folder, lock: make(chan struct{}, 1), tokens: maxBurst, filled: time.Now()}
 }
 
-// mayAsk takes a token from the bucket, and reports whether the request is
+// allow takes a token from the bucket, and reports whether the request is
 // within the rate limit.
-func (t *tenant) mayAsk(now time.Time) bool {
+func (t *tenant) allow(now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.credit = min(maxBurst, t.credit+maxRate*now.Sub(t.filled).Seconds())
+	t.tokens = min(maxBurst, t.tokens+maxRate*now.Sub(t.filled).Seconds())
 	t.filled = now
-	if t.credit < 1 {
+	if t.tokens < 1 {
 		return false
 	}
-	t.credit--
+	t.tokens--
 	return true
 }
 
-// take acquires the lock. The caller releases it by receiving from
-// [tenant.turn].
-func (t *tenant) take(ctx context.Context) error {
+// acquire acquires the lock. The caller releases it by receiving from
+// [tenant.lock].
+func (t *tenant) acquire(ctx context.Context) error {
 	select {
-	case t.turn <- struct{}{}:
+	case t.lock <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -121,7 +121,7 @@ func (t *tenant) swap(ctx context.Context, register string, content io.Reader, h
 		return "", err
 	}
 	defer os.Remove(upload) // fails harmlessly after the rename
-	if err := t.take(ctx); err != nil {
+	if err := t.acquire(ctx); err != nil {
 		return "", err
 	}
 	now, old, err := t.open(register)
@@ -138,40 +138,40 @@ func (t *tenant) swap(ctx context.Context, register string, content io.Reader, h
 		err = os.Rename(upload, t.file(register)) //nolint:gosec // isName has seen the name
 	}
 	if err != nil {
-		<-t.turn
+		<-t.lock
 		return "", err
 	}
-	return version, t.settle()
+	return version, t.syncAndRelease()
 }
 
 // remove deletes a register.
 func (t *tenant) remove(ctx context.Context, register string) error {
-	if err := t.take(ctx); err != nil {
+	if err := t.acquire(ctx); err != nil {
 		return err
 	}
 	if err := os.Remove(t.file(register)); err != nil { //nolint:gosec // isName has seen the name
-		<-t.turn
+		<-t.lock
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
 		return err
 	}
-	return t.settle()
+	return t.syncAndRelease()
 }
 
-// settle makes a change durable and releases the lock. If the sync fails, the
+// syncAndRelease makes a change durable and releases the lock. If the sync fails, the
 // state after a crash is unknown, so it keeps the lock to stop anyone from
 // reading data that may not last.
-func (t *tenant) settle() error {
-	if err := syncFolder(t.folder); err != nil {
-		return &unsettled{err}
+func (t *tenant) syncAndRelease() error {
+	if err := syncDir(t.folder); err != nil {
+		return &syncError{err}
 	}
-	<-t.turn
+	<-t.lock
 	return nil
 }
 
-// unsettled is a failed sync, after which the server must restart.
-type unsettled struct{ error }
+// syncError is a failed sync, after which the server must restart.
+type syncError struct{ error }
 
 func (t *tenant) hasRoom() error {
 	files, err := os.ReadDir(t.folder)

@@ -9,7 +9,7 @@ func TestAClusterMayAskFasterForAWhile(t *testing.T) {
 	tenant := newTenant("")
 	now := tenant.filled
 	asked := func() (n int) {
-		for tenant.mayAsk(now) {
+		for tenant.allow(now) {
 			n++
 		}
 		return n

@@ -12,7 +12,7 @@ import (
 const maxFrame = 4 << 10
 
 // write sends one frame: the length as a big-endian uint32, and that many bytes of JSON.
-func write(conn net.Conn, p papers) error {
+func write(conn net.Conn, p hello) error {
 	body, err := json.Marshal(p)
 	if err != nil {
 		return err
@@ -22,7 +22,7 @@ func write(conn net.Conn, p papers) error {
 	return err
 }
 
-func read(conn net.Conn, p *papers) error {
+func read(conn net.Conn, p *hello) error {
 	var head [4]byte
 	if _, err := io.ReadFull(conn, head[:]); err != nil {
 		return err

@@ -35,47 +35,47 @@ const (
 // Client sends its handshake message first. As with TLS, a rejection by the
 // server only arrives with the first read; [trust.Explain] translates it.
 func (w Plain) Client(ctx context.Context, conn net.Conn, protocol string, keys trust.Keys) (net.Conn, trust.Peer, error) {
-	ours, err := w.calling(protocol, keys)
+	ours, err := w.clientHello(protocol, keys)
 	if err != nil {
 		return nil, trust.Peer{}, err
 	}
-	var theirs papers
-	err = within(ctx, conn, func() error {
+	var theirs hello
+	err = withContext(ctx, conn, func() error {
 		if err := write(conn, ours); err != nil {
 			return err
 		}
 		return read(conn, &theirs)
 	})
 	if err == nil {
-		err = clientSays(ours, theirs)
+		err = verifyServer(ours, theirs)
 	}
 	if err != nil {
 		return nil, trust.Peer{}, trust.Explain(protocol, err)
 	}
-	if err := serverSays(ours, theirs); err != nil {
-		conn = refused{conn, remote(alertOf(err))}
+	if err := verifyClient(ours, theirs); err != nil {
+		conn = rejectedConn{conn, remoteAlert(alertOf(err))}
 	}
 	return conn, ours.peer(theirs), nil
 }
 
 // Server reads the client's handshake message and replies with its own.
 func (w Plain) Server(ctx context.Context, conn net.Conn, keys trust.Keys) (net.Conn, trust.Peer, error) {
-	var ours, theirs papers
-	err := within(ctx, conn, func() error {
+	var ours, theirs hello
+	err := withContext(ctx, conn, func() error {
 		if err := read(conn, &theirs); err != nil {
 			return err
 		}
-		ours = w.called(theirs.Protocol, keys)
+		ours = w.serverHello(theirs.Protocol, keys)
 		return write(conn, ours)
 	})
 	switch {
 	case err != nil:
 	case ours.Protocol == "":
 		err = trust.Unspoken([]string{theirs.Protocol})
-	case clientSays(theirs, ours) != nil:
-		err = remote(badCertificate)
+	case verifyServer(theirs, ours) != nil:
+		err = remoteAlert(badCertificate)
 	default:
-		err = serverSays(theirs, ours)
+		err = verifyClient(theirs, ours)
 	}
 	if err != nil {
 		return nil, trust.Peer{}, trust.ExplainCaller(err)
@@ -83,8 +83,8 @@ func (w Plain) Server(ctx context.Context, conn net.Conn, keys trust.Keys) (net.
 	return conn, ours.peer(theirs), nil
 }
 
-// within runs do, which uses conn, and interrupts it when ctx is done.
-func within(ctx context.Context, conn net.Conn, do func() error) error {
+// withContext runs do, which uses conn, and interrupts it when ctx is done.
+func withContext(ctx context.Context, conn net.Conn, do func() error) error {
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	err := do()
 	if !stop() {
@@ -96,8 +96,8 @@ func within(ctx context.Context, conn net.Conn, do func() error) error {
 	return nil
 }
 
-// papers is the handshake message: one side's identity and trusted roots.
-type papers struct {
+// hello is the handshake message: one side's identity and trusted roots.
+type hello struct {
 	Protocol string   `json:"protocol"` // "" if this side does not support the protocol
 	Cluster  string   `json:"cluster,omitempty"`
 	ID       string   `json:"id,omitempty"`
@@ -110,59 +110,59 @@ type papers struct {
 	Now    time.Time `json:"now,omitzero"`
 }
 
-func (w Plain) calling(protocol string, keys trust.Keys) (papers, error) {
+func (w Plain) clientHello(protocol string, keys trust.Keys) (hello, error) {
 	if protocol == trust.Join {
-		return papers{Protocol: protocol, Trusts: []string{keys.Root}, Now: w.Now()}, nil
+		return hello{Protocol: protocol, Trusts: []string{keys.Root}, Now: w.Now()}, nil
 	}
-	p := w.called(protocol, keys)
+	p := w.serverHello(protocol, keys)
 	if p.Protocol == "" {
 		return p, errors.New("this host has no certificate for " + protocol)
 	}
 	return p, nil
 }
 
-func (w Plain) called(protocol string, keys trust.Keys) papers {
+func (w Plain) serverHello(protocol string, keys trust.Keys) hello {
 	own := keys.Shown(protocol)
 	if own == nil {
-		return papers{}
+		return hello{}
 	}
-	p := papers{Protocol: protocol, Cluster: own.Cluster(), ID: own.ID(), Vouchers: own.Vouchers(), Trusts: own.Roots(), Joins: own.Joins()}
+	p := hello{Protocol: protocol, Cluster: own.Cluster(), ID: own.ID(), Vouchers: own.Vouchers(), Trusts: own.Roots(), Joins: own.Joins()}
 	if protocol != trust.Form {
 		p.Begins, p.Ends, p.Now = own.Begins(), own.Ends(), w.Now()
 	}
 	return p
 }
 
-// clientSays returns the client's reason to reject the server, or nil.
-func clientSays(client, server papers) error {
+// verifyServer returns the client's reason to reject the server, or nil.
+func verifyServer(client, server hello) error {
 	if server.Protocol != client.Protocol {
-		return remote(noApplicationProtocol)
+		return remoteAlert(noApplicationProtocol)
 	}
-	return client.judge(server)
+	return client.verify(server)
 }
 
-// serverSays returns the server's reason to reject the client, or nil.
-func serverSays(client, server papers) error {
+// verifyClient returns the server's reason to reject the client, or nil.
+func verifyClient(client, server hello) error {
 	if server.Protocol == trust.Join {
 		return nil
 	}
-	return server.judge(client)
+	return server.verify(client)
 }
 
-func (p papers) judge(other papers) error {
+func (p hello) verify(other hello) error {
 	switch {
-	case len(p.vouch(other)) == 0:
+	case len(p.trustedRoots(other)) == 0:
 		return x509.UnknownAuthorityError{}
 	case p.Now.Before(other.Begins):
-		return untimely("current time %s is before %s", p.Now, other.Begins)
+		return validityError("current time %s is before %s", p.Now, other.Begins)
 	case p.Now.After(other.Ends):
-		return untimely("current time %s is after %s", p.Now, other.Ends)
+		return validityError("current time %s is after %s", p.Now, other.Ends)
 	}
 	return nil
 }
 
-// vouch returns the roots that other chains to and p trusts.
-func (p papers) vouch(other papers) []string {
+// trustedRoots returns the roots that other chains to and p trusts.
+func (p hello) trustedRoots(other hello) []string {
 	var roots []string
 	for _, root := range other.Vouchers {
 		if slices.Contains(p.Trusts, root) {
@@ -172,18 +172,18 @@ func (p papers) vouch(other papers) []string {
 	return roots
 }
 
-func (p papers) peer(other papers) trust.Peer {
+func (p hello) peer(other hello) trust.Peer {
 	var peer trust.Peer
 	peer.Protocol, peer.Group = trust.Spoken(p.Protocol)
 	if p.Protocol != trust.Form && len(other.Vouchers) > 0 {
-		peer.Cluster, peer.ID, peer.Roots, peer.Joins = other.Cluster, other.ID, p.vouch(other), other.Joins
+		peer.Cluster, peer.ID, peer.Roots, peer.Joins = other.Cluster, other.ID, p.trustedRoots(other), other.Joins
 	}
 	return peer
 }
 
-// untimely returns the crypto/x509 error for a certificate outside its validity
+// validityError returns the crypto/x509 error for a certificate outside its validity
 // period.
-func untimely(format string, now, limit time.Time) error {
+func validityError(format string, now, limit time.Time) error {
 	return x509.CertificateInvalidError{Reason: x509.Expired, Detail: fmt.Sprintf(format, now.UTC().Format(time.RFC3339), limit.Format(time.RFC3339))}
 }
 
@@ -195,14 +195,14 @@ func alertOf(err error) tls.AlertError {
 	return expiredCertificate
 }
 
-// remote returns the error of crypto/tls for an alert from the other side.
-func remote(alert tls.AlertError) error { return &net.OpError{Op: "remote error", Err: alert} }
+// remoteAlert returns the error of crypto/tls for an alert from the other side.
+func remoteAlert(alert tls.AlertError) error { return &net.OpError{Op: "remote error", Err: alert} }
 
-// refused is a connection whose server has sent an alert.
-type refused struct {
+// rejectedConn is a connection whose server has sent an alert.
+type rejectedConn struct {
 	net.Conn
 	err error
 }
 
 // Read returns the alert as an error.
-func (c refused) Read([]byte) (int, error) { return 0, c.err }
+func (c rejectedConn) Read([]byte) (int, error) { return 0, c.err }

@@ -45,7 +45,7 @@ func TestACheckThatHangsIsLeftBehindAndReported(t *testing.T) {
 	disk := make(chan struct{})
 	defer close(disk)
 	hangs := check{"disk", func(context.Context, *Host) ([]Finding, error) { <-disk; return nil, nil }}
-	found, err := hangs.within(t.Context(), time.Millisecond, nil)
+	found, err := hangs.runWithTimeout(t.Context(), time.Millisecond, nil)
 	if err != nil || len(found) != 1 || found[0].Remedy == "" {
 		t.Errorf("found %+v, %v", found, err)
 	}

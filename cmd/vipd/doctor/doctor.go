@@ -48,25 +48,25 @@ type Host struct {
 	// tryStore tests the store of a witness.
 	tryStore func(ctx context.Context, at config.Witness) (store.Speed, error)
 
-	status  control.Status // of the daemon
-	silent  error          // why the daemon does not respond; nil if it does
-	watched *Watched       // what the check "heartbeats" has measured
+	status    control.Status // of the daemon
+	statusErr error          // why the daemon does not respond; nil if it does
+	watched   *Watched       // what the check "heartbeats" has measured
 }
 
 // NewHost returns the host on which this process runs. It asks the daemon of the host for its
 // status. watch is how long [Host.Examine] watches the heartbeats.
 func NewHost(ctx context.Context, cfg *config.Config, daemon control.Daemon, watch time.Duration) *Host {
 	h := &Host{cfg: cfg, watch: watch, files: os.DirFS("/"), run: program.Output, clock: clockStatus, tryStore: OpenAndTry}
-	h.status, h.silent = daemon.Status(ctx)
+	h.status, h.statusErr = daemon.Status(ctx)
 	return h
 }
 
 // check looks for one kind of problem.
 type check struct {
 	name string // one or two words, for the report
-	// look returns the problems found. The error says what it could not examine;
+	// run returns the problems found. The error says what it could not examine;
 	// it may return both. It must return promptly once ctx is done.
-	look func(ctx context.Context, h *Host) ([]Finding, error)
+	run func(ctx context.Context, h *Host) ([]Finding, error)
 }
 
 // checks lists all checks, in the order of the report. To add one, write a
@@ -84,7 +84,7 @@ func checks() []check {
 		{"services", services},
 		{"networks on lo", loopbackNetworks},
 		{"IPVS", directRouting},
-		{"source check", sourceCheck},
+		{"source check", reversePathFilter},
 		{"ARP", answersARP},
 		{"probe", probe},
 		{"monitoring", monitoring},
@@ -95,9 +95,9 @@ func checks() []check {
 	}
 }
 
-// patience is the timeout of a check, in addition to the time for watching the
+// checkTimeout is the timeout of a check, in addition to the time for watching the
 // heartbeats.
-const patience = 30 * time.Second
+const checkTimeout = 30 * time.Second
 
 // Examine runs all checks in turn. It takes a few seconds, plus the time for
 // watching the heartbeats, plus up to half a minute for each check that hangs.
@@ -106,7 +106,7 @@ const patience = 30 * time.Second
 func (h *Host) Examine(ctx context.Context) Report {
 	r := Report{Findings: []Finding{}, Unknown: []Unknown{}, Well: []string{}}
 	for _, c := range checks() {
-		found, err := c.within(ctx, patience+h.watch, h)
+		found, err := c.runWithTimeout(ctx, checkTimeout+h.watch, h)
 		for _, f := range found {
 			f.Check = c.name
 			r.Findings = append(r.Findings, f)
@@ -122,8 +122,8 @@ func (h *Host) Examine(ctx context.Context) Report {
 	return r
 }
 
-// within runs the check, and abandons it if it takes longer than limit.
-func (c check) within(ctx context.Context, limit time.Duration, h *Host) ([]Finding, error) {
+// runWithTimeout runs the check, and abandons it if it takes longer than limit.
+func (c check) runWithTimeout(ctx context.Context, limit time.Duration, h *Host) ([]Finding, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -132,7 +132,7 @@ func (c check) within(ctx context.Context, limit time.Duration, h *Host) ([]Find
 	var failed error
 	go func() {
 		defer close(ended)
-		seen, failed = c.look(ctx, h)
+		seen, failed = c.run(ctx, h)
 	}()
 	select {
 	case <-ended:

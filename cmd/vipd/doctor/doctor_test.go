@@ -32,8 +32,8 @@ type illness func(t *testing.T, h *Host) (mend func())
 func illnesses() map[string]illness {
 	return map[string]illness{
 		"daemon: does not run": func(_ *testing.T, h *Host) func() {
-			h.silent = &control.Error{Message: "the daemon is not running", Advice: "`systemctl start vipd`"}
-			return func() { h.silent = nil }
+			h.statusErr = &control.Error{Message: "the daemon is not running", Advice: "`systemctl start vipd`"}
+			return func() { h.statusErr = nil }
 		},
 		"daemon: warns": func(_ *testing.T, h *Host) func() {
 			h.status.Warnings = []string{"vm2 is silent"}
@@ -158,7 +158,7 @@ func TestEachCheckFindsWhatWouldGoWrongAndNothingElse(t *testing.T) {
 				t.Parallel()
 				h := wellHost(t)
 				mend := ill(t, h)
-				found, err := c.look(t.Context(), h)
+				found, err := c.run(t.Context(), h)
 				if err != nil || len(found) == 0 { // on a busy machine the heartbeats show more
 					t.Fatalf("found %+v, %v", found, err)
 				}
@@ -169,7 +169,7 @@ func TestEachCheckFindsWhatWouldGoWrongAndNothingElse(t *testing.T) {
 				}
 				t.Logf("%s\nwhy: %s\ndo: %s", found[0].What, found[0].Why, found[0].Remedy)
 				mend()
-				if found, err := c.look(t.Context(), h); err != nil || len(found) > 0 {
+				if found, err := c.run(t.Context(), h); err != nil || len(found) > 0 {
 					t.Errorf("mended, and still found %+v, %v", found, err)
 				}
 			})

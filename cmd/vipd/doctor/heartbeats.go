@@ -18,9 +18,9 @@ func detects() []time.Duration {
 	return []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second, 3 * time.Second}
 }
 
-// longestWay returns the maximum round-trip time that a value of detect
+// maxRoundTrip returns the maximum round-trip time that a value of detect
 // supports (docs/install.md, "Requirements").
-func longestWay(detect time.Duration) time.Duration { return detect / 25 }
+func maxRoundTrip(detect time.Duration) time.Duration { return detect / 25 }
 
 // heartbeats measures the conditions that heartbeats face: network delay and
 // loss, and CPU starvation on this host.
@@ -70,14 +70,14 @@ func (h *Host) judge(w *Watched) []Finding {
 	}
 	var far []string
 	for _, way := range w.Ways {
-		if way.RoundTrip.Duration() > longestWay(detect) {
+		if way.RoundTrip.Duration() > maxRoundTrip(detect) {
 			far = append(far, fmt.Sprintf("%s %s", way.Host, control.Span(way.RoundTrip.Duration())))
 		}
 	}
 	if len(far) > 0 {
 		found = append(found, Finding{
 			What:   "high round-trip time: " + strings.Join(far, ", "),
-			Why:    fmt.Sprintf("detect %s is meant for %s at most: elections take long, and a small disturbance costs the lease", text, control.Span(longestWay(detect))),
+			Why:    fmt.Sprintf("detect %s is meant for %s at most: elections take long, and a small disturbance costs the lease", text, control.Span(maxRoundTrip(detect))),
 			Remedy: "put the hosts nearer to each other, " + changeDetect + "; `vipd doctor --watch 10m` recommends one",
 		})
 	}

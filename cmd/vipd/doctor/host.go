@@ -21,8 +21,8 @@ type peer struct {
 }
 
 var (
-	errAlone  = errors.New("this host knows no other host yet")
-	errSilent = errors.New("only the daemon knows the other hosts, and it does not answer")
+	errAlone    = errors.New("this host knows no other host yet")
+	errNoDaemon = errors.New("only the daemon knows the other hosts, and it does not answer")
 )
 
 // peers lists the other members. A host in no cluster has the hosts of cluster.expect.
@@ -43,8 +43,8 @@ func (h *Host) peers() ([]peer, error) {
 	switch {
 	case len(found) > 0:
 		return found, nil
-	case h.silent != nil:
-		return nil, errSilent
+	case h.statusErr != nil:
+		return nil, errNoDaemon
 	}
 	return nil, errAlone
 }
@@ -117,7 +117,7 @@ func (h *Host) lineWith(file string, about func(line string) bool) (number int, 
 			if withPort, err := netip.ParseAddrPort(word); err == nil {
 				word = withPort.Addr().String()
 			}
-			if ip, err := netip.ParseAddr(word); err == nil && h.floats(ip) {
+			if ip, err := netip.ParseAddr(word); err == nil && h.isVIP(ip) {
 				return number, ip
 			}
 		}
@@ -127,8 +127,8 @@ func (h *Host) lineWith(file string, about func(line string) bool) (number int, 
 
 func notInAddress(r rune) bool { return !strings.ContainsRune("0123456789abcdefABCDEF.:", r) }
 
-// floats reports whether ip is a VIP.
-func (h *Host) floats(ip netip.Addr) bool {
+// isVIP reports whether ip is a VIP.
+func (h *Host) isVIP(ip netip.Addr) bool {
 	return slices.ContainsFunc(h.cfg.Floating(), func(a vip.Address) bool { return a.Prefix.Addr() == ip })
 }
 

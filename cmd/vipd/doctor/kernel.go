@@ -34,11 +34,11 @@ func loopbackNetworks(context.Context, *Host) ([]Finding, error) {
 	return found, err
 }
 
-// sourceCheck finds interfaces on which strict reverse path filtering drops
+// reversePathFilter finds interfaces on which strict reverse path filtering drops
 // clients' packets, because the reply would leave on another interface
 // (rp_filter in ip-sysctl, RFC 3704 §2.2). Such an interface may serve only its
 // own subnet, so it is reported only if packets have been dropped.
-func sourceCheck(_ context.Context, h *Host) ([]Finding, error) {
+func reversePathFilter(_ context.Context, h *Host) ([]Finding, error) {
 	gateways, drops := h.gatewayLinks(), h.sourceDrops()
 	if len(gateways) == 0 || drops == "" || drops == "0" {
 		return nil, nil

@@ -22,7 +22,7 @@ func monitoring(ctx context.Context, h *Host) ([]Finding, error) {
 	switch {
 	case !at.IsValid():
 		return nil, nil
-	case h.silent != nil:
+	case h.statusErr != nil:
 		return nil, errors.New("vipd does not run, so it does not answer monitoring either")
 	}
 	if err := askAdmin(ctx, admin); err != nil {
@@ -47,12 +47,12 @@ func askAdmin(ctx context.Context, admin config.Admin) error {
 	if err := admin.TLS.Check(); err != nil {
 		return err
 	}
-	conn, err := (&net.Dialer{Timeout: connectTime}).DialContext(ctx, "tcp", admin.Listen.String())
+	conn, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", admin.Listen.String())
 	if err != nil {
 		return errors.Unwrap(err) // without the address
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(connectTime)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(connectTimeout)); err != nil {
 		return err
 	}
 	if admin.TLS.Certificate != "" {

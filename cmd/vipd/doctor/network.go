@@ -13,9 +13,9 @@ import (
 	"github.com/vipd/vipd/ping"
 )
 
-// connectTime allows for one SYN retransmission, which follows after 1 s (RFC
+// connectTimeout allows for one SYN retransmission, which follows after 1 s (RFC
 // 6298 §2).
-const connectTime = 2500 * time.Millisecond
+const connectTimeout = 2500 * time.Millisecond
 
 // ports connects to each other host's peer port, from the node IP as vipd does.
 func ports(ctx context.Context, h *Host) ([]Finding, error) {
@@ -43,7 +43,7 @@ func ports(ctx context.Context, h *Host) ([]Finding, error) {
 }
 
 func connect(ctx context.Context, dial link.Dialer, p peer) error {
-	ctx, cancel := context.WithTimeout(ctx, connectTime)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	conn, err := dial(ctx, p.address.String())
 	if op, ok := errors.AsType[*net.OpError](err); ok {

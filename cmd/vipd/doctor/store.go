@@ -22,7 +22,7 @@ func witnessStore(ctx context.Context, h *Host) ([]Finding, error) {
 	if at.URL == "" {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience-5*time.Second) // time out first, so that the finding names the store; see [check.within]
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout-5*time.Second) // time out first, so that the finding names the store; see [check.runWithTimeout]
 	defer cancel()
 	return TryStore(ctx, at, h.detect(), h.tryStore), nil
 }

@@ -18,10 +18,10 @@ func TestAStoreThatHangsIsNamedBeforeTheCheckRunsOutOfTime(t *testing.T) {
 			<-ctx.Done()
 			return store.Speed{}, ctx.Err()
 		}}
-		found, err := check{look: witnessStore}.within(t.Context(), patience, h)
+		found, err := check{run: witnessStore}.runWithTimeout(t.Context(), checkTimeout, h)
 		if err != nil || len(found) != 1 || !strings.Contains(found[0].What, "vipd://w/shop") {
 			t.Errorf("got %+v, %v", found, err)
 		}
-		time.Sleep(patience)
+		time.Sleep(checkTimeout)
 	})
 }

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// beat is the interval between echo requests to one host. It is the shortest
+// pingInterval is the interval between echo requests to one host. It is the shortest
 // heartbeat interval with the smallest candidate detect.
-const beat = 10 * time.Millisecond
+const pingInterval = 10 * time.Millisecond
 
 // trial simulates the lease that this host would have as the holder with one
 // value of detect. Echo replies stand in for heartbeat responses. All times are
@@ -33,10 +33,10 @@ func newTrial(detect time.Duration, peers int) *trial {
 // "send time" says how they renew the lease), so only requests at that spacing
 // count.
 func (t *trial) answered(peer, number int, sent, now time.Duration) {
-	if number%max(1, int(t.detect/5/beat)) != 0 {
+	if number%max(1, int(t.detect/5/pingInterval)) != 0 {
 		return
 	}
-	t.look(now)
+	t.checkExpiry(now)
 	if !t.lost {
 		t.spare = min(t.spare, t.ends-now)
 	}
@@ -46,8 +46,8 @@ func (t *trial) answered(peer, number int, sent, now time.Duration) {
 	t.lost = t.ends <= now
 }
 
-// look counts a lapse if the lease has expired.
-func (t *trial) look(now time.Duration) {
+// checkExpiry counts a lapse if the lease has expired.
+func (t *trial) checkExpiry(now time.Duration) {
 	if !t.lost && t.ends <= now {
 		t.lost = true
 		t.lapses++

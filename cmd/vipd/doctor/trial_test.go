@@ -24,8 +24,8 @@ func TestALeaseLapsesOnceInEachPauseThatIsTooLong(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			trial := newTrial(test.detect, 2)
 			for number := range 1000 {
-				now := time.Duration(number) * beat
-				trial.look(now)
+				now := time.Duration(number) * pingInterval
+				trial.checkExpiry(now)
 				if into := now % (5 * time.Second); into < time.Second || into >= time.Second+test.pause {
 					trial.answered(number%2, number, now, now+ms)
 				}
@@ -40,8 +40,8 @@ func TestALeaseLapsesOnceInEachPauseThatIsTooLong(t *testing.T) {
 func TestAMajorityRenewsTheLease(t *testing.T) {
 	trial := newTrial(100*time.Millisecond, 4)
 	for number := range 100 {
-		now := time.Duration(number) * beat
-		trial.look(now)
+		now := time.Duration(number) * pingInterval
+		trial.checkExpiry(now)
 		trial.answered(0, number, now, now)
 		if number < 50 {
 			trial.answered(1, number, now, now)

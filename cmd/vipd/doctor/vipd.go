@@ -20,10 +20,10 @@ import (
 // daemonWarns reports the daemon's warnings from `vipd status`.
 func daemonWarns(_ context.Context, h *Host) ([]Finding, error) {
 	var found []Finding
-	if h.silent != nil {
+	if h.statusErr != nil {
 		found = append(found, Finding{
-			What: h.silent.Error(), Why: "without the daemon this host neither votes nor takes over",
-			Remedy: cmp.Or(hint.Of(h.silent), "`journalctl -u "+config.Unit(h.cfg.Name)+"` says why"),
+			What: h.statusErr.Error(), Why: "without the daemon this host neither votes nor takes over",
+			Remedy: cmp.Or(hint.Of(h.statusErr), "`journalctl -u "+config.Unit(h.cfg.Name)+"` says why"),
 		})
 	}
 	for _, warning := range h.status.AllWarnings() {

@@ -41,9 +41,9 @@ type Trial struct {
 	Lapses int            `json:"lapses"`
 }
 
-// remembered is how many requests are tracked while awaiting a reply: 10 s
+// maxOutstanding is how many requests are tracked while awaiting a reply: 10 s
 // worth.
-const remembered = 1000
+const maxOutstanding = 1000
 
 // watch sends echo requests and records the replies. Its fields are guarded by
 // mu.
@@ -51,8 +51,8 @@ type watch struct {
 	began time.Time
 
 	mu     sync.Mutex
-	last   int                       // the number of the last request
-	sent   [remembered]time.Duration // send time of each recent request, by number
+	last   int                           // the number of the last request
+	sent   [maxOutstanding]time.Duration // send time of each recent request, by number
 	ways   []Way
 	trials []*trial
 	late   time.Duration
@@ -80,12 +80,12 @@ func watchPeers(ctx context.Context, own netip.Addr, peers []peer, detects []tim
 	for i, conn := range conns {
 		listening.Go(func() { w.listen(i, conn) })
 	}
-	w.ask(ctx, conns, d)
+	w.sendRequests(ctx, conns, d)
 	return w, nil
 }
 
-// ask sends requests for d. Missed intervals are not made up for.
-func (w *watch) ask(ctx context.Context, conns []*ping.Conn, d time.Duration) {
+// sendRequests sends requests for d. Missed intervals are not made up for.
+func (w *watch) sendRequests(ctx context.Context, conns []*ping.Conn, d time.Duration) {
 	for next := time.Duration(0); next < d; {
 		select {
 		case <-ctx.Done():
@@ -96,7 +96,7 @@ func (w *watch) ask(ctx context.Context, conns []*ping.Conn, d time.Duration) {
 		for _, conn := range conns {
 			_ = conn.Ask(number, ping.Size) // a request that can't leave counts as lost
 		}
-		next = max(next+beat, now)
+		next = max(next+pingInterval, now)
 	}
 }
 
@@ -107,12 +107,12 @@ func (w *watch) begin(due time.Duration) (number int, now time.Duration) {
 	now = time.Since(w.began)
 	w.late = max(w.late, now-due)
 	w.last++
-	w.sent[w.last%remembered] = now
+	w.sent[w.last%maxOutstanding] = now
 	for i := range w.ways {
 		w.ways[i].Asked++
 	}
 	for _, t := range w.trials {
-		t.look(now)
+		t.checkExpiry(now)
 	}
 	return w.last, now
 }
@@ -135,11 +135,11 @@ func (w *watch) answered(peer, seq int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	ago := (w.last - seq) & 0xffff
-	if ago >= min(remembered, w.last+1) {
+	if ago >= min(maxOutstanding, w.last+1) {
 		return // too late, or an answer to another process
 	}
 	number, now := w.last-ago, time.Since(w.began)
-	sent := w.sent[number%remembered]
+	sent := w.sent[number%maxOutstanding]
 	way, took := &w.ways[peer], control.Millis(now-sent)
 	way.RoundTrip = (way.RoundTrip*control.Millis(way.Answered) + took) / control.Millis(way.Answered+1)
 	way.Longest = max(way.Longest, took)
@@ -157,7 +157,7 @@ func (w *watch) result() *Watched {
 			continue // a majority never answered
 		}
 		r.Trials = append(r.Trials, Trial{control.Millis(t.detect), t.lapses})
-		fits := !slices.ContainsFunc(w.ways, func(way Way) bool { return way.RoundTrip.Duration() > longestWay(t.detect) })
+		fits := !slices.ContainsFunc(w.ways, func(way Way) bool { return way.RoundTrip.Duration() > maxRoundTrip(t.detect) })
 		if r.Detect == 0 && t.suits() && fits {
 			r.Detect = control.Millis(t.detect)
 		}

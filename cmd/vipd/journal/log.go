@@ -39,7 +39,7 @@ func Open(out io.Writer, c Config) (*zap.Logger, *Sink) {
 // core hands the entries of a logger to the sink.
 type core struct {
 	zapcore.LevelEnabler
-	form  form
+	form  formatter
 	with  []zapcore.Field // the fields added to every entry
 	lines *Sink
 }
@@ -78,8 +78,8 @@ type line struct {
 	entry []byte // for the socket of journald; nil if journald does not read the log
 }
 
-// form formats lines.
-type form struct {
+// formatter formats lines.
+type formatter struct {
 	text, object zapcore.Encoder
 	json         *atomic.Bool // see [Config]
 	journald     bool
@@ -87,7 +87,7 @@ type form struct {
 
 const timeLayout = "2006-01-02T15:04:05.000Z07:00"
 
-func newForm(json *atomic.Bool, journald bool) form {
+func newForm(json *atomic.Bool, journald bool) formatter {
 	c := zapcore.EncoderConfig{
 		MessageKey:       "message",
 		LevelKey:         "level",
@@ -98,10 +98,10 @@ func newForm(json *atomic.Bool, journald bool) form {
 	}
 	text := zapcore.NewConsoleEncoder(c)
 	c.EncodeLevel = zapcore.LowercaseLevelEncoder
-	return form{text, zapcore.NewJSONEncoder(c), json, journald}
+	return formatter{text, zapcore.NewJSONEncoder(c), json, journald}
 }
 
-func (f form) line(e zapcore.Entry, fields []zapcore.Field) (line, error) {
+func (f formatter) line(e zapcore.Entry, fields []zapcore.Field) (line, error) {
 	json, encoder := f.json != nil && f.json.Load(), f.text
 	if json {
 		encoder = f.object
@@ -123,7 +123,7 @@ func (f form) line(e zapcore.Entry, fields []zapcore.Field) (line, error) {
 }
 
 // own formats a line that the log itself emits.
-func (f form) own(level zapcore.Level, message string, fields ...zapcore.Field) line {
+func (f formatter) own(level zapcore.Level, message string, fields ...zapcore.Field) line {
 	l, _ := f.line(zapcore.Entry{Level: level, Time: time.Now(), Message: message}, fields) // numbers and strings always encode
 	return l
 }

@@ -108,12 +108,12 @@ func TestAHungReaderNeverBlocksTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reader, writer := io.Pipe()
 		log, lines := Open(writer, Config{Level: zap.InfoLevel})
-		const logged = 3 * sinkLines
+		const logged = 3 * queueLength
 		for i := range logged {
 			log.Info("line", zap.Int("number", i))
 		}
-		if lost := lines.Dropped(); lost == 0 || lost >= logged-sinkLines+1 {
-			t.Errorf("%d of %d lines were lost, want those that did not fit into %d", lost, logged, sinkLines)
+		if lost := lines.Dropped(); lost == 0 || lost >= logged-queueLength+1 {
+			t.Errorf("%d of %d lines were lost, want those that did not fit into %d", lost, logged, queueLength)
 		}
 
 		read := make(chan string)
@@ -152,9 +152,9 @@ func TestTheEndWaitsOnlyAMomentForAHungReader(t *testing.T) {
 func TestAHugeLineIsCut(t *testing.T) {
 	var out bytes.Buffer
 	lines := newSink(&out, "", newForm(nil, false))
-	_, _ = lines.Write(bytes.Repeat([]byte("x"), 10*sinkLine))
+	_, _ = lines.Write(bytes.Repeat([]byte("x"), 10*maxLineBytes))
 	lines.Close()
-	if want := strings.Repeat("x", sinkLine) + "…\n"; out.String() != want {
+	if want := strings.Repeat("x", maxLineBytes) + "…\n"; out.String() != want {
 		t.Errorf("%d bytes came through, want %d", out.Len(), len(want))
 	}
 }

@@ -137,13 +137,13 @@ func TestAHungJournaldNeverBlocksTheLog(t *testing.T) {
 	j := newFakeJournald(t)
 	j.start(t)
 	log, lines := j.open(t)
-	const logged = 3 * sinkLines
+	const logged = 3 * queueLength
 	for i := range logged {
 		log.Info("line", zap.Int("number", i))
 	}
 	lost := lines.Dropped()
-	if lost == 0 || lost > logged-sinkLines {
-		t.Fatalf("%d of %d lines were lost, want those that did not fit into %d", lost, logged, sinkLines)
+	if lost == 0 || lost > logged-queueLength {
+		t.Fatalf("%d of %d lines were lost, want those that did not fit into %d", lost, logged, queueLength)
 	}
 	for read := uint64(0); read < logged-lost; {
 		if _, ours := j.next(t)["VIPD_NUMBER"]; ours { // others tell of the lost lines

@@ -17,7 +17,7 @@ const (
 
 // repeats rate-limits identical lines.
 type repeats struct {
-	form  form
+	form  formatter
 	since time.Time
 	times map[string]int // occurrences of each text in this window
 }

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	sinkLines   = 1024        // maximum number of queued lines
-	sinkLine    = 16 << 10    // maximum bytes per line; the rest is cut
-	sinkParting = time.Second // how long Close waits for the last lines
+	queueLength  = 1024        // maximum number of queued lines
+	maxLineBytes = 16 << 10    // maximum bytes per line; the rest is cut
+	flushTimeout = time.Second // how long Close waits for the last lines
 )
 
 // Sink queues lines for a writer that may hang, such as a full pipe or a
@@ -21,7 +21,7 @@ const (
 type Sink struct {
 	out     io.Writer
 	journal journald
-	form    form
+	form    formatter
 	repeats repeats
 	lines   chan line
 	dropped atomic.Uint64
@@ -32,13 +32,13 @@ type Sink struct {
 
 // newSink returns a sink that works until Close. Lines with an entry go to journald's socket, and to
 // out if that fails. All others go to out. f is the form of the lines that the sink adds.
-func newSink(out io.Writer, socket string, f form) *Sink {
+func newSink(out io.Writer, socket string, f formatter) *Sink {
 	s := &Sink{
 		out:     out,
 		journal: journald{socket: socket},
 		form:    f,
 		repeats: repeats{form: f},
-		lines:   make(chan line, sinkLines),
+		lines:   make(chan line, queueLength),
 		ending:  make(chan struct{}),
 		ended:   make(chan struct{}),
 	}
@@ -56,10 +56,10 @@ func (s *Sink) add(l line) {
 }
 
 func cut(text string) string {
-	if len(text) <= sinkLine {
+	if len(text) <= maxLineBytes {
 		return text
 	}
-	return text[:sinkLine] + "…\n"
+	return text[:maxLineBytes] + "…\n"
 }
 
 // Write accepts zap's internal error messages. It never blocks or fails.
@@ -83,7 +83,7 @@ func (s *Sink) Close() {
 	close(s.ending)
 	select {
 	case <-s.ended:
-	case <-time.After(sinkParting):
+	case <-time.After(flushTimeout):
 	}
 }
 

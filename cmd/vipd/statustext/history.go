@@ -39,7 +39,7 @@ func (p *printer) changes(changes []control.Change) {
 	}
 	rows := [][]string{{"WHEN", "HOLDER", "NOBODY HELD", "SERVICE AWAY"}}
 	for _, c := range changes {
-		rows = append(rows, []string{c.Time.In(p.now.Location()).Format(time.DateTime), moved(c), c.Gap(), away(c)})
+		rows = append(rows, []string{c.Time.In(p.now.Location()).Format(time.DateTime), moved(c), c.Gap(), serviceDowntime(c)})
 	}
 	const others = 50 // the width of the other columns
 	lines := terminal.Table(rows, p.width, p.width-others)
@@ -61,9 +61,9 @@ func moved(c control.Change) string {
 	return terminal.Name(c.From) + " → " + terminal.Name(c.To)
 }
 
-// away formats the service's downtime, from the start of the hook that stopped
+// serviceDowntime formats the service's downtime, from the start of the hook that stopped
 // it to the end of the hook that started it.
-func away(c control.Change) string {
+func serviceDowntime(c control.Change) string {
 	if c.Started == 0 || c.From == "" {
 		return ""
 	}

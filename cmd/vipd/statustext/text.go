@@ -13,9 +13,9 @@ import (
 // handOvers is how many recent changes of holder are shown. -o json prints all.
 const handOvers = 5
 
-// telling is the minimum length of history for which the availability is
+// minAvailabilityWindow is the minimum length of history for which the availability is
 // meaningful.
-const telling = 24 * time.Hour
+const minAvailabilityWindow = 24 * time.Hour
 
 // printer formats a status for quick reading: the most important things first,
 // one per line.
@@ -172,7 +172,7 @@ func (p *printer) history() {
 	for _, line := range terminal.Table(rows) {
 		p.add("  " + line)
 	}
-	if a := p.s.Availability; a != nil && a.Until.Sub(a.Since) >= telling {
+	if a := p.s.Availability; a != nil && a.Until.Sub(a.Since) >= minAvailabilityWindow {
 		p.wrap("  ", a.Text(p.now)+"; nobody held for "+control.Span(a.Unheld.Duration()))
 	}
 }

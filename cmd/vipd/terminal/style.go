@@ -8,8 +8,8 @@ import (
 
 // The range of line widths, in characters. Longer lines are hard to read.
 const (
-	leastWidth = 60
-	mostWidth  = 100
+	minWidth = 60
+	maxWidth = 100
 )
 
 // Style is how text looks on a certain output.
@@ -20,7 +20,7 @@ type Style struct {
 
 // LineWidth returns the maximum line length in characters: 60 … 100, 100 by
 // default.
-func (s Style) LineWidth() int { return cmp.Or(s.Width, mostWidth) }
+func (s Style) LineWidth() int { return cmp.Or(s.Width, maxWidth) }
 
 // Bold is for headings.
 func (s Style) Bold(line string) string { return s.colour("1", line) }
@@ -48,5 +48,5 @@ func StyleFor(out io.Writer) Style {
 	if !ok {
 		return Style{}
 	}
-	return Style{Colours: os.Getenv("NO_COLOR") == "", Width: min(max(screen.Columns, leastWidth), mostWidth)}
+	return Style{Colours: os.Getenv("NO_COLOR") == "", Width: min(max(screen.Columns, minWidth), maxWidth)}
 }

@@ -54,11 +54,11 @@ type Config struct {
 // Runner does this host's part in the drills of one group.
 type Runner struct {
 	Config
-	jobs     chan func(context.Context) // see [Runner.later]
-	drilling atomic.Bool                // this host holds, and is about to hand over in a drill
-	watching atomic.Pointer[watching]   // nil unless this host is probing for a drill
-	restart  atomic.Bool                // see Restarts
-	resumed  atomic.Bool                // the last stop drill restarted nothing, so Previous is older
+	jobs     chan func(context.Context)  // see [Runner.background]
+	drilling atomic.Bool                 // this host holds, and is about to hand over in a drill
+	watching atomic.Pointer[activeWatch] // nil unless this host is probing for a drill
+	restart  atomic.Bool                 // see Restarts
+	resumed  atomic.Bool                 // the last stop drill restarted nothing, so Previous is older
 }
 
 // New returns a Runner. The caller calls [Runner.Run].
@@ -120,9 +120,9 @@ func (r *Runner) Handle(ctx context.Context, c election.DrillCall) (election.Dri
 
 var errSessionEnds = errors.New("vipd is being stopped on this host")
 
-// later runs f in the background, with a context that lasts until the session
+// background runs f in the background, with a context that lasts until the session
 // ends.
-func (r *Runner) later(f func(ctx context.Context)) error {
+func (r *Runner) background(f func(ctx context.Context)) error {
 	select {
 	case r.jobs <- f:
 		return nil
@@ -131,7 +131,7 @@ func (r *Runner) later(f func(ctx context.Context)) error {
 	}
 }
 
-// Run runs the jobs passed to [Runner.later].
+// Run runs the jobs passed to [Runner.background].
 func (r *Runner) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -152,7 +152,7 @@ func (r *Runner) conduct(ctx context.Context, c election.DrillCall) (election.Dr
 	if err != nil {
 		return begun, err
 	}
-	return begun, r.later(func(ctx context.Context) {
+	return begun, r.background(func(ctx context.Context) {
 		following, cancel := context.WithTimeout(ctx, control.DrillLimit)
 		defer cancel()
 		d := r.follow(following, begun, c.Back)
@@ -176,20 +176,20 @@ func (r *Runner) follow(ctx context.Context, begun election.DrillAnswer, back bo
 	d.To, d.Failure = r.awaitMove(ctx, d)
 	poll.Sleep(ctx, watchAfter)
 	for _, id := range watchers {
-		told, err := r.queryReport(ctx, id, d)
-		if err == nil && told.View != nil && told.View.Host != d.To {
-			d.Views = append(d.Views, *told.View)
+		report, err := r.queryReport(ctx, id, d)
+		if err == nil && report.View != nil && report.View.Host != d.To {
+			d.Views = append(d.Views, *report.View)
 		}
 	}
 	left := r.awaitReturn(ctx, d)
-	if r.awaitHealthy(ctx, r.returnLimit()) {
+	if r.awaitHealthy(ctx, r.recoveryTimeout()) {
 		d.Whole = time.Since(began)
 	} else if d.Failure == "" {
 		d.Failure = "not all members are well again: `vipd status` says why"
 	}
 	d.Steps = left.Steps
-	if told, err := r.queryReport(ctx, d.To, d); err == nil && d.To != d.From {
-		d.Steps = append(d.Steps, told.Steps...)
+	if report, err := r.queryReport(ctx, d.To, d); err == nil && d.To != d.From {
+		d.Steps = append(d.Steps, report.Steps...)
 	}
 	if back && d.To != "" && d.To != d.From {
 		d.Back = r.moveBack(ctx, d)
@@ -241,21 +241,21 @@ func (r *Runner) awaitMove(ctx context.Context, d cluster.Drill) (to, failure st
 	}
 }
 
-// returnLimit is how long a host may take to become a healthy member again.
-func (r *Runner) returnLimit() time.Duration { return 2*time.Minute + 5*r.Settings().Detect }
+// recoveryTimeout is how long a host may take to become a healthy member again.
+func (r *Runner) recoveryTimeout() time.Duration { return 2*time.Minute + 5*r.Settings().Detect }
 
 // awaitReturn waits until the previous holder responds, and returns its report.
 // After a simulated crash it is unreachable for a while, although a new leader
 // at first assumes that it is up.
 func (r *Runner) awaitReturn(ctx context.Context, d cluster.Drill) election.DrillAnswer {
-	ctx, cancel := context.WithTimeout(ctx, r.returnLimit())
+	ctx, cancel := context.WithTimeout(ctx, r.recoveryTimeout())
 	defer cancel()
 	for {
 		asking, end := context.WithTimeout(ctx, time.Second)
-		told, err := r.queryReport(asking, d.From, d)
+		report, err := r.queryReport(asking, d.From, d)
 		end()
 		if err == nil || !poll.Sleep(ctx, pollInterval) {
-			return told
+			return report
 		}
 	}
 }
@@ -279,7 +279,7 @@ func (r *Runner) awaitHealthy(ctx context.Context, limit time.Duration) bool {
 // moveBack switches back to the previous holder and describes the outcome. That
 // host has just returned, and may need a few seconds to catch up on the log.
 func (r *Runner) moveBack(ctx context.Context, d cluster.Drill) string {
-	ctx, cancel := context.WithTimeout(ctx, r.returnLimit())
+	ctx, cancel := context.WithTimeout(ctx, r.recoveryTimeout())
 	defer cancel()
 	for {
 		_, err := r.Node.Mover.Move(ctx, election.Move{Target: d.From, Reason: "back after a drill", Cause: cluster.ByOperator})

@@ -35,13 +35,13 @@ func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.Dril
 		r.drilling.Store(false)
 		return election.DrillAnswer{}, fmt.Errorf("record the drill: %w", err)
 	}
-	return election.DrillAnswer{Drill: d, Target: r.Settings().DrillProbe}, r.later(func(ctx context.Context) {
+	return election.DrillAnswer{Drill: d, Target: r.Settings().DrillProbe}, r.background(func(ctx context.Context) {
 		defer r.drilling.Store(false)
 		if !poll.Sleep(ctx, watchBefore) {
 			return
 		}
 		r.Log.Info("a drill", zap.String("kind", d.Kind), zap.Uint64("term", d.Term))
-		if err := r.rehearse(ctx, d, c.To); err != nil {
+		if err := r.trigger(ctx, d, c.To); err != nil {
 			r.Log.Warn("the drill has failed", zap.String("error", hint.Text(err)))
 			d.Failure = cluster.Brief(hint.Text(err))
 			r.record(ctx, d)
@@ -61,9 +61,9 @@ func (r *Runner) record(ctx context.Context, d cluster.Drill) {
 	}
 }
 
-// rehearse triggers the drill's switchover or failure, by mechanisms that also
+// trigger triggers the drill's switchover or failure, by mechanisms that also
 // exist outside drills.
-func (r *Runner) rehearse(ctx context.Context, d cluster.Drill, to string) error {
+func (r *Runner) trigger(ctx context.Context, d cluster.Drill, to string) error {
 	st := r.Node.Status()
 	if _, err := r.Forecast(st, d.Kind, to); err != nil {
 		return err

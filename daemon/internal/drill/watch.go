@@ -11,8 +11,8 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// watching is this host's running probe of the service.
-type watching struct {
+// activeWatch is this host's running probe of the service.
+type activeWatch struct {
 	end  context.CancelFunc
 	seen chan cluster.DrillView
 }
@@ -21,8 +21,8 @@ type watching struct {
 // most limit in case the conductor fails.
 func (r *Runner) beginWatch(ctx context.Context, target string, limit time.Duration) error {
 	ctx, end := context.WithTimeout(context.WithoutCancel(ctx), limit)
-	w := &watching{end, make(chan cluster.DrillView, 1)}
-	err := r.later(func(running context.Context) {
+	w := &activeWatch{end, make(chan cluster.DrillView, 1)}
+	err := r.background(func(running context.Context) {
 		defer end()
 		defer context.AfterFunc(running, end)()
 		w.seen <- r.watch(ctx, target)

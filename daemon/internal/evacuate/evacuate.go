@@ -30,7 +30,7 @@ const (
 	firstAnswerTimeout = 3 * time.Minute // the first call for events may take 2 min
 	answerTimeout      = 5 * time.Second
 	answerLifetime     = 5 * time.Minute  // how long the last response stays valid
-	muteAfter          = 10 * time.Second // how long a host must be unreachable before the others approve its user-initiated events
+	unreachableAfter   = 10 * time.Second // how long a host must be unreachable before the others approve its user-initiated events
 	retryDelay         = 30 * time.Second // after a hand-over that failed
 	moveDelay          = 10 * time.Minute // after a hand-over, whatever the metadata service says
 )
@@ -48,8 +48,8 @@ type Config struct {
 type Evacuator struct {
 	cfg Config
 
-	last     atomic.Pointer[answer]
-	silence  poll.Result // warning that the metadata service is not responding; empty if it is
+	last     atomic.Pointer[response]
+	outage   poll.Result // warning that the metadata service is not responding; empty if it is
 	notices  atomic.Pointer[[]azure.Notice]
 	imminent atomic.Bool
 
@@ -69,8 +69,8 @@ type Group struct {
 	notBefore time.Time // earliest time of the next switchover
 }
 
-// answer is the latest response of the metadata service.
-type answer struct {
+// response is the latest response of the metadata service.
+type response struct {
 	at      time.Time // before the first answer, the start of the session
 	vm      string    // empty if not known yet
 	events  []azure.Event
@@ -80,7 +80,7 @@ type answer struct {
 // New returns an Evacuator. The caller runs [Evacuator.Poll] and [Evacuator.Follow].
 func New(cfg Config) *Evacuator {
 	m := &Evacuator{cfg: cfg}
-	m.last.Store(&answer{at: time.Now()})
+	m.last.Store(&response{at: time.Now()})
 	m.notices.Store(new([]azure.Notice))
 	return m
 }
@@ -88,10 +88,10 @@ func New(cfg Config) *Evacuator {
 // Poll asks the metadata service each second until ctx ends.
 func (m *Evacuator) Poll(ctx context.Context) error {
 	for {
-		next, err := m.ask(ctx, *m.last.Load())
+		next, err := m.fetch(ctx, *m.last.Load())
 		m.last.Store(&next)
 		if err == nil || time.Since(next.at) > firstAnswerTimeout {
-			m.noteSilence(next.at, err)
+			m.noteOutage(next.at, err)
 		}
 		if !poll.Sleep(ctx, time.Second) {
 			return nil
@@ -99,8 +99,8 @@ func (m *Evacuator) Poll(ctx context.Context) error {
 	}
 }
 
-// ask makes the next request. On error it returns last unchanged.
-func (m *Evacuator) ask(ctx context.Context, last answer) (next answer, err error) {
+// fetch makes the next request. On error it returns last unchanged.
+func (m *Evacuator) fetch(ctx context.Context, last response) (next response, err error) {
 	limit := answerTimeout
 	if !last.started {
 		limit = firstAnswerTimeout
@@ -121,23 +121,23 @@ func (m *Evacuator) ask(ctx context.Context, last answer) (next answer, err erro
 	return next, nil
 }
 
-// noteSilence records whether the metadata service responds, for the status,
+// noteOutage records whether the metadata service responds, for the status,
 // and logs each change.
-func (m *Evacuator) noteSilence(since time.Time, err error) {
+func (m *Evacuator) noteOutage(since time.Time, err error) {
 	text := ""
 	if err != nil {
 		text = "the metadata service of Azure has not answered since " + since.Format(time.DateTime) + ", so this host does not see scheduled events"
 	}
 	switch {
-	case !m.silence.Set(text):
+	case !m.outage.Set(text):
 	case text == "":
 		m.cfg.Log.Info("the metadata service of Azure answers again")
 	default:
-		m.cfg.Log.Warn(text, zap.Error(err), zap.String("hint", silenceHint))
+		m.cfg.Log.Warn(text, zap.Error(err), zap.String("hint", outageHint))
 	}
 }
 
-const silenceHint = "`curl -H Metadata:true http://169.254.169.254/metadata/instance/compute/name?api-version=2021-02-01` on this host shows more;" +
+const outageHint = "`curl -H Metadata:true http://169.254.169.254/metadata/instance/compute/name?api-version=2021-02-01` on this host shows more;" +
 	" outside Azure, take azure.scheduled_events out of the configuration"
 
 // Imminent reports whether an event is about to interrupt this host.
@@ -149,8 +149,8 @@ func (m *Evacuator) Warnings() []string {
 	for _, n := range *m.notices.Load() {
 		w = append(w, n.Text)
 	}
-	if silence := m.silence.Get(); silence != "" {
-		w = append(w, silence+": "+silenceHint)
+	if silence := m.outage.Get(); silence != "" {
+		w = append(w, silence+": "+outageHint)
 	}
 	return w
 }
@@ -198,7 +198,7 @@ func (m *Evacuator) status(ctx context.Context, read []azure.Event) cluster.Stat
 
 // view builds the input of [azure.Decide]. A member that holds any group counts
 // as a holder.
-func (m *Evacuator) view(last answer, s cluster.Status) azure.View {
+func (m *Evacuator) view(last response, s cluster.Status) azure.View {
 	v := azure.View{Now: time.Now(), Read: last.events, Needed: s.Needed, Frozen: s.Frozen != nil}
 	slices.SortFunc(s.Members, func(a, b cluster.MemberStatus) int { return cluster.Compare(a.Member, b.Member) })
 	var holders []string
@@ -311,7 +311,7 @@ func AzureHost(m cluster.MemberStatus, s cluster.Status) azure.Host {
 	obstacle, _ := m.Obstacle(s.Detect)
 	h := azure.Host{
 		Name: m.Name, VM: m.Cloud.VM, Self: m.ID == s.ID, Leads: m.ID == s.Leader.ID, Fit: obstacle == "", Voter: m.Voter,
-		Heard: m.Contact >= 0 && m.Contact <= s.Detect, Mute: m.Contact > muteAfter, Turn: m.Cloud.Turn,
+		Heard: m.Contact >= 0 && m.Contact <= s.Detect, Mute: m.Contact > unreachableAfter, Turn: m.Cloud.Turn,
 	}
 	for _, e := range m.Cloud.Events {
 		h.Events = append(h.Events, azure.Event(e))

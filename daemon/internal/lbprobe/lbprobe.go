@@ -56,8 +56,8 @@ type timing struct {
 }
 
 const (
-	answerPause = 2 * time.Millisecond // polling interval while a response is delayed
-	lateness    = 20                   // probes may be late by their interval divided by this
+	pollInterval  = 2 * time.Millisecond // polling interval while a response is delayed
+	jitterDivisor = 20                   // probes may be late by their interval divided by this
 )
 
 // handoverDelay returns how long a holder should wait before handing over. By
@@ -78,7 +78,7 @@ func handoverDelay(holder election.Rhythm, since time.Duration, successes int, l
 	if no > yes+interval/2 {
 		yes += interval
 	}
-	if wait := max(no, yes) + interval/lateness; wait <= longest {
+	if wait := max(no, yes) + interval/jitterDivisor; wait <= longest {
 		return wait
 	}
 	return 0
@@ -86,13 +86,13 @@ func handoverDelay(holder election.Rhythm, since time.Duration, successes int, l
 
 // lead returns how long before the switchover a host starts delaying its
 // responses.
-func (t timing) lead() time.Duration { return t.interval/2 + 2*t.interval/lateness }
+func (t timing) lead() time.Duration { return t.interval/2 + 2*t.interval/jitterDivisor }
 
 // delays reports whether a probe response must be delayed at now. No delay
 // exceeds two thirds of the interval; load balancers wait for a whole one.
 func (t timing) delays(now time.Time) bool {
 	left := t.at.Sub(now)
-	return left < t.lead() && left > -t.interval/lateness
+	return left < t.lead() && left > -t.interval/jitterDivisor
 }
 
 // invites reports whether the successor passes probes at now although it does
@@ -145,7 +145,7 @@ func (m *Timer) Schedule(holder election.Rhythm) time.Duration {
 // host starts or stops serving.
 func (m *Timer) DelayAnswer(ctx context.Context) {
 	t, answered := m.last(), m.Answering()
-	for t.delays(time.Now()) && m.Answering() == answered && poll.Sleep(ctx, answerPause) {
+	for t.delays(time.Now()) && m.Answering() == answered && poll.Sleep(ctx, pollInterval) {
 	}
 }
 

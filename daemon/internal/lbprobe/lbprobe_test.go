@@ -28,7 +28,7 @@ func TestALoadBalancerFollowsAPlannedMoveAtOnceWheneverItProbes(t *testing.T) {
 			holder := election.Rhythm{Interval: interval, Next: time.Duration(i/steps) * interval / steps}
 			successor := election.Rhythm{Interval: interval, Next: time.Duration(i%steps) * interval / steps}
 			wait := handoverDelay(holder, interval-successor.Next, successes, time.Minute)
-			if most := interval*3/2 + interval/lateness + time.Duration(successes-1)*interval; wait <= 0 || wait > most {
+			if most := interval*3/2 + interval/jitterDivisor + time.Duration(successes-1)*interval; wait <= 0 || wait > most {
 				t.Fatalf("holder %v, successor %v: waits for %v, want up to %v", holder, successor, wait, most)
 			}
 			a := timing{at: began.Add(wait), interval: interval}

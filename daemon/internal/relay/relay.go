@@ -18,7 +18,7 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-const greetings = 4 // keepalives per detect interval
+const keepalivesPerDetect = 4 // keepalives per detect interval
 
 // Tunnel is the kernel's part of the relay, see [vip.Relay]. Each new gate has a new one.
 type Tunnel interface {
@@ -69,7 +69,7 @@ func (k Keeper) Run(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-hostChanged:
-		case <-time.After(k.Node.Detect() / greetings):
+		case <-time.After(k.Node.Detect() / keepalivesPerDetect):
 		case <-ctx.Done():
 		}
 	}

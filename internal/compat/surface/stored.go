@@ -23,7 +23,7 @@ var storedTypes = map[string]named{
 	"log entry":      {"election/cluster", "Command"},
 	"snapshot":       {"election/cluster", "State"},
 	"witness object": {"election/witness", "stored"},
-	"authority":      {"trust", "stored"},
+	"authority":      {"trust", "storedAuthority"},
 	"credentials":    {"trust", "storedCredentials"},
 	"event":          {"events", "Event"},
 	"relay":          {"vip", "remembered"},

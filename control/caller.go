@@ -15,26 +15,26 @@ import (
 	"github.com/vipd/vipd/connlimit"
 )
 
-type askerKey struct{}
+type callerKey struct{}
 
-// withAsker stores the client's credentials in ctx, and cancels ctx when the
+// withCaller stores the client's credentials in ctx, and cancels ctx when the
 // connection is closed: the HTTP server does not notice that while it has
 // requests to read.
-func withAsker(ctx context.Context, c net.Conn) context.Context {
+func withCaller(ctx context.Context, c net.Conn) context.Context {
 	if s, ok := c.(*connlimit.Conn[uint32]); ok {
 		var end context.CancelFunc
 		ctx, end = context.WithCancel(ctx)
 		s.OnClose(end)
 	}
-	if who, known := peer(c); known {
-		return context.WithValue(ctx, askerKey{}, who)
+	if who, known := peerCredentials(c); known {
+		return context.WithValue(ctx, callerKey{}, who)
 	}
 	return ctx
 }
 
-// peer returns the credentials of the process that opened a connection, as the kernel reports them
+// peerCredentials returns the credentials of the process that opened a connection, as the kernel reports them
 // (SO_PEERCRED, unix(7)): the credentials at connect(2), in the user namespace of this process.
-func peer(c net.Conn) (who unix.Ucred, known bool) {
+func peerCredentials(c net.Conn) (who unix.Ucred, known bool) {
 	for {
 		inner, ok := c.(interface{ NetConn() net.Conn })
 		if !ok {
@@ -58,9 +58,9 @@ func peer(c net.Conn) (who unix.Ucred, known bool) {
 	return who, known
 }
 
-// askerOf returns the credentials of the client.
-func askerOf(ctx context.Context) (who unix.Ucred, known bool) {
-	who, known = ctx.Value(askerKey{}).(unix.Ucred)
+// callerOf returns the credentials of the client.
+func callerOf(ctx context.Context) (who unix.Ucred, known bool) {
+	who, known = ctx.Value(callerKey{}).(unix.Ucred)
 	return who, known
 }
 
@@ -68,7 +68,7 @@ func askerOf(ctx context.Context) (who unix.Ucred, known bool) {
 // user, so that sudo does not hide it. It returns "an operator" if the client
 // is unknown.
 func Asker(ctx context.Context) string {
-	who, known := askerOf(ctx)
+	who, known := callerOf(ctx)
 	if !known {
 		return "an operator"
 	}
@@ -85,15 +85,15 @@ func Asker(ctx context.Context) string {
 	return "user " + uid
 }
 
-// askerFields returns the log fields that name the client, nil if the client is not known.
-func askerFields(ctx context.Context) []zap.Field {
-	who, known := askerOf(ctx)
+// callerFields returns the log fields that name the client, nil if the client is not known.
+func callerFields(ctx context.Context) []zap.Field {
+	who, known := callerOf(ctx)
 	if !known {
 		return nil
 	}
 	return []zap.Field{zap.Uint32("uid", who.Uid), zap.Int32("pid", who.Pid)}
 }
 
-// mayOrder reports whether a user is privileged, and so may run commands that
+// isPrivileged reports whether a user is privileged, and so may run commands that
 // change state: root, and the daemon's own user.
-func mayOrder(who unix.Ucred) bool { return who.Uid == 0 || int(who.Uid) == os.Geteuid() }
+func isPrivileged(who unix.Ucred) bool { return who.Uid == 0 || int(who.Uid) == os.Geteuid() }

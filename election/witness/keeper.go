@@ -17,19 +17,19 @@ const (
 )
 
 // keeper switches between normal and degraded mode. Only the goroutine of
-// [Voter.keep] uses it.
+// [Voter.maintain] uses it.
 type keeper struct {
 	*Voter
-	routine backoff // for non-urgent requests; guarded by [Voter.checking]
-	term    uint64
-	led     lease.Instant // when the keeper first saw this host leading term
-	steady  lease.Instant // since when the other hosts have responded promptly; 0 if they do not
-	renewed lease.Instant // start of the last write that the keeper initiated
+	routine     backoff // for non-urgent requests; guarded by [Voter.checking]
+	term        uint64
+	led         lease.Instant // when the keeper first saw this host leading term
+	promptSince lease.Instant // since when the other hosts have responded promptly; 0 if they do not
+	renewed     lease.Instant // start of the last write that the keeper initiated
 }
 
-// keep maintains the object until ctx is done. While the other hosts respond,
+// maintain maintains the object until ctx is done. While the other hosts respond,
 // that is just an occasional read.
-func (v *Voter) keep(ctx context.Context) {
+func (v *Voter) maintain(ctx context.Context) {
 	k := &keeper{Voter: v, routine: backoff{first: time.Second, limit: 5 * time.Second}}
 	for wait := time.Duration(0); ; {
 		select {
@@ -66,13 +66,13 @@ func (k *keeper) lead(term uint64) time.Duration {
 	now, detect := k.Now(), k.Protocol.Detect()
 	if !slices.Contains(k.Raft.Voters(), k.ID) {
 		if k.Protocol.Stored.Degraded() != 0 {
-			k.calm("the witness has no vote")
+			k.enterNormalMode("the witness has no vote")
 		}
 		k.check(checkInterval)
 		return detect
 	}
 	if term != k.term {
-		k.term, k.led, k.steady = term, now, 0
+		k.term, k.led, k.promptSince = term, now, 0
 	}
 	heard := max(k.Protocol.Stored.Heard(term), k.led)
 	switch age := now.Sub(heard); {
@@ -80,15 +80,15 @@ func (k *keeper) lead(term uint64) time.Duration {
 		k.degrade()
 		fallthrough
 	case age >= detect/4:
-		k.steady = 0
-	case k.steady == 0:
-		k.steady = now
+		k.promptSince = 0
+	case k.promptSince == 0:
+		k.promptSince = now
 	}
 	degraded := k.Protocol.Stored.Degraded() != 0
 	switch {
-	case degraded && k.steady != 0 && now.Sub(k.steady) > max(4*detect, 2*time.Second) && k.CaughtUp():
-		k.calm("the other hosts answer: the lease rests on them again")
-	case degraded && k.steady == 0 && now.Sub(k.renewed) >= k.renewal(), now.Sub(k.renewed) >= writeInterval:
+	case degraded && k.promptSince != 0 && now.Sub(k.promptSince) > max(4*detect, 2*time.Second) && k.CaughtUp():
+		k.enterNormalMode("the other hosts answer: the lease rests on them again")
+	case degraded && k.promptSince == 0 && now.Sub(k.renewed) >= k.renewal(), now.Sub(k.renewed) >= writeInterval:
 		k.renewed = now
 		k.running.Go(func() { k.renew(term) })
 	case !degraded && k.last().promisedTo(k.Self): // withdrawing the promise has failed
@@ -111,8 +111,8 @@ func (k *keeper) degrade() {
 	}
 }
 
-// calm returns to normal mode and then withdraws the promise.
-func (k *keeper) calm(why string) {
+// enterNormalMode returns to normal mode and then withdraws the promise.
+func (k *keeper) enterNormalMode(why string) {
 	k.Log.Debug("the lease does not rest on the witness any more", zap.String("reason", why))
 	k.Protocol.Stored.Cut()
 	k.running.Go(func() { _ = k.withdraw() }) // the next step retries
@@ -134,14 +134,14 @@ func (k *keeper) renew(term uint64) {
 		leads := false
 		w, err := k.change(0, func(o *object) bool {
 			if leads = o.Term <= term && k.Raft.Term() == term; leads {
-				o.follow(term)
+				o.adoptTerm(term)
 			}
 			return leads
 		})
 		if err == nil && leads {
-			k.count(term, w)
+			k.creditWrite(term, w)
 		}
-		if err == nil || errors.Is(err, errEnded) || k.Protocol.Stored.Degraded() == 0 || k.Now().Sub(began) >= k.renewal() {
+		if err == nil || errors.Is(err, errStopped) || k.Protocol.Stored.Degraded() == 0 || k.Now().Sub(began) >= k.renewal() {
 			return
 		}
 	}
@@ -154,7 +154,7 @@ func (k *keeper) renew(term uint64) {
 func (k *keeper) follow() time.Duration {
 	now := k.Now()
 	if _, lease := k.Protocol.Current(); lease == 0 && (k.Protocol.Stored.Degraded() != 0 || k.last().promisedTo(k.Self)) && !k.Raft.Campaigning(k.Raft.Term()+1) {
-		k.calm("this host does not lead")
+		k.enterNormalMode("this host does not lead")
 	}
 	heard, _ := k.Protocol.LastHeard()
 	if silent := now.Sub(heard); silent < k.Protocol.Detect()/2 {
@@ -169,7 +169,7 @@ func (k *keeper) follow() time.Duration {
 // was current at most age ago.
 func (k *keeper) check(age time.Duration) {
 	if k.Now().Sub(k.last().fresh) > age {
-		k.inBackground(age < checkInterval, func() error { return k.look(age, func(*object) {}) })
+		k.inBackground(age < checkInterval, func() error { return k.read(age, func(*object) {}) })
 	}
 }
 

@@ -144,7 +144,7 @@ func TestAScriptIsRefusedIfAnotherUserCouldChangeItOrExchangeIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := playground(t)
 			lay(t, dir, test.files...)
-			c := custody{reader: &reader{source: newSource("vipd.yaml", nil)}, told: make(map[string]bool)}
+			c := permissionChecker{reader: &reader{source: newSource("vipd.yaml", nil)}, reported: make(map[string]bool)}
 			c.command(value{}, strings.Fields(strings.ReplaceAll(test.command, "DIR", dir)), test.user)
 			var got []string
 			for _, p := range c.problems {
@@ -160,7 +160,7 @@ func TestAScriptIsRefusedIfAnotherUserCouldChangeItOrExchangeIt(t *testing.T) {
 func TestTheWayToAFileIsTheKernels(t *testing.T) {
 	dir := playground(t)
 	lay(t, dir, "a/ 755 0", "a/b/ 755 0", "b/ 755 0", "b/x 755 0", "a/up -> ../b 0", "in -> DIR/a 0", "round -> round 0", "lost -> none 0")
-	steps, err := way(dir + "/in/b/../up/x")
+	steps, err := resolvePath(dir + "/in/b/../up/x")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +173,7 @@ func TestTheWayToAFileIsTheKernels(t *testing.T) {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 	for _, path := range []string{dir + "/round", dir + "/lost", dir + "/b/x/y"} {
-		if _, err := way(path); err == nil {
+		if _, err := resolvePath(path); err == nil {
 			t.Errorf("%s leads somewhere", path)
 		}
 	}
@@ -347,8 +347,8 @@ hint: name a folder that vipd has for itself, as /run/vipd, or leave socket out`
 				fill(t, filepath.Join(dir, "k"), test.content)
 			}
 			h := vm1()
-			h.uid, h.bound = test.uid, test.bound
-			err := accepted(t, strings.ReplaceAll(smallest+test.file, "DIR", dir)).compare(h)
+			h.uid, h.cannotSetIDs = test.uid, test.bound
+			err := accepted(t, strings.ReplaceAll(smallest+test.file, "DIR", dir)).checkAgainst(h)
 			if err == nil {
 				t.Fatal("accepted")
 			}
@@ -364,10 +364,10 @@ func TestWhatIsPrivateIsAccepted(t *testing.T) {
 	dir := playground(t)
 	lay(t, dir, "d/ 700 0", "d/raft.db 600 0", "d/key 400 0", "d/snapshots/ 755 0", "s/ 755 0")
 	text := strings.ReplaceAll(smallest+"data_dir: DIR/d\nsocket: DIR/s/vipd.sock\n", "DIR", dir)
-	if err := accepted(t, text).compare(vm1()); err != nil {
+	if err := accepted(t, text).checkAgainst(vm1()); err != nil {
 		t.Error(err)
 	}
-	if err := accepted(t, strings.ReplaceAll(smallest+"data_dir: DIR/e\nsocket: DIR/f/vipd.sock\n", "DIR", dir)).compare(vm1()); err != nil {
+	if err := accepted(t, strings.ReplaceAll(smallest+"data_dir: DIR/e\nsocket: DIR/f/vipd.sock\n", "DIR", dir)).checkAgainst(vm1()); err != nil {
 		t.Errorf("what is missing is made at the start: %v", err)
 	}
 }

@@ -25,7 +25,7 @@ func TestJudgementFollowsRiseAndFall(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			j := judgement{fall: test.fall, rise: test.rise}
+			j := riseFall{fall: test.fall, rise: test.rise}
 			got := ""
 			for _, result := range test.results {
 				j.add(result == '+')
@@ -42,7 +42,7 @@ func TestJudgementFollowsRiseAndFall(t *testing.T) {
 // change.
 func TestJudgementChangesOnlyOnAWholeRow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		j := judgement{fall: rapid.IntRange(1, 5).Draw(t, "fall"), rise: rapid.IntRange(1, 5).Draw(t, "rise")}
+		j := riseFall{fall: rapid.IntRange(1, 5).Draw(t, "fall"), rise: rapid.IntRange(1, 5).Draw(t, "rise")}
 		results := rapid.SliceOfN(rapid.Bool(), 1, 60).Draw(t, "results")
 		for i, ok := range results {
 			before := j.healthy

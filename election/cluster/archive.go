@@ -30,8 +30,8 @@ type Day struct {
 
 func dateOf(c Change) string { return c.Time.UTC().Format(time.DateOnly) }
 
-// remember appends c to the history and moves any overflow to the archive.
-func (s State) remember(c Change) State {
+// appendHistory appends c to the history and moves any overflow to the archive.
+func (s State) appendHistory(c Change) State {
 	all := append(slices.Clone(s.History), c)
 	s.History = lastOf(all, historySize)
 	for _, old := range all[:len(all)-len(s.History)] {
@@ -44,7 +44,7 @@ func (p Past) plus(c Change) Past {
 	c.Reason, c.Lost = shorten(c.Reason, pastText), shorten(c.Lost, pastText)
 	p.Changes = append(slices.Clone(p.Changes), c)
 	if len(p.Changes) > pastChanges {
-		return p.sumUp(p.busiest())
+		return p.aggregate(p.busiest())
 	}
 	return p
 }
@@ -64,8 +64,8 @@ func (p Past) busiest() (date string) {
 	return date
 }
 
-// sumUp replaces a date's changes with their aggregate.
-func (p Past) sumUp(date string) Past {
+// aggregate replaces a date's changes with their aggregate.
+func (p Past) aggregate(date string) Past {
 	p.Days = slices.Clone(p.Days)
 	i, found := slices.BinarySearchFunc(p.Days, date, func(d Day, date string) int { return strings.Compare(d.Date, date) })
 	if !found {

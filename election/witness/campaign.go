@@ -6,12 +6,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// stand makes the witness campaign, and lead just long enough to send this host
+// campaign makes the witness campaign, and lead just long enough to send this host
 // the entries that it lacks. If the host that had them has failed, nobody else
 // can. The two must form a quorum, because this host may lack the entry that
 // demoted it. All voting rules still apply to this host. The witness never
 // holds a lease (Rule "stored vote").
-func (v *Voter) stand(args *raft.RequestPreVoteRequest) {
+func (v *Voter) campaign(args *raft.RequestPreVoteRequest) {
 	if _, lease := v.Protocol.Current(); lease != 0 {
 		return
 	}
@@ -19,7 +19,7 @@ func (v *Voter) stand(args *raft.RequestPreVoteRequest) {
 	var o object
 	stands := false
 	if _, err := v.change(0, func(next *object) bool {
-		if stands = v.free(next) && next.elects(v.ID, v.Self) && next.ahead(args.LastLogIndex, args.LastLogTerm); stands {
+		if stands = v.mayTakeVote(next) && next.isQuorum(v.ID, v.Self) && next.ahead(args.LastLogIndex, args.LastLogTerm); stands {
 			next.Term, next.Vote = max(next.Term+1, args.Term), v.ID
 			o = *next
 		}
@@ -31,16 +31,16 @@ func (v *Voter) stand(args *raft.RequestPreVoteRequest) {
 	h := v.header()
 	answer, err := v.Receive(&raft.RequestVoteRequest{RPCHeader: h, Term: o.Term, LastLogIndex: index, LastLogTerm: term}, nil)
 	if vote, ok := answer.(*raft.RequestVoteResponse); err == nil && ok && vote.Granted {
-		v.give(&o)
+		v.replicateToSelf(&o)
 	}
 }
 
-// give replicates the witness's log to this host while the witness is the
+// replicateToSelf replicates the witness's log to this host while the witness is the
 // leader.
-func (v *Voter) give(o *object) {
+func (v *Voter) replicateToSelf(o *object) {
 	h := v.header()
 	for next, _ := o.last(); ; {
-		if next <= o.Snapshot.Index && !v.giveSnapshot(o) {
+		if next <= o.Snapshot.Index && !v.sendSnapshot(o) {
 			return
 		}
 		next = max(next, o.Snapshot.Index+1)
@@ -60,9 +60,9 @@ func (v *Voter) give(o *object) {
 	}
 }
 
-// giveSnapshot sends this host the witness's snapshot and reports whether it
+// sendSnapshot sends this host the witness's snapshot and reports whether it
 // was installed.
-func (v *Voter) giveSnapshot(o *object) bool {
+func (v *Voter) sendSnapshot(o *object) bool {
 	h, s := v.header(), o.Snapshot
 	answer, err := v.Receive(&raft.InstallSnapshotRequest{
 		RPCHeader: h, SnapshotVersion: raft.SnapshotVersionMax, Term: o.Term, LastLogIndex: s.Index, LastLogTerm: s.Term,

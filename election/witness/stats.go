@@ -12,20 +12,20 @@ import (
 
 // figures holds this host's statistics on the store.
 type figures struct {
-	answered lease.Instant   // send time of the last successful request
-	failing  lease.Instant   // time of the first failure since then
-	trouble  error           // the last request's error
-	lost     bool            // the object was rolled back
-	took     []time.Duration // recent write latencies
-	size     int             // object size in bytes
+	answered  lease.Instant   // send time of the last successful request
+	failing   lease.Instant   // time of the first failure since then
+	lastErr   error           // the last request's error
+	lost      bool            // the object was rolled back
+	latencies []time.Duration // recent write latencies
+	size      int             // object size in bytes
 }
 
-// mostTimes is the number of write latencies to keep.
-const mostTimes = 100
+// maxLatencies is the number of write latencies to keep.
+const maxLatencies = 100
 
 // note records the result of a request.
 func (f *figures) note(sent, now lease.Instant, err error) {
-	switch f.trouble = err; {
+	switch f.lastErr = err; {
 	case err == nil:
 		f.answered, f.failing = sent, 0
 	case f.failing == 0:
@@ -34,29 +34,29 @@ func (f *figures) note(sent, now lease.Instant, err error) {
 }
 
 func (f *figures) wrote(took time.Duration, size int) {
-	f.took = append(f.took[max(0, len(f.took)+1-mostTimes):], took)
+	f.latencies = append(f.latencies[max(0, len(f.latencies)+1-maxLatencies):], took)
 	f.size = size
 }
 
-// silence returns an error if the witness counts as unreachable because the
+// checkReachable returns an error if the witness counts as unreachable because the
 // store has not responded recently. That makes Raft step down on a leader that
 // reaches neither the other host nor the store.
-func (v *Voter) silence() error {
+func (v *Voter) checkReachable() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch f := v.store; {
 	case leftOut(ruleSendTime): // safety does not depend on this check, but it would almost mask the mutant
 	case f.lost:
-		return errSetBack
+		return errRolledBack
 	case f.failing != 0 && (v.seen.object == nil || v.Now().Sub(f.failing) > 2*v.renewal()):
-		return f.trouble
+		return f.lastErr
 	case v.seen.object == nil:
 		return errUnread
 	}
 	return nil
 }
 
-func (v *Voter) isSetBack() bool {
+func (v *Voter) isRolledBack() bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.store.lost
@@ -71,15 +71,15 @@ func (v *Voter) Status() cluster.WitnessStatus {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	f := v.store
-	s := cluster.WitnessStatus{ID: string(v.ID), Degraded: degraded, For: now.Sub(changed), Contact: -1, Lost: f.lost || errors.Is(f.trouble, errGone), Write: -1, Size: f.size}
+	s := cluster.WitnessStatus{ID: string(v.ID), Degraded: degraded, For: now.Sub(changed), Contact: -1, Lost: f.lost || errors.Is(f.lastErr, errGone), Write: -1, Size: f.size}
 	if f.answered != 0 {
 		s.Contact = now.Sub(f.answered)
 	}
-	if f.trouble != nil {
-		s.Trouble = hint.Text(f.trouble)
+	if f.lastErr != nil {
+		s.Trouble = hint.Text(f.lastErr)
 	}
-	if len(f.took) > 0 {
-		sorted := slices.Sorted(slices.Values(f.took))
+	if len(f.latencies) > 0 {
+		sorted := slices.Sorted(slices.Values(f.latencies))
 		s.Write = sorted[len(sorted)*99/100]
 	}
 	if v.seen.object != nil {

@@ -7,20 +7,20 @@ import (
 	"unicode"
 )
 
-// agree checks that a VIP's prefix, interface, label and scope are consistent.
-func (r *reader) agree(a floating) {
+// validateVIP checks that a VIP's prefix, interface, label and scope are consistent.
+func (r *reader) validateVIP(a vipEntry) {
 	if !a.Prefix.IsValid() {
 		return
 	}
 	ip := a.Prefix.Addr()
-	r.agreeLabel(a, ip)
+	r.validateLabel(a, ip)
 	if a.Scope != "global" && ip.Is6() {
 		r.refuse(a.scope, "leave scope out", "the kernel derives the scope of an IPv6 address from the address")
 	}
 	switch {
 	case a.Interface == "lo" && !a.Prefix.IsSingleIP():
 		r.refuse(a.address, loHint(ip), "%s", loProblem(a.Prefix, "lo"))
-	case namesNetwork(a.Prefix):
+	case isNetworkAddress(a.Prefix):
 		r.refuse(a.address, fmt.Sprintf("write the address of a host, for example %s/%d", ip.Next(), a.Prefix.Bits()),
 			"%s is the network itself, not an address in it", a.Prefix)
 	case isBroadcastOf(a.Prefix):
@@ -42,10 +42,10 @@ func loHint(ip netip.Addr) string {
 	return fmt.Sprintf("write %s, which means %s/%d", ip, ip, ip.BitLen())
 }
 
-// namesNetwork reports whether all host bits are zero. That is the network
+// isNetworkAddress reports whether all host bits are zero. That is the network
 // address in IPv4, and the subnet-router anycast address in IPv6 (RFC 4291
 // §2.6.1). Prefixes with a single host bit have neither (RFC 3021, RFC 6164).
-func namesNetwork(p netip.Prefix) bool {
+func isNetworkAddress(p netip.Prefix) bool {
 	return p.Addr().BitLen()-p.Bits() > 1 && p.Masked() == p
 }
 
@@ -56,10 +56,10 @@ func isBroadcastOf(p netip.Prefix) bool {
 	return p.Addr().Is4() && 32-p.Bits() > 1 && (!next.IsValid() || !p.Contains(next))
 }
 
-// agreeLabel validates a label as ip-address(8) does: only IPv4 addresses have
+// validateLabel validates a label as ip-address(8) does: only IPv4 addresses have
 // one, and it is the interface name, optionally followed by a colon and a
 // suffix.
-func (r *reader) agreeLabel(a floating, ip netip.Addr) {
+func (r *reader) validateLabel(a vipEntry, ip netip.Addr) {
 	const longest = 15 // IFNAMSIZ - 1
 	link, label := a.Interface, a.Label
 	suffix, prefixed := strings.CutPrefix(label, link+":")
@@ -87,15 +87,15 @@ func shortLabel(link string) string {
 	return link + ":1"
 }
 
-// compare rejects a VIP that is listed twice or is also used as a host address
+// checkUniqueVIP rejects a VIP that is listed twice or is also used as a host address
 // in this file.
-func (r *reader) compare(a floating) {
+func (r *reader) checkUniqueVIP(a vipEntry) {
 	ip := a.Prefix.Addr()
-	if key, stays := r.taken.stays[ip]; stays {
+	if key, stays := r.taken.hostAddresses[ip]; stays {
 		r.refuse(a.address, "write an address that no host has for itself", "%s stands in %s, and stays with its host", ip, key)
-	} else if first, twice := r.taken.floats[ip]; twice {
+	} else if first, duplicate := r.taken.vips[ip]; duplicate {
 		r.refuse(a.address, "keep one of them", "%s stands here a second time; the first is in line %d", ip, first.line)
 	} else {
-		r.taken.floats[ip] = a.address.at
+		r.taken.vips[ip] = a.address.at
 	}
 }

@@ -14,42 +14,44 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// step is one component of a path: a directory, a symbolic link or the file
+// pathComponent is one component of a path: a directory, a symbolic link or the file
 // itself.
-type step struct {
+type pathComponent struct {
 	path string
 	mode fs.FileMode
 	bits uint32 // the mode bits, as for chmod(1)
 	uid  uint32
 }
 
-func lstat(path string) (step, error) {
+func lstat(path string) (pathComponent, error) {
 	info, err := os.Lstat(path)
 	if err != nil {
-		return step{}, err
+		return pathComponent{}, err
 	}
 	stat := info.Sys().(*syscall.Stat_t)
-	return step{path: path, mode: info.Mode(), bits: stat.Mode & 0o7777, uid: stat.Uid}, nil
+	return pathComponent{path: path, mode: info.Mode(), bits: stat.Mode & 0o7777, uid: stat.Uid}, nil
 }
 
-// shared reports whether the group or others may write. The mode of a symbolic
+// writableByOthers reports whether the group or others may write. The mode of a symbolic
 // link is meaningless (symlink(7)).
-func (s step) shared() bool {
+func (s pathComponent) writableByOthers() bool {
 	const groupAndOthers = 0o022
 	return s.mode.Type() != fs.ModeSymlink && s.bits&groupAndOthers != 0
 }
 
 // sticky reports whether s is a root-owned directory in which users may only
 // remove and rename their own files (chmod(2), S_ISVTX).
-func (s step) sticky() bool { return s.mode.IsDir() && s.mode&fs.ModeSticky != 0 && s.uid == 0 }
+func (s pathComponent) sticky() bool {
+	return s.mode.IsDir() && s.mode&fs.ModeSticky != 0 && s.uid == 0
+}
 
-// way resolves an absolute path as the kernel does (path_resolution(7)), and
+// resolvePath resolves an absolute path as the kernel does (path_resolution(7)), and
 // returns every component visited, from the root to the file itself.
-func way(path string) ([]step, error) {
+func resolvePath(path string) ([]pathComponent, error) {
 	const maxLinks = 40 // as in the kernel (MAXSYMLINKS in include/linux/namei.h)
 	at, links, rest := "/", 0, strings.Split(path, "/")
 	root, err := lstat(at)
-	steps := []step{root}
+	steps := []pathComponent{root}
 	for err == nil && len(rest) > 0 {
 		name := rest[0]
 		rest = rest[1:]
@@ -57,7 +59,7 @@ func way(path string) ([]step, error) {
 			continue
 		}
 		next := filepath.Join(at, name) // at contains no symbolic links, so .. is the real parent
-		var s step
+		var s pathComponent
 		if s, err = lstat(next); err != nil {
 			break
 		}
@@ -81,11 +83,11 @@ func way(path string) ([]step, error) {
 	return steps, err
 }
 
-// custody checks the owners and modes of files.
-type custody struct {
+// permissionChecker checks the owners and modes of files.
+type permissionChecker struct {
 	*reader
-	uid  uint32          // the user that vipd runs as
-	told map[string]bool // paths already reported
+	uid      uint32          // the user that vipd runs as
+	reported map[string]bool // paths already reported
 }
 
 // file rejects a file that an untrusted user can modify or replace. The trusted
@@ -93,8 +95,8 @@ type custody struct {
 // owned by a trusted user and not be writable by others. The only exception is
 // a sticky directory such as /tmp that is not itself inside one: anyone may
 // write there, but only the owner may remove a file.
-func (c custody) file(v value, path string, more ...uint32) {
-	steps, err := way(path)
+func (c permissionChecker) file(v value, path string, more ...uint32) {
+	steps, err := resolvePath(path)
 	if err != nil {
 		c.refuse(v, "every folder on the path must be readable", "%q cannot be looked at: %v", path, err)
 		return
@@ -102,12 +104,12 @@ func (c custody) file(v value, path string, more ...uint32) {
 	trusted := append([]uint32{0, c.uid}, more...)
 	inSticky := false
 	for _, s := range steps {
-		foreign, open := !slices.Contains(trusted, s.uid), s.shared() && (inSticky || !s.sticky())
-		inSticky = s.sticky() && s.shared()
-		if !foreign && !open || c.told[s.path] {
+		foreign, open := !slices.Contains(trusted, s.uid), s.writableByOthers() && (inSticky || !s.sticky())
+		inSticky = s.sticky() && s.writableByOthers()
+		if !foreign && !open || c.reported[s.path] {
 			continue
 		}
-		c.told[s.path] = true
+		c.reported[s.path] = true
 		what := fmt.Sprintf("%q could be changed by others than %s", path, names(trusted))
 		if s.path == path {
 			what += ": it"
@@ -119,7 +121,7 @@ func (c custody) file(v value, path string, more ...uint32) {
 }
 
 // remedy returns the commands that solve the problem.
-func (s step) remedy(foreign, open bool) string {
+func (s pathComponent) remedy(foreign, open bool) string {
 	var commands []string
 	if foreign && s.mode.Type() == fs.ModeSymlink {
 		commands = append(commands, "chown -h root "+hint.Quote(s.path))

@@ -38,7 +38,7 @@ func final(err error) error {
 // loadMember loads the configuration and validates it against this host.
 // Problems that only prevent the host from holding are returned separately and
 // not as an error, because the cluster still needs its vote.
-func loadMember(file string) (cfg *config.Config, misfit *config.Errors, err error) {
+func loadMember(file string) (cfg *config.Config, hostProblems *config.Errors, err error) {
 	if cfg, err = config.Load(file); err != nil {
 		return nil, nil, err
 	}
@@ -50,11 +50,11 @@ func loadMember(file string) (cfg *config.Config, misfit *config.Errors, err err
 }
 
 // logHostProblems logs the problems that let this host vote but not hold.
-func logHostProblems(misfit *config.Errors, log *zap.Logger) {
-	if misfit == nil {
+func logHostProblems(hostProblems *config.Errors, log *zap.Logger) {
+	if hostProblems == nil {
 		return
 	}
-	for _, p := range misfit.Problems {
+	for _, p := range hostProblems.Problems {
 		log.Warn("this host votes, and is not fit to hold the addresses yet", groupField(p.Group), zap.String("reason", p.Message), zap.String("hint", p.Hint))
 	}
 }
@@ -68,33 +68,33 @@ func groupField(name string) zap.Field {
 	return zap.String("group", name)
 }
 
-// addMisfitChecks adds a failing health check to each group that has a problem
+// addHostProblemChecks adds a failing health check to each group that has a problem
 // on this host, so that the host does not hold it.
-func addMisfitChecks(cfg *config.Config, misfit *config.Errors) {
+func addHostProblemChecks(cfg *config.Config, hostProblems *config.Errors) {
 	for _, group := range cfg.All() {
-		if misfit != nil && slices.ContainsFunc(misfit.Problems, func(p config.Problem) bool { return p.Group == group.Group }) {
-			group.Checks = append(group.Checks, misfitCheck(group))
+		if hostProblems != nil && slices.ContainsFunc(hostProblems.Problems, func(p config.Problem) bool { return p.Group == group.Group }) {
+			group.Checks = append(group.Checks, hostProblemCheck(group))
 		}
 	}
 }
 
-// misfitCheck returns a check that fails until the host has everything that the
+// hostProblemCheck returns a check that fails until the host has everything that the
 // configuration refers to.
-func misfitCheck(cfg *config.Config) health.Check {
+func hostProblemCheck(cfg *config.Config) health.Check {
 	file := *cfg // a copy, since this check is about to be added to cfg
 	file.Groups = nil
-	var mended atomic.Bool // passes for good once set: later failures show up where the resource is used
+	var passed atomic.Bool // passes for good once set: later failures show up where the resource is used
 	return health.Check{Name: "configuration", Interval: time.Second, Timeout: 5 * time.Second, Probe: health.Own{
 		What: "compare " + cfg.File + " with this host",
 		Try: func(context.Context) error {
-			if mended.Load() {
+			if passed.Load() {
 				return nil
 			}
 			err := file.CheckHost()
 			if problems, ok := errors.AsType[*config.Errors](err); ok {
 				return errors.New(problems.Problems[0].Message)
 			}
-			mended.Store(err == nil)
+			passed.Store(err == nil)
 			return err
 		},
 	}}

@@ -14,9 +14,9 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
-// tried reads a check's probe. It also returns the value that CheckHost
+// probeOfCheck reads a check's probe. It also returns the value that CheckHost
 // examines.
-func (r *reader) tried(m mapping) (probe health.Probe, looked value) {
+func (r *reader) probeOfCheck(m mapping) (probe health.Probe, hostValue value) {
 	kind := r.kind(m)
 	v, name := m.get(kind), m.get("user")
 	user := program.User{Name: r.user(name)}
@@ -37,7 +37,7 @@ func (r *reader) tried(m mapping) (probe health.Probe, looked value) {
 	case "link":
 		return health.Link{Name: r.link(v)}, v
 	case "file":
-		return r.presence(v), v
+		return r.fileProbe(v), v
 	}
 	return nil, v
 }
@@ -118,7 +118,7 @@ func notInUnit(c rune) bool {
 // process reads the name of a process, or the path of its PID file.
 func (r *reader) process(v value) health.Probe {
 	if v.node.Kind == yaml.MappingNode {
-		return health.PIDFile{Path: r.path(r.need(r.mapping(v), "pidfile"), "")}
+		return health.PIDFile{Path: r.path(r.required(r.mapping(v), "pidfile"), "")}
 	}
 	text, ok := r.text(v)
 	if !ok {
@@ -133,11 +133,11 @@ func (r *reader) process(v value) health.Probe {
 	return health.Process{Name: text}
 }
 
-// presence reads the path of a file that must exist or must be absent.
-func (r *reader) presence(v value) health.File {
+// fileProbe reads the path of a file that must exist or must be absent.
+func (r *reader) fileProbe(v value) health.File {
 	if v.node.Kind != yaml.MappingNode {
 		return health.File{Path: r.path(v, "")}
 	}
 	m := r.mapping(v)
-	return health.File{Path: r.path(r.need(m, "path"), ""), Absent: r.boolean(m.get("absent"), false)}
+	return health.File{Path: r.path(r.required(m, "path"), ""), Absent: r.boolean(m.get("absent"), false)}
 }

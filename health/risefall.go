@@ -1,10 +1,10 @@
 package health
 
-// judgement applies rise and fall thresholds to a check's results. The first
+// riseFall applies rise and fall thresholds to a check's results. The first
 // result sets the state immediately, since there is no history at startup.
-// After that, it takes [judgement.fall] consecutive failures or
-// [judgement.rise] consecutive successes to change it.
-type judgement struct {
+// After that, it takes [riseFall.fall] consecutive failures or
+// [riseFall.rise] consecutive successes to change it.
+type riseFall struct {
 	fall, rise int
 	known      bool
 	healthy    bool
@@ -13,7 +13,7 @@ type judgement struct {
 }
 
 // add records a result and reports whether the state changed.
-func (j *judgement) add(ok bool) (changed bool) {
+func (j *riseFall) add(ok bool) (changed bool) {
 	if ok {
 		j.successes, j.failures = j.successes+1, 0
 	} else {

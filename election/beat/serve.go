@@ -27,7 +27,7 @@ func (b *Beat) Serve(conn net.Conn, by string) {
 		if err != nil {
 			return
 		}
-		for out = begin(out); len(heartbeats) > 0; {
+		for out = beginFrame(out); len(heartbeats) > 0; {
 			var group []byte
 			if group, call.Term, heartbeats, err = nextHeartbeat(heartbeats); err != nil {
 				return
@@ -38,7 +38,7 @@ func (b *Beat) Serve(conn net.Conn, by string) {
 			}
 			out = appendAnswer(out, answer, err)
 		}
-		if _, err := conn.Write(seal(out)); err != nil {
+		if _, err := conn.Write(endFrame(out)); err != nil {
 			return
 		}
 	}

@@ -65,9 +65,9 @@ func (s *Status) explainLeader(m MemberStatus, what string) string {
 	case !holds:
 		return "leads, and does not hold yet"
 	case m.Paused:
-		return "holds although paused: " + s.whyNotRelieved("no other host can take over")
+		return "holds although paused: " + s.whyNoSwitchover("no other host can take over")
 	case !m.Healthy:
-		return fmt.Sprintf("holds although unwell (%s): %s", m.Reason, s.whyNotRelieved("no other host is well"))
+		return fmt.Sprintf("holds although unwell (%s): %s", m.Reason, s.whyNoSwitchover("no other host is well"))
 	}
 	why := "holds"
 	if reason := s.lastReason(); reason != "" {
@@ -94,8 +94,8 @@ func (s *Status) lastReason() string {
 	return ""
 }
 
-// whyNotRelieved says why an unhealthy or paused holder has not handed over.
-func (s *Status) whyNotRelieved(alone string) string {
+// whyNoSwitchover says why an unhealthy or paused holder has not handed over.
+func (s *Status) whyNoSwitchover(alone string) string {
 	switch _, other := s.best(); {
 	case !other:
 		return alone

@@ -9,27 +9,27 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// lookAgain is the interval of drift checks when the kernel reports no change.
+// driftCheckInterval is the interval of drift checks when the kernel reports no change.
 // The kernel should report every change, so this is only a safety net.
-const lookAgain = 30 * time.Second
+const driftCheckInterval = 30 * time.Second
 
-// view is the result of a drift check, as events in processing order.
-type view struct {
-	placed int // value of [Agent.placed] when the check started
-	events []Event
+// driftResult is the result of a drift check, as events in processing order.
+type driftResult struct {
+	bindGeneration int // value of [Agent.bindGeneration] when the check started
+	events         []Event
 }
 
-// look starts a drift check, which compares the kernel's state with the
+// startDriftCheck starts a drift check, which compares the kernel's state with the
 // agent's, unless one is running. It runs in the background: the kernel may
 // take seconds to answer while another program changes interfaces, and the loop
 // must be free to act on a newly gained lease.
-func (a *Agent) look() {
-	if a.looking != nil {
+func (a *Agent) startDriftCheck() {
+	if a.driftDone != nil {
 		return
 	}
-	looking, s, placed := make(chan view, 1), a.State(), a.placed
-	a.looking, a.looked = looking, time.Now()
-	a.beside.Go(func() { looking <- view{placed, a.inspect(s)} })
+	looking, s, placed := make(chan driftResult, 1), a.State(), a.bindGeneration
+	a.driftDone, a.lastDriftCheck = looking, time.Now()
+	a.background.Go(func() { looking <- driftResult{placed, a.inspect(s)} })
 }
 
 // tick does the once-a-second work. If a drift check is needed, the [Tick] is
@@ -38,18 +38,18 @@ func (a *Agent) look() {
 // does not wait for it.
 func (a *Agent) tick(ctx context.Context, changed bool) {
 	hindered := a.State().Addresses.Obstacle != "" // the kernel does not report every obstacle that clears
-	wanted := changed || hindered || time.Since(a.looked) >= lookAgain
-	if a.due || a.looking == nil && !wanted {
-		a.take(ctx, Tick{})
+	wanted := changed || hindered || time.Since(a.lastDriftCheck) >= driftCheckInterval
+	if a.tickDeferred || a.driftDone == nil && !wanted {
+		a.process(ctx, Tick{})
 	}
-	if a.due = a.looking != nil || wanted; a.due {
-		a.look()
+	if a.tickDeferred = a.driftDone != nil || wanted; a.tickDeferred {
+		a.startDriftCheck()
 	}
 }
 
-// pending receives from tokens without blocking and reports whether it got a
+// tryReceive receives from tokens without blocking and reports whether it got a
 // value.
-func pending(tokens <-chan struct{}) bool {
+func tryReceive(tokens <-chan struct{}) bool {
 	select {
 	case <-tokens:
 		return true
@@ -58,21 +58,21 @@ func pending(tokens <-chan struct{}) bool {
 	}
 }
 
-// see processes the result of a drift check, then any deferred tick. If the
+// finishDriftCheck processes the result of a drift check, then any deferred tick. If the
 // VIPs were bound or removed meanwhile, the result is stale and a new check
 // starts.
-func (a *Agent) see(ctx context.Context, v view) {
-	a.looking = nil
-	if v.placed != a.placed {
-		a.look()
+func (a *Agent) finishDriftCheck(ctx context.Context, v driftResult) {
+	a.driftDone = nil
+	if v.bindGeneration != a.bindGeneration {
+		a.startDriftCheck()
 		return
 	}
 	for _, e := range v.events {
-		a.take(ctx, e)
+		a.process(ctx, e)
 	}
-	if a.due {
-		a.due = false
-		a.take(ctx, Tick{})
+	if a.tickDeferred {
+		a.tickDeferred = false
+		a.process(ctx, Tick{})
 	}
 }
 
@@ -104,13 +104,13 @@ func (a *Agent) strays(s State) []string {
 	return found
 }
 
-// patiently runs a kernel call and feeds the watchdog while it waits. If ctx is
+// callWithWatchdog runs a kernel call and feeds the watchdog while it waits. If ctx is
 // done first, it returns nil and leaves the call running.
 //
 // A serving holder feeds the watchdog because being killed would cost it the
 // lease. A holder that is not serving yet does not, because another host may be
 // able to serve.
-func (a *Agent) patiently(ctx context.Context, call func() Event) Event {
+func (a *Agent) callWithWatchdog(ctx context.Context, call func() Event) Event {
 	answer := make(chan Event, 1)
 	go func() { answer <- call() }()
 	ticker := time.NewTicker(time.Second)

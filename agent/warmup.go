@@ -7,9 +7,9 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// keepWarm is how long, beyond the drain time, a warmed-up service keeps
+// warmupLifetime is how long, beyond the drain time, a warmed-up service keeps
 // running if the switchover does not happen.
-const keepWarm = 2 * time.Minute
+const warmupLifetime = 2 * time.Minute
 
 // Warmup is the state of the prepare hook, which readies the service for a
 // switchover to this host.
@@ -25,7 +25,7 @@ func (w *Warmup) end() { w.Until = time.Time{} }
 
 // notePrepareAsked queues a request to run the prepare hook.
 func (d *decision) notePrepareAsked(e PrepareAsked) {
-	err := d.refusal()
+	err := d.checkCanTakeOver()
 	if err == nil && d.Warmup.Request != 0 {
 		err = errPreparing
 	}
@@ -50,26 +50,26 @@ func (d *decision) warmUp() {
 	if w.Request == 0 || w.Running || d.Orders.Done {
 		return
 	}
-	if err := d.refusal(); err != nil {
+	if err := d.checkCanTakeOver(); err != nil {
 		d.refuseWarmup(err)
 		return
 	}
-	if d.scripting() || d.waits() {
+	if d.scriptRunning() || d.inGrace() {
 		return
 	}
-	w.Running, w.Until = true, d.now.Add(d.Policy.DrainTime+keepWarm)
+	w.Running, w.Until = true, d.now.Add(d.Policy.DrainTime+warmupLifetime)
 	d.do(RunPrepare{Request: w.Request, Reason: "the holder is about to hand over to this host"})
 }
 
-// refusal returns why this host cannot accept a switchover, or nil.
-func (s State) refusal() error {
-	switch fitness, ailment := s.judge(); {
+// checkCanTakeOver returns why this host cannot accept a switchover, or nil.
+func (s State) checkCanTakeOver() error {
+	switch fitness, problem := s.fitnessAndReason(); {
 	case s.Orders.Stopping:
 		return errStopping
 	case s.Lease.Leading || s.Lease.Held:
-		return errLeads
+		return errAlreadyLeader
 	case fitness != lease.Ready:
-		return fmt.Errorf("this host is not ready: %s", ailment)
+		return fmt.Errorf("this host is not ready: %s", problem)
 	}
 	return nil
 }
@@ -79,13 +79,13 @@ func (d *decision) notePrepareDone(e PrepareDone) {
 	w.Request, w.Running = 0, false
 	d.do(Reply{Request: e.Request, Err: e.Err})
 	if !w.Until.IsZero() { // no hook has begun meanwhile
-		w.Until = d.now.Add(d.Policy.DrainTime + keepWarm)
+		w.Until = d.now.Add(d.Policy.DrainTime + warmupLifetime)
 	}
 }
 
-// coolDown stops a warmed-up service if the switchover did not happen, by
+// expireWarmup stops a warmed-up service if the switchover did not happen, by
 // rerunning the hook for the current role.
-func (d *decision) coolDown() {
+func (d *decision) expireWarmup() {
 	w := &d.Warmup
 	if w.Until.IsZero() || w.Request != 0 || d.now.Before(w.Until) {
 		return

@@ -8,8 +8,8 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// tell logs one line for each operator-visible change that a step made.
-func (a *Agent) tell(before, after State, e Event) {
+// logChanges logs one line for each operator-visible change that a step made.
+func (a *Agent) logChanges(before, after State, e Event) {
 	log := a.cfg.Log
 	if was, is := before.Hook, after.Hook; !after.Policy.Bare && (was.Role != is.Role || was.Term != is.Term && !was.Since.Equal(is.Since)) {
 		level := zap.InfoLevel
@@ -20,18 +20,18 @@ func (a *Agent) tell(before, after State, e Event) {
 			zap.Uint64("term", after.Lease.Term), zap.String("reason", after.Hook.Reason))
 	}
 	if !after.Policy.Bare {
-		a.tellLease(before, after)
+		a.logLease(before, after)
 	}
-	tellTrouble(log, before, after)
+	logProblems(log, before, after)
 	if after.Service.Restarting && !before.Service.Restarting {
 		log.Warn("restarting the service: no other host can take over", zap.String("reason", after.Backoff.Failure))
 	}
-	tellMove(log, before, after)
-	tellFencing(log, before, after, e)
-	tellEvent(log, before, after, e)
+	logMove(log, before, after)
+	logFencing(log, before, after, e)
+	logEvent(log, before, after, e)
 }
 
-func (a *Agent) tellLease(before, after State) {
+func (a *Agent) logLease(before, after State) {
 	log := a.cfg.Log
 	gained := after.Lease.Held && (!before.Lease.Held || before.Lease.Term != after.Lease.Term)
 	switch h := after.Hook; {
@@ -41,7 +41,7 @@ func (a *Agent) tellLease(before, after State) {
 		event.LeaseGained.Info(log, zap.Uint64("term", after.Lease.Term))
 	case before.Lease.Held && !after.Lease.Held && before.Move.Stage == Moving:
 		event.LeaseReleased.Info(log, zap.Uint64("term", before.Lease.Term))
-	case before.Lease.Held && after.waits():
+	case before.Lease.Held && after.inGrace():
 		event.LeaseInGrace.Warn(log, zap.Uint64("term", before.Lease.Term), zap.Duration("for", after.Policy.Grace), zap.String("reason", a.cfg.Election.WhyLost()))
 	case before.Lease.Held && !after.Lease.Held:
 		event.LeaseLost.Warn(log, zap.Uint64("term", before.Lease.Term), zap.String("reason", a.cfg.Election.WhyLost()))
@@ -54,7 +54,7 @@ func (a *Agent) tellLease(before, after State) {
 	}
 }
 
-func tellTrouble(log *zap.Logger, before, after State) {
+func logProblems(log *zap.Logger, before, after State) {
 	switch {
 	case after.Gate.Armed && !before.Gate.Armed:
 		log.Info("gate armed")
@@ -64,19 +64,19 @@ func tellTrouble(log *zap.Logger, before, after State) {
 	if after.Addresses.UnbindErr != "" && before.Addresses.UnbindErr != after.Addresses.UnbindErr {
 		log.Error("the addresses can't be removed; the gate stays closed", zap.String("error", after.Addresses.UnbindErr))
 	}
-	tellObstacle(log, before.obstacle(), after.obstacle())
+	logObstacle(log, before.obstacle(), after.obstacle())
 	if after.Backoff.Failure != "" && before.Backoff.Failure != after.Backoff.Failure {
-		event.CannotHold.Error(log, zap.String("error", after.Backoff.Failure), zap.Duration("backoff", after.Backoff.length()), zap.Int("failures", after.Backoff.Failures))
+		event.CannotHold.Error(log, zap.String("error", after.Backoff.Failure), zap.Duration("backoff", after.Backoff.duration()), zap.Int("failures", after.Backoff.Failures))
 	}
 	switch {
 	case after.released() && !before.released():
-		log.Error("no host is well: the addresses are released, as all_unhealthy says", zap.String("reason", after.ailment()))
+		log.Error("no host is well: the addresses are released, as all_unhealthy says", zap.String("reason", after.unhealthyReason()))
 	case after.Search.Alone && !before.Search.Alone:
 		log.Warn("this host had better hand over, but nobody can take over", zap.String("reason", after.Told.Reason))
 	}
 }
 
-func tellObstacle(log *zap.Logger, before, after string) {
+func logObstacle(log *zap.Logger, before, after string) {
 	switch {
 	case after != "" && after != before:
 		event.CannotHold.Error(log, zap.String("error", after))
@@ -85,16 +85,16 @@ func tellObstacle(log *zap.Logger, before, after string) {
 	}
 }
 
-// tellInterference logs the 1st, 2nd, 4th, 8th, ... change by another program,
+// logInterference logs the 1st, 2nd, 4th, 8th, ... change by another program,
 // because two programs that fight over a VIP never stop.
-func tellInterference(log *zap.Logger, i Interference) {
+func logInterference(log *zap.Logger, i Interference) {
 	if i.Times&(i.Times-1) == 0 {
 		log.Warn("somebody else has changed the addresses on this host; that is undone", zap.String("what", "it "+i.What), zap.Int("times", i.Times))
 	}
 }
 
-// tellMove logs the progress of a switchover.
-func tellMove(log *zap.Logger, before, after State) {
+// logMove logs the progress of a switchover.
+func logMove(log *zap.Logger, before, after State) {
 	was, is := before.Move, after.Move
 	switch {
 	case was.Stage == Staying && is.Stage != Staying && is.To == nil:
@@ -112,7 +112,7 @@ func tellMove(log *zap.Logger, before, after State) {
 	}
 }
 
-func tellFencing(log *zap.Logger, before, after State, e Event) {
+func logFencing(log *zap.Logger, before, after State, e Event) {
 	if after.Fencing.Running && !before.Fencing.Running {
 		event.Fencing.Warn(log, zap.String("previous", after.Fencing.Unfenced[0].Name), zap.Uint64("term", after.Lease.Term))
 	}
@@ -123,12 +123,12 @@ func tellFencing(log *zap.Logger, before, after State, e Event) {
 		}
 	case Fenced:
 		if e.Term == before.Lease.Term && len(before.Fencing.Unfenced) > 0 {
-			tellFenced(log.With(zap.String("previous", before.Fencing.Unfenced[0].Name), zap.Uint64("term", e.Term)), before.Policy, e.Err)
+			logFenced(log.With(zap.String("previous", before.Fencing.Unfenced[0].Name), zap.Uint64("term", e.Term)), before.Policy, e.Err)
 		}
 	}
 }
 
-func tellFenced(log *zap.Logger, p Policy, err string) {
+func logFenced(log *zap.Logger, p Policy, err string) {
 	switch {
 	case err == "":
 		log.Info("a holder before is fenced")
@@ -139,7 +139,7 @@ func tellFenced(log *zap.Logger, p Policy, err string) {
 	}
 }
 
-func tellEvent(log *zap.Logger, before, after State, e Event) {
+func logEvent(log *zap.Logger, before, after State, e Event) {
 	switch e := e.(type) {
 	case PauseChanged:
 		if before.Orders.Paused != after.Orders.Paused {
@@ -147,7 +147,7 @@ func tellEvent(log *zap.Logger, before, after State, e Event) {
 		}
 	case Drifted:
 		if after.Interference != before.Interference {
-			tellInterference(log, after.Interference)
+			logInterference(log, after.Interference)
 		}
 	case HookDone:
 		if e.Err != "" {
@@ -169,12 +169,12 @@ func tellEvent(log *zap.Logger, before, after State, e Event) {
 		}
 	case HandedOver:
 		if to := before.Move.To; to != nil {
-			tellHandedOver(log, *to, e.Err)
+			logHandedOver(log, *to, e.Err)
 		}
 	}
 }
 
-func tellHandedOver(log *zap.Logger, to cluster.Member, err error) {
+func logHandedOver(log *zap.Logger, to cluster.Member, err error) {
 	if err != nil {
 		log.Warn("the hand-over has failed", zap.String("to", to.Name), zap.String("error", hint.Text(err)))
 		return

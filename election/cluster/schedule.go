@@ -10,13 +10,13 @@ type Appointment struct {
 	By    string    `json:"by"`              // who requested it, and on which member
 }
 
-// mostLate is how late a scheduled switchover may still run, for example after
+// maxScheduleDelay is how late a scheduled switchover may still run, for example after
 // a period without a leader.
-const mostLate = 10 * time.Minute
+const maxScheduleDelay = 10 * time.Minute
 
 // Due reports whether the scheduled time has come, and whether it passed so
 // long ago that the switchover must be dropped.
 func (a Appointment) Due(now time.Time) (due, missed bool) {
 	due = !a.At.IsZero() && !now.Before(a.At)
-	return due, due && now.Sub(a.At) > mostLate
+	return due, due && now.Sub(a.At) > maxScheduleDelay
 }

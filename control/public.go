@@ -19,12 +19,12 @@ import (
 
 // Limits for unauthenticated requests from the network.
 const (
-	maxStrangers   = 256             // connections
-	strangerHeader = 4 << 10         // bytes
-	slowStranger   = 2 * time.Second // to read a request, and to write a response
+	maxPublicConnections = 256             // connections
+	maxPublicHeader      = 4 << 10         // bytes
+	publicTimeout        = 2 * time.Second // to read a request, and to write a response
 )
 
-// serveStrangers serves unauthenticated clients on l until ctx is done, and
+// servePublic serves unauthenticated clients on l until ctx is done, and
 // closes l. It returns nil after a clean shutdown. secure is nil for plain
 // HTTP.
 //
@@ -32,19 +32,19 @@ const (
 // and write the response. At most 256 connections are open at a time. A further
 // one evicts the oldest connection of the address (for IPv6, the /64) that has
 // the most.
-func serveStrangers(ctx context.Context, l net.Listener, h http.Handler, secure *tls.Config, log *zap.Logger) error {
+func servePublic(ctx context.Context, l net.Listener, h http.Handler, secure *tls.Config, log *zap.Logger) error {
 	server := &http.Server{
 		Handler:                      h,
-		ReadHeaderTimeout:            slowStranger,
-		ReadTimeout:                  slowStranger,
-		WriteTimeout:                 slowStranger,
-		MaxHeaderBytes:               strangerHeader,
+		ReadHeaderTimeout:            publicTimeout,
+		ReadTimeout:                  publicTimeout,
+		WriteTimeout:                 publicTimeout,
+		MaxHeaderBytes:               maxPublicHeader,
 		DisableGeneralOptionsHandler: true, // that handler would answer 200 to "OPTIONS *"
 		ErrorLog:                     stdlog.New(serverLog{log}, "", 0),
 	}
 	server.SetKeepAlivesEnabled(false)
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
-	l = connlimit.Listener{Listener: l, Limiter: connlimit.New[netip.Prefix](maxStrangers)}
+	l = connlimit.Listener{Listener: l, Limiter: connlimit.New[netip.Prefix](maxPublicConnections)}
 	if secure != nil {
 		l = tls.NewListener(l, secure)
 	}
@@ -63,7 +63,7 @@ type serverLog struct{ *zap.Logger }
 
 func (l serverLog) Write(line []byte) (int, error) {
 	text := string(bytes.TrimSpace(line))
-	if reason, isStranger := strings.CutPrefix(text, "http: TLS handshake error "); isStranger {
+	if reason, isHandshake := strings.CutPrefix(text, "http: TLS handshake error "); isHandshake {
 		l.Debug("a stranger's TLS handshake has failed", zap.String("error", reason))
 	} else {
 		l.Info(text)

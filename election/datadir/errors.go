@@ -16,13 +16,13 @@ import (
 // and rejoin. The other members have all of its data.
 const BeginAnew = "if the disk is well, let this host begin anew: stop vipd, empty the data directory, start vipd, and type what `vipd token create` on a member prints; it takes its old place"
 
-// damaged returns the error for a corrupt file in the data directory.
-func damaged(path string, err error) error {
+// corruptError returns the error for a corrupt file in the data directory.
+func corruptError(path string, err error) error {
 	return hint.New(fmt.Sprintf("%s is damaged: %v", path, err), BeginAnew)
 }
 
-// unusable returns the error for a data directory that can't be opened, with a hint.
-func unusable(path string, err error) error {
+// openError returns the error for a data directory that can't be opened, with a hint.
+func openError(path string, err error) error {
 	if hint.Of(err) != "" {
 		return err
 	}
@@ -41,9 +41,9 @@ func unusable(path string, err error) error {
 // because the stores do not always wrap the errno.
 func WayOut(err error, otherwise string) string {
 	switch {
-	case says(err, syscall.EROFS):
+	case hasErrno(err, syscall.EROFS):
 		return "the file system has become read-only: see `dmesg`; mend it, or let data_dir be elsewhere"
-	case says(err, syscall.ENOSPC), says(err, syscall.EDQUOT):
+	case hasErrno(err, syscall.ENOSPC), hasErrno(err, syscall.EDQUOT):
 		return "make room on that file system; vipd needs a few MiB"
 	}
 	return otherwise
@@ -54,9 +54,9 @@ func WayOut(err error, otherwise string) string {
 // reached the disk.
 func isFull(err error) bool {
 	path, ok := errors.AsType[*fs.PathError](err)
-	return ok && path.Op == "write" && (says(err, syscall.ENOSPC) || says(err, syscall.EDQUOT))
+	return ok && path.Op == "write" && (hasErrno(err, syscall.ENOSPC) || hasErrno(err, syscall.EDQUOT))
 }
 
-func says(err error, number syscall.Errno) bool {
+func hasErrno(err error, number syscall.Errno) bool {
 	return errors.Is(err, number) || strings.Contains(err.Error(), number.Error())
 }

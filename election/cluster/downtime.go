@@ -100,8 +100,8 @@ func (h History) find(m Measurement) int {
 	return -1
 }
 
-// measured returns s with m merged into the history.
-func (s State) measured(m Measurement) State {
+// withMeasurement returns s with m merged into the history.
+func (s State) withMeasurement(m Measurement) State {
 	if !s.History.Lacks(m) {
 		return s
 	}
@@ -109,7 +109,7 @@ func (s State) measured(m Measurement) State {
 		to := s.History.Last().To
 		c := Change{Time: m.Time, From: to, To: to, Term: m.Term, Reason: Brief(m.Lost), Unheld: max(0, m.Unheld), Measured: Exact, Again: true}
 		s.Unheld += c.Unheld
-		return s.remember(c)
+		return s.appendHistory(c)
 	}
 	i := s.History.find(m)
 	s.History = slices.Clone(s.History)

@@ -1,0 +1,105 @@
+package beat
+
+import (
+	"errors"
+	"net"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/lease"
+)
+
+// peerConn is an outgoing connection for heartbeat batches. At most one batch is in
+// flight.
+type peerConn struct {
+	to        raft.ServerID
+	number    uint64 // see [Beat.Line]
+	conn      net.Conn
+	out       []byte
+	missed    int // ticks since the in-flight batch was sent
+	maxMissed int // missed ticks after which the connection is closed
+	late      atomic.Bool
+
+	// batch is the last batch. It is owned by [peerConn.readResponses] while the batch is in
+	// flight, and by [peerConn.send] otherwise.
+	batch    []sentHeartbeat
+	inFlight atomic.Bool // a batch is in flight
+}
+
+// sentHeartbeat is a heartbeat that was sent.
+type sentHeartbeat struct {
+	lease.Heartbeat
+	guard Guard
+}
+
+func newPeerConn(to raft.ServerID, conn net.Conn, most int) *peerConn {
+	return &peerConn{to: to, conn: conn, maxMissed: most}
+}
+
+// sendAddress sends this host's peer address as the first frame.
+func (l *peerConn) sendAddress(address string) error {
+	_, err := l.conn.Write(endFrame(append(beginFrame(l.out), address...)))
+	return err
+}
+
+// send sends the heartbeats that are due at now. It returns false if none is.
+func (l *peerConn) send(groups []group, now lease.Instant) bool {
+	if l.inFlight.Load() {
+		l.miss()
+		return true
+	}
+	l.missed, l.batch, l.out = 0, l.batch[:0], beginFrame(l.out)
+	l.late.Store(false)
+	for _, g := range groups {
+		if g.isMute() {
+			g.guard.Lost(l.to)
+			continue
+		}
+		if h, ok := g.guard.Speak(l.to, now); ok {
+			l.batch = append(l.batch, sentHeartbeat{h, g.guard})
+			l.out = appendHeartbeat(l.out, g.name, h.Term)
+		}
+	}
+	if len(l.batch) == 0 {
+		return false
+	}
+	l.inFlight.Store(true)
+	if _, err := l.conn.Write(endFrame(l.out)); err != nil {
+		_ = l.conn.Close() // makes [peerConn.readResponses] return
+	}
+	return true
+}
+
+// miss handles a tick at which the previous batch is still unanswered.
+func (l *peerConn) miss() {
+	l.late.Store(true)
+	if l.missed++; l.missed == l.maxMissed {
+		_ = l.conn.Close() // the member may be reachable on a new connection
+	}
+	for _, a := range l.batch {
+		a.guard.Late(l.to)
+	}
+}
+
+// readResponses reads the member's responses until the connection ends.
+func (l *peerConn) readResponses() {
+	var in frame
+	for {
+		answers, err := in.read(l.conn)
+		if err != nil || !l.inFlight.Load() || len(answers) != len(l.batch)*answerSize {
+			return
+		}
+		for i, a := range l.batch {
+			answer, ok := parseAnswer(answers[i*answerSize:])
+			if !ok {
+				err = errNoAnswer
+			}
+			a.guard.Answered(l.to, a.Heartbeat, answer, err)
+			err = nil
+		}
+		l.inFlight.Store(false)
+	}
+}
+
+var errNoAnswer = errors.New("the member has not answered the heartbeat of this group")
