@@ -226,7 +226,7 @@ func (a *Agent) shutdown(cancel context.CancelCauseFunc) {
 	select {
 	case <-ended:
 	case <-time.After(shutdownTimeout):
-		a.cfg.Log.Warn("something that was cancelled hangs; it is left behind", zap.Duration("waited", shutdownTimeout))
+		a.cfg.Log.Warn("a cancelled task did not stop; exiting without it", zap.Duration("waited", shutdownTimeout))
 	}
 }
 

@@ -27,7 +27,7 @@ func TestADrillIsForetoldOrRefused(t *testing.T) {
 			func(s *cluster.Status) { w := &s.Members[2]; w.Witness, w.Contact = true, time.Minute }, cluster.DrillCrash, "",
 			"a drill needs all members, and vm3 is not fit: silent for longer than 1s",
 		},
-		"frozen":               {func(s *cluster.Status) { s.Frozen = &cluster.Freeze{By: "vm1"} }, cluster.DrillCrash, "", "hand-overs are frozen in this cluster"},
+		"frozen":               {func(s *cluster.Status) { s.Frozen = &cluster.Freeze{By: "vm1"} }, cluster.DrillCrash, "", "switchovers are frozen in this cluster"},
 		"one is silent":        {func(s *cluster.Status) { s.Members[1].Contact = time.Minute }, cluster.DrillTransfer, "vm3", "a drill needs all members, and vm2 is not fit: silent for longer than 1s"},
 		"the holder is unwell": {func(s *cluster.Status) { s.Members[0].Healthy, s.Members[0].Reason = false, "web fails" }, cluster.DrillStop, "", "a drill needs all members, and vm1 is not fit: unwell: web fails"},
 		"the service starts":   {func(s *cluster.Status) { s.Holding.Starting = time.Second }, cluster.DrillStop, "", "vm1 has not started the service yet"},

@@ -7,12 +7,12 @@ import (
 )
 
 var (
-	errHandingOver   = errors.New("a hand-over is under way already")
+	errHandingOver   = errors.New("a switchover is already in progress")
 	errStopping      = errors.New("vipd is stopping")
-	errLeaseLost     = hint.New("the lease was lost before the hand-over was done", "`vipd leader` says who holds now; if that is not as wanted, repeat the command")
+	errLeaseLost     = hint.New("the lease was lost before the switchover finished", "`vipd leader` shows the current holder; repeat the command if necessary")
 	errLeaseOver     = errors.New("the lease is over")
-	errLeaseGained   = errors.New("this host has got the lease")
-	errAlreadyLeader = errors.New("this host leads already")
-	errPreparing     = errors.New("the prepare hook runs already")
-	errFrozen        = hint.Add(errors.New("hand-overs are frozen in this cluster"), "run `vipd thaw` first")
+	errLeaseGained   = errors.New("this host has acquired the lease")
+	errAlreadyLeader = errors.New("this host is already the leader")
+	errPreparing     = errors.New("the prepare hook is already running")
+	errFrozen        = hint.Add(errors.New("switchovers are frozen in this cluster"), "run `vipd thaw` first")
 )

@@ -21,7 +21,7 @@ func TestSuccessorIsWhoWouldGetTheAddressesOnOrder(t *testing.T) {
 		"nobody":       {func(*cluster.Status) {}, "vm9", `there is no member "vm9"`},
 		"a silent one": {func(s *cluster.Status) { s.Members[2].Contact = time.Minute }, "vm3", "vm3 can't take over: silent for longer than 1s"},
 		"others ill":   {func(s *cluster.Status) { s.Members[1].Healthy, s.Members[2].Healthy = false, false }, "", "no other healthy member is in contact"},
-		"frozen":       {func(s *cluster.Status) { s.Frozen = &cluster.Freeze{By: "vm1"} }, "vm2", "hand-overs are frozen in this cluster"},
+		"frozen":       {func(s *cluster.Status) { s.Frozen = &cluster.Freeze{By: "vm1"} }, "vm2", "switchovers are frozen in this cluster"},
 		"cut off":      {func(s *cluster.Status) { s.Reachable = -1 }, "", "it is not known here who can be reached: there is no leader now"},
 	}
 	for name, test := range tests {

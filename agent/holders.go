@@ -39,6 +39,6 @@ func (a *Agent) claim(ctx context.Context, x Claim) Claimed {
 // fails, the next holder fences it again.
 func (a *Agent) recordFenced(ctx context.Context, x RecordFenced) {
 	if err := a.cfg.Holders.Fenced(ctx, x.Previous, x.Term); err != nil {
-		a.cfg.Log.Warn("it is not recorded that a holder before is fenced", zap.String("previous", x.Previous.Name), zap.String("error", hint.Text(err)))
+		a.cfg.Log.Warn("cannot record that the previous holder is fenced", zap.String("previous", x.Previous.Name), zap.String("error", hint.Text(err)))
 	}
 }

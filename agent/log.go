@@ -70,9 +70,9 @@ func logProblems(log *zap.Logger, before, after State) {
 	}
 	switch {
 	case after.released() && !before.released():
-		log.Error("no host is well: the addresses are released, as all_unhealthy says", zap.String("reason", after.unhealthyReason()))
+		log.Error("no host is healthy: releasing the VIPs (all_unhealthy: release)", zap.String("reason", after.unhealthyReason()))
 	case after.Search.Alone && !before.Search.Alone:
-		log.Warn("this host had better hand over, but nobody can take over", zap.String("reason", after.Told.Reason))
+		log.Warn("this host should hand over, but no other host can take over", zap.String("reason", after.Told.Reason))
 	}
 }
 
@@ -89,7 +89,7 @@ func logObstacle(log *zap.Logger, before, after string) {
 // because two programs that fight over a VIP never stop.
 func logInterference(log *zap.Logger, i Interference) {
 	if i.Times&(i.Times-1) == 0 {
-		log.Warn("somebody else has changed the addresses on this host; that is undone", zap.String("what", "it "+i.What), zap.Int("times", i.Times))
+		log.Warn("another program changed the VIPs on this host; reverting the change", zap.String("what", "it "+i.What), zap.Int("times", i.Times))
 	}
 }
 
@@ -102,7 +102,7 @@ func logMove(log *zap.Logger, before, after State) {
 	case was.Stage == Staying && is.Stage != Staying:
 		event.SwitchoverStarted.Info(log, zap.String("to", is.To.Name), zap.String("reason", is.Reason))
 	case was.Stage != Staying && is.Stage == Staying && was.Stage != Moving && !after.Orders.Done:
-		log.Warn("the hand-over is abandoned", zap.String("reason", was.Reason), zap.Stringer("stage", was.Stage))
+		log.Warn("switchover aborted", zap.String("reason", was.Reason), zap.Stringer("stage", was.Stage))
 	}
 	if is.Stage == Draining && was.Stage != Draining {
 		event.Draining.Info(log, zap.Duration("for", after.Policy.DrainTime))
@@ -119,7 +119,7 @@ func logFencing(log *zap.Logger, before, after State, e Event) {
 	switch e := e.(type) {
 	case Claimed:
 		if e.Err != "" && e.Err != before.Fencing.ClaimErr {
-			log.Warn("it is not known yet whom this host has to fence; the addresses wait", zap.Uint64("term", e.Term), zap.String("error", e.Err))
+			log.Warn("cannot determine which hosts to fence yet; not binding the VIPs", zap.Uint64("term", e.Term), zap.String("error", e.Err))
 		}
 	case Fenced:
 		if e.Term == before.Lease.Term && len(before.Fencing.Unfenced) > 0 {
@@ -131,11 +131,11 @@ func logFencing(log *zap.Logger, before, after State, e Event) {
 func logFenced(log *zap.Logger, p Policy, err string) {
 	switch {
 	case err == "":
-		log.Info("a holder before is fenced")
+		log.Info("the previous holder is fenced")
 	case p.FenceProceeds:
-		log.Warn("a holder before can't be fenced; this host takes over all the same", zap.String("error", err))
+		log.Warn("the previous holder can't be fenced; taking over anyway", zap.String("error", err))
 	default:
-		log.Error("a holder before can't be fenced; the addresses wait", zap.String("error", err))
+		log.Error("the previous holder can't be fenced; not binding the VIPs", zap.String("error", err))
 	}
 }
 
@@ -161,7 +161,7 @@ func logEvent(log *zap.Logger, before, after State, e Event) {
 		}
 	case Prepared:
 		if m := before.Move; e.Err != nil && m.ID == e.ID && m.Warm && after.Move.Stage != Staying {
-			log.Warn("the successor can't be prepared; the hand-over goes on", zap.String("error", hint.Text(e.Err)))
+			log.Warn("the successor can't be prepared; continuing the switchover", zap.String("error", hint.Text(e.Err)))
 		}
 	case Preempted:
 		if e.Err != nil {
@@ -176,7 +176,7 @@ func logEvent(log *zap.Logger, before, after State, e Event) {
 
 func logHandedOver(log *zap.Logger, to cluster.Member, err error) {
 	if err != nil {
-		log.Warn("the hand-over has failed", zap.String("to", to.Name), zap.String("error", hint.Text(err)))
+		log.Warn("switchover failed", zap.String("to", to.Name), zap.String("error", hint.Text(err)))
 		return
 	}
 	log.Info("handed over", zap.String("to", to.Name))

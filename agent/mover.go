@@ -44,7 +44,7 @@ func (a *Agent) prepareSuccessor(ctx context.Context, x Prepare) error {
 	if x.Warm {
 		warming, cancel := ctx, context.CancelFunc(func() {})
 		if limit := a.State().Policy.PrepareLimit; limit > 0 {
-			warming, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("it has taken longer than %s", limit))
+			warming, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("timed out after %s", limit))
 		}
 		defer cancel()
 		if err := a.cfg.Mover.Prepare(warming, x.To); err != nil {
@@ -68,7 +68,7 @@ func (a *Agent) prepareSuccessor(ctx context.Context, x Prepare) error {
 func (a *Agent) handOver(ctx context.Context, x HandOver) error {
 	if x.Released != 0 {
 		if err := a.cfg.Holders.Released(x.Released); err != nil {
-			a.cfg.Log.Warn("it is not recorded that this host has let go; the next holder may fence it", zap.String("error", hint.Text(err)))
+			a.cfg.Log.Warn("cannot record the clean release; the next holder may fence this host", zap.String("error", hint.Text(err)))
 		}
 	}
 	if x.To == nil {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-const noVariables = "write the value itself; vipd fills in no variables, so whatever makes this file has to (envsubst, for example)"
+const noVariables = "write the value itself; vipd does not expand variables (use envsubst, for example)"
 
 // badAddressHint returns a hint for text that is not a valid IP address.
 func badAddressHint(text string) string {
@@ -38,13 +38,13 @@ func badNodeAddress(ip netip.Addr) (problem, hint string) {
 	case ip.IsLoopback():
 		return fmt.Sprintf("%s is a loopback address, which the peers cannot reach", ip), own
 	case ip.IsUnspecified():
-		return fmt.Sprintf("%s stands for any address, and the peers need one to call", ip), own
+		return fmt.Sprintf("%s is the wildcard address, which peers cannot connect to", ip), own
 	case ip.IsMulticast(), isBroadcast(ip):
-		return fmt.Sprintf("%s is the address of many hosts, not of one", ip), own
+		return fmt.Sprintf("%s is a multicast or broadcast address", ip), own
 	case isReserved(ip):
 		return fmt.Sprintf("%s cannot be the address of one host", ip), own
 	case ip.Zone() != "", ip.Is6() && ip.IsLinkLocalUnicast():
-		return fmt.Sprintf("%s is a link-local address, which means another host on each link", ip), own
+		return fmt.Sprintf("%s is a link-local address, which is only valid on one interface", ip), own
 	}
 	return "", ""
 }

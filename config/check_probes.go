@@ -53,7 +53,7 @@ func (r *reader) kind(m mapping) string {
 	switch {
 	case len(given) > 0:
 		for _, kind := range given[1:] {
-			r.refuse(value{path: m.path, at: m.get(kind).key}, "give each a check of its own", "%s and %s stand in one check", given[0], kind)
+			r.refuse(value{path: m.path, at: m.get(kind).key}, "give each a check of its own", "%s and %s cannot be in the same check", given[0], kind)
 		}
 		return given[0]
 	case !m.broken:
@@ -126,7 +126,7 @@ func (r *reader) process(v value) health.Probe {
 	}
 	switch i := strings.LastIndexByte(text, '/'); {
 	case i >= 0 && i+1 < len(text):
-		r.refuse(v, "write the name alone, without the folder: process: "+text[i+1:], "%s is not the name of a process", quote(text))
+		r.refuse(v, "write the name alone, without the directory: process: "+text[i+1:], "%s is not the name of a process", quote(text))
 	case i >= 0, strings.ContainsRune(text, 0), text == "":
 		r.refuse(v, "write the name as pgrep -x takes it, for example process: httpd", "%s is not the name of a process", quote(text))
 	}

@@ -34,9 +34,9 @@ func (r *reader) expect(v value, c *Config) []netip.AddrPort {
 			continue
 		}
 		if first, duplicate := seen[address]; duplicate {
-			r.refuse(item, "keep one of them", "%s stands here a second time; the first is in line %d", address, first.line)
+			r.refuse(item, "keep one of them", "%s is a duplicate; the first is in line %d", address, first.line)
 		} else if _, floats := r.taken.vips[address.Addr()]; floats {
-			r.refuse(item, "write the own address of a host, as its file has it in node.address", "%s floats", address.Addr())
+			r.refuse(item, "write a host's node IP, as in its node.address", "%s is a VIP", address.Addr())
 		}
 		seen[address] = item.at
 		r.taken.addHostAddress(address.Addr(), v.path)
@@ -53,7 +53,7 @@ func (r *reader) expect(v value, c *Config) []netip.AddrPort {
 func (r *reader) checkExpected(v value, all []netip.AddrPort, own netip.AddrPort) {
 	switch {
 	case len(all) < minExpected || len(all) > maxExpected:
-		r.refuse(v, "write the own addresses of all hosts, this one's too", "a cluster that forms itself has %d to %d hosts, not %d",
+		r.refuse(v, "list the node IPs of all hosts, including this one", "automatic bootstrap needs %d to %d hosts, not %d",
 			minExpected, maxExpected, len(all))
 	case own.IsValid() && !slices.Contains(all, own):
 		r.refuse(v, fmt.Sprintf("add %s; the list is the same on all hosts", own), "node.address, %s, is not among them", own)

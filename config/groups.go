@@ -54,7 +54,7 @@ func (r groups) validName(v value, name string) bool {
 	case !isName(name) || strings.Contains(name, "."):
 		r.refuse(at, "write 1 to 63 letters, digits, '_' or '-', the first a letter, digit or '_'", "%s is not the name of a group", quote(name))
 	case name == r.top.Name:
-		r.refuse(at, "write another name", "%s is the name of the outermost level, after the file", quote(name))
+		r.refuse(at, "write another name", "%s is the name of the default group, which is named after the file", quote(name))
 	default:
 		return true
 	}

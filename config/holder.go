@@ -11,7 +11,7 @@ func (r *reader) holder(m mapping, c *Config) {
 	for _, k := range keysIn(perGroup) {
 		if v := m.get(k.path); v.node != nil {
 			v.at = v.key // point at the key, not the section's content
-			r.refuse(v, "move it into the group that it is for, or add vip here", "has no effect without vip at the outermost level")
+			r.refuse(v, "move it into the group that it is for, or add vip here", "has no effect without vip at the top level")
 		}
 	}
 }

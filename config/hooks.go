@@ -98,7 +98,7 @@ func (r *reader) command(v value) []string {
 	if problem := badPath(words[0]); problem != "" {
 		r.refuse(firstWord(v), "write the whole path of the program, for example "+keyAt(v.path).example, "%s %s", quote(words[0]), problem)
 	} else if slices.ContainsFunc(words, zero) {
-		r.refuse(v, "take it out; no program can be given one", "a zero byte stands in a word")
+		r.refuse(v, "take it out; no program can be given one", "an argument contains a zero byte")
 	}
 	words[0] = filepath.Clean(words[0])
 	return words

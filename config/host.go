@@ -143,7 +143,7 @@ func (c *Config) checkLinks(r *reader, h host) {
 		switch {
 		case !ok && !seen[link.at]:
 			seen[link.at] = true // several addresses may share vip.interface
-			r.refuse(link, h.linkHint(a.Interface), "this host has no link %s", quote(a.Interface))
+			r.refuse(link, h.linkHint(a.Interface), "this host has no interface %s", quote(a.Interface))
 		case flags&net.FlagLoopback != 0 && !a.Prefix.IsSingleIP():
 			r.refuse(c.places.addresses[i], loHint(a.Prefix.Addr()), "%s", loProblem(a.Prefix, a.Interface))
 		}
@@ -155,7 +155,7 @@ func (h host) checkProbe(r *reader, v value, probe health.Probe) {
 	switch p := probe.(type) {
 	case health.Link:
 		if _, ok := h.links[p.Name]; !ok {
-			r.refuse(v, h.linkHint(p.Name), "this host has no link %s", quote(p.Name))
+			r.refuse(v, h.linkHint(p.Name), "this host has no interface %s", quote(p.Name))
 		}
 	case health.HTTP:
 		if p.TLS.CA != "" {
@@ -169,7 +169,7 @@ func checkCertificates(r *reader, v value, file string) {
 	text, err := os.ReadFile(file)
 	switch {
 	case err != nil:
-		r.refuse(v, "put the certificates there, or mend the path", "%s cannot be read: %v", quote(file), errors.Unwrap(err))
+		r.refuse(v, "put the certificates there, or fix the path", "%s cannot be read: %v", quote(file), errors.Unwrap(err))
 	case !x509.NewCertPool().AppendCertsFromPEM(text):
 		r.refuse(v, "write the path of a file with lines -----BEGIN CERTIFICATE-----", "%s holds no certificate in PEM form", quote(file))
 	}

@@ -98,7 +98,7 @@ type permissionChecker struct {
 func (c permissionChecker) file(v value, path string, more ...uint32) {
 	steps, err := resolvePath(path)
 	if err != nil {
-		c.refuse(v, "every folder on the path must be readable", "%q cannot be looked at: %v", path, err)
+		c.refuse(v, "every directory in the path must be accessible", "%q cannot be accessed: %v", path, err)
 		return
 	}
 	trusted := append([]uint32{0, c.uid}, more...)

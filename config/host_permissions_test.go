@@ -326,17 +326,17 @@ hint: openssl rand -hex 32 >DIR/k && chmod 600 DIR/k; the same file on all hosts
 		},
 		"a secret below a file": {
 			files: []string{"k 600 0"}, file: strings.Replace(expecting, "DIR/k", "DIR/k/k", 1),
-			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k/k" cannot be looked at: not a directory
+			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k/k" cannot be accessed: not a directory
     cluster: {expect: [10.11.12.4, 10.11.12.5], secret_file: DIR/k/k}
                                                              ^
-hint: every folder on the path must be readable`,
+hint: every directory in the path must be accessible`,
 		},
 		"a socket in a folder for all": {
 			files: []string{"s/ 1777 0"}, file: "socket: DIR/s/vipd.sock\n",
 			want: `vipd.yaml:3:9: socket: others could put a socket of their own into "DIR/s": it belongs to root and has mode 1777
     socket: DIR/s/vipd.sock
             ^
-hint: name a folder that vipd has for itself, as /run/vipd, or leave socket out`,
+hint: use a directory that only vipd can write to, such as /run/vipd, or leave socket out`,
 		},
 	}
 	for name, test := range tests {

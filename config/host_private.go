@@ -66,7 +66,7 @@ func (c permissionChecker) checkSocketDir(v value, socket string) {
 	stat := info.Sys().(*syscall.Stat_t)
 	s := pathComponent{path: filepath.Dir(socket), mode: info.Mode(), bits: stat.Mode & 0o7777, uid: stat.Uid}
 	if foreign := !slices.Contains([]uint32{0, c.uid}, s.uid); foreign || s.writableByOthers() {
-		c.refuse(v, "name a folder that vipd has for itself, as /run/vipd, or leave socket out",
+		c.refuse(v, "use a directory that only vipd can write to, such as /run/vipd, or leave socket out",
 			"others could put a socket of their own into %q: it belongs to %s and has mode %04o", s.path, userName(s.uid), s.bits)
 	}
 }

@@ -58,7 +58,7 @@ func (c permissionChecker) checkSecret(v value, path string) {
 		c.refuse(v, how, "%s does not exist", quote(path))
 		return
 	case err != nil:
-		c.refuse(v, "every folder on the path must be readable", "%s cannot be looked at: %v", quote(path), errors.Unwrap(err))
+		c.refuse(v, "every directory in the path must be accessible", "%s cannot be accessed: %v", quote(path), errors.Unwrap(err))
 		return
 	case !info.Mode().IsRegular():
 		c.refuse(v, how, "%s is not a file", quote(path))

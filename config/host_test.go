@@ -43,14 +43,14 @@ hint: this host has 10.11.12.4, fd00::4`,
 		},
 		"one missing link for two addresses": {
 			"node: {address: 10.11.12.4}\nvip: {interface: ens3, addresses: [42.159.241.126, 42.159.241.127]}\n",
-			`vipd.yaml:2:18: vip.interface: this host has no link "ens3"
+			`vipd.yaml:2:18: vip.interface: this host has no interface "ens3"
     vip: {interface: ens3, addresses: [42.159.241.126, 42.159.241.127]}
                      ^
 hint: this host has eth0, lo, self0`,
 		},
 		"a misspelled link": {
 			"node: {address: 10.11.12.4}\nvip: {addresses: [{address: 42.159.241.126, interface: eth1}]}\n",
-			`vipd.yaml:2:56: vip.addresses[0].interface: this host has no link "eth1"
+			`vipd.yaml:2:56: vip.addresses[0].interface: this host has no interface "eth1"
     vip: {addresses: [{address: 42.159.241.126, interface: eth1}]}
                                                            ^
 hint: did you mean eth0?`,
@@ -99,7 +99,7 @@ hint: this host has 10.11.12.4, fd00::4`,
 				"  - {name: d, http: {url: 'https://[::1]/'}}\n" +
 				"  - {name: e, file: DIR/none}\n" +
 				"  - {name: f, link: wg0, when: holder}\n", // the MASTER hook may create it
-			`vipd.yaml:4:21: checks[0].link: this host has no link "eth1"
+			`vipd.yaml:4:21: checks[0].link: this host has no interface "eth1"
       - {name: a, link: eth1}
                         ^
 hint: did you mean eth0?
@@ -107,7 +107,7 @@ hint: did you mean eth0?
 vipd.yaml:5:55: checks[1].http.tls.ca: "DIR/none.pem" cannot be read: no such file or directory
       - {name: b, http: {url: 'https://[::1]/', tls: {ca: DIR/none.pem}}}
                                                           ^
-hint: put the certificates there, or mend the path
+hint: put the certificates there, or fix the path
 
 vipd.yaml:6:55: checks[2].http.tls.ca: "DIR/notify.sh" holds no certificate in PEM form
       - {name: c, http: {url: 'https://[::1]/', tls: {ca: DIR/notify.sh}}}
@@ -140,10 +140,10 @@ vipd.yaml:6:23: checks[2].script: "DIR" is not a file
                           ^
 hint: write the path of a program
 
-vipd.yaml:7:23: checks[3].script: "DIR/notify.sh/x" cannot be looked at: not a directory
+vipd.yaml:7:23: checks[3].script: "DIR/notify.sh/x" cannot be accessed: not a directory
       - {name: d, script: DIR/notify.sh/x}
                           ^
-hint: every folder on the path must be readable
+hint: every directory in the path must be accessible
 
 vipd.yaml:9:11: hooks.notify: "DIR/notify.sh" is not executable
       notify: DIR/notify.sh

@@ -49,7 +49,7 @@ func (r *reader) url(v value) string {
 	case u.Port() != "" && !goodPort:
 		r.refuse(v, "write a port from 1 to 65535, or none", "%s is not a port", quote(u.Port()))
 	case u.User != nil:
-		r.refuse(v, "take them out; for a page that needs them, write a script", "a user and a password stand in it")
+		r.refuse(v, "take them out; for a page that needs them, write a script", "the URL contains credentials")
 	case strings.Contains(text, "#"):
 		r.refuse(v, "leave it out", "what follows # is for browsers and not sent to the server")
 	}

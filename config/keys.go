@@ -29,8 +29,8 @@ const (
 
 // Hints for settings that a reload cannot apply.
 const (
-	restart  = "type `systemctl restart vipd`, which hands over first"
-	changeIt = "set it back; \"Changing the configuration\" in docs/operations.md says how to change it"
+	restart  = "run `systemctl restart vipd`, which hands over first"
+	changeIt = "restore the old value; \"Changing the configuration\" in docs/operations.md says how to change it"
 )
 
 // keys lists all valid keys.
@@ -64,11 +64,11 @@ func keys() []key {
 			field: shown(func(c *Config) string { return c.Witness.CredentialsFile }),
 		},
 		{path: "vip", kind: "a mapping", example: "{interface: eth0, addresses: [42.159.241.126]}", scope: perGroup},
-		{path: "vip.interface", kind: "the name of a link", example: "eth0"},
+		{path: "vip.interface", kind: "an interface name", example: "eth0"},
 		{path: "vip.addresses", kind: "a list", example: "[42.159.241.126]", field: field{settings: addressSettings}},
 		{path: "vip.addresses[]", kind: "a floating address", example: "42.159.241.126"},
 		{path: "vip.addresses[].address", kind: "a floating address", example: "42.159.241.126"},
-		{path: "vip.addresses[].interface", kind: "the name of a link", example: "eth0"},
+		{path: "vip.addresses[].interface", kind: "an interface name", example: "eth0"},
 		{path: "vip.addresses[].label", kind: "a label", example: "eth0:vip"},
 		{path: "vip.addresses[].scope", kind: "a scope", example: "global"},
 		{path: "vip.addresses[].track_carrier", kind: "true or false", example: "false"},
@@ -133,7 +133,7 @@ func keys() []key {
 		{path: "checks[].unit", kind: "the name of a unit", example: "apache2.service"},
 		{path: "checks[].process", kind: "the name of a process", example: "httpd"},
 		{path: "checks[].process.pidfile", kind: "an absolute path", example: "/run/httpd.pid"},
-		{path: "checks[].link", kind: "the name of a link", example: "eth0"},
+		{path: "checks[].link", kind: "an interface name", example: "eth0"},
 		{path: "checks[].file", kind: "an absolute path", example: "/run/ready"},
 		{path: "checks[].file.path", kind: "an absolute path", example: "/run/maintenance"},
 		{path: "checks[].file.absent", kind: "true or false", example: "true"},
@@ -224,14 +224,14 @@ func keys() []key {
 			field: boolField(func(c *Config) *bool { return &c.ScheduledEvents }),
 		},
 		{path: "log", kind: "a mapping", example: "{level: info, format: text}"},
-		{path: "log.level", kind: "a level of the log", example: "info", field: shown(func(c *Config) string { return c.Log.Level.String() })},
+		{path: "log.level", kind: "a log level", example: "info", field: shown(func(c *Config) string { return c.Log.Level.String() })},
 		{path: "log.format", kind: "text or json", example: "text", field: choiceField(func(c *Config) *bool { return &c.Log.JSON }, "text", "json")},
 		{
 			path: "data_dir", kind: "an absolute path", example: "/var/lib/vipd", restart: "stop vipd, move the directory, and start vipd",
 			field: shown(func(c *Config) string { return c.DataDir }),
 		},
 		{
-			path: "socket", kind: "an absolute path", example: "/run/vipd/vipd.sock", restart: "set it back; change it only while vipd is stopped",
+			path: "socket", kind: "an absolute path", example: "/run/vipd/vipd.sock", restart: "restore the old value; change it only while vipd is stopped",
 			field: shown(func(c *Config) string { return c.Socket }),
 		},
 		{path: "groups", kind: "a mapping", example: "{web: {vip: {interface: eth0, addresses: [42.159.241.127]}}}", scope: holderOnly},

@@ -48,18 +48,18 @@ func (r *reader) link(v value) string {
 	switch {
 	case strings.Contains(text, "@") && !strings.HasPrefix(text, "@"):
 		own, _, _ := strings.Cut(text, "@")
-		r.refuse(v, "write "+own+": after the @ ip shows the link below it", "%s is not the name of a link", quote(text))
+		r.refuse(v, "write "+own+": after the @ ip shows the link below it", "%s is not an interface name", quote(text))
 	case len(text) > longest:
-		r.refuse(v, "ip -brief link shows the names of this host's links",
-			"%s is %d bytes long, and the name of a link has at most %d", quote(text), len(text), longest)
+		r.refuse(v, "ip -brief link lists this host's interfaces",
+			"%s is %d bytes long, and an interface name has at most %d", quote(text), len(text), longest)
 	case alias && name != "":
 		hint := "write link: " + name
 		if _, key := keyAt(v.path).split(); key == "interface" {
 			hint = fmt.Sprintf("write interface: %s, and label: %s with the address", name, quote(text))
 		}
-		r.refuse(v, hint, "%s is a label, not a link", quote(text))
+		r.refuse(v, hint, "%s is a label, not an interface", quote(text))
 	case text == "", text == ".", text == "..", strings.ContainsFunc(text, notInLink):
-		r.refuse(v, "ip -brief link shows the names of this host's links", "%s is not the name of a link", quote(text))
+		r.refuse(v, "ip -brief link lists this host's interfaces", "%s is not an interface name", quote(text))
 	default:
 		return text
 	}

@@ -118,7 +118,7 @@ func (r *reader) reserveListen(v value, at netip.AddrPort, who string) {
 	}
 	r.taken.ports[at.Port()] = v.path + ", where " + who
 	if _, floats := r.taken.vips[at.Addr()]; floats {
-		r.refuse(v, "write this host's own address, which is always there", "%s floats", at.Addr())
+		r.refuse(v, "write this host's own address, which is always there", "%s is a VIP", at.Addr())
 	}
 	r.taken.addHostAddress(at.Addr(), v.path)
 }

@@ -170,7 +170,7 @@ func (r *reader) entry(m mapping, k, n *yaml.Node) {
 		v.at = v.key // the parser's position for a missing value is useless
 	}
 	if first, duplicate := m.values[k.Value]; duplicate {
-		r.refuse(value{path: v.path, at: v.key}, "keep one of them", "stands here a second time; the first is in line %d", first.key.line)
+		r.refuse(value{path: v.path, at: v.key}, "keep one of them", "is a duplicate; the first is in line %d", first.key.line)
 		return
 	}
 	m.values[k.Value] = v

@@ -22,7 +22,7 @@ func unknownKeyHint(path, name string) string {
 	if homes := mappingsWith(name); len(homes) > 0 {
 		for i, home := range homes {
 			if home == "" {
-				homes[i] = "the outermost level"
+				homes[i] = "the top level"
 			}
 		}
 		return fmt.Sprintf("%s belongs in %s", name, strings.Join(homes, " or "))

@@ -48,7 +48,7 @@ func (p parser) tree(data []byte) (value, bool) {
 		return value{}, false
 	}
 	if err := loader.Load(&second); err == nil {
-		p.refuseAt(place(&second), "keep one; what stands after --- or ... goes into a file of its own",
+		p.refuseAt(place(&second), "keep one; move whatever follows --- or ... to a separate file",
 			"a second document begins here, and a file holds one configuration")
 	} else if !errors.Is(err, io.EOF) {
 		p.syntax(err)

@@ -92,9 +92,9 @@ func shortLabel(link string) string {
 func (r *reader) checkUniqueVIP(a vipEntry) {
 	ip := a.Prefix.Addr()
 	if key, stays := r.taken.hostAddresses[ip]; stays {
-		r.refuse(a.address, "write an address that no host has for itself", "%s stands in %s, and stays with its host", ip, key)
+		r.refuse(a.address, "use an address that is not assigned to any host", "%s is used in %s, so it cannot be a VIP", ip, key)
 	} else if first, duplicate := r.taken.vips[ip]; duplicate {
-		r.refuse(a.address, "keep one of them", "%s stands here a second time; the first is in line %d", ip, first.line)
+		r.refuse(a.address, "keep one of them", "%s is a duplicate; the first is in line %d", ip, first.line)
 	} else {
 		r.taken.vips[ip] = a.address.at
 	}

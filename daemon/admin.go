@@ -33,10 +33,10 @@ func openAdmin(ctx context.Context, at config.Admin, session *atomic.Pointer[gro
 	}
 	if err := e.open(ctx, at); err != nil {
 		err = listenFailure("admin.listen", err)
-		log.Warn("monitoring can't ask this host yet", zap.Error(err), zap.String("hint", hint.Of(err)))
+		log.Warn("the admin endpoint is not listening yet", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 	if err := at.TLS.Check(); err != nil {
-		log.Warn("monitoring can't ask this host until its certificate is there", zap.Error(err), zap.String("hint", hint.Of(err)))
+		log.Warn("the admin endpoint is unavailable until its certificate can be loaded", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 	return e
 }

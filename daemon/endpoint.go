@@ -85,7 +85,7 @@ func (e *endpoint) serve(ctx context.Context) {
 	for {
 		if e.listener != nil {
 			if err := e.handle(ctx, e.listener); err != nil {
-				e.log.Error("a port is not answered", zap.Error(err))
+				e.log.Error("serving a port failed", zap.Error(err))
 			}
 			e.listener = nil
 		}

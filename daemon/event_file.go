@@ -36,7 +36,7 @@ func startEventFile(ctx context.Context, recorder *events.Recorder, file string,
 		all := recorder.All()
 		kept = all[len(all)-1].Number // covers any further incident during the delay
 		if err := writeEvents(file, all); err != nil {
-			log.Warn("what led to the last move is not on the disk, and a restart will forget it", zap.Error(err))
+			log.Warn("cannot save the events of the last failover; a restart will lose them", zap.Error(err))
 		}
 	}
 	go func() {
@@ -92,6 +92,6 @@ func restoreEvents(recorder *events.Recorder, file string, log *zap.Logger) {
 		recorder.Restore(earlier)
 	}
 	if err != nil {
-		log.Warn("what led to an earlier move can't be read", zap.Error(err))
+		log.Warn("cannot read the saved events", zap.Error(err))
 	}
 }

@@ -33,7 +33,7 @@ func (h *host) watchFile(ctx context.Context) error {
 		settings := h.cfg.settings()
 		pending := pendingText(settings, h.readFile)
 		if settings == h.cfg.settings() && h.pending.Set(pending) && pending != "" {
-			h.cfg.Log.Warn("the configuration file is not what the daemon has", zap.String("reason", pending))
+			h.cfg.Log.Warn("the configuration file differs from the running configuration", zap.String("reason", pending))
 		}
 	}
 	return nil
@@ -51,5 +51,5 @@ func pendingText(now *config.Config, read func() (*config.Config, error)) string
 	if len(keys) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s was changed, and the daemon does not have that yet: %s; `vipd reload` takes it over, or says what to do", now.File, strings.Join(keys, ", "))
+	return fmt.Sprintf("%s has changes that are not applied yet: %s; `vipd reload` applies them, or says what to do", now.File, strings.Join(keys, ", "))
 }

@@ -67,6 +67,6 @@ func armGate(cfg vip.Config, log *zap.Logger) (*vip.Gate, error) {
 		if _, failed := Release(vip.Config{Instance: socket}); failed != nil {
 			return nil, err
 		}
-		log.Info("the gate of another daemon, which has ended, was around an address of this one; it is removed", zap.String("socket", socket))
+		log.Info("removed the gate of a stopped instance, which covered a VIP of this one", zap.String("socket", socket))
 	}
 }

@@ -173,7 +173,7 @@ func (g *group) releaseKernel(member bool) error {
 	if !member || len(g.cfg.settings().VIP.Addresses) == 0 {
 		return g.cfg.Kernel.Clear()
 	}
-	g.cfg.Log.Info("this host stays silent under the addresses while vipd is stopped",
+	g.cfg.Log.Info("the gate blocks the VIPs on this host while vipd is stopped",
 		zap.String("hint", `to use them here without vipd: "Uninstalling" in docs/install.md`))
 	return g.cfg.Kernel.Close()
 }

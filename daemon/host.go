@@ -197,7 +197,7 @@ func (h *host) warnings() []string {
 		w = append(w, pending)
 	}
 	if refused := h.witness.refused.Load(); refused != nil {
-		w = append(w, "the witness of the configuration can't be added yet: "+*refused)
+		w = append(w, "the configured witness can't be added yet: "+*refused)
 	}
 	if without := h.witness.peerWarning.Load(); without != nil {
 		w = append(w, *without)

@@ -288,7 +288,7 @@ func (k *kernel) Change(next vip.Config, validFor time.Duration) error {
 func (k *kernel) reconfigure(before, next vip.Config, validFor time.Duration) error {
 	if gone := vip.NewBinder(before.Without(next)); len(gone.Config().Addresses) > 0 {
 		if err := k.reset(gone); err != nil {
-			k.log.Warn("clients of the addresses that go may notice that late", zap.Error(err))
+			k.log.Warn("cannot reset the connections to the removed VIPs", zap.Error(err))
 		}
 		if err := gone.Unbind(); err != nil {
 			return err

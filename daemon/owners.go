@@ -43,7 +43,7 @@ func (h *host) checkNoOtherOwner() error {
 	own, ownErr := h.main.kernel.Owners(vip.Questions)
 	others, err := h.owners(named)
 	if err := errors.Join(ownErr, err); err != nil {
-		h.cfg.Log.Warn("it is not known whether another host has the addresses", zap.Error(err))
+		h.cfg.Log.Warn("cannot check for duplicate addresses", zap.Error(err))
 	}
 	return addressInUseError(slices.Concat(own, others))
 }

@@ -196,7 +196,7 @@ func (g *group) followGrants(ctx context.Context) error {
 			err = g.reconcile(ctx)
 			end()
 			if text := hint.Text(err); text != failure && text != "" && ctx.Err() == nil {
-				g.cfg.Log.Warn("the group does not have the present configuration yet", zap.Error(err), zap.String("hint", hint.Of(err)))
+				g.cfg.Log.Warn("the current configuration is not applied to the group yet", zap.Error(err), zap.String("hint", hint.Of(err)))
 			}
 			failure, retry = hint.Text(err), time.After(time.Second)
 		}

@@ -83,7 +83,7 @@ func conflictWithInstances(cfg *config.Config) error {
 			continue // the other instance reports an invalid file itself
 		}
 		if what := sharedResource(cfg, other); what != "" {
-			return control.UsageError("each *.yaml there is an instance of its own, and needs its own; give a file that is none another ending",
+			return control.UsageError("each *.yaml file there is a separate instance and needs its own value; give other files a different extension",
 				"the instance of %s has the same %s", file, what)
 		}
 	}

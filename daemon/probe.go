@@ -32,7 +32,7 @@ func openProbe(ctx context.Context, address netip.AddrPort, session *atomic.Poin
 	}
 	if err := p.open(ctx, config.Admin{Listen: address}); err != nil {
 		err = listenFailure("probe.listen", err)
-		log.Warn("load balancers can't ask this host, so it does not hold while another one can", zap.Error(err), zap.String("hint", hint.Of(err)))
+		log.Warn("the probe endpoint is not listening, so this host holds only if no other can", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 	return p
 }

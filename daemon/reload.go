@@ -204,7 +204,7 @@ func (r reloads) begin(ctx context.Context) (end func(), err error) {
 func (h *host) checkFileStable(next *config.Config) error {
 	again, err := h.readFile()
 	if err != nil || len(config.Difference(next, again)) > 0 {
-		return hint.New(next.File+" was changed while it was read", "type the command again when the file is written")
+		return hint.New(next.File+" was changed while it was read", "run the command again once the file is complete")
 	}
 	return nil
 }
@@ -223,7 +223,7 @@ func refusal(err error) error {
 		return &control.Error{Message: "the reload has failed, and could not be undone completely", Details: strings.Join(reasons, "\n\n"), Code: control.CodeFailed}
 	}
 	return &control.Error{
-		Message: "nothing was changed: the daemon can't take the configuration over", Details: strings.Join(reasons, "\n\n"), Code: control.CodeUsage,
+		Message: "nothing was changed: the daemon can't apply the configuration", Details: strings.Join(reasons, "\n\n"), Code: control.CodeUsage,
 	}
 }
 

@@ -281,7 +281,7 @@ func (h *host) catchUp(ctx context.Context, g *group) error {
 			return nil
 		}
 		if !logged {
-			g.cfg.Log.Warn("the group does not have the present configuration yet", zap.Error(err), zap.String("hint", hint.Of(err)))
+			g.cfg.Log.Warn("the current configuration is not applied to the group yet", zap.Error(err), zap.String("hint", hint.Of(err)))
 		}
 		if !poll.Sleep(ctx, time.Second) {
 			return nil

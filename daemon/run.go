@@ -165,7 +165,7 @@ func (h *host) escalateShutdown() {
 	for {
 		select {
 		case <-signals:
-			h.cfg.Log.Warn("told to stop once more: in haste")
+			h.cfg.Log.Warn("received another stop signal; stopping faster")
 			h.stop()
 		case <-h.main.ending:
 			return

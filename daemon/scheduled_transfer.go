@@ -53,14 +53,14 @@ func (g *group) runScheduledTransfer(ctx context.Context) error {
 		switch {
 		case err != nil:
 		case missed:
-			g.cfg.Log.Warn("a transfer is left out, since its time is long over", zap.Time("at", appointment.At))
+			g.cfg.Log.Warn("skipping a scheduled switchover that is long overdue", zap.Time("at", appointment.At))
 		case appointment.Node != g.cfg.settings().Node.Name:
 			_, err = g.agent.Transfer(ctx, election.Move{
 				Target: appointment.Node, Reason: "asked for by " + appointment.By + ", for this time", Cause: cluster.ByOperator, Hasty: appointment.Hasty,
 			})
 		}
 		if err != nil {
-			g.cfg.Log.Warn("a transfer that was ordered for now is not carried out", zap.String("error", hint.Text(err)))
+			g.cfg.Log.Warn("a scheduled switchover failed", zap.String("error", hint.Text(err)))
 		}
 	}
 	return nil

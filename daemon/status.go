@@ -149,10 +149,10 @@ func (a api) warnings(s cluster.Status) []string {
 	}
 	w = append(w, a.routing().Warnings...)
 	if state.Fencing.Err != "" {
-		w = append(w, "a holder before could not be fenced: "+state.Fencing.Err)
+		w = append(w, "the previous holder could not be fenced: "+state.Fencing.Err)
 	}
 	if state.Search.Alone && state.Addresses.Complete {
-		w = append(w, "this host had better hand over, but no other healthy member is in contact: "+state.Told.Reason)
+		w = append(w, "this host should hand over, but no other healthy member is reachable: "+state.Told.Reason)
 	}
 	return w
 }
@@ -163,7 +163,7 @@ func singleHostWarning(s cluster.Status) []string {
 	if len(hosts) != 1 || len(s.Members) == 1 {
 		return nil
 	}
-	return []string{"only " + hosts[0].Name + " has this group in its file, and losing that host loses the addresses: write the group into the files of others, and type `vipd reload` there"}
+	return []string{"only " + hosts[0].Name + " has this group in its file, and losing that host loses the addresses: add the group to other hosts' files, and run `vipd reload` there"}
 }
 
 // holding returns the VIP and service status that this host reports to members

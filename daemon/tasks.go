@@ -67,7 +67,7 @@ func (g *group) start(ctx context.Context, running *errgroup.Group, tasks []task
 			case name := <-ready:
 				starting = slices.DeleteFunc(starting, func(other string) bool { return other == name })
 			case <-limit:
-				g.cfg.Log.Warn("not everything is ready yet; the start is not held up for it", zap.Strings("waiting for", starting))
+				g.cfg.Log.Warn("some tasks are not ready yet; reporting readiness anyway", zap.Strings("waiting for", starting))
 				starting = nil
 			case <-ctx.Done():
 				return nil

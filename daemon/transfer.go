@@ -41,7 +41,7 @@ func (a api) Transfer(ctx context.Context, t control.Transfer) (control.Moved, e
 	if err == nil && moved.HookErr != "" {
 		err = &control.Error{
 			Message: fmt.Sprintf("%s holds now, but the notify script failed on %s, which had to stop the service: %s", answer.To, answer.From, moved.HookErr),
-			Advice:  "look on " + answer.From + " whether the service still runs there", Code: control.CodeFailed,
+			Advice:  "check on " + answer.From + " whether the service still runs there", Code: control.CodeFailed,
 		}
 	}
 	return answer, err

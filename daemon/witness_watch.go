@@ -112,7 +112,7 @@ func (w *witness) addConfigured(ctx context.Context, at string) {
 	}
 	text := hint.Text(err)
 	if before := w.refused.Swap(&text); before == nil || *before != text {
-		w.cfg.Log.Warn("the witness of the configuration can't be added yet", zap.String("url", at), zap.Error(err), zap.String("hint", hint.Of(err)))
+		w.cfg.Log.Warn("the configured witness can't be added yet", zap.String("url", at), zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 }
 

@@ -172,7 +172,7 @@ func TestJoinErrorsSayWhatToDo(t *testing.T) {
 			host                             *host
 		}{
 			{"no token", "10.11.12.4", "", "a host needs a token to join", "vipd token create", lone},
-			{"half a token", "10.11.12.4", good[:20], "this token is not whole", "copy the whole", lone},
+			{"half a token", "10.11.12.4", good[:20], "this token is truncated", "copy the whole", lone},
 			{"a token of another cluster", "10.11.12.4", other.token(), "the host that answers is of another cluster than the token", "make the token on a member", lone},
 			{"a secret that was changed", "10.11.12.4", wrong.Text(), "the secret of the token", "vipd token create", lone},
 			{"another detect", "10.11.12.4", good, "detect is 1s in the configuration of this host, but 500ms in the cluster", "detect: 500ms", stranger},

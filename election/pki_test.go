@@ -95,7 +95,7 @@ func TestATokenLetsInAsManyHostsAsItSays(t *testing.T) {
 			name, want string
 			prepare    func() string
 		}{
-			{"used up", "is used up: it was good for 1", func() string { return text }},
+			{"used up", "is used up: its limit of uses was 1", func() string { return text }},
 			{"revoked", "was revoked", func() string {
 				text, token, err := hosts[0].node.PKI.CreateToken(t.Context(), cluster.Use{TTL: time.Hour, Uses: 5})
 				if err := errors.Join(err, hosts[1].node.PKI.RevokeToken(t.Context(), token.ID)); err != nil {
@@ -103,7 +103,7 @@ func TestATokenLetsInAsManyHostsAsItSays(t *testing.T) {
 				}
 				return text
 			}},
-			{"over", "has ended at 2000-01-01", func() string {
+			{"over", "expired at 2000-01-01", func() string {
 				text, _, err := hosts[0].node.PKI.CreateToken(t.Context(), cluster.Use{TTL: time.Minute, Uses: 5})
 				if err != nil {
 					t.Fatal(err)
@@ -407,7 +407,7 @@ func TestAJoinerWhoseClockIsYearsAheadIsToldSo(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := second.join(first)
-		if err == nil || !strings.Contains(err.Error(), "has ended, or is of the future") || !strings.Contains(hint.Of(err), "timedatectl") {
+		if err == nil || !strings.Contains(err.Error(), "has expired or is not yet valid") || !strings.Contains(hint.Of(err), "timedatectl") {
 			t.Errorf("got %s", hint.Text(err))
 		}
 		haltAll(t, []*host{first, second})

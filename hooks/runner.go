@@ -132,7 +132,7 @@ func (r *Runner) run(ctx context.Context, s Script, e Event) error {
 	case r.running <- struct{}{}:
 		defer func() { <-r.running }()
 	case <-ctx.Done():
-		return fmt.Errorf("wait for the call before it: %w", context.Cause(ctx))
+		return fmt.Errorf("wait for the previous hook: %w", context.Cause(ctx))
 	}
 	event.HookStarted.Debug(r.log, zap.String("state", e.State))
 	began := time.Now()

@@ -195,7 +195,7 @@ func TestFailuresSayWhatToDo(t *testing.T) {
 }
 
 func TestAScriptRunsAsTheUserThatIsConfigured(t *testing.T) {
-	const want = "it is not known who the user httpd is"
+	const want = "the user httpd has not been resolved"
 	r := runner(t, "#!/bin/sh\n")
 	r.cfg.User = program.User{Name: "httpd"}
 	configured := r.Notify(t.Context(), Event{State: "MASTER"})
@@ -245,7 +245,7 @@ func TestWaitingForTheTurnEndsWithTheContext(t *testing.T) {
 	r.running <- struct{}{} // another call is running
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := r.Notify(ctx, Event{State: "MASTER"}); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "wait for the call before it") {
+	if err := r.Notify(ctx, Event{State: "MASTER"}); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "wait for the previous hook") {
 		t.Errorf("got %v; want %v while it waited", err, context.Canceled)
 	}
 }

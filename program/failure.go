@@ -29,9 +29,9 @@ func Explain(argv []string, err error) error {
 	case isExit: // do not suggest running it manually: that could start the service on a second host
 		return hint.Add(named, "what it printed is in the log of that host: journalctl -u vipd")
 	case errors.Is(err, syscall.EPERM):
-		return hint.Add(named, "to run a script as another user takes root, CAP_SETUID and CAP_SETGID")
+		return hint.Add(named, "running a script as another user requires root, CAP_SETUID and CAP_SETGID")
 	case errors.Is(err, fs.ErrPermission):
-		return hint.Add(named, "is it executable? chmod +x "+hint.Quote(argv[0])+"; may the user of the script enter the folders above it?")
+		return hint.Add(named, "is it executable? chmod +x "+hint.Quote(argv[0])+"; can the script's user access its parent directories?")
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, exec.ErrNotFound):
 		return hint.Add(named, "is the path right, and is the program on the script's #! line installed?")
 	}

@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 
 func TestAUserWhomNobodyHasLookedUpIsNotTakenForRoot(t *testing.T) {
 	p, err := Start(Command{Argv: []string{"/bin/true"}, User: User{Name: "httpd"}}, io.Discard)
-	if p != nil || err == nil || err.Error() != "it is not known who the user httpd is" {
+	if p != nil || err == nil || err.Error() != "the user httpd has not been resolved" {
 		t.Errorf("got %v, %v", p, err)
 	}
 }

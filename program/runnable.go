@@ -24,7 +24,7 @@ func Runnable(program string) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return hint.Add(fmt.Errorf("%q does not exist", program), missingHint(program))
 	case err != nil:
-		return hint.Add(fmt.Errorf("%q cannot be looked at: %w", program, errors.Unwrap(err)), "every folder on the path must be readable")
+		return hint.Add(fmt.Errorf("%q cannot be accessed: %w", program, errors.Unwrap(err)), "every directory in the path must be accessible")
 	case !info.Mode().IsRegular():
 		return hint.Add(fmt.Errorf("%q is not a file", program), "write the path of a program")
 	case info.Mode().Perm()&0o111 == 0:
@@ -32,7 +32,7 @@ func Runnable(program string) error {
 	}
 	var system unix.Statfs_t
 	if err := unix.Statfs(program, &system); err == nil && system.Flags&unix.ST_NOEXEC != 0 {
-		return hint.Add(fmt.Errorf("%q lies on a file system that is mounted noexec", program), "put it somewhere else, for example into /etc/vipd")
+		return hint.Add(fmt.Errorf("%q is on a file system that is mounted noexec", program), "put it somewhere else, for example into /etc/vipd")
 	}
 	return checkInterpreter(program)
 }

@@ -19,7 +19,7 @@ type User struct {
 // validate rejects a name without a Credential: the script would run as root.
 func (u User) validate() error {
 	if u.Name != "" && u.Credential == nil {
-		return fmt.Errorf("it is not known who the user %s is", u.Name)
+		return fmt.Errorf("the user %s has not been resolved", u.Name)
 	}
 	return nil
 }

@@ -123,7 +123,7 @@ func (o object) roundTrip(ctx context.Context, method, condition, value string, 
 		return answer{}, fmt.Errorf("read the answer of %s: %w", request.URL.Host, err)
 	}
 	if len(body) > MaxContent {
-		return answer{}, fmt.Errorf("%s is longer than %d bytes: it is no register of vipd", o.url, MaxContent)
+		return answer{}, fmt.Errorf("%s is longer than %d bytes: it is not an object of vipd", o.url, MaxContent)
 	}
 	a := answer{status: response.StatusCode, header: response.Header, content: body}
 	if a.status >= 300 {

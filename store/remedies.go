@@ -97,7 +97,7 @@ func (s *Store) remedy(a answer) string {
 	case "KeyBasedAuthenticationNotPermitted":
 		return "this account takes no keys: use the identity of the virtual machine, without witness.credentials_file"
 	case "TooManyRegisters":
-		return "too many witnesses of this cluster were replaced: on the machine of the store, type `vipd witness token revoke` and `create`, and then add the witness anew"
+		return "too many witnesses of this cluster were replaced: on the machine of the store, run `vipd witness token revoke` and `create`, and then add the witness again"
 	case "LeaseIdMissing":
 		return "somebody has a lease on the blob: az storage blob lease break"
 	}
@@ -109,7 +109,7 @@ func (s *Store) remedy(a answer) string {
 	case a.status == http.StatusRequestEntityTooLarge:
 		return fmt.Sprintf("let the store, and any proxy before it, accept bodies of %d bytes", MaxContent)
 	case a.status >= 300 && a.status < 400:
-		return "the store sends elsewhere: write the URL or the region of the place where the store is"
+		return "the store redirects: give the URL or the region where it is located"
 	}
 	return "compare the URL with the one that the store shows"
 }
@@ -140,10 +140,10 @@ func (s *Store) unreachable(at *url.URL, err error) error {
 	}
 	err = fmt.Errorf("no answer from %s: %w", host, err)
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
-		return hint.Add(err, "the server speaks without TLS: write endpoint=http://"+host)
+		return hint.Add(err, "the server does not use TLS: write endpoint=http://"+host)
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return hint.Add(err, cmp.Or(s.remedies.trust, "install ca-certificates, look at the clock of this host, and let no proxy open the connection"))
+		return hint.Add(err, cmp.Or(s.remedies.trust, "install ca-certificates, look at the clock of this host, and let no proxy intercept the connection"))
 	}
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
 		return hint.Add(err, "compare the name in the URL of the store, and look at /etc/resolv.conf")

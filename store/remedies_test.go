@@ -29,7 +29,7 @@ func TestARefusalSaysWhatToDo(t *testing.T) {
 		"a wrong key":                        {403, "SignatureDoesNotMatch", [2]string{}, "compare the key in"},
 		"no right":                           {403, "AccessDenied", [2]string{}, "s3:ListBucket on arn:aws:s3:::shop"},
 		"a clock that is off":                {403, "RequestTimeTooSkewed", [2]string{"Date", time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat)}, "the clock of this host is 1h0m"},
-		"a redirection":                      {302, "", [2]string{}, "sends elsewhere"},
+		"a redirection":                      {302, "", [2]string{}, "redirects"},
 		"no conditional writes":              {501, "NotImplemented", [2]string{}, "lacks conditional writes"},
 		"an expired token":                   {400, "ExpiredToken", [2]string{}, "aws_session_token"},
 		"no bucket, and a clock that is off": {404, "NoSuchBucket", [2]string{"Date", time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat)}, "aws s3 mb"},

@@ -51,7 +51,7 @@ func ParseToken(text string) (Token, error) {
 	body, ok := strings.CutPrefix(text, tokenPrefix)
 	b, err := base64.RawURLEncoding.Strict().DecodeString(body)
 	if !ok || err != nil || len(b) != secretSize+sha256.Size {
-		return t, errors.New("this is no token of `vipd witness token create`, or not the whole of it")
+		return t, errors.New("this is not a token from `vipd witness token create`, or it is incomplete")
 	}
 	copy(t.Secret[:], b)
 	copy(t.Pin[:], b[secretSize:])

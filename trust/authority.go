@@ -55,7 +55,7 @@ func NewAuthority(cluster string, now time.Time) (Authority, error) {
 // has exactly one root.
 func (a Authority) Next(cluster string, now time.Time) (Authority, error) {
 	if len(a.roots) != 1 {
-		return a, errors.New("there is no certification authority, or it is being replaced already")
+		return a, errors.New("there is no CA, or a CA rotation is already in progress")
 	}
 	key, root, err := newRoot(cluster, now)
 	if err != nil {
@@ -147,7 +147,7 @@ func (a Authority) Certify(cluster, id string, public []byte, now time.Time) (Ce
 
 func (a Authority) sign(cluster, id string, public []byte, from, until time.Time) (Certificate, error) {
 	if a.IsZero() {
-		return Certificate{}, errors.New("this host does not know the certification authority of its cluster yet")
+		return Certificate{}, errors.New("this host has not received its cluster's CA yet")
 	}
 	if !isName(cluster) || !isName(id) {
 		return Certificate{}, fmt.Errorf("no certificate can be made for %.80q in cluster %.80q", id, cluster)
@@ -238,7 +238,7 @@ func (a Authority) check() error {
 		return errors.New("the key is not that of the newest root")
 	}
 	if a.Changing() != (a.cross != nil) {
-		return errors.New("of the old root and its signature under the new one, one is missing")
+		return errors.New("the old root or its cross-signature is missing")
 	}
 	if a.cross == nil {
 		return nil

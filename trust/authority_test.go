@@ -110,8 +110,8 @@ func TestAuthorityRefusesWhatDoesNotBelongTogether(t *testing.T) {
 		{"a root of garbage", stored{Key: before.Key, Roots: [][]byte{{1}}}, "x509: malformed certificate"},
 		{"a signature of garbage", stored{changing.Key, changing.Roots, []byte{1}}, "x509: malformed certificate"},
 		{"the key of the old root", stored{before.Key, changing.Roots, changing.Cross}, "the key is not that of the newest root"},
-		{"two roots without a signature", stored{Key: changing.Key, Roots: changing.Roots}, "of the old root and its signature under the new one, one is missing"},
-		{"a signature without the old root", stored{after.Key, after.Roots, changing.Cross}, "of the old root and its signature under the new one, one is missing"},
+		{"two roots without a signature", stored{Key: changing.Key, Roots: changing.Roots}, "the old root or its cross-signature is missing"},
+		{"a signature without the old root", stored{after.Key, after.Roots, changing.Cross}, "the old root or its cross-signature is missing"},
 		{"a signature under another root", stored{changing.Key, changing.Roots, other.Cross}, "the old root has signed another root"},
 		{"a signature by the root itself", stored{changing.Key, changing.Roots, changing.Roots[1]}, "x509: Ed25519 verification failure"},
 	}

@@ -220,7 +220,7 @@ func TestCertifyRefuses(t *testing.T) {
 		want        string
 	}{
 		{"all is well", a, "ours", "0123456789abcdef", public, ""},
-		{"no authority", trust.Authority{}, "ours", "a", public, "this host does not know the certification authority of its cluster yet"},
+		{"no authority", trust.Authority{}, "ours", "a", public, "this host has not received its cluster's CA yet"},
 		{"no key", a, "ours", "a", nil, "the key to certify: asn1: syntax error: sequence truncated"},
 		{"half a key", a, "ours", "a", public[:len(public)-1], "the key to certify: asn1: syntax error: data truncated"},
 		{"a key of another kind", a, "ours", "a", p256, "the key to certify is not an Ed25519 key"},

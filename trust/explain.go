@@ -77,7 +77,7 @@ func Explain(protocol string, err error) error {
 	case isRemoteAlert(err, unknownCA, badCertificate):
 		return &Error{"the host that answers does not trust the certificate of this one", "are both of the same cluster, and not removed from it? its log says more"}
 	case isRemoteAlert(err, expiredCertificate):
-		return &Error{"the host that answers thinks that the certificate of this one has ended, or is of the future", clockHint}
+		return &Error{"the host that answers thinks that the certificate of this one has expired or is not yet valid", clockHint}
 	}
 	return err
 }
@@ -87,7 +87,7 @@ func Explain(protocol string, err error) error {
 func untrustedServerError(protocol string) error {
 	switch protocol {
 	case Join:
-		return &Error{"the host that answers is of another cluster than the token", "make the token on a member of the cluster that this host shall join; one that was made before `vipd rotate` is not good any more"}
+		return &Error{"the host that answers is of another cluster than the token", "make the token on a member of the cluster that this host shall join; one that was made before `vipd rotate` is no longer valid"}
 	case Form:
 		return &Error{"the host that answers has another secret to form a cluster with", "give all hosts the same cluster.secret_file; `sha256sum` compares them"}
 	}
@@ -98,7 +98,7 @@ func untrustedServerError(protocol string) error {
 // operator. It returns [ErrGone] if the client disconnected without an alert.
 func ExplainCaller(err error) error {
 	if isUntrusted(err) {
-		return &Error{"the caller is not of this cluster", "a host that was set up anew must join again"}
+		return &Error{"the caller is not of this cluster", "a host that was reinstalled must join again"}
 	}
 	if e := validityError(err, "the caller"); e != nil {
 		return e
@@ -131,9 +131,9 @@ func Unspoken(protocols []string) error {
 	case IsRaft(soleProtocol(protocols)):
 		return ErrTakenForMember
 	case slices.Equal(protocols, []string{Members}), slices.Equal(protocols, []string{Join}):
-		return &Error{"the caller wants a member of a cluster, and this host is none", "if it is to be one, `vipd token create` on a member prints what to type here"}
+		return &Error{"the caller expects a cluster member, but this host belongs to no cluster", "if it is to be one, `vipd token create` on a member prints what to type here"}
 	}
-	return &Error{fmt.Sprintf("the caller does not speak as this version of vipd does: %.80s", fmt.Sprintf("%q", protocols)), sameVersion}
+	return &Error{fmt.Sprintf("the caller offers no protocol that this version of vipd supports: %.80s", fmt.Sprintf("%q", protocols)), sameVersion}
 }
 
 const clockHint = "compare `date -u` on the two hosts, and have the clocks set by NTP (`timedatectl`)"
@@ -146,8 +146,8 @@ func validityError(err error, whose string) error {
 		return nil
 	}
 	return &Error{
-		fmt.Sprintf("the certificate of %s has ended, or is of the future: %s", whose, invalid.Detail),
-		clockHint + "; a member makes itself another as soon as its clock is right, and a host that has not joined within a day joins with a new token",
+		fmt.Sprintf("the certificate of %s has expired or is not yet valid: %s", whose, invalid.Detail),
+		clockHint + "; a member renews its certificate as soon as its clock is correct, and a host that has not joined within a day needs a new token",
 	}
 }
 

@@ -30,7 +30,7 @@ func (w TLS) Client(ctx context.Context, conn net.Conn, protocol string, keys Ke
 		return nil, Peer{}, Explain(protocol, handshakeError(err))
 	}
 	if secure.ConnectionState().NegotiatedProtocol != protocol {
-		return nil, Peer{}, &Error{"what answers there speaks TLS, and is not vipd", "look who has that address"}
+		return nil, Peer{}, &Error{"the server at that address speaks TLS but is not vipd", "check which host has that address"}
 	}
 	return identifyPeer(secure, keys.Root)
 }

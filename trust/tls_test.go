@@ -117,7 +117,7 @@ func TestServerRefuses(t *testing.T) {
 	raft := []string{trust.Raft}
 
 	const (
-		otherVersion = "the caller does not speak as this version of vipd does: "
+		otherVersion = "the caller offers no protocol that this version of vipd supports: "
 		notOurs      = "the caller is not of this cluster"
 		notTLS       = "the caller does not speak TLS"
 		nameless     = "the certificate names no member of a cluster"
@@ -204,7 +204,7 @@ func TestClientRefuses(t *testing.T) {
 		server   func(net.Conn)
 		want     string
 	}{
-		{"no protocol", trust.Raft, talk(tls.Server, hostile(nil, good)), "what answers there speaks TLS, and is not vipd"},
+		{"no protocol", trust.Raft, talk(tls.Server, hostile(nil, good)), "the server at that address speaks TLS but is not vipd"},
 		{"another protocol", trust.Raft, with("vipd-raft/2", good), "the host that answers belongs to no cluster"},
 		{"TLS 1.2", trust.Raft, talk(tls.Server, tls12), notTLS},
 		{"HTTP", trust.Raft, says("HTTP/1.1 400 Bad Request\r\n\r\n"), notTLS},

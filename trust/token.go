@@ -59,11 +59,11 @@ func (t Token) GoString() string { return t.String() }
 func ParseToken(text string) (Token, error) {
 	body, ok := strings.CutPrefix(strings.TrimSpace(text), tokenPrefix)
 	if !ok {
-		return Token{}, fmt.Errorf("this is no token of vipd: it does not begin with %q", tokenPrefix)
+		return Token{}, fmt.Errorf("this is not a vipd token: it does not begin with %q", tokenPrefix)
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(body)
 	if err != nil || len(b) != sumSize+idSize+secretSize {
-		return Token{}, errors.New("this token is not whole, or has more in it than a token")
+		return Token{}, errors.New("this token is truncated or has extra characters")
 	}
 	return Token{hex.EncodeToString(b[:sumSize]), hex.EncodeToString(b[sumSize : sumSize+idSize]), string(b[sumSize+idSize:])}, nil
 }

@@ -37,8 +37,8 @@ func TestTokensAreDifferent(t *testing.T) {
 func TestParseTokenRefuses(t *testing.T) {
 	good := trust.NewToken(newCluster(t, "ours").before).Text()
 	const (
-		none  = `this is no token of vipd: it does not begin with "vipd1."`
-		whole = "this token is not whole, or has more in it than a token"
+		none  = `this is not a vipd token: it does not begin with "vipd1."`
+		whole = "this token is truncated or has extra characters"
 	)
 	tests := []struct{ name, text, want string }{
 		{"nothing", "", none},

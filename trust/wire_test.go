@@ -42,7 +42,7 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 		distrusted  = "the host that answers does not trust the certificate of this one"
 		notOurs     = "the host that answers is not of this cluster"
 		noCluster   = "the host that answers belongs to no cluster"
-		unspoken    = "the caller wants a member of a cluster, and this host is none"
+		unspoken    = "the caller expects a cluster member, but this host belongs to no cluster"
 		taken       = "the caller takes this host for a member of its cluster, and this host belongs to none"
 		otherSecret = "the host that answers has another secret to form a cluster with"
 		wrongToken  = "the host that answers is of another cluster than the token"
@@ -82,13 +82,13 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 		{name: "a client without a certificate", protocol: trust.Raft, client: good, server: before("b"), want: ends{ClientError: "this host has no certificate for vipd-raft/1", ServerError: trust.ErrGone.Error()}},
 		{
 			name: "the server's certificate has ended", protocol: trust.Raft, client: before("a"), server: before("b"), slow: year + time.Hour, fast: 0,
-			want: ends{ClientError: "the certificate of the host that answers has ended, or is of the future: current time 2027-11-28T13:00:00Z is after 2027-11-28T12:00:00Z", ServerError: distrusts},
+			want: ends{ClientError: "the certificate of the host that answers has expired or is not yet valid: current time 2027-11-28T13:00:00Z is after 2027-11-28T12:00:00Z", ServerError: distrusts},
 		},
 		{
 			name: "the client's certificate has ended", protocol: trust.Raft, client: before("a"), server: before("b"), fast: year + time.Hour,
 			want: ends{
-				ClientError: "the host that answers thinks that the certificate of this one has ended, or is of the future",
-				ServerError: "the certificate of the caller has ended, or is of the future: current time 2027-11-28T13:00:00Z is after 2027-11-28T12:00:00Z",
+				ClientError: "the host that answers thinks that the certificate of this one has expired or is not yet valid",
+				ServerError: "the certificate of the caller has expired or is not yet valid: current time 2027-11-28T13:00:00Z is after 2027-11-28T12:00:00Z",
 			},
 		},
 		{name: "the client has lost its clock", protocol: trust.Raft, client: before("a"), server: before("b"), slow: epoch.Sub(now), want: peers(trust.Raft, []string{old}, []string{old})},
@@ -103,8 +103,8 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 		{
 			name: "a client that is yet to join, at a host without a clock", protocol: trust.Members, client: joiner(t, ours.before, "a"), server: before("b"), fast: epoch.Sub(now),
 			want: ends{
-				ClientError: "the host that answers thinks that the certificate of this one has ended, or is of the future",
-				ServerError: "the certificate of the caller has ended, or is of the future: current time 1970-01-01T00:00:00Z is before 2026-11-27T12:00:00Z",
+				ClientError: "the host that answers thinks that the certificate of this one has expired or is not yet valid",
+				ServerError: "the certificate of the caller has expired or is not yet valid: current time 1970-01-01T00:00:00Z is before 2026-11-27T12:00:00Z",
 			},
 		},
 		{name: "clocks a bit apart", protocol: trust.Raft, client: before("a"), server: before("b"), slow: -day, fast: year, want: peers(trust.Raft, []string{old}, []string{old})},

@@ -182,7 +182,7 @@ func TestASecondDaemonLeavesTheKernelToTheFirst(t *testing.T) {
 		t.Errorf("the second daemon: %v\n%s", err, second.log)
 	}
 	bound() // also if a busy machine has cost the first daemon its lease meanwhile
-	if log := first.log.String(); strings.Contains(log, "somebody else has changed the addresses") || strings.Contains(log, "the gate is not armed") {
+	if log := first.log.String(); strings.Contains(log, "another program changed the VIPs") || strings.Contains(log, "the gate is not armed") {
 		t.Errorf("the first daemon has noticed:\n%s", log)
 	}
 }

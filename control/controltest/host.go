@@ -168,7 +168,7 @@ func (c *Cluster) successor(name string) (string, error) {
 		return &control.Error{Message: message, Advice: advice, Code: control.CodeFailed}
 	}
 	if c.frozen != nil {
-		return "", refused("hand-overs are frozen in this cluster", "run `vipd thaw` first")
+		return "", refused("switchovers are frozen in this cluster", "run `vipd thaw` first")
 	}
 	if name == "" {
 		if name = c.other(); name == "" {

@@ -60,7 +60,7 @@ func (d Dispute) Error() string {
 
 // Hint says how to resolve the conflict.
 func (d Dispute) Hint() string {
-	return "write the same into the files of all hosts, and type `vipd reload` on each, the holder last; `vipd remove` a host that is gone for good"
+	return "make the configuration files of all hosts agree, and run `vipd reload` on each, the holder last; `vipd remove` a host that is gone for good"
 }
 
 // Disputes returns the addresses that are claimed in more than one group.

@@ -130,11 +130,11 @@ func without(members []Member, id string) []Member {
 func (m Member) Check() error {
 	for _, word := range []string{m.ID, m.Name, m.Version} {
 		if !inspect.IsWord(word) {
-			return fmt.Errorf("%.300q is no id, name or version of a member", word)
+			return fmt.Errorf("%.300q is not a valid member ID, name or version", word)
 		}
 	}
 	if !inspect.IsAddress(m.Address) {
-		return fmt.Errorf("%.300q is no address of a member", m.Address)
+		return fmt.Errorf("%.300q is not a valid member address", m.Address)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ type Use struct {
 // Check returns an error if u is out of range.
 func (u Use) Check() error {
 	if u.TTL < minTTL || u.TTL > maxTTL || u.Uses < 1 || u.Uses > maxUses {
-		return hint.New("a token is good for 1 minute to 30 days and for 1 to 100 hosts", "for example: vipd token create --ttl 1h --uses 2")
+		return hint.New("a token is valid for 1 minute to 30 days and for 1 to 100 hosts", "for example: vipd token create --ttl 1h --uses 2")
 	}
 	return nil
 }
@@ -104,9 +104,9 @@ func (s State) MayEnrol(e Enrolment) error {
 	case t.Revoked:
 		return RefusedToken("the token %s was revoked", e.Token)
 	case !e.Time.Before(t.Expires):
-		return RefusedToken("the token %s has ended at %s; the clock of the leader says %s", e.Token, clockText(t.Expires), clockText(e.Time))
+		return RefusedToken("the token %s expired at %s; the clock of the leader says %s", e.Token, clockText(t.Expires), clockText(e.Time))
 	case t.Left <= 0 && !s.hasEnrolled(e):
-		return RefusedToken("the token %s is used up: it was good for %d", e.Token, t.Uses)
+		return RefusedToken("the token %s is used up: its limit of uses was %d", e.Token, t.Uses)
 	}
 	return nil
 }

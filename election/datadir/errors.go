@@ -42,9 +42,9 @@ func openError(path string, err error) error {
 func WayOut(err error, otherwise string) string {
 	switch {
 	case hasErrno(err, syscall.EROFS):
-		return "the file system has become read-only: see `dmesg`; mend it, or let data_dir be elsewhere"
+		return "the file system has become read-only: see `dmesg`; repair it, or move data_dir elsewhere"
 	case hasErrno(err, syscall.ENOSPC), hasErrno(err, syscall.EDQUOT):
-		return "make room on that file system; vipd needs a few MiB"
+		return "free some space on that file system; vipd needs a few MiB"
 	}
 	return otherwise
 }

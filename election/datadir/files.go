@@ -73,7 +73,7 @@ func Open(dir string, log *zap.Logger) (Disk, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		err = create(dir)
 	case err == nil && !info.Mode().IsRegular():
-		return nil, corruptError(path, errors.New("it is no file"))
+		return nil, corruptError(path, errors.New("it is not a regular file"))
 	case err == nil:
 		err = verifyDB(path)
 	}

@@ -74,7 +74,7 @@ func (f *boltFile) meta() ([]byte, error) {
 		}
 	}
 	if newest == nil {
-		return nil, errors.New("neither of its two heads is whole")
+		return nil, errors.New("both of its meta pages are corrupt")
 	}
 	return newest, nil
 }
@@ -88,7 +88,7 @@ func (f *boltFile) page(id uint64) ([]byte, error) {
 	data := f.data[id*f.size : f.end*f.size]
 	pages := uint64(binary.NativeEndian.Uint32(data[12:])) + 1
 	if binary.NativeEndian.Uint64(data) != id || id+pages > f.end {
-		return nil, fmt.Errorf("page %d is not what is written there", id)
+		return nil, fmt.Errorf("page %d has an invalid header", id)
 	}
 	for p := id; p < id+pages; p++ {
 		if f.used[p] {
@@ -162,7 +162,7 @@ func (f *boltFile) bucket(value []byte) error {
 	if inline := value[16:]; binary.NativeEndian.Uint16(inline[8:]) == leafPage {
 		return f.leaf(inline)
 	}
-	return errors.New("a small bucket is no leaf")
+	return errors.New("an inline bucket is not a leaf page")
 }
 
 // free checks the freelist. bbolt would overwrite a listed page that is still
@@ -176,7 +176,7 @@ func (f *boltFile) free(id uint64) error {
 		return err
 	}
 	if binary.NativeEndian.Uint16(page[8:]) != freelistPage {
-		return errors.New("the list of free pages is none")
+		return errors.New("the freelist page has the wrong type")
 	}
 	count, ids := uint64(binary.NativeEndian.Uint16(page[10:])), page[pageHead:]
 	if count == 0xFFFF { // the first 8 bytes have the count

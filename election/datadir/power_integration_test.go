@@ -24,7 +24,7 @@ func TestADataDirectoryThatCannotBeUsedSaysWhy(t *testing.T) {
 		make func(dir string) error
 		want string
 	}{
-		"raft.db is a directory": {func(dir string) error { return os.Mkdir(filepath.Join(dir, fileName), 0o700) }, "raft.db is damaged: it is no file"},
+		"raft.db is a directory": {func(dir string) error { return os.Mkdir(filepath.Join(dir, fileName), 0o700) }, "raft.db is damaged: it is not a regular file"},
 		"raft.db is empty":       {func(dir string) error { return os.WriteFile(filepath.Join(dir, fileName), nil, 0o600) }, "raft.db is damaged: it is empty"},
 		"raft.db is a text": {func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, fileName), bytes.Repeat([]byte("no"), 9000), 0o600)

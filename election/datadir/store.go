@@ -181,12 +181,12 @@ func (s *Store) write(f func() error) error {
 	return err
 }
 
-var errWritesDisabled = errors.New("a write before has failed")
+var errWritesDisabled = errors.New("an earlier write has failed")
 
 // disableWrites disables all writes, because the content of the disk is now unknown.
 func (s *Store) disableWrites(err error) {
 	if s.health != nil && !s.disabled.Swap(true) {
-		s.health.lost <- hint.New(fmt.Sprintf("data directory: a write failed: %v", err), WayOut(err, "see `dmesg` for errors of the disk; the daemon that is started next checks the files"))
+		s.health.lost <- hint.New(fmt.Sprintf("data directory: a write failed: %v", err), WayOut(err, "see `dmesg` for disk errors; vipd verifies the files at its next start"))
 	}
 }
 

@@ -59,7 +59,7 @@ const (
 // 0, this member is new and accepts any term up to [MaxTerm].
 func Term(term, own uint64) error {
 	if term > MaxTerm || own > 0 && term > own+maxTermJump {
-		return fmt.Errorf("term %d is none", term)
+		return fmt.Errorf("term %d is out of range", term)
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (s *scanner) command(caller string, stamped bool) error {
 	return nil
 }
 
-var errNoCommand = errors.New("this is no call of raft")
+var errNoCommand = errors.New("this is not a Raft request")
 
 // text reads a fixstr, a string of less than 32 bytes.
 func (s *scanner) text() (string, error) {
@@ -94,7 +94,7 @@ const (
 
 func (s *scanner) value(depth int) error {
 	if s.values++; s.values > maxValues || depth > maxDepth {
-		return fmt.Errorf("a call or an answer has more than %d values, or more than %d in one another", maxValues, maxDepth)
+		return fmt.Errorf("a message has more than %d values, or more than %d levels of nesting", maxValues, maxDepth)
 	}
 	kind, err := s.number(1)
 	switch {

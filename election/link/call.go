@@ -106,7 +106,7 @@ func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protoc
 // connection has shown that yet.
 func (l *Lane) ConnectBeats(ctx context.Context, address string) (net.Conn, error) {
 	if speaks, _ := l.supportsBeats.Load(address); speaks != true {
-		return nil, errors.New("the member takes no beats")
+		return nil, errors.New("the member does not support batched heartbeats")
 	}
 	return l.Connect(ctx, address, trust.Beats, l.cfg.Keys())
 }

@@ -186,7 +186,7 @@ func (p *Port) News(host string, err error) string {
 	return p.refusing.shouldLog(host, err, time.Now())
 }
 
-var errHandshakeTimeout = errors.New("the caller did not say in time who it is")
+var errHandshakeTimeout = errors.New("the caller did not complete the handshake in time")
 
 // HostOf returns address without the port.
 func HostOf(address net.Addr) string {

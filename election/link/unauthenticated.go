@@ -49,4 +49,4 @@ func (s *unauthenticated) Close() error {
 	return s.Conn.Close()
 }
 
-var errReadLimit = errors.New("the caller says more than one has to say who is no member")
+var errReadLimit = errors.New("the caller sent too much data without authenticating as a member")

@@ -264,7 +264,7 @@ func (s *session) hurries(t *testing.T) {
 	s.moves(t, func(*Host) error {
 		return errors.Join(
 			d.Signal(unix.SIGTERM), says(`{"state": "STOP"`),
-			d.Signal(unix.SIGTERM), says("told to stop once more"), d.Signal(unix.SIGTERM),
+			d.Signal(unix.SIGTERM), says("received another stop signal"), d.Signal(unix.SIGTERM),
 		)
 	})
 	if err := unix.Unlink(path); err != nil {

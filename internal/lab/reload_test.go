@@ -166,7 +166,7 @@ func (r *reloads) changesAddresses(t *testing.T, alive func(string)) {
 func (r *reloads) refuses(t *testing.T) {
 	r.edit(t, r.holder, 0, "checks: [{name: nic, link: eth9}]\nazure: {scheduled_events: true}")
 	said := r.types(t, r.holder, 2, "reload")
-	for _, reason := range []string{"nothing was changed", "azure.scheduled_events can't change while vipd runs", `this host has no link "eth9"`} {
+	for _, reason := range []string{"nothing was changed", "azure.scheduled_events can't change while vipd runs", `this host has no interface "eth9"`} {
 		if !strings.Contains(said, reason) {
 			t.Errorf("the refusal lacks %q:\n%s", reason, said)
 		}

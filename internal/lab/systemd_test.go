@@ -122,7 +122,7 @@ func (u *unitHost) shutsDown(l *Lab) {
 		u.Fatal(err)
 	}
 	u.holds(l.Hosts[1], "stopped\n")
-	if log := u.wrote("log"); strings.Contains(log, "once more") {
+	if log := u.wrote("log"); strings.Contains(log, "another stop signal") {
 		u.Errorf("a shutdown is one signal to stop, and the log says that there was another:\n%s", log)
 	}
 }

@@ -278,7 +278,7 @@ func TestANewGroupTakesNoAddressThatAnotherMachineHas(t *testing.T) {
 
 func TestAReloadEndsTheWarningAboutAChangedFile(t *testing.T) {
 	inGroups(t, 1, func(t *testing.T, w *world) {
-		const warning = "does not have that yet"
+		const warning = "not applied yet"
 		h := w.hosts[0]
 		h.writes(map[string][]string{"": {outside, another}, "web": {inside}})
 		time.Sleep(70 * time.Second)

@@ -80,7 +80,7 @@ func Serve(ctx context.Context, listener net.Listener, identity *tls.Config, d D
 		return err
 	}
 	if failed, ok := errors.AsType[*syncError](context.Cause(ctx)); ok {
-		return fmt.Errorf("the disk does not keep what is written: %w", failed)
+		return fmt.Errorf("cannot sync to disk: %w", failed)
 	}
 	return nil
 }

@@ -164,15 +164,15 @@ func TestALineThatRepeatsIsCounted(t *testing.T) {
 		var out bytes.Buffer
 		log, lines := Open(&out, Config{Level: zap.InfoLevel})
 		for i := range 2 * 60 {
-			log.Warn("the hand-over is abandoned", zap.String("reason", "its check fails"))
+			log.Warn("switchover aborted", zap.String("reason", "its check fails"))
 			log.Info("state changed", zap.Int("term", i))
 			time.Sleep(time.Second)
 		}
 		lines.Close()
-		if got := strings.Count(out.String(), "WARN the hand-over is abandoned"); got != 2*sameLines+2 { // the last are in the lines that count
+		if got := strings.Count(out.String(), "WARN switchover aborted"); got != 2*sameLines+2 { // the last are in the lines that count
 			t.Errorf("it stands there %d times:\n%s", got, out.String())
 		}
-		if got := strings.Count(out.String(), `{"times": 55, "line": "WARN the hand-over is abandoned {\"reason\": \"its check fails\"}"}`); got != 2 {
+		if got := strings.Count(out.String(), `{"times": 55, "line": "WARN switchover aborted {\"reason\": \"its check fails\"}"}`); got != 2 {
 			t.Errorf("it was counted %d times, want twice", got)
 		}
 		if got := strings.Count(out.String(), "state changed"); got != 120 {

@@ -22,7 +22,7 @@ func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.Dril
 	st := r.Node.Status()
 	f, err := r.Forecast(st, c.Drill.Kind, c.To)
 	if err == nil && c.Drill.Kind == cluster.DrillCrash && len(r.Settings().Hooks.Fence) > 0 {
-		err = hint.New("the next holder would call hooks.fence, which puts this host out of action for good", "rehearse a stop instead")
+		err = hint.New("the next holder would call hooks.fence, which would fence this host", "rehearse a stop instead")
 	}
 	if err != nil {
 		return election.DrillAnswer{}, err
@@ -57,7 +57,7 @@ func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.Dril
 
 func (r *Runner) record(ctx context.Context, d cluster.Drill) {
 	if err := r.Node.RecordDrill(ctx, d); err != nil {
-		r.Log.Warn("what came of a drill is not recorded", zap.String("error", hint.Text(err)))
+		r.Log.Warn("cannot record the outcome of a drill", zap.String("error", hint.Text(err)))
 	}
 }
 

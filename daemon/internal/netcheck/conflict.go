@@ -68,7 +68,7 @@ func (c *Conflicts) Run(ctx context.Context) error {
 		}
 		owners, err := c.Owners(1) // one request is enough: the next round follows soon
 		if err != nil {
-			c.Log.Warn("it is not known whether another host has the addresses", zap.Error(err))
+			c.Log.Warn("cannot check for duplicate addresses", zap.Error(err))
 		}
 		asked++
 		c.note(OwnersText(slices.DeleteFunc(slices.Clone(owners), func(o vip.Owner) bool {

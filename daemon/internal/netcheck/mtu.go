@@ -55,7 +55,7 @@ func (c *MTU) Run(ctx context.Context) error {
 				return nil //nolint:nilerr // a cancelled probe proves nothing
 			}
 			if err != nil {
-				c.Log.Debug("it is not known whether large packets get through", zap.String("member", m.Name), zap.Error(err))
+				c.Log.Debug("cannot check the path MTU", zap.String("member", m.Name), zap.Error(err))
 			}
 			if size > 0 {
 				lost = append(lost, fmt.Sprintf("of %d bytes to %s", size, m.Name))
@@ -72,4 +72,4 @@ func (c *MTU) note(lost string) {
 	})
 }
 
-const lostPacketsHint = "give the links of all hosts and the switches between them the same MTU (`ip link` shows it); until then connections of the service may hang"
+const lostPacketsHint = "set the same MTU on all hosts' interfaces and the switches between them (`ip link` shows it); until then connections of the service may hang"
