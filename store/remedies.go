@@ -74,7 +74,8 @@ func (s *Store) refusal(a answer) error {
 var errTransient = errors.New("transient error of the store")
 
 func isTransient(status int) bool {
-	return status >= 500 && status != http.StatusNotImplemented || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
+	lasts := status == http.StatusNotImplemented || status == http.StatusInsufficientStorage
+	return status >= 500 && !lasts || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
 }
 
 func (s *Store) remedy(a answer) string {
