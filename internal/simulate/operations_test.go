@@ -365,3 +365,30 @@ func TestNoGroupGoesDormantOnAStaleLog(t *testing.T) {
 		w.awaitHolders(both)
 	})
 }
+
+// With a long detect, an unhealthy candidate delays its pre-votes for longer than a shutdown may take.
+func TestACandidateStopsPromptly(t *testing.T) {
+	setRandom(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(1, Profile{Nodes: 3, Detect: time.Minute})
+		defer func() {
+			w.stop()
+			time.Sleep(5 * time.Minute)
+		}()
+		if !w.formCluster() {
+			t.Fatal(w.broken)
+		}
+		h := w.hosts[0]
+		for _, other := range w.others(h) {
+			other.retire()
+		}
+		h.unhealthy.Store(true)
+		for i := range 20 {
+			time.Sleep(time.Minute + time.Duration(i)*5*time.Second)
+			h.session().session.Stop() // systemd starts it again
+		}
+		if time.Sleep(time.Minute); strings.Contains(w.timeline.String(), "stopped without closing") {
+			t.Errorf("a shutdown has timed out\n%s", w.timeline)
+		}
+	})
+}
