@@ -36,6 +36,12 @@ type withholder interface {
 func (g *group) place(want *config.Config) *placement {
 	before, p := g.placed.Load(), &placement{want: want, active: want}
 	established := g.isEstablished()
+	if before.postponed && want.Hooks.Notifies() && g.blocked.Load() != nil { // a reload has only taken the disputed VIPs out
+		active := *want
+		active.Hooks = before.active.Hooks
+		p.active, p.postponed = &active, true
+		return p
+	}
 	if g.claims.granted(addressStrings(want)) == nil {
 		return p
 	}
