@@ -200,9 +200,9 @@ func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any
 }
 
 // RequestPreVote waits for this member's turn and then sends the request. It
-// retries a rejection or an error while the campaign lasts: a pre-vote changes
-// no state, the peer may not have detected the leader failure yet, and Raft
-// itself would retry only after an election timeout.
+// retries a rejection or a quick error while the campaign lasts: a pre-vote
+// changes no state, the peer may not have detected the leader failure yet, and
+// Raft itself would retry only after an election timeout.
 func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	p := g.protocol
 	start := p.now()
@@ -221,7 +221,10 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 		if g.campaign.holds() || p.mayVote(args.Term, p.self, false) != nil {
 			continue
 		}
+		sent := p.now()
 		switch *resp, failure = g.preVote(id, target, args); {
+		case failure != nil && !g.failedQuickly(sent):
+			return failure
 		case failure != nil:
 			wait = retryDelay(p.Detect(), failures)
 			failures++
@@ -248,7 +251,7 @@ func (g *Guard) preVote(id raft.ServerID, target raft.ServerAddress, args *raft.
 	return hedgedAfter(&g.hedge, 4*g.hedge.after(), call)
 }
 
-// RequestVote sends a hedged vote request. For up to T it retries an error,
+// RequestVote sends a hedged vote request. For up to T it retries a quick error,
 // which would otherwise cost an election timeout. An object-store witness has
 // its own retries.
 func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
@@ -256,11 +259,12 @@ func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *r
 	start := p.now()
 	g.stages.stood(args.Term, args.LeadershipTransfer)
 	for failures := 0; ; failures++ {
+		sent := p.now()
 		*resp, err = hedged(&g.hedge, func() (raft.RequestVoteResponse, error) { return g.vote(id, target, args) })
 		if err == nil && resp.Granted {
 			g.stages.voted(args.Term, p.now())
 		}
-		if err == nil || IsStored(id) || !g.standsIn(args.Term) || p.now().Sub(start) > p.Detect() ||
+		if err == nil || IsStored(id) || !g.failedQuickly(sent) || !g.standsIn(args.Term) || p.now().Sub(start) > p.Detect() ||
 			sleep(retryDelay(p.Detect(), failures), g.ending) != nil || !g.standsIn(args.Term) {
 			return err
 		}
@@ -270,8 +274,18 @@ func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *r
 // standsIn reports whether this member is a candidate that has entered term.
 func (g *Guard) standsIn(term uint64) bool { return g.raft.Campaigning(term + 1) }
 
+// failedQuickly reports whether a request that has just failed is worth a retry.
+// A slow one has been hedged already, and more would add to a peer's overload.
+func (g *Guard) failedQuickly(sent Instant) bool {
+	return g.protocol.now().Sub(sent) < g.protocol.Detect()/5
+}
+
 // retryDelay returns the wait after a request has failed. The first retries
 // come quickly, since each may only discard a stale pooled connection.
 func retryDelay(detect time.Duration, earlierFailures int) time.Duration {
-	return min(time.Millisecond<<min(earlierFailures, 16), detect/5)
+	const pooled = 3
+	if earlierFailures < pooled {
+		return time.Millisecond
+	}
+	return detect / 5
 }
