@@ -92,12 +92,12 @@ const sendConnectionsTimeout = time.Second
 func (a *Agent) sendConnections(ctx context.Context, to cluster.Member) {
 	connections, err := a.cfg.Kernel.Connections()
 	if len(connections) > 0 {
-		err = a.cfg.Kernel.ResetConnections()
 		a.background.Go(func() {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendConnectionsTimeout)
 			defer cancel()
 			a.logResetError(a.cfg.Mover.Bequeath(ctx, to, connections))
 		})
+		err = a.cfg.Kernel.ResetConnections()
 	}
 	a.logResetError(err)
 }
