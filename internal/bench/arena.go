@@ -192,6 +192,12 @@ func (a *arena) settle(ctx context.Context) (*lab.Host, error) {
 	}
 	return holder, poll(ctx, "the load balancer has found the hosts", func() bool {
 		up := a.balancer.Well()
+		if a.system.keepalived && len(up) > 1 {
+			// keepalived runs its notify scripts concurrently, which can leave Apache on a backup.
+			for _, h := range a.Others(holder) {
+				_, _ = h.Exec(ctx, h.Dir+"/notify.sh", "INSTANCE", "vipd", "BACKUP") // the next poll repeats it
+			}
+		}
 		return slices.Equal(up, a.Hosts) && a.system.relay || slices.Equal(up, []*lab.Host{holder}) && !a.system.relay
 	})
 }

@@ -86,7 +86,7 @@ func (l *lane) prepare(ctx context.Context) (err error) {
 		}
 	case !l.faulted.IsZero():
 		err = l.fault.repair(ctx, l.arena, l.holder)
-	default:
+	case l.arena == nil, l.holder != nil:
 		return nil
 	}
 	if err == nil {
@@ -109,6 +109,10 @@ func (l *lane) run(ctx context.Context) error {
 		return nil
 	}
 	lab.Pause(ctx, time.Duration(l.index)*l.system.stagger)
+	if slices.ContainsFunc(l.arena.probers, func(p *lab.Prober) bool { return p.Answering() != l.holder }) {
+		l.holder = nil // a VIP has moved since the lab settled, and a fault of a standby would count as no outage
+		return nil
+	}
 	l.faulted = time.Now()
 	seen, err := l.fault.observe(ctx, l.arena, l.holder, l.fault.cause)
 	if err != nil {

@@ -31,7 +31,7 @@ func sections() []section {
 		{"relay", 110 * time.Second, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
 		{"groups", 240 * time.Second, inRounds(cell{groupedVipd(tenGroups, 10), crash(), variantRuns, 2})},
 		{"witness", 130 * time.Second, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
-		{"switchover", 130 * time.Second, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 3})},
+		{"switchover", 130 * time.Second, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},
 		{"throughput", 150 * time.Second, measureThroughput},
 		{"idle", 110 * time.Second, measureIdle},
 		{"faults", 100 * time.Second, inRounds(each(plainVipd(), switchover(), stop(), freeze(), partition())...)},

@@ -80,7 +80,7 @@ func witnessVipd() system {
 
 func servingVipd() system {
 	s := relayVipd()
-	s.service, s.balancer, s.stagger = everywhere, true, 150*time.Millisecond
+	s.service, s.balancer, s.stagger = everywhere, true, 250*time.Millisecond
 	return s
 }
 

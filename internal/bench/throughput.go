@@ -11,7 +11,11 @@ import (
 	"github.com/vipd/vipd/internal/lab"
 )
 
-const transferTime = 150 * time.Millisecond // of one run
+// Many short runs, since the machine's speed varies more than the paths differ.
+const (
+	transferTime = 50 * time.Millisecond
+	transferRuns = 3 * cellRuns
+)
 
 // The names of the paths.
 const (
@@ -59,7 +63,7 @@ func measureThroughput(ctx context.Context, b *bench, r *record) (err error) {
 		r.fail(err) // the other paths are still of use
 	}
 	lab.Pause(ctx, 5*time.Second) // until the VIPs have been announced
-	if err := p.measure(ctx, offloaded, b.runs(cellRuns), r); err != nil {
+	if err := p.measure(ctx, offloaded, b.runs(transferRuns), r); err != nil {
 		return err
 	}
 	for _, l := range p.labs {
@@ -67,7 +71,7 @@ func measureThroughput(ctx context.Context, b *bench, r *record) (err error) {
 			return err
 		}
 	}
-	return p.measure(ctx, segmented, b.runs(cellRuns), r)
+	return p.measure(ctx, segmented, b.runs(transferRuns), r)
 }
 
 func (p *paths) measure(ctx context.Context, mode string, rounds int, r *record) error {
