@@ -34,7 +34,7 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 	}
 	flag := c.Flags().String("token", "", "the `TOKEN`, or - to read it from standard input")
 	c.RunE = o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
-		token, err := givenToken(c, *flag)
+		token, err := givenToken(ctx, c, *flag)
 		if err != nil {
 			return err
 		}
@@ -60,11 +60,11 @@ func peerArgument(c *cobra.Command, args []string) error {
 
 // givenToken returns the token from the flag, or else from the environment; "" if there is none. It
 // removes the line breaks and spaces that a mail or a terminal may have inserted.
-func givenToken(c *cobra.Command, flag string) (string, error) {
+func givenToken(ctx context.Context, c *cobra.Command, flag string) (string, error) {
 	if flag != "-" {
 		return withoutSpace(cmp.Or(flag, os.Getenv(tokenVariable))), nil
 	}
-	return interruptible(c.Context(), func() (string, error) { return readToken(c.InOrStdin()) })
+	return interruptible(ctx, func() (string, error) { return readToken(c.InOrStdin()) })
 }
 
 // readToken returns the first line, with the lines after it if they complete a token that it begins.

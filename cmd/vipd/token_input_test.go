@@ -16,9 +16,8 @@ func TestATokenMayBeBrokenIntoLines(t *testing.T) {
 	broken := whole[:20] + "\r\n  " + whole[20:40] + "\n" + whole[40:] + "\n"
 	for _, flag := range []string{broken, "-"} {
 		c := &cobra.Command{}
-		c.SetContext(t.Context())
 		c.SetIn(strings.NewReader(broken))
-		if got, err := givenToken(c, flag); got != whole || err != nil {
+		if got, err := givenToken(t.Context(), c, flag); got != whole || err != nil {
 			t.Errorf("--token %q: got %q, %v", flag, got, err)
 		}
 	}
