@@ -398,7 +398,7 @@ func TestAGroupRestsWhileItIsInNoFile(t *testing.T) {
 	inGroups(t, 3, func(t *testing.T, w *world) {
 		before := w.group.serving(true).node.Status().History
 		w.removeWebGroup(t)
-		time.Sleep(10 * time.Second)
+		time.Sleep(15 * time.Second) // if the group's log is not settled at first, the leader tries again after 10 s
 		for _, h := range w.hosts {
 			if h.groupSession() != nil {
 				t.Errorf("%s takes part in a group that nobody has", h.name)
