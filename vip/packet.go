@@ -9,8 +9,8 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// Numbers in the programs, from linux/bpf.h, linux/if_arp.h, RFC 791, RFC 8200 and RFC 4861 §4.3,
-// §4.4.
+// Offsets and constants for the programs, from linux/bpf.h, linux/if_arp.h, RFC
+// 791, RFC 8200 and RFC 4861 §4.3, §4.4.
 const (
 	offsetLen      = 0   // __sk_buff.len
 	offsetType     = 4   // __sk_buff.pkt_type: to which host the frame was sent
@@ -18,11 +18,11 @@ const (
 	offsetTCI      = 24  // __sk_buff.vlan_tci, of the tag that the kernel has removed; 0 if there was none
 	offsetLink     = 40  // __sk_buff.ifindex
 	offsetIndex    = 44  // __sk_buff.tc_index
-	offsetSegment  = 176 // __sk_buff.gso_size: of the segments that the kernel has joined; 0 for a single packet
+	offsetSegment  = 176 // __sk_buff.gso_size; 0 unless this is a GSO packet
 	headerStartMAC = 0   // BPF_HDR_START_MAC
 	headerStartNet = 1   // BPF_HDR_START_NET
 	pulled         = 128
-	vlanNumber     = 0xfff // the bits of a tag that are the VLAN's number
+	vlanNumber     = 0xfff // the VLAN ID bits of a tag
 
 	arpSender          = 14
 	ipv4Size           = 20
@@ -43,7 +43,7 @@ const (
 	routeSrc, routeDst, routeEnd = 16, 32, 64
 )
 
-// match4 jumps to hit if the register first contains any of the IPv4 addresses.
+// match4 jumps to hit if the register [first] equals any of the IPv4 addresses.
 func match4(addrs []netip.Addr, hit string) asm.Instructions {
 	var values []uint32
 	for _, addr := range addrs {
@@ -112,16 +112,17 @@ func match16(offset int16, addrs []netip.Addr, hit string) asm.Instructions {
 	return code
 }
 
-// loadHeader copies size bytes from offset of the network header to the buffer. It jumps to short
-// if the packet ends before. The BPF helper reads only the linear part of a packet. Some senders
-// leave the headers outside the linear part, as packet sockets with a ring do; then loadHeader
-// first pulls the headers into the linear part. The offset counts from the network header, so it is
-// right on any kind of link.
+// loadHeader copies size bytes at offset from the network header into the
+// buffer, and jumps to short if the packet is too short. The BPF helper reads
+// only the linear part of a packet. Some senders, such as packet sockets with a
+// ring, leave the headers outside it; they are then pulled in first. Counting
+// from the network header works on any link type.
 func loadHeader(name string, offset int32, size int16, short string) asm.Instructions {
 	return loadFrom(name, asm.Mov.Imm(asm.R2, offset), size, short)
 }
 
-// loadFrom is loadHeader for an offset that an instruction writes to R2.
+// loadFrom is like loadHeader, with an instruction that writes the offset to
+// R2.
 func loadFrom(name string, offset asm.Instruction, size int16, short string) asm.Instructions {
 	copied := loadBytes(offset, size, headerStartNet)
 	return slices.Concat(copied,
@@ -138,8 +139,9 @@ func loadFrom(name string, offset asm.Instruction, size int16, short string) asm
 	)
 }
 
-// loadBytes copies size bytes of the packet to the buffer. The instruction offset writes to R2 where
-// they begin, counted from the header start. R0 is then 0, or else the buffer is cleared.
+// loadBytes copies size bytes of the packet into the buffer. The instruction
+// offset writes their position relative to the header start to R2. On success
+// R0 is 0; otherwise the buffer is cleared.
 func loadBytes(offset asm.Instruction, size int16, start int32) asm.Instructions {
 	return asm.Instructions{
 		asm.Mov.Reg(asm.R1, skb),
@@ -187,7 +189,7 @@ func addresses(cfg Config) []netip.Addr {
 	return addrs
 }
 
-// among returns a function that reports whether an address is one of addrs, also if there are many.
+// among returns a set membership test for addrs.
 func among(addrs []netip.Addr) func(netip.Addr) bool {
 	known := make(map[netip.Addr]bool, len(addrs))
 	for _, a := range addrs {

@@ -10,40 +10,40 @@ import (
 
 // Fields and sizes in the programs of the relay.
 const (
-	keyNumber, keyRemote, keyTTL, keySize             = 0, 4, 21, 28 // struct bpf_tunnel_key (linux/bpf.h), the 28 bytes that each kernel knows
+	keyNumber, keyRemote, keyTTL, keySize             = 0, 4, 21, 28 // struct bpf_tunnel_key (linux/bpf.h); the 28 bytes that every kernel supports
 	flowClient, flowFloating, flowPorts, flowProtocol = 0, 16, 32, 36
 	flowSize                                          = 40
 
 	ethernetSize  = 14
 	vxlanOverhead = 50 // IPv4, UDP, VXLAN and Ethernet headers (RFC 7348 §5)
 
-	other = 255 // in place of the protocol, for fragments and for all that is neither TCP nor UDP
+	other = 255 // pseudo-protocol for fragments and anything but TCP and UDP
 )
 
-// arrived marks a packet that came through the tunnel, in skb->tc_index. Such a packet never goes
-// into a tunnel again.
+// arrived marks a packet that came through the tunnel, in skb->tc_index. Such a
+// packet is never tunnelled again.
 const arrived = 0x7670
 
-// A greeting is an Ethernet frame of a type for local experiments (IEEE 802 §9.2.3): a kind and a
-// term, both big endian.
+// A keepalive (greeting) is an Ethernet frame with a local experimental
+// EtherType (IEEE 802 §9.2.3). It holds a kind and a term, both big-endian.
 const (
 	greetingType = 0x88b5 // ETH_P_802_EX1
 	greetingTerm = 8
 	greetingSize = 16
 
-	greets       = 1 // the sender holds
-	greetsHeard  = 2 // the sender holds, and hears the answers of this host
+	greets       = 1 // the sender is the holder
+	greetsHeard  = 2 // the sender is the holder and receives this host's replies
 	greetsAnswer = 3
-	asks         = 4 // the sender asks who holds
+	asks         = 4 // the sender asks who the holder is
 )
 
-// place is where the relay has a program.
+// place is an attachment point of the relay's programs.
 type place int
 
 const (
-	fromTunnel place = iota // what comes out of the tunnel
-	fromUplink              // what comes in on the uplink and has passed the gate
-	toUplink                // what leaves by the uplink and has passed the gate
+	fromTunnel place = iota // tunnel ingress
+	fromUplink              // uplink ingress, after the gate
+	toUplink                // uplink egress, after the gate
 )
 
 func (h place) String() string { return [...]string{"from_tunnel", "from_uplink", "to_uplink"}[h] }
@@ -51,10 +51,10 @@ func (h place) String() string { return [...]string{"from_tunnel", "from_uplink"
 // relayPrograms assembles the programs of a relay.
 type relayPrograms struct {
 	cfg    Config
-	page   int // descriptors of the maps
+	page   int // file descriptors of the maps
 	peers  int
 	flows  int
-	uplink int    // the index of the link
+	uplink int    // interface index
 	mac    []byte // of the uplink
 	mtu    int    // of the uplink
 }
@@ -68,14 +68,14 @@ func (p relayPrograms) assemble(h place) asm.Instructions {
 	)
 }
 
-// fromTunnel takes only what a member has sent with a key of the cluster: greetings, packets of
-// clients to a floating address, and answers to clients. A packet to a floating address goes on as
-// if it had come in on the uplink, where the gate decides about the packet. An answer leaves by the
-// uplink, unless a process of this host had asked.
+// fromTunnel accepts only packets from a member with a valid key: keepalives,
+// client packets to a VIP, and replies to clients. A packet to a VIP continues
+// as if it had arrived on the uplink, where the gate decides. A reply leaves
+// through the uplink, unless the client is a local process.
 func (p relayPrograms) fromTunnel() asm.Instructions {
 	remember := p.remember("tunnel", receivedKey+keyRemote)
 	if p.cfg.Relay.Direct {
-		remember = nil // no flow has another way back
+		remember = nil // replies never return through the tunnel
 	}
 	return slices.Concat(
 		asm.Instructions{
@@ -97,7 +97,7 @@ func (p relayPrograms) fromTunnel() asm.Instructions {
 		section("known", p.lookUp(p.peers, receivedKey+keyRemote)),
 		asm.Instructions{
 			asm.JEq.Imm(asm.R0, 0, "end"),
-			asm.Mov.Reg(asm.R7, asm.R0), // when this member answered last
+			asm.Mov.Reg(asm.R7, asm.R0), // points to the time of this member's last reply
 			asm.LoadMem(asm.R0, skb, offsetProtocol, asm.Word),
 			asm.JEq.Imm(asm.R0, ethertype(greetingType), "greeting"),
 		},
@@ -132,7 +132,7 @@ func (p relayPrograms) fromTunnel() asm.Instructions {
 	)
 }
 
-// greeting notes who holds, and answers.
+// greeting handles a keepalive: it records the holder and replies.
 func (p relayPrograms) greeting() asm.Instructions {
 	return slices.Concat(
 		loadHeader("greeting_read", 0, greetingSize, "end"),
@@ -147,7 +147,7 @@ func (p relayPrograms) greeting() asm.Instructions {
 			asm.LoadMem(asm.R2, asm.R9, pageUntil, asm.DWord),
 			asm.JSGE.Reg(asm.R0, asm.R2, "newer"), // no holder is known
 			asm.LoadMem(asm.R2, asm.R9, pageTerm, asm.DWord),
-			asm.JLT.Reg(asm.R1, asm.R2, "end"), // a greeting of an earlier holder
+			asm.JLT.Reg(asm.R1, asm.R2, "end"), // a keepalive from an earlier holder
 			asm.StoreMem(asm.R9, pageTerm, asm.R1, asm.DWord).WithSymbol("newer"),
 			asm.LoadMem(asm.R1, asm.RFP, receivedKey+keyRemote, asm.Word),
 			asm.StoreMem(asm.R9, pageHolder, asm.R1, asm.Word),
@@ -168,7 +168,7 @@ func (p relayPrograms) greeting() asm.Instructions {
 			asm.HostTo(asm.BE, asm.R1, asm.DWord),
 			storeSlot(output+greetingTerm, asm.R1),
 		},
-		storeKind(greetsHeard), // what has just come in proves the way
+		storeKind(greetsHeard), // the request itself proves that the path works
 		section("send", storeBytes(asm.Mov.Imm(asm.R2, ethernetSize), greetingSize)),
 		asm.Instructions{asm.LoadMem(asm.R7, asm.RFP, receivedKey+keyRemote, asm.Word)},
 		intoTunnel(p.cfg.Relay.tunnelIndex()),
@@ -178,11 +178,11 @@ func (p relayPrograms) greeting() asm.Instructions {
 	)
 }
 
-// storeKind writes the kind of a greeting to the output.
+// storeKind writes a keepalive's kind to the output.
 func storeKind(kind byte) asm.Instructions { return storeConstant(output, 0, 0, 0, kind) }
 
-// fromUplink forgets that a flow came through the tunnel once the flow comes in directly. So the
-// answers leave directly too.
+// fromUplink forgets a tunnelled flow once it arrives directly, so that its
+// replies leave directly too.
 func (p relayPrograms) fromUplink() asm.Instructions {
 	return slices.Concat(
 		asm.Instructions{
@@ -210,14 +210,15 @@ func (p relayPrograms) forget(done string) asm.Instructions {
 	)
 }
 
-// toUplink sends the answers of the service back by the host where the client's packets came in.
-// While another host holds, toUplink sends what processes and containers of this host ask the
-// floating addresses straight to the holder: a load balancer might send the packets back here.
+// toUplink returns the service's replies through the host that received the
+// client's packets. While another host holds, it also tunnels packets from
+// local processes and containers to a VIP straight to the holder, since a load
+// balancer might send them back here.
 func (p relayPrograms) toUplink() asm.Instructions {
 	return slices.Concat(
 		asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetIndex, asm.Word),
-			asm.JEq.Imm(asm.R0, elsewhere, "end"), // another host has sent this answer, which only passes through
+			asm.JEq.Imm(asm.R0, elsewhere, "end"), // another host's reply, in transit
 			asm.LoadMapValue(asm.R9, p.page, 0),
 		},
 		p.skipUnrelated(),
@@ -249,8 +250,8 @@ func (p relayPrograms) toUplink() asm.Instructions {
 	)
 }
 
-// toHolder sends a packet to the holder, and jumps to nobody if no holder is known. R9 points to
-// the page.
+// toHolder tunnels a packet to the holder, or jumps to nobody if none is known.
+// R9 points to the page.
 func toHolder(tunnel int, nobody string) asm.Instructions {
 	return slices.Concat(
 		asm.Instructions{
@@ -263,18 +264,19 @@ func toHolder(tunnel int, nobody string) asm.Instructions {
 	)
 }
 
-// intoTunnel sends a packet to the member whose address is in R7, and returns. R9 points to the page.
+// intoTunnel tunnels a packet to the member whose address is in R7, and
+// returns. R9 points to the page.
 //
-// The network may split a packet of the tunnel only if the packet is too large for the uplink, and so
-// is split here already. Azure splits what may be split at 1,400 bytes, and drops fragments that
-// arrive out of order.
+// It sets Don't Fragment, unless the packet exceeds the uplink's MTU and is
+// fragmented here anyway. Azure fragments packets without that flag at 1,400
+// bytes, and drops fragments that arrive out of order.
 func intoTunnel(tunnel int) asm.Instructions {
 	const dontFragment, headers = 4, ethernetSize + ipv6Size + tcpSize // BPF_F_DONT_FRAGMENT
 	return slices.Concat(
 		asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetSegment, asm.Word).WithSymbol("tunnel"),
 			asm.Add.Imm(asm.R0, headers),
-			asm.JNE.Imm(asm.R0, headers, "sized"), // several segments in one
+			asm.JNE.Imm(asm.R0, headers, "sized"), // a GSO packet
 			asm.LoadMem(asm.R0, skb, offsetLen, asm.Word),
 			asm.LoadMem(asm.R1, asm.R9, pageRoom, asm.Word).WithSymbol("sized"),
 			asm.Mov.Imm(asm.R4, 0),
@@ -304,7 +306,7 @@ func intoTunnel(tunnel int) asm.Instructions {
 	)
 }
 
-// intoHost hands a packet to the uplink as if the packet had come in there.
+// intoHost redirects a packet to the uplink's ingress.
 func (p relayPrograms) intoHost() asm.Instructions {
 	return slices.Concat(
 		storeConstant(output, p.mac...),

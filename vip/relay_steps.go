@@ -24,9 +24,10 @@ func storeBytes(offset asm.Instruction, size int32) asm.Instructions {
 	}
 }
 
-// clamp lowers the maximum segment size that a TCP SYN announces, so that the segments fit into the
-// tunnel. R8 is the offset of the TCP header. clamp looks only at the first option: TCP stacks
-// announce the size there. The segments of other stacks go through the tunnel in fragments.
+// clamp does MSS clamping on a TCP SYN, so that segments fit into the tunnel.
+// R8 is the offset of the TCP header. It checks only the first option, where
+// common TCP stacks put the MSS. Segments of other stacks are fragmented in the
+// tunnel.
 func (p relayPrograms) clamp() asm.Instructions {
 	const flags, option, size, checksumAt, header = 13, 20, 22, 16, 24
 	limit := binary.BigEndian.AppendUint16(nil, uint16(p.mtu-vxlanOverhead-ipv6Size-20)) //nolint:gosec // a link has at least 1,280
@@ -51,7 +52,7 @@ func (p relayPrograms) clamp() asm.Instructions {
 			asm.Mov.Reg(asm.R1, skb),
 			asm.Add.Imm(asm.R8, ethernetSize+checksumAt),
 			asm.Mov.Reg(asm.R2, asm.R8),
-			asm.Mov.Imm(asm.R5, 2), // the size of what changes
+			asm.Mov.Imm(asm.R5, 2), // size of the changed field
 			asm.FnL4CsumReplace.Call(),
 			asm.Add.Imm(asm.R8, size-checksumAt),
 		},
@@ -61,7 +62,8 @@ func (p relayPrograms) clamp() asm.Instructions {
 	)
 }
 
-// lookUp looks for the key on the stack. R0 then points to the value, or is 0.
+// lookUp looks up the key on the stack in a map. R0 then points to the value,
+// or is 0.
 func (p relayPrograms) lookUp(table int, key int32) asm.Instructions {
 	return asm.Instructions{
 		asm.LoadMapPtr(asm.R1, table),
@@ -71,8 +73,9 @@ func (p relayPrograms) lookUp(table int, key int32) asm.Instructions {
 	}
 }
 
-// remember notes by which member a flow came in; the member's address is on the stack. 0 stands for
-// this host. What is not TCP also counts for the fragments and errors that may come back.
+// remember records the member that a flow came through. Its address is on the
+// stack; 0 means this host. A non-TCP flow is also recorded without ports, for
+// fragments and errors that may come back.
 func (p relayPrograms) remember(name string, member int32) asm.Instructions {
 	return slices.Concat(
 		p.note(name+"_flow", member), otherFlow(name+"_noted"), p.note(name+"_other", member),
@@ -137,8 +140,9 @@ func (p relayPrograms) skipUnrelated() asm.Instructions {
 	)
 }
 
-// otherFlow turns the flow on the stack into the flow of all packets without ports between the same
-// addresses. It jumps to tcp if the flow is one of TCP, whose segments are never split.
+// otherFlow turns the flow on the stack into the portless flow between the same
+// addresses. It jumps to tcp instead for a TCP flow, whose segments are never
+// fragmented.
 func otherFlow(tcp string) asm.Instructions {
 	return append(asm.Instructions{
 		asm.LoadMem(asm.R0, asm.RFP, flow+flowProtocol, asm.Word),
@@ -146,13 +150,14 @@ func otherFlow(tcp string) asm.Instructions {
 	}, withoutPorts()...)
 }
 
-// withoutPorts gives the flow on the stack the protocol other, and no ports.
+// withoutPorts sets the protocol of the flow on the stack to [other] and clears
+// its ports.
 func withoutPorts() asm.Instructions {
 	return storeConstant(flow+flowProtocol, binary.NativeEndian.AppendUint32(nil, other)...)
 }
 
-// isOwnFrame jumps to foreign if the frame is from another hardware address than that of the uplink:
-// from a container or guest with an address of its own on the network.
+// isOwnFrame jumps to foreign if the frame's source MAC address is not the
+// uplink's, as for a container or guest with its own address on the network.
 func (p relayPrograms) isOwnFrame(foreign string) asm.Instructions {
 	const source = 6
 	return append(loadBytes(asm.Mov.Imm(asm.R2, source), slotSize, headerStartMAC),
@@ -190,10 +195,10 @@ func storePorts(to [2]int16) asm.Instructions {
 	}
 }
 
-// match reads the flow of a packet to the stack, and jumps to hit if the flow's floating address is
-// one. For ingress that is the packet's destination, for egress the sender. R8 is then the offset
-// of what follows the IP header. All fragments between two hosts are one flow, since only the first
-// fragment has ports. match jumps to "end" if this is no IP packet.
+// match reads the packet's flow onto the stack, and jumps to hit if its service
+// address is a VIP: the destination for ingress, the source for egress. R8 is
+// then the offset of the IP payload. All fragments between two hosts are one
+// flow, since only the first has ports. It jumps to "end" for non-IP packets.
 func (p relayPrograms) match(d direction, hit string) asm.Instructions {
 	source, destination, ports := int16(flowClient), int16(flowFloating), [2]int16{flowPorts, flowPorts + 2}
 	if d == egress {
@@ -210,11 +215,11 @@ func (p relayPrograms) match(d direction, hit string) asm.Instructions {
 		storeMapped(source, ipv4Src), storeMapped(destination, ipv4Src+4),
 		asm.Instructions{
 			asm.LoadMem(asm.R8, asm.RFP, buffer, asm.Byte),
-			asm.And.Imm(asm.R8, 15), // the length of the header, in words of four bytes
+			asm.And.Imm(asm.R8, 15), // header length in 32-bit words
 			asm.LSh.Imm(asm.R8, 2),
 			asm.LoadMem(asm.R0, asm.RFP, buffer+ipv4Fragment, asm.Half),
 			asm.HostTo(asm.BE, asm.R0, asm.Half),
-			asm.And.Imm(asm.R0, 0x3fff), // an offset, or more fragments to come
+			asm.And.Imm(asm.R0, 0x3fff), // fragment offset or More Fragments
 			asm.JNE.Imm(asm.R0, 0, name("fragment")),
 			asm.LoadMem(asm.R0, asm.RFP, buffer+ipv4Protocol, asm.Byte),
 			asm.Ja.Label(name("protocol")),
