@@ -16,7 +16,7 @@ import (
 // any host.
 type access struct {
 	*raftGroup
-	formerly []string // IDs that the log listed as removed at startup
+	removedAtStart []string // IDs that the log listed as removed at startup
 }
 
 // admits authorizes an authenticated client, or returns why not.
@@ -33,9 +33,9 @@ func (a *access) admits(peer trust.Peer) error {
 		return nil
 	case peer.Joins && trust.IsRaft(peer.Protocol):
 		return errNoMember
-	case a.isIn(raft.ServerID(peer.ID)):
+	case a.inConfiguration(raft.ServerID(peer.ID)):
 		return nil
-	case slices.Contains(st.Removed, peer.ID), slices.Contains(a.formerly, peer.ID):
+	case slices.Contains(st.Removed, peer.ID), slices.Contains(a.removedAtStart, peer.ID):
 		return cluster.ErrRemoved
 	case !a.leading():
 		return nil
@@ -59,10 +59,10 @@ func (a *access) expects(peer trust.Peer, address string) error {
 	if slices.Contains(a.machine.State().Removed, peer.ID) {
 		return cluster.ErrRemoved
 	}
-	return errAnother
+	return errUnexpectedPeer
 }
 
-var errAnother = errors.New("another host answers there than the member that is expected")
+var errUnexpectedPeer = errors.New("another host answers there than the member that is expected")
 
 // isPeerIP reports whether ip is the address of a member, or of a host that is expected to join.
 func (a *access) isPeerIP(ip netip.Addr) bool {

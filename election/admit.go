@@ -22,31 +22,31 @@ import (
 // admit adds m as a non-voter. It becomes a voter once it has caught up and its
 // vote does no harm, see [membership.promote]. A dead member with the same name
 // is replaced.
-func (r *roster) admit(ctx context.Context, m cluster.Member) (joined, error) {
+func (r *roster) admit(ctx context.Context, m cluster.Member) (joinResponse, error) {
 	if err := m.Check(); err != nil {
-		return joined{}, err
+		return joinResponse{}, err
 	}
 	if st := r.machine.State(); m.Groups == nil && len(st.Groups)+len(st.Claims) > 0 {
-		return joined{}, hint.New("the cluster keeps groups of addresses apart, and this version of vipd knows none", "install the version of the members on this host")
+		return joinResponse{}, hint.New("the cluster keeps groups of addresses apart, and this version of vipd knows none", "install the version of the members on this host")
 	}
 	if m.ID != callerOf(ctx).ID {
-		return joined{}, errors.New("a host joins for itself")
+		return joinResponse{}, errors.New("a host joins for itself")
 	}
-	var answer joined
+	var answer joinResponse
 	err := r.change(ctx, func() error {
-		if err := r.hasPresentDetect(m); err != nil {
+		if err := r.checkDetectCurrent(m); err != nil {
 			return err
 		}
 		if err := r.replace(ctx, m); err != nil {
 			return err
 		}
 		id, address := raft.ServerID(m.ID), raft.ServerAddress(m.Address)
-		if r.hasVote(id) {
-			return r.replicator.settled(ctx)
+		if r.isVoter(id) {
+			return r.replicator.barrier(ctx)
 		}
-		waited := r.isIn(id)
+		waited := r.inConfiguration(id)
 		if !waited { // check again: a new leader may not have applied its log
-			if err := cmp.Or(r.replicator.settled(ctx), r.hasPresentDetect(m)); err != nil {
+			if err := cmp.Or(r.replicator.barrier(ctx), r.checkDetectCurrent(m)); err != nil {
 				return err
 			}
 		}
@@ -59,13 +59,13 @@ func (r *roster) admit(ctx context.Context, m cluster.Member) (joined, error) {
 			return err
 		}
 		if err := r.awaitCaughtUp(ctx, id); err != nil {
-			return r.doesNotFollow(m, err)
+			return r.promotionError(m, err)
 		}
 		if err := r.promote(ctx); err != nil {
 			return err
 		}
 		r.awaitGroups(ctx, 2*time.Second) // their leaders poll once a second
-		if answer.Waiting = !r.hasVote(id); answer.Waiting && waited {
+		if answer.Waiting = !r.isVoter(id); answer.Waiting && waited {
 			return nil
 		}
 		event.MemberJoined.Info(r.log, zap.String("member", m.Name), zap.String("address", m.Address), zap.Bool("waits_for_its_vote", answer.Waiting))
@@ -74,8 +74,8 @@ func (r *roster) admit(ctx context.Context, m cluster.Member) (joined, error) {
 	return answer, err
 }
 
-// doesNotFollow explains why a host that has joined has not become a voter.
-func (r *roster) doesNotFollow(m cluster.Member, err error) error {
+// promotionError explains why a host that has joined has not become a voter.
+func (r *roster) promotionError(m cluster.Member, err error) error {
 	switch {
 	case errors.Is(err, cluster.ErrNoLeader):
 		return err
@@ -116,7 +116,7 @@ func (r *roster) replace(ctx context.Context, m cluster.Member) error {
 // that long. A host with a wiped disk may return so quickly that its old
 // identity still counts as reachable.
 func (r *roster) isAlive(ctx context.Context, id raft.ServerID) bool {
-	return r.reachable(id) && pause(ctx, r.detect()) && r.reachable(id)
+	return r.reachable(id) && sleep(ctx, r.detect()) && r.reachable(id)
 }
 
 // awaitCaughtUp waits until a member is reachable and has all currently

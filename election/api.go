@@ -20,8 +20,8 @@ import (
 var (
 	apiCluster = endpoint[none, clusterInfo]{path: "/cluster", callers: certified | uncertified}
 	apiForming = endpoint[none, forming]{path: "/forming", callers: uncertified}
-	apiEnrol   = endpoint[enrolRequest, enrolled]{path: "/enrol", callers: uncertified, leader: true}
-	apiJoin    = endpoint[cluster.Member, joined]{path: "/join", callers: certified, leader: true, timeout: noTimeout}
+	apiEnrol   = endpoint[enrolRequest, enrolResponse]{path: "/enrol", callers: uncertified, leader: true}
+	apiJoin    = endpoint[cluster.Member, joinResponse]{path: "/join", callers: certified, leader: true, timeout: noTimeout}
 )
 
 // Cluster-wide RPCs between members.
@@ -75,7 +75,7 @@ var (
 	apiReport   = command[cluster.Member]{path: "/report", scope: perGroup, leader: true, timeout: retryTimeout}
 	apiLead     = endpoint[none, cluster.LeaderView]{path: "/lead", scope: perGroup, leader: true}
 	apiContacts = endpoint[none, map[string]time.Duration]{path: "/contacts", scope: perGroup} // see askLegacyLeader
-	apiEvents   = endpoint[eventsQuery, eventsAnswer]{path: "/events", scope: perGroup, survivesElection: true}
+	apiEvents   = endpoint[eventsQuery, eventsResponse]{path: "/events", scope: perGroup, survivesElection: true}
 	apiMeasured = command[cluster.Measurement]{path: "/measured", scope: perGroup, leader: true}
 	apiLastHeld = endpoint[uint64, lastHeld]{path: "/lastheld", scope: perGroup} // before that term
 )
@@ -87,12 +87,12 @@ type clusterInfo struct {
 	Voters  []raft.ServerID `json:"voters"`
 }
 
-// joined is the response to a join request.
-type joined struct {
+// joinResponse is the response to a join request.
+type joinResponse struct {
 	Waiting bool `json:"waiting"` // the new member stays a non-voter until a third host joins
 }
 
-var errNotHere = errors.New("this host does not do that")
+var errUnsupported = errors.New("this host does not do that")
 
 // route registers the cluster-wide RPCs.
 func (h *localHost) route(r *router) {
@@ -109,7 +109,7 @@ func (h *localHost) route(r *router) {
 		return err
 	})
 	apiLeave.handle(r, h.roster.leave)
-	apiRemoved.handle(r, func(_ context.Context, id raft.ServerID) error { return h.toldRemoved(id) })
+	apiRemoved.handle(r, func(_ context.Context, id raft.ServerID) error { return h.handleRemoved(id) })
 	apiToken.handle(r, h.pki.registrar.makeToken)
 	apiRevoke.handle(r, h.pki.registrar.revoke)
 	apiRotate.handle(r, h.pki.registrar.beginRotation)
@@ -119,9 +119,9 @@ func (h *localHost) route(r *router) {
 	apiDetectApplied.handle(r, func(context.Context, none) (uint64, error) { return h.timing.applied.Load(), nil })
 	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return h.voter.Status(), nil })
 	apiTryStore.handle(r, func(ctx context.Context, at string) error { return h.handlers.Load().TryStore(ctx, at) })
-	apiAddWitness.handle(r, admin.establish)
+	apiAddWitness.handle(r, admin.addWitness)
 	apiReadWitness.handle(r, h.voter.answerRead)
-	apiRemoveWitness.handle(r, admin.dismiss)
+	apiRemoveWitness.handle(r, admin.removeWitness)
 }
 
 // routes returns the handlers of this node.
@@ -151,7 +151,7 @@ func (n *Node) routes() *router {
 	apiReport.handle(r, n.membership.recordReport)
 	apiLead.handle(r, n.answerLead)
 	apiContacts.handle(r, n.answerContacts)
-	apiEvents.handle(r, func(_ context.Context, q eventsQuery) (eventsAnswer, error) { return n.ownEvents(q), nil })
+	apiEvents.handle(r, func(_ context.Context, q eventsQuery) (eventsResponse, error) { return n.localEvents(q), nil })
 	apiMeasured.handle(r, n.Holders.recordMeasured)
 	apiLastHeld.handle(r, n.downtimeTracker.answerLastHeld)
 	return r
@@ -190,7 +190,7 @@ type Handlers struct {
 // functions. It runs on every host.
 func (n *Node) handleWith(h Handlers) {
 	if h.Move == nil {
-		h.Move = func(context.Context, Move) (Moved, error) { return Moved{}, errNotHere }
+		h.Move = func(context.Context, Move) (Moved, error) { return Moved{}, errUnsupported }
 	}
 	if h.Prepare == nil {
 		h.Prepare = func(context.Context) error { return nil }
@@ -202,13 +202,13 @@ func (n *Node) handleWith(h Handlers) {
 		h.Inherit = func([]cluster.Connection) {}
 	}
 	if h.Pause == nil {
-		h.Pause = func(context.Context, bool) error { return errNotHere }
+		h.Pause = func(context.Context, bool) error { return errUnsupported }
 	}
 	if h.Drill == nil {
-		h.Drill = func(context.Context, DrillCall) (DrillAnswer, error) { return DrillAnswer{}, errNotHere }
+		h.Drill = func(context.Context, DrillCall) (DrillAnswer, error) { return DrillAnswer{}, errUnsupported }
 	}
 	if h.TryStore == nil {
-		h.TryStore = func(context.Context, string) error { return errNotHere }
+		h.TryStore = func(context.Context, string) error { return errUnsupported }
 	}
 	if h.Holding == nil {
 		h.Holding = func() cluster.Holding { l := n.Lease(); return cluster.Holding{Held: l.Held, Term: l.Term} }

@@ -27,9 +27,9 @@ func (h *localHost) assemble(cfg Config) *Node {
 	self, view := raft.ServerID(id), lease.NewView(n.store)
 	n.raftGroup = &raftGroup{
 		host: h, self: self, name: cfg.Name, address: cfg.Address, data: n.store, now: cfg.Now, log: cfg.Log,
-		earlier: sync.OnceValue(n.store.Names),
-		machine: cluster.NewMachine(func() { n.applied.send(); n.changed.send() }),
-		view:    view, protocol: lease.NewProtocol(self, bound, cfg.Now, view, cfg.Gate),
+		namesAtStart: sync.OnceValue(n.store.Names),
+		machine:      cluster.NewMachine(func() { n.applied.send(); n.changed.send() }),
+		view:         view, protocol: lease.NewProtocol(self, bound, cfg.Now, view, cfg.Gate),
 	}
 	n.protocol.SetDetect(detect, bound)
 	n.settings.Store(cfg.Settings.inOrder())

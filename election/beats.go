@@ -22,9 +22,9 @@ func (p *peers) connectBeats(ctx context.Context, address string) (net.Conn, raf
 	return conn, raft.ServerID(link.PeerOf(conn).ID), nil
 }
 
-// takeBeats serves batched heartbeats from other members until the port is
+// serveBeats serves batched heartbeats from other members until the port is
 // closed.
-func (h *localHost) takeBeats() {
+func (h *localHost) serveBeats() {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	for {

@@ -27,11 +27,11 @@ type Formation struct {
 	Secret func() ([]byte, error) // the same secret on all hosts; called each second; may block
 }
 
-// formInterval is how often a host without a cluster polls the expected hosts.
-const formInterval = time.Second
+// bootstrapInterval is how often a host without a cluster polls the expected hosts.
+const bootstrapInterval = time.Second
 
-// formTimeout limits one attempt, since the peer may die in the middle of it.
-const formTimeout = time.Minute
+// bootstrapTimeout limits one attempt, since the peer may die in the middle of it.
+const bootstrapTimeout = time.Minute
 
 // forming is a host's bootstrap state, as reported to hosts that know the
 // secret.
@@ -49,10 +49,10 @@ type bootstrap struct {
 	peers    *peers
 	joiner   *joiner
 
-	mu    sync.Mutex // guards the next three fields
-	waits string     // what bootstrap is waiting for
-	sum   [sha256.Size]byte
-	keys  *trust.Credentials // derived from the secret whose hash is sum
+	mu         sync.Mutex // guards the next three fields
+	waitReason string     // what bootstrap is waiting for
+	sum        [sha256.Size]byte
+	keys       *trust.Credentials // derived from the secret whose hash is sum
 
 	certified string // the cluster that issued this host's certificate; used only by [bootstrap.attempt]
 }
@@ -64,7 +64,7 @@ func (n *Node) Formation() string { return n.host.bootstrap.waitsFor() }
 func (b *bootstrap) waitsFor() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.waits
+	return b.waitReason
 }
 
 // secretKeys returns the credentials derived from the secret, or nil if there
@@ -98,17 +98,17 @@ func (b *bootstrap) readSecret(forms *Formation) error {
 // member. It also reloads the secret.
 func (b *bootstrap) run(ctx context.Context) {
 	for {
-		b.setWaits(b.attempt(ctx))
-		if !pause(ctx, coalesce.Wait(formInterval)) {
+		b.setWaitReason(b.attempt(ctx))
+		if !sleep(ctx, coalesce.Wait(bootstrapInterval)) {
 			return
 		}
 	}
 }
 
-func (b *bootstrap) setWaits(what string) {
+func (b *bootstrap) setWaitReason(what string) {
 	b.mu.Lock()
-	changed := b.waits != what
-	b.waits = what
+	changed := b.waitReason != what
+	b.waitReason = what
 	b.mu.Unlock()
 	if changed && what != "" {
 		b.log.Info("this host is in no cluster yet", zap.String("reason", what))
@@ -122,19 +122,19 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	if forms == nil {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, formTimeout)
+	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
 	unread := b.readSecret(forms)
-	b.joiner.entering.Lock()
-	defer b.joiner.entering.Unlock()
+	b.joiner.joinMu.Lock()
+	defer b.joiner.joinMu.Unlock()
 	if b.identity.get().Left || b.isMember() {
 		return ""
 	}
 	if unread != nil {
 		return unread.Error()
 	}
-	others, silent := b.askExpected(ctx, forms)
-	members := slices.DeleteFunc(slices.Clone(others), func(o expected) bool { return o.Cluster == "" })
+	others, silent := b.queryExpected(ctx, forms)
+	members := slices.DeleteFunc(slices.Clone(others), func(o expectedHost) bool { return o.Cluster == "" })
 	for _, o := range members {
 		if first := members[0]; o.Cluster != first.Cluster {
 			return fmt.Sprintf("%s is in cluster %s, and %s in cluster %s: one of them has to leave", first.address, first.Cluster, o.address, o.Cluster)
@@ -149,22 +149,22 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	if b.address != forms.first() {
 		return fmt.Sprintf("it waits for %s to found the cluster", forms.first())
 	}
-	if err := b.joiner.found(ctx); err != nil {
+	if err := b.joiner.createCluster(ctx); err != nil {
 		return err.Error()
 	}
 	b.log.Info("this host has founded the cluster of the expected hosts", zap.String("cluster", b.identity.get().Cluster))
 	return ""
 }
 
-// expected is the response of an expected host.
-type expected struct {
+// expectedHost is the response of an expected host.
+type expectedHost struct {
 	address string
 	forming
 }
 
-// askExpected queries all other expected hosts in parallel. others holds their
+// queryExpected queries all other expected hosts in parallel. others holds their
 // responses, and silent says why each remaining host does not count.
-func (b *bootstrap) askExpected(ctx context.Context, forms *Formation) (others []expected, silent []string) {
+func (b *bootstrap) queryExpected(ctx context.Context, forms *Formation) (others []expectedHost, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, link.HandshakeTimeout)
 	defer cancel()
 	var mu sync.Mutex
@@ -174,7 +174,7 @@ func (b *bootstrap) askExpected(ctx context.Context, forms *Formation) (others [
 			continue
 		}
 		asking.Go(func() {
-			o, why := b.askOne(ctx, forms, address.String())
+			o, why := b.queryHost(ctx, forms, address.String())
 			mu.Lock()
 			defer mu.Unlock()
 			if why != "" {
@@ -186,15 +186,15 @@ func (b *bootstrap) askExpected(ctx context.Context, forms *Formation) (others [
 	}
 	asking.Wait()
 	slices.Sort(silent)
-	slices.SortFunc(others, func(a, b expected) int { return strings.Compare(a.address, b.address) })
+	slices.SortFunc(others, func(a, b expectedHost) int { return strings.Compare(a.address, b.address) })
 	return others, silent
 }
 
-func (b *bootstrap) askOne(ctx context.Context, forms *Formation, address string) (o expected, why string) {
+func (b *bootstrap) queryHost(ctx context.Context, forms *Formation, address string) (o expectedHost, why string) {
 	o.address = address
 	var err error
 	if o.forming, err = apiForming.callAs(ctx, b.withSecret(), address, none{}); err != nil {
-		return o, briefly(err)
+		return o, shortCause(err)
 	}
 	switch {
 	case o.Cluster != "":
@@ -207,8 +207,8 @@ func (b *bootstrap) askOne(ctx context.Context, forms *Formation, address string
 	return o, ""
 }
 
-// briefly returns the cause of a failed RPC without the peer's address.
-func briefly(err error) string {
+// shortCause returns the cause of a failed RPC without the peer's address.
+func shortCause(err error) string {
 	if silent, ok := errors.AsType[*unreachable](err); ok {
 		return silent.cause().Error()
 	}
@@ -225,7 +225,7 @@ func (b *bootstrap) withSecret() client {
 
 // join joins the cluster of host o. The certificate from a failed attempt is
 // reused, unless a peer rejected it.
-func (b *bootstrap) join(ctx context.Context, o expected) string {
+func (b *bootstrap) join(ctx context.Context, o expectedHost) string {
 	if b.certified != o.Cluster || b.identity.get().Cluster != o.Cluster {
 		err := b.joiner.enrol(ctx, b.withSecret(), o.address, enrolRequest{})
 		if errors.Is(err, cluster.ErrNoLeader) {
@@ -236,7 +236,7 @@ func (b *bootstrap) join(ctx context.Context, o expected) string {
 		}
 		b.certified = o.Cluster
 	}
-	if err := b.joiner.enter(ctx, o.address); err != nil {
+	if err := b.joiner.requestAdmission(ctx, o.address); err != nil {
 		if _, stale := errors.AsType[*link.RefusedError](err); stale {
 			b.certified = ""
 		}
@@ -251,7 +251,7 @@ func (b *bootstrap) join(ctx context.Context, o expected) string {
 func (b *bootstrap) answer(ctx context.Context, _ none) (forming, error) {
 	forms := b.settings.Load().Forms
 	if callerOf(ctx).Protocol != trust.Form || forms == nil {
-		return forming{}, errNotHere
+		return forming{}, errUnsupported
 	}
 	me := b.identity.get()
 	own := forming{Cluster: me.Cluster, Left: me.Left, Expect: forms.Expect}

@@ -69,12 +69,12 @@ func (c *claims) get() map[string][]string {
 	return c.own
 }
 
-// noted returns the claim and grants stored on this host's disk. A host
+// loadStored returns the claim and grants stored on this host's disk. A host
 // persists each claim before sending it. If the cluster has a claim that the
 // disk lacks, the disk was restored from a backup and its grants are void,
 // since that claim may have given them up. outdated is then that claim's
 // number, and 0 otherwise.
-func (c *claims) noted() (last cluster.Claim, granted map[string][]string, outdated uint64) {
+func (c *claims) loadStored() (last cluster.Claim, granted map[string][]string, outdated uint64) {
 	known, recorded := c.machine.State().ClaimOf(string(c.self)) // read first: the next claim may be written to disk meanwhile
 	id := c.identity.get()
 	if recorded && known.Number >= id.Claim.Number && !known.Equal(id.Claim) {
@@ -89,7 +89,7 @@ func (c *claims) next() cluster.Claim {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.asked = c.own
-	last, _, outdated := c.noted()
+	last, _, outdated := c.loadStored()
 	if outdated != 0 {
 		return cluster.Claim{ID: string(c.self), Number: outdated + 1, Addresses: c.own}
 	}
@@ -105,15 +105,15 @@ func (c *claims) next() cluster.Claim {
 func (c *claims) Granted(group string, addresses []string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	last, granted, _ := c.noted()
+	last, granted, _ := c.loadStored()
 	lacking := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool {
-		return has(granted[group], a) && (c.asked == nil || has(c.asked[group], a))
+		return containsSorted(granted[group], a) && (c.asked == nil || containsSorted(c.asked[group], a))
 	})
 	if len(lacking) == 0 || group == "" && (!c.isMember() || last.Number == 0 && c.hasLegacyPeer()) { // there are no groups
 		return nil
 	}
 	for _, d := range c.disputes {
-		if slices.ContainsFunc(lacking, func(a string) bool { return has(d.Addresses, a) }) {
+		if slices.ContainsFunc(lacking, func(a string) bool { return containsSorted(d.Addresses, a) }) {
 			return d
 		}
 	}
@@ -161,23 +161,23 @@ func (c *claims) hasLegacyPeer() bool {
 	return slices.ContainsFunc(c.machine.State().Members, func(m cluster.Member) bool { return m.Groups == nil })
 }
 
-// has reports whether a sorted list contains address.
-func has(sorted []string, address string) bool {
+// containsSorted reports whether a sorted list contains address.
+func containsSorted(sorted []string, address string) bool {
 	_, found := slices.BinarySearch(sorted, address)
 	return found
 }
 
-// keepClaimed sends this host's claim to the cluster whenever it changes, until
+// syncLoop sends this host's claim to the cluster whenever it changes, until
 // ctx is done. It first waits T, because addresses from before the restart may
 // still be behind an open gate. It may block on a hung disk.
-func (c *claims) keepClaimed(ctx context.Context) {
-	if !pause(ctx, c.protocol.Bound()) {
+func (c *claims) syncLoop(ctx context.Context) {
+	if !sleep(ctx, c.protocol.Bound()) {
 		return
 	}
 	for ctx.Err() == nil {
 		changed := c.changed.wait()
 		if c.isMember() && !c.hasLegacyPeer() {
-			if err := errors.Join(c.saveEstablished(), c.settle(ctx, c.next())); err != nil {
+			if err := errors.Join(c.saveEstablished(), c.submit(ctx, c.next())); err != nil {
 				c.log.Debug("the cluster does not know yet which addresses this host has", zap.Error(err))
 			}
 		}
@@ -189,17 +189,17 @@ func (c *claims) keepClaimed(ctx context.Context) {
 	}
 }
 
-// settle drops the grants that are no longer claimed, and then submits the
+// submit drops the grants that are no longer claimed, and then submits the
 // claim to the leader. That costs a log entry, so it is skipped if the cluster
 // already has the claim and nothing more can be granted.
-func (c *claims) settle(ctx context.Context, own cluster.Claim) error {
-	last, before, outdated := c.noted()
+func (c *claims) submit(ctx context.Context, own cluster.Claim) error {
+	last, before, outdated := c.loadStored()
 	known, _ := c.machine.State().ClaimOf(own.ID)
 	if known.Equal(own) && last.Equal(own) && maps.EqualFunc(before, own.Addresses, slices.Equal) {
 		return nil
 	}
-	kept := pick(own, func(group, address string) bool { return has(before[group], address) })
-	if err := c.note(own, kept); err != nil {
+	kept := filterClaim(own, func(group, address string) bool { return containsSorted(before[group], address) })
+	if err := c.persist(own, kept); err != nil {
 		return err
 	}
 	if outdated != 0 {
@@ -207,8 +207,8 @@ func (c *claims) settle(ctx context.Context, own cluster.Claim) error {
 			zap.String("hint", datadir.BeginAnew))
 	}
 	granted := func(disputes []cluster.Dispute) map[string][]string {
-		return pick(own, func(group, address string) bool {
-			return has(kept[group], address) || !slices.ContainsFunc(disputes, func(d cluster.Dispute) bool { return has(d.Addresses, address) })
+		return filterClaim(own, func(group, address string) bool {
+			return containsSorted(kept[group], address) || !slices.ContainsFunc(disputes, func(d cluster.Dispute) bool { return containsSorted(d.Addresses, address) })
 		})
 	}
 	disputes := c.Disputes()
@@ -222,15 +222,15 @@ func (c *claims) settle(ctx context.Context, own cluster.Claim) error {
 			disputes = append(disputes, cluster.Dispute{Addresses: found[places], Places: places})
 		}
 	}
-	defer c.learn(own, disputes)
-	return c.note(own, granted(disputes))
+	defer c.setDisputes(own, disputes)
+	return c.persist(own, granted(disputes))
 }
 
-// learn stores the conflicts that affect a claim, and logs them if they have
+// setDisputes stores the conflicts that affect a claim, and logs them if they have
 // changed.
-func (c *claims) learn(own cluster.Claim, all []cluster.Dispute) {
+func (c *claims) setDisputes(own cluster.Claim, all []cluster.Dispute) {
 	about := slices.DeleteFunc(all, func(d cluster.Dispute) bool {
-		return len(pick(own, func(_, address string) bool { return has(d.Addresses, address) })) == 0
+		return len(filterClaim(own, func(_, address string) bool { return containsSorted(d.Addresses, address) })) == 0
 	})
 	same := func(a, b cluster.Dispute) bool { return a.Places == b.Places && slices.Equal(a.Addresses, b.Addresses) }
 	c.mu.Lock()
@@ -248,8 +248,8 @@ func (c *claims) learn(own cluster.Claim, all []cluster.Dispute) {
 	}
 }
 
-// pick filters a claim's addresses, by group.
-func pick(c cluster.Claim, wanted func(group, address string) bool) map[string][]string {
+// filterClaim filters a claim's addresses, by group.
+func filterClaim(c cluster.Claim, wanted func(group, address string) bool) map[string][]string {
 	picked := make(map[string][]string)
 	for group, addresses := range c.Addresses {
 		for _, a := range addresses {
@@ -261,8 +261,8 @@ func pick(c cluster.Claim, wanted func(group, address string) bool) map[string][
 	return picked
 }
 
-// note persists this host's claim and grants if they have changed.
-func (c *claims) note(own cluster.Claim, granted map[string][]string) error {
+// persist persists this host's claim and grants if they have changed.
+func (c *claims) persist(own cluster.Claim, granted map[string][]string) error {
 	if id := c.identity.get(); id.Claim.Equal(own) && maps.EqualFunc(id.Granted, granted, slices.Equal) {
 		return nil
 	}
@@ -284,7 +284,7 @@ func (c *claims) record(ctx context.Context, claim cluster.Claim) (map[string][]
 	}
 	var err error
 	if known, _ := c.machine.State().ClaimOf(claim.ID); known.Equal(claim) {
-		err = c.replicator.settled(ctx) // confirm that this host is still the leader
+		err = c.replicator.barrier(ctx) // confirm that this host is still the leader
 	} else {
 		err = c.replicator.commit(ctx, cluster.Command{Claim: &claim})
 	}

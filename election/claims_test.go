@@ -144,7 +144,7 @@ func TestAnAddressIsInOneGroupWhateverHappens(t *testing.T) {
 						t.Error(err)
 					}
 					delete(p.bound, h)
-					pause(t.Context(), time.Duration(dice.Int64N(int64(3*time.Second))))
+					sleep(t.Context(), time.Duration(dice.Int64N(int64(3*time.Second))))
 					h.start()
 				}
 				if to := []string{"", "web", nowhere}[dice.IntN(3)]; (to != p.file[h] || halts) && h != p.hosts[2] {

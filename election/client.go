@@ -36,21 +36,21 @@ type client struct {
 	keys     trust.Keys
 }
 
-// leaderAway means that a member redirected to the leader, but the leader is
+// leaderUnreachableError means that a member redirected to the leader, but the leader is
 // unreachable from this host.
-type leaderAway struct{ error }
+type leaderUnreachableError struct{ error }
 
-func (e *leaderAway) Error() string {
+func (e *leaderUnreachableError) Error() string {
 	return "the leader does not answer this host: " + e.error.Error()
 }
 
 // Hint says what to check.
-func (e *leaderAway) Hint() string {
+func (e *leaderUnreachableError) Hint() string {
 	return "all hosts must reach each other on the port of vipd (TCP), not only the one that was named; if the leader was lost just now, repeat the command"
 }
 
 // Unwrap returns the cause.
-func (e *leaderAway) Unwrap() error { return e.error }
+func (e *leaderUnreachableError) Unwrap() error { return e.error }
 
 // callLeader calls the host at from and follows redirects to the leader, with
 // at most maxHops requests.
@@ -59,7 +59,7 @@ func (c client) callLeader(ctx context.Context, from string, r route, in, out an
 	for range maxHops {
 		err := c.call(ctx, address, r, in, out)
 		if _, silent := errors.AsType[*unreachable](err); silent && address != from {
-			return &leaderAway{err}
+			return &leaderUnreachableError{err}
 		}
 		var next redirect
 		if !errors.As(err, &next) {
@@ -79,7 +79,7 @@ func (c client) call(ctx context.Context, address string, r route, in, out any) 
 	if err != nil {
 		return err
 	}
-	ctx, cancel := c.limited(ctx, address, r)
+	ctx, cancel := c.callContext(ctx, address, r)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+r.path, bytes.NewReader(body))
 	if err != nil {
@@ -109,13 +109,13 @@ const briefTimeout = time.Second
 // callTimeout limits an RPC that needs at most a few commits.
 const callTimeout = 2 * commitTimeout
 
-// limited returns the context for one RPC, which expires after the route's
+// callContext returns the context for one RPC, which expires after the route's
 // timeout. It is also cancelled when this host learns of a new leader other
 // than the callee: the response may never come, and the new leader does not
 // know the request. Routes with survivesElection are exempt, because the old
 // leader responds after stepping down or the response does not depend on the
 // leader.
-func (c client) limited(ctx context.Context, address string, r route) (context.Context, context.CancelFunc) {
+func (c client) callContext(ctx context.Context, address string, r route) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	end := func() { cancel(nil) }
 	if r.timeout != noTimeout {

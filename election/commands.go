@@ -42,7 +42,7 @@ func (n *Node) Paused() bool { return n.role.paused(n.identity.get()) }
 // PauseMember asks another member, given by name or ID, to pause or resume. It
 // needs no leader.
 func (n *Node) PauseMember(ctx context.Context, who string, paused bool) error {
-	if err := n.peers.belongs(); err != nil {
+	if err := n.peers.checkMember(); err != nil {
 		return err
 	}
 	s, m, ok := n.find(who)
@@ -96,7 +96,7 @@ func (r *membership) inheritFreeze(ctx context.Context) error {
 	if !missed() {
 		return nil
 	}
-	if err := r.replicator.settled(ctx); err != nil || !missed() { // a new leader may not have applied its log
+	if err := r.replicator.barrier(ctx); err != nil || !missed() { // a new leader may not have applied its log
 		return err
 	}
 	return r.commitFreeze(ctx, r.host.cluster.machine.State().Frozen)
@@ -126,7 +126,7 @@ func (n *Node) Preferred() string {
 	}
 	me := n.reported()
 	me = me.Beside(holder)
-	if !n.reporter.knowsCloud() || st.Frozen != nil || !me.Outranks(holder) || !n.hasVote(n.self) || n.Holders.holdDown(me.Name) > 0 {
+	if !n.reporter.knowsCloud() || st.Frozen != nil || !me.Outranks(holder) || !n.isVoter(n.self) || n.Holders.holdDown(me.Name) > 0 {
 		return ""
 	}
 	return cluster.Ranks(me, holder)

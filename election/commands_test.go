@@ -390,7 +390,7 @@ func TestWhatAnEarlierLeaderLeavesOutIsNotToldEachSecond(t *testing.T) {
 	told := 0
 	for second := range 60 {
 		next := report{me, kept, "a 2\nb 1\n", lease.Instant(0).Add(time.Duration(second) * time.Second)}
-		if next.isNews(last) {
+		if next.needsSending(last) {
 			told++
 			last, kept = next, me
 			kept.Addresses = nil
@@ -404,11 +404,11 @@ func TestWhatAnEarlierLeaderLeavesOutIsNotToldEachSecond(t *testing.T) {
 		"the cluster has another word": {me, cluster.Member{ID: "a", Name: "vm1", Stopped: true}, last.versions, last.at},
 		"another version":              {me, me, "a 2\nb 2\n", last.at},
 	} {
-		if !next.isNews(last) {
+		if !next.needsSending(last) {
 			t.Errorf("%s, and nobody is told", what)
 		}
 	}
-	if (report{me, me, last.versions, last.at.Add(time.Hour)}).isNews(last) {
+	if (report{me, me, last.versions, last.at.Add(time.Hour)}).needsSending(last) {
 		t.Error("told what the cluster knows")
 	}
 }

@@ -24,7 +24,7 @@ import (
 // new value. If ctx ends first, the change continues. The old value cancels a change that is in progress.
 func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
 	h := n.host
-	if err := h.peers.duringElections(ctx, func() error { return apiSetDetect.callLeader(ctx, n.peers, detect) }); err != nil {
+	if err := h.peers.retryWithoutLeader(ctx, func() error { return apiSetDetect.callLeader(ctx, n.peers, detect) }); err != nil {
 		return err
 	}
 	first, err := apiDetect.callLeader(ctx, n.peers, none{})
@@ -47,7 +47,7 @@ func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
 // settledTiming returns the current step after a barrier. Like all methods of
 // the roster, it runs on the leader.
 func (r *roster) settledTiming(ctx context.Context) (cluster.Timing, error) {
-	err := r.replicator.settled(ctx)
+	err := r.replicator.barrier(ctx)
 	return r.host.timing.latest(), err
 }
 
@@ -85,7 +85,7 @@ var errDetectLags = errors.New("has not applied the last change of detect yet")
 func (r *roster) awaitApplied(ctx context.Context, step cluster.Timing) error {
 	for began := r.now(); ; {
 		err := r.appliedEverywhere(ctx, step)
-		if !errors.Is(err, errDetectLags) || r.now().Sub(began) > commitTimeout+2*r.detect() || !pause(ctx, r.detect()/2) {
+		if !errors.Is(err, errDetectLags) || r.now().Sub(began) > commitTimeout+2*r.detect() || !sleep(ctx, r.detect()/2) {
 			return err
 		}
 	}
@@ -122,7 +122,7 @@ func (r *roster) completeDetectChanges(ctx context.Context) {
 		}
 		if err := r.completeDetectChange(ctx, step); err != nil {
 			r.log.Debug("the change of detect is not complete yet", zap.Error(err))
-			pause(ctx, r.detect())
+			sleep(ctx, r.detect())
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (r *roster) completeDetectChange(ctx context.Context, step cluster.Timing) 
 	if r.machine.State().Witness.ID != "" {
 		settling = lease.StoredDetect(settling)
 	}
-	if !pause(ctx, settling) {
+	if !sleep(ctx, settling) {
 		return context.Cause(ctx)
 	}
 	return r.change(ctx, func() error {
@@ -164,11 +164,11 @@ func allowsEnrolment(now cluster.Timing, detect time.Duration) error {
 	return nil
 }
 
-// hasPresentDetect returns an error if a joining host got its certificate before the last change of detect: the host
+// checkDetectCurrent returns an error if a joining host got its certificate before the last change of detect: the host
 // would keep promises of the old length.
-func (r *roster) hasPresentDetect(m cluster.Member) error {
+func (r *roster) checkDetectCurrent(m cluster.Member) error {
 	switch now := r.host.timing.latest(); {
-	case now.Number == 0, r.isIn(raft.ServerID(m.ID)):
+	case now.Number == 0, r.inConfiguration(raft.ServerID(m.ID)):
 		return nil
 	case now.Next != 0:
 		return errDetectChanging

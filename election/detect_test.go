@@ -18,7 +18,7 @@ func watchHolder(t *testing.T, n *Node) (end func()) {
 	done, term := make(chan struct{}), n.Lease().Term
 	go func() {
 		defer close(done)
-		for pause(ctx, time.Millisecond) {
+		for sleep(ctx, time.Millisecond) {
 			if l := n.Lease(); !l.Held || l.Term != term {
 				t.Errorf("the lease of group %q has ended at detect %s", n.group.Name, n.Detect())
 				return

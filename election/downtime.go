@@ -37,22 +37,22 @@ type downtimeTracker struct {
 	mu      lease.Mutex // guards the fields below
 	tenures []tenure    // the last ten, the newest last
 	why     string      // why this host does not hold; empty if unknown
-	untold  []cluster.Measurement
+	unsent  []cluster.Measurement
 }
 
 // tenure is an uninterrupted period in which this host held the VIPs.
 type tenure struct {
-	term         uint64
-	began, ended lease.Instant // ended is 0 while it lasts
-	started      bool          // the notify script has started the service
-	stopping     lease.Instant // when the notify script began stopping the service; 0 if it has not
-	first        bool          // the first tenure of its term
-	claimed      bool          // the downtime before it has been measured
-	followed     bool          // the downtime after it has been measured
+	term           uint64
+	began, ended   lease.Instant // ended is 0 while it lasts
+	started        bool          // the notify script has started the service
+	stopping       lease.Instant // when the notify script began stopping the service; 0 if it has not
+	first          bool          // the first tenure of its term
+	measuredBefore bool          // the downtime before it has been measured
+	measuredAfter  bool          // the downtime after it has been measured
 }
 
-// mostKept limits the number of tenures and of unsent measurements.
-const mostKept = 10
+// maxKept limits the number of tenures and of unsent measurements.
+const maxKept = 10
 
 // SetTenure records whether this host now holds the VIPs. It does not block.
 func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
@@ -77,7 +77,7 @@ func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 // caller must hold w.mu.
 func (w *downtimeTracker) last() *tenure {
 	if len(w.tenures) == 0 {
-		return &tenure{ended: w.started, followed: true}
+		return &tenure{ended: w.started, measuredAfter: true}
 	}
 	return &w.tenures[len(w.tenures)-1]
 }
@@ -90,8 +90,8 @@ func (w *downtimeTracker) hold(t cluster.Tenure, now lease.Instant) {
 			w.add(cluster.Measurement{Term: t.Term, Again: true, Time: time.Now(), Unheld: now.Sub(last.ended), Lost: cmp.Or(w.why, w.reporter.WhyLost())})
 		}
 		w.guard.LogSlowFailover(t.Term)
-		last.followed, w.why = true, ""
-		w.tenures = append(w.tenures[max(0, len(w.tenures)+1-mostKept):], begun)
+		last.measuredAfter, w.why = true, ""
+		w.tenures = append(w.tenures[max(0, len(w.tenures)+1-maxKept):], begun)
 	}
 	switch last := w.last(); {
 	case !t.Started && last.started:
@@ -106,7 +106,7 @@ func (w *downtimeTracker) hold(t cluster.Tenure, now lease.Instant) {
 
 // add queues a measurement for the leader. The caller must hold w.mu.
 func (w *downtimeTracker) add(m cluster.Measurement) {
-	w.untold = append(w.untold[max(0, len(w.untold)+1-mostKept):], m)
+	w.unsent = append(w.unsent[max(0, len(w.unsent)+1-maxKept):], m)
 }
 
 // run measures and reports downtime until ctx is done.
@@ -118,21 +118,21 @@ func (w *downtimeTracker) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		w.claim(ctx)
-		w.follow(ctx)
-		w.tell(ctx)
+		w.measureBefore(ctx)
+		w.measureAfter(ctx)
+		w.flush(ctx)
 	}
 }
 
-// firstWord is how long a new holder waits after a switchover, to let the
+// measureDelay is how long a new holder waits after a switchover, to let the
 // previous holder measure the downtime first.
-const firstWord = time.Second
+const measureDelay = time.Second
 
-// claim measures the downtime before this host's tenures.
-func (w *downtimeTracker) claim(ctx context.Context) {
+// measureBefore measures the downtime before this host's tenures.
+func (w *downtimeTracker) measureBefore(ctx context.Context) {
 	history := w.machine.State().History
 	for {
-		t, before := w.unclaimed(history)
+		t, before := w.nextUnmeasured(history)
 		if len(before) == 0 {
 			return
 		}
@@ -150,18 +150,18 @@ func (w *downtimeTracker) claim(ctx context.Context) {
 	}
 }
 
-// unclaimed returns a tenure whose preceding downtime has not been measured,
+// nextUnmeasured returns a tenure whose preceding downtime has not been measured,
 // with the history before it, and marks it as measured.
-func (w *downtimeTracker) unclaimed(history cluster.History) (tenure, cluster.History) {
+func (w *downtimeTracker) nextUnmeasured(history cluster.History) (tenure, cluster.History) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i := range w.tenures {
 		t := &w.tenures[i]
 		at := slices.IndexFunc(history, func(c cluster.Change) bool { return c.Term == t.term })
-		if t.claimed || !t.first || at < 1 || history[at].Planned && w.now().Sub(t.began) < firstWord {
+		if t.measuredBefore || !t.first || at < 1 || history[at].Planned && w.now().Sub(t.began) < measureDelay {
 			continue
 		}
-		t.claimed = true
+		t.measuredBefore = true
 		return *t, history[:at]
 	}
 	return tenure{}, nil
@@ -245,7 +245,7 @@ const stampInterval = time.Minute
 // done. It is the only evidence left after all hosts were down.
 func (w *downtimeTracker) stamp(ctx context.Context) {
 	for running := true; running; {
-		running = pause(ctx, stampInterval)
+		running = sleep(ctx, stampInterval)
 		if len(w.machine.State().History) == 0 || w.unheld() > w.detect() {
 			continue
 		}
@@ -255,18 +255,18 @@ func (w *downtimeTracker) stamp(ctx context.Context) {
 	}
 }
 
-// withoutDrift is the longest time that the new holder may have held for the
+// maxExactTenure is the longest time that the new holder may have held for the
 // measurement to count as exact. Clocks drift by up to 0.1 ms per second, which
 // amounts to 30 ms by then.
-const withoutDrift = 5 * time.Minute
+const maxExactTenure = 5 * time.Minute
 
-// follow measures the downtime after this host's last tenure. It returns true
+// measureAfter measures the downtime after this host's last tenure. It returns true
 // if nothing is left to measure under the current leader.
-func (w *downtimeTracker) follow(ctx context.Context) bool {
+func (w *downtimeTracker) measureAfter(ctx context.Context) bool {
 	w.mu.Lock()
 	last := *w.last()
 	w.mu.Unlock()
-	if last.followed || last.ended == 0 {
+	if last.measuredAfter || last.ended == 0 {
 		return true
 	}
 	if w.leader() == w.self {
@@ -285,24 +285,24 @@ func (w *downtimeTracker) follow(ctx context.Context) bool {
 	}
 	if next := w.machine.State().History.Successor(last.term); next.Term != 0 && next.Term < l.Term {
 		m.Term = next.Term // that host no longer holds, so only the reason can be reported
-	} else if l.Holding.For < withoutDrift {
+	} else if l.Holding.For < maxExactTenure {
 		m.Unheld, m.Measured = w.now().Add(-l.Holding.For).Sub(last.ended), cluster.Exact
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if now := w.last(); now.began == last.began && !now.followed {
-		now.followed = true
+	if now := w.last(); now.began == last.began && !now.measuredAfter {
+		now.measuredAfter = true
 		w.add(m)
 	}
 	return true
 }
 
-// tell sends the queued measurements to the leader. It returns true if the
+// flush sends the queued measurements to the leader. It returns true if the
 // leader has all that it can record.
-func (w *downtimeTracker) tell(ctx context.Context) bool {
+func (w *downtimeTracker) flush(ctx context.Context) bool {
 	for {
 		w.mu.Lock()
-		untold := slices.Clone(w.untold)
+		untold := slices.Clone(w.unsent)
 		w.mu.Unlock()
 		if len(untold) == 0 {
 			return true
@@ -312,18 +312,18 @@ func (w *downtimeTracker) tell(ctx context.Context) bool {
 			return errors.Is(err, errLegacyPeer)
 		}
 		w.mu.Lock()
-		w.untold = slices.DeleteFunc(w.untold, func(m cluster.Measurement) bool { return m == untold[0] })
+		w.unsent = slices.DeleteFunc(w.unsent, func(m cluster.Measurement) bool { return m == untold[0] })
 		w.mu.Unlock()
 	}
 }
 
-// part measures and reports one last time before shutdown. It blocks for at
+// finalReport measures and reports one last time before shutdown. It blocks for at
 // most T or one second, whichever is shorter.
-func (w *downtimeTracker) part(ctx context.Context) {
+func (w *downtimeTracker) finalReport(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, min(w.detect(), briefTimeout))
 	defer cancel()
-	for w.leader() != w.self && w.leader() != "" && !(w.follow(ctx) && w.tell(ctx)) {
-		if !pause(ctx, 5*time.Millisecond) {
+	for w.leader() != w.self && w.leader() != "" && !(w.measureAfter(ctx) && w.flush(ctx)) {
+		if !sleep(ctx, 5*time.Millisecond) {
 			return
 		}
 	}

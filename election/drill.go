@@ -49,7 +49,7 @@ func (n *Node) CallDrill(ctx context.Context, who string, c DrillCall) (answer D
 // RecordDrill adds or updates a drill in the replicated state. It blocks for
 // one commit.
 func (n *Node) RecordDrill(ctx context.Context, d cluster.Drill) error {
-	return n.peers.duringElections(ctx, func() error { return apiDrilled.callLeader(ctx, n.peers, d) })
+	return n.peers.retryWithoutLeader(ctx, func() error { return apiDrilled.callLeader(ctx, n.peers, d) })
 }
 
 // Drills returns the recent drills, newest last. The caller must not modify the

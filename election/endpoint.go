@@ -15,7 +15,7 @@ type route struct {
 	callers callers
 	leader  bool // only the leader answers; the other members redirect to it
 	timeout timeoutClass
-	// survivesElection lets the call go on when the caller follows a new leader, see [client.limited].
+	// survivesElection lets the call go on when the caller follows a new leader, see [client.callContext].
 	survivesElection bool
 }
 

@@ -31,18 +31,18 @@ type enrolRequest struct {
 
 const maxNameSize = 63 // bytes, of a name or token id that an unknown host sends
 
-// enrolled is the response to an enrolRequest.
-type enrolled struct {
+// enrolResponse is the response to an enrolRequest.
+type enrolResponse struct {
 	Cluster     string            `json:"cluster"`
 	Certificate trust.Certificate `json:"certificate"`
 }
 
 // enrol issues a join certificate, with which the host may join within the next
 // hour.
-func (r *registrar) enrol(ctx context.Context, a enrolRequest) (enrolled, error) {
+func (r *registrar) enrol(ctx context.Context, a enrolRequest) (enrolResponse, error) {
 	from := callerOf(ctx)
-	if err := r.receives(from, a); err != nil {
-		return enrolled{}, err
+	if err := r.checkRequest(from, a); err != nil {
+		return enrolResponse{}, err
 	}
 	log := r.log.With(zap.String("peer", from.host), zap.String("member", a.Name), zap.String("token", a.TokenID))
 	answer, err := r.certify(ctx, from, a)
@@ -50,15 +50,15 @@ func (r *registrar) enrol(ctx context.Context, a enrolRequest) (enrolled, error)
 		if reason := r.port.News(from.host, err); reason != "" {
 			log.Warn("a host that wants to join gets no certificate", zap.String("error", reason))
 		}
-		return enrolled{}, err
+		return enrolResponse{}, err
 	}
 	log.Info("a host that joins has got its certificate")
 	return answer, nil
 }
 
-// receives rejects rate-limited and malformed requests, which are not worth
+// checkRequest rejects rate-limited and malformed requests, which are not worth
 // logging.
-func (r *registrar) receives(from caller, a enrolRequest) error {
+func (r *registrar) checkRequest(from caller, a enrolRequest) error {
 	if err := r.joinLimiter.allowed(from); err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (r *registrar) receives(from caller, a enrolRequest) error {
 	return nil
 }
 
-func (r *registrar) certify(ctx context.Context, from caller, a enrolRequest) (enrolled, error) {
+func (r *registrar) certify(ctx context.Context, from caller, a enrolRequest) (enrolResponse, error) {
 	now, st := time.Now(), r.machine.State()
 	t := r.host.timing.latest()
 	e := cluster.Enrolment{ID: a.ID, Timing: t.Number, Time: now, Expires: now.Add(cluster.EnrolmentLasts)}
@@ -78,16 +78,16 @@ func (r *registrar) certify(ctx context.Context, from caller, a enrolRequest) (e
 	}
 	if err := r.mayEnrol(from, a, e); err != nil {
 		r.joinLimiter.failed(from)
-		return enrolled{}, err
+		return enrolResponse{}, err
 	}
 	if err := allowsEnrolment(t, a.Detect); err != nil {
-		return enrolled{}, err
+		return enrolResponse{}, err
 	}
 	certificate, err := st.Authority.Certify(st.Cluster, a.ID, a.Key, now)
 	if err != nil {
-		return enrolled{}, err
+		return enrolResponse{}, err
 	}
-	return enrolled{st.Cluster, certificate}, r.replicator.commit(ctx, cluster.Command{Enrol: &e})
+	return enrolResponse{st.Cluster, certificate}, r.replicator.commit(ctx, cluster.Command{Enrol: &e})
 }
 
 // mayEnrol returns an error if the host must not receive a certificate.
@@ -101,7 +101,7 @@ func (r *registrar) mayEnrol(from caller, a enrolRequest, e cluster.Enrolment) e
 	case known && !trust.Token{Secret: string(a.Secret)}.Matches(t.Hash):
 		return cluster.RefusedToken("the secret of the token %s is wrong", a.TokenID)
 	}
-	if r.hasVote(raft.ServerID(a.ID)) {
+	if r.isVoter(raft.ServerID(a.ID)) {
 		return errTakenID
 	}
 	return st.MayEnrol(e)
@@ -117,23 +117,23 @@ var errNoToken = hint.New("a host needs a token to join", "type on a member: vip
 // bootstrap secret are exempt: they use no token and retry until they are
 // members.
 type joinLimiter struct {
-	mu    sync.Mutex
-	since time.Time
-	wrong map[string]int // failed attempts by host
+	mu       sync.Mutex
+	since    time.Time
+	failures map[string]int // failed attempts by host
 }
 
 const (
-	guessing   = time.Minute
-	maxGuesses = 10 // per host and minute
+	joinLimitWindow = time.Minute
+	maxFailedJoins  = 10 // per host and minute
 )
 
 func (g *joinLimiter) allowed(from caller) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if now := time.Now(); now.Sub(g.since) >= guessing {
-		g.since, g.wrong = now, make(map[string]int)
+	if now := time.Now(); now.Sub(g.since) >= joinLimitWindow {
+		g.since, g.failures = now, make(map[string]int)
 	}
-	if from.Protocol != trust.Form && g.wrong[from.host] >= maxGuesses {
+	if from.Protocol != trust.Form && g.failures[from.host] >= maxFailedJoins {
 		return hint.New("too many attempts with tokens that are not good", "wait a minute, and make a new one: vipd token create")
 	}
 	return nil
@@ -142,5 +142,5 @@ func (g *joinLimiter) allowed(from caller) error {
 func (g *joinLimiter) failed(from caller) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.wrong[from.host]++
+	g.failures[from.host]++
 }

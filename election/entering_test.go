@@ -360,7 +360,7 @@ func TestASecretThatCannotBeReadKeepsMembersFromNothing(t *testing.T) {
 		}
 		formed(t, hosts)
 		hung.Store(true)
-		time.Sleep(2 * formInterval)
+		time.Sleep(2 * bootstrapInterval)
 		for _, protocol := range []string{trust.Raft, trust.Members} {
 			done := make(chan error, 1)
 			go func() { done <- hosts[0].calls(hosts[1], protocol) }()

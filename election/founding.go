@@ -20,21 +20,21 @@ import (
 // foundingTimeout limits the write that creates the witness's object for a new group.
 const foundingTimeout = 2 * time.Second
 
-// foundGroups bootstraps the configured groups that have no log yet. Their
+// bootstrapGroups bootstraps the configured groups that have no log yet. Their
 // initial voters are the cluster's, so a new group has a quorum whenever the
 // cluster does.
-func (r *roster) foundGroups(ctx context.Context) error {
+func (r *roster) bootstrapGroups(ctx context.Context) error {
 	if len(r.machine.State().Unfounded()) == 0 {
 		return nil
 	}
 	return r.change(ctx, func() error {
-		if err := r.replicator.settled(ctx); err != nil {
+		if err := r.replicator.barrier(ctx); err != nil {
 			return err
 		}
 		if !r.knowsAll(ids(r.view.Configuration().Servers)) {
 			return nil // a host is joining; its report comes soon
 		}
-		voters := r.foundingVoters()
+		voters := r.initialVoters()
 		for _, name := range r.machine.State().Unfounded() {
 			g, err := r.newGroup(ctx, name, voters)
 			if err != nil {
@@ -62,10 +62,10 @@ const ruleWitnessFounds = "the witness is a founder"
 
 func isStored(s raft.Server) bool { return lease.IsStored(s.ID) }
 
-// foundingVoters returns the voters of the cluster, except a witness that is about to lose its vote.
-func (r *roster) foundingVoters() []raft.Server {
+// initialVoters returns the voters of the cluster, except a witness that is about to lose its vote.
+func (r *roster) initialVoters() []raft.Server {
 	return slices.DeleteFunc(slices.Clone(r.view.Configuration().Servers), func(s raft.Server) bool {
-		return s.Suffrage != raft.Voter || s.ID == r.lonely("") || leftOut(ruleWitnessFounds) && isStored(s)
+		return s.Suffrage != raft.Voter || s.ID == r.redundantWitness("") || leftOut(ruleWitnessFounds) && isStored(s)
 	})
 }
 

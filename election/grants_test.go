@@ -13,7 +13,7 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// The tests in this file take the steps of [claims.keepClaimed] one by one. They are quick, because they run for
+// The tests in this file take the steps of [claims.syncLoop] one by one. They are quick, because they run for
 // each mutant of claims.go.
 
 const undisputed = "192.0.2.11"
@@ -42,7 +42,7 @@ func withClaimant(t *testing.T, test func(claimant)) {
 		h.node, h.stop, h.done = n, cancel, make(chan error, 1)
 		go func() { h.done <- g.Wait() }()
 		defer haltAll(t, hosts)
-		await(t, "the host leads", func() bool { return n.leading() && n.replicator.settled(ctx) == nil })
+		await(t, "the host leads", func() bool { return n.leading() && n.replicator.barrier(ctx) == nil })
 		test(claimant{n, t})
 	})
 }
@@ -58,7 +58,7 @@ func (c claimant) commit(command cluster.Command) {
 func (c claimant) claims(group string, addresses ...string) {
 	c.t.Helper()
 	c.Claim(group, addresses)
-	if err := c.settle(c.t.Context(), c.next()); err != nil {
+	if err := c.submit(c.t.Context(), c.next()); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -69,7 +69,7 @@ func (c claimant) claimsUnanswered(group string, addresses ...string) {
 	c.Claim(group, addresses)
 	lost, cancel := context.WithCancel(c.t.Context())
 	cancel()
-	if c.settle(lost, c.next()) == nil {
+	if c.submit(lost, c.next()) == nil {
 		c.t.Fatal("the claim needed no answer")
 	}
 }

@@ -16,7 +16,7 @@ import (
 // own log, lease and votes. A host that does not configure the group acts as a
 // witness in it. The node shares the identity, certificate and port with the
 // default group's node, and its membership follows the cluster's, see
-// [namedGroup.follow].
+// [namedGroup.syncMembers].
 //
 // A group must never have two logs, since each could elect a holder. A log is
 // therefore initialized in only two ways:
@@ -102,7 +102,7 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	cfg.Name, cfg.Address, cfg.Now = n.name, n.address, n.now
 	cfg.Version = n.reporter.member.Version
 	m := n.host.newNamedGroup(g, cfg)
-	err := m.begin()
+	err := m.initLog()
 	if err == nil {
 		err = m.start()
 	}
@@ -115,9 +115,9 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	return m, nil
 }
 
-// begin verifies that the disk holds this member's log of the group, or
+// initLog verifies that the disk holds this member's log of the group, or
 // initializes the log if this member never has.
-func (n *Node) begin() error {
+func (n *Node) initLog() error {
 	own := datadir.Identity{ID: string(n.self), Cluster: n.group.ID}
 	if n.identity.hasBegun(n.group) {
 		return n.store.BelongsTo(own)
@@ -125,7 +125,7 @@ func (n *Node) begin() error {
 	if err := n.store.SetIdentity(own); err != nil {
 		return err
 	}
-	if err := n.found(); err != nil {
+	if err := n.bootstrapLog(); err != nil {
 		return fmt.Errorf("begin the log of group %s: %w", n.group.Name, err)
 	}
 	return n.identity.change(func(id *datadir.Identity) error {
@@ -135,9 +135,9 @@ func (n *Node) begin() error {
 	})
 }
 
-// found writes the first log entry if this host is one of the group's initial
+// bootstrapLog writes the first log entry if this host is one of the group's initial
 // voters.
-func (n *Node) found() error {
+func (n *Node) bootstrapLog() error {
 	first := founders(n.group)
 	if !slices.Contains(ids(first.Servers), n.self) {
 		return nil

@@ -180,7 +180,7 @@ func TestTheNodeOfAGroupManagesTheWitnessOfTheCluster(t *testing.T) {
 		if !web.Witness.HadOne() {
 			t.Error("the group does not know that the cluster has a witness")
 		}
-		if err := web.TryStore(t.Context(), "memory://store"); err == nil || !strings.HasSuffix(err.Error(), errNotHere.Error()) {
+		if err := web.TryStore(t.Context(), "memory://store"); err == nil || !strings.HasSuffix(err.Error(), errUnsupported.Error()) {
 			t.Errorf("try a store on hosts without a handler: %v", err)
 		}
 		if _, err := web.WitnessOf(t.Context(), string(hosts[0].node.self)); err != nil {

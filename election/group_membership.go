@@ -68,7 +68,7 @@ func (m *raftGroup) settledServers(context.Context, none) ([]raft.Server, error)
 // hosts does not count: it waits for a third member, whose arrival wakes the groups.
 func (r *roster) votesAreChanging() bool {
 	servers := r.view.Configuration().Servers
-	return r.lonely("") != "" || len(servers) > 2 && len(r.view.Voters()) < len(servers)
+	return r.redundantWitness("") != "" || len(servers) > 2 && len(r.view.Voters()) < len(servers)
 }
 
 // awaitGroups waits until all groups have the cluster's voters. Until then,
@@ -168,7 +168,7 @@ func (r *roster) groupOf(id raft.ServerID) string {
 // replicated record is deleted after the configuration change.
 func (m *raftGroup) knows(id raft.ServerID) bool {
 	_, recorded := m.machine.State().Member(string(id))
-	return recorded || m.isIn(id)
+	return recorded || m.inConfiguration(id)
 }
 
 // cancelRemoval clears State.Leaving, so that the leaders of the groups add the member again.

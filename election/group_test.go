@@ -34,7 +34,7 @@ func takePart(h *host) *inGroups {
 	g := &inGroups{host: h, nodes: make(map[string]*Node), gates: make(map[string]*memoryGate), end: cancel}
 	node := h.node
 	g.ended.Go(func() {
-		for pause(ctx, time.Millisecond) {
+		for sleep(ctx, time.Millisecond) {
 			for _, group := range node.Groups() {
 				if g.in(group.Name) == nil {
 					g.open(ctx, node, group)

@@ -30,9 +30,9 @@ type Mover struct {
 	replicator *replicator
 	reporter   *reporter
 	peers      *peers
-	// unwellIn is the term in which this member last agreed to take over while
+	// unhealthyTerm is the term in which this member last agreed to take over while
 	// unhealthy; 0 if it was healthy then.
-	unwellIn atomic.Uint64
+	unhealthyTerm atomic.Uint64
 }
 
 // Move is a switchover request.
@@ -72,15 +72,15 @@ func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitnes
 		if err != nil && least == lease.Unwell && (target != "" || !v.hasHealthy() || v.now() >= settle) {
 			m, err = v.successorNow(ctx, target, lease.Unwell)
 		}
-		_, refused := errors.AsType[*notYet](err)
-		if err == nil || v.now() >= late && !(refused && target != "") || !pause(ctx, wait) {
+		_, refused := errors.AsType[*notReadyError](err)
+		if err == nil || v.now() >= late && !(refused && target != "") || !sleep(ctx, wait) {
 			return m, err
 		}
 	}
 }
 
-// notYet is a member's refusal to take over right now.
-type notYet struct{ error }
+// notReadyError is a member's refusal to take over right now.
+type notReadyError struct{ error }
 
 // hasHealthy reports whether another member is reachable and healthy, even if
 // its log lags.
@@ -102,7 +102,7 @@ func (v *Mover) successorNow(ctx context.Context, target string, least lease.Fit
 		return v.namedSuccessor(ctx, target, least)
 	}
 	me, ids := v.reporter.reported(), v.candidates()
-	slices.SortStableFunc(ids, v.comparing(v.self))
+	slices.SortStableFunc(ids, v.successorOrder(v.self))
 	for _, id := range ids {
 		s, m, ok := v.find(string(id))
 		if m = m.Beside(me); !ok || !Suffices(m, least) || !v.canSucceed(s) {
@@ -180,7 +180,7 @@ func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 		err = errors.New("unwell: " + now.Reason)
 	}
 	if err != nil {
-		return m, hint.Explain(&notYet{err}, fmt.Sprintf("%s can't take over: %v", m.Name, err), "try again in some seconds, or name another member, or none")
+		return m, hint.Explain(&notReadyError{err}, fmt.Sprintf("%s can't take over: %v", m.Name, err), "try again in some seconds, or name another member, or none")
 	}
 	return now, nil
 }
@@ -191,11 +191,11 @@ func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 func (v *Mover) answerReady(context.Context, none) (cluster.Member, error) {
 	me := v.reporter.reported()
 	me.Checks = nil
-	unwellIn := uint64(0)
+	unhealthyTerm := uint64(0)
 	if !me.Healthy {
-		unwellIn = v.raft.CurrentTerm()
+		unhealthyTerm = v.raft.CurrentTerm()
 	}
-	v.unwellIn.Store(unwellIn)
+	v.unhealthyTerm.Store(unhealthyTerm)
 	return me, v.protocol.MayObey()
 }
 
@@ -203,7 +203,7 @@ func (v *Mover) answerReady(context.Context, none) (cluster.Member, error) {
 // was unhealthy.
 func (v *Mover) chosen() bool {
 	term := v.raft.CurrentTerm()
-	return v.unwellIn.Load()+1 == term && v.protocol.HasObeyed(term-1)
+	return v.unhealthyTerm.Load()+1 == term && v.protocol.HasObeyed(term-1)
 }
 
 func (v *Mover) canSucceed(s raft.Server) bool {
@@ -265,7 +265,7 @@ func (v *Mover) Bequeath(ctx context.Context, to cluster.Member, connections []c
 func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 	reason, _, _ = strings.Cut(reason, " (hint: ") // the hint would be stale in the history
 	reason = cluster.Brief(reason)
-	err := v.replicator.commitSoon(cluster.Command{Intent: &cluster.Intent{Term: v.raft.CurrentTerm(), Reason: reason, Cause: cause}})
+	err := v.replicator.commitBriefly(cluster.Command{Intent: &cluster.Intent{Term: v.raft.CurrentTerm(), Reason: reason, Cause: cause}})
 	if err == nil || errors.Is(err, cluster.ErrNoLeader) {
 		return err
 	}

@@ -27,10 +27,10 @@ type Holders struct {
 	changes cluster.Changes // since startup
 }
 
-// whyHere explains, from local knowledge, why this host became the holder in
+// takeoverReason explains, from local knowledge, why this host became the holder in
 // term after the change last. A reason that the previous holder recorded takes
 // precedence.
-func (h *Holders) whyHere(last cluster.Change, term uint64) string {
+func (h *Holders) takeoverReason(last cluster.Change, term uint64) string {
 	heard := h.protocol.HeardIn(last.Term)
 	switch {
 	case last.To == h.name:
@@ -73,7 +73,7 @@ type Claim struct {
 
 // record records this member as the holder of term.
 func (h *Holders) record(ctx context.Context, term uint64) error {
-	if err := h.replicator.settled(ctx); err != nil {
+	if err := h.replicator.barrier(ctx); err != nil {
 		return err // this member is no longer the leader
 	}
 	holder := cluster.Change{Time: time.Now(), To: h.name, Term: term, Reason: "the first holder"}
@@ -82,7 +82,7 @@ func (h *Holders) record(ctx context.Context, term uint64) error {
 		return nil
 	}
 	if last.Term != 0 {
-		holder.Lasted, holder.Reason = max(h.sinceChange(), 1), h.whyHere(last, term)
+		holder.Lasted, holder.Reason = max(h.sinceChange(), 1), h.takeoverReason(last, term)
 	}
 	c := cluster.Command{Holder: &holder}
 	if h.settings.Load().Fences {
@@ -156,7 +156,7 @@ func (h *Holders) Released(term uint64) error {
 			return fmt.Errorf("record the addresses before they are released: %w", err)
 		}
 	}
-	if err := h.replicator.commitSoon(cluster.Command{Released: true, Term: term}); err != nil {
+	if err := h.replicator.commitBriefly(cluster.Command{Released: true, Term: term}); err != nil {
 		return fmt.Errorf("record that the addresses are released: %w", err)
 	}
 	return nil

@@ -40,16 +40,16 @@ type localHost struct {
 	leaving atomic.Bool  // see [joiner.Leave]
 }
 
-func (h *localHost) load() { h.pki.access.formerly = h.identity.store.Removed() }
+func (h *localHost) load() { h.pki.access.removedAtStart = h.identity.store.Removed() }
 
 func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync.WaitGroup, routes *router) {
 	g.Go(func() error { h.roster.keepPromoting(ctx); return nil })
 	g.Go(func() error { h.roster.completeDetectChanges(ctx); return nil })
 	g.Go(func() error { return serve(ctx, h.peers.port.Unauthenticated(), routes.uncertified) })
-	background.Go(h.takeBeats)
-	background.Go(func() { h.pki.keep(ctx) })
+	background.Go(h.serveBeats)
+	background.Go(func() { h.pki.maintain(ctx) })
 	background.Go(func() { h.bootstrap.run(ctx) })
-	background.Go(func() { h.claims.keepClaimed(ctx) })
+	background.Go(func() { h.claims.syncLoop(ctx) })
 	background.Go(func() { h.timing.follow(ctx) })
 }
 
@@ -76,7 +76,7 @@ func (h *localHost) mayVote(waiting []raft.ServerID) []raft.ServerID {
 	return waiting
 }
 
-func (h *localHost) witness() cluster.Witness { return h.voter.defined() }
+func (h *localHost) witness() cluster.Witness { return h.voter.configured() }
 
 func (*localHost) paused(id datadir.Identity) bool { return id.Paused }
 

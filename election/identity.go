@@ -13,8 +13,8 @@ import (
 // ownIdentity is this host's identity, persisted on disk and cached in memory.
 // Its methods run on every host.
 type ownIdentity struct {
-	store     *datadir.Store
-	rewriting lease.Mutex
+	store   *datadir.Store
+	writeMu lease.Mutex
 
 	mu sync.Mutex // guards id
 	id datadir.Identity
@@ -38,8 +38,8 @@ func (o *ownIdentity) hasBegun(g cluster.Group) bool {
 // change updates the identity, first on disk and then in memory. A hung disk
 // blocks only other calls of change.
 func (o *ownIdentity) change(change func(*datadir.Identity) error) error {
-	o.rewriting.Lock()
-	defer o.rewriting.Unlock()
+	o.writeMu.Lock()
+	defer o.writeMu.Unlock()
 	id := o.get()
 	if err := change(&id); err != nil {
 		return err

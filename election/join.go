@@ -18,7 +18,7 @@ import (
 )
 
 // joiner makes this host create, join or leave a cluster. Its methods run on
-// that host, except resumeFounding, which runs on the leader.
+// that host, except resumeBootstrap, which runs on the leader.
 type joiner struct {
 	*raftGroup
 	identity   *ownIdentity
@@ -27,7 +27,7 @@ type joiner struct {
 	reporter   *reporter
 	peers      *peers
 	claims     *claims
-	entering   lease.Mutex   // held while this host creates or joins a cluster
+	joinMu     lease.Mutex   // held while this host creates or joins a cluster
 	left       chan struct{} // closed by [joiner.forget]
 	forget     func()        // makes [Node.Run] return and [Node.Close] delete this host's data
 }
@@ -35,8 +35,8 @@ type joiner struct {
 // Init bootstraps a cluster with this host as its only member. On a member it
 // does nothing and returns true.
 func (j *joiner) Init(ctx context.Context) (already bool, err error) {
-	j.entering.Lock()
-	defer j.entering.Unlock()
+	j.joinMu.Lock()
+	defer j.joinMu.Unlock()
 	if j.isMember() {
 		return true, nil
 	}
@@ -46,17 +46,17 @@ func (j *joiner) Init(ctx context.Context) (already bool, err error) {
 	if begun := j.identity.get().Cluster; begun != "" {
 		return false, hint.New("this host has begun to join cluster "+begun, "type the `vipd join` command again, or `vipd leave` to give that up")
 	}
-	return false, j.found(ctx)
+	return false, j.createCluster(ctx)
 }
 
-// found bootstraps a single-member cluster.
-func (j *joiner) found(ctx context.Context) error {
+// createCluster bootstraps a single-member cluster.
+func (j *joiner) createCluster(ctx context.Context) error {
 	id := datadir.NewID()
 	authority, credentials, err := newAuthority(id, string(j.self))
 	if err != nil {
 		return err
 	}
-	if err := j.adopt(id, credentials, cluster.Claim{ID: string(j.self), Number: 1, Addresses: j.claims.get()}); err != nil {
+	if err := j.saveMembership(id, credentials, cluster.Claim{ID: string(j.self), Number: 1, Addresses: j.claims.get()}); err != nil {
 		return err
 	}
 	only := raft.Configuration{Servers: []raft.Server{{ID: j.self, Address: raft.ServerAddress(j.address.String())}}}
@@ -98,11 +98,11 @@ func (j *joiner) establish(ctx context.Context, id string, a trust.Authority) er
 	return nil
 }
 
-// resumeFounding completes a bootstrap that was killed before the CA was
+// resumeBootstrap completes a bootstrap that was killed before the CA was
 // committed.
-func (j *joiner) resumeFounding(ctx context.Context) error {
+func (j *joiner) resumeBootstrap(ctx context.Context) error {
 	return j.membership.change(ctx, func() error {
-		if err := j.replicator.settled(ctx); err != nil || j.machine.State().Cluster != "" {
+		if err := j.replicator.barrier(ctx); err != nil || j.machine.State().Cluster != "" {
 			return err
 		}
 		id := j.identity.get().Cluster
@@ -136,8 +136,8 @@ func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, er
 	if own, _ := withPort(peer); own == j.address.String() {
 		return false, hint.New(peer+" is this host itself", "name another host, one that is a member")
 	}
-	j.entering.Lock()
-	defer j.entering.Unlock()
+	j.joinMu.Lock()
+	defer j.joinMu.Unlock()
 	if j.isMember() {
 		return j.joinAgain(ctx, peer)
 	}
@@ -157,7 +157,7 @@ func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, er
 	if j.identity.get().Credentials == nil {
 		return false, errNoToken
 	}
-	return false, j.enter(ctx, peer)
+	return false, j.requestAdmission(ctx, peer)
 }
 
 // joinAgain is Join on a host that is a member of a cluster.
@@ -172,10 +172,10 @@ func (j *joiner) joinAgain(ctx context.Context, peer string) (already bool, err 
 		}
 		return false, err
 	}
-	if j.hasVote(j.self) && slices.Contains(info.Voters, j.self) {
+	if j.isVoter(j.self) && slices.Contains(info.Voters, j.self) {
 		return true, nil
 	}
-	return true, j.enter(ctx, peer) // this host is not a voter yet, or was removed
+	return true, j.requestAdmission(ctx, peer) // this host is not a voter yet, or was removed
 }
 
 // enrol obtains a join certificate from the cluster of peer.
@@ -198,25 +198,25 @@ func (j *joiner) enrol(ctx context.Context, as client, peer string, a enrolReque
 		return err
 	}
 	a.ID, a.Name, a.Detect = string(j.self), j.name, j.detect()
-	var answer enrolled
-	if err := j.peers.duringElections(ctx, func() (err error) { answer, err = apiEnrol.callAs(ctx, as, peer, a); return err }); err != nil {
+	var answer enrolResponse
+	if err := j.peers.retryWithoutLeader(ctx, func() (err error) { answer, err = apiEnrol.callAs(ctx, as, peer, a); return err }); err != nil {
 		return err
 	}
 	credentials, err := request.Credentials(answer.Certificate)
 	if err != nil {
 		return fmt.Errorf("the certificate that %s has made: %w", peer, err)
 	}
-	return j.adopt(answer.Cluster, credentials, cluster.Claim{})
+	return j.saveMembership(answer.Cluster, credentials, cluster.Claim{})
 }
 
-// enter asks the leader to admit this host, which must have a certificate.
-func (j *joiner) enter(ctx context.Context, peer string) error {
+// requestAdmission asks the leader to admit this host, which must have a certificate.
+func (j *joiner) requestAdmission(ctx context.Context, peer string) error {
 	me := j.reporter.reported()
-	var answer joined
-	if err := j.peers.duringElections(ctx, func() (err error) { answer, err = apiJoin.call(ctx, j.peers, peer, me); return err }); err != nil {
+	var answer joinResponse
+	if err := j.peers.retryWithoutLeader(ctx, func() (err error) { answer, err = apiJoin.call(ctx, j.peers, peer, me); return err }); err != nil {
 		return err
 	}
-	if !j.changed.until(ctx, func() bool { return j.hasVote(j.self) || answer.Waiting && j.isMember() }) {
+	if !j.changed.until(ctx, func() bool { return j.isVoter(j.self) || answer.Waiting && j.isMember() }) {
 		return fmt.Errorf("wait to be told of the vote: %w", context.Cause(ctx))
 	}
 	// Raft knows the members before the replicated state has their names, which
@@ -227,10 +227,10 @@ func (j *joiner) enter(ctx context.Context, peer string) error {
 	return nil
 }
 
-// adopt persists this host's cluster, credentials and granted claim. It fails
+// saveMembership persists this host's cluster, credentials and granted claim. It fails
 // if the host has another cluster's log, whose entries could be mistaken for
 // the new cluster's where the terms match.
-func (j *joiner) adopt(cluster string, credentials *trust.Credentials, granted cluster.Claim) error {
+func (j *joiner) saveMembership(cluster string, credentials *trust.Credentials, granted cluster.Claim) error {
 	return j.identity.change(func(id *datadir.Identity) error {
 		if id.Cluster != cluster && len(j.view.Configuration().Servers) > 0 {
 			return hint.New("the data directory has the log of another cluster", "if a `vipd recover` was broken off, repeat it; if not, stop vipd, empty the data directory and start vipd")
@@ -255,13 +255,13 @@ func (j *joiner) Removable(ctx context.Context, name string) error {
 // It first calls makeWay, which must hand over every group that this host
 // leads. Until Leave returns, this host does not preempt, or it would take back
 // what it just handed over.
-func (j *joiner) Leave(ctx context.Context, makeWay func(context.Context) error) error {
+func (j *joiner) Leave(ctx context.Context, handOverAll func(context.Context) error) error {
 	if !j.isMember() && j.identity.get().Cluster == "" {
 		return cluster.ErrNotMember
 	}
 	j.host.leaving.Store(true)
 	defer j.host.leaving.Store(false)
-	if err := makeWay(ctx); err != nil {
+	if err := handOverAll(ctx); err != nil {
 		return err
 	}
 	// Ask even if this host is no longer in the configuration, since that may not
@@ -281,25 +281,25 @@ func (j *joiner) askToLeave(ctx context.Context) error {
 	if servers := j.view.Configuration().Servers; len(servers) == 1 && servers[0].ID == j.self {
 		return hint.New("this host is the last member", "to give the cluster up, stop vipd and empty the data directory")
 	}
-	return j.peers.duringElections(ctx, func() error {
+	return j.peers.retryWithoutLeader(ctx, func() error {
 		err := apiLeave.callLeader(ctx, j.peers, string(j.self))
 		// strange means that all other members seem to be in another cluster,
 		// because this host was removed and the CA rotated afterwards. An
 		// object-store witness answers no RPCs.
-		strange := true
+		allForeign := true
 		for _, s := range j.view.Configuration().Servers {
 			if err == nil || errors.Is(err, cluster.ErrRemoved) {
 				return nil
 			}
 			if s.ID != j.self && !lease.IsStored(s.ID) {
 				err = apiLeave.call(ctx, j.peers, string(s.Address), string(j.self))
-				strange = strange && errors.Is(err, trust.ErrNotOfCluster)
+				allForeign = allForeign && errors.Is(err, trust.ErrNotOfCluster)
 			}
 		}
 		// A host that still hears from a leader was not removed; the RPC just raced
 		// with a CA rotation.
 		heard, _ := j.protocol.LastHeard()
-		if strange && j.now().Sub(heard) > j.detect() || errors.Is(err, cluster.ErrRemoved) {
+		if allForeign && j.now().Sub(heard) > j.detect() || errors.Is(err, cluster.ErrRemoved) {
 			return nil
 		}
 		return err

@@ -35,7 +35,7 @@ func TestACallToAMemberEndsWithoutAnAnswer(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		for r, want := range map[route]time.Duration{route(apiReport): 2 * time.Second, route(apiClaim): 2 * time.Second, route(apiLead): callTimeout} {
-			ctx, cancel := hosts[1].node.peers.asMember().limited(t.Context(), hosts[0].cfg.Address.String(), r)
+			ctx, cancel := hosts[1].node.peers.asMember().callContext(t.Context(), hosts[0].cfg.Address.String(), r)
 			began := time.Now()
 			<-ctx.Done()
 			if took := time.Since(began); took != want {

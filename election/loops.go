@@ -15,8 +15,8 @@ import (
 
 // The methods in this file run on every host.
 
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
+// sleep waits for d. It returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -73,7 +73,7 @@ func (n *Node) watchLease(ctx context.Context) {
 				if err := n.Holders.record(ctx, term); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
 					n.log.Warn("the change of holder is not in the history", zap.Uint64("term", term), zap.Error(err))
 				}
-				_ = n.membership.inheritFreeze(ctx) // before anybody preempts; keepFollowing retries
+				_ = n.membership.inheritFreeze(ctx) // before anybody preempts; syncMembersLoop retries
 			})
 		}
 		wait := lease.Left - n.nearEnd()
@@ -105,7 +105,7 @@ func (n *Node) watchLease(ctx context.Context) {
 // out.
 func (n *Node) keepConnected(ctx context.Context) {
 	another := func() time.Duration { return 5*time.Second + time.Duration(rand.Int63n(int64(10*time.Second))) } //nolint:gosec // no secret
-	for pause(ctx, another()) {
+	for sleep(ctx, another()) {
 		for _, s := range n.view.Configuration().Servers {
 			if s.ID != n.self && !lease.IsStored(s.ID) {
 				n.calls.Warm(s.Address)

@@ -30,13 +30,13 @@ func (r *reporter) WhyLost() string {
 		pause := l.Noticed.Sub(slices.Max(append(slices.Collect(maps.Values(l.Acked)), l.Looked)))
 		return fmt.Sprintf("this host did nothing for about %d ms: vipd was frozen, or the hypervisor or too much load left it no processor time", pause.Milliseconds())
 	default:
-		return r.silentAt(l)
+		return r.describeUnreachable(l)
 	}
 }
 
-// silentAt names the voters whose acknowledgements were too old to sustain the
+// describeUnreachable names the voters whose acknowledgements were too old to sustain the
 // lease, or returns "" if there are none.
-func (r *reporter) silentAt(l lease.Loss) string {
+func (r *reporter) describeUnreachable(l lease.Loss) string {
 	var silent []string
 	for _, id := range r.view.Voters() {
 		// A member with no acknowledgement in this term has been unreachable at
@@ -44,7 +44,7 @@ func (r *reporter) silentAt(l lease.Loss) string {
 		heard := max(l.Acked[id], r.protocol.LedSince())
 		if id != r.self && heard.Add(r.protocol.Length()) <= l.Ended {
 			_, m, _ := r.find(string(id))
-			silent = append(silent, fmt.Sprintf("%s since %s", m.Name, r.clock(heard)))
+			silent = append(silent, fmt.Sprintf("%s since %s", m.Name, r.formatInstant(heard)))
 		}
 	}
 	if len(silent) == 0 {
@@ -53,9 +53,9 @@ func (r *reporter) silentAt(l lease.Loss) string {
 	return "no answer from " + strings.Join(silent, " and ") + ": look at the network of this host, and whether the others run"
 }
 
-// clock formats an instant as local wall-clock time, with the date if it was
+// formatInstant formats an instant as local wall-clock time, with the date if it was
 // long ago.
-func (r *reporter) clock(at lease.Instant) string {
+func (r *reporter) formatInstant(at lease.Instant) string {
 	ago := r.now().Sub(at)
 	if layout := "15:04:05.000"; ago < 12*time.Hour {
 		return time.Now().Add(-ago).Format(layout)

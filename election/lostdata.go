@@ -49,7 +49,7 @@ func lostMembers(s cluster.Status, foreign func(address string) error, forms boo
 		switch {
 		case m.ID == s.ID || why == nil:
 		case errors.Is(why, trust.ErrLostData):
-			lost = append(lost, fmt.Sprintf("%s has lost its data: the host at %s belongs to no cluster; %s", m.Name, m.Address, wayBack(s, forms)))
+			lost = append(lost, fmt.Sprintf("%s has lost its data: the host at %s belongs to no cluster; %s", m.Name, m.Address, rejoinHint(s, forms)))
 		case s.Leader.ID != "":
 			lost = append(lost, fmt.Sprintf("ANOTHER CLUSTER answers at %s, the address of %s. If it has the same floating addresses, there may be two holders: stop vipd there at once, empty its data directory, start vipd, and type what `vipd token create` on a member prints; if it is a strange host, `vipd remove %s`", m.Address, m.Name, m.Name))
 		}
@@ -57,8 +57,8 @@ func lostMembers(s cluster.Status, foreign func(address string) error, forms boo
 	return lost
 }
 
-// wayBack says how a member that has lost its data can rejoin.
-func wayBack(s cluster.Status, forms bool) string {
+// rejoinHint says how a member that has lost its data can rejoin.
+func rejoinHint(s cluster.Status, forms bool) string {
 	switch {
 	case s.Leader.ID == "":
 		return "it can join again when there is a leader: start the members that are off; if a majority has lost its data, see `vipd recover --help`"

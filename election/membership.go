@@ -31,7 +31,7 @@ type roster struct {
 }
 
 // change runs f exclusively of other membership changes. f may call
-// [membership.step] and [membership.rest].
+// [membership.step] and [membership.awaitStepInterval].
 func (r *membership) change(ctx context.Context, f func() error) error {
 	select {
 	case r.changing <- struct{}{}:
@@ -48,17 +48,17 @@ func (r *membership) change(ctx context.Context, f func() error) error {
 // leader's lease has expired too.
 func (r *membership) step(ctx context.Context, f func() raft.IndexFuture) error {
 	defer r.guard.Attend()()
-	if err := r.rest(ctx); err != nil {
+	if err := r.awaitStepInterval(ctx); err != nil {
 		return err
 	}
 	defer func() { r.last = r.now() }()
-	return r.replicator.confirmed(ctx, f())
+	return r.replicator.awaitFuture(ctx, f())
 }
 
-// rest waits until T after this member's last step, and at least for the moment
+// awaitStepInterval waits until T after this member's last step, and at least for the moment
 // that Raft needs after Attend. It fails if ctx is done.
-func (r *membership) rest(ctx context.Context) error {
-	pause(ctx, max(r.last.Add(r.protocol.Bound()).Sub(r.now()), time.Millisecond))
+func (r *membership) awaitStepInterval(ctx context.Context) error {
+	sleep(ctx, max(r.last.Add(r.protocol.Bound()).Sub(r.now()), time.Millisecond))
 	return context.Cause(ctx) // do not start a step that nobody waits for
 }
 

@@ -31,7 +31,7 @@ func (*namedGroup) load() {}
 func (*namedGroup) route(*router) {}
 
 func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *sync.WaitGroup, _ *router) {
-	g.Go(func() error { r.keepFollowing(ctx); return nil })
+	g.Go(func() error { r.syncMembersLoop(ctx); return nil })
 }
 
 func (r *namedGroup) close() { r.host.groups.remove(r.raftGroup) }
@@ -44,7 +44,7 @@ func (r *namedGroup) removeData() error {
 
 // mayVote allows only the cluster's voters.
 func (r *namedGroup) mayVote(waiting []raft.ServerID) []raft.ServerID {
-	return slices.DeleteFunc(waiting, func(id raft.ServerID) bool { return !r.cluster.hasVote(id) })
+	return slices.DeleteFunc(waiting, func(id raft.ServerID) bool { return !r.cluster.isVoter(id) })
 }
 
 func (r *namedGroup) witness() cluster.Witness { return r.host.witness().For(r.group.ID) }
@@ -57,15 +57,15 @@ func (r *namedGroup) setPaused(id *datadir.Identity, paused bool) { setPausedIn(
 
 func (*namedGroup) reportedGroups() []string { return nil }
 
-// keepFollowing keeps the group's membership in sync with the cluster's while
+// syncMembersLoop keeps the group's membership in sync with the cluster's while
 // this host leads the group.
-func (r *namedGroup) keepFollowing(ctx context.Context) {
+func (r *namedGroup) syncMembersLoop(ctx context.Context) {
 	for {
 		changed := r.cluster.changed.wait()
 		if r.leading() {
-			err := errors.Join(r.inheritFreeze(ctx), r.change(ctx, func() error { return r.follow(ctx) }))
+			err := errors.Join(r.inheritFreeze(ctx), r.change(ctx, func() error { return r.syncMembers(ctx) }))
 			if err == nil {
-				err = r.endRemovals(ctx)
+				err = r.finishRemovals(ctx)
 			}
 			if err != nil && !errors.Is(err, cluster.ErrNoLeader) {
 				r.log.Debug("the group does not have the members of the cluster yet", zap.Error(err))
@@ -80,11 +80,11 @@ func (r *namedGroup) keepFollowing(ctx context.Context) {
 	}
 }
 
-// follow reconciles the group's membership with the cluster's, one step at a
+// syncMembers reconciles the group's membership with the cluster's, one step at a
 // time. It goes by the cluster's committed state, in which a member is recorded
 // after the step that added it, and recorded as removed after the step that
 // removed it. A leader that is about to be removed steps down.
-func (r *namedGroup) follow(ctx context.Context) error {
+func (r *namedGroup) syncMembers(ctx context.Context) error {
 	st := r.cluster.machine.State()
 	if st.Leaving == string(r.self) {
 		r.protocol.Abdicate(r.raft.CurrentTerm())
@@ -103,7 +103,7 @@ func (r *namedGroup) follow(ctx context.Context) error {
 	}
 	for _, m := range st.Members {
 		id, address := raft.ServerID(m.ID), raft.ServerAddress(m.Address)
-		if !r.cluster.isIn(id) || m.ID == st.Leaving {
+		if !r.cluster.inConfiguration(id) || m.ID == st.Leaving {
 			continue
 		}
 		if lease.IsStored(id) {
@@ -111,7 +111,7 @@ func (r *namedGroup) follow(ctx context.Context) error {
 				return err
 			}
 		}
-		if r.isIn(id) {
+		if r.inConfiguration(id) {
 			continue
 		}
 		r.admitted.Store(id, r.now())
@@ -131,7 +131,7 @@ func (r *namedGroup) follow(ctx context.Context) error {
 // followWitness creates the object for a witness that is not in the group yet,
 // and commits its member record, since no host reports for it.
 func (r *namedGroup) followWitness(ctx context.Context, id raft.ServerID) error {
-	if !r.isIn(id) {
+	if !r.inConfiguration(id) {
 		if err := r.membership.witness.prepare(ctx); err != nil {
 			return fmt.Errorf("make the object of the witness for this group: %w", err)
 		}

@@ -206,7 +206,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return n.protocol.Run(ctx, n.raft, n.log) })
 	g.Go(func() error { n.watchLease(ctx); return nil })
-	g.Go(func() error { n.keepReported(ctx); return nil })
+	g.Go(func() error { n.reportLoop(ctx); return nil })
 	g.Go(func() error { n.watch(ctx); return nil })
 	g.Go(func() error { n.downtimeTracker.run(ctx); return nil })
 	g.Go(func() error { n.Witness.run(ctx); return nil })
@@ -234,8 +234,8 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 // [Node.Run] and [Node.Close]. It blocks for at most 2 T or two seconds,
 // whichever is shorter. It does nothing unless another member is the leader.
 func (n *Node) Part(ctx context.Context) {
-	n.reporter.part(ctx)
-	n.downtimeTracker.part(ctx)
+	n.reporter.reportStopped(ctx)
+	n.downtimeTracker.finalReport(ctx)
 }
 
 // Close gives up the lease, stops Raft and closes all files. If this host has

@@ -257,7 +257,7 @@ func TestWhoAnswersAtTheAddressOfAMemberIsNotTakenForIt(t *testing.T) {
 		w.mu.Lock()
 		w.listeners["10.11.12.6:7600"] = w.listeners["10.11.12.7:7600"]
 		w.mu.Unlock()
-		if err := hosts[0].calls(hosts[2], trust.Raft); !errors.Is(err, errAnother) {
+		if err := hosts[0].calls(hosts[2], trust.Raft); !errors.Is(err, errUnexpectedPeer) {
 			t.Errorf("got %v", err)
 		}
 		haltAll(t, append(hosts[:2], thief))

@@ -36,7 +36,7 @@ func (p *peers) asMember() client { return p.as(trust.Members, p.keys()) }
 
 // callLeader calls the leader that this host knows.
 func (p *peers) callLeader(ctx context.Context, r route, in, out any) error {
-	if err := p.belongs(); err != nil {
+	if err := p.checkMember(); err != nil {
 		return err
 	}
 	address := p.view.Leader()
@@ -50,8 +50,8 @@ func (p *peers) callLeader(ctx context.Context, r route, in, out any) error {
 	return err
 }
 
-// belongs returns an error if this host is not in a cluster.
-func (p *peers) belongs() error {
+// checkMember returns an error if this host is not in a cluster.
+func (p *peers) checkMember() error {
 	switch {
 	case p.host.identity.get().Cluster == "":
 		return cluster.ErrNotMember
@@ -61,16 +61,16 @@ func (p *peers) belongs() error {
 	return nil
 }
 
-// duringElections retries f while it fails for lack of a leader, for at most
+// retryWithoutLeader retries f while it fails for lack of a leader, for at most
 // commitTimeout, so that a membership change survives a leader failure. f must
 // be idempotent.
-func (p *peers) duringElections(ctx context.Context, f func() error) error {
+func (p *peers) retryWithoutLeader(ctx context.Context, f func() error) error {
 	trying, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	for {
 		err := f()
-		_, away := errors.AsType[*leaderAway](err)
-		if !away && !errors.Is(err, cluster.ErrNoLeader) || !pause(trying, p.detect()/5) {
+		_, away := errors.AsType[*leaderUnreachableError](err)
+		if !away && !errors.Is(err, cluster.ErrNoLeader) || !sleep(trying, p.detect()/5) {
 			return err
 		}
 	}

@@ -32,14 +32,14 @@ type PKI struct {
 }
 
 const (
-	rootWarning   = 365 * 24 * time.Hour // the CA is rotated this long before it expires
-	trustInterval = 10 * time.Second     // how often [PKI.keep] runs without a signal
+	rotateBeforeExpiry = 365 * 24 * time.Hour // the CA is rotated this long before it expires
+	trustInterval      = 10 * time.Second     // how often [PKI.maintain] runs without a signal
 )
 
-// keep renews this host's certificate as needed and closes connections to hosts
+// maintain renews this host's certificate as needed and closes connections to hosts
 // that are no longer trusted. On the leader, it also completes pending removals
 // and CA rotations.
-func (p *PKI) keep(ctx context.Context) {
+func (p *PKI) maintain(ctx context.Context) {
 	for {
 		if err := p.renew(); err != nil {
 			p.log.Warn("the certificate of this host can't be renewed", zap.Error(err))
@@ -119,7 +119,7 @@ func (p *PKI) Rotate(ctx context.Context) error {
 }
 
 func (p *PKI) rotateFrom(ctx context.Context, before trust.Authority) error {
-	if err := p.peers.duringElections(ctx, func() error { return apiRotate.callLeader(ctx, p.peers, before.Fingerprint()) }); err != nil {
+	if err := p.peers.retryWithoutLeader(ctx, func() error { return apiRotate.callLeader(ctx, p.peers, before.Fingerprint()) }); err != nil {
 		return err
 	}
 	if !p.changed.until(ctx, func() bool { a := p.machine.State().Authority; return !a.Changing() && !a.Equal(before) }) {
@@ -173,7 +173,7 @@ func (p *PKI) CreateToken(ctx context.Context, u cluster.Use) (text string, t cl
 		return "", t, err
 	}
 	var made newToken
-	err = p.peers.duringElections(ctx, func() (err error) {
+	err = p.peers.retryWithoutLeader(ctx, func() (err error) {
 		made, err = apiToken.callLeader(ctx, p.peers, tokenRequest{u, p.name})
 		return err
 	})

@@ -166,16 +166,16 @@ func TestWhoGuessesTokensHasToWait(t *testing.T) {
 		honest.start()
 		wrong, _ := trust.ParseToken(hosts[0].token())
 		wrong.Secret = strings.Repeat("x", len(wrong.Secret))
-		for i := range maxGuesses + 1 {
+		for i := range maxFailedJoins + 1 {
 			_, err := guesser.node.Join(t.Context(), "10.11.12.4", wrong.Text())
-			if limited := err != nil && strings.Contains(err.Error(), "too many attempts"); limited != (i == maxGuesses) {
+			if limited := err != nil && strings.Contains(err.Error(), "too many attempts"); limited != (i == maxFailedJoins) {
 				t.Errorf("attempt %d: %v", i+1, err)
 			}
 		}
 		if _, err := honest.join(hosts[0]); err != nil {
 			t.Errorf("another host: %v", err)
 		}
-		time.Sleep(guessing)
+		time.Sleep(joinLimitWindow)
 		if _, err := guesser.join(hosts[0]); err != nil {
 			t.Errorf("a minute later: %v", err)
 		}
@@ -218,9 +218,9 @@ func TestWhatNoHostWouldSayIsNotToldToTheLog(t *testing.T) {
 				token, _ := trust.ParseToken(hosts[0].token())
 				as := hosts[1].node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
 				before := logs.Len()
-				for i := range maxGuesses + 1 {
+				for i := range maxFailedJoins + 1 {
 					err := as.callLeader(t.Context(), "10.11.12.4", route(apiEnrol), a, new(none))
-					if limited := err != nil && strings.Contains(err.Error(), "too many attempts"); err == nil || limited != (i == maxGuesses) {
+					if limited := err != nil && strings.Contains(err.Error(), "too many attempts"); err == nil || limited != (i == maxFailedJoins) {
 						t.Errorf("attempt %d: %v", i+1, err)
 					}
 				}
@@ -366,7 +366,7 @@ func TestAFounderThatDiedBeforeItsCAWasOnRecordMakesAnother(t *testing.T) {
 			t.Fatal(err)
 		}
 		only := raft.Configuration{Servers: []raft.Server{{ID: first.node.self, Address: "10.11.12.4:7600"}}}
-		if err := errors.Join(first.node.adopt("c", credentials, cluster.Claim{}), first.node.raft.BootstrapCluster(only).Error(), first.halt()); err != nil {
+		if err := errors.Join(first.node.saveMembership("c", credentials, cluster.Claim{}), first.node.raft.BootstrapCluster(only).Error(), first.halt()); err != nil {
 			t.Fatal(err)
 		}
 		first.start()
@@ -481,7 +481,7 @@ func TestTheCAIsReplacedByItselfLongBeforeItEnds(t *testing.T) {
 			t.Fatal(err)
 		}
 		only := raft.Configuration{Servers: []raft.Server{{ID: h.node.self, Address: "10.11.12.4:7600"}}}
-		err = errors.Join(h.node.adopt("c", credentials, cluster.Claim{}), h.node.raft.BootstrapCluster(only).Error(), h.node.awaitLeader(t.Context()))
+		err = errors.Join(h.node.saveMembership("c", credentials, cluster.Claim{}), h.node.raft.BootstrapCluster(only).Error(), h.node.awaitLeader(t.Context()))
 		if err == nil {
 			err = h.node.establish(t.Context(), "c", aged)
 		}
@@ -490,7 +490,7 @@ func TestTheCAIsReplacedByItselfLongBeforeItEnds(t *testing.T) {
 		}
 		await(t, "there is another CA", func() bool {
 			tr := h.node.PKI.Trust()
-			return !tr.Rotating && tr.Authority != aged.Fingerprint() && time.Until(h.node.machine.State().Authority.Ends()) > rootWarning
+			return !tr.Rotating && tr.Authority != aged.Fingerprint() && time.Until(h.node.machine.State().Authority.Ends()) > rotateBeforeExpiry
 		})
 		haltAll(t, []*host{h})
 	})

@@ -32,18 +32,18 @@ type raftGroup struct {
 	now     func() lease.Instant
 	log     *zap.Logger
 
-	earlier     func() map[string]string // member names by ID, from the log at startup
-	machine     *cluster.Machine
-	view        *lease.View
-	protocol    *lease.Protocol
-	guard       *lease.Guard // nil until the node has started, like [raftGroup.raft]
-	raft        *raft.Raft
-	calls       *transport.Transport
-	leaderPeers *peers // for calls from the cluster's leader to that of a named group; else nil
-	data        *datadir.Store
-	settings    atomic.Pointer[Settings]
-	changed     broadcast // sent when the replicated state, raft's state, the leader or the lease changes
-	admitted    sync.Map  // raft.ServerID → lease.Instant: when this leader admitted the member
+	namesAtStart func() map[string]string // member names by ID, from the log at startup
+	machine      *cluster.Machine
+	view         *lease.View
+	protocol     *lease.Protocol
+	guard        *lease.Guard // nil until the node has started, like [raftGroup.raft]
+	raft         *raft.Raft
+	calls        *transport.Transport
+	leaderPeers  *peers // for calls from the cluster's leader to that of a named group; else nil
+	data         *datadir.Store
+	settings     atomic.Pointer[Settings]
+	changed      broadcast // sent when the replicated state, raft's state, the leader or the lease changes
+	admitted     sync.Map  // raft.ServerID → lease.Instant: when this leader admitted the member
 }
 
 // detect returns this host's current T.
@@ -66,17 +66,17 @@ func (m *raftGroup) leader() raft.ServerID {
 	return id
 }
 
-// isIn reports whether id is in this host's latest Raft configuration.
-func (m *raftGroup) isIn(id raft.ServerID) bool {
+// inConfiguration reports whether id is in this host's latest Raft configuration.
+func (m *raftGroup) inConfiguration(id raft.ServerID) bool {
 	return slices.ContainsFunc(m.view.Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 }
 
 // isMember reports whether this host is in its own latest Raft configuration.
-func (m *raftGroup) isMember() bool { return m.isIn(m.self) }
+func (m *raftGroup) isMember() bool { return m.inConfiguration(m.self) }
 
-// hasVote reports whether id is a voter in this host's latest Raft
+// isVoter reports whether id is a voter in this host's latest Raft
 // configuration.
-func (m *raftGroup) hasVote(id raft.ServerID) bool { return slices.Contains(m.view.Voters(), id) }
+func (m *raftGroup) isVoter(id raft.ServerID) bool { return slices.Contains(m.view.Voters(), id) }
 
 // find looks up a member by name or ID.
 func (m *raftGroup) find(who string) (raft.Server, cluster.Member, bool) {
@@ -85,7 +85,7 @@ func (m *raftGroup) find(who string) (raft.Server, cluster.Member, bool) {
 		found, ok := st.Member(string(s.ID))
 		if !ok {
 			found = cluster.Member{ID: string(s.ID), Name: string(s.Address), Address: string(s.Address), Able: true, Healthy: true} // nothing is known yet
-			if name := m.earlier()[found.ID]; name != "" {
+			if name := m.namesAtStart()[found.ID]; name != "" {
 				found.Name = name
 			}
 			if lease.IsStored(s.ID) {
@@ -168,13 +168,13 @@ func (m *raftGroup) grace() time.Duration {
 func (m *raftGroup) order() []raft.ServerID {
 	_, lost := m.protocol.LastHeard()
 	ids := slices.DeleteFunc(m.view.Voters(), func(id raft.ServerID) bool { return id == lost })
-	slices.SortFunc(ids, m.comparing(lost))
+	slices.SortFunc(ids, m.successorOrder(lost))
 	return ids
 }
 
-// comparing returns a comparator that ranks members as successors of holder,
+// successorOrder returns a comparator that ranks members as successors of holder,
 // see [cluster.Compare].
-func (m *raftGroup) comparing(holder raft.ServerID) func(a, b raft.ServerID) int {
+func (m *raftGroup) successorOrder(holder raft.ServerID) func(a, b raft.ServerID) int {
 	st := m.machine.State()
 	known := func(id raft.ServerID) cluster.Member {
 		found, _ := st.Member(string(id))
@@ -196,19 +196,19 @@ func (m *raftGroup) isPair(voters []raft.ServerID) bool {
 	})
 }
 
-// formingTime is how long two hosts may be the only voters before a warning is
+// pairWarningDelay is how long two hosts may be the only voters before a warning is
 // logged. That state is briefly normal during bootstrap.
-const formingTime = time.Minute
+const pairWarningDelay = time.Minute
 
 // watch warns if two hosts are the only voters. On the leader, it also logs
 // when members become unreachable and when they return.
 func (m *raftGroup) watch(ctx context.Context) {
 	// more is the last time at which the voters were not such a pair.
 	silent, told, more := make(map[raft.ServerID]bool), false, m.now()
-	for m.rest(ctx, coalesce.Wait(max(m.detect(), time.Second))) {
+	for m.sleepDetectingStall(ctx, coalesce.Wait(max(m.detect(), time.Second))) {
 		if voters := m.view.Voters(); !m.knowsAll(voters) || !m.isPair(voters) {
 			told, more = false, m.now()
-		} else if !told && m.now().Sub(more) > formingTime {
+		} else if !told && m.now().Sub(more) > pairWarningDelay {
 			told = true
 			m.log.Warn("two hosts have the only votes: the loss of either stops the service; add a third host, or a witness")
 		}
@@ -234,11 +234,11 @@ func (m *raftGroup) watch(ctx context.Context) {
 	}
 }
 
-// rest is like [pause], and logs a stall of this process if the sleep took much
+// sleepDetectingStall is like [sleep], and logs a stall of this process if the sleep took much
 // too long.
-func (m *raftGroup) rest(ctx context.Context, d time.Duration) bool {
+func (m *raftGroup) sleepDetectingStall(ctx context.Context, d time.Duration) bool {
 	began := m.now()
-	goesOn := pause(ctx, d)
+	goesOn := sleep(ctx, d)
 	if late := m.now().Sub(began) - d; late > m.detect()/2 {
 		event.Stalled.Debug(m.log, zap.Duration("for", late))
 	}

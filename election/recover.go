@@ -86,7 +86,7 @@ func (r *Recovery) read() error {
 	if err := r.replay(); err != nil {
 		return err
 	}
-	r.sort(members.Servers, id.ID)
+	r.splitMembers(members.Servers, id.ID)
 	r.stored = witnessSuffices(members)
 	if r.Self.ID == "" {
 		return hint.New("this host is no voting member of its cluster, so it may lack what the others agreed on", "recover on a host that is one; if none is left, stop vipd here, empty the data directory, start vipd, and form the cluster anew")
@@ -134,9 +134,9 @@ func (r *Recovery) replay() error {
 	return nil
 }
 
-// sort separates this host from the other members. Its ID may already be new,
+// splitMembers separates this host from the other members. Its ID may already be new,
 // after an interrupted recovery.
-func (r *Recovery) sort(servers []raft.Server, self string) {
+func (r *Recovery) splitMembers(servers []raft.Server, self string) {
 	for _, s := range servers {
 		m, known := r.machine.State().Member(string(s.ID))
 		if !known {
@@ -160,7 +160,7 @@ func (r *Recovery) sort(servers []raft.Server, self string) {
 // responds. If it is interrupted, this host belongs to no cluster until it is
 // run again.
 func (r *Recovery) Perform(ctx context.Context, lost []string) (founded string, err error) {
-	if err := r.agree(lost); err != nil {
+	if err := r.checkLostList(lost); err != nil {
 		return "", err
 	}
 	groups, err := r.openGroups()
@@ -169,7 +169,7 @@ func (r *Recovery) Perform(ctx context.Context, lost []string) (founded string, 
 		return "", err
 	}
 	r.stored = r.stored && !slices.ContainsFunc(groups, r.needsAnotherHost)
-	if err := r.silent(ctx); err != nil {
+	if err := r.checkUnreachable(ctx); err != nil {
 		return "", err
 	}
 	self := datadir.Identity{ID: datadir.NewID(), Machine: r.cfg.Machine, Cluster: datadir.NewID(), Detect: r.cfg.Detect, Timing: r.timing}
@@ -181,14 +181,14 @@ func (r *Recovery) Perform(ctx context.Context, lost []string) (founded string, 
 	if err := r.store.SetIdentity(self); err != nil {
 		return "", fmt.Errorf("record the new cluster: %w", err)
 	}
-	if err := r.found(self, authority, groups); err != nil {
+	if err := r.createCluster(self, authority, groups); err != nil {
 		return "", hint.New(fmt.Sprintf("write the new cluster: %v", err), "this host is a member of none now; repeat the command")
 	}
 	return self.Cluster, nil
 }
 
-// agree returns an error unless lost names exactly the other members.
-func (r *Recovery) agree(lost []string) error {
+// checkLostList returns an error unless lost names exactly the other members.
+func (r *Recovery) checkLostList(lost []string) error {
 	if len(r.Others) == 0 {
 		return hint.New("this host is the only member: there is nothing to recover", "start vipd")
 	}
@@ -208,11 +208,11 @@ func (r *Recovery) agree(lost []string) error {
 	return nil
 }
 
-// silent returns an error if any other member responds.
-func (r *Recovery) silent(ctx context.Context) error {
+// checkUnreachable returns an error if any other member responds.
+func (r *Recovery) checkUnreachable(ctx context.Context) error {
 	for _, m := range r.Others {
 		if m.Address == cluster.StoredAddress {
-			if err := r.withoutWitness(ctx); err != nil {
+			if err := r.checkWitnessLost(ctx); err != nil {
 				return err
 			}
 			continue
@@ -229,9 +229,9 @@ func (r *Recovery) silent(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// withoutWitness returns an error if this host can read the witness's object
+// checkWitnessLost returns an error if this host can read the witness's object
 // and forms a quorum with it.
-func (r *Recovery) withoutWitness(ctx context.Context) error {
+func (r *Recovery) checkWitnessLost(ctx context.Context) error {
 	w := r.machine.State().Witness
 	if r.cfg.Store == nil || w.ID == "" || !r.stored {
 		return nil

@@ -59,12 +59,12 @@ func closeAll(logs []oldLog) (err error) {
 	return err
 }
 
-// found makes self the only member of the new cluster and its groups. The
+// createCluster makes self the only member of the new cluster and its groups. The
 // cluster's log is rewritten last, so that the recovery can be repeated until
 // then.
-func (r *Recovery) found(self datadir.Identity, authority trust.Authority, groups []oldLog) error {
+func (r *Recovery) createCluster(self datadir.Identity, authority trust.Authority, groups []oldLog) error {
 	for _, g := range groups {
-		if err := r.refound(g.Store, self.ID, func(st *cluster.State) { st.Members = nil }); err != nil {
+		if err := r.rewriteLog(g.Store, self.ID, func(st *cluster.State) { st.Members = nil }); err != nil {
 			return fmt.Errorf("group %s: %w", g.Name, err)
 		}
 		if err := g.SetIdentity(datadir.Identity{ID: self.ID, Cluster: g.ID}); err != nil {
@@ -75,7 +75,7 @@ func (r *Recovery) found(self datadir.Identity, authority trust.Authority, group
 	if err := r.store.SetIdentity(self); err != nil {
 		return err
 	}
-	return r.refound(r.store, self.ID, func(st *cluster.State) {
+	return r.rewriteLog(r.store, self.ID, func(st *cluster.State) {
 		r.Self.ID = self.ID
 		st.Cluster, st.Detect, st.Members = self.Cluster, self.Detect, []cluster.Member{r.Self}
 		st.Authority, st.Tokens, st.Enrolled = authority, nil, nil
@@ -83,9 +83,9 @@ func (r *Recovery) found(self datadir.Identity, authority trust.Authority, group
 	})
 }
 
-// refound makes this host, under a new ID, the only member in a log. change
+// rewriteLog makes this host, under a new ID, the only member in a log. change
 // applies any further changes to the replicated state.
-func (r *Recovery) refound(log *datadir.Store, self string, change func(*cluster.State)) error {
+func (r *Recovery) rewriteLog(log *datadir.Store, self string, change func(*cluster.State)) error {
 	term, err := log.GetUint64([]byte("CurrentTerm"))
 	if err != nil {
 		return fmt.Errorf("read the term: %w", err)
@@ -94,19 +94,19 @@ func (r *Recovery) refound(log *datadir.Store, self string, change func(*cluster
 	only := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(self), Address: address}}}
 	_, wire := raft.NewInmemTransport(address)
 	reason := cluster.Intent{Term: term, Reason: "recovered without " + r.names(), Cause: cluster.ByOperator}
-	return raft.RecoverCluster(r.raftConfig(self), &founding{cluster.NewMachine(nil), reason, change}, log, log, log, wire, only)
+	return raft.RecoverCluster(r.raftConfig(self), &recoveryMachine{cluster.NewMachine(nil), reason, change}, log, log, log, wire, only)
 }
 
-// founding is the state machine of an old log. Its snapshot is the new log's
+// recoveryMachine is the state machine of an old log. Its snapshot is the new log's
 // initial state.
-type founding struct {
+type recoveryMachine struct {
 	*cluster.Machine
 	reason cluster.Intent
 	change func(*cluster.State)
 }
 
 // Snapshot returns the new state.
-func (f *founding) Snapshot() (raft.FSMSnapshot, error) {
+func (f *recoveryMachine) Snapshot() (raft.FSMSnapshot, error) {
 	st := f.State()
 	st.Removed, st.Witness, st.Leaving = nil, cluster.Witness{}, ""
 	f.change(&st)

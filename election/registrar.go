@@ -64,7 +64,7 @@ func (r *registrar) revoke(ctx context.Context, id string) error {
 // complete finishes pending removals and CA rotations, including an earlier
 // leader's. It also bootstraps new groups and marks unused ones dormant.
 func (r *registrar) complete(ctx context.Context) error {
-	return errors.Join(r.roster.endRemovals(ctx), r.endRotation(ctx), r.roster.foundGroups(ctx), r.roster.markDormantGroups(ctx))
+	return errors.Join(r.roster.finishRemovals(ctx), r.endRotation(ctx), r.roster.bootstrapGroups(ctx), r.roster.markDormantGroups(ctx))
 }
 
 // beginRotation adds a new CA next to the current one. It is idempotent: it
@@ -90,8 +90,8 @@ func (r *registrar) endRotation(ctx context.Context) error {
 	a := r.machine.State().Authority
 	switch {
 	case a.IsZero():
-		return r.joiner.resumeFounding(ctx)
-	case !a.Changing() && time.Until(a.Ends()) < rootWarning:
+		return r.joiner.resumeBootstrap(ctx)
+	case !a.Changing() && time.Until(a.Ends()) < rotateBeforeExpiry:
 		return r.beginRotation(ctx, a.Fingerprint())
 	case !a.Changing() || len(r.outdated()) > 0:
 		return nil

@@ -14,9 +14,9 @@ import (
 
 // The methods in this file track whether this host was removed from its cluster.
 
-// toldRemoved handles another member's notice that id was removed from the
+// handleRemoved handles another member's notice that id was removed from the
 // cluster.
-func (h *localHost) toldRemoved(id raft.ServerID) error {
+func (h *localHost) handleRemoved(id raft.ServerID) error {
 	if id != h.cluster.self {
 		return errors.New("that member does not live here")
 	}

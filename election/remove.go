@@ -24,7 +24,7 @@ const noticeTimeout = time.Second
 // longer a member.
 func (r *roster) leave(ctx context.Context, id string) error {
 	if _, _, ok := r.find(id); !ok {
-		return r.replicator.settled(ctx)
+		return r.replicator.barrier(ctx)
 	}
 	settling, cancel := context.WithTimeout(ctx, 2*r.detect()) // it has just handed its groups over
 	defer cancel()
@@ -74,7 +74,7 @@ func (r *roster) awaitContact(ctx context.Context, who string) {
 	ctx, cancel := context.WithTimeout(ctx, min(r.detect(), briefTimeout))
 	defer cancel()
 	for s, _, ok := r.find(who); ok && r.leading(); {
-		if rest := r.quorumWithout(s.ID); rest.reachable >= rest.needed || !pause(ctx, 10*time.Millisecond) {
+		if rest := r.quorumWithout(s.ID); rest.reachable >= rest.needed || !sleep(ctx, 10*time.Millisecond) {
 			return
 		}
 	}
@@ -93,10 +93,10 @@ func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
 	if s.ID == r.self {
 		return s, m, hint.New(m.Name+" holds the addresses now", "run `vipd transfer` first, or `vipd leave` on it")
 	}
-	if g := r.ledBy(s.ID); g != nil && !g.isWitness(s.ID) { // a witness only leads where nobody can hold, and steps down, see [namedGroup.follow]
+	if g := r.ledBy(s.ID); g != nil && !g.isWitness(s.ID) { // a witness only leads where nobody can hold, and steps down, see [namedGroup.syncMembers]
 		return s, m, hint.New(m.Name+" leads group "+g.group.Name+" now", "run `vipd transfer -g "+g.group.Name+"` first, or `vipd leave` on it")
 	}
-	alone := r.reachable(s.ID) && r.lonely(s.ID) != "" // the remaining host is a quorum on its own, see [membership.drop]
+	alone := r.reachable(s.ID) && r.redundantWitness(s.ID) != "" // the remaining host is a quorum on its own, see [membership.drop]
 	if rest := r.quorumWithout(s.ID); rest.reachable < rest.needed && !alone {
 		return s, m, hint.New(fmt.Sprintf("without %s only %d of the remaining members can be reached, and %d are needed", m.Name, rest.reachable, rest.needed),
 			"bring back the members that are down, or remove those first")
@@ -132,8 +132,8 @@ func (r *roster) removeServer(ctx context.Context, s raft.Server) error {
 // If the store is unreachable, the witness is demoted first, which the
 // departing host must acknowledge.
 func (r *membership) drop(ctx context.Context, id raft.ServerID) error {
-	if r.lonely(id) != "" && !r.witness.answers() {
-		if !r.hears(ctx, id) {
+	if r.redundantWitness(id) != "" && !r.witness.isReachable() {
+		if !r.confirmReachable(ctx, id) {
 			return hint.New("neither that host nor the store of the witness answers", "bring one of them back first")
 		}
 		if err := r.demote(ctx, id); err != nil {
@@ -143,24 +143,24 @@ func (r *membership) drop(ctx context.Context, id raft.ServerID) error {
 	return r.step(ctx, func() raft.IndexFuture { return r.raft.RemoveServer(id, 0, commitTimeout) })
 }
 
-// hears reports whether a member acknowledges a request sent from now on. It
+// confirmReachable reports whether a member acknowledges a request sent from now on. It
 // blocks for at most T.
-func (r *membership) hears(ctx context.Context, id raft.ServerID) bool {
+func (r *membership) confirmReachable(ctx context.Context, id raft.ServerID) bool {
 	began := r.now()
 	for r.protocol.LastAcked(id) < began {
-		if r.now().Sub(began) > r.detect() || !pause(ctx, r.detect()/50) {
+		if r.now().Sub(began) > r.detect() || !sleep(ctx, r.detect()/50) {
 			return false
 		}
 	}
 	return true
 }
 
-// endRemovals records the removal of members that an earlier leader only
+// finishRemovals records the removal of members that an earlier leader only
 // removed from the Raft configuration. A removal that had not got that far is
 // cancelled.
-func (r *membership) endRemovals(ctx context.Context) error {
+func (r *membership) finishRemovals(ctx context.Context) error {
 	gone := func() []cluster.Member {
-		return slices.DeleteFunc(slices.Clone(r.machine.State().Members), func(m cluster.Member) bool { return r.isIn(raft.ServerID(m.ID)) })
+		return slices.DeleteFunc(slices.Clone(r.machine.State().Members), func(m cluster.Member) bool { return r.inConfiguration(raft.ServerID(m.ID)) })
 	}
 	if len(gone()) == 0 && r.machine.State().Leaving == "" {
 		return nil
@@ -168,7 +168,7 @@ func (r *membership) endRemovals(ctx context.Context) error {
 	// Outside [membership.change], gone may return a member whose removal is
 	// still in progress.
 	return r.change(ctx, func() error {
-		if err := r.replicator.settled(ctx); err != nil {
+		if err := r.replicator.barrier(ctx); err != nil {
 			return err
 		}
 		for _, m := range gone() {

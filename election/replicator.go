@@ -22,16 +22,16 @@ const commitTimeout = 10 * time.Second
 // entries, and the whole batch must fit into one RPC.
 const maxEntry = maxBody
 
-var errLate = errors.New("not confirmed by a majority within " + briefTimeout.String())
+var errCommitTimeout = errors.New("not confirmed by a majority within " + briefTimeout.String())
 
 // replicator commits entries to the replicated log. Its methods fail with
 // [cluster.ErrNoLeader] on any member but the leader, except [replicator.drain]
 // and [replicator.end], which run on every host.
 type replicator struct {
 	*raftGroup
-	ended      chan struct{}  // closed when Raft has shut down
-	unanswered atomic.Int64   // pending Raft futures
-	late       sync.WaitGroup // commits that may outlive commitSoon
+	ended   chan struct{}  // closed when Raft has shut down
+	pending atomic.Int64   // pending Raft futures
+	late    sync.WaitGroup // commits that may outlive commitBriefly
 }
 
 // commit replicates c and blocks until it is committed.
@@ -44,7 +44,7 @@ func (r *replicator) commit(ctx context.Context, c cluster.Command) error {
 		return fmt.Errorf("what shall be replicated has %d bytes, and may have %d", len(body), maxEntry)
 	}
 	f := r.raft.Apply(body, commitTimeout)
-	if err := r.confirmed(ctx, f); err != nil {
+	if err := r.awaitFuture(ctx, f); err != nil {
 		return fmt.Errorf("replicate: %w", err)
 	}
 	if err, ok := f.Response().(error); ok {
@@ -53,34 +53,34 @@ func (r *replicator) commit(ctx context.Context, c cluster.Command) error {
 	return nil
 }
 
-// commitSoon is like [replicator.commit], but blocks for at most a second.
-// After errLate, c may still take effect.
-func (r *replicator) commitSoon(c cluster.Command) error {
+// commitBriefly is like [replicator.commit], but blocks for at most a second.
+// After errCommitTimeout, c may still take effect.
+func (r *replicator) commitBriefly(c cluster.Command) error {
 	done := make(chan error, 1)
 	r.late.Go(func() { done <- r.commit(context.Background(), c) })
 	select {
 	case err := <-done:
 		return err
 	case <-time.After(briefTimeout):
-		return errLate
+		return errCommitTimeout
 	}
 }
 
-// settled is a Raft barrier: it blocks until all of this leader's entries,
+// barrier is a Raft barrier: it blocks until all of this leader's entries,
 // including its configuration, are committed and applied locally.
-func (r *replicator) settled(ctx context.Context) error {
-	return r.confirmed(ctx, r.raft.Barrier(commitTimeout))
+func (r *replicator) barrier(ctx context.Context) error {
+	return r.awaitFuture(ctx, r.raft.Barrier(commitTimeout))
 }
 
-// confirmed waits for f to commit, for at most commitTimeout.
-func (r *replicator) confirmed(ctx context.Context, f raft.Future) error {
+// awaitFuture waits for f to commit, for at most commitTimeout.
+func (r *replicator) awaitFuture(ctx context.Context, f raft.Future) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	done := make(chan error, 1)
-	r.unanswered.Add(1)
+	r.pending.Add(1)
 	go func() { // during shutdown, Raft may never complete a pending future
 		done <- f.Error()
-		r.unanswered.Add(-1)
+		r.pending.Add(-1)
 	}()
 	select {
 	case <-r.ended:
@@ -98,7 +98,7 @@ func (r *replicator) confirmed(ctx context.Context, f raft.Future) error {
 // drain waits up to limit for all pending futures, which Raft would abandon at
 // shutdown.
 func (r *replicator) drain(limit time.Duration) {
-	for until := time.Now().Add(limit); r.unanswered.Load() > 0 && time.Now().Before(until); {
+	for until := time.Now().Add(limit); r.pending.Load() > 0 && time.Now().Before(until); {
 		time.Sleep(time.Millisecond)
 	}
 }

@@ -54,7 +54,7 @@ type reporter struct {
 	mu        sync.Mutex
 	condition Condition
 	reach     cluster.Reach
-	cloud     *cluster.Cloud // nil until SetCloud or [reporter.recall] is called
+	cloud     *cluster.Cloud // nil until SetCloud or [reporter.restoreCloud] is called
 }
 
 // SetCondition sets this member's eligibility and health, and reports them to
@@ -106,9 +106,9 @@ func (r *reporter) SetCloud(c cluster.Cloud) {
 	signal(r.due)
 }
 
-// recall fetches from the leader the cloud state that this host reported before
+// restoreCloud fetches from the leader the cloud state that this host reported before
 // its restart, which the local state does not have yet.
-func (r *reporter) recall(ctx context.Context) error {
+func (r *reporter) restoreCloud(ctx context.Context) error {
 	if r.knowsCloud() {
 		return nil
 	}
@@ -189,9 +189,9 @@ func (r *reporter) handicap() time.Duration {
 	}
 }
 
-// part reports a graceful shutdown to the cluster. It blocks for at most T or
+// reportStopped reports a graceful shutdown to the cluster. It blocks for at most T or
 // one second, whichever is shorter.
-func (r *reporter) part(ctx context.Context) {
+func (r *reporter) reportStopped(ctx context.Context) {
 	if r.leader() == r.self || !r.isMember() {
 		return
 	}
@@ -204,9 +204,9 @@ func (r *reporter) part(ctx context.Context) {
 	}
 }
 
-// keepReported sends this host's record to the leader whenever the replicated
+// reportLoop sends this host's record to the leader whenever the replicated
 // one differs, and whenever members join or change their version.
-func (r *reporter) keepReported(ctx context.Context) {
+func (r *reporter) reportLoop(ctx context.Context) {
 	var last report
 	for {
 		select {
@@ -215,14 +215,14 @@ func (r *reporter) keepReported(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if r.recall(ctx) != nil {
+		if r.restoreCloud(ctx) != nil {
 			continue // there is nobody to report to
 		}
 		me := r.reported()
 		st := r.machine.State()
 		known, _ := st.Member(me.ID)
 		next := report{me, known, st.Versions(), r.now()}
-		if !next.isNews(last) || !r.isMember() {
+		if !next.needsSending(last) || !r.isMember() {
 			continue
 		}
 		if err := apiReport.callLeader(ctx, r.peers, me); err != nil {
@@ -246,7 +246,7 @@ type report struct {
 // version.
 const reportRetryInterval = 10 * time.Second
 
-func (r report) isNews(last report) bool {
+func (r report) needsSending(last report) bool {
 	switch {
 	case r.versions != last.versions:
 		return true

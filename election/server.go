@@ -135,7 +135,7 @@ func (r refusal) err() error {
 func ifMember(m *raftGroup, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch from := callerOf(r.Context()); {
-		case !from.Joins && m.isIn(raft.ServerID(from.ID)):
+		case !from.Joins && m.inConfiguration(raft.ServerID(from.ID)):
 			next.ServeHTTP(w, r)
 		case !from.Joins && !m.leading():
 			answer(w, nil, cluster.ErrNoLeader) // makes the caller retry

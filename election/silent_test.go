@@ -89,7 +89,7 @@ func TestTwoHostsWithTheOnlyVotesAreWorthAWordOnceTheyHaveThemForLong(t *testing
 			t.Fatal(err)
 		}
 		await(t, "two voters", func() bool { return len(hosts[0].node.view.Voters()) == 2 })
-		time.Sleep(2 * formingTime)
+		time.Sleep(2 * pairWarningDelay)
 		if warned() != 1 {
 			t.Errorf("warned %d times of two voters that stay", warned())
 		}

@@ -73,7 +73,7 @@ func (t *timing) follow(ctx context.Context) {
 			n.log.Debug("the change of detect is not stored yet", zap.Error(err))
 		}
 		t.approach()
-		pause(ctx, n.detect())
+		sleep(ctx, n.detect())
 	}
 }
 

@@ -25,14 +25,14 @@ import (
 func (r *membership) promote(ctx context.Context) error {
 	caughtUp := r.raft.CommitIndex()
 	settling, cancel := context.WithTimeout(ctx, r.detect())
-	_ = r.awaitKnown(settling) // a member with a full disk never catches up, and must not block the others
+	_ = r.awaitReplicated(settling) // a member with a full disk never catches up, and must not block the others
 	cancel()
 	for _, id := range r.role.mayVote(r.waiting(caughtUp)) {
 		_, m, member := r.find(string(id))
 		if !member || lease.IsStored(id) && r.hostsWithout("") < 2 {
 			continue
 		}
-		if err := r.rest(ctx); err != nil {
+		if err := r.awaitStepInterval(ctx); err != nil {
 			return err
 		}
 		if !r.electable(id) {
@@ -43,7 +43,7 @@ func (r *membership) promote(ctx context.Context) error {
 		if err := r.step(ctx, func() raft.IndexFuture { return r.raft.AddVoter(id, raft.ServerAddress(m.Address), 0, commitTimeout) }); err != nil {
 			return fmt.Errorf("give %s its vote: %w", m.Name, err)
 		}
-		if err := r.awaitKnown(ctx); err != nil {
+		if err := r.awaitReplicated(ctx); err != nil {
 			return fmt.Errorf("tell all members of %s: %w", m.Name, err)
 		}
 	}
@@ -55,9 +55,9 @@ func (r *membership) hostsWithout(gone raft.ServerID) int {
 	return len(slices.DeleteFunc(r.view.Voters(), func(id raft.ServerID) bool { return id == gone || lease.IsStored(id) }))
 }
 
-// lonely returns the voting object-store witness if, without gone, it would be
+// redundantWitness returns the voting object-store witness if, without gone, it would be
 // left with a single voting host. Otherwise it returns "".
-func (r *membership) lonely(gone raft.ServerID) raft.ServerID {
+func (r *membership) redundantWitness(gone raft.ServerID) raft.ServerID {
 	voters := r.view.Voters()
 	i := slices.IndexFunc(voters, lease.IsStored)
 	if i < 0 || r.hostsWithout(gone) > 1 {
@@ -69,7 +69,7 @@ func (r *membership) lonely(gone raft.ServerID) raft.ServerID {
 // demote demotes a witness that is left with a single host, or will be once
 // gone is removed.
 func (r *membership) demote(ctx context.Context, gone raft.ServerID) error {
-	id := r.lonely(gone)
+	id := r.redundantWitness(gone)
 	if id == "" {
 		return nil
 	}
@@ -101,8 +101,8 @@ func (r *membership) waiting(index uint64) []raft.ServerID {
 // keepPromoting retries pending promotions while this host is the leader. It
 // runs on every member.
 func (r *roster) keepPromoting(ctx context.Context) {
-	for pause(ctx, coalesce.Wait(time.Second)) {
-		if !r.leading() || len(r.waiting(0)) == 0 && r.lonely("") == "" {
+	for sleep(ctx, coalesce.Wait(time.Second)) {
+		if !r.leading() || len(r.waiting(0)) == 0 && r.redundantWitness("") == "" {
 			continue
 		}
 		if err := r.change(ctx, func() error { return errors.Join(r.demote(ctx, ""), r.promote(ctx)) }); err != nil {
@@ -111,11 +111,11 @@ func (r *roster) keepPromoting(ctx context.Context) {
 	}
 }
 
-// awaitKnown waits until every reachable member has all currently committed
+// awaitReplicated waits until every reachable member has all currently committed
 // entries. Raft does not vote for a candidate that it does not know as a voter.
 // If the leader failed before all members learned of a new voter, that voter
 // and an uninformed member could not elect a leader.
-func (r *membership) awaitKnown(ctx context.Context) error {
+func (r *membership) awaitReplicated(ctx context.Context) error {
 	target := r.raft.CommitIndex()
 	return r.await(ctx, func() bool {
 		return !slices.ContainsFunc(r.view.Configuration().Servers, func(s raft.Server) bool {

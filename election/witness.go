@@ -26,11 +26,11 @@ type Witness struct {
 	peers      *peers
 	store      *datadir.Store
 
-	present atomic.Pointer[present]
+	present atomic.Pointer[currentWitness]
 }
 
-// present is the cluster's current witness.
-type present struct {
+// currentWitness is the cluster's current witness.
+type currentWitness struct {
 	cluster.Witness
 	voter *witness.Voter // nil if this host can't open the object
 	err   error          // why the object cannot be opened
@@ -46,9 +46,9 @@ func (w *Witness) voter() *witness.Voter {
 	return nil
 }
 
-// answers reports whether the object is readable. It blocks for at most a few
+// isReachable reports whether the object is readable. It blocks for at most a few
 // seconds.
-func (w *Witness) answers() bool {
+func (w *Witness) isReachable() bool {
 	v := w.voter()
 	return v != nil && v.Answers()
 }
@@ -59,7 +59,7 @@ func (w *Witness) run(ctx context.Context) {
 	defer running.Wait()
 	for {
 		changed := w.host.cluster.changed.wait()
-		w.meet(ctx, &running)
+		w.refresh(ctx, &running)
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -68,9 +68,9 @@ func (w *Witness) run(ctx context.Context) {
 	}
 }
 
-// meet switches to the current witness if it has changed or could not be
+// refresh switches to the current witness if it has changed or could not be
 // opened.
-func (w *Witness) meet(ctx context.Context, running *sync.WaitGroup) {
+func (w *Witness) refresh(ctx context.Context, running *sync.WaitGroup) {
 	was, now := w.present.Load(), w.role.witness()
 	if was == nil && now.ID == "" || was != nil && was.ID == now.ID && was.err == nil {
 		return
@@ -82,7 +82,7 @@ func (w *Witness) meet(ctx context.Context, running *sync.WaitGroup) {
 		w.present.Store(nil)
 		return
 	}
-	p := &present{Witness: now}
+	p := &currentWitness{Witness: now}
 	if err := w.protocol.Stored.Timers(w.raft); err != nil {
 		w.log.Error("cannot wait longer for votes", zap.Error(err))
 	}
@@ -100,11 +100,11 @@ func (w *Witness) meet(ctx context.Context, running *sync.WaitGroup) {
 	w.present.Store(p)
 }
 
-// defined returns the witness that the Raft configuration names. A host that
+// configured returns the witness that the Raft configuration names. A host that
 // has just started needs it to elect a leader, but only applies its log after
 // that, so it searches the log. The witness's entry always precedes the
 // configuration that names it.
-func (w *Witness) defined() cluster.Witness {
+func (w *Witness) configured() cluster.Witness {
 	now := w.machine.State().Witness
 	for _, s := range w.view.Configuration().Servers {
 		if !lease.IsStored(s.ID) || string(s.ID) == now.ID {
@@ -113,13 +113,13 @@ func (w *Witness) defined() cluster.Witness {
 		if p := w.present.Load(); p != nil && p.ID == string(s.ID) {
 			return p.Witness
 		}
-		return w.logged(string(s.ID))
+		return w.findInLog(string(s.ID))
 	}
 	return now
 }
 
-// logged searches this host's log for a witness.
-func (w *Witness) logged(id string) (found cluster.Witness) {
+// findInLog searches this host's log for a witness.
+func (w *Witness) findInLog(id string) (found cluster.Witness) {
 	for c := range w.store.Logged() {
 		if c.Witness != nil && c.Witness.ID == id {
 			found = *c.Witness
@@ -171,7 +171,7 @@ func (w *Witness) Status() cluster.WitnessStatus {
 	} else {
 		s.Trouble = hint.Text(p.err)
 	}
-	s.ID, s.URL, s.Voter = p.ID, p.URL, w.hasVote(raft.ServerID(p.ID))
+	s.ID, s.URL, s.Voter = p.ID, p.URL, w.isVoter(raft.ServerID(p.ID))
 	if _, m, ok := w.find(s.Promised); ok {
 		s.Promised = m.Name
 	}

@@ -23,11 +23,11 @@ type witnessAdmin struct {
 	roster *roster
 }
 
-// establish creates a witness and promotes it once it has caught up.
-func (w witnessAdmin) establish(ctx context.Context, at string) error {
+// addWitness creates a witness and promotes it once it has caught up.
+func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 	return w.roster.change(ctx, func() error {
 		now := w.machine.State().Witness
-		if w.isIn(raft.ServerID(now.ID)) {
+		if w.inConfiguration(raft.ServerID(now.ID)) {
 			return hint.New("there is a witness already, at "+now.URL, "`vipd witness remove` takes it away")
 		}
 		made, err := w.create(ctx, at)
@@ -35,7 +35,7 @@ func (w witnessAdmin) establish(ctx context.Context, at string) error {
 			return err
 		}
 		// Commit both before the configuration change. The configuration must not
-		// name a witness that the log lacks, see [Witness.defined], and without its
+		// name a witness that the log lacks, see [Witness.configured], and without its
 		// member record a witness would be mistaken for a host.
 		for _, c := range []cluster.Command{{Witness: &made}, {Member: w.asMember(made)}} {
 			if err := w.replicator.commit(ctx, c); err != nil {
@@ -55,7 +55,7 @@ func (w witnessAdmin) establish(ctx context.Context, at string) error {
 		if err := w.roster.promote(ctx); err != nil {
 			return err
 		}
-		w.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.hasVote(id)))
+		w.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.isVoter(id)))
 		if lagging := w.roster.awaitGroups(ctx, commitTimeout); lagging != "" {
 			return hint.New(fmt.Sprintf("the witness was added, but group %s does not have it yet", lagging),
 				"vipd keeps trying; stop no host until `vipd status -g "+lagging+"` lists the witness")
@@ -100,9 +100,9 @@ func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
 	return m
 }
 
-// dismiss removes the witness from the groups and then from the cluster, and
+// removeWitness removes the witness from the groups and then from the cluster, and
 // empties its objects.
-func (w witnessAdmin) dismiss(ctx context.Context, _ none) error {
+func (w witnessAdmin) removeWitness(ctx context.Context, _ none) error {
 	return w.roster.change(ctx, func() error {
 		now := w.machine.State().Witness
 		if now.ID == "" {

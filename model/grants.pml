@@ -21,7 +21,7 @@
 #endif
 #define LIMIT(i)	((i) == 0 -> CLAIMS : 1)
 
-/* The steps of claims.keepClaimed. */
+/* The steps of claims.syncLoop. */
 #define STARTED 0	/* less than T ago */
 #define IDLE 1
 #define CHOSEN 2	/* has chosen the claim to make */

@@ -58,13 +58,13 @@ func (s *segment) announce() (told uint64, err error) {
 	}
 	defer conn.Close()
 	if s.is6 {
-		return s.tell(conn, net.HardwareAddr{0x33, 0x33, 0, 0, 0, 1}, func(mac [6]byte, ip netip.Addr) []byte { return unsolicitedNA(mac, ip, s.router) })
+		return s.sendForEach(conn, net.HardwareAddr{0x33, 0x33, 0, 0, 0, 1}, func(mac [6]byte, ip netip.Addr) []byte { return unsolicitedNA(mac, ip, s.router) })
 	}
 	// Send all requests before any reply. Most neighbours then learn each of many
 	// addresses from the first round, and a full queue does not drop both packets
 	// for one address.
 	for _, operation := range []byte{arpRequest, arpReply} {
-		told, err = s.tell(conn, broadcast(), func(mac [6]byte, ip netip.Addr) []byte { return gratuitousARP(operation, mac, ip) })
+		told, err = s.sendForEach(conn, broadcast(), func(mac [6]byte, ip netip.Addr) []byte { return gratuitousARP(operation, mac, ip) })
 		if err != nil {
 			break
 		}
@@ -72,8 +72,8 @@ func (s *segment) announce() (told uint64, err error) {
 	return told, err
 }
 
-// tell sends one packet per address and returns how many it sent.
-func (s *segment) tell(conn *packet.Conn, to net.HardwareAddr, about func(mac [6]byte, ip netip.Addr) []byte) (told uint64, err error) {
+// sendForEach sends one packet per address and returns how many it sent.
+func (s *segment) sendForEach(conn *packet.Conn, to net.HardwareAddr, about func(mac [6]byte, ip netip.Addr) []byte) (told uint64, err error) {
 	for _, ip := range s.addrs {
 		if _, err := conn.WriteTo(about(s.mac, ip), &packet.Addr{HardwareAddr: to}); err != nil {
 			return told, fmt.Errorf("%s: %w", ip, err)

@@ -23,12 +23,12 @@ type Binder struct {
 	cfg       atomic.Pointer[Config]
 	renewal   atomic.Pointer[renewal] // the last one; nil before the first
 	announced atomic.Uint64           // see Announced
-	lists     *lists                  // connection dumps, which several Binders may share
+	dumps     *sharedDumps            // connection dumps, which several Binders may share
 }
 
 // NewBinder returns a Binder for cfg.Addresses. It does not touch the kernel.
 func NewBinder(cfg Config) *Binder {
-	b := &Binder{lists: new(lists)}
+	b := &Binder{dumps: new(sharedDumps)}
 	b.Set(cfg)
 	return b
 }
@@ -36,7 +36,7 @@ func NewBinder(cfg Config) *Binder {
 // ListWith makes b share its connection dumps with other, so that one dump
 // serves all groups when many lose their leases at once. Call it before any
 // other method.
-func (b *Binder) ListWith(other *Binder) { b.lists = other.lists }
+func (b *Binder) ListWith(other *Binder) { b.dumps = other.dumps }
 
 // Set replaces the configuration. It does not touch the kernel.
 func (b *Binder) Set(cfg Config) { b.cfg.Store(&cfg) }
@@ -65,7 +65,7 @@ func (b *Binder) Bind(validFor time.Duration) error {
 	if err != nil {
 		return err
 	}
-	return o.carryOut()
+	return o.apply()
 }
 
 func cannotBind(a Address, err error) error {
@@ -88,7 +88,7 @@ func (b *Binder) Bindable() error {
 // OtherNames returns the alternative names (ip-link(8), altname) of the
 // interfaces in this network namespace, by interface name.
 func OtherNames() (map[string][]string, error) {
-	links, err := consistent(netlink.LinkList)
+	links, err := retryDump(netlink.LinkList)
 	if err != nil {
 		return nil, fmt.Errorf("list the names of the links: %w", explainNetlink(err))
 	}
@@ -281,7 +281,7 @@ func (b *Binder) Bound() (bool, error) {
 // with any prefix length. A link-local address counts only on its zone's
 // interface; without a zone, as in a label, only where vipd has bound it.
 func present(addrs []netip.Addr) ([]netlink.Addr, error) {
-	all, err := consistent(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
+	all, err := retryDump(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
 	if err != nil {
 		return nil, fmt.Errorf("list addresses: %w", explainNetlink(err))
 	}

@@ -18,18 +18,18 @@ import (
 // error, the gate guards what it did before; if even that fails, [Gate.Check]
 // reports it.
 func (g *Gate) Change(cfg Config) error {
-	next, err := loadTwins(cfg, g.table.FD())
+	next, err := loadPairs(cfg, g.table.FD())
 	if err != nil {
-		closeTwins(next)
+		closePairs(next)
 		return fmt.Errorf("change the gate: %w", explainBPF(err))
 	}
-	before, twins := g.cfg, g.twins
+	before, twins := g.cfg, g.pairs
 	if err := g.exchange(cfg, next); err != nil {
 		err = errors.Join(err, g.exchange(before, twins))
-		closeTwins(next)
+		closePairs(next)
 		return fmt.Errorf("change the gate: %w", err)
 	}
-	closeTwins(twins)
+	closePairs(twins)
 	if g.relay != nil {
 		g.relay.change(cfg)
 	}
@@ -38,8 +38,8 @@ func (g *Gate) Change(cfg Config) error {
 
 // exchange attaches the new program pairs to all interfaces, and then removes
 // the gate's other programs.
-func (g *Gate) exchange(cfg Config, twins [2]twin) error {
-	g.cfg, g.twins, g.gated = cfg, twins, make(map[int]bool)
+func (g *Gate) exchange(cfg Config, twins [2]programPair) error {
+	g.cfg, g.pairs, g.gated = cfg, twins, make(map[int]bool)
 	if !g.tcx {
 		return g.Check() // replaces the filters one by one
 	}
@@ -48,6 +48,6 @@ func (g *Gate) exchange(cfg Config, twins [2]twin) error {
 		return err
 	}
 	return g.replace(slices.DeleteFunc(filters, func(f *netlink.BpfFilter) bool {
-		return slices.ContainsFunc(twins[:], func(t twin) bool { return slices.Contains(t.ids[:], programOf(f)) })
+		return slices.ContainsFunc(twins[:], func(t programPair) bool { return slices.Contains(t.ids[:], programOf(f)) })
 	}))
 }

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	claimPause    = 10 * time.Millisecond // between probes
-	mostClaimants = 16                    // MAC addresses to remember
+	probeInterval = 10 * time.Millisecond // between probes
+	maxClaimants  = 16                    // MAC addresses to remember
 )
 
 // Claimants is the result of repeatedly probing which hosts answer for an
@@ -31,7 +31,7 @@ type Claimants struct {
 // gate does not reply. It fails if ip is behind a router or on an interface
 // without neighbours.
 func WatchClaimants(ctx context.Context, ip netip.Addr) (seen Claimants, err error) {
-	q, err := questionTo(ip)
+	q, err := proberFor(ip)
 	if err != nil {
 		return seen, err
 	}
@@ -41,15 +41,15 @@ func WatchClaimants(ctx context.Context, ip netip.Addr) (seen Claimants, err err
 			return seen, fmt.Errorf("ask who has %s on %s: %w", ip, q.link, err)
 		}
 		var now []string
-		for deadline := time.Now().Add(claimPause); len(now) < mostClaimants; {
-			host := q.hear(nil, deadline)
+		for deadline := time.Now().Add(probeInterval); len(now) < maxClaimants; {
+			host := q.nextReply(nil, deadline)
 			if host.MAC == nil {
 				break
 			}
-			now = with(now, host.MAC.String())
+			now = appendMAC(now, host.MAC.String())
 		}
 		for _, mac := range now {
-			seen.Hosts = with(seen.Hosts, mac)
+			seen.Hosts = appendMAC(seen.Hosts, mac)
 		}
 		if shared++; len(now) < 2 {
 			shared = 0
@@ -59,16 +59,16 @@ func WatchClaimants(ctx context.Context, ip netip.Addr) (seen Claimants, err err
 	return seen, nil
 }
 
-// with adds mac to hosts, unless it is a duplicate or the list is full.
-func with(hosts []string, mac string) []string {
-	if slices.Contains(hosts, mac) || len(hosts) == mostClaimants {
+// appendMAC adds mac to hosts, unless it is a duplicate or the list is full.
+func appendMAC(hosts []string, mac string) []string {
+	if slices.Contains(hosts, mac) || len(hosts) == maxClaimants {
 		return hosts
 	}
 	return append(hosts, mac)
 }
 
-// questionTo opens a probe for ip on the interface that routes to it.
-func questionTo(ip netip.Addr) (*question, error) {
+// proberFor opens a probe for ip on the interface that routes to it.
+func proberFor(ip netip.Addr) (*prober, error) {
 	routes, err := netlink.RouteGet(ip.AsSlice())
 	if err != nil {
 		return nil, fmt.Errorf("look for the way to %s: %w", ip, explainNetlink(err))
@@ -88,5 +88,5 @@ func questionTo(ip netip.Addr) (*question, error) {
 	if len(on) == 0 {
 		return nil, fmt.Errorf("%s is on %s, which has no neighbours", ip, name)
 	}
-	return on[0].ask()
+	return on[0].newProber()
 }

@@ -35,7 +35,7 @@ func Clear(cfg Config) ([]netip.Addr, error) {
 // removeGate removes the programs first, and their labels last.
 func removeGate(earlier []*netlink.BpfFilter) error {
 	if slices.ContainsFunc(earlier, isLabel) {
-		links, err := consistent(netlink.LinkList)
+		links, err := retryDump(netlink.LinkList)
 		if err != nil {
 			return fmt.Errorf("list links: %w", explainNetlink(err))
 		}

@@ -52,7 +52,7 @@ func removeIngress(link netlink.Link) error {
 // replaceableIngress reports whether an interface has an unused ingress qdisc. One that is in use is
 // an error.
 func replaceableIngress(link netlink.Link) (bool, error) {
-	qdiscs, err := consistent(func() ([]netlink.Qdisc, error) { return netlink.QdiscList(link) })
+	qdiscs, err := retryDump(func() ([]netlink.Qdisc, error) { return netlink.QdiscList(link) })
 	at := slices.IndexFunc(qdiscs, func(q netlink.Qdisc) bool { return q.Type() == "ingress" })
 	if err != nil || at < 0 {
 		return false, err
@@ -75,6 +75,6 @@ func replaceableIngress(link netlink.Link) (bool, error) {
 func hasFilters(link netlink.Link) (bool, error) {
 	request := nl.NewNetlinkRequest(unix.RTM_GETTFILTER, unix.NLM_F_DUMP)
 	request.AddData(&nl.TcMsg{Ifindex: int32(link.Attrs().Index), Parent: ingress.parent()}) //nolint:gosec // an interface index
-	messages, err := consistent(func() ([][]byte, error) { return request.Execute(unix.NETLINK_ROUTE, unix.RTM_NEWTFILTER) })
+	messages, err := retryDump(func() ([][]byte, error) { return request.Execute(unix.NETLINK_ROUTE, unix.RTM_NEWTFILTER) })
 	return len(messages) > 0, err
 }

@@ -27,7 +27,7 @@ func (b *Binder) AwaitLinkChange(ctx context.Context) error {
 	}
 	defer socket.Close()
 	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // ends Read
-	buffer := make([]byte, answerSize)
+	buffer := make([]byte, maxMessageSize)
 	for {
 		n, err := socket.Read(buffer)
 		switch {
@@ -100,8 +100,8 @@ func (b *Binder) AwaitClaim(ctx context.Context) (Owner, error) {
 		if err != nil {
 			return Owner{}, fmt.Errorf("listen for other owners on %s: %w", s.link, explainNetlink(err))
 		}
-		defer conn.Close() // ends hearClaim
-		go s.hearClaim(conn, own, heard)
+		defer conn.Close() // ends awaitClaim
+		go s.awaitClaim(conn, own, heard)
 	}
 	select {
 	case owner := <-heard:
@@ -140,8 +140,8 @@ func (s *segment) claims() []bpf.Instruction {
 	return append(filter, leave)
 }
 
-// hearClaim sends the first other host that claims an address to heard. It ends when conn is closed.
-func (s *segment) hearClaim(conn *packet.Conn, own []string, heard chan<- Owner) {
+// awaitClaim sends the first other host that claims an address to heard. It ends when conn is closed.
+func (s *segment) awaitClaim(conn *packet.Conn, own []string, heard chan<- Owner) {
 	buffer, isVIP := make([]byte, 256), among(s.addrs)
 	start, end := arpSender, arpSender+4
 	if s.is6 {

@@ -121,7 +121,7 @@ func TestAProgramThatGoesFirstAgainAndAgainIsOvertakenEachTime(t *testing.T) {
 		a.in(func() {
 			found, err := programsOn(index, ingress)
 			must(t, err)
-			if ours := f.twins[(i+1)%2].ids[ingress]; len(found.Programs) != i+2 || found.Programs[0].ID != ours {
+			if ours := f.pairs[(i+1)%2].ids[ingress]; len(found.Programs) != i+2 || found.Programs[0].ID != ours {
 				t.Errorf("programs: %v, want ours (%d) first, and once", found.Programs, ours)
 			}
 		})
@@ -151,7 +151,7 @@ func TestAProgramThatWasDetachedBreaksTheGate(t *testing.T) {
 	for _, d := range []direction{ingress, egress} {
 		a, _ := neighbours(t)
 		f := a.arm(testConfig(float4))
-		a.in(func() { must(t, detach(a.link("eth0").Attrs().Index, d, f.twins[0].ids[d])) })
+		a.in(func() { must(t, detach(a.link("eth0").Attrs().Index, d, f.pairs[0].ids[d])) })
 		for range 2 { // the second Check must neither forget the damage nor repair the gate
 			if err := a.check(f); !strings.Contains(fmt.Sprint(err), "gate on eth0: the "+d.String()+" program was removed") {
 				t.Errorf("check: %v", err)

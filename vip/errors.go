@@ -19,7 +19,7 @@ type SharedError struct {
 // explainBPF adds a hint to an error from bpf(2) if there is a reliable remedy.
 func explainBPF(err error) error {
 	switch {
-	case errors.Is(err, ebpf.ErrNotSupported) && errors.Is(moreFiles(1), unix.EMFILE): // ebpf's feature probes treat any error as unsupported
+	case errors.Is(err, ebpf.ErrNotSupported) && errors.Is(checkFreeFiles(1), unix.EMFILE): // ebpf's feature probes treat any error as unsupported
 		return unix.EMFILE
 	case errors.Is(err, unix.EPERM) && mayUseBPF():
 		return hint.Add(err, "vipd has the capabilities, so something else forbids bpf(2): a seccomp filter, as containers have,"+
@@ -49,8 +49,8 @@ func isVerifierError(err error) bool {
 	return ok && len(verifier.Log) > 0
 }
 
-// moreFiles returns an error if this process cannot open n more files.
-func moreFiles(n int) error {
+// checkFreeFiles returns an error if this process cannot open n more files.
+func checkFreeFiles(n int) error {
 	for range n {
 		fd, err := unix.Open("/", unix.O_PATH|unix.O_CLOEXEC, 0)
 		if err != nil {

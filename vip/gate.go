@@ -66,20 +66,20 @@ import (
 type Gate struct {
 	cfg   Config
 	log   *zap.Logger
-	table *ebpf.Map     // the map that holds the page
-	page  *page         // shared with the programs; after Arm it stays mapped until Detach
-	twins [2]twin       // identical pairs, so that one can be attached in front when a foreign program precedes the other
-	tcx   bool          // the kernel supports tcx; otherwise the first pair is attached as tc filters
-	gated map[int]bool  // indexes of the interfaces that have the gate's programs
-	order map[int]sides // the program order that verifyTCX last approved on each
-	relay *Relay        // nil if none is configured
+	table *ebpf.Map            // the map that holds the page
+	page  *page                // shared with the programs; after Arm it stays mapped until Detach
+	pairs [2]programPair       // identical pairs, so that one can be attached in front when a foreign program precedes the other
+	tcx   bool                 // the kernel supports tcx; otherwise the first pair is attached as tc filters
+	gated map[int]bool         // indexes of the interfaces that have the gate's programs
+	order map[int]programOrder // the program order that verifyTCX last approved on each
+	relay *Relay               // nil if none is configured
 
-	looked time.Time // time of the last full check
-	zones  []uint64  // copy of the page's zones
+	lastFullCheck time.Time // time of the last full check
+	zones         []uint64  // copy of the page's zones
 
-	others map[ebpf.ProgramID]bool // known programs of other vipd instances
-	said   bool                    // the warning about a program in front of the gate was logged
-	xdp    map[int]bool            // interfaces whose XDP programs were logged
+	others      map[ebpf.ProgramID]bool // known programs of other vipd instances
+	warnedOrder bool                    // the warning about a program in front of the gate was logged
+	xdp         map[int]bool            // interfaces whose XDP programs were logged
 }
 
 // Arm installs a closed gate for cfg.Addresses on every interface in the
@@ -132,7 +132,7 @@ func (g *Gate) arm() error {
 	}
 	if g.relay != nil { // before the gate, so that the holder has replied by the time it is attached
 		g.relay.check()
-		g.relay.recall()
+		g.relay.loadState()
 	}
 	earlier, err := filtersOf(g.cfg.Instance)
 	if err != nil {
@@ -175,7 +175,7 @@ func (g *Gate) Admit() { g.page.noNew.Store(0) }
 // Deadline and Dropped may be called.
 func (g *Gate) Close() {
 	g.SetDeadline(0)
-	closeTwins(g.twins)
+	closePairs(g.pairs)
 	if g.relay != nil {
 		g.relay.close()
 	}

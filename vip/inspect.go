@@ -21,18 +21,18 @@ import (
 // stay unbound until Arm succeeds again. Check costs one dump of the interfaces
 // and a few system calls for each.
 func (g *Gate) Check() error {
-	g.looked = time.Now()
+	g.lastFullCheck = time.Now()
 	g.updateZones()
 	if g.tcx {
-		if err := g.remember(); err != nil {
+		if err := g.ensureLabels(); err != nil {
 			return fmt.Errorf("check gate: %w", err)
 		}
 	}
-	links, err := consistent(netlink.LinkList)
+	links, err := retryDump(netlink.LinkList)
 	if err != nil {
 		return fmt.Errorf("check gate: list links: %w", explainNetlink(err))
 	}
-	g.nameXDP(links)
+	g.warnXDP(links)
 	present := make(map[int]bool)
 	var problems []error
 	for _, link := range links {
@@ -46,8 +46,8 @@ func (g *Gate) Check() error {
 	return errors.Join(problems...)
 }
 
-// fullLook is the maximum time between full checks of all interfaces.
-const fullLook = 20 * time.Second
+// fullCheckInterval is the maximum time between full checks of all interfaces.
+const fullCheckInterval = 20 * time.Second
 
 // CheckChanges is an incremental Check for a caller that runs Watch and
 // WatchOrder. It checks only the interfaces that have changed since the last
@@ -55,14 +55,14 @@ const fullLook = 20 * time.Second
 func (g *Gate) CheckChanges(changes *Changes) error {
 	err := g.checkSome(changes.take())
 	if err == nil && g.tcx {
-		maps.DeleteFunc(g.order, func(index int, _ sides) bool { return !g.gated[index] })
+		maps.DeleteFunc(g.order, func(index int, _ programOrder) bool { return !g.gated[index] })
 		changes.approve(maps.Clone(g.order))
 	}
 	return err
 }
 
 func (g *Gate) checkSome(links map[int]bool, all bool) error {
-	if all || time.Since(g.looked) >= fullLook {
+	if all || time.Since(g.lastFullCheck) >= fullCheckInterval {
 		return g.Check()
 	}
 	g.updateZones()
@@ -122,9 +122,9 @@ func (g *Gate) checkLink(link netlink.Link) error {
 	return nil
 }
 
-// nameXDP logs each interface with an XDP program once. XDP runs before the
+// warnXDP logs each interface with an XDP program once. XDP runs before the
 // gate, so whatever it answers or forwards itself bypasses the gate.
-func (g *Gate) nameXDP(links []netlink.Link) {
+func (g *Gate) warnXDP(links []netlink.Link) {
 	found := make(map[int]bool)
 	var names []string
 	for _, link := range links {

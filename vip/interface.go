@@ -39,7 +39,7 @@ func hasCarrier(link *netlink.LinkAttrs) bool {
 // CheckInterfaces returns an error for the first address that can be bound on its interface, but that
 // neighbours would not find or follow there. The hint names the interface to use.
 func CheckInterfaces(cfg Config) error {
-	all, err := consistent(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
+	all, err := retryDump(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
 	if err != nil {
 		return fmt.Errorf("list addresses: %w", explainNetlink(err))
 	}

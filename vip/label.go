@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The gate's tc filters run first. Their names begin with filterWord.
+// The gate's tc filters run first. Their names begin with filterPrefix.
 const (
-	filterWord     = "vipd_fence" // the gate's former name, kept so that vipd recognises its filters after an upgrade
+	filterPrefix   = "vipd_fence" // the gate's former name, kept so that vipd recognises its filters after an upgrade
 	filterPriority = 1
 	filterNameSize = 256 // CLS_BPF_NAME_LEN
 )
@@ -43,13 +43,13 @@ func (l label) String() string {
 	for _, addr := range l.addrs {
 		words = append(words, addr.String())
 	}
-	return filterWord + " " + strings.Join(words, ",") + " " + l.instance
+	return filterPrefix + " " + strings.Join(words, ",") + " " + l.instance
 }
 
 // readLabel parses a filter's name. The instance's path may contain spaces.
 func readLabel(name string) (label, bool) {
 	words := strings.SplitN(name, " ", 3)
-	if len(words) != 3 || words[0] != filterWord {
+	if len(words) != 3 || words[0] != filterPrefix {
 		return label{}, false
 	}
 	l := label{instance: words[2]}
@@ -82,8 +82,8 @@ func programOf(filter netlink.Filter) ebpf.ProgramID {
 	return ebpf.ProgramID(filter.(*netlink.BpfFilter).Id) //nolint:gosec // the kernel's, an unsigned number
 }
 
-// remember ensures that lo has the labels of this gate's tcx programs.
-func (g *Gate) remember() error {
+// ensureLabels ensures that lo has the labels of this gate's tcx programs.
+func (g *Gate) ensureLabels() error {
 	lo := &netlink.GenericLink{LinkAttrs: netlink.LinkAttrs{Index: loopback, Name: "lo"}}
 	if err := addClsact(lo); err != nil {
 		return explainTC(fmt.Errorf("add the clsact queueing discipline to lo: %w", err))
@@ -98,7 +98,7 @@ func (g *Gate) remember() error {
 			there[programOf(filter)]++
 		}
 	}
-	for _, p := range g.twins {
+	for _, p := range g.pairs {
 		for _, d := range []direction{ingress, egress} {
 			if all := labels(g.cfg); there[p.ids[d]] != len(all) {
 				if err := attachLabels(p.programs[d], all); err != nil {

@@ -98,7 +98,7 @@ func zoneKeys(cfg Config) (keys []uint64) {
 	if len(vips) == 0 {
 		return nil
 	}
-	all, err := consistent(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_V6) })
+	all, err := retryDump(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_V6) })
 	if err != nil {
 		return nil
 	}

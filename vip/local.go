@@ -42,7 +42,7 @@ func (b *Binder) Foreign() ([]string, error) {
 // localRoutes lists the prefixes of the local routes, except those that the
 // kernel added for its addresses.
 func localRoutes() ([]netip.Prefix, error) {
-	routes, err := consistent(func() ([]netlink.Route, error) {
+	routes, err := retryDump(func() ([]netlink.Route, error) {
 		return netlink.RouteListFiltered(netlink.FAMILY_ALL, &netlink.Route{Table: unix.RT_TABLE_LOCAL, Type: unix.RTN_LOCAL},
 			netlink.RT_FILTER_TABLE|netlink.RT_FILTER_TYPE)
 	})

@@ -19,15 +19,15 @@ const (
 func assembleOpen(d direction, cfg Config, page int) asm.Instructions {
 	switch {
 	case d == ingress:
-		return assembleArrivals(page)
+		return assembleDropSYN(page)
 	case cfg.Quiet:
-		return assembleAnswers()
+		return assembleDropRST()
 	}
 	return section("open", otherwise())
 }
 
-// assembleArrivals drops a SYN while [Gate.StopAdmitting] is in effect.
-func assembleArrivals(page int) asm.Instructions {
+// assembleDropSYN drops a SYN while [Gate.StopAdmitting] is in effect.
+func assembleDropSYN(page int) asm.Instructions {
 	return slices.Concat(
 		section("open", asm.Instructions{
 			asm.LoadMapValue(asm.R1, page, uint32(pageNoNew)),
@@ -45,11 +45,11 @@ func assembleArrivals(page int) asm.Instructions {
 	)
 }
 
-// assembleAnswers drops the RST with which the kernel refuses a SYN to a closed
+// assembleDropRST drops the RST with which the kernel refuses a SYN to a closed
 // port. Only that RST has the ACK flag and sequence number 0 (RFC 9293
 // §3.10.7.1), so resets of established connections pass. Local clients still
 // get it, since they may be waiting for the service.
-func assembleAnswers() asm.Instructions {
+func assembleDropRST() asm.Instructions {
 	return slices.Concat(
 		section("open", asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetLink, asm.Word),

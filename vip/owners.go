@@ -28,10 +28,10 @@ func (o Owner) String() string { return fmt.Sprintf("%s on %s for %s", o.MAC, o.
 // packets may be lost.
 const Questions = 3
 
-// answerTime is the reply timeout for each probe. RFC 5227 (§1.1) waits for
+// probeTimeout is the reply timeout for each probe. RFC 5227 (§1.1) waits for
 // seconds to allow for slow networks, but an on-link host replies within a
 // millisecond.
-const answerTime = 100 * time.Millisecond
+const probeTimeout = 100 * time.Millisecond
 
 // Owners performs duplicate address detection for the VIPs and returns the
 // hosts that reply. It probes up to the given number of times, waiting 0.1 s
@@ -53,21 +53,21 @@ func (b *Binder) Owners(questions int) ([]Owner, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ask who has the addresses: %w", explainNetlink(err))
 	}
-	asked, err := askAll(b.Config().Addresses)
+	asked, err := openProbers(b.Config().Addresses)
 	defer closeAll(asked)
 	if err != nil {
 		return nil, err
 	}
 	var found []Owner
 	for range questions {
-		deadline := time.Now().Add(answerTime)
+		deadline := time.Now().Add(probeTimeout)
 		for _, q := range asked {
 			if err := q.send(); err != nil {
 				return nil, fmt.Errorf("ask who has the addresses on %s: %w", q.link, err)
 			}
 		}
 		for _, q := range asked {
-			found = append(found, q.answer(own, deadline)...)
+			found = append(found, q.collectReplies(own, deadline)...)
 		}
 		if len(found) > 0 {
 			break
@@ -76,15 +76,15 @@ func (b *Binder) Owners(questions int) ([]Owner, error) {
 	return found, nil
 }
 
-// askAll opens a probe for each segment of the addresses. The caller must close
+// openProbers opens a probe for each segment of the addresses. The caller must close
 // them, even after an error.
-func askAll(some []Address) (asked []*question, err error) {
+func openProbers(some []Address) (asked []*prober, err error) {
 	all, err := segments(some)
 	if err != nil {
 		return nil, fmt.Errorf("ask who has the addresses: %w", explainNetlink(err))
 	}
 	for _, s := range all {
-		q, err := s.ask()
+		q, err := s.newProber()
 		if err != nil {
 			return asked, fmt.Errorf("ask who has the addresses on %s: %w", s.link, explainNetlink(err))
 		}
@@ -93,7 +93,7 @@ func askAll(some []Address) (asked []*question, err error) {
 	return asked, nil
 }
 
-func closeAll(asked []*question) {
+func closeAll(asked []*prober) {
 	for _, q := range asked {
 		_ = q.conn.Close() // nothing is buffered
 	}
@@ -102,7 +102,7 @@ func closeAll(asked []*question) {
 // hardwareAddresses lists this host's MAC addresses. With two interfaces in one
 // network, it replies to its own probes (arp_ignore in ip-sysctl).
 func hardwareAddresses() ([]string, error) {
-	links, err := consistent(netlink.LinkList)
+	links, err := retryDump(netlink.LinkList)
 	own := make([]string, 0, len(links))
 	for _, link := range links {
 		own = append(own, string(link.Attrs().HardwareAddr))
@@ -110,21 +110,21 @@ func hardwareAddresses() ([]string, error) {
 	return own, err
 }
 
-// question probes a segment for its addresses.
-type question struct {
+// prober probes a segment for its addresses.
+type prober struct {
 	*segment
 	conn *packet.Conn
 }
 
-// ask opens a probe's socket, which the caller must close.
-func (s *segment) ask() (*question, error) {
-	conn, err := s.listen(answers(s.is6)...)
-	return &question{s, conn}, err
+// newProber opens a probe's socket, which the caller must close.
+func (s *segment) newProber() (*prober, error) {
+	conn, err := s.listen(replyFilter(s.is6)...)
+	return &prober{s, conn}, err
 }
 
-// answers returns a socket filter that accepts only possible replies to a
+// replyFilter returns a socket filter that accepts only possible replies to a
 // probe. The packets begin with the ARP or IPv6 header.
-func answers(is6 bool) []bpf.Instruction {
+func replyFilter(is6 bool) []bpf.Instruction {
 	take, leave := bpf.RetConstant{Val: 1 << 16}, bpf.RetConstant{Val: 0}
 	if !is6 {
 		return []bpf.Instruction{
@@ -142,7 +142,7 @@ func answers(is6 bool) []bpf.Instruction {
 	}
 }
 
-func (q *question) send() error {
+func (q *prober) send() error {
 	for _, ip := range q.addrs {
 		to, payload := q.whoHas(ip)
 		if _, err := q.conn.WriteTo(payload, &packet.Addr{HardwareAddr: to}); err != nil {
@@ -153,18 +153,18 @@ func (q *question) send() error {
 }
 
 // whoHas returns the probe packet for an address, and its destination.
-func (q *question) whoHas(ip netip.Addr) (to net.HardwareAddr, payload []byte) {
+func (q *prober) whoHas(ip netip.Addr) (to net.HardwareAddr, payload []byte) {
 	if last := ip.As16(); q.is6 {
 		return net.HardwareAddr{0x33, 0x33, 0xff, last[13], last[14], last[15]}, probeNS(ip) // RFC 2464 §7
 	}
 	return broadcast(), arp(arpRequest, q.mac, netip.IPv4Unspecified(), [6]byte{}, ip)
 }
 
-// answer returns, for each address, the first other host that replies before
+// collectReplies returns, for each address, the first other host that replies before
 // the deadline.
-func (q *question) answer(own []string, deadline time.Time) (found []Owner) {
+func (q *prober) collectReplies(own []string, deadline time.Time) (found []Owner) {
 	for open := slices.Clone(q.addrs); len(open) > 0; {
-		host := q.hear(own, deadline)
+		host := q.nextReply(own, deadline)
 		if host.MAC == nil {
 			break
 		}
@@ -176,9 +176,9 @@ func (q *question) answer(own []string, deadline time.Time) (found []Owner) {
 	return found
 }
 
-// hear returns the next other host that replies, or the zero Owner at the
+// nextReply returns the next other host that replies, or the zero Owner at the
 // deadline.
-func (q *question) hear(own []string, deadline time.Time) Owner {
+func (q *prober) nextReply(own []string, deadline time.Time) Owner {
 	_ = q.conn.SetReadDeadline(deadline) // can't fail on an open socket
 	buffer := make([]byte, 256)
 	for {
@@ -189,17 +189,17 @@ func (q *question) hear(own []string, deadline time.Time) Owner {
 		if err != nil {
 			continue // for example, the link went down for a moment
 		}
-		mac, ip := from.(*packet.Addr).HardwareAddr, q.subject(buffer[:n])
+		mac, ip := from.(*packet.Addr).HardwareAddr, q.claimedAddress(buffer[:n])
 		if slices.Contains(q.addrs, ip) && !slices.Contains(own, string(mac)) {
 			return Owner{ip, q.link, mac}
 		}
 	}
 }
 
-// subject returns the address that a reply claims, or the zero Addr if the
+// claimedAddress returns the address that a reply claims, or the zero Addr if the
 // packet is not a reply to a probe. An ARP reply counts only if it is addressed
 // to this host, which excludes a previous holder's recent announcements.
-func (q *question) subject(p []byte) netip.Addr {
+func (q *prober) claimedAddress(p []byte) netip.Addr {
 	var ip netip.Addr
 	switch {
 	case !q.is6 && len(p) >= 28 && [6]byte(p[18:24]) == q.mac:

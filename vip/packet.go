@@ -22,7 +22,7 @@ const (
 	headerStartMAC = 0   // BPF_HDR_START_MAC
 	headerStartNet = 1   // BPF_HDR_START_NET
 	pulled         = 128
-	vlanNumber     = 0xfff // the VLAN ID bits of a tag
+	vlanIDMask     = 0xfff // the VLAN ID bits of a tag
 
 	arpSender          = 14
 	ipv4Size           = 20
@@ -43,7 +43,7 @@ const (
 	routeSrc, routeDst, routeEnd = 16, 32, 64
 )
 
-// match4 jumps to hit if the register [first] equals any of the IPv4 addresses.
+// match4 jumps to hit if the register [regIPv4] equals any of the IPv4 addresses.
 func match4(addrs []netip.Addr, hit string) asm.Instructions {
 	var values []uint32
 	for _, addr := range addrs {
@@ -51,7 +51,7 @@ func match4(addrs []netip.Addr, hit string) asm.Instructions {
 			values = append(values, binary.NativeEndian.Uint32(addr.AsSlice()))
 		}
 	}
-	return matchWord(first, values, hit)
+	return matchWord(regIPv4, values, hit)
 }
 
 // matchWord jumps to hit if the lower 32 bits of r are any of the values.

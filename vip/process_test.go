@@ -84,7 +84,7 @@ func armWithFewFiles() error {
 		return err
 	}
 	_ = unix.Close(next)
-	for more := uint64(0); more < 2*enoughFiles; more += 7 {
+	for more := uint64(0); more < 2*minFreeFiles; more += 7 {
 		few := limit
 		few.Cur = uint64(next) + more
 		if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &few); err != nil {

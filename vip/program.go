@@ -25,14 +25,14 @@ const (
 
 // Registers of the programs. R0 is the result, R1 to R5 are scratch. The stack is in stack.go.
 const (
-	skb   = asm.R6 // the packet, as a struct __sk_buff
-	first = asm.R7 // an IPv4 address
+	skb     = asm.R6 // the packet, as a struct __sk_buff
+	regIPv4 = asm.R7 // an IPv4 address
 )
 
-// elsewhere marks a packet that arrived with a VIP as its source, and so
+// markForeignSource marks a packet that arrived with a VIP as its source, and so
 // originated on another host. The mark is in skb->tc_index, which the kernel
 // preserves when forwarding and which is 0 in locally generated packets.
-const elsewhere = 0x7669
+const markForeignSource = 0x7669
 
 // assemble returns the program for one direction. Read it from top to bottom.
 // Each section ends in a jump to "gated", where the deadline decides, to
@@ -41,7 +41,7 @@ const elsewhere = 0x7669
 // matching packets.
 func assemble(d direction, cfg Config, page int) asm.Instructions {
 	addrs := addresses(cfg)
-	speaks := [...]string{ingress: "known", egress: "gated"}[d] // target for packets from a VIP
+	fromVIP := [...]string{ingress: "known", egress: "gated"}[d] // target for packets from a VIP
 	return slices.Concat(
 		asm.Instructions{
 			asm.Mov.Reg(skb, asm.R1),
@@ -52,10 +52,10 @@ func assemble(d direction, cfg Config, page int) asm.Instructions {
 			asm.JEq.Imm(asm.R0, ethertype(unix.ETH_P_8021AD), "tagged"),
 			asm.JNE.Imm(asm.R0, ethertype(unix.ETH_P_ARP), "pass"),
 		},
-		assembleARP(addrs, speaks),
+		assembleARP(addrs, fromVIP),
 		section("tagged", assembleTagged(d)),
-		section("ipv4", assembleIPv4(d, addrs, speaks)),
-		section("ipv6", assembleIPv6(d, addrs, speaks, page)),
+		section("ipv4", assembleIPv4(d, addrs, fromVIP)),
+		section("ipv6", assembleIPv6(d, addrs, fromVIP, page)),
 		assembleMark(d),
 		section("gated", assembleDeadline(page)),
 		assembleClosed(d, cfg.NoForward),
@@ -76,7 +76,7 @@ func assembleRelay(d direction, relay *RelayConfig, page int) asm.Instructions {
 	return slices.Concat(
 		asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetIndex, asm.Word),
-			asm.JEq.Imm(asm.R0, arrived, "nobody"),
+			asm.JEq.Imm(asm.R0, markTunnelled, "nobody"),
 			asm.LoadMem(asm.R0, skb, offsetLink, asm.Word),
 			asm.JEq.Imm(asm.R0, int32(relay.tunnelIndex()), "nobody"), //nolint:gosec // an index of a link
 			asm.LoadMem(asm.R0, skb, offsetProtocol, asm.Word),
@@ -103,7 +103,7 @@ func assembleMark(d direction) asm.Instructions {
 		return nil
 	}
 	return append(section("known", asm.Instructions{
-		asm.Mov.Imm(asm.R0, elsewhere),
+		asm.Mov.Imm(asm.R0, markForeignSource),
 		asm.StoreMem(skb, offsetIndex, asm.R0, asm.Word),
 	}), otherwise()...)
 }
@@ -111,14 +111,14 @@ func assembleMark(d direction) asm.Instructions {
 // assembleARP checks only the sender, whatever the operation. Requests for a
 // VIP may come in: they may be meant for a guest behind a bridge, and this
 // host's reply would not get out anyway.
-func assembleARP(addrs []netip.Addr, speaks string) asm.Instructions {
+func assembleARP(addrs []netip.Addr, fromVIP string) asm.Instructions {
 	if !slices.ContainsFunc(addrs, netip.Addr.Is4) {
 		return otherwise()
 	}
 	return slices.Concat(
 		loadHeader("arp_sender", arpSender, 4, "pass"),
-		asm.Instructions{asm.LoadMem(first, asm.RFP, buffer, asm.Word)},
-		match4(addrs, speaks), otherwise(),
+		asm.Instructions{asm.LoadMem(regIPv4, asm.RFP, buffer, asm.Word)},
+		match4(addrs, fromVIP), otherwise(),
 	)
 }
 
@@ -134,34 +134,34 @@ func assembleTagged(d direction) asm.Instructions {
 	return slices.Concat(
 		asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetTCI, asm.Word),
-			asm.And.Imm(asm.R0, vlanNumber),
+			asm.And.Imm(asm.R0, vlanIDMask),
 			asm.JNE.Imm(asm.R0, 0, "pass"),
 		},
 		loadHeader("inner_tag", 0, 2, "gated"),
 		asm.Instructions{
 			asm.LoadMem(asm.R0, asm.RFP, buffer, asm.Half),
 			asm.HostTo(asm.BE, asm.R0, asm.Half),
-			asm.And.Imm(asm.R0, vlanNumber),
+			asm.And.Imm(asm.R0, vlanIDMask),
 			asm.JEq.Imm(asm.R0, 0, "gated"),
 		}, otherwise(),
 	)
 }
 
-func assembleIPv4(d direction, addrs []netip.Addr, speaks string) asm.Instructions {
+func assembleIPv4(d direction, addrs []netip.Addr, fromVIP string) asm.Instructions {
 	if !slices.ContainsFunc(addrs, netip.Addr.Is4) {
 		return otherwise()
 	}
 	code := loadHeader("ipv4_addresses", ipv4Src, 8, "gated")
 	if d == ingress {
-		code = slices.Concat(code, asm.Instructions{asm.LoadMem(first, asm.RFP, buffer+4, asm.Word)}, match4(addrs, "gated"))
+		code = slices.Concat(code, asm.Instructions{asm.LoadMem(regIPv4, asm.RFP, buffer+4, asm.Word)}, match4(addrs, "gated"))
 	}
-	return slices.Concat(code, asm.Instructions{asm.LoadMem(first, asm.RFP, buffer, asm.Word)}, match4(addrs, speaks), otherwise())
+	return slices.Concat(code, asm.Instructions{asm.LoadMem(regIPv4, asm.RFP, buffer, asm.Word)}, match4(addrs, fromVIP), otherwise())
 }
 
 // assembleIPv6 checks the packet's addresses and then the target of a neighbour
 // advertisement. It ignores extension headers, which the kernel does not use in
 // neighbour advertisements.
-func assembleIPv6(d direction, addrs []netip.Addr, speaks string, page int) asm.Instructions {
+func assembleIPv6(d direction, addrs []netip.Addr, fromVIP string, page int) asm.Instructions {
 	if !slices.ContainsFunc(addrs, netip.Addr.Is6) {
 		return otherwise()
 	}
@@ -170,7 +170,7 @@ func assembleIPv6(d direction, addrs []netip.Addr, speaks string, page int) asm.
 		code = slices.Concat(code, matchZoned("dst_zone", ipv6Dst, addrs, "gated", page))
 	}
 	return slices.Concat(code,
-		matchZoned("src_zone", ipv6Src, addrs, speaks, page),
+		matchZoned("src_zone", ipv6Src, addrs, fromVIP, page),
 		asm.Instructions{
 			asm.LoadMem(asm.R0, asm.RFP, buffer+ipv6Next, asm.Byte),
 			asm.JNE.Imm(asm.R0, icmpv6, "pass"),
@@ -180,7 +180,7 @@ func assembleIPv6(d direction, addrs []netip.Addr, speaks string, page int) asm.
 			asm.LoadMem(asm.R0, asm.RFP, buffer, asm.Byte),
 			asm.JNE.Imm(asm.R0, advertisement, "pass"),
 		},
-		matchZoned("target_zone", ndTarget, addrs, speaks, page), otherwise(),
+		matchZoned("target_zone", ndTarget, addrs, fromVIP, page), otherwise(),
 	)
 }
 
@@ -212,7 +212,7 @@ func assembleClosed(d direction, noForward bool) asm.Instructions {
 	case d == egress:
 		return asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetIndex, asm.Word),
-			asm.JEq.Imm(asm.R0, elsewhere, "pass"),
+			asm.JEq.Imm(asm.R0, markForeignSource, "pass"),
 		}
 	case noForward:
 		return nil

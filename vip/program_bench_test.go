@@ -43,10 +43,10 @@ func benchmarkPrograms(b *testing.B, cfg Config) {
 		program  *ebpf.Program
 		src, dst string
 	}{
-		{"gate/other4", g.twins[0].programs[ingress], addrB, addrA},
-		{"gate/vip4", g.twins[0].programs[ingress], addrB, float4},
-		{"gate/other6", g.twins[0].programs[ingress], addrB6, addrA6},
-		{"gate/vip6", g.twins[0].programs[ingress], addrB6, float6},
+		{"gate/other4", g.pairs[0].programs[ingress], addrB, addrA},
+		{"gate/vip4", g.pairs[0].programs[ingress], addrB, float4},
+		{"gate/other6", g.pairs[0].programs[ingress], addrB6, addrA6},
+		{"gate/vip6", g.pairs[0].programs[ingress], addrB6, float6},
 		{"relay/other4", g.relay.loaded[toUplink], addrA, addrB},
 		{"relay/vip4", g.relay.loaded[toUplink], float4, addrB},
 	} {

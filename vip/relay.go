@@ -132,16 +132,16 @@ func (r *Relay) listen() error {
 	if err != nil {
 		return fmt.Errorf("greet the members: %w", err)
 	}
-	if err := wholePackets(socket); err != nil {
+	if err := disableFragmentation(socket); err != nil {
 		return errors.Join(fmt.Errorf("greet the members with whole packets: %w", err), socket.Close())
 	}
 	r.socket = socket
 	return nil
 }
 
-// wholePackets disables fragmentation of a socket's datagrams, locally and
+// disableFragmentation disables fragmentation of a socket's datagrams, locally and
 // along the path.
-func wholePackets(socket *net.UDPConn) error {
+func disableFragmentation(socket *net.UDPConn) error {
 	raw, err := socket.SyscallConn()
 	if err != nil {
 		return err
@@ -180,7 +180,7 @@ func (r *Relay) close() {
 func (r *Relay) SetMembers(members []netip.Addr, key uint32) error {
 	err := r.noteMembers(members, key)
 	if err == nil {
-		r.remember(members, key)
+		r.saveState(members, key)
 	}
 	return err
 }
@@ -203,24 +203,24 @@ func (r *Relay) noteMembers(members []netip.Addr, key uint32) error {
 		if slices.Contains(members, m) {
 			continue
 		}
-		if err := r.peers.Delete(number(m)); err != nil && !errors.Is(err, ebpf.ErrKeyNotExist) {
+		if err := r.peers.Delete(tunnelAddress(m)); err != nil && !errors.Is(err, ebpf.ErrKeyNotExist) {
 			return fmt.Errorf("forget member %s: %w", m, err)
 		}
 	}
 	r.members = slices.Clone(members)
 	for _, m := range members {
-		if err := r.peers.Update(number(m), uint64(0), ebpf.UpdateNoExist); err != nil && !errors.Is(err, ebpf.ErrKeyExist) {
+		if err := r.peers.Update(tunnelAddress(m), uint64(0), ebpf.UpdateNoExist); err != nil && !errors.Is(err, ebpf.ErrKeyExist) {
 			return fmt.Errorf("note member %s: %w", m, err)
 		}
 	}
 	if r.broken == nil {
-		_ = r.tell(0, func(netip.Addr) uint32 { return asks }) // a holder that is missed now sends a keepalive later
+		_ = r.sendKeepalives(0, func(netip.Addr) uint32 { return keepaliveQuery }) // a holder that is missed now sends a keepalive later
 	}
 	return nil
 }
 
-// number converts an IPv4 address to the format of struct bpf_tunnel_key.
-func number(a netip.Addr) uint32 {
+// tunnelAddress converts an IPv4 address to the format of struct bpf_tunnel_key.
+func tunnelAddress(a netip.Addr) uint32 {
 	b := a.As4()
 	return binary.BigEndian.Uint32(b[:])
 }
@@ -236,12 +236,12 @@ func (r *Relay) Greet(term uint64) error {
 		return nil // [Relay.check] has logged it
 	}
 	r.page.held.Store(term)
-	err := r.tell(term, func(m netip.Addr) uint32 {
+	err := r.sendKeepalives(term, func(m netip.Addr) uint32 {
 		var answered int64
-		if err := r.peers.Lookup(number(m), &answered); err == nil && answered > 0 && Boottime()-answered < r.settings.Valid.Nanoseconds() {
-			return greetsHeard
+		if err := r.peers.Lookup(tunnelAddress(m), &answered); err == nil && answered > 0 && Boottime()-answered < r.settings.Valid.Nanoseconds() {
+			return keepaliveConfirmed
 		}
-		return greets
+		return keepaliveHolder
 	})
 	if err != nil {
 		return fmt.Errorf("greet the members: %w", err)
@@ -249,24 +249,24 @@ func (r *Relay) Greet(term uint64) error {
 	return nil
 }
 
-// tell sends each member a keepalive of the type that kind returns for it.
-func (r *Relay) tell(term uint64, kind func(member netip.Addr) uint32) error {
+// sendKeepalives sends each member a keepalive of the type that kind returns for it.
+func (r *Relay) sendKeepalives(term uint64, kind func(member netip.Addr) uint32) error {
 	var problems []error
 	for _, m := range r.members {
-		_, err := r.socket.WriteToUDPAddrPort(r.greeting(kind(m), term), netip.AddrPortFrom(m, r.settings.Port))
+		_, err := r.socket.WriteToUDPAddrPort(r.keepalive(kind(m), term), netip.AddrPortFrom(m, r.settings.Port))
 		problems = append(problems, err)
 	}
 	return errors.Join(problems...)
 }
 
-// greeting returns a keepalive: a VXLAN header (RFC 7348 §5) and the inner
+// keepalive returns a keepalive: a VXLAN header (RFC 7348 §5) and the inner
 // frame.
-func (r *Relay) greeting(kind uint32, term uint64) []byte {
+func (r *Relay) keepalive(kind uint32, term uint64) []byte {
 	b := make([]byte, 0, r.programs.mtu)
 	b = binary.BigEndian.AppendUint32(b, 1<<27) // the VNI is valid
 	b = binary.BigEndian.AppendUint32(b, r.page.keys[0].Load()<<8)
 	b = append(b, 2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2) // arbitrary MAC addresses
-	b = binary.BigEndian.AppendUint16(b, greetingType)
+	b = binary.BigEndian.AppendUint16(b, keepaliveEtherType)
 	b = binary.BigEndian.AppendUint32(b, kind)
 	b = binary.BigEndian.AppendUint32(b, 0)
 	b = binary.BigEndian.AppendUint64(b, term)

@@ -17,24 +17,24 @@ const (
 	ethernetSize  = 14
 	vxlanOverhead = 50 // IPv4, UDP, VXLAN and Ethernet headers (RFC 7348 §5)
 
-	other = 255 // pseudo-protocol for fragments and anything but TCP and UDP
+	protocolOther = 255 // pseudo-protocol for fragments and anything but TCP and UDP
 )
 
-// arrived marks a packet that came through the tunnel, in skb->tc_index. Such a
+// markTunnelled marks a packet that came through the tunnel, in skb->tc_index. Such a
 // packet is never tunnelled again.
-const arrived = 0x7670
+const markTunnelled = 0x7670
 
 // A keepalive (greeting) is an Ethernet frame with a local experimental
 // EtherType (IEEE 802 §9.2.3). It holds a kind and a term, both big-endian.
 const (
-	greetingType = 0x88b5 // ETH_P_802_EX1
-	greetingTerm = 8
-	greetingSize = 16
+	keepaliveEtherType = 0x88b5 // ETH_P_802_EX1
+	keepaliveTerm      = 8
+	keepaliveSize      = 16
 
-	greets       = 1 // the sender is the holder
-	greetsHeard  = 2 // the sender is the holder and receives this host's replies
-	greetsAnswer = 3
-	asks         = 4 // the sender asks who the holder is
+	keepaliveHolder    = 1 // the sender is the holder
+	keepaliveConfirmed = 2 // the sender is the holder and receives this host's replies
+	keepaliveReply     = 3
+	keepaliveQuery     = 4 // the sender asks who the holder is
 )
 
 // place is an attachment point of the relay's programs.
@@ -73,7 +73,7 @@ func (p relayPrograms) assemble(h place) asm.Instructions {
 // as if it had arrived on the uplink, where the gate decides. A reply leaves
 // through the uplink, unless the client is a local process.
 func (p relayPrograms) fromTunnel() asm.Instructions {
-	remember := p.remember("tunnel", receivedKey+keyRemote)
+	remember := p.recordFlow("tunnel", receivedKey+keyRemote)
 	if p.cfg.Relay.Direct {
 		remember = nil // replies never return through the tunnel
 	}
@@ -99,7 +99,7 @@ func (p relayPrograms) fromTunnel() asm.Instructions {
 			asm.JEq.Imm(asm.R0, 0, "end"),
 			asm.Mov.Reg(asm.R7, asm.R0), // points to the time of this member's last reply
 			asm.LoadMem(asm.R0, skb, offsetProtocol, asm.Word),
-			asm.JEq.Imm(asm.R0, ethertype(greetingType), "greeting"),
+			asm.JEq.Imm(asm.R0, ethertype(keepaliveEtherType), "greeting"),
 		},
 		p.match(ingress, "for_service"),
 		p.match(egress, "for_client"),
@@ -108,7 +108,7 @@ func (p relayPrograms) fromTunnel() asm.Instructions {
 		section("for_service", p.clamp()),
 		remember,
 		asm.Instructions{
-			asm.Mov.Imm(asm.R0, arrived),
+			asm.Mov.Imm(asm.R0, markTunnelled),
 			asm.StoreMem(skb, offsetIndex, asm.R0, asm.Word),
 		},
 		section("into_host", p.intoHost()),
@@ -119,7 +119,7 @@ func (p relayPrograms) fromTunnel() asm.Instructions {
 			asm.JEq.Imm(asm.R0, 0, "to_client"),
 			asm.LoadMem(asm.R0, asm.R0, 0, asm.Word),
 			asm.JEq.Imm(asm.R0, 0, "into_host"),
-			asm.Mov.Imm(asm.R0, elsewhere).WithSymbol("to_client"),
+			asm.Mov.Imm(asm.R0, markForeignSource).WithSymbol("to_client"),
 			asm.StoreMem(skb, offsetIndex, asm.R0, asm.Word),
 			asm.Mov.Imm(asm.R1, int32(p.uplink)), //nolint:gosec // an index of a link
 			asm.Mov.Imm(asm.R2, 0),
@@ -128,21 +128,21 @@ func (p relayPrograms) fromTunnel() asm.Instructions {
 			asm.FnRedirectNeigh.Call(),
 			asm.Return(),
 		},
-		section("greeting", p.greeting()),
+		section("greeting", p.handleKeepalive()),
 	)
 }
 
-// greeting handles a keepalive: it records the holder and replies.
-func (p relayPrograms) greeting() asm.Instructions {
+// handleKeepalive handles a keepalive: it records the holder and replies.
+func (p relayPrograms) handleKeepalive() asm.Instructions {
 	return slices.Concat(
-		loadHeader("greeting_read", 0, greetingSize, "end"),
+		loadHeader("greeting_read", 0, keepaliveSize, "end"),
 		asm.Instructions{
 			asm.FnKtimeGetBootNs.Call(),
 			asm.LoadMem(asm.R8, asm.RFP, buffer, asm.Word),
 			asm.HostTo(asm.BE, asm.R8, asm.Word),
-			asm.JEq.Imm(asm.R8, greetsAnswer, "answer"),
-			asm.JEq.Imm(asm.R8, asks, "asked"),
-			asm.LoadMem(asm.R1, asm.RFP, buffer+greetingTerm, asm.DWord),
+			asm.JEq.Imm(asm.R8, keepaliveReply, "answer"),
+			asm.JEq.Imm(asm.R8, keepaliveQuery, "asked"),
+			asm.LoadMem(asm.R1, asm.RFP, buffer+keepaliveTerm, asm.DWord),
 			asm.HostTo(asm.BE, asm.R1, asm.DWord),
 			asm.LoadMem(asm.R2, asm.R9, pageUntil, asm.DWord),
 			asm.JSGE.Reg(asm.R0, asm.R2, "newer"), // no holder is known
@@ -154,11 +154,11 @@ func (p relayPrograms) greeting() asm.Instructions {
 			asm.LoadImm(asm.R1, p.cfg.Relay.Valid.Nanoseconds(), asm.DWord),
 			asm.Add.Reg(asm.R0, asm.R1),
 			asm.StoreMem(asm.R9, pageUntil, asm.R0, asm.DWord),
-			asm.JNE.Imm(asm.R8, greetsHeard, "reply"),
+			asm.JNE.Imm(asm.R8, keepaliveConfirmed, "reply"),
 			asm.StoreMem(asm.R9, pageProven, asm.R0, asm.DWord),
 		},
-		section("reply", storeKind(greetsAnswer)),
-		copySlots(output+greetingTerm, buffer+greetingTerm, slotSize),
+		section("reply", storeKind(keepaliveReply)),
+		copySlots(output+keepaliveTerm, buffer+keepaliveTerm, slotSize),
 		asm.Instructions{
 			asm.Ja.Label("send"),
 
@@ -166,10 +166,10 @@ func (p relayPrograms) greeting() asm.Instructions {
 			asm.JSGE.Reg(asm.R0, asm.R1, "end"), // this host does not hold
 			asm.LoadMem(asm.R1, asm.R9, pageHeld, asm.DWord),
 			asm.HostTo(asm.BE, asm.R1, asm.DWord),
-			storeSlot(output+greetingTerm, asm.R1),
+			storeSlot(output+keepaliveTerm, asm.R1),
 		},
-		storeKind(greetsHeard), // the request itself proves that the path works
-		section("send", storeBytes(asm.Mov.Imm(asm.R2, ethernetSize), greetingSize)),
+		storeKind(keepaliveConfirmed), // the request itself proves that the path works
+		section("send", storeBytes(asm.Mov.Imm(asm.R2, ethernetSize), keepaliveSize)),
 		asm.Instructions{asm.LoadMem(asm.R7, asm.RFP, receivedKey+keyRemote, asm.Word)},
 		intoTunnel(p.cfg.Relay.tunnelIndex()),
 		asm.Instructions{
@@ -187,19 +187,19 @@ func (p relayPrograms) fromUplink() asm.Instructions {
 	return slices.Concat(
 		asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetIndex, asm.Word),
-			asm.JEq.Imm(asm.R0, arrived, "end"),
+			asm.JEq.Imm(asm.R0, markTunnelled, "end"),
 		},
 		p.skipUnrelated(),
 		p.match(ingress, "direct"),
 		asm.Instructions{asm.Ja.Label("end")},
-		section("direct", p.forget("flow_forgotten")),
+		section("direct", p.deleteFlow("flow_forgotten")),
 		otherFlow("end"),
-		p.forget("other_forgotten"),
+		p.deleteFlow("other_forgotten"),
 	)
 }
 
-// forget removes the flow on the stack from the table. It looks first, since a removal takes a lock.
-func (p relayPrograms) forget(done string) asm.Instructions {
+// deleteFlow removes the flow on the stack from the table. It looks first, since a removal takes a lock.
+func (p relayPrograms) deleteFlow(done string) asm.Instructions {
 	return append(p.lookUp(p.flows, flow),
 		asm.JEq.Imm(asm.R0, 0, done),
 		asm.LoadMapPtr(asm.R1, p.flows),
@@ -218,7 +218,7 @@ func (p relayPrograms) toUplink() asm.Instructions {
 	return slices.Concat(
 		asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetIndex, asm.Word),
-			asm.JEq.Imm(asm.R0, elsewhere, "end"), // another host's reply, in transit
+			asm.JEq.Imm(asm.R0, markForeignSource, "end"), // another host's reply, in transit
 			asm.LoadMapValue(asm.R9, p.page, 0),
 		},
 		p.skipUnrelated(),
@@ -245,7 +245,7 @@ func (p relayPrograms) toUplink() asm.Instructions {
 		}),
 		p.isOwnFrame("end"),
 		zeros(output, slotSize),
-		p.remember("client", output),
+		p.recordFlow("client", output),
 		toHolder(p.cfg.Relay.tunnelIndex(), "end"),
 	)
 }

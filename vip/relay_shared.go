@@ -58,11 +58,11 @@ func leaveTunnel(tunnel netlink.Link, instance string) error {
 	own := Config{Instance: instance}
 	if slices.ContainsFunc(filters, func(f netlink.Filter) bool {
 		bpf, ok := f.(*netlink.BpfFilter)
-		return ok && strings.HasPrefix(bpf.Name, relayWord) && !own.relays(f)
+		return ok && strings.HasPrefix(bpf.Name, relayPrefix) && !own.relays(f)
 	}) {
 		return clearFilters(tunnel, own)
 	}
-	if tunnel.Attrs().Alias == relayWord+instance || slices.ContainsFunc(filters, own.relays) {
+	if tunnel.Attrs().Alias == relayPrefix+instance || slices.ContainsFunc(filters, own.relays) {
 		return explainNetlink(netlink.LinkDel(tunnel))
 	}
 	return nil

@@ -73,10 +73,10 @@ func (p relayPrograms) lookUp(table int, key int32) asm.Instructions {
 	}
 }
 
-// remember records the member that a flow came through. Its address is on the
+// recordFlow records the member that a flow came through. Its address is on the
 // stack; 0 means this host. A non-TCP flow is also recorded without ports, for
 // fragments and errors that may come back.
-func (p relayPrograms) remember(name string, member int32) asm.Instructions {
+func (p relayPrograms) recordFlow(name string, member int32) asm.Instructions {
 	return slices.Concat(
 		p.note(name+"_flow", member), otherFlow(name+"_noted"), p.note(name+"_other", member),
 		asm.Instructions{asm.Mov.Imm(asm.R0, 0).WithSymbol(name + "_noted")},
@@ -150,10 +150,10 @@ func otherFlow(tcp string) asm.Instructions {
 	}, withoutPorts()...)
 }
 
-// withoutPorts sets the protocol of the flow on the stack to [other] and clears
+// withoutPorts sets the protocol of the flow on the stack to [protocolOther] and clears
 // its ports.
 func withoutPorts() asm.Instructions {
-	return storeConstant(flow+flowProtocol, binary.NativeEndian.AppendUint32(nil, other)...)
+	return storeConstant(flow+flowProtocol, binary.NativeEndian.AppendUint32(nil, protocolOther)...)
 }
 
 // isOwnFrame jumps to foreign if the frame's source MAC address is not the

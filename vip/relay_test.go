@@ -67,7 +67,7 @@ func TestTheLargestPacketsPassWhole(t *testing.T) {
 		if from == addrC6 {
 			size = 1500 - 48
 		} else {
-			must(t, errors.Join(wholePackets(service), wholePackets(client)))
+			must(t, errors.Join(disableFragmentation(service), disableFragmentation(client)))
 		}
 		buf := make([]byte, 2000)
 		_, err := client.WriteToUDPAddrPort(buf[:size], netip.AddrPortFrom(netip.MustParseAddr(to), 9))
@@ -160,7 +160,7 @@ func TestNothingIsDeliveredBehindAClosedGate(t *testing.T) {
 	}
 	must(t, e.closed.Relay().Greet(2))
 	testkit.Eventually(t, "each host takes the other for the holder", func() bool {
-		return e.open.page.holder.Load() == number(netip.MustParseAddr(addrB)) && e.open.page.until.Load() > Boottime()
+		return e.open.page.holder.Load() == tunnelAddress(netip.MustParseAddr(addrB)) && e.open.page.until.Load() > Boottime()
 	})
 	e.open.SetDeadline(0)
 	for _, by := range []string{addrA, addrB} {

@@ -21,7 +21,7 @@ func (r *Relay) Tickle(b *Binder, connections []Connection) error {
 	}
 	for _, member := range r.members {
 		for _, c := range connections {
-			if err := r.flows.Put(flowOf(c), number(member)); err != nil {
+			if err := r.flows.Put(flowOf(c), tunnelAddress(member)); err != nil {
 				return fmt.Errorf("tickle clients through %s: %w", member, err)
 			}
 		}

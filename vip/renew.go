@@ -13,9 +13,9 @@ import (
 // renewal is a cached batch of netlink requests that Renew resends.
 type renewal struct {
 	order
-	validFor time.Duration
-	heard    uint64    // the change counter of Changes before the batch was built
-	made     time.Time // when it was built
+	validFor    time.Duration
+	changeCount uint64    // the change counter of Changes before the batch was built
+	made        time.Time // when it was built
 }
 
 // Renew is like Bind, for a caller that runs Watch and rebinds the same VIPs
@@ -23,9 +23,9 @@ type renewal struct {
 // since the last call, or the last lookup is 20 s old. Otherwise it costs one
 // system call per hundred addresses, plus a few.
 func (b *Binder) Renew(validFor time.Duration, changes *Changes) error {
-	next := renewal{validFor: validFor, heard: changes.heard.Load(), made: time.Now()}
-	if last := b.renewal.Load(); last != nil && last.cfg == b.cfg.Load() && last.validFor == validFor && last.heard == next.heard &&
-		next.made.Sub(last.made) < fullLook && last.carryOut() == nil {
+	next := renewal{validFor: validFor, changeCount: changes.count.Load(), made: time.Now()}
+	if last := b.renewal.Load(); last != nil && last.cfg == b.cfg.Load() && last.validFor == validFor && last.changeCount == next.changeCount &&
+		next.made.Sub(last.made) < fullCheckInterval && last.apply() == nil {
 		return nil
 	}
 	var err error
@@ -33,7 +33,7 @@ func (b *Binder) Renew(validFor time.Duration, changes *Changes) error {
 		return err
 	}
 	b.renewal.Store(&next)
-	return next.carryOut()
+	return next.apply()
 }
 
 // order is the batch of netlink requests that binds a configuration's VIPs.
@@ -67,8 +67,8 @@ func (b *Binder) order(validFor time.Duration) (order, error) {
 	return order{cfg, pack(slices.Concat(requests, routes))}, nil
 }
 
-// carryOut binds the VIPs or renews their lifetimes.
-func (o order) carryOut() error {
+// apply binds the VIPs or renews their lifetimes.
+func (o order) apply() error {
 	answers, err := o.send()
 	if err != nil {
 		return fmt.Errorf("bind the addresses: %w", explainNetlink(err))

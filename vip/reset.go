@@ -102,7 +102,7 @@ const openStates = 1<<unix.BPF_TCP_ESTABLISHED | 1<<unix.BPF_TCP_SYN_SENT | 1<<u
 
 // ownConnections lists the connections of the VIPs.
 func (b *Binder) ownConnections(d *diag) ([]connection, error) {
-	all, err := b.lists.next(d.connections)
+	all, err := b.dumps.next(d.connections)
 	var found []connection
 	wanted := onLink(zoned(b.Config()))
 	for _, c := range all {
@@ -113,17 +113,17 @@ func (b *Binder) ownConnections(d *diag) ([]connection, error) {
 	return found, err
 }
 
-// lists shares connection dumps among Binders. For each dump the kernel scans
+// sharedDumps shares connection dumps among Binders. For each dump the kernel scans
 // its whole connection hash table, which takes 8 ms on a host with 24 GB of
 // memory, however few connections there are.
-type lists struct {
+type sharedDumps struct {
 	making sync.Mutex // held during a dump
 
 	mu      sync.Mutex
-	waiting *list // for all callers since the last dump started; nil if there are none
+	waiting *connectionDump // for all callers since the last dump started; nil if there are none
 }
 
-type list struct {
+type connectionDump struct {
 	once  sync.Once
 	found []connection
 	err   error
@@ -131,7 +131,7 @@ type list struct {
 
 // next returns a dump that started after the call. One of the callers that wait
 // for it performs it.
-func (l *lists) next(dump func() ([]connection, error)) ([]connection, error) {
+func (l *sharedDumps) next(dump func() ([]connection, error)) ([]connection, error) {
 	n := l.join()
 	n.once.Do(func() {
 		l.making.Lock()
@@ -145,11 +145,11 @@ func (l *lists) next(dump func() ([]connection, error)) ([]connection, error) {
 }
 
 // join returns the next dump to start.
-func (l *lists) join() *list {
+func (l *sharedDumps) join() *connectionDump {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.waiting == nil {
-		l.waiting = new(list)
+		l.waiting = new(connectionDump)
 	}
 	return l.waiting
 }
@@ -158,7 +158,7 @@ func (l *lists) join() *list {
 func (d *diag) connections() ([]connection, error) {
 	var found []connection
 	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
-		list, err := consistent(func() ([]connection, error) { return d.dump(family) })
+		list, err := retryDump(func() ([]connection, error) { return d.dump(family) })
 		if err != nil {
 			return nil, err
 		}

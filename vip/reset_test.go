@@ -192,7 +192,7 @@ func TestResetOfAThousandConnections(t *testing.T) {
 }
 
 func TestAllWhoAskBeforeAListIsBegunShareIt(t *testing.T) {
-	var shared lists
+	var shared sharedDumps
 	first := shared.join()
 	if shared.join() != first {
 		t.Error("the second group gets a list of its own")

@@ -30,7 +30,7 @@ func TestAClosedGateDropsExactlyItsAddressesHoweverMany(t *testing.T) {
 		}))
 		for _, a := range addresses(cfg) {
 			for _, source := range []netip.Addr{a.Prev(), a, a.Next()} {
-				verdict, _, err := g.twins[0].programs[egress].Test(append(ipFrame(source, netip.MustParseAddr(addrB)), make([]byte, 32)...))
+				verdict, _, err := g.pairs[0].programs[egress].Test(append(ipFrame(source, netip.MustParseAddr(addrB)), make([]byte, 32)...))
 				must(t, err)
 				if dropped := verdict == uint32(drop); dropped != slices.Contains(vips, source.String()) {
 					t.Errorf("%d addresses: a packet from %s is dropped: %t", n, source, dropped)

@@ -72,7 +72,7 @@ func (g *Gate) expect(d direction, addr netip.Addr, deadline int64, want netlink
 // return 0 for a run that a signal interrupted. The programs never return 0, so run tries again.
 func (g *Gate) run(d direction, frame []byte) (netlink.TcAct, error) {
 	for range 10 {
-		verdict, _, err := g.twins[0].programs[d].Test(frame)
+		verdict, _, err := g.pairs[0].programs[d].Test(frame)
 		if err != nil {
 			return 0, err
 		}

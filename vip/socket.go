@@ -8,12 +8,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// answerSize is the maximum size of an rtnetlink message in bytes.
-const answerSize = 64 << 10
+// maxMessageSize is the maximum size of an rtnetlink message in bytes.
+const maxMessageSize = 64 << 10
 
 // openNetlink opens an rtnetlink socket subscribed to the given multicast
 // groups (RTNLGRP_…). Each Read returns one message or one batch. It is used
-// instead of package netlink's sockets, which allocate answerSize for each
+// instead of package netlink's sockets, which allocate maxMessageSize for each
 // Read.
 func openNetlink(groups ...uint) (*os.File, error) {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_ROUTE)
@@ -52,7 +52,7 @@ func dropRenewals(socket *os.File) error {
 		bpf.LoadIndirect{Off: changed, Size: 4},
 		bpf.LoadScratch{Dst: bpf.RegX, N: 0},
 		bpf.JumpIfX{Cond: bpf.JumpNotEqual, SkipTrue: 1},
-		bpf.RetConstant{Val: answerSize},
+		bpf.RetConstant{Val: maxMessageSize},
 		bpf.RetConstant{Val: 0},
 	})
 	if err != nil {

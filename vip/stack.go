@@ -35,7 +35,7 @@ const (
 	route     = receivedKey - routeEnd // struct bpf_fib_lookup
 	tunnelKey = route - 32             // struct bpf_tunnel_key to send with
 	flow      = tunnelKey - flowSize   // key of the flow map
-	output    = flow - greetingSize    // bytes to write into the packet or a map
+	output    = flow - keepaliveSize   // bytes to write into the packet or a map
 
 	slotSize = 8
 )

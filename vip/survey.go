@@ -45,7 +45,7 @@ func macsOf(link netlink.Link) ([]string, error) {
 	if link.Type() != "bond" && link.Type() != "team" && attrs.MasterIndex == 0 && (attrs.ParentIndex == 0 || attrs.NetNsID >= 0) {
 		return macs, nil
 	}
-	links, err := consistent(netlink.LinkList)
+	links, err := retryDump(netlink.LinkList)
 	bonds := make(map[int]bool) // balance-alb answers with the addresses of its ports, also for a VLAN on it
 	for _, l := range links {
 		if index := l.Attrs().Index; (l.Type() == "bond" || l.Type() == "team") && (index == attrs.Index || index == attrs.ParentIndex) {
@@ -67,7 +67,7 @@ func InSubnet(a Address) bool {
 	if err != nil {
 		return false
 	}
-	own, _ := consistent(func() ([]netlink.Addr, error) { return netlink.AddrList(link, netlink.FAMILY_ALL) }) // none after an error
+	own, _ := retryDump(func() ([]netlink.Addr, error) { return netlink.AddrList(link, netlink.FAMILY_ALL) }) // none after an error
 	return isLinkLocal(a.Prefix.Addr()) || slices.ContainsFunc(own, func(addr netlink.Addr) bool { return prefixOf(addr).Contains(a.Prefix.Addr()) })
 }
 
@@ -77,7 +77,7 @@ func Neighbours(name string) (macs []string, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("find %s: %w", name, explainNetlink(err))
 	}
-	entries, err := consistent(func() ([]netlink.Neigh, error) { return netlink.NeighList(link.Attrs().Index, netlink.FAMILY_ALL) })
+	entries, err := retryDump(func() ([]netlink.Neigh, error) { return netlink.NeighList(link.Attrs().Index, netlink.FAMILY_ALL) })
 	if err != nil {
 		return nil, fmt.Errorf("list the neighbours on %s: %w", name, explainNetlink(err))
 	}
@@ -91,7 +91,7 @@ func Neighbours(name string) (macs []string, err error) {
 // all replies. It waits 0.1 s per segment, or until enough returns true for the
 // replies so far.
 func Resolve(some []Address, enough func([]Owner) bool) ([]Owner, error) {
-	asked, err := askAll(some)
+	asked, err := openProbers(some)
 	defer closeAll(asked)
 	if err != nil {
 		return nil, err
@@ -103,8 +103,8 @@ func Resolve(some []Address, enough func([]Owner) bool) ([]Owner, error) {
 		}
 	}
 	for _, q := range asked {
-		for deadline := time.Now().Add(answerTime); !enough(found) && len(found) < mostClaimants*len(some); {
-			host := q.hear(nil, deadline)
+		for deadline := time.Now().Add(probeTimeout); !enough(found) && len(found) < maxClaimants*len(some); {
+			host := q.nextReply(nil, deadline)
 			if host.MAC == nil {
 				break
 			}

@@ -103,7 +103,7 @@ func (g *Gate) refuseShared() error {
 
 // programIDs returns the ids of all tcx programs in this network namespace.
 func (g *Gate) programIDs() (map[ebpf.ProgramID]bool, error) {
-	links, err := consistent(netlink.LinkList)
+	links, err := retryDump(netlink.LinkList)
 	if err != nil {
 		return nil, fmt.Errorf("list links: %w", explainNetlink(err))
 	}
@@ -129,7 +129,7 @@ func (g *Gate) programIDs() (map[ebpf.ProgramID]bool, error) {
 // [Gate.Change].
 func (g *Gate) attachTCX(index int) error {
 	for _, d := range []direction{ingress, egress} {
-		if err := attachFirst(index, d, g.twins[0].programs[d]); err != nil && !errors.Is(err, unix.EEXIST) {
+		if err := attachFirst(index, d, g.pairs[0].programs[d]); err != nil && !errors.Is(err, unix.EEXIST) {
 			return err
 		}
 	}
@@ -150,7 +150,7 @@ func attachFirst(index int, d direction, program *ebpf.Program) error {
 // they run first. Only other vipds' programs may precede them, since those let
 // nothing bypass the gate.
 func (g *Gate) verifyTCX(index int) error {
-	var order sides
+	var order programOrder
 	for _, d := range []direction{ingress, egress} {
 		found, err := programsOn(index, d)
 		if err != nil {
@@ -158,14 +158,14 @@ func (g *Gate) verifyTCX(index int) error {
 		}
 		order[d] = found.Programs
 		at := slices.IndexFunc(found.Programs, func(p bpflink.AttachedProgram) bool {
-			return p.ID == g.twins[0].ids[d] || p.ID == g.twins[1].ids[d]
+			return p.ID == g.pairs[0].ids[d] || p.ID == g.pairs[1].ids[d]
 		})
 		if at < 0 {
 			return fmt.Errorf("the %s program was removed", d)
 		}
 		for _, before := range found.Programs[:at] {
-			if !g.isVipds(before.ID) {
-				if err := g.overtake(index, d, found.Programs[at].ID, before.ID); err != nil {
+			if !g.isVipdProgram(before.ID) {
+				if err := g.moveToFront(index, d, found.Programs[at].ID, before.ID); err != nil {
 					return err
 				}
 				break
@@ -176,26 +176,26 @@ func (g *Gate) verifyTCX(index int) error {
 	return nil
 }
 
-// overtake moves the gate back to the front: it attaches the other copy of the
+// moveToFront moves the gate back to the front: it attaches the other copy of the
 // program first, and then detaches the current one.
-func (g *Gate) overtake(index int, d direction, ours, stranger ebpf.ProgramID) error {
-	twin := g.twins[0]
+func (g *Gate) moveToFront(index int, d direction, ours, foreignID ebpf.ProgramID) error {
+	twin := g.pairs[0]
 	if twin.ids[d] == ours {
-		twin = g.twins[1]
+		twin = g.pairs[1]
 	}
 	if err := attachFirst(index, d, twin.programs[d]); err != nil {
 		return err
 	}
-	if !g.said {
-		g.said = true
+	if !g.warnedOrder {
+		g.warnedOrder = true
 		g.log.Warn("another program was attached before the gate; the gate is first again, there and wherever that happens from now on",
-			zap.Int("link", index), zap.Stringer("side", d), zap.Uint32("program", uint32(stranger)))
+			zap.Int("link", index), zap.Stringer("side", d), zap.Uint32("program", uint32(foreignID)))
 	}
 	return detach(index, d, ours)
 }
 
-// isVipds reports whether a program belongs to another vipd on this host.
-func (g *Gate) isVipds(id ebpf.ProgramID) bool {
+// isVipdProgram reports whether a program belongs to another vipd on this host.
+func (g *Gate) isVipdProgram(id ebpf.ProgramID) bool {
 	if !g.others[id] {
 		g.others = make(map[ebpf.ProgramID]bool)
 		filters, _ := filtersOn(linkAt(loopback), ingress) // after an error, every program counts as foreign

@@ -16,7 +16,7 @@ func TestTheProgramsOfALinkCanBeListedWhileOthersAreAttached(t *testing.T) {
 	other := testConfig("192.0.2.101")
 	other.Instance = otherInstance
 	a.arm(testConfig(float4))
-	twin := a.arm(other).twins[1]
+	twin := a.arm(other).pairs[1]
 	done := make(chan struct{})
 	var attaching sync.WaitGroup
 	defer attaching.Wait()

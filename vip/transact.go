@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// atOnce is the number of requests per system call. Their responses fit into a
+// batchSize is the number of requests per system call. Their responses fit into a
 // socket's receive buffer (net.core.rmem_default).
-const atOnce = 100
+const batchSize = 100
 
 // ackSize exceeds the largest netlink acknowledgement. An error response
 // includes the request.
@@ -28,16 +28,16 @@ func transact(requests []*nl.NetlinkRequest) (answers []error, err error) {
 
 // batch holds serialized rtnetlink requests that can be sent repeatedly.
 type batch struct {
-	messages [][]byte // one per system call, with up to atOnce requests each
+	messages [][]byte // one per system call, with up to batchSize requests each
 	requests int
 }
 
 func pack(requests []*nl.NetlinkRequest) batch {
 	b := batch{requests: len(requests)}
-	for some := range slices.Chunk(requests, atOnce) {
+	for some := range slices.Chunk(requests, batchSize) {
 		var message []byte
 		for i, r := range some {
-			r.Seq = uint32(len(b.messages)*atOnce + i) //nolint:gosec // there are not that many
+			r.Seq = uint32(len(b.messages)*batchSize + i) //nolint:gosec // there are not that many
 			if i < len(some)-1 {
 				r.Flags &^= unix.NLM_F_ACK // the kernel responds in order, and always reports failures
 			}
@@ -61,7 +61,7 @@ func (b batch) send() (answers []error, err error) {
 		if _, err := unix.Write(socket, message); err != nil {
 			return nil, err
 		}
-		if err := readAnswers(socket, answers[:min((i+1)*atOnce, b.requests)]); err != nil {
+		if err := readAnswers(socket, answers[:min((i+1)*batchSize, b.requests)]); err != nil {
 			return nil, err
 		}
 	}

@@ -66,7 +66,7 @@ func (g *Gate) try(isolated bool) error {
 // tryAttach gates lo.
 func (g *Gate) tryAttach() error {
 	if g.tcx {
-		if err := g.remember(); err != nil {
+		if err := g.ensureLabels(); err != nil {
 			return err
 		}
 	}
@@ -95,7 +95,7 @@ func (r *Relay) try(isolated bool) error {
 // findObstacles returns what would keep the programs off the host's interfaces. With tcx, only lo
 // (for the labels) and the relay's uplink need tc filters.
 func findObstacles(cfg Config, tcx bool) error {
-	links, err := consistent(netlink.LinkList)
+	links, err := retryDump(netlink.LinkList)
 	if err != nil {
 		return fmt.Errorf("list links: %w", explainNetlink(err))
 	}

@@ -19,15 +19,15 @@ import (
 // Changes collects the changes that Watch and WatchOrder have seen and
 // Gate.CheckChanges has not processed yet. It is safe for concurrent use.
 type Changes struct {
-	told  chan struct{}
-	heard atomic.Uint64 // total number of changes, including those of addresses
+	changed chan struct{}
+	count   atomic.Uint64 // total number of changes, including those of addresses
 
-	mu    sync.Mutex
-	links map[int]bool // by index; true if the interface was deleted, though the index may have been reused
-	all   bool         // some changes are unknown
-	also  []sharer
+	mu          sync.Mutex
+	links       map[int]bool // by index; true if the interface was deleted, though the index may have been reused
+	all         bool         // some changes are unknown
+	subscribers []sharer
 
-	approved map[int]sides // by index: the program order that CheckChanges last approved
+	approved map[int]programOrder // by index: the program order that CheckChanges last approved
 }
 
 // sharer is a subscriber to another Changes, see Share.
@@ -38,12 +38,12 @@ type sharer struct {
 
 // NewChanges returns an empty Changes.
 func NewChanges() *Changes {
-	return &Changes{told: make(chan struct{}, 1), links: make(map[int]bool)}
+	return &Changes{changed: make(chan struct{}, 1), links: make(map[int]bool)}
 }
 
 // Told returns a channel that is signalled after a change. Signals may be
 // coalesced.
-func (c *Changes) Told() <-chan struct{} { return c.told }
+func (c *Changes) Told() <-chan struct{} { return c.changed }
 
 // take returns the changes since the last call.
 func (c *Changes) take() (links map[int]bool, all bool) {
@@ -59,7 +59,7 @@ func (c *Changes) note(index int, gone bool) {
 	c.mu.Lock()
 	c.all = c.all || index == 0
 	c.links[index] = c.links[index] || gone
-	also := c.also
+	also := c.subscribers
 	c.mu.Unlock()
 	c.notify()
 	for _, other := range also {
@@ -70,15 +70,15 @@ func (c *Changes) note(index int, gone bool) {
 // Doubt marks everything as changed.
 func (c *Changes) Doubt() { c.note(0, false) }
 
-// tell signals a change of an address. The zero Addr means any address.
-func (c *Changes) tell(address netip.Addr) {
+// noteAddress signals a change of an address. The zero Addr means any address.
+func (c *Changes) noteAddress(address netip.Addr) {
 	c.mu.Lock()
-	also := c.also
+	also := c.subscribers
 	c.mu.Unlock()
 	c.notify()
 	for _, other := range also {
 		if !address.IsValid() || slices.Contains(addresses(other.of.Config()), address) {
-			other.tell(address)
+			other.noteAddress(address)
 		}
 	}
 }
@@ -91,13 +91,13 @@ func (c *Changes) tell(address netip.Addr) {
 // none has to recheck its VIPs for the others' moves.
 func (c *Changes) Share(other *Changes, b *Binder) (stop func()) {
 	c.mu.Lock()
-	c.also = append(slices.Clone(c.also), sharer{other, b})
+	c.subscribers = append(slices.Clone(c.subscribers), sharer{other, b})
 	c.mu.Unlock()
 	other.Doubt()
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.also = slices.DeleteFunc(slices.Clone(c.also), func(o sharer) bool { return o.Changes == other })
+		c.subscribers = slices.DeleteFunc(slices.Clone(c.subscribers), func(o sharer) bool { return o.Changes == other })
 	}
 }
 
@@ -138,7 +138,7 @@ func watch(ctx context.Context, changes *Changes, ready func()) error {
 
 // noteAll records changes until a read fails. Lost messages are not a failure.
 func noteAll(socket io.Reader, changes *Changes) {
-	buffer := make([]byte, answerSize)
+	buffer := make([]byte, maxMessageSize)
 	for {
 		n, err := socket.Read(buffer)
 		if err == nil {
@@ -158,7 +158,7 @@ func noteAll(socket io.Reader, changes *Changes) {
 func noteEach(messages []syscall.NetlinkMessage, changes *Changes) {
 	for _, m := range messages {
 		if m.Header.Type == unix.RTM_NEWADDR || m.Header.Type == unix.RTM_DELADDR {
-			changes.tell(addressIn(m))
+			changes.noteAddress(addressIn(m))
 		} else {
 			changes.note(linkOf(m))
 		}
@@ -194,9 +194,9 @@ func linkOf(m syscall.NetlinkMessage) (index int, gone bool) {
 
 // notify counts a change and signals Told.
 func (c *Changes) notify() {
-	c.heard.Add(1)
+	c.count.Add(1)
 	select {
-	case c.told <- struct{}{}:
+	case c.changed <- struct{}{}:
 	default:
 	}
 }

@@ -29,7 +29,7 @@ func (l *lossy) Read([]byte) (int, error) {
 // a slow reader.
 func TestLostMessagesCountAsAChange(t *testing.T) {
 	changes := NewChanges()
-	socket := &lossy{changed: changes.told, answers: []error{nil, unix.ENOBUFS, nil, io.EOF}}
+	socket := &lossy{changed: changes.changed, answers: []error{nil, unix.ENOBUFS, nil, io.EOF}}
 	noteAll(socket, changes)
 	want := []bool{false, false, true, false}
 	if diff := cmp.Diff(want, socket.told); diff != "" {
@@ -44,7 +44,7 @@ func FuzzNoteEach(f *testing.F) {
 	f.Fuzz(func(t *testing.T, kind uint16, data []byte) {
 		changes := NewChanges()
 		noteEach([]syscall.NetlinkMessage{{Header: syscall.NlMsghdr{Type: kind}, Data: data}}, changes)
-		if len(changes.told) == 0 {
+		if len(changes.changed) == 0 {
 			t.Error("a change is not told")
 		}
 	})
@@ -59,13 +59,13 @@ func TestSharedChangesReachAll(t *testing.T) {
 	<-one.Told()
 	all.note(7, true)
 	<-one.Told()
-	all.tell(netip.MustParseAddr("192.0.2.99"))
-	if len(one.told) > 0 {
+	all.noteAddress(netip.MustParseAddr("192.0.2.99"))
+	if len(one.changed) > 0 {
 		t.Error("told of an address that is none of its own")
 	}
-	all.tell(netip.MustParseAddr(float4))
+	all.noteAddress(netip.MustParseAddr(float4))
 	<-one.Told()
-	all.tell(netip.Addr{})
+	all.noteAddress(netip.Addr{})
 	<-one.Told()
 	if links, unknown := one.take(); !links[7] || unknown {
 		t.Errorf("links %v have changed, unknown: %v", links, unknown)

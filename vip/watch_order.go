@@ -10,9 +10,9 @@ import (
 	"github.com/vipd/vipd/coalesce"
 )
 
-// sides lists an interface's tcx programs for both directions, in execution
+// programOrder lists an interface's tcx programs for both directions, in execution
 // order.
-type sides [2][]bpflink.AttachedProgram
+type programOrder [2][]bpflink.AttachedProgram
 
 // WatchOrder polls every second for interfaces whose tcx programs differ from
 // those that [Gate.CheckChanges] last approved, until ctx is done. The kernel
@@ -22,7 +22,7 @@ func WatchOrder(ctx context.Context, changes *Changes) {
 	for {
 		select {
 		case <-time.After(coalesce.Wait(time.Second)):
-			changes.noteOrder(make(map[int]sides))
+			changes.noteOrder(make(map[int]programOrder))
 		case <-ctx.Done():
 			return
 		}
@@ -31,7 +31,7 @@ func WatchOrder(ctx context.Context, changes *Changes) {
 
 // approve stores the approved program order of each interface. The caller must
 // not modify the map afterwards.
-func (c *Changes) approve(inOrder map[int]sides) {
+func (c *Changes) approve(inOrder map[int]programOrder) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.approved = inOrder
@@ -39,13 +39,13 @@ func (c *Changes) approve(inOrder map[int]sides) {
 
 // noteOrder compares the programs with the approved ones. It queries each
 // interface once and caches the result in now for the other gates.
-func (c *Changes) noteOrder(now map[int]sides) {
+func (c *Changes) noteOrder(now map[int]programOrder) {
 	c.mu.Lock()
-	approved, also := c.approved, c.also
+	approved, also := c.approved, c.subscribers
 	c.mu.Unlock()
 	for index, was := range approved {
 		if _, known := now[index]; !known {
-			now[index] = sidesOf(index)
+			now[index] = programOrderOf(index)
 		}
 		if is := now[index]; !slices.Equal(was[ingress], is[ingress]) || !slices.Equal(was[egress], is[egress]) {
 			c.note(index, false)
@@ -56,8 +56,8 @@ func (c *Changes) noteOrder(now map[int]sides) {
 	}
 }
 
-// sidesOf returns no programs if the link has gone.
-func sidesOf(index int) (programs sides) {
+// programOrderOf returns no programs if the link has gone.
+func programOrderOf(index int) (programs programOrder) {
 	for _, d := range []direction{ingress, egress} {
 		if found, err := programsOn(index, d); err == nil {
 			programs[d] = found.Programs

@@ -26,7 +26,7 @@ func TestWhatHappensToProgramsIsNotedUntilTheGateIsInOrder(t *testing.T) {
 		return err
 	}
 	noted := func() []int {
-		a.in(func() { changes[0].noteOrder(make(map[int]sides)) })
+		a.in(func() { changes[0].noteOrder(make(map[int]programOrder)) })
 		links, _ := changes[1].take()
 		return slices.Sorted(maps.Keys(links))
 	}
@@ -40,8 +40,8 @@ func TestWhatHappensToProgramsIsNotedUntilTheGateIsInOrder(t *testing.T) {
 	}{
 		{"nothing", func() {}, nil},
 		{"attached and detached", func() {
-			must(t, attachFirst(eth0, egress, f.twins[1].programs[egress]))
-			must(t, detach(eth0, egress, f.twins[1].ids[egress]))
+			must(t, attachFirst(eth0, egress, f.pairs[1].programs[egress]))
+			must(t, detach(eth0, egress, f.pairs[1].ids[egress]))
 		}, nil},
 		{"attached before the gate", func() { must(t, attachTCX(t, linkAt(eth0), ingress, bpflink.Head())) }, []int{eth0}},
 		{"nothing since then", func() {}, []int{eth0}},
@@ -58,7 +58,7 @@ func TestWhatHappensToProgramsIsNotedUntilTheGateIsInOrder(t *testing.T) {
 	if links := noted(); links != nil {
 		t.Errorf("the gates are first again, and links %v are noted", links)
 	}
-	a.in(func() { must(t, detach(eth0, ingress, f.twins[0].ids[ingress], f.twins[1].ids[ingress])) })
+	a.in(func() { must(t, detach(eth0, ingress, f.pairs[0].ids[ingress], f.pairs[1].ids[ingress])) })
 	for range 2 {
 		if diff := cmp.Diff([]int{eth0}, noted()); diff != "" {
 			t.Errorf("detached: noted (-want +got):\n%s", diff)

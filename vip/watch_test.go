@@ -132,11 +132,11 @@ func TestOnlyTheLinksThatChangedAreLookedAt(t *testing.T) {
 	cable(a, b, "eth1")
 	a.heardOf(changes, "eth1", false)
 	must(t, look())
-	f.looked = time.Now().Add(time.Hour)
+	f.lastFullCheck = time.Now().Add(time.Hour)
 	index := 0
 	a.in(func() {
 		index = a.link("eth0").Attrs().Index
-		must(t, detach(index, ingress, f.twins[0].ids[ingress]))
+		must(t, detach(index, ingress, f.pairs[0].ids[ingress]))
 	})
 	cable(a, b, "eth2")
 	a.heardOf(changes, "eth2", false)

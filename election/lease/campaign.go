@@ -29,12 +29,12 @@ type campaign struct {
 	heard  func() (Instant, raft.ServerID) // see [Protocol.LastHeard]
 	lost   func() (Instant, raft.ServerID) // see [Protocol.Lost]
 
-	mu    Mutex
-	given raft.ServerID // the last candidate granted a pre-vote
-	at    Instant       // when it was granted
-	taken Instant       // when this member last accepted a peer's pre-vote
-	asked Instant       // time of the last incoming pre-vote request
-	met   Instant       // time of the first such request after a quiet period
+	mu           Mutex
+	grantedTo    raft.ServerID // the last candidate granted a pre-vote
+	grantedAt    Instant       // when it was granted
+	acceptedAt   Instant       // when this member last accepted a peer's pre-vote
+	lastRequest  Instant       // time of the last incoming pre-vote request
+	firstRequest Instant       // time of the first such request after a quiet period
 }
 
 func newCampaign(p *Protocol, r Ranking) *campaign {
@@ -53,12 +53,12 @@ func (c *campaign) delay() time.Duration {
 	return time.Duration(rank)*max(c.detect()/50, preVoteInterval(c.detect())) + c.Handicap()
 }
 
-// early reports whether candidate must wait for a better one that may not have
+// awaitsBetterCandidate reports whether candidate must wait for a better one that may not have
 // detected the leader failure yet. If this member is the best candidate, it is
 // about to detect the failure and the wait is short. Otherwise it cannot know
 // the best candidate's state, and waits for the maximum skew in detection
 // between two members.
-func (c *campaign) early(candidate raft.ServerID) bool {
+func (c *campaign) awaitsBetterCandidate(candidate raft.ServerID) bool {
 	order := c.Order()
 	if len(order) == 0 || order[0] == candidate || !slices.Contains(order, candidate) {
 		return false
@@ -71,46 +71,46 @@ func (c *campaign) early(candidate raft.ServerID) bool {
 	return heard != 0 && c.now() < heard.Add(c.detect()+grace)
 }
 
-// yields reports whether candidate must wait for the previous leader. After a
+// awaitsOldLeader reports whether candidate must wait for the previous leader. After a
 // quorum loss the members reconnect one by one. The previous leader has kept
 // its VIPs and service and should win, so other candidates get no pre-vote for
 // T after the first request. If only the leader failed, the first request
 // arrives soon after and nobody waits.
-func (c *campaign) yields(candidate raft.ServerID) bool {
+func (c *campaign) awaitsOldLeader(candidate raft.ServerID) bool {
 	now, grace := c.now(), c.Grace()
 	since, lost := c.lost()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now.Sub(c.asked) > c.detect()/2 {
-		c.met = now
+	if now.Sub(c.lastRequest) > c.detect()/2 {
+		c.firstRequest = now
 	}
-	c.asked = now
-	silence := c.met.Sub(since)
-	return candidate != lost && silence > 2*c.detect() && silence < c.detect()+grace && now.Sub(c.met) < c.detect()
+	c.lastRequest = now
+	silence := c.firstRequest.Sub(since)
+	return candidate != lost && silence > 2*c.detect() && silence < c.detect()+grace && now.Sub(c.firstRequest) < c.detect()
 }
 
-// give records a pre-vote granted to candidate, which should then request votes
+// grant records a pre-vote granted to candidate, which should then request votes
 // immediately. It returns false if this member or a better candidate may be
 // about to request votes.
-func (c *campaign) give(candidate raft.ServerID) bool {
-	if c.early(candidate) || c.yields(candidate) {
+func (c *campaign) grant(candidate raft.ServerID) bool {
+	if c.awaitsBetterCandidate(candidate) || c.awaitsOldLeader(candidate) {
 		return false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.fresh(c.taken) {
+	if c.isRecent(c.acceptedAt) {
 		return false
 	}
-	c.given, c.at = candidate, c.now()
+	c.grantedTo, c.grantedAt = candidate, c.now()
 	return true
 }
 
-// holds reports whether this member has just granted a pre-vote. It then delays
+// recentlyGranted reports whether this member has just granted a pre-vote. It then delays
 // its own pre-votes to let the candidate's RequestVote arrive.
-func (c *campaign) holds() bool {
+func (c *campaign) recentlyGranted() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.fresh(c.at)
+	return c.isRecent(c.grantedAt)
 }
 
 // takeFrom reports whether this member may use a pre-vote granted by peer. If
@@ -121,16 +121,16 @@ func (c *campaign) holds() bool {
 func (c *campaign) takeFrom(peer, preferred raft.ServerID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.fresh(c.at) {
-		winner := c.better(c.given)
-		if c.given == peer && preferred != "" && preferred != winner {
+	if c.isRecent(c.grantedAt) {
+		winner := c.better(c.grantedTo)
+		if c.grantedTo == peer && preferred != "" && preferred != winner {
 			winner = min(c.self, peer)
 		}
 		if winner != c.self {
 			return false
 		}
 	}
-	c.taken = c.now()
+	c.acceptedAt = c.now()
 	return true
 }
 
@@ -138,7 +138,7 @@ func (c *campaign) takeFrom(peer, preferred raft.ServerID) bool {
 func (c *campaign) tookWithin(d time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.taken != 0 && c.now().Sub(c.taken) < d
+	return c.acceptedAt != 0 && c.now().Sub(c.acceptedAt) < d
 }
 
 // better returns whichever of this member and other ranks higher.
@@ -161,7 +161,7 @@ func preferredIn(resp *raft.RequestPreVoteResponse) raft.ServerID {
 	return ""
 }
 
-func (c *campaign) fresh(at Instant) bool {
+func (c *campaign) isRecent(at Instant) bool {
 	return at != 0 && c.now().Sub(at) <= min(c.detect()/5, 100*time.Millisecond)
 }
 
@@ -191,7 +191,7 @@ func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any
 	response, err := g.pass(call, c)
 	if v, is := response.(*raft.RequestPreVoteResponse); err == nil && is && v.Granted {
 		// With a slow disk, this member's own vote requests may not have left yet.
-		if g.standsIn(c.Term) && g.campaign.tookWithin(g.protocol.Detect()) || !g.campaign.give(candidate) {
+		if g.standsIn(c.Term) && g.campaign.tookWithin(g.protocol.Detect()) || !g.campaign.grant(candidate) {
 			return refused, nil
 		}
 		v.Addr = []byte(preferencePrefix + g.campaign.better(candidate))
@@ -218,7 +218,7 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 			return cmp.Or(failure, errors.New("no longer a candidate"))
 		}
 		wait = preVoteInterval(p.Detect())
-		if g.campaign.holds() || p.mayVote(args.Term, p.self, false) != nil {
+		if g.campaign.recentlyGranted() || p.mayVote(args.Term, p.self, false) != nil {
 			continue
 		}
 		sent := p.now()
@@ -243,7 +243,7 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 func (g *Guard) preVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest) (raft.RequestPreVoteResponse, error) {
 	call := func() (resp raft.RequestPreVoteResponse, err error) {
 		err = g.wire.RequestPreVote(id, target, args, &resp)
-		return resp, answered(id, args.Term, resp.RPCHeader, resp.Term, err)
+		return resp, checkResponse(id, args.Term, resp.RPCHeader, resp.Term, err)
 	}
 	if IsStored(id) {
 		return call()

@@ -39,7 +39,7 @@ func TestTheBetterMemberStandsFirst(t *testing.T) {
 func TestOfTwoThatGaveEachOtherAPreVoteTheBetterGoesFirst(t *testing.T) {
 	clock := Instant(1)
 	all := campaigns(&clock, "a", "b")
-	if !all["a"].give("b") || !all["b"].give("a") {
+	if !all["a"].grant("b") || !all["b"].grant("a") {
 		t.Fatal("a pre-vote was kept back, though nobody stands yet")
 	}
 	if !all["a"].takeFrom("b", "") {
@@ -53,14 +53,14 @@ func TestOfTwoThatGaveEachOtherAPreVoteTheBetterGoesFirst(t *testing.T) {
 func TestWhoGavePreVoteHoldsItsOwnBackForAMoment(t *testing.T) {
 	clock := Instant(1)
 	b := campaigns(&clock, "a", "b")["b"]
-	if b.holds() {
+	if b.recentlyGranted() {
 		t.Error("b holds back, though it has given nothing")
 	}
-	b.give("a")
-	if !b.holds() {
+	b.grant("a")
+	if !b.recentlyGranted() {
 		t.Error("b has just given a pre-vote, and asks for votes itself")
 	}
-	if clock = clock.Add(half); b.holds() {
+	if clock = clock.Add(half); b.recentlyGranted() {
 		t.Error("b still holds back for a candidate that did not stand")
 	}
 }
@@ -71,10 +71,10 @@ func TestWhoIsAboutToAskForVotesGivesNoPreVote(t *testing.T) {
 	if !a.takeFrom("b", "") {
 		t.Fatal("a may not stand")
 	}
-	if a.give("b") {
+	if a.grant("b") {
 		t.Error("a has a pre-vote, and gives b one as well")
 	}
-	if clock = clock.Add(half); !a.give("b") {
+	if clock = clock.Add(half); !a.grant("b") {
 		t.Error("a gives no pre-vote any more")
 	}
 }
@@ -87,19 +87,19 @@ func TestAWorseMemberWaitsForTheBestToNotice(t *testing.T) {
 	for _, one := range all {
 		one.heard = func() (Instant, raft.ServerID) { return lost, "z" }
 	}
-	if all["a"].give("b") || all["b"].give("c") {
+	if all["a"].grant("b") || all["b"].grant("c") {
 		t.Error("a worse member has got a pre-vote before the best one could notice")
 	}
-	if !all["b"].give("a") {
+	if !all["b"].grant("a") {
 		t.Error("the best one is given none")
 	}
-	if clock = lost.Add(half + half/20); !all["a"].give("b") {
+	if clock = lost.Add(half + half/20); !all["a"].grant("b") {
 		t.Error("the best one has had its chance, and still gives none")
 	}
-	if all["b"].give("c") {
+	if all["b"].grant("c") {
 		t.Error("b can't know yet that a does not stand")
 	}
-	if clock = lost.Add(half + half/5); !all["b"].give("c") {
+	if clock = lost.Add(half + half/5); !all["b"].grant("c") {
 		t.Error("c is given none though nobody better stands")
 	}
 }
@@ -125,16 +125,16 @@ func TestOthersWaitForALostLeaderThatKeepsAddressesAndService(t *testing.T) {
 			b := campaigns(&clock, "b", "c")["b"]
 			b.Grace = func() time.Duration { return test.grace }
 			b.lost = func() (Instant, raft.ServerID) { return lost, "a" }
-			if b.yields("a") {
+			if b.awaitsOldLeader("a") {
 				t.Error("the lost leader waits for itself")
 			}
 			for range 9 { // c asks again and again
-				if b.yields("c") != test.waits {
+				if b.awaitsOldLeader("c") != test.waits {
 					t.Errorf("after %s: waits %t", clock.Sub(lost), !test.waits)
 				}
 				clock = clock.Add(half / 9)
 			}
-			if clock = clock.Add(half / 9); b.yields("c") {
+			if clock = clock.Add(half / 9); b.awaitsOldLeader("c") {
 				t.Error("the others wait for too long")
 			}
 		})
@@ -149,7 +149,7 @@ func TestOneOfTwoCandidatesYieldsEvenIfTheirRankingsDiffer(t *testing.T) {
 	}{{ab, ab, "a"}, {ba, ba, "b"}, {ab, ba, "a"}, {ba, ab, "a"}} {
 		clock := Instant(1)
 		a, b := campaigns(&clock, c.ofA...)["a"], campaigns(&clock, c.ofB...)["b"]
-		if !a.give("b") || !b.give("a") {
+		if !a.grant("b") || !b.grant("a") {
 			t.Fatal("a pre-vote was refused")
 		}
 		if byA, byB := a.takeFrom("b", b.better("a")), b.takeFrom("a", a.better("b")); byA != (c.want == "a") || byB != (c.want == "b") {

@@ -14,24 +14,24 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// inTurn handles incoming RPCs serially: the next one starts only after the
+// handleSerially handles incoming RPCs serially: the next one starts only after the
 // previous response has been checked against the rules. No acknowledgement, not
 // even of a heartbeat, can therefore overtake a vote (Rule "serial").
-func (g *Guard) inTurn(call raft.RPC) (any, error) {
-	g.turn.Lock()
-	defer g.turn.Unlock()
+func (g *Guard) handleSerially(call raft.RPC) (any, error) {
+	g.serial.Lock()
+	defer g.serial.Unlock()
 	return g.handle(call)
 }
 
-// confirms tries to acknowledge a heartbeat without involving Raft, which wakes
+// tryFastAck tries to acknowledge a heartbeat without involving Raft, which wakes
 // two goroutines per response, and reports whether it did. Every third
 // heartbeat still goes to Raft. This fast path is serialized (Rule "serial")
 // and makes a promise (Rule "promise") like any other acknowledgement.
-func (g *Guard) confirms(c *raft.AppendEntriesRequest) bool {
-	g.turn.Lock()
-	defer g.turn.Unlock()
+func (g *Guard) tryFastAck(c *raft.AppendEntriesRequest) bool {
+	g.serial.Lock()
+	defer g.serial.Unlock()
 	p := g.protocol
-	return g.heard.term == c.Term && p.now().Sub(g.heard.at) < p.Detect()*2/5 && g.raft.Term() == c.Term &&
+	return g.lastAck.term == c.Term && p.now().Sub(g.lastAck.at) < p.Detect()*2/5 && g.raft.Term() == c.Term &&
 		!g.raft.Campaigning(c.Term+1) && p.promise(c.Term, p.internID(c.ID)) == nil
 }
 
@@ -49,7 +49,7 @@ func (g *Guard) handle(call raft.RPC) (any, error) {
 	case *raft.RequestPreVoteRequest:
 		return g.handlePreVote(call, c)
 	case *raft.TimeoutNowRequest:
-		return g.handleTakeOver(call, c)
+		return g.handleTimeoutNow(call, c)
 	default:
 		return g.pass(call, call.Command)
 	}
@@ -68,13 +68,13 @@ func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass p
 		}
 		return nil, fmt.Errorf("refused: %w", err)
 	}
-	response, err := g.compare(call, c, pass)
+	response, err := g.appendAfterSnapshot(call, c, pass)
 	hesitate()
 	if a, ok := response.(*raft.AppendEntriesResponse); err == nil && ok && a.Success && a.Term == c.Term {
 		if err := g.protocol.promise(c.Term, leader); err != nil {
 			return nil, fmt.Errorf("withdrawn: %w", err)
 		}
-		g.heard.term, g.heard.at = c.Term, g.protocol.now()
+		g.lastAck.term, g.lastAck.at = c.Term, g.protocol.now()
 	}
 	return response, err
 }
@@ -122,9 +122,9 @@ func (g *Guard) eligible(h raft.RPCHeader, term uint64, transfer bool) (candidat
 	return candidate, known && g.protocol.mayVote(term, candidate, transfer) == nil
 }
 
-// handleTakeOver accepts TimeoutNow only from a leader that has abdicated in
+// handleTimeoutNow accepts TimeoutNow only from a leader that has abdicated in
 // the current term (Rule "take-over call").
-func (g *Guard) handleTakeOver(call raft.RPC, c *raft.TimeoutNowRequest) (any, error) {
+func (g *Guard) handleTimeoutNow(call raft.RPC, c *raft.TimeoutNowRequest) (any, error) {
 	if len(c.ID) <= inspect.StampSize {
 		return nil, errors.New("refused: take-over call without a term")
 	}
@@ -135,7 +135,7 @@ func (g *Guard) handleTakeOver(call raft.RPC, c *raft.TimeoutNowRequest) (any, e
 	if term != g.raft.Term() {
 		return nil, fmt.Errorf("refused: take-over call of term %d", term)
 	}
-	if err := g.protocol.obey(term, raft.ServerID(leader)); err != nil {
+	if err := g.protocol.acceptTimeoutNow(term, raft.ServerID(leader)); err != nil {
 		return nil, fmt.Errorf("refused: %w", err)
 	}
 	plain := *c
@@ -166,25 +166,25 @@ func stamp(term uint64, id []byte) []byte {
 // append sends AppendEntries. It reads the clock before sending, and counts a
 // successful response in the same term towards the lease (Rule "send time").
 func (g *Guard) append(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) (resp raft.AppendEntriesResponse, err error) {
-	if err := g.protocol.speak(args.Term); err != nil {
+	if err := g.protocol.maySend(args.Term); err != nil {
 		return resp, err
 	}
 	sent := g.protocol.now()
 	err = g.wire.AppendEntries(id, target, args, &resp)
-	if err = answered(id, args.Term, resp.RPCHeader, resp.Term, err); err == nil {
-		g.judge(id, Heartbeat{args.Term, sent}, Answer{resp.Term, resp.Success})
+	if err = checkResponse(id, args.Term, resp.RPCHeader, resp.Term, err); err == nil {
+		g.recordResponse(id, Heartbeat{args.Term, sent}, Answer{resp.Term, resp.Success})
 	}
 	return resp, err
 }
 
-// judge passes a peer's AppendEntries response to the protocol.
-func (g *Guard) judge(id raft.ServerID, h Heartbeat, a Answer) {
+// recordResponse passes a peer's AppendEntries response to the protocol.
+func (g *Guard) recordResponse(id raft.ServerID, h Heartbeat, a Answer) {
 	if leftOut(ruleSendTime) {
 		h.Sent = g.protocol.now()
 	}
 	switch {
 	case a.Success && a.Term == h.Term:
-		g.noteTook(id, g.protocol.Acknowledged(h.Term, id, h.Sent))
+		g.logSlowAck(id, g.protocol.Acknowledged(h.Term, id, h.Sent))
 	case a.Term > h.Term:
 		g.protocol.noteLaterTerm(h.Term)
 	}
@@ -205,15 +205,15 @@ func (g *Guard) Speak(to raft.ServerID, now Instant) (Heartbeat, bool) {
 // means that there was no response to this heartbeat.
 func (g *Guard) Answered(by raft.ServerID, h Heartbeat, a Answer, err error) {
 	if err = cmp.Or(err, inspect.Term(a.Term, h.Term)); err == nil {
-		g.judge(by, h, a)
+		g.recordResponse(by, h, a)
 	}
-	g.pacer.note(by, h, a, err)
+	g.pacer.recordResponse(by, h, a, err)
 }
 
 // vote records the candidacy (Rule "serial") and then sends RequestVote. It
 // retries once if a pooled connection was broken.
 func (g *Guard) vote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest) (resp raft.RequestVoteResponse, err error) {
-	if err := g.protocol.stand(args.Term, args.LeadershipTransfer); err != nil {
+	if err := g.protocol.recordCandidacy(args.Term, args.LeadershipTransfer); err != nil {
 		return resp, fmt.Errorf("no candidacy: %w", err)
 	}
 	err = g.wire.RequestVote(id, target, args, &resp)
@@ -221,14 +221,14 @@ func (g *Guard) vote(id raft.ServerID, target raft.ServerAddress, args *raft.Req
 		resp = raft.RequestVoteResponse{}
 		err = g.wire.RequestVote(id, target, args, &resp)
 	}
-	return resp, answered(id, args.Term, resp.RPCHeader, resp.Term, err)
+	return resp, checkResponse(id, args.Term, resp.RPCHeader, resp.Term, err)
 }
 
-// answered validates a response. It must come from the member that was asked
+// checkResponse validates a response. It must come from the member that was asked
 // (Rule "identity"): the address may since have passed to another member, with
 // a new disk and no record of the old one's promises and votes. own is the
 // request's term, and term the response's.
-func answered(asked raft.ServerID, own uint64, by raft.RPCHeader, term uint64, err error) error {
+func checkResponse(asked raft.ServerID, own uint64, by raft.RPCHeader, term uint64, err error) error {
 	if err == nil && raft.ServerID(by.ID) != asked {
 		return fmt.Errorf("member %s was asked, %q has answered", asked, by.ID)
 	}

@@ -154,7 +154,7 @@ func TestAnAcknowledgementIsAPromiseBeforeItLeaves(t *testing.T) {
 func TestAnAcknowledgementIsWithdrawnIfThisMemberStoodMeanwhile(t *testing.T) {
 	var g *guarded
 	g = newGuarded(t, func(c any) any {
-		g.want(g.stand(8, false), nil) // raft stands while its answer is on the way
+		g.want(g.recordCandidacy(8, false), nil) // raft stands while its answer is on the way
 		return succeed(c)
 	})
 	if _, err := g.ask(&raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7}); !errors.Is(err, errVoted) {
@@ -367,7 +367,7 @@ func TestCallsOnWhichRaftWouldPanicAreRefused(t *testing.T) {
 // An answer can't bring a term from which the cluster does not recover, and neither can a call.
 func TestAnAnswerOfATermFarAwayIsNotBelieved(t *testing.T) {
 	for term, want := range map[uint64]bool{6: true, 1 << 50: false} {
-		if err := answered("a", 5, raft.RPCHeader{ID: []byte("a")}, term, nil); (err == nil) != want {
+		if err := checkResponse("a", 5, raft.RPCHeader{ID: []byte("a")}, term, nil); (err == nil) != want {
 			t.Errorf("in term 5: an answer of term %d: %v", term, err)
 		}
 	}

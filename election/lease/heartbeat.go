@@ -36,7 +36,7 @@ type Answer struct {
 // connection must have authenticated the leader. Hear blocks if Raft has to
 // respond. After an error, Raft may still be reading the request.
 func (g *Guard) Hear(call *raft.AppendEntriesRequest) (Answer, error) {
-	if g.confirms(call) {
+	if g.tryFastAck(call) {
 		return Answer{Term: call.Term, Success: true}, nil
 	}
 	response, err := hearing(g, raft.RPC{Command: call})
@@ -60,8 +60,8 @@ func (p *Protocol) internID(id []byte) raft.ServerID {
 	return raft.ServerID(id)
 }
 
-// noteTook logs a slow acknowledgement.
-func (g *Guard) noteTook(by raft.ServerID, took time.Duration) {
+// logSlowAck logs a slow acknowledgement.
+func (g *Guard) logSlowAck(by raft.ServerID, took time.Duration) {
 	if took > g.protocol.Detect()/2 {
 		event.LateAcknowledgement.Debug(g.log, zap.String("member", string(by)), zap.Duration("took", took))
 	}

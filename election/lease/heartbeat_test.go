@@ -302,7 +302,7 @@ func TestACallDoesNotWaitIfThePeerMayHaveRestartedJustBefore(t *testing.T) {
 		h.pacer.noteAcked("a", knows)
 		h.Lost("a")
 		began := time.Now()
-		if err := h.pacer.hold("a", knows); err != nil || time.Since(began) != 0 {
+		if err := h.pacer.awaitChange("a", knows); err != nil || time.Since(began) != 0 {
 			t.Errorf("it has waited for %s, %v", time.Since(began), err)
 		}
 	})
@@ -353,7 +353,7 @@ func TestRaftAnswersTheNextHeartbeatItself(t *testing.T) {
 		"after 0.4 T":                       func(h *ear) { h.clock += 400 },
 		"when raft stands":                  func(h *ear) { h.guarded.raft.stands = true },
 		"in a later term":                   func(h *ear) { h.guarded.raft.term = 8 },
-		"if raft has not heard this leader": func(h *ear) { h.Guard.heard.term = 6 },
+		"if raft has not heard this leader": func(h *ear) { h.Guard.lastAck.term = 6 },
 	}
 	for when, happens := range tests {
 		t.Run(when, func(t *testing.T) {
@@ -371,7 +371,7 @@ func TestRaftAnswersTheNextHeartbeatItself(t *testing.T) {
 func TestNobodyAnswersInPlaceOfRaftAgainstTheRules(t *testing.T) {
 	tests := map[string]func(h *ear) error{
 		"a vote in a later term":          func(h *ear) error { return h.Protocol.vote(8, "c", false) },
-		"a candidacy":                     func(h *ear) error { return h.stand(8, false) },
+		"a candidacy":                     func(h *ear) error { return h.recordCandidacy(8, false) },
 		"a promise to the leader of then": func(h *ear) error { return h.promise(8, "c") },
 	}
 	for what, happens := range tests {
@@ -380,8 +380,8 @@ func TestNobodyAnswersInPlaceOfRaftAgainstTheRules(t *testing.T) {
 			h.hears()
 			h.clock += 950
 			h.want(happens(h), nil)
-			h.Guard.heard.at = h.clock // raft has just answered: only the rules are in the way
-			if h.confirms(&raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7}) {
+			h.Guard.lastAck.at = h.clock // raft has just answered: only the rules are in the way
+			if h.tryFastAck(&raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7}) {
 				t.Error("a heartbeat of the earlier term is answered")
 			}
 		})

@@ -38,14 +38,14 @@ func answer(g *Guard, call raft.RPC) {
 		go func() { call.Respond(hearing(g, call)) }()
 		return
 	}
-	call.Respond(g.inTurn(call))
+	call.Respond(g.handleSerially(call))
 }
 
 // hearing handles a heartbeat serially, unless the rule "serial" is disabled.
 func hearing(g *Guard, call raft.RPC) (any, error) {
 	shortcut, past := shortcuts.Load(g)
 	if !past {
-		return g.inTurn(call)
+		return g.handleSerially(call)
 	}
 	c, _ := call.Command.(*raft.AppendEntriesRequest)
 	return g.handleAppend(call, c, func(call raft.RPC, _ any) (any, error) {

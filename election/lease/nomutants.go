@@ -14,7 +14,7 @@ func hesitate() {}
 func bypass(*Guard, func(raft.RPC)) {}
 
 // answer always handles an RPC serially in production builds.
-func answer(g *Guard, call raft.RPC) { call.Respond(g.inTurn(call)) }
+func answer(g *Guard, call raft.RPC) { call.Respond(g.handleSerially(call)) }
 
 // hearing always handles a heartbeat serially in production builds.
-func hearing(g *Guard, call raft.RPC) (any, error) { return g.inTurn(call) }
+func hearing(g *Guard, call raft.RPC) (any, error) { return g.handleSerially(call) }

@@ -11,21 +11,21 @@ import (
 // pacer saves CPU time on an idle leader. It holds back Raft's empty
 // AppendEntries requests and answers them from the batched heartbeats, see
 // [Beat]. It has no access to the [Protocol], so its synthetic responses cannot
-// extend a lease: only [Guard.judge] counts a response, and only a real one
+// extend a lease: only [Guard.recordResponse] counts a response, and only a real one
 // from the peer.
 type pacer struct {
-	detect func() time.Duration
-	now    func() Instant
-	speak  func(term uint64) error // fails if this member must not send as the leader of term
-	raft   replica
-	beat   Beat
-	hedge  *hedge
-	ending <-chan struct{} // see [Guard.End]
-	done   <-chan struct{} // see [Guard.Close]
+	detect  func() time.Duration
+	now     func() Instant
+	maySend func(term uint64) error // fails if this member must not send as the leader of term
+	raft    replica
+	beat    Beat
+	hedge   *hedge
+	ending  <-chan struct{} // see [Guard.End]
+	done    <-chan struct{} // see [Guard.Close]
 
 	heartbeats sync.Map      // raft.ServerID → *peerHeartbeat
 	attending  atomic.Int32  // see [Guard.Attend]
-	again      chan struct{} // see callAgain
+	wakeRaft   chan struct{} // see callAgain
 }
 
 // appendCall sends AppendEntries over the network.
@@ -47,12 +47,12 @@ type peerHeartbeat struct {
 	resumed  chan struct{} // closed when there may be news for the peer; nil if no call waits
 }
 
-// outcome is the result of Raft's pending call. If [outcome.plain] is set, the
+// outcome is the result of Raft's pending call. If [outcome.sendRPC] is set, the
 // request must be sent as a regular RPC instead.
 type outcome struct {
 	response raft.AppendEntriesResponse
 	err      error
-	plain    bool
+	sendRPC  bool
 }
 
 // ackReportInterval is the minimum time between acknowledgements passed to raft. Heartbeats leave every
@@ -68,16 +68,16 @@ func (pc *pacer) awaitBatchedAck(id raft.ServerID, target raft.ServerAddress, ar
 	p.mu.Lock()
 	if p.request.Term > args.Term {
 		p.mu.Unlock()
-		return outcome{plain: true}
+		return outcome{sendRPC: true}
 	}
-	p.end(outcome{plain: true}) // complete an earlier term's pending call
+	p.complete(outcome{sendRPC: true}) // complete an earlier term's pending call
 	p.target, p.request, p.began, p.outcome = target, *args, now, done
 	p.mu.Unlock()
 	if pc.beat.Line(id, target) == 0 {
 		pc.lost(id)
 	} else {
 		select {
-		case pc.again <- struct{}{}:
+		case pc.wakeRaft <- struct{}{}:
 		default: // a wakeup of callAgain is already pending
 		}
 	}
@@ -97,7 +97,7 @@ func (pc *pacer) awaitBatchedAck(id raft.ServerID, target raft.ServerAddress, ar
 func (pc *pacer) callAgain() {
 	for {
 		select {
-		case <-pc.again:
+		case <-pc.wakeRaft:
 			pc.raft.CallAgain()
 		case <-pc.done:
 			return
@@ -105,8 +105,8 @@ func (pc *pacer) callAgain() {
 	}
 }
 
-// end completes Raft's pending call, if any. The caller must hold p.mu.
-func (p *peerHeartbeat) end(o outcome) {
+// complete completes Raft's pending call, if any. The caller must hold p.mu.
+func (p *peerHeartbeat) complete(o outcome) {
 	if p.outcome != nil {
 		p.outcome <- o
 		p.outcome = nil
@@ -119,7 +119,7 @@ func (p *peerHeartbeat) end(o outcome) {
 func (p *peerHeartbeat) invalidate() {
 	p.acked = ackedPosition{}
 	p.resume()
-	p.end(outcome{plain: true})
+	p.complete(outcome{sendRPC: true})
 }
 
 // succeed completes Raft's pending call with Success. The caller must hold
@@ -127,7 +127,7 @@ func (p *peerHeartbeat) invalidate() {
 func (p *peerHeartbeat) succeed(now Instant) {
 	if p.outcome != nil {
 		p.returned = now
-		p.end(outcome{response: raft.AppendEntriesResponse{Term: p.request.Term, Success: true}})
+		p.complete(outcome{response: raft.AppendEntriesResponse{Term: p.request.Term, Success: true}})
 	}
 }
 
@@ -149,16 +149,16 @@ func (pc *pacer) heartbeatOf(id raft.ServerID) *peerHeartbeat {
 
 // due returns the term of the heartbeat to a peer, 0 if none is due.
 func (pc *pacer) due(id raft.ServerID, now Instant) uint64 {
-	term := pc.wanted(id, now)
-	if term != 0 && pc.speak(term) != nil {
+	term := pc.wantedTerm(id, now)
+	if term != 0 && pc.maySend(term) != nil {
 		pc.lost(id) // Raft gets the error when it sends the request itself
 		return 0
 	}
 	return term
 }
 
-// wanted returns the term for which raft wants heartbeats to a peer, 0 if it wants none.
-func (pc *pacer) wanted(id raft.ServerID, now Instant) uint64 {
+// wantedTerm returns the term for which raft wants heartbeats to a peer, 0 if it wants none.
+func (pc *pacer) wantedTerm(id raft.ServerID, now Instant) uint64 {
 	p := pc.heartbeatOf(id)
 	if p == nil {
 		return 0
@@ -174,9 +174,9 @@ func (pc *pacer) wanted(id raft.ServerID, now Instant) uint64 {
 	return 0
 }
 
-// note records a response. It reports a failure to Raft immediately, and a
+// recordResponse records a response. It reports a failure to Raft immediately, and a
 // success once per ackReportInterval.
-func (pc *pacer) note(id raft.ServerID, h Heartbeat, a Answer, err error) {
+func (pc *pacer) recordResponse(id raft.ServerID, h Heartbeat, a Answer, err error) {
 	p := pc.heartbeatOf(id)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -208,7 +208,7 @@ func (pc *pacer) late(member raft.ServerID, call appendCall) {
 	target, request := p.target, p.request
 	pc.hedge.attempts.Go(func() {
 		if resp, err := call(member, target, &request); err == nil {
-			pc.note(member, Heartbeat{request.Term, now}, Answer{Term: resp.Term, Success: resp.Success}, nil)
+			pc.recordResponse(member, Heartbeat{request.Term, now}, Answer{Term: resp.Term, Success: resp.Success}, nil)
 		}
 	})
 }

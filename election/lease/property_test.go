@@ -87,7 +87,7 @@ func (w *world) stand(i int, transfer bool) {
 	p := w.peers[i]
 	p.leads, p.term, p.choice, p.granted = false, p.term+1, i, map[int]bool{i: true}
 	for j := range w.peers {
-		if j != i && p.stand(p.term, transfer) == nil {
+		if j != i && p.recordCandidacy(p.term, transfer) == nil {
 			w.send(message{kind: "vote?", from: i, to: j, term: p.term, transfer: transfer})
 		}
 	}
@@ -141,7 +141,7 @@ func (w *world) deliver(m message) {
 			w.heartbeat(m.to)
 		}
 	case "takeover":
-		if m.term == p.term && p.obey(m.term, w.ids[m.from]) == nil {
+		if m.term == p.term && p.acceptTimeoutNow(m.term, w.ids[m.from]) == nil {
 			w.stand(m.to, true)
 		}
 	}

@@ -53,8 +53,8 @@ type Protocol struct {
 	timers Mutex // held while Raft's timeouts are changed
 
 	mu         Mutex
-	able       bool    // may hold a lease
-	fit        bool    // may acquire a new lease
+	mayHold    bool    // may hold a lease
+	mayAcquire bool    // may acquire a new lease
 	quarantine Instant // no vote, candidacy or lease before this time
 	voted      uint64  // highest term in which this member voted or campaigned
 	abdicated  uint64  // highest term whose lease this member gave up permanently
@@ -74,7 +74,7 @@ type Protocol struct {
 	report  report
 	ids     []raft.ServerID // buffer reused by [Protocol.voters]
 	changed chan struct{}   // see Changed
-	broken  chan error      // see [Protocol.fault]
+	faults  chan error      // see [Protocol.fault]
 }
 
 // NewProtocol closes the gate and returns the state of a freshly started
@@ -83,10 +83,10 @@ type Protocol struct {
 func NewProtocol(self raft.ServerID, detect time.Duration, now func() Instant, own ownRaft, gate Gate) *Protocol {
 	p := &Protocol{
 		self: self, now: now, raft: own, gate: gate,
-		changed: make(chan struct{}, 1), broken: make(chan error, 1),
+		changed: make(chan struct{}, 1), faults: make(chan error, 1),
 	}
 	p.times.Store(timingFor(detect, detect))
-	p.Stored = &Stored{protocol: p, cuts: 1}
+	p.Stored = &Stored{protocol: p, epoch: 1}
 	gate.SetDeadline(0)
 	if p.quarantine = now().Add(detect); leftOut(ruleQuarantine) {
 		p.quarantine = 0
@@ -104,19 +104,19 @@ func (p *Protocol) Acknowledged(term uint64, peer raft.ServerID, sent Instant) (
 		return 0
 	}
 	p.noteEnd(sent)
-	p.begin(term)
+	p.beginTerm(term)
 	if sent > p.held.acked[peer] {
 		p.held.acked[peer] = sent
 	}
-	p.fallSilent(term)
+	p.stepAsideIfHung(term)
 	now := p.now()
 	p.noteRoundTrip(peer, now.Sub(sent))
 	p.extend(now)
 	return now.Sub(sent)
 }
 
-// begin discards the acknowledgements of earlier terms.
-func (p *Protocol) begin(term uint64) {
+// beginTerm discards the acknowledgements of earlier terms.
+func (p *Protocol) beginTerm(term uint64) {
 	if term > p.held.term {
 		p.held.term, p.held.acked, p.held.until, p.Stored.wrote = term, make(map[raft.ServerID]Instant), 0, 0
 		p.report.led = p.now()
@@ -129,7 +129,7 @@ func (p *Protocol) begin(term uint64) {
 func (p *Protocol) extend(now Instant) {
 	term := p.held.term
 	switch {
-	case !p.able, now < p.quarantine, p.voted > term, p.abdicated >= term && !leftOut(ruleAbdication), p.boundToOther(p.self, now), p.silence.term >= term:
+	case !p.mayHold, now < p.quarantine, p.voted > term, p.abdicated >= term && !leftOut(ruleAbdication), p.boundToOther(p.self, now), p.silence.term >= term:
 		return
 	}
 	voters := p.voters(term)
@@ -139,7 +139,7 @@ func (p *Protocol) extend(now Instant) {
 	}
 	until := p.majority(voters, now).Add(p.Length())
 	began := p.held.until <= now // also true after an earlier lease of this term has expired
-	if until <= p.held.until || until <= now || began && !p.fit {
+	if until <= p.held.until || until <= now || began && !p.mayAcquire {
 		return
 	}
 	p.open(until, now)
@@ -216,7 +216,7 @@ func (p *Protocol) fault(now Instant, what string) {
 	p.silence.term = max(p.silence.term, p.held.term)
 	p.close(now)
 	select {
-	case p.broken <- fmt.Errorf("%w: %s, in term %d", ErrFault, what, p.held.term):
+	case p.faults <- fmt.Errorf("%w: %s, in term %d", ErrFault, what, p.held.term):
 	default: // an earlier fault is already stopping the daemon
 	}
 }
@@ -238,7 +238,7 @@ func (p *Protocol) close(now Instant) {
 func (p *Protocol) promise(term uint64, leader raft.ServerID) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := p.follows(term, leader); err != nil {
+	if err := p.checkLeader(term, leader); err != nil {
 		return err
 	}
 	now := p.now()
@@ -260,12 +260,12 @@ func (p *Protocol) promise(term uint64, leader raft.ServerID) error {
 func (p *Protocol) mayFollow(term uint64, leader raft.ServerID) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.follows(term, leader)
+	return p.checkLeader(term, leader)
 }
 
-// follows rejects a leader if this member has voted or promised in a later
+// checkLeader rejects a leader if this member has voted or promised in a later
 // term, or has promised to another leader in the same term (Rule "serial").
-func (p *Protocol) follows(term uint64, leader raft.ServerID) error {
+func (p *Protocol) checkLeader(term uint64, leader raft.ServerID) error {
 	switch {
 	case leftOut(ruleSerial):
 		return nil
@@ -285,7 +285,7 @@ func (p *Protocol) follows(term uint64, leader raft.ServerID) error {
 func (p *Protocol) mayVote(term uint64, candidate raft.ServerID, transfer bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.refusal(term, candidate, transfer, p.now())
+	return p.checkVote(term, candidate, transfer, p.now())
 }
 
 // vote records a vote for candidate in term (Rule "votes"). The guard calls it
@@ -294,32 +294,32 @@ func (p *Protocol) mayVote(term uint64, candidate raft.ServerID, transfer bool) 
 func (p *Protocol) vote(term uint64, candidate raft.ServerID, transfer bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := p.refusal(term, candidate, transfer, p.now()); err != nil {
+	if err := p.checkVote(term, candidate, transfer, p.now()); err != nil {
 		return err
 	}
 	p.voted = max(p.voted, term)
 	return nil
 }
 
-// stand records this member's candidacy in term before RequestVote is sent
+// recordCandidacy records this member's candidacy in term before RequestVote is sent
 // (Rule "serial"). A candidacy may claim to be a leadership transfer only in
 // the term after an accepted TimeoutNow (Rule "take-over call").
-func (p *Protocol) stand(term uint64, transfer bool) error {
+func (p *Protocol) recordCandidacy(term uint64, transfer bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if transfer && term != p.obeyed+1 {
 		return fmt.Errorf("no take-over call of term %d was obeyed", term-1)
 	}
-	if err := p.refusal(term, p.self, transfer, p.now()); err != nil {
+	if err := p.checkVote(term, p.self, transfer, p.now()); err != nil {
 		return err
 	}
 	p.voted = max(p.voted, term)
 	return nil
 }
 
-// refusal returns why this member must not vote for candidate, which may be the
+// checkVote returns why this member must not vote for candidate, which may be the
 // member itself (Rules "quarantine", "promise" and "take-over call").
-func (p *Protocol) refusal(term uint64, candidate raft.ServerID, transfer bool, now Instant) error {
+func (p *Protocol) checkVote(term uint64, candidate raft.ServerID, transfer bool, now Instant) error {
 	if now < p.quarantine {
 		return errQuarantine
 	}
@@ -349,7 +349,7 @@ func (p *Protocol) Abdicate(term uint64) {
 	if term > p.abdicated {
 		p.abdicated, p.silence.since = term, now
 	}
-	p.Stored.end()
+	p.Stored.invalidateWrites()
 	p.close(now)
 }
 
@@ -360,17 +360,17 @@ func (p *Protocol) HasAbdicated(term uint64) bool {
 	return term != 0 && p.abdicated == term
 }
 
-// obey accepts the TimeoutNow that leader sent after abdicating in term, which
+// acceptTimeoutNow accepts the TimeoutNow that leader sent after abdicating in term, which
 // voids the promise to that leader (Rule "take-over call"). All earlier
 // requests have been answered by then.
-func (p *Protocol) obey(term uint64, leader raft.ServerID) error {
+func (p *Protocol) acceptTimeoutNow(term uint64, leader raft.ServerID) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if leftOut(ruleTakeOver) {
 		p.obeyed = max(p.obeyed, term)
 		return nil
 	}
-	if err := p.unready(); err != nil {
+	if err := p.checkMayTakeOver(); err != nil {
 		return err
 	}
 	if p.promised.term != term || p.promised.to != leader || p.voted > term {
@@ -380,11 +380,11 @@ func (p *Protocol) obey(term uint64, leader raft.ServerID) error {
 	return nil
 }
 
-// unready returns why this member would currently reject TimeoutNow (Rules
+// checkMayTakeOver returns why this member would currently reject TimeoutNow (Rules
 // "fitness" and "quarantine").
-func (p *Protocol) unready() error {
+func (p *Protocol) checkMayTakeOver() error {
 	switch {
-	case !p.able || p.silence.hanging:
+	case !p.mayHold || p.silence.hanging:
 		return errUnable
 	case p.now() < p.quarantine:
 		return errQuarantine
@@ -400,7 +400,7 @@ func (p *Protocol) unready() error {
 func (p *Protocol) SetFitness(f Fitness) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.able, p.fit = f != Unable, f >= LastResort
-	p.fallSilent(p.held.term)
+	p.mayHold, p.mayAcquire = f != Unable, f >= LastResort
+	p.stepAsideIfHung(p.held.term)
 	p.extend(p.now()) // using the acknowledgements already received
 }

@@ -165,12 +165,12 @@ func TestPromiseAnAcknowledgementBindsForG(t *testing.T) {
 	b.clock = 10_000 + 949
 	b.want(b.mayVote(8, "c", false), errPromised)
 	b.want(b.vote(8, "c", false), errPromised)
-	b.want(b.stand(8, false), errPromised)
+	b.want(b.recordCandidacy(8, false), errPromised)
 	b.want(b.mayVote(8, "b", false), errPromised)
 	b.want(b.mayVote(8, "a", false), nil)
 	b.clock = 10_000 + 950
 	b.want(b.mayVote(8, "c", false), nil)
-	b.want(b.stand(8, false), nil)
+	b.want(b.recordCandidacy(8, false), nil)
 }
 
 func TestPromiseTheSameLeaderIsFollowedOnAndOn(t *testing.T) {
@@ -248,7 +248,7 @@ func TestSerialAnAcknowledgementDoesNotLeaveAfterALaterVoteOrCandidacy(t *testin
 	b.want(b.vote(8, "c", false), nil)
 	b.want(b.promise(7, "a"), errVoted)
 	b = newBench(t)
-	b.want(b.stand(8, false), nil)
+	b.want(b.recordCandidacy(8, false), nil)
 	b.want(b.promise(7, "a"), errVoted)
 }
 
@@ -276,17 +276,17 @@ func TestQuarantineAFreshStartNeitherVotesNorStandsNorHoldsButFollows(t *testing
 	b.clock += 999
 	b.want(r.mayVote(8, "c", false), errQuarantine)
 	b.want(r.mayVote(8, "c", true), errQuarantine)
-	b.want(r.stand(8, false), errQuarantine)
+	b.want(r.recordCandidacy(8, false), errQuarantine)
 	r.Acknowledged(7, "b", b.clock)
 	if gate.until != 0 {
 		t.Error("the gate was opened in quarantine")
 	}
 	b.want(r.promise(7, "a"), nil)
-	b.want(r.obey(7, "a"), errQuarantine)
+	b.want(r.acceptTimeoutNow(7, "a"), errQuarantine)
 	b.clock += 1_000
 	b.want(r.mayVote(8, "c", false), nil)
-	if len(r.broken) > 0 {
-		t.Error(<-r.broken)
+	if len(r.faults) > 0 {
+		t.Error(<-r.faults)
 	}
 }
 
@@ -337,14 +337,14 @@ func TestTakeOverIsObeyedOnlyFromTheCurrentLeaderInItsTerm(t *testing.T) {
 		{"from somebody else", 7, "c", func(*bench) {}, false},
 		{"after another leader was acknowledged", 7, "a", func(b *bench) { b.want(b.promise(8, "c"), nil) }, false},
 		{"after a vote for it", 7, "a", func(b *bench) { b.want(b.vote(7, "a", false), nil) }, true},
-		{"after a candidacy", 7, "a", func(b *bench) { b.clock += 1_000; b.want(b.stand(8, false), nil) }, false},
+		{"after a candidacy", 7, "a", func(b *bench) { b.clock += 1_000; b.want(b.recordCandidacy(8, false), nil) }, false},
 		{"where the gate is not armed", 7, "a", func(b *bench) { b.SetFitness(Unable) }, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := newBench(t)
 			b.want(b.promise(7, "a"), nil)
 			c.before(b)
-			if err := b.obey(c.term, c.leader); (err == nil) != c.ok {
+			if err := b.acceptTimeoutNow(c.term, c.leader); (err == nil) != c.ok {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -354,14 +354,14 @@ func TestTakeOverIsObeyedOnlyFromTheCurrentLeaderInItsTerm(t *testing.T) {
 func TestTakeOverLetsTheObeyerStandAtOnceInTheNextTermOnly(t *testing.T) {
 	b := newBench(t)
 	b.want(b.promise(7, "a"), nil)
-	if b.stand(8, true) == nil {
+	if b.recordCandidacy(8, true) == nil {
 		t.Error("stood as if told to take over without having been told")
 	}
-	b.want(b.obey(7, "a"), nil)
-	if b.stand(9, true) == nil {
+	b.want(b.acceptTimeoutNow(7, "a"), nil)
+	if b.recordCandidacy(9, true) == nil {
 		t.Error("claimed a transfer in a term after the next")
 	}
-	b.want(b.stand(8, true), nil)
+	b.want(b.recordCandidacy(8, true), nil)
 	b.clock = 10_010
 	b.Acknowledged(8, "c", 10_005) // the promise to a does not delay the first lease
 	b.wantGate(10_755)
@@ -384,8 +384,8 @@ func TestFitnessAMemberThatIsNotAbleHoldsNothing(t *testing.T) {
 	b.wantGate(10_750)
 	b.want(b.mayVote(8, "c", false), errPromised)
 	b.clock = 10_750
-	b.want(b.mayVote(8, "c", false), nil) // this member still votes
-	b.want(b.stand(8, false), nil)        // and may lead, but not hold
+	b.want(b.mayVote(8, "c", false), nil)    // this member still votes
+	b.want(b.recordCandidacy(8, false), nil) // and may lead, but not hold
 	<-b.changed
 	b.Acknowledged(8, "a", 10_740)
 	b.wantGate(10_750)
@@ -462,7 +462,7 @@ func TestSilenceALeaderWhoseDiskHangsHoldsUntilItsLeaseEndsAndNoLongerInThatTerm
 	if !b.IsSilent(7) {
 		t.Error("it goes on speaking as the leader")
 	}
-	b.want(b.obey(7, "a"), errUnable)
+	b.want(b.acceptTimeoutNow(7, "a"), errUnable)
 	b.SetHanging(false)
 	b.Acknowledged(7, "a", 10_200)
 	b.wantGate(10_000 + 750)
@@ -514,8 +514,8 @@ func TestGateADeadlineThatNoRuleAllowsClosesItAndEndsTheDaemon(t *testing.T) {
 				b.open(deadline, b.clock)
 			}
 			b.wantGate(0)
-			b.want(b.speak(7), errSilent)
-			if len(b.broken) == 0 {
+			b.want(b.maySend(7), errSilent)
+			if len(b.faults) == 0 {
 				t.Fatal("no fault is noted, so Run would not end")
 			}
 			if err := b.Run(t.Context(), nil, zap.NewNop()); err == nil || !strings.Contains(err.Error(), want) {
@@ -543,9 +543,9 @@ func TestSilenceALeaderWhoseDiskHangsMakesNoCallMore(t *testing.T) {
 	b := newBench(t)
 	b.Acknowledged(7, "a", 10_000)
 	b.Acknowledged(7, "c", 10_000)
-	b.want(b.speak(7), nil)
+	b.want(b.maySend(7), nil)
 	b.SetHanging(true)
-	b.want(b.speak(7), errSilent)
+	b.want(b.maySend(7), errSilent)
 }
 
 func TestTheBeginningOfALeadAndTheLastAcknowledgementsAreReported(t *testing.T) {

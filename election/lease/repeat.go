@@ -12,18 +12,18 @@ func (pc *pacer) appendOrSkip(
 	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, call func() (raft.AppendEntriesResponse, error),
 ) (raft.AppendEntriesResponse, error) {
 	if isHeartbeat(args) {
-		if o := pc.awaitBatchedAck(id, target, args); !o.plain {
+		if o := pc.awaitBatchedAck(id, target, args); !o.sendRPC {
 			return o.response, o.err
 		}
 		return hedged(pc.hedge, call)
 	}
 	says := positionOf(args, pc.beat.Line(id, target))
-	if pc.knows(id, says) {
-		if err := pc.hold(id, says); err != nil {
+	if pc.isUpToDate(id, says) {
+		if err := pc.awaitChange(id, says); err != nil {
 			return raft.AppendEntriesResponse{}, err
 		}
 	}
-	if pc.knows(id, says) {
+	if pc.isUpToDate(id, says) {
 		return raft.AppendEntriesResponse{Term: args.Term, Success: true}, nil
 	}
 	resp, err := hedged(pc.hedge, call)
@@ -54,11 +54,11 @@ func positionOf(c *raft.AppendEntriesRequest, line uint64) ackedPosition {
 // peer lose its state.
 const ackValidity = time.Minute
 
-// knows reports whether a peer has recently acknowledged position t and has
+// isUpToDate reports whether a peer has recently acknowledged position t and has
 // answered one of the last two heartbeats.
-func (pc *pacer) knows(id raft.ServerID, t ackedPosition) bool {
+func (pc *pacer) isUpToDate(id raft.ServerID, t ackedPosition) bool {
 	p := pc.heartbeatOf(id)
-	if p == nil || t.line == 0 || pc.speak(t.term) != nil {
+	if p == nil || t.line == 0 || pc.maySend(t.term) != nil {
 		return false
 	}
 	now := pc.now()
@@ -79,10 +79,10 @@ func (pc *pacer) noteAcked(id raft.ServerID, t ackedPosition) {
 	p.acked, p.ackedAt = t, now
 }
 
-// hold blocks while there is nothing new to send to a peer at position t: until
+// awaitChange blocks while there is nothing new to send to a peer at position t: until
 // the log grows, the cached response is invalidated, or ackValidity has passed.
 // It returns an error if the guard is shutting down.
-func (pc *pacer) hold(id raft.ServerID, t ackedPosition) error {
+func (pc *pacer) awaitChange(id raft.ServerID, t ackedPosition) error {
 	p, now, resumed := pc.heartbeatOf(id), pc.now(), make(chan struct{})
 	p.mu.Lock()
 	p.resume()
@@ -106,7 +106,7 @@ func (pc *pacer) hold(id raft.ServerID, t ackedPosition) error {
 	return errClosed
 }
 
-// resume wakes [pacer.hold]. The caller must hold p.mu.
+// resume wakes [pacer.awaitChange]. The caller must hold p.mu.
 func (p *peerHeartbeat) resume() {
 	if p.resumed != nil {
 		close(p.resumed)
@@ -114,7 +114,7 @@ func (p *peerHeartbeat) resume() {
 	}
 }
 
-// resume wakes [pacer.hold] for all peers.
+// resume wakes [pacer.awaitChange] for all peers.
 func (pc *pacer) resume() {
 	pc.heartbeats.Range(func(_, kept any) bool {
 		p := kept.(*peerHeartbeat) //nolint:forcetypeassert // nothing else is stored

@@ -10,17 +10,17 @@ import (
 
 // report is protocol state that is kept only for diagnostics.
 type report struct {
-	heard  Instant // when this member last acknowledged a leader
-	terms  []heard // the same for each recent term with a leader, newest last
-	led    Instant // time of the first acknowledgement in this member's last term as leader
-	looked Instant // when Current last returned a lease
-	late   uint64  // last term whose lease was still running after a later term had begun
-	loss   Loss
+	heard       Instant       // when this member last acknowledged a leader
+	terms       []termContact // the same for each recent term with a leader, newest last
+	led         Instant       // time of the first acknowledgement in this member's last term as leader
+	lastQueried Instant       // when Current last returned a lease
+	late        uint64        // last term whose lease was still running after a later term had begun
+	loss        Loss
 
-	renewals  uint64    // extensions of unexpired leases
-	used      windowMax // elapsed part of the lease at each renewal or expiry
-	woke      windowMax // timer latency of detectSilence
-	roundTrip map[raft.ServerID]time.Duration
+	renewals     uint64    // extensions of unexpired leases
+	used         windowMax // elapsed part of the lease at each renewal or expiry
+	timerLatency windowMax // timer latency of detectSilence
+	roundTrip    map[raft.ServerID]time.Duration
 }
 
 // Figures holds the lease metrics.
@@ -42,8 +42,8 @@ func (p *Protocol) Figures() Figures {
 	if p.noteEnd(now); p.held.until > now {
 		p.noteUsed(now)
 	}
-	f := Figures{Renewals: p.report.renewals, Lowest: -1, Late: max(0, p.report.woke.greatest(now)), RoundTrips: maps.Clone(p.report.roundTrip)}
-	if used := p.report.used.greatest(now); used >= 0 {
+	f := Figures{Renewals: p.report.renewals, Lowest: -1, Late: max(0, p.report.timerLatency.maximum(now)), RoundTrips: maps.Clone(p.report.roundTrip)}
+	if used := p.report.used.maximum(now); used >= 0 {
 		f.Lowest = p.Length() - used
 	}
 	return f
@@ -78,11 +78,11 @@ func (p *Protocol) noteRoundTrip(peer raft.ServerID, took time.Duration) {
 func (p *Protocol) noteWake(late time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.report.woke.note(p.now(), late)
+	p.report.timerLatency.note(p.now(), late)
 }
 
-// heard is when this member last acknowledged the leader of a term.
-type heard struct {
+// termContact is when this member last acknowledged the leader of a term.
+type termContact struct {
 	term uint64
 	at   Instant
 }
@@ -96,7 +96,7 @@ func (p *Protocol) noteHeard(term uint64, now Instant) {
 	r := &p.report
 	r.heard = now
 	if n := len(r.terms); n == 0 || r.terms[n-1].term != term {
-		r.terms = append(r.terms[max(0, n+1-heardTerms):], heard{term: term})
+		r.terms = append(r.terms[max(0, n+1-heardTerms):], termContact{term: term})
 	}
 	r.terms[len(r.terms)-1].at = now
 }
@@ -138,8 +138,8 @@ func (p *Protocol) noteEnd(now Instant) {
 		}
 	}
 	p.report.loss = Loss{
-		Ended: p.held.until, Looked: p.report.looked, Noticed: now, Acked: acked,
-		Silent: p.silence.term >= p.held.term, Unable: !p.able, Late: p.report.late == p.held.term,
+		Ended: p.held.until, Looked: p.report.lastQueried, Noticed: now, Acked: acked,
+		Silent: p.silence.term >= p.held.term, Unable: !p.mayHold, Late: p.report.late == p.held.term,
 	}
 }
 
@@ -205,7 +205,7 @@ func (p *Protocol) Current() (term uint64, until Instant) {
 	if p.noteEnd(now); p.held.until <= now {
 		return p.held.term, 0
 	}
-	p.report.looked = now
+	p.report.lastQueried = now
 	return p.held.term, p.held.until
 }
 
@@ -257,7 +257,7 @@ func (p *Protocol) LastAcked(peer raft.ServerID) Instant {
 func (p *Protocol) MayObey() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.unready()
+	return p.checkMayTakeOver()
 }
 
 // HasObeyed reports whether this member accepted TimeoutNow from the leader of

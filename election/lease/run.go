@@ -23,7 +23,7 @@ func (p *Protocol) Run(ctx context.Context, r *raft.Raft, log *zap.Logger) error
 		select {
 		case <-ctx.Done():
 			return nil
-		case err := <-p.broken:
+		case err := <-p.faults:
 			return err
 		}
 	})
@@ -41,7 +41,7 @@ func (p *Protocol) detectSilence(ctx context.Context, r *raft.Raft, log *zap.Log
 		if wait <= 0 {
 			if heard != poked && r.State() == raft.Follower {
 				poked = heard
-				p.poke(r, log)
+				p.triggerLeaderCheck(r, log)
 			}
 			wait = p.Detect() // a request that arrives meanwhile sets a later deadline
 			if r.State() == raft.Leader {
@@ -58,12 +58,12 @@ func (p *Protocol) detectSilence(ctx context.Context, r *raft.Raft, log *zap.Log
 
 // StandAlone makes Raft campaign immediately on a host that has just
 // bootstrapped its cluster, where there is no leader to wait for.
-func (p *Protocol) StandAlone(r *raft.Raft, log *zap.Logger) { p.poke(r, log) }
+func (p *Protocol) StandAlone(r *raft.Raft, log *zap.Logger) { p.triggerLeaderCheck(r, log) }
 
-// poke triggers Raft's leader check by raising the heartbeat timeout by a
+// triggerLeaderCheck triggers Raft's leader check by raising the heartbeat timeout by a
 // microsecond and lowering it again. It also updates the election timeout,
 // since an object-store witness may have been added or removed.
-func (p *Protocol) poke(r *raft.Raft, log *zap.Logger) {
+func (p *Protocol) triggerLeaderCheck(r *raft.Raft, log *zap.Logger) {
 	p.timers.Lock()
 	defer p.timers.Unlock()
 	c := r.ReloadableConfig()

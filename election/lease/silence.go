@@ -22,31 +22,31 @@ func (p *Protocol) SetHanging(hanging bool) {
 	p.silence.hanging = hanging
 }
 
-// speak must be called before sending an RPC as the leader of term. If it
+// maySend must be called before sending an RPC as the leader of term. If it
 // fails, the RPC must not be sent.
-func (p *Protocol) speak(term uint64) error {
+func (p *Protocol) maySend(term uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.fallSilent(term)
+	p.stepAsideIfHung(term)
 	if p.silent(term) {
 		return errSilent
 	}
 	return nil
 }
 
-// fallSilent stops this leader's RPCs for the rest of term if a write hangs.
+// stepAsideIfHung stops this leader's RPCs for the rest of term if a write hangs.
 // Raft would not notice, because it sends heartbeats from other goroutines. The
 // leader carries on if the others cannot form a quorum without it.
-func (p *Protocol) fallSilent(term uint64) {
-	if p.silence.hanging && p.dispensable(term) {
+func (p *Protocol) stepAsideIfHung(term uint64) {
+	if p.silence.hanging && p.hasQuorumWithoutSelf(term) {
 		p.silence.term = max(p.silence.term, term)
 	}
 }
 
-// dispensable reports whether the other members form a majority without this
+// hasQuorumWithoutSelf reports whether the other members form a majority without this
 // one. It only counts members that acknowledged a request in term within the
 // last T.
-func (p *Protocol) dispensable(term uint64) bool {
+func (p *Protocol) hasQuorumWithoutSelf(term uint64) bool {
 	voters, others, now := p.voters(term), 0, p.now()
 	for _, id := range voters {
 		if sent, ok := p.held.acked[id]; ok && id != p.self && p.held.term == term && now.Sub(sent) < p.Detect() {

@@ -14,7 +14,7 @@ import (
 // has an older entry at that index. Raft then rejects every request, and the
 // leader resends the snapshot forever.
 
-// compare passes AppendEntries to Raft and works around that bug. If Raft
+// appendAfterSnapshot passes AppendEntries to Raft and works around that bug. If Raft
 // rejects the request and the preceding entry is the last one in this member's
 // snapshot, both logs agree up to there. It then deletes the log up to that
 // entry and retries without a preceding entry.
@@ -22,7 +22,7 @@ import (
 // It also caps the commit index at the request's last entry. Raft would
 // otherwise commit later entries, which may come from another leader (Raft,
 // figure 2: "min(leaderCommit, index of last new entry)").
-func (g *Guard) compare(call raft.RPC, c *raft.AppendEntriesRequest, pass pass) (any, error) {
+func (g *Guard) appendAfterSnapshot(call raft.RPC, c *raft.AppendEntriesRequest, pass pass) (any, error) {
 	if isHeartbeat(c) { // carries no log position
 		return pass(call, c)
 	}
@@ -41,41 +41,41 @@ func (g *Guard) compare(call raft.RPC, c *raft.AppendEntriesRequest, pass pass) 
 }
 
 const (
-	resendPause     = 100 * time.Millisecond // initial backoff before a snapshot is resent; doubles each time
-	mostResendPause = 10 * time.Second
+	snapshotBackoff    = 100 * time.Millisecond // initial backoff before a snapshot is resent; doubles each time
+	maxSnapshotBackoff = 10 * time.Second
 )
 
-// sending records the last snapshot that a peer installed, and how many times
+// snapshotProgress records the last snapshot that a peer installed, and how many times
 // in a row.
-type sending struct {
+type snapshotProgress struct {
 	index, matched uint64 // matched is the peer's match index at that time
 	times          int
 }
 
-// taken returns how many times in a row a peer has installed the snapshot at
+// snapshotRepeats returns how many times in a row a peer has installed the snapshot at
 // index without making progress in the log.
-func (g *Guard) taken(id raft.ServerID, index uint64) int {
-	last, _ := g.sent.Load(id)
-	if last, ok := last.(sending); ok && last.index == index && last.matched == g.Matched(id) {
+func (g *Guard) snapshotRepeats(id raft.ServerID, index uint64) int {
+	last, _ := g.snapshots.Load(id)
+	if last, ok := last.(snapshotProgress); ok && last.index == index && last.matched == g.Matched(id) {
 		return last.times
 	}
 	return 0
 }
 
-// resend returns the backoff before sending a peer the snapshot at index. It is
+// resendDelay returns the backoff before sending a peer the snapshot at index. It is
 // zero at first and doubles, up to 10 s, each time the same snapshot fails to
 // help. Raft has its own backoff for unreachable peers.
-func (g *Guard) resend(id raft.ServerID, index uint64) time.Duration {
-	if times := g.taken(id, index); times > 0 {
-		return min(resendPause<<min(times-1, 10), mostResendPause)
+func (g *Guard) resendDelay(id raft.ServerID, index uint64) time.Duration {
+	if times := g.snapshotRepeats(id, index); times > 0 {
+		return min(snapshotBackoff<<min(times-1, 10), maxSnapshotBackoff)
 	}
 	return 0
 }
 
-// noteTaken records that a peer has installed a snapshot.
-func (g *Guard) noteTaken(id raft.ServerID, index uint64) {
-	now := sending{index: index, matched: g.Matched(id), times: g.taken(id, index) + 1}
-	g.sent.Store(id, now)
+// recordSnapshot records that a peer has installed a snapshot.
+func (g *Guard) recordSnapshot(id raft.ServerID, index uint64) {
+	now := snapshotProgress{index: index, matched: g.Matched(id), times: g.snapshotRepeats(id, index) + 1}
+	g.snapshots.Store(id, now)
 	if now.times == 3 {
 		g.log.Warn("a member does not catch up: it gets the same snapshot again and again", zap.String("member", string(id)),
 			zap.Uint64("index", index), zap.String("hint", "`vipd status` shows which version it runs; upgrade it if that is an earlier one"))
@@ -86,18 +86,18 @@ func (g *Guard) noteTaken(id raft.ServerID, index uint64) {
 // same snapshot does not help. The response is neither an acknowledgement nor a
 // promise.
 func (g *Guard) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	if err := g.protocol.speak(args.Term); err != nil {
+	if err := g.protocol.maySend(args.Term); err != nil {
 		return err
 	}
-	if err := sleep(g.resend(id, args.LastLogIndex), g.ending); err != nil {
+	if err := sleep(g.resendDelay(id, args.LastLogIndex), g.ending); err != nil {
 		return err
 	}
 	err := g.wire.InstallSnapshot(id, target, args, resp, data)
-	if err == nil && g.isPast(args.Term, resp.Term) {
-		return errPast
+	if err == nil && g.isStaleResponse(args.Term, resp.Term) {
+		return errStaleTerm
 	}
 	if err == nil && resp.Success {
-		g.noteTaken(id, args.LastLogIndex)
+		g.recordSnapshot(id, args.LastLogIndex)
 	}
 	return err
 }

@@ -42,7 +42,7 @@ type Stored struct {
 	// guarded by protocol.mu
 	degraded bool
 	changed  Instant       // time of the last mode change; 0 if none
-	cuts     uint64        // epoch: 1 plus the number of returns to normal mode
+	epoch    uint64        // epoch: 1 plus the number of returns to normal mode
 	wrote    Instant       // send time of the last promise written in the current term; 0 if none
 	witness  raft.ServerID // the witness that it was written to
 }
@@ -53,11 +53,11 @@ type Stored struct {
 func (s *Stored) Degrade() {
 	s.protocol.mu.Lock()
 	defer s.protocol.mu.Unlock()
-	s.turn(true)
+	s.setDegraded(true)
 }
 
-// turn records the current mode.
-func (s *Stored) turn(degraded bool) {
+// setDegraded records the current mode.
+func (s *Stored) setDegraded(degraded bool) {
 	if s.degraded != degraded {
 		s.degraded, s.changed = degraded, s.protocol.now()
 	}
@@ -79,7 +79,7 @@ func (s *Stored) Degraded() uint64 {
 	if !s.degraded {
 		return 0
 	}
-	return s.cuts
+	return s.epoch
 }
 
 // Written records that a promise to this member, the leader of term, was
@@ -90,7 +90,7 @@ func (s *Stored) Written(witness raft.ServerID, term uint64, sent Instant, degra
 	p := s.protocol
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if term < p.held.term || degraded != s.cuts && !leftOut(ruleStale) {
+	if term < p.held.term || degraded != s.epoch && !leftOut(ruleStale) {
 		return
 	}
 	if leftOut(ruleStoredSendTime) {
@@ -98,7 +98,7 @@ func (s *Stored) Written(witness raft.ServerID, term uint64, sent Instant, degra
 	}
 	now := p.now()
 	p.noteEnd(now)
-	p.begin(term)
+	p.beginTerm(term)
 	if witness != s.witness {
 		s.witness, s.wrote = witness, 0
 	}
@@ -121,10 +121,10 @@ func (s *Stored) sent(witness raft.ServerID) Instant {
 	return wrote.Add(s.protocol.times.Load().storedLease - s.protocol.Length())
 }
 
-// end invalidates all earlier writes (Rule "cut").
-func (s *Stored) end() {
-	s.turn(false)
-	s.cuts++
+// invalidateWrites invalidates all earlier writes (Rule "cut").
+func (s *Stored) invalidateWrites() {
+	s.setDegraded(false)
+	s.epoch++
 	if !leftOut(ruleCut) {
 		s.wrote = 0
 	}
@@ -138,7 +138,7 @@ func (s *Stored) Cut() {
 	defer p.mu.Unlock()
 	now, until := p.now(), Instant(0)
 	p.noteEnd(now)
-	if s.end(); leftOut(ruleCut) {
+	if s.invalidateWrites(); leftOut(ruleCut) {
 		return
 	}
 	if voters := p.voters(p.held.term); slices.Contains(voters, p.self) {
@@ -168,11 +168,11 @@ func (s *Stored) Heard(term uint64) Instant {
 	return p.majority(voters, p.now())
 }
 
-// storedElection is the time allowed for a vote of an object-store witness.
-const storedElection = 3 * time.Second
+// storedElectionTimeout is the time allowed for a vote of an object-store witness.
+const storedElectionTimeout = 3 * time.Second
 
 // Timers adjusts Raft's election timeout to the current members. It is called
-// once per witness; [Protocol.poke] keeps the timeout up to date afterwards.
+// once per witness; [Protocol.triggerLeaderCheck] keeps the timeout up to date afterwards.
 func (s *Stored) Timers(r *raft.Raft) error {
 	s.protocol.timers.Lock()
 	defer s.protocol.timers.Unlock()
@@ -186,7 +186,7 @@ func (s *Stored) Timers(r *raft.Raft) error {
 // write to the store.
 func electionTimeout(detect time.Duration, c raft.Configuration) time.Duration {
 	if slices.ContainsFunc(Voters(c), IsStored) {
-		detect = max(detect, storedElection)
+		detect = max(detect, storedElectionTimeout)
 	}
-	return detect + time.Microsecond // must be at least the heartbeat timeout, which [Protocol.poke] raises
+	return detect + time.Microsecond // must be at least the heartbeat timeout, which [Protocol.triggerLeaderCheck] raises
 }

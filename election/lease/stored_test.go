@@ -149,7 +149,7 @@ func TestALeaderIsHeardByHostsAndNotByTheWitness(t *testing.T) {
 
 func TestWithAWitnessInAStoreVotesMayTakeLonger(t *testing.T) {
 	with := raft.Configuration{Servers: []raft.Server{{ID: "a"}, {ID: object}}}
-	for detect, want := range map[time.Duration]time.Duration{time.Second: storedElection, time.Minute: time.Minute} {
+	for detect, want := range map[time.Duration]time.Duration{time.Second: storedElectionTimeout, time.Minute: time.Minute} {
 		if got := electionTimeout(detect, with).Truncate(time.Millisecond); got != want {
 			t.Errorf("detect %s: got %s, want %s", detect, got, want)
 		}

@@ -44,16 +44,16 @@ type Guard struct {
 	pacer    *pacer
 	log      *zap.Logger
 
-	turn     Mutex                 // held while an incoming RPC is handled
-	answers  chan raft.RPCResponse // Raft's response to that RPC
-	heard    heard                 // term and time of Raft's last acknowledgement; guarded by [Guard.turn]
-	progress sync.Map              // raft.ServerID → uint64: the peer's match index
-	sent     sync.Map              // raft.ServerID → [sending]
-	calls    chan raft.RPC
-	ending   chan struct{} // closed by End
-	done     chan struct{} // closed by Close
-	once     sync.Once
-	pump     sync.WaitGroup
+	serial    Mutex                 // held while an incoming RPC is handled
+	responses chan raft.RPCResponse // Raft's response to that RPC
+	lastAck   termContact           // term and time of Raft's last acknowledgement; guarded by [Guard.serial]
+	progress  sync.Map              // raft.ServerID → uint64: the peer's match index
+	snapshots sync.Map              // raft.ServerID → [snapshotProgress]
+	calls     chan raft.RPC
+	ending    chan struct{} // closed by End
+	done      chan struct{} // closed by Close
+	once      sync.Once
+	workers   sync.WaitGroup
 }
 
 var (
@@ -70,13 +70,13 @@ var errClosed = errors.New("transport closed")
 func NewGuard(w wire, p *Protocol, own replica, ranking Ranking, beat Beat, log *zap.Logger) *Guard {
 	g := &Guard{
 		wire: w, protocol: p, raft: own, campaign: newCampaign(p, ranking), hedge: hedgeFor(p.Detect), log: log,
-		answers: make(chan raft.RPCResponse, 1), calls: make(chan raft.RPC), ending: make(chan struct{}), done: make(chan struct{}),
+		responses: make(chan raft.RPCResponse, 1), calls: make(chan raft.RPC), ending: make(chan struct{}), done: make(chan struct{}),
 	}
 	g.pacer = &pacer{
-		detect: p.Detect, now: p.now, speak: p.speak, raft: own, beat: beat, hedge: &g.hedge, ending: g.ending, done: g.done, again: make(chan struct{}, 1),
+		detect: p.Detect, now: p.now, maySend: p.maySend, raft: own, beat: beat, hedge: &g.hedge, ending: g.ending, done: g.done, wakeRaft: make(chan struct{}, 1),
 	}
-	g.pump.Go(g.serve)
-	g.pump.Go(g.pacer.callAgain)
+	g.workers.Go(g.serve)
+	g.workers.Go(g.pacer.callAgain)
 	return g
 }
 
@@ -99,8 +99,8 @@ func (g *Guard) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	default:
 		*resp, err = g.pacer.appendOrSkip(id, target, &own, call)
 	}
-	if err == nil && g.isPast(own.Term, resp.Term) {
-		return errPast
+	if err == nil && g.isStaleResponse(own.Term, resp.Term) {
+		return errStaleTerm
 	}
 	// A heartbeat carries no log position.
 	if has := own.PrevLogEntry + uint64(len(own.Entries)); err == nil && resp.Success && resp.Term == own.Term && has > 0 {
@@ -109,12 +109,14 @@ func (g *Guard) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	return err
 }
 
-var errPast = errors.New("this member does not lead any more in the term of the call")
+var errStaleTerm = errors.New("this member does not lead any more in the term of the call")
 
-// isPast reports whether a response with a later term arrived after this member
+// isStaleResponse reports whether a response with a later term arrived after this member
 // stopped being the leader of term. Raft must not see it: this member may have
 // been re-elected, and because of [View.CallAgain] Raft would step down again.
-func (g *Guard) isPast(term, answered uint64) bool { return answered > term && !g.raft.Leading(term) }
+func (g *Guard) isStaleResponse(term, answered uint64) bool {
+	return answered > term && !g.raft.Leading(term)
+}
 
 // AppendEntriesPipeline is unsupported, so that every acknowledgement passes
 // through [Guard.append] (Rule "send time").
@@ -134,7 +136,7 @@ func (g *Guard) Matched(id raft.ServerID) uint64 {
 // witness, as if it had come from the network. It blocks until the RPC is
 // answered.
 func (g *Guard) Receive(command any, data io.Reader) (any, error) {
-	return g.inTurn(raft.RPC{Command: command, Reader: data})
+	return g.handleSerially(raft.RPC{Command: command, Reader: data})
 }
 
 // serve handles incoming RPCs from the transport. Batched heartbeats arrive
@@ -151,20 +153,20 @@ func (g *Guard) serve() {
 }
 
 // pass hands an RPC to Raft and waits for the response. The caller must hold
-// [Guard.turn].
+// [Guard.serial].
 type pass func(call raft.RPC, command any) (any, error)
 
 func (g *Guard) pass(call raft.RPC, command any) (any, error) {
 	select {
-	case g.calls <- raft.RPC{Command: command, Reader: call.Reader, RespChan: g.answers}:
+	case g.calls <- raft.RPC{Command: command, Reader: call.Reader, RespChan: g.responses}:
 	case <-g.done:
 		return nil, errClosed
 	}
 	select {
-	case a := <-g.answers:
+	case a := <-g.responses:
 		return a.Response, a.Error
 	case <-g.done:
-		g.answers = make(chan raft.RPCResponse, 1) // Raft may still respond on the old channel
+		g.responses = make(chan raft.RPCResponse, 1) // Raft may still respond on the old channel
 		return nil, errClosed
 	}
 }
@@ -196,7 +198,7 @@ func (g *Guard) Close() error {
 	var err error
 	g.once.Do(func() {
 		close(g.done)
-		g.pump.Wait()
+		g.workers.Wait()
 		err = g.wire.Close()
 	})
 	return err

@@ -19,12 +19,12 @@ type ownRaft interface {
 type View struct {
 	raft  atomic.Pointer[raft.Raft]
 	log   raft.LogStore
-	known atomic.Pointer[known]
+	known atomic.Pointer[cachedConfiguration]
 }
 
-// known is a cached configuration, valid while entry is the last index of the
+// cachedConfiguration is a cached configuration, valid while entry is the last index of the
 // log.
-type known struct {
+type cachedConfiguration struct {
 	entry         uint64
 	configuration raft.Configuration
 }
@@ -52,7 +52,7 @@ func (v *View) Configuration() raft.Configuration {
 	if k := v.known.Load(); k != nil && k.entry == r.LastIndex() {
 		return k.configuration
 	}
-	k := &known{entry: r.CommitIndex()}
+	k := &cachedConfiguration{entry: r.CommitIndex()}
 	k.configuration = r.GetConfiguration().Configuration()
 	v.known.Store(k)
 	return k.configuration

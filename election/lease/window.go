@@ -20,8 +20,8 @@ func (m *windowMax) note(now Instant, d time.Duration) {
 	kept.last, kept.most = now, max(kept.most, d)
 }
 
-// greatest returns the maximum, or a negative duration if there are no samples.
-func (m *windowMax) greatest(now Instant) time.Duration {
+// maximum returns the maximum, or a negative duration if there are no samples.
+func (m *windowMax) maximum(now Instant) time.Duration {
 	most := time.Duration(-1)
 	for _, kept := range m {
 		if kept.last != 0 && now.Sub(kept.last) <= time.Minute {

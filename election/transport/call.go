@@ -46,16 +46,16 @@ func (t *Transport) TimeoutNow(_ raft.ServerID, target raft.ServerAddress, args 
 
 // call sends a request and waits for the response.
 func (t *Transport) call(target raft.ServerAddress, kind byte, args, answer any) error {
-	l, err := t.take(target)
+	l, err := t.getConn(target)
 	if err != nil {
 		return err
 	}
-	refusal, err := l.ask(kind, args, nil, answer, t.timeout())
+	refusal, err := l.roundTrip(kind, args, nil, answer, t.timeout())
 	if err != nil {
 		_ = l.Close()
 		return networkError(err)
 	}
-	t.pool(target).keep(l)
+	t.pool(target).put(l)
 	return refusal
 }
 
@@ -73,19 +73,19 @@ func networkError(err error) error {
 
 // InstallSnapshot sends a snapshot. The timeout grows with its size.
 func (t *Transport) InstallSnapshot(_ raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	l, err := t.take(target)
+	l, err := t.getConn(target)
 	if err != nil {
 		return err
 	}
 	defer l.Close() // the member may not have read all of the snapshot
 	const unit = 256 << 10
-	refusal, err := l.ask(installSnapshot, args, data, resp, t.timeout()*time.Duration(max(1, args.Size/unit)))
+	refusal, err := l.roundTrip(installSnapshot, args, data, resp, t.timeout()*time.Duration(max(1, args.Size/unit)))
 	return errors.Join(err, refusal)
 }
 
-// ask sends a request and reads the response. refusal is an error returned by
+// roundTrip sends a request and reads the response. refusal is an error returned by
 // the peer.
-func (l *rpcConn) ask(kind byte, args any, data io.Reader, answer any, timeout time.Duration) (refusal, err error) {
+func (l *rpcConn) roundTrip(kind byte, args any, data io.Reader, answer any, timeout time.Duration) (refusal, err error) {
 	if err := l.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}

@@ -22,11 +22,11 @@ type pool struct {
 
 var errNoConnection = errors.New("there was no connection in time")
 
-// take returns a connection to a member: an idle one, or else the first that is
+// getConn returns a connection to a member: an idle one, or else the first that is
 // released or dialled. One that arrives too late for the caller stays in the
 // pool. If each RPC dialled its own, a busy host would soon do nothing but
 // handshakes for RPCs that have already timed out.
-func (t *Transport) take(target raft.ServerAddress) (*rpcConn, error) {
+func (t *Transport) getConn(target raft.ServerAddress) (*rpcConn, error) {
 	p := t.pool(target)
 	timer := time.NewTimer(t.timeout())
 	defer timer.Stop()
@@ -73,14 +73,14 @@ func (t *Transport) pool(target raft.ServerAddress) *pool {
 func (t *Transport) connect(target raft.ServerAddress, p *pool, ended chan<- error) {
 	conn, err := t.layer.Dial(target, t.timeout())
 	if err == nil {
-		p.keep(t.newRPCConn(conn))
+		p.put(t.newRPCConn(conn))
 	}
 	<-p.dials
 	ended <- err
 }
 
-// keep returns a connection to the pool, or closes it if the pool is full.
-func (p *pool) keep(l *rpcConn) {
+// put returns a connection to the pool, or closes it if the pool is full.
+func (p *pool) put(l *rpcConn) {
 	select {
 	case p.idle <- l:
 	default:
@@ -92,12 +92,12 @@ func (p *pool) keep(l *rpcConn) {
 // needs no handshake. It may block for a handshake.
 func (t *Transport) Warm(target raft.ServerAddress) {
 	for range maxIdle + 1 {
-		l, err := t.take(target)
+		l, err := t.getConn(target)
 		if err != nil {
 			return
 		}
 		if l.isOpen() {
-			t.pool(target).keep(l)
+			t.pool(target).put(l)
 			return
 		}
 		_ = l.Close()

@@ -24,16 +24,16 @@ func (t *Transport) Serve() {
 		if err != nil {
 			return
 		}
-		serving.Go(func() { t.answerAll(conn) })
+		serving.Go(func() { t.serveConn(conn) })
 	}
 }
 
-// answerAll serves the RPCs on one connection until it ends.
-func (t *Transport) answerAll(conn net.Conn) {
+// serveConn serves the RPCs on one connection until it ends.
+func (t *Transport) serveConn(conn net.Conn) {
 	defer conn.Close()
 	l := t.newRPCConn(conn)
 	for {
-		if err := t.answer(l); err != nil {
+		if err := t.serveRPC(l); err != nil {
 			if !errors.Is(err, io.EOF) {
 				t.log.Debug("a connection of raft has ended", zap.String("peer", conn.RemoteAddr().String()), zap.Error(err))
 			}
@@ -42,8 +42,8 @@ func (t *Transport) answerAll(conn net.Conn) {
 	}
 }
 
-// answer serves one RPC.
-func (t *Transport) answer(l *rpcConn) error {
+// serveRPC serves one RPC.
+func (t *Transport) serveRPC(l *rpcConn) error {
 	call, err := l.next()
 	if err != nil {
 		return err

@@ -28,15 +28,15 @@ var targets = []target{
 		dir: "election/lease", slow: "^$", files: []string{"protocol.go", "silence.go", "report.go", "guard.go", "heartbeat.go", "view.go"},
 		tests: []string{"protocol_test.go", "stored_test.go", "guard_test.go", "heartbeat_test.go", "view_test.go", "property_test.go"},
 		functions: []string{
-			"NewProtocol", "Acknowledged", "extend", "voters", "majority", "open", "fault", "promise", "mayFollow", "follows", "mayVote", "vote", "stand",
-			"refusal", "boundToOther", "Abdicate", "close", "HasAbdicated", "silent", "speak", "fallSilent", "obey", "unready", "SetFitness", "Current",
-			"handleAppend", "handleVote", "eligible", "handleTakeOver", "answered", "append", "TimeoutNow",
-			"inTurn", "Hear", "confirms", "judge", "Speak", "Answered", "Configuration",
+			"NewProtocol", "Acknowledged", "extend", "voters", "majority", "open", "fault", "promise", "mayFollow", "checkLeader", "mayVote", "vote", "recordCandidacy",
+			"checkVote", "boundToOther", "Abdicate", "close", "HasAbdicated", "silent", "maySend", "stepAsideIfHung", "acceptTimeoutNow", "checkMayTakeOver", "SetFitness", "Current",
+			"handleAppend", "handleVote", "eligible", "handleTimeoutNow", "checkResponse", "append", "TimeoutNow",
+			"handleSerially", "Hear", "tryFastAck", "recordResponse", "Speak", "Answered", "Configuration",
 		},
 	},
 	{
 		dir: "election", slow: "^$", plain: true, files: []string{"claims.go"}, tests: []string{"grants_test.go"},
-		functions: []string{"noted", "next", "Granted", "settle", "pick", "note", "record"},
+		functions: []string{"loadStored", "next", "Granted", "submit", "filterClaim", "persist", "record"},
 	},
 	{
 		dir: "election/cluster", slow: "^$", plain: true, files: []string{"claim.go"}, tests: []string{"claim_test.go"},

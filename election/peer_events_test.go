@@ -61,7 +61,7 @@ func TestHowFarAClockIsAhead(t *testing.T) {
 		"an hour ahead":        {0, 3_600_002, 3_600_003, 5, time.Hour, 2 * time.Millisecond},
 		"behind, one way slow": {0, -990, -990, 10, -995 * time.Millisecond, 5 * time.Millisecond},
 	} {
-		if ahead, within := clockAhead(at(test.sent), at(test.received), at(test.answered), at(test.heard)); ahead != test.ahead || within != test.within {
+		if ahead, within := clockOffset(at(test.sent), at(test.received), at(test.answered), at(test.heard)); ahead != test.ahead || within != test.within {
 			t.Errorf("%s: %s ahead, within %s", name, ahead, within)
 		}
 	}

@@ -19,8 +19,8 @@ type eventsQuery struct {
 	After  uint64        `json:"after"`  // number of the last event that the caller already has
 }
 
-// eventsAnswer holds as many events as fit into a response, ordered by number.
-type eventsAnswer struct {
+// eventsResponse holds as many events as fit into a response, ordered by number.
+type eventsResponse struct {
 	Received time.Time      `json:"received"` // when the query arrived, by the responder's clock
 	Answered time.Time      `json:"answered"`
 	Complete time.Time      `json:"complete"` // see [events.Recorder.Complete]
@@ -31,10 +31,10 @@ type eventsAnswer struct {
 // eventBytes limits the size of the events in one response.
 const eventBytes = maxBody * 3 / 4
 
-// ownEvents answers a query from this host's recorder.
-func (n *Node) ownEvents(q eventsQuery) eventsAnswer {
+// localEvents answers a query from this host's recorder.
+func (n *Node) localEvents(q eventsQuery) eventsResponse {
 	recorder := n.handlers.Load().Events
-	a, size := eventsAnswer{Received: time.Now(), Complete: recorder.Complete()}, 0
+	a, size := eventsResponse{Received: time.Now(), Complete: recorder.Complete()}, 0
 	for _, e := range recorder.All() {
 		if ago := a.Received.Round(0).Sub(e.Time); e.Number <= q.After || ago > q.Oldest || ago < q.Newest {
 			continue
@@ -91,9 +91,9 @@ func (n *Node) EventsOf(ctx context.Context, id string, from, to time.Time) (Acc
 // askEvents sends one query and measures the member's clock offset. Timing
 // starts once the connection is established, to exclude the handshake's round
 // trips.
-func (n *Node) askEvents(ctx context.Context, of raft.Server, q eventsQuery) (a eventsAnswer, ahead, within time.Duration, err error) {
+func (n *Node) askEvents(ctx context.Context, of raft.Server, q eventsQuery) (a eventsResponse, ahead, within time.Duration, err error) {
 	if of.ID == n.self {
-		return n.ownEvents(q), 0, 0, nil
+		return n.localEvents(q), 0, 0, nil
 	}
 	var sent, heard time.Time
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
@@ -103,13 +103,13 @@ func (n *Node) askEvents(ctx context.Context, of raft.Server, q eventsQuery) (a 
 	if a, err = apiEvents.call(ctx, n.peers, string(of.Address), q); err != nil {
 		return a, 0, 0, err
 	}
-	ahead, within = clockAhead(sent, a.Received, a.Answered, heard)
+	ahead, within = clockOffset(sent, a.Received, a.Answered, heard)
 	return a, ahead, within, nil
 }
 
-// clockAhead returns a peer's clock offset and its error bound (RFC 5905 §8).
+// clockOffset returns a peer's clock offset and its error bound (RFC 5905 §8).
 // sent and heard are by the local clock, received and answered by the peer's.
-func clockAhead(sent, received, answered, heard time.Time) (ahead, within time.Duration) {
+func clockOffset(sent, received, answered, heard time.Time) (ahead, within time.Duration) {
 	there, back := received.Sub(sent), heard.Sub(answered)
 	return (there - back) / 2, (there + back) / 2
 }

@@ -24,7 +24,7 @@ func (g *Gate) attach(link netlink.Link) error {
 	if err := addClsact(link); err != nil {
 		return explainTC(fmt.Errorf("add the clsact queueing discipline: %w", err))
 	}
-	for d, program := range g.twins[0].programs {
+	for d, program := range g.pairs[0].programs {
 		before, err := g.attached(link, direction(d))
 		if err != nil {
 			return err
@@ -52,7 +52,7 @@ func (g *Gate) attach(link netlink.Link) error {
 
 // verify checks that an interface still has this gate's filters.
 func (g *Gate) verify(link netlink.Link) error {
-	for d, ours := range g.twins[0].ids {
+	for d, ours := range g.pairs[0].ids {
 		found, err := g.attached(link, direction(d))
 		if err != nil {
 			return err
@@ -128,7 +128,7 @@ func (g *Gate) shared(d direction, other label) error {
 // filtersOf lists an instance's filters on all interfaces. It skips interfaces
 // that disappear meanwhile.
 func filtersOf(instance string) ([]*netlink.BpfFilter, error) {
-	links, err := consistent(netlink.LinkList)
+	links, err := retryDump(netlink.LinkList)
 	if err != nil {
 		return nil, fmt.Errorf("list links: %w", explainNetlink(err))
 	}
@@ -175,7 +175,7 @@ func linkAt(index int) netlink.Link {
 }
 
 func filtersOn(link netlink.Link, d direction) ([]netlink.Filter, error) {
-	return consistent(func() ([]netlink.Filter, error) { return netlink.FilterList(link, d.parent()) })
+	return retryDump(func() ([]netlink.Filter, error) { return netlink.FilterList(link, d.parent()) })
 }
 
 // explainTC adds a hint to an error of tc: which kernel modules or which capabilities are missing.
@@ -194,9 +194,9 @@ func exists(link netlink.Link) bool {
 	return !gone
 }
 
-// consistent retries a netlink dump that a concurrent change interrupted
+// retryDump retries a netlink dump that a concurrent change interrupted
 // (NLM_F_DUMP_INTR), up to 10 times.
-func consistent[T any](dump func() ([]T, error)) ([]T, error) {
+func retryDump[T any](dump func() ([]T, error)) ([]T, error) {
 	for range 10 {
 		list, err := dump()
 		if !errors.Is(err, netlink.ErrDumpInterrupted) {

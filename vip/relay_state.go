@@ -11,19 +11,19 @@ import (
 	"go.uber.org/zap"
 )
 
-// remembered is the relay state saved for the next run. Without CAP_SYS_ADMIN,
+// savedRelayState is the relay state saved for the next run. Without CAP_SYS_ADMIN,
 // a daemon cannot read an earlier run's BPF maps.
-type remembered struct {
+type savedRelayState struct {
 	Members []netip.Addr `json:"members"`
 	Key     uint32       `json:"key"`
 }
 
-// remember saves the members and the key for the next run.
-func (r *Relay) remember(members []netip.Addr, key uint32) {
+// saveState saves the members and the key for the next run.
+func (r *Relay) saveState(members []netip.Addr, key uint32) {
 	if r.settings.Memory == "" {
 		return
 	}
-	text, err := json.Marshal(remembered{members, key})
+	text, err := json.Marshal(savedRelayState{members, key})
 	if err == nil {
 		err = os.WriteFile(r.settings.Memory, text, 0o600)
 	}
@@ -32,10 +32,10 @@ func (r *Relay) remember(members []netip.Addr, key uint32) {
 	}
 }
 
-// recall restores the last run's state and asks who holds. Stale or missing
+// loadState restores the last run's state and asks who holds. Stale or missing
 // state only costs time, since SetMembers soon corrects it.
-func (r *Relay) recall() {
-	var last remembered
+func (r *Relay) loadState() {
+	var last savedRelayState
 	text, err := os.ReadFile(r.settings.Memory)
 	if err != nil || json.Unmarshal(text, &last) != nil || last.Key == 0 {
 		return
