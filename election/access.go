@@ -62,7 +62,7 @@ func (a *access) expects(peer trust.Peer, address string) error {
 	return errUnexpectedPeer
 }
 
-var errUnexpectedPeer = errors.New("another host answers there than the member that is expected")
+var errUnexpectedPeer = errors.New("the host at that address is not the expected member")
 
 // isPeerIP reports whether ip is the address of a member, or of a host that is expected to join.
 func (a *access) isPeerIP(ip netip.Addr) bool {

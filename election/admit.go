@@ -102,7 +102,7 @@ func (r *roster) replace(ctx context.Context, m cluster.Member) error {
 		case sameAddress && r.isAlive(ctx, s.ID):
 			return hint.New(fmt.Sprintf("the address %s is that of %s, which is alive", m.Address, old.Name), "set another node.address on this host")
 		case !sameAddress && (r.reachable(s.ID) || lease.IsStored(s.ID)):
-			return hint.New(fmt.Sprintf("the name %s is taken by a living member at %s", old.Name, old.Address), "set another node.name on this host, and restart vipd")
+			return hint.New(fmt.Sprintf("the name %s is taken by a running member at %s", old.Name, old.Address), "set another node.name on this host, and restart vipd")
 		}
 		r.log.Info("member is replaced", zap.String("member", m.Name), zap.String("old_id", string(s.ID)), zap.String("new_id", m.ID))
 		if err := r.removeServer(ctx, s); err != nil {

@@ -179,7 +179,7 @@ func (c client) dial(ctx context.Context, address string) (net.Conn, error) {
 	return c.port.Connect(ctx, address, c.protocol, c.keys)
 }
 
-var errLegacyPeer = hint.New("that host runs an earlier version of vipd, which does not know the question", "install the same version on all hosts")
+var errLegacyPeer = hint.New("that host runs an earlier version of vipd, which does not support this request", "install the same version on all hosts")
 
 func decode(response *http.Response, out any) error {
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxBody))

@@ -50,7 +50,7 @@ func (n *Node) PauseMember(ctx context.Context, who string, paused bool) error {
 		return cluster.UnknownMember(who)
 	}
 	if err := apiPause.call(ctx, n.peers, string(s.Address), paused); err != nil {
-		return fmt.Errorf("%s did not get the order: %w", m.Name, err)
+		return fmt.Errorf("%s did not receive the command: %w", m.Name, err)
 	}
 	return nil
 }

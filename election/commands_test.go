@@ -367,7 +367,7 @@ func TestAnyMemberPausesAnother(t *testing.T) {
 			t.Error(err)
 		}
 		w.isolate(hosts[1].cfg.Address.String(), true)
-		if err := hosts[1].node.PauseMember(t.Context(), "vm1", false); err == nil || !strings.HasPrefix(err.Error(), "vm1 did not get the order: cannot reach ") {
+		if err := hosts[1].node.PauseMember(t.Context(), "vm1", false); err == nil || !strings.HasPrefix(err.Error(), "vm1 did not receive the command: cannot reach ") {
 			t.Errorf("cut off: got %v", err)
 		}
 		if err := hosts[2].node.PauseMember(t.Context(), "vm1", false); err != nil {

@@ -64,7 +64,7 @@ func (r *registrar) checkRequest(from caller, a enrolRequest) error {
 	}
 	if !datadir.IsID(a.ID) || len(a.Name) > maxNameSize || len(a.TokenID) > maxNameSize {
 		r.joinLimiter.failed(from)
-		return errors.New("this is no request of a host")
+		return errors.New("malformed join request")
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (r *registrar) mayEnrol(from caller, a enrolRequest, e cluster.Enrolment) e
 // real voter already has its certificate, and a log that says so.
 var errTakenID = hint.New("a member has the id of the host that wants to join", "the disk of the one that wants to join was copied or set back: stop vipd on that one, empty its data directory, start vipd and join with a token")
 
-var errNoToken = hint.New("a host needs a token to join", "type on a member: vipd token create")
+var errNoToken = hint.New("a host needs a token to join", "run on a member: vipd token create")
 
 // joinLimiter rate-limits failed join attempts per host. Hosts that know the
 // bootstrap secret are exempt: they use no token and retry until they are
@@ -134,7 +134,7 @@ func (g *joinLimiter) allowed(from caller) error {
 		g.since, g.failures = now, make(map[string]int)
 	}
 	if from.Protocol != trust.Form && g.failures[from.host] >= maxFailedJoins {
-		return hint.New("too many attempts with tokens that are not good", "wait a minute, and make a new one: vipd token create")
+		return hint.New("too many attempts with invalid tokens", "wait a minute, and make a new one: vipd token create")
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 		}
 		g = st.AtRest(g)
 		if err := r.replicator.commit(ctx, cluster.Command{Group: &g}); err != nil {
-			return fmt.Errorf("put group %s to rest: %w", g.Name, err)
+			return fmt.Errorf("mark group %s as dormant: %w", g.Name, err)
 		}
 		r.log.Info("a group of addresses is in no file any more, and rests", zap.String("group", g.Name))
 	}
@@ -143,7 +143,7 @@ func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 		return late == "" || !r.leading()
 	})
 	if !dropped {
-		err := hint.New(fmt.Sprintf("group %s does not let that member go", late),
+		err := hint.New(fmt.Sprintf("group %s has not removed that member yet", late),
 			"it needs a holder for that: see `vipd status`; start the members that are off, and repeat the command")
 		return errors.Join(err, r.cancelRemoval(context.WithoutCancel(ctx)))
 	}

@@ -245,7 +245,7 @@ func TestNobodyLeavesWhileTheLeaderTakesNoPartInTheGroups(t *testing.T) {
 		_, hosts := formGroups(t, 2, "web")
 		hosts[0].end()
 		hosts[0].ended.Wait()
-		if err := hosts[1].node.Leave(t.Context(), holdsNothing); err == nil || !strings.Contains(err.Error(), "group web does not let that member go") {
+		if err := hosts[1].node.Leave(t.Context(), holdsNothing); err == nil || !strings.Contains(err.Error(), "group web has not removed that member yet") {
 			t.Errorf("leave: %v", err)
 		}
 		hosts[1].stopAll()

@@ -147,7 +147,7 @@ func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, er
 	if token != "" {
 		t, err := trust.ParseToken(token)
 		if err != nil {
-			return false, cluster.Unknown(err.Error(), "copy the whole of what `vipd token create` has printed on a member")
+			return false, cluster.Unknown(err.Error(), "copy the whole token that `vipd token create` printed on a member")
 		}
 		as := j.peers.as(trust.Join, trust.Keys{Root: t.Authority})
 		if err := j.enrol(ctx, as, peer, enrolRequest{TokenID: t.ID, Secret: []byte(t.Secret)}); err != nil {

@@ -15,7 +15,7 @@ func TestNoHostJoinsUnderTheNameOfALivingMember(t *testing.T) {
 		for _, name := range []string{"vm1", "vm2", "VM1"} {
 			double.cfg.Name = name
 			double.start()
-			if _, err := double.join(hosts[0]); err == nil || !strings.Contains(err.Error(), "is taken by a living member at 10.11.12.") {
+			if _, err := double.join(hosts[0]); err == nil || !strings.Contains(err.Error(), "is taken by a running member at 10.11.12.") {
 				t.Errorf("%s: %v", name, err)
 			}
 			if err := double.halt(); err != nil {
@@ -101,7 +101,7 @@ func TestTwoExpectedHostsOfOneNameDoNotFillTheLog(t *testing.T) {
 			h.start()
 		}
 		await(t, "it says what is wrong", func() bool {
-			return strings.Contains(double.node.Formation()+hosts[1].node.Formation(), "the name vm2 is taken by a living member")
+			return strings.Contains(double.node.Formation()+hosts[1].node.Formation(), "the name vm2 is taken by a running member")
 		})
 		time.Sleep(10 * time.Second)
 		before := hosts[0].node.raft.LastIndex()

@@ -252,7 +252,7 @@ func (n *Node) Close() error {
 		return err
 	case <-time.After(closeTimeout):
 		reason := append(n.store.Trouble(), "data directory: it does not answer")[0]
-		return hint.New(fmt.Sprintf("stopped without closing the files: %s", reason), "look at the disk of this host; what was not written is not missed, the other members have it")
+		return hint.New(fmt.Sprintf("stopped without closing the files: %s", reason), "check this host's disk; no data is lost, because the other members have it")
 	}
 }
 

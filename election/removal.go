@@ -18,7 +18,7 @@ import (
 // cluster.
 func (h *localHost) handleRemoved(id raft.ServerID) error {
 	if id != h.cluster.self {
-		return errors.New("that member does not live here")
+		return errors.New("this host is not that member")
 	}
 	h.noteRemoved()
 	return nil

@@ -88,7 +88,7 @@ func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
 		return s, m, cluster.UnknownMember(who)
 	}
 	if lease.IsStored(s.ID) {
-		return s, m, hint.New(m.Name+" is an object in a store", "type `vipd witness remove`")
+		return s, m, hint.New(m.Name+" is an object in a store", "run `vipd witness remove`")
 	}
 	if s.ID == r.self {
 		return s, m, hint.New(m.Name+" holds the addresses now", "run `vipd transfer` first, or `vipd leave` on it")

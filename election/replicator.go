@@ -41,7 +41,7 @@ func (r *replicator) commit(ctx context.Context, c cluster.Command) error {
 		return err
 	}
 	if len(body) > maxEntry {
-		return fmt.Errorf("what shall be replicated has %d bytes, and may have %d", len(body), maxEntry)
+		return fmt.Errorf("the log entry has %d bytes; the limit is %d", len(body), maxEntry)
 	}
 	f := r.raft.Apply(body, commitTimeout)
 	if err := r.awaitFuture(ctx, f); err != nil {
@@ -91,7 +91,7 @@ func (r *replicator) awaitFuture(ctx context.Context, f raft.Future) error {
 		}
 		return err
 	case <-ctx.Done():
-		return hint.New(fmt.Sprintf("not confirmed by a majority within %s", commitTimeout), "it may still take effect; `vipd status` shows who is silent or unwell")
+		return hint.New(fmt.Sprintf("not confirmed by a majority within %s", commitTimeout), "it may still take effect; `vipd status` shows which members are unreachable or unhealthy")
 	}
 }
 

@@ -145,4 +145,4 @@ func ifMember(m *raftGroup, next http.Handler) http.Handler {
 	})
 }
 
-var errNoMember = errors.New("that host is no member of this cluster yet")
+var errNoMember = errors.New("that host is not a member of this cluster yet")

@@ -84,7 +84,7 @@ func (w *Witness) refresh(ctx context.Context, running *sync.WaitGroup) {
 	}
 	p := &currentWitness{Witness: now}
 	if err := w.protocol.Stored.Timers(w.raft); err != nil {
-		w.log.Error("cannot wait longer for votes", zap.Error(err))
+		w.log.Error("cannot raise the election timeout for the witness", zap.Error(err))
 	}
 	ctx, p.end = context.WithCancel(ctx)
 	var r store.Register

@@ -28,7 +28,7 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 	return w.roster.change(ctx, func() error {
 		now := w.machine.State().Witness
 		if w.inConfiguration(raft.ServerID(now.ID)) {
-			return hint.New("there is a witness already, at "+now.URL, "`vipd witness remove` takes it away")
+			return hint.New("there is a witness already, at "+now.URL, "`vipd witness remove` removes it")
 		}
 		made, err := w.create(ctx, at)
 		if err != nil {
@@ -68,7 +68,7 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witness, err error) {
 	u, err := url.Parse(at)
 	if err != nil {
-		return made, fmt.Errorf("%q is no URL of a store: %w", at, err)
+		return made, fmt.Errorf("%q is not a valid store URL: %w", at, err)
 	}
 	made.ID = lease.StoredPrefix + datadir.NewID()
 	made.URL, made.Key = u.JoinPath(made.ID).String(), witness.NewKey()
@@ -137,7 +137,7 @@ func (w witnessAdmin) empty(ctx context.Context, gone cluster.Witness) {
 	}
 	for _, o := range objects {
 		if r, err := w.register(o.URL); err != nil || witness.Empty(ctx, r) != nil {
-			w.log.Warn("an object of the witness could not be emptied: delete it by hand", zap.String("url", o.URL))
+			w.log.Warn("an object of the witness could not be emptied: delete it manually", zap.String("url", o.URL))
 		}
 	}
 }

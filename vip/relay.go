@@ -133,7 +133,7 @@ func (r *Relay) listen() error {
 		return fmt.Errorf("greet the members: %w", err)
 	}
 	if err := disableFragmentation(socket); err != nil {
-		return errors.Join(fmt.Errorf("greet the members with whole packets: %w", err), socket.Close())
+		return errors.Join(fmt.Errorf("disable fragmentation of keepalives: %w", err), socket.Close())
 	}
 	r.socket = socket
 	return nil

@@ -28,7 +28,7 @@ func (r *Relay) saveState(members []netip.Addr, key uint32) {
 		err = os.WriteFile(r.settings.Memory, text, 0o600)
 	}
 	if err != nil {
-		r.log.Warn("after its next start, this host will pass packets on some moments late", zap.Error(err))
+		r.log.Warn("cannot save the relay's state; relaying will begin slightly later after the next start", zap.Error(err))
 	}
 }
 
@@ -41,7 +41,7 @@ func (r *Relay) loadState() {
 		return
 	}
 	if err := r.noteMembers(last.Members, last.Key); err != nil {
-		r.log.Warn("the members of the last run can't be taken over", zap.Error(err))
+		r.log.Warn("cannot restore the relay's members from the last run", zap.Error(err))
 	}
 }
 

@@ -29,7 +29,7 @@ var (
 )
 
 // ErrFault means that a bug in vipd was about to violate the lease protocol.
-var ErrFault = hint.New("the gate was about to be opened against the rules", "this is a fault of vipd: report it with the logs of all members")
+var ErrFault = hint.New("the gate was about to be opened against the rules", "this is a bug in vipd: report it with the logs of all members")
 
 // Protocol is one member's lease state: the promises that it has made and
 // received. A comment `Rule "…"` names the rule in docs/design.md that a method

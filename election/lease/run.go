@@ -72,7 +72,7 @@ func (p *Protocol) triggerLeaderCheck(r *raft.Raft, log *zap.Logger) {
 	for _, timeout := range []time.Duration{detect + time.Microsecond, detect} {
 		c.HeartbeatTimeout = timeout
 		if err := r.ReloadConfig(c); err != nil {
-			log.Error("cannot look for the leader", zap.Error(err))
+			log.Error("cannot trigger Raft's leader check", zap.Error(err))
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (g *Guard) recordSnapshot(id raft.ServerID, index uint64) {
 	g.snapshots.Store(id, now)
 	if now.times == 3 {
 		g.log.Warn("a member does not catch up: it gets the same snapshot again and again", zap.String("member", string(id)),
-			zap.Uint64("index", index), zap.String("hint", "`vipd status` shows which version it runs; upgrade it if that is an earlier one"))
+			zap.Uint64("index", index), zap.String("hint", "`vipd status` shows which version it runs; upgrade it if that is an older one"))
 	}
 }
 

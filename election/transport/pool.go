@@ -20,7 +20,7 @@ type pool struct {
 	dials chan struct{} // semaphore for dials
 }
 
-var errNoConnection = errors.New("there was no connection in time")
+var errNoConnection = errors.New("timed out waiting for a connection")
 
 // getConn returns a connection to a member: an idle one, or else the first that is
 // released or dialled. One that arrives too late for the caller stays in the

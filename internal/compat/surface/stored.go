@@ -26,7 +26,7 @@ var storedTypes = map[string]named{
 	"authority":      {"trust", "storedAuthority"},
 	"credentials":    {"trust", "storedCredentials"},
 	"event":          {"events", "Event"},
-	"relay":          {"vip", "remembered"},
+	"relay":          {"vip", "savedRelayState"},
 }
 
 // encoded are the types whose stored form does not depend on the names of Go fields, or is listed above.
