@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/hint"
 )
 
 // Ranking determines which of several candidates should win an election.
@@ -223,7 +225,7 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 		}
 		sent := p.now()
 		switch *resp, failure = g.preVote(id, target, args); {
-		case failure != nil && !g.failedQuickly(sent):
+		case failure != nil && !g.worthRetrying(sent, failure):
 			return failure
 		case failure != nil:
 			wait = retryDelay(p.Detect(), failures)
@@ -264,7 +266,7 @@ func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *r
 		if err == nil && resp.Granted {
 			g.stages.voted(args.Term, p.now())
 		}
-		if err == nil || IsStored(id) || !g.failedQuickly(sent) || !g.standsIn(args.Term) || p.now().Sub(start) > p.Detect() ||
+		if err == nil || IsStored(id) || !g.worthRetrying(sent, err) || !g.standsIn(args.Term) || p.now().Sub(start) > p.Detect() ||
 			sleep(retryDelay(p.Detect(), failures), g.ending) != nil || !g.standsIn(args.Term) {
 			return err
 		}
@@ -274,10 +276,12 @@ func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *r
 // standsIn reports whether this member is a candidate that has entered term.
 func (g *Guard) standsIn(term uint64) bool { return g.raft.Campaigning(term + 1) }
 
-// failedQuickly reports whether a request that has just failed is worth a retry.
-// A slow one has been hedged already, and more would add to a peer's overload.
-func (g *Guard) failedQuickly(sent Instant) bool {
-	return g.protocol.now().Sub(sent) < g.protocol.Detect()/5
+// worthRetrying reports whether to repeat a request that has just failed. A slow
+// one has been hedged already, and more would add to a peer's overload. An error
+// with a hint is a refusal, as of a removed member: the peer would count the
+// retries as failed handshakes, and then turn away this host's leave and join too.
+func (g *Guard) worthRetrying(sent Instant, err error) bool {
+	return g.protocol.now().Sub(sent) < g.protocol.Detect()/5 && hint.Of(err) == ""
 }
 
 // retryDelay returns the wait after a request has failed. The first retries
