@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/vipd/vipd/vip/route"
+	"github.com/vipd/vipd/internal/route"
 )
 
 // reader walks a file's YAML tree and collects all problems. After a problem

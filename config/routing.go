@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/vip/route"
+	"github.com/vipd/vipd/internal/route"
 )
 
 // mostRoutes is the maximum number of routes, and of rules, in a group. The

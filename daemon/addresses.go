@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/vip"
-	"github.com/vipd/vipd/vip/route"
 )
 
 // ips lists addresses without their prefix lengths, the form used in claims.

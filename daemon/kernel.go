@@ -16,8 +16,8 @@ import (
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/vip"
-	"github.com/vipd/vipd/vip/route"
 )
 
 // Kernel is a session's interface to the kernel's VIP and gate state.

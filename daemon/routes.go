@@ -12,8 +12,8 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/vip"
-	"github.com/vipd/vipd/vip/route"
 )
 
 // Unbind removes the VIPs, and then their routes and rules.

@@ -12,9 +12,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/internal/testkit"
 	"github.com/vipd/vipd/vip"
-	"github.com/vipd/vipd/vip/route"
 )
 
 func oneRoute(t *testing.T, text string) route.Set {

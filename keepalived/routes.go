@@ -7,7 +7,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/vip/route"
+	"github.com/vipd/vipd/internal/route"
 )
 
 // maxRoutes is the limit of vip.routes, and of vip.rules.

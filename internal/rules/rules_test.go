@@ -16,9 +16,10 @@ import (
 const (
 	root   = "../.."
 	module = "github.com/vipd/vipd/"
-	// shared holds only the definitions of events, and any package may import it.
-	shared = module + "internal/event"
 )
+
+// shared are the parts of the program that several top-level packages need, and that are no public API.
+var shared = []string{module + "internal/event", module + "internal/route"}
 
 // leaves do one thing each; daemon puts them together.
 var leaves = []string{"election", "vip", "health", "hooks", "control", "trust", "ping", "program", "azure", "events", "store"}
@@ -38,10 +39,10 @@ var rules = []rule{
 		},
 	},
 	{
-		reason: "only vip may talk to the kernel about links, addresses and filters: nobody else can then put an address where there is no gate",
+		reason: "only vip and internal/route may talk to the kernel about links, addresses, routes and filters: nobody else can then put an address where there is no gate",
 		forbids: func(importer, imported string) bool {
 			return within(imported, "github.com/vishvananda/netlink", "github.com/cilium/ebpf", "github.com/mdlayher/packet") &&
-				!within(importer, "vip")
+				!within(importer, "vip", "internal/route")
 		},
 	},
 	{
@@ -90,10 +91,10 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
-		reason: "keepalived may know config, hint and the syntax of vip/route, and no other package of ours: it turns text into text",
+		reason: "keepalived may know config and hint, and no other package of ours: it turns text into text",
 		forbids: func(importer, imported string) bool {
 			own, ours := strings.CutPrefix(imported, module)
-			return ours && within(importer, "keepalived") && !within(own, "keepalived", "config", "hint", "vip/route")
+			return ours && within(importer, "keepalived") && !within(own, "keepalived", "config", "hint")
 		},
 		testsFree: true,
 	},
@@ -117,7 +118,7 @@ func TestPackagesKnowOnlyWhomTheyMay(t *testing.T) {
 		importer := path.Dir(file.name)
 		for _, imported := range file.imports {
 			for _, r := range rules {
-				if imported == shared || r.testsFree && strings.HasSuffix(file.name, "_test.go") {
+				if slices.Contains(shared, imported) || r.testsFree && strings.HasSuffix(file.name, "_test.go") {
 					continue
 				}
 				if r.forbids(importer, imported) {
