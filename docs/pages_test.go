@@ -153,12 +153,16 @@ var variable = regexp.MustCompile(`vipdw?1\.\S+|\b[0-9a-f]{7,}\b(-dirty)?|\bdev\
 var (
 	wrapped  = regexp.MustCompile(`(.{85,})\n +`)
 	repeated = regexp.MustCompile(`·[ ·]*`)
+	// explain gives the precision of the clocks only if it is poor.
+	precision = regexp.MustCompile(`(?m)^ *The order of events on different hosts.*\n`)
 )
 
 // general returns the lines of an output in order of the alphabet, without what differs each time: two hosts
 // may notice the same in either order.
 func general(output string) (lines []string) {
-	for line := range strings.Lines(wrapped.ReplaceAllString(output, "$1 ")) {
+	output = precision.ReplaceAllString(wrapped.ReplaceAllString(output, "$1 "), "")
+	output = strings.ReplaceAll(output, "no route to host", "i/o timeout") // once the ARP entry of a dead host has expired
+	for line := range strings.Lines(output) {
 		line = repeated.ReplaceAllString(variable.ReplaceAllString(strings.TrimRight(line, " \n"), "·$5"), "· ")
 		lines = append(lines, strings.Join(strings.Fields(line), " "))
 	}

@@ -203,7 +203,7 @@ func TestARenamedGroupFencesAHolderThatHasNotStoppedTheService(t *testing.T) {
 					}
 					mustDeploy(t, layout{to: {inside}}, w.others(old)...)
 					old.in(from).scripts.notify.fails.Store(fails)
-					old.in(to).unhealthy.Store(true) // or it might take over its own service, which needs no fencing
+					old.in(to).unhealthy.Store(true)                                        // or it might take over its own service, which needs no fencing
 					w.running.Go(func() { _ = old.deploy(layout{to: {inside}}, nil, nil) }) // fencing may cut it off
 					for end := time.Now().Add(time.Minute); w.holderOf(to, inside) == nil; time.Sleep(time.Millisecond) {
 						if time.Now().After(end) {
