@@ -52,7 +52,7 @@ var targets = []target{
 		functions: []string{"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind"},
 	},
 	{
-		dir: "vip", files: []string{"gate.go", "binder.go"}, tests: []string{"program_test.go", "subnet_test.go", "binder_test.go", "clear_test.go", "drift_test.go"},
+		dir: "vip", files: []string{"gate.go", "binder.go"}, tests: []string{"program_test.go", "subnet_test.go", "binder_test.go", "clear_test.go", "drift_test.go", "linklocal_test.go"},
 		slow:      "Renewed|Expire",
 		functions: []string{"arm", "SetDeadline", "Close", "Bind", "Unbind", "unbind", "Bound", "present"},
 	},
