@@ -62,11 +62,11 @@ func TestFindings(t *testing.T) {
 		},
 		"the witness is lost": {
 			func(s *Status) { s.Cluster.Witness.Lost, s.Cluster.Witness.Trouble = true, "it is gone" },
-			[]string{"THE WITNESS IS LOST: its object was deleted or set back; while all hosts are up, run `vipd witness remove` and `vipd witness add 'azure://example/vipd'`"},
+			[]string{"THE WITNESS IS LOST: its object was deleted or set back; while all hosts are up, type `vipd witness remove` and `vipd witness add 'azure://example/vipd'`"},
 		},
 		"the witness is lost, and this host needs it": {
 			func(s *Status) { s.Cluster.Witness.Lost, s.Cluster.Witness.State = true, WitnessDegraded },
-			[]string{"THE WITNESS IS LOST, and too few other hosts answer: nobody can hold the addresses until another host is back; then run `vipd witness remove` and `vipd witness add 'azure://example/vipd'`"},
+			[]string{"THE WITNESS IS LOST, and too few other hosts answer: nobody can hold the addresses until another host is back; then type `vipd witness remove` and `vipd witness add 'azure://example/vipd'`"},
 		},
 		"the witness has promised its vote to a host that is not heard": {func(s *Status) {
 			s.Cluster.Witness.Promised, s.Holder, s.Node.State, s.VIP.Bound, s.Cluster.Members[0].Leader = "vm2", nil, StateBackup, false, false
