@@ -119,8 +119,8 @@ func TestABeatWithoutAnAnswerIsACallOverAnotherConnection(t *testing.T) {
 		h.Speak("a", h.protocol.now())
 		time.Sleep(75 * time.Millisecond)
 		h.Late("a")
-		if n := told(); n != 1 {
-			t.Errorf("raft was told %d times that the member was there until now", n)
+		if n := told(); n != 2 {
+			t.Errorf("raft was told of %d answers, want the first beat's and the call's", n)
 		}
 		h.wantAttempts(t, 1)
 		if _, until := h.protocol.Current(); until.Sub(h.protocol.now()) != 375*time.Millisecond {
@@ -143,7 +143,7 @@ func TestRaftHearsOfTheLastAnswerOfAMemberThatIsLost(t *testing.T) {
 	testBeating(t, func(h hedging, told func() int) {
 		h.beats(t, Answer{Term: 7, Success: true})
 		told()
-		time.Sleep(150 * time.Millisecond)
+		time.Sleep(75 * time.Millisecond)
 		h.beats(t, Answer{Term: 7, Success: true})
 		if n := told(); n != 1 {
 			t.Errorf("raft was told %d times before", n)

@@ -55,9 +55,10 @@ type outcome struct {
 	sendRPC  bool
 }
 
-// ackReportInterval is the minimum time between acknowledgements passed to raft. Heartbeats leave every
-// 0.15 T, so raft sees every fourth.
-func (pc *pacer) ackReportInterval() time.Duration { return pc.detect() * 55 / 100 }
+// ackReportInterval is the minimum time between acknowledgements passed to Raft. Raft steps down T
+// after the last one that it saw, which must not be before the lease from a later one expires.
+// Heartbeats leave every 0.15 T, so Raft sees every second.
+func (pc *pacer) ackReportInterval() time.Duration { return pc.detect() - leaseFor(pc.detect()) }
 
 // awaitBatchedAck delegates one of Raft's heartbeats to the batches. It blocks
 // until there is a result for Raft.

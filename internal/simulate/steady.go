@@ -148,7 +148,7 @@ func (h *host) starve(s *Starvation, over chan struct{}) {
 	c := h.world.random
 	for {
 		select {
-		case <-time.After(c.exponential(s.Every)):
+		case <-time.After(max(c.exponential(s.Every), s.MostStop)): // two stops in a row would exceed the bound
 		case <-over:
 			return
 		}

@@ -30,6 +30,37 @@ func TestSteady(t *testing.T) {
 	}
 }
 
+// A lease lasts 0.75 × detect and is renewed every 0.15 × detect, so it outlasts a stall of 0.55 × detect at any phase.
+// Raft's own timeouts must not end it earlier.
+func TestAHolderKeepsItsLeaseThroughShortStalls(t *testing.T) {
+	const detect = 500 * time.Millisecond
+	setRandom(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(1, Profile{Nodes: 3, Detect: detect})
+		defer w.stop()
+		if !w.formCluster() {
+			t.Fatal(w.broken)
+		}
+		time.Sleep(10 * time.Second)
+		holder := w.serving(true)
+		standbys := slices.DeleteFunc(w.alive(), func(d *vipd) bool { return d == holder })
+		standbys[0].process.stop() // otherwise its answers hide a late report of the other's to Raft
+		defer standbys[0].process.resume()
+		for range 100 {
+			time.Sleep(detect + w.random.upTo(detect))
+			holder.process.stop()
+			time.Sleep(detect * 55 / 100)
+			holder.process.resume()
+		}
+		time.Sleep(2 * detect)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if s := w.steadiness; s.Changes+s.Lapses > 0 {
+			t.Errorf("%s\n%s", s, w.timeline)
+		}
+	})
+}
+
 func TestAHolderThatDoesNotStayIsSeen(t *testing.T) {
 	for name, test := range map[string]struct {
 		happens func(a, b *vipd)
