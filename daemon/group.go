@@ -36,6 +36,8 @@ type group struct {
 	kernel *grantGuard
 	hooks  *scripts
 
+	restartable bool // the host outlives the group, so a reload may stop it and start it again
+
 	claims  claims
 	placed  atomic.Pointer[placement] // changed only under host.reloads
 	blocked atomic.Pointer[error]     // see transaction.keepBlocked

@@ -78,6 +78,7 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
+	g.restartable = true
 	g.node.SetCloud(cluster.Cloud{})
 	runAgent := func(ctx context.Context, _ *errgroup.Group) {
 		soon, cancel := context.WithTimeout(ctx, time.Second)

@@ -78,10 +78,9 @@ func leaving(part, file *config.Config) []string {
 }
 
 // restartsFor reports whether the group must restart to apply next: it is
-// already stopping, or this host switches between candidate and witness. The
-// default group never restarts.
+// already stopping, or this host switches between candidate and witness.
 func (g *group) restartsFor(next *config.Config) bool {
-	return g != g.host.main && (g.stops.Load() > 0 || g.cfg.settings().Node.Witness != next.Node.Witness)
+	return g.restartable && (g.stops.Load() > 0 || g.cfg.settings().Node.Witness != next.Node.Witness)
 }
 
 // staying returns the changes of the groups that keep running.
