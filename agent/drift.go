@@ -87,7 +87,7 @@ func (a *Agent) inspect(s State) []Event {
 	events = append(events, Bindable{Err: hint.Text(a.cfg.Kernel.Bindable())})
 	bound, err := a.cfg.Kernel.Bound()
 	if err != nil {
-		a.cfg.Log.Warn("cannot read the addresses", zap.String("error", hint.Text(err)))
+		a.cfg.Log.Warn("cannot read the VIPs", zap.String("error", hint.Text(err)))
 	}
 	return append(events, Drifted{Missing: err == nil && !bound, Strays: a.strays(s)})
 }

@@ -25,9 +25,9 @@ func Rehearse(s cluster.Status, kind, target string) (Forecast, error) {
 	}
 	if kind == cluster.DrillTransfer {
 		to, err := Successor(s, target)
-		why := "an operator has named it"
+		why := "an operator chose it"
 		if target == "" {
-			why = "it is the best placed"
+			why = "it is the best eligible member"
 		}
 		return Forecast{Before: s.Leader.Name, After: to, Why: why, Planned: true}, err
 	}
@@ -49,7 +49,7 @@ func Whole(s cluster.Status) error {
 	for _, m := range s.Members {
 		what, advice := m.Obstacle(s.Detect)
 		if what != "" && (!m.Witness || m.Contact > s.Detect) {
-			return hint.New(fmt.Sprintf("a drill needs all members, and %s is not fit: %s", m.Name, what), advice)
+			return hint.New(fmt.Sprintf("a drill needs all members, and %s is not ready: %s", m.Name, what), advice)
 		}
 	}
 	return nil

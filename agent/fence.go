@@ -51,7 +51,7 @@ func (d *decision) advanceFencing() {
 	case !d.scriptRunning() && (f.Err == "" || !d.now.Before(f.Again)):
 		f.Running = true
 		m := f.Unfenced[0]
-		d.do(RunFence{Previous: m, Term: d.Lease.Term, Reason: m.Name + " held before and has not let go in order"})
+		d.do(RunFence{Previous: m, Term: d.Lease.Term, Reason: m.Name + " was the holder and did not release the VIPs cleanly"})
 	}
 }
 

@@ -39,7 +39,7 @@ type MemberForecast struct {
 // [cluster.ErrNoLeader] if s does not say which members are reachable.
 func (f Suppose) Forecast(s cluster.Status) (Forecast, error) {
 	if s.Reachable < 0 {
-		return Forecast{}, fmt.Errorf("it is not known here who can be reached: %w", cluster.ErrNoLeader)
+		return Forecast{}, fmt.Errorf("this host does not know which members are reachable: %w", cluster.ErrNoLeader)
 	}
 	then, err := f.after(s)
 	if err != nil {
@@ -53,7 +53,7 @@ func (f Suppose) Forecast(s cluster.Status) (Forecast, error) {
 		priority := m.EffectivePriority()
 		forecast.Members = append(forecast.Members, MemberForecast{
 			Name: m.Name, Priority: priority, Fit: what == "",
-			Why: cmp.Or(what, fmt.Sprintf("well, priority %d", priority)),
+			Why: cmp.Or(what, fmt.Sprintf("healthy, priority %d", priority)),
 		})
 	}
 	return forecast, nil
@@ -212,7 +212,7 @@ func predictHolder(s cluster.Status) (name, why string, planned bool) {
 			return m.Name, "it preempts: " + other.Lease.Preferred, true
 		}
 	}
-	return s.Leader.Name, "it is well, and stays", false
+	return s.Leader.Name, "it is healthy", false
 }
 
 // predictFailover predicts the outcome when the leader has failed and best is the best
@@ -220,11 +220,11 @@ func predictHolder(s cluster.Status) (name, why string, planned bool) {
 func predictFailover(best cluster.Member) (name, why string, planned bool) {
 	switch {
 	case best.Healthy:
-		return best.Name, fmt.Sprintf("it is the best of those that are left (priority %d)", best.EffectivePriority()), false
+		return best.Name, fmt.Sprintf("it is the best of the remaining hosts (priority %d)", best.EffectivePriority()), false
 	case best.Able:
-		return best.Name, "no host is well; it holds as the last resort, unless `all_unhealthy: release` is set", false
+		return best.Name, "no host is healthy; it holds as the last resort, unless `all_unhealthy: release` is set", false
 	}
-	return "", "none of those that are left can hold", false
+	return "", "none of the remaining hosts is eligible", false
 }
 
 // predictSwitchover predicts the outcome when the leader m is unhealthy for the reason
@@ -244,7 +244,7 @@ func predictSwitchover(leader State, m cluster.Member, what string, others []clu
 	case !m.Able:
 		return "", fmt.Sprintf("%s is %s, and no other host can hold", m.Name, what), false
 	case m.Paused:
-		return m.Name, fmt.Sprintf("it is %s, but no other host is well", what), false
+		return m.Name, fmt.Sprintf("it is %s, but no other host is healthy", what), false
 	}
-	return m.Name, fmt.Sprintf("it is %s, but no other host is well; it keeps the addresses, unless `all_unhealthy: release` is set", what), false
+	return m.Name, fmt.Sprintf("it is %s, but no other host is healthy; it keeps the VIPs, unless `all_unhealthy: release` is set", what), false
 }

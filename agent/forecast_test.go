@@ -22,7 +22,7 @@ func TestSuccessorIsWhoWouldGetTheAddressesOnOrder(t *testing.T) {
 		"a silent one": {func(s *cluster.Status) { s.Members[2].Contact = time.Minute }, "vm3", "vm3 can't take over: silent for longer than 1s"},
 		"others ill":   {func(s *cluster.Status) { s.Members[1].Healthy, s.Members[2].Healthy = false, false }, "", "no other healthy member is in contact"},
 		"frozen":       {func(s *cluster.Status) { s.Frozen = &cluster.Freeze{By: "vm1"} }, "vm2", "switchovers are frozen in this cluster"},
-		"cut off":      {func(s *cluster.Status) { s.Reachable = -1 }, "", "it is not known here who can be reached: there is no leader now"},
+		"cut off":      {func(s *cluster.Status) { s.Reachable = -1 }, "", "this host does not know which members are reachable: there is no leader now"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -49,35 +49,35 @@ func TestForecast(t *testing.T) {
 		}
 	}
 	sick := []string{"web@vm2", "web@vm3"}
-	best := "it is the best of those that are left (priority 150)"
+	best := "it is the best of the remaining hosts (priority 150)"
 	tests := map[string]struct {
 		change  func(*cluster.Status)
 		suppose Suppose
 		want    string // the next holder, the reason, and "planned" for a planned move
 	}{
-		"nothing":                         {nil, Suppose{}, "vm1: it is well, and stays"},
+		"nothing":                         {nil, Suppose{}, "vm1: it is healthy"},
 		"the holder is lost":              {nil, Suppose{Lose: []string{"vm1"}}, "vm3: " + best},
 		"two are lost":                    {nil, Suppose{Lose: []string{"vm1", "vm3"}}, ": 1 of 3 voters would be left, and 2 are needed"},
 		"its check fails":                 {nil, Suppose{Fail: []string{"web@vm1"}}, "vm3: vm1 is unwell: web fails; it is the best of the others (priority 150), planned"},
-		"a weighted one fails":            {nil, Suppose{Fail: []string{"disk@vm1"}}, "vm1: it is well, and stays"},
-		"the best is worse now":           {nil, Suppose{Lose: []string{"vm1"}, Fail: []string{"disk@vm3", "net@vm3"}}, "vm2: it is the best of those that are left (priority 100)"},
+		"a weighted one fails":            {nil, Suppose{Fail: []string{"disk@vm1"}}, "vm1: it is healthy"},
+		"the best is worse now":           {nil, Suppose{Lose: []string{"vm1"}, Fail: []string{"disk@vm3", "net@vm3"}}, "vm2: it is the best of the remaining hosts (priority 100)"},
 		"the holder is paused":            {nil, Suppose{Pause: []string{"vm1"}}, "vm3: vm1 is paused by an operator; it is the best of the others (priority 150), planned"},
-		"it is paused, and others unwell": {nil, Suppose{Pause: []string{"vm1"}, Fail: sick}, "vm1: it is paused by an operator, but no other host is well"},
-		"it was paused, others unwell":    {paused(0), Suppose{Fail: sick}, "vm1: it is paused by an operator, but no other host is well"},
+		"it is paused, and others unwell": {nil, Suppose{Pause: []string{"vm1"}, Fail: sick}, "vm1: it is paused by an operator, but no other host is healthy"},
+		"it was paused, others unwell":    {paused(0), Suppose{Fail: sick}, "vm1: it is paused by an operator, but no other host is healthy"},
 		"frozen and paused":               {frozen, Suppose{Pause: []string{"vm1"}}, "vm1: it is paused by an operator, but the cluster is frozen"},
-		"all are paused and one is lost":  {paused(1), Suppose{Pause: []string{"vm3"}, Lose: []string{"vm1"}}, ": none of those that are left can hold"},
+		"all are paused and one is lost":  {paused(1), Suppose{Pause: []string{"vm3"}, Lose: []string{"vm1"}}, ": none of the remaining hosts is eligible"},
 		"all fail": {
 			nil,
 			Suppose{Fail: append(sick, "web@vm1")},
-			"vm1: it is unwell: web fails, but no other host is well; it keeps the addresses, unless `all_unhealthy: release` is set",
+			"vm1: it is unwell: web fails, but no other host is healthy; it keeps the VIPs, unless `all_unhealthy: release` is set",
 		},
 		"all others fail and the holder is lost": {
-			nil, Suppose{Lose: []string{"vm1"}, Fail: sick}, "vm3: no host is well; it holds as the last resort, unless `all_unhealthy: release` is set",
+			nil, Suppose{Lose: []string{"vm1"}, Fail: sick}, "vm3: no host is healthy; it holds as the last resort, unless `all_unhealthy: release` is set",
 		},
 		"others can't": {func(s *cluster.Status) {
 			s.Members[1].Witness, s.Members[1].Able, s.Members[1].Healthy = true, false, false
 			paused(2)(s)
-		}, Suppose{Lose: []string{"vm1"}}, ": none of those that are left can hold"},
+		}, Suppose{Lose: []string{"vm1"}}, ": none of the remaining hosts is eligible"},
 		"frozen":                    {frozen, Suppose{Fail: []string{"web@vm1"}}, "vm1: it is unwell: web fails, but the cluster is frozen"},
 		"frozen and lost":           {frozen, Suppose{Lose: []string{"vm1"}}, "vm3: " + best},
 		"nobody holds now":          {func(s *cluster.Status) { s.Leader = cluster.Member{} }, Suppose{}, "vm3: " + best},
@@ -85,8 +85,8 @@ func TestForecast(t *testing.T) {
 		"one has never been heard":  {func(s *cluster.Status) { s.Members[2].Contact = -1 }, Suppose{Lose: []string{"vm1"}}, ": 1 of 3 voters would be left, and 2 are needed"},
 		"a better one preempts":     {preempts, Suppose{}, "vm3: it preempts: vm3 has priority 150, vm1 has 100, planned"},
 		"it does once it is better": {func(s *cluster.Status) { s.Members[1].Preempt = true }, Suppose{Fail: []string{"disk@vm1"}}, "vm2: it preempts: vm2 has priority 100, vm1 has 60, planned"},
-		"not while frozen":          {func(s *cluster.Status) { preempts(s); frozen(s) }, Suppose{}, "vm1: it is well, and stays"},
-		"not during its hold-down":  {func(s *cluster.Status) { preempts(s); s.Members[2].HoldDown = time.Now() }, Suppose{}, "vm1: it is well, and stays"},
+		"not while frozen":          {func(s *cluster.Status) { preempts(s); frozen(s) }, Suppose{}, "vm1: it is healthy"},
+		"not during its hold-down":  {func(s *cluster.Status) { preempts(s); s.Members[2].HoldDown = time.Now() }, Suppose{}, "vm1: it is healthy"},
 		"the holder is unable": {
 			func(s *cluster.Status) {
 				s.Members[0].Able, s.Members[0].Healthy, s.Members[0].Reason = false, false, "stopping"

@@ -142,9 +142,9 @@ func (s State) reason() string {
 	case s.Hook.Previous == Master:
 		return "the lease was lost"
 	case s.Hook.Previous == Fault:
-		return "well again"
+		return "healthy again"
 	case s.Hook.Previous == Backup:
-		return "the hand-over to this host did not come"
+		return "the switchover to this host did not happen"
 	}
 	return "started"
 }

@@ -48,9 +48,9 @@ func (a *Agent) logLease(before, after State) {
 	}
 	switch {
 	case after.Lease.Frozen && !before.Lease.Frozen:
-		log.Info("hand-overs are frozen")
+		log.Info("switchovers are frozen")
 	case before.Lease.Frozen && !after.Lease.Frozen:
-		log.Info("hand-overs are thawed")
+		log.Info("switchovers are allowed again")
 	}
 }
 
@@ -59,10 +59,10 @@ func logProblems(log *zap.Logger, before, after State) {
 	case after.Gate.Armed && !before.Gate.Armed:
 		log.Info("gate armed")
 	case !after.Gate.Armed && before.Gate.Err != after.Gate.Err:
-		log.Error("the gate is not armed; this host does not hold the addresses", zap.String("error", after.Gate.Err))
+		log.Error("the gate is not armed; this host does not hold the VIPs", zap.String("error", after.Gate.Err))
 	}
 	if after.Addresses.UnbindErr != "" && before.Addresses.UnbindErr != after.Addresses.UnbindErr {
-		log.Error("the addresses can't be removed; the gate stays closed", zap.String("error", after.Addresses.UnbindErr))
+		log.Error("the VIPs can't be removed; the gate stays closed", zap.String("error", after.Addresses.UnbindErr))
 	}
 	logObstacle(log, before.obstacle(), after.obstacle())
 	if after.Backoff.Failure != "" && before.Backoff.Failure != after.Backoff.Failure {
@@ -81,7 +81,7 @@ func logObstacle(log *zap.Logger, before, after string) {
 	case after != "" && after != before:
 		event.CannotHold.Error(log, zap.String("error", after))
 	case after == "" && before != "":
-		log.Info("this host can hold the addresses again", zap.String("was", before))
+		log.Info("this host can hold the VIPs again", zap.String("was", before))
 	}
 }
 
@@ -157,7 +157,7 @@ func logEvent(log *zap.Logger, before, after State, e Event) {
 		if e.Err != nil {
 			event.PrepareHookFailed.Error(log, zap.String("error", hint.Text(e.Err)))
 		} else {
-			log.Info("warmed up for a hand-over to this host")
+			log.Info("prepared for a switchover to this host")
 		}
 	case Prepared:
 		if m := before.Move; e.Err != nil && m.ID == e.ID && m.Warm && after.Move.Stage != Staying {

@@ -74,7 +74,7 @@ func (a *Agent) performKernel(action Action) Event {
 		return Bound{}
 	case ResetConnections:
 		if err := k.ResetConnections(); err != nil {
-			a.cfg.Log.Warn("cannot reset the connections to the addresses", zap.String("error", hint.Text(err)))
+			a.cfg.Log.Warn("cannot reset the connections to the VIPs", zap.String("error", hint.Text(err)))
 		}
 	case Unbind:
 		return Unbound{Err: hint.Text(k.Unbind())}
@@ -90,7 +90,7 @@ func (a *Agent) performKernel(action Action) Event {
 
 func (a *Agent) logAnnounceError(err error) {
 	if err != nil {
-		a.cfg.Log.Warn("cannot announce the addresses", zap.String("error", hint.Text(err)))
+		a.cfg.Log.Warn("cannot announce the VIPs", zap.String("error", hint.Text(err)))
 	}
 }
 

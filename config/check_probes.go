@@ -21,7 +21,7 @@ func (r *reader) probeOfCheck(m mapping) (probe health.Probe, hostValue value) {
 	v, name := m.get(kind), m.get("user")
 	user := program.User{Name: r.user(name)}
 	if kind != "script" && kind != "" && name.node != nil {
-		r.refuse(name, "take it out: vipd tries this by itself and starts no program", "has no effect without script")
+		r.refuse(name, "remove it: vipd runs this check itself, without starting a program", "has no effect without script")
 	}
 	switch kind {
 	case "script":
@@ -104,7 +104,7 @@ func (r *reader) unit(v value) string {
 		if near, ok := hint.Nearest(kind, kinds); ok {
 			whole = name + "." + near
 		}
-		r.refuse(v, "write the whole name, for example unit: "+whole, "%s does not end in the kind of the unit", quote(text))
+		r.refuse(v, "write the whole name, for example unit: "+whole, "%s lacks the unit type suffix", quote(text))
 	case name == "", strings.HasSuffix(name, "@"):
 		r.refuse(v, "write the name of a unit that can run, for example unit: postgresql@main.service", "%s is not the name of one unit", quote(text))
 	}

@@ -67,7 +67,7 @@ func (r *reader) when(m mapping, check *health.Check) {
 		r.requires(period, "when: holder")
 	}
 	if check.Holder && check.Weight != 0 {
-		r.refuse(m.get("weight"), "take weight out, and a failure causes a switchover; or write when: always",
+		r.refuse(m.get("weight"), "remove weight, so that a failure causes a switchover; or write when: always",
 			"cannot be combined with when: holder, because standby hosts do not run the check and their priorities would not be comparable")
 	}
 }

@@ -33,7 +33,7 @@ func readDrill(r *reader, v value, c *Config) {
 		}
 		if ip, _ := netip.ParseAddr(u.Hostname()); !c.isVIP(ip) {
 			first := c.VIP.Addresses[0].Prefix.Addr()
-			r.refuse(v, "write a floating address in place of the host, for example http://"+bracketed(first)+"/, or a port alone",
+			r.refuse(v, "write a VIP in place of the host, for example http://"+bracketed(first)+"/, or a port alone",
 				"%s is not a VIP, and a drill must probe one", quote(u.Hostname()))
 		}
 	}

@@ -164,7 +164,7 @@ func scalar(kind, value string) (schema map[string]any, types []string) {
 		return map[string]any{"pattern": `^([0-9.]+(ns|us|µs|ms|s|m|h))+$`}, []string{"string"}
 	case "an absolute path", "a command":
 		return map[string]any{"pattern": "^/"}, []string{"string"}
-	case "an IP address", "a floating address", "a URL", "a route", "a rule":
+	case "an IP address", "a VIP", "a URL", "a route", "a rule":
 		return map[string]any{}, []string{"string"}
 	case "a text", "a word":
 		return map[string]any{}, []string{"string", "number", "boolean"}

@@ -41,7 +41,7 @@ func readService(r *reader, m mapping, c *Config) {
 	case m.get("probe").node == nil:
 		r.requires(drain, "probe.listen")
 	case c.DrainTime > 0 && c.VIP.Relay != nil && !c.Probe.OnlyHolder:
-		r.refuse(drain, "take drain_time out, or add only_holder: true to probe",
+		r.refuse(drain, "remove drain_time, or add only_holder: true to probe",
 			"has no effect with relay, since load balancers go on sending to all hosts")
 	}
 }
@@ -55,7 +55,7 @@ func (r *reader) witness(m, node mapping) {
 	for _, v := range unused {
 		if v.node != nil {
 			v.at = v.key // point at the key, not the section's content
-			r.refuse(v, "a witness votes and never holds the address: take it out", "has no effect in the file of a witness")
+			r.refuse(v, "a witness votes and never holds the VIP: remove it", "has no effect in the file of a witness")
 		}
 	}
 }

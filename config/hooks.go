@@ -59,7 +59,7 @@ func (r *reader) hooks(v value, c *Config) {
 	r.places.user = m.get("user")
 	c.Hooks.User.Name = r.user(r.places.user)
 	if c.StopLast && fence.node != nil {
-		r.refuse(m.get("stop_last"), "take stop_last out, or take fence out if the hosts share no storage",
+		r.refuse(m.get("stop_last"), "remove stop_last, or remove fence if the hosts share no storage",
 			"lets the service run on two hosts at once, and fence is for services that must not")
 	}
 	if fence.node == nil {
@@ -72,7 +72,7 @@ func (r *reader) hooks(v value, c *Config) {
 func (r *reader) requires(v value, other string) {
 	if v.node != nil {
 		_, name := keyAt(v.path).split()
-		r.refuse(v, fmt.Sprintf("add %s, or take %s out", other, name), "has no effect without %s", other)
+		r.refuse(v, fmt.Sprintf("add %s, or remove %s", other, name), "has no effect without %s", other)
 	}
 }
 
@@ -96,9 +96,9 @@ func (r *reader) command(v value) []string {
 	}
 	zero := func(word string) bool { return strings.ContainsRune(word, 0) }
 	if problem := badPath(words[0]); problem != "" {
-		r.refuse(firstWord(v), "write the whole path of the program, for example "+keyAt(v.path).example, "%s %s", quote(words[0]), problem)
+		r.refuse(firstWord(v), "write the absolute path of the program, for example "+keyAt(v.path).example, "%s %s", quote(words[0]), problem)
 	} else if slices.ContainsFunc(words, zero) {
-		r.refuse(v, "take it out; no program can be given one", "an argument contains a zero byte")
+		r.refuse(v, "remove it; a program cannot receive one", "an argument contains a zero byte")
 	}
 	words[0] = filepath.Clean(words[0])
 	return words
@@ -115,7 +115,7 @@ func (r *reader) words(v value) []string {
 	}
 	if i := strings.IndexAny(text, "'\"\\`$&|;<>()*?[]{}\n"); i >= 0 {
 		_, name := keyAt(v.path).split()
-		r.refuse(v, fmt.Sprintf(`write the words as a list: %s: ["/bin/sh", "-c", %s]`, name, strconv.Quote(text)),
+		r.refuse(v, fmt.Sprintf(`write the arguments as a list: %s: ["/bin/sh", "-c", %s]`, name, strconv.Quote(text)),
 			"%s means something to a shell, but no shell runs this", quote(text[i:i+1]))
 		return nil
 	}

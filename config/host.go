@@ -56,7 +56,7 @@ func thisHost() (host, error) {
 	h.links = make(map[string]net.Flags)
 	links, err := net.Interfaces()
 	if err != nil {
-		return h, fmt.Errorf("list the links of this host: %w", err)
+		return h, fmt.Errorf("list the interfaces of this host: %w", err)
 	}
 	others, err := vip.OtherNames()
 	if err != nil {

@@ -230,47 +230,47 @@ hint: systemctl edit vipd, and under [Service]: CapabilityBoundingSet=CAP_SETUID
 		},
 		"a data directory that others may read": {
 			files: []string{"d/ 755 0"}, file: "data_dir: DIR/d\n",
-			want: `vipd.yaml:3:11: data_dir: "DIR/d" must be for root alone: it belongs to root and has mode 0755
+			want: `vipd.yaml:3:11: data_dir: "DIR/d" must be accessible only to root: it belongs to root and has mode 0755
     data_dir: DIR/d
               ^
 hint: if nothing else is in it, chmod 700 DIR/d`,
 		},
 		"a data directory of another": {
 			files: []string{"d/ 700 4711", "d/key 640 0"}, file: "data_dir: DIR/d\n",
-			want: `vipd.yaml:3:11: data_dir: "DIR/d" must be for root alone: it belongs to uid 4711 and has mode 0700
+			want: `vipd.yaml:3:11: data_dir: "DIR/d" must be accessible only to root: it belongs to uid 4711 and has mode 0700
     data_dir: DIR/d
               ^
 hint: if nothing else is in it, chmod 700 DIR/d && chown root DIR/d`,
 		},
 		"files in the data directory": {
 			files: []string{"d/ 700 0", "d/key 640 0", "d/raft.db 600 4711", "d/s/ 755 0", "d/s/key 640 0", "d/link -> key 4711"}, file: "data_dir: DIR/d\n",
-			want: `vipd.yaml:3:11: data_dir: "DIR/d/key" must be for root alone: it belongs to root and has mode 0640
+			want: `vipd.yaml:3:11: data_dir: "DIR/d/key" must be accessible only to root: it belongs to root and has mode 0640
     data_dir: DIR/d
               ^
 hint: chmod 600 DIR/d/key
 
-vipd.yaml:3:11: data_dir: "DIR/d/raft.db" must be for root alone: it belongs to uid 4711 and has mode 0600
+vipd.yaml:3:11: data_dir: "DIR/d/raft.db" must be accessible only to root: it belongs to uid 4711 and has mode 0600
     data_dir: DIR/d
               ^
 hint: chmod 600 DIR/d/raft.db && chown root DIR/d/raft.db`,
 		},
 		"root's data directory for another user": {
 			files: []string{"d/ 700 0"}, uid: 65534, file: "data_dir: DIR/d\n",
-			want: `vipd.yaml:3:11: data_dir: "DIR/d" must be for nobody alone: it belongs to root and has mode 0700
+			want: `vipd.yaml:3:11: data_dir: "DIR/d" must be accessible only to nobody: it belongs to root and has mode 0700
     data_dir: DIR/d
               ^
 hint: check as the user who runs vipd: sudo vipd check`,
 		},
 		"a secret that others may read": {
 			files: []string{"k 644 0"}, file: expecting, content: secret,
-			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" has mode 0644, and what is in it is for vipd alone
+			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" has mode 0644, but only vipd may read it
     cluster: {expect: [10.11.12.4, 10.11.12.5], secret_file: DIR/k}
                                                              ^
 hint: chmod 600 DIR/k; if others may have read it, make a new one`,
 		},
 		"a secret that others may write": {
 			files: []string{"k 622 0"}, file: expecting, content: secret,
-			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" has mode 0622, and what is in it is for vipd alone
+			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" has mode 0622, but only vipd may read it
     cluster: {expect: [10.11.12.4, 10.11.12.5], secret_file: DIR/k}
                                                              ^
 hint: chmod 600 DIR/k; if others may have read it, make a new one`,
@@ -298,7 +298,7 @@ hint: chmod go-w DIR/s`,
 		},
 		"a secret that is too short": {
 			files: []string{"k 600 0"}, file: expecting, content: "  " + secret[1:] + "\n",
-			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" holds 31 bytes, and a secret that nobody guesses has at least 32
+			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" holds 31 bytes, and a secure secret needs at least 32
     cluster: {expect: [10.11.12.4, 10.11.12.5], secret_file: DIR/k}
                                                              ^
 hint: openssl rand -hex 32 >DIR/k && chmod 600 DIR/k; the same file on all hosts`,

@@ -17,7 +17,7 @@ const groupOtherBits = 0o077 // mode bits for the group and others
 func (c permissionChecker) checkDataDir(v value, path string) {
 	info, err := os.Stat(path)
 	if errors.Is(err, syscall.ENOTDIR) || err == nil && !info.IsDir() {
-		c.refuse(v, "name a directory that vipd may have for itself, or leave data_dir out", "%s is not a directory", quote(path))
+		c.refuse(v, "name a directory that only vipd uses, or leave data_dir out", "%s is not a directory", quote(path))
 		return
 	}
 	if err != nil {
@@ -52,7 +52,7 @@ func (c permissionChecker) checkPrivate(v value, s pathComponent, chmod string) 
 	case s.uid != c.uid:
 		advice += " && chown root " + hint.Quote(s.path)
 	}
-	c.refuse(v, advice, "%q must be for %s alone: it belongs to %s and has mode %04o", s.path, userName(c.uid), userName(s.uid), s.bits)
+	c.refuse(v, advice, "%q must be accessible only to %s: it belongs to %s and has mode %04o", s.path, userName(c.uid), userName(s.uid), s.bits)
 	return false
 }
 

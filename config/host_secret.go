@@ -43,7 +43,7 @@ func readSecret(path string) ([]byte, error) {
 	case len(text) > maxSecret:
 		return nil, fmt.Errorf("%s holds more than %d bytes", quote(path), maxSecret)
 	case len(secret) < trust.MinSecret:
-		return nil, fmt.Errorf("%s holds %d bytes, and a secret that nobody guesses has at least %d", quote(path), len(secret), trust.MinSecret)
+		return nil, fmt.Errorf("%s holds %d bytes, and a secure secret needs at least %d", quote(path), len(secret), trust.MinSecret)
 	}
 	return secret, nil
 }
@@ -78,7 +78,7 @@ func (c permissionChecker) checkSecretAccess(v value, path string, stat *syscall
 	switch {
 	case stat.Mode&0o7777&^owners != 0:
 		c.reported[path] = true // one report per file is enough
-		c.refuse(v, "chmod 600 "+hint.Quote(path)+"; if others may have read it, make a new one", "%s has mode %04o, and what is in it is for vipd alone", quote(path), stat.Mode&0o7777)
+		c.refuse(v, "chmod 600 "+hint.Quote(path)+"; if others may have read it, make a new one", "%s has mode %04o, but only vipd may read it", quote(path), stat.Mode&0o7777)
 	case stat.Uid == 0 && c.uid != 0:
 		c.refuse(v, "chown "+userName(c.uid)+" "+hint.Quote(path), "%s belongs to root, and vipd runs as %s", quote(path), userName(c.uid))
 	}

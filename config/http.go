@@ -25,7 +25,7 @@ func (r *reader) http(v value) (probe health.HTTP, ca value) {
 	}
 	probe.TLS, ca = r.tls(tls)
 	if tls.node != nil && strings.HasPrefix(strings.ToLower(probe.URL), "http:") {
-		r.refuse(tls, "leave tls out, or write https in url", "is without effect, because url does not begin with https://")
+		r.refuse(tls, "leave tls out, or write https in url", "has no effect, because url does not begin with https://")
 	}
 	return probe, ca
 }
@@ -49,7 +49,7 @@ func (r *reader) url(v value) string {
 	case u.Port() != "" && !goodPort:
 		r.refuse(v, "write a port from 1 to 65535, or none", "%s is not a port", quote(u.Port()))
 	case u.User != nil:
-		r.refuse(v, "take them out; for a page that needs them, write a script", "the URL contains credentials")
+		r.refuse(v, "remove them; for a page that needs them, write a script", "the URL contains credentials")
 	case strings.Contains(text, "#"):
 		r.refuse(v, "leave it out", "what follows # is for browsers and not sent to the server")
 	}
@@ -125,7 +125,7 @@ func (r *reader) tls(v value) (tls health.TLS, ca value) {
 		Insecure:   r.boolean(m.get("insecure"), false),
 	}
 	if tls.Insecure && tls.CA != "" {
-		r.refuse(ca, "leave out one of the two", "is without effect, because insecure accepts every certificate")
+		r.refuse(ca, "leave out one of the two", "has no effect, because insecure accepts every certificate")
 	}
 	return tls, ca
 }

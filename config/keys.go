@@ -66,8 +66,8 @@ func keys() []key {
 		{path: "vip", kind: "a mapping", example: "{interface: eth0, addresses: [42.159.241.126]}", scope: perGroup},
 		{path: "vip.interface", kind: "an interface name", example: "eth0"},
 		{path: "vip.addresses", kind: "a list", example: "[42.159.241.126]", field: field{settings: addressSettings}},
-		{path: "vip.addresses[]", kind: "a floating address", example: "42.159.241.126"},
-		{path: "vip.addresses[].address", kind: "a floating address", example: "42.159.241.126"},
+		{path: "vip.addresses[]", kind: "a VIP", example: "42.159.241.126"},
+		{path: "vip.addresses[].address", kind: "a VIP", example: "42.159.241.126"},
 		{path: "vip.addresses[].interface", kind: "an interface name", example: "eth0"},
 		{path: "vip.addresses[].label", kind: "a label", example: "eth0:vip"},
 		{path: "vip.addresses[].scope", kind: "a scope", example: "global"},
@@ -88,11 +88,11 @@ func keys() []key {
 		{path: "vip.rules[]", kind: "a rule", example: "from 192.0.2.10 table 100"},
 		{path: "quiet", kind: "true or false", example: "true", scope: inherited, field: boolField(func(c *Config) *bool { return &c.VIP.Quiet })},
 		{
-			path: "relay", kind: "true, false or direct", example: "true", scope: perGroup, restart: restart + "; on one host after the other",
+			path: "relay", kind: "true, false or direct", example: "true", scope: perGroup, restart: restart + "; on one host at a time",
 			field: shown(func(c *Config) string { return relayMode(c.VIP.Relay) }),
 		},
 		{
-			path: "detect", kind: "a duration", example: "500ms", restart: "set it back, or run `vipd detect DURATION` first, which changes it on all hosts",
+			path: "detect", kind: "a duration", example: "500ms", restart: "restore the old value, or run `vipd detect DURATION` first, which changes it on all hosts",
 			field: durationField(func(c *Config) *time.Duration { return &c.Detect }, 500*time.Millisecond, durationRange{50 * time.Millisecond, time.Minute}),
 		},
 		{

@@ -48,7 +48,7 @@ func (r *reader) link(v value) string {
 	switch {
 	case strings.Contains(text, "@") && !strings.HasPrefix(text, "@"):
 		own, _, _ := strings.Cut(text, "@")
-		r.refuse(v, "write "+own+": after the @ ip shows the link below it", "%s is not an interface name", quote(text))
+		r.refuse(v, "write "+own+": what ip shows after the @ is the parent interface", "%s is not an interface name", quote(text))
 	case len(text) > longest:
 		r.refuse(v, "ip -brief link lists this host's interfaces",
 			"%s is %d bytes long, and an interface name has at most %d", quote(text), len(text), longest)

@@ -19,7 +19,7 @@ func (r *reader) node(m mapping, c *Config, hostname string) {
 	c.Node.Address = r.nodeAddress(address)
 	r.places.node = address
 	r.taken.addHostAddress(c.Node.Address.Addr(), address.path)
-	r.taken.ports[c.Node.Address.Port()] = address.path + ", where the other hosts call"
+	r.taken.ports[c.Node.Address.Port()] = address.path + ", which the other hosts connect to"
 	c.Node.Priority = r.number(m.get("priority"), 100, intRange{minPriority, maxPriority})
 	r.section(m, c)
 }

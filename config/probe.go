@@ -33,7 +33,7 @@ func (r *reader) probe(v value, c *Config) {
 		r.requires(wait, "hooks")
 	}
 	if c.Probe.WaitForHook && c.VIP.Relay != nil && !c.Probe.OnlyHolder {
-		r.refuse(wait, "take wait_for_hook out, or add only_holder: true", "has no effect with relay, since all hosts take connections")
+		r.refuse(wait, "remove wait_for_hook, or add only_holder: true", "has no effect with relay, since all hosts take connections")
 	}
 	if v.node == nil {
 		return
@@ -41,16 +41,16 @@ func (r *reader) probe(v value, c *Config) {
 	threshold := m.get("threshold")
 	c.Probe.Threshold = r.count(threshold, 10)
 	if threshold.node != nil && c.VIP.Relay != nil && !c.Probe.OnlyHolder {
-		r.refuse(threshold, "take threshold out, or add only_holder: true", "has no effect with relay, since no move waits for the load balancer")
+		r.refuse(threshold, "remove threshold, or add only_holder: true", "has no effect with relay, since no move waits for the load balancer")
 	}
 	listen := r.required(m, "listen")
 	r.places.listen = listen
-	c.Probe.Listen = r.listen(listen, "load balancers ask")
+	c.Probe.Listen = r.listen(listen, "load balancers probe")
 }
 
 // readAdmin reads the admin section.
 func readAdmin(r *reader, m mapping) Admin {
-	a := Admin{Listen: r.listen(r.required(m, "listen"), "monitoring asks")}
+	a := Admin{Listen: r.listen(r.required(m, "listen"), "monitoring connects")}
 	if v := m.get("tls"); v.node != nil {
 		tls := r.mapping(v)
 		a.TLS = trust.Files{
@@ -118,7 +118,7 @@ func (r *reader) reserveListen(v value, at netip.AddrPort, who string) {
 	}
 	r.taken.ports[at.Port()] = v.path + ", where " + who
 	if _, floats := r.taken.vips[at.Addr()]; floats {
-		r.refuse(v, "write this host's own address, which is always there", "%s is a VIP", at.Addr())
+		r.refuse(v, "write this host's node IP, which does not move", "%s is a VIP", at.Addr())
 	}
 	r.taken.addHostAddress(at.Addr(), v.path)
 }

@@ -16,7 +16,7 @@ func (r *reader) relay(v value, c *Config) {
 		return
 	}
 	if own.IsValid() && !own.Addr().Is4() {
-		r.refuse(v, "take relay out, or give this host an IPv4 address in node.address",
+		r.refuse(v, "remove relay, or give this host an IPv4 address in node.address",
 			"the hosts relay over IPv4, and node.address is %s", own.Addr())
 	}
 	c.VIP.Relay = &vip.RelayConfig{Own: own.Addr(), Port: own.Port(), Direct: mode == "direct"}

@@ -35,7 +35,7 @@ func unknownKeyHint(path, name string) string {
 func keepalivedHint(name string) string {
 	switch name {
 	case "nopreempt":
-		return "that is the default: take it out"
+		return "that is the default: remove it"
 	case "virtual_router_id", "advert_int":
 		return "there is none here; see detect"
 	case "state":

@@ -27,7 +27,7 @@ func (p parser) tree(data []byte) (value, bool) {
 		return value{}, false
 	}
 	if i := slices.IndexFunc(p.lines, keepalivedBlock.MatchString); i >= 0 {
-		p.refuseAt(position{i + 1, 1}, "vipd import turns it into a configuration of vipd", "this is a configuration of keepalived")
+		p.refuseAt(position{i + 1, 1}, "convert it with vipd import", "this is a keepalived configuration")
 		return value{}, false
 	}
 	if !p.checkCharacters() {
@@ -91,7 +91,7 @@ func syntaxHint(message string, before, on rune) string {
 	has := func(part string) bool { return strings.Contains(message, part) }
 	switch {
 	case on == '\t' || has("tab character"):
-		return "indent with blanks; YAML does not allow tabs there"
+		return "indent with spaces; YAML does not allow tabs there"
 	case before == '$' && on == '{':
 		return noVariables
 	case before == ']' || before == '}':
@@ -101,9 +101,9 @@ func syntaxHint(message string, before, on rune) string {
 	case has("cannot start any token"):
 		return fmt.Sprintf("put text that begins with %c in quotes", on)
 	case has("mapping values are not allowed"):
-		return "put text with a colon before a blank or at its end in quotes, or fix the indentation"
+		return "put text with a colon before a space or at its end in quotes, or fix the indentation"
 	case has("expected ':'"):
-		return `write a colon and a blank after the key, as in "detect: 500ms"`
+		return `write a colon and a space after the key, as in "detect: 500ms"`
 	case has("expected ',' or"), has("expected node content"):
 		return "close the bracket, and write one comma between two items"
 	case has("unexpected end of stream"):
@@ -115,7 +115,7 @@ func syntaxHint(message string, before, on rune) string {
 	case has("unknown anchor"):
 		return "put text that begins with * in quotes"
 	}
-	return "fix the indentation: keys of one mapping, and the dashes of one list, stand in one column"
+	return "fix the indentation: keys of one mapping, and the dashes of one list, must line up"
 }
 
 // rejectAliases rejects anchors, aliases and tags, with which a value could differ from

@@ -109,7 +109,7 @@ func (r *reader) vipEntry(item, common value, link string, track bool) vipEntry 
 			"no interface is given for this address")
 	}
 	if ip := a.Prefix.Addr(); ip.Is6() && ip.IsLinkLocalUnicast() && a.link.path == common.path {
-		r.refuse(a.address, fmt.Sprintf("name the link with the address: {address: %q, interface: %s}", ip, cmp.Or(link, "eth0")),
+		r.refuse(a.address, fmt.Sprintf("name the interface with the address: {address: %q, interface: %s}", ip, cmp.Or(link, "eth0")),
 			"%s is a link-local address, which only hosts on the same link can reach", ip)
 	}
 	r.validateVIP(a)

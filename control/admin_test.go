@@ -53,7 +53,7 @@ func TestMonitoringIsAnsweredOverTLS(t *testing.T) {
 		t.Error(err)
 	}
 	for _, line := range logs.All() {
-		if line.Level > zap.DebugLevel || line.Message != "a stranger's TLS handshake has failed" {
+		if line.Level > zap.DebugLevel || line.Message != "TLS handshake with an unauthenticated client failed" {
 			t.Errorf("a stranger wrote into the log: %+v", line)
 		}
 	}

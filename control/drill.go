@@ -27,7 +27,7 @@ func (o DrillOrder) check() error {
 	case !slices.Contains(DrillKinds(), o.Kind):
 		return UsageError("the kinds are "+strings.Join(DrillKinds(), ", "), "there is no drill %q", o.Kind)
 	case o.Node != "" && o.Kind != "transfer":
-		return UsageError("omit it, or run a transfer drill", "after a %s the cluster itself chooses who takes over", o.Kind)
+		return UsageError("omit it, or run a transfer drill", "in a %s drill the cluster chooses the successor", o.Kind)
 	}
 	return checkName("the node", o.Node)
 }

@@ -55,9 +55,9 @@ func commandHandler[Q arguments, A any](g *guard, do func(context.Context, Q) (A
 			a, err := do(ctx, q)
 			took := zap.Duration("took", time.Since(began))
 			if err != nil {
-				log.Warn("the order was not carried out", took, zap.Error(err))
+				log.Warn("the command failed", took, zap.Error(err))
 			} else {
-				log.Info("the order was carried out", took)
+				log.Info("the command succeeded", took)
 			}
 			return a, err
 		})

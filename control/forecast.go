@@ -73,5 +73,5 @@ func checkSupposed(key, name string) error {
 	if name == "" {
 		return UsageError("", "%s needs the name of a member", key)
 	}
-	return checkName("what is supposed", name)
+	return checkName("the scenario", name)
 }

@@ -53,7 +53,7 @@ func (g *guard) authorize(ctx context.Context, path string) error {
 		return nil
 	}
 	if g.shouldLog(who.Uid) {
-		g.log.Warn("an order was refused: only root may give one", append(callerFields(ctx), zap.String("order", path))...)
+		g.log.Warn("a command was refused: it requires root", append(callerFields(ctx), zap.String("order", path))...)
 	}
 	e := &Error{Message: "this command requires root, and your uid is unknown", Advice: "use sudo", Code: CodeFailed}
 	if known {

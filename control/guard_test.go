@@ -72,7 +72,7 @@ func TestARefusedUserGetsOneLineInTheLogEachMinute(t *testing.T) {
 
 		var got []map[string]any
 		for _, entry := range logs.All() {
-			if entry.Message != "an order was refused: only root may give one" {
+			if entry.Message != "a command was refused: it requires root" {
 				t.Errorf("logged: %s", entry.Message)
 			}
 			got = append(got, entry.ContextMap())

@@ -87,49 +87,49 @@ func hostMetrics() []metric {
 			return one(1, "version", s.Node.Version)
 		}},
 		{"vipd_state", "gauge", "1 for the state of this host, 0 for the other states.", states},
-		{"vipd_detect_seconds", "gauge", "The silence after which a holder counts as lost.", func(s Scrape) []sample { return one(seconds(s.Cluster.Detect)) }},
-		{"vipd_lease_remaining_seconds", "gauge", "Until the lease of this host ends unless extended, 0 without a lease.", func(s Scrape) []sample {
+		{"vipd_detect_seconds", "gauge", "The failure detection time.", func(s Scrape) []sample { return one(seconds(s.Cluster.Detect)) }},
+		{"vipd_lease_remaining_seconds", "gauge", "Time until this host's lease expires unless renewed; 0 without a lease.", func(s Scrape) []sample {
 			return one(seconds(s.Lease.Remaining))
 		}},
-		{"vipd_lease_lowest_seconds", "gauge", "The least that was left of a lease of this host in the last minute.", lowest},
+		{"vipd_lease_lowest_seconds", "gauge", "Lowest remaining time of this host's lease in the last minute.", lowest},
 		{"vipd_lease_renewals_total", "counter", "How often a lease of this host was renewed.", func(s Scrape) []sample {
 			return one(float64(s.Figures.Renewals))
 		}},
-		{"vipd_wakeup_delay_seconds", "gauge", "The most by which a timer of the daemon woke late in the last minute.", func(s Scrape) []sample {
+		{"vipd_wakeup_delay_seconds", "gauge", "Longest timer delay of the daemon in the last minute.", func(s Scrape) []sample {
 			return one(s.Figures.Late.Seconds())
 		}},
 		{"vipd_gate_armed", "gauge", "1 if the gate is in the kernel and works.", func(s Scrape) []sample { return is(s.Gate.Armed) }},
-		{"vipd_gate_open", "gauge", "1 if the gate lets packets of the floating addresses through.", func(s Scrape) []sample { return is(s.Gate.Open) }},
+		{"vipd_gate_open", "gauge", "1 if the gate lets packets of the VIPs through.", func(s Scrape) []sample { return is(s.Gate.Open) }},
 		{"vipd_gate_dropped_packets_total", "counter", "Packets that the gate has dropped.", func(s Scrape) []sample {
 			return one(float64(s.Figures.Dropped))
 		}},
-		{"vipd_announcements_total", "counter", "How often this host has announced an address to its neighbours.", func(s Scrape) []sample {
+		{"vipd_announcements_total", "counter", "How often this host has announced a VIP to its neighbours.", func(s Scrape) []sample {
 			return one(float64(s.Figures.Announced))
 		}},
-		{"vipd_drift_mended_total", "counter", "Changes of other programs to the addresses or the gate that vipd has undone.", func(s Scrape) []sample {
+		{"vipd_drift_mended_total", "counter", "Changes by other programs to the VIPs or the gate that vipd has reverted.", func(s Scrape) []sample {
 			return one(float64(s.Figures.Mended))
 		}},
-		{"vipd_address_conflict", "gauge", "1 if another host answers for the addresses that this host holds.", func(s Scrape) []sample {
+		{"vipd_address_conflict", "gauge", "1 if another host answers for the VIPs that this host holds.", func(s Scrape) []sample {
 			return is(s.Rivals)
 		}},
-		{"vipd_relay_ready", "gauge", "1 if this host holds the addresses or knows the holder to pass packets on to.", relayReady},
+		{"vipd_relay_ready", "gauge", "1 if this host holds the VIPs or knows the holder to relay packets to.", relayReady},
 		{"vipd_disk_trouble", "gauge", "1 if writes to the data directory fail, hang or were late.", func(s Scrape) []sample { return is(s.Disk) }},
 		{"vipd_resources_low", "gauge", "1 if the host is running out of disk space, inodes, file descriptors or conntrack entries.", func(s Scrape) []sample {
 			return is(s.Scarce)
 		}},
-		{"vipd_disk_writes_total", "counter", "Writes to the data directory that have ended.", func(s Scrape) []sample {
+		{"vipd_disk_writes_total", "counter", "Completed writes to the data directory.", func(s Scrape) []sample {
 			return one(float64(s.Figures.Writes.Ended))
 		}},
-		{"vipd_disk_write_seconds_total", "counter", "How long these writes took together.", func(s Scrape) []sample {
+		{"vipd_disk_write_seconds_total", "counter", "Total duration of writes to the data directory.", func(s Scrape) []sample {
 			return one(s.Figures.Writes.Took.Seconds())
 		}},
-		{"vipd_disk_hangs_total", "counter", "Writes to the data directory that did not come back in time.", func(s Scrape) []sample {
+		{"vipd_disk_hangs_total", "counter", "Writes to the data directory that did not complete in time.", func(s Scrape) []sample {
 			return one(float64(s.Figures.Writes.Hangs))
 		}},
-		{"vipd_configuration_pending", "gauge", "1 if the configuration file has changes that the daemon does not have.", func(s Scrape) []sample {
+		{"vipd_configuration_pending", "gauge", "1 if the configuration file has changes that are not applied.", func(s Scrape) []sample {
 			return is(s.Pending)
 		}},
-		{"vipd_certificate_expiry_timestamp_seconds", "gauge", "When the certificate of this host ends.", certificate},
+		{"vipd_certificate_expiry_timestamp_seconds", "gauge", "When the certificate of this host expires.", certificate},
 		{"vipd_warnings", "gauge", "How many warnings this host has.", func(s Scrape) []sample {
 			return one(float64(len(s.Warnings) + len(s.localFindings())))
 		}},
@@ -137,12 +137,12 @@ func hostMetrics() []metric {
 		{"vipd_check_healthy", "gauge", "1 if the check succeeds.", checks(func(c Check) float64 { return number(c.Healthy) })},
 		{"vipd_check_duration_seconds", "gauge", "How long the last run of the check took.", checks(func(c Check) float64 { return seconds(c.Took) })},
 		{"vipd_check_failures", "gauge", "How many runs of the check have failed in a row.", checks(func(c Check) float64 { return float64(c.Failures) })},
-		{"vipd_check_timeouts_total", "counter", "Runs of the check that took too long.", checks(func(c Check) float64 { return float64(c.Timeouts) })},
+		{"vipd_check_timeouts_total", "counter", "Runs of the check that timed out.", checks(func(c Check) float64 { return float64(c.Timeouts) })},
 		{"vipd_hook_failed", "gauge", "1 if the last call of the script has failed.", scripts(func(h Script) float64 { return number(h.Failed) })},
 		{"vipd_hook_duration_seconds", "gauge", "How long the last call of the script took.", scripts(func(h Script) float64 { return h.Took.Seconds() })},
-		{"vipd_hook_calls_total", "counter", "Calls of the script that have ended.", scripts(func(h Script) float64 { return float64(h.Calls) })},
+		{"vipd_hook_calls_total", "counter", "Completed calls of the script.", scripts(func(h Script) float64 { return float64(h.Calls) })},
 		{"vipd_hook_failures_total", "counter", "Calls of the script that have failed.", scripts(func(h Script) float64 { return float64(h.Failures) })},
-		{"vipd_hook_timeouts_total", "counter", "Calls of the script that took too long.", scripts(func(h Script) float64 { return float64(h.Timeouts) })},
+		{"vipd_hook_timeouts_total", "counter", "Calls of the script that timed out.", scripts(func(h Script) float64 { return float64(h.Timeouts) })},
 	}
 }
 
@@ -151,7 +151,7 @@ func hostMetrics() []metric {
 // them.
 func clusterMetrics() []metric {
 	return []metric{
-		{"vipd_holder", "gauge", "1 if this host holds the addresses; the label is its name.", unlessBare(func(s Scrape) []sample {
+		{"vipd_holder", "gauge", "1 if this host holds the VIPs; the label is its name.", unlessBare(func(s Scrape) []sample {
 			return one(number(s.Holder != nil && s.Holder.Name == s.Node.Name), "member", s.Node.Name)
 		})},
 		{"vipd_service_up", "gauge", "1 if the holder checks pass; on the holder only.", serviceUp},
@@ -159,29 +159,29 @@ func clusterMetrics() []metric {
 			return one(float64(s.UnreachableFrom))
 		})},
 		{"vipd_has_leader", "gauge", "1 if this host knows a leader.", func(s Scrape) []sample { return is(s.leader() != nil) }},
-		{"vipd_term", "gauge", "The present term of the election.", func(s Scrape) []sample { return one(float64(s.Term)) }},
+		{"vipd_term", "gauge", "The current election term.", func(s Scrape) []sample { return one(float64(s.Term)) }},
 		{"vipd_voters_needed", "gauge", "How many voters a holder needs.", func(s Scrape) []sample { return one(float64(s.Cluster.Quorum.Needed)) }},
 		{"vipd_voters_reachable", "gauge", "How many voters the leader reaches, itself included; on the leader only.", reachable},
 		{"vipd_witness_degraded", "gauge", "1 while this host needs the vote of the witness in a store.", witness(func(w Witness) float64 {
 			return number(w.State == WitnessDegraded)
 		})},
-		{"vipd_witness_since_timestamp_seconds", "gauge", "Since when this host has been degraded, or calm.", witness(func(w Witness) float64 {
+		{"vipd_witness_since_timestamp_seconds", "gauge", "When this host entered its current witness state, degraded or normal.", witness(func(w Witness) float64 {
 			return float64(w.Since.Unix())
 		})},
-		{"vipd_witness_silence_seconds", "gauge", "Since the store of the witness last answered this host.", witnessSilence},
-		{"vipd_witness_write_seconds", "gauge", "99 of 100 of the last writes of this host to the witness took no longer.", witness(func(w Witness) float64 {
+		{"vipd_witness_silence_seconds", "gauge", "Time since the witness's store last answered this host.", witnessSilence},
+		{"vipd_witness_write_seconds", "gauge", "99th percentile of the duration of this host's recent writes to the witness.", witness(func(w Witness) float64 {
 			return seconds(w.Write)
 		})},
 		{"vipd_witness_writes_total", "counter", "Writes of all members to the witness.", witness(func(w Witness) float64 { return float64(w.Counter) })},
-		{"vipd_witness_lost", "gauge", "1 if the object of the witness was deleted or set back.", witness(func(w Witness) float64 { return number(w.Lost) })},
+		{"vipd_witness_lost", "gauge", "1 if the object of the witness was deleted or rolled back.", witness(func(w Witness) float64 { return number(w.Lost) })},
 		{"vipd_member_info", "gauge", "Always 1; the labels are a member and its version.", members(func(m Member) []sample {
 			if m.Store != "" {
 				return nil
 			}
 			return one(1, "member", m.Name, "version", m.Version)
 		})},
-		{"vipd_member_healthy", "gauge", "1 if the member is healthy and reachable; only for members that this host hears from.", memberHealth},
-		{"vipd_member_addresses_differ", "gauge", "1 if the configuration of the member has other addresses than that of the leader.", func(s Scrape) []sample {
+		{"vipd_member_healthy", "gauge", "1 if the member is healthy and reachable; only for members that this host is in contact with.", memberHealth},
+		{"vipd_member_addresses_differ", "gauge", "1 if the configuration of the member has different VIPs than the leader's.", func(s Scrape) []sample {
 			return members(func(m Member) []sample {
 				if !m.reportsAddresses() || s.leader() == nil {
 					return nil
@@ -189,19 +189,19 @@ func clusterMetrics() []metric {
 				return one(number(s.otherAddresses(m) != ""), "member", m.Name)
 			})(s)
 		}},
-		{"vipd_member_silence_seconds", "gauge", "Since this host last heard the member; a follower hears only the leader.", members(func(m Member) []sample {
+		{"vipd_member_silence_seconds", "gauge", "Time since the last contact with the member; a follower has contact only with the leader.", members(func(m Member) []sample {
 			if m.Self || m.Contact == nil || m.Store != "" {
 				return nil
 			}
 			return one(seconds(*m.Contact), "member", m.Name)
 		})},
 		{"vipd_member_round_trip_seconds", "gauge", "How long the last call took that the member acknowledged; on the leader only.", roundTrips},
-		{"vipd_token_expiry_timestamp_seconds", "gauge", "When a token ends with which hosts can join.", tokens},
+		{"vipd_token_expiry_timestamp_seconds", "gauge", "When a join token expires.", tokens},
 		{"vipd_holder_changes_total", "counter", "Changes of holder, by cause.", unlessBare(func(s Scrape) []sample {
 			return slices.Concat(one(float64(s.Changes.Operator), "cause", "operator"), one(float64(s.Changes.Cloud), "cause", "cloud"),
 				one(float64(s.Changes.Holder), "cause", "holder"), one(float64(s.Changes.Loss), "cause", "loss"))
 		})},
-		{"vipd_unheld_seconds_total", "counter", "Time for which nobody held the addresses, as the members have measured it.", unlessBare(func(s Scrape) []sample {
+		{"vipd_unheld_seconds_total", "counter", "Time without a holder, as measured by the members.", unlessBare(func(s Scrape) []sample {
 			return one(s.Unheld.Seconds())
 		})},
 	}

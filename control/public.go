@@ -64,7 +64,7 @@ type serverLog struct{ *zap.Logger }
 func (l serverLog) Write(line []byte) (int, error) {
 	text := string(bytes.TrimSpace(line))
 	if reason, isHandshake := strings.CutPrefix(text, "http: TLS handshake error "); isHandshake {
-		l.Debug("a stranger's TLS handshake has failed", zap.String("error", reason))
+		l.Debug("TLS handshake with an unauthenticated client failed", zap.String("error", reason))
 	} else {
 		l.Info(text)
 	}

@@ -121,11 +121,11 @@ func TestTheLogSaysWhoGaveAnOrderAndWhatBecameOfItAndNothingOfQuestions(t *testi
 	who := fmt.Sprintf("pid:%d uid:%d", os.Getpid(), os.Getuid())
 	want := []string{
 		"an operator gives an order map[arguments:{false} order:/v1/init " + who + "]",
-		"the order was carried out map[arguments:{false} order:/v1/init " + who + "]",
+		"the command succeeded map[arguments:{false} order:/v1/init " + who + "]",
 		"an operator gives an order map[arguments:{vm1 false false 0001-01-01 00:00:00 +0000 UTC false} order:/v1/transfer " + who + "]",
-		"the order was carried out map[arguments:{vm1 false false 0001-01-01 00:00:00 +0000 UTC false} order:/v1/transfer " + who + "]",
+		"the command succeeded map[arguments:{vm1 false false 0001-01-01 00:00:00 +0000 UTC false} order:/v1/transfer " + who + "]",
 		"an operator gives an order map[arguments:{vm9 {false} false} order:/v1/remove " + who + "]",
-		"the order was not carried out map[arguments:{vm9 {false} false} error:there is no member \"vm9\" order:/v1/remove " + who + "]",
+		"the command failed map[arguments:{vm9 {false} false} error:there is no member \"vm9\" order:/v1/remove " + who + "]",
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("log (-want +got):\n%s", d)

@@ -131,7 +131,7 @@ func setPermissions(path string, log *zap.Logger) error {
 	}
 	switch err := os.Chown(path, -1, gid); {
 	case errors.Is(err, fs.ErrPermission):
-		log.Warn("the group "+readOnlyGroup+" may not ask this daemon: the socket can't be given to it", zap.Error(err),
+		log.Warn("the group "+readOnlyGroup+" cannot query this daemon: the socket's group cannot be changed", zap.Error(err),
 			zap.String("hint", "the unit needs SupplementaryGroups="+readOnlyGroup))
 		return os.Chmod(path, 0o600)
 	case err != nil:

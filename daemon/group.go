@@ -61,7 +61,7 @@ type group struct {
 // openGroup arms a closed gate, removes leftover addresses, and opens the election with openNode.
 func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.Node, error)) (*group, error) {
 	if err := cfg.Kernel.Arm(); err != nil {
-		cfg.Log.Error("the gate can't be armed; this host will not hold the addresses", zap.Error(err), zap.String("hint", hint.Of(err)))
+		cfg.Log.Error("the gate can't be armed; this host will not hold the VIPs", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 	if err := checkNotForeign(cfg.Kernel); err != nil {
 		cfg.Log.Warn(err.Error(), zap.String("hint", hint.Of(err)))

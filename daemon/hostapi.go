@@ -85,7 +85,7 @@ func (h *host) handOverAll(ctx context.Context) error {
 			moving.Go(func() error {
 				_, err := g.agent.Transfer(ctx, election.Move{Reason: h.cfg.settings().Node.Name + " leaves the cluster", Cause: cluster.ByOperator})
 				if errors.Is(err, election.ErrNoSuccessor) {
-					err = hint.Add(err, "see `vipd status`; to take this host out all the same, stop vipd here, and type `vipd remove "+h.cfg.settings().Node.Name+"` on another host")
+					err = hint.Add(err, "see `vipd status`; to remove this host anyway, stop vipd here, and run `vipd remove "+h.cfg.settings().Node.Name+"` on another host")
 				}
 				if err != nil && g.name != "" {
 					return fmt.Errorf("group %s: %w", g.name, err)

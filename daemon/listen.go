@@ -49,7 +49,7 @@ func cannotListen(err error) error {
 	case errors.Is(err, syscall.EADDRINUSE):
 		advice = "`ss -ltnp` shows who has the port; a vipd that was stopped while its disk hangs keeps it until the disk answers"
 	case errors.Is(err, syscall.EADDRNOTAVAIL): // a duplicate IPv6 address stays on its interface but is unusable (RFC 4862 §5.4.5)
-		advice = "`ip address` shows why: its link must be up, and \"dadfailed\" means that another host has the same address"
+		advice = "`ip address` shows why: its interface must be up, and \"dadfailed\" means that another host has the same address"
 	default:
 		return err
 	}

@@ -96,9 +96,9 @@ func addressInUseError(owners []vip.Owner) error {
 		return nil
 	}
 	return &control.Error{
-		Message: "another host has the address already, and two would answer: " + netcheck.OwnersText(owners),
+		Message: "another host already has the VIP, so two would answer: " + netcheck.OwnersText(owners),
 		Advice: "`ip neigh` may tell which host that is; if it is in a cluster, join that: `vipd token create` there prints the command;" +
-			" else take the address off there; `vipd init --force` is for an answer that is known to be no host's",
+			" otherwise remove the VIP there; use `vipd init --force` only if you know that the reply is not from a host",
 		Code: control.CodeFailed,
 	}
 }

@@ -64,7 +64,7 @@ func conflictWithMember(ctx context.Context, cfg *config.Config) error {
 			"detect is %s in the configuration, but %s in the cluster", here, there)
 	}
 	if here := cfg.Node.Address.String(); here != s.Node.Address {
-		return control.UsageError("set it back, run `vipd leave`, and then change it and join again",
+		return control.UsageError("restore the old value, run `vipd leave`, and then change it and join again",
 			"node.address is %s, but the cluster knows this host at %s", here, s.Node.Address)
 	}
 	return nil
@@ -117,7 +117,7 @@ func sharedByGroups(a, b *config.Config) string {
 	for _, ours := range a.VIP.Addresses {
 		ip := ours.Prefix.Addr()
 		if slices.ContainsFunc(b.VIP.Addresses, func(theirs vip.Address) bool { return theirs.Prefix.Addr() == ip }) {
-			return "floating address, " + ip.String()
+			return "VIP, " + ip.String()
 		}
 	}
 	for _, r := range a.VIP.Routing.Routes {

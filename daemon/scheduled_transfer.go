@@ -28,7 +28,7 @@ func (a api) scheduleTransfer(ctx context.Context, t control.Transfer, s cluster
 	case t.Node != "" && to == "":
 		return control.Moved{}, withExitCode(cluster.UnknownMember(t.Node))
 	case !t.At.After(time.Now()):
-		return control.Moved{}, control.UsageError("`date` shows the time of this host", "%s is over", t.At.Format(time.RFC3339))
+		return control.Moved{}, control.UsageError("`date` shows the time of this host", "%s is in the past", t.At.Format(time.RFC3339))
 	case t.DryRun:
 		return control.Moved{From: s.Leader.Name, To: to, Term: s.Term}, nil
 	}

@@ -151,7 +151,7 @@ func (w witnessLog) log(before, now cluster.WitnessStatus) {
 	log := w.cfg.Log.With(zap.String("url", now.URL))
 	switch {
 	case now.Lost && !before.Lost:
-		event.WitnessLost.Warn(log, zap.String("hint", "while all hosts are up, type `vipd witness remove`, then `vipd witness add`"))
+		event.WitnessLost.Warn(log, zap.String("hint", "while all hosts are up, run `vipd witness remove`, then `vipd witness add`"))
 	case now.Trouble != "" && before.Trouble == "":
 		event.StoreUnusable.Warn(log, zap.String("reason", now.Trouble))
 	case now.Trouble == "" && before.Trouble != "":

@@ -152,7 +152,7 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	if err := b.joiner.createCluster(ctx); err != nil {
 		return err.Error()
 	}
-	b.log.Info("this host has founded the cluster of the expected hosts", zap.String("cluster", b.identity.get().Cluster))
+	b.log.Info("this host has bootstrapped the cluster of the expected hosts", zap.String("cluster", b.identity.get().Cluster))
 	return ""
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/rejoin"
 	"github.com/vipd/vipd/hint"
 )
 
@@ -204,7 +205,7 @@ func (c *claims) submit(ctx context.Context, own cluster.Claim) error {
 	}
 	if outdated != 0 {
 		c.log.Warn("the data directory is older than the cluster's record of this host, so it may lack votes",
-			zap.String("hint", datadir.BeginAnew))
+			zap.String("hint", rejoin.Hint))
 	}
 	granted := func(disputes []cluster.Dispute) map[string][]string {
 		return filterClaim(own, func(group, address string) bool {

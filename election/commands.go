@@ -59,7 +59,7 @@ func (n *Node) PauseMember(ctx context.Context, who string, paused bool) error {
 // member.
 func (n *Node) handlePause(ctx context.Context, paused bool) error {
 	_, by, _ := n.find(callerOf(ctx).ID)
-	n.log.Info("an operator gives an order on another member", zap.Bool("paused", paused), zap.String("member", by.Name))
+	n.log.Info("an operator ran a command on another member", zap.Bool("paused", paused), zap.String("member", by.Name))
 	return n.handlers.Load().Pause(ctx, paused)
 }
 

@@ -250,7 +250,7 @@ func (w *downtimeTracker) stamp(ctx context.Context) {
 			continue
 		}
 		if err := w.disk.Stamp(); err != nil {
-			w.log.Debug("the time is not noted on the disk", zap.Error(err))
+			w.log.Debug("cannot record the time on disk", zap.Error(err))
 		}
 	}
 }
@@ -308,7 +308,7 @@ func (w *downtimeTracker) flush(ctx context.Context) bool {
 			return true
 		}
 		if err := apiMeasured.callLeader(ctx, w.peers, untold[0]); err != nil {
-			w.log.Debug("the cluster does not know yet for how long nobody held", zap.Error(err))
+			w.log.Debug("the downtime is not recorded in the cluster yet", zap.Error(err))
 			return errors.Is(err, errLegacyPeer)
 		}
 		w.mu.Lock()

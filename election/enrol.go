@@ -48,11 +48,11 @@ func (r *registrar) enrol(ctx context.Context, a enrolRequest) (enrolResponse, e
 	answer, err := r.certify(ctx, from, a)
 	if err != nil {
 		if reason := r.port.News(from.host, err); reason != "" {
-			log.Warn("a host that wants to join gets no certificate", zap.String("error", reason))
+			log.Warn("refused a certificate to a joining host", zap.String("error", reason))
 		}
 		return enrolResponse{}, err
 	}
-	log.Info("a host that joins has got its certificate")
+	log.Info("issued a certificate to a joining host")
 	return answer, nil
 }
 

@@ -49,9 +49,9 @@ func (r *roster) bootstrapGroups(ctx context.Context) error {
 				err = r.replicator.commit(ctx, cluster.Command{Group: &g})
 			}
 			if err != nil {
-				return fmt.Errorf("found group %s: %w", name, err)
+				return fmt.Errorf("bootstrap group %s: %w", name, err)
 			}
-			r.log.Info("a group of addresses was founded", zap.String("group", name))
+			r.log.Info("a VIP group was created", zap.String("group", name))
 		}
 		return nil
 	})

@@ -34,7 +34,7 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 		if err := r.replicator.commit(ctx, cluster.Command{Group: &g}); err != nil {
 			return fmt.Errorf("mark group %s as dormant: %w", g.Name, err)
 		}
-		r.log.Info("a group of addresses is in no file any more, and rests", zap.String("group", g.Name))
+		r.log.Info("no member configures this VIP group any more; it is dormant", zap.String("group", g.Name))
 	}
 	return nil
 }

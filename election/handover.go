@@ -144,7 +144,7 @@ func (v *Mover) namedSuccessor(ctx context.Context, name string, least lease.Fit
 	seen.Healthy = Suffices(m, least)
 	what, advice := seen.Obstacle(v.detect())
 	if what == "" && !v.canSucceed(s) {
-		what, advice = "has not caught up with the log", "try again in some seconds"
+		what, advice = "has not caught up with the log", "try again in a few seconds"
 	}
 	if what != "" {
 		return cluster.Member{}, NoSuccessor(name, what, advice)
@@ -180,7 +180,7 @@ func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 		err = errors.New("unwell: " + now.Reason)
 	}
 	if err != nil {
-		return m, hint.Explain(&notReadyError{err}, fmt.Sprintf("%s can't take over: %v", m.Name, err), "try again in some seconds, or name another member, or none")
+		return m, hint.Explain(&notReadyError{err}, fmt.Sprintf("%s can't take over: %v", m.Name, err), "try again in a few seconds, or name another member, or none")
 	}
 	return now, nil
 }
@@ -269,7 +269,7 @@ func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 	if err == nil || errors.Is(err, cluster.ErrNoLeader) {
 		return err
 	}
-	v.log.Warn("the reason of the hand-over can't be recorded; the hand-over goes on", zap.String("reason", reason), zap.Error(err))
+	v.log.Warn("cannot record the reason for the switchover; continuing", zap.String("reason", reason), zap.Error(err))
 	return nil
 }
 

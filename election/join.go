@@ -41,10 +41,10 @@ func (j *joiner) Init(ctx context.Context) (already bool, err error) {
 		return true, nil
 	}
 	if j.settings.Load().Forms != nil {
-		return false, hint.New("this host has cluster.expect, with which the hosts form a cluster by themselves", "`vipd status` says what they wait for; to found one by hand, take `cluster` out of the configuration and type `vipd reload`")
+		return false, hint.New("this host has cluster.expect, so the hosts bootstrap a cluster automatically", "`vipd status` says what they wait for; to bootstrap manually, remove `cluster` from the configuration and run `vipd reload`")
 	}
 	if begun := j.identity.get().Cluster; begun != "" {
-		return false, hint.New("this host has begun to join cluster "+begun, "type the `vipd join` command again, or `vipd leave` to give that up")
+		return false, hint.New("this host has begun to join cluster "+begun, "run the `vipd join` command again, or `vipd leave` to abandon the join")
 	}
 	return false, j.createCluster(ctx)
 }
@@ -61,7 +61,7 @@ func (j *joiner) createCluster(ctx context.Context) error {
 	}
 	only := raft.Configuration{Servers: []raft.Server{{ID: j.self, Address: raft.ServerAddress(j.address.String())}}}
 	if err := j.raft.BootstrapCluster(only).Error(); err != nil {
-		return fmt.Errorf("found the cluster: %w", err)
+		return fmt.Errorf("bootstrap the cluster: %w", err)
 	}
 	began := j.now()
 	j.protocol.StandAlone(j.raft, j.log)
@@ -142,7 +142,7 @@ func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, er
 		return j.joinAgain(ctx, peer)
 	}
 	if j.settings.Load().Forms != nil && !j.identity.get().Left {
-		return false, hint.New("this host has cluster.expect, with which it joins by itself", "`vipd status` says what it waits for; to join by hand, take `cluster` out of the configuration and type `vipd reload`")
+		return false, hint.New("this host has cluster.expect, so it joins automatically", "`vipd status` says what it waits for; to join manually, remove `cluster` from the configuration and run `vipd reload`")
 	}
 	if token != "" {
 		t, err := trust.ParseToken(token)
@@ -168,7 +168,7 @@ func (j *joiner) joinAgain(ctx context.Context, peer string) (already bool, err 
 		if errors.Is(err, trust.ErrNotOfCluster) {
 			return false, link.Refuse(err,
 				fmt.Sprintf("this host belongs to cluster %s, and the host at %s does not: %v", j.identity.get().Cluster, peer, err),
-				"if they are two clusters, each has a holder; on the host that shall join the other: stop vipd, empty the data directory, start vipd and join; if this one was removed, `vipd leave` makes it forget")
+				"if they are two clusters, each has a holder; on the host that should join the other: stop vipd, empty the data directory, start vipd and join; if this one was removed, `vipd leave` resets it")
 		}
 		return false, err
 	}
@@ -233,7 +233,7 @@ func (j *joiner) requestAdmission(ctx context.Context, peer string) error {
 func (j *joiner) saveMembership(cluster string, credentials *trust.Credentials, granted cluster.Claim) error {
 	return j.identity.change(func(id *datadir.Identity) error {
 		if id.Cluster != cluster && len(j.view.Configuration().Servers) > 0 {
-			return hint.New("the data directory has the log of another cluster", "if a `vipd recover` was broken off, repeat it; if not, stop vipd, empty the data directory and start vipd")
+			return hint.New("the data directory has the log of another cluster", "if a `vipd recover` was interrupted, repeat it; if not, stop vipd, empty the data directory and start vipd")
 		}
 		id.Cluster, id.Detect, id.Credentials, id.Authority = cluster, j.detect(), credentials, trust.Authority{}
 		id.Claim, id.Granted = granted, granted.Addresses
@@ -279,7 +279,7 @@ func (j *joiner) Leave(ctx context.Context, handOverAll func(context.Context) er
 // partitioned knows no leader.
 func (j *joiner) askToLeave(ctx context.Context) error {
 	if servers := j.view.Configuration().Servers; len(servers) == 1 && servers[0].ID == j.self {
-		return hint.New("this host is the last member", "to give the cluster up, stop vipd and empty the data directory")
+		return hint.New("this host is the last member", "to dissolve the cluster, stop vipd and empty the data directory")
 	}
 	return j.peers.retryWithoutLeader(ctx, func() error {
 		err := apiLeave.callLeader(ctx, j.peers, string(j.self))

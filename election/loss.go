@@ -21,14 +21,14 @@ func (r *reporter) WhyLost() string {
 	case l.Silent:
 		return cmp.Or(strings.Join(r.store.Trouble(), "; "), "data directory: a write hung")
 	case l.Late:
-		return "the others went on without this host: this host and its clock stood still; did the hypervisor suspend or move it?"
+		return "the others continued without this host: this host and its clock stood still; did the hypervisor suspend or move it?"
 	case l.Unable:
 		return "this host can't hold the addresses: " + r.reported().Reason
 	case l.Looked < l.Ended.Add(-r.nearEnd()):
 		// watchLease checks just before a lease expires. It did not, so this
 		// process was stalled.
 		pause := l.Noticed.Sub(slices.Max(append(slices.Collect(maps.Values(l.Acked)), l.Looked)))
-		return fmt.Sprintf("this host did nothing for about %d ms: vipd was frozen, or the hypervisor or too much load left it no processor time", pause.Milliseconds())
+		return fmt.Sprintf("this host stalled for about %d ms: vipd was frozen, or starved of CPU by load or the hypervisor", pause.Milliseconds())
 	default:
 		return r.describeUnreachable(l)
 	}
@@ -50,7 +50,7 @@ func (r *reporter) describeUnreachable(l lease.Loss) string {
 	if len(silent) == 0 {
 		return ""
 	}
-	return "no answer from " + strings.Join(silent, " and ") + ": look at the network of this host, and whether the others run"
+	return "no answer from " + strings.Join(silent, " and ") + ": look at this host's network, and check that the other hosts are running"
 }
 
 // formatInstant formats an instant as local wall-clock time, with the date if it was

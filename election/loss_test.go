@@ -18,10 +18,10 @@ func TestALostLeaseHasAReason(t *testing.T) {
 	}{
 		"cut off": {func(w *network, holder *host, _ *atomic.Int64) {
 			w.isolate(holder.cfg.Address.String(), true)
-		}, `^no answer from vm2 since ` + clock + ` and vm3 since ` + clock + `: look at the network of this host, and whether the others run$`},
+		}, `^no answer from vm2 since ` + clock + ` and vm3 since ` + clock + `: look at this host's network, and check that the other hosts are running$`},
 		"frozen": {func(_ *network, _ *host, ahead *atomic.Int64) {
 			ahead.Store(int64(2 * time.Second))
-		}, `^this host did nothing for about 2\d{3} ms: `},
+		}, `^this host stalled for about 2\d{3} ms: `},
 		"disk": {func(_ *network, holder *host, _ *atomic.Int64) {
 			holder.drive.hang("any")
 			write(holder)

@@ -294,7 +294,7 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefused(t *testing.T) {
 		if err := hosts[0].node.Remove(t.Context(), "vm2"); err == nil || !strings.Contains(err.Error(), "only 1 of the remaining") {
 			t.Errorf("got %v", err)
 		}
-		if err := hosts[0].node.Remove(t.Context(), "vm1"); err == nil || !strings.Contains(err.Error(), "holds the addresses now") {
+		if err := hosts[0].node.Remove(t.Context(), "vm1"); err == nil || !strings.Contains(err.Error(), "holds the VIPs now") {
 			t.Errorf("got %v", err)
 		}
 		if err := hosts[0].node.Remove(t.Context(), "vm9"); err == nil || !strings.Contains(err.Error(), `no member "vm9"`) {

@@ -19,6 +19,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/internal/rejoin"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/election/raftlog"
@@ -157,7 +158,7 @@ func (n *Node) start() error {
 		return err
 	})
 	if err != nil {
-		err = hint.New(fmt.Sprintf("data directory: open the log and the snapshots: %v", err), datadir.WayOut(err, datadir.BeginAnew))
+		err = hint.New(fmt.Sprintf("data directory: open the log and the snapshots: %v", err), datadir.WayOut(err, rejoin.Hint))
 		select {
 		case err = <-n.store.Lost():
 		default:
@@ -176,7 +177,7 @@ func (n *Node) start() error {
 	for _, s := range n.view.Configuration().Servers {
 		if s.ID == n.self && s.Address != n.guard.LocalAddr() {
 			err = cluster.Mistake(fmt.Sprintf("node.address is %s, but the cluster knows this host at %s", n.guard.LocalAddr(), s.Address),
-				"set it back, run `vipd leave`, and then change it and join again; "+
+				"restore the old value, run `vipd leave`, and then change it and join again; "+
 					"if no host has the old address any more, run `vipd remove "+n.name+"` on another member, empty the data directory here, and join again")
 			return errors.Join(err, r.Shutdown().Error())
 		}

@@ -194,7 +194,7 @@ func TestACloneBeginsAnewBesideItsOriginal(t *testing.T) {
 			t.Fatal(err)
 		}
 		hosts[2].start()
-		wants(t, clone.refuses(), "this host is a clone", "stop vipd, empty the data directory, start vipd, and type what `vipd token create` on a member prints")
+		wants(t, clone.refuses(), "this host is a clone", "stop vipd, empty the data directory, start vipd, and run the join command that `vipd token create` prints on a member")
 		clone.dir = t.TempDir()
 		clone.start()
 		if _, err := clone.join(hosts[0]); err != nil {
@@ -211,7 +211,7 @@ func TestHostsThatAreAllOnOtherMachinesFormTheirClusterAnew(t *testing.T) {
 		haltAll(t, hosts)
 		for _, h := range hosts {
 			h.cfg.Machine = "another"
-			wants(t, h.refuses(), "if all hosts say this, begin with `vipd init` on one of them")
+			wants(t, h.refuses(), "if all hosts say this, start with `vipd init` on one of them")
 		}
 		for i, h := range hosts {
 			h.dir = t.TempDir()
@@ -238,7 +238,7 @@ func TestAMemberMovesToAnotherAddress(t *testing.T) {
 		}
 		at := newHost(t, moved.net, 9, half).cfg
 		moved.cfg.Address, moved.cfg.Dial = at.Address, at.Dial
-		wants(t, moved.refuses(), "set it back, run `vipd leave`, and then change it and join again")
+		wants(t, moved.refuses(), "restore the old value, run `vipd leave`, and then change it and join again")
 		moved.cfg = before
 		moved.start()
 		await(t, "it knows the leader", func() bool { return moved.node.Status().Leader.ID != "" })
@@ -318,7 +318,7 @@ func TestAHostThatGivesAJoinUpMayJoinLater(t *testing.T) {
 			t.Errorf("the certificate for joining counts as that of a member: %+v", got)
 		}
 		_, err := late.node.Init(t.Context())
-		wants(t, err, "this host has begun to join cluster", "`vipd leave` to give that up")
+		wants(t, err, "this host has begun to join cluster", "`vipd leave` to abandon the join")
 		late.leaves()
 		if _, err := late.join(hosts[1]); err != nil {
 			t.Fatal(err)

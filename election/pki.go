@@ -124,7 +124,7 @@ func (p *PKI) rotateFrom(ctx context.Context, before trust.Authority) error {
 	}
 	if !p.changed.until(ctx, func() bool { a := p.machine.State().Authority; return !a.Changing() && !a.Equal(before) }) {
 		return hint.New("the CA is being replaced, and this waits for "+strings.Join(p.Trust().Waiting, ", "),
-			"start these hosts, or `vipd remove` those that are lost, and the replacement goes on by itself; no other can begin before; see `vipd status`")
+			"start these hosts, or `vipd remove` those that are lost, and the rotation continues automatically; no other can start until then; see `vipd status`")
 	}
 	return nil
 }

@@ -390,7 +390,7 @@ func TestADataDirectoryFromBeforeTLSIsRefusedWithTheWayOut(t *testing.T) {
 		cfg := h.cfg
 		cfg.Disk = h.disk()
 		_, err := Open(cfg)
-		if err == nil || !strings.Contains(hint.Of(err), "if all hosts say this, begin with `vipd init`") {
+		if err == nil || !strings.Contains(hint.Of(err), "if all hosts say this, start with `vipd init`") {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -91,7 +91,7 @@ func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
 		return s, m, hint.New(m.Name+" is an object in a store", "run `vipd witness remove`")
 	}
 	if s.ID == r.self {
-		return s, m, hint.New(m.Name+" holds the addresses now", "run `vipd transfer` first, or `vipd leave` on it")
+		return s, m, hint.New(m.Name+" holds the VIPs now", "run `vipd transfer` first, or `vipd leave` on it")
 	}
 	if g := r.ledBy(s.ID); g != nil && !g.isWitness(s.ID) { // a witness only leads where nobody can hold, and steps down, see [namedGroup.syncMembers]
 		return s, m, hint.New(m.Name+" leads group "+g.group.Name+" now", "run `vipd transfer -g "+g.group.Name+"` first, or `vipd leave` on it")

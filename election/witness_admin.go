@@ -50,7 +50,7 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 			return fmt.Errorf("add the witness: %w", err)
 		}
 		if err := w.roster.awaitCaughtUp(ctx, id); err != nil {
-			return fmt.Errorf("the witness has not got the log yet: %w", err)
+			return fmt.Errorf("the witness has not received the log yet: %w", err)
 		}
 		if err := w.roster.promote(ctx); err != nil {
 			return err

@@ -54,7 +54,7 @@ func TestCheckComparesTheFileWithItsClusterAndWithOtherGroups(t *testing.T) {
 	web := filepath.Join(filepath.Dir(config), "web.yaml")
 	const other = "node: {name: vm1, address: %s}\nvip: {interface: lo, addresses: [%s]}\n"
 	refused(web, fmt.Sprintf(other, "10.11.12.4", "192.0.2.1"), config+" has the same node.address, 10.11.12.4:7600")
-	refused(web, fmt.Sprintf(other, "10.11.12.4:7601", "42.159.241.126"), config+" has the same floating address, 42.159.241.126")
+	refused(web, fmt.Sprintf(other, "10.11.12.4:7601", "42.159.241.126"), config+" has the same VIP, 42.159.241.126")
 	write(t, web, fmt.Sprintf(other, "10.11.12.4:7601", "192.0.2.1"))
 	if got := vipd(t, "check", "--config", web); got.Code != 0 {
 		t.Errorf("check of a second instance: %+v", got)

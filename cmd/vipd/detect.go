@@ -16,7 +16,7 @@ func detectCommand(o *options) *cobra.Command {
 		Use:     "detect [DURATION]",
 		GroupID: groupCluster,
 		Short:   "Show or change the failure detection time of the cluster",
-		Long: `Show detect, the silence after which a holder counts as lost, or change it on
+		Long: `Show detect, the time without contact after which a holder has failed, or change it on
 all hosts and in all groups. The VIPs stay where they are.
 
 All hosts must be running. The change takes a few times the longer of the two

@@ -12,6 +12,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/wording"
 )
 
 func drillCommand(o *options) *cobra.Command {
@@ -88,7 +89,7 @@ func drillText(d control.Drill, before []control.Drill) string {
 	lines := []string{fmt.Sprintf("%s → %s in a drill (%s)", d.From, terminal.Name(d.To), d.Kind)}
 	add := func(format string, args ...any) { lines = append(lines, "  "+fmt.Sprintf(format, args...)) }
 	if d.Unheld != nil {
-		add("nobody held for %s", control.Span(d.Unheld.Duration()))
+		add("no holder for %s", control.Span(d.Unheld.Duration()))
 	}
 	if len(d.Views) == 0 {
 		add("no other member could watch the service from outside")
@@ -115,7 +116,7 @@ func drillText(d control.Drill, before []control.Drill) string {
 		add("before: %s", pastDrill(b))
 	}
 	for i := range lines {
-		lines[i] = control.Plain(lines[i])
+		lines[i] = control.Plain(wording.Standard(lines[i]))
 	}
 	return strings.Join(lines, "\n")
 }

@@ -84,7 +84,7 @@ func (o *options) groupClient(ctx context.Context) (*control.Client, error) {
 	case o.group == "" && len(names) == 1:
 		return control.NewClient(config.GroupSocket(socket, names[0]), unit), nil
 	case o.group == "":
-		return nil, control.UsageError("add -g "+strings.Join(names, ", or -g "), "there are several groups of addresses")
+		return nil, control.UsageError("add -g "+strings.Join(names, ", or -g "), "there are several VIP groups")
 	case !s.Grouped():
 		return nil, control.UsageError("leave out -g: the configuration has no groups", "there is no group %q", o.group)
 	default:

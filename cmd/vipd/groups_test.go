@@ -64,7 +64,7 @@ func TestAGroupThatRestsIsNoDaemonThatIsDown(t *testing.T) {
 	write(t, config, strings.Replace(whole, db, "", 1))
 	d.answers("reload")
 	testkit.Eventually(t, "the group rests", func() bool {
-		if !strings.Contains(d.log.String(), "is in no file any more, and rests") {
+		if !strings.Contains(d.log.String(), "any more; it is dormant") {
 			return false // until then the daemon takes part as a witness, after a short gap
 		}
 		got := vipd(t, "leader", "-g", "db", "--config", config)

@@ -55,7 +55,7 @@ func logHostProblems(hostProblems *config.Errors, log *zap.Logger) {
 		return
 	}
 	for _, p := range hostProblems.Problems {
-		log.Warn("this host votes, and is not fit to hold the addresses yet", groupField(p.Group), zap.String("reason", p.Message), zap.String("hint", p.Hint))
+		log.Warn("this host votes, but is not eligible to hold the VIPs yet", groupField(p.Group), zap.String("reason", p.Message), zap.String("hint", p.Hint))
 	}
 }
 

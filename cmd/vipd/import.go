@@ -21,7 +21,7 @@ func importCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "import FILE…",
 		GroupID: groupHost,
-		Short:   "Turn the configuration of keepalived into one for vipd",
+		Short:   "Convert a keepalived configuration for vipd",
 		Long: `Read the keepalived.conf of each host of a service, all at once, and write a
 vipd.yaml for each host. For each line of the sources, stderr says whether vipd takes
 it over, changes it or drops it, and why. Nothing on this host is changed or started.
@@ -43,8 +43,8 @@ host's file, to be copied to /etc/vipd there. A single file goes to stdout.`,
 	var addresses []string
 	var to string
 	how := keepalived.Options{Read: keepalived.Files}
-	c.Flags().StringSliceVar(&addresses, "address", nil, "the fixed `ADDRESS` of each host, in the order of the files")
-	c.Flags().StringVar(&how.Witness, "witness", "", "the fixed `ADDRESS` of a further host that only votes")
+	c.Flags().StringSliceVar(&addresses, "address", nil, "the node IP `ADDRESS` of each host, in the order of the files")
+	c.Flags().StringVar(&how.Witness, "witness", "", "the node IP `ADDRESS` of an additional host that only votes")
 	c.Flags().BoolVar(&how.Separate, "separate", false, "make a file for vipd@NAME.service of each group, with a cluster of its own")
 	c.Flags().StringVar(&to, "to", "", "write the files into the new folder `DIR`")
 	c.RunE = func(c *cobra.Command, files []string) error {

@@ -120,7 +120,7 @@ func tokenState(t control.Token, now time.Time) string {
 	case t.Left == 0:
 		return "used up"
 	case !t.Expires.After(now):
-		return "over since " + control.Clock(t.Expires, now)
+		return "expired at " + control.Clock(t.Expires, now)
 	}
 	return fmt.Sprintf("valid until %s (%s)", control.Clock(t.Expires, now), control.Span(t.Expires.Sub(now)))
 }

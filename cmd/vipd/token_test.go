@@ -22,7 +22,7 @@ func TestTokensText(t *testing.T) {
 	const want = `TOKEN     MADE ON  AT                   USED     STATE
 5d41402a  vm1      2026-11-23 03:00:00  2 of 10  valid until 03:59:15 (45 min)
 7d793037  vm2?[2J  2026-11-23 03:00:00  0 of 1   valid until 2026-12-22 03:14 (29 days)
-a0b92382  vm1      2026-11-23 03:00:00  1 of 2   over since 03:14:15
+a0b92382  vm1      2026-11-23 03:00:00  1 of 2   expired at 03:14:15
 69ae2f84  vm1      2026-11-23 03:00:00  1 of 1   used up
 15ad3e1c  vm1      2026-11-23 03:00:00  0 of 1   revoked`
 	if d := cmp.Diff(want, tokensText(tokens, now)); d != "" {

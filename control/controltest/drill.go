@@ -21,7 +21,7 @@ func (h *Host) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, 
 		return control.Drill{}, err
 	}
 	if len(c.paused) > 0 {
-		return control.Drill{}, &control.Error{Message: "a drill needs all members, and " + c.paused[0] + " is not fit: " + isPaused, Advice: "run `vipd resume` there", Code: control.CodeFailed}
+		return control.Drill{}, &control.Error{Message: "a drill needs all members, and " + c.paused[0] + " is not ready: " + isPaused, Advice: "run `vipd resume` there", Code: control.CodeFailed}
 	}
 	to, err := c.successor(o.Node)
 	if err != nil {

@@ -30,7 +30,7 @@ func (h *Host) Simulate(ctx context.Context, s control.Suppose) (control.Forecas
 	}
 	f := control.Forecast{Before: c.holder}
 	for _, name := range c.members {
-		why := cmp.Or(ill[name], fmt.Sprintf("well, priority %d", priority))
+		why := cmp.Or(ill[name], fmt.Sprintf("healthy, priority %d", priority))
 		f.Members = append(f.Members, control.ForecastMember{Name: name, Priority: priority, Fit: ill[name] == "", Why: why})
 	}
 	lost := func(name string) bool { return slices.Contains(s.Lose, name) }
@@ -40,13 +40,13 @@ func (h *Host) Simulate(ctx context.Context, s control.Suppose) (control.Forecas
 	case len(left) < needed:
 		f.Why = fmt.Sprintf("%d of %d voters would be left, and %d are needed", len(left), len(c.voters), needed)
 	case ill[c.holder] == "":
-		f.After, f.Why = c.holder, "it is well, and stays"
+		f.After, f.Why = c.holder, "it is healthy"
 	case next < 0 && lost(c.holder):
-		f.Why = "none of those that are left can hold"
+		f.Why = "none of the remaining hosts is eligible"
 	case next < 0:
-		f.After, f.Why = c.holder, fmt.Sprintf("it is %s, but no other host is well", ill[c.holder])
+		f.After, f.Why = c.holder, fmt.Sprintf("it is %s, but no other host is healthy", ill[c.holder])
 	case lost(c.holder):
-		f.After, f.Why = left[next], fmt.Sprintf("it is the best of those that are left (priority %d)", priority)
+		f.After, f.Why = left[next], fmt.Sprintf("it is the best of the remaining hosts (priority %d)", priority)
 	default:
 		f.After, f.Planned = left[next], true
 		f.Why = fmt.Sprintf("%s is %s; it is the best of the others (priority %d)", c.holder, ill[c.holder], priority)

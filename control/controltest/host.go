@@ -79,7 +79,7 @@ func (h *Host) Leave(ctx context.Context, _ control.Leaving) error {
 		return nil
 	}
 	if slices.Equal(c.voters, []string{h.name}) {
-		return &control.Error{Message: "this host is the last member", Advice: "to give the cluster up, stop vipd and empty the data directory", Code: control.CodeFailed}
+		return &control.Error{Message: "this host is the last member", Advice: "to dissolve the cluster, stop vipd and empty the data directory", Code: control.CodeFailed}
 	}
 	if c.holder == h.name {
 		c.giveOnOrder(c.other(), h.name+" leaves the cluster")
@@ -102,7 +102,7 @@ func (h *Host) Remove(ctx context.Context, r control.Removal) error {
 		return err
 	}
 	if h.cluster.holder == r.Node {
-		return &control.Error{Message: r.Node + " holds the addresses now", Advice: "run `vipd transfer` first, or `vipd leave` on it", Code: control.CodeFailed}
+		return &control.Error{Message: r.Node + " holds the VIPs now", Advice: "run `vipd transfer` first, or `vipd leave` on it", Code: control.CodeFailed}
 	}
 	if !r.DryRun {
 		h.cluster.drop(r.Node)
@@ -154,7 +154,7 @@ func (c *Cluster) appoint(h *Host, t control.Transfer) (control.Moved, error) {
 	case t.Cancel:
 		c.appointment = nil
 	case !t.At.After(Now()):
-		return control.Moved{}, control.UsageError("`date` shows the time of this host", "%s is over", t.At.Format(time.RFC3339))
+		return control.Moved{}, control.UsageError("`date` shows the time of this host", "%s is in the past", t.At.Format(time.RFC3339))
 	case !t.DryRun:
 		c.appointment = &control.Appointment{At: t.At, Node: t.Node, By: "root on " + h.name}
 	}

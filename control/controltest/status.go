@@ -166,7 +166,7 @@ func (c *Cluster) why(name string) string {
 	case !slices.Contains(c.voters, name):
 		return "has no vote yet"
 	case c.holder == "":
-		return "nobody leads now"
+		return "there is no leader now"
 	}
 	return "ready; the same priority as " + c.holder
 }

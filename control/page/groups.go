@@ -21,7 +21,7 @@ func overview(s control.Status, log []events.Event) view {
 	s.Groups, s.Warnings = nil, warnings
 	v := newView(s, log, explain.Story{})
 	v.Host = slices.DeleteFunc(v.Host, func(e entry) bool { return e.Name != "certificate" && e.Name != "version" }) // the others concern a group
-	v.Title, v.Since, v.Mood = "Each group of addresses has a holder", "", "good"
+	v.Title, v.Since, v.Mood = "Every VIP group has a holder", "", "good"
 	switch {
 	case len(unheld) > 0:
 		v.Title, v.Mood = "No known holder of "+control.Plain(strings.Join(unheld, ", ")), "bad"

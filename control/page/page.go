@@ -122,7 +122,7 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	if group := r.URL.Query().Get("group"); group != "" {
 		if p = p.of(group); p == nil {
-			http.Error(w, "there is no such group of addresses", http.StatusNotFound)
+			http.Error(w, "there is no such VIP group", http.StatusNotFound)
 			return
 		}
 	}

@@ -64,7 +64,7 @@ func nobody() control.Status {
 	s.Gate = control.Gate{Armed: true}
 	s.Node.State, s.Node.Reason, s.Node.Since = control.StateBackup, "the lease was lost", at("2026-11-23 03:14:03")
 	s.Cluster.Quorum.Reachable = new(1)
-	s.Cluster.Members[0].Leader, s.Cluster.Members[0].Why = false, "nobody leads now"
+	s.Cluster.Members[0].Leader, s.Cluster.Members[0].Why = false, "there is no leader now"
 	s.Cluster.Members[1].Contact, s.Cluster.Members[1].Why = new(12_000*ms), "silent for longer than 500ms"
 	s.Checks[0] = control.Check{
 		Name: "appsvc", Known: true, Since: at("2026-11-23 03:14:03"), LastRun: at("2026-11-23 03:14:14"), Took: 1000 * ms, Failures: 11,

@@ -35,19 +35,19 @@ func (m MemberStatus) Obstacle(detect time.Duration) (what, hint string) {
 	case m.Contact > detect && m.Stopped:
 		return m.Reason, "`systemctl start vipd` there"
 	case m.Contact > detect:
-		return fmt.Sprintf("silent for longer than %s", detect), "look at it, and at the network"
+		return fmt.Sprintf("silent for longer than %s", detect), "check that host and the network"
 	case m.Witness:
-		return "a witness, which votes and never holds", "write the addresses into its file if it shall hold them"
+		return "a witness, which votes and never holds", "add the VIPs to its configuration if it should hold them"
 	case m.Paused:
 		return "paused by an operator", "run `vipd resume " + m.Name + "`"
 	case m.Excluded:
 		return m.Reason, "switch the service over with its own tools, and the VIP follows"
 	case !m.Able:
-		return "not able: " + m.Reason, "mend that"
+		return "not able: " + m.Reason, "fix the cause"
 	case !m.Voter:
 		return "has no vote yet", "wait until it has caught up and, if it is the second host, a third one has joined"
 	case !m.Healthy:
-		return "unwell: " + m.Reason, "mend that"
+		return "unwell: " + m.Reason, "fix the cause"
 	}
 	return "", ""
 }
@@ -124,7 +124,7 @@ func (s *Status) explainOther(m MemberStatus) string {
 	own, others := m.EffectivePriority(), s.Leader.EffectivePriority()
 	switch {
 	case s.Leader.ID == "":
-		return "nobody leads now"
+		return "there is no leader now"
 	case m.Cloud.Interrupts:
 		return "ready, and the last choice: its cloud is about to interrupt it"
 	case own < others:

@@ -99,9 +99,9 @@ func (h *health) recordCondition(c Condition) {
 	case c.Hangs:
 		event.DiskHangs.Error(h.log, zap.Duration("limit", h.watchdog.limit))
 	case before != nil && before.Hangs:
-		h.log.Warn("the write to the data directory has come back", zap.String("reason", c.Trouble))
+		h.log.Warn("the hung write to the data directory has completed", zap.String("reason", c.Trouble))
 	case c.Trouble == "":
-		h.log.Info("writes to the data directory come back in time again")
+		h.log.Info("writes to the data directory complete in time again")
 	}
 	h.changed(c.Hangs)
 }

@@ -9,6 +9,7 @@ import (
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/rejoin"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/trust"
 )
@@ -54,15 +55,15 @@ func (s *Store) Identify(here string) (Identity, error) {
 		id = Identity{ID: NewID(), Machine: here}
 		return id, s.put(keyIdentity, id)
 	case err != nil:
-		return id, hint.New(fmt.Sprintf("data directory: read the identity: %v", err), BeginAnew)
+		return id, hint.New(fmt.Sprintf("data directory: read the identity: %v", err), rejoin.Hint)
 	case id.Cluster != "" && id.Credentials == nil:
-		return id, cluster.Mistake("the data directory was made by a version of vipd whose hosts did not know each other by certificates",
-			"stop vipd, empty the data directory, start vipd, and type what `vipd token create` on a member prints; if all hosts say this, begin with `vipd init` on one of them")
+		return id, cluster.Mistake("the data directory was created by a version of vipd without TLS",
+			"stop vipd, empty the data directory, start vipd, and run the join command that `vipd token create` prints on a member; if all hosts say this, start with `vipd init` on one of them")
 	}
 	now, before := hardwareOf(here), hardwareOf(id.Machine)
 	if difference := now.differs(before); difference != "" {
 		return id, cluster.Mistake("the data directory was made on another machine: "+difference,
-			"this host is a clone or its disk was moved; stop vipd, empty the data directory, start vipd, and type what `vipd token create` on a member prints; if all hosts say this, begin with `vipd init` on one of them")
+			"this host is a clone or its disk was moved; stop vipd, empty the data directory, start vipd, and run the join command that `vipd token create` prints on a member; if all hosts say this, start with `vipd init` on one of them")
 	}
 	if known := now.with(before); known != before { // a previously unreadable part is now known
 		id.Machine = known.String()
@@ -76,10 +77,10 @@ func (s *Store) Identify(here string) (Identity, error) {
 func (s *Store) BelongsTo(own Identity) error {
 	var id Identity
 	if err := s.identity(&id); err != nil {
-		return hint.New(fmt.Sprintf("data directory: read whose log of a group it is: %v", err), BeginAnew)
+		return hint.New(fmt.Sprintf("data directory: read the owner of a group's log: %v", err), rejoin.Hint)
 	}
 	if id.ID != own.ID || id.Cluster != own.Cluster {
-		return hint.New("data directory: the log of a group is that of another member or of another group", BeginAnew)
+		return hint.New("data directory: a group's log belongs to another member or another group", rejoin.Hint)
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func (k *keeper) lead(term uint64) time.Duration {
 	degraded := k.Protocol.Stored.Degraded() != 0
 	switch {
 	case degraded && k.promptSince != 0 && now.Sub(k.promptSince) > max(4*detect, 2*time.Second) && k.CaughtUp():
-		k.enterNormalMode("the other hosts answer: the lease rests on them again")
+		k.enterNormalMode("the other hosts answer: the lease depends on them again")
 	case degraded && k.promptSince == 0 && now.Sub(k.renewed) >= k.renewal(), now.Sub(k.renewed) >= writeInterval:
 		k.renewed = now
 		k.running.Go(func() { k.renew(term) })
@@ -105,7 +105,7 @@ func (k *keeper) lead(term uint64) time.Duration {
 // degrade enters degraded mode, in which the lease also depends on the witness.
 func (k *keeper) degrade() {
 	if k.Protocol.Stored.Degraded() == 0 {
-		k.Log.Debug("the other host does not answer soon: the lease rests on the witness as well")
+		k.Log.Debug("the other host is slow to answer: the lease now also depends on the witness")
 		k.Protocol.Stored.Degrade()
 		k.renewed = 0
 	}
@@ -113,7 +113,7 @@ func (k *keeper) degrade() {
 
 // enterNormalMode returns to normal mode and then withdraws the promise.
 func (k *keeper) enterNormalMode(why string) {
-	k.Log.Debug("the lease does not rest on the witness any more", zap.String("reason", why))
+	k.Log.Debug("the lease no longer depends on the witness", zap.String("reason", why))
 	k.Protocol.Stored.Cut()
 	k.running.Go(func() { _ = k.withdraw() }) // the next step retries
 }

@@ -58,5 +58,5 @@ func TestOthersWithTheAddressAreNamed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	says("SOMETHING ELSE ON THIS HOST CHANGES THE ADDRESSES", true)
+	says("SOMETHING ELSE ON THIS HOST CHANGES THE VIPS", true)
 }

@@ -19,7 +19,7 @@ const (
 )
 
 // shared are the parts of the program that several top-level packages need, and that are no public API.
-var shared = []string{module + "internal/event", module + "internal/route"}
+var shared = []string{module + "internal/event", module + "internal/route", module + "internal/wording"}
 
 // leaves do one thing each; daemon puts them together.
 var leaves = []string{"election", "vip", "health", "hooks", "control", "trust", "ping", "program", "azure", "events", "store"}

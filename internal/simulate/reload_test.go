@@ -265,7 +265,7 @@ func TestANewGroupTakesNoAddressThatAnotherMachineHas(t *testing.T) {
 		}
 		first, second := w.hosts[0], w.hosts[1]
 		first.neighbour.Store(new(netip.MustParseAddr(another)))
-		if said := first.reloadError(t); !strings.Contains(said, "another host has the address already") {
+		if said := first.reloadError(t); !strings.Contains(said, "another host already has the VIP") {
 			t.Errorf("the reload says %q", said)
 		}
 		first.neighbour.Store(nil)

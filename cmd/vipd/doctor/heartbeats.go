@@ -96,7 +96,7 @@ func (h *Host) judge(w *Watched) []Finding {
 func (w *Watched) remedyForLate() string {
 	const much = 2 // percent
 	if w.Stolen > much {
-		return fmt.Sprintf("the hypervisor gave %.0f %% of the processor time to other machines: move this VM, or choose a size with dedicated CPUs; "+
+		return fmt.Sprintf("the hypervisor gave %.0f %% of the CPU time to other machines: move this VM, or choose a size with dedicated CPUs; "+
 			"`vipd doctor --watch 10m` recommends a detect until then", w.Stolen)
 	}
 	return "`top` shows which program uses the CPU; `vipd doctor --watch 10m` recommends a detect for a host that is always busy"

@@ -39,7 +39,7 @@ func monitoring(ctx context.Context, h *Host) ([]Finding, error) {
 	case admin.TLS.Certificate == "":
 		secure = " without TLS"
 	}
-	return nil, fmt.Errorf("vipd answers on %s%s, and it is not known who can ask there: let only the monitoring system through", at, secure)
+	return nil, fmt.Errorf("vipd answers on %s%s, and it is unknown who can connect there: allow only the monitoring system", at, secure)
 }
 
 // askAdmin returns an error unless vipd responds on the admin endpoint.

@@ -76,7 +76,7 @@ func largePackets(ctx context.Context, h *Host) ([]Finding, error) {
 				What: fmt.Sprintf("packets of %d bytes to %s are lost, and small ones are not", size, p.name),
 				Why:  "connections of the service hang as soon as they send much data",
 				Remedy: "give the interfaces of all hosts, and the switches between them, the same MTU: `ip link` shows it, " +
-					"`ip link set dev LINK mtu 1500` sets it",
+					"`ip link set dev INTERFACE mtu 1500` sets it",
 			})
 		}
 	}

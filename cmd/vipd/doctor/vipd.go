@@ -117,7 +117,7 @@ func sameAddresses(_ context.Context, h *Host) ([]Finding, error) {
 			found = append(found, Finding{
 				What:   fmt.Sprintf("%s would bind %s, and this host %s", m.Name, strings.Join(m.Addresses, ", "), strings.Join(own, ", ")),
 				Why:    "neither of the two takes over from the other while a third host can, and clients lose an address if it does",
-				Remedy: "write the same addresses under vip on both hosts, then run `" + config.Command("vipd reload", h.cfg.File) + "` on the one that you have changed",
+				Remedy: "write the same VIPs under vip on both hosts, then run `" + config.Command("vipd reload", h.cfg.File) + "` on the one that you have changed",
 			})
 		}
 	}

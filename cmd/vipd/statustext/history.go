@@ -7,6 +7,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/wording"
 )
 
 // History returns what `vipd history` prints for h, in lines of the width that style has. Times are in
@@ -37,7 +38,7 @@ func (p *printer) changes(changes []control.Change) {
 	if len(changes) == 0 {
 		return
 	}
-	rows := [][]string{{"WHEN", "HOLDER", "NOBODY HELD", "SERVICE AWAY"}}
+	rows := [][]string{{"WHEN", "HOLDER", "NO HOLDER", "SERVICE DOWN"}}
 	for _, c := range changes {
 		rows = append(rows, []string{c.Time.In(p.now.Location()).Format(time.DateTime), moved(c), c.Gap(), serviceDowntime(c)})
 	}
@@ -47,9 +48,9 @@ func (p *printer) changes(changes []control.Change) {
 	p.addColoured(p.style.Bold, lines[0])
 	for i, c := range changes {
 		p.add(lines[i+1])
-		p.wrap("  ", c.Reason)
+		p.wrap("  ", wording.Standard(c.Reason))
 		if c.Lost != "" {
-			p.wrap("  ", terminal.Name(c.From)+" says: "+c.Lost)
+			p.wrap("  ", terminal.Name(c.From)+" says: "+wording.Standard(c.Lost))
 		}
 	}
 }
@@ -76,12 +77,12 @@ func summed(s control.Sum) string {
 	if n == 0 && s.Unheld == 0 {
 		return "the holder did not change"
 	}
-	text := fmt.Sprintf("%s, and nobody held for %s", terminal.Plural(n, "change"), control.Span(s.Unheld.Duration()))
+	text := fmt.Sprintf("%s, no holder for %s", terminal.Plural(n, "change"), control.Span(s.Unheld.Duration()))
 	if s.Longest < s.Unheld {
 		text += fmt.Sprintf(" in total, longest %s", control.Span(s.Longest.Duration()))
 	}
 	if s.Asked > 0 {
-		text += fmt.Sprintf("; an operator asked for %s of it", control.Span(s.Asked.Duration()))
+		text += fmt.Sprintf("; %s of it in requested switchovers", control.Span(s.Asked.Duration()))
 	}
 	if s.Unknown > 0 {
 		text += fmt.Sprintf("; unknown for %s", terminal.Plural(s.Unknown, "change"))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/wording"
 )
 
 // Witness says what a witness does.
@@ -16,7 +17,7 @@ const Witness = "votes, and never holds the address"
 // host adds the state of the responding host.
 func (p *printer) host() {
 	n := p.s.Node
-	n.Reason = p.s.Unrepeated(n.Reason)
+	n.Reason = wording.Standard(p.s.Unrepeated(n.Reason))
 	p.add("")
 	title := fmt.Sprintf("THIS HOST  %s is %s since %s", terminal.Fit(n.Name, terminal.NameWidth), n.State, terminal.Since(n.Since, p.now))
 	if line := control.Because(title, control.Plain(n.Reason)); utf8.RuneCountInString(line) <= p.width {
@@ -26,7 +27,7 @@ func (p *printer) host() {
 		p.entry("reason", n.Reason)
 	}
 	if n.Witness {
-		p.entry("witness", Witness)
+		p.entry("witness", wording.Standard(Witness))
 	} else {
 		p.entry("lease", p.lease())
 		p.entry("gate", p.gate())
@@ -74,7 +75,7 @@ func (p *printer) gate() string {
 	case !g.Armed:
 		return control.Because("NOT ARMED", g.Error)
 	case p.s.VIP.NoAddress:
-		return "none, since the group has no address"
+		return "none, since the group has no VIP"
 	case g.Open:
 		return "armed, open for " + control.Span(g.Remaining.Duration())
 	default:

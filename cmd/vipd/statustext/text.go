@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/wording"
 )
 
 // handOvers is how many recent changes of holder are shown. -o json prints all.
@@ -113,7 +114,7 @@ func (p *printer) verdict(colour func(string) string, text string, warnings []st
 		p.addColoured(colour, line)
 	}
 	for _, warning := range warnings {
-		for _, line := range terminal.Wrap("! "+warning, p.width-2, "  ") {
+		for _, line := range terminal.Wrap("! "+wording.Standard(warning), p.width-2, "  ") {
 			p.add("  " + line)
 		}
 	}
@@ -164,7 +165,7 @@ func (p *printer) history() {
 			c.Time.In(p.now.Location()).Format(time.DateTime),
 			terminal.Name(c.From) + " → " + terminal.Name(c.To),
 			fmt.Sprintf("term %d", c.Term),
-			control.Plain(c.Reason),
+			control.Plain(wording.Standard(c.Reason)),
 		})
 	}
 	p.add("")
@@ -173,6 +174,6 @@ func (p *printer) history() {
 		p.add("  " + line)
 	}
 	if a := p.s.Availability; a != nil && a.Until.Sub(a.Since) >= minAvailabilityWindow {
-		p.wrap("  ", a.Text(p.now)+"; nobody held for "+control.Span(a.Unheld.Duration()))
+		p.wrap("  ", a.Text(p.now)+"; no holder for "+control.Span(a.Unheld.Duration()))
 	}
 }

@@ -72,7 +72,7 @@ func lost() control.Status {
 	s.Cluster.Members[1].Contact, s.Cluster.Members[2].Contact = nil, new(75_000*ms)
 	s.Cluster.Members[2].Voter = false
 	s.Cluster.Members[0].Able, s.Cluster.Members[0].Reason = false, s.Node.Reason
-	for i, why := range []string{"not able: " + s.Node.Reason, "nobody leads now", "silent for longer than 500ms"} {
+	for i, why := range []string{"not able: " + s.Node.Reason, "there is no leader now", "silent for longer than 500ms"} {
 		s.Cluster.Members[i].Why = why
 	}
 	s.Checks = append(s.Checks, control.Check{Name: "disk"})
@@ -160,7 +160,7 @@ func TestTheHistoryFitsInto80Columns(t *testing.T) {
 		Changes: []control.Change{
 			{
 				Time: at("2026-11-23 02:12:05"), From: "vm2", To: "vm1", Term: 9, Reason: "vm2 was silent for 500ms", Unheld: 131 * ms, Measured: "exact", Started: 1260 * ms,
-				Lost: "no answer from vm1 since 02:12:04.512 and vm3 since 02:12:04.498: look at the network of this host, and whether the others run",
+				Lost: "no answer from vm1 since 02:12:04.512 and vm3 since 02:12:04.498: look at this host's network, and check that the other hosts are running",
 			},
 			{Time: at("2026-11-22 11:05:00"), From: "vm1", To: "vm2", Term: 8, Reason: "vm1 was silent for 500ms", Unheld: 556 * ms, Measured: "at most"},
 			{Time: at("2026-11-21 07:00:21"), From: "vm1", To: "vm1", Term: 7, Reason: "the addresses can't be bound: eth0 is down", Unheld: 21_000 * ms, Measured: "exact", Again: true},
@@ -235,4 +235,16 @@ func TestTextIsHarmlessAndFits(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Monitoring systems match the line, so only the screen is reworded.
+func TestOnlyTheScreenRewordsWarnings(t *testing.T) {
+	s := holding()
+	s.Warnings = []string{"vm2 is not healthy: the addresses can't be bound"}
+	if got, want := Line(s), "vm1 (this host) holds 42.159.241.126; "+s.Warnings[0]; got != want {
+		t.Errorf("the line is %q, want %q", got, want)
+	}
+	if got, want := Text(s, time.UTC, terminal.Style{}), "! vm2 is not healthy: the VIPs can't be bound"; !strings.Contains(got, want) {
+		t.Errorf("the screen lacks %q:\n%s", want, got)
+	}
 }

@@ -185,7 +185,7 @@ func (r *Runner) follow(ctx context.Context, begun election.DrillAnswer, back bo
 	if r.awaitHealthy(ctx, r.recoveryTimeout()) {
 		d.Whole = time.Since(began)
 	} else if d.Failure == "" {
-		d.Failure = "not all members are well again: `vipd status` says why"
+		d.Failure = "not all members are healthy again: `vipd status` says why"
 	}
 	d.Steps = left.Steps
 	if report, err := r.queryReport(ctx, d.To, d); err == nil && d.To != d.From {
@@ -287,7 +287,7 @@ func (r *Runner) moveBack(ctx context.Context, d cluster.Drill) string {
 			return d.From + " holds again"
 		}
 		if m, holds := r.Node.Ask(ctx).Holder(); !holds || m.Name != d.To || !poll.Sleep(ctx, pollInterval) {
-			return "the addresses have not moved back: " + hint.Text(err)
+			return "the VIPs have not moved back: " + hint.Text(err)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func TestWhetherTwoHostsAnsweredMayNotBeKnown(t *testing.T) {
 	}{
 		{vip.Claimants{Hosts: both}, nil, "no"},
 		{vip.Claimants{Hosts: both, Together: true}, nil, "yes"},
-		{vip.Claimants{Hosts: both[:1]}, nil, "not known: the network does not say which host has the address"},
+		{vip.Claimants{Hosts: both[:1]}, nil, "not known: the network does not show which host has the VIP"},
 		{vip.Claimants{}, errors.New("a router stands between"), "not known: a router stands between"},
 	} {
 		if got := haveTwoAnswered(test.seen, test.err); got != test.want {

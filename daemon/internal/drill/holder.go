@@ -22,7 +22,7 @@ func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.Dril
 	st := r.Node.Status()
 	f, err := r.Forecast(st, c.Drill.Kind, c.To)
 	if err == nil && c.Drill.Kind == cluster.DrillCrash && len(r.Settings().Hooks.Fence) > 0 {
-		err = hint.New("the next holder would call hooks.fence, which would fence this host", "rehearse a stop instead")
+		err = hint.New("the next holder would call hooks.fence, which would fence this host", "run a stop drill instead")
 	}
 	if err != nil {
 		return election.DrillAnswer{}, err
@@ -69,7 +69,7 @@ func (r *Runner) trigger(ctx context.Context, d cluster.Drill, to string) error 
 		return err
 	}
 	if st.Term != d.Term {
-		return errors.New("the addresses have moved before the drill")
+		return errors.New("the VIPs moved before the drill started")
 	}
 	switch d.Kind {
 	case cluster.DrillTransfer:
@@ -97,7 +97,7 @@ func (r *Runner) trigger(ctx context.Context, d cluster.Drill, to string) error 
 func stageText(s agent.Stage) string {
 	return [...]string{
 		agent.Staying: "", agent.Preparing: "prepare", agent.Timing: "wait for the probes", agent.Draining: "drain",
-		agent.Hooking: "stop the service", agent.Unbinding: "let go", agent.Moving: "hand over",
+		agent.Hooking: "stop the service", agent.Unbinding: "release the VIPs", agent.Moving: "hand over",
 	}[s]
 }
 

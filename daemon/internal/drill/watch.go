@@ -54,12 +54,12 @@ func (r *Runner) endWatch() *cluster.DrillView {
 func (r *Runner) watch(ctx context.Context, target string) cluster.DrillView {
 	v := cluster.DrillView{Host: r.Settings().Node.Name, Target: r.Settings().Redact()(target)}
 	if r.Settings().NoAddress {
-		v.Failure = "the group has no address"
+		v.Failure = "the group has no VIP"
 		return v
 	}
 	probe, ip := netcheck.ServiceProbe(target)
 	if probe == nil {
-		v.Failure = "it is not known where the service listens: write drill.probe into the file of the holder"
+		v.Failure = "the service's port is unknown: set drill.probe in the holder's configuration"
 		return v
 	}
 	two := make(chan string, 1)
@@ -84,7 +84,7 @@ func haveTwoAnswered(seen vip.Claimants, err error) string {
 	case seen.Together:
 		return "yes"
 	case len(seen.Hosts) < 2:
-		return "not known: the network does not say which host has the address"
+		return "not known: the network does not show which host has the VIP"
 	}
 	return "no"
 }

@@ -114,7 +114,7 @@ func (a *Announcer) serve(ctx context.Context, cfg vip.Config, first cluster.Sta
 		}
 		if plan.due(now.AnnounceInterval) {
 			if err := a.Wire.Announce(); err != nil && holds(a.Status()) {
-				a.Log.Warn("cannot announce the addresses", zap.String("error", hint.Text(err)))
+				a.Log.Warn("cannot announce the VIPs", zap.String("error", hint.Text(err)))
 			}
 		}
 		wait := coalesce.Wait(time.Second)

@@ -92,7 +92,7 @@ func OwnersText(owners []vip.Owner) string {
 
 // note stores the owners for the status, and logs each change.
 func (c *Conflicts) note(owners string) {
-	c.found.Note(owners, c.Log, "no other host answers for the addresses any more", func() {
+	c.found.Note(owners, c.Log, "no other host answers for the VIPs any more", func() {
 		event.AddressConflict.Error(c.Log, zap.String("host", owners), zap.String("hint", conflictHint))
 	})
 }

@@ -62,7 +62,7 @@ func (k Keeper) Run(ctx context.Context) error {
 			}
 			text := hint.Text(err)
 			if err != nil && text != failure {
-				k.Log.Warn("not all members can pass packets on to this host", zap.String("error", text))
+				k.Log.Warn("not all members can relay packets to this host", zap.String("error", text))
 			}
 			failure = text
 		}
