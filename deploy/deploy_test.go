@@ -162,7 +162,7 @@ func TestAnUpgradeRestartsVipdOnlyWhereThatIsWantedAndTheOthersCanGoOn(t *testin
 				t.Fatalf("%v, %s", err, out)
 			}
 			restarts, _ := os.ReadFile(filepath.Join(dir, "restarts"))
-			if told := strings.Contains(string(out), "until you say"); string(restarts) != test.want || told != (test.want == "") {
+			if told := strings.Contains(string(out), "is still running"); string(restarts) != test.want || told != (test.want == "") {
 				t.Errorf("restarts %q, want %q; said: %s", restarts, test.want, out)
 			}
 		})

@@ -9,9 +9,9 @@ priority: optional
 maintainer: The vipd authors <vipd@users.noreply.github.com> # issues are read, mail is not
 description: |
   Floating address agent
-  Three or more hosts agree by Raft which of them holds a floating IP
-  address, bind it there and start the service there, and never on two.
-  Takes keepalived's notify scripts unchanged.
+  Keeps a virtual IP (VIP) and its service on one of several hosts, and
+  never on two. The hosts elect the holder with Raft.
+  Runs keepalived's notify scripts unchanged.
 homepage: https://github.com/vipd/vipd
 license: Apache-2.0
 umask: 0o022

@@ -7,7 +7,7 @@
         name: apache2
   roles: [vipd]
 
-- name: Restart vipd where another version runs than the one that is installed
+- name: Restart vipd where the running version is not the installed one
   hosts: vipd
   serial: 1 # the VIP moves at most twice, and two hosts are always up
   tasks:

@@ -28,12 +28,12 @@ variable "resource_group" {
 }
 
 variable "subnet_id" {
-  description = "The id of the subnet for the machines. It needs a way out to package_url and to Ubuntu's packages, such as a NAT gateway."
+  description = "The id of the subnet for the machines. It needs outbound access to package_url and to Ubuntu's packages, such as a NAT gateway."
   type        = string
 }
 
 variable "host_addresses" {
-  description = "The own addresses of the three machines: free addresses of the subnet."
+  description = "The node IPs of the three machines: free addresses of the subnet."
   type        = list(string)
   validation {
     condition     = length(var.host_addresses) == 3
@@ -42,7 +42,7 @@ variable "host_addresses" {
 }
 
 variable "floating_address" {
-  description = "The floating address: a free address of the subnet, or the word public for a new public address."
+  description = "The VIP: a free address of the subnet, or the word public for a new public address."
   type        = string
 }
 
@@ -69,13 +69,13 @@ variable "fault_domains" {
 }
 
 variable "vm_size" {
-  description = "The size of the machines that can hold the address."
+  description = "The size of the machines that can hold the VIP."
   type        = string
   default     = "Standard_D2s_v5"
 }
 
 variable "witness" {
-  description = "Whether the third machine is a witness: it votes and never holds the address."
+  description = "Whether the third machine is a witness: it votes and never holds the VIP."
   type        = bool
   default     = false
 }
@@ -98,7 +98,7 @@ variable "package_sha256" {
 }
 
 variable "cluster_secret" {
-  description = "The secret by which the machines know each other when they form the cluster: openssl rand -hex 32. It is in the state of Terraform too."
+  description = "The shared secret with which the machines bootstrap the cluster: openssl rand -hex 32. It is in the state of Terraform too."
   type        = string
   sensitive   = true
 }
@@ -113,7 +113,7 @@ variable "ssh_public_key" {
 }
 
 variable "fence" {
-  description = "Whether the machines may power each other off, for hooks.fence. Needs the right to make roles, as the role Owner has it."
+  description = "Whether the machines may power each other off, for hooks.fence. Needs permission to create roles, which the Owner role has."
   type        = bool
   default     = false
 }
@@ -365,7 +365,7 @@ resource "azurerm_role_definition" "fence" {
   count       = var.fence ? 1 : 0
   name        = "vipd fence, ${data.azurerm_resource_group.vipd.name}"
   scope       = data.azurerm_resource_group.vipd.id
-  description = "Powers off a machine and sees that it is off, and nothing else."
+  description = "Can only power off a machine and read its power state."
 
   permissions {
     actions = [

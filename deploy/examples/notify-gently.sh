@@ -8,7 +8,7 @@
 # It needs nft and ss (packages nftables and iproute2). With keepalived, list the VIPs here:
 ADDRESSES=$VIPD_ADDRESSES
 SERVICE=apache2 # httpd on Red Hat and derivatives
-PATIENCE=0.2    # seconds for open connections to finish; new ones wait as long. Idle connections use up the whole time
+DRAIN_TIME=0.2  # seconds for open connections to finish; new ones wait as long. Idle connections use up the whole time
 
 case "$3" in
 MASTER)
@@ -37,7 +37,7 @@ BACKUP | FAULT | STOP)
 		}
 		$elements"
 	# shellcheck disable=SC2016 # the inner shell expands it
-	timeout "$PATIENCE" sh -c '
+	timeout "$DRAIN_TIME" sh -c '
 		while [ -n "$(ss -Htn state established state syn-recv state fin-wait-1 "$0")" ]; do sleep 0.001; done
 	' "${connections# or }"
 	exec systemctl stop --no-block "$SERVICE" # do not wait for it to stop

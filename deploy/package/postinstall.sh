@@ -39,6 +39,6 @@ for unit in $(systemctl list-units --plain --no-legend --state=active vipd.servi
 	if [ -e /etc/vipd/restart-on-upgrade ] && spare "/etc/vipd/${instance%.service}.yaml" && systemctl restart "$unit"; then
 		echo "vipd: $unit runs the new version"
 	else
-		echo "vipd: the old version runs on until you say, on one host after the other: systemctl restart ${unit%.service}"
+		echo "vipd: the old version is still running; run on one host at a time: systemctl restart ${unit%.service}"
 	fi
 done

@@ -7,7 +7,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Nobody holds the addresses of group {{ $labels.group }} in cluster {{ $labels.cluster }}.
+          summary: No host holds the VIPs of group {{ $labels.group }} in cluster {{ $labels.cluster }}.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdnobodyholds
       - alert: VipdServiceDown
         expr: max by (job, cluster, group) (vipd_service_up) == 0
@@ -27,7 +27,7 @@ groups:
         expr: vipd_address_conflict == 1
         labels: {severity: critical}
         annotations:
-          summary: Another host answers for the addresses of group {{ $labels.group }} that {{ $labels.instance }} holds.
+          summary: Another host answers for the VIPs of group {{ $labels.group }} that {{ $labels.instance }} holds.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdaddressconflict
       - alert: VipdClusterDown
         expr: >-
@@ -49,48 +49,48 @@ groups:
         expr: vipd_member_silence_seconds > 60
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has not heard {{ $labels.member }} for a minute."
+          summary: "{{ $labels.instance }} has had no contact with {{ $labels.member }} for a minute."
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdmembersilent
       - alert: VipdJustAQuorum
         expr: vipd_voters_reachable <= vipd_voters_needed
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: If cluster {{ $labels.cluster }} loses one more voter, nobody holds the addresses of group {{ $labels.group }}.
+          summary: If cluster {{ $labels.cluster }} loses one more voter, the VIPs of group {{ $labels.group }} go down.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdjustaquorum
       - alert: VipdWitnessAway
         expr: vipd_witness_silence_seconds > 120 or vipd_witness_lost == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} can't count on the witness: if another host is lost, nobody may hold the addresses."
+          summary: "{{ $labels.instance }} cannot use the witness: if another host fails, the VIPs may go down."
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdwitnessaway
       - alert: VipdGateNotArmed
         expr: vipd_gate_armed == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The gate of {{ $labels.instance }} is not armed, so that host can't hold.
+          summary: The gate of {{ $labels.instance }} is not armed, so that host cannot hold the VIPs.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdgatenotarmed
       - alert: VipdFault
         expr: vipd_state{state="FAULT"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is not fit to hold the addresses of group {{ $labels.group }}."
+          summary: "{{ $labels.instance }} is not eligible to hold the VIPs of group {{ $labels.group }}."
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdfault
       - alert: VipdLeaseLow
         expr: vipd_lease_lowest_seconds < 0.2 * vipd_detect_seconds
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} nearly loses the addresses again and again: its lease is renewed too late."
+          summary: "{{ $labels.instance }} keeps renewing its lease late, and may lose the VIPs."
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdleaselow
       - alert: VipdRelayNotReady
         expr: vipd_relay_ready == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} loses the packets that it should pass on to the holder."
+          summary: "{{ $labels.instance }} drops the packets that it should relay to the holder."
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdrelaynotready
       - alert: VipdHookFailed
         expr: vipd_hook_failed == 1 or increase(vipd_hook_failures_total[15m]) > 0
@@ -116,14 +116,14 @@ groups:
         expr: max by (job, cluster, group) (sum by (job, cluster, group, instance) (increase(vipd_holder_changes_total{cause=~"holder|loss"}[1h]))) > 2
         labels: {severity: warning}
         annotations:
-          summary: The addresses of group {{ $labels.group }} in cluster {{ $labels.cluster }} have moved more than twice in an hour, and neither an operator nor a scheduled event of the cloud was the reason.
+          summary: The VIPs of group {{ $labels.group }} in cluster {{ $labels.cluster }} have moved more than twice in an hour, not counting moves by operators and for scheduled cloud events.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdmovesoften
       - alert: VipdCertificateEnds
         expr: vipd_certificate_expiry_timestamp_seconds - time() < 60 * 24 * 3600
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The certificate of {{ $labels.instance }} was not renewed, and ends in {{ humanizeDuration $value }}.
+          summary: The certificate of {{ $labels.instance }} was not renewed, and expires in {{ humanizeDuration $value }}.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdcertificateends
       - alert: VipdVersionsDiffer
         expr: count by (job, cluster) (count by (job, cluster, version) (vipd_member_info)) > 1

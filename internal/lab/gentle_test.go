@@ -29,7 +29,7 @@ func TestTheGentleNotifyScriptStopsTheServiceAfterTheLastConnection(t *testing.T
 			called := filepath.Join(t.TempDir(), "called")
 			install(t, h, map[string]string{
 				"systemctl":        "#!/bin/sh\necho \"$@\" >" + called + "\n",
-				"notify-gently.sh": strings.Replace(deploy.NotifyGently, "PATIENCE=0.2 ", "PATIENCE=60 ", 1),
+				"notify-gently.sh": strings.Replace(deploy.NotifyGently, "DRAIN_TIME=0.2 ", "DRAIN_TIME=60 ", 1),
 			})
 			service := net.JoinHostPort(address, "80")
 			closeBoth := openConnection(t, h, service)
