@@ -142,8 +142,9 @@ func (h *Host) Reboot() error {
 	}
 	h.ns.leave()
 	// First unplug: a namespace and its links exist for a moment after the namespace has lost its
-	// name.
-	err := errors.Join(h.lab.wires.unplug(h.Name), run("ip", "netns", "del", h.ns.name))
+	// name. Orphaned TCP sockets would keep it for half a minute. Its removal holds the kernel's
+	// RTNL lock, which would then delay a bind in any lab.
+	err := errors.Join(h.lab.wires.unplug(h.Name), run("ss", "-N", h.ns.name, "--tcp", "--kill"), run("ip", "netns", "del", h.ns.name))
 	if err != nil {
 		return fmt.Errorf("reboot %s: %w", h.Name, err)
 	}
