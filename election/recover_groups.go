@@ -93,7 +93,7 @@ func (r *Recovery) rewriteLog(log *datadir.Store, self string, change func(*clus
 	address := raft.ServerAddress(r.cfg.Address.String())
 	only := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(self), Address: address}}}
 	_, wire := raft.NewInmemTransport(address)
-	reason := cluster.Intent{Term: term, Reason: "recovered without " + r.names(), Cause: cluster.ByOperator}
+	reason := cluster.Intent{Term: term, Reason: "recovered without " + r.names(), Cause: cluster.ByRecovery}
 	return raft.RecoverCluster(r.raftConfig(self), &recoveryMachine{cluster.NewMachine(nil), reason, change}, log, log, log, wire, only)
 }
 

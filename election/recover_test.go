@@ -70,6 +70,9 @@ func TestTheLastMemberGoesOnWithoutALostMajority(t *testing.T) {
 			h := last.node.Status().History
 			return h[len(h)-1].To == "vm3" && h[len(h)-1].Reason == "recovered without vm1, vm2"
 		})
+		if c := last.node.Status().History.Last(); c.Asked || c.Planned {
+			t.Errorf("the outage before the recovery counts as planned: %+v", c)
+		}
 
 		// A lost member comes back with its disk. It is no majority, and is refused.
 		hosts[0].start()

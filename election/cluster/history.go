@@ -111,6 +111,7 @@ const (
 	ByItself   Cause = ""         // the holder was unhealthy or ineligible, or was preempted
 	ByOperator Cause = "operator" // an operator requested it or stopped the holder
 	ByCloud    Cause = "cloud"    // the cloud is about to interrupt the holder
+	ByRecovery Cause = "recovery" // no switchover: the cluster was recovered from a loss of quorum
 )
 
 const (

@@ -190,7 +190,7 @@ func (s State) record(c Change, by *Holder) State {
 	}
 	for _, i := range s.Intents {
 		if i.Term == before && i.Term+1 == c.Term { // ignore intents of leaders that never held
-			c.Reason, c.Asked, c.Cloud, c.Planned = i.Reason, i.Cause == ByOperator, i.Cause == ByCloud, true
+			c.Reason, c.Asked, c.Cloud, c.Planned = i.Reason, i.Cause == ByOperator, i.Cause == ByCloud, i.Cause != ByRecovery
 		}
 	}
 	c = s.markDrill(c, before)
