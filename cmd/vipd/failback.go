@@ -1,0 +1,37 @@
+package main
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/vipd/vipd/control"
+)
+
+// warnOfFailback warns if preemption will undo a switchover to the member named to. The
+// switchover has succeeded, so a status that cannot be read is no error.
+func warnOfFailback(c *cobra.Command, daemon *control.Client, to string) {
+	s, err := daemon.Status(c.Context())
+	if err != nil {
+		return
+	}
+	if name := preemptor(s.Cluster, to); name != "" {
+		c.PrintErrln(control.Plain("warning: " + name + " has a higher priority than " + to + " and preempts, so it will take over the VIP"))
+		c.PrintErrln(control.Plain("hint: to prevent that, run `vipd pause` on " + name))
+	}
+}
+
+// preemptor returns the name of the member that would end up with the VIP by preempting holder, or "".
+func preemptor(c control.Cluster, holder string) (name string) {
+	at := slices.IndexFunc(c.Members, func(m control.Member) bool { return m.Name == holder })
+	if at < 0 || c.Frozen != nil {
+		return ""
+	}
+	highest := c.Members[at].Priority
+	for _, m := range c.Members {
+		if m.Preempt && m.Able && m.Healthy && m.Priority > highest {
+			name, highest = m.Name, m.Priority
+		}
+	}
+	return name
+}
