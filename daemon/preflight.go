@@ -149,6 +149,7 @@ func checkNotForeign(host interface{ Foreign() ([]string, error) }) error {
 
 const (
 	foreignText = "this host has the address already, and not from vipd"
-	foreignHint = "only vipd may bind it: take it out of the network configuration, and off the link; on Google Cloud, ip_forwarding = false" +
+	foreignHint = "only vipd may bind it: remove it from the network configuration and the interface; while migrating from keepalived," +
+		" this is expected on its master until you stop keepalived; on Google Cloud, ip_forwarding = false" +
 		" under [NetworkInterfaces] in /etc/default/instance_configs.cfg keeps the guest agent from adding local routes"
 )

@@ -53,7 +53,7 @@ func TestAContainerMayWhatTheUnitMay(t *testing.T) {
 func TestTheTemplateUnitsDifferOnlyInNames(t *testing.T) {
 	for unit, template := range map[string]string{"vipd.service": "vipd@.service", "vipd-close.service": "vipd-close@.service"} {
 		want := strings.NewReplacer(
-			"Description=Floating address agent", "Description=Floating address agent, instance %i",
+			"Description=Virtual IP failover daemon", "Description=Virtual IP failover daemon, instance %i",
 			"until vipd runs", "until vipd runs, instance %i",
 			"vipd-close.service", "vipd-close@%i.service",
 			"/etc/vipd/vipd.yaml", "/etc/vipd/%i.yaml",

@@ -8,7 +8,7 @@ section: net
 priority: optional
 maintainer: The vipd authors <vipd@users.noreply.github.com> # issues are read, mail is not
 description: |
-  Floating address agent
+  Virtual IP failover daemon
   Keeps a virtual IP (VIP) and its service on one of several hosts, and
   never on two. The hosts elect the holder with Raft.
   Runs keepalived's notify scripts unchanged.

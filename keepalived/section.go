@@ -38,7 +38,7 @@ func (s section) fill() error {
 		}
 		in.taken("%s", s.place)
 		for _, line := range in.all("advert_int", "down_timer_adverts") {
-			line.changed("detect: %s, where keepalived waited %s; the default is 500ms. Choose it before the hosts form a cluster",
+			line.changed("detect: %s, where keepalived waited %s; the default is 500ms. To change it later, run vipd detect",
 				config.FormatDuration(s.detect), config.FormatDuration(in.timeout()))
 		}
 	}

@@ -106,7 +106,7 @@ func recoveredText(name, cluster, unit, create string, others int) string {
 	return fmt.Sprintf(`%s is the only member of the new cluster %s
 now, here:                 systemctl start %s
 then, here:                %s --uses %d
-then, on each other host:  empty its data directory, start vipd, and run the printed command`, name, cluster, unit, create, others)
+then, on each other host:  empty its data directory, enable and start vipd, and run the printed command`, name, cluster, unit, create, others)
 }
 
 // storedStateText describes the member's state, and what an operator must consider
