@@ -14,12 +14,12 @@ import "strings"
 // Standard returns text with its fixed phrases in the terms of the manual.
 func Standard(text string) string { return replacer.Replace(text) }
 
-var replacer = strings.NewReplacer(phrases...)
+var replacer = strings.NewReplacer(phrases...) //nolint:gochecknoglobals // built once, never changed
 
 // phrases holds pairs of a fixed phrase and its display form. Of two phrases that
 // start alike, the longer must come first. Each has several words or its
 // punctuation, so that it does not match a name or a path.
-var phrases = []string{
+var phrases = []string{ //nolint:gochecknoglobals // a constant table
 	// VIPs
 	"hold the addresses", "hold the VIPs",
 	"holds the addresses", "holds the VIPs",
