@@ -3,12 +3,15 @@ package vip
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 	"math/bits"
 	"slices"
 
 	"github.com/cilium/ebpf"
 	"github.com/cilium/ebpf/asm"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/hint"
 )
 
 // The stack of the programs, as offsets from the frame pointer.
@@ -73,10 +76,16 @@ func needsClearing() bool {
 	return errors.Is(err, unix.EACCES)
 }
 
-// loadProgram loads code in the form that this kernel's verifier accepts.
+var errTooManyVIPs = errors.New("the group has more VIPs than fit into an eBPF program")
+
+// loadProgram loads code in the form that this kernel's verifier accepts. It refuses code that a
+// 16-bit jump cannot span, since the assembler would truncate the jump without an error.
 func loadProgram(name string, code asm.Instructions) (*ebpf.Program, error) {
 	if needsClearing() {
 		code = clearingFilled(code)
+	}
+	if code.Size()/asm.InstructionSize > math.MaxInt16 {
+		return nil, hint.Add(errTooManyVIPs, "split the VIPs into groups of at most 1,000")
 	}
 	return ebpf.NewProgram(programSpec(name, code))
 }
