@@ -37,12 +37,18 @@ func benchmarkPrograms(b *testing.B, cfg Config) {
 		b.Fatal(err)
 	}
 	defer g.discard()
+	empty, err := loadProgram("vipd_empty", exit(pass)) // shows the cost of calling and timing a program
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer empty.Close()
 	g.SetDeadline(Boottime() + time.Hour.Nanoseconds())
 	for _, c := range []struct {
 		name     string
 		program  *ebpf.Program
 		src, dst string
 	}{
+		{"empty/other4", empty, addrB, addrA},
 		{"gate/other4", g.pairs[0].programs[ingress], addrB, addrA},
 		{"gate/vip4", g.pairs[0].programs[ingress], addrB, float4},
 		{"gate/other6", g.pairs[0].programs[ingress], addrB6, addrA6},

@@ -140,6 +140,7 @@ func throughputTable(r *results) string {
 func programTable(r *results) string {
 	t := newTable("program and packet", "n", "ns with 1 IPv4 VIP", "ns with 1,000")
 	for _, p := range [][2]string{
+		{"empty/other4", "empty program, for comparison"},
 		{"gate/other4", "gate, other IPv4 traffic"},
 		{"gate/vip4", "gate, IPv4 VIP"},
 		{"gate/other6", "gate, other IPv6 traffic"},
