@@ -100,6 +100,9 @@ func (s Status) whyNotHeld() string {
 			reasons = append(reasons, m.Name+": "+m.Why)
 		}
 	}
+	if len(reasons) == 0 {
+		return "all members are witnesses"
+	}
 	return strings.Join(reasons, "; ")
 }
 

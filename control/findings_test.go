@@ -125,6 +125,13 @@ func TestFindings(t *testing.T) {
 			s.Holder, s.Node.State, s.Node.Witness, s.VIP.Bound, s.Cluster.Members[0].Witness = nil, StateBackup, true, false, true
 			s.Cluster.Members[1].Why, s.Cluster.Members[2].Why = "silent for longer than 500ms", "not able: no such link"
 		}, []string{"nobody is known to hold the addresses: vm2: silent for longer than 500ms; vm3: not able: no such link"}},
+		"a witness is the only member": {func(s *Status) {
+			s.Holder, s.Node.State, s.Node.Witness, s.VIP.Bound, s.Cluster.Members[0].Witness = nil, StateBackup, true, false, true
+			s.Cluster.Members = s.Cluster.Members[:1]
+		}, []string{
+			"nobody is known to hold the addresses: all members are witnesses",
+			"one voter: losing this host loses the addresses; join two more, or one and a witness",
+		}},
 		"another host starts the service": {func(s *Status) {
 			s.Holder, s.Node.State, s.VIP.Bound = &Holder{Name: "vm2", Starting: Millis(12 * time.Second)}, StateBackup, false
 		}, []string{"the notify script (MASTER) of vm2 still runs, so the service may not be up yet"}},
