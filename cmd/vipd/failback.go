@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -10,8 +11,8 @@ import (
 
 // warnOfFailback warns if preemption will undo a switchover to the member named to. The
 // switchover has succeeded, so a status that cannot be read is no error.
-func warnOfFailback(c *cobra.Command, daemon *control.Client, to string) {
-	s, err := daemon.Status(c.Context())
+func warnOfFailback(ctx context.Context, c *cobra.Command, daemon *control.Client, to string) {
+	s, err := daemon.Status(ctx)
 	if err != nil {
 		return
 	}

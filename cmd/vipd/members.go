@@ -141,7 +141,7 @@ scheduled: a new one replaces it.`,
 			if t.Cancel {
 				return o.show(c, moved, "no switchover is scheduled")
 			}
-			warnOfFailback(c, daemon, moved.To)
+			warnOfFailback(ctx, c, daemon, moved.To)
 			if !t.At.IsZero() {
 				return o.show(c, moved, scheduledText(moved, t.At, o.group))
 			}
