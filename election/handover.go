@@ -266,7 +266,7 @@ func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 	reason, _, _ = strings.Cut(reason, " (hint: ") // the hint would be stale in the history
 	reason = cluster.Brief(reason)
 	err := v.replicator.commitBriefly(cluster.Command{Intent: &cluster.Intent{Term: v.raft.CurrentTerm(), Reason: reason, Cause: cause}})
-	if err == nil || errors.Is(err, cluster.ErrNoLeader) {
+	if err == nil || errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 		return err
 	}
 	v.log.Warn("cannot record the reason for the switchover; continuing", zap.String("reason", reason), zap.Error(err))

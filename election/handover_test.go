@@ -2,6 +2,9 @@ package election
 
 import (
 	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/lease"
 )
@@ -20,5 +23,26 @@ func TestAHandOverOfAnEarlierTermGivesUpNothing(t *testing.T) {
 			t.Errorf("handed over: %v; it holds: %v", err, n.Lease().Held)
 		}
 		haltAll(t, hosts)
+	})
+}
+
+// Raft refuses log entries during a leadership transfer, which a preempting member may start at any time.
+func TestAJoinWaitsForALeadershipTransfer(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, hosts := form(t, 3, half)
+		fourth := newHost(t, w, 4, half)
+		fourth.start()
+		token := hosts[0].token()
+		leader, target := hosts[0].node, hosts[2].node
+		w.isolate(target.address.String(), true) // so that the transfer lasts until it times out
+		if err := leader.replicator.barrier(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		leader.raft.LeadershipTransferToServer(target.self, raft.ServerAddress(target.address.String()))
+		time.Sleep(time.Millisecond)
+		if _, err := fourth.node.Join(t.Context(), "10.11.12.4", token); err != nil {
+			t.Error(err)
+		}
+		haltAll(t, append(hosts, fourth))
 	})
 }

@@ -89,6 +89,9 @@ func (r *replicator) awaitFuture(ctx context.Context, f raft.Future) error {
 		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
 			return cluster.ErrNoLeader
 		}
+		if errors.Is(err, raft.ErrLeadershipTransferInProgress) { // nothing was appended, so callers may retry
+			return fmt.Errorf("%w: %w", cluster.ErrNoLeader, err)
+		}
 		return err
 	case <-ctx.Done():
 		return hint.New(fmt.Sprintf("not confirmed by a majority within %s", commitTimeout), "it may still take effect; `vipd status` shows which members are unreachable or unhealthy")
