@@ -146,7 +146,7 @@ func (n *Node) routes() *router {
 	apiDrilled.handle(r, func(ctx context.Context, d cluster.Drill) error {
 		return n.replicator.commit(ctx, cluster.Command{Drill: &d})
 	})
-	apiServers.handle(r, n.settledServers)
+	apiServers.handle(r, n.membership.settledServers)
 	apiUnstopped.handle(r, n.Holders.recordUnstopped)
 	apiReport.handle(r, n.membership.recordReport)
 	apiLead.handle(r, n.answerLead)

@@ -77,3 +77,22 @@ func TestPauseAndFreezeOfTheDefaultGroupLeaveRunningGroupsAlone(t *testing.T) {
 		}
 	})
 }
+
+// A cancelled removal may still be under way in a group. A group that became dormant then would lack that
+// member, and nothing would add it again.
+func TestAGroupDoesNotBecomeDormantDuringAChangeOfItsMembers(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := formGroups(t, 1, "db")
+		h := hosts[0]
+		defer h.stopAll()
+		dormant := func() bool { return h.node.Rests(h.node.Groups()[0]) }
+		_ = h.in("db").membership.change(t.Context(), func() error {
+			h.configure()
+			if time.Sleep(10 * time.Second); dormant() {
+				t.Error("the group is dormant")
+			}
+			return nil
+		})
+		await(t, "the group is dormant after the change", dormant)
+	})
+}

@@ -52,16 +52,24 @@ func (r *roster) leaderConfirms(ctx context.Context, group *raftGroup) bool {
 }
 
 // settledServers returns the configuration of the group once it is committed and the reachable hosts have it. It
-// runs on the leader.
-func (m *raftGroup) settledServers(context.Context, none) ([]raft.Server, error) {
-	servers, last := m.view.Configuration().Servers, m.raft.LastIndex()
-	lags := func(id raft.ServerID) bool {
-		return !lease.IsStored(id) && m.reachable(id) && m.guard.Matched(id) < last
-	}
-	if m.raft.CommitIndex() < last || slices.ContainsFunc(m.candidates(), lags) {
-		return nil, errors.New("the members of the group do not have its whole log yet")
-	}
-	return servers, nil
+// runs on the group's leader. It waits for a change in progress, and fails while this host knows of a removal: the
+// group may carry out one that the cluster has already cancelled.
+func (r *membership) settledServers(ctx context.Context, _ none) (servers []raft.Server, err error) {
+	err = r.change(ctx, func() error {
+		if r.host.cluster.machine.State().Leaving != "" {
+			return errors.New("a member is being removed")
+		}
+		last := r.raft.LastIndex()
+		lags := func(id raft.ServerID) bool {
+			return !lease.IsStored(id) && r.reachable(id) && r.guard.Matched(id) < last
+		}
+		if r.raft.CommitIndex() < last || slices.ContainsFunc(r.candidates(), lags) {
+			return errors.New("the members of the group do not have its whole log yet")
+		}
+		servers = r.view.Configuration().Servers
+		return nil
+	})
+	return servers, err
 }
 
 // votesAreChanging reports whether a member is yet to get its vote, or a witness to lose it. The second of two
