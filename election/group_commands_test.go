@@ -88,11 +88,37 @@ func TestAGroupDoesNotBecomeDormantDuringAChangeOfItsMembers(t *testing.T) {
 		dormant := func() bool { return h.node.Rests(h.node.Groups()[0]) }
 		_ = h.in("db").membership.change(t.Context(), func() error {
 			h.configure()
-			if time.Sleep(10 * time.Second); dormant() {
+			if time.Sleep(30 * time.Second); dormant() {
 				t.Error("the group is dormant")
 			}
 			return nil
 		})
 		await(t, "the group is dormant after the change", dormant)
+	})
+}
+
+// A dormant group replicates nothing. A host that had missed a change of its members might be unable to wake it.
+func TestAGroupDoesNotBecomeDormantWhileAHostLacksItsLog(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := formGroups(t, 3, "db")
+		defer func() {
+			for _, h := range hosts {
+				h.stopAll()
+			}
+		}()
+		dormant := func() bool { return hosts[0].node.Rests(hosts[0].node.Groups()[0]) }
+		hosts[2].end()
+		hosts[2].ended.Wait()
+		if err := awaitHolderOf(t, "db", hosts[:2]).in("db").replicator.barrier(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		for _, h := range hosts {
+			h.configure()
+		}
+		if time.Sleep(30 * time.Second); dormant() {
+			t.Error("the group is dormant")
+		}
+		hosts[2] = takePart(hosts[2].host)
+		await(t, "the group is dormant once the host has caught up", dormant)
 	})
 }

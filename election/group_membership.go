@@ -51,8 +51,10 @@ func (r *roster) leaderConfirms(ctx context.Context, group *raftGroup) bool {
 	return err == nil && sameServers(r.view.Configuration().Servers, servers)
 }
 
-// settledServers returns the configuration of the group once it is committed and the reachable hosts have it. It
-// runs on the group's leader. It waits for a change in progress, and fails while this host knows of a removal: the
+// settledServers returns the configuration of the group once it is committed and all voting hosts have it: an absent
+// one could not catch up with a dormant group, and might be unable to wake it.
+//
+// It runs on the group's leader. It waits for a change in progress, and fails while this host knows of a removal: the
 // group may carry out one that the cluster has already cancelled.
 func (r *membership) settledServers(ctx context.Context, _ none) (servers []raft.Server, err error) {
 	err = r.change(ctx, func() error {
@@ -60,9 +62,7 @@ func (r *membership) settledServers(ctx context.Context, _ none) (servers []raft
 			return errors.New("a member is being removed")
 		}
 		last := r.raft.LastIndex()
-		lags := func(id raft.ServerID) bool {
-			return !lease.IsStored(id) && r.reachable(id) && r.guard.Matched(id) < last
-		}
+		lags := func(id raft.ServerID) bool { return !lease.IsStored(id) && r.guard.Matched(id) < last }
 		if r.raft.CommitIndex() < last || slices.ContainsFunc(r.candidates(), lags) {
 			return errors.New("the members of the group do not have its whole log yet")
 		}
