@@ -169,7 +169,7 @@ func (w *world) anyWarning() string {
 	defer cancel()
 	for _, h := range w.hosts {
 		d := h.session()
-		if d == nil {
+		if d == nil || w.isStopping(d) {
 			return h.name + " does not run"
 		}
 		s, err := d.operators.Status(ctx)
@@ -178,6 +178,12 @@ func (w *world) anyWarning() string {
 		}
 	}
 	return ""
+}
+
+func (w *world) isStopping(d *vipd) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return d.stopping
 }
 
 // outage takes one host of a healthy cluster down, before or during a change of the groups. The other hosts
