@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 )
 
@@ -191,6 +192,27 @@ func TestTheNodeOfAGroupManagesTheWitnessOfTheCluster(t *testing.T) {
 		}
 		if err := web.Witness.Add(t.Context(), "memory://store"); err != nil {
 			t.Errorf("add: %v", err)
+		}
+	})
+}
+
+// After a restart, a host knows the cluster's state only from its snapshot, which may show a removal that was
+// cancelled long ago.
+func TestAGroupKeepsAMemberThatItsQuorumNeeds(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, _, hosts := formWitnessed(t, "db")
+		h := hosts[0]
+		defer h.stopAll()
+		hosts[1].crash()
+		time.Sleep(10 * time.Second)
+		awaitHolderOf(t, "db", hosts[:1])
+		err := h.node.membership.change(t.Context(), func() error { // keeps the leader from cancelling the removal
+			err := h.node.replicator.commit(t.Context(), cluster.Command{Leaving: new(h.node.Witness.Status().ID)})
+			time.Sleep(5 * time.Second)
+			return err
+		})
+		if err != nil || !h.holds("db") || h.voters("db") != 3 {
+			t.Errorf("%v; holds: %t, with %d voters", err, h.holds("db"), h.voters("db"))
 		}
 	})
 }

@@ -84,8 +84,14 @@ func (r *namedGroup) syncMembersLoop(ctx context.Context) {
 // time. It goes by the cluster's committed state, in which a member is recorded
 // after the step that added it, and recorded as removed after the step that
 // removed it. A leader that is about to be removed steps down.
+//
+// That state may be stale, and show a removal that has been cancelled: after a restart it is
+// that of the last snapshot. So a removal waits for a leader of the cluster, and never costs the quorum.
 func (r *namedGroup) syncMembers(ctx context.Context) error {
 	st := r.cluster.machine.State()
+	if st.Leaving != "" && r.cluster.leader() == "" {
+		return cluster.ErrNoLeader
+	}
 	if st.Leaving == string(r.self) {
 		r.protocol.Abdicate(r.raft.CurrentTerm())
 		return nil
@@ -95,6 +101,9 @@ func (r *namedGroup) syncMembers(ctx context.Context) error {
 			continue
 		}
 		if err := r.ensureRecord(ctx, s.ID); err != nil { // see [raftGroup.knows]
+			return err
+		}
+		if err := r.checkQuorumWithout(s.ID, string(s.Address)); err != nil {
 			return err
 		}
 		if err := r.drop(ctx, s.ID); err != nil {

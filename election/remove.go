@@ -96,12 +96,17 @@ func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
 	if g := r.ledBy(s.ID); g != nil && !g.isWitness(s.ID) { // a witness only leads where nobody can hold, and steps down, see [namedGroup.syncMembers]
 		return s, m, hint.New(m.Name+" leads group "+g.group.Name+" now", "run `vipd transfer -g "+g.group.Name+"` first, or `vipd leave` on it")
 	}
-	alone := r.reachable(s.ID) && r.redundantWitness(s.ID) != "" // the remaining host is a quorum on its own, see [membership.drop]
-	if rest := r.quorumWithout(s.ID); rest.reachable < rest.needed && !alone {
-		return s, m, hint.New(fmt.Sprintf("without %s only %d of the remaining members can be reached, and %d are needed", m.Name, rest.reachable, rest.needed),
+	return s, m, r.checkQuorumWithout(s.ID, m.Name)
+}
+
+// checkQuorumWithout returns an error if removing a member would leave too few reachable voters.
+func (r *membership) checkQuorumWithout(id raft.ServerID, name string) error {
+	alone := r.reachable(id) && r.redundantWitness(id) != "" // the remaining host is a quorum on its own, see [membership.drop]
+	if rest := r.quorumWithout(id); rest.reachable < rest.needed && !alone {
+		return hint.New(fmt.Sprintf("without %s only %d of the remaining members can be reached, and %d are needed", name, rest.reachable, rest.needed),
 			"bring back the members that are down, or remove those first")
 	}
-	return s, m, nil
+	return nil
 }
 
 // removeServer removes s from the Raft configuration and the replicated state,
