@@ -250,7 +250,7 @@ func TestInitAsksTheNetworkForTheAddressesOfAllGroups(t *testing.T) {
 		h.neighbour.Store(new(netip.MustParseAddr(inside)))
 		h.boot()
 		time.Sleep(time.Second)
-		if _, err := w.daemonOf(h).operators.Init(t.Context(), control.Founding{}); err == nil || !strings.Contains(err.Error(), inside) {
+		if _, err := h.session().operators.Init(t.Context(), control.Founding{}); err == nil || !strings.Contains(err.Error(), inside) {
 			t.Errorf("init says %v", err)
 		}
 	})
