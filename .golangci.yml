@@ -1,5 +1,5 @@
 # golangci-lint v2: https://golangci-lint.run/docs/configuration/. A finding is fixed or, where it is wrong, silenced on its
-# line with the linter's name and the reason. Which package may import which is stated in internal/rules.
+# line with the linter's name and the reason. Which package may import which is stated in internal/test/rules.
 version: "2"
 
 run:
@@ -75,10 +75,10 @@ linters:
     presets: [std-error-handling] # an error of Close and its like; where it matters (written files) fsync tells it
     rules:
       # Starting programs without a context, and tables at the top, are usual there.
-      - path: (_test\.go|^internal/(acceptance|attack|bench|caroots|chaos|compat|demo|kernels|lab|model|mutate|remains|rules|simulate|testkit)/)
+      - path: (_test\.go|^internal/test/)
         linters: [contextcheck, errcheck, gochecknoglobals, noctx, unparam]
       # What is not in the program: its files are for everybody to read, and its chance has to be repeatable.
-      - path: (_test\.go|^internal/(acceptance|attack|bench|caroots|chaos|compat|demo|kernels|lab|model|mutate|remains|rules|simulate|testkit)/)
+      - path: (_test\.go|^internal/test/)
         linters: [gosec]
       # The switches that only the simulator's mutants are built with.
       - path: /mutants\.go$

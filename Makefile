@@ -97,25 +97,25 @@ reproduce: ## check that the packages, image and SBOM are reproducible; as root,
 	tools/reproduce '$(VERSION)' '$(SOURCE_DATE)'
 
 demo: root deps-demo build ## as root: show failovers with three hosts, a load balancer and Apache in network namespaces
-	$(GO) run ./internal/demo -vipd $(CURDIR)/bin/vipd
+	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd
 
 takeover: root deps-bench build ## as root: migrate three hosts from keepalived to vipd, and show the effect on clients
-	$(GO) run ./internal/demo -vipd $(CURDIR)/bin/vipd -takeover
+	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd -takeover
 
 # `go test ./...` runs the unit tests, as any user.
 test: root deps-test ## as root: unit tests under the race detector, integration tests with real packets, and a check for leftovers
-	@code=0; $(GO) run ./internal/remains tools/test || code=$$?; $(call give_back,dist); exit $$code
+	@code=0; $(GO) run ./internal/test/remains tools/test || code=$$?; $(call give_back,dist); exit $$code
 
 race: root deps-test ## as root: "make test" with the race detector on everything
-	@code=0; $(GO) run ./internal/remains tools/test race || code=$$?; $(call give_back,dist); exit $$code
+	@code=0; $(GO) run ./internal/test/remains tools/test race || code=$$?; $(call give_back,dist); exit $$code
 
 verify: root deps ## as root: the slow checks, before a release and after a change to the safety code
-	$(GO) test -tags model ./internal/model -count=1
-	$(GO) test -tags browser ./control/page ./internal/chaos -count=1 -run 'Page'
-	$(GO) run ./internal/remains $(GO) test -tags integration,stores -p 1 -count=1 ./store/server ./internal/lab \
+	$(GO) test -tags model ./internal/test/model -count=1
+	$(GO) test -tags browser ./control/page ./internal/test/chaos -count=1 -run 'Page'
+	$(GO) run ./internal/test/remains $(GO) test -tags integration,stores -p 1 -count=1 ./store/server ./internal/test/lab \
 		-run '^Test(AHundredClustersFitIntoLittleMemory|ARestartIsShort|TwoHostsWithAWitnessOnAServer)$$'
-	$(GO) run ./internal/remains $(GO) test -tags integration -parallel 4 -count=1 ./internal/lab -run '^TestScenarios$$' -args -all-cells
-	$(GO) run ./internal/remains $(GO) test -tags integration -count=1 -timeout 30m -parallel 10 ./keepalived/internal/oracle -args -runs 200
+	$(GO) run ./internal/test/remains $(GO) test -tags integration -parallel 4 -count=1 ./internal/test/lab -run '^TestScenarios$$' -args -all-cells
+	$(GO) run ./internal/test/remains $(GO) test -tags integration -count=1 -timeout 30m -parallel 10 ./keepalived/internal/oracle -args -runs 200
 	for target in model mutants simulate steady race upgrade recipes kernels reproduce acceptance; do $(MAKE) $$target; done
 
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
@@ -123,17 +123,17 @@ HOURS ?= $(if $(SEEDS),0,100)
 SEED  ?=
 SEEDS ?=
 simulate: ## simulate clusters under random faults in virtual time; HOURS=… SEED=… PROFILE=…
-	$(GO) test ./internal/simulate -count=1 -timeout 0 -run '^TestSimulate$$' -v -args -rule '$(PROFILE)' -hours $(HOURS) -seed $(or $(SEED),1) $(if $(SEEDS),-seeds $(SEEDS))
+	$(GO) test ./internal/test/simulate -count=1 -timeout 0 -run '^TestSimulate$$' -v -args -rule '$(PROFILE)' -hours $(HOURS) -seed $(or $(SEED),1) $(if $(SEEDS),-seeds $(SEEDS))
 
 steady: HOURS = 24
 steady: ## check that simulated 5 % packet loss and CPU starvation cause no failover; HOURS=…
-	$(GO) test ./internal/simulate -count=1 -timeout 0 -run '^TestSteady$$' -v -args -hours $(HOURS) -seed $(or $(SEED),1)
+	$(GO) test ./internal/test/simulate -count=1 -timeout 0 -run '^TestSteady$$' -v -args -hours $(HOURS) -seed $(or $(SEED),1)
 
 mutate: root deps-test ## as root: mutation tests of the safety code
-	$(GO) run ./internal/mutate
+	$(GO) run ./internal/test/mutate
 
 mutants: mutate ## as root: "make mutate", and check that the simulator detects each removed safety rule
-	$(GO) test -tags mutants ./internal/simulate -count=1 -timeout 60m -run '^TestMutants' -v
+	$(GO) test -tags mutants ./internal/test/simulate -count=1 -timeout 60m -run '^TestMutants' -v
 
 # Some fuzz targets open netlink sockets and files owned by root; none changes anything on this host.
 FUZZTIME ?= 10m
@@ -142,7 +142,7 @@ fuzz: ## fuzz each parser of external input for 10m, and save failures as test c
 	@tools/fuzz '$(FUZZTIME)' '$(FUZZ)'
 
 bench: root deps-bench build ## as root: measure vipd and keepalived for about 20 minutes, and update the docs
-	@code=0; $(GO) run ./internal/bench -vipd $(CURDIR)/bin/vipd || code=$$?; $(call give_back,dist docs); exit $$code
+	@code=0; $(GO) run ./internal/test/bench -vipd $(CURDIR)/bin/vipd || code=$$?; $(call give_back,dist docs); exit $$code
 
 # SEED determines the faults. Without it, a random seed is chosen and printed.
 MINUTES ?= 2
@@ -150,37 +150,37 @@ HOSTS   ?= 3
 
 chaos: root deps-demo build ## as root: inject random, overlapping faults, with a report in dist/; SEED=… MINUTES=… HOSTS=…
 	@code=0; seed=$(SEED); : "$${seed:=$$(od -An -N3 -tu4 /dev/urandom | tr -d ' ')}"; \
-	$(GO) run ./internal/chaos -vipd $(CURDIR)/bin/vipd -version '$(VERSION)' -seed "$$seed" -minutes $(MINUTES) -hosts $(HOSTS) || code=$$?; \
+	$(GO) run ./internal/test/chaos -vipd $(CURDIR)/bin/vipd -version '$(VERSION)' -seed "$$seed" -minutes $(MINUTES) -hosts $(HOSTS) || code=$$?; \
 	$(call give_back,dist); exit $$code
 
 SECONDS ?= 5
 ONLY    ?=
 attack: root deps-demo build ## as root: run network attacks against a three-host test cluster, and report their effect; SECONDS=… ONLY=NAME,…
-	$(GO) run ./internal/attack -vipd $(CURDIR)/bin/vipd -seconds $(SECONDS) -only '$(ONLY)'
+	$(GO) run ./internal/test/attack -vipd $(CURDIR)/bin/vipd -seconds $(SECONDS) -only '$(ONLY)'
 
 # Not part of "make test": it builds the releases from the git history, which an archive of the source does not have, and
 # keeps them in ~/.cache/vipd-releases. FROM selects one release, or names another commit.
 FROM ?=
 upgrade: root deps ## as root: rolling upgrade from each release, with switchovers between versions and a downgrade of one host; FROM=…
-	FROM='$(FROM)' $(GO) test -tags integration,upgrade ./internal/lab -count=1 -parallel 8 -timeout 20m -run '^TestRollingUpgrade$$' -v
+	FROM='$(FROM)' $(GO) test -tags integration,upgrade ./internal/test/lab -count=1 -parallel 8 -timeout 20m -run '^TestRollingUpgrade$$' -v
 
 recipes: root deps-recipes ## as root: docs/recipes.md against HAProxy, Patroni, nftables and BIRD, with the outages that clients see
-	$(GO) run ./internal/remains $(GO) test -tags integration,stores ./internal/lab -count=1 -timeout 20m -run '^TestRecipe' -v
+	$(GO) run ./internal/test/remains $(GO) test -tags integration,stores ./internal/test/lab -count=1 -timeout 20m -run '^TestRecipe' -v
 
 fixtures: root deps ## as root: record the data that the release FROM=… stores, for the tests that open it
-	FROM='$(FROM)' $(GO) test -tags integration,upgrade,record ./internal/lab -count=1 -timeout 20m -run '^TestRecordFixture$$' -v
-	@$(call give_back,internal/compat/testdata)
+	FROM='$(FROM)' $(GO) test -tags integration,upgrade,record ./internal/test/lab -count=1 -timeout 20m -run '^TestRecordFixture$$' -v
+	@$(call give_back,internal/test/compat/testdata)
 
 # The kernels are kept in ~/.cache/vipd-kernels. RUN narrows the tests in the guest, as go test -run does.
 KERNELS ?= 5.10 6.1 6.12
 kernels: root deps-kernels ## as root: gate, relay and failover on Debian's kernels under QEMU; KERNELS='5.10 6.1 6.12' RUN=…
-	$(GO) run ./internal/remains tools/kernels $(KERNELS)
+	$(GO) run ./internal/test/remains tools/kernels $(KERNELS)
 
 # Not part of "make test": it takes minutes, and builds a Debian root file system in ~/.cache/vipd-acceptance the first time.
 # ANSIBLE names a conda environment with another ansible-core than Debian's, such as those that "make templates" leaves.
 ANSIBLE ?=
 acceptance: root deps-acceptance package ## as root: install, use, upgrade and purge the package on three booted Debian hosts, following the docs
-	$(GO) run ./internal/remains $(GO) run ./internal/acceptance -ansible '$(ANSIBLE)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
+	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -ansible '$(ANSIBLE)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
 # Not part of "make test": it installs servers from npm, conda-forge and the Go module proxy.
 stores: ## test the object store clients against third-party servers in a temporary directory; needs npm and micromamba
@@ -198,7 +198,7 @@ model: ## model-check the lease protocol with spin, with and without each rule; 
 
 # The build tags are listed in .golangci.yml. The tag "mutants" replaces files, so its packages are checked with and without it.
 TAGS    := $(shell sed -n 's/^  build-tags: \[\(.*\)\]/\1/p' .golangci.yml | tr -d ' ')
-MUTATED := ./daemon ./election ./election/lease ./election/witness ./internal/simulate
+MUTATED := ./daemon ./election ./election/lease ./election/witness ./internal/test/simulate
 
 check: ## static checks: formatting, vet, lint, API compatibility, vulnerabilities
 	@echo '== gofumpt'; files=$$($(TOOL) gofumpt -l .); test -z "$$files" || { echo "$$files: not formatted, run: $(TOOL) gofumpt -w ."; exit 1; }
@@ -207,7 +207,7 @@ check: ## static checks: formatting, vet, lint, API compatibility, vulnerabiliti
 	@echo '== exported API'; tools/apicheck b6810c4
 	@echo '== govulncheck'; tools/vulncheck $(TOOL) govulncheck ./...
 	@echo '== go mod tidy'; $(GO) mod tidy -diff && $(GO) -C tools mod tidy -diff
-	@echo '== rules of the house, units'; $(GO) test -count=1 ./internal/rules ./deploy
+	@echo '== rules of the house, units'; $(GO) test -count=1 ./internal/test/rules ./deploy
 	@tools/evidence age
 
 deps: ## as root: install the dependencies of all targets; each target also installs its own

@@ -12,7 +12,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // scenario plays a file. A line that begins with "> " is an event; the lines below are the actions

@@ -15,7 +15,7 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/program"
 	"github.com/vipd/vipd/trust"
 	"github.com/vipd/vipd/vip"

@@ -47,7 +47,7 @@ func serve(t *testing.T, d control.Daemon, log *zap.Logger) *control.Client {
 	return control.NewClient(path, "vipd")
 }
 
-// The socket must carry each call, answer and error unchanged. internal/simulate checks the contract against the real daemon.
+// The socket must carry each call, answer and error unchanged. internal/test/simulate checks the contract against the real daemon.
 func TestADaemonKeepsItsPromisesDirectlyAndThroughTheSocket(t *testing.T) {
 	t.Run("directly", func(t *testing.T) {
 		keepsItsPromises(t, func(h *controltest.Host) control.Daemon { return h })

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // `make recipes` runs the recipes against the real programs.

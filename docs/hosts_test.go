@@ -18,8 +18,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"go.yaml.in/yaml/v4"
 
-	"github.com/vipd/vipd/internal/lab"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/lab"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // elsewhere are the programs that do nothing on the hosts of this test, and why. All else in the

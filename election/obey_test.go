@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// The tests of this file do what hints say. internal/rules has the list of all hints, with the test
+// The tests of this file do what hints say. internal/test/rules has the list of all hints, with the test
 // that obeys each hint.
 
 // wants fails unless err and its hint have all of these texts.

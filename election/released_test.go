@@ -17,7 +17,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/compat"
+	"github.com/vipd/vipd/internal/test/compat"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/store/storetest"
 	"github.com/vipd/vipd/trust"

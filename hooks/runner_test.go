@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/program"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/keepalived/internal/syntax"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 func TestLossOfCarrierIsSeenUnlessIgnored(t *testing.T) {

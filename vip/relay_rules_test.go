@@ -11,10 +11,10 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
-// The simulator leaves out each rule of the relay (internal/simulate/relay.go). These are the rules
+// The simulator leaves out each rule of the relay (internal/test/simulate/relay.go). These are the rules
 // that relay_test.go does not show with real packets.
 func TestTheProgramsKeepTheRulesOfTheRelay(t *testing.T) {
 	e := newEntrances(t, true)

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // FuzzTexts prints answers of a daemon, which contain texts from other hosts. No text may reach the

@@ -25,7 +25,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/trust"
 	"github.com/vipd/vipd/vip"
 )

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // Every secret in this test contains the marker.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/controltest"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // asVipd in the environment makes this program vipd.

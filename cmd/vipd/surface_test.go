@@ -9,7 +9,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/doctor"
 	"github.com/vipd/vipd/control/explain"
-	"github.com/vipd/vipd/internal/compat/surface"
+	"github.com/vipd/vipd/internal/test/compat/surface"
 	"github.com/vipd/vipd/keepalived"
 	"github.com/vipd/vipd/store/server"
 )

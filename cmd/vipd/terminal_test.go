@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // newTerminal returns both ends of a terminal of 80 × 10 characters (pty(7)): what the user sees and

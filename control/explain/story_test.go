@@ -12,10 +12,10 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/events"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
-// The incidents are recorded from real daemons: see TestRecordIncidents in internal/lab.
+// The incidents are recorded from real daemons: see TestRecordIncidents in internal/test/lab.
 func TestWhatIsToldOfRecordedIncidents(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.json")
 	if err != nil || len(files) < 9 {

@@ -20,7 +20,7 @@ import (
 
 	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // The tests of this file build what a loss of power can leave of raft.db. bbolt writes a change in

@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // localLayer connects the hosts of this machine.

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/internal/compat"
+	"github.com/vipd/vipd/internal/test/compat"
 	"github.com/vipd/vipd/store/storetest"
 )
 

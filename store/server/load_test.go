@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/store/server"
 )

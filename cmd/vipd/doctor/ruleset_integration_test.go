@@ -5,7 +5,7 @@ package doctor
 import (
 	"testing"
 
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // TestOnlyACertainlyClosedPortCountsAsClosed gives each ruleset to the kernel, and reads it back. A

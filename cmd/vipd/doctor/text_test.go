@@ -6,7 +6,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // The texts of other hosts may not reach the terminal as commands. A remedy stays in one line.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control/explain"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 func TestAnIncidentIsToldOnATerminal(t *testing.T) {

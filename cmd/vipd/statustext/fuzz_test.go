@@ -9,7 +9,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 // FuzzText prints a status as a daemon may answer. No text may reach the terminal as a command, and

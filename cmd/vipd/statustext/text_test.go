@@ -12,7 +12,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 const ms = control.Millis(time.Millisecond)

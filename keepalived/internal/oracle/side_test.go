@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/vipd/vipd/internal/lab"
+	"github.com/vipd/vipd/internal/test/lab"
 )
 
 var (

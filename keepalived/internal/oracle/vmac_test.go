@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/internal/testkit"
+	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/keepalived"
 )
 

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/vipd/vipd/internal/test/lab"
+)
+
+func main() { lab.Main(program) }
+
+// program is a [lab.Program].
+func program(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	f := flag.NewFlagSet("acceptance", flag.ContinueOnError)
+	f.SetOutput(stderr)
+	home, _ := os.UserCacheDir() // "" is the working directory
+	first := f.String("package", "", "the .deb to install")
+	cache := f.String("cache", filepath.Join(home, "vipd-acceptance"), "the directory in which the Debian of the hosts is kept")
+	ansible := f.String("ansible", "", "the absolute path of a conda environment with ansible-core, to use instead of Debian's")
+	if f.Parse(args) != nil {
+		return 2 // f has said why
+	}
+	if err := accept(ctx, *first, *cache, *ansible, stdout, stderr); err != nil {
+		lab.Complain(stderr, "acceptance", err)
+		return 1
+	}
+	return 0
+}
+
+// accept boots the hosts and does all steps.
+func accept(ctx context.Context, first, cache, ansible string, stdout, stderr io.Writer) error {
+	root, err := debian(ctx, cache, stdout)
+	if err != nil {
+		return err
+	}
+	files, err := files(ctx, first)
+	if err != nil {
+		return err
+	}
+	s, err := openSite(root, files)
+	if err != nil {
+		return err
+	}
+	s.otherAnsible = ansible
+	var failed []string
+	for _, step := range steps {
+		if err := s.take(ctx, step, stdout); err != nil {
+			fmt.Fprintf(stderr, "%s: %v\n", step.title, err)
+			s.journals(stderr)
+			failed = append(failed, step.title)
+			s.switchOn(ctx)
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	if len(failed) > 0 {
+		err = fmt.Errorf("failed: %s", strings.Join(failed, "; "))
+	}
+	return errors.Join(err, context.Cause(ctx), s.prober.Stop(), s.Close())
+}
+
+// step is something that operators do. Afterwards one host must hold the address.
+type step struct {
+	title string
+	do    func(*site, context.Context) error
+}
+
+var steps = []step{
+	{"boot", (*site).up},
+	{"install with apt", (*site).install},
+	{"configure, as the tutorial says", (*site).configure},
+	{"form the cluster", (*site).form},
+	{"take a host away", (*site).crash},
+	{"transfer, pause, reload, watch", (*site).work},
+	{"ask as a user; journal, report", (*site).look},
+	{"reboot of the holder", (*site).reboot},
+	{"stop and start", (*site).stop},
+	{"restart", (*site).restart},
+	{"kill -9", (*site).kill},
+	{"kill -9 Apache; systemd restarts it", (*site).killApache},
+	{"kill -9 Apache; it stays dead", (*site).killApacheForGood},
+	{"freeze, until the watchdog", (*site).freeze},
+	{"all hosts off and on, in each order", (*site).allOff},
+	{"upgrade while serving", (*site).upgrade},
+	{"purge", (*site).purge},
+	{"install again, as README says", (*site).again},
+	{"purge again", (*site).purge},
+	{"new machines with cloud-init", (*site).cloudInit},
+	{"purge once more", (*site).purge},
+	{"install with Ansible", (*site).ansible},
+	{"upgrade with Ansible", (*site).ansibleUpgrade},
+}
+
+// take does a step, and says how long it took and what clients could notice.
+func (s *site) take(ctx context.Context, step step, stdout io.Writer) error {
+	began, from := time.Now(), s.prober.Now()
+	fmt.Fprintf(stdout, "%-38s", step.title)
+	s.remark = ""
+	err := step.do(s, ctx)
+	seen := s.prober.Timeline(from)
+	fmt.Fprintf(stdout, "%4.0f s   no answer for at most %s, two answers for %s\n",
+		time.Since(began).Seconds(), lab.Millis(seen.Longest()), lab.Millis(seen.Overlap()))
+	if s.remark != "" {
+		fmt.Fprintf(stdout, "  %s\n", s.remark)
+	}
+	if two := seen.Overlap(); err == nil && two > 0 {
+		err = fmt.Errorf("two hosts answered for %v", two)
+	}
+	return err
+}

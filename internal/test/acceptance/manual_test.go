@@ -1,0 +1,60 @@
+package main
+
+import "testing"
+
+// The hosts boot only in `make acceptance`, which is not part of the tests. Whoever changes a heading
+// or a block that the steps follow must learn of it before.
+func TestTheDocumentsHaveWhatTheStepsType(t *testing.T) {
+	tests := []struct {
+		file, heading string
+		number        int
+		typed         string // the first command with a prompt; "" in a block without prompts
+	}{
+		{"docs/tutorial.md", "1. Install", 2, ""},
+		{"docs/tutorial.md", "2. Configure", 1, ""},
+		{"docs/tutorial.md", "3. Check the file", 1, "vipd check"},
+		{"docs/tutorial.md", "3. Check the file", 2, ""},
+		{"docs/tutorial.md", "4. Form the cluster", 1, "vipd init"},
+		{"docs/tutorial.md", "5. See it work", 1, "curl http://10.11.12.20/"},
+		{"docs/tutorial.md", "5. See it work", 2, "vipd status | head -7"},
+		{"docs/tutorial.md", "7. Switch over", 1, "vipd transfer vm1"},
+		{"docs/tutorial.md", "7. Switch over", 2, "vipd pause vm2"},
+		{"docs/tutorial.md", "8. Reload the configuration", 1, "vipd reload"},
+		{"docs/tutorial.md", "9. Monitor", 1, "curl --silent http://10.11.12.4:7610/metrics | grep '^vipd_holder{'"},
+		{"README.md", "Form a cluster", 1, ""},
+		{"README.md", "Form a cluster", 2, ""},
+		{"README.md", "Form a cluster", 3, "vipd init"},
+	}
+	for _, test := range tests {
+		m, err := openManual("../../../" + test.file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		block, err := m.block(test.heading, test.number)
+		if err != nil {
+			t.Error(err)
+			continue
+		}
+		typed := ""
+		if all := session(block); len(all) > 0 {
+			typed = all[0].command
+		}
+		if typed != test.typed {
+			t.Errorf("%s, %s, block %d: %q is typed first, want %q", test.file, test.heading, test.number, typed, test.typed)
+		}
+	}
+}
+
+func TestOutputsAreAlikeButForWhatDiffersEachTime(t *testing.T) {
+	const shown = "vm1  10.11.12.4:7600  holder  100  well  41 ms ago  b2d94e2\n3 voters reachable; cluster ff3b17715efe7f02\n"
+	tests := map[string]bool{
+		"vm1 10.11.12.4:7600 holder 100 well 3.2 s ago v1.2.3\n3 voters reachable; cluster 0123456789abcdef":  true,
+		"vm1 10.11.12.4:7600 voter 100 well 41 ms ago b2d94e2\n3 voters reachable; cluster ff3b17715efe7f02":  false,
+		"vm1 10.11.12.4:7600 holder 100 well 41 ms ago b2d94e2\n2 voters reachable; cluster ff3b17715efe7f02": false,
+	}
+	for printed, want := range tests {
+		if got := alike(printed, shown); got != want {
+			t.Errorf("alike(%q) = %t, want %t", printed, got, want)
+		}
+	}
+}

@@ -1,0 +1,209 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"time"
+
+	"github.com/vipd/vipd/internal/test/lab"
+)
+
+// crash takes the power from the holder, and gives it back.
+func (s *site) crash(ctx context.Context) error {
+	return s.loses(ctx, func(holder *lab.System) error { return holder.Host.Crash() }, s.powerOn)
+}
+
+// reboot types reboot on the holder.
+func (s *site) reboot(ctx context.Context) error {
+	err := s.loses(ctx, func(holder *lab.System) error { return s.shutDown(ctx, holder, "reboot") }, s.powerOn)
+	if err != nil {
+		return err
+	}
+	if _, err := s.whole(ctx); err != nil {
+		return err
+	}
+	return s.everywhere(ctx, "! journalctl --no-pager --unit vipd | grep 'once more'") // a reboot is no reason to warn
+}
+
+// stop stops vipd on the holder, and starts it again.
+func (s *site) stop(ctx context.Context) error {
+	return s.typed(ctx, "systemctl stop vipd", "systemctl start vipd")
+}
+
+// restart restarts vipd on the holder.
+func (s *site) restart(ctx context.Context) error {
+	return s.typed(ctx, "systemctl restart vipd", "true")
+}
+
+// kill kills vipd on the holder. systemd starts it again.
+func (s *site) kill(ctx context.Context) error {
+	return s.typed(ctx, "systemctl kill --kill-whom=main --signal KILL vipd", "true")
+}
+
+// freeze stops the process of vipd on the holder. The watchdog of systemd ends the process, and
+// systemd starts vipd again.
+func (s *site) freeze(ctx context.Context) error {
+	return s.typed(ctx, "systemctl kill --kill-whom=main --signal STOP vipd",
+		"timeout 50 sh -c 'until journalctl --no-pager --unit vipd | grep --quiet \"Watchdog timeout\"; do sleep 0.5; done'")
+}
+
+// typed types a line on the holder, which must lose the address, and then a line that mends it.
+func (s *site) typed(ctx context.Context, trouble, mend string) error {
+	do := func(line string) func(*lab.System) error {
+		return func(host *lab.System) error {
+			_, err := run(ctx, host, line)
+			return err
+		}
+	}
+	return s.loses(ctx, do(trouble), func(_ context.Context, host *lab.System) error { return do(mend)(host) })
+}
+
+// loses makes trouble for the holder. Another host must take over before the trouble is mended.
+func (s *site) loses(ctx context.Context, trouble func(*lab.System) error, mend func(context.Context, *lab.System) error) error {
+	holder, err := s.whole(ctx)
+	if err != nil {
+		return err
+	}
+	if err := trouble(holder); err != nil {
+		return err
+	}
+	if _, err := s.moved(ctx, holder); err != nil {
+		return err
+	}
+	return mend(ctx, holder)
+}
+
+// shutDown types a command that ends the system, and waits for the end. From then on the host is
+// silent.
+func (s *site) shutDown(ctx context.Context, host *lab.System, command string) error {
+	if _, err := run(ctx, host, command); err != nil {
+		return err
+	}
+	err := eventually(ctx, 30*time.Second, func() error {
+		if host.Running() {
+			return fmt.Errorf("%s still runs after %s", host.Host, command)
+		}
+		return nil
+	})
+	return errors.Join(err, host.Host.Crash())
+}
+
+// powerOn boots a host that is off or has crashed.
+func (s *site) powerOn(_ context.Context, host *lab.System) error {
+	return errors.Join(host.Host.Heal(), host.Host.Reboot())
+}
+
+// look asks vipd as users do, and reads its log in the journal.
+func (s *site) look(ctx context.Context) error {
+	holder, err := s.whole(ctx)
+	if err != nil {
+		return err
+	}
+	for _, question := range []struct{ line, answer string }{
+		{"useradd --groups vipd alice; runuser -u alice vipd leader", "^" + holder.Host.Name + "\n$"},
+		{"runuser -u alice vipd transfer 2>&1", "^vipd: this command requires root"},
+		{"runuser -u nobody vipd status 2>&1", "^vipd: no permission to use /run/vipd/vipd.sock"},
+		{"journalctl --no-pager VIPD_TERM=$(vipd status -o json | grep -o '\"term\": *[0-9]*' | head -1 | grep -o '[0-9]*$')", `lease gained`},
+		{"journalctl --no-pager MESSAGE_ID=6f8d1996291740c09cee249d6317302a", `lease gained`},
+		{"vipd report && tar tzf vipd-report-*.tar.gz", `(?s)status\.json.*log\.txt`},
+		{"echo nonsense: 1 >>/etc/vipd/vipd.yaml; systemctl reload vipd 2>&1; journalctl --no-pager --unit vipd --lines 20", `(?s)Job for vipd.service failed.*unknown key "nonsense"`},
+		{"sed -i /nonsense/d /etc/vipd/vipd.yaml; systemctl reload vipd && systemctl is-active vipd-close", "^active\n$"},
+	} {
+		r, err := holder.Type(ctx, question.line)
+		if err != nil {
+			return err
+		}
+		if !regexp.MustCompile(question.answer).MatchString(r.Stdout) {
+			return fmt.Errorf("%s# %s\n%s%s\nshould match %q", holder.Host, question.line, r.Stdout, r.Stderr, question.answer)
+		}
+	}
+	return nil
+}
+
+// allOff shuts all hosts down and boots them, in each order.
+func (s *site) allOff(ctx context.Context) error {
+	for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+		if _, err := s.whole(ctx); err != nil {
+			return err
+		}
+		for _, i := range order {
+			if err := s.shutDown(ctx, s.hosts[i], "poweroff"); err != nil {
+				return err
+			}
+		}
+		for _, i := range order {
+			if err := s.powerOn(ctx, s.hosts[i]); err != nil {
+				return err
+			}
+			lab.Pause(ctx, time.Second)
+		}
+	}
+	_, err := s.whole(ctx)
+	return err
+}
+
+// upgrade installs the next version on all hosts, and restarts vipd on one host after the other, the
+// holder last. On the first host the package does both.
+func (s *site) upgrade(ctx context.Context) error {
+	holder, err := s.whole(ctx)
+	if err != nil {
+		return err
+	}
+	const install = "apt install ./next/vipd_*.deb"
+	first := s.others(holder)[0]
+	if _, err := run(ctx, first, "touch /etc/vipd/restart-on-upgrade && "+install+" | grep 'runs the new version'"); err != nil {
+		return err
+	}
+	for _, host := range []*lab.System{s.others(holder)[1], holder} {
+		if err := s.reached(ctx); err != nil {
+			return err
+		}
+		if _, err := run(ctx, host, install+" && vipd status | grep 'another version of vipd was installed' && systemctl restart vipd"); err != nil {
+			return err
+		}
+	}
+	_, err = s.whole(ctx)
+	return err
+}
+
+// reached waits until all voters are reachable, as the manual says before the next host.
+func (s *site) reached(ctx context.Context) error {
+	return eventually(ctx, 20*time.Second, func() error {
+		for _, host := range s.hosts {
+			if _, err := run(ctx, host, "vipd status | grep '^3 voters reachable'"); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// purge takes vipd and Apache off all hosts. Nothing of vipd is left there.
+func (s *site) purge(ctx context.Context) error {
+	for _, host := range s.hosts[1:] { // the last member can't leave
+		if _, err := run(ctx, host, "vipd leave --yes --two-voters"); err != nil {
+			return err
+		}
+	}
+	if err := s.everywhere(ctx, "systemctl disable --now vipd && apt purge vipd apache2"); err != nil {
+		return err
+	}
+	for _, host := range s.hosts {
+		if left, err := run(ctx, host, whatIsLeft); err != nil || left != "" {
+			return errors.Join(err, fmt.Errorf("what a purge leaves on %s:\n%s", host.Host, left))
+		}
+	}
+	return nil
+}
+
+// whatIsLeft prints what vipd has on a host. Logs and the files of this program do not count.
+const whatIsLeft = `
+find / -xdev -name '*vipd*' -not -path '/root/*' -not -path '/srv/*' -not -path '/var/lib/dpkg/*' -not -path '/var/log/*' -not -path '/var/cache/*'
+find /run -name '*vipd*'
+ip -brief address | grep 10.11.12.20
+ip -brief link | grep vipd
+grep vipd /etc/passwd /etc/group
+systemctl list-units --all --no-legend '*vipd*'
+true`

@@ -1,0 +1,172 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/vipd/vipd/internal/test/lab"
+)
+
+// install types on each host what the tutorial says.
+func (s *site) install(ctx context.Context) error {
+	return s.onEach(ctx, s.tutorial, "1. Install", 2)
+}
+
+// configure writes the file from the tutorial, and starts vipd.
+func (s *site) configure(ctx context.Context) error {
+	if err := s.write(ctx, s.tutorial, "2. Configure"); err != nil {
+		return err
+	}
+	if err := s.follow(ctx, s.tutorial, "3. Check the file", 1); err != nil {
+		return err
+	}
+	return s.onEach(ctx, s.tutorial, "3. Check the file", 2)
+}
+
+// write writes the configuration that is the first block of the section.
+func (s *site) write(ctx context.Context, m manual, heading string) error {
+	text, err := m.block(heading, 1)
+	if err != nil {
+		return err
+	}
+	for _, host := range s.hosts {
+		own := strings.NewReplacer("name: vm1", "name: "+host.Host.Name, "address: 10.11.12.4", "address: "+host.Host.Address.String())
+		if _, err := run(ctx, host, "cat >/etc/vipd/vipd.yaml <<'END'\n"+own.Replace(text)+"END\n"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// onEach types the commands of a block on each host.
+func (s *site) onEach(ctx context.Context, m manual, heading string, number int) error {
+	commands, err := m.block(heading, number)
+	if err != nil {
+		return err
+	}
+	return s.everywhere(ctx, "set -e\n"+commands)
+}
+
+// again installs vipd after a purge, and forms a cluster as README says.
+func (s *site) again(ctx context.Context) error {
+	const heading = "Form a cluster"
+	if err := s.everywhere(ctx, "apt install ./vipd_*.deb"); err != nil {
+		return err
+	}
+	if err := s.write(ctx, s.readme, heading); err != nil {
+		return err
+	}
+	if err := s.onEach(ctx, s.readme, heading, 2); err != nil {
+		return err
+	}
+	return s.follow(ctx, s.readme, heading, 3)
+}
+
+// form founds the cluster, and looks at it.
+func (s *site) form(ctx context.Context) error {
+	if err := s.follow(ctx, s.tutorial, "4. Form the cluster", 1); err != nil {
+		return err
+	}
+	return s.inTurn(ctx,
+		func() error { return s.follow(ctx, s.tutorial, "5. See it work", 1) },
+		func() error { return s.follow(ctx, s.tutorial, "5. See it work", 2) },
+		func() error { return s.doctor(ctx) },
+	)
+}
+
+// work does what the tutorial does while all hosts run.
+func (s *site) work(ctx context.Context) error {
+	return s.inTurn(ctx,
+		func() error { return s.giveTo(ctx, s.hosts[1]) },
+		func() error { return s.follow(ctx, s.tutorial, "7. Switch over", 1) },
+		func() error { return s.follow(ctx, s.tutorial, "7. Switch over", 2) },
+		func() error { return s.change(ctx) },
+		func() error { return s.follow(ctx, s.tutorial, "9. Monitor", 1) },
+	)
+}
+
+// change adds a line to the configuration of vm1.
+func (s *site) change(ctx context.Context) error {
+	if _, err := run(ctx, s.hosts[0], "echo 'admin: {listen: 10.11.12.4:7610}' >>/etc/vipd/vipd.yaml"); err != nil {
+		return err
+	}
+	return s.follow(ctx, s.tutorial, "8. Reload the configuration", 1)
+}
+
+// inTurn does one thing after the other, each when all is well.
+func (s *site) inTurn(ctx context.Context, things ...func() error) error {
+	for _, do := range things {
+		if _, err := s.whole(ctx); err != nil {
+			return err
+		}
+		if err := do(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// doctor returns an error if vipd doctor finds anything but the clock: no time service can reach
+// the hosts in the lab.
+func (s *site) doctor(ctx context.Context) error {
+	for _, host := range s.hosts {
+		r, err := host.Type(ctx, "vipd doctor")
+		if err != nil {
+			return err
+		}
+		if found := regexp.MustCompile(`(?m)^[!?] (.*)`).FindAllString(r.Stdout, -1); len(found) != 1 || !strings.HasPrefix(found[0], "! clock: ") {
+			return fmt.Errorf("%s# vipd doctor\n%s%s", host.Host, r.Stdout, r.Stderr)
+		}
+	}
+	return nil
+}
+
+// giveTo moves the address to a host, unless that host has it.
+func (s *site) giveTo(ctx context.Context, host *lab.System) error {
+	_, err := run(ctx, host, `[ "$(vipd leader)" = "$(hostname)" ] || vipd transfer "$(hostname)"`)
+	return err
+}
+
+// follow types the commands of a session in a document, and compares what they print with what the
+// document shows, if it shows anything.
+func (s *site) follow(ctx context.Context, m manual, heading string, number int) error {
+	block, err := m.block(heading, number)
+	if err != nil {
+		return err
+	}
+	token := "" // the real one; that of the document is good for nothing
+	for _, t := range session(block) {
+		line := t.command
+		if token != "" {
+			line = secret.ReplaceAllString(line, token)
+		}
+		printed, err := s.typeOn(ctx, t.host, line)
+		if err != nil {
+			return err
+		}
+		if found := secret.FindString(printed); found != "" {
+			token = found
+		}
+		if t.output != "" && !alike(printed, t.output) {
+			return fmt.Errorf("%s# %s\nprints\n%s\nand in %s it prints\n%s", t.host, line, printed, m.file, t.output)
+		}
+	}
+	return nil
+}
+
+var secret = regexp.MustCompile(`vipd1\.\S+`)
+
+// typeOn types a line on a machine that a document names. It returns what appears on the screen.
+func (s *site) typeOn(ctx context.Context, name, line string) (string, error) {
+	if name == "client" {
+		return s.Client.Run(ctx, "sh", "-c", line)
+	}
+	h := s.Host(name)
+	if h == nil {
+		return "", errors.New("there is no host " + name)
+	}
+	return run(ctx, s.system(h), "exec 2>&1\n"+line)
+}

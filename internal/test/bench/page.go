@@ -1,0 +1,164 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// block is a generated part of a page, between the comments <!-- name --> and <!-- end of name -->.
+type block struct{ name, text string }
+
+// blocks returns the generated parts of docs/benchmarks.md.
+func blocks(r *results) []block {
+	return []block{
+		{"targets", origin(r) + "\n" + targetTable(r) + problemList(r)},
+		{"failover", failoverTable(r)},
+		{"balancer", balancerTables(r)},
+		{"throughput", throughputTable(r)},
+		{"programs", programTable(r)},
+		{"idle", idleTable(r)},
+	}
+}
+
+// page returns all generated parts as one text.
+func page(r *results) string {
+	var b strings.Builder
+	for _, part := range blocks(r) {
+		b.WriteString(part.text + "\n")
+	}
+	return b.String()
+}
+
+// table is a Markdown table.
+type table struct{ strings.Builder }
+
+func newTable(heads ...string) *table {
+	t := new(table)
+	t.row(heads...)
+	t.WriteString(strings.Repeat("|---", len(heads)) + "|\n")
+	return t
+}
+
+func (t *table) row(cells ...string) { t.WriteString("| " + strings.Join(cells, " | ") + " |\n") }
+
+// number formats a statistic, or a dash if there is none.
+func number(v float64, decimals int) string {
+	if math.IsNaN(v) {
+		return "–"
+	}
+	return strconv.FormatFloat(v, 'f', decimals, 64)
+}
+
+func whole(v float64) string { return number(v, 0) }
+func count(s samples) string { return strconv.Itoa(len(s)) }
+
+func medianAndMax(s samples) string { return whole(s.median()) + " / " + whole(s.max()) }
+
+func origin(r *results) string {
+	command := "sudo make bench"
+	if r.Scale != 1 {
+		command = fmt.Sprintf("sudo go run ./internal/test/bench -scale %v", r.Scale)
+	}
+	return fmt.Sprintf("Commit %s, %s, `%s`. %s.\n", cmp.Or(r.Commit, "unknown"), r.Date, command, r.Machine)
+}
+
+func targetTable(r *results) string {
+	t := newTable("figure", "n", "result", "target", "verdict")
+	for _, x := range targets(r) {
+		relation := "≤ "
+		if x.atLeast {
+			relation = "≥ "
+		}
+		t.row(x.what, strconv.Itoa(x.n), number(x.value, x.decimals), fmt.Sprintf("%s%.4g", relation, x.limit), x.verdict())
+	}
+	return t.String()
+}
+
+func problemList(r *results) string {
+	if len(r.problems()) == 0 {
+		return ""
+	}
+	return "\nRuns or sections that did not complete:\n\n- " + strings.Join(r.problems(), "\n- ") + "\n"
+}
+
+// crashedSystems lists the systems whose holder crashes.
+func crashedSystems() []string {
+	return []string{plain, relayed, tenGroups, witnessed, keepTuned, keepDefault}
+}
+
+func failoverTable(r *results) string {
+	t := newTable("event", "system", "n", "median", "p95", "p99", "max", "split brains")
+	for _, event := range []string{crashed, switchedOver, stopped, frozen, partitioned} {
+		title := event
+		for _, name := range crashedSystems() {
+			if s := r.of(name, event, outage); len(s) > 0 {
+				t.row(title, name, count(s), whole(s.median()), whole(s.percentile(95)), whole(s.percentile(99)), whole(s.max()),
+					strconv.Itoa(r.of(name, event, overlap).positive()))
+				title = ""
+			}
+		}
+	}
+	return t.String()
+}
+
+func balancerTables(r *results) string {
+	crashes := newTable("holder crashes (median / max)", "n", "no new connection served, ms", "failed connections")
+	for _, name := range []string{plain, relayed, keepDefault} {
+		gaps := r.of(name, crashBalanced, gap)
+		crashes.row(name, count(gaps), medianAndMax(gaps), medianAndMax(r.of(name, crashBalanced, failed)))
+	}
+	moves := newTable("switchover (median / max)", "n", "outage, ms", "slowest client, ms", "failed connects in all runs")
+	outages := r.of(relayed, underClients, outage)
+	moves.row(relayed, count(outages), medianAndMax(outages), medianAndMax(r.of(relayed, underClients, away)), whole(r.of(relayed, underClients, retries).sum()))
+	return crashes.String() + "\n" + moves.String()
+}
+
+func throughputTable(r *results) string {
+	const payload = 1448 // bytes in a 1,500-byte packet with TCP timestamps
+	t := newTable("path", "n", "Gbit/s "+offloaded, "relative", "Gbit/s in "+segmented, "relative", "ns per 1,448 bytes")
+	row := func(name, base string) {
+		cells := []string{name, count(r.of(name, segmented))}
+		for _, mode := range []string{offloaded, segmented} {
+			s := r.of(name, mode)
+			cells = append(cells, number(s.median()*8/1e9, 2), number(s.over(r.of(base, mode)).median(), 2))
+		}
+		t.row(append(cells, whole(payload*1e9/r.of(name, segmented).median()))...)
+	}
+	row(bare, bare)
+	for _, name := range []string{oneAddress, manyAddresses, manyGroups} {
+		row(name+toVIP, bare)
+		row(name+toHost, bare)
+	}
+	row(bareVXLAN, bareVXLAN)
+	row(viaRelay, bareVXLAN)
+	return t.String()
+}
+
+func programTable(r *results) string {
+	t := newTable("program and packet", "n", "ns with 1 IPv4 VIP", "ns with 1,000")
+	for _, p := range [][2]string{
+		{"empty/other4", "empty program, for comparison"},
+		{"gate/other4", "gate, other IPv4 traffic"},
+		{"gate/vip4", "gate, IPv4 VIP"},
+		{"gate/other6", "gate, other IPv6 traffic"},
+		{"gate/vip6", "gate, IPv6 VIP"},
+		{"relay/other4", "relay's egress filter, other IPv4 traffic"},
+		{"relay/vip4", "relay's egress filter, IPv4 VIP"},
+	} {
+		one := r.of(p[0], "1")
+		t.row(p[1], count(one), whole(one.median()), whole(r.of(p[0], "1000").median()))
+	}
+	return t.String()
+}
+
+func idleTable(r *results) string {
+	t := newTable("holder", "n", "mean CPU, % of a core", "max resident memory, MiB")
+	for _, name := range []string{plain, twentyGroups, keepDefault} {
+		cpu := r.of(name, idleCPU)
+		t.row(name, count(cpu), number(cpu.mean(), 2), whole(r.of(name, idleMemory).max()))
+	}
+	return t.String()
+}

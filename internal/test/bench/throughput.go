@@ -1,0 +1,147 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"time"
+
+	"github.com/vipd/vipd/internal/test/lab"
+)
+
+// Many short runs, since the machine's speed varies more than the paths differ.
+const (
+	transferTime = 50 * time.Millisecond
+	transferRuns = 3 * cellRuns
+)
+
+// The names of the paths.
+const (
+	bare      = "without vipd"
+	bareVXLAN = "plain VXLAN forwarding"
+	viaRelay  = "through the relay"
+
+	oneAddress    = "1 VIP"
+	manyAddresses = "1,000 VIPs"
+	manyGroups    = "20 groups"
+	toVIP         = ", VIP traffic"
+	toHost        = ", other traffic"
+)
+
+// The modes of the client's interface.
+const (
+	offloaded = "with segmentation offload"
+	segmented = "1,500-byte packets"
+)
+
+// path is a way from a lab's client to an address of a host.
+type path struct {
+	name string
+	lab  *lab.Lab
+	host *lab.Host
+	to   netip.Addr
+}
+
+// paths collects the paths, and the labs that they need.
+type paths struct {
+	all  []path
+	labs []*lab.Lab
+}
+
+// measureThroughput measures all paths in turn, in a new order each round, so that a drift of the
+// machine's speed affects them alike.
+func measureThroughput(ctx context.Context, b *bench, r *record) (err error) {
+	var p paths
+	defer func() {
+		for _, l := range p.labs {
+			err = errors.Join(err, l.Close())
+		}
+	}()
+	if err := errors.Join(p.addBaselines(ctx), p.addGates(ctx, b.vipd), p.addRelay(ctx, b.vipd)); err != nil {
+		r.fail(err) // the other paths are still of use
+	}
+	lab.Pause(ctx, 5*time.Second) // until the VIPs have been announced
+	if err := p.measure(ctx, offloaded, b.runs(transferRuns), r); err != nil {
+		return err
+	}
+	for _, l := range p.labs {
+		if err := l.Client.IP("link set eth0 gso_max_segs 1"); err != nil {
+			return err
+		}
+	}
+	return p.measure(ctx, segmented, b.runs(transferRuns), r)
+}
+
+func (p *paths) measure(ctx context.Context, mode string, rounds int, r *record) error {
+	for range rounds {
+		for _, i := range rand.Perm(len(p.all)) {
+			way := p.all[i]
+			rate, err := way.lab.MeasureThroughput(ctx, way.host, way.to, transferTime)
+			if err != nil {
+				return fmt.Errorf("%s: %w", way.name, err)
+			}
+			r.add(key(way.name, mode), rate)
+		}
+	}
+	return nil
+}
+
+// add routes the client's packets for an address to the host via.
+func (p *paths) add(name string, l *lab.Lab, via, host *lab.Host, to netip.Addr) error {
+	p.all = append(p.all, path{name, l, host, to})
+	if to == via.Address {
+		return nil
+	}
+	return l.Client.IP(fmt.Sprintf("route replace %s/32 via %s", to, via.Address))
+}
+
+// addBaselines adds a host without vipd, reached directly and through a VXLAN tunnel from another
+// host. As with the relay, the answers return through the tunnel.
+func (p *paths) addBaselines(ctx context.Context) error {
+	l, err := lab.New(lab.Config{Hosts: 3})
+	if err != nil {
+		return err
+	}
+	p.labs = append(p.labs, l)
+	direct, server, entrance := l.Hosts[0], l.Hosts[1], l.Hosts[2]
+	tunnel := func(h, peer *lab.Host, own, other int, route netip.Addr) error {
+		return h.IP(fmt.Sprintf("link add vx0 type vxlan id 7 local %s remote %s dstport 4789 dev eth0 udpcsum", h.Address, peer.Address),
+			fmt.Sprintf("addr add 192.0.2.%d/30 dev vx0", own), "link set vx0 up", fmt.Sprintf("route add %s/32 via 192.0.2.%d", route, other))
+	}
+	_, err = entrance.Run(ctx, "sysctl", "-q", "net.ipv4.ip_forward=1")
+	return errors.Join(err, server.IP("addr add "+l.Floating.String()+"/32 dev lo"),
+		tunnel(server, entrance, 1, 2, l.Client.Address), tunnel(entrance, server, 2, 1, l.Floating),
+		p.add(bare, l, direct, direct, direct.Address), p.add(bareVXLAN, l, entrance, server, l.Floating))
+}
+
+// addGates adds clusters of one host, which keeps the background load low.
+func (p *paths) addGates(ctx context.Context, vipd string) error {
+	for _, s := range []system{{name: oneAddress}, {name: manyAddresses, addresses: 1000}, {name: manyGroups, groups: 20}} {
+		s.hosts = 1
+		a, err := openArena(ctx, s, vipd)
+		if err != nil {
+			return err
+		}
+		p.labs = append(p.labs, a.Lab)
+		h := a.Hosts[0]
+		if err := errors.Join(p.add(s.name+toVIP, a.Lab, h, h, a.vips()[0]), p.add(s.name+toHost, a.Lab, h, h, h.Address)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *paths) addRelay(ctx context.Context, vipd string) error {
+	a, err := openArena(ctx, relayVipd(), vipd)
+	if err != nil {
+		return err
+	}
+	p.labs = append(p.labs, a.Lab)
+	holder, err := a.holder(ctx)
+	if err != nil {
+		return err
+	}
+	return p.add(viaRelay, a.Lab, a.Others(holder)[0], holder, a.Floating)
+}

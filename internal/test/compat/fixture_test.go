@@ -1,0 +1,154 @@
+package compat_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/test/compat"
+	"github.com/vipd/vipd/internal/test/testkit"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Each value that a release has stored must survive being read and written again. Package election runs
+// members on the same data.
+func TestNoStoredValueIsDropped(t *testing.T) {
+	for _, release := range compat.Releases() {
+		t.Run(release, func(t *testing.T) {
+			f, entries, snapshots := compat.Extract(t, release), 0, 0
+			must(t, filepath.WalkDir(f.Dir, func(path string, _ fs.DirEntry, err error) error {
+				switch filepath.Base(path) {
+				case "events.jsonl":
+					checkEvents(t, testkit.Read(t, path))
+				case "raft.db":
+					e, s := checkDisk(t, filepath.Dir(path))
+					entries, snapshots = entries+e, snapshots+s
+				}
+				return err
+			}))
+			if entries < 100 || snapshots < len(f.Statuses) {
+				t.Errorf("only %d entries and %d snapshots were checked", entries, snapshots)
+			}
+		})
+	}
+}
+
+func checkDisk(t *testing.T, dir string) (entries, snapshots int) {
+	t.Helper()
+	disk, err := datadir.Open(dir, zap.NewNop())
+	must(t, err)
+	defer func() { must(t, disk.Close()) }()
+	identity, err := disk.Get([]byte("vipd/identity"))
+	must(t, err)
+	survives[datadir.Identity](t, dir+": identity", identity)
+	checkVote(t, disk)
+	first, err := disk.FirstIndex()
+	must(t, err)
+	last, err := disk.LastIndex()
+	must(t, err)
+	for i := first; i <= last; i++ {
+		var entry raft.Log
+		if must(t, disk.GetLog(i, &entry)); entry.Type == raft.LogCommand {
+			survives[cluster.Command](t, fmt.Sprintf("%s: entry %d", dir, i), entry.Data)
+			entries++
+		}
+	}
+	metas, err := disk.List()
+	must(t, err)
+	for _, meta := range metas {
+		_, content, err := disk.Open(meta.ID)
+		must(t, err)
+		state, err := io.ReadAll(content)
+		must(t, err)
+		must(t, content.Close())
+		survives[cluster.State](t, dir+": snapshot", state)
+	}
+	return entries, len(metas)
+}
+
+func checkEvents(t *testing.T, text string) {
+	t.Helper()
+	read, err := events.Read(strings.NewReader(text))
+	if want := strings.Count(text, "\n"); err != nil || len(read) != want {
+		t.Errorf("%d of %d events were read: %v", len(read), want, err)
+	}
+	for line := range strings.Lines(text) {
+		survives[events.Event](t, "events.jsonl", []byte(line))
+	}
+}
+
+// checkVote checks that raft finds the last vote: a member that forgot it could vote twice in a term.
+func checkVote(t *testing.T, disk datadir.Disk) {
+	t.Helper()
+	text, err := disk.Get([]byte("vipd/vote"))
+	must(t, err)
+	var stored struct {
+		Term      uint64 `json:"term"`
+		Candidate []byte `json:"candidate"`
+	}
+	must(t, json.Unmarshal(text, &stored))
+	ballot := &lease.Ballot{StableStore: disk}
+	term, err := ballot.GetUint64([]byte("LastVoteTerm"))
+	must(t, err)
+	candidate, err := ballot.Get([]byte("LastVoteCand"))
+	must(t, err)
+	if term == 0 || term != stored.Term || string(candidate) != string(stored.Candidate) {
+		t.Errorf("the vote %s is read as term %d for %q", text, term, candidate)
+	}
+}
+
+func survives[T any](t *testing.T, what string, stored []byte) {
+	t.Helper()
+	var value T
+	must(t, json.Unmarshal(stored, &value))
+	again, err := json.Marshal(&value)
+	must(t, err)
+	var before, after any
+	must(t, json.Unmarshal(stored, &before))
+	must(t, json.Unmarshal(again, &after))
+	for _, path := range dropped(before, after, "") {
+		t.Errorf("%s: %s is lost or changed", what, path)
+	}
+}
+
+// dropped lists the paths of the values in a decoded JSON document that another document lacks.
+func dropped(before, after any, path string) (lost []string) {
+	switch b := before.(type) {
+	case map[string]any:
+		a, _ := after.(map[string]any)
+		for name, value := range b {
+			lost = append(lost, dropped(value, a[name], path+"."+name)...)
+		}
+	case []any:
+		a, _ := after.([]any)
+		if len(a) != len(b) {
+			return []string{path}
+		}
+		for i := range b {
+			lost = append(lost, dropped(b[i], a[i], fmt.Sprintf("%s[%d]", path, i))...)
+		}
+	default:
+		if !reflect.DeepEqual(before, after) {
+			return []string{path}
+		}
+	}
+	return lost
+}

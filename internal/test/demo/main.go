@@ -1,0 +1,56 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+
+	"github.com/vipd/vipd/internal/test/lab"
+)
+
+func main() { lab.Main(lab.ProgramOf("demo", &show{})) }
+
+// show is the command of the demo.
+type show struct{ takeOver bool }
+
+func (s *show) Flags(f *flag.FlagSet) {
+	f.BoolVar(&s.takeOver, "takeover", false, "show how keepalived is replaced by vipd, and no faults")
+}
+
+func (*show) Check() error { return nil }
+
+// Do returns 0 if the address moved in each act and two hosts never answered at once.
+func (s *show) Do(ctx context.Context, vipd string, stdout, _ io.Writer) (code int, err error) {
+	start, play := (*stage).startVipd, (*stage).faults
+	if s.takeOver {
+		start, play = (*stage).startKeepalived, (*stage).takeOver
+	}
+	on, err := newStage(vipd, newScreen(stdout), start)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, on.Close()) }()
+	safe, err := play(on, ctx)
+	if !safe {
+		code = 1
+	}
+	return code, errors.Join(err, on.Prober.Stop())
+}
+
+// faults forms a cluster, and lets one fault follow another.
+func (s *stage) faults(ctx context.Context) (safe bool, err error) {
+	if err := s.cluster(ctx); err != nil {
+		return false, err
+	}
+	var outcomes []outcome
+	for i, a := range acts() {
+		o, err := s.perform(ctx, i+1, a)
+		if err != nil {
+			return false, fmt.Errorf("%s: %w", a.title, err)
+		}
+		outcomes = append(outcomes, o)
+	}
+	return s.conclude(0, outcomes), nil
+}

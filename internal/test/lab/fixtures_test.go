@@ -1,0 +1,152 @@
+//go:build upgrade && record
+
+package lab
+
+import (
+	"archive/zip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/test/compat"
+)
+
+// TestRecordFixture has a cluster of the commit FROM store all that it can store, and writes the archive for
+// [compat.Extract]. It takes up to five minutes, since raft decides when it writes a snapshot:
+//
+//	sudo make fixtures FROM=b6810c4
+func TestRecordFixture(t *testing.T) {
+	if os.Getenv("FROM") == "" {
+		t.Fatal("name a released commit with FROM")
+	}
+	e := onFixedMachine(t, buildCommit(t, os.Getenv("FROM")))
+	later := e.version != compat.FirstRelease // has groups, the witness, drills and scheduled transfers
+	m := newMixed(t, features{groups: later, witness: later}, e)
+	first, last := m.Hosts[0], m.Hosts[len(m.Hosts)-1]
+	var reported struct { // the JSON of the release, not that of today
+		Statuses []json.RawMessage `json:"statuses"`
+		Tokens   json.RawMessage   `json:"tokens"`
+		Drills   json.RawMessage   `json:"drills,omitempty"`
+		Unused   string            `json:"unused"`
+	}
+	// Each kind of entry is written before the snapshot and after it.
+	operate := func() {
+		m.types(t, first, 0, "thaw")
+		m.types(t, last, 0, m.in("", "resume")...)
+		if later {
+			m.types(t, first, 0, m.in("", "transfer", "--cancel")...)
+		}
+		m.switchover(t, last)
+		if later {
+			m.types(t, first, 0, m.in("", "drill", "transfer", "--yes")...)
+		}
+		m.switchover(t, first)
+		m.types(t, first, 0, "token", "create")
+		var tokens []control.Token // the newest first
+		if err := json.Unmarshal([]byte(m.askSocket(t, first, "/v1/tokens")), &tokens); err != nil {
+			t.Fatal(err)
+		}
+		m.types(t, first, 0, "token", "revoke", tokens[0].ID)
+		reported.Unused = m.types(t, first, 0, "token", "create", "--uses", "2")
+		if later {
+			m.types(t, first, 0, m.in("", "transfer", last.Name, "--at", time.Now().Add(20*time.Hour).Format(time.RFC3339))...)
+		}
+		m.types(t, last, 0, m.in("", "pause")...)
+		m.types(t, first, 0, "freeze")
+	}
+	operate()
+	m.awaitSnapshots(t)
+	operate()
+	if later {
+		m.types(t, last, 0, m.in("db", "pause")...)
+		reported.Drills = json.RawMessage(m.askSocket(t, first, "/v1/drills"))
+	}
+	time.Sleep(detect) // for the reports and the measurements
+	reported.Tokens = json.RawMessage(m.askSocket(t, first, "/v1/tokens"))
+	for _, h := range m.Hosts {
+		reported.Statuses = append(reported.Statuses, json.RawMessage(m.askSocket(t, h, "/v1/status")))
+	}
+	text, err := json.MarshalIndent(reported, "", "\t")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := m.archive(filepath.Join("..", "compat", "testdata", e.version+".zip"), text); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// onFixedMachine wraps the program, so that it sees [compat.MachineID] and no hardware UUID.
+func onFixedMachine(t *testing.T, e edition) edition {
+	t.Helper()
+	dir := t.TempDir()
+	id, script := filepath.Join(dir, "machine-id"), filepath.Join(dir, "vipd")
+	text := fmt.Sprintf(`#!/bin/sh
+exec unshare --mount sh -ec '
+mount --bind %s /etc/machine-id
+[ ! -e /sys/class/dmi/id/product_uuid ] || mount --bind /dev/null /sys/class/dmi/id/product_uuid
+exec %s "$@"' vipd "$@"
+`, id, e.path)
+	if err := errors.Join(os.WriteFile(id, []byte(compat.MachineID+"\n"), 0o644), os.WriteFile(script, []byte(text), 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	e.path = script
+	return e
+}
+
+func (m *mixed) askSocket(t *testing.T, h *Host, path string) string {
+	t.Helper()
+	out, err := h.Run(t.Context(), "curl", "-sSf", "--unix-socket", filepath.Join(h.Dir, "vipd.sock"), "http://vipd"+path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+// awaitSnapshots fills the log, and waits until each host has written a snapshot.
+func (m *mixed) awaitSnapshots(t *testing.T) {
+	t.Helper()
+	for range 70 {
+		m.types(t, m.Hosts[0], 0, "thaw")
+		m.types(t, m.Hosts[0], 0, "freeze")
+	}
+	for _, h := range m.Hosts {
+		err := WaitFor(5*time.Minute, func() (bool, error) {
+			found, err := filepath.Glob(filepath.Join(h.Dir, "vipd", "snapshots", "*[0-9]", "state.bin"))
+			return len(found) > 0, err
+		})
+		if err != nil {
+			t.Fatalf("no snapshot on %s: %v", h, err)
+		}
+	}
+}
+
+// archive stops all daemons, the holder last so that nothing moves, and packs what they have stored.
+func (m *mixed) archive(file string, reported []byte) error {
+	dir := filepath.Join(m.Dir, "fixture")
+	for _, h := range append(m.Others(m.Hosts[0]), m.Hosts[0]) {
+		if err := errors.Join(m.daemons[h].Stop(), os.CopyFS(filepath.Join(dir, h.Name), os.DirFS(filepath.Join(h.Dir, "vipd")))); err != nil {
+			return err
+		}
+	}
+	if m.witness {
+		err := errors.Join(m.server.Stop(), os.CopyFS(filepath.Join(dir, compat.ServerDir), os.DirFS(m.serverDir())),
+			os.Rename(filepath.Join(m.Client.Dir, compat.TokenFile), filepath.Join(dir, compat.TokenFile)))
+		if err != nil {
+			return err
+		}
+	}
+	if err := os.WriteFile(filepath.Join(dir, compat.ReportedFile), reported, 0o600); err != nil {
+		return err
+	}
+	out, err := os.Create(file)
+	if err != nil {
+		return err
+	}
+	packed := zip.NewWriter(out)
+	return errors.Join(packed.AddFS(os.DirFS(dir)), packed.Close(), out.Close())
+}

@@ -1,0 +1,192 @@
+//go:build integration && stores
+
+package lab
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/internal/test/testkit"
+)
+
+// recipe runs the files of one directory in deploy/examples on three hosts, with a client that records
+// when it is served. The recipes run one after the other with the default detect, since docs/recipes.md
+// quotes the outages that they log.
+type recipe struct {
+	*session
+	t   *testing.T
+	dir string
+
+	mu      sync.Mutex
+	served  []time.Time
+	failure error // of the last request that failed
+}
+
+func newRecipe(t *testing.T, dir, vip string, programs map[string]string) *recipe {
+	t.Helper()
+	for program, debianPackage := range programs {
+		if err := need(program, debianPackage); err != nil {
+			t.Fatal(err)
+		}
+	}
+	vipdOf(t)
+	l := newTestLab(t, Config{Floating: netip.MustParseAddr(vip)})
+	return &recipe{session: &session{Lab: l, daemons: map[*Host]*Daemon{}}, t: t, dir: dir}
+}
+
+func (r *recipe) must(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// run runs a program that must succeed, and returns its output.
+func (r *recipe) run(h *Host, args ...string) string {
+	r.t.Helper()
+	out, err := h.Run(r.t.Context(), args...)
+	r.must(err)
+	return out
+}
+
+// example returns a file of the recipe as an operator adapts it to a host. replace lists further pairs
+// of old and new text.
+func (r *recipe) example(h *Host, name string, replace ...string) string {
+	if slices.Contains(r.Hosts, h) {
+		replace = append(replace, "10.11.12.4", h.Address.String(), "name: vm1", "name: "+h.Name)
+	}
+	return strings.NewReplacer(replace...).Replace(testkit.Read(r.t, filepath.Join("../../../deploy/examples", r.dir, name)))
+}
+
+// copyExample writes a file of the recipe to a host, and returns its path.
+func (r *recipe) copyExample(h *Host, name string, replace ...string) string {
+	r.t.Helper()
+	path, err := h.WriteFile(name, r.example(h, name, replace...), 0o644)
+	r.must(err)
+	return path
+}
+
+// start starts a service, whose log a failed test shows.
+func (r *recipe) start(h *Host, name string, args ...string) *Daemon {
+	r.t.Helper()
+	d, err := h.StartService(Service{Name: name, Start: args})
+	r.must(err)
+	r.t.Cleanup(func() {
+		if log := d.Log(); r.t.Failed() {
+			r.t.Logf("%s on %s:\n%s", name, h, log[max(0, len(log)-4000):])
+		}
+	})
+	return d
+}
+
+// serveHTTP answers each request on a host with the address that it came from.
+func (r *recipe) serveHTTP(h *Host, address string) {
+	r.t.Helper()
+	var listener net.Listener
+	r.must(h.Within(func() (err error) { listener, err = net.Listen("tcp4", address); return err }))
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		fmt.Fprintln(w, netip.MustParseAddrPort(request.RemoteAddr).Addr())
+	})}
+	go server.Serve(listener)
+	r.t.Cleanup(func() { server.Close() })
+}
+
+// startCluster starts vipd with the recipe's file on all hosts.
+func (r *recipe) startCluster() {
+	r.t.Helper()
+	for _, h := range r.Hosts {
+		r.starts(r.t, h, func() (*Daemon, error) { return h.StartImported(vipdOf(r.t), r.example(h, "vipd.yaml")) })
+	}
+	r.must(r.FormCluster(r.t.Context()))
+}
+
+// startClient begins a request at each interval, whether or not earlier ones have ended.
+func (r *recipe) startClient(interval time.Duration, request func(context.Context) error) {
+	var running sync.WaitGroup
+	r.t.Cleanup(running.Wait)
+	ctx := r.t.Context()
+	running.Go(func() {
+		for ; ctx.Err() == nil; Pause(ctx, interval) {
+			running.Go(func() {
+				err := request(ctx)
+				r.mu.Lock()
+				defer r.mu.Unlock()
+				if err != nil {
+					r.failure = err
+				} else {
+					r.served = append(r.served, time.Now())
+				}
+			})
+		}
+	})
+}
+
+// startHTTPClient requests a page every 10 ms. source is the address that the server must see; "" for any.
+func (r *recipe) startHTTPClient(address, source string) {
+	client := r.MonitoringClient(500 * time.Millisecond)
+	r.startClient(10*time.Millisecond, func(ctx context.Context) error {
+		seen, err := get(ctx, client, address)
+		if err == nil && source != "" && seen != source {
+			r.t.Errorf("the server saw a request from %s, want %s", seen, source)
+		}
+		return err
+	})
+}
+
+// awaitService waits until the client has been served 20 more times.
+func (r *recipe) awaitService() {
+	r.t.Helper()
+	count := func() (int, error) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return len(r.served), r.failure
+	}
+	before, _ := count()
+	if err := WaitFor(long, func() (bool, error) { n, _ := count(); return n >= before+20, nil }); err != nil {
+		_, failure := count()
+		r.t.Fatalf("the client is not served: %v; its last failure: %v", err, failure)
+	}
+}
+
+// settle waits until each host reports OK, all could vote, and the client is served. It returns the holder.
+func (r *recipe) settle() *Host {
+	r.t.Helper()
+	r.everyPluginSays(r.t, 0, "VIPD OK")
+	time.Sleep(time.Second) // a daemon that has just started or joined does not vote for one detect
+	r.awaitService()
+	return awaitVIP(r.t, r.Hosts, r.Floating)
+}
+
+// measure calls fault with the holder, waits until the client is served after another host has taken the
+// VIP, and logs the longest time between two answers. It returns the old and the new holder.
+func (r *recipe) measure(what string, fault func(holder *Host)) (old, next *Host) {
+	r.t.Helper()
+	old = r.settle()
+	r.mu.Lock()
+	first := len(r.served) - 1
+	r.mu.Unlock()
+	fault(old)
+	next = awaitVIP(r.t, r.Others(old), r.Floating)
+	r.awaitService()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var outage time.Duration
+	for i := first + 1; i < len(r.served); i++ {
+		outage = max(outage, r.served[i].Sub(r.served[i-1]))
+	}
+	r.t.Logf("outage: %s: %s: %v (%s to %s)", r.dir, what, outage.Round(time.Millisecond), old, next)
+	return old, next
+}
+
+func (r *recipe) transfer(holder *Host) { r.types(r.t, holder, 0, "transfer") }
+
+func (r *recipe) crash(holder *Host) { r.must(holder.Crash()) }

@@ -1,0 +1,48 @@
+// Package simulate runs whole clusters in one process on virtual time (testing/synctest). Two to
+// five hosts run the real daemon ([daemon.Session]) with the real hashicorp/raft. Everything
+// outside the daemon is simulated: TCP connections, disks, the kernel with gate and address, the
+// clock of each host, the scripts, and operators. A nemesis draws faults from a seed, several at a
+// time. The world checks these invariants for each group at every change:
+//
+//   - At most one gate is open, each by the clock of its own host.
+//   - An address stays bound behind a closed gate only for a short time, or during grace.
+//   - A witness binds nothing, a paused host begins no lease, and a frozen cluster keeps its holder.
+//   - A holder removes the address before it hands over. With a fence hook, a host binds the address
+//     only after every earlier holder has released it on record or was fenced.
+//   - Unhealthy hosts do not pass the lead around.
+//   - Hooks do not overlap and run once for each change, MASTER only under a lease.
+//   - The probe calls a host the holder only behind an open gate, and not while its service stops.
+//   - A relayed packet is accepted only behind an open gate, crosses one tunnel at most, and comes
+//     from a member.
+//   - Acknowledged joins, removals and transfers stay in effect, and history never changes.
+//   - After the last fault a member holds within 8 × detect + 5 s, and in the end the preferred
+//     host holds if it preempts.
+//
+// In the profile [Operations] an operator adds, renames and removes groups, moves VIPs between them, adds and
+// removes the witness and replaces hosts, all during faults. Then these invariants hold as well:
+//
+//   - No VIP is behind two open gates, in whichever groups.
+//   - When a group is removed, its STOP hook ends before another group starts the service on its VIPs.
+//   - A reload applies the whole file, or changes nothing and loses no grant.
+//   - A healthy majority with the same files serves each VIP, and can remove the lost host.
+//   - A healthy cluster reports no warning.
+//
+// The simulation can delay a whole process, or one goroutine of a process. A goroutine can be
+// delayed wherever it sends, receives, reads the clock, writes to the disk, stores to the gate or
+// asks the kernel, even while it holds the lock of the rules. Between two such places a goroutine
+// takes no time. A goroutine that holds another lock must not be delayed, since virtual time stands
+// still while any goroutine waits for a sync.Mutex. For that reason the identity is written at once
+// (see keyIdentity).
+//
+// Timers of a daemon run at the true rate. The clock that the rules and the gate read runs at the
+// host's own rate.
+//
+// A seed replays when faults begin and how long they last; the hosts that a fault hits may depend
+// on the present holder. A seed replays the delays of the network as far as segments are sent in
+// the same order, raft's random timeouts, and the ids of the members. The Go runtime decides which
+// ready goroutine runs first, and which ready case of a select is taken. So the same seed may take
+// another course, and a failure prints what has happened.
+//
+// Not simulated are: messages doubled by the network (TCP prevents that; raft's own repetitions are
+// simulated), failing reads from the disk, and the real kernel, which package internal/test/lab tests.
+package simulate
