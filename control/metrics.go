@@ -131,7 +131,7 @@ func hostMetrics() []metric {
 		}},
 		{"vipd_certificate_expiry_timestamp_seconds", "gauge", "When the certificate of this host expires.", certificate},
 		{"vipd_warnings", "gauge", "How many warnings this host has.", func(s Scrape) []sample {
-			return one(float64(len(s.Warnings) + len(s.localFindings())))
+			return one(float64(len(s.Diagnostics) + len(s.Warnings) + len(s.localFindings())))
 		}},
 		{"vipd_backoff_seconds", "gauge", "Time until this host tries again after a failure; 0 if it does not wait.", backoffLeft},
 		{"vipd_check_healthy", "gauge", "1 if the check succeeds.", checks(func(c Check) float64 { return number(c.Healthy) })},

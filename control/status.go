@@ -46,6 +46,9 @@ type Status struct {
 	// Warnings are sentences about what needs an operator's attention. The server
 	// appends those that follow from the rest of the status.
 	Warnings []string `json:"warnings"`
+	// Diagnostics are the warnings with their codes, in the same order. The server
+	// derives each list from the other.
+	Diagnostics []Diagnostic `json:"diagnostics"`
 	// Groups are the statuses of the named groups, sorted by name. Only the
 	// default group's status has them.
 	Groups []Status `json:"groups"`
@@ -283,10 +286,8 @@ type Change struct {
 // derived warnings appended to the daemon's.
 func (s Status) Complete() Status {
 	s = s.normalized()
-	s.Warnings = append(s.Warnings, s.findings()...)
-	for i, warning := range s.Warnings {
-		s.Warnings[i] = forInstance(warning, s.Instance)
-	}
+	s.Diagnostics = s.diagnose()
+	s.Warnings = lines(s.Diagnostics)
 	for i, group := range s.Groups {
 		s.Groups[i] = group.Complete()
 	}
@@ -312,7 +313,7 @@ func (s Status) normalized() Status {
 	s.Checks = nonNil(s.Checks)
 	s.Trust.Waiting = nonNil(s.Trust.Waiting)
 	s.History = nonNil(s.History)
-	s.Warnings = nonNil(s.Warnings)
+	s.Warnings, s.Diagnostics = nonNil(s.Warnings), nonNil(s.Diagnostics)
 	s.Groups, s.Active = nonNil(s.Groups), nonNil(s.Active)
 	for i, group := range s.Groups {
 		s.Groups[i] = group.normalized()

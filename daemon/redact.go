@@ -36,6 +36,9 @@ func (r redactor) status(s *control.Status) {
 	for i := range s.Warnings {
 		r.texts(&s.Warnings[i])
 	}
+	for i := range s.Diagnostics {
+		r.texts(&s.Diagnostics[i].Text)
+	}
 	r.changes(s.History)
 }
 

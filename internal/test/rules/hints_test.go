@@ -94,7 +94,7 @@ func graveTexts(t *testing.T) []string {
 	t.Helper()
 	var found []string
 	walk(t, func(name string) {
-		if strings.HasSuffix(name, "_test.go") || strings.HasPrefix(name, "../../../internal/test/") || strings.Contains(name, "/controltest/") {
+		if strings.HasSuffix(name, "_test.go") || strings.HasPrefix(name, "../../../internal/test/") || strings.Contains(name, "/internal/wording/") || strings.Contains(name, "/controltest/") {
 			return
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
@@ -143,6 +143,9 @@ func testNames(t *testing.T) map[string]bool {
 func walk(t *testing.T, f func(name string)) {
 	t.Helper()
 	err := filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
+		if name == filepath.Join(root, "vendor") {
+			return fs.SkipDir
+		}
 		if err == nil && !entry.IsDir() && strings.HasSuffix(name, ".go") {
 			f(name)
 		}

@@ -1,0 +1,79 @@
+// Package diag describes the problems that vipd reports to operators.
+//
+// A problem is written once, where it is detected, as a [Diagnostic]. Programs compare its code, never
+// its text. Each file of this package holds the constructors of one subject.
+package diag
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+)
+
+// Code identifies a kind of problem. A released code keeps its meaning.
+type Code string
+
+// Other is the code of a warning that has no code of its own, such as one from an earlier release.
+const Other Code = "other"
+
+// Severity says how urgent a problem is.
+type Severity string
+
+// The severities.
+const (
+	Warning  Severity = "warning"  // needs attention
+	Critical Severity = "critical" // clients are not served, or data is at risk
+)
+
+// Diagnostic describes one problem. Code is stable; Text and Hint may change between releases, but
+// stay the same while the problem lasts.
+type Diagnostic struct {
+	Code     Code     `json:"code"`
+	Severity Severity `json:"severity"`
+	Subject  string   `json:"subject,omitempty"` // the member, check, script or unit concerned
+	Text     string   `json:"text"`
+	Hint     string   `json:"hint,omitempty"` // the remedy: one line without a full stop
+}
+
+// String returns the text and the hint as one line.
+func (d Diagnostic) String() string {
+	if d.Hint == "" {
+		return d.Text
+	}
+	return d.Text + " (hint: " + d.Hint + ")"
+}
+
+// Err returns d as an error, from which [Of] recovers it. Package hint finds its hint.
+func (d Diagnostic) Err() error { return carrier{d} }
+
+type carrier struct{ d Diagnostic }
+
+func (c carrier) Error() string { return c.d.Text }
+
+func (c carrier) Hint() string { return c.d.Hint }
+
+// Of returns the diagnostic that err or an error that it wraps was made from.
+func Of(err error) (Diagnostic, bool) {
+	c, ok := errors.AsType[carrier](err)
+	return c.d, ok
+}
+
+// Sorted returns the diagnostics with the critical ones first, and otherwise in their order. Of
+// several with the same code and subject it keeps the first, except for the code [Other].
+func Sorted(all []Diagnostic) []Diagnostic {
+	kept := []Diagnostic{}
+	for _, d := range all {
+		if d.Code == Other || !slices.ContainsFunc(kept, func(k Diagnostic) bool { return k.Code == d.Code && k.Subject == d.Subject }) {
+			kept = append(kept, d)
+		}
+	}
+	slices.SortStableFunc(kept, func(a, b Diagnostic) int { return cmp.Compare(a.Severity.rank(), b.Severity.rank()) })
+	return kept
+}
+
+func (s Severity) rank() int {
+	if s == Critical {
+		return 0
+	}
+	return 1
+}
