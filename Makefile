@@ -204,7 +204,7 @@ check: ## static checks: formatting, vet, lint, API compatibility, vulnerabiliti
 	@echo '== gofumpt'; files=$$($(TOOL) gofumpt -l .); test -z "$$files" || { echo "$$files: not formatted, run: $(TOOL) gofumpt -w ."; exit 1; }
 	@echo '== go vet'; $(GO) vet ./... && $(GO) vet -tags $(TAGS) ./... && $(GO) vet -tags $(TAGS),mutants $(MUTATED)
 	@echo '== golangci-lint'; $(TOOL) golangci-lint run ./... && $(TOOL) golangci-lint run --build-tags mutants $(MUTATED)
-	@echo '== exported API'; tools/apicheck b6810c4
+	@echo '== exported API'; tools/apicheck 1167dd2
 	@echo '== govulncheck'; tools/vulncheck $(TOOL) govulncheck ./...
 	@echo '== go mod tidy'; $(GO) mod tidy -diff && $(GO) -C tools mod tidy -diff
 	@echo '== rules of the house, units'; $(GO) test -count=1 ./internal/test/rules ./deploy
