@@ -86,18 +86,14 @@ func (r *reader) target(v value) netip.AddrPort {
 
 // unit reads the full name of a unit (systemd.unit(5)).
 func (r *reader) unit(v value) string {
-	const longest = 255 // UNIT_NAME_MAX
 	text, ok := r.text(v)
 	if !ok {
 		return ""
 	}
-	kinds := []string{"service", "socket", "target", "mount", "automount", "swap", "timer", "path", "slice", "scope", "device"}
-	name, kind := text, ""
-	if i := strings.LastIndexByte(text, '.'); i >= 0 {
-		name, kind = text[:i], text[i+1:]
-	}
+	kinds := unitTypes()
+	name, kind := cutUnitType(text)
 	switch {
-	case strings.ContainsFunc(text, notInUnit), len(text) > longest, text == "":
+	case strings.ContainsFunc(text, notInUnit), len(text) > maxUnitName, text == "":
 		r.refuse(v, "systemctl list-units shows the names of this host's units", "%s is not the name of a unit", quote(text))
 	case !slices.Contains(kinds, kind):
 		whole := text + ".service"
@@ -109,6 +105,20 @@ func (r *reader) unit(v value) string {
 		r.refuse(v, "write the name of a unit that can run, for example unit: postgresql@main.service", "%s is not the name of one unit", quote(text))
 	}
 	return text
+}
+
+const maxUnitName = 255 // UNIT_NAME_MAX
+
+func unitTypes() []string {
+	return []string{"service", "socket", "target", "mount", "automount", "swap", "timer", "path", "slice", "scope", "device"}
+}
+
+// cutUnitType splits the name of a unit at its last dot.
+func cutUnitType(unit string) (name, kind string) {
+	if i := strings.LastIndexByte(unit, '.'); i >= 0 {
+		return unit[:i], unit[i+1:]
+	}
+	return unit, ""
 }
 
 func notInUnit(c rune) bool {

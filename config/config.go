@@ -29,7 +29,7 @@ type Config struct {
 	Group string
 	// Groups are the named groups, in file order. Each is a complete Config that
 	// shares the host-wide settings of the top level, and has its own
-	// Node.Priority, VIP, Checks, Hooks, Probe, DrillProbe, DrainTime, DataDir
+	// Node.Priority, VIP, Services, Checks, Hooks, Probe, DrillProbe, DrainTime, DataDir
 	// and Socket. If there are groups, the top level may have no VIPs.
 	Groups []*Config
 	// Node is this host as the other members know it.
@@ -44,6 +44,8 @@ type Config struct {
 	Detect time.Duration
 	// Checks decide whether this host is healthy. Without checks the host is always healthy.
 	Checks []health.Check
+	// Services are the units that run on the holder only, in the order in which they start.
+	Services []Service
 	// Hooks are the operator's scripts. Hooks.Notifies is false if there are none.
 	Hooks hooks.Config
 	// StopLast makes a switchover stop the service only after removing the VIPs,
@@ -157,6 +159,7 @@ type places struct {
 	addresses  []value          // each VIP
 	interfaces []value          // the interface of each address, from vip.interface or from the address
 	checks     []value          // the program, interface or CA file of each check
+	services   []value          // the name of each unit
 	users      []value          // the user of each check
 	user       value            // hooks.user
 	listen     value            // probe.listen
@@ -260,7 +263,7 @@ func parse(file string, data []byte, hostname string) (*Config, error) {
 // file reads the top-level keys. The node section comes first, because the VIPs
 // are compared with node.address and a witness allows few other keys.
 func (r *reader) file(m mapping, c *Config, hostname string) {
-	r.taken = taken{make(map[netip.Addr]position), make(map[netip.Addr]string), make(map[uint16]string)}
+	r.taken = taken{make(map[netip.Addr]position), make(map[netip.Addr]string), make(map[uint16]string), make(map[string]string)}
 	node := r.mapping(m.get("node"))
 	r.node(node, c, hostname)
 	if c.Node.Witness {

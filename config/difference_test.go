@@ -48,7 +48,7 @@ func TestADifferenceInAnyFieldIsFound(t *testing.T) {
 		fresh := func() *Config {
 			return &Config{
 				VIP:    vip.Config{Addresses: []vip.Address{{}}, Relay: &vip.RelayConfig{}},
-				Checks: []health.Check{{Probe: p}},
+				Checks: []health.Check{{Probe: p}}, Services: []Service{{}},
 			}
 		}
 		for _, path := range leaves(reflect.ValueOf(fresh()).Elem(), "") {

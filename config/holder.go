@@ -33,6 +33,7 @@ func readService(r *reader, m mapping, c *Config) {
 		r.refuseWithoutAddress(m, "relay", "drill")
 	}
 	r.checks(m.get("checks"), c)
+	r.services(m.get("services"), c)
 	r.hooks(m.get("hooks"), c)
 	r.probe(m.get("probe"), c)
 	readDrill(r, m.get("drill"), c)

@@ -52,7 +52,7 @@ func (r *reader) hooks(v value, c *Config) {
 		}
 	}
 	c.Hooks.Notify, c.Hooks.Prepare, c.Hooks.Fence, c.Hooks.Event = command("notify"), command("prepare"), command("fence"), command("event")
-	if len(c.Hooks.States) == 0 {
+	if len(c.Hooks.States) == 0 && len(c.Services) == 0 {
 		r.required(m, "notify")
 	}
 	fence := m.get("fence")

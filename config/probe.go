@@ -29,8 +29,8 @@ func (r *reader) probe(v value, c *Config) {
 	if c.VIP.Relay == nil {
 		r.requires(m.get("only_holder"), "relay: true")
 	}
-	if c.Probe.WaitForHook && !c.Hooks.Notifies() {
-		r.requires(wait, "hooks")
+	if c.Probe.WaitForHook && !c.RunsService() {
+		r.requires(wait, "services or hooks")
 	}
 	if c.Probe.WaitForHook && c.VIP.Relay != nil && !c.Probe.OnlyHolder {
 		r.refuse(wait, "remove wait_for_hook, or add only_holder: true", "has no effect with relay, since all hosts take connections")

@@ -30,6 +30,7 @@ type taken struct {
 	vips          map[netip.Addr]position // the VIPs
 	hostAddresses map[netip.Addr]string   // host addresses, with the key that names each
 	ports         map[uint16]string       // listen ports, with the key and purpose of each
+	units         map[string]string       // the units of services, with the key of each
 }
 
 // addHostAddress records ip as a host address. The first key that names it is kept.

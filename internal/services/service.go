@@ -1,0 +1,20 @@
+// Package services runs the systemd units of a group on its holder, and keeps them stopped elsewhere.
+package services
+
+import "time"
+
+// Service is one item of the configuration key services.
+type Service struct {
+	// Unit is the full name of a systemd unit.
+	Unit string
+	// StartTimeout and StopTimeout limit the wait for systemd's job.
+	StartTimeout, StopTimeout time.Duration
+	// RestartTimeout limits the time that systemd's Restart= may take to bring the unit back.
+	RestartTimeout time.Duration
+}
+
+// Default returns the service of a unit with the default timeouts. Those for jobs exceed systemd's
+// default of 90 s, so that the unit's own settings apply first.
+func Default(unit string) Service {
+	return Service{Unit: unit, StartTimeout: 2 * time.Minute, StopTimeout: 2 * time.Minute, RestartTimeout: 10 * time.Second}
+}
