@@ -184,6 +184,20 @@ func (r *released) checkRecords(t *testing.T, n *Node) {
 	}
 }
 
+func TestDetectThatAReleaseHasChangedPrevailsOverTheFile(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := openReleased(t, compat.ThirdRelease)
+		h := r.host(t, 1)
+		changed := h.cfg.Detect
+		h.cfg.Detect = changed * 2 / 3 // as the cluster was formed
+		h.start()
+		defer haltAll(t, []*host{h})
+		if got := h.node.Timing(); got.Number == 0 || got.Detect != changed || h.node.Detect() != changed {
+			t.Errorf("detect is %s, and the last step %+v; want %s", h.node.Detect(), got, changed)
+		}
+	})
+}
+
 func TestTheWitnessAndTheGrantsOfAReleaseLetOneHostHoldAlone(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := openReleased(t, compat.SecondRelease)

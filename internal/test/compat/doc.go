@@ -9,7 +9,8 @@ package compat
 const (
 	FirstRelease  = "bdfc99f"
 	SecondRelease = "b6810c4"
+	ThirdRelease  = "1167dd2"
 )
 
 // Releases returns all released commits, the oldest first.
-func Releases() []string { return []string{FirstRelease, SecondRelease} }
+func Releases() []string { return []string{FirstRelease, SecondRelease, ThirdRelease} }

@@ -10,12 +10,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/vipd/vipd/internal/test/compat"
 )
 
 // edition is a program vipd of one version.
 type edition struct {
 	version, path string
-	released      bool // it needs all capabilities: the releases can't load the gate without them on newer kernels
+	fullRoot      bool // it needs all capabilities: the first two releases cannot load the gate without them on newer kernels
 }
 
 // history runs git on the checkout that the test is part of.
@@ -41,7 +43,8 @@ func buildCommit(t *testing.T, name string) edition {
 		cache = t.TempDir()
 	}
 	dir := filepath.Join(cache, "vipd-releases", commit+"-"+runtime.Version()+"-"+runtime.GOARCH)
-	e := edition{version: commit[:7], path: filepath.Join(dir, "vipd"), released: true}
+	e := edition{version: commit[:7], path: filepath.Join(dir, "vipd")}
+	e.fullRoot = e.version == compat.FirstRelease || e.version == compat.SecondRelease
 	if _, err := os.Stat(e.path); err == nil {
 		return e
 	}

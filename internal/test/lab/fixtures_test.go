@@ -19,7 +19,7 @@ import (
 // TestRecordFixture has a cluster of the commit FROM store all that it can store, and writes the archive for
 // [compat.Extract]. It takes up to five minutes, since raft decides when it writes a snapshot:
 //
-//	sudo make fixtures FROM=b6810c4
+//	sudo make fixtures FROM=1167dd2
 func TestRecordFixture(t *testing.T) {
 	if os.Getenv("FROM") == "" {
 		t.Fatal("name a released commit with FROM")
@@ -59,9 +59,17 @@ func TestRecordFixture(t *testing.T) {
 		m.types(t, last, 0, m.in("", "pause")...)
 		m.types(t, first, 0, "freeze")
 	}
+	changeDetect := func(to time.Duration) {
+		if later && e.version != compat.SecondRelease {
+			m.types(t, first, 0, "detect", to.String())
+		}
+	}
 	operate()
+	changeDetect(detect * 6 / 5)
+	changeDetect(detect) // a switchover waits for a status without warnings, so the files must be right
 	m.awaitSnapshots(t)
 	operate()
+	changeDetect(detect * 3 / 2)
 	if later {
 		m.types(t, last, 0, m.in("db", "pause")...)
 		reported.Drills = json.RawMessage(m.askSocket(t, first, "/v1/drills"))
@@ -94,7 +102,7 @@ exec %s "$@"' vipd "$@"
 	if err := errors.Join(os.WriteFile(id, []byte(compat.MachineID+"\n"), 0o644), os.WriteFile(script, []byte(text), 0o755)); err != nil {
 		t.Fatal(err)
 	}
-	e.path = script
+	e.path, e.fullRoot = script, true // the wrapper mounts
 	return e
 }
 

@@ -32,6 +32,8 @@ func scenarios(t *testing.T) []scenario {
 		{name: "groups", from: compat.SecondRelease, features: features{groups: true}, holderFirst: true},
 		{name: "witness and groups", from: compat.SecondRelease, features: features{witness: true, groups: true}},
 		{name: "relay", from: compat.SecondRelease, features: features{relay: true}},
+		{name: "witness and groups", from: compat.ThirdRelease, features: features{witness: true, groups: true}, holderFirst: true},
+		{name: "relay", from: compat.ThirdRelease, features: features{relay: true}},
 	}
 	from := os.Getenv("FROM")
 	if from == "" {
