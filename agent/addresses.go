@@ -36,7 +36,7 @@ func (d *decision) noteBound(e Bound) {
 	d.noteObstacle(&a.Obstacle, e.Obstacle)
 	switch {
 	case e.Err != "" && e.Obstacle == "":
-		d.fail("the addresses can't be bound: "+e.Err, false)
+		d.backOff("the addresses can't be bound: "+e.Err, false)
 	case recovered:
 		d.endBackoff()
 	}

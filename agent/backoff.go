@@ -27,9 +27,15 @@ func (b Backoff) duration() time.Duration {
 	return min(d, maxBackoff)
 }
 
-// fail starts a backoff after a failed attempt to hold. A failure during the
-// backoff extends it but is not counted. service sets Backoff.Service.
+// fail starts a backoff after the service has failed to start. service sets Backoff.Service.
 func (d *decision) fail(failure string, service bool) {
+	d.Risks.noteFailure()
+	d.backOff(failure, service)
+}
+
+// backOff starts a backoff after a failed attempt to hold. A failure during the
+// backoff extends it but is not counted.
+func (d *decision) backOff(failure string, service bool) {
 	b := &d.Backoff
 	if b.Failure == "" {
 		d.Search.restart()
@@ -48,6 +54,7 @@ func (d *decision) failService(failure string, counts bool) {
 	}
 	b.Until, b.Failure, b.Service = d.now, failure, true
 	if !d.Service.Drill {
+		d.Risks.noteFailure()
 		b.Failures = max(b.Failures, 1)
 		b.prolong(d.now)
 	}
@@ -56,12 +63,17 @@ func (d *decision) failService(failure string, counts bool) {
 // prolong restarts the backoff timer at now.
 func (b *Backoff) prolong(now time.Time) { b.Until = now.Add(b.duration()) }
 
-// expire makes the next tick end a backoff caused by a service failure, and
-// resets the failure count.
+// expire makes the next tick end the backoff, and resets the failure count.
 func (b *Backoff) expire(now time.Time) {
-	if b.Failure != "" && b.Service {
-		b.Until, b.Failures = now, 0
+	if b.Failures = 0; b.Failure != "" {
+		b.Until = now
 	}
+}
+
+// forgetFailures is called when an operator says that this host is repaired.
+func (d *decision) forgetFailures() {
+	d.Backoff.expire(d.now)
+	d.Risks.forgetFailure()
 }
 
 // updateBackoff ends an expired backoff, and resets the failure count once the

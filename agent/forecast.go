@@ -53,10 +53,21 @@ func (f Suppose) Forecast(s cluster.Status) (Forecast, error) {
 		priority := m.EffectivePriority()
 		forecast.Members = append(forecast.Members, MemberForecast{
 			Name: m.Name, Priority: priority, Fit: what == "",
-			Why: cmp.Or(what, fmt.Sprintf("healthy, priority %d", priority)),
+			Why: cmp.Or(what, fmt.Sprintf("healthy, priority %d%s", priority, describeRisk(m.Member))),
 		})
 	}
 	return forecast, nil
+}
+
+// describeRisk returns a clause that says why m ranks lower than its priority suggests, or "".
+func describeRisk(m cluster.Member) string {
+	switch {
+	case m.SlowHook != "":
+		return ", but its " + m.SlowHook + " hook is still running"
+	case m.ServiceFailed:
+		return ", but its service failed when it last held"
+	}
+	return ""
 }
 
 // Successor predicts which member would take over in a switchover to target, or
@@ -169,7 +180,7 @@ func refreshCondition(m *cluster.MemberStatus, s cluster.Status) {
 // stateOf reconstructs a member's agent state from the cluster status.
 func stateOf(m cluster.MemberStatus, s cluster.Status) State {
 	leads, preferred := m.ID == s.Leader.ID, ""
-	if m.HoldDown.IsZero() && m.Outranks(s.Leader) {
+	if m.Preempts(s.Leader, !m.HoldDown.IsZero()) {
 		preferred = cluster.Ranks(m.Member, s.Leader)
 	}
 	_, held := s.Holder()
@@ -179,6 +190,7 @@ func stateOf(m cluster.MemberStatus, s cluster.Status) State {
 		Lease:  Lease{Leading: leads, Held: leads && held, Frozen: s.Frozen != nil, Preferred: preferred},
 		Gate:   Gate{Armed: m.Able || m.Paused, Err: m.Reason},
 		Health: Health{Known: true, Healthy: m.Healthy || m.Paused, Reason: m.Reason, Checks: m.Checks},
+		Risks:  Risks{ServiceFailed: m.ServiceFailed, SlowHook: Role(m.SlowHook)},
 	}
 }
 

@@ -87,6 +87,17 @@ func TestForecast(t *testing.T) {
 		"it does once it is better": {func(s *cluster.Status) { s.Members[1].Preempt = true }, Suppose{Fail: []string{"disk@vm1"}}, "vm2: it preempts: vm2 has priority 100, vm1 has 60, planned"},
 		"not while frozen":          {func(s *cluster.Status) { preempts(s); frozen(s) }, Suppose{}, "vm1: it is healthy"},
 		"not during its hold-down":  {func(s *cluster.Status) { preempts(s); s.Members[2].HoldDown = time.Now() }, Suppose{}, "vm1: it is healthy"},
+		"a hold-down delays no failover by weight": {
+			func(s *cluster.Status) { preempts(s); s.Members[2].HoldDown = time.Now() },
+			Suppose{Fail: []string{"disk@vm1"}},
+			"vm3: it preempts: vm3 has priority 150, vm1 has 60, planned",
+		},
+		"not after its service has failed": {func(s *cluster.Status) { preempts(s); s.Members[2].ServiceFailed = true }, Suppose{}, "vm1: it is healthy"},
+		"an idle host before a stuck one": {
+			func(s *cluster.Status) { s.Members[2].SlowHook = "BACKUP" },
+			Suppose{Lose: []string{"vm1"}, Fail: []string{"disk@vm3"}},
+			"vm2: it is the best of the remaining hosts (priority 100)",
+		},
 		"the holder is unable": {
 			func(s *cluster.Status) {
 				s.Members[0].Able, s.Members[0].Healthy, s.Members[0].Reason = false, false, "stopping"

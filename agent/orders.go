@@ -16,7 +16,7 @@ func (d *decision) notePause(e PauseChanged) {
 	}
 	d.Orders.Paused = e.Paused
 	if !e.Paused { // resuming means that maintenance on this host is finished
-		d.Backoff.expire(d.now)
+		d.forgetFailures()
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// preemptRetryInterval is the minimum interval between preemption requests.
+// preemptRetryInterval is how long a host waits after the leader has refused its request.
 const preemptRetryInterval = 10 * time.Second
 
 // Preemption tracks this host's attempt to replace a lower-priority holder.
@@ -38,6 +38,11 @@ func (s State) wouldPreempt() bool {
 		!s.Orders.Paused && !s.Orders.Stopping && s.fitness() == lease.Ready
 }
 
-func (d *decision) notePreempted() {
-	d.Preemption.Asking, d.Preemption.NotBefore = false, d.now.Add(preemptRetryInterval)
+// notePreempted delays the next request only briefly after a success, because that request may be a failover.
+func (d *decision) notePreempted(e Preempted) {
+	wait := time.Second
+	if e.Err != nil {
+		wait = preemptRetryInterval
+	}
+	d.Preemption.Asking, d.Preemption.NotBefore = false, d.now.Add(wait)
 }

@@ -71,6 +71,7 @@ type State struct {
 	Hook         Hook
 	Service      Service
 	Backoff      Backoff
+	Risks        Risks
 	Search       Search
 	Move         Move
 	Preemption   Preemption
@@ -96,6 +97,7 @@ func (s State) condition() election.Condition {
 	return election.Condition{
 		Fitness: fitness, Reason: reason, Preempt: s.Policy.Preempt, Paused: s.Orders.Paused, Excluded: s.onlyExcluded(),
 		Priority: cluster.Priority(base, s.Health.Checks), Base: base, Checks: s.Health.Checks, StopFailure: s.Hook.stopFailure(),
+		ServiceFailed: s.Risks.ServiceFailed, SlowHook: string(s.Risks.SlowHook),
 	}
 }
 

@@ -84,7 +84,7 @@ func (d *decision) noteAnswer(e Event) {
 	case HandedOver:
 		d.noteHandedOver(e)
 	case Preempted:
-		d.notePreempted()
+		d.notePreempted(e)
 	case Claimed:
 		d.noteClaimed(e)
 	case Fenced:
@@ -109,6 +109,7 @@ func (d *decision) noteTick() {
 // reconcile compares the actual state with the desired state and adds the
 // actions needed.
 func (d *decision) reconcile() {
+	d.updateRisks()
 	d.reportCondition()
 	d.abortMoveIfStale()
 	d.updateGrace()

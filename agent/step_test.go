@@ -337,6 +337,12 @@ func describeCondition(s election.Condition) string {
 	if s.Paused {
 		text += ", paused"
 	}
+	if s.ServiceFailed {
+		text += ", service failed"
+	}
+	if s.SlowHook != "" {
+		text += ", slow " + s.SlowHook + " hook"
+	}
 	if s.StopFailure != "" {
 		text += "; " + s.StopFailure
 	}

@@ -78,7 +78,7 @@ func (s Status) holderFindings() []string {
 	switch leader := s.leader(); {
 	case s.Bare() && leader != nil: // no VIPs to hold
 	case s.Holder != nil && s.Holder.Name != s.Node.Name:
-		return append(found, s.Holder.findings()...)
+		return append(found, s.Holder.findings(leader)...)
 	case s.Holder != nil || s.Node.State == StateMaster: // hostFindings says more about this host
 	case leader != nil && leader.Witness:
 		found = append(found, "nobody is known to hold the addresses: "+s.whyNotHeld())
@@ -115,11 +115,13 @@ func (s Status) leader() *Member {
 	return &s.Cluster.Members[i]
 }
 
-// findings reports problems with the service on a remote holder.
-func (h Holder) findings() []string {
+// findings reports problems with the service on a remote holder. leader is its record, or nil.
+func (h Holder) findings(leader *Member) []string {
 	switch {
 	case h.Failure != "":
 		return []string{fmt.Sprintf("%s holds, but %s", h.Name, h.Failure)}
+	case h.Starting > slowHook && leader != nil && leader.SlowHook != "":
+		return []string{fmt.Sprintf("the notify script (%s) of %s still runs, so the service has not been started yet", leader.SlowHook, h.Name)}
 	case h.Starting > slowHook && h.Service == "":
 		return []string{fmt.Sprintf("the notify script (MASTER) of %s still runs, so the service may not be up yet", h.Name)}
 	}

@@ -158,6 +158,12 @@ type Member struct {
 	NoAddress bool `json:"no_address,omitempty"`
 	// Excluded says that only an exclusive check keeps the member from holding. Able and Healthy are false, but that is no fault.
 	Excluded bool `json:"excluded,omitempty"`
+	// ServiceFailed says that the service failed when the member last held. Until `vipd resume`, the member ranks
+	// below other healthy ones and does not preempt a working holder.
+	ServiceFailed bool `json:"service_failed,omitempty"`
+	// SlowHook is the state for which the member's notify hook has been running for over a second, if the service
+	// cannot start before that hook ends. The member ranks below idle ones and does not preempt.
+	SlowHook string `json:"slow_hook,omitempty"`
 }
 
 // MemberCheck is a health check of a member, as that member last reported.

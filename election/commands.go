@@ -115,9 +115,8 @@ func (n *Node) Appoint(ctx context.Context, a cluster.Appointment) error {
 	return apiAppoint.callLeader(ctx, n.peers, a)
 }
 
-// Preferred says why this host should preempt the current holder: it is healthy
-// and has a higher priority. It returns "" if it should not, or during its
-// hold-down, see [cluster.MemberStatus].
+// Preferred says why this host should preempt the current holder, or returns ""
+// if it should not; see [cluster.Member.Preempts].
 func (n *Node) Preferred() string {
 	st := n.machine.State()
 	holder, known := st.Member(string(n.leader()))
@@ -126,7 +125,7 @@ func (n *Node) Preferred() string {
 	}
 	me := n.reported()
 	me = me.Beside(holder)
-	if !n.reporter.knowsCloud() || st.Frozen != nil || !me.Outranks(holder) || !n.isVoter(n.self) || n.Holders.holdDown(me.Name) > 0 {
+	if !n.reporter.knowsCloud() || st.Frozen != nil || !n.isVoter(n.self) || !me.Preempts(holder, n.Holders.holdDown(me.Name) > 0) {
 		return ""
 	}
 	return cluster.Ranks(me, holder)

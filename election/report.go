@@ -24,15 +24,18 @@ type Condition struct {
 	Paused   bool   // an operator has excluded this host from holding
 	Checks   []cluster.Check
 
-	StopFailure string // see [cluster.Member]
-	Excluded    bool   // see [cluster.Member]
+	// See [cluster.Member].
+	StopFailure   string
+	Excluded      bool
+	ServiceFailed bool
+	SlowHook      string
 }
 
 // Of returns m updated with c.
 func (c Condition) Of(m cluster.Member) cluster.Member {
 	m.Able, m.Healthy, m.Reason = c.Fitness != lease.Unable, c.Fitness == lease.Ready, c.Reason
 	m.Priority, m.Base, m.Preempt, m.Paused, m.Checks = c.Priority, c.Base, c.Preempt, c.Paused, c.Checks
-	m.StopFailure, m.Excluded = c.StopFailure, c.Excluded
+	m.StopFailure, m.Excluded, m.ServiceFailed, m.SlowHook = c.StopFailure, c.Excluded, c.ServiceFailed, c.SlowHook
 	return m
 }
 
@@ -173,14 +176,17 @@ func (r *reporter) diskFitness() lease.Fitness {
 	return lease.Ready
 }
 
-// handicap returns this member's extra campaign delay if it is not healthy. The
-// delay exceeds both the members' clock drift and the spread of the leader's
-// last heartbeats.
+// handicap returns this member's extra campaign delay if it is not healthy or is
+// stuck in a hook, which the others may not know yet. The delay exceeds both the
+// members' clock drift and the spread of the leader's last heartbeats.
 func (r *reporter) handicap() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch min(r.condition.Fitness, r.diskFitness()) {
 	case lease.Ready:
+		if r.condition.SlowHook != "" {
+			return r.detect() / 6
+		}
 		return 0
 	case lease.Unable:
 		return r.detect() / 2

@@ -15,6 +15,7 @@ func TestASwitchoverThatPreemptionWillUndoIsRecognized(t *testing.T) {
 		"it does not preempt":       {func(c *control.Cluster) { c.Members[0].Preempt = false }, "vm2"},
 		"it is paused":              {func(c *control.Cluster) { c.Members[0].Able = false }, "vm2"},
 		"it is unhealthy":           {func(c *control.Cluster) { c.Members[0].Healthy = false }, "vm2"},
+		"its service has failed":    {func(c *control.Cluster) { c.Members[0].ServiceFailed = true }, "vm2"},
 		"the priorities are equal":  {func(c *control.Cluster) { c.Members[2].Priority = 150 }, ""},
 		"the cluster is frozen":     {func(c *control.Cluster) { c.Frozen = new(control.Frozen) }, ""},
 		"the holder is unknown":     {func(c *control.Cluster) { c.Members = c.Members[:2] }, ""},

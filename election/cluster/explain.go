@@ -12,7 +12,7 @@ func (s *Status) Explain(now time.Time) {
 	for i := range s.Members {
 		m := &s.Members[i]
 		m.Member = m.Beside(s.Leader)
-		if m.HoldDown.Before(now) || !m.Preempt || m.EffectivePriority() <= s.Leader.EffectivePriority() {
+		if m.HoldDown.Before(now) || !m.Preempt || m.EffectivePriority() <= s.Leader.EffectivePriority() || m.relieves(s.Leader) {
 			m.HoldDown = time.Time{}
 		}
 		what, _ := m.Obstacle(s.Detect)
@@ -127,6 +127,10 @@ func (s *Status) explainOther(m MemberStatus) string {
 		return "there is no leader now"
 	case m.Cloud.Interrupts:
 		return "ready, and the last choice: its cloud is about to interrupt it"
+	case m.SlowHook != "":
+		return fmt.Sprintf("ready, but its %s hook is still running: until that ends, it ranks below idle hosts and does not preempt", m.SlowHook)
+	case m.ServiceFailed && !(m.Preempt && m.Preempts(s.Leader, false)):
+		return fmt.Sprintf("ready, but its service failed when it last held: until `vipd resume %s`, it ranks below other healthy hosts and does not preempt", m.Name)
 	case own < others:
 		return fmt.Sprintf("ready; priority %d, %s has %d", own, s.Leader.Name, others)
 	case own == others:

@@ -123,7 +123,7 @@ const (
 // HoldDown returns how much longer a member must not preempt because it
 // flapped, that is, lost the lease soon after acquiring it. The hold-down
 // starts at 1 min and doubles with each consecutive flap, up to 1 h.
-// Switchovers requested by an operator do not count. since is the age of the
+// Switchovers requested by an operator do not count, and [Member.Preempts] has an exception. since is the age of the
 // last change in h. Timestamps are not compared, because a host's clock may be
 // years off.
 func (h History) HoldDown(name string, since time.Duration) time.Duration {

@@ -55,6 +55,13 @@ type Member struct {
 	NoAddress bool `json:"no_address,omitempty"`
 	// Excluded says that only an exclusive check keeps the member from holding, which is no fault.
 	Excluded bool `json:"excluded,omitempty"`
+
+	// ServiceFailed says that the service failed when the member last held, and that no operator has resumed
+	// the member since.
+	ServiceFailed bool `json:"service_failed,omitempty"`
+	// SlowHook is the role of a notify hook that has been running for long, and that a start of the service
+	// would have to wait for; empty if there is none.
+	SlowHook string `json:"slow_hook,omitempty"`
 }
 
 // Check is the result of one check of a member.
@@ -88,9 +95,9 @@ func (m Member) binds() string {
 }
 
 // Compare orders members by suitability as holder, best first: by health, then
-// priority, then name.
+// by known risks to the service, then priority, then name.
 func Compare(a, b Member) int {
-	return cmp.Or(b.condition()-a.condition(), b.EffectivePriority()-a.EffectivePriority(), CompareNames(a.Name, b.Name))
+	return cmp.Or(b.condition()-a.condition(), a.risk()-b.risk(), b.EffectivePriority()-a.EffectivePriority(), CompareNames(a.Name, b.Name))
 }
 
 // condition ranks a member's health: 2 healthy, 1 unhealthy but eligible, 0

@@ -17,6 +17,8 @@
 //   - Acknowledged joins, removals and transfers stay in effect, and history never changes.
 //   - After the last fault a member holds within 8 × detect + 5 s, and in the end the preferred
 //     host holds if it preempts.
+//   - No host preempts while it is stuck in a hook, or takes the VIP from a working holder to a service
+//     that is known to be dead. No hold-down keeps the VIP on a holder whose weighted check fails.
 //
 // In the profile [Operations] an operator adds, renames and removes groups, moves VIPs between them, adds and
 // removes the witness and replaces hosts, all during faults. Then these invariants hold as well:

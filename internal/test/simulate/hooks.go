@@ -22,6 +22,7 @@ const (
 type hookFault struct {
 	fails atomic.Bool
 	slow  atomic.Int64 // the longest delay, in nanoseconds
+	hangs atomic.Int64 // a fixed delay, in nanoseconds
 }
 
 func (t *hookFault) end() {
@@ -80,7 +81,7 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	if removed || stop && orders.Resume {
 		d.detachHooks()
 	}
-	took := h.world.random.upTo(5*time.Millisecond) + h.world.random.upTo(time.Duration(fault.slow.Load()))
+	took := h.world.random.upTo(5*time.Millisecond) + h.world.random.upTo(time.Duration(fault.slow.Load())) + time.Duration(fault.hangs.Load())
 	if stop && h.stopTime > 0 {
 		took += h.world.random.upTo(h.stopTime)
 	}

@@ -68,8 +68,11 @@ type host struct {
 	refusesChange atomic.Bool                          // the kernel refuses a change of the addresses
 	unhealthy     atomic.Bool
 	weightedFails atomic.Bool // the check with a weight fails
-	scripts       scripts
-	azure         daemon.Metadata // nil: the host ignores scheduled events
+
+	weightedFailed atomic.Bool // it has failed at some time
+
+	scripts scripts
+	azure   daemon.Metadata // nil: the host ignores scheduled events
 }
 
 // restartDelay is how long systemd waits before it restarts a daemon that has died.
@@ -322,6 +325,7 @@ func (d *vipd) check(ctx context.Context, c health.Check) error {
 		return d.checkService(ctx)
 	}
 	if c.Weight == 0 && d.host.unhealthy.Load() || c.Weight != 0 && d.host.weightedFails.Load() {
+		d.host.weightedFailed.CompareAndSwap(false, c.Weight != 0)
 		return errors.New("exit status 1")
 	}
 	return ctx.Err()

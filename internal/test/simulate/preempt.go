@@ -1,13 +1,16 @@
 package simulate
 
 import (
+	"context"
+	"slices"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
 )
 
 // preemptTimeout is the longest time until the best host has preempted, once nothing holds the host
-// back. The host asks the leader, is refused, and asks again after 10 s (preemptPause in package
+// back. The host asks the leader, is refused, and asks again after 10 s (preemptRetryInterval in package
 // agent). Each time the service is prepared on one host and stopped on the other.
 const preemptTimeout = 2 * (10*time.Second + 2*hookTimeout)
 
@@ -22,7 +25,7 @@ func (w *world) awaitBest() {
 	if best == nil || !best.settings.Preempt || !w.isNear() {
 		return
 	}
-	bound := preemptTimeout + best.settings.PreemptDelay + 2*best.settings.DrainTime + boundDetects*w.detect + boundConstant
+	bound := w.preemptBound(best)
 	for free := time.Now(); !w.failed(); time.Sleep(w.detect / 10) {
 		d := w.serving(true)
 		if d != nil && d.host == best {
@@ -30,6 +33,10 @@ func (w *world) awaitBest() {
 			w.totals.Preferred++
 			w.mu.Unlock()
 			return
+		}
+		if b := w.daemonOf(best); b != nil && b.ready.Load() && b.agent.State().Risks.ServiceFailed {
+			w.resume(best) // its service is repaired, and only an operator can say so
+			free = time.Now()
 		}
 		back := w.waitsUntil(best)
 		if time.Until(back) > maxPreemptWait*w.detect {
@@ -46,6 +53,55 @@ func (w *world) awaitBest() {
 			return
 		}
 	}
+}
+
+// preemptBound is how long h may take to preempt.
+func (w *world) preemptBound(h *host) time.Duration {
+	return preemptTimeout + h.settings.PreemptDelay + 2*h.settings.DrainTime + boundDetects*w.detect + boundConstant
+}
+
+// awaitRelief makes the holder's weighted check fail. If a healthy host then outranks the holder and preempts, the VIP
+// must move, however often that host has flapped before.
+func (w *world) awaitRelief() {
+	d := w.serving(true)
+	if d == nil || w.failed() || !w.isNear() {
+		return
+	}
+	holder := d.host
+	w.timeline.add(holder.name, "its weighted check fails, and all else is healthy")
+	holder.weightedFails.Store(true)
+	lowered := cluster.Priority(holder.settings.Node.Priority, []cluster.Check{{Weight: weighted}})
+	for since := time.Now(); !w.failed(); time.Sleep(w.detect / 10) {
+		i := slices.IndexFunc(w.hosts, func(h *host) bool {
+			other := w.daemonOf(h)
+			return h != holder && h.settings.Preempt && cluster.Priority(h.settings.Node.Priority, nil) > lowered &&
+				other != nil && other.ready.Load() && other.node.Status().Member && other.agent.State().Told.Fitness == lease.Ready
+		})
+		if i < 0 || w.serving(false) != d {
+			return
+		}
+		if bound := w.preemptBound(w.hosts[i]); time.Since(since) > bound {
+			w.fail("%s holds %s after its weighted check has failed, and %s is better and preempts", holder.name, bound, w.hosts[i].name)
+		}
+	}
+}
+
+// Preempt checks that a host asks for the VIP only if it can start the service at once, and that service is not known
+// to be dead. The second does not apply if a weighted check may be failing on the holder.
+func (o observed) Preempt(ctx context.Context, reason string) error {
+	d, w := o.vipd, o.vipd.host.world
+	s := d.agent.State()
+	dead := s.Service.Failed && s.Backoff.Failures > 0 && s.Backoff.Until.Sub(s.Service.Since) >= 30*time.Second // a back-off followed the last start
+	w.mu.Lock()
+	switch h := d.host; {
+	case d.process.dead.Load(), time.Since(h.disturbed) <= w.tolerance():
+	case s.Hook.Running && time.Since(s.Hook.Since) > 2*time.Second+w.tolerance():
+		w.failLocked("%s preempts, and its %s hook has been running for %s", h.name, s.Hook.Role, time.Since(s.Hook.Since))
+	case dead && h.resumes.begun == 0 && !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.weightedFailed.Load() }):
+		w.failLocked("%s preempts, and its service is known to be dead", h.name)
+	}
+	w.mu.Unlock()
+	return o.Mover.Preempt(ctx, reason)
 }
 
 // isNear reports whether a holder hears in time that its successor can take over. On a new

@@ -92,6 +92,7 @@ func (w *world) play(n *nemesis) {
 	}
 	if w.profile.Varied {
 		w.awaitBest()
+		w.awaitRelief()
 	}
 }
 

@@ -172,21 +172,6 @@ func TestAServiceThatFailsEverywhereIsCriticalAndRetriedEverMoreSlowly(t *testin
 	}
 }
 
-func TestAPreferredHostWithABrokenServicePreemptsEverMoreRarely(t *testing.T) {
-	monitored(t, Profile{Nodes: 3}, func(h *host) {
-		if h.name == "vm1" {
-			h.settings.Preempt, h.settings.PreemptDelay, h.settings.Node.Priority = true, time.Second, 200
-		}
-	}, func(t *testing.T, w *world, holder *host) {
-		holder.breakService(true)
-		holder.killService()
-		wantSlowing(t, holder.starts(10*time.Minute, func() {}))
-		if holder.name != "vm1" || w.answering() == nil {
-			t.Errorf("%s held at first, and in the end %v serves", holder.name, w.answering())
-		}
-	})
-}
-
 func TestAFrozenClusterNeitherMovesNorRestartsADeadService(t *testing.T) {
 	monitored(t, Profile{Nodes: 3}, defaults, func(t *testing.T, w *world, holder *host) {
 		operators := w.daemonOf(holder).operators

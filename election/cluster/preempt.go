@@ -1,0 +1,33 @@
+package cluster
+
+import "slices"
+
+// Preempts reports whether m, if it is configured to preempt, takes over from holder now. heldDown says
+// that m is in its hold-down, see [History.HoldDown].
+//
+// With weighted checks, preemption is the failover. So the hold-down and an earlier failure of m's service
+// protect only a holder whose checks are as good as m's.
+func (m Member) Preempts(holder Member, heldDown bool) bool {
+	return m.Outranks(holder) && m.SlowHook == "" && (!heldDown && !m.ServiceFailed || m.relieves(holder))
+}
+
+// relieves reports whether a weighted check fails on holder and not on m. m need not have that check: often
+// only the preferred host tracks the service.
+func (m Member) relieves(holder Member) bool {
+	return slices.ContainsFunc(holder.Checks, func(c Check) bool {
+		return c.Weight != 0 && !c.Healthy && !slices.ContainsFunc(m.Checks, func(own Check) bool { return own.Name == c.Name && !own.Healthy })
+	})
+}
+
+// risk ranks equally healthy members by how likely clients are to be served there, 0 being the best.
+func (m Member) risk() int {
+	switch {
+	case m.Cloud.Interrupts:
+		return 3
+	case m.SlowHook != "":
+		return 2
+	case m.ServiceFailed:
+		return 1
+	}
+	return 0
+}
