@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,18 +26,26 @@ func program(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	first := f.String("package", "", "the .deb to install")
 	cache := f.String("cache", filepath.Join(home, "vipd-acceptance"), "the directory in which the Debian of the hosts is kept")
 	ansible := f.String("ansible", "", "the absolute path of a conda environment with ansible-core, to use instead of Debian's")
+	chosen := steps
+	f.Func("steps", "run only the steps whose titles match this `regexp`; a step may need earlier ones", func(pattern string) error {
+		titles, err := regexp.Compile(pattern)
+		if err == nil {
+			chosen = append(steps[:1:1], slices.DeleteFunc(slices.Clone(steps[1:]), func(s step) bool { return !titles.MatchString(s.title) })...)
+		}
+		return err
+	})
 	if f.Parse(args) != nil {
 		return 2 // f has said why
 	}
-	if err := accept(ctx, *first, *cache, *ansible, stdout, stderr); err != nil {
+	if err := accept(ctx, chosen, *first, *cache, *ansible, stdout, stderr); err != nil {
 		lab.Complain(stderr, "acceptance", err)
 		return 1
 	}
 	return 0
 }
 
-// accept boots the hosts and does all steps.
-func accept(ctx context.Context, first, cache, ansible string, stdout, stderr io.Writer) error {
+// accept boots the hosts and does the steps.
+func accept(ctx context.Context, steps []step, first, cache, ansible string, stdout, stderr io.Writer) error {
 	root, err := debian(ctx, cache, stdout)
 	if err != nil {
 		return err

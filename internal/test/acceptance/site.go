@@ -51,6 +51,12 @@ func openSite(root string, files map[string]string) (s *site, err error) {
 	return s, nil
 }
 
+// The NetworkManager profile of a machine.
+const (
+	profile     = "etc/NetworkManager/system-connections/eth0.nmconnection"
+	profileText = "[connection]\nid=eth0\ntype=ethernet\ninterface-name=eth0\n[ipv4]\nmethod=manual\naddress1=%s/24\n[ipv6]\nmethod=link-local\n"
+)
+
 func (s *site) boot(root string, files map[string]string) error {
 	// The tutorial has no load balancer: the client reaches the floating address in its own network.
 	if err := s.Client.IP("route del " + floating.String()); err != nil {
@@ -62,9 +68,11 @@ func (s *site) boot(root string, files map[string]string) error {
 	}
 	for _, h := range append([]*lab.Host{admin}, s.Hosts...) {
 		own := map[string]string{
-			"etc/hostname":           h.Name + "\n",
-			"etc/hosts":              "127.0.0.1 localhost\n127.0.1.1 " + h.Name + ".example.org " + h.Name + "\n",
-			"etc/network/interfaces": "auto lo eth0\niface lo inet loopback\niface eth0 inet static\n\taddress " + h.Address.String() + "/24\n",
+			"etc/hostname": h.Name + "\n",
+			"etc/hosts":    "127.0.0.1 localhost\n127.0.1.1 " + h.Name + ".example.org " + h.Name + "\n",
+			profile:        fmt.Sprintf(profileText, h.Address),
+			// NetworkManager ignores a profile that others can read.
+			"etc/tmpfiles.d/lab.conf": "z /" + profile + " 0600\n",
 		}
 		maps.Copy(own, files)
 		system, err := h.Boot(lab.SystemConfig{Root: root, Files: own})
@@ -97,7 +105,12 @@ func (s *site) up(ctx context.Context) error {
 			return fmt.Errorf("boot %s: %w", system.Host, err)
 		}
 	}
-	return nil
+	return s.everywhere(ctx, "firewall-cmd --state && nmcli --terse device | grep '^eth0:ethernet:connected:eth0$'")
+}
+
+// openFirewall opens the ports of vipd and of the web server.
+func (s *site) openFirewall(ctx context.Context) error {
+	return s.everywhere(ctx, "firewall-cmd --permanent --add-port=7600/tcp --add-port=7610/tcp --add-port=80/tcp && firewall-cmd --reload")
 }
 
 // eventually calls f until f succeeds, or until the limit has passed.

@@ -12,7 +12,7 @@ import (
 
 // install types on each host what the tutorial says.
 func (s *site) install(ctx context.Context) error {
-	return s.onEach(ctx, s.tutorial, "1. Install", 2)
+	return errors.Join(s.openFirewall(ctx), s.onEach(ctx, s.tutorial, "1. Install", 2))
 }
 
 // configure writes the file from the tutorial, and starts vipd.
