@@ -60,6 +60,15 @@ func TestTheImportedFilesBehaveLikeKeepalived(t *testing.T) {
 	}
 }
 
+func TestRepeatedFailuresMoveTheVIPAsUnderKeepalived(t *testing.T) {
+	for _, weight := range []string{"-20", "20"} {
+		t.Run("weight="+weight, func(t *testing.T) {
+			t.Parallel()
+			must(t, start(t, repeatedFailures(weight)).play())
+		})
+	}
+}
+
 // play takes the steps of the scenario, and returns the first disagreement.
 func (r *run) play() error {
 	if err := r.compare("the start"); err != nil {
@@ -260,7 +269,7 @@ func (r *run) catchUp(want, got map[string]string) {
 			continue
 		case !r.started && !in.preempt:
 			r.allow(firstHolder, "%s goes to %s", in.vip(), m.Name)
-		case m.Preempt && m.Priority > member(holder.Name).Priority && m.HoldDown.After(time.Now()):
+		case m.Preempt && m.Priority > member(holder.Name).Priority && m.HoldDown.After(time.Now()) && !failsOnlyOn(member(holder.Name), m):
 			r.allow(failback, "%s goes to %s", in.vip(), m.Name)
 		default:
 			continue
@@ -270,4 +279,11 @@ func (r *run) catchUp(want, got map[string]string) {
 		}
 		return
 	}
+}
+
+// failsOnlyOn reports whether a check fails on holder and passes on other. A move is then a failover, not a failback.
+func failsOnlyOn(holder, other control.Member) bool {
+	return slices.ContainsFunc(holder.Checks, func(c control.MemberCheck) bool {
+		return !c.Healthy && slices.ContainsFunc(other.Checks, func(o control.MemberCheck) bool { return o.Name == c.Name && o.Healthy })
+	})
 }

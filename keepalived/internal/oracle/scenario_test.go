@@ -110,7 +110,21 @@ func generate(seed uint64) scenario {
 		s.steps = append(s.steps, step)
 	}
 	s.stop = r.IntN(s.hosts)
+	if again := pick(r, s.steps...); r.IntN(2) == 0 { // one fault comes and goes
+		s.steps = append(s.steps, again, again, again)
+	}
 	return s
+}
+
+// repeatedFailures returns a scenario in which the service of the preferred host fails again and again, and only
+// the weight of its check moves the VIP. The standby has always just lost the VIP when it is needed.
+func repeatedFailures(weight string) scenario {
+	fault := result{1, "c0"} // vm1 forms the cluster, and so holds first
+	in := instance{owner: owner{name: "VI_0", tracked: []string{"c0"}, notifies: []string{"notify"}}, priorities: []int{111, 114}, master: -1, preempt: true}
+	return scenario{
+		hosts: 2, checks: []check{{name: "c0", weight: weight}}, instances: []instance{in},
+		failing: []result{fault}, steps: []result{fault, fault, fault, fault}, stop: 0,
+	}
 }
 
 func (s scenario) newOwner(r *rand.Rand, name string) owner {
