@@ -14,21 +14,24 @@ import (
 )
 
 func TestTheExampleNotifyScriptRunsTheServiceOnTheMasterOnly(t *testing.T) {
-	tests := map[string]string{"MASTER": "start apache2", "BACKUP": "stop apache2", "FAULT": "stop apache2", "STOP": "stop apache2", "DELETED": ""}
-	for state, want := range tests {
-		t.Run(state, func(t *testing.T) {
-			dir := t.TempDir()
-			write(t, filepath.Join(dir, "systemctl"), "#!/bin/sh\necho \"$@\" >"+dir+"/called\n", 0o700)
-			notify := exec.Command("examples/notify.sh", "INSTANCE", "vipd", state, "100")
-			notify.Env = []string{"PATH=" + dir}
-			if err := notify.Run(); (err == nil) != (want != "") {
-				t.Errorf("notify.sh: %v", err)
-			}
-			called, _ := os.ReadFile(filepath.Join(dir, "called"))
-			if got := strings.TrimSpace(string(called)); got != want {
-				t.Errorf("systemctl %q, want %q", got, want)
-			}
-		})
+	for _, unit := range []string{"apache2", "httpd"} {
+		tests := map[string]string{"MASTER": "start " + unit, "BACKUP": "stop " + unit, "FAULT": "stop " + unit, "STOP": "stop " + unit, "DELETED": ""}
+		for state, want := range tests {
+			t.Run(unit+" "+state, func(t *testing.T) {
+				dir := t.TempDir()
+				systemctl := "#!/bin/sh\n[ \"${2%.service}\" = " + unit + " ] || exit 5\n[ \"$1\" = cat ] || echo \"$@\" >" + dir + "/called\n"
+				write(t, filepath.Join(dir, "systemctl"), systemctl, 0o700)
+				notify := exec.Command("examples/notify.sh", "INSTANCE", "vipd", state, "100")
+				notify.Env = []string{"PATH=" + dir}
+				if err := notify.Run(); (err == nil) != (want != "") {
+					t.Errorf("notify.sh: %v", err)
+				}
+				called, _ := os.ReadFile(filepath.Join(dir, "called"))
+				if got := strings.TrimSpace(string(called)); got != want {
+					t.Errorf("systemctl %q, want %q", got, want)
+				}
+			})
+		}
 	}
 }
 

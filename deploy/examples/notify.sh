@@ -5,9 +5,14 @@
 # The arguments are keepalived's: INSTANCE, the name, the state and the priority. The environment
 # also has VIPD_STATE, VIPD_PREVIOUS, VIPD_TERM, VIPD_REASON, VIPD_ADDRESSES, VIPD_INTERFACE and
 # VIPD_LEADER.
-# It can call systemctl, but otherwise runs in vipd.service's sandbox: docs/install.md, "Sandbox".
+# A script that only starts and stops units can be replaced by "services" in vipd.yaml.
 
-SERVICE=apache2 # httpd on Red Hat and derivatives
+SERVICE=apache2
+
+# Red Hat and derivatives call Apache httpd.
+if [ "$SERVICE" = apache2 ] && ! systemctl cat apache2.service >/dev/null 2>&1 && systemctl cat httpd.service >/dev/null 2>&1; then
+	SERVICE=httpd
+fi
 
 case "$3" in
 MASTER)
