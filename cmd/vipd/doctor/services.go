@@ -8,10 +8,11 @@ import (
 	"path"
 	"regexp"
 	"strings"
+
+	"github.com/vipd/vipd/health"
 )
 
-// services finds services that start at boot and listen on a VIP, which no host
-// has at boot.
+// services finds services that listen on a VIP, and that are started or tested on hosts without it.
 func services(_ context.Context, h *Host) ([]Finding, error) {
 	units, _ := fs.Glob(h.files, "etc/systemd/system/*.wants/*.service") // the pattern is valid
 	var found []Finding
@@ -20,26 +21,75 @@ func services(_ context.Context, h *Host) ([]Finding, error) {
 		if strings.HasPrefix(name, "vipd") {
 			continue
 		}
-		where, ip := h.listensOnFloating("etc/" + name)
-		if where == "" {
-			continue
+		if where, ip := h.needsVIP(name); where != "" {
+			found = append(found, Finding{
+				What: fmt.Sprintf("%s starts at boot and listens on %s (%s), which only the holder has", name, ip, where),
+				Why:  "the service does not start on a host that does not hold",
+				Remedy: fmt.Sprintf("`systemctl disable %s`, and let vipd start it with `services` or a notify script; if it is to run on all hosts: %s",
+					name, allowNonlocalBind(ip)),
+			})
 		}
-		version := "ipv4"
-		if ip.Is6() {
-			version = "ipv6"
+	}
+	if check := h.checkThatTestsNginx(); check != "" {
+		if where, ip := h.needsVIP("nginx"); where != "" {
+			found = append(found, Finding{
+				What:   fmt.Sprintf("the check %s runs `nginx -t`, which binds %s (%s), and only the holder has that", check, ip, where),
+				Why:    "the check fails on every standby, so none can take over",
+				Remedy: allowNonlocalBind(ip) + "; or remove the check",
+			})
 		}
-		if h.sysctl(version+"/ip_nonlocal_bind") == 1 {
-			continue
-		}
-		found = append(found, Finding{
-			What: fmt.Sprintf("%s starts at boot and listens on %s (%s), which only the holder has", name, ip, where),
-			Why:  "the service does not start on a host that does not hold",
-			Remedy: fmt.Sprintf("`systemctl disable %s`, if the notify script starts it; if it is to run on all hosts: sysctl -w net.%s.ip_nonlocal_bind=1, and the same in a file in /etc/sysctl.d",
-				name, version),
-		})
 	}
 	return found, nil
 }
+
+// needsVIP returns where a service is configured to listen on a VIP, unless this host may bind addresses that it lacks.
+func (h *Host) needsVIP(service string) (where string, ip netip.Addr) {
+	if where, ip = h.listensOnFloating("etc/" + service); where == "" || h.sysctl(family(ip)+"/ip_nonlocal_bind") == 1 {
+		return "", netip.Addr{}
+	}
+	return where, ip
+}
+
+func allowNonlocalBind(ip netip.Addr) string {
+	return fmt.Sprintf("sysctl -w net.%s.ip_nonlocal_bind=1, and the same in a file in /etc/sysctl.d", family(ip))
+}
+
+func family(ip netip.Addr) string {
+	if ip.Is6() {
+		return "ipv6"
+	}
+	return "ipv4"
+}
+
+// checkThatTestsNginx returns the name of a check that runs `nginx -t` on standby hosts, or "". It looks at the command,
+// its script, and the units that they start.
+func (h *Host) checkThatTestsNginx() string {
+	for _, group := range h.cfg.All() {
+		for _, c := range group.Checks {
+			script, ok := c.Probe.(health.Script)
+			if !ok || c.Holder {
+				continue
+			}
+			text := strings.Join(script.Command, " ") + "\n"
+			if content := h.read(strings.TrimPrefix(script.Command[0], "/")); strings.HasPrefix(content, "#!") {
+				text += content
+			}
+			for _, started := range startsUnit.FindAllStringSubmatch(text, -1) {
+				text += "\n" + h.read("etc/systemd/system/"+strings.TrimSuffix(started[1], ".service")+".service")
+			}
+			if testsNginx.MatchString(text) {
+				return c.Name
+			}
+		}
+	}
+	return ""
+}
+
+// These match commands outside comments.
+var (
+	startsUnit = regexp.MustCompile(`(?m)^[^#\n]*\bsystemctl start ([\w.-]+)`)
+	testsNginx = regexp.MustCompile(`(?m)^[^#\n]*\bnginx( -\w+| /\S+)* -q?[tT]q?\b`)
+)
 
 // listensOnFloating looks for a VIP in a service's listen directives. It
 // returns the position, as file:line, and the VIP.

@@ -1,0 +1,53 @@
+package doctor
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/vip"
+)
+
+func TestServicesFindsAnNginxTestThatNeedsTheVIP(t *testing.T) {
+	script := func(command ...string) health.Check {
+		return health.Check{Name: "config", Probe: health.Script{Command: command}}
+	}
+	direct, onHolder := script("/usr/sbin/nginx", "-q", "-t"), script("/usr/sbin/nginx", "-t")
+	onHolder.Holder = true
+	for name, c := range map[string]struct {
+		check            health.Check
+		listen, nonlocal string
+		want             bool
+	}{
+		"a command":            {direct, "10.11.12.20:80", "0", true},
+		"a script":             {script("/etc/vipd/nginx.sh"), "10.11.12.20:80", "0", true},
+		"a unit":               {script("/etc/vipd/unit.sh"), "10.11.12.20:80", "0", true},
+		"only in comments":     {script("/etc/vipd/check.sh"), "10.11.12.20:80", "0", false},
+		"on the holder":        {onHolder, "10.11.12.20:80", "0", false},
+		"on all addresses":     {direct, "80", "0", false},
+		"with a nonlocal bind": {direct, "10.11.12.20:80", "1", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			files := fstest.MapFS{}
+			for file, text := range map[string]string{
+				"etc/nginx/conf.d/site.conf":           "server {\n  listen " + c.listen + ";\n}\n",
+				"proc/sys/net/ipv4/ip_nonlocal_bind":   c.nonlocal + "\n",
+				"etc/vipd/nginx.sh":                    "#!/bin/sh\nexec nginx -t -q\n",
+				"etc/vipd/unit.sh":                     "#!/bin/sh\nexec systemctl start web-check\n",
+				"etc/vipd/check.sh":                    testkit.Read(t, "../../../deploy/examples/check.sh"),
+				"etc/systemd/system/web-check.service": "[Service]\nExecStart=/usr/sbin/nginx -t -q\n",
+			} {
+				files[file] = &fstest.MapFile{Data: []byte(text)}
+			}
+			cfg := &config.Config{Checks: []health.Check{c.check}, VIP: vip.Config{Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("10.11.12.20/32")}}}}
+			found, err := services(t.Context(), &Host{cfg: cfg, files: files})
+			if err != nil || (len(found) == 1) != c.want || c.want && !strings.Contains(found[0].Remedy, "net.ipv4.ip_nonlocal_bind=1") {
+				t.Errorf("found %+v, %v; want a finding: %t", found, err, c.want)
+			}
+		})
+	}
+}
