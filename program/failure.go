@@ -14,13 +14,20 @@ import (
 // notFound is the exit status of a shell and env(1) if the program does not exist.
 const notFound = 127
 
+// exitError is the error of a program that has run, also in another process.
+type exitError interface {
+	error
+	ExitCode() int
+}
+
 // Explain adds the command line argv to err, and a hint if there is a remedy. err says why the
-// program could not be started, or how the program has exited.
+// program could not be started, or how the program has exited. Explain may block on disk I/O.
 func Explain(argv []string, err error) error {
 	line := strings.Join(argv, " ")
 	named := fmt.Errorf("%w (%s)", err, line) // reason first, in case the message is truncated
-	exit, isExit := errors.AsType[*exec.ExitError](err)
-	if isExit && exit.ExitCode() == notFound || errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
+	_, isExit := errors.AsType[exitError](err)
+	exit, isChild := errors.AsType[*exec.ExitError](err)
+	if isChild && exit.ExitCode() == notFound || errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
 		if why := Runnable(argv[0]); why != nil {
 			return hint.Add(fmt.Errorf("%w (%s)", why, line), hint.Of(why))
 		}

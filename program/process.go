@@ -47,7 +47,7 @@ func (p *Process) Wait(ctx context.Context, grace time.Duration) error {
 	}
 }
 
-// Gone reports whether the process has exited.
+// Gone reports whether the process has exited and, if it was killed, its whole group.
 func (p *Process) Gone() bool {
 	select {
 	case <-p.exited:

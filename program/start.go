@@ -6,9 +6,15 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // OutputGrace is how long vipd waits for the end of a program's output after the program's exit: a
@@ -36,9 +42,17 @@ type Command struct {
 // Processes that the program leaves running are not killed. If out is an
 // [*os.File], they can keep writing to it. Otherwise their output is closed
 // OutputGrace after the program exits.
+//
+// Start may block on disk I/O.
 func Start(c Command, out io.Writer) (*Process, error) {
 	if err := c.User.validate(); err != nil {
 		return nil, err
+	}
+	if mayHang(c.Argv[0]) {
+		if err := Runnable(c.Argv[0]); err != nil {
+			return nil, err
+		}
+		c.Argv = append([]string{"/bin/sh", "-c", `exec "$0" "$@"`}, c.Argv...)
 	}
 	p, err := c.start(out)
 	if errors.Is(err, syscall.ENOEXEC) {
@@ -51,6 +65,27 @@ func Start(c Command, out io.Writer) (*Process, error) {
 	return p, err
 }
 
+// mayHang reports whether a program or its interpreter is on another disk than /bin/sh, or on a share. A shell
+// must then execute it: Go forks with vfork(2), so an execve(2) that hangs would stop this whole process at its
+// next garbage collection.
+func mayHang(program string) bool {
+	var shell unix.Stat_t
+	if !filepath.IsAbs(program) || unix.Stat("/bin/sh", &shell) != nil {
+		return false
+	}
+	elsewhere := func(path string) bool {
+		var file unix.Stat_t
+		var system unix.Statfs_t
+		return unix.Stat(path, &file) == nil && file.Dev != shell.Dev && unix.Statfs(path, &system) == nil && system.Type != unix.TMPFS_MAGIC
+	}
+	if elsewhere(program) {
+		return true
+	}
+	line, script := strings.CutPrefix(firstLine(program), "#!")
+	words := strings.Fields(line)
+	return script && len(words) > 0 && elsewhere(words[0])
+}
+
 func (c Command) start(out io.Writer) (*Process, error) {
 	//nolint:noctx,gosec // a context kills the process alone, not its group; the program is the operator's
 	cmd := exec.Command(c.Argv[0], c.Argv[1:]...)
@@ -61,10 +96,10 @@ func (c Command) start(out io.Writer) (*Process, error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Setpgid: true, Pdeathsig: syscall.SIGKILL, Credential: c.User.Credential,
 	}
-	p := &Process{
-		kill:   func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) },
-		exited: make(chan struct{}),
-	}
+	var killing sync.Once
+	kill := func() { killing.Do(func() { killGroup(cmd.Process.Pid) }) }
+	var killed atomic.Bool
+	p := &Process{kill: func() { killed.Store(true); go kill() }, exited: make(chan struct{})}
 	started := make(chan error)
 	go func() {
 		// The kernel sends Pdeathsig when the thread that started the child exits
@@ -79,6 +114,9 @@ func (c Command) start(out io.Writer) (*Process, error) {
 		defer close(p.exited)
 		if err := cmd.Wait(); !errors.Is(err, exec.ErrWaitDelay) {
 			p.err = err
+		}
+		if killed.Load() {
+			kill() // waits for the rest of the group
 		}
 	}()
 	if err := <-started; err != nil {
