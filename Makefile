@@ -44,7 +44,7 @@ bin/vipd-%: FORCE
 install: build ## install into DESTDIR/PREFIX (/usr/local); an existing configuration is kept
 	install -D -m 0755 bin/vipd $(DESTDIR)$(PREFIX)/bin/vipd
 	install -d $(DESTDIR)$(PREFIX)/lib/systemd/system
-	for unit in vipd{,-close}{,@}.service vipd-witness.service; do \
+	for unit in vipd{,-close,-scripts}{,@}.service vipd-scripts{,@}.socket vipd-witness.service; do \
 		sed 's|/usr/bin/vipd|$(PREFIX)/bin/vipd|; s|/usr/share/doc|$(PREFIX)/share/doc|' deploy/$$unit >$(DESTDIR)$(PREFIX)/lib/systemd/system/$$unit; done
 	install -D -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd README.md README.zh-CN.md
 	install -D -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/docs docs/*.md docs/*.png docs/*.svg

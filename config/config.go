@@ -13,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/trust"
 	"github.com/vipd/vipd/vip"
 )
@@ -54,6 +55,9 @@ type Config struct {
 	// FenceProceeds makes a new holder bind the VIPs even if its fence script
 	// fails. Otherwise it waits until the script succeeds.
 	FenceProceeds bool
+	// SandboxScripts makes checks and hooks run as children of the daemon, in its
+	// sandbox, and never through the script runner.
+	SandboxScripts bool
 	// Preempt makes this host take over from a lower-priority holder once it has
 	// outranked it for PreemptDelay (0 … 1 h).
 	Preempt      bool
@@ -97,8 +101,9 @@ type Config struct {
 	// (sun_path, unix(7)). The default is /run/vipd/NAME.sock.
 	Socket string
 
-	source source
-	places places
+	source     source
+	places     places
+	dispatcher *script.Dispatcher // see [Config.VetScripts]
 }
 
 // Node is a host as the other members know it.

@@ -40,6 +40,7 @@ func TestEveryKeyChangesAtRunTimeOrSaysWhatToDo(t *testing.T) {
 var derived = []string{
 	".File", ".Name", ".Group", ".Groups", ".VIP.Instance", ".VIP.Relay.Own", ".VIP.Relay.Port", ".VIP.Relay.Valid", ".VIP.Relay.Memory", ".VIP.Relay.Owner", ".Checks.Probe.Vet",
 	".Hooks.Instance", ".Hooks.Priority", ".Hooks.Addresses", ".Hooks.Interface", ".Hooks.Vet",
+	".Hooks.Routes", ".Checks.Probe.Route",
 	".Hooks.User.Credential", ".Hooks.User.Home", ".Checks.Probe.User.Credential", ".Checks.Probe.User.Home",
 }
 
@@ -54,7 +55,7 @@ func TestADifferenceInAnyFieldIsFound(t *testing.T) {
 		for _, path := range leaves(reflect.ValueOf(fresh()).Elem(), "") {
 			after := fresh()
 			alter(reflect.ValueOf(after).Elem(), strings.Split(path, ".")[1:])
-			if !slices.Contains(derived, path) && len(Difference(fresh(), after)) == 0 {
+			if !slices.ContainsFunc(derived, func(d string) bool { return strings.HasPrefix(path+".", d+".") }) && len(Difference(fresh(), after)) == 0 {
 				t.Errorf("%T: a change of %s is no difference", p, path)
 			}
 		}

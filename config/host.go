@@ -4,15 +4,17 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 	"github.com/vipd/vipd/vip"
 )
@@ -88,7 +90,10 @@ func thisProcess() (host, error) {
 
 func (c *Config) checkAgainst(h host) error {
 	r := &reader{source: c.source}
-	files := permissionChecker{reader: r, uid: h.uid, reported: make(map[string]bool)}
+	files := permissionChecker{reader: r, uid: h.uid, reported: make(map[string]bool), guard: new(script.Guard), patience: new(script.InspectTimeout)}
+	if c.dispatcher != nil {
+		files.guard = &c.dispatcher.Guard
+	}
 	if c.Group == "" {
 		c.checkNodeAgainst(h, files)
 	}
@@ -105,16 +110,15 @@ func (c *Config) checkGroupAgainst(h host, files permissionChecker) {
 	r := files.reader
 	c.checkLinks(r, h)
 	for i, check := range c.Checks {
-		if script, ok := check.Probe.(health.Script); ok {
-			files.command(c.places.checks[i], script.Command, h.account(r, c.places.users[i], script.User.Name))
+		if s, ok := check.Probe.(health.Script); ok {
+			files.script(h, c.places.checks[i], s.Command, s.Route, c.places.users[i], s.User.Name)
 		}
 		if _, link := check.Probe.(health.Link); !link || !check.Holder { // the MASTER hook may create the interface
-			h.checkProbe(r, c.places.checks[i], check.Probe)
+			h.checkProbe(files, c.places.checks[i], check.Probe)
 		}
 	}
-	user := h.account(r, c.places.user, c.Hooks.User.Name)
-	for _, script := range c.Hooks.Scripts() {
-		files.command(c.places.hooks[script.Name], script.Command, user)
+	for _, s := range c.Hooks.Scripts() {
+		files.script(h, c.places.hooks[s.Name], s.Command, c.Hooks.Routes[s.Name], c.places.user, c.Hooks.User.Name)
 	}
 	if ip := c.Probe.Listen.Addr(); ip.IsValid() && !ip.IsUnspecified() && !ip.IsLoopback() && !slices.Contains(h.addresses, ip) {
 		r.refuse(c.places.listen, h.addressesHint(c), "%s is not an address of this host", ip)
@@ -151,15 +155,15 @@ func (c *Config) checkLinks(r *reader, h host) {
 }
 
 // checkProbe examines what a check needs on this host. It does not run the check.
-func (h host) checkProbe(r *reader, v value, probe health.Probe) {
+func (h host) checkProbe(files permissionChecker, v value, probe health.Probe) {
 	switch p := probe.(type) {
 	case health.Link:
 		if _, ok := h.links[p.Name]; !ok {
-			r.refuse(v, h.linkHint(p.Name), "this host has no interface %s", quote(p.Name))
+			files.refuse(v, h.linkHint(p.Name), "this host has no interface %s", quote(p.Name))
 		}
 	case health.HTTP:
 		if p.TLS.CA != "" {
-			checkCertificates(r, v, p.TLS.CA)
+			files.bounded(v, p.TLS.CA, func(c permissionChecker) { checkCertificates(c.reader, v, p.TLS.CA) })
 		}
 	}
 }
@@ -203,18 +207,47 @@ func (h host) linkHint(name string) string {
 	return "this host has " + strings.Join(names, ", ")
 }
 
+// bounded runs an examination of path, and rejects the path if its file system does not respond.
+func (c permissionChecker) bounded(v value, path string, examine func(permissionChecker)) {
+	own := c // examine may outlive this call
+	own.reader, own.reported = &reader{source: c.source, prevents: c.prevents, group: c.group}, maps.Clone(c.reported)
+	if err := c.guard.Do(path, *c.patience, func() { examine(own) }); err != nil {
+		*c.patience = 500 * time.Millisecond // many scripts may be on the same share
+		c.refuse(v, hint.Of(err), "%v", err)
+		return
+	}
+	maps.Copy(c.reported, own.reported)
+	for _, p := range own.problems {
+		if !slices.Contains(c.problems, p) { // all hooks have the same user
+			c.problems = append(c.problems, p)
+		}
+	}
+}
+
+// script rejects a script that must not or cannot run as the user called name, which is written at as.
+func (c permissionChecker) script(h host, v value, command []string, route script.Route, as value, name string) {
+	c.bounded(v, command[0], func(c permissionChecker) {
+		if taken, err := route.Vet(); !taken {
+			c.command(v, command, h.account(c.reader, as, name))
+		} else if err != nil {
+			c.refuse(v, hint.Of(err), "%v", err)
+		}
+	})
+}
+
 // command rejects a program that cannot be executed (execve(2)), and a program
-// or script that untrusted users could modify. Any argument that is the
-// absolute path of a file counts as a script.
+// or script that untrusted users could modify. [script.Operands] says which
+// arguments count as scripts.
 func (c permissionChecker) command(v value, command []string, as program.User) {
 	var more []uint32
 	if as.Credential != nil {
 		more = []uint32{as.Credential.Uid}
 	}
-	for i, word := range command {
-		if i == 0 && c.executable(v, word) || i > 0 && filepath.IsAbs(word) && program.IsFile(word) {
-			c.file(v, word, more...)
-		}
+	if c.executable(v, command[0]) {
+		c.file(v, command[0], more...)
+	}
+	for _, operand := range script.Operands(command) {
+		c.file(v, operand, more...)
 	}
 }
 

@@ -10,8 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/script"
 )
 
 // pathComponent is one component of a path: a directory, a symbolic link or the file
@@ -88,6 +90,8 @@ type permissionChecker struct {
 	*reader
 	uid      uint32          // the user that vipd runs as
 	reported map[string]bool // paths already reported
+	guard    *script.Guard   // see [permissionChecker.bounded]
+	patience *time.Duration
 }
 
 // file rejects a file that an untrusted user can modify or replace. The trusted

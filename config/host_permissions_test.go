@@ -226,7 +226,7 @@ hint: run vipd as root, or leave user out`,
 			want: `vipd.yaml:3:15: hooks.user: vipd lacks the capabilities to run a script as another user
     hooks: {user: nobody, notify: DIR/x.sh}
                   ^
-hint: systemctl edit vipd, and under [Service]: CapabilityBoundingSet=CAP_SETUID CAP_SETGID CAP_KILL`,
+hint: let the script runner run it (see "Sandbox" in docs/install.md), or give vipd CAP_SETUID, CAP_SETGID and CAP_KILL`,
 		},
 		"a data directory that others may read": {
 			files: []string{"d/ 755 0"}, file: "data_dir: DIR/d\n",

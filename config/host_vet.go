@@ -1,10 +1,12 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
 
@@ -12,36 +14,83 @@ import (
 // [Config.CheckHost] does, in all groups. This covers scripts and users created
 // after startup. Without VetScripts, no script runs as a user other than
 // vipd's.
-func (c *Config) VetScripts() {
+//
+// In the shipped unit, it also makes the script runner validate and run the
+// scripts, outside the daemon's sandbox.
+func (c *Config) VetScripts() { c.route(cmp.Or(c.dispatcher, script.NewDispatcher(c.File))) }
+
+// Reread loads the file of c again for a reload, and prepares its scripts as [Config.VetScripts] does.
+func (c *Config) Reread() (*Config, error) {
+	next, err := Load(c.File)
+	if err != nil {
+		return nil, err
+	}
+	next.dispatcher = c.dispatcher
+	next.VetScripts()
+	return next, nil
+}
+
+// route makes the scripts of all groups run through d.
+func (c *Config) route(d *script.Dispatcher) {
+	c.dispatcher = d
 	for _, group := range c.Groups {
-		group.VetScripts()
+		group.route(d)
 	}
 	for i, check := range c.Checks {
-		script, ok := check.Probe.(health.Script)
-		if !ok {
-			continue
+		if s, ok := check.Probe.(health.Script); ok {
+			spec := script.Spec{Group: c.Group, Key: "checks[" + check.Name + "]", Command: s.Command, User: s.User.Name, Sandboxed: c.SandboxScripts}
+			s.Route, s.Vet = script.Route{Spec: spec, Dispatcher: d}, func() (program.User, error) { return vet(spec.Command, spec.User) }
+			c.Checks[i].Probe = s
 		}
-		script.Vet = func() (program.User, error) {
-			return c.vet(c.places.checks[i], script.Command, c.places.users[i], script.User.Name)
-		}
-		c.Checks[i].Probe = script
 	}
-	name := c.Hooks.User.Name
-	c.Hooks.Vet = func(command []string) (program.User, error) { return c.vet(value{}, command, c.places.user, name) }
+	user := c.Hooks.User.Name
+	c.Hooks.Vet = func(command []string) (program.User, error) { return vet(command, user) }
+	c.Hooks.Routes = make(map[string]script.Route)
+	for _, s := range c.Hooks.Scripts() {
+		spec := script.Spec{Group: c.Group, Key: "hooks." + s.Name, Command: s.Command, User: user, Instance: c.Hooks.Instance, Sandboxed: c.SandboxScripts}
+		c.Hooks.Routes[s.Name] = script.Route{Spec: spec, Dispatcher: d}
+	}
+}
+
+// specs returns the scripts of the groups, as route has prepared them.
+func specs(groups ...*Config) (all []script.Spec) {
+	for _, c := range groups {
+		for _, check := range c.Checks {
+			if s, ok := check.Probe.(health.Script); ok {
+				all = append(all, s.Route.Spec)
+			}
+		}
+		for _, s := range c.Hooks.Scripts() {
+			all = append(all, c.Hooks.Routes[s.Name].Spec)
+		}
+	}
+	return all
 }
 
 // vet returns the user that a command runs as, or why the command must not run.
-func (c *Config) vet(v value, command []string, as value, name string) (program.User, error) {
+func vet(command []string, name string) (program.User, error) {
 	h, err := thisProcess()
 	if err != nil {
 		return program.User{}, err
 	}
-	r := &reader{source: c.source}
-	files := permissionChecker{reader: r, uid: h.uid, reported: make(map[string]bool)}
-	user := h.account(r, as, name)
-	files.command(v, command, user)
-	if len(r.problems) > 0 {
-		return program.User{}, hint.Add(errors.New(r.problems[0].Message), r.problems[0].Hint) // without the file position
+	files := newChecker(h.uid)
+	user := h.account(files.reader, value{}, name)
+	files.command(value{}, command, user)
+	if err := files.first(); err != nil {
+		return program.User{}, err
 	}
 	return user, nil
+}
+
+// newChecker returns a permissionChecker whose problems have no position in a file.
+func newChecker(uid uint32) permissionChecker {
+	return permissionChecker{reader: &reader{source: newSource("", nil)}, uid: uid, reported: make(map[string]bool)}
+}
+
+// first returns the first problem, or nil.
+func (c permissionChecker) first() error {
+	if len(c.problems) == 0 {
+		return nil
+	}
+	return hint.Add(errors.New(c.problems[0].Message), c.problems[0].Hint)
 }

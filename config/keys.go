@@ -199,6 +199,7 @@ func keys() []key {
 			path: "hooks.timeout", kind: "a duration", example: "30s",
 			field: shown(func(c *Config) string { return FormatDuration(cmp.Or(c.Hooks.Timeout, defaultHookTimeout)) }),
 		},
+		{path: "sandbox_scripts", kind: "true or false", example: "true", scope: inherited, field: boolField(func(c *Config) *bool { return &c.SandboxScripts })},
 		{path: "probe", kind: "a mapping", example: "{listen: 10.11.12.4:761}", scope: perGroup},
 		{
 			path: "probe.listen", kind: "an IP address and a port", example: "10.11.12.4:761",

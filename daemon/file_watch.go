@@ -14,17 +14,6 @@ import (
 	"github.com/vipd/vipd/config"
 )
 
-// loadConfig loads a configuration file and enables validation of its scripts before
-// each run.
-func loadConfig(file string) (*config.Config, error) {
-	c, err := config.Load(file)
-	if err != nil {
-		return nil, err
-	}
-	c.VetScripts()
-	return c, nil
-}
-
 // watchFile checks every minute whether the configuration file differs from the
 // running configuration. Otherwise an unapplied change would go unnoticed until
 // the next restart, when a mistake in it would stop vipd from starting.

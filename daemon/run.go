@@ -57,6 +57,7 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 		_, _ = systemd.SdNotify(false, state) // without systemd this call does nothing
 	}
 	whole.Settings = new(atomic.Pointer[config.Config])
+	defer keepScriptRunner(ctx, whole.Settings)()
 	whole.Store = (&stores{file: func() string { return whole.Settings.Load().Witness.CredentialsFile }}).object
 	whole.TakePart = func(ctx context.Context, s *Session, g cluster.Group) error {
 		part := base
@@ -97,7 +98,7 @@ func runInstance(ctx context.Context, in instance, base Config, cfg *config.Conf
 	in.openPorts(ctx, &public, cfg, session, recorder, log)
 	defer public.close()
 	base.Settings.Store(cfg)
-	base.Read, base.Listen = func() (*config.Config, error) { return loadConfig(cfg.File) }, public.reopen
+	base.Read, base.Listen = cfg.Reread, public.reopen
 	base.Fit = func(ctx context.Context, next *config.Config) error {
 		return errors.Join(validateOnHost(ctx, next), tryPorts(ctx, base.Settings.Load(), next))
 	}

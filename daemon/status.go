@@ -51,6 +51,7 @@ func (a api) describe(s cluster.Status) control.Status {
 		status.Availability = new(availability(s, a.node.Holders.Review(status.Time.Add(-control.AvailabilityWindow))))
 	}
 	status.Warnings = a.warnings(s)
+	status.Diagnostics = append(status.Diagnostics, a.cfg.settings().ScriptDiagnostics()...)
 	a.redactor().status(&status)
 	return status
 }

@@ -51,11 +51,18 @@ func TestAContainerMayWhatTheUnitMay(t *testing.T) {
 }
 
 func TestTheTemplateUnitsDifferOnlyInNames(t *testing.T) {
-	for unit, template := range map[string]string{"vipd.service": "vipd@.service", "vipd-close.service": "vipd-close@.service"} {
+	for unit, template := range map[string]string{
+		"vipd.service": "vipd@.service", "vipd-close.service": "vipd-close@.service",
+		"vipd-scripts.service": "vipd-scripts@.service", "vipd-scripts.socket": "vipd-scripts@.socket",
+	} {
 		want := strings.NewReplacer(
 			"Description=Virtual IP failover daemon", "Description=Virtual IP failover daemon, instance %i",
 			"until vipd runs", "until vipd runs, instance %i",
 			"vipd-close.service", "vipd-close@%i.service",
+			"runner for vipd", "runner for vipd, instance %i",
+			"vipd-scripts.s", "vipd-scripts@%i.s",
+			"vipd.service", "vipd@%i.service",
+			"/vipd.sock", "/%i.sock",
 			"/etc/vipd/vipd.yaml", "/etc/vipd/%i.yaml",
 			"StateDirectory=vipd\n", "StateDirectory=vipd vipd/%i\n",
 		).Replace(settings(testkit.Read(t, unit)))

@@ -21,6 +21,10 @@ contents:
   - {src: deploy/vipd@.service, dst: /usr/lib/systemd/system/vipd@.service, file_info: {mode: 0644}}
   - {src: deploy/vipd-close.service, dst: /usr/lib/systemd/system/vipd-close.service, file_info: {mode: 0644}}
   - {src: deploy/vipd-close@.service, dst: /usr/lib/systemd/system/vipd-close@.service, file_info: {mode: 0644}}
+  - {src: deploy/vipd-scripts.socket, dst: /usr/lib/systemd/system/vipd-scripts.socket, file_info: {mode: 0644}}
+  - {src: deploy/vipd-scripts.service, dst: /usr/lib/systemd/system/vipd-scripts.service, file_info: {mode: 0644}}
+  - {src: deploy/vipd-scripts@.socket, dst: /usr/lib/systemd/system/vipd-scripts@.socket, file_info: {mode: 0644}}
+  - {src: deploy/vipd-scripts@.service, dst: /usr/lib/systemd/system/vipd-scripts@.service, file_info: {mode: 0644}}
   - {src: deploy/vipd-witness.service, dst: /usr/lib/systemd/system/vipd-witness.service, file_info: {mode: 0644}}
   - {src: deploy/completion.bash, dst: /usr/share/bash-completion/completions/vipd, file_info: {mode: 0644}}
   - {src: deploy/completion.fish, dst: /usr/share/fish/vendor_completions.d/vipd.fish, file_info: {mode: 0644}}

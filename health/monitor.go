@@ -105,7 +105,7 @@ func (m *Monitor) SetEnvironment(env func() []string) {
 // startProbe starts one run of a check.
 func (m *Monitor) startProbe(c Check, out io.Writer) (*program.Process, error) {
 	if script, ok := c.Probe.(Script); ok && m.env != nil {
-		return script.startWith(append(m.env(), "VIPD_CHECK="+c.Name), out)
+		return script.startWith(append(m.env(), "VIPD_CHECK="+c.Name), c.Timeout, out), nil
 	}
 	return start(c, out)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
-// killGrace is how long a run waits for a killed script.
-const killGrace = 200 * time.Millisecond
+// killGrace is how long a run waits for a killed script and the end of its output.
+const killGrace = 400 * time.Millisecond
 
 // starter starts one run of a check, with its output going to out.
 type starter func(c Check, out io.Writer) (*program.Process, error)
@@ -28,9 +28,8 @@ type runner struct {
 // run runs the check once and returns the tail of its output, and an error if
 // it failed.
 //
-// It takes at most the timeout plus killGrace. While the process of an earlier
-// run cannot be killed, no new one is started, so that hung processes do not
-// pile up.
+// It takes at most the timeout plus killGrace. While any part of an earlier
+// run hangs, no new one is started, so that hung processes do not pile up.
 func (r *runner) run(ctx context.Context) (output string, err error) {
 	if r.last != nil && !r.last.Gone() {
 		return "", errors.New("a process of an earlier run hangs in the kernel and can't be killed")
@@ -42,9 +41,6 @@ func (r *runner) run(ctx context.Context) (output string, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, r.check.Timeout, r.check.timeoutErr())
 	defer cancel()
 	err = r.last.Wait(ctx, killGrace)
-	if !r.last.Gone() {
-		return "", err // the process may still write to out
-	}
 	return out.String(), err
 }
 

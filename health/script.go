@@ -1,9 +1,13 @@
 package health
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
+	"time"
 
+	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
 
@@ -12,7 +16,7 @@ type Script struct {
 	// Command is the program and its arguments, run in / without a shell. Its
 	// environment contains only PATH, LANG, HOME and the variables of
 	// [Monitor.SetEnvironment]. Exit status 0 means healthy. Processes that the
-	// script leaves running are not killed, but their output is closed.
+	// script leaves running are not killed, and their output is discarded.
 	Command []string
 	// User is the account that runs the script.
 	User program.User
@@ -20,20 +24,23 @@ type Script struct {
 	// User. It is called before every run, which fails if Vet does. Vet may be
 	// nil.
 	Vet func() (program.User, error)
+	// Route says where the script runs; package config sets it. The zero value
+	// runs it as a child of this process.
+	Route script.Route
 }
 
-func (s Script) start(out io.Writer) (*program.Process, error) { return s.startWith(nil, out) }
+func (s Script) start(out io.Writer) (*program.Process, error) { return s.startWith(nil, 0, out), nil }
 
-func (s Script) startWith(env []string, out io.Writer) (*program.Process, error) {
-	if s.Vet != nil {
-		var err error
-		if s.User, err = s.Vet(); err != nil {
-			return nil, err
+// startWith starts a run. A process that the script leaves running may write to out after its end.
+func (s Script) startWith(env []string, timeout time.Duration, out io.Writer) *program.Process {
+	return program.Call(func(ctx context.Context) error {
+		err := s.Route.Run(ctx, timeout, script.Job{
+			Command: program.Command{Argv: s.Command, Env: env, User: s.User}, Vet: s.Vet,
+			Read: func(output io.Reader) { _, _ = io.Copy(out, output) },
+		})
+		if _, early := errors.AsType[script.StartError](err); early {
+			return fmt.Errorf("run %s: %w", s.Command[0], err)
 		}
-	}
-	p, err := program.Start(program.Command{Argv: s.Command, Env: env, User: s.User}, out)
-	if err != nil {
-		return nil, fmt.Errorf("run %s: %w", s.Command[0], err)
-	}
-	return p, nil
+		return err
+	})
 }

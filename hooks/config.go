@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
 
@@ -33,8 +34,11 @@ type Config struct {
 	// User. It is called before every script run, which fails if Vet does. Vet
 	// may be nil.
 	Vet func(command []string) (program.User, error)
-	// Timeout limits each call; on expiry the Runner kills the script's process
-	// group. Zero or less means no limit.
+	// Routes says where each script runs, by its name; package config sets it. A
+	// script without a route runs as a child of this process.
+	Routes map[string]script.Route
+	// Timeout limits each call, including Vet; on expiry the Runner kills the
+	// script's process group. Zero or less means no limit.
 	Timeout time.Duration
 	// Instance is the name that a script gets after the word INSTANCE.
 	Instance string

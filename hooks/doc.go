@@ -7,9 +7,8 @@
 // expires. On timeout the script's whole process group is killed.
 //
 // A call does not wait for a service that the script leaves running. Whatever
-// the service writes to the inherited output is read for as long as this
-// process lives. After that the pipe buffers 1 MiB and the service then blocks,
-// so it should write to its own log, as httpd does.
+// the service writes to the inherited output is read, and discarded once this
+// process has ended.
 //
 // If this process is killed, the kernel kills the script too. Otherwise an
 // orphaned script could start the service after the next vipd has stopped it.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
 
@@ -33,7 +35,9 @@ type Runner struct {
 	log           *zap.Logger
 	running       chan struct{} // semaphore: held while a script runs
 	call          func(ctx context.Context, s Script, e Event) error
-	checkRunnable func(program string) error // checks that the program can be started
+	checkRunnable func(s Script) error // checks that the script can be started
+	files         script.Guard
+	hung          map[string]*program.Process // killed runs that have not ended, by script and state; guarded by mu
 
 	tallies tallies
 }
@@ -41,8 +45,8 @@ type Runner struct {
 // NewRunner returns a Runner that calls the scripts of cfg and writes the output of the scripts to
 // log.
 func NewRunner(cfg Config, log *zap.Logger) *Runner {
-	r := &Runner{cfg: cfg, log: log, running: make(chan struct{}, 1)}
-	r.call, r.checkRunnable = r.execute, program.Runnable
+	r := &Runner{cfg: cfg, log: log, running: make(chan struct{}, 1), hung: make(map[string]*program.Process)}
+	r.call, r.checkRunnable = r.execute, r.inspect
 	return r
 }
 
@@ -63,7 +67,7 @@ func (r *Runner) config() Config {
 // simulations. The event's State identifies the script. f must return promptly
 // once ctx is done. Call RunInstead before any other method.
 func (r *Runner) RunInstead(f func(context.Context, Event) error) {
-	r.checkRunnable = func(string) error { return nil }
+	r.checkRunnable = func(Script) error { return nil }
 	r.call = func(ctx context.Context, _ Script, e Event) error { return f(ctx, e) }
 }
 
@@ -111,17 +115,31 @@ func (r *Runner) Tell(ctx context.Context, e Event) error {
 
 // Runnable checks that the scripts a holder needs can be started: all except
 // the prepare and event scripts. A host that cannot start them is ineligible.
-// See [program.Runnable].
+// See [program.Runnable]. A file system that does not respond is an error too.
 func (r *Runner) Runnable() error {
 	for _, s := range r.config().Scripts() {
 		if s.Name == "prepare" || s.Name == "event" {
 			continue
 		}
-		if err := r.checkRunnable(s.Command[0]); err != nil {
+		if err := r.checkRunnable(s); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// inspect checks that a script can be started.
+func (r *Runner) inspect(s Script) error {
+	var found error
+	if err := r.files.Do(s.Command[0], script.InspectTimeout, func() {
+		var taken bool
+		if taken, found = r.config().Routes[s.Name].Vet(); !taken {
+			found = program.Runnable(s.Command[0])
+		}
+	}); err != nil {
+		return err
+	}
+	return found
 }
 
 func (r *Runner) run(ctx context.Context, s Script, e Event) error {
@@ -159,36 +177,58 @@ func (r *Runner) runWithTimeout(ctx context.Context, s Script, e Event) error {
 	if len(s.Command) > 1 { // the configured arguments may be secret, and all members get this error
 		s.Command = []string{s.Command[0], "…"}
 	}
-	err = program.Explain(r.config().argv(s, e), err)
+	err = r.explain(r.config().argv(s, e), err)
 	if _, timedOut := errors.AsType[timeoutError](err); timedOut {
 		return hint.Add(err, "make the script quicker (a service can be started without waiting for it) or raise hooks.timeout")
 	}
 	return err
 }
 
-// execute runs a script once.
+// explain is [program.Explain] with a limit on its look at the script's file.
+func (r *Runner) explain(argv []string, err error) error {
+	explained := make(chan error, 1)
+	go func() { explained <- program.Explain(argv, err) }()
+	select {
+	case err = <-explained:
+	case <-time.After(killGrace):
+	}
+	return err
+}
+
+// execute runs a script once. While an earlier run for the same state hangs it starts none, so that hung processes
+// do not pile up; a hung MASTER hook does not keep the STOP hook from running.
 func (r *Runner) execute(ctx context.Context, s Script, e Event) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	user := r.config().User
-	if r.config().Vet != nil {
-		var err error
-		if user, err = r.config().Vet(s.Command); err != nil {
-			return err
+	cfg, log, lastLine := r.config(), r.log.With(zap.String("state", e.State)), make(chan string, 1)
+	job := script.Job{
+		Command: program.Command{Argv: cfg.argv(s, e), Env: r.env(e), User: cfg.User},
+		Read:    func(output io.Reader) { lastLine <- logLines(output, log) },
+	}
+	if cfg.Vet != nil {
+		job.Vet = func() (program.User, error) { return cfg.Vet(s.Command) }
+	}
+	key := s.Command[0] + " " + s.Name + " " + e.State
+	r.mu.Lock()
+	hung := r.hung[key]
+	r.mu.Unlock()
+	if hung != nil && !hung.Gone() {
+		return errors.New("an earlier run hangs in the kernel and can't be killed")
+	}
+	p := program.Call(func(ctx context.Context) error { return cfg.Routes[s.Name].Run(ctx, cfg.Timeout, job) }) //nolint:contextcheck // Wait cancels it
+	err := p.Wait(ctx, killGrace)
+	if !p.Gone() {
+		r.mu.Lock()
+		r.hung[key] = p
+		r.mu.Unlock()
+	}
+	select {
+	case last := <-lastLine:
+		if err != nil && last != "" {
+			return fmt.Errorf("%w: %s", err, last)
 		}
-	}
-	out, err := newOutput()
-	if err != nil {
-		return err
-	}
-	p, err := program.Start(program.Command{Argv: r.config().argv(s, e), Env: r.env(e), User: user}, out.writer)
-	out.follow(r.log.With(zap.String("state", e.State)))
-	if err == nil {
-		err = p.Wait(ctx, killGrace)
-	}
-	if last := out.finish(); err != nil && last != "" {
-		return fmt.Errorf("%w: %s", err, last)
+	default: // a process that the script has left behind keeps the output open
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -44,6 +45,7 @@ echo $! >`+dir+`/service
 func TestMain(m *testing.M) {
 	if script := os.Getenv("HOOKS_TEST_SCRIPT"); script != "" {
 		_ = NewRunner(Config{Notify: []string{script}}, zap.NewNop()).Notify(context.Background(), Event{State: "MASTER"})
+		time.Sleep(time.Hour) // until the test kills this process
 		os.Exit(0)
 	}
 	os.Exit(m.Run())

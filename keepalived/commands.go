@@ -55,5 +55,5 @@ func setUser(m mapping, name string, from *statement) {
 		return
 	}
 	m.set("user", name, from)
-	from.changed("user: %s, with that user's own groups; vipd's unit needs CAP_SETUID, CAP_SETGID and CAP_KILL for it", name).review()
+	from.changed("user: %s, with that user's own groups", name)
 }

@@ -42,6 +42,7 @@ func loadMember(file string) (cfg *config.Config, hostProblems *config.Errors, e
 	if cfg, err = config.Load(file); err != nil {
 		return nil, nil, err
 	}
+	cfg.VetScripts()
 	err = cfg.CheckHost()
 	if problems, ok := errors.AsType[*config.Errors](err); ok && problems.Prevents() == config.Holding {
 		return cfg, problems, nil

@@ -50,7 +50,7 @@ func TestTheManualPageNamesEveryCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range newRoot().Commands() {
-		if !strings.Contains(strings.ReplaceAll(string(page), `\-`, "-"), `\fB`+c.Name()+`\fR`) {
+		if !c.Hidden && !strings.Contains(strings.ReplaceAll(string(page), `\-`, "-"), `\fB`+c.Name()+`\fR`) {
 			t.Errorf("vipd %s is not in vipd.8", c.Name())
 		}
 	}

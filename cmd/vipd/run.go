@@ -36,7 +36,6 @@ the configuration.`,
 			defer lines.Close()
 			logHostProblems(hostProblems, log)
 			addHostProblemChecks(cfg, hostProblems)
-			cfg.VetScripts()
 			return final(daemon.Run(handleSignals(c.Context(), log, reloadOnHangup(cfg, log), lines.Last), cfg, programVersion(), log, level, json))
 		},
 	}

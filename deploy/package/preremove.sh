@@ -11,7 +11,7 @@ if command -v systemctl >/dev/null; then
 fi
 if [ -d /run/systemd/system ]; then
 	systemctl stop vipd.service 'vipd@*.service'
-	systemctl stop vipd-close.service 'vipd-close@*.service' vipd-witness.service
+	systemctl stop 'vipd-scripts*.socket' 'vipd-scripts*.service' vipd-close.service 'vipd-close@*.service' vipd-witness.service
 fi
 # This fails and removes nothing if a daemon is running outside systemd, as in a container.
 for file in /etc/vipd/*.yaml; do
@@ -21,4 +21,5 @@ for lock in /run/vipd/*.sock.lock; do
 	socket=${lock%.lock}
 	if [ -e "$lock" ] && vipd release --socket "$socket"; then rm -f "$socket" "$socket".*; fi
 done
+rm -rf /run/vipd-scripts
 if [ -d /run/vipd ]; then rmdir --ignore-fail-on-non-empty /run/vipd; fi

@@ -163,6 +163,8 @@ func bootSystemd(t *testing.T, h *Host, binary string, more map[string]string) *
 		"usr/lib/sysusers.d/vipd.conf":            testkit.Read(t, units+"sysusers.conf"),
 		"etc/systemd/system/vipd-close.service":   testkit.Read(t, units+"vipd-close.service"),
 		"etc/systemd/system/vipd-witness.service": testkit.Read(t, units+"vipd-witness.service"),
+		"etc/systemd/system/vipd-scripts.socket":  testkit.Read(t, units+"vipd-scripts.socket"),
+		"etc/systemd/system/vipd-scripts.service": testkit.Read(t, units+"vipd-scripts.service"),
 		"etc/vipd/notify.sh":                      testkit.Read(t, examples+"notify.sh"),
 		"etc/vipd/check.sh":                       testkit.Read(t, examples+"check.sh"),
 		"etc/vipd/vipd.yaml": fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\ndetect: %v\n"+
@@ -190,9 +192,9 @@ func bootSystemd(t *testing.T, h *Host, binary string, more map[string]string) *
 	return system
 }
 
-// The checks in check.sh run on a host that has just booted, confined as root and as a user. They
-// must work although their server was never started and they may not open the log that "nginx -t"
-// opens.
+// The checks in check.sh run on a host that has just booted, as root and confined as a user. They
+// must work although their server was never started, and the user may not open the log that
+// "nginx -t" opens.
 func TestTheShippedChecksDoWithWhatTheyAreAllowed(t *testing.T) {
 	t.Parallel()
 	binary := vipdOf(t)
@@ -227,7 +229,7 @@ func TestTheShippedChecksDoWithWhatTheyAreAllowed(t *testing.T) {
 					"- {name: bare, script: [/usr/sbin/nginx, -t, -q], interval: 1m, timeout: 30s, fall: 1}\n",
 			})
 			u := &unitHost{t, nil, bootSystemd(t, h, binary, more)}
-			for check, healthy := range map[string]bool{"apache": true, "nginx": true, "bare": false} {
+			for check, healthy := range map[string]bool{"apache": true, "nginx": true, "bare": name == "as shipped"} {
 				judged := fmt.Sprintf(`"check": %q, "healthy": %t`, check, healthy)
 				if err := WaitFor(long, func() (bool, error) { return strings.Contains(u.wrote("log"), judged), nil }); err != nil {
 					t.Errorf("no judgement %s: %v; the log of vipd:\n%s", judged, err, u.wrote("log"))

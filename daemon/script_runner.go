@@ -1,0 +1,24 @@
+package daemon
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/poll"
+)
+
+// keepScriptRunner keeps the script runner running and informed until stop is called, even after ctx is done: the
+// STOP hook needs it last.
+func keepScriptRunner(ctx context.Context, settings *atomic.Pointer[config.Config]) (stop func()) {
+	ctx, stop = context.WithCancel(context.WithoutCancel(ctx))
+	go func() {
+		for poll.Sleep(ctx, coalesce.Wait(scriptCheckInterval)) {
+			if cfg := settings.Load(); cfg != nil {
+				cfg.RegisterScripts(ctx)
+			}
+		}
+	}()
+	return stop
+}

@@ -1,0 +1,45 @@
+package script
+
+import (
+	"context"
+	"io"
+	"math"
+	"os"
+
+	"github.com/vipd/vipd/program"
+)
+
+// Job is one run of a script.
+type Job struct {
+	Command program.Command
+	// Vet validates the script and returns the account to run it as, overriding Command.User. It may be nil.
+	Vet func() (program.User, error)
+	// Read consumes the output up to its end, on a goroutine of its own. It outlives the run if the
+	// script leaves a process behind that keeps the output open.
+	Read func(io.Reader)
+}
+
+// StartError is the error of a script that could not be started.
+type StartError struct{ Err error }
+
+func (e StartError) Error() string { return e.Err.Error() }
+
+func (e StartError) Unwrap() error { return e.Err }
+
+// execute validates and runs the script as a child of this process. When ctx is done it kills the script.
+// It returns only when nothing of the run is left, which on a dead file system may be never.
+func (j Job) execute(ctx context.Context, out *os.File) (err error) {
+	if j.Vet != nil {
+		if j.Command.User, err = j.Vet(); err != nil {
+			return err
+		}
+	}
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	p, err := program.Start(j.Command, out)
+	if err != nil {
+		return StartError{err}
+	}
+	return p.Wait(ctx, math.MaxInt64)
+}

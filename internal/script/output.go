@@ -1,0 +1,91 @@
+package script
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/program"
+)
+
+// pipeSize is the default maximum pipe size for an unprivileged process, in bytes (fs.pipe-max-size, pipe(7)).
+const pipeSize = 1 << 20
+
+// capture calls run with a pipe for a script's output, which read consumes. After run it waits at most
+// [program.OutputGrace] for the end of the output.
+//
+// A service that the script leaves running inherits the pipe. It never gets SIGPIPE, because its end is
+// also open for reading, and the pipe is drained for as long as the service lives.
+func capture(read func(io.Reader), run func(out *os.File) error) error {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	if both, err := reopen(w, os.O_RDWR); err == nil { // without /proc it is an ordinary pipe
+		_ = w.Close()
+		w = both
+	}
+	_ = w.Chmod(0o622) // a script of another user may open /dev/stderr
+	_, _ = unix.FcntlInt(w.Fd(), unix.F_SETPIPE_SZ, pipeSize)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		defer r.Close()
+		read(r)
+	}()
+	err = run(w)
+	_ = w.Close()
+	select {
+	case <-ended:
+	case <-time.After(program.OutputGrace):
+		go drainAfterExit(r, ended)
+	}
+	return err
+}
+
+// reopen returns a new, blocking description of an open pipe.
+func reopen(pipe *os.File, mode int) (*os.File, error) {
+	raw, err := pipe.SyscallConn()
+	if err != nil {
+		return nil, err
+	}
+	var fd int
+	if closed := raw.Control(func(old uintptr) {
+		fd, err = unix.Open(fmt.Sprintf("/proc/self/fd/%d", old), mode|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	}); closed != nil {
+		return nil, closed
+	}
+	if err != nil {
+		return nil, err
+	}
+	_ = unix.SetNonblock(fd, false) // cannot fail on an open descriptor
+	return os.NewFile(uintptr(fd), pipe.Name()), nil
+}
+
+// drainAfterExit keeps a shell ready that discards the output in pipe once this process has ended, however it
+// ends. Otherwise a service would block on a full pipe some time after a restart of vipd. The shell ends with the
+// output. Without a shell there is only the pipe's buffer.
+func drainAfterExit(pipe *os.File, ended <-chan struct{}) {
+	output, err := reopen(pipe, os.O_RDONLY)
+	if err != nil {
+		return
+	}
+	defer output.Close()
+	watched, alive, err := os.Pipe()
+	if err != nil {
+		return
+	}
+	shell, err := os.StartProcess("/bin/sh", []string{"sh", "-c", "exec >/dev/null 2>&1; read -r _; exec cat <&3", "vipd-drain"}, &os.ProcAttr{
+		Dir: "/", Env: []string{"PATH=/usr/bin:/bin"}, Files: []*os.File{watched, nil, nil, output}, Sys: &syscall.SysProcAttr{Setsid: true},
+	})
+	_ = watched.Close()
+	<-ended
+	_ = alive.Close()
+	if err == nil {
+		_, _ = shell.Wait()
+	}
+}
