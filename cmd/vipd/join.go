@@ -14,7 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/setup"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -29,22 +31,69 @@ func joinCommand(o *options) *cobra.Command {
 		Long: `Join the cluster of PEER, the address or name of any member, with its port if that is
 not 7600. Get a token with vipd token create on a member, and pass it with --token, on
 standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
-		Example: "  vipd join 10.11.12.4 --token vipd1.…\n  ssh vm1 vipd token create | vipd join 10.11.12.4 --token -",
+		Example: "  vipd join 10.11.12.4 --vip 10.11.12.20 --service nginx --token vipd1.…\n  vipd join 10.11.12.4 --token vipd1.…\n  ssh vm1 vipd token create | vipd join 10.11.12.4 --token -",
 		Args:    peerArgument,
 	}
 	flag := c.Flags().String("token", "", "the `TOKEN`, or - to read it from standard input")
-	c.RunE = o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
-		token, err := givenToken(ctx, c, *flag)
-		if err != nil {
-			return err
+	request := setupFlags(c)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		join := o.join
+		if len(request.VIPs) > 0 {
+			join = func(c *cobra.Command, peer, flag string) (control.Joined, error) {
+				return o.setUpAndJoin(c, *request, peer, flag)
+			}
 		}
-		joined, err := daemon.Join(ctx, strings.TrimSpace(args[0]), token)
+		joined, err := join(c, strings.TrimSpace(args[0]), *flag)
 		if err != nil {
 			return err
 		}
 		return o.show(c, joined, joinedText(joined))
-	})
+	}
 	return o.withDaemonFlags(c)
+}
+
+// join makes the running daemon join. flag is the value of --token.
+func (o *options) join(c *cobra.Command, peer, flag string) (control.Joined, error) {
+	client, err := o.client()
+	if err != nil {
+		return control.Joined{}, err
+	}
+	token, err := givenToken(c.Context(), c, flag)
+	if err != nil {
+		return control.Joined{}, err
+	}
+	return client.Join(c.Context(), peer, token)
+}
+
+// setUpAndJoin sets the host up, and joins. It tries the peer and the token before it changes anything.
+func (o *options) setUpAndJoin(c *cobra.Command, r setup.Request, peer, flag string) (joined control.Joined, err error) {
+	token, err := givenToken(c.Context(), c, flag)
+	if err != nil {
+		return joined, err
+	}
+	address, err := r.ResolvePeer(c.Context(), peer)
+	if err != nil {
+		return joined, err
+	}
+	err = o.setUp(c, r, entry{
+		peer: address,
+		check: func(ctx context.Context, cfg *config.Config) error {
+			const advice = "copy the whole command that `vipd token create` prints on a member"
+			if token == "" {
+				return control.UsageError(advice, "a new host needs --token")
+			}
+			parsed, err := trust.ParseToken(token)
+			if err != nil {
+				return control.UsageError(advice, "%v", err)
+			}
+			return setup.TryPeer(ctx, cfg.Node.Address.Addr(), address, parsed)
+		},
+		enter: func(ctx context.Context, client *control.Client) (err error) {
+			joined, err = client.Join(ctx, address.String(), token)
+			return err
+		},
+	})
+	return joined, err
 }
 
 // peerArgument requires a member's address. It rejects a token in that

@@ -13,41 +13,6 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-func initCommand(o *options) *cobra.Command {
-	var f control.Founding
-	c := &cobra.Command{
-		Use:     "init",
-		GroupID: groupCluster,
-		Short:   "Bootstrap a new cluster on this host",
-		Long: `Create a cluster with this host as its first member, and print the join command for
-the other hosts. Run this on one host only. On an existing member it only prints the
-join command, with a new token.
-
-It is refused if a cluster with this VIP seems to exist already, because two clusters
-mean split brain. A host that has lost its disk must join, not bootstrap again. Use
---force only if the old cluster is permanently gone.`,
-		Args: noArguments,
-		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-			formed, err := daemon.Init(ctx, f)
-			if err != nil {
-				return err
-			}
-			c.PrintErrln(foundedText(formed))
-			return o.show(c, formed, formed.JoinCommand)
-		}),
-	}
-	c.Flags().BoolVar(&f.Force, "force", false, "bootstrap even if a cluster seems to exist; if it does, two hosts will hold the VIP")
-	return o.withDaemonFlags(c)
-}
-
-func foundedText(f control.Formed) string {
-	use := fmt.Sprintf("(the token is valid for %s)", useText(f.TokenUse))
-	if f.Already {
-		return fmt.Sprintf("%s is already a member of cluster %s; to add hosts, run on each of them %s:", f.Node, f.Cluster, use)
-	}
-	return fmt.Sprintf("%s has created cluster %s; now run on each of the other hosts %s:", f.Node, f.Cluster, use)
-}
-
 func leaveCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "leave",

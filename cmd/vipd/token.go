@@ -31,7 +31,8 @@ func tokenCreateCommand(o *options) *cobra.Command {
 		Short: "Create a join token",
 		Long: `Create a join token and print it on standard output. The join command goes to standard
 error. The token cannot be shown again: if it is lost, create another. Run it on any
-member.`,
+member. If this host was set up with --vip and its configuration is unedited, the join
+command sets the new host up in the same way.`,
 		Example: "  vipd token create\n  TOKEN=$(vipd token create --ttl 10m --uses 2)",
 		Args:    noArguments,
 	}
@@ -43,6 +44,7 @@ member.`,
 		if err != nil {
 			return err
 		}
+		made.JoinCommand = withSetupFlags(made.JoinCommand, o.flagsForNewHost(ctx, daemon))
 		c.PrintErrf("token %s is valid for %s; run there:\n  %s\n", made.ID, useText(made.TokenUse), made.JoinCommand)
 		return o.show(c, made, made.Text)
 	})

@@ -1,0 +1,264 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/route"
+	"github.com/vipd/vipd/internal/setup"
+	"github.com/vipd/vipd/vip"
+)
+
+// setupHelp describes the flags of [setupFlags].
+const setupHelp = `
+
+With --vip, the command first sets this host up: it writes the configuration, disables
+and stops the services, and enables and starts vipd. It never overwrites an edited file,
+and changes nothing if it fails. Without --vip, vipd must be running already.`
+
+// setupFlags adds the flags with which init and join set the host up.
+func setupFlags(c *cobra.Command) *setup.Request {
+	r := new(setup.Request)
+	c.Flags().StringSliceVar(&r.VIPs, "vip", nil, "set this host up for the VIP `IP`[/LENGTH]; may be repeated")
+	c.Flags().StringSliceVar(&r.Services, "service", nil, "run the systemd `UNIT` on the holder; may be repeated, in start order")
+	c.Flags().StringVar(&r.Interface, "interface", "", "the `NAME` of the VIP's interface, if the routing table does not tell")
+	c.Flags().StringVar(&r.Address, "address", "", "this host's own `IP`[:PORT], or only :PORT, if the routing table does not tell")
+	c.Flags().BoolVar(&r.LoadBalancer, "load-balancer", false, "the VIP belongs to a load balancer: use lo, the relay and a probe on port 761")
+	c.Long += setupHelp
+	c.PreRunE = func(c *cobra.Command, _ []string) error {
+		for _, name := range []string{"vip", "service", "interface", "address", "load-balancer"} {
+			if c.Flags().Changed(name) && len(r.VIPs) == 0 {
+				return control.UsageError("add the VIP, as in --vip 10.11.12.20", "--%s sets this host up, which needs a VIP", name)
+			}
+		}
+		if len(r.VIPs) > 0 && c.Flags().Changed("socket") {
+			return control.UsageError("select an instance with --config /etc/vipd/NAME.yaml", "--socket cannot be combined with --vip")
+		}
+		return nil
+	}
+	return r
+}
+
+// withSetupFlags adds flags of [setupFlags] to a join command.
+func withSetupFlags(joinCommand, flags string) string {
+	if flags == "" {
+		return joinCommand
+	}
+	return strings.Replace(joinCommand, " --token ", " "+flags+" --token ", 1)
+}
+
+// flagsForNewHost returns the flags that configure another host like this one, or "" if none would.
+func (o *options) flagsForNewHost(ctx context.Context, client *control.Client) string {
+	flags := setup.FlagsOf(o.config)
+	if flags == "" || o.socket != "" {
+		return ""
+	}
+	cfg, err := config.Load(o.config)
+	if s, failed := client.Status(ctx); err != nil || failed != nil || s.Cluster.Detect.Duration() != cfg.Detect {
+		return "" // vipd detect has overridden the file
+	}
+	return flags
+}
+
+// entry is how a host enters a cluster.
+type entry struct {
+	peer  netip.AddrPort // zero for a bootstrap
+	check func(context.Context, *config.Config) error
+	enter func(context.Context, *control.Client) error
+}
+
+// setUp sets this host up and enters the cluster. It reports the changes on standard error.
+func (o *options) setUp(c *cobra.Command, r setup.Request, e entry) error {
+	file, err := filepath.Abs(o.config)
+	if err != nil {
+		return err
+	}
+	if err := canSetUp(file); err != nil {
+		return err
+	}
+	network, err := route.ReadNetwork()
+	if err != nil {
+		return err
+	}
+	// The defaults of this instance. Only its name matters.
+	defaults, err := loadAs(file, "node: {name: host, address: 192.0.2.4}\nvip: {addresses: none}\nservices: [any]\n")
+	if err != nil {
+		return err
+	}
+	// Two setups at once would undo each other's changes.
+	lock, err := os.Open("/run/systemd/system")
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil { //nolint:gosec // a descriptor is small
+		return diag.SetupBusy().Err()
+	}
+	unit := config.Unit(defaults.Name)
+	changes, err := setup.Run(c.Context(), r, setup.Host{
+		File: file, Unit: unit + ".service", DataDir: defaults.DataDir, Peer: e.peer, Network: network, Run: setup.Execute,
+		Daemon: setupDaemon{e, defaults, control.NewClient(config.SocketOf(file), unit)},
+		Warn:   func(d diag.Diagnostic) { c.PrintErrf("warning: %s\nhint: %s\n", d.Text, d.Hint) },
+	})
+	for _, change := range changes {
+		c.PrintErrln(change)
+	}
+	if d, _ := diag.Of(err); err == nil || d.Code == diag.CodeSetupIncomplete {
+		return err
+	}
+	refusal := control.ErrorOf(err)
+	refusal.Details += "nothing was changed\n"
+	return refusal
+}
+
+// canSetUp checks the preconditions that do not depend on the flags.
+func canSetUp(file string) error {
+	if dir := filepath.Dir(config.DefaultFile); filepath.Dir(file) != dir || filepath.Ext(file) != ".yaml" {
+		return control.UsageError("use --config "+dir+"/NAME.yaml, which vipd@NAME.service reads", "--vip cannot set up %s: no unit reads that file", file)
+	}
+	if os.Geteuid() != 0 {
+		return diag.SetupUnsupported("root", "use sudo").Err()
+	}
+	if _, err := os.Stat("/run/systemd/system"); err != nil { // sd_booted(3)
+		return diag.SetupUnsupported("systemd", "write "+file+" yourself, start `vipd run`, and repeat the command without --vip and its related flags").Err()
+	}
+	name, _ := os.Hostname() // the configuration rejects an empty one
+	if label, _, _ := strings.Cut(name, "."); strings.EqualFold(label, "localhost") {
+		return diag.SetupUnsupported("a host name other than localhost", "set a unique one with `hostnamectl set-hostname NAME`").Err()
+	}
+	return nil
+}
+
+// loadAs loads text as if it were in file.
+func loadAs(file, text string) (*config.Config, error) {
+	dir, err := os.MkdirTemp("", "vipd-setup-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	draft := filepath.Join(dir, filepath.Base(file))
+	if err := os.WriteFile(draft, []byte(text), 0o600); err != nil {
+		return nil, err
+	}
+	cfg, err := config.Load(draft)
+	if err != nil {
+		return nil, withoutPlace(err)
+	}
+	cfg.File = file
+	return cfg, nil
+}
+
+// withoutPlace reports the first problem of a generated file, whose lines the operator cannot see.
+func withoutPlace(err error) error {
+	if problems, ok := errors.AsType[*config.Errors](err); ok {
+		return control.UsageError(problems.Problems[0].Hint, "the configuration would be invalid: %s", problems.Problems[0].Message)
+	}
+	return err
+}
+
+// setupDaemon implements [setup.Daemon].
+type setupDaemon struct {
+	entry
+	defaults *config.Config
+	client   *control.Client
+}
+
+// Cluster asks the daemon or, if it is stopped, reads its data.
+func (d setupDaemon) Cluster(ctx context.Context) (string, error) {
+	if s, err := d.client.Status(ctx); err == nil {
+		return s.Cluster.ID, nil
+	}
+	if _, err := os.Stat(filepath.Join(d.defaults.DataDir, "raft.db")); errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	disk, err := datadir.Open(d.defaults.DataDir, zap.NewNop())
+	if err != nil {
+		return "", err
+	}
+	store := &datadir.Store{Disk: disk}
+	id, err := store.Identify(datadir.MachineID())
+	return id.Cluster, errors.Join(err, store.Close())
+}
+
+// Check does what vipd check does, and the checks of the entry.
+func (d setupDaemon) Check(ctx context.Context, text string) error {
+	cfg, err := loadAs(d.defaults.File, text)
+	if err != nil {
+		return err
+	}
+	if err := cfg.CheckHost(); err != nil {
+		return withoutPlace(err)
+	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", cfg.Node.Address.String())
+	if err == nil {
+		_ = listener.Close() // it had no connections
+	} else if s, _ := d.client.Status(ctx); errors.Is(err, syscall.EADDRINUSE) && s.Node.Address != cfg.Node.Address.String() {
+		return diag.SetupPortInUse(cfg.Node.Address).Err()
+	}
+	if err := daemon.Try(ctx, cfg); err != nil {
+		return withoutPlace(err)
+	}
+	return d.check(ctx, cfg)
+}
+
+func (d setupDaemon) Enter(ctx context.Context) error { return d.enter(ctx, d.client) }
+
+// Leave has nothing to do after a bootstrap: no other host knows of that cluster.
+func (d setupDaemon) Leave(ctx context.Context) error {
+	if !d.peer.IsValid() {
+		return nil
+	}
+	s, err := d.client.Status(ctx)
+	if err != nil || s.Cluster.ID == "" {
+		return err
+	}
+	if len(s.Cluster.Members) < 2 { // this host knows nobody to tell that it leaves
+		return errors.New("the cluster has accepted the token, and may list this host as a member")
+	}
+	return d.client.Leave(ctx, control.Leaving{TwoVoters: true})
+}
+
+func (d setupDaemon) Release() error {
+	_, err := daemon.Release(vip.Config{Instance: d.defaults.Socket})
+	return err
+}
+
+// checkVIPsFree refuses VIPs for which another host answers.
+func checkVIPsFree(cfg *config.Config) error {
+	owners, err := vip.NewBinder(cfg.VIP).Owners(vip.Questions)
+	if err != nil || len(owners) == 0 {
+		return err
+	}
+	return diag.SetupVIPInUse(owners[0].Addr, owners[0].MAC.String(), owners[0].Interface).Err()
+}
+
+// Settle delays a bootstrap. If this host is a member that has lost its disk, the other members call it
+// meanwhile, and the daemon then refuses to create a second cluster.
+func (d setupDaemon) Settle(ctx context.Context) error {
+	if d.peer.IsValid() {
+		return nil
+	}
+	const callInterval = 2 * time.Second
+	select {
+	case <-time.After(callInterval):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,106 @@
+package setup
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/vipd/vipd/deploy"
+)
+
+// file is the state of a configuration file.
+type file struct {
+	path    string
+	exists  bool
+	mode    fs.FileMode
+	content string // of a regular file
+}
+
+func readFile(path string) (file, error) {
+	info, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return file{path: path, mode: 0o644}, nil
+	}
+	if err != nil {
+		return file{}, err
+	}
+	f := file{path: path, exists: true, mode: info.Mode()}
+	if f.mode.IsRegular() {
+		content, err := os.ReadFile(path)
+		f.content = string(content)
+		return f, err
+	}
+	return f, nil
+}
+
+// FlagsOf returns the flags that set up a host like the one that has this configuration file. It returns
+// "" unless the file was generated and has not been edited since.
+func FlagsOf(path string) string {
+	f, _ := readFile(path) // without content there are no flags
+	return flagsIn(f.content)
+}
+
+// replaceable reports whether the file holds none of an operator's work.
+func (f file) replaceable() bool {
+	return !f.exists || f.mode.IsRegular() && (f.content == "" || isExample(f.content) || flagsIn(f.content) != "")
+}
+
+// isExample reports whether text is the example of this release or of an earlier one: an upgrade of the
+// .deb leaves /etc/vipd alone.
+func isExample(text string) bool {
+	return text == deploy.Configuration || slices.Contains([]string{
+		"e10cd08bc8188000d7307986a661e672920159ee98e717507bf98a112ae7302e", // bdfc99f
+		"0e9ab2b7de63d48794b2919476bbe99ca8d9a74f5aa54aa2d32ebc6a8dd15922", // b6810c4
+		"7da45215a8b0886abf67fc7ef24922fbf2d8a463c05e457d8f57bce98ecd84b0", // 1167dd2
+	}, fmt.Sprintf("%x", sha256.Sum256([]byte(text))))
+}
+
+// write replaces the content atomically and durably.
+func (f file) write(text string) error {
+	next, err := os.CreateTemp(filepath.Dir(f.path), ".vipd-setup-")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(next.Name())
+	_, err = next.WriteString(text)
+	if err := errors.Join(err, next.Chmod(f.mode.Perm()), next.Sync(), next.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(next.Name(), f.path); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(f.path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// restore puts back what f describes.
+func (f file) restore() error {
+	if f.exists {
+		return f.write(f.content)
+	}
+	return os.RemoveAll(f.path)
+}
+
+// pruner returns a function that removes what has been added to dir by then, and dir itself if it is new.
+func pruner(dir string) (func() error, error) {
+	before, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return func() error { return os.RemoveAll(dir) }, nil
+	}
+	return func() error {
+		after, err := os.ReadDir(dir)
+		for _, entry := range after {
+			if !slices.ContainsFunc(before, func(old fs.DirEntry) bool { return old.Name() == entry.Name() }) {
+				err = errors.Join(err, os.RemoveAll(filepath.Join(dir, entry.Name())))
+			}
+		}
+		return err
+	}, err
+}

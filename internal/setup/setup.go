@@ -1,0 +1,300 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/route"
+)
+
+// Host is the machine to set up.
+type Host struct {
+	File    string         // the configuration
+	Unit    string         // the unit that runs vipd with File
+	DataDir string         // the default data directory of that instance
+	Peer    netip.AddrPort // the member to join; zero on the first host
+	Network route.Network
+	Run     Runner
+	Daemon  Daemon
+	Warn    func(diag.Diagnostic) // called before the first change
+}
+
+// Daemon is vipd on the host, whether it runs or not.
+type Daemon interface {
+	// Cluster returns the cluster that the host is in or has begun to join, or "".
+	Cluster(ctx context.Context) (string, error)
+	// Check returns why the host could not enter the cluster with this configuration. It changes nothing.
+	Check(ctx context.Context, text string) error
+	// Settle waits until the daemon, which has just started, is ready for Enter.
+	Settle(ctx context.Context) error
+	// Enter makes the running daemon bootstrap or join. It may be repeated on a member.
+	Enter(ctx context.Context) error
+	// Leave takes the running daemon out of the cluster that Enter failed to enter.
+	Leave(ctx context.Context) error
+	// Release removes what the stopped daemon has left in the kernel.
+	Release() error
+}
+
+// Run sets the host up and enters the cluster. It returns a line for each change. After an error the host
+// is as it was, unless the error says otherwise. On a member that was set up with the same flags, Run
+// only makes sure that vipd runs, and enters again.
+func Run(ctx context.Context, r Request, h Host) (changes []string, err error) {
+	s := &setup{Host: h}
+	if err = s.prepare(ctx, r); err == nil {
+		err = s.apply(ctx)
+	}
+	if err == nil {
+		return s.changes, nil
+	}
+	if ctx.Err() != nil {
+		err = diag.SetupInterrupted().Err()
+	}
+	return nil, s.rollBack(context.WithoutCancel(ctx), err)
+}
+
+// setup is one run.
+type setup struct {
+	Host
+	member    bool // already, so the file and the services stay as they are
+	before    file
+	plan      plan
+	text      string // of the new file
+	vipd      unit
+	services  []unit
+	umbrellas []unit
+
+	changes []string
+	undo    []func(context.Context) error
+}
+
+// prepare makes the plan and checks it. It changes nothing.
+func (s *setup) prepare(ctx context.Context, r Request) (err error) {
+	if s.vipd, err = s.Run.unit(ctx, s.Unit); err != nil {
+		return err
+	}
+	if state := s.vipd["LoadState"]; state != "loaded" {
+		return diag.SetupUnitUnusable(s.vipd.name(), state).Err()
+	}
+	if s.before, err = readFile(s.File); err != nil {
+		return err
+	}
+	cluster, err := s.Daemon.Cluster(ctx)
+	switch s.member = cluster != ""; {
+	case err != nil:
+		return err
+	case s.member && s.repeats(r):
+		return nil
+	case s.member:
+		return diag.SetupAlreadyMember(cluster, s.File).Err()
+	case !s.before.replaceable():
+		return diag.SetupFileEdited(s.File, s.vipd.name()).Err()
+	}
+	if s.plan, err = derive(r, s.Peer, s.Network); err != nil {
+		return err
+	}
+	for _, name := range r.Services {
+		u, err := s.Run.service(ctx, name)
+		if err != nil {
+			return err
+		}
+		s.services, s.plan.services = append(s.services, u), append(s.plan.services, u.name()) // disabling a unit removes its aliases
+	}
+	umbrellas, warnings, err := s.Run.starters(ctx, s.services)
+	if err != nil {
+		return err
+	}
+	s.umbrellas, s.text = umbrellas, s.plan.text(r.Flags())
+	if err := s.Daemon.Check(ctx, s.text); err != nil {
+		return err
+	}
+	for _, f := range s.Run.firewalls(ctx, s.plan) {
+		if s.Peer.IsValid() && f.blocksPeers(s.plan) { // the cluster would admit a member that it cannot reach
+			return f.diagnostic().Err()
+		}
+		warnings = append(warnings, f.diagnostic())
+	}
+	for _, d := range warnings {
+		s.Warn(d)
+	}
+	return nil
+}
+
+// repeats reports whether the present file was generated from the same request.
+func (s *setup) repeats(r Request) bool {
+	if flagsIn(s.before.content) != r.Flags() {
+		return false
+	}
+	_, rest, _ := strings.Cut(s.before.content, addressPrefix)
+	node, _, _ := strings.Cut(rest, "\n")
+	hasIP, hasPort, _ := parseAddress(strings.Trim(node, `"`)) // vipd wrote it
+	ip, port, err := parseAddress(r.Address)
+	return err == nil && cmp.Or(ip, hasIP) == hasIP && (port == 0 || port == cmp.Or(hasPort, peerPort))
+}
+
+func (s *setup) apply(ctx context.Context) error {
+	steps := []func(context.Context) error{s.stopVipd, s.writeFile, s.takeOverServices, s.startVipd, s.Daemon.Settle, s.enter}
+	if s.member {
+		steps = []func(context.Context) error{s.startVipd, s.Daemon.Enter}
+	}
+	for _, step := range steps {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rollBack undoes the changes, the last one first, and returns the error to report.
+func (s *setup) rollBack(ctx context.Context, cause error) error {
+	var failed error
+	for _, undo := range slices.Backward(s.undo) {
+		failed = errors.Join(failed, undo(ctx))
+	}
+	if failed != nil {
+		return diag.SetupIncomplete(cause, hint.Of(cause), failed).Err()
+	}
+	return cause
+}
+
+// change runs systemctl. The reverse is recorded first, because a failed command may have had an effect.
+func (s *setup) change(ctx context.Context, verb, reverse string, u unit) error {
+	s.undo = append(s.undo, func(ctx context.Context) error { return s.Run.systemctl(ctx, reverse, u.name()) })
+	return s.Run.systemctl(ctx, verb, u.name())
+}
+
+// stopVipd stops a daemon that runs, or keeps failing, with the old file.
+func (s *setup) stopVipd(ctx context.Context) error {
+	if !s.vipd.running() {
+		return nil
+	}
+	if err := s.change(ctx, "stop", "start --no-block", s.vipd); err != nil {
+		return err
+	}
+	return s.Daemon.Release()
+}
+
+func (s *setup) writeFile(context.Context) error {
+	dir := filepath.Dir(s.File)
+	if err := os.Mkdir(dir, 0o755); err == nil { //nolint:gosec // an unprivileged vipd must read it
+		s.undo = append(s.undo, func(context.Context) error { return os.Remove(dir) })
+	}
+	if err := s.before.write(s.text); err != nil {
+		return fmt.Errorf("write %s: %w", s.File, err)
+	}
+	s.undo = append(s.undo, func(context.Context) error { return s.before.restore() })
+	s.changes = append(s.changes, fmt.Sprintf("wrote %s: %s", s.File, s.plan))
+	return nil
+}
+
+// takeOverServices takes the services out of the boot, and stops them in reverse order.
+func (s *setup) takeOverServices(ctx context.Context) error {
+	for _, u := range s.umbrellas {
+		if err := s.disable(ctx, u); err != nil {
+			return err
+		}
+		s.changes = append(s.changes, "disabled "+u.name()+", which would start its parts at boot")
+	}
+	for _, u := range slices.Backward(s.services) {
+		var done []string
+		if u.enabled() {
+			if err := s.disable(ctx, u); err != nil {
+				return err
+			}
+			done = append(done, "disabled")
+		}
+		if u.running() {
+			if err := s.change(ctx, "stop", "start", u); err != nil {
+				return err
+			}
+			done = append(done, "stopped")
+		}
+		if len(done) > 0 {
+			s.changes = append(s.changes, strings.Join(done, " and ")+" "+u.name()+": vipd runs it on the holder")
+		}
+	}
+	return nil
+}
+
+// disable is not interrupted, or a linked unit could be lost.
+func (s *setup) disable(ctx context.Context, u unit) error {
+	ctx, target := context.WithoutCancel(ctx), u.linkTarget()
+	if err := s.change(ctx, "disable", "enable", u); err != nil || target == "" {
+		return err
+	}
+	return s.Run.systemctl(ctx, "link", target)
+}
+
+func (s *setup) startVipd(ctx context.Context) error {
+	if !s.vipd.enabled() {
+		if err := s.change(ctx, "enable", "disable", s.vipd); err != nil {
+			return err
+		}
+	}
+	if s.member && s.vipd.running() {
+		return nil
+	}
+	if !s.member {
+		if err := s.prepareCleanUp(ctx); err != nil {
+			return err
+		}
+	}
+	if err := s.change(ctx, "start", "stop", s.vipd); err != nil {
+		return diag.SetupStartFailed(s.vipd.name()).Err()
+	}
+	s.changes = append(s.changes, "enabled and started "+s.vipd.name())
+	return nil
+}
+
+// prepareCleanUp records how to remove what a start of vipd leaves: its data, its gate and its helper units.
+func (s *setup) prepareCleanUp(ctx context.Context) error {
+	prune, err := pruner(s.DataDir)
+	if err != nil {
+		return err
+	}
+	var idle []string
+	for _, name := range s.vipd.list("Wants") {
+		if strings.HasPrefix(name, "vipd") && s.Run.systemctl(ctx, "is-active", name) != nil {
+			idle = append(idle, name)
+		}
+	}
+	s.undo = append(s.undo, func(ctx context.Context) error {
+		own := append(idle, s.vipd.name())
+		err := s.Run.systemctl(ctx, "stop", own...)
+		_ = s.Run.systemctl(ctx, "reset-failed", own...) // fails for a unit that systemd has unloaded
+		return errors.Join(err, s.Daemon.Release(), prune())
+	})
+	return nil
+}
+
+// enterGrace is how long an interrupt waits for a bootstrap or join that is under way. One that ends by
+// then counts, since other members may have seen it.
+const enterGrace = 3 * time.Second
+
+func (s *setup) enter(ctx context.Context) error {
+	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(enterGrace, cancel) })()
+	err := s.Daemon.Enter(patient)
+	if err == nil {
+		return nil
+	}
+	leaving, done := context.WithTimeout(context.WithoutCancel(ctx), 15*time.Second)
+	defer done()
+	if stuck := s.Daemon.Leave(leaving); stuck != nil { // the cluster may count on this host, so its data must stay
+		s.undo = []func(context.Context) error{func(context.Context) error { return stuck }}
+	}
+	return err
+}
