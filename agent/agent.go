@@ -63,6 +63,7 @@ type Config struct {
 	Holders  Holders
 	Kernel   Kernel
 	Hooks    Hooks
+	Units    Units         // optional
 	Validity time.Duration // kernel lifetime of a bound VIP; renewed every second
 	// ValidFor, if set, replaces Validity with a value that may change.
 	ValidFor func() time.Duration
@@ -97,6 +98,7 @@ type Agent struct {
 	cancelFence    context.CancelCauseFunc // cancels the fence hook; nil if none was started
 	fenceTerm      uint64                  // lease term for which the fence hook runs
 	cancelPrepare  context.CancelCauseFunc // cancels the prepare hook; nil if none was started
+	cancelStart    context.CancelFunc      // cancels the start of the units; nil if no hook was started
 	checks         *holderChecks           // most recently started holder checks; nil if none
 	driftDone      chan driftResult        // receives the result of the running drift check; nil if none is running
 	lastDriftCheck time.Time               // when the last drift check started
@@ -113,6 +115,9 @@ type pendingRequest struct {
 
 // New returns an agent. Call [Agent.Run] to start it.
 func New(cfg Config) *Agent {
+	if cfg.Units == nil {
+		cfg.Units = noUnits{}
+	}
 	a := &Agent{cfg: cfg, events: make(chan Event, 16), done: make(chan struct{}), replies: make(map[int]chan Reply), requestQueue: make(chan pendingRequest), changes: make(chan configChange)}
 	a.state.Store(&State{Policy: cfg.Policy, Orders: Orders{Paused: cfg.Paused}})
 	return a

@@ -42,9 +42,13 @@ type (
 	Unbound struct{ Err string }
 	// HookDone is the result of [RunHook].
 	HookDone struct {
-		Role Role
-		Err  string
+		Role      Role
+		Err       string
+		OfUnits   bool // Err is that of the [Units], not of the hook
+		Cancelled bool // the start of the units was cancelled, and the hook has not run
 	}
+	// UnitsStopped reports that all units are stopped.
+	UnitsStopped struct{}
 	// Found is the result of [FindSuccessor]. To is nil if there is no successor.
 	Found struct {
 		Request int
@@ -109,6 +113,7 @@ func (Runnable) event()      {}
 func (Bound) event()         {}
 func (Unbound) event()       {}
 func (HookDone) event()      {}
+func (UnitsStopped) event()  {}
 func (Found) event()         {}
 func (Prepared) event()      {}
 func (Waited) event()        {}

@@ -26,10 +26,12 @@ type Hook struct {
 	Since    time.Time // when Role began
 	Reason   string    // why this host is in Role
 
-	Running  bool          // the hook for Role is running
-	Err      string        // error of the last finished hook; empty on success
-	Took     time.Duration // how long the last finished hook ran
-	Obstacle string        // why the scripts would fail to start; empty if no cause is known
+	Running   bool          // the hook for Role is running
+	Err       string        // error of the last finished hook; empty on success
+	OfUnits   bool          // Err is that of the [Units], whose jobs count as part of the hook
+	Cancelled bool          // the start of the units was cancelled, so the MASTER hook has not run
+	Took      time.Duration // how long the last finished hook ran
+	Obstacle  string        // why the scripts would fail to start; empty if no cause is known
 
 	Wanted     Role
 	WantedTerm uint64
@@ -57,18 +59,37 @@ func (h Hook) stopFailure() string {
 	if h.Running || h.Err == "" || h.Role == Master {
 		return ""
 	}
+	return h.failure()
+}
+
+// failure describes Err.
+func (h Hook) failure() string {
+	if h.OfUnits {
+		return h.Err
+	}
 	return "the " + string(h.Role) + " hook failed: " + h.Err
+}
+
+// noteUnitsStopped ends the failure of a stop that has only taken too long.
+func (d *decision) noteUnitsStopped() {
+	if h := &d.Hook; h.OfUnits && h.stopFailure() != "" {
+		h.Err, h.OfUnits = "", false
+	}
 }
 
 func (d *decision) noteHook(e HookDone) {
 	d.Hook.Running, d.Hook.Err, d.Hook.Took = false, e.Err, d.now.Sub(d.Hook.Since)
+	if d.Hook.OfUnits, d.Hook.Cancelled = e.OfUnits, e.Cancelled; e.Cancelled {
+		d.Hook.repeat()
+		return
+	}
 	if e.Role == Master {
 		d.noteStart(e.Err != "")
 	}
 	switch {
 	case e.Role != Master || !d.Lease.Held:
 	case e.Err != "":
-		d.fail("the MASTER hook failed: "+e.Err, d.Policy.HolderChecks)
+		d.fail(d.Hook.failure(), d.Policy.HolderChecks)
 	case d.Addresses.Complete:
 		d.endBackoff() // this host can hold after all
 	}
@@ -78,7 +99,7 @@ func (d *decision) noteRunnable(e Runnable) { d.noteObstacle(&d.Hook.Obstacle, e
 
 // hasStarted reports whether the MASTER hook of this term succeeded.
 func (s State) hasStarted() bool {
-	return s.Hook.Role == Master && s.Hook.Term == s.Lease.Term && !s.Hook.Running && s.Hook.Err == ""
+	return s.Hook.Role == Master && s.Hook.Term == s.Lease.Term && !s.Hook.Running && s.Hook.Err == "" && !s.Hook.Cancelled
 }
 
 // RoleForChecks returns the role passed to check scripts. It is MASTER only

@@ -150,7 +150,7 @@ func logEvent(log *zap.Logger, before, after State, e Event) {
 			logInterference(log, after.Interference)
 		}
 	case HookDone:
-		if e.Err != "" {
+		if e.Err != "" && !e.OfUnits { // the units log their own failures
 			event.HookFailed.Error(log, zap.String("state", string(e.Role)), zap.String("error", e.Err))
 		}
 	case PrepareDone:

@@ -23,11 +23,7 @@ func (a *Agent) perform(ctx context.Context, action Action) Event {
 	case StopChecks:
 		a.checks.stop()
 	case RunHook:
-		checks := a.checks
-		a.background.Go(func() {
-			checks.wait()
-			a.Report(HookDone{Role: x.Role, Err: hint.Text(a.cfg.Hooks.Run(ctx, x.Role, x.Previous, x.Term, x.Reason))})
-		})
+		a.runHook(ctx, x)
 	case Wait:
 		a.background.Go(func() { a.wait(ctx, x) })
 	case Reply:
@@ -132,8 +128,13 @@ func (a *Agent) performBlocking(ctx context.Context, action Action) Event {
 
 // stopScripts cancels the fence hook when its lease ends, because the host
 // being fenced may be the holder by now. It cancels the prepare hook once this
-// host has the lease, because the MASTER hook then starts the service.
+// host has the lease, because the MASTER hook then starts the service. It
+// cancels the start of the units once they are not wanted.
 func (a *Agent) stopScripts(s State) {
+	if a.cancelStart != nil && !s.mayStartUnits() {
+		a.cancelStart()
+		a.cancelStart = nil
+	}
 	if a.cancelFence != nil && (!s.Lease.Held || s.Lease.Term != a.fenceTerm) {
 		a.cancelFence(errLeaseOver)
 		a.cancelFence = nil

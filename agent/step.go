@@ -59,6 +59,8 @@ func (d *decision) note(e Event) {
 		d.noteUnbound(e)
 	case HookDone:
 		d.noteHook(e)
+	case UnitsStopped:
+		d.noteUnitsStopped()
 	case Drifted:
 		d.noteDrift(e)
 	case StopAsked:

@@ -26,7 +26,7 @@ func (c *Config) RunsService() bool { return len(c.Services) > 0 || c.Hooks.Noti
 func (r *reader) services(v value, c *Config) {
 	items := r.list(v)
 	if len(items) > maxServices {
-		r.refuse(v, "put the units into one target, and list that", "there are %d units, and a group may have %d", len(items), maxServices)
+		r.refuse(v, "move some to another group, or let one unit require the others", "there are %d units, and a group may have %d", len(items), maxServices)
 		return
 	}
 	for _, item := range items {

@@ -123,7 +123,7 @@ func (h Holder) findings(leader *Member) []string {
 	case h.Starting > slowHook && leader != nil && leader.SlowHook != "":
 		return []string{fmt.Sprintf("the notify script (%s) of %s still runs, so the service has not been started yet", leader.SlowHook, h.Name)}
 	case h.Starting > slowHook && h.Service == "":
-		return []string{fmt.Sprintf("the notify script (MASTER) of %s still runs, so the service may not be up yet", h.Name)}
+		return []string{fmt.Sprintf("%s is still starting the service, so it may not be up yet", h.Name)}
 	}
 	return nil
 }

@@ -134,7 +134,7 @@ func TestFindings(t *testing.T) {
 		}},
 		"another host starts the service": {func(s *Status) {
 			s.Holder, s.Node.State, s.VIP.Bound = &Holder{Name: "vm2", Starting: Millis(12 * time.Second)}, StateBackup, false
-		}, []string{"the notify script (MASTER) of vm2 still runs, so the service may not be up yet"}},
+		}, []string{"vm2 is still starting the service, so it may not be up yet"}},
 		"another host can't start the service": {func(s *Status) {
 			s.Holder, s.Node.State, s.VIP.Bound = &Holder{Name: "vm2", Failure: "the MASTER hook failed: exit status 1"}, StateBackup, false
 		}, []string{"vm2 holds, but the MASTER hook failed: exit status 1"}},

@@ -134,6 +134,7 @@ func hostMetrics() []metric {
 			return one(float64(len(s.Diagnostics) + len(s.Warnings) + len(s.localFindings())))
 		}},
 		{"vipd_backoff_seconds", "gauge", "Time until this host tries again after a failure; 0 if it does not wait.", backoffLeft},
+		{"vipd_unit_running", "gauge", "1 if the unit of services is active on this host.", unitsRunning},
 		{"vipd_check_healthy", "gauge", "1 if the check succeeds.", checks(func(c Check) float64 { return number(c.Healthy) })},
 		{"vipd_check_duration_seconds", "gauge", "How long the last run of the check took.", checks(func(c Check) float64 { return seconds(c.Took) })},
 		{"vipd_check_failures", "gauge", "How many runs of the check have failed in a row.", checks(func(c Check) float64 { return float64(c.Failures) })},

@@ -33,11 +33,13 @@ type Status struct {
 	// Deprecated: Fence is a copy of Gate, under the name that it had in the first release.
 	Fence Gate `json:"fence"`
 
-	VIP    VIP     `json:"vip"`
-	Probe  Probe   `json:"probe"`
-	Checks []Check `json:"checks"`
-	Hooks  Hooks   `json:"hooks"`
-	Trust  Trust   `json:"trust"`
+	VIP   VIP   `json:"vip"`
+	Probe Probe `json:"probe"`
+	// Services are the units of the key services, in the order of their start.
+	Services []Unit  `json:"services"`
+	Checks   []Check `json:"checks"`
+	Hooks    Hooks   `json:"hooks"`
+	Trust    Trust   `json:"trust"`
 	// History lists the last changes of holder, the newest first.
 	History []Change `json:"history"`
 	// Availability covers the last 30 days; nil if this host knows of no holder
@@ -316,7 +318,7 @@ func (s Status) normalized() Status {
 		h := *s.Holder
 		h.Addresses, s.Holder = nonNil(h.Addresses), &h
 	}
-	s.Checks = nonNil(s.Checks)
+	s.Services, s.Checks = nonNil(s.Services), nonNil(s.Checks)
 	s.Trust.Waiting = nonNil(s.Trust.Waiting)
 	s.History = nonNil(s.History)
 	s.Warnings, s.Diagnostics = nonNil(s.Warnings), nonNil(s.Diagnostics)

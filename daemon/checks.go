@@ -4,13 +4,21 @@ import (
 	"context"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/health"
 )
 
-// checkService runs the holder checks for the agent, until ctx ends.
+// checkService runs the holder checks and supervises the units for the agent, until ctx ends.
 func (g *group) checkService(ctx context.Context, x agent.StartChecks) {
+	var supervising sync.WaitGroup
+	defer supervising.Wait()
+	supervising.Go(func() {
+		if g.units.Supervise(ctx) && g.host.cfg.Terminate != nil {
+			g.host.cfg.Terminate()
+		}
+	})
 	g.cfg.Monitor.RunHolderChecks(ctx, health.Service(x))
 }
 

@@ -23,6 +23,8 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/services"
+	units "github.com/vipd/vipd/internal/systemd"
 )
 
 // group is a set of VIPs that move together, with its Raft log, lease, gate, agent, checks, hooks and
@@ -35,6 +37,7 @@ type group struct {
 	agent  *agent.Agent
 	kernel *grantGuard
 	hooks  *scripts
+	units  *services.Manager
 
 	restartable bool // the host outlives the group, so a reload may stop it and start it again
 
@@ -79,9 +82,13 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	if err != nil {
 		return nil, err
 	}
+	if cfg.Systemd == nil {
+		cfg.Systemd = units.Host{}
+	}
+	manager := services.NewManager(cfg.Systemd, c.Services, cfg.Log)
 	g := &group{
 		host: h, name: cfg.Group.Name, cfg: cfg, node: node, kernel: k, claims: claims{node: h.node, group: cfg.Group.Name},
-		hooks: &scripts{runner: cfg.Scripts, node: node}, recheck: make(chan struct{}, 1),
+		hooks: &scripts{runner: cfg.Scripts, units: manager, node: node}, units: manager, recheck: make(chan struct{}, 1),
 		ending: make(chan struct{}), pausing: make(chan struct{}, 1), inherited: make(chan []cluster.Connection, 100),
 	}
 	g.placed.Store(&placement{want: c, active: c})
@@ -98,10 +105,12 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	}
 	g.agent = agent.New(agent.Config{
 		Policy: policy(c), Paused: node.Paused(),
-		Election: node, Mover: mover, Holders: grantedHolders{holders, k}, Kernel: k, Hooks: g.hooks, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
+		Election: node, Mover: mover, Holders: grantedHolders{holders, k}, Kernel: k, Hooks: g.hooks, Units: g.hooks, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 	})
 	cfg.Monitor.SetEnvironment(g.checkEnvironment)
+	cfg.Monitor.SetRestarts(manager.Restarted)
+	cfg.Monitor.Set(g.withUnitChecks(c, cfg.Monitor.Checks()))
 	g.addFeatures()
 	return g, nil
 }
@@ -110,7 +119,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 func (g *group) addFeatures() {
 	cfg := &g.cfg
 	g.drills = drill.New(drill.Config{
-		Node: g.node, Agent: g.agent, Monitor: cfg.Monitor, Settings: cfg.settings, Forecast: forecastDrill, Previous: cfg.Rehearsed, Ending: g.ending, Log: cfg.Log,
+		Node: g.node, Agent: g.agent, Monitor: cfg.Monitor, Units: g.units, Settings: cfg.settings, Forecast: forecastDrill, Previous: cfg.Rehearsed, Ending: g.ending, Log: cfg.Log,
 		CarriesGroups: func() bool { return g == g.host.main && len(g.host.activeGroups()) > 0 },
 	})
 	g.probes = lbprobe.Timer{Node: g.node, Probers: cfg.Probers, Settings: cfg.settings, State: g.agent.State, Answering: g.answering, Log: cfg.Log}

@@ -160,6 +160,7 @@ func (h *host) runAgents(ctx context.Context, tasks *errgroup.Group) {
 func (h *host) stop() {
 	if h.stops.Add(1) == 1 {
 		h.cfg.Notify(systemd.SdNotifyStopping)
+		h.extendStopTimeout()
 		close(h.stopping) // also reaches the groups that are just starting
 		h.main.stop()
 		return

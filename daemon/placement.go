@@ -36,9 +36,9 @@ type withholder interface {
 func (g *group) place(want *config.Config) *placement {
 	before, p := g.placed.Load(), &placement{want: want, active: want}
 	established := g.isEstablished()
-	if before.postponed && want.Hooks.Notifies() && g.blocked.Load() != nil { // a reload has only taken the disputed VIPs out
+	if before.postponed && want.RunsService() && g.blocked.Load() != nil { // a reload has only taken the disputed VIPs out
 		active := *want
-		active.Hooks = before.active.Hooks
+		active.Hooks, active.Services = before.active.Hooks, before.active.Services
 		p.active, p.postponed = &active, true
 		return p
 	}
@@ -60,8 +60,8 @@ func (g *group) place(want *config.Config) *placement {
 	case len(missing) < len(want.VIP.Addresses) && (len(before.withheld) > 0 || needed && safe && g.canWithhold()):
 		active.VIP, active.Hooks.Addresses = without(want, missing).VIP, except(want.Hooks.Addresses, missing)
 		p.active, p.withheld = &active, want.VIP.Without(active.VIP).Addresses
-	case want.Hooks.Notifies() && !before.active.Hooks.Notifies():
-		active.Hooks = before.active.Hooks
+	case want.RunsService() && !before.active.RunsService():
+		active.Hooks, active.Services = before.active.Hooks, before.active.Services
 		p.active, p.postponed = &active, true
 	}
 	return p
@@ -118,16 +118,18 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		g.placed.Store(after)
 		g.cfg.Events.Redact(want.Redact()) // before the first call of a new script
 		g.cfg.Scripts.Set(next.Hooks)
+		g.units.Set(next.Services, unitsOfOthers(g.host.cfg.settings(), g.name))
 		p := policy(next)
 		p.Replaces = before.postponed && !after.postponed
 		return agent.PolicyChanged{
 			Policy: p, Added: len(next.VIP.Without(now.VIP).Addresses) > 0,
-			Untold: !now.Hooks.Notifies() && next.Hooks.Notifies(),
+			Untold: !now.Hooks.Notifies() && next.Hooks.Notifies() || !now.RunsService() && next.RunsService(),
 		}, nil
 	})
 	if err != nil {
 		return err
 	}
+	g.units.Wake() // only now, since the new policy may have ended the supervision
 	g.node.Set(membership(next))
 	if blocked && g.kernel.check() == nil {
 		g.agent.Report(agent.Bindable{Err: hint.Text(g.kernel.Bindable())})

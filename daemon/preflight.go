@@ -19,6 +19,9 @@ import (
 // could not run on this host or, when run as root, could not hold the VIPs. It
 // changes nothing.
 func Try(ctx context.Context, cfg *config.Config) error {
+	if err := checkUnits(ctx, cfg); err != nil {
+		return err
+	}
 	for _, group := range cfg.All() {
 		if err := checkRoutes(group.VIP); err != nil {
 			return fmt.Errorf("this host can't add a route as configured: %w", err)
@@ -128,6 +131,11 @@ func sharedByGroups(a, b *config.Config) string {
 	for _, r := range a.VIP.Routing.Rules {
 		if slices.ContainsFunc(b.VIP.Routing.Rules, r.Conflicts) {
 			return "rule, " + r.String()
+		}
+	}
+	for _, ours := range a.Services {
+		if slices.ContainsFunc(b.Services, func(theirs config.Service) bool { return theirs.Unit == ours.Unit }) {
+			return "unit, " + ours.Unit
 		}
 	}
 	if a.Probe.Listen.IsValid() && a.Probe.Listen == b.Probe.Listen {

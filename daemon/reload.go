@@ -20,7 +20,7 @@ import (
 // validateOnHost returns all problems of a configuration on this host, as `vipd
 // check` does.
 func validateOnHost(ctx context.Context, c *config.Config) error {
-	problems := []error{c.CheckHost(), tryAddress(ctx, c.Node.Address.Addr()), conflictWithInstances(c), c.Admin.TLS.Check()}
+	problems := []error{c.CheckHost(), checkUnits(ctx, c), tryAddress(ctx, c.Node.Address.Addr()), conflictWithInstances(c), c.Admin.TLS.Check()}
 	for _, g := range c.All() {
 		problems = append(problems, checkRoutes(g.VIP))
 		if len(g.VIP.Addresses) > 0 {

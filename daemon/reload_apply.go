@@ -238,7 +238,7 @@ func (c *groupChange) commit(ctx context.Context, file *config.Config) (err erro
 		c.stopOnce()
 		return nil
 	}
-	if c.now.Hooks.Notifies() && !c.next.Hooks.Notifies() && !c.next.HasVIP() {
+	if c.now.RunsService() && !c.next.RunsService() && !c.next.HasVIP() {
 		// The default group was removed from the file. It keeps running for the
 		// cluster, but its service must stop.
 		err = c.hooks.stopService(ctx, c.agent.State().Lease.Term, c.next.Hooks)
@@ -249,7 +249,7 @@ func (c *groupChange) commit(ctx context.Context, file *config.Config) (err erro
 		err = errors.Join(err, failed)
 	}
 	c.unblock()
-	c.cfg.Monitor.Set(slices.Concat(c.next.Checks, c.checks))
+	c.cfg.Monitor.Set(c.withUnitChecks(c.next, slices.Concat(c.next.Checks, c.checks)))
 	c.cfg.JSON.Store(c.next.Log.JSON)
 	if c.next.Log.Level != c.now.Log.Level { // otherwise keep a level that an operator has set
 		c.cfg.Level.SetLevel(c.next.Log.Level)

@@ -23,7 +23,7 @@ const unstoppedRetry = 50 * time.Millisecond
 // requestFencing tells the groups that replace g in file to fence this host, if g's service may still run.
 // The caller has yet to give up g's claim.
 func (g *group) requestFencing(ctx context.Context, file *config.Config) (err error) {
-	if !g.hooks.started.Load() {
+	if !g.hooks.mayRun() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second+4*file.Detect) // the new group may have to elect

@@ -47,6 +47,8 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 		Dial: link.DialFrom(cfg.Node.Address.Addr()), Wire: trust.TLS{Now: time.Now},
 	}
 	whole := base
+	ctx, whole.Terminate = context.WithCancel(ctx)
+	defer whole.Terminate()
 	var monitor resources.Monitor
 	go monitor.Run(ctx, cfg.DataDir, log) // not awaited: it may hang with the disk
 	whole.Shortages = monitor.Warnings
@@ -159,13 +161,17 @@ func (h *host) escalateShutdown() {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
 	defer signal.Stop(signals)
-	if health.IsShuttingDown(context.Background()) {
+	shutsDown := health.IsShuttingDown(context.Background())
+	if shutsDown {
 		h.cfg.Log.Info("the host is being shut down")
 		h.stop()
 	}
 	for {
 		select {
-		case <-signals:
+		case s := <-signals:
+			if shutsDown && s == syscall.SIGTERM {
+				continue // systemd's own, after [Config.Terminate]
+			}
 			h.cfg.Log.Warn("received another stop signal; stopping faster")
 			h.stop()
 		case <-h.main.ending:

@@ -1,13 +1,13 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"sync/atomic"
 	"time"
-
-	"github.com/vipd/vipd/daemon/internal/poll"
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/election"
@@ -15,15 +15,38 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/services"
 )
 
-// scripts runs the operator's scripts for the agent.
+// scripts runs the operator's scripts and units for the agent.
 type scripts struct {
 	runner    *hooks.Runner
+	units     *services.Manager
 	node      *election.Node
 	notifying lease.Mutex // held during Run and stopService
 	last      string      // the state of the last notify; guarded by notifying
 	started   atomic.Bool // no hook has stopped the service since the last MASTER hook began
+	running   atomic.Bool // the same for the units, since their last start began
+}
+
+// mayRun reports whether the service may run on this host.
+func (x *scripts) mayRun() bool { return x.started.Load() || x.running.Load() }
+
+// Start starts the units.
+func (x *scripts) Start(ctx context.Context) error {
+	x.notifying.Lock()
+	defer x.notifying.Unlock()
+	x.running.Store(true)
+	return x.units.Start(ctx)
+}
+
+// Stop stops the units.
+func (x *scripts) Stop(ctx context.Context) error {
+	err := x.units.Stop(ctx)
+	if err == nil {
+		x.running.Store(false)
+	}
+	return err
 }
 
 // Run runs the notify hook for a change of role.
@@ -49,8 +72,8 @@ func (x *scripts) notify(ctx context.Context, e hooks.Event) error {
 	return err
 }
 
-// stopService runs the STOP hooks although the agent keeps running, and then
-// replaces the hooks with next. No call from the agent can come in between.
+// stopService runs the STOP hooks and stops the units although the agent keeps running, and then
+// replaces the hooks with next and forgets the units. No start by the agent can come in between.
 func (x *scripts) stopService(ctx context.Context, term uint64, next hooks.Config) error {
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
@@ -62,13 +85,15 @@ func (x *scripts) stopService(ctx context.Context, term uint64, next hooks.Confi
 		State: string(agent.Stop), Previous: x.last, Term: term, Reason: "the group has left the configuration", Leader: x.node.Status().Leader.Name,
 	})
 	if err != nil {
-		return fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)
+		err = fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)
 	}
-	return nil
+	x.units.Set(nil, nil)
+	return errors.Join(err, x.Stop(ctx))
 }
 
 // Prepare runs the prepare script, which warms the service up.
 func (x *scripts) Prepare(ctx context.Context, reason string) error {
+	x.units.Allow()
 	s := x.node.Status()
 	return x.runner.Prepare(ctx, hooks.Event{Term: s.Term, Reason: reason, Leader: s.Leader.Name})
 }
@@ -86,21 +111,27 @@ func (x *scripts) Fence(ctx context.Context, previous cluster.Member, term uint6
 
 const scriptCheckInterval = 10 * time.Second
 
-// watchScripts reports to the agent every 10 s whether the scripts can be
-// started. The check may hang on disk I/O; when ctx is done, a hung check is
+// watchScripts reports to the agent whether the scripts and the units can be started: every 10 s, and
+// when a unit changes. The check of the scripts may hang on disk I/O; when ctx is done, a hung check is
 // abandoned.
 func (g *group) watchScripts(ctx context.Context) error {
-	for {
-		seen := make(chan error, 1)
-		go func() { seen <- g.cfg.Scripts.Runnable() }()
+	var ofScripts error
+	seen, due := make(chan error, 1), time.After(0)
+	for changed := g.units.Changed(); ; {
 		select {
-		case err := <-seen:
-			g.agent.Report(agent.Runnable{Err: hint.Text(err)})
+		case <-due:
+			go func() { seen <- g.cfg.Scripts.Runnable() }()
+			continue
+		case ofScripts = <-seen:
+			due = time.After(scriptCheckInterval)
+		case <-changed:
+			changed = g.units.Changed()
 		case <-ctx.Done():
 			return nil
 		}
-		if !poll.Sleep(ctx, scriptCheckInterval) {
-			return nil
+		g.agent.Report(agent.Runnable{Err: hint.Text(cmp.Or(ofScripts, g.units.Obstacle(ctx)))})
+		if g.agent.State().Hook.OfUnits && g.units.Stopped() {
+			g.agent.Report(agent.UnitsStopped{})
 		}
 	}
 }

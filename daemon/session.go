@@ -23,6 +23,7 @@ import (
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/trust"
 	"github.com/vipd/vipd/vip"
@@ -72,6 +73,7 @@ type Config struct {
 	Wire     trust.Wire
 	Monitor  *health.Monitor // runs the health checks
 	Scripts  *hooks.Runner
+	Systemd  services.Systemd // runs the units of services; nil means the systemd of this host
 	Azure    Metadata         // nil: scheduled events are ignored
 	Probers  *control.Probers // the clients of the health probe
 
@@ -90,6 +92,9 @@ type Config struct {
 	// Notify reports the daemon's state to the service manager, as sd_notify(3)
 	// does.
 	Notify func(state string)
+	// Terminate, if set, makes the daemon stop as the first signal does. It is called when the host
+	// shuts down and stops the service before vipd.
+	Terminate func()
 	// Observe, if set, returns the Mover and Holders that the agent uses in place
 	// of the node's.
 	Observe func(*election.Node) (agent.Mover, agent.Holders)

@@ -45,13 +45,17 @@ func (a api) describe(s cluster.Status) control.Status {
 	status.Cluster.DetectChanged = a.node.Timing().Number > 0
 	showWitness(&status.Cluster, a.node.Witness.Status(), status.Time)
 	for _, c := range a.cfg.Monitor.Verdict().Checks {
-		status.Checks = append(status.Checks, checkStatus(c))
+		if !a.isUnitCheck(c.Name) {
+			status.Checks = append(status.Checks, checkStatus(c))
+		}
 	}
+	status.Services = a.unitsStatus()
 	if status.History = history(s.History); len(status.History) > 0 {
 		status.Availability = new(availability(s, a.node.Holders.Review(status.Time.Add(-control.AvailabilityWindow))))
 	}
 	status.Warnings = a.warnings(s)
 	status.Diagnostics = append(status.Diagnostics, a.cfg.settings().ScriptDiagnostics()...)
+	status.Diagnostics = append(status.Diagnostics, a.units.Diagnostics()...)
 	a.redactor().status(&status)
 	return status
 }
@@ -115,7 +119,10 @@ func (a api) hooksStatus() control.Hooks {
 		Configured: a.cfg.settings().Hooks.Notifies(), Last: correctForClockStep(state.Hook.Since), LastState: string(state.Hook.Role),
 		LastTook: control.Millis(state.Hook.Took), LastError: state.Hook.Err,
 	}
-	if state.Hook.Running {
+	if state.Hook.OfUnits {
+		h.LastError = ""
+	}
+	if state.Hook.Running && !a.units.Busy() {
 		h.Running = h.LastState
 	}
 	return h

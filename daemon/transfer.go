@@ -40,7 +40,7 @@ func (a api) Transfer(ctx context.Context, t control.Transfer) (control.Moved, e
 	answer, err := m.awaitOutcome(ctx, a.node.Ask)
 	if err == nil && moved.HookErr != "" {
 		err = &control.Error{
-			Message: fmt.Sprintf("%s holds now, but the notify script failed on %s, which had to stop the service: %s", answer.To, answer.From, moved.HookErr),
+			Message: fmt.Sprintf("%s holds now, but %s has failed to stop the service: %s", answer.To, answer.From, moved.HookErr),
 			Advice:  "check on " + answer.From + " whether the service still runs there", Code: control.CodeFailed,
 		}
 	}

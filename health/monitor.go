@@ -21,10 +21,11 @@ import (
 type Monitor struct {
 	log            *zap.Logger
 	start          starter
-	env            func() []string // see SetEnvironment; may be nil
-	changed        chan struct{}   // signals Run to apply new checks
-	states         []*checkState   // owned by the Run goroutine; nil before the first checks
-	appliedSession *holderSession  // the holder session last applied; owned by the Run goroutine
+	env            func() []string                 // see SetEnvironment; may be nil
+	restarted      func(context.Context) time.Time // see SetRestarts; may be nil
+	changed        chan struct{}                   // signals Run to apply new checks
+	states         []*checkState                   // owned by the Run goroutine; nil before the first checks
+	appliedSession *holderSession                  // the holder session last applied; owned by the Run goroutine
 	drill          atomic.Pointer[drill]
 
 	mu      sync.Mutex
@@ -48,11 +49,12 @@ type checkState struct {
 
 // outcome is the result of one run of a check.
 type outcome struct {
-	of     *checkState
-	ended  time.Time
-	took   time.Duration
-	output string
-	err    error // why the run failed
+	of      *checkState
+	ended   time.Time
+	took    time.Duration
+	output  string
+	err     error // why the run failed
+	excused bool  // a restart of the service explains err
 }
 
 // NewMonitor returns a Monitor of checks. The checks start with Run.
@@ -78,6 +80,12 @@ func (m *Monitor) Set(checks []Check) {
 	defer m.mu.Unlock()
 	m.checks = slices.Clone(checks)
 	m.wake()
+}
+
+// Checks returns the checks of the last [Monitor.Set].
+func (m *Monitor) Checks() []Check {
+	checks, _ := m.desired()
+	return slices.Clone(checks)
 }
 
 // wake signals Run to apply pending changes.
@@ -212,25 +220,31 @@ func (m *Monitor) runLoop(ctx context.Context, w, old *checkState, outcomes chan
 		<-old.ended
 		w.runner.last = old.runner.last
 	}
-	for passed := false; ctx.Err() == nil; {
-		next := time.After(w.runner.check.nextDelay())
+	r, end := w.runner.following(ctx)
+	defer end()
+	for passed := (time.Time{}); ctx.Err() == nil; {
+		next, changed := time.After(r.check.nextDelay()), r.changed()
 		began := time.Now()
-		output, err := w.runner.run(ctx)
+		output, err := r.run(ctx)
 		now := time.Now()
+		excused := err != nil && m.excuses(ctx, w, passed, began)
 		if ctx.Err() != nil {
 			return // a cancelled run says nothing about the service
 		}
 		select {
-		case outcomes <- outcome{of: w, ended: now, took: now.Sub(began), output: output, err: err}:
+		case outcomes <- outcome{of: w, ended: now, took: now.Sub(began), output: output, err: err, excused: excused}:
 		case <-ctx.Done():
 			return
 		}
 		var sooner <-chan time.Time
-		if passed = passed || err == nil; !passed && w.inStartPeriod(began) {
+		if err == nil {
+			passed = began
+		} else if excused || passed.IsZero() && w.inStartPeriod(began) {
 			sooner = time.After(time.Until(began.Add(startInterval)))
 		}
 		select {
 		case <-next:
+		case <-changed:
 		case <-sooner:
 		case <-ctx.Done():
 			return
@@ -256,7 +270,7 @@ func (m *Monitor) record(o outcome) (changed bool) {
 	} else if w.failingSince.IsZero() {
 		w.failingSince = o.ended.Add(-o.took)
 	}
-	if w.passed || injected || !w.inStartPeriod(o.ended.Add(-o.took)) {
+	if injected || !o.excused && (w.passed || !w.inStartPeriod(o.ended.Add(-o.took))) {
 		changed = j.add(o.err == nil)
 	}
 	if o.err != nil {

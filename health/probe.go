@@ -24,6 +24,9 @@ type Own struct {
 	What string
 	// Try runs the probe. It must return promptly once ctx is done.
 	Try func(ctx context.Context) error
+	// Changed, if set, is called before each run. The channel tells when the result may have changed, and
+	// the next run then starts at once.
+	Changed func() <-chan struct{}
 }
 
 func (h HTTP) start(io.Writer) (*program.Process, error)    { return program.Call(h.try), nil }

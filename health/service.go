@@ -113,3 +113,18 @@ func serviceVerdict(h *holderSession, all []*checkState) ServiceVerdict {
 	v.Failure, v.Drill = reasons(failed), drills > 0 && drills == len(failed)
 	return v
 }
+
+// SetRestarts names the function that returns when the service was last restarted: now while it restarts,
+// and zero if never. A restart begins a new start period for the holder checks other than [Own] ones.
+// Call SetRestarts before Run.
+func (m *Monitor) SetRestarts(restarted func(context.Context) time.Time) { m.restarted = restarted }
+
+// excuses reports whether a restart of the service explains why a run of w has failed. passed is when the
+// last successful run began.
+func (m *Monitor) excuses(ctx context.Context, w *checkState, passed, began time.Time) bool {
+	if _, own := w.runner.check.Probe.(Own); own || w.session == nil || m.restarted == nil {
+		return false
+	}
+	at := m.restarted(ctx)
+	return passed.Before(at) && began.Before(at.Add(w.runner.check.StartPeriod))
+}

@@ -8,7 +8,7 @@ import (
 
 func TestAHostThatIsBeingShutDownIsKnown(t *testing.T) {
 	for state, want := range map[string]bool{"running": false, "degraded": false, "starting": false, "stopping": true} {
-		systemd{units: map[dbus.ObjectPath]map[string]string{"/org/freedesktop/systemd1": {"SystemState": state}}}.listen(t)
+		systemBus{units: map[dbus.ObjectPath]map[string]string{"/org/freedesktop/systemd1": {"SystemState": state}}}.listen(t)
 		if got := IsShuttingDown(t.Context()); got != want {
 			t.Errorf("%s: shutting down %t", state, got)
 		}

@@ -4,48 +4,69 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/coreos/go-systemd/v22/dbus"
+	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/systemd"
 )
 
-// Unit checks that a systemd unit is active, as systemctl is-active does. A
-// reloading unit counts as active.
+// Unit checks that a systemd unit is active, as systemctl is-active does. In a [Monitor] the check
+// follows systemd's signals, and tolerates a restart of the unit or of systemd for a limited time.
 type Unit struct {
 	// Name is the full name, for example "apache2.service".
 	Name string
 }
 
-// try opens a new connection to the system bus or, for root without a bus,
-// directly to systemd. The connection is closed when ctx is done.
+// try reads the state of the unit once.
 func (u Unit) try(ctx context.Context) error {
-	systemd, err := dbus.NewWithContext(ctx)
-	if err != nil {
-		return fmt.Errorf("connect to systemd: %w", err)
+	state, err := systemd.Host{}.State(ctx, u.Name)
+	switch {
+	case err != nil:
+		return fmt.Errorf("ask systemd about %s: %w", u, err)
+	case !state.Running():
+		return fmt.Errorf("%s is %s", u, state)
 	}
-	defer systemd.Close()
-	state, err := u.property(ctx, systemd, "ActiveState")
-	if err != nil {
-		return err
-	}
-	switch state {
-	case "active", "reloading", "refreshing":
-		return nil
-	}
-	// A unit without a file is inactive as well.
-	if loaded, err := u.property(ctx, systemd, "LoadState"); err == nil && loaded == "not-found" {
-		return fmt.Errorf("%s does not exist", u)
-	}
-	return fmt.Errorf("%s is %s", u, state)
+	return nil
 }
 
-// property returns a property of the unit (org.freedesktop.systemd1(5)).
-func (u Unit) property(ctx context.Context, systemd *dbus.Conn, property string) (string, error) {
-	answer, err := systemd.GetUnitPropertyContext(ctx, u.Name, property)
-	if err != nil {
-		return "", fmt.Errorf("ask systemd about %s: %w", u, err)
+// follow returns the probe for a series of runs. Call end after the last.
+func (u Unit) follow(ctx context.Context) (probe Own, end func()) {
+	changed := make(chan struct{}, 1)
+	f := services.Follow(ctx, systemd.Host{}, services.Default(u.Name), func() {
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	})
+	return Own{What: u.String(), Changed: func() <-chan struct{} { return changed }, Try: func(ctx context.Context) error {
+		switch v := f.Await(ctx); v.Phase {
+		case services.Up, services.Restarting:
+			return nil
+		case services.Unknown:
+			return fmt.Errorf("%s: systemd does not answer", u)
+		default:
+			return fmt.Errorf("%s is %s", u, v.Reason)
+		}
+	}}, f.Close
+}
+
+// IsShuttingDown reports whether systemd is shutting down or rebooting this
+// host. It returns false if systemd does not respond within a second.
+func IsShuttingDown(ctx context.Context) bool { return systemd.Host{}.ShuttingDown(ctx) }
+
+// following returns the runner for a series of runs, which is r unless it checks a unit. Call end after the last.
+func (r *runner) following(ctx context.Context) (_ *runner, end func()) {
+	u, isUnit := r.check.Probe.(Unit)
+	if !isUnit || ctx.Err() != nil {
+		return r, func() {}
 	}
-	text, ok := answer.Value.Value().(string)
-	if !ok {
-		return "", fmt.Errorf("ask systemd about %s: %s is %v, not a text", u, property, answer.Value)
+	follows := runner{check: r.check, start: r.start}
+	follows.check.Probe, end = u.follow(ctx)
+	return &follows, end
+}
+
+// changed returns the channel that tells when the next run is due early, or nil.
+func (r *runner) changed() <-chan struct{} {
+	if own, ok := r.check.Probe.(Own); ok && own.Changed != nil {
+		return own.Changed()
 	}
-	return text, nil
+	return nil
 }

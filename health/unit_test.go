@@ -10,17 +10,18 @@ import (
 	"sync"
 	"testing"
 
+	sd "github.com/coreos/go-systemd/v22/dbus"
 	"github.com/godbus/dbus/v5"
 )
 
-// systemd is a working model of a system bus on which systemd answers for its units.
-type systemd struct {
+// systemBus is a working model of a system bus on which systemd answers for its units.
+type systemBus struct {
 	units map[dbus.ObjectPath]map[string]string // properties by path
 	mute  bool                                  // the bus accepts connections and never answers
 }
 
 // listen makes s the system bus until the test ends.
-func (s systemd) listen(t *testing.T) {
+func (s systemBus) listen(t *testing.T) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "bus")
 	listener, err := net.Listen("unix", file)
@@ -47,7 +48,7 @@ func (s systemd) listen(t *testing.T) {
 	})
 }
 
-func (s systemd) serve(conn net.Conn) {
+func (s systemBus) serve(conn net.Conn) {
 	in := bufio.NewReader(conn)
 	if s.mute {
 		io.Copy(io.Discard, in)
@@ -92,7 +93,7 @@ func authenticate(in *bufio.Reader, out io.Writer) bool {
 	}
 }
 
-func (s systemd) answer(call *dbus.Message) *dbus.Message {
+func (s systemBus) answer(call *dbus.Message) *dbus.Message {
 	answer := &dbus.Message{
 		Type:    dbus.TypeMethodReply,
 		Headers: map[dbus.HeaderField]dbus.Variant{dbus.FieldReplySerial: dbus.MakeVariant(call.Serial())},
@@ -100,6 +101,10 @@ func (s systemd) answer(call *dbus.Message) *dbus.Message {
 	switch call.Headers[dbus.FieldMember].Value() {
 	case "Hello":
 		answer.Body = []any{":1.1"}
+	case "ListUnitsByNames":
+		name := call.Body[0].([]string)[0]
+		path := dbus.ObjectPath("/org/freedesktop/systemd1/unit/" + sd.PathBusEscape(name))
+		answer.Body = []any{[]sd.UnitStatus{{Name: name, LoadState: s.units[path]["LoadState"], ActiveState: s.units[path]["ActiveState"], Path: path, JobPath: "/"}}}
 	case "Get":
 		path := call.Headers[dbus.FieldPath].Value().(dbus.ObjectPath)
 		text, known := s.units[path][call.Body[1].(string)]
@@ -120,10 +125,10 @@ func (s systemd) answer(call *dbus.Message) *dbus.Message {
 
 func TestAUnitIsActive(t *testing.T) {
 	unit := func(active, load string) map[string]string {
-		return map[string]string{"ActiveState": active, "LoadState": load}
+		return map[string]string{"ActiveState": active, "LoadState": load, "Result": "success", "NRestarts": ""}
 	}
 	const folder = "/org/freedesktop/systemd1/unit/"
-	systemd{units: map[dbus.ObjectPath]map[string]string{
+	systemBus{units: map[dbus.ObjectPath]map[string]string{
 		folder + "apache2_2eservice":   unit("active", "loaded"),
 		folder + "reloading_2eservice": unit("reloading", "loaded"),
 		folder + "starting_2eservice":  unit("activating", "loaded"),
@@ -137,7 +142,7 @@ func TestAUnitIsActive(t *testing.T) {
 		"starting.service":  "unit starting.service is activating",
 		"failed.service":    "unit failed.service is failed",
 		"stopped.service":   "unit stopped.service is inactive",
-		"none.service":      "unit none.service does not exist",
+		"none.service":      "unit none.service is not installed",
 		"refused.service":   "ask systemd about unit refused.service: Unknown object.",
 	}
 	for name, want := range tests {
@@ -146,7 +151,7 @@ func TestAUnitIsActive(t *testing.T) {
 }
 
 func TestAUnitIsNotWaitedForWhenTheBusIsSilent(t *testing.T) {
-	systemd{mute: true}.listen(t)
+	systemBus{mute: true}.listen(t)
 	late(t, Unit{"apache2.service"}, "unit apache2.service: no answer within 100ms")
 }
 

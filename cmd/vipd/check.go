@@ -112,6 +112,9 @@ func hostWarnings(ctx context.Context, cfg *config.Config) (warnings []error) {
 				"write "+a.Prefix.Addr().String()+", or the prefix length of the host's own address"))
 		}
 	}
+	for _, d := range doctor.UnitWarnings(ctx, cfg) {
+		warnings = append(warnings, d.Err())
+	}
 	if err := tryAdmin(ctx, cfg.Admin); err != nil {
 		warnings = append(warnings, err)
 	}
@@ -266,6 +269,9 @@ func holderRows(c *config.Config) [][]string {
 	if c.VIP.Relay != nil {
 		rows = append(rows, []string{"relay", relayText(c.VIP.Relay.Direct)})
 	}
+	for _, s := range c.Services {
+		rows = append(rows, []string{"service", s.Unit + ": " + config.ServiceText(s)})
+	}
 	for _, h := range c.Checks {
 		rows = append(rows, []string{"check", h.Name + ": " + config.CheckText(h)})
 	}
@@ -331,7 +337,7 @@ func probeText(p config.Probe) string {
 }
 
 func hookRows(c *config.Config) [][]string {
-	if !c.Hooks.Notifies() {
+	if !c.RunsService() {
 		return [][]string{{"notify", "none"}}
 	}
 	var rows [][]string

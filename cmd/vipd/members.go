@@ -139,7 +139,7 @@ func movedText(m control.Moved) string {
 	}
 	text := fmt.Sprintf("%s → %s in %s, term %d", m.From, m.To, control.Span(m.Took.Duration()), m.Term)
 	if m.Starting {
-		text += "; its notify script still runs, so the service may not be up yet"
+		text += "; it is still starting the service, which may not be up yet"
 	}
 	return control.Plain(text)
 }

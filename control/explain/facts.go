@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
 )
 
@@ -23,6 +25,8 @@ type facts struct {
 	stopped  memberEvent // the hook that stopped the service on the previous holder
 	started  memberEvent // the hook that started the service on the new holder
 	failure  memberEvent // the hook that should have started the service failed
+
+	unitsStopped, unitsStarted, unitFailure memberEvent // the same for the units of services
 }
 
 // stages are the milestones of a change of holder, in order.
@@ -61,7 +65,7 @@ func (i Incident) examine() facts {
 	f.waits = last(f.events, f.stages.gained, func(s memberEvent) bool { return s.has(event.WitnessAwaited) })
 	f.failure = first(f.events, f.stages.gained, func(s memberEvent) bool { return s.by == c.To && s.has(event.HookFailed, "state", "MASTER") })
 	f.started = first(f.events, f.stages.gained, func(s memberEvent) bool { return s.by == c.To && s.has(event.HookFinished, "state", "MASTER") })
-	f.stages.served = f.started.Time
+	f.examineUnits(c)
 	f.stopped = last(since(f.events, f.handOver.Time), f.stages.gained, func(s memberEvent) bool {
 		return c.Planned && s.by == c.From && s.has(event.HookFinished) && s.Detail("state") != "MASTER"
 	})
@@ -80,6 +84,24 @@ func (i Incident) examine() facts {
 		f.stages.silent = first(f.events, f.handOver.Time, func(s memberEvent) bool { return s.is(c.From, "state_changed") && s.Detail("previous") == "MASTER" }).Time
 	}
 	return f
+}
+
+// examineUnits finds the jobs of the units, and when the service was up. A MASTER hook runs after the units' start.
+func (f *facts) examineUnits(c control.Change) {
+	f.unitsStopped = last(since(f.events, f.handOver.Time), f.stages.gained, func(s memberEvent) bool {
+		return c.Planned && s.by == c.From && s.has(event.UnitsStopped)
+	})
+	outcome := first(f.events, f.stages.gained, func(s memberEvent) bool {
+		return s.by == c.To && (s.has(event.UnitsStarted) || s.has(event.UnitFailed, "code", string(diag.UnitStartFailed)))
+	})
+	if outcome.has(event.UnitFailed) {
+		f.unitFailure = outcome
+	} else {
+		f.unitsStarted = outcome
+	}
+	if f.stages.served = f.started.Time; f.started.by == "" && !f.hookBegan(c.To) {
+		f.stages.served = f.unitsStarted.Time
+	}
 }
 
 // examineUnheld is [Incident.examine] for an ongoing outage. stages.gained is

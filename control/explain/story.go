@@ -105,6 +105,8 @@ func (i Incident) failureCause(f facts) string {
 func (f facts) interruption(c control.Change) string {
 	s := f.stages
 	switch {
+	case f.unitFailure.by != "":
+		return fmt.Sprintf("THE SERVICE MAY BE DOWN: on %s, %s.", c.To, withoutAdvice(f.unitFailure.Detail("error")))
 	case f.failure.by != "":
 		return fmt.Sprintf("THE SERVICE MAY BE DOWN: the notify script of %s has failed: %s.", c.To, withoutAdvice(f.failure.Detail("error")))
 	case s.served.IsZero() && f.hookBegan(c.To):
@@ -156,6 +158,12 @@ func (f facts) advice(detect time.Duration) []string {
 		found = append(found, fmt.Sprintf("The election took %s, since %s had to wait for the vote of the witness: %s.", control.Span(took), f.waits.by, f.waits.Detail("reason")))
 	} else if ok {
 		found = append(found, fmt.Sprintf("The election took %s. Usually it takes some milliseconds: were hosts or disks overloaded? Run `vipd doctor`.", control.Span(took)))
+	}
+	if took := f.unitsStopped.duration("took"); took >= whole/3 {
+		found = append(found, fmt.Sprintf("The units took %s to stop.", control.Span(took)))
+	}
+	if took := f.unitsStarted.duration("took"); took >= whole/3 {
+		found = append(found, fmt.Sprintf("The units took %s to start.", control.Span(took)))
 	}
 	if took := f.stopped.duration("took"); took >= whole/3 {
 		found = append(found, fmt.Sprintf("The notify script took %s to stop the service.", control.Span(took)))

@@ -71,6 +71,16 @@ func (s memberEvent) sentence() string {
 		return fmt.Sprintf("the hook for %s has finished", d("state"))
 	case event.HookFailed, event.PrepareHookFailed:
 		return "the hook failed: " + d("error")
+	case event.UnitStarted:
+		return fmt.Sprintf("has started %s in %s", d("unit"), s.span("took"))
+	case event.UnitStopped:
+		return fmt.Sprintf("has stopped %s in %s", d("unit"), s.span("took"))
+	case event.UnitRestarting:
+		return d("unit") + " is " + d("reason")
+	case event.UnitOnStandby:
+		return "finds " + d("unit") + " running on a standby"
+	case event.UnitFailed:
+		return d("error")
 	case event.ElectionStarted:
 		return "detects that the leader is unreachable"
 	case event.Voted:

@@ -168,6 +168,15 @@ func host(s control.Status) []entry {
 	if n.Backoff != nil {
 		entries = append(entries, entry{"back-off", control.Plain(n.Backoff.Text(s.Time)), "warn"})
 	}
+	for _, u := range s.Services {
+		e := entry{"service " + control.Plain(u.Name), control.Plain(u.Text(s.Time)), ""}
+		if u.Running() {
+			e.Mood = "good"
+		} else if u.Failed() {
+			e.Mood = "bad"
+		}
+		entries = append(entries, e)
+	}
 	for _, c := range s.Checks {
 		e := entry{"check " + control.Plain(c.Name), "healthy since " + control.Clock(c.Since, s.Time), "good"}
 		switch {

@@ -41,6 +41,8 @@ const (
 	DiskHangs            Type = "a write to the data directory hangs; this host does not hold the addresses until it has come back"
 	OperatorCommand      Type = "an operator gives an order"
 	Started              Type = "vipd is running"
+	UnitFailed           Type = "unit did not start or stop"
+	UnitOnStandby        Type = "unit runs on a standby"
 	ConfigurationChanged Type = "the configuration has changed"
 )
 
@@ -51,6 +53,11 @@ const (
 	Draining            Type = "draining"
 	HookStarted         Type = "hook begins"
 	HookFinished        Type = "hook finished"
+	UnitStarted         Type = "unit started"
+	UnitStopped         Type = "unit stopped"
+	UnitsStarted        Type = "all units run"
+	UnitsStopped        Type = "all units are stopped"
+	UnitRestarting      Type = "unit restarts"
 	Voted               Type = "this host has voted"
 	LateAcknowledgement Type = "an acknowledgement came late"
 	LateRenewal         Type = "the lease was renewed at the last moment"

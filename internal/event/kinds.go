@@ -17,6 +17,8 @@ func Kinds() []Kind {
 		{"holder_changed", "5bfcc7060e6248d9bd3a90db2ec5bd62", []Type{HolderChanged}},
 		{"state_changed", "1543afc17c254b3599cc0fc6b2cb0be2", []Type{StateChanged}},
 		{"hook_failed", "4e50435ec1d149539ac026a2e899c04c", []Type{HookFailed, PrepareHookFailed}},
+		{"unit_failed", "0d6f3c5b9a8e4f21b7c4e2a9d15f6083", []Type{UnitFailed}},
+		{"unit_on_standby", "a3b1e7c24d5f4869930c7f1e8b62d4a5", []Type{UnitOnStandby}},
 		{"cannot_hold", "e19ae1bb37984f109fbcbdb6ecc0c6d3", []Type{CannotHold}},
 		{"address_conflict", "40fcd4e0c73845d58b48b11a8f9208ea", []Type{AddressConflict}},
 		{"fencing", "b7f22af2e6e14c129dc718fd6c1a463f", []Type{Fencing}},

@@ -1,7 +1,12 @@
 // Package services runs the systemd units of a group on its holder, and keeps them stopped elsewhere.
 package services
 
-import "time"
+import (
+	"context"
+	"time"
+
+	"github.com/vipd/vipd/internal/systemd"
+)
 
 // Service is one item of the configuration key services.
 type Service struct {
@@ -17,4 +22,14 @@ type Service struct {
 // default of 90 s, so that the unit's own settings apply first.
 func Default(unit string) Service {
 	return Service{Unit: unit, StartTimeout: 2 * time.Minute, StopTimeout: 2 * time.Minute, RestartTimeout: 10 * time.Second}
+}
+
+// Systemd is the service manager of a host; see [systemd.Host].
+type Systemd interface {
+	State(ctx context.Context, unit string) (systemd.State, error)
+	Watch(ctx context.Context, unit string, report func(systemd.State, error))
+	Start(ctx context.Context, unit string) error
+	Stop(ctx context.Context, unit string) error
+	ShuttingDown(ctx context.Context) bool
+	Upgrading() bool
 }

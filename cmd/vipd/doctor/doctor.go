@@ -81,7 +81,7 @@ func checks() []check {
 		{"large packets", largePackets},
 		{"firewall", firewall},
 		{"other programs", otherPrograms},
-		{"services", services},
+		{"services", units},
 		{"networks on lo", loopbackNetworks},
 		{"IPVS", directRouting},
 		{"source check", reversePathFilter},

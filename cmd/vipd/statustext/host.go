@@ -40,8 +40,13 @@ func (p *printer) host() {
 		if n.Backoff != nil {
 			p.entry("back-off", n.Backoff.Text(p.now))
 		}
+		for _, u := range p.s.Services {
+			p.entry("service", u.Name+": "+u.Text(p.now))
+		}
 		p.checks()
-		p.entry("notify", p.hooks())
+		if p.s.Hooks.Configured || len(p.s.Services) == 0 {
+			p.entry("notify", p.hooks())
+		}
 	}
 	if p.s.Trust.Authority != "" {
 		p.entry("trust", p.trust())
@@ -109,7 +114,7 @@ func (p *printer) probe() string {
 
 // checks adds an entry for each check.
 func (p *printer) checks() {
-	if len(p.s.Checks) == 0 {
+	if len(p.s.Checks)+len(p.s.Services) == 0 {
 		p.entry("check", "none")
 	}
 	for _, c := range p.s.Checks {

@@ -25,6 +25,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/services"
 )
 
 const (
@@ -40,6 +41,7 @@ type Config struct {
 	Node     *election.Node
 	Agent    *agent.Agent
 	Monitor  *health.Monitor
+	Units    *services.Manager
 	Settings func() *config.Config
 	// Forecast predicts the outcome of a drill, or says why it is refused.
 	Forecast func(s cluster.Status, kind, to string) (agent.Forecast, error)

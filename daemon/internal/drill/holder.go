@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -109,8 +110,24 @@ func (r *Runner) Steps(d cluster.Drill) []cluster.DrillStep {
 			steps = append(steps, cluster.DrillStep{Host: d.From, What: stageText(lap.Stage), Took: lap.Took})
 		}
 	}
-	if h := r.Agent.State().Hook; r.Settings().Hooks.Notifies() {
-		steps = append(steps, cluster.DrillStep{Host: r.Settings().Node.Name, What: "notify " + string(h.Role), Took: h.Took, Err: cluster.Brief(h.Err)})
+	h, host := r.Agent.State().Hook, r.Settings().Node.Name
+	var jobs []cluster.DrillStep
+	for _, u := range r.Units.Reports() {
+		if job := u.Last; !job.Began.Before(h.Since) {
+			jobs = append(jobs, cluster.DrillStep{Host: host, What: job.String(), Took: job.Took, Err: cluster.Brief(hint.Text(job.Err))})
+			h.Took -= job.Took
+		}
 	}
-	return steps
+	var hook []cluster.DrillStep
+	if h.OfUnits {
+		h.Err = ""
+	}
+	if r.Settings().Hooks.Notifies() {
+		hook = append(hook, cluster.DrillStep{Host: host, What: "notify " + string(h.Role), Took: max(0, h.Took), Err: cluster.Brief(h.Err)})
+	}
+	if h.Role == agent.Master {
+		return slices.Concat(steps, jobs, hook)
+	}
+	slices.Reverse(jobs)
+	return slices.Concat(steps, hook, jobs)
 }

@@ -1,0 +1,57 @@
+package agent
+
+import (
+	"context"
+	"errors"
+
+	"github.com/vipd/vipd/hint"
+)
+
+// Units starts and stops the service's systemd units. They start before the MASTER hook, and stop after
+// every other hook. Both methods block until systemd has finished or ctx is done.
+type Units interface {
+	Start(ctx context.Context) error
+	Stop(ctx context.Context) error
+}
+
+// noUnits is the [Units] of a service that hooks run.
+type noUnits struct{}
+
+func (noUnits) Start(context.Context) error { return nil }
+
+func (noUnits) Stop(context.Context) error { return nil }
+
+// runHook changes the role of the service in the background, once the holder checks have ended.
+func (a *Agent) runHook(ctx context.Context, x RunHook) {
+	checks := a.checks
+	starting, cancel := context.WithCancel(ctx)
+	a.cancelStart = cancel
+	a.background.Go(func() {
+		defer cancel()
+		checks.wait()
+		a.Report(a.changeRole(ctx, starting, x))
+	})
+}
+
+// changeRole runs the hook and the units' jobs. The end of starting cancels the start of the units, but
+// never a hook.
+func (a *Agent) changeRole(ctx, starting context.Context, x RunHook) HookDone {
+	if x.Role == Master {
+		if err := a.cfg.Units.Start(starting); err != nil && starting.Err() != nil {
+			return HookDone{Role: x.Role, Cancelled: true}
+		} else if err != nil {
+			return HookDone{Role: x.Role, Err: hint.Text(err), OfUnits: true}
+		}
+	}
+	err := a.cfg.Hooks.Run(ctx, x.Role, x.Previous, x.Term, x.Reason)
+	if x.Role == Master {
+		return HookDone{Role: x.Role, Err: hint.Text(err)}
+	}
+	unstopped := a.cfg.Units.Stop(ctx)
+	return HookDone{Role: x.Role, Err: hint.Text(errors.Join(err, unstopped)), OfUnits: err == nil && unstopped != nil}
+}
+
+// mayStartUnits reports whether a start of the units that is in progress may go on.
+func (s State) mayStartUnits() bool {
+	return s.Hook.Wanted == Master && s.Hook.WantedTerm == s.Hook.Term && s.Lease.Held
+}

@@ -1,0 +1,35 @@
+package doctor
+
+import (
+	"context"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/diag"
+	unit "github.com/vipd/vipd/internal/services"
+)
+
+// UnitWarnings returns what is unwise about the units that vipd or its hooks start on this host.
+func UnitWarnings(ctx context.Context, cfg *config.Config) (all []diag.Diagnostic) {
+	var listed []config.Service
+	hooks := false
+	for _, part := range cfg.All() {
+		listed, hooks = append(listed, part.Services...), hooks || part.Hooks.Notifies()
+		for i := range part.Services {
+			warnings, _ := unit.Inspect(ctx, part.Services, i) // daemon.Try reports the error
+			all = append(all, warnings...)
+		}
+	}
+	if hooks {
+		all = append(all, unit.InspectOrder(ctx, config.Unit(cfg.Name)+".service", listed)...)
+	}
+	return all
+}
+
+// units examines the units that vipd starts, and then the other services that listen on a VIP.
+func units(ctx context.Context, h *Host) ([]Finding, error) {
+	found, err := services(ctx, h)
+	for _, d := range UnitWarnings(ctx, h.cfg) {
+		found = append(found, Finding{What: d.Text, Why: "a switchover or a reboot may not be clean", Remedy: d.Hint})
+	}
+	return found, err
+}

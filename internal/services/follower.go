@@ -1,0 +1,103 @@
+package services
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/vipd/vipd/internal/systemd"
+)
+
+// Follower judges one unit from systemd's signals. Its methods are safe for concurrent use.
+type Follower struct {
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	known   chan struct{} // closed by the first verdict
+
+	mu      sync.Mutex
+	service Service
+	verdict Verdict
+}
+
+// Follow follows a unit until ctx is done or [Follower.Close] is called. It calls changed, which must not
+// block, after each change of the verdict. A unit must be seen running before a restart is tolerated.
+func Follow(ctx context.Context, host Systemd, s Service, changed func()) *Follower {
+	ctx, cancel := context.WithCancel(ctx)
+	f, answers := &Follower{cancel: cancel, known: make(chan struct{}), service: s}, make(chan answer)
+	f.running.Go(func() {
+		host.Watch(ctx, s.Unit, func(state systemd.State, err error) {
+			select {
+			case answers <- answer{state, err}:
+			case <-ctx.Done():
+			}
+		})
+	})
+	f.running.Go(func() { f.run(ctx, host, answers, changed) })
+	return f
+}
+
+type answer struct {
+	state systemd.State
+	err   error
+}
+
+func (f *Follower) run(ctx context.Context, host Systemd, answers <-chan answer, changed func()) {
+	markKnown := sync.OnceFunc(func() { close(f.known) })
+	defer markKnown()
+	var j judge
+	var timer <-chan time.Time
+	for {
+		var around situation
+		select {
+		case a := <-answers:
+			j.note(a.state, a.err, time.Now())
+			around.shuttingDown = a.err == nil && j.isCommanded() && host.ShuttingDown(ctx)
+		case <-timer:
+		case <-ctx.Done():
+			return
+		}
+		around.upgrading = j.isCommanded() && host.Upgrading()
+		f.mu.Lock()
+		j.Service, timer = f.service, nil
+		f.mu.Unlock()
+		if again := j.update(around, time.Now()); !again.IsZero() {
+			timer = time.After(time.Until(again))
+		}
+		f.mu.Lock()
+		differs := f.verdict.Phase != j.Phase || f.verdict.Reason != j.Reason || f.verdict.State != j.State
+		f.verdict = j.Verdict
+		f.mu.Unlock()
+		if markKnown(); differs {
+			changed()
+		}
+	}
+}
+
+// setTimeouts applies the timeouts of s from the next change on.
+func (f *Follower) setTimeouts(s Service) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.service = s
+}
+
+// Verdict returns the present verdict. It does not block.
+func (f *Follower) Verdict() Verdict {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.verdict
+}
+
+// Await is like Verdict, but waits for the first one until ctx is done or f is closed.
+func (f *Follower) Await(ctx context.Context) Verdict {
+	select {
+	case <-f.known:
+	case <-ctx.Done():
+	}
+	return f.Verdict()
+}
+
+// Close ends the following, and waits for its goroutines.
+func (f *Follower) Close() {
+	f.cancel()
+	f.running.Wait()
+}

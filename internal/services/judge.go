@@ -1,0 +1,160 @@
+package services
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/vipd/vipd/internal/systemd"
+)
+
+// Phase is what the state of a unit means for the service.
+type Phase int
+
+// The phases. Only Down is a failure.
+const (
+	Unknown    Phase = iota // systemd has not answered yet
+	Up                      // the unit runs
+	Restarting              // it ran, and is expected back
+	Abandoned               // a package upgrade has stopped it, and has ended without starting it
+	Shutdown                // it stops because the host shuts down
+	Down                    // it does not run, and is not expected back
+)
+
+const (
+	// silenceLimit is how long the last state counts while systemd cannot be reached.
+	silenceLimit = 90 * time.Second
+	// A unit is down after maxCrashes crashes, each within crashWindow of the last. systemd's own limit
+	// does not notice a unit that runs for a few seconds each time.
+	maxCrashes  = 5
+	crashWindow = time.Minute
+	// upgradeInterval is how often the end of a package upgrade is looked for.
+	upgradeInterval = 100 * time.Millisecond
+)
+
+// Verdict is the judgement of a unit.
+type Verdict struct {
+	Phase  Phase
+	Since  time.Time // when Phase began
+	Reason string    // completes "the unit is"
+	State  systemd.State
+	// Silence is why systemd cannot be reached; nil if it can. State is then the last that it reported.
+	Silence error
+}
+
+// situation says what else goes on on the host.
+type situation struct{ shuttingDown, upgrading bool }
+
+// judge tells the restarts of a unit from its failures. It has no side effects.
+type judge struct {
+	Service
+	Verdict
+	silent   time.Time // since when systemd cannot be reached; zero if it can
+	crashed  bool      // the present outage began without a command
+	upgraded bool      // a package upgrade was seen in the present outage
+	crashes  int       // in a row
+	crash    time.Time // when the last was counted
+}
+
+// note records an answer of systemd.
+func (j *judge) note(s systemd.State, err error, now time.Time) {
+	if err != nil {
+		if j.Silence = err; j.silent.IsZero() {
+			j.silent = now
+		}
+		return
+	}
+	if j.State.Active != "" && s.Restarts > j.State.Restarts {
+		if now.Sub(j.crash) > crashWindow {
+			j.crashes = 0
+		}
+		j.crashes, j.crash, j.crashed = j.crashes+int(s.Restarts-j.State.Restarts), now, true
+	}
+	j.State, j.silent, j.Silence = s, time.Time{}, nil
+}
+
+// isCommanded reports whether the situation matters: the unit ran, and a command may have stopped it.
+func (j *judge) isCommanded() bool {
+	return (j.Phase == Up || j.Phase == Restarting) && !j.State.Running()
+}
+
+// update updates the verdict. It returns when to call it again if nothing is noted; zero means never.
+func (j *judge) update(host situation, now time.Time) (again time.Time) {
+	phase, reason, again := j.decide(host, now)
+	if phase != j.Phase {
+		j.Since = now
+	}
+	if j.Phase, j.Reason = phase, reason; phase != Restarting {
+		j.crashed, j.upgraded = false, false
+	}
+	return again
+}
+
+func (j *judge) decide(host situation, now time.Time) (Phase, string, time.Time) {
+	s, never := j.State, time.Time{}
+	switch {
+	case j.Silence != nil && (now.Sub(j.silent) >= silenceLimit || errors.Is(j.Silence, systemd.ErrAbsent)):
+		j.State = systemd.State{}
+		return Down, "unknown: " + j.Silence.Error(), never
+	case j.Silence != nil:
+		return j.Phase, j.Reason, j.silent.Add(silenceLimit)
+	case j.crashes >= j.allowedCrashes() && now.Sub(j.crash) < crashWindow:
+		return Down, fmt.Sprintf("crashing: systemd has restarted it %s", times(j.crashes)), j.crash.Add(crashWindow)
+	case s.Running():
+		return Up, s.String(), never
+	case j.Phase == Shutdown, j.isCommanded() && host.shuttingDown:
+		return Shutdown, "stopping with the host", never
+	case j.Phase == Abandoned && s.Stopped():
+		return Abandoned, s.String(), never
+	case j.Phase != Abandoned && !j.isCommanded():
+		return Down, s.String(), never
+	}
+	return j.decideOutage(host, now)
+}
+
+// decideOutage judges a unit that ran and does not run now.
+func (j *judge) decideOutage(host situation, now time.Time) (Phase, string, time.Time) {
+	s, began, never := j.State, now, time.Time{}
+	if j.Phase == Restarting {
+		began = j.Since
+	}
+	j.crashed = j.crashed || s.Job == "" && !s.Stopped()
+	limit := j.StopTimeout + j.StartTimeout
+	if j.crashed {
+		limit = j.RestartTimeout
+	}
+	again := began.Add(limit)
+	if s.Stopped() || s.Job == "stop" {
+		switch clean := !j.crashed && s.Active != "failed"; {
+		case clean && host.upgrading:
+			j.upgraded, again = true, now.Add(upgradeInterval)
+		case clean && j.upgraded && s.Stopped():
+			return Abandoned, s.String(), never
+		case !clean || !j.upgraded:
+			return Down, s.String(), never
+		}
+	}
+	switch {
+	case limit == 0:
+		return Down, s.String(), never
+	case now.Sub(began) >= limit:
+		return Down, fmt.Sprintf("still %s after %v", s, limit), never
+	case j.upgraded:
+		return Restarting, "stopped for a package upgrade", again
+	}
+	return Restarting, "restarting", again
+}
+
+func (j *judge) allowedCrashes() int {
+	if j.RestartTimeout == 0 {
+		return 1
+	}
+	return maxCrashes
+}
+
+func times(n int) string {
+	if n == 1 {
+		return "once"
+	}
+	return fmt.Sprintf("%d times", n)
+}

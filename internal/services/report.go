@@ -1,0 +1,166 @@
+package services
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// The states of a unit in a [Report].
+const (
+	StateRunning    = "running"
+	StateStarting   = "starting"
+	StateRestarting = "restarting"
+	StateStopping   = "stopping"
+	StateStopped    = "stopped"
+	StateFailed     = "failed" // it should run and does not, or cannot run at all
+	StateUnknown    = "unknown"
+)
+
+// Report is the state of a unit for operators.
+type Report struct {
+	Unit   string
+	State  string
+	Since  time.Time
+	Reason string // why it has failed or restarts
+	Last   Job
+}
+
+// Reports returns the state of each unit. It does not block.
+func (m *Manager) Reports() (all []Report) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.units {
+		all = append(all, u.report())
+	}
+	return all
+}
+
+func (u *unit) report() Report {
+	v := u.verdict()
+	r := Report{Unit: u.Unit, Since: v.Since, Last: u.job}
+	switch {
+	case u.job.Running && u.job.Start && v.Phase != Up:
+		r.State, r.Since = StateStarting, u.job.Began
+	case u.job.Running && !u.job.Start && !v.State.Stopped():
+		r.State, r.Since = StateStopping, u.job.Began
+	case v.State.Active == "":
+		r.State, r.Reason = StateUnknown, v.Reason
+	case v.Phase == Up:
+		r.State = StateRunning
+	case v.State.Unusable(), u.started && v.Phase == Down:
+		r.State, r.Reason = StateFailed, v.Reason
+	case u.started && v.Phase != Shutdown:
+		r.State, r.Reason = StateRestarting, v.Reason
+	case v.State.Stopped():
+		r.State = StateStopped
+	case v.State.Active == "deactivating":
+		r.State = StateStopping
+	default:
+		r.State = StateStarting
+	}
+	return r
+}
+
+const (
+	// slowJob is how long a unit may start, restart or stop before a diagnostic says so.
+	slowJob = time.Second
+	// strayMemory is how long a diagnostic recalls a unit that ran on this standby.
+	strayMemory = time.Minute
+)
+
+// Diagnostics returns the problems of the units that their checks do not report. It does not block.
+func (m *Manager) Diagnostics() (all []diag.Diagnostic) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range slices.Concat(m.units, m.removed) {
+		r := u.report()
+		if d, failed := diag.Of(u.job.Err); failed && !u.job.Start && !u.verdict().State.Stopped() {
+			all = append(all, d)
+		} else if slices.Contains([]string{StateStarting, StateRestarting, StateStopping}, r.State) && time.Since(r.Since) > slowJob {
+			all = append(all, diag.Busy(u.Unit, r.State))
+		}
+		if !u.stray.IsZero() && time.Since(u.stray) < strayMemory {
+			all = append(all, diag.OnStandby(u.Unit))
+		}
+	}
+	return all
+}
+
+// Check returns why a unit that was started is down, or nil.
+func (m *Manager) Check(name string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.units {
+		if v := u.verdict(); u.Unit == name && u.started && v.Phase == Down {
+			return errors.New(v.Reason)
+		}
+	}
+	return nil
+}
+
+// exitDelay is how long a process may take from closing its ports until systemd sees it end.
+const exitDelay = 50 * time.Millisecond
+
+// Restarted returns when a unit was last not up, which explains why a check of the service fails. It is
+// now if one is not up now, and zero without units. It asks systemd, since a signal may be on its way.
+func (m *Manager) Restarted(ctx context.Context) (last time.Time) {
+	reports := m.Reports()
+	if len(reports) == 0 {
+		return last
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	select {
+	case <-time.After(exitDelay):
+	case <-ctx.Done():
+	}
+	for _, r := range reports {
+		if s, err := m.host.State(ctx, r.Unit); err == nil && !s.Running() {
+			return time.Now()
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.units {
+		if !u.started || u.verdict().Phase != Up {
+			return time.Now()
+		}
+		if u.disturbed.After(last) {
+			last = u.disturbed
+		}
+	}
+	return last
+}
+
+// Obstacle returns why a unit could not be started, or nil if no reason is known.
+func (m *Manager) Obstacle(ctx context.Context) error {
+	m.mu.Lock()
+	units := slices.Clone(m.units)
+	m.mu.Unlock()
+	for _, u := range units {
+		v := m.verdictOf(ctx, u)
+		m.mu.Lock()
+		name := u.Unit
+		m.mu.Unlock()
+		if v.Phase == Down && v.State.Unusable() {
+			return unusable(name, v.State, nil).Err()
+		} else if v.Phase == Down && v.State.Active == "" {
+			return unusable(name, v.State, v.Silence).Err()
+		}
+	}
+	return nil
+}
+
+// Stopped reports whether all units are known to be stopped.
+func (m *Manager) Stopped() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.removed) == 0 && !slices.ContainsFunc(m.units, func(u *unit) bool { return !u.verdict().State.Stopped() })
+}
+
+// Busy reports whether a unit is being started or stopped.
+func (m *Manager) Busy() bool { return len(m.turn) > 0 }

@@ -1,0 +1,93 @@
+package services
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/event"
+)
+
+// stopRetryDelay is the pause after a stop in the background has failed or was put off.
+const stopRetryDelay = time.Second
+
+// Run follows the units until ctx is done. It stops those that a reload has removed, and those that run
+// after [Manager.Stop].
+func (m *Manager) Run(ctx context.Context) error {
+	defer m.close()
+	for ctx.Err() == nil {
+		changed := m.Changed()
+		var retry <-chan time.Time
+		if m.needsStop(ctx) && m.inTurn(ctx, func() error { return m.stopStrays(ctx) }) != nil {
+			changed, retry = nil, time.After(stopRetryDelay)
+		}
+		select {
+		case <-changed:
+		case <-retry:
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+// needsStop follows all units, and reports whether one must be stopped.
+func (m *Manager) needsStop(ctx context.Context) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.units {
+		m.follow(ctx, u)
+	}
+	return len(m.removed) > 0 || slices.ContainsFunc(m.units, m.isStray)
+}
+
+// isStray reports whether u runs or starts although it must not. The caller holds m.mu.
+func (m *Manager) isStray(u *unit) bool {
+	s := u.verdict().State
+	return m.standby && s.Active != "" && !s.Stopped() && s.Job != "stop"
+}
+
+// stopStrays stops the units that must not run. It lets a package upgrade finish the start of a unit first,
+// because the upgrade would fail with that job.
+func (m *Manager) stopStrays(ctx context.Context) error {
+	failure := m.stopRemoved(ctx)
+	m.mu.Lock()
+	units := slices.Clone(m.units)
+	m.mu.Unlock()
+	for _, u := range slices.Backward(units) {
+		m.mu.Lock()
+		stray, busy, known := m.isStray(u), u.verdict().State.Job != "", u.failures > 0
+		m.mu.Unlock()
+		if !stray || busy && m.host.Upgrading() { // the end of the job is a change
+			continue
+		}
+		if !known {
+			m.mu.Lock()
+			u.stray = time.Now()
+			m.mu.Unlock()
+			m.logStray(u)
+		}
+		if err := m.runJob(ctx, u, false); err != nil {
+			failure = err
+		}
+	}
+	return failure
+}
+
+func (m *Manager) logStray(u *unit) {
+	m.mu.Lock()
+	d := diag.OnStandby(u.Unit)
+	m.mu.Unlock()
+	event.UnitOnStandby.Warn(m.log, zap.String("unit", d.Subject), zap.String("code", string(d.Code)), zap.String("hint", d.Hint))
+}
+
+func (m *Manager) close() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.closed = true
+	for _, u := range slices.Concat(m.units, m.removed) {
+		u.unfollow()
+	}
+}

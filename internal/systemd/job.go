@@ -1,0 +1,156 @@
+package systemd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	sd "github.com/coreos/go-systemd/v22/dbus"
+	"github.com/godbus/dbus/v5"
+
+	"github.com/vipd/vipd/hint"
+)
+
+// Start starts a unit and waits for the job. It fails unless the unit runs afterwards. If ctx ends
+// first, the job goes on.
+func (Host) Start(ctx context.Context, unit string) error {
+	return explainDenial(unit, retry(ctx, func(c *conn) error {
+		if err := c.subscribe(ctx); err != nil {
+			return err
+		}
+		before, err := c.state(ctx, unit)
+		if err != nil {
+			return err
+		}
+		if before.Active == "failed" {
+			c.resetStartLimit(ctx, unit)
+		}
+		after, err := c.start(ctx, unit)
+		if after.Result == "start-limit-hit" {
+			c.resetStartLimit(ctx, unit)
+			_, err = c.start(ctx, unit)
+		}
+		return err
+	}))
+}
+
+func (c *conn) start(ctx context.Context, unit string) (State, error) {
+	result, err := c.runJob(ctx, "StartUnit", unit)
+	if err != nil {
+		return State{}, err
+	}
+	s, err := c.state(ctx, unit)
+	switch {
+	case err != nil, s.Running():
+		return s, err
+	case s.Job == "start" || s.Job == "restart":
+		if result == "done" || result == "canceled" { // somebody restarts it: wait for that job too
+			return c.start(ctx, unit)
+		}
+	case result == "dependency":
+		return s, refusal{errors.New("a unit that it requires has failed")}
+	case result == "done" && s.Result == "success":
+		return s, refusal{errors.New("it has ended at once, or one of its conditions does not hold")}
+	}
+	return s, refusal{errors.New("it is " + s.String())}
+}
+
+// resetStartLimit makes systemd forget earlier starts, which would count against StartLimitBurst=. If it
+// is refused, the start may still succeed.
+func (c *conn) resetStartLimit(ctx context.Context, unit string) {
+	c.manager().CallWithContext(ctx, manager+".ResetFailedUnit", 0, unit)
+}
+
+// Stop stops a unit and waits for the job. It fails unless the unit is stopped afterwards. If ctx ends
+// first, the job goes on. Without systemd no unit runs, so that is no error.
+func (Host) Stop(ctx context.Context, unit string) error {
+	err := retry(ctx, func(c *conn) error {
+		if err := c.subscribe(ctx); err != nil {
+			return err
+		}
+		for result := ""; ; {
+			s, err := c.state(ctx, unit)
+			switch {
+			case err != nil, s.Stopped():
+				return err
+			case result != "" && result != "done" && result != "canceled":
+				return refusal{errors.New("it is " + s.String())}
+			case result != "" && !sleep(ctx, reconnectDelay): // somebody starts it again
+				return ctx.Err()
+			}
+			if result, err = c.runJob(ctx, "StopUnit", unit); err != nil {
+				return err
+			}
+		}
+	})
+	if errors.Is(err, ErrAbsent) {
+		return nil
+	}
+	return explainDenial(unit, err)
+}
+
+func explainDenial(unit string, err error) error {
+	if name := errorName(err); name == "AccessDenied" || name == "InteractiveAuthorizationRequired" {
+		return hint.Explain(err, "systemd does not allow it to vipd's user", "install examples/50-vipd.rules, and list "+unit+" in it")
+	}
+	return err
+}
+
+// deadlockInterval is how often a waiting stop job is examined.
+const deadlockInterval = 50 * time.Millisecond
+
+// runJob queues a job and returns its result, such as "done".
+func (c *conn) runJob(ctx context.Context, method, unit string) (result string, err error) {
+	var job dbus.ObjectPath
+	if err := c.manager().CallWithContext(ctx, manager+"."+method, 0, unit, "replace").Store(&job); err != nil {
+		return "", err
+	}
+	var examine <-chan time.Time
+	if method == "StopUnit" {
+		examine = time.Tick(deadlockInterval)
+	}
+	for {
+		select {
+		case s, open := <-c.signals:
+			if isGone(s, open) {
+				return "", errGone
+			}
+			if s.Name == manager+".JobRemoved" && len(s.Body) == 4 && s.Body[1] == job {
+				result, _ = s.Body[3].(string)
+				return result, nil
+			}
+		case <-examine:
+			if c.waitsForThisProcess(ctx, job) { // the new job merges with the queued one, which then ignores its order
+				examine = nil
+				if err := c.manager().CallWithContext(ctx, manager+".StopUnit", 0, unit, "ignore-dependencies").Err; err != nil {
+					return "", fmt.Errorf("stop it ahead of vipd: %w", err)
+				}
+			}
+		}
+	}
+}
+
+// waitsForThisProcess reports whether a job waits, directly or not, for a job of the unit in which this
+// process runs. While that unit stops, it does so if the unit is After= the job's, or if the job's unit is
+// a mount or a socket and the host shuts down. Then each would wait for the other.
+func (c *conn) waitsForThisProcess(ctx context.Context, job dbus.ObjectPath) bool {
+	var own dbus.ObjectPath
+	if c.manager().CallWithContext(ctx, manager+".GetUnitByPID", 0, uint32(0)).Store(&own) != nil {
+		return false
+	}
+	seen := map[dbus.ObjectPath]bool{job: true}
+	for queue := []dbus.ObjectPath{job}; len(queue) > 0; queue = queue[1:] {
+		var awaited []sd.JobStatus
+		_ = c.bus.Object(busName, queue[0]).CallWithContext(ctx, busName+".Job.GetBefore", 0).Store(&awaited) // the job may have ended
+		for _, j := range awaited {
+			if j.UnitPath == own {
+				return true
+			}
+			if !seen[j.JobPath] {
+				seen[j.JobPath], queue = true, append(queue, j.JobPath)
+			}
+		}
+	}
+	return false
+}
