@@ -95,6 +95,14 @@ func configured(t *testing.T, customData string) *config.Config {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if !cfg.Node.Witness && len(cfg.Services) == 0 {
+		t.Error("the machine runs no service")
+	}
+	for _, s := range cfg.Services {
+		if !strings.Contains(string(text), "systemctl disable --now "+strings.TrimSuffix(s.Unit, ".service")) {
+			t.Errorf("%s stays in the boot", s.Unit)
+		}
+	}
 	return cfg
 }
 

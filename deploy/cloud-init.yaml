@@ -12,16 +12,12 @@ write_files:
       vip:
         interface: eth0
         addresses: [10.11.12.20]
+      services: [apache2.service]     # runs on the holder only
       checks:
-        - name: web                   # does Apache answer on the holder?
+        - name: web                   # notices an Apache that runs but does not answer
           when: holder
           http: {url: "http://127.0.0.1/"}
           fall: 2
-        - name: config                # could Apache start on this host?
-          script: /etc/vipd/check.sh
-          interval: 5s
-      hooks:
-        notify: /etc/vipd/notify.sh
   - path: /etc/vipd/secret
     permissions: "0600"
     content: SECRET                   # openssl rand -hex 32

@@ -7,7 +7,6 @@ vipd:
   vars:
     ansible_user: root
     vipd_package: vipd.deb        # a file next to this one, or "vipd=1.2.3" to install from a repository
-    vipd_service: apache2         # vipd starts it on the holder, through notify.sh
     # vipd_secret is in secret.yml, see docs/install.md.
     vipd_config:                  # /etc/vipd/vipd.yaml
       node:
@@ -19,13 +18,10 @@ vipd:
       vip:
         interface: eth0
         addresses: [10.11.12.20]
+      services:                   # run on the holder only; the role takes them out of the boot
+        - "{{ 'httpd' if ansible_facts.os_family == 'RedHat' else 'apache2' }}.service"
       checks:
-        - name: web               # does Apache answer on the holder?
+        - name: web               # notices an Apache that runs but does not answer
           when: holder
           http: {url: "http://127.0.0.1/"}
           fall: 2
-        - name: config            # could Apache start on this host?
-          script: /etc/vipd/check.sh
-          interval: 5s
-      hooks:
-        notify: /etc/vipd/notify.sh

@@ -4,7 +4,7 @@
   pre_tasks:
     - name: Install the service of this example
       ansible.builtin.package:
-        name: apache2
+        name: "{{ 'httpd' if ansible_facts.os_family == 'RedHat' else 'apache2' }}"
   roles: [vipd]
 
 - name: Restart vipd where the running version is not the installed one

@@ -1,8 +1,6 @@
 #cloud-config
 # First-boot setup for an Azure VM. azuredeploy.json and main.tf fill in the variables.
-# Apache is an example. For another service, change the package and service names here and supply
-# your own notify.sh and check.sh. The package installs its examples in /etc/vipd only if those
-# files do not exist.
+# Apache is an example. For another service, change the package, the unit and the check.
 write_files:
   - path: /etc/vipd/vipd.yaml
     content: |
@@ -17,16 +15,13 @@ write_files:
         announce: false               # Azure ignores gratuitous ARP
       relay: true                     # a standby forwards packets for the VIP to the holder
       quiet: true                     # until the service is up, clients retry instead of being refused
+      services: [apache2.service]     # runs on the holder only
       checks:
-        - name: web                   # does Apache answer on the holder?
+        - name: web                   # notices an Apache that runs but does not answer
           when: holder
           http: {url: "http://127.0.0.1/"}
           fall: 2
-        - name: config                # could Apache start on this host?
-          script: /etc/vipd/check.sh
-          interval: 5s
       hooks:
-        notify: /etc/vipd/notify.sh
         stop_last: true               # Apache may briefly run on two hosts. Remove this for a service that must not
       probe:
         listen: ${address}:761

@@ -13,6 +13,10 @@ vip:
   interface: eth0                 # <- lo is allowed, and usual behind a load balancer with direct server return
   addresses: [192.0.2.100]        # <- the VIPs
 
+# The systemd units that run on the holder only, started in this order. If one dies, another host
+# takes over. Take them out of the boot with "systemctl disable".
+# services: [apache2.service]     # httpd.service on Red Hat and derivatives
+
 # Automatic bootstrap, without init and join. Give all hosts the same list of node IPs and the same
 # secret (openssl rand -hex 32 >/etc/vipd/secret && chmod 600 /etc/vipd/secret).
 # cluster:
@@ -25,17 +29,17 @@ vip:
 # If a check fails on the holder, another host takes over. A host with a failing check does not.
 # checks:
 #   - name: web                   # does the service answer?
-#     when: holder                # only after the MASTER hook has started it; default: always
+#     when: holder                # only after vipd has started it; default: always
 #     http: {url: "http://127.0.0.1/"}
 #     interval: 1s
 #     fall: 2
-#     start_period: 10s           # ignore failures this long after the hook, or until the first success
-#   - name: config                # could the service start on this host?
-#     script: /etc/vipd/check.sh
+#     start_period: 10s           # ignore failures this long after the start, or until the first success
+#   - name: database              # could this host serve? Other kinds: script, unit, process, link, file
+#     tcp: 192.0.2.10:5432
 #     interval: 5s
-#     timeout: 5s
 
-# Called with INSTANCE <name> MASTER|BACKUP|FAULT|STOP <priority>, as keepalived does.
+# Called with INSTANCE <name> MASTER|BACKUP|FAULT|STOP <priority>, as keepalived does. The example
+# script starts and stops Apache, as an alternative to "services".
 # hooks:
 #   notify: /etc/vipd/notify.sh
 #   stop_last: true               # faster switchover; only if the service may briefly run on two hosts

@@ -7,7 +7,7 @@ argument_specs:
         description: A .deb or .rpm on the machine where Ansible runs, or the name of a package in a repository.
       vipd_service:
         type: str
-        description: The service that the notify script starts.
+        description: A service that a notify script starts. The units under "services" in vipd_config need not be named here.
       vipd_secret:
         type: str
         no_log: true

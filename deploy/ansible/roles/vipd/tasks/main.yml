@@ -46,11 +46,13 @@
   ansible.builtin.command: vipd check
   changed_when: false
 
-- name: Leave the service to vipd
+- name: Leave the services to vipd
   ansible.builtin.systemd:
-    name: "{{ vipd_service }}"
+    name: "{{ item.unit if item is mapping else item }}"
     enabled: false
-  when: vipd_service | length > 0
+  loop: "{{ [vipd_service] | select | list + vipd_sections | selectattr('services', 'defined') | map(attribute='services') | flatten }}"
+  vars:
+    vipd_sections: "{{ [vipd_config] + (vipd_config.groups | default({}, true)).values() | list }}"
 
 - name: Start vipd
   ansible.builtin.systemd:
