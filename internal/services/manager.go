@@ -132,7 +132,7 @@ func (m *Manager) Stop(ctx context.Context) error {
 		m.mu.Unlock()
 		err = m.stopRemoved(ctx)
 		for _, u := range slices.Backward(units) {
-			if v := m.verdictOf(ctx, u); first && v.State.Running() {
+			if first && m.verdictOf(ctx, u).State.Running() {
 				m.logStray(u)
 			}
 			err = errors.Join(err, m.runJob(ctx, u, false))
@@ -233,8 +233,9 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	before := m.verdictOf(ctx, u).State
 	m.mu.Lock()
-	s, before := u.Service, u.verdict().State
+	s := u.Service
 	u.job = Job{Unit: s.Unit, Start: start, Began: time.Now(), Running: true}
 	u.started = false
 	m.mu.Unlock()

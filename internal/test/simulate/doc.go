@@ -11,6 +11,8 @@
 //     only after every earlier holder has released it on record or was fenced.
 //   - Unhealthy hosts do not pass the lead around.
 //   - Hooks do not overlap and run once for each change, MASTER only under a lease.
+//   - Units start in order behind an open gate, and stop in reverse before a release. They run on the
+//     holder and on no standby, and only a real failure fails their checks.
 //   - The probe calls a host the holder only behind an open gate, and not while its service stops.
 //   - A relayed packet is accepted only behind an open gate, crosses one tunnel at most, and comes
 //     from a member.

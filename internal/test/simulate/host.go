@@ -43,6 +43,7 @@ type host struct {
 	// guarded by world.mu
 	kernel    kernel
 	service   service
+	units     units
 	daemon    *vipd                    // the living daemon; nil if there is none
 	disturbed time.Time                // until when the host was, or is, stopped, slow or obstructed by its kernel
 	down      bool                     // the daemon shall not start
@@ -180,6 +181,7 @@ func (d *vipd) kill(how string, power bool) bool {
 // losePower clears the state of the kernel. The caller holds world.mu.
 func (h *host) losePower() {
 	h.service = service{broken: h.service.broken}
+	h.units.systemd.PowerOff()
 	h.kernel.set(h.clock.now(), 0)
 	h.kernel.armed, h.kernel.bound, h.kernel.leased, h.kernel.relay = false, false, 0, nil
 	h.world.vips.gateChanged(h)
@@ -224,7 +226,7 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 		Settings: d.settings, Read: func() (*config.Config, error) { return h.file(), nil }, Fit: func(context.Context, *config.Config) error { return nil },
 		Listen: h.listen, Owners: h.owners, JSON: new(atomic.Bool),
 		Version: "simulated", Started: time.Now(), Left: d.left, Log: h.log, Level: zap.NewAtomicLevel(), Events: events.NewRecorder(nil),
-		Now: d.now, Kernel: calls{h, d.process}, Disk: d.handle, Monitor: monitor, Scripts: scripts, Azure: h.azure, Probers: new(control.Probers),
+		Now: d.now, Kernel: calls{h, d.process}, Disk: d.handle, Monitor: monitor, Scripts: scripts, Systemd: unitCalls{&h.units.systemd, d}, Azure: h.azure, Probers: new(control.Probers),
 		LostSize: func(context.Context, netip.Addr, netip.Addr) (int, error) { return 0, nil },
 		TryStore: func(context.Context, string) error { return nil },
 		Serve:    d.serve, Notify: func(string) {},
@@ -258,7 +260,7 @@ func (h *host) owners(cfg vip.Config) ([]vip.Owner, error) {
 // file returns what the configuration file of the host says now.
 func (h *host) file() *config.Config {
 	c := h.settings
-	c.Checks = h.checks()
+	c.Checks, c.Services = h.checks(), h.services()
 	if c.Node.Witness {
 		c.VIP = vip.Config{}
 	}
@@ -321,6 +323,9 @@ func (d *vipd) now() lease.Instant {
 // check runs in place of the checks' scripts.
 func (d *vipd) check(ctx context.Context, c health.Check) error {
 	d.process.pass()
+	if own, ofUnit := c.Probe.(health.Own); ofUnit && c.Holder {
+		return d.checkUnit(ctx, own)
+	}
 	if c.Holder {
 		return d.checkService(ctx)
 	}

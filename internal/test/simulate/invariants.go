@@ -75,6 +75,9 @@ func (w *world) checkRelease(d *vipd) {
 	if h.kernel.has(h.clock.now()) || !d.script.down() {
 		w.failLocked("%s says that it has let go, and has not", h.name)
 	}
+	if unit := h.unitRuns(); unit != "" {
+		w.failLocked("%s says that it has stopped the service, and %s runs", h.name, unit)
+	}
 	h.needsFencing = false
 }
 
@@ -150,6 +153,9 @@ func (w *world) checkClose(h *host) {
 	d := h.pinned
 	if h.pinned = nil; d == nil || d != h.daemon || w.thawing || d.stopping || !h.kernel.armed || time.Since(h.disturbed) <= w.tolerance() {
 		return
+	}
+	if h.parent != nil && d.agent.State().Orders.Stopping {
+		return // only the default group knows that the daemon was told to stop
 	}
 	w.failLocked("%s gives up its lease, and the cluster is frozen", h.name)
 }

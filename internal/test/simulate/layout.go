@@ -49,7 +49,7 @@ func (w *world) addOperatedGroups(c *random) {
 // applyTo replaces the groups in c, the file of h.
 func (l layout) applyTo(c *config.Config, h *host) {
 	if c.VIP.Addresses = addresses(l[""]); len(l[""]) == 0 {
-		c.Hooks, c.Checks = hooks.Config{}, nil // the parser allows neither without VIPs
+		c.Hooks, c.Checks, c.Services = hooks.Config{}, nil, nil // the parser allows none without VIPs
 	}
 	for _, g := range h.groups {
 		if vips := l[g.settings.Group]; len(vips) > 0 {

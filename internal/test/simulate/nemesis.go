@@ -105,7 +105,11 @@ func (n *nemesis) round() {
 		n.mu.Lock()
 		n.totals.Faults++
 		n.mu.Unlock()
-		faults[kind](n.victim(kind))
+		fault, known := faults[kind]
+		if !known {
+			fault = unitFaults[kind]
+		}
+		fault(n.victim(kind))
 	}
 	n.timeline.add("nemesis", "mends all")
 	close(n.healed)
@@ -143,6 +147,7 @@ func (h *host) heal() {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
 	h.kernel.faults = kernelFaults{}
+	h.repairUnits()
 	h.service.broken, h.service.dead = false, time.Time{}
 	for _, g := range h.groups {
 		g.heal()

@@ -3,6 +3,7 @@ package simulate
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 )
 
@@ -25,6 +26,7 @@ type Profile struct {
 	Weight   map[string]int // how often each kind of fault is drawn, by name
 
 	Monitored  bool        // a check on the holder tests the service, see service.go
+	Units      bool        // each group has the key services, see units.go
 	Loss       float64     // the share of lost segments on every good link
 	Starvation *Starvation // of every host; nil: none
 }
@@ -49,6 +51,9 @@ func Everything(seed uint64) Profile {
 	}
 	if p.Monitored = newRandom(seed, 6).in(2); p.Monitored {
 		p.Weight["service dies"], p.Weight["service does not start"] = 5, 3
+	}
+	if newRandom(seed, 7).in(2) {
+		p = p.withUnits(slices.Collect(maps.Keys(unitFaults))...)
 	}
 	if c.in(6) {
 		p.Nodes, p.Pair = 2, true
@@ -85,6 +90,9 @@ func Operations(seed uint64) Profile {
 			"slow disk": 2, "service unwell": 2, "hook slow": 2, "hook fails": 1,
 		},
 	}
+	if newRandom(seed, 7).in(2) {
+		p = p.withUnits("unit restarted", "unit upgraded", "systemd re-executed")
+	}
 	if c.in(2) {
 		p.Nodes, p.Stored = 2, true
 		maps.Copy(p.Weight, map[string]int{"add witness": 3, "remove witness": 3, "store away": 2, "store slow": 2})
@@ -94,27 +102,28 @@ func Operations(seed uint64) Profile {
 
 // Totals counts what happened in a run, or in many runs.
 type Totals struct {
-	Runs      int
-	Virtual   time.Duration
-	Detects   float64 // virtual time in units of detect
-	Faults    int
-	Openings  int // how often a closed gate was opened
-	Regained  int // how often a lease came back to a host that had kept address and service for it
-	Transfers int // acknowledged transfers
-	Changes   int // acknowledged changes of membership
-	Hooks     int
-	Fencings  int     // by the fence hook
-	Pauses    int     // pauses that a daemon has accepted
-	Freezes   int     // acknowledged freezes
-	Drills    int     // drills that have begun
-	Rotations int     // acknowledged rotations of the CA
-	Reloads   int     // applied reloads of an operator who changes the groups
-	Refusals  int     // refused reloads of that operator
-	Outages   int     // how often the groups were changed while a host was down, and all had a holder
-	Relayed   int     // clients' packets that another host has passed on to the holder
-	Preferred int     // how often the best host was to preempt, and held in the end
-	Mended    int     // how often a holder was found after the faults had stopped
-	Worst     float64 // the longest time until then, in units of detect
+	Runs       int
+	Virtual    time.Duration
+	Detects    float64 // virtual time in units of detect
+	Faults     int
+	Openings   int // how often a closed gate was opened
+	Regained   int // how often a lease came back to a host that had kept address and service for it
+	Transfers  int // acknowledged transfers
+	Changes    int // acknowledged changes of membership
+	Hooks      int
+	UnitStarts int
+	Fencings   int     // by the fence hook
+	Pauses     int     // pauses that a daemon has accepted
+	Freezes    int     // acknowledged freezes
+	Drills     int     // drills that have begun
+	Rotations  int     // acknowledged rotations of the CA
+	Reloads    int     // applied reloads of an operator who changes the groups
+	Refusals   int     // refused reloads of that operator
+	Outages    int     // how often the groups were changed while a host was down, and all had a holder
+	Relayed    int     // clients' packets that another host has passed on to the holder
+	Preferred  int     // how often the best host was to preempt, and held in the end
+	Mended     int     // how often a holder was found after the faults had stopped
+	Worst      float64 // the longest time until then, in units of detect
 }
 
 // Add adds the totals of another run.
@@ -128,6 +137,7 @@ func (t *Totals) Add(o Totals) {
 	t.Transfers += o.Transfers
 	t.Changes += o.Changes
 	t.Hooks += o.Hooks
+	t.UnitStarts += o.UnitStarts
 	t.Fencings += o.Fencings
 	t.Pauses += o.Pauses
 	t.Freezes += o.Freezes
@@ -144,6 +154,6 @@ func (t *Totals) Add(o Totals) {
 
 // String returns the totals in one line.
 func (t Totals) String() string {
-	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d fencings, %d pauses, %d freezes, %d drills, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times, and %d times the best one",
-		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.Fencings, t.Pauses, t.Freezes, t.Drills, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended, t.Worst, t.Preferred)
+	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d starts of units, %d fencings, %d pauses, %d freezes, %d drills, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times, and %d times the best one",
+		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.UnitStarts, t.Fencings, t.Pauses, t.Freezes, t.Drills, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended, t.Worst, t.Preferred)
 }

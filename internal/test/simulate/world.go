@@ -169,6 +169,7 @@ func (w *world) roleBegins(d *vipd, e hooks.Event) {
 	h, s := d.host, &d.script
 	switch {
 	case s.detached:
+	case w.profile.Units && e.Previous == string(agent.Master) && s.last != e.Previous: // the units did not start
 	case e.State == s.last && !s.warm && (e.State != string(agent.Master) || e.Term < s.term):
 		w.failLocked("%s: notify %s comes twice", h.name, e.State)
 	case s.last == string(agent.Stop):
@@ -219,6 +220,7 @@ func (w *world) inspect() {
 		h.enters(packet{entry: h})
 		w.trackPinned(h)
 		w.inspectService(h)
+		w.inspectUnits(h)
 		now := h.clock.now()
 		if !h.kernel.has(now) || h.daemon == nil || time.Since(h.disturbed) <= 2*time.Second+w.tolerance() {
 			continue

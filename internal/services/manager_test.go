@@ -1,0 +1,216 @@
+package services
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/systemdtest"
+)
+
+// fixture is a manager of the units a and b on a model of systemd. It notes the jobs.
+type fixture struct {
+	*testing.T
+	*systemdtest.Host
+	m    *Manager
+	mu   sync.Mutex
+	jobs []string
+}
+
+func (f *fixture) Start(ctx context.Context, unit string) error {
+	f.note("start " + unit)
+	return f.Host.Start(ctx, unit)
+}
+
+func (f *fixture) Stop(ctx context.Context, unit string) error {
+	f.note("stop " + unit)
+	return f.Host.Stop(ctx, unit)
+}
+
+func (f *fixture) note(job string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.jobs = append(f.jobs, job)
+}
+
+// wantJobs checks the jobs since the last call, after a second.
+func (f *fixture) wantJobs(want ...string) {
+	f.Helper()
+	time.Sleep(time.Second)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !slices.Equal(f.jobs, want) {
+		f.Errorf("jobs %q, want %q", f.jobs, want)
+	}
+	f.jobs = nil
+}
+
+func (f *fixture) wantCodes(want ...diag.Code) {
+	f.Helper()
+	var got []diag.Code
+	for _, d := range f.m.Diagnostics() {
+		got = append(got, d.Code)
+	}
+	if !slices.Equal(got, want) {
+		f.Errorf("diagnostics %v, want %v", f.m.Diagnostics(), want)
+	}
+}
+
+func (f *fixture) set(units ...string) {
+	f.m.Set(list(units...), list("elsewhere"))
+	f.m.Wake()
+}
+
+func list(units ...string) (all []Service) {
+	for _, unit := range units {
+		all = append(all, Default(unit))
+	}
+	return all
+}
+
+// hold starts and supervises the units.
+func (f *fixture) hold() (shutdown chan bool) {
+	f.Helper()
+	if err := f.m.Start(f.Context()); err != nil {
+		f.Fatal(err)
+	}
+	f.wantJobs("start a", "start b")
+	shutdown = make(chan bool, 1)
+	go func() { shutdown <- f.m.Supervise(f.Context()) }()
+	return shutdown
+}
+
+// failure watches the check of b for d, and returns its first failure and when it came.
+func (f *fixture) failure(d time.Duration) (string, time.Duration) {
+	began := time.Now()
+	for end := time.After(d); ; {
+		changed := f.m.Changed()
+		if err := f.m.Check("b"); err != nil {
+			return err.Error(), time.Since(began)
+		}
+		select {
+		case <-changed:
+		case <-end:
+			return "", 0
+		}
+	}
+}
+
+func simulate(t *testing.T, test func(*fixture)) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fixture{T: t, Host: new(systemdtest.Host)}
+		f.m = NewManager(f, list("a", "b"), zap.NewNop())
+		go f.m.Run(t.Context())
+		test(f)
+	})
+}
+
+func TestCheckTellsRestartsFromFailures(t *testing.T) {
+	crashes := func(n int, every time.Duration) func(*fixture) {
+		return func(f *fixture) {
+			for i := range n {
+				time.AfterFunc(time.Duration(i)*every, func() { f.Crash("b", true) })
+			}
+		}
+	}
+	for name, test := range map[string]struct {
+		happens func(*fixture)
+		failure string
+		after   time.Duration
+	}{
+		"crash":              {func(f *fixture) { f.Crash("b", false) }, "failed", 0},
+		"stop":               {func(f *fixture) { f.Queue("b", false) }, "deactivating", 0},
+		"restart":            {func(f *fixture) { f.Restart("b") }, "", 0},
+		"slow restart":       {func(f *fixture) { f.Slow("b", time.Minute); f.Restart("b") }, "", 0},
+		"endless restart":    {func(f *fixture) { f.Slow("b", time.Hour); f.Restart("b") }, "still deactivating after 4m0s", 4 * time.Minute},
+		"failing restart":    {func(f *fixture) { f.Break("b", true); f.Restart("b") }, "failed", 2 * systemdtest.Step},
+		"Restart=":           {crashes(4, 3*time.Second), "", 0},
+		"slow Restart=":      {func(f *fixture) { f.Slow("b", time.Minute); f.Crash("b", true) }, "still activating after 10s", 10 * time.Second},
+		"crash loop":         {crashes(5, 30*time.Second), "crashing: systemd has restarted it 5 times", 2 * time.Minute},
+		"rare crashes":       {crashes(8, 61*time.Second), "", 0},
+		"upgrade":            {func(f *fixture) { f.Upgrade("b", time.Minute) }, "", 0},
+		"endless upgrade":    {func(f *fixture) { f.Upgrade("b", time.Hour) }, "still inactive after 4m0s", 4*time.Minute + systemdtest.Step},
+		"crash in upgrade":   {func(f *fixture) { f.Upgrade("other", time.Minute); f.Crash("b", false) }, "failed", 0},
+		"re-execution":       {func(f *fixture) { f.Reexec(time.Minute) }, "", 0},
+		"crash in absence":   {func(f *fixture) { f.Reexec(time.Second); f.Crash("b", false) }, "failed", time.Second},
+		"systemd stays away": {func(f *fixture) { f.Reexec(time.Hour) }, "unknown: systemd has closed the connection", 90 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(f *fixture) {
+				f.hold()
+				test.happens(f)
+				if failure, after := f.failure(10 * time.Minute); failure != test.failure || after != test.after {
+					f.Errorf("%q after %v, want %q after %v", failure, after, test.failure, test.after)
+				}
+				if test.failure == "" && !f.Peek("b").Running() {
+					f.Errorf("the check passes, and the unit is %s", f.Peek("b"))
+				}
+			})
+		})
+	}
+}
+
+func TestStartEndsAtTheFirstFailure(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.Break("a", true)
+		if d, _ := diag.Of(f.m.Start(f.Context())); d.Code != diag.UnitStartFailed || d.Subject != "a" {
+			f.Errorf("got %v", d)
+		}
+		f.wantJobs("start a")
+	})
+}
+
+func TestStopGoesOnAfterATimeout(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.hold()
+		f.Slow("b", 3*time.Minute)
+		if err := f.m.Stop(f.Context()); err == nil || !strings.Contains(err.Error(), "b did not stop: its stop_timeout of 2m0s has expired") {
+			f.Errorf("got %v", err)
+		}
+		f.wantCodes(diag.UnitStopFailed)
+	})
+}
+
+func TestStandbyStopsAUnitUnlessItIsPrepared(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		if err := f.m.Stop(f.Context()); err != nil {
+			f.Fatal(err)
+		}
+		f.wantJobs("stop b", "stop a")
+		f.Queue("a", true)
+		f.wantJobs("stop a")
+		f.wantCodes(diag.UnitOnStandby)
+		time.Sleep(strayMemory)
+		f.wantCodes()
+		f.m.Allow()
+		f.Queue("a", true)
+		f.wantJobs()
+	})
+}
+
+func TestReloadTouchesOnlyTheChangedUnits(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.hold()
+		f.set("a", "c", "elsewhere", "b")
+		f.wantJobs("start c", "start elsewhere")
+		f.set("b", "d", "a")
+		f.wantJobs("stop c", "start d")
+	})
+}
+
+func TestShutdownIsNoFailure(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		shutdown := f.hold()
+		f.ShutDown()
+		if failure, _ := f.failure(time.Hour); failure != "" || !<-shutdown {
+			f.Errorf("the check says %q", failure)
+		}
+	})
+}

@@ -1,0 +1,220 @@
+package simulate
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/test/systemdtest"
+)
+
+// units are the systemd units of a host in one group. world.mu guards the fields but systemd.
+type units struct {
+	systemd systemdtest.Host
+	harmed  bool                 // a unit has died or was broken, and vipd has not stopped the units since
+	broken  bool                 // a unit fails to start
+	touched time.Time            // when an operator last did something to a unit
+	since   map[string]time.Time // since when a unit has been in the wrong state
+}
+
+// unitNames returns all units that the file of h may list. A reload adds and removes the last.
+func (h *host) unitNames() []string {
+	group := cmp.Or(h.settings.Group, "default")
+	return []string{group + "-data.service", group + "-app.service", group + "-extra.service"}
+}
+
+// services returns the units in the file of h.
+func (h *host) services() (all []config.Service) {
+	names := h.unitNames()
+	if !h.world.profile.Units || h.settings.Node.Witness {
+		return nil
+	}
+	if !h.edited.Load() {
+		names = names[:2]
+	}
+	for _, name := range names {
+		all = append(all, services.Default(name))
+	}
+	return all
+}
+
+// unitCalls is systemd as one daemon sees it. A dead daemon has no effect on it.
+type unitCalls struct {
+	*systemdtest.Host
+	vipd *vipd
+}
+
+// Start checks that only a holder starts units.
+func (c unitCalls) Start(ctx context.Context, unit string) error {
+	d, h := c.vipd, c.vipd.host
+	d.process.pass()
+	if d.process.dead.Load() {
+		return errDead
+	}
+	w := h.world
+	w.mu.Lock()
+	w.timeline.add(h.name, "starts %s", unit)
+	w.totals.UnitStarts++
+	if closed := h.kernel.closedFor(h.clock.now()); closed > w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
+		w.failLocked("%s starts %s, and its gate has been closed for %s", h.name, unit, closed)
+	}
+	if first := h.unitNames()[0]; unit != first && !c.Peek(first).Running() && h.units.quiet() {
+		w.failLocked("%s starts %s before %s", h.name, unit, first)
+	}
+	w.mu.Unlock()
+	return c.Host.Start(ctx, unit)
+}
+
+// Stop checks the order of the stops.
+func (c unitCalls) Stop(ctx context.Context, unit string) error {
+	d, h := c.vipd, c.vipd.host
+	d.process.pass()
+	if d.process.dead.Load() {
+		return errDead
+	}
+	names, ran := h.unitNames(), !c.Peek(unit).Stopped()
+	h.world.mu.Lock()
+	if ran {
+		h.world.timeline.add(h.name, "stops %s", unit)
+	}
+	if ran && unit == names[0] && !c.Peek(names[1]).Stopped() && h.units.quiet() {
+		h.world.failLocked("%s stops %s before %s", h.name, unit, names[1])
+	}
+	h.world.mu.Unlock()
+	err := c.Host.Stop(ctx, unit)
+	h.world.mu.Lock()
+	defer h.world.mu.Unlock()
+	if unit == names[0] && d.agent.State().Hook.Role != agent.Master {
+		h.units.harmed = h.units.broken
+	}
+	return err
+}
+
+// unitActionTime is how long an operator's action on a unit lasts at most.
+const unitActionTime = 3 * time.Second
+
+// quiet reports whether only vipd has decided the state of the units.
+func (u *units) quiet() bool { return !u.harmed && time.Since(u.touched) > unitActionTime }
+
+// checkUnit runs the check of a unit. It may fail only after a real failure: administration moves nothing.
+func (d *vipd) checkUnit(ctx context.Context, probe health.Own) error {
+	h := d.host
+	h.world.mu.Lock()
+	defer h.world.mu.Unlock()
+	err := probe.Try(ctx)
+	if err != nil && ctx.Err() == nil && !d.process.dead.Load() && !h.units.harmed {
+		h.world.failLocked("%s: the check of %s fails, and no unit has failed: %v", h.name, probe.What, err)
+	}
+	return err
+}
+
+// unitRuns returns a unit that vipd has left running on h, or "". The caller holds world.mu.
+func (h *host) unitRuns() string {
+	for _, name := range h.unitNames() {
+		if !h.units.systemd.Peek(name).Stopped() && time.Since(h.units.touched) > unitActionTime {
+			return name
+		}
+	}
+	return ""
+}
+
+// inspectUnits checks that the units of an undisturbed host run exactly while it reports its service as up.
+// The caller holds w.mu.
+func (w *world) inspectUnits(h *host) {
+	d, u := h.daemon, &h.units
+	if !w.profile.Units || d == nil || !d.ready.Load() || !d.settings.Load().RunsService() {
+		u.since = nil
+		return
+	}
+	state, wrong := d.agent.State(), make(map[string]time.Time)
+	up := state.Holding(time.Now()).Service == cluster.ServiceUp && state.Service.Checking
+	standby := state.Hook.Role != agent.Master && state.Hook.Role != "" && !state.Hook.Running && state.Warmup.Until.IsZero()
+	for _, name := range h.unitNames() {
+		listed := slices.ContainsFunc(d.settings.Load().Services, func(s config.Service) bool { return s.Unit == name })
+		s := u.systemd.Peek(name)
+		if !listed || !(up && !s.Running() || standby && !s.Stopped()) {
+			continue
+		}
+		wrong[name] = cmp.Or(u.since[name], time.Now())
+		if lasts := min(time.Since(wrong[name]), time.Since(h.disturbed), time.Since(u.touched)); lasts > unitActionTime+w.tolerance() {
+			w.failLocked("%s is %s, and %s has been %s for %s", h.name, state.Hook.Role, name, s, lasts)
+			delete(wrong, name) // report the failure only once
+		}
+	}
+	u.since = wrong
+}
+
+// onUnit returns a fault that does something to a unit of a host, mostly of the holder.
+func onUnit(what string, harms bool, do func(n *nemesis, h *host, unit string)) func(*nemesis) {
+	return func(n *nemesis) {
+		h := n.host()
+		if d := n.serving(true); d != nil && n.rng.in(2) {
+			h = d.host
+		}
+		unit := pick(n.rng, h.unitNames()[:2])
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		if time.Since(h.units.touched) <= unitActionTime && !harms {
+			return // two commands at once may add up to a failure
+		}
+		n.timeline.add(h.name, "%s %s", unit, what)
+		h.units.touched, h.units.harmed = time.Now(), h.units.harmed || harms
+		do(n, h, unit)
+	}
+}
+
+// unitFaults are the failures of units, and what administrators do to them.
+var unitFaults = map[string]func(*nemesis){
+	"unit dies":      onUnit("dies", true, func(_ *nemesis, h *host, unit string) { h.units.systemd.Crash(unit, false) }),
+	"unit restarted": onUnit("is restarted", false, func(_ *nemesis, h *host, unit string) { h.units.systemd.Restart(unit) }),
+	"unit started":   onUnit("is started by hand", false, func(_ *nemesis, h *host, unit string) { h.units.systemd.Queue(unit, true) }),
+	"unit crashes": onUnit("crashes, and systemd restarts it", false, func(_ *nemesis, h *host, unit string) {
+		s := h.units.systemd.Peek(unit)
+		if s.Restarts >= 4 || h.mayStartUnits() { // a crash loop or a failed start
+			h.units.harmed = true
+		}
+		h.units.systemd.Crash(unit, true)
+	}),
+	"unit upgraded": onUnit("is stopped by its upgrade", false, func(n *nemesis, h *host, unit string) {
+		if !h.mayStartUnits() && h.units.systemd.Peek(unit).Running() {
+			h.units.systemd.Upgrade(unit, n.rng.between(time.Second/2, unitActionTime/2))
+		}
+	}),
+	"systemd re-executed": onUnit("loses its systemd", false, func(n *nemesis, h *host, _ string) {
+		h.units.systemd.Reexec(n.rng.upTo(time.Second / 2))
+	}),
+	"unit does not start": onUnit("does not start", true, func(n *nemesis, h *host, unit string) {
+		h.units.broken = true
+		h.units.systemd.Break(unit, true)
+		h.units.systemd.Crash(unit, true)
+	}),
+}
+
+// mayStartUnits reports whether the daemon of h may be starting its units. The caller holds world.mu.
+func (h *host) mayStartUnits() bool {
+	d := h.daemon
+	return d == nil || !d.ready.Load() || !d.agent.State().Service.Checking
+}
+
+// repairUnits ends the faults of the units. The caller holds world.mu.
+func (h *host) repairUnits() {
+	h.units.broken = false
+	for _, name := range h.unitNames() {
+		h.units.systemd.Break(name, false)
+	}
+}
+
+// withUnits returns p with the key services, and with the given faults of units.
+func (p Profile) withUnits(kinds ...string) Profile {
+	p.Units = true
+	for _, kind := range kinds {
+		p.Weight[kind] = 2
+	}
+	return p
+}

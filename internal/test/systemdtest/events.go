@@ -1,0 +1,65 @@
+package systemdtest
+
+import "time"
+
+// Crash kills a running unit. With restart, its Restart= applies.
+func (h *Host) Crash(name string, restart bool) {
+	h.change(func() {
+		switch u := h.unit(name); {
+		case !u.state.Running():
+		case restart:
+			u.state.Restarts++
+			h.follow(u, stage{active: "activating", lasts: RestartDelay}, starting, running)
+		default:
+			h.follow(u, stage{active: "failed"})
+		}
+	})
+}
+
+// Restart does what `systemctl try-restart` does.
+func (h *Host) Restart(name string) {
+	h.change(func() {
+		if u := h.unit(name); u.state.Running() {
+			u.state.Restarts = 0
+			h.follow(u, stage{"deactivating", "restart", Step}, starting, running)
+		}
+	})
+}
+
+// Upgrade stops a unit for a package upgrade that lasts d, and does not start it again.
+func (h *Host) Upgrade(name string, d time.Duration) {
+	h.change(func() { h.upgrades++ })
+	h.Queue(name, false)
+	time.AfterFunc(d, func() { h.change(func() { h.upgrades-- }) })
+}
+
+// Reexec makes systemd unreachable for d.
+func (h *Host) Reexec(d time.Duration) {
+	h.change(func() { h.away++ })
+	time.AfterFunc(d, func() { h.change(func() { h.away-- }) })
+}
+
+// Break says whether each start of a unit fails from now on.
+func (h *Host) Break(name string, broken bool) { h.change(func() { h.unit(name).broken = broken }) }
+
+// Slow adds d to each step of a unit from now on.
+func (h *Host) Slow(name string, d time.Duration) { h.change(func() { h.unit(name).slow = d }) }
+
+// ShutDown begins a shutdown, which stops the units.
+func (h *Host) ShutDown() {
+	h.change(func() {
+		h.stopping = true
+		for _, u := range h.units {
+			h.follow(u, stopping, stopped)
+		}
+	})
+}
+
+// PowerOff ends all units at once.
+func (h *Host) PowerOff() {
+	h.change(func() {
+		for _, u := range h.units {
+			h.follow(u, stopped)
+		}
+	})
+}
