@@ -42,7 +42,7 @@ func (s *Store) openAzure(u *url.URL, file string, dial dialer) error {
 		signAzure(r, account, k, now)
 		return nil
 	}
-	s.keys, err = newKeyring(file, []string{"azure_account_key", "azure_sas"}, azureProvider(dial))
+	s.keys, err = newKeyring(file, []string{"azure_account_key", "azure_sas"}, azureProvider(server, dial))
 	s.remedies = azureRemedies(account, strings.Split(container, "/")[0], s.keys.fileWithKey())
 	return err
 }

@@ -23,13 +23,16 @@ func awsProvider(region string, dial dialer) provider {
 		fetch: func(ctx context.Context, _ string) (keys, time.Time, error) {
 			cfg, err := loadAWSConfig(ctx, region, dial)
 			if err != nil {
-				return nil, time.Time{}, err
+				return nil, time.Time{}, withoutSecrets(err)
 			}
 			c, err := cfg.Credentials.Retrieve(ctx)
+			if err != nil {
+				return nil, time.Time{}, withoutSecrets(err)
+			}
 			if !c.CanExpire {
 				c.Expires = time.Time{}
 			}
-			return keys{"aws_access_key_id": c.AccessKeyID, "aws_secret_access_key": c.SecretAccessKey, "aws_session_token": c.SessionToken}, c.Expires, err
+			return keys{"aws_access_key_id": c.AccessKeyID, "aws_secret_access_key": c.SecretAccessKey, "aws_session_token": c.SessionToken}, c.Expires, nil
 		},
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
+	"net/netip"
+	"net/url"
 	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
@@ -19,12 +20,17 @@ import (
 // azureScope covers every storage account that lets the identity in, in all clouds of Azure.
 const azureScope = "https://storage.azure.com/.default"
 
-// azureProvider returns the managed identity of a virtual machine or of a server with Azure Arc.
-func azureProvider(dial dialer) provider {
+// azureProvider returns the managed identity of a virtual machine or of a server with Azure Arc. Its token
+// opens every storage account that lets the identity in, so it is refused for a server that gets it in clear.
+func azureProvider(server string, dial dialer) provider {
 	return provider{
 		cloud:  "Azure",
 		advice: "`az vm identity assign` gives it one; if it has several, write azure_client_id into the file that witness.credentials_file names; elsewhere than on Azure, write azure_account_key or azure_sas there",
 		fetch: func(ctx context.Context, clientID string) (keys, time.Time, error) {
+			if isInClear(server) {
+				return nil, time.Time{}, hint.New("its token is not sent to "+server+" without TLS",
+					"write an https:// endpoint, or azure_account_key into the file that witness.credentials_file names")
+			}
 			var options azidentity.ManagedIdentityCredentialOptions
 			options.Transport = metadataClient(dial)
 			options.Retry = policy.RetryOptions{MaxRetries: 3, RetryDelay: 200 * time.Millisecond, TryTimeout: connectTimeout}
@@ -33,7 +39,7 @@ func azureProvider(dial dialer) provider {
 			}
 			credential, err := azidentity.NewManagedIdentityCredential(&options)
 			if err != nil {
-				return nil, time.Time{}, err
+				return nil, time.Time{}, withoutSecrets(err)
 			}
 			// Any claims bypass the library's cache, which would return a token that the store has refused.
 			token, err := credential.GetToken(ctx, policy.TokenRequestOptions{Scopes: []string{azureScope}, Claims: "{}"})
@@ -45,11 +51,21 @@ func azureProvider(dial dialer) provider {
 	}
 }
 
+// isInClear reports whether requests to a server leave this host without TLS.
+func isInClear(server string) bool {
+	u, err := url.Parse(server)
+	if err != nil {
+		return true
+	}
+	ip, _ := netip.ParseAddr(u.Hostname())
+	return u.Scheme != "https" && !ip.IsLoopback()
+}
+
 // explainAzure shortens an error of the library, which dumps the whole response, to one line.
 func explainAzure(err error) error {
 	failed, ok := errors.AsType[*azidentity.AuthenticationFailedError](err)
-	if !ok || failed.RawResponse == nil {
-		return errors.New(strings.Join(strings.Fields(err.Error()), " "))
+	if !ok || failed.RawResponse == nil || failed.RawResponse.StatusCode < http.StatusMultipleChoices {
+		return withoutSecrets(err)
 	}
 	var reason struct {
 		Description string `json:"error_description"`
