@@ -128,8 +128,14 @@ func (m *Manager) Stop(ctx context.Context) error {
 	return m.inTurn(ctx, func() (err error) {
 		m.mu.Lock()
 		units, first, began := slices.Clone(m.units), !m.placed, time.Now()
-		m.standby, m.placed = true, true
+		m.placed = true
 		m.mu.Unlock()
+		defer func() {
+			m.mu.Lock()
+			m.standby = ctx.Err() == nil // otherwise a job may still run, which Run would overtake
+			m.mu.Unlock()
+			m.Wake()
+		}()
 		err = m.stopRemoved(ctx)
 		for _, u := range slices.Backward(units) {
 			if first && m.verdictOf(ctx, u).State.Running() {

@@ -214,3 +214,18 @@ func TestShutdownIsNoFailure(t *testing.T) {
 		}
 	})
 }
+
+func TestCancelledStopIsNotOvertaken(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		if err := f.m.Start(f.Context()); err != nil {
+			f.Fatal(err)
+		}
+		f.Slow("b", time.Minute)
+		ctx, cancel := context.WithTimeout(f.Context(), time.Second)
+		defer cancel()
+		if f.m.Stop(ctx) == nil {
+			f.Error("the stop has succeeded")
+		}
+		f.wantJobs("start a", "start b", "stop b")
+	})
+}
