@@ -26,6 +26,8 @@ type recipe struct {
 	t   *testing.T
 	dir string
 
+	allOK func() // waits until each host reports OK
+
 	mu      sync.Mutex
 	served  []time.Time
 	failure error // of the last request that failed
@@ -40,7 +42,9 @@ func newRecipe(t *testing.T, dir, vip string, programs map[string]string) *recip
 	}
 	vipdOf(t)
 	l := newTestLab(t, Config{Floating: netip.MustParseAddr(vip)})
-	return &recipe{session: &session{Lab: l, daemons: map[*Host]*Daemon{}}, t: t, dir: dir}
+	r := &recipe{session: &session{Lab: l, daemons: map[*Host]*Daemon{}}, t: t, dir: dir}
+	r.allOK = func() { r.everyPluginSays(t, 0, "VIPD OK") }
+	return r
 }
 
 func (r *recipe) must(err error) {
@@ -160,7 +164,7 @@ func (r *recipe) awaitService() {
 // settle waits until each host reports OK, all could vote, and the client is served. It returns the holder.
 func (r *recipe) settle() *Host {
 	r.t.Helper()
-	r.everyPluginSays(r.t, 0, "VIPD OK")
+	r.allOK()
 	time.Sleep(time.Second) // a daemon that has just started or joined does not vote for one detect
 	r.awaitService()
 	return awaitVIP(r.t, r.Hosts, r.Floating)
