@@ -81,7 +81,7 @@ func checks() []check {
 		{"large packets", largePackets},
 		{"firewall", firewall},
 		{"other programs", otherPrograms},
-		{"services", units},
+		{"services", services},
 		{"networks on lo", loopbackNetworks},
 		{"IPVS", directRouting},
 		{"source check", reversePathFilter},

@@ -12,8 +12,9 @@ import (
 	"github.com/vipd/vipd/health"
 )
 
-// services finds services that listen on a VIP, and that are started or tested on hosts without it.
-func services(_ context.Context, h *Host) ([]Finding, error) {
+// services finds services that listen on a VIP, and that are started or tested on hosts without it,
+// and adds the [UnitWarnings].
+func services(ctx context.Context, h *Host) ([]Finding, error) {
 	units, _ := fs.Glob(h.files, "etc/systemd/system/*.wants/*.service") // the pattern is valid
 	var found []Finding
 	for _, unit := range units {
@@ -38,6 +39,9 @@ func services(_ context.Context, h *Host) ([]Finding, error) {
 				Remedy: allowNonlocalBind(ip) + "; or remove the check",
 			})
 		}
+	}
+	for _, d := range UnitWarnings(ctx, h.cfg) {
+		found = append(found, Finding{What: d.Text, Why: "a switchover or a reboot may not be clean", Remedy: d.Hint})
 	}
 	return found, nil
 }

@@ -24,12 +24,3 @@ func UnitWarnings(ctx context.Context, cfg *config.Config) (all []diag.Diagnosti
 	}
 	return all
 }
-
-// units examines the units that vipd starts, and then the other services that listen on a VIP.
-func units(ctx context.Context, h *Host) ([]Finding, error) {
-	found, err := services(ctx, h)
-	for _, d := range UnitWarnings(ctx, h.cfg) {
-		found = append(found, Finding{What: d.Text, Why: "a switchover or a reboot may not be clean", Remedy: d.Hint})
-	}
-	return found, err
-}

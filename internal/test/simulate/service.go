@@ -3,6 +3,7 @@ package simulate
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/vipd/vipd/agent"
@@ -98,7 +99,8 @@ func (w *world) inspectService(h *host) {
 		return
 	}
 	state := d.agent.State()
-	if !state.Policy.HolderChecks || state.Service.ID != s.checkID {
+	checked := slices.ContainsFunc(d.settings.Load().Checks, func(c health.Check) bool { return c.Holder })
+	if !checked || !state.Policy.HolderChecks || state.Service.ID != s.checkID {
 		s.checkID, s.checkedSince = state.Service.ID, time.Now()
 	}
 	holding := state.Holding(time.Now())

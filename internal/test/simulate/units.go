@@ -189,7 +189,7 @@ var unitFaults = map[string]func(*nemesis){
 	"systemd re-executed": onUnit("loses its systemd", false, func(n *nemesis, h *host, _ string) {
 		h.units.systemd.Reexec(n.rng.upTo(time.Second / 2))
 	}),
-	"unit does not start": onUnit("does not start", true, func(n *nemesis, h *host, unit string) {
+	"unit does not start": onUnit("does not start", true, func(_ *nemesis, h *host, unit string) {
 		h.units.broken = true
 		h.units.systemd.Break(unit, true)
 		h.units.systemd.Crash(unit, true)
