@@ -107,7 +107,7 @@ func (o *options) setUp(c *cobra.Command, r setup.Request, e entry) error {
 		return err
 	}
 	defer lock.Close()
-	if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil { //nolint:gosec // a descriptor is small
+	if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
 		return diag.SetupBusy().Err()
 	}
 	unit := config.Unit(defaults.Name)

@@ -10,7 +10,7 @@ import (
 const (
 	CodeSetupBadFlag            Code = "setup_bad_flag"
 	CodeSetupUnsupported        Code = "setup_unsupported"
-	CodeSetupVIPAssigned        Code = "setup_vip_assigned"
+	CodeSetupVIPNotFloating     Code = "setup_vip_not_floating"
 	CodeSetupVIPInUse           Code = "setup_vip_in_use"
 	CodeSetupBusy               Code = "setup_busy"
 	CodeSetupVIPOffLink         Code = "setup_vip_off_link"
@@ -43,9 +43,9 @@ func SetupUnsupported(lacking, hint string) Diagnostic {
 	return setupProblem(CodeSetupUnsupported, lacking, "--vip sets this host up, which needs "+lacking, hint)
 }
 
-// SetupVIPAssigned says that the VIP is a host's own address.
-func SetupVIPAssigned(vip netip.Addr, owner string) Diagnostic {
-	return setupProblem(CodeSetupVIPAssigned, vip.String(), fmt.Sprintf("the VIP %s is an address of %s", vip, owner),
+// SetupVIPNotFloating says that the VIP is a host's own address.
+func SetupVIPNotFloating(vip netip.Addr, owner string) Diagnostic {
+	return setupProblem(CodeSetupVIPNotFloating, vip.String(), fmt.Sprintf("the VIP %s is an address of %s", vip, owner),
 		"choose an address that no host has; if another program such as keepalived has bound it, stop that first")
 }
 

@@ -66,10 +66,10 @@ func placeVIP(text string, r Request, peer netip.Addr, n route.Network) (v vip, 
 	}
 	ip := v.prefix.Addr()
 	if link, own := interfaceWith(ip, n); own {
-		return v, invalid(diag.SetupVIPAssigned(ip, "this host, on "+link))
+		return v, invalid(diag.SetupVIPNotFloating(ip, "this host, on "+link))
 	}
 	if ip == peer {
-		return v, invalid(diag.SetupVIPAssigned(ip, "the peer"))
+		return v, invalid(diag.SetupVIPNotFloating(ip, "the peer"))
 	}
 	if v.link = r.Interface; r.LoadBalancer {
 		v.link = "lo"
