@@ -26,6 +26,7 @@ import (
 // lines around them is done, also each vipd.
 var elsewhere = map[string]string{
 	"apt":              "`make acceptance` installs the package; here the hosts have its files",
+	"firewall-cmd":     "`make acceptance` has hosts with firewalld",
 	"dnf":              "the hosts are Debian; `make reproduce` looks into the package for rpm",
 	"bpftool":          "looks at what the tests of vip look at",
 	"make":             "takes minutes; it only looks whether there is such a target",

@@ -11,7 +11,9 @@ import (
 const seedScript = `set -e
 cp vipd_*.deb /srv/vipd.deb
 apt install cloud-init
-echo 'network: {config: disabled}' >/etc/cloud/cloud.cfg.d/lab.cfg
+# Debian orders cloud-init before sysinit.target and firewalld after it, which makes a cycle.
+sed /^Before=sysinit.target/d /lib/systemd/system/cloud-init.service >/etc/systemd/system/cloud-init.service
+echo '{network: {config: disabled}, datasource_list: [NoCloud]}' >/etc/cloud/cloud.cfg.d/lab.cfg
 mkdir -p /var/lib/cloud/seed/nocloud
 cd /var/lib/cloud/seed/nocloud
 echo "{instance-id: $(hostname), local-hostname: $(hostname)}" >meta-data

@@ -1,8 +1,9 @@
 // Command acceptance does on booted Debian hosts what the documents tell an operator to do. Three
-// hosts with systemd, a client and the machine of an administrator are on one switch. The package is
-// installed by apt, with Apache from Debian. The commands come from docs/tutorial.md, and must print
-// what stands there. Then the hosts are rebooted, stopped, frozen, upgraded, purged and set up anew
-// with Ansible.
+// hosts with systemd, firewalld and NetworkManager, a client and the machine of an administrator are
+// on one switch. The package is installed by apt, with nginx and Apache from Debian. The commands come
+// from docs/tutorial.md, and must print what it shows. Then the service is restarted, reinstalled and
+// killed, and the hosts are rebooted, stopped, frozen, upgraded, purged and set up again with
+// cloud-init and Ansible. The flag -steps selects steps by title.
 //
 // After each step one host must answer for the floating address, and the page of the client must
 // come from that host. Two hosts must never answer at once, as measured by a probe of each host

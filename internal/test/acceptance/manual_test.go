@@ -11,19 +11,19 @@ func TestTheDocumentsHaveWhatTheStepsType(t *testing.T) {
 		typed         string // the first command with a prompt; "" in a block without prompts
 	}{
 		{"docs/tutorial.md", "1. Install", 2, ""},
-		{"docs/tutorial.md", "2. Configure", 1, ""},
-		{"docs/tutorial.md", "3. Check the file", 1, "vipd check"},
-		{"docs/tutorial.md", "3. Check the file", 2, ""},
-		{"docs/tutorial.md", "4. Form the cluster", 1, "vipd init"},
+		{"docs/tutorial.md", "2. Install the web server", 1, ""},
+		{"docs/tutorial.md", "3. Open the ports", 1, ""},
+		{"docs/tutorial.md", "4. Form the cluster", 1, "vipd init --vip 10.11.12.20 --service apache2"},
+		{"docs/tutorial.md", "4. Form the cluster", 2, "grep -v '^#' /etc/vipd/vipd.yaml"},
 		{"docs/tutorial.md", "5. See it work", 1, "curl http://10.11.12.20/"},
 		{"docs/tutorial.md", "5. See it work", 2, "vipd status | head -7"},
 		{"docs/tutorial.md", "7. Switch over", 1, "vipd transfer vm1"},
 		{"docs/tutorial.md", "7. Switch over", 2, "vipd pause vm2"},
 		{"docs/tutorial.md", "8. Reload the configuration", 1, "vipd reload"},
 		{"docs/tutorial.md", "9. Monitor", 1, "curl --silent http://10.11.12.4:7610/metrics | grep '^vipd_holder{'"},
-		{"README.md", "Form a cluster", 1, ""},
-		{"README.md", "Form a cluster", 2, ""},
-		{"README.md", "Form a cluster", 3, "vipd init"},
+		{"README.md", "Form a cluster", 1, "vipd init --vip 10.11.12.20 --service apache2"},
+		{"README.md", "Form a cluster", 2, "vipd leader"},
+		{"README.md", "Use a notify script", 1, ""},
 	}
 	for _, test := range tests {
 		m, err := openManual("../../../" + test.file)

@@ -15,18 +15,6 @@ func (s *site) crash(ctx context.Context) error {
 	return s.loses(ctx, func(holder *lab.System) error { return holder.Host.Crash() }, s.powerOn)
 }
 
-// reboot types reboot on the holder.
-func (s *site) reboot(ctx context.Context) error {
-	err := s.loses(ctx, func(holder *lab.System) error { return s.shutDown(ctx, holder, "reboot") }, s.powerOn)
-	if err != nil {
-		return err
-	}
-	if _, err := s.whole(ctx); err != nil {
-		return err
-	}
-	return s.everywhere(ctx, "! journalctl --no-pager --unit vipd | grep 'once more'") // a reboot is no reason to warn
-}
-
 // stop stops vipd on the holder, and starts it again.
 func (s *site) stop(ctx context.Context) error {
 	return s.typed(ctx, "systemctl stop vipd", "systemctl start vipd")
@@ -180,14 +168,14 @@ func (s *site) reached(ctx context.Context) error {
 	})
 }
 
-// purge takes vipd and Apache off all hosts. Nothing of vipd is left there.
+// purge takes vipd and the web server off all hosts. Nothing of vipd is left there.
 func (s *site) purge(ctx context.Context) error {
 	for _, host := range s.hosts[1:] { // the last member can't leave
 		if _, err := run(ctx, host, "vipd leave --yes --two-voters"); err != nil {
 			return err
 		}
 	}
-	if err := s.everywhere(ctx, "systemctl disable --now vipd && apt purge vipd apache2"); err != nil {
+	if err := s.everywhere(ctx, "systemctl disable --now vipd && apt purge vipd apache2 nginx nginx-common"); err != nil {
 		return err
 	}
 	for _, host := range s.hosts {

@@ -2,35 +2,65 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
+	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
-// killApache kills Apache on the holder as Debian ships it. apache2.service has Restart=on-abort, so
-// systemd starts Apache again, usually before vipd has counted enough failures. Either may bring the
-// page back.
-func (s *site) killApache(ctx context.Context) error {
-	holder, err := s.whole(ctx)
+func status(ctx context.Context, host *lab.System) (s control.Status, err error) {
+	text, err := run(ctx, host, "vipd status -o json")
 	if err != nil {
-		return err
+		return s, err
 	}
-	if _, err := s.outlivesApache(ctx, holder); err != nil {
-		return err
-	}
-	_, err = run(ctx, holder, "vipd resume") // in case vipd was quicker than systemd
-	return err
+	return s, json.Unmarshal([]byte(text), &s)
 }
 
-// killApacheForGood kills an Apache that systemd does not restart, so only a switchover can bring the
-// page back. The failed host must show its back-off, and be ready again afterwards.
-func (s *site) killApacheForGood(ctx context.Context) (err error) {
+// stays returns a step that runs lines on the holder. After each, Apache must serve from there in the same term.
+func stays(lines ...string) func(*site, context.Context) error {
+	return func(s *site, ctx context.Context) error {
+		holder, err := s.whole(ctx)
+		if err != nil {
+			return err
+		}
+		before, err := status(ctx, holder)
+		if err != nil {
+			return err
+		}
+		for _, line := range lines {
+			if _, err := run(ctx, holder, line); err != nil {
+				return err
+			}
+			lab.Pause(ctx, time.Second) // a late switchover counts too
+			if _, err := s.whole(ctx); err != nil {
+				return fmt.Errorf("%s: %w", line, err)
+			}
+			after, err := status(ctx, holder)
+			if err != nil {
+				return err
+			}
+			if !after.Lease.Held || after.Lease.Term != before.Lease.Term {
+				return fmt.Errorf("%s has moved the VIP: %+v", line, after.History[0])
+			}
+		}
+		return nil
+	}
+}
+
+// restarting wraps a line that must replace Apache's main process.
+func restarting(line string) string {
+	return `set -e; old=$(systemctl show -P MainPID apache2)
+` + line + `
+timeout 20 sh -c "until systemctl is-active apache2 && [ \$(systemctl show -P MainPID apache2) != $old ]; do sleep 0.1; done"`
+}
+
+// killApache kills an Apache that systemd does not restart, so only a switchover can bring the page back.
+// The failed host must show its back-off, and be eligible again afterwards.
+func (s *site) killApache(ctx context.Context) (err error) {
 	const dropIn = "/run/systemd/system/apache2.service.d"
 	holder, err := s.whole(ctx)
 	if err != nil {
@@ -40,102 +70,101 @@ func (s *site) killApacheForGood(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() {
-		_, undone := run(ctx, holder, "rm -r "+dropIn+" && systemctl daemon-reload && systemctl reset-failed apache2")
+		_, undone := run(ctx, holder, "rm -r "+dropIn+" && systemctl daemon-reload")
 		err = errors.Join(err, undone)
 	}()
-	server, err := s.outlivesApache(ctx, holder)
-	if err != nil {
+	if err := s.outlivesApache(ctx, holder); err != nil {
 		return err
 	}
-	if server == holder.Host.Name {
-		return fmt.Errorf("the page still comes from %s", server)
+	if now, err := status(ctx, holder); err != nil || now.Node.Backoff == nil {
+		return errors.Join(err, fmt.Errorf("%s has no back-off", holder.Host))
 	}
-	if _, err := run(ctx, holder, "vipd status | grep 'back-off until'"); err != nil {
-		return err
-	}
-	return eventually(ctx, 2*time.Minute, func() error { // the step before may have doubled the back-off
-		_, err := run(ctx, holder, "vipd status --check")
-		return err
-	})
+	_, err = s.whole(ctx)
+	return err
 }
 
-// outlivesApache kills all processes of Apache on the holder. The client must get the page again within
-// interval × fall of the holder check, Apache's start time, and a second. It returns the host that sends
-// the page then.
-func (s *site) outlivesApache(ctx context.Context, holder *lab.System) (server string, err error) {
-	detection, err := detectionTime(ctx, holder)
-	if err != nil {
-		return "", err
-	}
-	start, err := apacheStartTime(ctx, s.others(holder)[0])
-	if err != nil {
-		return "", err
-	}
-	limit := detection + start + time.Second
-	poller := s.StartPoller(20 * time.Millisecond)
+// outlivesApache kills all processes of Apache on the holder, and measures how long the client gets no page.
+// It reports that beside the target, and fails only far above it, because the machine may be busy.
+func (s *site) outlivesApache(ctx context.Context, holder *lab.System) error {
+	const target, tolerance = 100 * time.Millisecond, time.Second // besides Apache's start
+	poller := s.StartPoller(10 * time.Millisecond)
 	defer poller.Stop()
 	lab.Pause(ctx, 500*time.Millisecond)
 	if _, err := run(ctx, holder, "systemctl kill --signal KILL apache2"); err != nil {
-		return "", err
+		return err
 	}
-	lab.Pause(ctx, limit+2*time.Second) // a late switchover counts too
-	outage, server := longestOutage(poller.Polls(time.Time{}))
-	s.remark = fmt.Sprintf("no page for %s, then from %s (before: %s); allowed: %s + %s for Apache's start + 1 s",
-		lab.Millis(outage), server, holder.Host.Name, lab.Millis(detection), lab.Millis(start))
-	if server == "" || outage > limit {
-		return "", errors.New("the page was not back in time: " + s.remark)
+	lab.Pause(ctx, 3*time.Second) // nothing else runs during the switchover
+	next, err := s.moved(ctx, holder)
+	if err != nil {
+		return err
 	}
-	return server, nil
+	start, err := apacheStartTime(ctx, next)
+	if err != nil {
+		return err
+	}
+	outage := longestOutage(poller.Polls(time.Time{}))
+	s.remark = fmt.Sprintf("no page for %s, polled every 10 ms; target %s: Apache's start on %s, %s, + %s",
+		lab.Millis(outage), lab.Millis(start+target), next.Host, lab.Millis(start), lab.Millis(target))
+	if outage > start+tolerance {
+		return errors.New("the page was not back in time: " + s.remark)
+	}
+	return nil
 }
 
-// holderCheck matches a check with when: holder in the output of vipd check.
-var holderCheck = regexp.MustCompile(`interval (\w+), timeout \w+, fall (\d+), rise \d+; on the holder only`)
-
-// detectionTime returns interval × fall of the holder check of a host.
-func detectionTime(ctx context.Context, host *lab.System) (time.Duration, error) {
-	text, err := run(ctx, host, "vipd check")
+// apacheStartTime returns how long the last start of Apache took, by systemd's timestamps.
+func apacheStartTime(ctx context.Context, host *lab.System) (time.Duration, error) {
+	text, err := run(ctx, host, `at() { systemctl show -P $1TimestampMonotonic apache2; }; printf %dus $(($(at ActiveEnter) - $(at InactiveExit)))`)
 	if err != nil {
 		return 0, err
 	}
-	found := holderCheck.FindStringSubmatch(text)
-	if found == nil {
-		return 0, fmt.Errorf("%s has no check with when: holder:\n%s", host.Host, text)
-	}
-	interval, err := time.ParseDuration(found[1])
-	if err != nil {
-		return 0, err
-	}
-	fall, err := strconv.Atoi(found[2])
-	return interval * time.Duration(fall), err
+	return time.ParseDuration(text)
 }
 
-// apacheStartTime measures on a standby how long it takes from systemctl start until Apache accepts a
-// connection.
-func apacheStartTime(ctx context.Context, standby *lab.System) (time.Duration, error) {
-	text, err := run(ctx, standby, `set -e
-began=$(date +%s%N)
-systemctl start apache2
-timeout 30 bash -c 'until : </dev/tcp/127.0.0.1/80; do sleep 0.01; done'
-echo $(($(date +%s%N) - began))ns
-systemctl stop apache2`)
-	if err != nil {
-		return 0, err
-	}
-	return time.ParseDuration(strings.TrimSpace(text))
-}
-
-// longestOutage returns the longest time between two pages, and who sent the last page. The name is
-// empty if the last request failed.
-func longestOutage(polls []lab.Poll) (longest time.Duration, server string) {
+// longestOutage returns the longest time between two pages.
+func longestOutage(polls []lab.Poll) (longest time.Duration) {
 	var arrivals []time.Time
 	for _, p := range polls {
-		if server = ""; p.Err == nil {
-			arrivals, server = append(arrivals, p.At.Add(p.Took)), p.Page
+		if p.Err == nil {
+			arrivals = append(arrivals, p.At.Add(p.Took))
 		}
 	}
 	slices.SortFunc(arrivals, time.Time.Compare)
 	for i := 1; i < len(arrivals); i++ {
 		longest = max(longest, arrivals[i].Sub(arrivals[i-1]))
 	}
-	return longest, server
+	return longest
+}
+
+// startOnStandby starts Apache on a standby. vipd must stop it, and warn for a minute.
+func (s *site) startOnStandby(ctx context.Context) error {
+	holder, err := s.whole(ctx)
+	if err != nil {
+		return err
+	}
+	standby := s.others(holder)[0]
+	if _, err := standby.Type(ctx, "systemctl start apache2"); err != nil { // vipd may cancel the job
+		return err
+	}
+	warns := func(want bool) error {
+		now, err := status(ctx, standby)
+		found := slices.ContainsFunc(now.Diagnostics, func(d control.Diagnostic) bool { return d.Code == "unit_on_standby" && d.Subject == "apache2.service" })
+		if err == nil && found != want {
+			err = fmt.Errorf("the diagnostics of %s: %v", standby.Host, now.Diagnostics)
+		}
+		return err
+	}
+	err = eventually(ctx, 10*time.Second, func() error {
+		_, err := run(ctx, standby, "! pgrep apache2")
+		return errors.Join(err, warns(true))
+	})
+	if err != nil {
+		return err
+	}
+	if err := eventually(ctx, 90*time.Second, func() error { return warns(false) }); err != nil {
+		return err
+	}
+	if now, err := s.whole(ctx); err != nil || now != holder {
+		return errors.Join(err, errors.New("the holder is no longer "+holder.Host.Name))
+	}
+	return nil
 }

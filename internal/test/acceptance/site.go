@@ -23,7 +23,7 @@ type site struct {
 	admin    *lab.System
 	prober   *lab.Prober
 	tutorial manual
-	readme   manual // with the floating address of the tutorial
+	readme   manual
 	remark   string // what the present step has measured, for the report
 
 	otherAnsible string // a directory of this machine with bin/ansible-playbook; "" for Debian's
@@ -41,7 +41,6 @@ func openSite(root string, files map[string]string) (s *site, err error) {
 	if s.readme, err = openManual("README.md"); err != nil {
 		return nil, err
 	}
-	s.readme.text = strings.ReplaceAll(s.readme.text, "42.159.241.126", floating.String())
 	if s.Lab, err = lab.New(lab.Config{Floating: floating}); err != nil {
 		return nil, err
 	}
@@ -106,11 +105,6 @@ func (s *site) up(ctx context.Context) error {
 		}
 	}
 	return s.everywhere(ctx, "firewall-cmd --state && nmcli --terse device | grep '^eth0:ethernet:connected:eth0$'")
-}
-
-// openFirewall opens the ports of vipd and of the web server.
-func (s *site) openFirewall(ctx context.Context) error {
-	return s.everywhere(ctx, "firewall-cmd --permanent --add-port=7600/tcp --add-port=7610/tcp --add-port=80/tcp && firewall-cmd --reload")
 }
 
 // eventually calls f until f succeeds, or until the limit has passed.
@@ -221,7 +215,7 @@ func (s *site) switchOn(ctx context.Context) {
 // journals writes what the hosts have logged, for a person who looks for the cause of a failure.
 func (s *site) journals(w io.Writer) {
 	for _, host := range s.hosts {
-		r, err := host.Type(context.Background(), "systemctl --failed --no-legend; journalctl --no-pager --lines 60 -u 'vipd*' -u apache2")
+		r, err := host.Type(context.Background(), "systemctl --failed --no-legend; journalctl --no-pager --lines 60 -u 'vipd*' -u apache2 -u nginx")
 		fmt.Fprintf(w, "\n== %s: %v\n%s%s\n", host.Host, err, r.Stdout, host.Log())
 	}
 }

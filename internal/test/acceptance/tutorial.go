@@ -10,35 +10,14 @@ import (
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
-// install types on each host what the tutorial says.
+// install runs on each host what the tutorial says, and opens the port for monitoring too.
 func (s *site) install(ctx context.Context) error {
-	return errors.Join(s.openFirewall(ctx), s.onEach(ctx, s.tutorial, "1. Install", 2))
-}
-
-// configure writes the file from the tutorial, and starts vipd.
-func (s *site) configure(ctx context.Context) error {
-	if err := s.write(ctx, s.tutorial, "2. Configure"); err != nil {
-		return err
-	}
-	if err := s.follow(ctx, s.tutorial, "3. Check the file", 1); err != nil {
-		return err
-	}
-	return s.onEach(ctx, s.tutorial, "3. Check the file", 2)
-}
-
-// write writes the configuration that is the first block of the section.
-func (s *site) write(ctx context.Context, m manual, heading string) error {
-	text, err := m.block(heading, 1)
-	if err != nil {
-		return err
-	}
-	for _, host := range s.hosts {
-		own := strings.NewReplacer("name: vm1", "name: "+host.Host.Name, "address: 10.11.12.4", "address: "+host.Host.Address.String())
-		if _, err := run(ctx, host, "cat >/etc/vipd/vipd.yaml <<'END'\n"+own.Replace(text)+"END\n"); err != nil {
-			return err
-		}
-	}
-	return nil
+	return errors.Join(
+		s.onEach(ctx, s.tutorial, "1. Install", 2),
+		s.onEach(ctx, s.tutorial, "2. Install the web server", 1),
+		s.everywhere(ctx, "firewall-cmd --permanent --add-port=7610/tcp"),
+		s.onEach(ctx, s.tutorial, "3. Open the ports", 1),
+	)
 }
 
 // onEach types the commands of a block on each host.
@@ -52,17 +31,29 @@ func (s *site) onEach(ctx context.Context, m manual, heading string, number int)
 
 // again installs vipd after a purge, and forms a cluster as README says.
 func (s *site) again(ctx context.Context) error {
-	const heading = "Form a cluster"
-	if err := s.everywhere(ctx, "apt install ./vipd_*.deb"); err != nil {
+	if err := s.everywhere(ctx, "apt install apache2 ./vipd_*.deb"); err != nil {
 		return err
 	}
-	if err := s.write(ctx, s.readme, heading); err != nil {
+	if err := s.follow(ctx, s.readme, "Form a cluster", 1); err != nil {
 		return err
 	}
-	if err := s.onEach(ctx, s.readme, heading, 2); err != nil {
+	return s.inTurn(ctx, func() error { return s.follow(ctx, s.readme, "Form a cluster", 2) })
+}
+
+// notify replaces the key services by README's notify script, which must stop Apache on the old holder
+// and start it on the new one.
+func (s *site) notify(ctx context.Context) error {
+	text, err := s.readme.block("Use a notify script", 1)
+	if err != nil {
 		return err
 	}
-	return s.follow(ctx, s.readme, heading, 3)
+	if err := s.reconfigure(ctx, "set -e\nsed -i /^services:/d /etc/vipd/vipd.yaml\ncat >>/etc/vipd/vipd.yaml <<'END'\n"+text+"END\n"); err != nil {
+		return err
+	}
+	if err := s.typed(ctx, "vipd transfer", "! systemctl is-active apache2"); err != nil {
+		return err
+	}
+	return s.inTurn(ctx, func() error { return s.reboot(ctx) }, func() error { return s.doctor(ctx) })
 }
 
 // form founds the cluster, and looks at it.
@@ -71,6 +62,7 @@ func (s *site) form(ctx context.Context) error {
 		return err
 	}
 	return s.inTurn(ctx,
+		func() error { return s.follow(ctx, s.tutorial, "4. Form the cluster", 2) },
 		func() error { return s.follow(ctx, s.tutorial, "5. See it work", 1) },
 		func() error { return s.follow(ctx, s.tutorial, "5. See it work", 2) },
 		func() error { return s.doctor(ctx) },

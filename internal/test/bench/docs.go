@@ -28,13 +28,13 @@ func readmes() []readme {
 			"README.md",
 			[]string{"event", "vipd, `detect: 500ms`", "keepalived, defaults", "keepalived, equal detection time"},
 			[3]string{crashed, stopped, partitioned},
-			"%s ms (%d runs)", ", split brain in %d", "Commit %s.",
+			"%s ms (%d runs)", ", split brain in %[1]d of %[2]d runs", "Commit %s.",
 		},
 		{
 			"README.zh-CN.md",
 			[]string{"事件", "vipd，`detect: 500ms`", "keepalived，默认配置", "keepalived，相同检测时间"},
 			[3]string{"持有者崩溃", "守护进程正常停止", "持有者与其他主机发生网络分区"},
-			"%s ms（%d 次）", "，%d 次脑裂", "对应提交 %s。",
+			"%s ms（%d 次）", "，%[2]d 次中有 %[1]d 次脑裂", "对应提交 %s。",
 		},
 	}
 }
@@ -47,7 +47,7 @@ func (m readme) headline(r *results) block {
 			s := r.of(name, event, outage)
 			text := fmt.Sprintf(m.cell, whole(s.median()), len(s))
 			if n := r.of(name, event, overlap).positive(); n > 0 {
-				text += fmt.Sprintf(m.splitBrain, n)
+				text += fmt.Sprintf(m.splitBrain, n, len(s))
 			}
 			cells = append(cells, text)
 		}
