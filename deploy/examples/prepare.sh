@@ -7,7 +7,7 @@
 # disk or bind the VIP, because the holder still has all three. The switchover may be aborted, so do
 # nothing that would have to be undone.
 #
-# It runs in vipd.service's sandbox: it can read files that root owns or that are world-readable,
+# With sandbox_scripts or without root, it can read only its user's files and world-readable ones,
 # and must start services through systemd.
 #
 # The arguments are those of a notify script, with the state PREPARE.
