@@ -196,14 +196,12 @@ func (d setupDaemon) Cluster(ctx context.Context) (string, error) {
 	return id.Cluster, errors.Join(err, store.Close())
 }
 
-// Check does what vipd check does, and the checks of the entry.
+// Check does what vipd check does, and the checks of the entry. It omits [config.Config.CheckHost]: the
+// file names no scripts, and systemd gives the directories to the unit's user, who need not be root.
 func (d setupDaemon) Check(ctx context.Context, text string) error {
 	cfg, err := loadAs(d.defaults.File, text)
 	if err != nil {
 		return err
-	}
-	if err := cfg.CheckHost(); err != nil {
-		return withoutPlace(err)
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", cfg.Node.Address.String())
 	if err == nil {
@@ -219,17 +217,13 @@ func (d setupDaemon) Check(ctx context.Context, text string) error {
 
 func (d setupDaemon) Enter(ctx context.Context) error { return d.enter(ctx, d.client) }
 
-// Leave has nothing to do after a bootstrap: no other host knows of that cluster.
 func (d setupDaemon) Leave(ctx context.Context) error {
-	if !d.peer.IsValid() {
-		return nil
-	}
 	s, err := d.client.Status(ctx)
 	if err != nil || s.Cluster.ID == "" {
 		return err
 	}
 	if len(s.Cluster.Members) < 2 { // this host knows nobody to tell that it leaves
-		return errors.New("the cluster has accepted the token, and may list this host as a member")
+		return errors.New("cluster " + s.Cluster.ID + " may list this host as a member already")
 	}
 	return d.client.Leave(ctx, control.Leaving{TwoVoters: true})
 }

@@ -20,8 +20,10 @@ mkdir -p /etc/systemd/system/vipd.service.d
 `
 	removeFence = `set -e
 sed -i /fence.sh/d /etc/vipd/vipd.yaml
-rm -rf /var/local/fenced /etc/vipd/fence.sh /etc/systemd/system/vipd.service.d /etc/polkit-1/rules.d/50-vipd.rules
+rm -r /etc/systemd/system/vipd.service.d
 `
+	// The daemons need these until they have been restarted.
+	removeFenceFiles = "rm -f /var/local/fenced /etc/vipd/fence.sh /etc/polkit-1/rules.d/50-vipd.rules"
 )
 
 // Changes to the unit of vipd.
@@ -45,7 +47,7 @@ func rebootsUnfenced(change string) func(*site, context.Context) error {
 			err = s.crashFenced(ctx)
 		}
 		s.switchOn(ctx)
-		return errors.Join(err, s.up(ctx), s.reconfigure(ctx, removeFence))
+		return errors.Join(err, s.up(ctx), s.reconfigure(ctx, removeFence), s.everywhere(ctx, removeFenceFiles))
 	}
 }
 

@@ -87,6 +87,7 @@ var steps = []step{
 	{"boot", (*site).up},
 	{"one command: refusals change nothing", (*site).refusals},
 	{"one command per host, for nginx", (*site).oneCommand},
+	{"one command for a second instance", (*site).database},
 	{"purge nginx and vipd", (*site).purge},
 	{"install with apt", (*site).install},
 	{"form the cluster", (*site).form},

@@ -41,6 +41,26 @@ func refused(ctx context.Context, host *lab.System, line, want string) error {
 	return err
 }
 
+// action is a line for a host. If refusal is not "", the line must be [refused] with it.
+type action struct {
+	host          *lab.System
+	line, refusal string
+}
+
+func perform(ctx context.Context, actions []action) (err error) {
+	for _, a := range actions {
+		if a.refusal != "" {
+			err = refused(ctx, a.host, a.line, a.refusal)
+		} else {
+			_, err = run(ctx, a.host, a.line)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // refusals installs nginx, which Debian enables and starts, and runs setups that must be refused.
 func (s *site) refusals(ctx context.Context) error {
 	if err := s.everywhere(ctx, "apt install nginx ./vipd_*.deb && hostname >/var/www/html/index.html && systemctl is-active nginx"); err != nil {
@@ -57,6 +77,7 @@ func (s *site) refusals(ctx context.Context) error {
 		refused(ctx, vm1, "vipd init --vip 10.11.12.5 --service nginx", "is in use"),
 		refused(ctx, vm1, "vipd init --vip 10.11.12.4 --service nginx", "is an address of this host"),
 		refused(ctx, vm1, "vipd init --vip 10.11.13.20 --service nginx", "--load-balancer"),
+		refused(ctx, vm1, initNginx+" --interface eth9 --address 10.11.12.4", "eth9"),
 		refused(ctx, vm1, "runuser -u nobody -- "+initNginx, "needs root"),
 		refused(ctx, vm1, "unshare --mount sh -c 'mount -t tmpfs none /run/systemd && "+initNginx+"'", "needs systemd"),
 		refused(ctx, vm1, interrupted, "interrupted\nnothing was changed"),
@@ -67,27 +88,33 @@ func (s *site) refusals(ctx context.Context) error {
 
 var (
 	joinLine     = regexp.MustCompile(`vipd join .*`)
-	firewallLine = regexp.MustCompile("`(firewall-cmd .*)`")
+	firewallLine = regexp.MustCompile("`((firewall-cmd|ufw) .*)`")
 )
+
+// bootstrap runs vipd init behind a closed firewall, and returns the two commands that it prints.
+func bootstrap(ctx context.Context, host *lab.System, line string) (join, open string, err error) {
+	printed, err := run(ctx, host, line+" 2>&1")
+	join, advice := joinLine.FindString(printed), firewallLine.FindStringSubmatch(printed)
+	if err != nil || join == "" || advice == nil {
+		return "", "", errors.Join(err, fmt.Errorf("%s prints no join or firewall command:\n%s", line, printed))
+	}
+	return join, advice[1], nil
+}
 
 // oneCommand forms a cluster for nginx after [site.refusals], and opens the firewall only as vipd advises.
 func (s *site) oneCommand(ctx context.Context) error {
 	vm1, vm2, vm3 := s.hosts[0], s.hosts[1], s.hosts[2]
-	printed, err := run(ctx, vm1, initNginx+" 2>&1")
-	join, advice := joinLine.FindString(printed), firewallLine.FindStringSubmatch(printed)
-	if err != nil || join == "" || advice == nil {
-		return errors.Join(err, fmt.Errorf("%s prints no join or firewall command:\n%s", initNginx, printed))
+	join, open, err := bootstrap(ctx, vm1, initNginx)
+	if err != nil {
+		return err
 	}
 	const revoke = `vipd token revoke $(vipd token create 2>line) >/dev/null && grep -o 'vipd join .*' line`
 	revoked, err := run(ctx, vm1, revoke)
 	if err != nil {
 		return err
 	}
-	open := advice[1] + " && firewall-cmd --add-port=80/tcp"
-	for _, step := range []struct {
-		host          *lab.System
-		line, refusal string
-	}{
+	open += " && firewall-cmd --add-port=80/tcp"
+	err = perform(ctx, []action{
 		{vm2, join, "cannot reach 10.11.12.4:7600"},
 		{vm1, open, ""},
 		{vm2, join, "firewalld is active"},
@@ -101,18 +128,44 @@ func (s *site) oneCommand(ctx context.Context) error {
 		{vm3, "mv /etc/vipd/vipd.yaml edited.yaml && systemctl unmask masked && " + join, ""},
 		{vm1, "old=$(systemctl show -P MainPID nginx vipd) && " + initNginx + ` -o json | grep '"already": true' && [ "$old" = "$(systemctl show -P MainPID nginx vipd)" ]`, ""},
 		{vm1, "vipd init --vip 10.11.12.21", "already in cluster"},
-	} {
-		if step.refusal != "" {
-			err = refused(ctx, step.host, step.line, step.refusal)
-		} else {
-			_, err = run(ctx, step.host, step.line)
-		}
-		if err != nil {
-			return err
-		}
+	})
+	if err != nil {
+		return err
 	}
 	if _, err := s.whole(ctx); err != nil {
 		return err
 	}
 	return errors.Join(s.everywhere(ctx, "systemctl is-enabled vipd && ! systemctl is-enabled nginx"), s.doctor(ctx))
+}
+
+// database sets up a second instance on two hosts: PostgreSQL, as if behind a load balancer, with ufw on the
+// first. The second host then loses its disk, and must not bootstrap, although no ARP reply betrays the cluster.
+func (s *site) database(ctx context.Context) (err error) {
+	const (
+		initDB   = "vipd init --config /etc/vipd/db.yaml --vip 10.11.12.30 --load-balancer"
+		complete = initDB + " --service postgresql@15-main --address :7601"
+		remove   = "systemctl disable --now vipd@db && rm -r /etc/vipd/db.yaml /var/lib/vipd/db"
+	)
+	first, second := s.hosts[2], s.hosts[1]
+	err = perform(ctx, []action{
+		{second, "apt install postgresql && firewall-cmd --add-port=7601/tcp", ""},
+		{first, "apt install postgresql ufw && systemctl stop firewalld && ufw allow 7600/tcp && ufw allow 80/tcp && ufw --force enable", ""},
+		{first, initDB + " --service postgresql", "--service postgresql@15-main"},
+		{first, initDB, "--address :7601"},
+	})
+	if err != nil {
+		return err
+	}
+	join, open, err := bootstrap(ctx, first, complete)
+	if err != nil {
+		return err
+	}
+	return perform(ctx, []action{
+		{first, open, ""},
+		{first, "timeout 30 sh -c 'until pg_isready; do sleep 0.1; done' && ip address show lo | grep 10.11.12.30", ""},
+		{second, join + " && ! pg_isready && ! systemctl is-enabled postgresql", ""},
+		{second, remove, ""},
+		{second, complete, "has lost its data"},
+		{first, remove + " && ufw disable && apt purge ufw && systemctl start firewalld", ""},
+	})
 }
