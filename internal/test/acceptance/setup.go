@@ -144,7 +144,7 @@ func (s *site) database(ctx context.Context) (err error) {
 	const (
 		initDB   = "vipd init --config /etc/vipd/db.yaml --vip 10.11.12.30 --load-balancer"
 		complete = initDB + " --service postgresql@15-main --address :7601"
-		remove   = "systemctl disable --now vipd@db && rm -r /etc/vipd/db.yaml /var/lib/vipd/db"
+		remove   = "systemctl disable --now vipd@db && systemctl stop vipd-close@db && vipd release --config /etc/vipd/db.yaml && rm -r /etc/vipd/db.yaml /var/lib/vipd/db"
 	)
 	first, second := s.hosts[2], s.hosts[1]
 	err = perform(ctx, []action{
