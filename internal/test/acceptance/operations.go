@@ -193,5 +193,5 @@ find /run -name '*vipd*'
 ip -brief address | grep 10.11.12.20
 ip -brief link | grep vipd
 grep vipd /etc/passwd /etc/group
-systemctl list-units --all --no-legend '*vipd*'
+systemctl list-units --all --no-legend '*vipd*' | grep -vF .slice # systemd keeps the slices of instances
 true`
