@@ -1,4 +1,5 @@
-# vipd's configuration for this host. Edit the lines marked <-, then run:
+# vipd's configuration for this host. `vipd init --vip IP --service UNIT` replaces this file while it
+# is unedited. To write it yourself, edit the lines marked <-, then run:
 #   vipd check
 #   systemctl enable --now vipd
 #   vipd init                     on the first host; it prints the join command for the others
