@@ -21,7 +21,7 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: kernels recipes templates help build install package repository image sbom reproduce demo takeover test race verify simulate steady mutate mutants fuzz bench chaos attack upgrade fixtures acceptance stores evidence model check deps clean
+.PHONY: kernels recipes templates help build install package repository image sbom reproduce demo takeover test race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance stores evidence model check deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
@@ -116,7 +116,7 @@ verify: root deps ## as root: the slow checks, before a release and after a chan
 		-run '^Test(AHundredClustersFitIntoLittleMemory|ARestartIsShort|TwoHostsWithAWitnessOnAServer)$$'
 	$(GO) run ./internal/test/remains $(GO) test -tags integration -parallel 4 -count=1 ./internal/test/lab -run '^TestScenarios$$' -args -all-cells
 	$(GO) run ./internal/test/remains $(GO) test -tags integration -count=1 -timeout 30m -parallel 10 ./keepalived/internal/oracle -args -runs 200
-	for target in model mutants simulate steady race upgrade recipes kernels reproduce acceptance; do $(MAKE) $$target; done
+	for target in model mutants simulate steady race upgrade operations recipes kernels reproduce acceptance; do $(MAKE) $$target; done
 
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
 HOURS ?= $(if $(SEEDS),0,100)
@@ -162,7 +162,11 @@ attack: root deps-demo build ## as root: run network attacks against a three-hos
 # keeps them in ~/.cache/vipd-releases. FROM selects one release, or names another commit.
 FROM ?=
 upgrade: root deps ## as root: rolling upgrade from each release, with switchovers between versions and a downgrade of one host; FROM=…
-	FROM='$(FROM)' $(GO) test -tags integration,upgrade ./internal/test/lab -count=1 -parallel 8 -timeout 20m -run '^TestRollingUpgrade$$' -v
+	FROM='$(FROM)' $(GO) test -tags integration,upgrade ./internal/test/lab -count=1 -parallel 8 -timeout 20m -run '^Test(RollingUpgrade|RandomOperations)$$' -v
+
+operations: MINUTES = 60
+operations: root deps ## as root: random commands, faults, upgrades and downgrades on real daemons; MINUTES=… SEED=…
+	$(GO) test -tags integration,upgrade ./internal/test/lab -count=1 -timeout 0 -run '^TestRandomOperations$$' -v -args -operations-time $(MINUTES)m -operations-seed $(or $(SEED),2)
 
 recipes: root deps-recipes ## as root: docs/recipes.md against HAProxy, Patroni, nftables and BIRD, with the outages that clients see
 	$(GO) run ./internal/test/remains $(GO) test -tags integration,stores ./internal/test/lab -count=1 -timeout 20m -run '^TestRecipe' -v
