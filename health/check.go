@@ -110,8 +110,8 @@ type Result struct {
 // Verdict is the combined health of this host. Known, Healthy and Reason
 // exclude the holder checks.
 type Verdict struct {
-	// Known reports whether every check with weight 0 has run at least once or is
-	// assumed healthy until it has. It is true if there are no such checks.
+	// Known reports whether every check with weight 0 has run at least once, apart
+	// from those that [Monitor.Set] has added since. It is true if there are no such checks.
 	Known bool
 	// Healthy reports whether every check with weight 0 is known and healthy. It
 	// is true if there are no such checks.

@@ -23,6 +23,7 @@ type Monitor struct {
 	start          starter
 	env            func() []string                 // see SetEnvironment; may be nil
 	restarted      func(context.Context) time.Time // see SetRestarts; may be nil
+	holding        func() bool                     // see SetHolding; may be nil
 	changed        chan struct{}                   // signals Run to apply new checks
 	states         []*checkState                   // owned by the Run goroutine; nil before the first checks
 	appliedSession *holderSession                  // the holder session last applied; owned by the Run goroutine
@@ -74,7 +75,9 @@ func NewMonitor(checks []Check, log *zap.Logger) *Monitor {
 // continues undisturbed. A changed check keeps the state of the old check with
 // the same name. A check added while Run is running has no effect at first: it
 // counts as healthy until it has failed Fall times in a row or, with a positive
-// Weight, as unhealthy until it has succeeded.
+// Weight, as unhealthy until it has succeeded. But a new check never makes a
+// host eligible: it counts as unhealthy until its first run if the host is
+// unhealthy, or if the check is exclusive and the host is a standby.
 func (m *Monitor) Set(checks []Check) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -108,6 +111,21 @@ func (m *Monitor) desired() ([]Check, *holderSession) {
 // it before Run.
 func (m *Monitor) SetEnvironment(env func() []string) {
 	m.env = env
+}
+
+// SetHolding names the function that reports whether this host is the holder, see [Monitor.Set]. Call it
+// before Run.
+func (m *Monitor) SetHolding(holding func() bool) { m.holding = holding }
+
+// presumesHealthy reports whether a check that is added to a running Monitor counts as healthy before its first run.
+func (m *Monitor) presumesHealthy(c Check) bool {
+	switch v := m.Verdict(); {
+	case c.Exclusive:
+		return v.Excluded == "" && m.holding != nil && m.holding()
+	case c.Weight == 0:
+		return v.Healthy
+	}
+	return c.Weight < 0
 }
 
 // startProbe starts one run of a check.
@@ -181,7 +199,7 @@ func (m *Monitor) applyChecks(ctx context.Context) (begin []func(chan<- outcome)
 			old = before[i]
 			w.result.Timeouts = old.result.Timeouts
 		}
-		switch continues := old != nil && old.result.Holder == c.Holder && old.session == w.session; {
+		switch continues := old != nil && old.result.Holder == c.Holder && (old.result.Exclusive || !c.Exclusive) && old.session == w.session; {
 		case continues && old.runner.check.equals(c):
 			m.states = append(m.states, old)
 			continue
@@ -193,7 +211,7 @@ func (m *Monitor) applyChecks(ctx context.Context) (begin []func(chan<- outcome)
 			if old != nil && old.drilled {
 				m.drill.Store(nil) // the drill has moved the VIPs, which may come back immediately
 			}
-		case before != nil && c.Weight <= 0:
+		case before != nil && m.presumesHealthy(c):
 			w.state.known, w.state.healthy, w.result.Healthy = true, true, true
 		}
 		w.state.fall, w.state.rise, w.result.Weight = max(c.Fall, 1), max(c.Rise, 1), c.Weight
@@ -311,7 +329,9 @@ func (m *Monitor) publish() {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	known := m.verdict.Known // a check that is added later counts as healthy or unhealthy at once
 	m.verdict = summarize(results)
+	m.verdict.Known = m.verdict.Known || known
 	m.verdict.Service = serviceVerdict(m.appliedSession, m.states)
 }
 

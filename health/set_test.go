@@ -81,3 +81,41 @@ func TestANewCheckChangesNothingUntilItHasRun(t *testing.T) {
 		}
 	})
 }
+
+func TestNewCheckMakesNoHostEligible(t *testing.T) {
+	exclusive := func(name string) Check {
+		c := check(name)
+		c.Exclusive = true
+		return c
+	}
+	for name, c := range map[string]struct {
+		before, after      Check
+		holds, eligibleYet bool
+	}{
+		"renamed on a replica":      {exclusive("fails"), exclusive("new"), false, false},
+		"renamed on a former owner": {exclusive("fails"), exclusive("new"), true, false},
+		"renamed on the holder":     {exclusive("passes"), exclusive("new"), true, true},
+		"added on a standby":        {check("passes"), exclusive("new"), false, false},
+		"made exclusive":            {check("slow"), exclusive("slow"), false, false},
+		"ordinary, failing before":  {check("fails"), check("new"), false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				slow := behaviour{takes: 400 * time.Millisecond}
+				s := newScripts(map[string]behaviour{"passes": {}, "fails": {fails: true}, "new": slow, "slow": slow})
+				m := s.monitor(t, c.before)
+				s.after(500 * time.Millisecond)
+				m.SetHolding(func() bool { return c.holds })
+				m.Set([]Check{c.after})
+				s.after(100 * time.Millisecond)
+				if v := m.Verdict(); !v.Known || (v.Healthy && v.Excluded == "") != c.eligibleYet {
+					t.Errorf("before the first run: %+v", v)
+				}
+				s.after(400 * time.Millisecond)
+				if v := m.Verdict(); !v.Healthy || v.Excluded != "" {
+					t.Errorf("after the first run: %+v", v)
+				}
+			})
+		})
+	}
+}
