@@ -101,6 +101,9 @@ type (
 		Previous cluster.Member
 		Term     uint64
 	}
+	// RecordRelease records that this host cleanly released the VIPs and the
+	// service in Term, while it stays the leader. Result: [ReleaseRecorded].
+	RecordRelease struct{ Term uint64 }
 	// RunPrepare runs the prepare hook, which warms up the service. Result:
 	// [PrepareDone].
 	RunPrepare struct {
@@ -136,6 +139,7 @@ func (Preempt) action()          {}
 func (Claim) action()            {}
 func (RunFence) action()         {}
 func (RecordFenced) action()     {}
+func (RecordRelease) action()    {}
 func (RunPrepare) action()       {}
 func (Reply) action()            {}
 func (Exit) action()             {}

@@ -18,6 +18,7 @@ type Addresses struct {
 	Added     time.Time // when a reload last added a VIP to those already bound
 	BindErr   string    // why the last Bind failed; empty on success
 	UnbindErr string    // why the last Unbind failed; empty on success
+	Expired   bool      // the VIPs that Unbind could not remove have reached the end of their lifetime
 	Obstacle  string    // why Bind would fail, such as a missing interface; empty if no cause is known
 }
 
@@ -25,14 +26,23 @@ type Addresses struct {
 // part. Otherwise any VIPs present are leftovers that could not be removed.
 func (a Addresses) boundUnderLease() bool { return a.Complete || a.BindErr != "" }
 
+// silenced reports whether clients cannot reach the VIPs here once this host has given up its lease. Then a
+// failure to remove them delays neither a switchover nor a shutdown.
+func (s State) silenced() bool {
+	a := s.Addresses
+	return !a.Bound || a.UnbindErr != "" && (s.Gate.Armed || a.Expired)
+}
+
 // noteBound records the result of [Bind]. A failure with a known cause needs no
 // backoff, because the agent sees when the cause goes away. Any other failure
 // starts a backoff, which the next success ends unless the failure has
-// recurred.
+// recurred. Without some of its routes, a host serves only as the last resort, or
+// until it has handed over.
 func (d *decision) noteBound(e Bound) {
 	a := &d.Addresses
 	recovered := a.BindErr != "" && e.Err == "" && d.Backoff.Failures <= 1
-	a.Bound, a.Complete, a.BindErr, a.UnbindErr = true, e.Err == "", e.Err, ""
+	usable := e.Err == "" || e.OfRoutes && (a.Complete || d.isLastResort())
+	a.Bound, a.Complete, a.BindErr, a.UnbindErr = true, usable, e.Err, ""
 	d.noteObstacle(&a.Obstacle, e.Obstacle)
 	switch {
 	case e.Err != "" && e.Obstacle == "":
@@ -45,6 +55,7 @@ func (d *decision) noteBound(e Bound) {
 func (d *decision) noteUnbound(e Unbound) {
 	a := &d.Addresses
 	a.Bound, a.Complete, a.UnbindErr, a.BindErr = e.Err != "", false, e.Err, ""
+	a.Expired = a.Bound && e.Expired
 }
 
 // noteBindable records whether the VIPs can be bound. Once an obstacle clears,
@@ -127,14 +138,17 @@ func (a *Addresses) markAdded(now time.Time) { a.Added = now }
 
 // mayBegin reports whether this host may start binding the VIPs.
 func (d *decision) mayBegin() bool {
-	return d.fitness() == lease.Ready || (d.Search.Alone || d.Lease.Frozen) && !d.Orders.Paused
+	return d.fitness() == lease.Ready || d.isLastResort()
 }
+
+// isLastResort reports whether this host should hold although it is unhealthy, because no other host will.
+func (s State) isLastResort() bool { return (s.Search.Alone || s.Lease.Frozen) && !s.Orders.Paused }
 
 // release removes the VIPs and stops the service. During shutdown it then exits.
 func (d *decision) release() {
 	d.unbind()
 	d.Hook.want(d.roleWithoutLease(), 0)
-	if d.Orders.Stopping && !d.Lease.Leading && !d.Addresses.Bound && (d.Hook.settled() || d.Orders.Urgent) {
+	if d.Orders.Stopping && !d.Lease.Leading && d.silenced() && (d.Hook.settled() || d.Orders.Urgent) {
 		d.finishStop()
 	}
 }

@@ -30,6 +30,7 @@ type Election interface {
 // programs change interfaces. Check, Bindable, Bound and Present may be called
 // concurrently with other methods.
 type Kernel interface {
+	// Bind binds the VIPs. An error with the method AddressesBound() says that only their routes have failed.
 	Bind(validFor time.Duration) error
 	Bindable() error         // why Bind would fail, as far as can be predicted
 	ResetConnections() error // resets connections to the VIPs and blocks new ones until the next Bind
@@ -92,6 +93,7 @@ type Agent struct {
 	requestQueue chan pendingRequest
 	changes      chan configChange
 	state        atomic.Pointer[State]
+	expiry       atomic.Pointer[time.Time] // when the kernel will have removed the VIPs by itself
 	stages       stageTimer
 
 	// Used only by the Run goroutine:
@@ -180,6 +182,7 @@ func (a *Agent) Run(ctx context.Context) {
 	defer a.shutdown(cancel)
 	tick := time.NewTimer(coalesce.Wait(time.Second))
 	defer tick.Stop()
+	a.extendExpiry(a.cfg.validity()) // of what a previous run has left
 	released := a.perform(ctx, Unbind{})
 	a.process(ctx, a.callWithWatchdog(ctx, func() Event { return GateChecked{Err: hint.Text(a.cfg.Kernel.Check())} }))
 	a.process(ctx, released)

@@ -37,9 +37,15 @@ type (
 	// empty if no cause is known.
 	Runnable struct{ Err string }
 	// Bound is the result of [Bind]. Obstacle is the cause of a failure, or an obstacle that remains.
-	Bound struct{ Err, Obstacle string }
+	Bound struct {
+		Err, Obstacle string
+		OfRoutes      bool // the VIPs are bound, and Err is that of their routes or rules
+	}
 	// Unbound is the result of [Unbind].
-	Unbound struct{ Err string }
+	Unbound struct {
+		Err     string
+		Expired bool // the lifetime of the VIPs has ended, so the kernel has removed them despite Err
+	}
 	// HookDone is the result of [RunHook].
 	HookDone struct {
 		Role      Role
@@ -78,6 +84,11 @@ type (
 		Err  string
 		Void bool // the hook was cancelled
 	}
+	// ReleaseRecorded is the result of [RecordRelease].
+	ReleaseRecorded struct {
+		Term uint64
+		Err  string
+	}
 	// PrepareAsked is a request to run the prepare hook, from a holder that is
 	// about to hand over to this host.
 	PrepareAsked struct{ Request int }
@@ -103,27 +114,28 @@ type (
 	Tick struct{}
 )
 
-func (LeaseChanged) event()  {}
-func (HealthChanged) event() {}
-func (PolicyChanged) event() {}
-func (PauseChanged) event()  {}
-func (GateChecked) event()   {}
-func (Bindable) event()      {}
-func (Runnable) event()      {}
-func (Bound) event()         {}
-func (Unbound) event()       {}
-func (HookDone) event()      {}
-func (UnitsStopped) event()  {}
-func (Found) event()         {}
-func (Prepared) event()      {}
-func (Waited) event()        {}
-func (HandedOver) event()    {}
-func (Preempted) event()     {}
-func (Claimed) event()       {}
-func (Fenced) event()        {}
-func (PrepareAsked) event()  {}
-func (PrepareDone) event()   {}
-func (Drifted) event()       {}
-func (TransferAsked) event() {}
-func (StopAsked) event()     {}
-func (Tick) event()          {}
+func (LeaseChanged) event()    {}
+func (HealthChanged) event()   {}
+func (PolicyChanged) event()   {}
+func (PauseChanged) event()    {}
+func (GateChecked) event()     {}
+func (Bindable) event()        {}
+func (Runnable) event()        {}
+func (Bound) event()           {}
+func (Unbound) event()         {}
+func (HookDone) event()        {}
+func (UnitsStopped) event()    {}
+func (Found) event()           {}
+func (Prepared) event()        {}
+func (Waited) event()          {}
+func (HandedOver) event()      {}
+func (Preempted) event()       {}
+func (Claimed) event()         {}
+func (Fenced) event()          {}
+func (ReleaseRecorded) event() {}
+func (PrepareAsked) event()    {}
+func (PrepareDone) event()     {}
+func (Drifted) event()         {}
+func (TransferAsked) event()   {}
+func (StopAsked) event()       {}
+func (Tick) event()            {}

@@ -34,7 +34,7 @@ func (f *Fencing) begin(term uint64) { f.Claimed, f.Unfenced = term, nil }
 // cleared reports whether all previous holders have released or are fenced.
 // Without a fence hook, holding the lease is sufficient.
 func (s State) cleared() bool {
-	return !s.Policy.Fence || s.Fencing.Claimed == s.Lease.Term && len(s.Fencing.Unfenced) == 0
+	return !s.isReleased() && (!s.Policy.Fence || s.Fencing.Claimed == s.Lease.Term && len(s.Fencing.Unfenced) == 0)
 }
 
 // advanceFencing advances fencing: it asks which holders must be fenced, then runs the
@@ -42,8 +42,8 @@ func (s State) cleared() bool {
 func (d *decision) advanceFencing() {
 	f := &d.Fencing
 	switch {
-	case d.Orders.Stopping, !d.mayBegin(), f.Claiming:
-	case f.Claimed != d.Lease.Term:
+	case d.Orders.Stopping, !d.mayBegin(), f.Claiming, d.Release.Running:
+	case f.Claimed != d.Lease.Term, d.isReleased():
 		if f.ClaimErr == "" || d.retry {
 			f.Claiming = true
 			d.do(Claim{d.Lease.Term})
@@ -57,11 +57,12 @@ func (d *decision) advanceFencing() {
 
 func (d *decision) noteClaimed(e Claimed) {
 	f := &d.Fencing
-	if f.Claiming = false; e.Term != d.Lease.Term || e.Term == f.Claimed {
+	if f.Claiming = false; e.Term != d.Lease.Term || e.Term == f.Claimed && !d.isReleased() {
 		return
 	}
 	if f.ClaimErr = e.Err; e.Err == "" {
 		f.Claimed, f.Unfenced = e.Term, e.Unfenced
+		d.Release.revoke(e.Term)
 	}
 }
 

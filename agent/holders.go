@@ -15,7 +15,8 @@ import (
 // released cleanly. Writes need a quorum and may block.
 type Holders interface {
 	// Claim records this host as the holder and returns the previous holders that
-	// must be fenced.
+	// must be fenced. It succeeds only if the next holder would fence this host, even
+	// after a call of Released for the present term.
 	Claim(ctx context.Context) (election.Claim, error)
 	// Fenced records that a previous holder is fenced.
 	Fenced(ctx context.Context, m cluster.Member, term uint64) error

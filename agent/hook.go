@@ -40,7 +40,11 @@ type Hook struct {
 
 // want sets the desired role. term is 0 for roles other than MASTER, except
 // during a service restart.
-func (h *Hook) want(role Role, term uint64) { h.Wanted, h.WantedTerm = role, term }
+func (h *Hook) want(role Role, term uint64) {
+	if h.Wanted, h.WantedTerm = role, term; role == Fault && h.Role == Fault && term == 0 {
+		h.Term = 0 // a restart that ends early has already run this hook
+	}
+}
 
 // extendTo records that the service keeps running under the lease of a new term.
 func (h *Hook) extendTo(term uint64) { h.Term, h.WantedTerm = term, term }
@@ -90,7 +94,7 @@ func (d *decision) noteHook(e HookDone) {
 	case e.Role != Master || !d.Lease.Held:
 	case e.Err != "":
 		d.fail(d.Hook.failure(), d.Policy.HolderChecks)
-	case d.Addresses.Complete:
+	case d.Addresses.Complete && d.Addresses.BindErr == "":
 		d.endBackoff() // this host can hold after all
 	}
 }

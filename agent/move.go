@@ -186,14 +186,14 @@ func (d *decision) advanceMove() {
 		if !d.Hook.settled() && !d.Orders.Urgent {
 			return
 		}
-		m.Stage, m.Clean = Unbinding, d.Lease.Held && d.Hook.settled() && d.Hook.Err == ""
+		m.Stage = Unbinding
 	}
 	if m.Stage == Unbinding && d.mayBind() {
 		d.unbind()
 	}
-	if m.Stage == Unbinding && !d.Addresses.Bound {
-		m.Stage = Moving
+	if m.Stage == Unbinding && d.silenced() {
 		d.Hook.want(m.Role, 0) // already done, unless Policy.StopLast is set
+		m.Stage, m.Clean = Moving, d.hasStopped()
 		d.transferLease()
 	}
 }
@@ -232,8 +232,9 @@ func (d *decision) abortMoveIfStale() {
 // fence hook has since been removed.
 func (d *decision) transferLease() {
 	h := HandOver{To: d.Move.To, Term: d.Move.Term}
-	if d.Move.Clean && (d.Policy.Fence || d.Fencing.Claimed == d.Lease.Term) {
+	if d.Move.Clean && d.owesRelease() {
 		h.Released = d.Lease.Term
+		d.Release.handOver(h.Released)
 	}
 	if h.To == nil && h.Released == 0 {
 		d.exit()

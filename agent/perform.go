@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -61,8 +62,9 @@ func (a *Agent) performKernel(action Action) Event {
 		if !a.mayBind() {
 			return a.lease()
 		}
-		if err := k.Bind(a.cfg.validity()); err != nil {
-			return Bound{Err: hint.Text(err), Obstacle: hint.Text(k.Bindable())}
+		if err := a.bind(); err != nil {
+			_, ofRoutes := errors.AsType[routingError](err)
+			return Bound{Err: hint.Text(err), Obstacle: hint.Text(k.Bindable()), OfRoutes: ofRoutes}
 		}
 		if a.State().Addresses.Obstacle != "" { // Bind succeeds on an interface without a carrier
 			return Bound{Obstacle: hint.Text(k.Bindable())}
@@ -73,7 +75,7 @@ func (a *Agent) performKernel(action Action) Event {
 			a.cfg.Log.Warn("cannot reset the connections to the VIPs", zap.String("error", hint.Text(err)))
 		}
 	case Unbind:
-		return Unbound{Err: hint.Text(k.Unbind())}
+		return Unbound{Err: hint.Text(k.Unbind()), Expired: time.Now().After(*a.expiry.Load())}
 	case Announce:
 		a.logAnnounceError(k.Announce())
 	case AnnounceAdded:
@@ -82,6 +84,28 @@ func (a *Agent) performKernel(action Action) Event {
 		return GateChecked{Err: hint.Text(k.Arm())}
 	}
 	return nil
+}
+
+// routingError is an error of [Kernel].Bind after which the VIPs are bound.
+type routingError interface {
+	error
+	AddressesBound()
+}
+
+func (a *Agent) bind() error {
+	validFor := a.cfg.validity()
+	defer a.extendExpiry(validFor)
+	return a.cfg.Kernel.Bind(validFor)
+}
+
+// expiryMargin covers the kernel's rounding of a lifetime to seconds, and the delay of its timer.
+const expiryMargin = 3 * time.Second
+
+// extendExpiry records that a VIP may just have been bound for validFor.
+func (a *Agent) extendExpiry(validFor time.Duration) {
+	if until, known := time.Now().Add(validFor+expiryMargin), a.expiry.Load(); known == nil || until.After(*known) {
+		a.expiry.Store(&until)
+	}
 }
 
 func (a *Agent) logAnnounceError(err error) {
@@ -120,6 +144,8 @@ func (a *Agent) performBlocking(ctx context.Context, action Action) Event {
 		return HandedOver{Err: a.handOver(ctx, x)}
 	case Preempt:
 		return Preempted{Err: a.cfg.Mover.Preempt(ctx, x.Reason)}
+	case RecordRelease:
+		return ReleaseRecorded{Term: x.Term, Err: hint.Text(a.cfg.Holders.Released(x.Term))}
 	case Claim:
 		return a.claim(ctx, x)
 	}

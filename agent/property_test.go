@@ -31,6 +31,7 @@ type world struct {
 
 	lost     time.Time // when the last lease ended
 	claimed  uint64    // the last term for which the holders to fence are known
+	released uint64    // the term of a release that no claim has followed
 	unfenced []string  // the holders that are still to fence
 }
 
@@ -63,7 +64,7 @@ func (w *world) take(e Event) {
 	if w.s.Service.Failure != "" && (w.s.Told.Fitness == lease.Ready || w.s.Holding(w.now).Service != cluster.ServiceDown) {
 		w.t.Fatalf("a holder check fails, and the cluster is not told: %+v", w.s)
 	}
-	if w.s.Move.Stage == Moving && w.bound {
+	if w.s.Move.Stage == Moving && w.bound && w.s.Addresses.UnbindErr == "" {
 		w.t.Fatal("it hands over with an address bound")
 	}
 }
@@ -102,6 +103,9 @@ func (w *world) perform(a Action) Event {
 		if !w.mayBind() && !(w.bound && w.mayWait()) {
 			w.t.Fatal("bound without lease or gate, or before the fence hook was done")
 		}
+		if w.released == w.s.Lease.Term {
+			w.t.Fatal("bound in a term whose release is on record")
+		}
 		w.bound = true
 		if rapid.IntRange(0, 9).Draw(w.t, "bind fails") == 0 {
 			return Bound{Err: "no such link"}
@@ -130,7 +134,7 @@ func (w *world) perform(a Action) Event {
 	case Arm:
 		return GateChecked{}
 	case Exit:
-		if w.bound || w.running != "" && !w.s.Orders.Urgent {
+		if w.exposed() || w.running != "" && !w.s.Orders.Urgent {
 			w.t.Fatal("exits with an address bound or a hook running")
 		}
 		w.exited = true
@@ -140,6 +144,9 @@ func (w *world) perform(a Action) Event {
 	}
 	return nil
 }
+
+// exposed reports whether an address is bound that could be removed, or that no gate covers.
+func (w *world) exposed() bool { return w.bound && (w.s.Addresses.UnbindErr == "" || !w.s.Gate.Armed) }
 
 // stopsLast reports whether the addresses go before the service is stopped.
 func (w *world) stopsLast() bool { return w.s.Policy.StopLast && w.s.Move.To != nil }
@@ -192,12 +199,17 @@ func (w *world) begin(a Action) {
 			w.t.Fatal("looks for a successor in a frozen cluster")
 		}
 	case HandOver:
-		if a.Released != 0 && (w.bound || w.running != "" || w.last == Master || w.s.Hook.Err != "") {
+		if a.Released != 0 && (w.exposed() || w.running != "" || w.last == Master || w.s.Hook.Err != "") {
 			w.t.Fatal("says that it has let go, and has not")
 		}
-		if w.bound || w.running != "" && !w.s.Orders.Urgent && !w.stopsLast() {
+		if w.exposed() || w.running != "" && !w.s.Orders.Urgent && !w.stopsLast() {
 			w.t.Fatal("handed over with an address bound or a hook running")
 		}
+	case RecordRelease:
+		if w.exposed() || w.running != "" || w.last == Master || w.s.Hook.Err != "" {
+			w.t.Fatal("records a release, and has not let go")
+		}
+		w.released = a.Term
 	case Preempt:
 		if !w.s.Policy.Preempt || w.s.Lease.Leading || w.s.Orders.Paused || w.s.Orders.Stopping || w.s.Lease.Frozen {
 			w.t.Fatal("preempts although it should not")
@@ -347,6 +359,8 @@ func (w *world) answer(which int) Event {
 		return HandedOver{err}
 	case Preempt:
 		return Preempted{err}
+	case RecordRelease:
+		return ReleaseRecorded{Term: a.Term, Err: hint.Text(err)}
 	case Claim:
 		return w.claim(a, err)
 	}
@@ -364,8 +378,8 @@ func (w *world) claim(a Claim, err error) Event {
 	for _, name := range names {
 		c.Unfenced = append(c.Unfenced, cluster.Member{Name: name})
 	}
-	if a.Term == w.s.Lease.Term && w.s.Fencing.Claimed != a.Term { // otherwise the claim was made under another policy
-		w.claimed, w.unfenced = a.Term, names
+	if a.Term == w.s.Lease.Term && (w.s.Fencing.Claimed != a.Term || w.released == a.Term) { // otherwise the claim was made under another policy
+		w.claimed, w.unfenced, w.released = a.Term, names, 0
 	}
 	return c
 }

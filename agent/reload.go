@@ -40,6 +40,9 @@ func (a *Agent) reconfigure(ctx context.Context, c configChange) error {
 	failed := make(chan error, 1)
 	changed := a.callWithWatchdog(ctx, func() Event {
 		e, err := c.apply(validFor)
+		if validFor > 0 {
+			a.extendExpiry(validFor)
+		}
 		failed <- err
 		return e
 	})

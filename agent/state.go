@@ -76,6 +76,7 @@ type State struct {
 	Move         Move
 	Preemption   Preemption
 	Fencing      Fencing
+	Release      Release
 	Warmup       Warmup
 	Told         election.Condition // the condition last reported to the election
 }

@@ -16,7 +16,8 @@ import (
 //     have released or are fenced.
 //   - In a switchover the service stops before the VIPs are removed, unless
 //     Policy.StopLast is set. After a lost lease the VIPs are removed first.
-//   - Leadership is never transferred while a VIP may still be bound here.
+//   - Leadership is never transferred while clients may reach a VIP here: it
+//     is removed, or else it is behind an armed gate or has expired.
 //   - The holder checks run only between the end of the MASTER hook and the
 //     next hook.
 func Step(s State, e Event, now time.Time) (State, []Action) {
@@ -91,6 +92,8 @@ func (d *decision) noteAnswer(e Event) {
 		d.noteClaimed(e)
 	case Fenced:
 		d.noteFenced(e)
+	case ReleaseRecorded:
+		d.noteReleaseRecorded(e)
 	case PrepareAsked:
 		d.notePrepareAsked(e)
 	case PrepareDone:
@@ -135,6 +138,7 @@ func (d *decision) reconcile() {
 	d.superviseService()
 	d.startHook()
 	d.warmUp()
+	d.recordRelease()
 }
 
 // mustHandOver reports whether this host is the leader and should hand over.

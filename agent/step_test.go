@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
@@ -24,6 +25,9 @@ type scenario struct {
 	bind   string // how the kernel fails
 	unbind string
 	trace  []string
+
+	route   bool // bind is the failure of a route
+	expired bool // the lifetime of the addresses has ended
 
 	preparing, waiting int    // the ids of the last such actions
 	fencing            uint64 // the term of the last fencing
@@ -82,6 +86,12 @@ func (s *scenario) parse(t *testing.T, command string) Event {
 		return e
 	case "bind-fails":
 		s.bind = failure
+		return nil
+	case "route-fails":
+		s.bind, s.route = failure, failure != ""
+		return nil
+	case "lifetime-ends":
+		s.expired = true
 		return nil
 	case "unbind-fails":
 		s.unbind = failure
@@ -225,6 +235,8 @@ func (s *scenario) others(word, rest string, err error) Event {
 			e.Unfenced = append(e.Unfenced, cluster.Member{Name: name})
 		}
 		return e
+	case "recorded":
+		return ReleaseRecorded{Term: s.state.Release.Void, Err: hint.Text(err)}
 	case "claim-fails":
 		return Claimed{Term: s.state.Lease.Term, Err: rest}
 	case "fenced":
@@ -276,9 +288,9 @@ func (s *scenario) take(t *testing.T, e Event) {
 			case RunFence:
 				s.fencing = a.Term
 			case Bind:
-				queue = append(queue, Bound{Err: s.bind})
+				queue = append(queue, Bound{Err: s.bind, OfRoutes: s.route})
 			case Unbind:
-				queue = append(queue, Unbound{Err: s.unbind})
+				queue = append(queue, Unbound{Err: s.unbind, Expired: s.expired})
 			}
 		}
 	}
@@ -314,6 +326,8 @@ func describe(a Action) string {
 		return "preempt: " + a.Reason
 	case RunFence:
 		return fmt.Sprintf("fence %s, term %d: %s", a.Previous.Name, a.Term, a.Reason)
+	case RecordRelease:
+		return fmt.Sprintf("record the release of term %d", a.Term)
 	case RecordFenced:
 		return "record that " + a.Previous.Name + " is fenced"
 	case RunPrepare:

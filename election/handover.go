@@ -173,6 +173,9 @@ func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 	if _, until := v.protocol.Current(); until == 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return m, nil
 	}
+	if isOutOfSockets(err) {
+		return m, nil // this host can't ask, and should hand over all the more
+	}
 	if now.ID == "" { // the first release sends no record
 		now = m
 	}

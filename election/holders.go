@@ -20,6 +20,7 @@ import (
 type Holders struct {
 	*raftGroup
 	replicator *replicator
+	releases   releases
 	logged     uint64 // last term whose change of holder was logged or predates startup
 
 	mu      sync.Mutex // guards the fields below
@@ -86,7 +87,7 @@ func (h *Holders) record(ctx context.Context, term uint64) error {
 	}
 	c := cluster.Command{Holder: &holder}
 	if h.settings.Load().Fences {
-		c.By = &cluster.Holder{ID: string(h.self), Name: h.name, Address: h.address.String()}
+		c.By = h.own()
 	}
 	return h.replicator.commit(ctx, c)
 }
@@ -116,7 +117,7 @@ func (h *Holders) Claim(ctx context.Context) (Claim, error) {
 			return Claim{}, err
 		}
 	}
-	return c, nil
+	return c, h.holdAgain(ctx, term)
 }
 
 // RequestFencing asks the leader to record that the group's next holder has to fence this host, which may still run
@@ -156,7 +157,7 @@ func (h *Holders) Released(term uint64) error {
 			return fmt.Errorf("record the addresses before they are released: %w", err)
 		}
 	}
-	if err := h.replicator.commitBriefly(cluster.Command{Released: true, Term: term}); err != nil {
+	if err := h.commitRelease(term); err != nil {
 		return fmt.Errorf("record that the addresses are released: %w", err)
 	}
 	return nil

@@ -1,0 +1,53 @@
+package agent
+
+// Release tracks the record that this host has stopped its service cleanly, which keeps the next holder from
+// fencing it. A switchover writes that record, see [decision.transferLease]. A leader that may not hold and has no
+// successor writes it at once, because it may never get to hand over.
+type Release struct {
+	Running  bool   // a [RecordRelease] is in progress
+	Failed   bool   // the last one has failed: wait for the next tick
+	Recorded uint64 // the last term whose release needs no further attempt
+	Void     uint64 // the last term in which a release was attempted, until a [Claim] in that term succeeds
+}
+
+// hasStopped reports whether the service was stopped cleanly and clients cannot reach the VIPs here.
+func (s State) hasStopped() bool {
+	h := s.Hook
+	return h.settled() && h.Role != "" && h.Role != Master && h.Err == "" && s.silenced()
+}
+
+// owesRelease reports whether the next holder would fence this host for its last lease. It may have ended.
+func (s State) owesRelease() bool {
+	return (s.Policy.Fence || s.Fencing.Claimed == s.Lease.Term) && s.Lease.Term > s.Release.Recorded
+}
+
+// recordRelease records the release of a leader that has no successor.
+func (d *decision) recordRelease() {
+	r := &d.Release
+	idle := d.Lease.Leading && d.Search.Alone && d.Move.Stage == Staying && !d.mayHold() && !d.Fencing.Claiming
+	if idle && d.Policy.Fence && d.owesRelease() && d.hasStopped() && !r.Running && (!r.Failed || d.retry) {
+		r.Running, r.Void = true, d.Lease.Term
+		d.do(RecordRelease{d.Lease.Term})
+	}
+}
+
+func (d *decision) noteReleaseRecorded(e ReleaseRecorded) {
+	r := &d.Release
+	if r.Running, r.Failed = false, e.Err != ""; !r.Failed {
+		r.Recorded = max(r.Recorded, e.Term)
+	}
+}
+
+// handOver records that a switchover writes the release of term.
+func (r *Release) handOver(term uint64) { r.Recorded = term }
+
+// revoke records that the cluster counts this host as the holder of term again.
+func (r *Release) revoke(term uint64) {
+	if r.Void == term {
+		r.Void, r.Recorded = 0, 0
+	}
+}
+
+// isReleased reports whether the cluster may take the present lease for released. Then this host must claim again
+// before it binds, or nobody would fence it after a crash.
+func (s State) isReleased() bool { return s.Release.Void != 0 && s.Release.Void == s.Lease.Term }

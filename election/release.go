@@ -1,0 +1,47 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/vipd/vipd/election/cluster"
+)
+
+// releases remembers which of its terms this member has released. A restart needs no memory: it begins a new term.
+type releases struct {
+	attempted atomic.Uint64 // the last term whose release may be on record
+	revoked   atomic.Uint64 // the last term in which this member has entered itself as unfenced
+}
+
+var errTermReleased = errors.New("this host has released the VIPs in this term, and holds again after an election")
+
+// holdAgain makes sure that the next holder fences this member although it may have released term. No command
+// that all releases of vipd know takes a release back, so the member gives up the term. The only voter can't be
+// elected again; it enters itself among the hosts to fence.
+func (h *Holders) holdAgain(ctx context.Context, term uint64) error {
+	if h.releases.attempted.Load() != term {
+		return nil
+	}
+	if len(h.view.Voters()) > 1 {
+		h.protocol.Abdicate(term)
+		return errTermReleased
+	}
+	h.releases.revoked.Store(term)
+	return h.replicator.commit(ctx, cluster.Command{Unstopped: h.own()})
+}
+
+// commitRelease records the release of term, and undoes the entry of [Holders.holdAgain].
+func (h *Holders) commitRelease(term uint64) error {
+	h.releases.attempted.Store(term)
+	if h.releases.revoked.Load() == term {
+		if err := h.replicator.commitBriefly(cluster.Command{Fenced: h.own(), Term: term}); err != nil {
+			return err
+		}
+	}
+	return h.replicator.commitBriefly(cluster.Command{Released: true, Term: term})
+}
+
+func (h *Holders) own() *cluster.Holder {
+	return &cluster.Holder{ID: string(h.self), Name: h.name, Address: h.address.String()}
+}
