@@ -25,6 +25,22 @@ func except(list, some []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(a string) bool { return slices.Contains(some, a) })
 }
 
+// extended returns now with what next adds, except the VIPs in moving. It takes nothing away, and leaves out a
+// VIP that only changes its form. It leaves out all new routes if they may depend on a VIP that it leaves out.
+func extended(now, next vip.Config, moving []string) vip.Config {
+	both, later := next, slices.Concat(ips(now.Addresses), moving)
+	missing := next.Without(now).Addresses
+	added := slices.DeleteFunc(slices.Clone(missing), func(a vip.Address) bool { return slices.Contains(later, a.Prefix.Addr().String()) })
+	both.Addresses, both.Routing = slices.Concat(now.Addresses, added), now.Routing
+	if len(added) == len(missing) {
+		both.Routing = now.Routing.With(next.Routing)
+	}
+	if len(added) == 0 && now.Routing.Contains(both.Routing) {
+		return now
+	}
+	return both
+}
+
 // without returns a copy of c without the given VIPs, or c itself if it has
 // none of them.
 func without(c *config.Config, some []string) *config.Config {

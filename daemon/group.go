@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -69,8 +68,8 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	if err := checkNotForeign(cfg.Kernel); err != nil {
 		cfg.Log.Warn(err.Error(), zap.String("hint", hint.Of(err)))
 	}
-	if err := cfg.Kernel.Unbind(); err != nil {
-		return nil, errors.Join(fmt.Errorf("remove what an earlier run left: %w", err), cfg.Disk.Close())
+	if err := cfg.Kernel.Unbind(); err != nil { // the agent tries again
+		cfg.Log.Warn("cannot remove the VIPs that an earlier run may have left", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 	c := cfg.settings()
 	k := &grantGuard{Kernel: cfg.Kernel, parts: []*config.Config{c}}
@@ -109,6 +108,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 	})
 	cfg.Monitor.SetEnvironment(g.checkEnvironment)
+	cfg.Monitor.SetHolding(func() bool { return g.agent.State().Addresses.Complete })
 	cfg.Monitor.SetRestarts(manager.Restarted)
 	cfg.Monitor.Set(g.withUnitChecks(c, cfg.Monitor.Checks()))
 	g.addFeatures()

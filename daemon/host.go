@@ -38,6 +38,7 @@ type host struct {
 	reloads    reloads
 	pending    poll.Result  // warning about unapplied changes in the file; empty if there are none
 	fileDetect atomic.Int64 // the detect in the file when it was last read
+	failures   groupFailures
 	mtu        netcheck.MTU
 	witness    witness
 	azure      *evacuate.Evacuator // nil without scheduled events
@@ -93,10 +94,15 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 	return &Session{group: g, stop: g.stop, run: func(ctx context.Context) error {
 		h.addGroup(g)
 		defer h.removeGroup(g)
-		return g.run(ctx, runAgent, []task{
+		h.failures.remove(g.name)
+		err := g.run(ctx, runAgent, []task{
 			{"configuration", readyAtStart(func(ctx context.Context) error { return h.catchUp(ctx, g) })},
 			{"dormancy", readyAtStart(func(ctx context.Context) error { return h.stopWhenDormant(ctx, g) })},
 		})
+		if err != nil && !g.agent.State().Orders.Done {
+			g.stopAfterFailure(ctx)
+		}
+		return err
 	}}, nil
 }
 
@@ -142,7 +148,7 @@ func (h *host) tasks() []task {
 func (h *host) runAgents(ctx context.Context, tasks *errgroup.Group) {
 	named, stopNamed := context.WithCancel(context.WithoutCancel(ctx))
 	released := make(chan struct{})
-	tasks.Go(func() error { defer close(released); return h.runNamedGroups(named) })
+	tasks.Go(func() error { defer close(released); h.runNamedGroups(named); return nil })
 	tasks.Go(func() error {
 		select {
 		case <-h.stopping:

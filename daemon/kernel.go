@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -66,7 +67,7 @@ type kernel struct {
 
 	gate atomic.Pointer[vip.Gate] // nil until the gate is armed
 
-	added atomic.Pointer[[]vip.Address] // by the last Change
+	added atomic.Pointer[[]vip.Address] // by the last Change that added any
 
 	mu     sync.Mutex            // serializes Check, Arm, Change and Close
 	broken atomic.Pointer[error] // why the gate is inactive, as of the last Check
@@ -270,17 +271,16 @@ func (k *kernel) Change(next vip.Config, validFor time.Duration) error {
 	if reflect.DeepEqual(before, next) {
 		return nil
 	}
-	err := k.bindReplacements(before, next, validFor)
-	if err == nil {
-		err = k.exchangeWithRoutes(before, next, validFor)
-	}
-	if err != nil {
+	if err := k.exchangeWithRoutes(before, next, validFor); err != nil {
 		if undone := k.exchangeWithRoutes(next, before, validFor); undone != nil {
 			err = errors.Join(err, fmt.Errorf("undo that: %w", undone))
 		}
 		return err
 	}
 	added := next.Without(before).Addresses
+	if last := k.added.Load(); last != nil && len(added) == 0 { // a reload adds in one change, and removes in the next
+		added = slices.DeleteFunc(slices.Clone(*last), func(a vip.Address) bool { return !slices.Contains(next.Addresses, a) })
+	}
 	k.added.Store(&added)
 	return nil
 }

@@ -4,27 +4,29 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
+	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 )
 
 // runNamedGroups runs each named group of the cluster as soon as this host knows of it, until ctx ends
 // and all of them have released their addresses.
-func (h *host) runNamedGroups(ctx context.Context) error {
+func (h *host) runNamedGroups(ctx context.Context) {
 	if h.cfg.TakePart == nil {
-		return nil
+		return
 	}
-	running, ctx := errgroup.WithContext(ctx)
+	var running sync.WaitGroup
+	defer running.Wait()
 	started := make(map[string]bool)
 	for ctx.Err() == nil {
 		changed := h.node.NextChange()
 		for _, g := range h.node.Groups() {
 			if !started[g.ID] {
 				started[g.ID] = true
-				running.Go(func() error { return h.runNamedGroup(ctx, g) })
+				running.Go(func() { h.runNamedGroup(ctx, g) })
 			}
 		}
 		select {
@@ -32,22 +34,35 @@ func (h *host) runNamedGroups(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
-	return running.Wait()
 }
 
 // runNamedGroup runs one group until ctx ends, or until this host has left its cluster. The group
 // restarts whenever a reload adds it to this host's file or removes it, and pauses while it is dormant.
-func (h *host) runNamedGroup(ctx context.Context, g cluster.Group) error {
-	for {
+// After a failure it starts again, and the other groups are not affected.
+func (h *host) runNamedGroup(ctx context.Context, g cluster.Group) {
+	for pause := firstGroupRetry; ctx.Err() == nil; {
+		if h.dormant(g) {
+			h.failures.remove(g.Name)
+		}
 		if !h.awaitDormant(ctx, g, false) {
-			return nil
+			return
 		}
-		switch err := h.cfg.TakePart(ctx, h.session, g); {
-		case errors.Is(err, election.ErrLeft):
-			return nil // the host restarts too, and knows no groups then
-		case err != nil || ctx.Err() != nil:
-			return err
+		began := time.Now()
+		err := h.cfg.TakePart(ctx, h.session, g)
+		if errors.Is(err, election.ErrLeft) {
+			return // the host restarts too, and knows no groups then
 		}
+		if err == nil {
+			continue
+		}
+		h.failures.add(g.Name, err, h.cfg.Log)
+		if time.Since(began) > time.Minute {
+			pause = firstGroupRetry
+		}
+		if poll.Sleep(ctx, pause) { // the group's gate is closed, and it misses reloads
+			h.node.Claim(g.Name, addressStrings(h.cfg.settings().In(g.Name)))
+		}
+		pause = min(2*pause, longestGroupRetry)
 	}
 }
 

@@ -100,7 +100,7 @@ func (h *host) validate(ctx context.Context, next *config.Config, changes []conf
 	if problems := next.Obstacles(changes); len(problems) > 0 {
 		err = &config.Errors{Problems: problems}
 	}
-	if err = errors.Join(err, h.cfg.Fit(ctx, next), h.checkFileStable(next)); err != nil {
+	if err = errors.Join(err, h.cfg.Fit(ctx, next), h.checkFileStable(next), refuseUnlinkedRename(h.cfg.settings(), next)); err != nil {
 		return err
 	}
 	if err := h.refuseStranding(ctx, next); err != nil {

@@ -21,10 +21,11 @@ import (
 )
 
 // transaction applies a configuration file to all of its groups or to none.
-// [transaction.prepare] does everything that can fail, and gives up no claim,
-// so a rollback needs no new grant. Only [transaction.commit] releases the VIPs
-// that leave a group, after the hooks of a removed group have stopped its
-// service. The caller holds [host.reloads].
+// [transaction.prepare] gives up no claim, so a rollback needs no new grant, and
+// removes no VIP or route before [transaction.move], so clients do not notice one.
+// Only [transaction.commit] removes the others. It releases the VIPs that leave a group
+// after the hooks of a removed group have stopped its service. The caller holds
+// [host.reloads].
 type transaction struct {
 	host    *host
 	file    *config.Config
@@ -96,13 +97,32 @@ func (t *transaction) prepare(ctx context.Context) error {
 	if err := t.acquirePorts(ctx); err != nil {
 		return err
 	}
-	for _, c := range t.changes { // a VIP can be behind only one gate, so remove it first
-		if err := t.setVIP(ctx, c, without(c.now, t.moving).VIP); err != nil {
+	for _, c := range t.staying() {
+		if err := t.setVIP(ctx, c, extended(c.placed.Load().want.VIP, c.next.VIP, t.moving)); err != nil {
+			return err
+		}
+	}
+	if err := t.move(ctx); err != nil {
+		return errors.Join(err, errors.New("the VIPs that were to change groups are back, but their connections may have been reset"))
+	}
+	return nil
+}
+
+// move puts the VIPs that change groups behind their new gates. A VIP can be behind only one gate, so this step
+// has to remove first. It comes last, when nothing but a gate can fail.
+func (t *transaction) move(ctx context.Context) error {
+	for _, c := range t.changes {
+		if err := t.setVIP(ctx, c, without(c.placed.Load().want, t.moving).VIP); err != nil {
 			return err
 		}
 	}
 	for _, c := range t.staying() {
-		if err := t.setVIP(ctx, c, c.next.VIP); err != nil {
+		now := c.placed.Load().want.VIP
+		to := extended(now, c.next.VIP, nil)
+		if to.Routing = now.Routing; len(to.Addresses) == len(now.Addresses) {
+			continue
+		}
+		if err := t.setVIP(ctx, c, to); err != nil {
 			return err
 		}
 	}
@@ -168,19 +188,24 @@ func (t *transaction) acquirePorts(ctx context.Context) error {
 	return nil
 }
 
-// setVIP changes a group's addresses in the kernel, and nothing else.
+// setVIP is [groupChange.setVIP] with a rollback.
 func (t *transaction) setVIP(ctx context.Context, c *groupChange, to vip.Config) error {
-	before := c.placed.Load().want
-	if reflect.DeepEqual(before.VIP, to) {
+	before := c.placed.Load().want.VIP
+	if err := c.setVIP(ctx, to); err != nil {
+		return err
+	}
+	t.undo = append(t.undo, func(ctx context.Context) error { return c.setVIP(ctx, before) })
+	return nil
+}
+
+// setVIP changes a group's addresses in the kernel, and nothing else.
+func (c *groupChange) setVIP(ctx context.Context, to vip.Config) error {
+	if reflect.DeepEqual(c.placed.Load().want.VIP, to) {
 		return nil
 	}
 	step := *c.now
 	step.VIP = to
-	if err := c.activate(ctx, &step); err != nil {
-		return err
-	}
-	t.undo = append(t.undo, func(ctx context.Context) error { return c.activate(ctx, before) })
-	return nil
+	return c.activate(ctx, &step)
 }
 
 func (t *transaction) rollback(ctx context.Context) error {
@@ -201,6 +226,9 @@ func (t *transaction) rollback(ctx context.Context) error {
 // now.
 func (t *transaction) commit(ctx context.Context) (warnings []string) {
 	before := t.host.cfg.settings()
+	for _, c := range t.staying() {
+		_ = c.setVIP(ctx, c.next.VIP) // c.commit tries again, and reports the error
+	}
 	for _, c := range t.changes {
 		if err := c.commit(ctx, t.file); err != nil {
 			warnings = append(warnings, "group "+c.displayName()+": "+hint.Text(err))
@@ -241,7 +269,7 @@ func (c *groupChange) commit(ctx context.Context, file *config.Config) (err erro
 	if c.now.RunsService() && !c.next.RunsService() && !c.next.HasVIP() {
 		// The default group was removed from the file. It keeps running for the
 		// cluster, but its service must stop.
-		err = c.hooks.stopService(ctx, c.agent.State().Lease.Term, c.next.Hooks)
+		err = c.hooks.stopService(ctx, c.agent.State().Lease.Term, "the group has left the configuration", c.next.Hooks)
 		err = errors.Join(err, c.requestFencing(ctx, file))
 	}
 	c.cfg.Settings.Store(c.next)

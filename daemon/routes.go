@@ -26,12 +26,13 @@ func (k *kernel) Unbind() error {
 // a VIP. That is drift and no reason for a failover: the agent sees the deletion, and binds again.
 func (k *kernel) installRoutes() error {
 	err := k.routes.Install()
-	if err != nil {
-		if bound, unknown := k.Bound(); !bound && unknown == nil {
-			return nil
-		}
+	if err == nil {
+		return nil
 	}
-	return err
+	if bound, unknown := k.Bound(); !bound && unknown == nil {
+		return nil
+	}
+	return route.Failure{Err: err}
 }
 
 // checkRouteCarrier returns an error if an interface of a route has no carrier. That of a VIP is left to its
@@ -58,7 +59,8 @@ func checkRoutes(cfg vip.Config) error {
 	return cfg.Routing.Check(vips)
 }
 
-// exchangeWithRoutes is exchange for the routes and rules too.
+// exchangeWithRoutes is reconfigure for the routes and rules too. Only a new entry can fail it, and only if the
+// change takes nothing away, since that can't be undone unnoticed. The next Bind reports any other failure.
 func (k *kernel) exchangeWithRoutes(before, next vip.Config, validFor time.Duration) error {
 	if err := k.routes.Change(next.Routing); err != nil {
 		return err
@@ -67,30 +69,10 @@ func (k *kernel) exchangeWithRoutes(before, next vip.Config, validFor time.Durat
 		return err
 	}
 	k.routes.Recheck()
-	return k.routes.Install()
-}
-
-// bindReplacements binds one new IPv4 VIP on each interface that is about to lose one, behind a gate around
-// the old and the new VIPs. When an interface loses its last IPv4 address, the kernel deletes all its routes.
-func (k *kernel) bindReplacements(before, next vip.Config, validFor time.Duration) error {
-	var early vip.Config
-	gone, old := before.Without(next).Addresses, ips(before.Addresses)
-	for _, a := range next.Addresses {
-		wg := func(o vip.Address) bool { return o.Interface == a.Interface && o.Prefix.Addr().Is4() }
-		ip := a.Prefix.Addr()
-		if ip.Is4() && !slices.Contains(old, ip.String()) && slices.ContainsFunc(gone, wg) && !slices.ContainsFunc(early.Addresses, wg) {
-			early.Addresses = append(early.Addresses, a)
-		}
+	if k.routes.Install() == nil || len(before.Without(next).Addresses) > 0 || !next.Routing.Contains(before.Routing) {
+		return nil
 	}
-	g := k.gate.Load()
-	if len(early.Addresses) == 0 || validFor == 0 || g == nil || k.Broken() != nil {
-		return nil //nolint:nilerr // without a working gate the agent binds the VIPs later
-	}
-	before.Addresses = slices.Concat(before.Addresses, early.Addresses)
-	if err := g.Change(before); err != nil {
-		return err
-	}
-	return vip.NewBinder(early).Bind(validFor)
+	return k.routes.FailureBeyond(before.Routing)
 }
 
 // watchStaticRoutes is called before a reload. The function that it returns warns of the routes that vipd does

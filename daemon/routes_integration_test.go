@@ -3,11 +3,14 @@
 package daemon
 
 import (
+	"errors"
+	"net"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -37,9 +40,36 @@ func TestARouteThatFailsForADeletedVIPIsNoFault(t *testing.T) {
 		t.Errorf("without the VIP: %v", err)
 	}
 	testkit.IP(t, "address", "add", "192.0.2.10/32", "dev", "lo")
-	if k.installRoutes() == nil {
-		t.Error("with the VIP, an unreachable gateway is no error")
+	if _, ok := errors.AsType[route.Failure](k.installRoutes()); !ok {
+		t.Error("with the VIP, an unreachable gateway is no failure of the routes")
 	}
+}
+
+func TestChangeFailsOnlyForANewRouteAndKeepsTheVIP(t *testing.T) {
+	testkit.OwnNetwork(t)
+	now, next := loopbackVIPs("192.0.2.10/32"), loopbackVIPs("192.0.2.11/32")
+	now.Instance = filepath.Join(t.TempDir(), "vipd.sock")
+	next.Instance, next.Routing = now.Instance, oneRoute(t, "default via 198.51.100.1 table 100")
+	k := newKernel(now, zap.NewNop())
+	must(t, k.Arm())
+	k.SetDeadline(int64(boottime().Add(time.Hour)))
+	must(t, k.Bind(time.Hour))
+	listener, err := net.Listen("tcp", "192.0.2.10:0")
+	must(t, err)
+	defer listener.Close()
+	client, err := net.Dial("tcp", listener.Addr().String())
+	must(t, err)
+	defer client.Close()
+	if k.Change(extended(now, next, nil), time.Hour) == nil {
+		t.Fatal("an unreachable gateway is accepted")
+	}
+	if _, err := client.Write([]byte("x")); err != nil {
+		t.Errorf("the connection to the old VIP: %v", err)
+	}
+	must(t, k.Change(next, time.Hour)) // a commit
+	repaired := next
+	repaired.Routing = oneRoute(t, "blackhole 10.1.0.0/16")
+	must(t, k.Change(extended(next, repaired, nil), time.Hour)) // the broken route must not block its own removal
 }
 
 func TestCloseAndReleaseRemoveTheRoutesOfGroupsThatLeftTheFile(t *testing.T) {

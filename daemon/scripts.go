@@ -72,9 +72,9 @@ func (x *scripts) notify(ctx context.Context, e hooks.Event) error {
 	return err
 }
 
-// stopService runs the STOP hooks and stops the units although the agent keeps running, and then
+// stopService runs the STOP hooks and stops the units in place of the agent, and then
 // replaces the hooks with next and forgets the units. No start by the agent can come in between.
-func (x *scripts) stopService(ctx context.Context, term uint64, next hooks.Config) error {
+func (x *scripts) stopService(ctx context.Context, term uint64, reason string, next hooks.Config) error {
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
 	defer x.runner.Set(next)
@@ -82,7 +82,7 @@ func (x *scripts) stopService(ctx context.Context, term uint64, next hooks.Confi
 		return nil // the daemon is shutting down
 	}
 	err := x.notify(ctx, hooks.Event{
-		State: string(agent.Stop), Previous: x.last, Term: term, Reason: "the group has left the configuration", Leader: x.node.Status().Leader.Name,
+		State: string(agent.Stop), Previous: x.last, Term: term, Reason: reason, Leader: x.node.Status().Leader.Name,
 	})
 	if err != nil {
 		err = fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)

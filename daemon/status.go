@@ -56,6 +56,9 @@ func (a api) describe(s cluster.Status) control.Status {
 	status.Warnings = a.warnings(s)
 	status.Diagnostics = append(status.Diagnostics, a.cfg.settings().ScriptDiagnostics()...)
 	status.Diagnostics = append(status.Diagnostics, a.units.Diagnostics()...)
+	if a.reportsHost() {
+		status.Diagnostics = append(status.Diagnostics, a.host.failures.diagnostics()...)
+	}
 	a.redactor().status(&status)
 	return status
 }

@@ -69,8 +69,7 @@ func (c checker) check(r Route) error {
 				return hint.New(h.dev+" is down", "ip link set "+h.dev+" up")
 			}
 		}
-		// In another table, routes that this check does not see may lead to the gateway.
-		if h.via.IsValid() && !h.onlink && r.table == unix.RT_TABLE_MAIN && !c.reaches(h.via) {
+		if h.via.IsValid() && !h.onlink && !c.reaches(h.via) && (r.table == unix.RT_TABLE_MAIN || !c.mayReach(h.via)) {
 			return hint.New("the gateway is not on a network of this host", gatewayHint)
 		}
 	}
@@ -84,6 +83,20 @@ func (c checker) reaches(gateway netip.Addr) bool {
 	}
 	found, err := c.RouteGet(gateway.AsSlice())
 	return err == nil && len(found) > 0 && found[0].Gw == nil
+}
+
+// mayReach reports whether any table has a direct route to a gateway. For a route outside the main table, the
+// kernel also consults that route's table and the rules.
+func (c checker) mayReach(gateway netip.Addr) (found bool) {
+	family := netlink.FAMILY_V6
+	if gateway.Is4() {
+		family = netlink.FAMILY_V4
+	}
+	err := c.RouteListFilteredIter(family, &netlink.Route{}, netlink.RT_FILTER_TABLE, func(n netlink.Route) bool {
+		found = found || n.Type == unix.RTN_UNICAST && n.Gw == nil && prefixOf(n.Dst).Contains(gateway)
+		return !found
+	})
+	return found || err != nil
 }
 
 // Interfaces lists the interfaces that the routes without no_track name.

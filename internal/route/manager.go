@@ -86,6 +86,18 @@ func (m *Manager) Install() error {
 	return err
 }
 
+// FailureBeyond returns the first failure in the last Install of an entry without no_track that known lacks.
+func (m *Manager) FailureBeyond(known Set) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, e := range missingFrom(known.entries(), m.set.entries()) {
+		if err := m.results[name(e)]; err != nil && !e.isOptional() {
+			return err
+		}
+	}
+	return nil
+}
+
 // add adds one entry, and logs what has changed since the results before.
 func (m *Manager) add(k *kernel, e entry, before map[string]error) error {
 	added, err := e.add(k)

@@ -197,12 +197,40 @@ func TestChangeTouchesOnlyWhatDiffers(t *testing.T) {
 	}
 }
 
+func TestCheckFindsAGatewayThroughItsTable(t *testing.T) {
+	instance := network(t)
+	ip(t, "route add 198.51.100.0/24 dev eth0 table 100", "route add 2001:db8:9::/64 dev eth0 table 100")
+	set := setOf(t, "route default via 198.51.100.1 table 100", "route default via 2001:db8:9::1 dev eth0 table 100")
+	must(t, set.Check(nil))
+	must(t, NewManager(instance, set, zap.NewNop()).Install())
+}
+
+func TestChangeInTwoStepsLeavesTheRightEntries(t *testing.T) {
+	instance := network(t)
+	old := setOf(t, "route 10.1.0.0/16 via 192.0.2.1", "route 10.2.0.0/16 via 192.0.2.1", "route 2001:db8:1::/48 via 2001:db8::1", "rule table 1")
+	next := setOf(t, "route 10.1.0.0/16 via 192.0.2.2", "route 10.2.0.0/16 via 192.0.2.1 src 192.0.2.10", "route 2001:db8:1::/48 via 2001:db8::2", "rule from 192.0.2.10 table 1")
+	m := NewManager(instance, next, zap.NewNop())
+	apply := func(sets ...Set) []string {
+		for _, s := range sets {
+			must(t, m.Change(s))
+			must(t, m.Install())
+		}
+		return shown(t)
+	}
+	after, before := apply(next), apply(old)
+	apply(old.With(next), old)
+	expect(t, "after a rollback", before)
+	apply(old.With(next), next)
+	expect(t, "after a commit", after)
+}
+
 func TestFailuresAreForeseenAndExplained(t *testing.T) {
 	instance := network(t)
 	ip(t, "link add down0 type veth peer name down1")
 	for text, want := range map[string]string{
 		"10.1.0.0/16 via 198.51.100.1":             "the gateway must be in the subnet",
 		"2001:db8:1::/48 via 2001:db8:9::1":        "the gateway must be in the subnet",
+		"10.1.0.0/16 via 198.51.100.1 table 100":   "the gateway must be in the subnet",
 		"10.1.0.0/16 via 192.0.2.1 src 192.0.2.99": "src must be a VIP",
 		"10.1.0.0/16 dev eth9":                     "no interface eth9",
 		"10.1.0.0/16 dev down0":                    "is down",

@@ -84,3 +84,29 @@ func typeOf(kind string) uint8 {
 	}
 	return unix.RTN_UNICAST
 }
+
+// With returns s and those entries of next that can be in the kernel beside it. The kernel deletes by partial
+// match, so of two similar entries it might later delete the wrong one.
+func (s Set) With(next Set) Set {
+	both := Set{slices.Clone(s.Routes), slices.Clone(s.Rules)}
+	for _, r := range next.Routes {
+		if !slices.ContainsFunc(s.Routes, r.resembles) {
+			both.Routes = append(both.Routes, r)
+		}
+	}
+	for _, r := range next.Rules {
+		if !slices.ContainsFunc(s.Rules, func(o Rule) bool { return o.family == r.family && o.priority == r.priority }) {
+			both.Rules = append(both.Rules, r)
+		}
+	}
+	return both
+}
+
+// resembles reports whether a request to delete one of the routes may match the other.
+func (r Route) resembles(o Route) bool {
+	otherGateway := len(r.hops) == 1 && len(o.hops) == 1 && r.hasGateway() && o.hasGateway() && r.hops[0].via != o.hops[0].via
+	return r.to == o.to && r.table == o.table && !otherGateway
+}
+
+// Contains reports whether s has all entries of some.
+func (s Set) Contains(some Set) bool { return len(missingFrom(s.entries(), some.entries())) == 0 }
