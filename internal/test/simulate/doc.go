@@ -9,6 +9,12 @@
 //   - A witness binds nothing, a paused host begins no lease, and a frozen cluster keeps its holder.
 //   - A holder removes the address before it hands over. With a fence hook, a host binds the address
 //     only after every earlier holder has released it on record or was fenced.
+//   - A leader that has stopped its service cleanly records that, and a host with that record is not fenced.
+//   - A host stops its service before it hands over, when its lease and grace period have ended, and when
+//     its group fails. A switchover does not wait for an address that can't be removed.
+//   - A host does not start the service while its exclusive check fails. The last resort starts it even
+//     without its routes. The neighbours hear of each holder.
+//   - No daemon exits unasked, except for a fault of the disk with the cluster's log. No goroutine leaks.
 //   - Unhealthy hosts do not pass the lead around.
 //   - Hooks do not overlap and run once for each change, MASTER only under a lease.
 //   - Units start in order behind an open gate, and stop in reverse before a release. They run on the
@@ -27,7 +33,9 @@
 //
 //   - No VIP is behind two open gates, in whichever groups.
 //   - When a group is removed, its STOP hook ends before another group starts the service on its VIPs.
-//   - A reload applies the whole file, or changes nothing and loses no grant.
+//   - A reload applies the whole file, or changes nothing: it loses no grant, and removes no VIP or
+//     route even for a moment.
+//   - The service of a group without an address does not run under two names.
 //   - A healthy majority with the same files serves each VIP, and can remove the lost host.
 //   - A healthy cluster reports no warning.
 //

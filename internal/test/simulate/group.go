@@ -30,7 +30,7 @@ func (w *world) addGroup(name string) *world {
 		settings := in.settings(h.name, h.address)
 		settings.VIP.Addresses = []vip.Address{{Prefix: netip.MustParsePrefix("42.159.241.127/32"), Interface: "eth0"}}
 		settings.Group, settings.Preempt, settings.Node.Priority = name, true, 100+10*(len(w.hosts)-i)
-		settings.Node.Witness = h.settings.Node.Witness
+		settings.Node.Witness, settings.Hooks.Fence = h.settings.Node.Witness, h.settings.Hooks.Fence
 		g := &host{
 			world: in, name: h.name, address: h.address, clock: h.clock, disk: &disk{random: w.random, data: newData()},
 			log: in.timeline.logger(h.name), settings: settings, parent: h,
@@ -72,13 +72,14 @@ func (h *host) session() *vipd {
 // runGroup runs the sessions of a daemon in a named group.
 func (d *vipd) runGroup(ctx context.Context, s *daemon.Session, g cluster.Group) error {
 	for h := d.host.in(g.Name); ; {
-		in := d.beginGroup(h, s.Node().HasBegun(g))
-		if in == nil {
-			return errDead
+		in, err := d.beginGroup(h, s.Node().HasBegun(g))
+		if err != nil {
+			return err
 		}
 		cfg := in.config(d.settings.Load().In(g.Name))
 		cfg.Cluster, cfg.Group = s, g
-		err := in.runSession(ctx, cfg)
+		err = in.runSession(ctx, cfg)
+		h.world.checkExit(in, err)
 		h.world.mu.Lock()
 		if h.daemon == in {
 			h.daemon = nil
@@ -92,20 +93,25 @@ func (d *vipd) runGroup(ctx context.Context, s *daemon.Session, g cluster.Group)
 	}
 }
 
-// beginGroup returns the daemon's part in the named group of h. It returns nil if the daemon is dead,
-// since its successor may be running already.
-func (d *vipd) beginGroup(h *host, begun bool) *vipd {
+// beginGroup returns the daemon's part in the named group of h. It fails if the daemon is dead, since
+// its successor may be running already, and where the real data directory would not open.
+func (d *vipd) beginGroup(h *host, begun bool) (*vipd, error) {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
-	if d.process.dead.Load() {
-		return nil
-	}
-	if !begun {
+	switch last := h.opener; {
+	case d.process.dead.Load():
+		return nil, errDead
+	case last != nil && last.process == d.process && !last.diskClosed.Load():
+		return nil, errors.New("the data directory is locked")
+	case !begun && (d.host.diskFull.Load() || h.diskFull.Load()):
+		return nil, errFull
+	case !begun:
 		h.disk.wipe()
 	}
 	h.kernel.drift = make(chan struct{}, 1)
 	h.daemon = &vipd{host: h, process: d.process, handle: h.disk.open(d.process)}
-	return h.daemon
+	h.opener = h.daemon
+	return h.daemon, nil
 }
 
 // dies applies the death of the daemon to the named groups.
@@ -134,6 +140,7 @@ func (h *host) wipe() {
 var groupFaults = []string{
 	"slow disk", "failing disk", "hanging disk", "service unwell", "hook fails", "hook slow", "address refused", "unbind refused",
 	"gate removed", "address removed", "transfer", "pause", "freeze", "drill", "service dies", "service does not start",
+	"route fails", "primary changes",
 }
 
 // victim returns the nemesis of the group that a fault hits: that of a named group, or n itself.

@@ -3,6 +3,7 @@ package simulate
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -59,6 +60,8 @@ type script struct {
 	failed  bool      // the last notify failed
 	warm    bool      // prepare has run since the last notify
 
+	failedSinceStart bool // a notify has failed since the last MASTER began
+
 	// The next notify need not follow from the last: the agent has run without hooks, or runs on after STOP.
 	detached bool
 }
@@ -75,7 +78,7 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	h := d.host
 	fault := h.scripts.faultOf(e.State)
 	stop, orders := e.State == string(agent.Stop), d.agent.State().Orders
-	removed := stop && e.Reason == "the group has left the configuration" // then its probe port is closed
+	removed := stop && strings.HasPrefix(e.Reason, "the group has ") // then its probe port is closed
 	h.world.checkProbe(d, e.State, !removed && d.session.Answering())
 	h.world.hookBegins(d, e)
 	if removed || stop && orders.Resume {

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"go.uber.org/zap"
@@ -45,6 +46,7 @@ type host struct {
 	service   service
 	units     units
 	daemon    *vipd                    // the living daemon; nil if there is none
+	opener    *vipd                    // in a named group: the last session that has opened the disk
 	disturbed time.Time                // until when the host was, or is, stopped, slow or obstructed by its kernel
 	down      bool                     // the daemon shall not start
 	retired   bool                     // an operator is replacing the host, so no fault restarts its daemon
@@ -54,6 +56,7 @@ type host struct {
 	heard     map[netip.Addr]time.Time // when the host got a datagram from each member's tunnel
 
 	needsFencing bool        // the host had the address, and the next holder must fence the host
+	released     uint64      // the term whose release is on record, if the host has not held since
 	paused       pauseRecord // by an operator
 	resume       bool        // an operator shall resume the host after the round
 	resumes      resumes
@@ -67,7 +70,11 @@ type host struct {
 	edit          atomic.Pointer[func(*config.Config)] // what else the operator has changed in the file; nil: nothing
 	neighbour     atomic.Pointer[netip.Addr]           // an address for which another machine answers
 	refusesChange atomic.Bool                          // the kernel refuses a change of the addresses
+	noDescriptors atomic.Bool                          // the daemon can open no connection
 	unhealthy     atomic.Bool
+	replica       atomic.Bool // the exclusive check fails
+	renamed       atomic.Bool // the operator has renamed the exclusive check
+	diskFull      atomic.Bool // for all groups; in a named group, only its log can't be created
 	weightedFails atomic.Bool // the check with a weight fails
 
 	weightedFailed atomic.Bool // it has failed at some time
@@ -93,6 +100,9 @@ type vipd struct {
 	agent     *agent.Agent   // of the session
 	operators control.Daemon // the API for operators
 
+	diskFailed atomic.Bool // the daemon has written to a faulty disk
+	diskClosed atomic.Bool
+
 	script script
 	asked  atomic.Bool // a status query is in flight
 
@@ -100,6 +110,11 @@ type vipd struct {
 	known    bool   // id is set
 	id       string // the id of the member, as the member itself says
 	stopping bool   // the daemon was told to stop, or ends by itself
+	bound    bool   // the daemon has bound the address with a fence hook
+
+	excluded time.Time // since when the daemon knows that the exclusive check fails; zero if it passes
+
+	idle, unannounced, unreleased, overstays time.Time // see [world.lasts]
 }
 
 func newHost(w *world, i int) *host {
@@ -137,7 +152,7 @@ func (d *vipd) live() {
 	for {
 		err := d.run()
 		d.ended.Store(!d.process.dead.Load())
-		d.host.world.checkExit(err)
+		d.host.world.checkExit(d, err)
 		if !d.kill(fmt.Sprintf("ended: %v", err), false) {
 			return // the fault that killed the daemon also starts the next
 		}
@@ -192,6 +207,9 @@ func (d *vipd) run() error {
 	cfg, w := d.config(d.host.file()), d.host.world
 	cfg.Machine, cfg.Listener, cfg.Wire = d.host.name, w.network.listen(d.host.address, d.process), trusttest.Plain{Now: time.Now}
 	cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+		if d.host.noDescriptors.Load() {
+			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.EMFILE}
+		}
 		return w.network.dial(ctx, d.process, d.host.address, address)
 	}
 	cfg.Store = d.openStore
@@ -226,7 +244,7 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 		Settings: d.settings, Read: func() (*config.Config, error) { return h.file(), nil }, Fit: func(context.Context, *config.Config) error { return nil },
 		Listen: h.listen, Owners: h.owners, JSON: new(atomic.Bool),
 		Version: "simulated", Started: time.Now(), Left: d.left, Log: h.log, Level: zap.NewAtomicLevel(), Events: events.NewRecorder(nil),
-		Now: d.now, Kernel: calls{h, d.process}, Disk: d.handle, Monitor: monitor, Scripts: scripts, Systemd: unitCalls{&h.units.systemd, d}, Azure: h.azure, Probers: new(control.Probers),
+		Now: d.now, Kernel: calls{h, d.process}, Disk: volume{d.handle, d}, Monitor: monitor, Scripts: scripts, Systemd: unitCalls{&h.units.systemd, d}, Azure: h.azure, Probers: new(control.Probers),
 		LostSize: func(context.Context, netip.Addr, netip.Addr) (int, error) { return 0, nil },
 		TryStore: func(context.Context, string) error { return nil },
 		Serve:    d.serve, Notify: func(string) {},
@@ -308,6 +326,9 @@ func (h *host) checks() []health.Check {
 	if h.world.profile.Varied {
 		checks = append(checks, shifting)
 	}
+	if h.world.profile.Exclusive {
+		checks = append(checks, h.exclusiveCheck())
+	}
 	if h.world.profile.Monitored && !h.edited.Load() {
 		checks = append(checks, h.world.holderCheck())
 	}
@@ -325,6 +346,9 @@ func (d *vipd) check(ctx context.Context, c health.Check) error {
 	d.process.pass()
 	if own, ofUnit := c.Probe.(health.Own); ofUnit && c.Holder {
 		return d.checkUnit(ctx, own)
+	}
+	if c.Exclusive {
+		return d.checkPrimary(ctx)
 	}
 	if c.Holder {
 		return d.checkService(ctx)

@@ -34,8 +34,28 @@ func (o observed) HandOver(ctx context.Context, to cluster.Member, term uint64) 
 func (w *world) checkHandOver(d *vipd) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if h := d.host; !d.process.dead.Load() && h.kernel.has(h.clock.now()) {
-		w.failLocked("%s hands over, and has the address", h.name)
+	if d.process.dead.Load() {
+		return
+	}
+	if d.keepsAddress() {
+		w.failLocked("%s hands over, and has the address", d.host.name)
+	}
+	w.checkServiceAtHandOver(d)
+}
+
+// keepsAddress reports whether the host has the address although it could remove it, or although neither a gate
+// nor the end of its lifetime is known to silence it. The caller holds world.mu.
+func (d *vipd) keepsAddress() bool {
+	k, now := &d.host.kernel, d.host.clock.now()
+	exposed := k.unarmedFor(now) > d.host.world.tolerance()+3*time.Second && now < k.validUntil
+	return k.has(now) && (!k.stuck || exposed)
+}
+
+// inspectCleanup checks that a leader which can't remove the address hands over all the same. The caller holds w.mu.
+func (w *world) inspectCleanup(d *vipd) {
+	s := d.agent.State()
+	if stuck := s.Move.Stage == agent.Unbinding && s.Addresses.UnbindErr != "" && s.Gate.Armed; stuck && !d.process.dead.Load() {
+		w.failLocked("%s has an armed gate, and its switchover waits for: %s", d.host.name, s.Addresses.UnbindErr)
 	}
 }
 
@@ -58,8 +78,18 @@ func (w *world) checkHandOverRate(h *host) {
 
 // Released checks that the host has released everything before the host says so.
 func (o observed) Released(term uint64) error {
-	o.vipd.host.world.checkRelease(o.vipd)
-	return o.Holders.Released(term)
+	h, w := o.vipd.host, o.vipd.host.world
+	w.checkRelease(o.vipd)
+	began := time.Now()
+	err := o.Holders.Released(term)
+	if err == nil && o.vipd.node.Status().History.Last().Term == term {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if !o.vipd.process.dead.Load() && !h.needsFencing && h.kernel.opened.Before(began) {
+			h.released = term
+		}
+	}
+	return err
 }
 
 // checkRelease is called when a holder is about to record that it has released everything: after the
@@ -72,7 +102,7 @@ func (w *world) checkRelease(d *vipd) {
 		return
 	}
 	h := d.host
-	if h.kernel.has(h.clock.now()) || !d.script.down() {
+	if d.keepsAddress() || !d.script.down() {
 		w.failLocked("%s says that it has let go, and has not", h.name)
 	}
 	if unit := h.unitRuns(); unit != "" {
@@ -103,7 +133,7 @@ func (w *world) reactionTime() time.Duration { return w.detect/10 + 10*time.Mill
 
 // checkOpen checks whether the host h may open its gate. The caller holds w.mu.
 func (w *world) checkOpen(h *host) {
-	h.pinned = nil
+	h.pinned, h.released = nil, 0
 	if h.settings.Node.Witness {
 		w.failLocked("%s is a witness, and opens its gate", h.name)
 	}
@@ -132,10 +162,16 @@ func (w *world) checkFenced(h *host, now lease.Instant) {
 	if h.settings.Node.Witness {
 		w.failLocked("%s is a witness, and binds the address", h.name)
 	}
-	if len(h.settings.Hooks.Fence) == 0 || h.world.vips != nil && !h.daemon.settings.Load().Hooks.Notifies() { // a default group that is not in the file
+	if len(h.settings.Hooks.Fence) == 0 {
 		return
 	}
-	h.needsFencing = true
+	if w.vips != nil && !h.daemon.agent.State().Policy.Fence { // a default group that is not in the file fences nobody
+		for _, other := range w.hosts {
+			other.needsFencing = false
+		}
+		return
+	}
+	h.needsFencing, h.released, h.daemon.bound = true, 0, true
 	if !h.kernel.isOpen(now) || time.Since(h.disturbed) <= w.tolerance() {
 		return
 	}

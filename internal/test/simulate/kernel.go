@@ -21,6 +21,7 @@ type kernel struct {
 	disarmed   lease.Instant // when the gate was disarmed, if armed is false
 	bound      bool
 	validUntil lease.Instant // when the kernel removes the address
+	stuck      bool          // the last attempt to remove the address has failed
 	noExpiry   bool          // the kernel never removes the address, only the daemon does
 	lastOpen   lease.Instant // the last known instant at which the gate was open
 	opened     time.Time     // when the gate was opened last
@@ -31,13 +32,15 @@ type kernel struct {
 
 	gated    []string // the addresses behind the gate
 	withheld []string // the addresses behind the second gate, which never opens
+	routes   []string // of the configuration
+	removed  []string // see [host.noteRemovals]
 	armedBy  *vipd    // the session that has armed the gate
 
 	drift chan struct{} // belongs to the living daemon; holds a token after a change
 }
 
 // kernelFaults says which calls the kernel refuses at present.
-type kernelFaults struct{ arm, bind, unbind bool }
+type kernelFaults struct{ arm, bind, unbind, route bool }
 
 func (k *kernel) isOpen(now lease.Instant) bool { return now < k.deadline }
 func (k *kernel) has(now lease.Instant) bool    { return k.bound && (k.noExpiry || now < k.validUntil) }
@@ -135,6 +138,7 @@ func (c calls) Arm() error {
 		k.armed = true
 		if d := c.host.daemon; d != nil && d.settings != nil && d != k.armedBy {
 			k.armedBy, k.gated, k.withheld = d, ips(d.settings.Load().VIP.Addresses), nil
+			k.routes = routed(d.settings.Load().VIP)
 		}
 		if s := &c.host.settings; s.VIP.Relay != nil && !s.Node.Witness {
 			k.relay = &relay{answered: make(map[netip.Addr]lease.Instant)}
@@ -164,7 +168,11 @@ func (c calls) Bind(validFor time.Duration) error {
 		}
 		c.host.world.checkBind(c.host, now)
 		c.host.world.checkFenced(c.host, now)
+		k.stuck = false
 		k.bound, k.validUntil = true, now.Add((validFor + time.Second - 1).Truncate(time.Second))
+		if k.faults.route {
+			return errRoute
+		}
 		return nil
 	})
 }
@@ -174,6 +182,9 @@ func (c calls) Bindable() error {
 	return c.do(func(k *kernel, _ lease.Instant) error {
 		if k.faults.bind {
 			return errKernel
+		}
+		if k.faults.route {
+			return errRoute.Err
 		}
 		return nil
 	})
@@ -207,7 +218,7 @@ func (calls) Tickle([]cluster.Connection) error { return nil }
 // Unbind removes the address.
 func (c calls) Unbind() error {
 	return c.do(func(k *kernel, _ lease.Instant) error {
-		if k.faults.unbind {
+		if k.stuck = k.faults.unbind; k.stuck {
 			return errKernel
 		}
 		k.bound = false
@@ -278,10 +289,17 @@ func (calls) Dropped() uint64 { return 0 }
 // Announced counts nothing.
 func (calls) Announced() uint64 { return 0 }
 
-// Announce does nothing.
-func (c calls) Announce() error { return c.do(func(*kernel, lease.Instant) error { return nil }) }
+// Announce tells the neighbours of this host, unless the gate drops the announcement.
+func (c calls) Announce() error {
+	return c.do(func(k *kernel, now lease.Instant) error {
+		if k.isOpen(now) {
+			c.host.world.announced = c.host
+		}
+		return nil
+	})
+}
 
-// AnnounceAdded does nothing.
+// AnnounceAdded is Announce, since the simulation binds the addresses as one.
 func (c calls) AnnounceAdded() error { return c.Announce() }
 
 // Change records which addresses are behind the gate. The simulation binds them as one.
@@ -294,10 +312,11 @@ func (c calls) Change(next vip.Config, validFor time.Duration) error {
 		if c.host.refusesChange.Load() && !slices.Equal(k.gated, addresses) {
 			return errKernel
 		}
+		c.host.noteRemovals(next)
 		if _, kept := shared(k.gated, addresses); !kept && len(addresses) > 0 && validFor == 0 {
 			k.bound = false // the old addresses are gone, and the new ones are not to be bound yet
 		}
-		k.gated = addresses
+		k.gated, k.routes = addresses, routed(next)
 		c.host.world.vips.addressesChanged(c.host)
 		return nil
 	})

@@ -36,6 +36,11 @@ func (w *world) addOperatedGroups(c *random) {
 			h.settings.Preempt = preempt
 		}
 	}
+	if w.profile.Singleton {
+		for _, name := range singletonNames {
+			w.addGroup(name)
+		}
+	}
 	w.plan = layout{}.addGroup(c).addAddress(c).edit(c)
 	stopTime := c.between(10*time.Millisecond, hookTimeout/2)
 	for _, h := range w.hosts {
@@ -51,10 +56,15 @@ func (l layout) applyTo(c *config.Config, h *host) {
 	if c.VIP.Addresses = addresses(l[""]); len(l[""]) == 0 {
 		c.Hooks, c.Checks, c.Services = hooks.Config{}, nil, nil // the parser allows none without VIPs
 	}
+	c.VIP.Routing = routesFor(c.VIP.Addresses)
 	for _, g := range h.groups {
 		if vips := l[g.settings.Group]; len(vips) > 0 {
 			part := g.file()
+			if part.NoAddress = vips[0] == noAddress; part.NoAddress {
+				vips = nil
+			}
 			part.VIP.Addresses = addresses(vips)
+			part.VIP.Routing = routesFor(part.VIP.Addresses)
 			c.Groups = append(c.Groups, part)
 		}
 	}

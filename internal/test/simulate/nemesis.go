@@ -42,6 +42,9 @@ var faults = map[string]func(*nemesis){
 	"failing disk":           (*nemesis).failingDisk,
 	"hanging disk":           (*nemesis).hangingDisk,
 	"service unwell":         (*nemesis).failCheck,
+	"full disk":              fillDisk,
+	"route fails":            routeFails,
+	"primary changes":        changePrimary,
 	"service dies":           serviceDies,
 	"service does not start": serviceBreaks,
 	"hook fails":             (*nemesis).failingHook,
@@ -141,6 +144,8 @@ func (n *nemesis) heal() {
 // heal makes the disk, the service, the scripts and the kernel of a host healthy.
 func (h *host) heal() {
 	h.disk.set(diskFaults{})
+	h.diskFull.Store(false)
+	h.replica.Store(false)
 	h.unhealthy.Store(false)
 	h.weightedFails.Store(false)
 	h.scripts.heal()

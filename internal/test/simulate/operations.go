@@ -91,6 +91,7 @@ func (d *vipd) checkedReload() error {
 	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
 	before, grants := d.settings.Load(), d.grants()
+	h.takeRemovals()
 	err := d.reload(ctx)
 	if d.process.dead.Load() {
 		return errDead
@@ -108,6 +109,9 @@ func (d *vipd) checkedReload() error {
 	}
 	if d.settings.Load() != before {
 		w.fail("%s: a refused reload has changed the configuration", h.name)
+	}
+	if removed := h.takeRemovals(); len(removed) > 0 {
+		w.fail("%s: a refused reload has removed %s for a moment", h.name, removed[0])
 	}
 	for _, g := range grants {
 		if g.isRunning() && !d.isGranted(g) {

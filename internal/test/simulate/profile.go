@@ -27,6 +27,9 @@ type Profile struct {
 
 	Monitored  bool        // a check on the holder tests the service, see service.go
 	Units      bool        // each group has the key services, see units.go
+	Exclusive  bool        // each group has an exclusive check, see exclusive.go
+	Fenced     bool        // all groups have a fence hook; otherwise see Varied
+	Singleton  bool        // in the end an operator renames a group without an address, see singleton.go
 	Loss       float64     // the share of lost segments on every good link
 	Starvation *Starvation // of every host; nil: none
 }
@@ -54,6 +57,10 @@ func Everything(seed uint64) Profile {
 	}
 	if newRandom(seed, 7).in(2) {
 		p = p.withUnits(slices.Collect(maps.Keys(unitFaults))...)
+	}
+	p.Weight["route fails"], p.Weight["full disk"] = 2, 1
+	if p.Exclusive = newRandom(seed, 21).in(2); p.Exclusive {
+		p.Weight["primary changes"] = 4
 	}
 	if c.in(6) {
 		p.Nodes, p.Pair = 2, true
@@ -93,6 +100,7 @@ func Operations(seed uint64) Profile {
 	if newRandom(seed, 7).in(2) {
 		p = p.withUnits("unit restarted", "unit upgraded", "systemd re-executed")
 	}
+	p.Weight["full disk"], p.Fenced, p.Singleton = 2, newRandom(seed, 21).in(3), newRandom(seed, 22).in(2)
 	if c.in(2) {
 		p.Nodes, p.Stored = 2, true
 		maps.Copy(p.Weight, map[string]int{"add witness": 3, "remove witness": 3, "store away": 2, "store slow": 2})

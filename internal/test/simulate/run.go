@@ -3,7 +3,6 @@ package simulate
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -56,15 +55,6 @@ func Run(t *testing.T, seed uint64, p Profile) (r Result) {
 	return r
 }
 
-// ignoreLeak lets a run end although one of its goroutines never ends. If raft is shut down before
-// a hand-over has begun, raft never answers the hand-over, and there is no way to stop waiting for
-// the answer, see Node.HandOver.
-func ignoreLeak() {
-	if p := recover(); p != nil && !strings.Contains(fmt.Sprint(p), "main bubble goroutine has exited") {
-		panic(p)
-	}
-}
-
 // currentWorld is the present run, for hesitate.
 var currentWorld atomic.Pointer[world]
 
@@ -89,6 +79,9 @@ func (w *world) play(n *nemesis) {
 		if w.failed() {
 			return
 		}
+	}
+	if w.profile.Singleton {
+		n.renameSingleton()
 	}
 	if w.profile.Varied {
 		w.awaitBest()

@@ -18,11 +18,15 @@ func (w *world) settings(name, address string) config.Config {
 	if w.profile.Relay {
 		relay = &vip.RelayConfig{Valid: w.detect}
 	}
+	var fences []string
+	if w.profile.Fenced {
+		fences = []string{"fence"}
+	}
 	return config.Config{
 		Node:   config.Node{Name: name, Address: netip.MustParseAddrPort(address)},
 		VIP:    vip.Config{Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("42.159.241.126/32"), Interface: "eth0"}}, Relay: relay},
 		Detect: w.detect, AllowTwoVoters: w.profile.Pair,
-		Hooks: hooks.Config{Notify: []string{"notify"}, Timeout: hookTimeout},
+		Hooks: hooks.Config{Notify: []string{"notify"}, Fence: fences, Timeout: hookTimeout},
 	}
 }
 

@@ -62,12 +62,12 @@ func (t *vipTable) serviceStarts(d *vipd) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	h := d.host
-	t.services[h] = startedService{d.process, h.kernel.gated}
+	t.services[h] = startedService{d.process, h.provides()}
 	if !h.kernel.isOpen(h.clock.now()) {
 		return
 	}
 	for other, s := range t.services {
-		if a, both := shared(s.vips, h.kernel.gated); both && other.world != h.world && !s.process.dead.Load() {
+		if a, both := shared(s.vips, h.provides()); both && other.world != h.world && !s.process.dead.Load() {
 			h.world.failLocked("%s starts the service of %s before %s has stopped it", h.label(), a, other.label())
 		}
 	}
@@ -92,7 +92,7 @@ func (t *vipTable) addressesChanged(h *host) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if s, started := t.services[h]; started && cmp.Or(h.parent, h).layout.Load().has(h.settings.Group) {
-		t.services[h] = startedService{s.process, h.kernel.gated}
+		t.services[h] = startedService{s.process, h.provides()}
 	}
 }
 
@@ -114,5 +114,5 @@ func (h *host) serves(address string) bool {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
 	k, d, now := &h.kernel, h.daemon, h.clock.now()
-	return d != nil && d.script.up && k.isOpen(now) && k.has(now) && slices.Contains(k.gated, address)
+	return d != nil && d.script.up && k.isOpen(now) && k.has(now) && slices.Contains(h.provides(), address)
 }

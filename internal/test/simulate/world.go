@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/daemon"
+	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hooks"
@@ -33,6 +35,7 @@ type world struct {
 	overlap   bool        // two gates were open at once
 	thawing   bool        // the lease may move again, although the cluster was frozen in this round
 	handOvers []time.Time // when hosts handed over by their own decision, within the last second
+	announced *host       // the host whose announcement the neighbours have heard last
 	ledger    ledger
 	totals    Totals
 	slowest   time.Duration // the highest latency between two relays
@@ -92,13 +95,24 @@ func (w *world) failLocked(format string, args ...any) {
 	w.broken = append(w.broken, text)
 }
 
-// checkExit checks why a daemon ended. No daemon may end because it was about to open its gate
-// against the rules.
-func (w *world) checkExit(err error) {
+// checkExit checks why a daemon or one of its groups has ended. Neither may end because it was about to open
+// its gate against the rules. A daemon ends only when it is asked to, when it has left the cluster, or for a
+// fault of the disk that has the cluster's log.
+func (w *world) checkExit(d *vipd, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if errors.Is(err, lease.ErrFault) {
 		w.failLocked("%v", err)
+	}
+	h := d.host
+	if h.parent != nil {
+		w.checkGroupEnd(d, err)
+		return
+	}
+	_, rehearsed := errors.AsType[*daemon.RehearsedError](err)
+	asked := rehearsed || errors.Is(err, election.ErrLeft) || d.agent != nil && d.agent.State().Orders.Stopping
+	if err != nil && !asked && !d.process.dead.Load() && !d.diskFailed.Load() {
+		w.failLocked("%s: the daemon exits unasked: %v", h.name, err)
 	}
 }
 
@@ -159,6 +173,7 @@ func (w *world) hookBegins(d *vipd, e hooks.Event) {
 		if e.OldHolder == h.name {
 			w.failLocked("%s fences itself", h.name)
 		}
+		w.checkFence(h, e)
 	default:
 		w.roleBegins(d, e)
 	}
@@ -178,7 +193,8 @@ func (w *world) roleBegins(d *vipd, e hooks.Event) {
 		w.failLocked("%s: notify %s is told of %q as the state before, it was %q", h.name, e.State, e.Previous, s.last)
 	}
 	if e.State == string(agent.Master) {
-		s.term, s.since = e.Term, time.Now()
+		s.term, s.since, s.failedSinceStart = e.Term, time.Now(), false
+		w.checkPrimaryStarts(d)
 		w.vips.serviceStarts(d)
 		if now := h.clock.now(); h.kernel.closedFor(now) > w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
 			w.failLocked("%s: notify MASTER, and the gate has been closed for %s", h.name, h.kernel.closedFor(now))
@@ -195,6 +211,7 @@ func (w *world) hookEnds(d *vipd, e hooks.Event, err error) {
 	}
 	if d.script.running = ""; e.State != prepare && e.State != fence {
 		d.script.last, d.script.up, d.script.failed = e.State, err == nil && e.State == string(agent.Master), err != nil
+		d.script.failedSinceStart = d.script.failedSinceStart || err != nil
 		if e.State != string(agent.Master) {
 			w.vips.serviceStopped(d.host)
 		}
@@ -221,6 +238,12 @@ func (w *world) inspect() {
 		w.trackPinned(h)
 		w.inspectService(h)
 		w.inspectUnits(h)
+		if d := h.daemon; d != nil && d.ready.Load() {
+			w.inspectRelease(d)
+			w.inspectCleanup(d)
+			w.inspectLastResort(d)
+			w.inspectNeighbours(d)
+		}
 		now := h.clock.now()
 		if !h.kernel.has(now) || h.daemon == nil || time.Since(h.disturbed) <= 2*time.Second+w.tolerance() {
 			continue

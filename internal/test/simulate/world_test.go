@@ -79,7 +79,7 @@ func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 			_ = calls{a.host, a.process}.Bind(time.Second)
 		}, "is a witness, and binds"},
 		"a fault of the protocol": {func(w *world, _, _ *vipd) {
-			w.checkExit(fmt.Errorf("run: %w", lease.ErrFault))
+			w.checkExit(&vipd{host: w.hosts[0], process: new(process)}, fmt.Errorf("run: %w", lease.ErrFault))
 		}, "opened against the rules"},
 		"a crash is not fenced": {func(_ *world, a, b *vipd) {
 			bindUnderLease(a)

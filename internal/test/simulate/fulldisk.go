@@ -1,0 +1,69 @@
+package simulate
+
+import (
+	"cmp"
+	"io/fs"
+	"syscall"
+
+	"github.com/hashicorp/raft"
+)
+
+var errFull = &fs.PathError{Op: "write", Path: "raft.db", Err: syscall.ENOSPC}
+
+// volume is a handle on a file system that can be full. Like the real data directory, it still takes votes
+// then, and it is locked until it is closed.
+type volume struct {
+	*handle
+	vipd *vipd
+}
+
+// StoreLog writes an entry.
+func (v volume) StoreLog(entry *raft.Log) error { return v.StoreLogs([]*raft.Log{entry}) }
+
+// StoreLogs writes entries, unless there is no space.
+func (v volume) StoreLogs(entries []*raft.Log) error {
+	if h := v.vipd.host; cmp.Or(h.parent, h).diskFull.Load() {
+		return errFull
+	}
+	return v.watch(func() error { return v.handle.StoreLogs(entries) })
+}
+
+// Set writes a value.
+func (v volume) Set(key, value []byte) error {
+	return v.watch(func() error { return v.handle.Set(key, value) })
+}
+
+// SetUint64 writes a number.
+func (v volume) SetUint64(key []byte, value uint64) error {
+	return v.watch(func() error { return v.handle.SetUint64(key, value) })
+}
+
+// DeleteRange removes entries.
+func (v volume) DeleteRange(first, last uint64) error {
+	return v.watch(func() error { return v.handle.DeleteRange(first, last) })
+}
+
+// watch records that the daemon writes to a faulty disk, which may end it.
+func (v volume) watch(write func() error) error {
+	v.disk.mu.Lock()
+	faulty := v.disk.faults != diskFaults{}
+	v.disk.mu.Unlock()
+	if faulty {
+		v.vipd.diskFailed.Store(true)
+	}
+	return write()
+}
+
+// Close releases the lock.
+func (v volume) Close() error {
+	v.vipd.diskClosed.Store(true)
+	return v.handle.Close()
+}
+
+// fillDisk leaves no space on a host for a while, for any group.
+func fillDisk(n *nemesis) {
+	h, d := n.host(), 3*n.span()
+	n.timeline.add(h.name, "disk is full for %s", d)
+	h.diskFull.Store(true)
+	n.later(d, func() { h.diskFull.Store(false) })
+}
