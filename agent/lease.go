@@ -26,6 +26,7 @@ func (l *Lease) markTransferred() { l.Held, l.Leading = false, false } // until 
 func (d *decision) noteLease(e LeaseChanged) {
 	was := d.Lease
 	d.Lease = Lease(e)
+	d.Release.noteLease(d.Lease)
 	if e.Leading != was.Leading || e.Term != was.Term || e.Chosen != was.Chosen {
 		d.Search.restart()
 		if e.Leading && e.Chosen && (!d.Health.Healthy || d.Backoff.Failure != "") {

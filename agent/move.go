@@ -233,7 +233,7 @@ func (d *decision) abortMoveIfStale() {
 func (d *decision) transferLease() {
 	h := HandOver{To: d.Move.To, Term: d.Move.Term}
 	if d.Move.Clean && d.owesRelease() {
-		h.Released = d.Lease.Term
+		h.Released = d.Release.Term
 		d.Release.handOver(h.Released)
 	}
 	if h.To == nil && h.Released == 0 {

@@ -1,13 +1,23 @@
 package agent
 
+import "github.com/vipd/vipd/election/lease"
+
 // Release tracks the record that this host has stopped its service cleanly, which keeps the next holder from
-// fencing it. A switchover writes that record, see [decision.transferLease]. A leader that may not hold and has no
+// fencing it. A switchover writes that record, see [decision.transferLease]. An ineligible leader that has no
 // successor writes it at once, because it may never get to hand over.
 type Release struct {
+	Term     uint64 // the last term in which this host has had the lease
 	Running  bool   // a [RecordRelease] is in progress
 	Failed   bool   // the last one has failed: wait for the next tick
 	Recorded uint64 // the last term whose release needs no further attempt
 	Void     uint64 // the last term in which a release was attempted, until a [Claim] in that term succeeds
+}
+
+// noteLease records the term of a lease. A leader without one is no holder, and has nothing to release.
+func (r *Release) noteLease(l Lease) {
+	if l.Held {
+		r.Term = l.Term
+	}
 }
 
 // hasStopped reports whether the service was stopped cleanly and clients cannot reach the VIPs here.
@@ -18,16 +28,16 @@ func (s State) hasStopped() bool {
 
 // owesRelease reports whether the next holder would fence this host for its last lease. It may have ended.
 func (s State) owesRelease() bool {
-	return (s.Policy.Fence || s.Fencing.Claimed == s.Lease.Term) && s.Lease.Term > s.Release.Recorded
+	return (s.Policy.Fence || s.Fencing.Claimed == s.Release.Term) && s.Release.Term > s.Release.Recorded
 }
 
 // recordRelease records the release of a leader that has no successor.
 func (d *decision) recordRelease() {
 	r := &d.Release
-	idle := d.Lease.Leading && d.Search.Alone && d.Move.Stage == Staying && !d.mayHold() && !d.Fencing.Claiming
+	idle := d.Lease.Leading && d.Search.Alone && d.Move.Stage == Staying && d.fitness() == lease.Unable && !d.Fencing.Claiming
 	if idle && d.Policy.Fence && d.owesRelease() && d.hasStopped() && !r.Running && (!r.Failed || d.retry) {
-		r.Running, r.Void = true, d.Lease.Term
-		d.do(RecordRelease{d.Lease.Term})
+		r.Running, r.Void = true, r.Term
+		d.do(RecordRelease{r.Term})
 	}
 }
 

@@ -14,7 +14,8 @@
 //     its group fails. A switchover does not wait for an address that can't be removed.
 //   - A host does not start the service while its exclusive check fails. The last resort starts it even
 //     without its routes. The neighbours hear of each holder.
-//   - No daemon exits unasked, except for a fault of the disk with the cluster's log. No goroutine leaks.
+//   - No daemon exits unasked, except for a fault of the disk with the cluster's log, or as the only
+//     voter. No goroutine leaks.
 //   - Unhealthy hosts do not pass the lead around.
 //   - Hooks do not overlap and run once for each change, MASTER only under a lease.
 //   - Units start in order behind an open gate, and stop in reverse before a release. They run on the

@@ -51,7 +51,11 @@ func (v volume) watch(write func() error) error {
 	if faulty {
 		v.vipd.diskFailed.Store(true)
 	}
-	return write()
+	err := write()
+	if err != nil { // the fault has begun meanwhile
+		v.vipd.diskFailed.Store(true)
+	}
+	return err
 }
 
 // Close releases the lock.

@@ -96,9 +96,10 @@ func (w *world) failLocked(format string, args ...any) {
 }
 
 // checkExit checks why a daemon or one of its groups has ended. Neither may end because it was about to open
-// its gate against the rules. A daemon ends only when it is asked to, when it has left the cluster, or for a
-// fault of the disk that has the cluster's log.
+// its gate against the rules. A daemon ends only when it is asked to, when it has left the cluster, for a
+// fault of the disk that has the cluster's log, or as the only voter, which begins a new term that way.
 func (w *world) checkExit(d *vipd, err error) {
+	alone := d.node != nil && !d.process.dead.Load() && d.node.Status().Needed == 1
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if errors.Is(err, lease.ErrFault) {
@@ -111,7 +112,7 @@ func (w *world) checkExit(d *vipd, err error) {
 	}
 	_, rehearsed := errors.AsType[*daemon.RehearsedError](err)
 	asked := rehearsed || errors.Is(err, election.ErrLeft) || d.agent != nil && d.agent.State().Orders.Stopping
-	if err != nil && !asked && !d.process.dead.Load() && !d.diskFailed.Load() {
+	if err != nil && !asked && !alone && !d.process.dead.Load() && !d.diskFailed.Load() {
 		w.failLocked("%s: the daemon exits unasked: %v", h.name, err)
 	}
 }
