@@ -12,7 +12,7 @@ import (
 // of [changePrimary] it passes on all hosts, so that any of them can hold.
 func (h *host) exclusiveCheck() health.Check {
 	c := health.Check{
-		Name: "primary", Probe: health.Own{What: "the role"}, Exclusive: true,
+		Name: "primary", Probe: health.Script{Command: []string{"is-primary"}}, Exclusive: true,
 		Interval: max(time.Second, h.world.detect/4), Timeout: 5 * time.Second, Fall: 2, Rise: 1,
 	}
 	if h.renamed.Load() {
