@@ -14,6 +14,14 @@
  * restart. lease.pml covers message delay and clock drift. A witness in a store needs
  * the same steps with T' for T: there the candidate's bound is the promise.
  *
+ * A leader that a downgrade has made forget the earlier changes may give its steps
+ * numbers that other hosts have passed, so that they ignore them. Hosts therefore
+ * confirm the whole step, not its number.
+ *
+ * With CARRY, heartbeats and vote requests carry the sender's bound; earlier releases
+ * do without. With RESTORE, which needs that, host 2 may restart from a backup that
+ * predates the change.
+ *
  * Property: at most one gate is open.
  */
 
@@ -34,6 +42,8 @@ byte promise[3], promised[3], quarantine[3];
 bit later[3];		/* the host is in the term of host 1 */
 bit leads[2];
 byte restarts;
+byte uptime;		/* of host 2, up to LONG */
+bit ignores[3];		/* the host has seen a higher number than those of the steps */
 
 #ifdef WITHOUT_PREPARE_ORDER
 #define lease(i)	(applied[i] == 0 -> from : to)
@@ -43,10 +53,28 @@ byte restarts;
 #define bound(i)	(applied[i] == 0 -> from : (applied[i] == 1 -> LONG : to))
 #endif
 
-#ifdef WITHOUT_ALL_HOSTS
-#define prepared	((applied[0] > 0) + (applied[1] > 0) + (applied[2] > 0) >= 2)
+#ifdef WITHOUT_WHOLE_STEP
+#define confirms(i)	(applied[i] > 0 || ignores[i])
 #else
-#define prepared	(applied[0] > 0 && applied[1] > 0 && applied[2] > 0)
+#define confirms(i)	(applied[i] > 0)
+#endif
+
+#ifdef WITHOUT_ALL_HOSTS
+#define prepared	(confirms(0) + confirms(1) + confirms(2) >= 2)
+#else
+#define prepared	(confirms(0) && confirms(1) && confirms(2))
+#endif
+
+#if defined(CARRY) && !defined(WITHOUT_HEARTBEAT_BOUND)
+#define promises(l, i)	max(bound(l), bound(i))
+#else
+#define promises(l, i)	bound(i)
+#endif
+
+#if defined(CARRY) && !defined(WITHOUT_VOTE_BOUND)
+#define outwaited	(uptime >= bound(1))
+#else
+#define outwaited	true
 #endif
 
 #ifdef WITHOUT_SETTLING
@@ -60,7 +88,7 @@ byte restarts;
 inline acknowledge(l, i) {
 	leads[l] && later[l] == l && later[i] <= l ->
 	later[i] = l; age[3 * l + i] = 0;
-	promise[i] = max(promise[i], bound(i)); promised[i] = l;
+	promise[i] = max(promise[i], promises(l, i)); promised[i] = l;
 	printf("| %d promises %d to %d\n", i, promise[i], l)
 }
 
@@ -74,13 +102,13 @@ inline extend(l, i) {
 }
 
 inline elect(i) {
-	!leads[1] && free(1) && free(i) ->
+	!leads[1] && free(1) && free(i) && outwaited ->
 	leads[1] = 1; later[1] = 1; later[i] = 1;
 	printf("| 1 is elected with the vote of %d\n", i)
 }
 
 inline apply(i) {
-	applied[i] < step ->
+	applied[i] < step && !ignores[i] ->
 	applied[i] = step;
 #ifndef WITHOUT_STORING
 	stored[i] = step;
@@ -102,6 +130,11 @@ active proctype cluster() {
 		:: from = SHORT; to = LONG
 		:: from = LONG; to = SHORT
 		fi;
+		if
+		:: skip
+		:: ignores[1] = 1; ignores[2] = 1; printf("| 0 has forgotten the earlier changes\n")
+		fi;
+		uptime = LONG;
 		printf("| from %d to %d\n", from, to);
 		leads[0] = 1;
 		for (k : 0 .. 5) { age[k] = LONG };
@@ -119,7 +152,10 @@ active proctype cluster() {
 	:: d_step { apply(1) }
 	:: d_step { apply(2) }
 	:: d_step { restart(1); leads[1] = 0 }
-	:: d_step { restart(2) }
+	:: d_step { restart(2); uptime = 0 }
+#ifdef RESTORE
+	:: d_step { restarts < 2 -> stored[2] = 0; printf("| 2 is restored\n"); restart(2); uptime = 0 }
+#endif
 	:: d_step { step == 0 -> step = 1; printf("| prepare\n") }
 	:: d_step { step == 1 && prepared && waited == 0 -> waited = 1 }
 	:: d_step { step == 1 && settled -> step = 2; waited = 0; printf("| commit\n") }
@@ -128,6 +164,7 @@ active proctype cluster() {
 		for (k : 0 .. 2) { down(promise[k]); down(quarantine[k]) };
 		for (k : 0 .. 5) { age[k] = (age[k] < LONG -> age[k] + 1 : LONG) };
 		k = 0; down(gate[0]); down(gate[1]);
+		uptime = (uptime < LONG -> uptime + 1 : LONG);
 		waited = (waited > 0 && waited <= LONG -> waited + 1 : waited);
 		printf("| tick\n")
 	}
