@@ -142,5 +142,8 @@ func (n *Node) bootstrapLog() error {
 	if !slices.Contains(ids(first.Servers), n.self) {
 		return nil
 	}
-	return raft.BootstrapCluster(n.raftConfig(), n.store, n.store, n.store, nil, first)
+	if err := raft.BootstrapCluster(n.raftConfig(), n.store, n.store, n.store, nil, first); err != nil || len(first.Servers) > 1 {
+		return err
+	}
+	return n.inheritTerm()
 }

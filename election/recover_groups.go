@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -21,7 +22,7 @@ type oldLog struct {
 }
 
 // openGroups opens this host's logs of the old cluster's groups. A group for
-// which it has no entries starts from scratch.
+// which it has no entries starts from scratch, see [Node.inheritTerm].
 func (r *Recovery) openGroups() (logs []oldLog, err error) {
 	for _, g := range r.machine.State().Groups {
 		disk, err := r.group(g.Name)
@@ -86,9 +87,12 @@ func (r *Recovery) createCluster(self datadir.Identity, authority trust.Authorit
 // rewriteLog makes this host, under a new ID, the only member in a log. change
 // applies any further changes to the replicated state.
 func (r *Recovery) rewriteLog(log *datadir.Store, self string, change func(*cluster.State)) error {
-	term, err := log.GetUint64([]byte("CurrentTerm"))
+	term, err := log.GetUint64([]byte(keyTerm))
 	if err != nil {
 		return fmt.Errorf("read the term: %w", err)
+	}
+	if err := log.SetUint64([]byte(keyTerm), termAfterRecovery(term, time.Now())); err != nil {
+		return fmt.Errorf("write the term: %w", err)
 	}
 	address := raft.ServerAddress(r.cfg.Address.String())
 	only := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(self), Address: address}}}
