@@ -40,9 +40,11 @@ var (
 	// The response has the disputed addresses by [cluster.Dispute.Places].
 	apiClaim = endpoint[cluster.Claim, map[string][]string]{path: "/claim", leader: true, timeout: retryTimeout}
 
-	apiSetDetect     = command[time.Duration]{path: "/detect/set", leader: true, timeout: noTimeout}
-	apiDetect        = endpoint[none, cluster.Timing]{path: "/detect", leader: true, timeout: retryTimeout}
-	apiDetectApplied = endpoint[none, uint64]{path: "/detect/applied", timeout: retryTimeout} // see [timing.applied]
+	apiSetDetect      = command[time.Duration]{path: "/detect/set", leader: true, timeout: noTimeout}
+	apiDetect         = endpoint[none, cluster.Timing]{path: "/detect", leader: true}
+	apiDetectStep     = endpoint[none, hostTiming]{path: "/detect/step", survivesElection: true}
+	apiDetectApplied  = endpoint[none, uint64]{path: "/detect/applied"} // see [timing.answerEarlierLeader]
+	apiDetectPatience = command[time.Duration]{path: "/detect/patience", survivesElection: true}
 
 	apiWitness       = endpoint[none, cluster.WitnessStatus]{path: "/witness"}
 	apiTryStore      = command[string]{path: "/witness/try", timeout: noTimeout}               // the store's URL
@@ -116,7 +118,11 @@ func (h *localHost) route(r *router) {
 	apiClaim.handle(r, h.claims.record)
 	apiSetDetect.handle(r, h.roster.changeDetect)
 	apiDetect.handle(r, func(ctx context.Context, _ none) (cluster.Timing, error) { return h.roster.settledTiming(ctx) })
-	apiDetectApplied.handle(r, func(context.Context, none) (uint64, error) { return h.timing.applied.Load(), nil })
+	apiDetectStep.handle(r, func(context.Context, none) (hostTiming, error) {
+		return hostTiming{Latest: h.timing.latest(), Applied: *h.timing.applied.Load()}, nil
+	})
+	apiDetectApplied.handle(r, h.timing.answerEarlierLeader)
+	apiDetectPatience.handle(r, h.timing.handlePatience)
 	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return h.voter.Status(), nil })
 	apiTryStore.handle(r, func(ctx context.Context, at string) error { return h.handlers.Load().TryStore(ctx, at) })
 	apiAddWitness.handle(r, admin.addWitness)

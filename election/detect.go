@@ -2,7 +2,6 @@ package election
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,33 +12,41 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // A change of detect takes two entries of the cluster's log (Rule "detect", model/detect.pml). After the first, hosts use
 // the shorter value for leases, and the longer one for promises and quarantine. Once all hosts have stored that, and all
 // earlier leases and promises have ended, the second entry makes the new value the only one. Any leader completes a change.
-// timing.go has the hosts' side.
+// timing.go has the hosts' side, detect_survey.go their confirmation, and detect_network.go the limits of the network.
 
 // SetDetect changes detect for the whole cluster, while the holders keep their leases. It blocks until this host uses the
 // new value. If ctx ends first, the change continues. The old value cancels a change that is in progress.
 func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
 	h := n.host
-	if err := h.peers.retryWithoutLeader(ctx, func() error { return apiSetDetect.callLeader(ctx, n.peers, detect) }); err != nil {
-		return err
+	if detect > n.detect() {
+		asking, cancel := context.WithCancel(ctx)
+		defer cancel()
+		go h.timing.askForPatience(asking, detect)
 	}
-	first, err := apiDetect.callLeader(ctx, n.peers, none{})
-	if err != nil {
+	var first cluster.Timing
+	if err := h.peers.retryWithoutLeader(ctx, func() (err error) {
+		if err = apiSetDetect.callLeader(ctx, n.peers, detect); err == nil {
+			first, err = apiDetect.callLeader(ctx, n.peers, none{})
+		}
+		return err
+	}); err != nil {
 		return err
 	}
 	var step cluster.Timing
 	if !h.cluster.changed.until(ctx, func() bool {
 		step = h.timing.latest()
-		return step.Number >= first.Number && step.Next == 0 && step.Number == h.timing.applied.Load()
+		return step.Number >= first.Number && step.Next == 0 && step == *h.timing.applied.Load()
 	}) {
 		return hint.New(fmt.Sprintf("the change to %s is not complete yet", detect), "it continues as soon as all hosts run; `vipd status` warns until it is complete")
 	}
 	if step.Detect != detect {
-		return fmt.Errorf("the change was cancelled: detect is %s", step.Detect)
+		return hint.New(fmt.Sprintf("the change was cancelled: detect is %s", step.Detect), "an operator has cancelled it, or the network was too slow for the new value; the leader logs the latter")
 	}
 	return nil
 }
@@ -57,8 +64,8 @@ func (r *roster) changeDetect(ctx context.Context, detect time.Duration) error {
 		return cluster.Unknown(fmt.Sprintf("detect cannot be %s", detect), "give a duration from 50ms to 1m")
 	}
 	return r.change(ctx, func() error {
-		now, err := r.settledTiming(ctx)
-		next := cluster.Timing{Number: now.Number + 1, Detect: now.Detect}
+		now, err := r.agreedTiming(ctx)
+		var next time.Duration
 		switch {
 		case err != nil:
 			return err
@@ -71,42 +78,17 @@ func (r *roster) changeDetect(ctx context.Context, detect time.Duration) error {
 			if err := r.awaitApplied(ctx, now); err != nil {
 				return err
 			}
-			next.Next = detect
+			if err := r.checkLowering(ctx, now.Detect, detect); err != nil {
+				return err
+			}
+			next = detect
 		}
-		return r.replicator.commit(ctx, cluster.Command{Timing: &next})
+		_, err = r.commitStep(ctx, now.Number, now.Detect, next)
+		return err
 	})
 }
 
 const minDetect, maxDetect = 50 * time.Millisecond, time.Minute
-
-var errDetectLags = errors.New("has not applied the last change of detect yet")
-
-// awaitApplied is appliedEverywhere, but gives hosts that are finishing a step a moment.
-func (r *roster) awaitApplied(ctx context.Context, step cluster.Timing) error {
-	for began := r.now(); ; {
-		err := r.appliedEverywhere(ctx, step)
-		if !errors.Is(err, errDetectLags) || r.now().Sub(began) > commitTimeout+2*r.detect() || !sleep(ctx, r.detect()/2) {
-			return err
-		}
-	}
-}
-
-// appliedEverywhere returns nil if all hosts, including non-voters, have
-// applied a step.
-func (r *roster) appliedEverywhere(ctx context.Context, step cluster.Timing) error {
-	for _, s := range slices.DeleteFunc(slices.Clone(r.view.Configuration().Servers), isStored) {
-		_, m, _ := r.find(string(s.ID))
-		switch applied, err := apiDetectApplied.call(ctx, r.peers, string(s.Address), none{}); {
-		case errors.Is(err, errLegacyPeer):
-			return hint.New(m.Name+" runs a version of vipd that cannot change detect", "upgrade all hosts first")
-		case err != nil:
-			return hint.New(fmt.Sprintf("a change of detect needs all hosts, and %s does not answer: %v", m.Name, err), "start vipd there, or remove it with `vipd remove "+m.Name+"`")
-		case applied < step.Number:
-			return hint.Add(fmt.Errorf("%s %w", m.Name, errDetectLags), "repeat the command later")
-		}
-	}
-	return nil
-}
 
 // completeDetectChanges takes the second step of each change while this host leads, until ctx ends.
 func (r *roster) completeDetectChanges(ctx context.Context) {
@@ -142,7 +124,16 @@ func (r *roster) completeDetectChange(ctx context.Context, step cluster.Timing) 
 		if now, err := r.settledTiming(ctx); err != nil || now != step {
 			return err
 		}
-		return r.replicator.commit(ctx, cluster.Command{Timing: &cluster.Timing{Number: step.Number + 1, Detect: step.Next}})
+		detect := step.Next
+		err := r.checkLowering(ctx, step.Detect, detect)
+		if d, slow := diag.Of(err); slow {
+			r.log.Warn("cancelling the change of detect", zap.String("reason", d.Text), zap.String("hint", d.Hint))
+			detect = step.Detect
+		} else if err != nil {
+			return err
+		}
+		_, err = r.commitStep(ctx, step.Number, detect, 0)
+		return err
 	})
 }
 
@@ -173,8 +164,21 @@ func (r *roster) checkDetectCurrent(m cluster.Member) error {
 	case now.Next != 0:
 		return errDetectChanging
 	case !slices.ContainsFunc(r.machine.State().Enrolled, func(e cluster.Enrolment) bool { return e.ID == m.ID && e.Timing == now.Number }):
-		return hint.New("detect has changed since this host began to join",
-			fmt.Sprintf("run `vipd leave` here, write `detect: %s`, restart vipd, and join with a new token", now.Detect))
+		return detectChangedSinceEnrolment(now.Detect)
 	}
 	return nil
+}
+
+// checkDetectUnchanged is checkDetectCurrent on the joining host, since the leader may have forgotten the change.
+func (j *joiner) checkDetectUnchanged(ctx context.Context, peer string) error {
+	info, err := apiCluster.call(ctx, j.peers, peer, none{})
+	if err == nil && info.Detect != j.detect() {
+		return detectChangedSinceEnrolment(info.Detect)
+	}
+	return nil // the request for admission reports an unreachable peer
+}
+
+func detectChangedSinceEnrolment(detect time.Duration) error {
+	return hint.New("detect has changed since this host began to join",
+		fmt.Sprintf("run `vipd leave` here, write `detect: %s`, restart vipd, and join with a new token", detect))
 }

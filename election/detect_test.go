@@ -209,7 +209,7 @@ func TestOnlyAHostWithThePresentDetectJoins(t *testing.T) {
 			if got := late.node.Detect(); got != time.Second {
 				t.Fatalf("the new host has applied an outdated step: detect %s", got)
 			}
-			return late.node.host.timing.applied.Load() == 4
+			return late.node.host.timing.applied.Load().Number == hosts[0].node.Timing().Number
 		})
 	})
 }
@@ -231,6 +231,7 @@ func TestARecoveryKeepsTheChangedDetect(t *testing.T) {
 		if err := h.node.SetDetect(t.Context(), time.Second); err != nil {
 			t.Fatal(err)
 		}
+		before := h.node.Timing()
 		haltAll(t, hosts)
 		if _, err := h.recover("vm2"); err != nil {
 			t.Fatal(err)
@@ -238,7 +239,7 @@ func TestARecoveryKeepsTheChangedDetect(t *testing.T) {
 		h.start()
 		defer haltAll(t, hosts[:1])
 		await(t, "it holds", func() bool { return h.node.Lease().Held })
-		if got := h.node.Timing(); got != (cluster.Timing{Number: 3, Detect: time.Second}) || h.node.Detect() != time.Second {
+		if got := h.node.Timing(); got != (cluster.Timing{Number: before.Number + 1, Detect: time.Second}) || h.node.Detect() != time.Second {
 			t.Errorf("timing %+v, detect %s", got, h.node.Detect())
 		}
 	})

@@ -51,6 +51,7 @@ func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync
 	background.Go(func() { h.bootstrap.run(ctx) })
 	background.Go(func() { h.claims.syncLoop(ctx) })
 	background.Go(func() { h.timing.follow(ctx) })
+	background.Go(func() { h.timing.keepPatience(ctx) })
 }
 
 func (h *localHost) close() {

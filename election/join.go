@@ -157,6 +157,11 @@ func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, er
 	if j.identity.get().Credentials == nil {
 		return false, errNoToken
 	}
+	if token == "" {
+		if err := j.checkDetectUnchanged(ctx, peer); err != nil {
+			return false, err
+		}
+	}
 	return false, j.requestAdmission(ctx, peer)
 }
 

@@ -24,16 +24,19 @@ type timing struct {
 	detect time.Duration
 	bound  time.Duration // see [lease.Protocol.Bound]
 
-	applied atomic.Uint64 // the [cluster.Timing.Number] that is on the disk and fully in effect
+	applied  atomic.Pointer[cluster.Timing] // the step that is on the disk and fully in effect
+	patience chan time.Duration             // see keepPatience
 }
 
 // newTiming starts with the last step on the disk or, if there is none, with the configured detect.
 func newTiming(h *localHost, configured time.Duration) *timing {
-	t := &timing{host: h, detect: configured, bound: configured}
-	if stored := h.identity.get().Timing; stored.Number > 0 {
-		t.detect, t.bound = durations(stored)
-		t.applied.Store(stored.Number)
+	t := &timing{host: h, patience: make(chan time.Duration, 1)}
+	step := h.identity.get().Timing
+	if step.Number == 0 {
+		step.Detect = configured
 	}
+	t.detect, t.bound = durations(step)
+	t.applied.Store(&step)
 	return t
 }
 
@@ -62,7 +65,7 @@ func (t *timing) follow(ctx context.Context) {
 	n := t.host.cluster
 	for ctx.Err() == nil {
 		changed := n.changed.wait()
-		if t.latest().Number == t.applied.Load() {
+		if t.latest().Number == t.applied.Load().Number {
 			select {
 			case <-changed:
 			case <-ctx.Done():
@@ -84,6 +87,8 @@ func (t *timing) store(ctx context.Context) error {
 	if t.latest().Number == h.identity.get().Timing.Number {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*h.cluster.protocol.Patience())
+	defer cancel()
 	step, err := apiDetect.callLeader(ctx, h.peers, none{})
 	if err != nil || step.Number <= h.identity.get().Timing.Number {
 		return err
@@ -107,20 +112,26 @@ func (t *timing) approach() {
 	target, bound := durations(step)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.detect, t.bound = min(max(target, t.detect*4/5), t.detect*6/5), bound
+	t.detect = min(max(target, t.detect*4/5), t.detect*6/5)
+	t.bound = max(bound, t.detect) // a restored host may have missed the step that lowers its detect
 	h.beat.SetDetect(t.detect)
 	for _, g := range append(h.groups.all(), h.cluster) {
 		g.protocol.SetDetect(t.detect, t.bound)
 		g.data.SetDetect(t.bound)
-		g.calls.SetTimeout(rpcTimeout(t.detect))
-		if err := g.protocol.SetRaftTimers(g.raft); err != nil {
-			g.log.Error("cannot change Raft's timeouts; restart vipd", zap.Error(err))
-		}
+		g.applyTimeouts()
 	}
-	if t.detect == target && t.applied.Swap(step.Number) != step.Number && step.Next == 0 {
+	if t.detect == target && *t.applied.Swap(&step) != step && step.Next == 0 {
 		h.cluster.log.Info("detect has changed", zap.Duration("detect", target))
 	}
 	h.cluster.changed.send()
+}
+
+// applyTimeouts passes a new detect or patience on to Raft and its transport.
+func (m *raftGroup) applyTimeouts() {
+	m.calls.SetTimeout(rpcTimeout(m.protocol.Patience()))
+	if err := m.protocol.SetRaftTimers(m.raft); err != nil {
+		m.log.Error("cannot change Raft's timeouts; restart vipd", zap.Error(err))
+	}
 }
 
 func (t *timing) warnings() []string {

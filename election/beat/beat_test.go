@@ -26,14 +26,18 @@ type scripted struct {
 	mu       sync.Mutex
 	hangs    chan struct{} // Hear blocks until it is closed
 	answered []lease.Answer
-	failed   int // answers that were none
+	failed   int           // answers that were none
+	bound    time.Duration // that it sends
+	carried  []byte        // by the last heartbeat that it heard
 	late     int
 	lost     int
 	heard    []string // "leader at address"
 }
 
 func (g *scripted) Speak(raft.ServerID, lease.Instant) (lease.Heartbeat, bool) {
-	return lease.Heartbeat{Term: g.term, Sent: 1}, g.term != 0
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return lease.Heartbeat{Term: g.term, Sent: 1, Bound: g.bound}, g.term != 0
 }
 
 func (g *scripted) Answered(_ raft.ServerID, h lease.Heartbeat, a lease.Answer, err error) {
@@ -67,6 +71,7 @@ func (g *scripted) Hear(call *raft.AppendEntriesRequest) (lease.Answer, error) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.carried = call.Leader
 	g.heard = append(g.heard, string(call.ID)+" at "+string(call.Addr))
 	return lease.Answer{Term: call.Term, Success: true}, nil
 }
@@ -289,5 +294,33 @@ func FuzzServe(f *testing.F) {
 			}
 		}()
 		b.Serve(there, "a")
+	})
+}
+
+func TestHeartbeatsCarryTheLeadersBound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair()
+		defer p.close()
+		leader, follower := &scripted{term: 7, bound: detect}, &scripted{}
+		p.a.Join("unknown there", &scripted{term: 3, bound: detect}, never)
+		p.a.Join("web", leader, never)
+		p.b.Join("web", follower, never)
+		p.connect(t)
+		for _, bound := range []time.Duration{detect, 3 * detect} {
+			leader.mu.Lock()
+			leader.bound = bound
+			leader.mu.Unlock()
+			pause(detect)
+			follower.mu.Lock()
+			if !slices.Equal(follower.carried, lease.EncodeBound(bound)) {
+				t.Errorf("bound %s: the follower has heard %v", bound, follower.carried)
+			}
+			follower.mu.Unlock()
+		}
+		leader.mu.Lock()
+		defer leader.mu.Unlock()
+		if leader.failed > 0 || len(leader.answered) == 0 {
+			t.Errorf("%d answers, %d failures", len(leader.answered), leader.failed)
+		}
 	})
 }

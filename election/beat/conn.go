@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -20,6 +21,7 @@ type peerConn struct {
 	missed    int // ticks since the in-flight batch was sent
 	maxMissed int // missed ticks after which the connection is closed
 	late      atomic.Bool
+	bound     time.Duration // the last that was sent
 
 	// batch is the last batch. It is owned by [peerConn.readResponses] while the batch is in
 	// flight, and by [peerConn.send] otherwise.
@@ -30,7 +32,7 @@ type peerConn struct {
 // sentHeartbeat is a heartbeat that was sent.
 type sentHeartbeat struct {
 	lease.Heartbeat
-	guard Guard
+	guard Guard // nil for a bound
 }
 
 func newPeerConn(to raft.ServerID, conn net.Conn, most int) *peerConn {
@@ -57,6 +59,10 @@ func (l *peerConn) send(groups []group, now lease.Instant) bool {
 			continue
 		}
 		if h, ok := g.guard.Speak(l.to, now); ok {
+			if h.Bound != l.bound {
+				l.bound, l.batch = h.Bound, append(l.batch, sentHeartbeat{})
+				l.out = appendHeartbeat(l.out, boundName, uint64(h.Bound)) //nolint:gosec // never negative
+			}
 			l.batch = append(l.batch, sentHeartbeat{h, g.guard})
 			l.out = appendHeartbeat(l.out, g.name, h.Term)
 		}
@@ -78,7 +84,9 @@ func (l *peerConn) miss() {
 		_ = l.conn.Close() // the member may be reachable on a new connection
 	}
 	for _, a := range l.batch {
-		a.guard.Late(l.to)
+		if a.guard != nil {
+			a.guard.Late(l.to)
+		}
 	}
 }
 
@@ -91,6 +99,9 @@ func (l *peerConn) readResponses() {
 			return
 		}
 		for i, a := range l.batch {
+			if a.guard == nil {
+				continue
+			}
 			answer, ok := parseAnswer(answers[i*answerSize:])
 			if !ok {
 				err = errNoAnswer

@@ -13,11 +13,17 @@ import (
 // response frames alternate. A heartbeat is the length of the group name, the
 // name and the term. A response is a status byte and the responder's term.
 // Responses are in the order of the heartbeats.
+//
+// A heartbeat named boundName has the sender's bound in place of the term, for all later heartbeats on the connection. It
+// is answered like that of an unknown group, which is what earlier releases take it for.
 const (
 	headerSize = 2
 	termSize   = 8
 	answerSize = 1 + termSize
 )
+
+// boundName is the name of no group.
+const boundName = "\x00bound"
 
 // Response statuses.
 const (

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -32,9 +33,12 @@ func (b *Beat) Serve(conn net.Conn, by string) {
 			if group, call.Term, heartbeats, err = nextHeartbeat(heartbeats); err != nil {
 				return
 			}
+			if string(group) == boundName {
+				call.Leader = lease.EncodeBound(time.Duration(call.Term)) //nolint:gosec // the guard limits it
+			}
 			answer, err := b.hear(group, call)
 			if err != nil {
-				call = &raft.AppendEntriesRequest{RPCHeader: leader}
+				call = &raft.AppendEntriesRequest{RPCHeader: leader, Leader: call.Leader}
 			}
 			out = appendAnswer(out, answer, err)
 		}

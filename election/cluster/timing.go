@@ -7,7 +7,7 @@ import (
 
 // Timing is the cluster's detect, and a change of it that is in progress.
 type Timing struct {
-	Number uint64        `json:"number"` // grows with each step of a change; 0 if detect was never changed
+	Number uint64        `json:"number"` // grows with each step of a change; 0 if this host knows of none
 	Detect time.Duration `json:"detect"`
 	Next   time.Duration `json:"next,omitempty"` // the value that is about to replace Detect; 0 if there is none
 }

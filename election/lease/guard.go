@@ -31,6 +31,7 @@ func (g *Guard) tryFastAck(c *raft.AppendEntriesRequest) bool {
 	g.serial.Lock()
 	defer g.serial.Unlock()
 	p := g.protocol
+	p.learnBound(c.Leader)
 	return g.lastAck.term == c.Term && p.now().Sub(g.lastAck.at) < p.Detect()*2/5 && g.raft.Term() == c.Term &&
 		!g.raft.Campaigning(c.Term+1) && p.promise(c.Term, p.internID(c.ID)) == nil
 }
@@ -68,6 +69,7 @@ func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass p
 		}
 		return nil, fmt.Errorf("refused: %w", err)
 	}
+	g.protocol.learnBound(c.Leader)
 	response, err := g.appendAfterSnapshot(call, c, pass)
 	hesitate()
 	if a, ok := response.(*raft.AppendEntriesResponse); err == nil && ok && a.Success && a.Term == c.Term {
@@ -82,6 +84,7 @@ func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass p
 // handleVote consults the protocol twice: before Raft sees the request, and
 // before a granted vote is sent (Rule "votes").
 func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, error) {
+	g.protocol.learnBound(c.Candidate)
 	candidate, ok := g.eligible(c.RPCHeader, c.Term, c.LeadershipTransfer)
 	if !ok {
 		return &raft.RequestVoteResponse{RPCHeader: g.header(), Term: g.raft.Term()}, nil
@@ -169,10 +172,12 @@ func (g *Guard) append(id raft.ServerID, target raft.ServerAddress, args *raft.A
 	if err := g.protocol.maySend(args.Term); err != nil {
 		return resp, err
 	}
+	own := *args
+	own.Leader = EncodeBound(g.protocol.Bound())
 	sent := g.protocol.now()
-	err = g.wire.AppendEntries(id, target, args, &resp)
+	err = g.wire.AppendEntries(id, target, &own, &resp)
 	if err = checkResponse(id, args.Term, resp.RPCHeader, resp.Term, err); err == nil {
-		g.recordResponse(id, Heartbeat{args.Term, sent}, Answer{resp.Term, resp.Success})
+		g.recordResponse(id, Heartbeat{Term: args.Term, Sent: sent}, Answer{resp.Term, resp.Success})
 	}
 	return resp, err
 }
@@ -195,7 +200,7 @@ func (g *Guard) recordResponse(id raft.ServerID, h Heartbeat, a Answer) {
 // sent after now was read (Rule "send time").
 func (g *Guard) Speak(to raft.ServerID, now Instant) (Heartbeat, bool) {
 	if term := g.pacer.due(to, now); term != 0 {
-		return Heartbeat{Term: term, Sent: now}, true
+		return Heartbeat{Term: term, Sent: now, Bound: g.protocol.Bound()}, true
 	}
 	return Heartbeat{}, false
 }
@@ -216,10 +221,12 @@ func (g *Guard) vote(id raft.ServerID, target raft.ServerAddress, args *raft.Req
 	if err := g.protocol.recordCandidacy(args.Term, args.LeadershipTransfer); err != nil {
 		return resp, fmt.Errorf("no candidacy: %w", err)
 	}
-	err = g.wire.RequestVote(id, target, args, &resp)
+	own := *args
+	own.Candidate = EncodeBound(g.protocol.Bound())
+	err = g.wire.RequestVote(id, target, &own, &resp)
 	if isBroken(err) {
 		resp = raft.RequestVoteResponse{}
-		err = g.wire.RequestVote(id, target, args, &resp)
+		err = g.wire.RequestVote(id, target, &own, &resp)
 	}
 	return resp, checkResponse(id, args.Term, resp.RPCHeader, resp.Term, err)
 }

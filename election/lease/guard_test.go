@@ -21,11 +21,12 @@ type scriptedWire struct {
 	during               func() // runs while a call is under way
 	takeOver             *raft.TimeoutNowRequest
 	shortcut             func(raft.RPC) // for heartbeats
+	bound                time.Duration  // in the last call
 	votes                []error        // the error of each call for votes
 }
 
 func (w *scriptedWire) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
-	err, w.votes = w.votes[0], w.votes[1:]
+	err, w.votes, w.bound = w.votes[0], w.votes[1:], decodeBound(args.Candidate)
 	*resp = raft.RequestVoteResponse{RPCHeader: raft.RPCHeader{ID: []byte(id)}, Term: args.Term, Granted: err == nil}
 	return err
 }
@@ -35,7 +36,8 @@ func (w *scriptedWire) SetHeartbeatHandler(shortcut func(raft.RPC)) { w.shortcut
 func (w *scriptedWire) Consumer() <-chan raft.RPC { return w.incoming }
 func (w *scriptedWire) Close() error              { return nil }
 
-func (w *scriptedWire) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, _ *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (w *scriptedWire) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	w.bound = decodeBound(args.Leader)
 	if w.during != nil {
 		w.during()
 	}
@@ -370,5 +372,56 @@ func TestAnAnswerOfATermFarAwayIsNotBelieved(t *testing.T) {
 		if err := checkResponse("a", 5, raft.RPCHeader{ID: []byte("a")}, term, nil); (err == nil) != want {
 			t.Errorf("in term 5: an answer of term %d: %v", term, err)
 		}
+	}
+}
+
+func TestAPromiseCoversTheBoundThatTheLeaderSends(t *testing.T) {
+	for _, c := range []struct {
+		field []byte
+		until Instant
+	}{
+		{EncodeBound(3000), 12_850},
+		{EncodeBound(100), 10_950},
+		{EncodeBound(-1), 10_000 + Instant(promiseFor(maxBound))},
+		{[]byte("[::1]:760"), 10_950}, // an earlier release
+	} {
+		for _, fast := range []bool{false, true} {
+			g := newGuarded(t, succeed)
+			call := raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7}
+			if fast {
+				_, _ = g.Hear(new(call))
+			}
+			call.Leader = c.field
+			if a, err := g.Hear(&call); err != nil || !a.Success || g.promised.until != c.until {
+				t.Errorf("%q, fast path %t: %+v, %v; promised until %d, want %d", c.field, fast, a, err, g.promised.until, c.until)
+			}
+		}
+	}
+}
+
+func TestAQuarantineCoversTheBoundThatTheCandidateSends(t *testing.T) {
+	for _, c := range []struct {
+		beyond            time.Duration // the uptime
+		transfer, granted bool
+	}{{0, false, true}, {1, false, false}, {1, true, true}} {
+		g := newGuarded(t, succeed)
+		bound := g.protocol.now().Sub(g.quarantine) + g.Bound() + c.beyond
+		vote, err := g.ask(&raft.RequestVoteRequest{RPCHeader: from("c", "10.0.0.3:7600"), Term: 8, Candidate: EncodeBound(bound), LeadershipTransfer: c.transfer})
+		if err != nil || vote.(*raft.RequestVoteResponse).Granted != c.granted {
+			t.Errorf("%+v: %+v, %v", c, vote, err)
+		}
+	}
+}
+
+func TestCallsCarryTheSendersBound(t *testing.T) {
+	g := newGuarded(t, succeed)
+	g.SetDetect(g.Detect(), 3000)
+	_, _ = g.append("a", "10.0.0.1:7600", &raft.AppendEntriesRequest{Term: 7})
+	if g.wire.bound != 3000 {
+		t.Errorf("AppendEntries carries %s", g.wire.bound)
+	}
+	g.wire.votes, g.wire.bound = []error{nil}, 0
+	if _, err := g.Guard.vote("a", "10.0.0.1:7600", &raft.RequestVoteRequest{Term: 8}); err != nil || g.wire.bound != 3000 {
+		t.Errorf("RequestVote carries %s: %v", g.wire.bound, err)
 	}
 }

@@ -22,8 +22,9 @@ type Beat interface {
 
 // Heartbeat is an empty AppendEntries request as carried in a batch.
 type Heartbeat struct {
-	Term uint64
-	Sent Instant // local send time; not transmitted
+	Term  uint64
+	Sent  Instant       // local send time; not transmitted
+	Bound time.Duration // the sender's, see [Protocol.Bound]
 }
 
 // Answer is the response to a Heartbeat.

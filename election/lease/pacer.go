@@ -209,7 +209,7 @@ func (pc *pacer) late(member raft.ServerID, call appendCall) {
 	target, request := p.target, p.request
 	pc.hedge.attempts.Go(func() {
 		if resp, err := call(member, target, &request); err == nil {
-			pc.recordResponse(member, Heartbeat{request.Term, now}, Answer{Term: resp.Term, Success: resp.Success}, nil)
+			pc.recordResponse(member, Heartbeat{Term: request.Term, Sent: now}, Answer{Term: resp.Term, Success: resp.Success}, nil)
 		}
 	})
 }

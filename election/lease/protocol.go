@@ -50,7 +50,8 @@ type Protocol struct {
 
 	Stored *Stored // must not be reassigned
 
-	timers Mutex // held while Raft's timeouts are changed
+	timers   Mutex        // held while Raft's timeouts are changed
+	patience atomic.Int64 // see [Protocol.SetPatience]
 
 	mu         Mutex
 	mayHold    bool    // may hold a lease
@@ -70,6 +71,11 @@ type Protocol struct {
 		until Instant                   // the gate's deadline; 0 after the gate was closed
 	}
 
+	// See bound.go.
+	started     Instant
+	forgotten   Instant       // promises from before the start may run until then, by the bounds of other members
+	callerBound time.Duration // of the request that is being answered
+
 	silence silence
 	report  report
 	ids     []raft.ServerID // buffer reused by [Protocol.voters]
@@ -88,7 +94,8 @@ func NewProtocol(self raft.ServerID, detect time.Duration, now func() Instant, o
 	p.times.Store(timingFor(detect, detect))
 	p.Stored = &Stored{protocol: p, epoch: 1}
 	gate.SetDeadline(0)
-	if p.quarantine = now().Add(detect); leftOut(ruleQuarantine) {
+	p.started = now()
+	if p.quarantine = p.started.Add(detect); leftOut(ruleQuarantine) {
 		p.quarantine = 0
 	}
 	return p
@@ -242,7 +249,7 @@ func (p *Protocol) promise(term uint64, leader raft.ServerID) error {
 		return err
 	}
 	now := p.now()
-	until := max(now.Add(p.times.Load().promise), p.promised.until)
+	until := max(now.Add(p.times.Load().promise), now.Add(promiseFor(p.callerBound)), p.promised.until)
 	if leftOut(rulePromise) {
 		until = p.promised.until
 	}
@@ -321,6 +328,9 @@ func (p *Protocol) recordCandidacy(term uint64, transfer bool) error {
 // member itself (Rules "quarantine", "promise" and "take-over call").
 func (p *Protocol) checkVote(term uint64, candidate raft.ServerID, transfer bool, now Instant) error {
 	if now < p.quarantine {
+		return errQuarantine
+	}
+	if now < p.forgotten && !transfer { // an abdication has ended the lease that those promises supported
 		return errQuarantine
 	}
 	if !p.boundToOther(candidate, now) {

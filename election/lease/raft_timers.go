@@ -51,13 +51,20 @@ func raftField[T sync.Mutex | atomic.Value](r *raft.Raft, name string) (*T, bool
 	return (*T)(field.Addr().UnsafePointer()), true
 }
 
+// SetPatience sets a minimum for Raft's timeouts, or none if it is 0. That lets members elect a leader, though not a
+// holder, over a network that is too slow for T. The caller must also call [Protocol.SetRaftTimers].
+func (p *Protocol) SetPatience(patience time.Duration) { p.patience.Store(int64(patience)) }
+
+// Patience returns the duration on which Raft's timeouts are based. It is normally T.
+func (p *Protocol) Patience() time.Duration { return max(p.Detect(), time.Duration(p.patience.Load())) }
+
 // Timers sets Raft's own timeouts, as a fallback in case detectSilence stalls.
 // Raft's leader lease must be longer than this package's, or Raft would step
 // down while the gate is open: it does not see every acknowledgement (see
 // [pacer.ackReportInterval]), and sees the last one a tick late (see
 // [peerHeartbeat.report]).
 func (p *Protocol) Timers(c *raft.Config) {
-	detect := p.Detect()
+	detect := p.Patience()
 	c.HeartbeatTimeout = detect
 	c.ElectionTimeout = electionTimeout(detect, raft.Configuration{})
 	c.LeaderLeaseTimeout = detect

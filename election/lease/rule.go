@@ -12,6 +12,7 @@ const (
 	ruleQuarantine rule = "quarantine"
 	ruleAbdication rule = "abdication"
 	ruleTakeOver   rule = "take-over call"
+	ruleDetect     rule = "detect"
 	ruleFresh      rule = "configuration of the term"
 
 	ruleStoredSendTime rule = "stored promise: send time"

@@ -1,0 +1,142 @@
+package election
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// setBack restarts a host with one step in its identity and none in its log, as after a snapshot of a release that knows of
+// no steps.
+func (h *host) setBack(step cluster.Timing) {
+	h.t.Helper()
+	st := h.node.machine.State()
+	st.Timing = cluster.Timing{}
+	body, err := json.Marshal(st)
+	if err == nil {
+		err = h.node.machine.Restore(io.NopCloser(bytes.NewReader(body)))
+	}
+	if err == nil {
+		err = h.node.raft.Snapshot().Error()
+	}
+	if err == nil {
+		err = h.halt()
+	}
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.rewrite(func(id *datadir.Identity) {
+		if id.Timing, id.Detect = step, step.Detect; step.Number == 0 {
+			id.Timing = cluster.Timing{}
+		}
+	})
+	h.cfg.Detect = step.Detect
+	h.start()
+}
+
+func setDetect(t *testing.T, h *host, detect time.Duration, all []*host) {
+	t.Helper()
+	if err := h.node.SetDetect(t.Context(), detect); err != nil {
+		t.Fatal(err)
+	}
+	for _, h := range all {
+		awaitDetect(t, detect, h.node)
+	}
+	time.Sleep(3 * detect)
+}
+
+func moveLease(t *testing.T, hosts []*host, to *host) {
+	t.Helper()
+	await(t, to.cfg.Name+" holds", func() bool {
+		_, _ = hosts[0].node.Mover.Move(t.Context(), Move{Target: to.cfg.Name, Cause: cluster.ByOperator})
+		time.Sleep(time.Second)
+		return to.node.Lease().Held
+	})
+}
+
+func TestDetectChangesOnAllHostsAfterOneHasLostSteps(t *testing.T) {
+	for name, step := range map[string]cluster.Timing{
+		"all steps":            {Detect: time.Second},
+		"the last step":        {Number: 1, Detect: half, Next: time.Second},
+		"agreement on a value": {Number: 1 << 20, Detect: 2 * time.Second},
+	} {
+		for _, leads := range []bool{true, false} {
+			for _, to := range []time.Duration{4 * time.Second, time.Second, half} {
+				bubble(t, func(t *testing.T) {
+					t.Logf("vm3 has lost %s, and leads: %t; to %s", name, leads, to)
+					_, hosts := form(t, 3, half)
+					defer haltAll(t, hosts)
+					setDetect(t, hosts[0], time.Second, hosts)
+					if hosts[2].setBack(step); leads {
+						moveLease(t, hosts, hosts[2])
+					}
+					time.Sleep(3 * time.Second)
+					setDetect(t, hosts[2], to, hosts)
+				})
+			}
+		}
+	}
+}
+
+func TestAHostConfirmsNothingToAnEarlierReleaseThatHasLostSteps(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, half)
+		defer haltAll(t, hosts)
+		setDetect(t, hosts[0], time.Second, hosts)
+		timing := hosts[1].node.host.timing
+		if number, err := timing.answerEarlierLeader(t.Context(), none{}); err != nil || number != hosts[0].node.Timing().Number {
+			t.Errorf("under a leader that has all steps: %d, %v", number, err)
+		}
+		hosts[2].setBack(cluster.Timing{Detect: time.Second})
+		moveLease(t, hosts, hosts[2])
+		_, err := timing.answerEarlierLeader(t.Context(), none{})
+		if d, _ := diag.Of(err); d.Code != diag.CodeDetectForgotten {
+			t.Errorf("under a leader that has lost them: %v", err)
+		}
+	})
+}
+
+func TestAHostWithAnOldDetectCannotJoinThroughALeaderThatHasLostSteps(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, hosts := form(t, 3, half)
+		early := newHost(t, w, 4, half)
+		early.start()
+		defer haltAll(t, append(hosts, early))
+		if err := early.enrolOnly(hosts[0]); err != nil {
+			t.Fatal(err)
+		}
+		setDetect(t, hosts[0], time.Second, hosts)
+		hosts[2].setBack(cluster.Timing{Detect: time.Second})
+		moveLease(t, hosts, hosts[2])
+		if _, err := early.node.Join(t.Context(), hosts[2].cfg.Address.String(), ""); err == nil {
+			t.Error("a host with the old detect has joined")
+		}
+	})
+}
+
+func TestAHostWithAnOutdatedDetectKeepsTheLeadersPromises(t *testing.T) {
+	for _, after := range []time.Duration{0, 8 * time.Second} { // the quarantine, then the promises
+		bubble(t, func(t *testing.T) {
+			w, hosts := form(t, 3, half)
+			defer haltAll(t, hosts)
+			setDetect(t, hosts[0], 5*time.Second, hosts)
+			leader := hosts[0].cfg.Address.String()
+			w.part(leader, hosts[1].cfg.Address.String(), true)
+			time.Sleep(6 * time.Second)
+			if hosts[2].setBack(cluster.Timing{Detect: half}); after > 0 {
+				time.Sleep(after)
+			}
+			w.isolate(leader, true)
+			await(t, "another host holds", func() bool { return holder(hosts[1:]) != nil })
+			if hosts[0].gate.open(testNow()) {
+				t.Errorf("%s after the restart: two gates are open", after)
+			}
+		})
+	}
+}

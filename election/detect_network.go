@@ -1,0 +1,132 @@
+package election
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// A detect near the round-trip time leaves the cluster without a lease, and a shorter one without the leader that a change
+// of detect needs. This file keeps a cluster from getting there, and gets it out.
+
+// roundTripsPerDetect is the least ratio of detect to the round-trip time. A lease of 0.75 T must cover two round trips
+// and the 0.15 T between heartbeats, with a margin for jitter.
+const roundTripsPerDetect = 5
+
+// checkLowering returns an error if detect is below the old value, and the network between the leader and some host cannot
+// carry it. One fast sample per host is enough, since a slow one may be due to a handshake or a write.
+func (r *roster) checkLowering(ctx context.Context, old, detect time.Duration) error {
+	if detect > old {
+		return nil
+	}
+	const samples = 5
+	slow := r.protocol.Figures().RoundTrips
+	for n := 1; ; n++ {
+		maps.DeleteFunc(slow, func(id raft.ServerID, took time.Duration) bool {
+			return id == r.self || lease.IsStored(id) || !r.inConfiguration(id) || took*roundTripsPerDetect <= detect
+		})
+		if len(slow) == 0 {
+			return nil
+		}
+		if n == samples {
+			break
+		}
+		if err := r.replicator.barrier(ctx); err != nil { // heartbeats may be seconds apart
+			return err
+		}
+		if !sleep(ctx, min(r.detect()/4, time.Second)) {
+			return context.Cause(ctx)
+		}
+		latest := r.protocol.Figures().RoundTrips
+		for id := range slow {
+			slow[id] = min(slow[id], latest[id])
+		}
+	}
+	worst := slices.MaxFunc(slices.Collect(maps.Keys(slow)), func(a, b raft.ServerID) int { return int(slow[a] - slow[b]) })
+	_, m, _ := r.find(string(worst))
+	took := slow[worst].Truncate(time.Millisecond) + time.Millisecond
+	return diag.DetectTooShort(detect, m.Name, took, took*roundTripsPerDetect).Err()
+}
+
+// patienceLasts is how long a host keeps longer Raft timeouts after the last request for them.
+const patienceLasts = 2 * commitTimeout
+
+// askForPatience runs while an operator raises detect, until ctx ends. Whenever there is no leader, it times a call to each
+// host. If that is slow, it asks all hosts to lengthen Raft's timeouts, to limit at most, so that they can elect one.
+func (t *timing) askForPatience(ctx context.Context, limit time.Duration) {
+	n := t.host.cluster
+	for n.changed.until(ctx, func() bool { return n.leader() == "" }) {
+		var mu sync.Mutex
+		var patience time.Duration
+		t.callAll(ctx, func(ctx context.Context, address string) {
+			began := n.now()
+			if _, err := apiCluster.call(ctx, t.host.peers, address, none{}); err == nil {
+				took := n.now().Sub(began) // three round trips, with the handshakes
+				mu.Lock()
+				defer mu.Unlock()
+				patience = max(patience, min(2*took, limit))
+			}
+		})
+		if patience > n.detect() {
+			t.callAll(ctx, func(ctx context.Context, address string) {
+				_ = apiDetectPatience.call(ctx, t.host.peers, address, patience) // a majority is enough
+			})
+		}
+		if !sleep(ctx, time.Second) {
+			return
+		}
+	}
+}
+
+// callAll calls all hosts at once, including this one.
+func (t *timing) callAll(ctx context.Context, call func(ctx context.Context, address string)) {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout/3) // the command waits commitTimeout for a leader
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, s := range t.host.cluster.view.Configuration().Servers {
+		if !isStored(s) {
+			calls.Go(func() { call(ctx, string(s.Address)) })
+		}
+	}
+	calls.Wait()
+}
+
+// handlePatience passes a request for longer Raft timeouts to [timing.keepPatience].
+func (t *timing) handlePatience(_ context.Context, patience time.Duration) error {
+	select {
+	case t.patience <- min(patience, maxDetect):
+	default: // the caller repeats it
+	}
+	return nil
+}
+
+// keepPatience lengthens the timeouts of the cluster's Raft on request, and then for as long as detect is being changed.
+// Leases and promises keep their lengths. It runs until ctx ends.
+func (t *timing) keepPatience(ctx context.Context) {
+	var expired <-chan time.Time
+	for {
+		var patience time.Duration
+		select {
+		case <-ctx.Done():
+			return
+		case patience = <-t.patience:
+			expired = time.After(patienceLasts)
+		case <-expired:
+			if step := t.latest(); step.Next != 0 || step != *t.applied.Load() {
+				expired = time.After(patienceLasts)
+				continue
+			}
+		}
+		t.mu.Lock()
+		t.host.cluster.protocol.SetPatience(patience)
+		t.host.cluster.applyTimeouts()
+		t.mu.Unlock()
+	}
+}
