@@ -3,9 +3,22 @@ package simulate
 import (
 	"context"
 	"fmt"
+	"maps"
+	"time"
 
 	"github.com/vipd/vipd/control"
 )
+
+// Timing returns a profile in which an operator changes detect, also over a slow network, downgrades and
+// upgrades hosts, and recovers the cluster from a lost majority.
+func Timing(seed uint64) Profile {
+	p := withDetectChanges(narrow(Profile{Groups: seed%2 == 1, Weight: map[string]int{
+		"partition": 4, "one-way cut": 2, "process killed": 2, "power lost": 1, "transfer": 4,
+	}}))
+	maps.Copy(p.Weight, map[string]int{"downgraded": 5, "detect too short": 1, "recover": 1})
+	p.Rounds = 2
+	return p
+}
 
 // withDetectChanges adds changes of detect to a profile. They need all hosts for a while, so its faults become rarer.
 func withDetectChanges(p Profile) Profile {
@@ -13,14 +26,77 @@ func withDetectChanges(p Profile) Profile {
 	return p
 }
 
-// changeDetect runs `vipd detect`. The world's detect is the longest value, so its time limits hold throughout.
+// shortDetect is the value to which operators lower detect. The world's detect is the longest value, so its time limits
+// hold throughout.
+func (w *world) shortDetect() time.Duration { return w.detect / 8 }
+
+// changeDetect runs `vipd detect`.
 func changeDetect(n *nemesis) {
 	d := n.anyAlive()
 	if d == nil {
 		return
 	}
-	detect := n.detect >> (3 * n.rng.below(2))
-	n.command(d, fmt.Sprint("detect ", detect), func(ctx context.Context) error {
-		return d.operators.(control.Tuner).SetDetect(ctx, control.Detect{Detect: control.Millis(detect)})
-	}, func(error) {})
+	detect := []time.Duration{n.detect, n.shortDetect()}[n.rng.below(2)]
+	n.command(d, fmt.Sprint("detect ", detect), func(ctx context.Context) error { return d.setDetect(ctx, detect) }, func(error) { n.checkDetect() })
+}
+
+func (d *vipd) setDetect(ctx context.Context, detect time.Duration) error {
+	return d.operators.(control.Tuner).SetDetect(ctx, control.Detect{Detect: control.Millis(detect)})
+}
+
+// checkDetect checks that all members that know of no change in progress use the same detect. The caller holds w.mu.
+func (w *world) checkDetect() {
+	var first *vipd
+	for _, d := range w.aliveLocked() {
+		switch t := d.node.Timing(); {
+		case t.Next != 0, t.Detect != d.node.Detect():
+		case first == nil:
+			first = d
+		case first.node.Detect() != t.Detect:
+			w.failLocked("%s uses detect %s and %s uses %s, and neither is changing it", first.host.name, first.node.Detect(), d.host.name, t.Detect)
+		}
+	}
+}
+
+// tryDetect runs `vipd detect` on any host, and waits for the result.
+func (n *nemesis) tryDetect(detect time.Duration) error {
+	d := n.anyAlive()
+	if d == nil {
+		return errDead
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), n.commandTimeout())
+	defer cancel()
+	err := d.setDetect(ctx, detect)
+	n.timeline.add(d.host.name, "operator: detect %s: %s", detect, orDone(err))
+	return err
+}
+
+// restoreDetect returns to the world's detect. That must succeed once the earlier faults have ended.
+func (n *nemesis) restoreDetect() bool {
+	for end := time.Now().Add(3 * n.commandTimeout()); ; time.Sleep(n.detect) {
+		err := n.tryDetect(n.detect)
+		if err == nil {
+			return true
+		}
+		if time.Now().After(end) {
+			n.fail("detect cannot be raised to %s: %v", n.detect, err)
+			return false
+		}
+	}
+}
+
+// detectTooShort lowers detect below the round-trip time, and raises it again. The network becomes slow before, during or
+// after the first change.
+func detectTooShort(n *nemesis) {
+	slowed, after := make(chan struct{}), max(0, n.times(8*n.rng.unit()-2))
+	n.running.Go(func() {
+		defer close(slowed)
+		time.Sleep(after)
+		n.delayAll(n.detect / 12)
+	})
+	_ = n.tryDetect(n.shortDetect()) // it may be refused
+	<-slowed
+	time.Sleep(n.span())
+	n.restoreDetect()
+	n.delayAll(n.network.near.delay)
 }

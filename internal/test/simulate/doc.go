@@ -17,7 +17,8 @@
 //   - No daemon exits unasked, except for a fault of the disk with the cluster's log, or as the only
 //     voter. No goroutine leaks.
 //   - Unhealthy hosts do not pass the lead around.
-//   - Hooks do not overlap and run once for each change, MASTER only under a lease.
+//   - Hooks do not overlap and run once for each change, MASTER only under a lease, and never
+//     with a lower term than before.
 //   - Units start in order behind an open gate, and stop in reverse before a release. They run on the
 //     holder and on no standby, and only a real failure fails their checks.
 //   - The probe calls a host the holder only behind an open gate, and not while its service stops.
@@ -39,6 +40,9 @@
 //   - The service of a group without an address does not run under two names.
 //   - A healthy majority with the same files serves each VIP, and can remove the lost host.
 //   - A healthy cluster reports no warning.
+//
+// In the profile [Timing] an operator changes detect, downgrades hosts and recovers from a lost majority. Members that
+// are not changing detect must use the same, and a detect that is too short for the network can be raised again.
 //
 // The simulation can delay a whole process, or one goroutine of a process. A goroutine can be
 // delayed wherever it sends, receives, reads the clock, writes to the disk, stores to the gate or

@@ -221,3 +221,13 @@ func (n *nemesis) resetConnections() {
 	n.timeline.add("nemesis", "resets connections between %s and %s", a.name, b.name)
 	n.network.breakSome(a.address, b.address)
 }
+
+// delayAll sets the one-way delay between all hosts.
+func (w *world) delayAll(delay time.Duration) {
+	w.timeline.add("nemesis", "all links take %s", delay)
+	for _, a := range w.hosts {
+		for _, b := range w.hosts {
+			w.network.change(a.address, b.address, func(l *link) { l.delay = delay })
+		}
+	}
+}

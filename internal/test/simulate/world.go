@@ -40,6 +40,8 @@ type world struct {
 	totals    Totals
 	slowest   time.Duration // the highest latency between two relays
 
+	highestTerm uint64 // see checkTerm
+
 	steadiness Steadiness
 
 	groups []*world  // of the named groups
@@ -197,6 +199,7 @@ func (w *world) roleBegins(d *vipd, e hooks.Event) {
 		s.term, s.since, s.failedSinceStart = e.Term, time.Now(), false
 		w.checkPrimaryStarts(d)
 		w.vips.serviceStarts(d)
+		w.checkTerm(h, e)
 		if now := h.clock.now(); h.kernel.closedFor(now) > w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
 			w.failLocked("%s: notify MASTER, and the gate has been closed for %s", h.name, h.kernel.closedFor(now))
 		}
