@@ -86,6 +86,9 @@ linters:
       # The model still supplies the answers for the tests of the socket and of the CLI's formatting.
       - path: _test\.go
         text: "SA1019: .*control/controltest"
+      # Raft no longer reads these fields, so they carry the sender's bound, see election/lease/bound.go.
+      - path: ^election/(lease|beat)/
+        text: "SA1019: .*Request\\)\\.(Leader|Candidate) "
       # The functions in a table have one signature.
       - path: _test\.go
         text: unused-parameter

@@ -28,7 +28,7 @@ func decodeBound(field []byte) time.Duration {
 	if len(field) != boundSize || field[0] != boundMark || leftOut(ruleDetect) {
 		return 0
 	}
-	return time.Duration(min(binary.BigEndian.Uint64(field[1:]), uint64(maxBound))) //nolint:gosec // limited here
+	return time.Duration(min(binary.BigEndian.Uint64(field[1:]), uint64(maxBound)))
 }
 
 // learnBound records the bound in a leader's or candidate's request, which must then be answered under the same
