@@ -90,7 +90,7 @@ func thisProcess() (host, error) {
 
 func (c *Config) checkAgainst(h host) error {
 	r := &reader{source: c.source}
-	files := permissionChecker{reader: r, uid: h.uid, reported: make(map[string]bool), guard: new(script.Guard), patience: new(script.InspectTimeout)}
+	files := permissionChecker{reader: r, uid: h.uid, reported: make(map[string]bool), guard: new(script.Guard), timeout: new(script.InspectTimeout)}
 	if c.dispatcher != nil {
 		files.guard = &c.dispatcher.Guard
 	}
@@ -211,8 +211,8 @@ func (h host) linkHint(name string) string {
 func (c permissionChecker) bounded(v value, path string, examine func(permissionChecker)) {
 	own := c // examine may outlive this call
 	own.reader, own.reported = &reader{source: c.source, prevents: c.prevents, group: c.group}, maps.Clone(c.reported)
-	if err := c.guard.Do(path, *c.patience, func() { examine(own) }); err != nil {
-		*c.patience = 500 * time.Millisecond // many scripts may be on the same share
+	if err := c.guard.Do(path, *c.timeout, func() { examine(own) }); err != nil {
+		*c.timeout = 500 * time.Millisecond // many scripts may be on the same share
 		c.refuse(v, hint.Of(err), "%v", err)
 		return
 	}

@@ -91,7 +91,7 @@ type permissionChecker struct {
 	uid      uint32          // the user that vipd runs as
 	reported map[string]bool // paths already reported
 	guard    *script.Guard   // see [permissionChecker.bounded]
-	patience *time.Duration
+	timeout  *time.Duration
 }
 
 // file rejects a file that an untrusted user can modify or replace. The trusted

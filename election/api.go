@@ -40,11 +40,11 @@ var (
 	// The response has the disputed addresses by [cluster.Dispute.Places].
 	apiClaim = endpoint[cluster.Claim, map[string][]string]{path: "/claim", leader: true, timeout: retryTimeout}
 
-	apiSetDetect      = command[time.Duration]{path: "/detect/set", leader: true, timeout: noTimeout}
-	apiDetect         = endpoint[none, cluster.Timing]{path: "/detect", leader: true}
-	apiDetectStep     = endpoint[none, hostTiming]{path: "/detect/step", survivesElection: true}
-	apiDetectApplied  = endpoint[none, uint64]{path: "/detect/applied"} // see [timing.answerEarlierLeader]
-	apiDetectPatience = command[time.Duration]{path: "/detect/patience", survivesElection: true}
+	apiSetDetect     = command[time.Duration]{path: "/detect/set", leader: true, timeout: noTimeout}
+	apiDetect        = endpoint[none, cluster.Timing]{path: "/detect", leader: true}
+	apiDetectStep    = endpoint[none, hostTiming]{path: "/detect/step", survivesElection: true}
+	apiDetectApplied = endpoint[none, uint64]{path: "/detect/applied"} // see [timing.answerEarlierLeader]
+	apiRaftDetect    = command[time.Duration]{path: "/detect/raft", survivesElection: true}
 
 	apiWitness       = endpoint[none, cluster.WitnessStatus]{path: "/witness"}
 	apiTryStore      = command[string]{path: "/witness/try", timeout: noTimeout}               // the store's URL
@@ -122,7 +122,7 @@ func (h *localHost) route(r *router) {
 		return hostTiming{Latest: h.timing.latest(), Applied: *h.timing.applied.Load()}, nil
 	})
 	apiDetectApplied.handle(r, h.timing.answerEarlierLeader)
-	apiDetectPatience.handle(r, h.timing.handlePatience)
+	apiRaftDetect.handle(r, h.timing.handleRaftDetect)
 	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return h.voter.Status(), nil })
 	apiTryStore.handle(r, func(ctx context.Context, at string) error { return h.handlers.Load().TryStore(ctx, at) })
 	apiAddWitness.handle(r, admin.addWitness)

@@ -27,7 +27,7 @@ func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
 	if detect > n.detect() {
 		asking, cancel := context.WithCancel(ctx)
 		defer cancel()
-		go h.timing.askForPatience(asking, detect)
+		go h.timing.askForLongerTimeouts(asking, detect)
 	}
 	var first cluster.Timing
 	if err := h.peers.retryWithoutLeader(ctx, func() (err error) {

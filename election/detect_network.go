@@ -55,28 +55,28 @@ func (r *roster) checkLowering(ctx context.Context, old, detect time.Duration) e
 	return diag.DetectTooShort(detect, m.Name, took, took*roundTripsPerDetect).Err()
 }
 
-// patienceLasts is how long a host keeps longer Raft timeouts after the last request for them.
-const patienceLasts = 2 * commitTimeout
+// longerTimeoutsLast is how long a host keeps longer Raft timeouts after the last request for them.
+const longerTimeoutsLast = 2 * commitTimeout
 
-// askForPatience runs while an operator raises detect, until ctx ends. Whenever there is no leader, it times a call to each
+// askForLongerTimeouts runs while an operator raises detect, until ctx ends. Whenever there is no leader, it times a call to each
 // host. If that is slow, it asks all hosts to lengthen Raft's timeouts, to limit at most, so that they can elect one.
-func (t *timing) askForPatience(ctx context.Context, limit time.Duration) {
+func (t *timing) askForLongerTimeouts(ctx context.Context, limit time.Duration) {
 	n := t.host.cluster
 	for n.changed.until(ctx, func() bool { return n.leader() == "" }) {
 		var mu sync.Mutex
-		var patience time.Duration
+		var raftDetect time.Duration
 		t.callAll(ctx, func(ctx context.Context, address string) {
 			began := n.now()
 			if _, err := apiCluster.call(ctx, t.host.peers, address, none{}); err == nil {
 				took := n.now().Sub(began) // three round trips, with the handshakes
 				mu.Lock()
 				defer mu.Unlock()
-				patience = max(patience, min(2*took, limit))
+				raftDetect = max(raftDetect, min(2*took, limit))
 			}
 		})
-		if patience > n.detect() {
+		if raftDetect > n.detect() {
 			t.callAll(ctx, func(ctx context.Context, address string) {
-				_ = apiDetectPatience.call(ctx, t.host.peers, address, patience) // a majority is enough
+				_ = apiRaftDetect.call(ctx, t.host.peers, address, raftDetect) // a majority is enough
 			})
 		}
 		if !sleep(ctx, time.Second) {
@@ -98,34 +98,34 @@ func (t *timing) callAll(ctx context.Context, call func(ctx context.Context, add
 	calls.Wait()
 }
 
-// handlePatience passes a request for longer Raft timeouts to [timing.keepPatience].
-func (t *timing) handlePatience(_ context.Context, patience time.Duration) error {
+// handleRaftDetect passes a request for longer Raft timeouts to [timing.keepLongerTimeouts].
+func (t *timing) handleRaftDetect(_ context.Context, raftDetect time.Duration) error {
 	select {
-	case t.patience <- min(patience, maxDetect):
+	case t.raftDetect <- min(raftDetect, maxDetect):
 	default: // the caller repeats it
 	}
 	return nil
 }
 
-// keepPatience lengthens the timeouts of the cluster's Raft on request, and then for as long as detect is being changed.
+// keepLongerTimeouts lengthens the timeouts of the cluster's Raft on request, and then for as long as detect is being changed.
 // Leases and promises keep their lengths. It runs until ctx ends.
-func (t *timing) keepPatience(ctx context.Context) {
+func (t *timing) keepLongerTimeouts(ctx context.Context) {
 	var expired <-chan time.Time
 	for {
-		var patience time.Duration
+		var raftDetect time.Duration
 		select {
 		case <-ctx.Done():
 			return
-		case patience = <-t.patience:
-			expired = time.After(patienceLasts)
+		case raftDetect = <-t.raftDetect:
+			expired = time.After(longerTimeoutsLast)
 		case <-expired:
 			if step := t.latest(); step.Next != 0 || step != *t.applied.Load() {
-				expired = time.After(patienceLasts)
+				expired = time.After(longerTimeoutsLast)
 				continue
 			}
 		}
 		t.mu.Lock()
-		t.host.cluster.protocol.SetPatience(patience)
+		t.host.cluster.protocol.SetRaftDetect(raftDetect)
 		t.host.cluster.applyTimeouts()
 		t.mu.Unlock()
 	}

@@ -35,7 +35,7 @@ func (r *roster) survey(ctx context.Context, own cluster.Timing) []hostTiming {
 	var asking sync.WaitGroup
 	for i, s := range servers {
 		asking.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*r.protocol.Patience())
+			ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*r.protocol.RaftDetect())
 			defer cancel()
 			h, err := apiDetectStep.call(ctx, r.peers, string(s.Address), none{})
 			if errors.Is(err, errLegacyPeer) {

@@ -51,7 +51,7 @@ func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync
 	background.Go(func() { h.bootstrap.run(ctx) })
 	background.Go(func() { h.claims.syncLoop(ctx) })
 	background.Go(func() { h.timing.follow(ctx) })
-	background.Go(func() { h.timing.keepPatience(ctx) })
+	background.Go(func() { h.timing.keepLongerTimeouts(ctx) })
 }
 
 func (h *localHost) close() {

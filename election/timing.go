@@ -24,13 +24,13 @@ type timing struct {
 	detect time.Duration
 	bound  time.Duration // see [lease.Protocol.Bound]
 
-	applied  atomic.Pointer[cluster.Timing] // the step that is on the disk and fully in effect
-	patience chan time.Duration             // see keepPatience
+	applied    atomic.Pointer[cluster.Timing] // the step that is on the disk and fully in effect
+	raftDetect chan time.Duration             // see keepLongerTimeouts
 }
 
 // newTiming starts with the last step on the disk or, if there is none, with the configured detect.
 func newTiming(h *localHost, configured time.Duration) *timing {
-	t := &timing{host: h, patience: make(chan time.Duration, 1)}
+	t := &timing{host: h, raftDetect: make(chan time.Duration, 1)}
 	step := h.identity.get().Timing
 	if step.Number == 0 {
 		step.Detect = configured
@@ -87,7 +87,7 @@ func (t *timing) store(ctx context.Context) error {
 	if t.latest().Number == h.identity.get().Timing.Number {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*h.cluster.protocol.Patience())
+	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*h.cluster.protocol.RaftDetect())
 	defer cancel()
 	step, err := apiDetect.callLeader(ctx, h.peers, none{})
 	if err != nil || step.Number <= h.identity.get().Timing.Number {
@@ -126,9 +126,9 @@ func (t *timing) approach() {
 	h.cluster.changed.send()
 }
 
-// applyTimeouts passes a new detect or patience on to Raft and its transport.
+// applyTimeouts passes new timeouts on to Raft and its transport.
 func (m *raftGroup) applyTimeouts() {
-	m.calls.SetTimeout(rpcTimeout(m.protocol.Patience()))
+	m.calls.SetTimeout(rpcTimeout(m.protocol.RaftDetect()))
 	if err := m.protocol.SetRaftTimers(m.raft); err != nil {
 		m.log.Error("cannot change Raft's timeouts; restart vipd", zap.Error(err))
 	}

@@ -216,7 +216,7 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 		if err := sleep(wait, g.ending); err != nil {
 			return err
 		}
-		if !g.raft.Campaigning(args.Term) || p.now().Sub(start) > max(3*p.Patience(), 2*electionTimeout(p.Patience(), p.raft.Configuration())) {
+		if !g.raft.Campaigning(args.Term) || p.now().Sub(start) > max(3*p.RaftDetect(), 2*electionTimeout(p.RaftDetect(), p.raft.Configuration())) {
 			return cmp.Or(failure, errors.New("no longer a candidate"))
 		}
 		wait = preVoteInterval(p.Detect())

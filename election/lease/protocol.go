@@ -50,8 +50,8 @@ type Protocol struct {
 
 	Stored *Stored // must not be reassigned
 
-	timers   Mutex        // held while Raft's timeouts are changed
-	patience atomic.Int64 // see [Protocol.SetPatience]
+	timers     Mutex        // held while Raft's timeouts are changed
+	raftDetect atomic.Int64 // see [Protocol.SetRaftDetect]
 
 	mu         Mutex
 	mayHold    bool    // may hold a lease

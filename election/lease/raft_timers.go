@@ -51,12 +51,14 @@ func raftField[T sync.Mutex | atomic.Value](r *raft.Raft, name string) (*T, bool
 	return (*T)(field.Addr().UnsafePointer()), true
 }
 
-// SetPatience sets a minimum for Raft's timeouts, or none if it is 0. That lets members elect a leader, though not a
+// SetRaftDetect sets a minimum for Raft's timeouts, or none if it is 0. That lets members elect a leader, though not a
 // holder, over a network that is too slow for T. The caller must also call [Protocol.SetRaftTimers].
-func (p *Protocol) SetPatience(patience time.Duration) { p.patience.Store(int64(patience)) }
+func (p *Protocol) SetRaftDetect(raftDetect time.Duration) { p.raftDetect.Store(int64(raftDetect)) }
 
-// Patience returns the duration on which Raft's timeouts are based. It is normally T.
-func (p *Protocol) Patience() time.Duration { return max(p.Detect(), time.Duration(p.patience.Load())) }
+// RaftDetect returns the duration on which Raft's timeouts are based. It is normally T.
+func (p *Protocol) RaftDetect() time.Duration {
+	return max(p.Detect(), time.Duration(p.raftDetect.Load()))
+}
 
 // Timers sets Raft's own timeouts, as a fallback in case detectSilence stalls.
 // Raft's leader lease must be longer than this package's, or Raft would step
@@ -64,7 +66,7 @@ func (p *Protocol) Patience() time.Duration { return max(p.Detect(), time.Durati
 // [pacer.ackReportInterval]), and sees the last one a tick late (see
 // [peerHeartbeat.report]).
 func (p *Protocol) Timers(c *raft.Config) {
-	detect := p.Patience()
+	detect := p.RaftDetect()
 	c.HeartbeatTimeout = detect
 	c.ElectionTimeout = electionTimeout(detect, raft.Configuration{})
 	c.LeaderLeaseTimeout = detect

@@ -37,7 +37,7 @@ func (p *Protocol) detectSilence(ctx context.Context, r *raft.Raft, log *zap.Log
 	var poked Instant
 	for {
 		heard, _ := p.LastHeard()
-		wait := heard.Add(p.Patience() + time.Millisecond).Sub(p.now())
+		wait := heard.Add(p.RaftDetect() + time.Millisecond).Sub(p.now())
 		if wait <= 0 {
 			if heard != poked && r.State() == raft.Follower {
 				poked = heard

@@ -15,9 +15,9 @@ import (
 // The daemon waits for the runner to accept a connection for half of the script's timeout, within these bounds.
 // Once the runner has missed that, the daemon waits only briefly until it responds again.
 const (
-	minPatience   = 500 * time.Millisecond
-	maxPatience   = 2 * time.Second
-	briefPatience = 20 * time.Millisecond
+	minAcceptTimeout   = 500 * time.Millisecond
+	maxAcceptTimeout   = 2 * time.Second
+	briefAcceptTimeout = 20 * time.Millisecond
 )
 
 // errSilent is the error of a request that the runner did not accept in time.
@@ -30,10 +30,10 @@ var errLost = errors.New("it ended during a request")
 // has not run to its end. When ctx is done, ask has the script killed and waits for that.
 //
 // A request that loses its runner is repeated, since systemd starts another: checks and hooks tolerate a second call.
-func ask(ctx context.Context, socket string, patience time.Duration, req request, out *os.File) (failed, unavailable error) {
+func ask(ctx context.Context, socket string, acceptTimeout time.Duration, req request, out *os.File) (failed, unavailable error) {
 	const attempts = 3
 	for n := 1; ; n++ {
-		r, err := exchange(ctx, socket, patience, req, out)
+		r, err := exchange(ctx, socket, acceptTimeout, req, out)
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx), nil
@@ -45,14 +45,14 @@ func ask(ctx context.Context, socket string, patience time.Duration, req request
 	}
 }
 
-func exchange(ctx context.Context, socket string, patience time.Duration, req request, out *os.File) (r reply, err error) {
+func exchange(ctx context.Context, socket string, acceptTimeout time.Duration, req request, out *os.File) (r reply, err error) {
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket}) // never blocks
 	if err != nil {
 		return r, fmt.Errorf("nothing accepts connections at %s", socket)
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.CloseWrite() })()
-	_ = conn.SetReadDeadline(time.Now().Add(patience))
+	_ = conn.SetReadDeadline(time.Now().Add(acceptTimeout))
 	waiting := context.AfterFunc(ctx, func() { _ = conn.CloseRead() })
 	_, err = conn.Read(make([]byte, 1))
 	if !waiting() || errors.Is(err, os.ErrDeadlineExceeded) {

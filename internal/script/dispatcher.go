@@ -130,11 +130,11 @@ func (d *Dispatcher) ask(ctx context.Context, timeout time.Duration, req request
 	for _, s := range specs {
 		req.Scripts = append(req.Scripts, s.id())
 	}
-	patience := min(max(timeout/2, minPatience), maxPatience)
+	acceptTimeout := min(max(timeout/2, minAcceptTimeout), maxAcceptTimeout)
 	if d.silent.Load() && req.Op != opRegister {
-		patience = briefPatience
+		acceptTimeout = briefAcceptTimeout
 	}
-	err, unavailable := ask(ctx, d.socket, patience, req, out)
+	err, unavailable := ask(ctx, d.socket, acceptTimeout, req, out)
 	if ctx.Err() == nil {
 		d.silent.Store(errors.Is(unavailable, errSilent))
 		d.mu.Lock()
