@@ -90,6 +90,9 @@ func (t *transaction) staying() []*groupChange {
 }
 
 func (t *transaction) prepare(ctx context.Context) error {
+	if len(t.moving) > 0 && t.host.stops.Load() > 0 { // the new group may have ended already
+		return hint.New(t.moving[0]+" can't move to another group while vipd stops", "the next start applies the file")
+	}
 	t.keepBlocked()
 	if err := t.acquireGrants(ctx); err != nil {
 		return err
