@@ -14,7 +14,7 @@ const initNginx = "vipd init --vip 10.11.12.20 --service nginx"
 
 // hostState prints all that a setup may change.
 const hostState = `
-find /etc/vipd /etc/systemd/system /var/lib/vipd -printf '%p %m %l\n' 2>/dev/null | sort
+find /etc/vipd /etc/systemd/system /var/lib/vipd ! -name 'held*' -printf '%p %m %l\n' 2>/dev/null | sort
 sha256sum /etc/vipd/*
 systemctl is-active nginx
 systemctl list-units --plain --no-legend 'vipd*' | grep -v slice

@@ -42,6 +42,14 @@ func TestCluster(t *testing.T) {
 			c.switchOver(first)
 			c.expectHolder(first, third)
 
+			if n.resets { // the first reset may miss its time limit, while QEMU translates the code
+				c.connect(first)
+				c.switchOver(second)
+				c.expectHolder(second, first)
+				c.switchOver(first)
+				c.expectHolder(first, third)
+			}
+
 			idle := c.connect(first)
 			c.switchOver(second)
 			c.expectHolder(second, first)
