@@ -46,7 +46,7 @@ func (d *decision) noteBound(e Bound) {
 	d.noteObstacle(&a.Obstacle, e.Obstacle)
 	switch {
 	case e.Err != "" && e.Obstacle == "":
-		d.backOff("the addresses can't be bound: "+e.Err, false)
+		d.backOff("the VIPs can't be bound: "+e.Err, false)
 	case recovered:
 		d.endBackoff()
 	}

@@ -21,14 +21,14 @@ func (h *host) told() (s election.Condition) {
 	return s
 }
 
-var errNoLink = hint.Add(errors.New("this host has no such link"), "`ip link` lists the links")
+var errNoLink = hint.Add(errors.New("this host has no such interface"), "`ip link` lists the links")
 
 // A follower reports beforehand that it could not hold, and how to correct that.
 func TestAHostThatCannotBindSaysSoBeforeItMust(t *testing.T) {
 	inBubble(t, func(t *testing.T, h *host) {
 		h.unplug(errNoLink)
 		h.since()
-		want(t, h.told().Reason, "the addresses can't be bound: this host has no such link (hint: `ip link` lists the links)")
+		want(t, h.told().Reason, "the VIPs can't be bound: this host has no such interface (hint: `ip link` lists the links)")
 		if got := h.told().Fitness; got != lease.Unwell {
 			t.Errorf("fitness %v, want unwell", got)
 		}

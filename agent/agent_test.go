@@ -125,11 +125,11 @@ func TestAChangeDuringASlowLookIsLookedAtNext(t *testing.T) {
 		h.set(func() { h.lookTime = 1500 * time.Millisecond })
 		h.drift <- struct{}{}
 		time.Sleep(100 * time.Millisecond)
-		h.set(func() { h.hindered = errors.New("the link is down") })
+		h.set(func() { h.hindered = errors.New("the interface is down") })
 		h.drift <- struct{}{}
 		time.Sleep(3 * time.Second)
 		if h.agent.State().Addresses.Obstacle == "" {
-			t.Error("it does not know that the link is down")
+			t.Error("it does not know that the interface is down")
 		}
 	})
 }

@@ -99,7 +99,7 @@ func (a *Agent) strays(s State) []string {
 	}
 	found, err := a.cfg.Kernel.Present()
 	if err != nil {
-		a.cfg.Log.Warn("cannot list the addresses", zap.String("error", hint.Text(err)))
+		a.cfg.Log.Warn("cannot list the VIPs", zap.String("error", hint.Text(err)))
 	}
 	return found
 }

@@ -83,7 +83,7 @@ func TestWhatNothingHasChangedIsLookedAtSeldom(t *testing.T) {
 // The kernel does not tell when a sysctl is set.
 func TestItIsNoticedSoonThatAnObstacleHasGone(t *testing.T) {
 	inBubble(t, func(t *testing.T, h *host) {
-		h.set(func() { h.hindered = errors.New("IPv6 is off on this link") })
+		h.set(func() { h.hindered = errors.New("IPv6 is disabled on this interface") })
 		h.drift <- struct{}{}
 		want(t, h.since(), "hook FAULT, hook done")
 		h.set(func() { h.hindered = nil })

@@ -9,7 +9,7 @@ import (
 
 const (
 	reasonPaused       = "paused by an operator"
-	reasonAllUnhealthy = "all hosts are unwell, and all_unhealthy is release"
+	reasonAllUnhealthy = "all hosts are unhealthy, and all_unhealthy is release"
 )
 
 func (s State) fitness() lease.Fitness {
@@ -80,7 +80,7 @@ func (s State) released() bool {
 // unlike a backoff, its effect ends as soon as it clears.
 func (s State) obstacle() string {
 	if s.Addresses.Obstacle != "" {
-		return "the addresses can't be bound: " + s.Addresses.Obstacle
+		return "the VIPs can't be bound: " + s.Addresses.Obstacle
 	}
 	return s.Hook.Obstacle
 }

@@ -19,7 +19,7 @@ func TestSuccessorIsWhoWouldGetTheAddressesOnOrder(t *testing.T) {
 		"the best":     {func(*cluster.Status) {}, "", "vm3"},
 		"a named one":  {func(*cluster.Status) {}, "vm2", "vm2"},
 		"nobody":       {func(*cluster.Status) {}, "vm9", `there is no member "vm9"`},
-		"a silent one": {func(s *cluster.Status) { s.Members[2].Contact = time.Minute }, "vm3", "vm3 can't take over: silent for longer than 1s"},
+		"a silent one": {func(s *cluster.Status) { s.Members[2].Contact = time.Minute }, "vm3", "vm3 can't take over: unreachable for more than 1s"},
 		"others ill":   {func(s *cluster.Status) { s.Members[1].Healthy, s.Members[2].Healthy = false, false }, "", "no other healthy member is in contact"},
 		"frozen":       {func(s *cluster.Status) { s.Frozen = &cluster.Freeze{By: "vm1"} }, "vm2", "switchovers are frozen in this cluster"},
 		"cut off":      {func(s *cluster.Status) { s.Reachable = -1 }, "", "this host does not know which members are reachable: there is no leader now"},
@@ -58,7 +58,7 @@ func TestForecast(t *testing.T) {
 		"nothing":                         {nil, Suppose{}, "vm1: it is healthy"},
 		"the holder is lost":              {nil, Suppose{Lose: []string{"vm1"}}, "vm3: " + best},
 		"two are lost":                    {nil, Suppose{Lose: []string{"vm1", "vm3"}}, ": 1 of 3 voters would be left, and 2 are needed"},
-		"its check fails":                 {nil, Suppose{Fail: []string{"web@vm1"}}, "vm3: vm1 is unwell: web fails; it is the best of the others (priority 150), planned"},
+		"its check fails":                 {nil, Suppose{Fail: []string{"web@vm1"}}, "vm3: vm1 is unhealthy: web fails; it is the best of the others (priority 150), planned"},
 		"a weighted one fails":            {nil, Suppose{Fail: []string{"disk@vm1"}}, "vm1: it is healthy"},
 		"the best is worse now":           {nil, Suppose{Lose: []string{"vm1"}, Fail: []string{"disk@vm3", "net@vm3"}}, "vm2: it is the best of the remaining hosts (priority 100)"},
 		"the holder is paused":            {nil, Suppose{Pause: []string{"vm1"}}, "vm3: vm1 is paused by an operator; it is the best of the others (priority 150), planned"},
@@ -69,7 +69,7 @@ func TestForecast(t *testing.T) {
 		"all fail": {
 			nil,
 			Suppose{Fail: append(sick, "web@vm1")},
-			"vm1: it is unwell: web fails, but no other host is healthy; it keeps the VIPs, unless `all_unhealthy: release` is set",
+			"vm1: it is unhealthy: web fails, but no other host is healthy; it keeps the VIPs, unless `all_unhealthy: release` is set",
 		},
 		"all others fail and the holder is lost": {
 			nil, Suppose{Lose: []string{"vm1"}, Fail: sick}, "vm3: no host is healthy; it holds as the last resort, unless `all_unhealthy: release` is set",
@@ -78,10 +78,10 @@ func TestForecast(t *testing.T) {
 			s.Members[1].Witness, s.Members[1].Able, s.Members[1].Healthy = true, false, false
 			paused(2)(s)
 		}, Suppose{Lose: []string{"vm1"}}, ": none of the remaining hosts is eligible"},
-		"frozen":                    {frozen, Suppose{Fail: []string{"web@vm1"}}, "vm1: it is unwell: web fails, but the cluster is frozen"},
+		"frozen":                    {frozen, Suppose{Fail: []string{"web@vm1"}}, "vm1: it is unhealthy: web fails, but the cluster is frozen"},
 		"frozen and lost":           {frozen, Suppose{Lose: []string{"vm1"}}, "vm3: " + best},
 		"nobody holds now":          {func(s *cluster.Status) { s.Leader = cluster.Member{} }, Suppose{}, "vm3: " + best},
-		"one is silent":             {func(s *cluster.Status) { s.Members[2].Contact = time.Minute }, Suppose{Fail: []string{"web@vm1"}}, "vm2: vm1 is unwell: web fails; it is the best of the others (priority 100), planned"},
+		"one is silent":             {func(s *cluster.Status) { s.Members[2].Contact = time.Minute }, Suppose{Fail: []string{"web@vm1"}}, "vm2: vm1 is unhealthy: web fails; it is the best of the others (priority 100), planned"},
 		"one has never been heard":  {func(s *cluster.Status) { s.Members[2].Contact = -1 }, Suppose{Lose: []string{"vm1"}}, ": 1 of 3 voters would be left, and 2 are needed"},
 		"a better one preempts":     {preempts, Suppose{}, "vm3: it preempts: vm3 has priority 150, vm1 has 100, planned"},
 		"it does once it is better": {func(s *cluster.Status) { s.Members[1].Preempt = true }, Suppose{Fail: []string{"disk@vm1"}}, "vm2: it preempts: vm2 has priority 100, vm1 has 60, planned"},
@@ -103,7 +103,7 @@ func TestForecast(t *testing.T) {
 				s.Members[0].Able, s.Members[0].Healthy, s.Members[0].Reason = false, false, "stopping"
 			},
 			Suppose{Fail: sick},
-			"vm3: vm1 is not able: stopping; it is the best of the others (priority 150), planned",
+			"vm3: vm1 is ineligible: stopping; it is the best of the others (priority 150), planned",
 		},
 		"nobody is able": {
 			func(s *cluster.Status) {
@@ -112,7 +112,7 @@ func TestForecast(t *testing.T) {
 				}
 			},
 			Suppose{},
-			": vm1 is not able: released, and no other host can hold",
+			": vm1 is ineligible: released, and no other host can hold",
 		},
 	}
 	for name, test := range tests {

@@ -29,6 +29,6 @@ func (i Interference) Warning() string {
 	if i.Times < 3 {
 		return ""
 	}
-	return fmt.Sprintf("SOMETHING ELSE ON THIS HOST CHANGES THE ADDRESSES, %d times by now; last it %s (keepalived, the network configuration, or a script? `ip monitor address` shows when)",
+	return fmt.Sprintf("SOMETHING ELSE ON THIS HOST CHANGES THE VIPS, %d times by now; last it %s (keepalived, the network configuration, or a script? `ip monitor address` shows when)",
 		i.Times, i.What)
 }

@@ -13,7 +13,7 @@ func TestAnUnwellHostThatWasChosenNeedNotLookForASuccessor(t *testing.T) {
 		lease LeaseChanged
 		alone bool
 	}{
-		"unwell":       {State{}, chosen, true},
+		"unhealthy":    {State{}, chosen, true},
 		"backs off":    {State{Health: well, Backoff: Backoff{Failure: "busy"}}, chosen, true},
 		"well":         {State{Health: well}, chosen, false},
 		"led no more":  {State{}, LeaseChanged{Term: 4, Chosen: true}, false},

@@ -160,9 +160,9 @@ func (s State) notServingReason() string {
 	case s.Backoff.Failure != "" || !s.Lease.Held || s.cleared():
 		return s.Backoff.Failure
 	case s.Fencing.Err != "":
-		return "a holder before can't be fenced: " + s.Fencing.Err
+		return "the previous holder can't be fenced: " + s.Fencing.Err
 	}
-	return "a holder before is being fenced"
+	return "the previous holder is being fenced"
 }
 
 // mayHold reports whether this host has the lease and is eligible.

@@ -343,7 +343,7 @@ func describe(a Action) string {
 }
 
 func describeCondition(s election.Condition) string {
-	name := map[lease.Fitness]string{lease.Unable: "unable", lease.Unwell: "unwell", lease.LastResort: "last resort", lease.Ready: "ready"}[s.Fitness]
+	name := map[lease.Fitness]string{lease.Unable: "unable", lease.Unwell: "unhealthy", lease.LastResort: "last resort", lease.Ready: "ready"}[s.Fitness]
 	text := strings.TrimSuffix("condition "+name+": "+s.Reason, ": ")
 	if s.Priority != cluster.DefaultPriority {
 		text += fmt.Sprintf(", priority %d", s.Priority)

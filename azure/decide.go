@@ -260,7 +260,7 @@ func (d decision) judge(e Event) (approved bool, outcome string) {
 		case !h.Mute:
 			live = append(live, h)
 		case !e.User: // a user's event may be meant to recover an unreachable host
-			return false, "; vipd leaves that to Azure, since " + h.Name + " is silent"
+			return false, "; vipd leaves that to Azure, since " + h.Name + " is unreachable"
 		}
 	}
 	switch {
@@ -284,9 +284,9 @@ func (d decision) judge(e Event) (approved bool, outcome string) {
 func (d decision) whyHeld(holder Host) string {
 	switch {
 	case d.Frozen:
-		return "; " + holder.Name + " keeps the addresses, since the cluster is frozen"
+		return "; " + holder.Name + " keeps the VIPs, since the cluster is frozen"
 	case d.successor(holder) == "":
-		return "; " + holder.Name + " keeps the addresses, since no other host can take over"
+		return "; " + holder.Name + " keeps the VIPs, since no other host can take over"
 	}
 	return "; vipd approves that when " + holder.Name + " has handed over"
 }

@@ -72,7 +72,7 @@ func TestDecide(t *testing.T) {
 		"all are to restart": {func(v *View) {
 			v.as("vm1")
 			v.Read = []Event{reboot("a", "prod-vm1", "prod-vm2", "prod-vm3")}
-		}, want{endangered: true, says: "Azure restarts vm1 and vm2 and vm3 at 2026-12-23 12:15:00, as a user of Azure has asked; vm1 keeps the addresses, since no other host can take over"}},
+		}, want{endangered: true, says: "Azure restarts vm1 and vm2 and vm3 at 2026-12-23 12:15:00, as a user of Azure has asked; vm1 keeps the VIPs, since no other host can take over"}},
 		"the address has come back": {func(v *View) {
 			v.as("vm1")
 			v.Read, v.HandedOver = []Event{reboot("a", "prod-vm1")}, []string{"a 2"}
@@ -147,7 +147,7 @@ func TestDecide(t *testing.T) {
 			e := reboot("a", "prod-vm3")
 			e.User = false
 			v.Read = []Event{e}
-		}, want{says: "since vm3 is silent"}},
+		}, want{says: "since vm3 is unreachable"}},
 		"what was announced long before stays so": {func(v *View) {
 			v.host("vm2").Turn = true
 			v.host("vm3").Events = []Event{{ID: "a", VMs: []string{"prod-vm2"}, Distant: true}}

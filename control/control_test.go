@@ -127,7 +127,7 @@ func keepsItsPromises(t *testing.T, way func(*controltest.Host) control.Daemon) 
 	f, err := vm2.Simulate(ctx, control.Suppose{Lose: []string{"vm2"}})
 	same(t, "simulate the loss of the last member", control.Forecast{
 		Before: "vm2", Why: "0 of 1 voters would be left, and 1 are needed",
-		Members: []control.ForecastMember{{Name: "vm2", Priority: 100, Why: "silent for longer than 500ms"}},
+		Members: []control.ForecastMember{{Name: "vm2", Priority: 100, Why: "unreachable for more than 500ms"}},
 	}, f, err)
 
 	cluster.Cut()
@@ -358,7 +358,7 @@ func TestTheServerAddsWhatFollowsFromTheStatus(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []string{"this host is in no cluster: to join one, `vipd token create` on a member prints what to type here; only if there is none yet, `vipd init` founds it"}
+	want := []string{"this host is in no cluster: to join one, `vipd token create` on a member prints the command to run here; only if there is none yet, `vipd init` bootstraps one"}
 	if d := cmp.Diff(want, s.Warnings); d != "" {
 		t.Errorf("warnings (-want +got):\n%s", d)
 	}

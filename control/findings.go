@@ -56,12 +56,12 @@ func (s Status) weightFindings() []string {
 // noClusterFinding describes a host that is in no cluster, and how it can join one.
 func (s Status) noClusterFinding() string {
 	if s.Cluster.Forming != "" {
-		return "this host forms a cluster with the others of cluster.expect: " + s.Cluster.Forming
+		return "this host is bootstrapping a cluster with the hosts in cluster.expect: " + s.Cluster.Forming
 	}
 	if s.Cluster.Claimant != "" {
-		return fmt.Sprintf("THIS HOST HAS LOST ITS DATA: %s takes it for a member of a cluster; to let it join again, `vipd token create` on a member prints what to type here", s.Cluster.Claimant)
+		return fmt.Sprintf("THIS HOST HAS LOST ITS DATA: %s knows it as a member of a cluster; to let it join again, `vipd token create` on a member prints the command to run here", s.Cluster.Claimant)
 	}
-	return "this host is in no cluster: to join one, `vipd token create` on a member prints what to type here; only if there is none yet, `vipd init` founds it"
+	return "this host is in no cluster: to join one, `vipd token create` on a member prints the command to run here; only if there is none yet, `vipd init` bootstraps one"
 }
 
 // holderFindings reports a missing holder or quorum, and problems of a holder
@@ -69,7 +69,7 @@ func (s Status) noClusterFinding() string {
 func (s Status) holderFindings() []string {
 	var found []string
 	if q := s.Cluster.Quorum; q.Reachable != nil && *q.Reachable < q.Needed {
-		found = append(found, fmt.Sprintf("%s can be reached and %d are needed: nobody can hold the addresses",
+		found = append(found, fmt.Sprintf("%s can be reached and %d are needed: nobody can hold the VIPs",
 			voters(*q.Reachable), q.Needed))
 	}
 	if s.Holder != nil {
@@ -81,13 +81,13 @@ func (s Status) holderFindings() []string {
 		return append(found, s.Holder.findings(leader)...)
 	case s.Holder != nil || s.Node.State == StateMaster: // hostFindings says more about this host
 	case leader != nil && leader.Witness:
-		found = append(found, "nobody is known to hold the addresses: "+s.whyNotHeld())
+		found = append(found, "nobody is known to hold the VIPs: "+s.whyNotHeld())
 	case leader != nil:
-		found = append(found, fmt.Sprintf("nobody is known to hold the addresses: %s %s", leader.Name, leader.Why))
+		found = append(found, fmt.Sprintf("nobody is known to hold the VIPs: %s %s", leader.Name, leader.Why))
 	case s.promiseFinding() != "":
 		found = append(found, s.promiseFinding())
 	default:
-		found = append(found, "no leader is known here: too few members reach each other, or an election is under way; members that this host does not hear may have one")
+		found = append(found, "no leader is known here: too few members reach each other, or an election is under way; members that this host cannot reach may have one")
 	}
 	return found
 }
@@ -132,19 +132,19 @@ func (h Holder) findings(leader *Member) []string {
 func (s Status) hostFindings() []string {
 	var found []string
 	if s.Node.Paused && !s.Bare() {
-		found = append(found, "THIS HOST IS PAUSED and does not take the addresses over: `vipd resume` when the work on it is done")
+		found = append(found, "THIS HOST IS PAUSED and does not take over the VIPs: `vipd resume` after the maintenance")
 	}
 	if !s.Gate.Armed {
-		found = append(found, Because("the gate is not armed, so this host does not stand for election", s.Gate.Error))
+		found = append(found, Because("the gate is not armed, so this host cannot become the leader", s.Gate.Error))
 	}
 	if leader := s.leader(); s.Node.State == StateFault && s.Gate.Armed && !(leader != nil && leader.Self && s.warns(s.Node.Reason)) {
 		found = append(found, Because("this host is in FAULT", s.Node.Reason))
 	}
 	if s.Node.State == StateMaster && !s.VIP.Bound {
-		found = append(found, "this host holds the lease but the addresses are not bound")
+		found = append(found, "this host holds the lease but the VIPs are not bound")
 	}
 	if s.Node.State != StateMaster && s.VIP.Bound {
-		found = append(found, "the addresses are bound though this host does not hold them (the gate keeps them silent)")
+		found = append(found, "the VIPs are bound though this host does not hold them (the gate blocks their traffic)")
 	}
 	return append(found, s.hookFindings()...)
 }
@@ -161,7 +161,7 @@ func (s Status) hookFindings() []string {
 	case h.Running == StateMaster && took > slowHook:
 		return []string{fmt.Sprintf("the notify script (MASTER) has been running since %s, so the service may not be up yet", since)}
 	case h.Running != "" && took > slowHook && s.Lease.Held:
-		return []string{fmt.Sprintf("the notify script (%s) has been running since %s; the hand-over waits for it", h.Running, since)}
+		return []string{fmt.Sprintf("the notify script (%s) has been running since %s; the switchover waits for it", h.Running, since)}
 	case h.Running != "" && took > slowHook:
 		return []string{fmt.Sprintf("the notify script (%s) has been running since %s", h.Running, since)}
 	case slices.ContainsFunc(s.Warnings, func(w string) bool { return h.LastError != "" && strings.Contains(w, h.LastError) }):
@@ -182,12 +182,12 @@ func (s Status) trustFindings() []string {
 	switch left := s.Trust.Ends.Sub(s.Time); {
 	case s.Trust.Ends.IsZero():
 	case left <= 0:
-		found = append(found, "the certificate of this host has ended, as its clock says, and is being replaced: is the clock right (`timedatectl`)? if this stays, `journalctl -u vipd` says why")
+		found = append(found, "the certificate of this host has expired according to its clock, and is being replaced: is the clock right (`timedatectl`)? if this stays, `journalctl -u vipd` says why")
 	case left < lateRenewal:
-		found = append(found, fmt.Sprintf("the certificate of this host ends on %s and was not renewed: `journalctl -u vipd` says why", s.Trust.Ends.In(s.Time.Location()).Format(time.DateOnly)))
+		found = append(found, fmt.Sprintf("the certificate of this host expires on %s and was not renewed: `journalctl -u vipd` says why", s.Trust.Ends.In(s.Time.Location()).Format(time.DateOnly)))
 	}
 	if s.Trust.Rotating && len(s.Trust.Waiting) > 0 {
-		found = append(found, fmt.Sprintf("the certification authority is being replaced, and that waits for %s: start vipd there, or `vipd remove` who does not come back",
+		found = append(found, fmt.Sprintf("the certification authority is being replaced, and that waits for %s: start vipd there, or `vipd remove` those that will not return",
 			strings.Join(s.Trust.Waiting, ", ")))
 	}
 	return found
@@ -199,7 +199,7 @@ func (s Status) frozenFindings() []string {
 	if f == nil || s.Bare() {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s froze the cluster at %s: the addresses do not move unless their holder is lost, stopped, or not able to hold at all; `vipd thaw` ends it",
+	return []string{fmt.Sprintf("%s froze the cluster at %s: the VIPs move only if their holder fails, is stopped, or cannot hold at all; `vipd thaw` ends it",
 		f.By, f.Time.In(s.Time.Location()).Format("2006-01-02 15:04"))} // without the seconds: groups are frozen one by one
 }
 
@@ -215,12 +215,12 @@ func (s Status) memberFindings() []string {
 		switch {
 		case m.Store != "": // see witnessFindings
 		case m.Stopped:
-			found = append(found, fmt.Sprintf("vipd was stopped on %s: `systemctl start vipd` there when the work on it is done", m.Name))
+			found = append(found, fmt.Sprintf("vipd was stopped on %s: `systemctl start vipd` there after the maintenance", m.Name))
 		case m.Contact != nil && *m.Contact > s.Cluster.Detect:
-			found = append(found, m.Name+" is silent: is that host up, vipd running there, and the network between them whole?")
+			found = append(found, m.Name+" is unreachable: check that host, vipd on it, and the network")
 		case m.Witness, m.Paused: // need not be healthy
 		case s.otherAddresses(m) != "":
-			found = append(found, fmt.Sprintf("%s has other addresses: %s; it takes over only if no other host can. Change its file, and type `vipd reload` there", m.Name, s.otherAddresses(m)))
+			found = append(found, fmt.Sprintf("%s has different VIPs: %s; it takes over only if no other host can. Change its file, and run `vipd reload` there", m.Name, s.otherAddresses(m)))
 		case !m.Healthy && !m.Excluded && !(m.Self && s.Node.State == StateFault) && !((m.Self || m.Leader) && s.warns(m.Reason)):
 			found = append(found, Because(m.Name+" is not healthy", m.Reason))
 		}
@@ -230,7 +230,7 @@ func (s Status) memberFindings() []string {
 			found = append(found, fmt.Sprintf("the service may still run on %s, where %s", m.Name, m.StopFailure))
 		}
 		if m.Paused && !m.Self && !s.Bare() {
-			found = append(found, fmt.Sprintf("%s is paused: `vipd resume %[1]s` when the work on it is done", m.Name))
+			found = append(found, fmt.Sprintf("%s is paused: `vipd resume %[1]s` after the maintenance", m.Name))
 		}
 	}
 	if v := s.versions(); len(v) > 1 {
@@ -271,11 +271,11 @@ func (s Status) sizeFindings() []string {
 	voters, witnesses := s.voters()
 	switch {
 	case voters == 1 && len(s.Cluster.Members) == 1:
-		return []string{"one voter: losing this host loses the addresses; join two more, or one and a witness"}
+		return []string{"one voter: losing this host causes an outage; join two more, or one and a witness"}
 	case voters == 1 && len(s.Cluster.Members) == 2:
-		return []string{"only one of the two members has a vote, and losing it loses the addresses; join a third, or type `vipd witness add`, and all have one"}
+		return []string{"only one of the two members has a vote, and losing it causes an outage; join a third, or run `vipd witness add`, and all have one"}
 	case voters == 1:
-		return []string{"only one member has a vote, and losing it loses the addresses until the others have caught up and have theirs"}
+		return []string{"only one member has a vote, and losing it causes an outage until the others have caught up and have theirs"}
 	case voters == 2 && len(s.Cluster.Members) > 2:
 		return []string{"two members have a vote, and the loss of either stops the service until another one has caught up and has its vote"}
 	case voters == 2 && witnesses == 0:

@@ -55,7 +55,7 @@ func TestWhatIsAskedWronglyIsRefusedAndSaysWhy(t *testing.T) {
 		"lots of events":    {"GET", "/v1/simulate?" + strings.Repeat("lose=vm1&", 65), "", 400, `{"error":"more than 64 assumptions at once","code":2}`},
 		"a long body":       {"POST", "/v1/init", strings.Repeat(" ", 5000), 400, `{"error":"the request is longer than 4096 bytes","code":2}`},
 		"no level":          {"POST", "/v1/log-level", `{"level":"loud"}`, 400, `{"error":"the log has no level \"loud\"","hint":"give one of debug, info, warn, error","code":2}`},
-		"in no cluster":     {"GET", "/v1/leader", "", 503, "{\"error\":\"this host belongs to no cluster\",\"hint\":\"to join one, `vipd token create` on a member prints what to type here; `vipd status` says more\",\"code\":3}"},
+		"in no cluster":     {"GET", "/v1/leader", "", 503, "{\"error\":\"this host belongs to no cluster\",\"hint\":\"to join one, `vipd token create` on a member prints the command to run here; `vipd status` says more\",\"code\":3}"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -112,7 +112,7 @@ func TestTheLogSaysWhoGaveAnOrderAndWhatBecameOfItAndNothingOfQuestions(t *testi
 	var got []string
 	for _, entry := range logs.All() {
 		fields := entry.ContextMap()
-		if _, timed := fields["took"]; timed == strings.Contains(entry.Message, "gives") {
+		if _, timed := fields["took"]; timed == strings.Contains(entry.Message, "an operator") {
 			t.Errorf("%s: took %v", entry.Message, fields["took"])
 		}
 		delete(fields, "took")
@@ -120,11 +120,11 @@ func TestTheLogSaysWhoGaveAnOrderAndWhatBecameOfItAndNothingOfQuestions(t *testi
 	}
 	who := fmt.Sprintf("pid:%d uid:%d", os.Getpid(), os.Getuid())
 	want := []string{
-		"an operator gives an order map[arguments:{false} order:/v1/init " + who + "]",
+		"an operator ran a command map[arguments:{false} order:/v1/init " + who + "]",
 		"the command succeeded map[arguments:{false} order:/v1/init " + who + "]",
-		"an operator gives an order map[arguments:{vm1 false false 0001-01-01 00:00:00 +0000 UTC false} order:/v1/transfer " + who + "]",
+		"an operator ran a command map[arguments:{vm1 false false 0001-01-01 00:00:00 +0000 UTC false} order:/v1/transfer " + who + "]",
 		"the command succeeded map[arguments:{vm1 false false 0001-01-01 00:00:00 +0000 UTC false} order:/v1/transfer " + who + "]",
-		"an operator gives an order map[arguments:{vm9 {false} false} order:/v1/remove " + who + "]",
+		"an operator ran a command map[arguments:{vm9 {false} false} order:/v1/remove " + who + "]",
 		"the command failed map[arguments:{vm9 {false} false} error:there is no member \"vm9\" order:/v1/remove " + who + "]",
 	}
 	if d := cmp.Diff(want, got); d != "" {

@@ -40,15 +40,15 @@ func full() Status {
 				{
 					Name: "vm1", ID: "8f14e45f", Address: "10.11.12.4:7600", Voter: true, Leader: true, Self: true, Able: true, Healthy: true, Version: "1.0.0",
 					Priority: 150, Base: 200, Checks: []MemberCheck{{Name: "appsvc", Healthy: true}, {Name: "disk", Weight: -50}},
-					Why: "holds: vm2 was silent for 500ms (priority 150; vm2 has 200)",
+					Why: "holds: vm2 was unreachable for 500ms (priority 150; vm2 has 200)",
 				},
 				{
 					Name: "vm2", ID: "c9f0f895", Address: "10.11.12.5:7600", Voter: true, Able: true, Healthy: true, Version: "1.0.0", Contact: new(41 * ms),
-					Priority: 200, Base: 200, Preempt: true, Addresses: []string{"42.159.241.126/32"}, HoldDown: at("03:00:30"), Why: "ready and better (priority 200): takes over by itself, after its preempt_delay",
+					Priority: 200, Base: 200, Preempt: true, Addresses: []string{"42.159.241.126/32"}, HoldDown: at("03:00:30"), Why: "ready and preferred (priority 200): takes over by itself, after its preempt_delay",
 				},
 				{
 					Name: "vm3", ID: "45c48cce", Address: "10.11.12.6:7600", Voter: true, Able: true, Version: "1.0.0", Reason: "appsvc: exit status 1", Contact: new(12 * ms),
-					Priority: 100, Base: 100, Checks: []MemberCheck{{Name: "appsvc", Reason: "exit status 1"}}, Why: "unwell: appsvc: exit status 1",
+					Priority: 100, Base: 100, Checks: []MemberCheck{{Name: "appsvc", Reason: "exit status 1"}}, Why: "unhealthy: appsvc: exit status 1",
 				},
 			},
 			Witness: &Witness{
@@ -66,7 +66,7 @@ func full() Status {
 		}},
 		Hooks:        Hooks{Configured: true, Last: at("02:00:01"), LastState: StateMaster, LastTook: 900 * ms},
 		Trust:        Trust{Authority: strings.Repeat("3f9c2b7e", 8), Ends: at("03:00:00").AddDate(1, 0, 5)},
-		History:      []Change{{Time: at("02:00:00"), From: "vm2", To: "vm1", Term: 7, Reason: "vm2 was silent for 500ms", Unheld: 480 * ms, Measured: "at most", Started: 900 * ms, Lost: "this host was frozen"}},
+		History:      []Change{{Time: at("02:00:00"), From: "vm2", To: "vm1", Term: 7, Reason: "vm2 was unreachable for 500ms", Unheld: 480 * ms, Measured: "at most", Started: 900 * ms, Lost: "this host was frozen"}},
 		Availability: new(Available(at("03:00:00").AddDate(0, 0, -30), at("03:00:00"), Sum{Changes: Changes{Loss: 1}, Unheld: 480 * ms, Longest: 480 * ms})),
 		Warnings:     []string{"the disk is slow"},
 	}

@@ -67,15 +67,15 @@ func (s Status) witnessFindings() []string {
 	}
 	switch needed := w.State == WitnessDegraded || s.leader() == nil; {
 	case w.Lost && needed:
-		return []string{fmt.Sprintf("THE WITNESS IS LOST, and too few other hosts answer: nobody can hold the addresses until another host is back; then type `vipd witness remove` and `vipd witness add '%s'`", w.URL)}
+		return []string{fmt.Sprintf("THE WITNESS IS LOST, and too few other hosts answer: nobody can hold the VIPs until another host is back; then run `vipd witness remove` and `vipd witness add '%s'`", w.URL)}
 	case w.Lost:
-		return []string{fmt.Sprintf("THE WITNESS IS LOST: its object was deleted or set back; while all hosts are up, type `vipd witness remove` and `vipd witness add '%s'`", w.URL)}
+		return []string{fmt.Sprintf("THE WITNESS IS LOST: its object was deleted or rolled back; while all hosts are up, run `vipd witness remove` and `vipd witness add '%s'`", w.URL)}
 	case w.Trouble != "" && needed:
-		return []string{fmt.Sprintf("this host can't use the store of the witness, and too few other hosts answer: nobody can hold the addresses until one of the two is mended: %s", w.Trouble)}
+		return []string{fmt.Sprintf("this host can't use the store of the witness, and too few other hosts answer: nobody can hold the VIPs until one of the two is fixed: %s", w.Trouble)}
 	case w.Trouble != "":
-		return []string{fmt.Sprintf("this host can't use the store of the witness: the addresses stay where they are, but if another host is lost now, nobody may hold them: %s", w.Trouble)}
+		return []string{fmt.Sprintf("this host can't use the store of the witness: the VIPs stay where they are, but if another host is lost now, nobody may hold them: %s", w.Trouble)}
 	case w.State == WitnessDegraded && s.Lease.Held:
-		return []string{fmt.Sprintf("since %s this host holds with the vote of the witness: if the store is lost as well, nobody holds the addresses; bring the other host back", s.clock(w.Since))}
+		return []string{fmt.Sprintf("since %s this host holds with the vote of the witness: if the store is lost as well, nobody holds the VIPs; bring the other host back", s.clock(w.Since))}
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (s Status) promiseFinding() string {
 		return ""
 	}
 	lasts := max(Millis(10*time.Second), 2*s.Cluster.Detect) // see lease.StoredDetect
-	return fmt.Sprintf("this host does not hear %[1]s, to which the witness has promised its vote: either %[1]s holds the addresses, or %[1]s is lost, and this host can take over %s later",
+	return fmt.Sprintf("this host cannot reach %[1]s, to which the witness has promised its vote: either %[1]s holds the VIPs, or %[1]s is lost, and this host can take over %s later",
 		w.Promised, Span(lasts.Duration()))
 }
 

@@ -122,7 +122,7 @@ func (a api) Leader(ctx context.Context) (control.Leader, error) {
 func noHolderError(s cluster.Status) error {
 	e := control.ErrorOf(s.NoLeader())
 	if s.Leader.ID != "" && !s.Removed {
-		e = &control.Error{Message: fmt.Sprintf("nobody is known to hold the addresses: %s %s", s.Leader.Name, s.WhyLeader()), Advice: "`vipd status` shows who could"}
+		e = &control.Error{Message: fmt.Sprintf("nobody is known to hold the VIPs: %s %s", s.Leader.Name, s.WhyLeader()), Advice: "`vipd status` shows who could"}
 	}
 	e.Code = control.CodeNoLeader
 	return e

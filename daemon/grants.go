@@ -136,7 +136,7 @@ func (g *group) claim(addresses []string) {
 	g.host.node.Claim(g.name, own)
 }
 
-var errUnclaimed = errors.New("the addresses are moving here from another group")
+var errUnclaimed = errors.New("the VIPs are moving here from another group")
 
 // granted returns nil if this host may bind the addresses. A grant for an
 // address that the group no longer claims is about to end, and does not count.

@@ -50,7 +50,7 @@ func (h *host) requestFencingIn(ctx context.Context, name string) error {
 			return nil
 		}
 		if !poll.Sleep(ctx, unstoppedRetry) {
-			return fmt.Errorf("the group that takes over the addresses may not fence this host: %w", err)
+			return fmt.Errorf("the group that takes over the VIPs may not fence this host: %w", err)
 		}
 	}
 }

@@ -144,7 +144,7 @@ func (a api) warnings(s cluster.Status) []string {
 		w = append(w, singleHostWarning(s)...)
 	}
 	if state.Addresses.UnbindErr != "" {
-		w = append(w, "the addresses can't be removed from this host (the gate keeps them silent): "+state.Addresses.UnbindErr)
+		w = append(w, "the VIPs can't be removed from this host (the gate blocks their traffic): "+state.Addresses.UnbindErr)
 	}
 	if h := a.holding(); h.Held && h.Failure != state.Backoff.Failure {
 		w = append(w, h.Failure)
@@ -174,7 +174,7 @@ func singleHostWarning(s cluster.Status) []string {
 	if len(hosts) != 1 || len(s.Members) == 1 {
 		return nil
 	}
-	return []string{"only " + hosts[0].Name + " has this group in its file, and losing that host loses the addresses: add the group to other hosts' files, and run `vipd reload` there"}
+	return []string{"only " + hosts[0].Name + " has this group in its file, and losing that host causes an outage: add the group to other hosts' files, and run `vipd reload` there"}
 }
 
 // holding returns the VIP and service status that this host reports to members

@@ -98,7 +98,7 @@ func (w *witness) checkPeers(ctx context.Context, now cluster.WitnessStatus) *st
 	defer cancel()
 	for _, m := range w.node.Status().Hosts() {
 		if s, err := w.node.WitnessOf(ctx, m.ID); err == nil && s.Trouble != "" {
-			return new(fmt.Sprintf("%[1]s can't use the store of the witness: if another host is lost, %[1]s may not hold the addresses: %[2]s", m.Name, s.Trouble))
+			return new(fmt.Sprintf("%[1]s can't use the store of the witness: if another host is lost, %[1]s may not hold the VIPs: %[2]s", m.Name, s.Trouble))
 		}
 	}
 	return nil

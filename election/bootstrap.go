@@ -147,7 +147,7 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 		return "it waits for " + strings.Join(silent, ", ")
 	}
 	if b.address != forms.first() {
-		return fmt.Sprintf("it waits for %s to found the cluster", forms.first())
+		return fmt.Sprintf("it waits for %s to bootstrap the cluster", forms.first())
 	}
 	if err := b.joiner.createCluster(ctx); err != nil {
 		return err.Error()
@@ -200,7 +200,7 @@ func (b *bootstrap) queryHost(ctx context.Context, forms *Formation, address str
 	case o.Cluster != "":
 		return o, ""
 	case o.Left:
-		return o, "it has left a cluster, and joins one only on order"
+		return o, "it has left a cluster, and joins one only with `vipd join`"
 	case !forms.same(o.Expect):
 		return o, "its cluster.expect names other hosts"
 	}
@@ -229,7 +229,7 @@ func (b *bootstrap) join(ctx context.Context, o expectedHost) string {
 	if b.certified != o.Cluster || b.identity.get().Cluster != o.Cluster {
 		err := b.joiner.enrol(ctx, b.withSecret(), o.address, enrolRequest{})
 		if errors.Is(err, cluster.ErrNoLeader) {
-			return fmt.Sprintf("cluster %s, of the host at %s, has no leader: start the members that are off; if a majority is lost for ever, this host's data too, type `vipd recover` there", o.Cluster, o.address)
+			return fmt.Sprintf("cluster %s, of the host at %s, has no leader: start the members that are off; if a majority and this host's data are permanently lost, run `vipd recover` there", o.Cluster, o.address)
 		}
 		if err != nil {
 			return fmt.Sprintf("it can't get a certificate of cluster %s: %s", o.Cluster, hint.Text(err))

@@ -166,7 +166,7 @@ func TestWhatKeepsHostsFromFormingIsSaid(t *testing.T) {
 		{"another secret", func(hosts []*host) {
 			hosts[2].cfg.Forms.Secret = func() ([]byte, error) { return []byte(strings.Repeat("x", 32)), nil }
 			hosts[2].start()
-		}, "it waits for 10.11.12.6:7600 (the host that answers has another secret to form a cluster with)"},
+		}, "it waits for 10.11.12.6:7600 (the remote host has another bootstrap secret)"},
 		{"other hosts are expected", func(hosts []*host) {
 			hosts[2].cfg.Forms.Expect = hosts[2].cfg.Forms.Expect[1:]
 			hosts[2].start()
@@ -178,7 +178,7 @@ func TestWhatKeepsHostsFromFormingIsSaid(t *testing.T) {
 		{"another has left", func(hosts []*host) {
 			hosts[2].cfg.Left = true
 			hosts[2].start()
-		}, "it has left a cluster, and joins one only on order"},
+		}, "it has left a cluster, and joins one only with `vipd join`"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {

@@ -118,7 +118,7 @@ func (c *claims) Granted(group string, addresses []string) error {
 			return d
 		}
 	}
-	return hint.New("the cluster has not said yet that no other group has the addresses", "it does so as soon as it has a leader")
+	return hint.New("the cluster has not yet confirmed that no other group has the VIPs", "it does so as soon as it has a leader")
 }
 
 // AwaitGrant blocks until the addresses that this host claims for a group are

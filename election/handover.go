@@ -180,7 +180,7 @@ func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 		now = m
 	}
 	if now = now.Beside(v.reporter.reported()); err == nil && !Suffices(now, least) {
-		err = errors.New("unwell: " + now.Reason)
+		err = errors.New("unhealthy: " + now.Reason)
 	}
 	if err != nil {
 		return m, hint.Explain(&notReadyError{err}, fmt.Sprintf("%s can't take over: %v", m.Name, err), "try again in a few seconds, or name another member, or none")

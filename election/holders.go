@@ -37,13 +37,13 @@ func (h *Holders) takeoverReason(last cluster.Change, term uint64) string {
 	case last.To == h.name:
 		return "a majority is in contact again"
 	case last.Term == term-1 && h.protocol.HasObeyed(last.Term):
-		return last.To + " handed over, and nobody knows why"
+		return last.To + " handed over for an unknown reason"
 	case heard == 0:
-		return fmt.Sprintf("%s has been silent since vipd was started on %s", last.To, h.name)
+		return fmt.Sprintf("%s has been unreachable since vipd was started on %s", last.To, h.name)
 	case h.now().Sub(heard) >= h.detect():
-		return fmt.Sprintf("%s was silent for %s", last.To, h.detect())
+		return fmt.Sprintf("%s was unreachable for %s", last.To, h.detect())
 	}
-	return "nobody knows why"
+	return "reason unknown"
 }
 
 // recordMeasured adds a member's measurement to the history.
@@ -102,11 +102,11 @@ func (h *Holders) Claim(ctx context.Context) (Claim, error) {
 		return Claim{}, cluster.ErrNoLeader
 	}
 	if err := h.record(ctx, term); err != nil {
-		return Claim{}, fmt.Errorf("claim the addresses: %w", err)
+		return Claim{}, fmt.Errorf("claim the VIPs: %w", err)
 	}
 	st := h.machine.State()
 	if st.History.Last().Term != term {
-		return Claim{}, fmt.Errorf("claim the addresses: %w", cluster.ErrNoLeader)
+		return Claim{}, fmt.Errorf("claim the VIPs: %w", cluster.ErrNoLeader)
 	}
 	var c Claim
 	for _, p := range st.Unfenced {
@@ -154,11 +154,11 @@ func (h *Holders) Released(term uint64) error {
 		ctx, cancel := context.WithTimeout(context.Background(), briefTimeout)
 		defer cancel()
 		if err := h.record(ctx, term); err != nil {
-			return fmt.Errorf("record the addresses before they are released: %w", err)
+			return fmt.Errorf("record the VIPs before they are released: %w", err)
 		}
 	}
 	if err := h.commitRelease(term); err != nil {
-		return fmt.Errorf("record that the addresses are released: %w", err)
+		return fmt.Errorf("record that the VIPs are released: %w", err)
 	}
 	return nil
 }

@@ -21,9 +21,9 @@ func (r *reporter) WhyLost() string {
 	case l.Silent:
 		return cmp.Or(strings.Join(r.store.Trouble(), "; "), "data directory: a write hung")
 	case l.Late:
-		return "the others continued without this host: this host and its clock stood still; did the hypervisor suspend or move it?"
+		return "the others continued without this host: this host was suspended, and its clock stood still; did the hypervisor suspend or move it?"
 	case l.Unable:
-		return "this host can't hold the addresses: " + r.reported().Reason
+		return "this host can't hold the VIPs: " + r.reported().Reason
 	case l.Looked < l.Ended.Add(-r.nearEnd()):
 		// watchLease checks just before a lease expires. It did not, so this
 		// process was stalled.

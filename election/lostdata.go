@@ -32,8 +32,8 @@ func (j *joiner) TakenForMember() string {
 // cluster with the same VIPs, as far as this host knows.
 func (j *joiner) MayFound() error {
 	if other := j.TakenForMember(); other != "" {
-		return hint.New(fmt.Sprintf("this host has lost its data: %s takes it for a member of a cluster that exists", other),
-			"let it join again: `vipd token create` on a member prints what to type here; `vipd init --help` says when it is right to found another cluster")
+		return hint.New(fmt.Sprintf("this host has lost its data: %s knows it as a member of a cluster that exists", other),
+			"let it join again: `vipd token create` on a member prints the command to run here; `vipd init --help` says when it is right to bootstrap another cluster")
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func lostMembers(s cluster.Status, foreign func(address string) error, forms boo
 		case errors.Is(why, trust.ErrLostData):
 			lost = append(lost, fmt.Sprintf("%s has lost its data: the host at %s belongs to no cluster; %s", m.Name, m.Address, rejoinHint(s, forms)))
 		case s.Leader.ID != "":
-			lost = append(lost, fmt.Sprintf("ANOTHER CLUSTER answers at %s, the address of %s. If it has the same floating addresses, there may be two holders: stop vipd there at once, empty its data directory, start vipd, and type what `vipd token create` on a member prints; if it is a strange host, `vipd remove %s`", m.Address, m.Name, m.Name))
+			lost = append(lost, fmt.Sprintf("ANOTHER CLUSTER answers at %s, the address of %s. If it has the same VIPs, there may be two holders: stop vipd there at once, empty its data directory, start vipd, and run the join command that `vipd token create` prints on a member; if it is an unrelated host, `vipd remove %s`", m.Address, m.Name, m.Name))
 		}
 	}
 	return lost
@@ -65,5 +65,5 @@ func rejoinHint(s cluster.Status, forms bool) string {
 	case forms:
 		return "it joins again by itself; `vipd status` there says what it waits for"
 	}
-	return "`vipd token create` on a member prints what to type there"
+	return "`vipd token create` on a member prints the command to run there"
 }

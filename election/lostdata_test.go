@@ -26,11 +26,11 @@ func TestAMemberThatHasLostItsDataIsToldToJoinAndNotToFoundACluster(t *testing.T
 		if got := healthy.troubles(); strings.Contains(got, "init") {
 			t.Errorf("it says %q", got)
 		}
-		if err := wiped.node.MayFound(); err == nil || !strings.Contains(err.Error(), "10.11.12.4 takes it for a member") {
+		if err := wiped.node.MayFound(); err == nil || !strings.Contains(err.Error(), "10.11.12.4 knows it as a member") {
 			t.Errorf("the host without data may found a second cluster: %v", err)
 		}
 
-		if _, err := healthy.node.Join(t.Context(), wiped.cfg.Address.String(), ""); !strings.Contains(hint.Text(err), "prints what to type there") || strings.Contains(hint.Text(err), "empty") {
+		if _, err := healthy.node.Join(t.Context(), wiped.cfg.Address.String(), ""); !strings.Contains(hint.Text(err), "prints the command to run there") || strings.Contains(hint.Text(err), "empty") {
 			t.Errorf("a member that is to join the host without data: %s", hint.Text(err))
 		}
 
@@ -38,14 +38,14 @@ func TestAMemberThatHasLostItsDataIsToldToJoinAndNotToFoundACluster(t *testing.T
 		await(t, "somebody holds", func() bool { return holder(hosts[:2]) != nil })
 		leader := holder(hosts[:2])
 		await(t, "the leader says what to do", func() bool {
-			return strings.Contains(leader.troubles(), "`vipd token create` on a member prints what to type there")
+			return strings.Contains(leader.troubles(), "`vipd token create` on a member prints the command to run there")
 		})
 		if _, err := wiped.join(leader); err != nil { // as the next hint says
 			t.Fatal(err)
 		}
 		await(t, "all is well", func() bool { return leader.troubles() == "" && wiped.troubles() == "" })
 		if by := wiped.node.TakenForMember(); by != "" {
-			t.Errorf("%s still counts as one that takes it for a member", by)
+			t.Errorf("%s still counts as one that knows it as a member", by)
 		}
 		haltAll(t, hosts)
 	})

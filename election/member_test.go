@@ -82,7 +82,7 @@ func TestASuccessorIsHealthy(t *testing.T) {
 		hosts[2].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		await(t, "the leader knows", func() bool {
 			_, err := hosts[0].node.Mover.successorNow(t.Context(), "vm3", lease.Ready)
-			return err != nil && strings.Contains(err.Error(), "vm3 can't take over: unwell: its check fails")
+			return err != nil && strings.Contains(err.Error(), "vm3 can't take over: unhealthy: its check fails")
 		})
 		await(t, "there is nobody", func() bool {
 			_, err := hosts[0].node.Mover.successorNow(t.Context(), "", lease.Ready)
@@ -173,10 +173,10 @@ func TestJoinErrorsSayWhatToDo(t *testing.T) {
 		}{
 			{"no token", "10.11.12.4", "", "a host needs a token to join", "vipd token create", lone},
 			{"half a token", "10.11.12.4", good[:20], "this token is truncated", "copy the whole", lone},
-			{"a token of another cluster", "10.11.12.4", other.token(), "the host that answers is of another cluster than the token", "make the token on a member", lone},
+			{"a token of another cluster", "10.11.12.4", other.token(), "the token is not for the cluster of the remote host", "make the token on a member", lone},
 			{"a secret that was changed", "10.11.12.4", wrong.Text(), "the secret of the token", "vipd token create", lone},
 			{"another detect", "10.11.12.4", good, "detect is 1s in the configuration of this host, but 500ms in the cluster", "detect: 500ms", stranger},
-			{"a peer without a cluster", "10.11.12.6", good, "the host that answers belongs to no cluster", "name a host that is a member", stranger},
+			{"a peer without a cluster", "10.11.12.6", good, "the remote host belongs to no cluster", "name a host that is a member", stranger},
 			{"itself", "10.11.12.6", good, "10.11.12.6 is this host itself", "name another host", lone},
 			{"nobody there", "10.11.12.99", good, "cannot reach 10.11.12.99:7600", "is vipd running there", lone},
 			{"another cluster", "10.11.12.4", good, "this host belongs to cluster", "they are two clusters", other},

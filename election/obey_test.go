@@ -358,7 +358,7 @@ func TestARotationThatWaitsForALostMemberEndsWithItsRemovalAndAnotherFollows(t *
 		one(t, rest)
 
 		lost.start() // the lost member comes back after all
-		await(t, "it says what to do", func() bool { return strings.Contains(lost.troubles(), "`vipd leave` makes it forget that") })
+		await(t, "it says what to do", func() bool { return strings.Contains(lost.troubles(), "`vipd leave` resets it") })
 		lost.leaves()
 		if _, err := lost.join(rest[2]); err != nil {
 			t.Fatal(err)

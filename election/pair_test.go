@@ -23,7 +23,7 @@ func TestTwoHostsThatFormTheirClusterSurviveTheLossOfTheFounder(t *testing.T) {
 			founder.wipe()
 			founder.start()
 			await(t, "the founder says what to do", func() bool {
-				return strings.Contains(founder.node.Formation(), "has no leader") && strings.Contains(founder.node.Formation(), "type `vipd recover` there")
+				return strings.Contains(founder.node.Formation(), "has no leader") && strings.Contains(founder.node.Formation(), "run `vipd recover` there")
 			})
 
 			if err := second.halt(); err != nil {

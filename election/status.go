@@ -53,7 +53,7 @@ func (n *Node) Status() cluster.Status {
 		s.Trouble = append(s.Trouble, refused)
 	}
 	if s.Cluster != "" && !s.Member && !s.Removed && n.Formation() == "" {
-		s.Trouble = append(s.Trouble, "this host is not yet, or no longer, a member of its cluster: type what `vipd token create` on a member prints, or `vipd leave`, which makes it forget")
+		s.Trouble = append(s.Trouble, "this host is not yet, or no longer, a member of its cluster: run the join command that `vipd token create` prints on a member, or reset this host with `vipd leave`")
 	}
 	q := n.quorumWithout("")
 	s.Needed = q.needed

@@ -1,10 +1,6 @@
 package events
 
-import (
-	"slices"
-
-	"github.com/vipd/vipd/internal/event"
-)
+import "github.com/vipd/vipd/internal/event"
 
 // Kind is a kind of event that operators and programs look for. docs/monitoring.md describes each.
 type Kind struct {
@@ -22,20 +18,14 @@ func Kinds() []Kind {
 	return all
 }
 
-// KindOf returns the kind of events with that message, a zero Kind if the message has none.
-func KindOf(message string) Kind {
-	for _, k := range event.Kinds() {
-		if slices.Contains(k.Types, event.Type(message)) {
-			return exported(k)
-		}
-	}
-	return Kind{}
-}
+// KindOf returns the kind of events with that message, in this or an earlier release. It returns a zero Kind
+// if the message has none.
+func KindOf(message string) Kind { return exported(event.OfUntyped(message).Kind()) }
 
 func exported(k event.Kind) Kind {
 	kind := Kind{Name: k.Name, ID: k.ID}
 	for _, t := range k.Types {
-		kind.Messages = append(kind.Messages, string(t))
+		kind.Messages = append(kind.Messages, t.Message())
 	}
 	return kind
 }

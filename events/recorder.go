@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"go.uber.org/zap/zapcore"
+
+	"github.com/vipd/vipd/internal/event"
 )
 
 // Limits of a [Recorder]. The oldest events are evicted first.
@@ -226,8 +228,10 @@ func (c core) Write(e zapcore.Entry, fields []zapcore.Field) error {
 		return err
 	}
 	defer details.Free()
+	t := event.Of(e.Message, fields)
 	c.recorder.add(Event{
-		Time: e.Time, Kind: KindOf(e.Message).Name, Level: e.Level.String(), Message: e.Message, Details: truncate(withoutSecrets(details.String(), *c.recorder.redact.Load())),
+		Time: e.Time, Kind: t.Kind().Name, Type: string(t), Level: e.Level.String(), Message: e.Message,
+		Details: truncate(withoutSecrets(details.String(), *c.recorder.redact.Load())),
 	})
 	return nil
 }

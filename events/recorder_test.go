@@ -40,7 +40,7 @@ func TestAllLinesAreKeptWhateverTheLogShows(t *testing.T) {
 	}
 	want := []string{
 		`{"details":{"state":"MASTER","took":"1s"},"level":"debug","message":"a vote is given"}`,
-		`{"details":{"error":"two\nlines","state":"MASTER","term":7},"kind":"lease_lost","level":"warn","message":"lease lost"}`,
+		`{"details":{"error":"two\nlines","state":"MASTER","term":7},"kind":"lease_lost","level":"warn","message":"lease lost","type":"lease_lost"}`,
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("(-want +got):\n%s", d)

@@ -9,16 +9,16 @@ import (
 )
 
 func TestTheOutermostHintCounts(t *testing.T) {
-	errDown := errors.New("the link is down")
+	errDown := errors.New("the interface is down")
 	inner := fmt.Errorf("bind: %w", hint.Add(errDown, "set it up"))
 	for _, test := range []struct {
 		err        error
 		hint, text string
 	}{
 		{nil, "", ""},
-		{errDown, "", "the link is down"},
-		{inner, "set it up", "bind: the link is down (hint: set it up)"},
-		{hint.Add(inner, "look at the link"), "look at the link", "bind: the link is down (hint: look at the link)"},
+		{errDown, "", "the interface is down"},
+		{inner, "set it up", "bind: the interface is down (hint: set it up)"},
+		{hint.Add(inner, "look at the link"), "look at the link", "bind: the interface is down (hint: look at the link)"},
 	} {
 		if of, text := hint.Of(test.err), hint.Text(test.err); of != test.hint || text != test.text {
 			t.Errorf("got hint %q and text %q, want %q and %q", of, text, test.hint, test.text)

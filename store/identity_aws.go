@@ -19,7 +19,7 @@ import (
 func awsProvider(region string, dial dialer) provider {
 	return provider{
 		cloud:  "AWS",
-		advice: "give the instance a role (an instance profile); elsewhere than on AWS, write aws_access_key_id and aws_secret_access_key into the file that witness.credentials_file names",
+		advice: "give the instance a role (an instance profile); outside AWS, write aws_access_key_id and aws_secret_access_key into the file that witness.credentials_file names",
 		fetch: func(ctx context.Context, _ string) (keys, time.Time, error) {
 			cfg, err := loadAWSConfig(ctx, region, dial)
 			if err != nil {

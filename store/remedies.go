@@ -46,7 +46,7 @@ func s3Remedies(bucket, region, file string) remedies {
 		rights:  "allow s3:GetObject, s3:PutObject and s3:DeleteObject on arn:aws:s3:::" + bucket + "/*, and s3:ListBucket on arn:aws:s3:::" + bucket,
 	}
 	if file == "" {
-		r.keys = "look at the role of this virtual machine"
+		r.keys = "check the role of this virtual machine"
 	} else {
 		r.expired = "write new keys with their aws_session_token into " + file + "; vipd reads it at each request"
 	}
@@ -65,7 +65,7 @@ func (s *Store) refusal(a answer) error {
 		text = fmt.Sprintf("the store answers with status %d %s", a.status, http.StatusText(a.status))
 	}
 	if isTransient(a.status) || a.code == "RequestTimeout" {
-		return hint.Explain(errTransient, text, "the store has trouble or too much to do; if that lasts, look at the status page of the store")
+		return hint.Explain(errTransient, text, "the store is failing or overloaded; if that lasts, check the status page of the store")
 	}
 	return hint.New(text, s.remedy(a))
 }
@@ -144,10 +144,10 @@ func (s *Store) unreachable(at *url.URL, err error) error {
 		return hint.Add(err, "the server does not use TLS: write endpoint=http://"+host)
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return hint.Add(err, cmp.Or(s.remedies.trust, "install ca-certificates, look at the clock of this host, and let no proxy intercept the connection"))
+		return hint.Add(err, cmp.Or(s.remedies.trust, "install ca-certificates, check the clock of this host, and let no proxy intercept the connection"))
 	}
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
-		return hint.Add(err, "compare the name in the URL of the store, and look at /etc/resolv.conf")
+		return hint.Add(err, "compare the name in the URL of the store, and check /etc/resolv.conf")
 	}
 	return hint.Add(err, reach)
 }

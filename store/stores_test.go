@@ -42,7 +42,7 @@ func TestRealStores(t *testing.T) {
 		},
 		{
 			"minio", "minio server --address 127.0.0.1:PORT DIR",
-			"s3://test?endpoint=http://127.0.0.1:PORT", s3, "lets nobody write while an upload stands still",
+			"s3://test?endpoint=http://127.0.0.1:PORT", s3, "lets nobody write while an upload is stalled",
 		},
 		{
 			"versitygw", "versitygw --access vipd --secret vipd-secret --port 127.0.0.1:PORT posix DIR",

@@ -120,7 +120,7 @@ func (t *trial) version(ctx context.Context) (Version, error) {
 }
 
 func unsafeStoreError(why string) error {
-	return hint.New("this store can't keep two hosts apart: "+why, "take another store: docs/witness.md lists some")
+	return hint.New("this store cannot prevent split brain: "+why, "take another store: docs/witness.md lists some")
 }
 
 func (t *trial) create(ctx context.Context) error {
@@ -251,11 +251,11 @@ func (t *trial) writeDuringStall(ctx context.Context) (Version, error) {
 	defer cancel()
 	next, err := t.swap(ctx, t.current)
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrConflict) {
-		return "", hint.Explain(err, fmt.Sprintf("this store lets nobody write while an upload stands still: a host that dies in a write would hold up the others (%v)", err),
+		return "", hint.Explain(err, fmt.Sprintf("this store lets nobody write while an upload is stalled: a host that dies in a write would hold up the others (%v)", err),
 			"take another store: docs/witness.md lists some")
 	}
 	if err != nil {
-		return "", fmt.Errorf("a write while an upload stands still: %w", err)
+		return "", fmt.Errorf("a write while an upload is stalled: %w", err)
 	}
 	return next, nil
 }

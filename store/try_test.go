@@ -11,7 +11,7 @@ func TestOnlyStoresThatKeepTheirWordPass(t *testing.T) {
 		checksBeforeTheBody: "an upload that comes late replaces what was written meanwhile",
 		ignoresIfMatch:      "it replaces another version than the one that was named",
 		ignoresIfNoneMatch:  "it creates an object that is there already",
-		locksWhileUploading: "this store lets nobody write while an upload stands still",
+		locksWhileUploading: "this store lets nobody write while an upload is stalled",
 		bringsBack:          "a late write brings a deleted object back",
 		checksWithoutLock:   "writers have replaced the same version",
 		refusesAndWrites:    "it has made a write that it had refused",

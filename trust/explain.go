@@ -28,15 +28,15 @@ var ErrGone = errors.New("the caller went away")
 
 // ErrNotOfCluster means that the server's certificate does not chain to a
 // trusted root.
-var ErrNotOfCluster = &Error{"the host that answers is not of this cluster", "look who has that address; if this host was removed from the cluster, `vipd leave` makes it forget that, and then it may join again, with a token"}
+var ErrNotOfCluster = &Error{"the remote host is not in this cluster", "check which host has that address; if this host was removed from the cluster, `vipd leave` resets it, and then it may join again, with a token"}
 
 // ErrLostData means that the host at a member's address belongs to no cluster.
 // If it is that member, its disk was wiped or replaced.
-var ErrLostData = &Error{"the host that answers belongs to no cluster", "if a member lives there, it has lost its data, and joins again: `vipd token create` on a member prints what to type there"}
+var ErrLostData = &Error{"the remote host belongs to no cluster", "if a member lives there, it has lost its data, and joins again: `vipd token create` on a member prints the command to run there"}
 
 // ErrTakenForMember means that a peer connected to this host as if it were a
 // member, but this host belongs to no cluster.
-var ErrTakenForMember = &Error{"the caller takes this host for a member of its cluster, and this host belongs to none", "if it has lost its data, it joins again: `vipd token create` on a member prints what to type here"}
+var ErrTakenForMember = &Error{"the caller knows this host as a member of its cluster, and this host belongs to none", "if it has lost its data, it joins again: `vipd token create` on a member prints the command to run here"}
 
 // Alerts of RFC 8446, section 6.2.
 const (
@@ -59,7 +59,7 @@ func Explain(protocol string, err error) error {
 	if isUntrusted(err) {
 		return untrustedServerError(protocol)
 	}
-	if e := validityError(err, "the host that answers"); e != nil {
+	if e := validityError(err, "the remote host"); e != nil {
 		return e
 	}
 	_, garbage := errors.AsType[tls.RecordHeaderError](err)
@@ -67,17 +67,17 @@ func Explain(protocol string, err error) error {
 	case garbage, isRemoteAlert(err, versionNotSupported):
 		return &Error{"what answers there does not speak TLS 1.3", "is it vipd, and of the same version as here?"}
 	case isRemoteAlert(err, noApplicationProtocol) && protocol == Form:
-		return &Error{"the host that answers has no secret to form a cluster with", "give it the same cluster.secret_file as here"}
+		return &Error{"the remote host has no bootstrap secret", "give it the same cluster.secret_file as here"}
 	case isRemoteAlert(err, noApplicationProtocol) && protocol == Join: // the token proves that a cluster exists
-		return &Error{"the host that answers belongs to no cluster", "name a host that is a member, as the one on which the token was made; if it is one, " + sameVersion}
+		return &Error{"the remote host belongs to no cluster", "name a host that is a member, as the one on which the token was made; if it is one, " + sameVersion}
 	case isRemoteAlert(err, noApplicationProtocol) && strings.Contains(protocol, groupSeparator):
-		return &Error{"the host that answers knows no groups of addresses", sameVersion}
+		return &Error{"the remote host does not support groups", sameVersion}
 	case isRemoteAlert(err, noApplicationProtocol):
 		return ErrLostData
 	case isRemoteAlert(err, unknownCA, badCertificate):
-		return &Error{"the host that answers does not trust the certificate of this one", "are both of the same cluster, and not removed from it? its log says more"}
+		return &Error{"the remote host does not trust the certificate of this one", "are both of the same cluster, and not removed from it? its log says more"}
 	case isRemoteAlert(err, expiredCertificate):
-		return &Error{"the host that answers thinks that the certificate of this one has expired or is not yet valid", clockHint}
+		return &Error{"the remote host thinks that the certificate of this one has expired or is not yet valid", clockHint}
 	}
 	return err
 }
@@ -87,9 +87,9 @@ func Explain(protocol string, err error) error {
 func untrustedServerError(protocol string) error {
 	switch protocol {
 	case Join:
-		return &Error{"the host that answers is of another cluster than the token", "make the token on a member of the cluster that this host shall join; one that was made before `vipd rotate` is no longer valid"}
+		return &Error{"the token is not for the cluster of the remote host", "make the token on a member of the cluster that this host shall join; one that was made before `vipd rotate` is no longer valid"}
 	case Form:
-		return &Error{"the host that answers has another secret to form a cluster with", "give all hosts the same cluster.secret_file; `sha256sum` compares them"}
+		return &Error{"the remote host has another bootstrap secret", "give all hosts the same cluster.secret_file; `sha256sum` compares them"}
 	}
 	return ErrNotOfCluster
 }
@@ -131,7 +131,7 @@ func Unspoken(protocols []string) error {
 	case IsRaft(soleProtocol(protocols)):
 		return ErrTakenForMember
 	case slices.Equal(protocols, []string{Members}), slices.Equal(protocols, []string{Join}):
-		return &Error{"the caller expects a cluster member, but this host belongs to no cluster", "if it is to be one, `vipd token create` on a member prints what to type here"}
+		return &Error{"the caller expects a cluster member, but this host belongs to no cluster", "if it is to be one, `vipd token create` on a member prints the command to run here"}
 	}
 	return &Error{fmt.Sprintf("the caller offers no protocol that this version of vipd supports: %.80s", fmt.Sprintf("%q", protocols)), sameVersion}
 }

@@ -193,8 +193,8 @@ func TestClientRefuses(t *testing.T) {
 	tls12.MaxVersion = tls.VersionTLS12
 
 	const (
-		notOurs    = "the host that answers is not of this cluster"
-		wrongToken = "the host that answers is of another cluster than the token"
+		notOurs    = "the remote host is not in this cluster"
+		wrongToken = "the token is not for the cluster of the remote host"
 		notTLS     = "what answers there does not speak TLS 1.3"
 		nameless   = "the certificate names no member of a cluster"
 	)
@@ -205,7 +205,7 @@ func TestClientRefuses(t *testing.T) {
 		want     string
 	}{
 		{"no protocol", trust.Raft, talk(tls.Server, hostile(nil, good)), "the server at that address speaks TLS but is not vipd"},
-		{"another protocol", trust.Raft, with("vipd-raft/2", good), "the host that answers belongs to no cluster"},
+		{"another protocol", trust.Raft, with("vipd-raft/2", good), "the remote host belongs to no cluster"},
 		{"TLS 1.2", trust.Raft, talk(tls.Server, tls12), notTLS},
 		{"HTTP", trust.Raft, says("HTTP/1.1 400 Bad Request\r\n\r\n"), notTLS},
 		{"SSH", trust.Join, says("SSH-2.0-OpenSSH_10.0\r\n"), notTLS},
@@ -365,7 +365,7 @@ func TestRefusalIsReadAfterAWriteToo(t *testing.T) {
 	<-done
 	_, _ = conn.Write([]byte(strings.Repeat("x", 100)))
 	_, err = conn.Read(make([]byte, 1))
-	if got, want := text(t, trust.Explain(trust.Raft, err)), "the host that answers does not trust the certificate of this one"; got != want {
+	if got, want := text(t, trust.Explain(trust.Raft, err)), "the remote host does not trust the certificate of this one"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -39,13 +39,13 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 
 	const (
 		distrusts   = "the caller does not trust the certificate of this host"
-		distrusted  = "the host that answers does not trust the certificate of this one"
-		notOurs     = "the host that answers is not of this cluster"
-		noCluster   = "the host that answers belongs to no cluster"
+		distrusted  = "the remote host does not trust the certificate of this one"
+		notOurs     = "the remote host is not in this cluster"
+		noCluster   = "the remote host belongs to no cluster"
 		unspoken    = "the caller expects a cluster member, but this host belongs to no cluster"
-		taken       = "the caller takes this host for a member of its cluster, and this host belongs to none"
-		otherSecret = "the host that answers has another secret to form a cluster with"
-		wrongToken  = "the host that answers is of another cluster than the token"
+		taken       = "the caller knows this host as a member of its cluster, and this host belongs to none"
+		otherSecret = "the remote host has another bootstrap secret"
+		wrongToken  = "the token is not for the cluster of the remote host"
 	)
 	tests := []struct {
 		name           string
@@ -82,12 +82,12 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 		{name: "a client without a certificate", protocol: trust.Raft, client: good, server: before("b"), want: ends{ClientError: "this host has no certificate for vipd-raft/1", ServerError: trust.ErrGone.Error()}},
 		{
 			name: "the server's certificate has ended", protocol: trust.Raft, client: before("a"), server: before("b"), slow: year + time.Hour, fast: 0,
-			want: ends{ClientError: "the certificate of the host that answers has expired or is not yet valid: current time 2027-11-28T13:00:00Z is after 2027-11-28T12:00:00Z", ServerError: distrusts},
+			want: ends{ClientError: "the certificate of the remote host has expired or is not yet valid: current time 2027-11-28T13:00:00Z is after 2027-11-28T12:00:00Z", ServerError: distrusts},
 		},
 		{
 			name: "the client's certificate has ended", protocol: trust.Raft, client: before("a"), server: before("b"), fast: year + time.Hour,
 			want: ends{
-				ClientError: "the host that answers thinks that the certificate of this one has expired or is not yet valid",
+				ClientError: "the remote host thinks that the certificate of this one has expired or is not yet valid",
 				ServerError: "the certificate of the caller has expired or is not yet valid: current time 2027-11-28T13:00:00Z is after 2027-11-28T12:00:00Z",
 			},
 		},
@@ -103,7 +103,7 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 		{
 			name: "a client that is yet to join, at a host without a clock", protocol: trust.Members, client: joiner(t, ours.before, "a"), server: before("b"), fast: epoch.Sub(now),
 			want: ends{
-				ClientError: "the host that answers thinks that the certificate of this one has expired or is not yet valid",
+				ClientError: "the remote host thinks that the certificate of this one has expired or is not yet valid",
 				ServerError: "the certificate of the caller has expired or is not yet valid: current time 1970-01-01T00:00:00Z is before 2026-11-27T12:00:00Z",
 			},
 		},
@@ -124,7 +124,7 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 		{name: "another secret", protocol: trust.Form, client: good, server: bad, want: ends{ClientError: otherSecret, ServerError: distrusts}},
 		{
 			name: "no secret at the server", protocol: trust.Form, client: good, server: before("b"),
-			want: ends{ClientError: "the host that answers has no secret to form a cluster with", ServerError: "the caller wants to form a cluster, and this host has no secret for that"},
+			want: ends{ClientError: "the remote host has no bootstrap secret", ServerError: "the caller wants to form a cluster, and this host has no secret for that"},
 		},
 		{name: "a secret where a member is wanted", protocol: trust.Raft, client: trust.Keys{Member: good.Secret}, server: before("b"), want: ends{ClientError: notOurs, ServerError: distrusts}},
 		{name: "a member where a secret is wanted", protocol: trust.Form, client: trust.Keys{Secret: before("a").Member}, server: good, want: ends{ClientError: otherSecret, ServerError: distrusts}},

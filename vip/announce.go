@@ -34,13 +34,13 @@ func (b *Binder) AnnounceOnly(some []Address) error {
 	}
 	all, err := segments(some)
 	if err != nil {
-		return fmt.Errorf("announce the addresses: %w", explainNetlink(err))
+		return fmt.Errorf("announce the VIPs: %w", explainNetlink(err))
 	}
 	var problems []error
 	for _, s := range all {
 		told, err := s.announce()
 		if err != nil {
-			problems = append(problems, fmt.Errorf("announce the addresses on %s: %w", s.link, explainNetlink(err)))
+			problems = append(problems, fmt.Errorf("announce the VIPs on %s: %w", s.link, explainNetlink(err)))
 		}
 		b.announced.Add(told)
 	}

@@ -160,7 +160,7 @@ func (l usableLinks) of(a Address) (usable, error) {
 	}
 	table, err := tableOf(link)
 	if err != nil {
-		return usable{}, fmt.Errorf("find the VRF of the link: %w", err)
+		return usable{}, fmt.Errorf("find the VRF of the interface: %w", err)
 	}
 	l[as] = usable{link.Attrs().Index, table}
 	return l[as], nil
@@ -170,16 +170,16 @@ func (l usableLinks) of(a Address) (usable, error) {
 func usableLink(a Address) (netlink.Link, error) {
 	link, err := netlink.LinkByName(a.Interface)
 	if _, missing := errors.AsType[netlink.LinkNotFoundError](err); missing {
-		return nil, hint.Add(errors.New("this host has no such link"), "`ip link` lists the links; the interface is set in the configuration, under vip")
+		return nil, hint.Add(errors.New("this host has no such interface"), "`ip link` lists the interfaces; the name is set in the configuration, under vip")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("find the link: %w", err)
+		return nil, fmt.Errorf("find the interface: %w", err)
 	}
 	if link.Attrs().Flags&net.FlagUp == 0 {
-		return nil, hint.Add(errors.New("the link is down"), "ip link set "+a.Interface+" up")
+		return nil, hint.Add(errors.New("the interface is down"), "ip link set "+a.Interface+" up")
 	}
 	if a.Prefix.Addr().Is6() && !hasIPv6(link.Attrs().Name) {
-		return nil, hint.Add(errors.New("IPv6 is off on this link"), "sysctl net.ipv6.conf."+strings.ReplaceAll(link.Attrs().Name, ".", "/")+".disable_ipv6=0")
+		return nil, hint.Add(errors.New("IPv6 is disabled on this interface"), "sysctl net.ipv6.conf."+strings.ReplaceAll(link.Attrs().Name, ".", "/")+".disable_ipv6=0")
 	}
 	return link, nil
 }
@@ -266,7 +266,7 @@ func (b *Binder) Bound() (bool, error) {
 				return false, nil
 			}
 			if err != nil {
-				return false, fmt.Errorf("find link %s: %w", a.Interface, explainNetlink(err))
+				return false, fmt.Errorf("find interface %s: %w", a.Interface, explainNetlink(err))
 			}
 			links[a.Interface] = link.Attrs().Index
 		}

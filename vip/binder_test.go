@@ -231,15 +231,15 @@ func TestBindSaysWhyItCannot(t *testing.T) {
 	}{
 		{
 			"no such link", address("192.0.2.100/32", "eth7"), time.Second, func(*host) {},
-			"bind 192.0.2.100/32 on eth7: this host has no such link", "`ip link`",
+			"bind 192.0.2.100/32 on eth7: this host has no such interface", "`ip link`",
 		},
 		{
 			"link down", address("192.0.2.100/32", "eth0"), time.Second, func(h *host) { h.in(func() { must(h.t, netlink.LinkSetDown(h.link("eth0"))) }) },
-			"bind 192.0.2.100/32 on eth0: the link is down", "ip link set eth0 up",
+			"bind 192.0.2.100/32 on eth0: the interface is down", "ip link set eth0 up",
 		},
 		{
 			"IPv6 off", address("2001:db8::100/128", "eth0"), time.Second, func(h *host) { h.sysctl("ipv6/conf/eth0/disable_ipv6", "1") },
-			"bind 2001:db8::100/128 on eth0: IPv6 is off on this link", "net.ipv6.conf.eth0.disable_ipv6=0",
+			"bind 2001:db8::100/128 on eth0: IPv6 is disabled on this interface", "net.ipv6.conf.eth0.disable_ipv6=0",
 		},
 		{
 			"scope of that name",

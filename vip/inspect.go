@@ -88,7 +88,7 @@ func (g *Gate) checkIndex(index int, gone bool) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("check gate: find link %d: %w", index, explainNetlink(err))
+		return fmt.Errorf("check gate: find interface %d: %w", index, explainNetlink(err))
 	}
 	if gone && (!g.tcx || g.verifyTCX(index) != nil) {
 		delete(g.gated, index) // the index now belongs to a new, ungated interface

@@ -51,7 +51,7 @@ func (b *Binder) Owners(questions int) ([]Owner, error) {
 	}
 	own, err := hardwareAddresses()
 	if err != nil {
-		return nil, fmt.Errorf("ask who has the addresses: %w", explainNetlink(err))
+		return nil, fmt.Errorf("ask who has the VIPs: %w", explainNetlink(err))
 	}
 	asked, err := openProbers(b.Config().Addresses)
 	defer closeAll(asked)
@@ -63,7 +63,7 @@ func (b *Binder) Owners(questions int) ([]Owner, error) {
 		deadline := time.Now().Add(probeTimeout)
 		for _, q := range asked {
 			if err := q.send(); err != nil {
-				return nil, fmt.Errorf("ask who has the addresses on %s: %w", q.link, err)
+				return nil, fmt.Errorf("ask who has the VIPs on %s: %w", q.link, err)
 			}
 		}
 		for _, q := range asked {
@@ -81,12 +81,12 @@ func (b *Binder) Owners(questions int) ([]Owner, error) {
 func openProbers(some []Address) (asked []*prober, err error) {
 	all, err := segments(some)
 	if err != nil {
-		return nil, fmt.Errorf("ask who has the addresses: %w", explainNetlink(err))
+		return nil, fmt.Errorf("ask who has the VIPs: %w", explainNetlink(err))
 	}
 	for _, s := range all {
 		q, err := s.newProber()
 		if err != nil {
-			return asked, fmt.Errorf("ask who has the addresses on %s: %w", s.link, explainNetlink(err))
+			return asked, fmt.Errorf("ask who has the VIPs on %s: %w", s.link, explainNetlink(err))
 		}
 		asked = append(asked, q)
 	}

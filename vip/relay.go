@@ -100,7 +100,7 @@ func (r *Relay) check() {
 	defer r.mu.Unlock()
 	err := r.restore()
 	if text := fmt.Sprint(err); err != nil && (r.broken == nil || text != r.broken.Error()) {
-		r.log.Error("this host can't pass packets on to the holder", zap.Error(err), zap.String("hint", hint.Of(err)))
+		r.log.Error("this host can't relay packets to the holder", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 	r.broken = err
 }

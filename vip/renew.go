@@ -71,14 +71,14 @@ func (b *Binder) order(validFor time.Duration) (order, error) {
 func (o order) apply() error {
 	answers, err := o.send()
 	if err != nil {
-		return fmt.Errorf("bind the addresses: %w", explainNetlink(err))
+		return fmt.Errorf("bind the VIPs: %w", explainNetlink(err))
 	}
 	for i, err := range answers {
 		if i < len(o.cfg.Addresses) && err != nil {
 			return cannotBind(o.cfg.Addresses[i], err)
 		}
 		if err != nil && !errors.Is(err, unix.EEXIST) { // the route may already exist
-			return fmt.Errorf("bind the addresses: add the route to the network: %w", explainNetlink(err))
+			return fmt.Errorf("bind the VIPs: add the route to the network: %w", explainNetlink(err))
 		}
 	}
 	return nil

@@ -22,7 +22,7 @@ func TestARenewalLooksAtTheLinksOnlyAfterAChange(t *testing.T) {
 	a.in(func() { must(t, netlink.LinkSetDown(a.link("eth0"))) })
 	must(t, a.renew(b, changes))
 	changes.note(0, false)
-	if err := a.renew(b, changes); err == nil || !strings.Contains(err.Error(), "the link is down") {
+	if err := a.renew(b, changes); err == nil || !strings.Contains(err.Error(), "the interface is down") {
 		t.Errorf("after a change: %v", err)
 	}
 }
@@ -36,7 +36,7 @@ func TestARenewalThatFailsLooksAtTheLinks(t *testing.T) {
 	cable(a, b, "eth0")
 	must(t, a.renew(binder, changes))
 	if !a.bound(binder) {
-		t.Error("the addresses are not on the new link")
+		t.Error("the VIPs are not on the new link")
 	}
 }
 

@@ -23,7 +23,6 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/wording"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/vip"
 )
@@ -211,7 +210,7 @@ func longestStop(c *config.Config) time.Duration {
 func configText(c *config.Config) string {
 	rows := [][]string{{"node", fmt.Sprintf("%s at %s", c.Node.Name, c.Node.Address)}}
 	if c.Node.Witness {
-		rows = append(rows, []string{"witness", wording.Standard(statustext.Witness)})
+		rows = append(rows, []string{"witness", statustext.Witness})
 	}
 	rows = append(rows, []string{"detect", config.FormatDuration(c.Detect)})
 	if c.HasVIP() {

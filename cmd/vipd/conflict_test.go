@@ -69,7 +69,7 @@ func TestCheckRefusesAnOwnAddressThatIsOfNoUse(t *testing.T) {
 	ip(t, "link", "add", "eth0", "type", "veth", "peer", "name", "switch")
 	ip(t, "address", "add", "fd00::1/64", "dev", "eth0")
 	if got := vipd(t, "check", "--config", config); got.Code != control.CodeFailed || !strings.Contains(got.Stderr, "cannot assign requested address\nhint: `ip address` shows why") {
-		t.Errorf("check while the link is down: %+v", got)
+		t.Errorf("check while the interface is down: %+v", got)
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/wording"
 )
 
 func drillCommand(o *options) *cobra.Command {
@@ -116,7 +115,7 @@ func drillText(d control.Drill, before []control.Drill) string {
 		add("before: %s", pastDrill(b))
 	}
 	for i := range lines {
-		lines[i] = control.Plain(wording.Standard(lines[i]))
+		lines[i] = control.Plain(lines[i])
 	}
 	return strings.Join(lines, "\n")
 }

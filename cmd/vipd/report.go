@@ -11,7 +11,6 @@ import (
 	"github.com/vipd/vipd/cmd/vipd/journal"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/wording"
 )
 
 // report prints err, if it is not nil, and returns the exit code.
@@ -43,9 +42,9 @@ func errorText(err error) (string, int) {
 		return err.Error() + "\n", code // already formatted, on several lines
 	}
 	e := control.ErrorOf(err)
-	text := "vipd: " + oneLine(wording.Standard(e.Message)) + "\n"
+	text := "vipd: " + oneLine(e.Message) + "\n"
 	if hint := hintFor(err, e); hint != "" {
-		text += "hint: " + oneLine(wording.Standard(hint)) + "\n"
+		text += "hint: " + oneLine(hint) + "\n"
 	}
 	for line := range strings.Lines(e.Details) {
 		text += control.Plain(strings.TrimSuffix(line, "\n")) + "\n"

@@ -9,7 +9,6 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/wording"
 )
 
 func simulateCommand(o *options) *cobra.Command {
@@ -56,7 +55,7 @@ func forecastText(f control.Forecast) string {
 		lines = append(lines, fmt.Sprintf("  %s: %s", terminal.Fit(m.Name, terminal.NameWidth), m.Why))
 	}
 	for i := range lines {
-		lines[i] = control.Plain(wording.Standard(lines[i]))
+		lines[i] = control.Plain(lines[i])
 	}
 	return strings.Join(lines, "\n")
 }

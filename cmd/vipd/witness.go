@@ -12,7 +12,6 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/wording"
 )
 
 func witnessCommand(o *options) *cobra.Command {
@@ -123,7 +122,7 @@ func witnessText(views []control.WitnessView, now time.Time) string {
 	for _, v := range views {
 		rows = append(rows, witnessRow(v, now))
 		if what := v.Missing + v.Trouble; what != "" {
-			wrong = append(wrong, "  ! "+control.Plain(v.Name+": "+wording.Standard(what)))
+			wrong = append(wrong, "  ! "+control.Plain(v.Name+": "+what))
 		}
 	}
 	lines := []string{control.Plain("the witness in "+views[i].URL) + " " + witnessVerdict(views), ""}

@@ -194,7 +194,7 @@ func noLeader() error {
 	return &control.Error{
 		Message: "there is no leader now",
 		Advice: "an election takes about the detect time; if this lasts, too few members reach each other: see `vipd status`;" +
-			" if a majority is lost for ever: `vipd recover --help`",
+			" after permanent quorum loss: `vipd recover --help`",
 		Code: control.CodeNoLeader,
 	}
 }

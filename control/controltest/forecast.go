@@ -67,7 +67,7 @@ func (c *Cluster) suppose(s control.Suppose) (map[string]string, error) {
 		}
 		switch check {
 		case "appsvc":
-			ill[name] = "unwell: appsvc fails"
+			ill[name] = "unhealthy: appsvc fails"
 		case "disk": // changes only the priority, which the model ignores
 		default:
 			return nil, &control.Error{Message: fmt.Sprintf("%s has no check %q", name, check), Advice: "it has appsvc, disk", Code: control.CodeUsage}
@@ -78,7 +78,7 @@ func (c *Cluster) suppose(s control.Suppose) (map[string]string, error) {
 			return nil, err
 		}
 		if ill[name] = isPaused; i >= len(s.Pause) {
-			ill[name] = "silent for longer than 500ms"
+			ill[name] = "unreachable for more than 500ms"
 		}
 	}
 	return ill, nil

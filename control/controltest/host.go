@@ -46,7 +46,7 @@ func (h *Host) Join(ctx context.Context, peer, token string) (control.Joined, er
 	if !already {
 		if !c.memberAt(peer) {
 			return control.Joined{}, &control.Error{
-				Message: peer + ":7600: the host that answers belongs to no cluster", Advice: "name a host that is a member, as the one on which the token was made; if it is one, install the same version of vipd on all hosts", Code: control.CodeFailed,
+				Message: peer + ":7600: the remote host belongs to no cluster", Advice: "name a host that is a member, as the one on which the token was made; if it is one, install the same version of vipd on all hosts", Code: control.CodeFailed,
 			}
 		}
 		if err := c.needLeader(); err != nil {

@@ -64,7 +64,7 @@ func (h *Host) AddWitness(ctx context.Context, at control.WitnessPlace) error {
 	case len(c.members) < 2:
 		return &control.Error{
 			Message: "a witness helps two hosts or more, and this cluster has one",
-			Advice:  "let another host join first: `vipd token create` prints what to type there", Code: control.CodeFailed,
+			Advice:  "let another host join first: `vipd token create` prints the command to run there", Code: control.CodeFailed,
 		}
 	}
 	c.witness = at.URL

@@ -53,9 +53,16 @@ func (i Incident) all() []memberEvent {
 	return found
 }
 
+func (s memberEvent) eventType() event.Type {
+	if s.Type == "" {
+		return event.OfUntyped(s.Message)
+	}
+	return event.Type(s.Type)
+}
+
 // has reports whether the event has that type, and details with these names and values.
 func (s memberEvent) has(t event.Type, details ...string) bool {
-	if event.Type(s.Message) != t {
+	if s.eventType() != t {
 		return false
 	}
 	for pair := range slices.Chunk(details, 2) {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/event"
-	"github.com/vipd/vipd/internal/wording"
 )
 
 // Story is a readable report of an incident.
@@ -22,13 +21,7 @@ type Story struct {
 // Story writes the report of an incident. Times are in zone.
 func (i Incident) Story(zone *time.Location) Story {
 	f := i.examine()
-	s := Story{i.headline(f, zone), i.timeline(f, zone), f.advice(i.Detect.Duration()), i.gaps(f, zone)}
-	for _, texts := range append([][]string{s.Headline, s.Advice, s.Gaps}, s.Noticed...) {
-		for n, text := range texts {
-			texts[n] = wording.Standard(text)
-		}
-	}
-	return s
+	return Story{i.headline(f, zone), i.timeline(f, zone), f.advice(i.Detect.Duration()), i.gaps(f, zone)}
 }
 
 // headline says who holds, since when and why, how long the downtime was, and

@@ -53,7 +53,7 @@ func (i Incident) timeline(f facts, zone *time.Location) [][]string {
 // developers.
 func (s memberEvent) sentence() string {
 	d := func(name string) string { return withoutAdvice(s.Detail(name)) }
-	switch event.Type(s.Message) {
+	switch s.eventType() {
 	case event.OperatorCommand:
 		return "an operator ran vipd " + strings.ReplaceAll(strings.TrimPrefix(d("order"), "/v1/"), "/", " ")
 	case event.CheckChanged:
@@ -116,7 +116,7 @@ func (s memberEvent) notable(d func(string) string) string {
 	case "member_stopped":
 		return d("member") + " was stopped"
 	case "witness_changed":
-		return strings.TrimSuffix(strings.TrimPrefix(s.Message, "this host ")+": "+d("reason"), ": ")
+		return control.Because(s.Message, d("reason"))
 	case "disk_hangs":
 		return "a write to the disk hangs"
 	case "started":

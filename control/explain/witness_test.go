@@ -43,7 +43,7 @@ func TestAHolderThatHadNeitherTheOtherHostNorTheStoreSaysSo(t *testing.T) {
 	want := `vm1 held again at 2026-11-23 00:00:40: a majority is in contact again.
 vm1 says: no answer from vm2 since 00:00:05.000 and witness since 00:00:07.500.
 The move itself caused at most 26 s of downtime.
-00:00:10.000 |  | vm1 | can't use the store of the witness: no answer from w:7610
+00:00:10.000 |  | vm1 | this host can't use the store of the witness: no answer from w:7610
 00:00:15.000 | +5.0 s | vm1 | has lost the lease: no answer from vm2 since 00:00:05.000 and witness since 00:00:07.500
 00:00:40.000 | +25 s | vm1 | acquires the lease and takes over the VIP
 00:00:41.000 | +1.0 s | vm1 | the hook for MASTER has finished

@@ -45,7 +45,7 @@ func timeline(s control.Status) (lanes []lane, began string) {
 		if c.To != "" && until.After(c.Time) {
 			lanes = withBar(lanes, name(c.To), bar{
 				At: 100 - percent(end.Sub(c.Time)), Length: percent(until.Sub(c.Time)),
-				Tip: fmt.Sprintf("%s held from %s on: %s", name(c.To), control.Clock(c.Time, s.Time), prose(c.Reason)),
+				Tip: fmt.Sprintf("%s held from %s on: %s", name(c.To), control.Clock(c.Time, s.Time), control.Plain(c.Reason)),
 			})
 		}
 		until = c.Time

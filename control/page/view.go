@@ -11,7 +11,6 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/explain"
 	"github.com/vipd/vipd/events"
-	"github.com/vipd/vipd/internal/wording"
 )
 
 // view is the template's data. Apart from the timeline it contains no running
@@ -71,7 +70,7 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 		}
 	}
 	for _, w := range s.Warnings {
-		v.Warnings = append(v.Warnings, prose(w))
+		v.Warnings = append(v.Warnings, control.Plain(w))
 	}
 	for _, m := range s.Cluster.Members {
 		v.Members = append(v.Members, newMember(s, m))
@@ -81,7 +80,7 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 	}
 	v.Lanes, v.Began = timeline(s)
 	for _, c := range s.History[:min(len(s.History), shownChanges)] {
-		v.Changes = append(v.Changes, change{control.Clock(c.Time, s.Time), name(c.From), name(c.To), c.Gap(), prose(c.Reason)})
+		v.Changes = append(v.Changes, change{control.Clock(c.Time, s.Time), name(c.From), name(c.To), c.Gap(), control.Plain(c.Reason)})
 	}
 	if s.Availability != nil && s.Holder != nil {
 		v.Held = s.Availability.Text(s.Time)
@@ -110,7 +109,7 @@ func newEventRow(e events.Event, now time.Time) eventRow {
 	var texts []string
 	for _, name := range slices.Sorted(maps.Keys(details)) {
 		if text := e.Detail(name); !slices.Contains([]string{"", "{}", "[]", "null"}, text) {
-			texts = append(texts, prose(name+": "+text))
+			texts = append(texts, control.Plain(name+": "+text))
 		}
 	}
 	if text := []rune(strings.Join(texts, ", ")); len(text) > longDetails {
@@ -122,7 +121,7 @@ func newEventRow(e events.Event, now time.Time) eventRow {
 }
 
 func newMember(s control.Status, m control.Member) member {
-	shown := member{Name: control.Plain(m.Name), Role: s.Role(m), Health: strings.ToLower(s.Health(m)), Why: prose(s.Unrepeated(m.Why))}
+	shown := member{Name: control.Plain(m.Name), Role: s.Role(m), Health: strings.ToLower(s.Health(m)), Why: control.Plain(s.Unrepeated(m.Why))}
 	switch s.Health(m) {
 	case "healthy":
 		shown.Mood = "good"
@@ -155,7 +154,7 @@ func host(s control.Status) []entry {
 	case s.Gate.Open:
 		gate.Text = "open"
 	}
-	entries := []entry{{"state", control.Because(n.State+" since "+control.Clock(n.Since, s.Time), prose(s.Unrepeated(n.Reason))), ""}}
+	entries := []entry{{"state", control.Because(n.State+" since "+control.Clock(n.Since, s.Time), control.Plain(s.Unrepeated(n.Reason))), ""}}
 	if !n.Witness {
 		entries = append(entries, gate)
 	}
@@ -232,9 +231,6 @@ func name(member string) string {
 	}
 	return control.Plain(member)
 }
-
-// prose returns a warning or a reason for display.
-func prose(text string) string { return control.Plain(wording.Standard(text)) }
 
 func plainAll(texts []string) (all []string) {
 	for _, text := range texts {

@@ -35,7 +35,7 @@ func (m MemberStatus) Obstacle(detect time.Duration) (what, hint string) {
 	case m.Contact > detect && m.Stopped:
 		return m.Reason, "`systemctl start vipd` there"
 	case m.Contact > detect:
-		return fmt.Sprintf("silent for longer than %s", detect), "check that host and the network"
+		return fmt.Sprintf("unreachable for more than %s", detect), "check that host and the network"
 	case m.Witness:
 		return "a witness, which votes and never holds", "add the VIPs to its configuration if it should hold them"
 	case m.Paused:
@@ -43,11 +43,11 @@ func (m MemberStatus) Obstacle(detect time.Duration) (what, hint string) {
 	case m.Excluded:
 		return m.Reason, "switch the service over with its own tools, and the VIP follows"
 	case !m.Able:
-		return "not able: " + m.Reason, "fix the cause"
+		return "ineligible: " + m.Reason, "fix the cause"
 	case !m.Voter:
 		return "has no vote yet", "wait until it has caught up and, if it is the second host, a third one has joined"
 	case !m.Healthy:
-		return "unwell: " + m.Reason, "fix the cause"
+		return "unhealthy: " + m.Reason, "fix the cause"
 	}
 	return "", ""
 }
@@ -67,7 +67,7 @@ func (s *Status) explainLeader(m MemberStatus, what string) string {
 	case m.Paused:
 		return "holds although paused: " + s.whyNoSwitchover("no other host can take over")
 	case !m.Healthy:
-		return fmt.Sprintf("holds although unwell (%s): %s", m.Reason, s.whyNoSwitchover("no other host is well"))
+		return fmt.Sprintf("holds although unhealthy (%s): %s", m.Reason, s.whyNoSwitchover("no other host is healthy"))
 	}
 	why := "holds"
 	if reason := s.lastReason(); reason != "" {
@@ -136,9 +136,9 @@ func (s *Status) explainOther(m MemberStatus) string {
 	case own == others:
 		return fmt.Sprintf("ready; the same priority as %s", s.Leader.Name)
 	case s.Frozen != nil:
-		return fmt.Sprintf("ready and better (priority %d), but the cluster is frozen", own)
+		return fmt.Sprintf("ready and preferred (priority %d), but the cluster is frozen", own)
 	case m.Preempt:
-		return fmt.Sprintf("ready and better (priority %d): takes over by itself, after its preempt_delay", own)
+		return fmt.Sprintf("ready and preferred (priority %d): takes over by itself, after its preempt_delay", own)
 	}
-	return fmt.Sprintf("ready and better (priority %d), and does not preempt: takes over when the holder fails", own)
+	return fmt.Sprintf("ready and preferred (priority %d), and does not preempt: takes over when the holder fails", own)
 }

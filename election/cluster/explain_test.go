@@ -40,14 +40,14 @@ func TestStatusSaysWhyEachMemberHoldsOrDoesNot(t *testing.T) {
 	want := `vm1: holds (priority 100; vm4 has 150)
 vm2: ready; priority 90, vm1 has 100
 vm3: ready; the same priority as vm1
-vm4: ready and better (priority 150), and does not preempt: takes over when the holder fails
-vm5: ready and better (priority 150): takes over by itself, after its preempt_delay
+vm4: ready and preferred (priority 150), and does not preempt: takes over when the holder fails
+vm5: ready and preferred (priority 150): takes over by itself, after its preempt_delay
 vm6: a witness, which votes and never holds
 vm7: paused by an operator
-vm8: unwell: web: exit status 1
-vm9: not able: the gate is not armed
+vm8: unhealthy: web: exit status 1
+vm9: ineligible: the gate is not armed
 vm10: has no vote yet
-vm11: silent for longer than 500ms
+vm11: unreachable for more than 500ms
 vm12: ready, and the last choice: its cloud is about to interrupt it
 `
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -78,18 +78,18 @@ func TestStatusSaysWhyTheLeaderHoldsOrDoesNot(t *testing.T) {
 			[]func(*Status){because("asked for by an operator", func(c *Change) { c.Planned, c.Asked = true, true }), better},
 			"holds: asked for by an operator (priority 100; vm2 has 150)",
 		},
-		"another was lost":            {[]func(*Status){because("vm2 was silent for 500ms", func(*Change) {})}, "holds: vm2 was silent for 500ms (priority 100)"},
+		"another was lost":            {[]func(*Status){because("vm2 was unreachable for 500ms", func(*Change) {})}, "holds: vm2 was unreachable for 500ms (priority 100)"},
 		"the first":                   {[]func(*Status){because("the first holder", func(c *Change) { c.From = "" })}, "holds: the first holder (priority 100)"},
 		"another was unwell":          {[]func(*Status){because("web: exit status 1", func(c *Change) { c.Planned = true })}, "holds: vm2 handed over: web: exit status 1 (priority 100)"},
 		"not in the history yet":      {[]func(*Status){func(s *Status) { s.History = []Change{{To: "vm2"}} }}, "holds (priority 100)"},
-		"unwell and alone":            {[]func(*Status){unwell, alone}, "holds although unwell (appsvc: exit status 1): no other host is well"},
-		"unwell and frozen":           {[]func(*Status){unwell, frozen}, "holds although unwell (appsvc: exit status 1): the cluster is frozen"},
-		"unwell, and another is well": {[]func(*Status){unwell}, "holds although unwell (appsvc: exit status 1): it is about to hand over"},
+		"unwell and alone":            {[]func(*Status){unwell, alone}, "holds although unhealthy (appsvc: exit status 1): no other host is healthy"},
+		"unwell and frozen":           {[]func(*Status){unwell, frozen}, "holds although unhealthy (appsvc: exit status 1): the cluster is frozen"},
+		"unwell, and another is well": {[]func(*Status){unwell}, "holds although unhealthy (appsvc: exit status 1): it is about to hand over"},
 		"paused and alone":            {[]func(*Status){paused, alone}, "holds although paused: no other host can take over"},
 		"paused and frozen":           {[]func(*Status){paused, frozen}, "holds although paused: the cluster is frozen"},
 		"without a lease":             {[]func(*Status){func(s *Status) { s.Holding = &Holding{} }}, "leads, and does not hold yet"},
 		"cut off from it":             {[]func(*Status){func(s *Status) { s.Holding = nil }}, "leads, and does not say whether it holds"},
-		"unable":                      {[]func(*Status){unwell, func(s *Status) { s.Members[0].Able = false }}, "leads, and does not hold: not able: appsvc: exit status 1"},
+		"unable":                      {[]func(*Status){unwell, func(s *Status) { s.Members[0].Able = false }}, "leads, and does not hold: ineligible: appsvc: exit status 1"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

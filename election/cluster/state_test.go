@@ -20,18 +20,18 @@ func TestTheStateRemembersWhoHeldAndWhy(t *testing.T) {
 		{Holder: &Change{To: "vm1", Term: 2, Reason: "the first holder"}},
 		{Holder: &Change{To: "vm1", Term: 2, Reason: "told twice"}},
 		{Intent: &Intent{Term: 2, Reason: "asked for by an operator"}},
-		{Holder: &Change{To: "vm2", Term: 3, Reason: "vm1 was silent for 500ms"}},
-		{Holder: &Change{To: "vm3", Term: 5, Reason: "vm2 was silent for 500ms"}}, // the intent was for term 3
-		{Intent: &Intent{Term: 6, Reason: "a witness"}},                           // was elected after vm3, and never held
-		{Holder: &Change{To: "vm2", Term: 7, Reason: "vm3 was silent for 500ms"}},
+		{Holder: &Change{To: "vm2", Term: 3, Reason: "vm1 was unreachable for 500ms"}},
+		{Holder: &Change{To: "vm3", Term: 5, Reason: "vm2 was unreachable for 500ms"}}, // the intent was for term 3
+		{Intent: &Intent{Term: 6, Reason: "a witness"}},                                // was elected after vm3, and never held
+		{Holder: &Change{To: "vm2", Term: 7, Reason: "vm3 was unreachable for 500ms"}},
 	} {
 		s = s.Apply(c)
 	}
 	want := History{
 		{To: "vm1", Term: 2, Reason: "the first holder"},
 		{From: "vm1", To: "vm2", Term: 3, Reason: "asked for by an operator", Planned: true},
-		{From: "vm2", To: "vm3", Term: 5, Reason: "vm2 was silent for 500ms"},
-		{From: "vm3", To: "vm2", Term: 7, Reason: "vm3 was silent for 500ms"},
+		{From: "vm2", To: "vm3", Term: 5, Reason: "vm2 was unreachable for 500ms"},
+		{From: "vm3", To: "vm2", Term: 7, Reason: "vm3 was unreachable for 500ms"},
 	}
 	if diff := cmp.Diff(want, s.History); diff != "" {
 		t.Errorf("history (-want +got):\n%s", diff)

@@ -25,7 +25,7 @@ var (
 	errQuarantine = errors.New("started less than detect ago: promises from before are forgotten and may still run")
 	errPromised   = errors.New("promised to another leader")
 	errVoted      = errors.New("voted in a later term")
-	errUnable     = errors.New("this member can't hold the addresses")
+	errUnable     = errors.New("this member can't hold the VIPs")
 )
 
 // ErrFault means that a bug in vipd was about to violate the lease protocol.

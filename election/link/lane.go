@@ -70,7 +70,7 @@ func (l *Lane) Close() {
 }
 
 // errGroupNotRunning means that the peer is not running the group, or not yet.
-var errGroupNotRunning = errors.New("that host does not take part in the group now")
+var errGroupNotRunning = errors.New("that host does not run the group now")
 
 // raftLayer adapts a lane to [raft.StreamLayer].
 type raftLayer struct {

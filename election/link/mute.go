@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-var errMute = errors.New("this host is silent because of a drill")
+var errMute = errors.New("this host is muted for a drill")
 
 // muteTimer records until when a lane is muted.
 type muteTimer struct{ until atomic.Pointer[time.Time] }

@@ -11,6 +11,11 @@ const (
 	CodeDetectForgotten Code = "detect_forgotten"
 )
 
+var _ = declare(
+	Entry{Code: CodeDetectTooShort, Meaning: "`vipd detect` refuses a value that the network cannot carry"},
+	Entry{Code: CodeDetectForgotten, Meaning: "the leader lost a change of `detect` in a downgrade"},
+)
+
 // DetectTooShort says that the network cannot carry a value of detect. least is the shortest that it can.
 func DetectTooShort(detect time.Duration, member string, roundTrip, least time.Duration) Diagnostic {
 	return Diagnostic{

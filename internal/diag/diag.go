@@ -1,7 +1,8 @@
 // Package diag describes the problems that vipd reports to operators.
 //
 // A problem is written once, where it is detected, as a [Diagnostic]. Programs compare its code, never
-// its text. Each file of this package holds the constructors of one subject.
+// its text. Each file of this package holds the codes of one subject, their [Entry] and their
+// constructors.
 package diag
 
 import (
@@ -13,8 +14,10 @@ import (
 // Code identifies a kind of problem. A released code keeps its meaning.
 type Code string
 
-// Other is the code of a warning that has no code of its own, such as one from an earlier release.
+// Other is the code of a warning that arrived as plain text.
 const Other Code = "other"
+
+var _ = declare(Entry{Code: Other, Meaning: "a warning from an earlier release, which has no codes"})
 
 // Severity says how urgent a problem is.
 type Severity string
@@ -59,10 +62,14 @@ func Of(err error) (Diagnostic, bool) {
 }
 
 // Sorted returns the diagnostics with the critical ones first, and otherwise in their order. Of
-// several with the same code and subject it keeps the first, except for the code [Other].
+// several with the same code and subject it keeps the first, except for the code [Other]. It drops those
+// that another one hides.
 func Sorted(all []Diagnostic) []Diagnostic {
 	kept := []Diagnostic{}
 	for _, d := range all {
+		if slices.ContainsFunc(all, func(cause Diagnostic) bool { return cause.hides(d) }) {
+			continue
+		}
 		if d.Code == Other || !slices.ContainsFunc(kept, func(k Diagnostic) bool { return k.Code == d.Code && k.Subject == d.Subject }) {
 			kept = append(kept, d)
 		}

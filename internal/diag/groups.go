@@ -8,6 +8,11 @@ const (
 	GroupRenamed Code = "group_renamed"
 )
 
+var _ = declare(
+	Entry{Code: GroupFailed, Meaning: "a named group does not run on this host, and vipd retries"},
+	Entry{Code: GroupRenamed, Meaning: "a reload would replace a group without VIPs by another"},
+)
+
 // GroupDown says that a group does not run on this host. The hint may be empty.
 func GroupDown(group, why, hint string) Diagnostic {
 	return Diagnostic{

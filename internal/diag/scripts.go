@@ -11,6 +11,11 @@ const (
 	CodeScriptRunnerUnavailable Code = "script_runner_unavailable"
 )
 
+var _ = declare(
+	Entry{Code: CodeScriptDenied, Meaning: "the [sandbox](install.md#sandbox) or a permission has denied a script something"},
+	Entry{Code: CodeScriptRunnerUnavailable, Meaning: "scripts cannot run outside the sandbox"},
+)
+
 // Confinement is the reason why a script runs in the daemon's sandbox.
 type Confinement int
 

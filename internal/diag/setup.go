@@ -29,6 +29,28 @@ const (
 	CodeSetupIncomplete         Code = "setup_incomplete"
 )
 
+var _ = declare(
+	Entry{Code: CodeSetupBadFlag, Meaning: "a flag has an invalid value"},
+	Entry{Code: CodeSetupUnsupported, Meaning: "root or systemd is missing"},
+	Entry{Code: CodeSetupVIPNotFloating, Meaning: "the VIP is a host's own address"},
+	Entry{Code: CodeSetupVIPInUse, Meaning: "another host answers for the VIP"},
+	Entry{Code: CodeSetupBusy, Meaning: "another setup is running"},
+	Entry{Code: CodeSetupVIPOffLink, Meaning: "no interface is in the VIP's subnet"},
+	Entry{Code: CodeSetupInterfaceAmbiguous, Meaning: "several interfaces are in the VIP's subnet"},
+	Entry{Code: CodeSetupAddressAmbiguous, Meaning: "not exactly one address suits as `node.address`"},
+	Entry{Code: CodeSetupPortInUse, Meaning: "the peer port is taken"},
+	Entry{Code: CodeSetupUnitUnusable, Meaning: "a unit is missing or masked"},
+	Entry{Code: CodeSetupUnitUmbrella, Meaning: "a unit only groups others"},
+	Entry{Code: CodeSetupUnitHasStarter, Meaning: "another unit can start the service"},
+	Entry{Code: CodeSetupFirewall, Meaning: "the firewall blocks vipd's ports"},
+	Entry{Code: CodeSetupFileEdited, Meaning: "the configuration file was edited"},
+	Entry{Code: CodeSetupAlreadyMember, Meaning: "the host is already a member"},
+	Entry{Code: CodeSetupPeerUnreachable, Meaning: "the member to join does not answer"},
+	Entry{Code: CodeSetupStartFailed, Meaning: "vipd did not start"},
+	Entry{Code: CodeSetupInterrupted, Meaning: "a signal ended the setup"},
+	Entry{Code: CodeSetupIncomplete, Meaning: "a failed setup was not fully undone"},
+)
+
 func setupProblem(code Code, subject, text, hint string) Diagnostic {
 	return Diagnostic{Code: code, Severity: Warning, Subject: subject, Text: text, Hint: hint}
 }

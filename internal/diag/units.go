@@ -17,6 +17,17 @@ const (
 	UnitBeforeVipd    Code = "unit_before_vipd"
 )
 
+var _ = declare(
+	Entry{Code: UnitUnusable, Meaning: "systemd cannot run a unit of `services`"},
+	Entry{Code: UnitStartFailed, Meaning: "a unit did not start"},
+	Entry{Code: UnitStopFailed, Meaning: "a unit did not stop, and still runs"},
+	Entry{Code: UnitBusy, Meaning: "a unit has been starting, restarting or stopping for more than a second"},
+	Entry{Code: UnitOnStandby, Meaning: "a unit was started on this standby within the last minute"},
+	Entry{Code: UnitEnabled, Meaning: "a unit starts at boot"},
+	Entry{Code: UnitStopUnawaited, Meaning: "a unit's stop does not wait for its parts or processes"},
+	Entry{Code: UnitBeforeVipd, Meaning: "vipd is ordered after a unit that a hook stops"},
+)
+
 // Unusable says that vipd cannot run a unit; why completes a sentence about it.
 func Unusable(unit, why, hint string) Diagnostic {
 	return Diagnostic{UnitUnusable, Warning, unit, unit + " " + why, hint}

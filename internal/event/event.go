@@ -1,75 +1,90 @@
 // Package event defines the log entries that programs depend on: event hooks, the journal's MESSAGE_ID,
-// and `vipd explain`. Writers log through these values and readers compare with them, so neither side can
-// be reworded alone.
+// and `vipd explain`. Writers log through these values and readers compare with them, so a message can be
+// reworded freely.
 package event
 
 import (
+	"slices"
+
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 )
 
-// Type identifies an event by its log message. The text of a type must never change: it is also how
-// peers of other versions and saved events name the type.
+// Type identifies an event independently of its message. A released type never changes: peers of other
+// versions and saved events use it.
 type Type string
 
 // The types that belong to a [Kind].
 const (
-	LeaseGained          Type = "lease gained"
-	LeaseRegained        Type = "lease regained: addresses and service go on"
-	LeaseLost            Type = "lease lost"
-	LeaseInGrace         Type = "lease lost: addresses and service wait behind the closed gate"
-	LeaseReleased        Type = "lease given up"
-	HolderChanged        Type = "holder changed"
-	StateChanged         Type = "state changed"
-	HookFailed           Type = "hook failed"
-	PrepareHookFailed    Type = "prepare hook failed"
-	CannotHold           Type = "this host can't hold the addresses"
-	AddressConflict      Type = "ANOTHER HOST ANSWERS FOR THE ADDRESSES, and clients may reach either"
-	Fencing              Type = "fencing a holder before"
-	MemberJoined         Type = "member joined"
-	MemberRemoved        Type = "member removed"
-	SelfRemoved          Type = "this host was removed from the cluster"
-	MemberSilent         Type = "member is silent"
-	MemberStopped        Type = "member was stopped"
-	MemberBack           Type = "member is back"
-	WitnessNeeded        Type = "this host needs the vote of the witness"
-	WitnessNotNeeded     Type = "the other hosts answer: this host needs the vote of the witness no more"
-	StoreUnusable        Type = "this host can't use the store of the witness"
-	StoreUsable          Type = "this host can use the store of the witness again"
-	WitnessLost          Type = "the witness is lost"
-	WitnessAwaited       Type = "this host waits for the vote of the witness"
-	DiskHangs            Type = "a write to the data directory hangs; this host does not hold the addresses until it has come back"
-	OperatorCommand      Type = "an operator gives an order"
-	Started              Type = "vipd is running"
-	UnitFailed           Type = "unit did not start or stop"
-	UnitOnStandby        Type = "unit runs on a standby"
-	ConfigurationChanged Type = "the configuration has changed"
+	LeaseGained          Type = "lease_gained"
+	LeaseRegained        Type = "lease_regained"
+	LeaseLost            Type = "lease_lost"
+	LeaseInGrace         Type = "lease_in_grace"
+	LeaseReleased        Type = "lease_released"
+	HolderChanged        Type = "holder_changed"
+	StateChanged         Type = "state_changed"
+	HookFailed           Type = "hook_failed"
+	PrepareHookFailed    Type = "prepare_hook_failed"
+	CannotHold           Type = "cannot_hold"
+	AddressConflict      Type = "address_conflict"
+	Fencing              Type = "fencing"
+	MemberJoined         Type = "member_joined"
+	MemberRemoved        Type = "member_removed"
+	SelfRemoved          Type = "self_removed"
+	MemberSilent         Type = "member_silent"
+	MemberStopped        Type = "member_stopped"
+	MemberBack           Type = "member_back"
+	WitnessNeeded        Type = "witness_needed"
+	WitnessNotNeeded     Type = "witness_not_needed"
+	StoreUnusable        Type = "store_unusable"
+	StoreUsable          Type = "store_usable"
+	WitnessLost          Type = "witness_lost"
+	WitnessAwaited       Type = "witness_awaited"
+	DiskHangs            Type = "disk_hangs"
+	OperatorCommand      Type = "operator_command"
+	Started              Type = "started"
+	UnitFailed           Type = "unit_failed"
+	UnitOnStandby        Type = "unit_on_standby"
+	ConfigurationChanged Type = "configuration_changed"
 )
 
 // The types that only `vipd explain` reads.
 const (
-	CheckChanged        Type = "check changed"
-	SwitchoverStarted   Type = "handing over"
+	CheckChanged        Type = "check_changed"
+	SwitchoverStarted   Type = "switchover_started"
 	Draining            Type = "draining"
-	HookStarted         Type = "hook begins"
-	HookFinished        Type = "hook finished"
-	UnitStarted         Type = "unit started"
-	UnitStopped         Type = "unit stopped"
-	UnitsStarted        Type = "all units run"
-	UnitsStopped        Type = "all units are stopped"
-	UnitRestarting      Type = "unit restarts"
-	Voted               Type = "this host has voted"
-	LateAcknowledgement Type = "an acknowledgement came late"
-	LateRenewal         Type = "the lease was renewed at the last moment"
-	Stalled             Type = "this host did nothing for some time"
+	HookStarted         Type = "hook_started"
+	HookFinished        Type = "hook_finished"
+	UnitStarted         Type = "unit_started"
+	UnitStopped         Type = "unit_stopped"
+	UnitsStarted        Type = "units_started"
+	UnitsStopped        Type = "units_stopped"
+	UnitRestarting      Type = "unit_restarting"
+	Voted               Type = "voted"
+	LateAcknowledgement Type = "late_acknowledgement"
+	LateRenewal         Type = "late_renewal"
+	Stalled             Type = "stalled"
 
 	// ElectionStarted is logged by hashicorp/raft, through package raftlog.
-	ElectionStarted Type = "raft: heartbeat timeout reached, starting election"
+	ElectionStarted Type = "election_started"
 )
 
 // Log logs the event at the given level.
 func (t Type) Log(log *zap.Logger, level zapcore.Level, fields ...zap.Field) {
-	log.Log(level, string(t), fields...)
+	log.Log(level, t.Message(), append(slices.Clip(fields), zap.Field{Key: typeKey, Type: zapcore.SkipType, String: string(t)})...)
+}
+
+// typeKey names the field that carries the type to the cores of a logger. Encoders skip it.
+const typeKey = "type"
+
+// Of returns the type of a log entry, or "" if it has none.
+func Of(message string, fields []zap.Field) Type {
+	for _, f := range fields {
+		if f.Type == zapcore.SkipType && f.Key == typeKey {
+			return Type(f.String)
+		}
+	}
+	return OfUntyped(message)
 }
 
 // Debug logs the event at debug level.

@@ -4,11 +4,14 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 )
 
 // Peers of released versions and saved events use these texts.
-func TestTheTextsOfReleasedTypesStay(t *testing.T) {
-	for got, want := range map[Type]string{
+func TestReleasedMessagesAreRecognized(t *testing.T) {
+	for want, message := range map[Type]string{
 		LeaseGained:          "lease gained",
 		LeaseRegained:        "lease regained: addresses and service go on",
 		LeaseLost:            "lease lost",
@@ -47,8 +50,8 @@ func TestTheTextsOfReleasedTypesStay(t *testing.T) {
 		LateRenewal:          "the lease was renewed at the last moment",
 		Stalled:              "this host did nothing for some time",
 	} {
-		if string(got) != want {
-			t.Errorf("the type %q has become %q", want, got)
+		if got := OfUntyped(message); got != want {
+			t.Errorf("%q has the type %q, want %q", message, got, want)
 		}
 	}
 }
@@ -59,7 +62,19 @@ func TestRaftLogsTheStartOfAnElection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(messages), "  "+strings.TrimPrefix(string(ElectionStarted), "raft: ")+"\n") {
+	if !strings.Contains(string(messages), "  "+strings.TrimPrefix(ElectionStarted.Message(), "raft: ")+"\n") {
 		t.Errorf("hashicorp/raft does not log %q", ElectionStarted)
+	}
+}
+
+func TestTypeIsIndependentOfMessage(t *testing.T) {
+	core, logs := observer.New(zap.InfoLevel)
+	LeaseLost.Warn(zap.New(core), zap.Int("term", 3))
+	entry := logs.All()[0]
+	if got := Of("any other words", entry.Context); got != LeaseLost {
+		t.Errorf("the entry has the type %q", got)
+	}
+	if entry.Message != "lease lost" || len(entry.ContextMap()) != 1 {
+		t.Errorf("logged %q with %v", entry.Message, entry.ContextMap())
 	}
 }

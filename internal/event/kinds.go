@@ -1,11 +1,23 @@
 package event
 
+import "slices"
+
 // Kind groups the types that operators and programs know under one name. Events with a kind are
 // notable: they reach `vipd events` and the event hook. docs/monitoring.md describes each.
 type Kind struct {
 	Name  string // never changes
 	ID    string // the MESSAGE_ID in the journal; never changes
 	Types []Type
+}
+
+// Kind returns the kind that the type belongs to, or the zero Kind.
+func (t Type) Kind() Kind {
+	for _, k := range Kinds() {
+		if slices.Contains(k.Types, t) {
+			return k
+		}
+	}
+	return Kind{}
 }
 
 // Kinds returns all kinds.

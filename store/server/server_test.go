@@ -127,7 +127,7 @@ func TestAClusterSeesOnlyItsOwn(t *testing.T) {
 		"a token that has been renewed": shop,
 	}
 	for name, s := range strangers {
-		if _, _, err := s.Register("witness").Read(t.Context(), ""); err == nil || !strings.HasPrefix(hint.Of(err), "the token is that of another cluster, or was replaced: type `vipd witness token create ") {
+		if _, _, err := s.Register("witness").Read(t.Context(), ""); err == nil || !strings.HasPrefix(hint.Of(err), "the token is that of another cluster, or was replaced: run `vipd witness token create ") {
 			t.Errorf("%s: got %v (hint: %s)", name, err, hint.Of(err))
 		}
 	}

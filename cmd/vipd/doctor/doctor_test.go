@@ -48,7 +48,7 @@ func illnesses() map[string]illness {
 			testkit.IP(t, "address", "add", "42.159.241.126/32", "dev", "eth0")
 			return func() { testkit.IP(t, "address", "del", "42.159.241.126/32", "dev", "eth0") }
 		},
-		"kernel: the link is down": func(t *testing.T, _ *Host) func() {
+		"kernel: the interface is down": func(t *testing.T, _ *Host) func() {
 			testkit.IP(t, "link", "set", "eth0", "down")
 			return func() { testkit.IP(t, "link", "set", "eth0", "up") }
 		},

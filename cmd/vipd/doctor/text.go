@@ -8,7 +8,6 @@ import (
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/wording"
 )
 
 // Text formats the findings, then what could not be checked, then what passed.
@@ -23,14 +22,14 @@ func (r Report) Text(style terminal.Style) string {
 		lines = append(lines, style.Green("no problems found in the checks that ran"))
 	}
 	for _, f := range r.Findings {
-		for i, line := range entry("! ", f.Check+": "+wording.Standard(f.What)) {
+		for i, line := range entry("! ", f.Check+": "+f.What) {
 			if i == 0 {
 				line = style.Yellow(line)
 			}
 			lines = append(lines, line)
 		}
 		lines = append(lines, entry("  why: ", f.Why)...)
-		lines = append(lines, "  do:  "+control.Plain(wording.Standard(f.Remedy)))
+		lines = append(lines, "  do:  "+control.Plain(f.Remedy))
 	}
 	for _, u := range r.Unknown {
 		lines = append(lines, entry("? ", u.Check+", not checked: "+u.Reason)...)

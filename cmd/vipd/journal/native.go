@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/zap/zapcore"
 
-	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/event"
 )
 
 // Socket is journald's native protocol socket
@@ -57,7 +57,7 @@ func nativeEntry(e zapcore.Entry, text string, details []zapcore.Field) []byte {
 	entry := appendField(nil, "MESSAGE", strings.TrimSuffix(text, "\n"))
 	entry = appendField(entry, "PRIORITY", strconv.Itoa(priority(e.Level)))
 	entry = appendField(entry, "SYSLOG_IDENTIFIER", "vipd")
-	if kind := events.KindOf(e.Message); kind.ID != "" {
+	if kind := event.Of(e.Message, details).Kind(); kind.ID != "" {
 		entry = appendField(entry, "MESSAGE_ID", kind.ID)
 	}
 	for _, detail := range details {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/wording"
 )
 
 // History returns what `vipd history` prints for h, in lines of the width that style has. Times are in
@@ -48,9 +47,9 @@ func (p *printer) changes(changes []control.Change) {
 	p.addColoured(p.style.Bold, lines[0])
 	for i, c := range changes {
 		p.add(lines[i+1])
-		p.wrap("  ", wording.Standard(c.Reason))
+		p.wrap("  ", c.Reason)
 		if c.Lost != "" {
-			p.wrap("  ", terminal.Name(c.From)+" says: "+wording.Standard(c.Lost))
+			p.wrap("  ", terminal.Name(c.From)+" says: "+c.Lost)
 		}
 	}
 }

@@ -8,16 +8,15 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/wording"
 )
 
 // Witness says what a witness does.
-const Witness = "votes, and never holds the address"
+const Witness = "votes, and never holds the VIP"
 
 // host adds the state of the responding host.
 func (p *printer) host() {
 	n := p.s.Node
-	n.Reason = wording.Standard(p.s.Unrepeated(n.Reason))
+	n.Reason = p.s.Unrepeated(n.Reason)
 	p.add("")
 	title := fmt.Sprintf("THIS HOST  %s is %s since %s", terminal.Fit(n.Name, terminal.NameWidth), n.State, terminal.Since(n.Since, p.now))
 	if line := control.Because(title, control.Plain(n.Reason)); utf8.RuneCountInString(line) <= p.width {
@@ -27,7 +26,7 @@ func (p *printer) host() {
 		p.entry("reason", n.Reason)
 	}
 	if n.Witness {
-		p.entry("witness", wording.Standard(Witness))
+		p.entry("witness", Witness)
 	} else {
 		p.entry("lease", p.lease())
 		p.entry("gate", p.gate())

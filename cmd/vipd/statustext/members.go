@@ -7,7 +7,6 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/wording"
 )
 
 // storeWidth limits a store's URL in the member table, so that the health
@@ -86,7 +85,7 @@ func (p *printer) reasons() {
 var advice = regexp.MustCompile(` \(hint: [^()]*\)`)
 
 func (p *printer) why(m control.Member) string {
-	m.Why = wording.Standard(advice.ReplaceAllString(p.s.Unrepeated(m.Why), ""))
+	m.Why = advice.ReplaceAllString(p.s.Unrepeated(m.Why), "")
 	if !m.HoldDown.After(p.now) {
 		return m.Why
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/wording"
 )
 
 // handOvers is how many recent changes of holder are shown. -o json prints all.
@@ -114,7 +113,7 @@ func (p *printer) verdict(colour func(string) string, text string, warnings []st
 		p.addColoured(colour, line)
 	}
 	for _, warning := range warnings {
-		for _, line := range terminal.Wrap("! "+wording.Standard(warning), p.width-2, "  ") {
+		for _, line := range terminal.Wrap("! "+warning, p.width-2, "  ") {
 			p.add("  " + line)
 		}
 	}
@@ -165,7 +164,7 @@ func (p *printer) history() {
 			c.Time.In(p.now.Location()).Format(time.DateTime),
 			terminal.Name(c.From) + " → " + terminal.Name(c.To),
 			fmt.Sprintf("term %d", c.Term),
-			control.Plain(wording.Standard(c.Reason)),
+			control.Plain(c.Reason),
 		})
 	}
 	p.add("")

@@ -36,7 +36,7 @@ func holding() control.Status {
 		Cluster: control.Cluster{
 			ID: "3f9c2b7e", Detect: 500 * ms, Quorum: control.Quorum{Needed: 2, Reachable: new(3)},
 			Members: []control.Member{
-				{Name: "vm1", Address: "10.11.12.4:7600", Voter: true, Leader: true, Self: true, Able: true, Healthy: true, Version: "1.0.0", Priority: 150, Why: "holds: vm2 was silent for 500ms (priority 150)"},
+				{Name: "vm1", Address: "10.11.12.4:7600", Voter: true, Leader: true, Self: true, Able: true, Healthy: true, Version: "1.0.0", Priority: 150, Why: "holds: vm2 was unreachable for 500ms (priority 150)"},
 				{Name: "vm2", Address: "10.11.12.5:7600", Voter: true, Able: true, Healthy: true, Version: "1.0.0", Contact: new(41 * ms), Priority: 100, Why: "ready; priority 100, vm1 has 150"},
 				{Name: "vm3", Address: "10.11.12.6:7600", Voter: true, Able: true, Healthy: true, Version: "1.0.0", Contact: new(12 * ms), Priority: 100, Why: "ready; priority 100, vm1 has 150"},
 			},
@@ -52,7 +52,7 @@ func holding() control.Status {
 		Hooks: control.Hooks{Configured: true, Last: at("2026-11-23 02:12:06"), LastState: control.StateMaster, LastTook: 932 * ms},
 		Trust: control.Trust{Authority: strings.Repeat("3f9c2b7e81a05d64", 4), Ends: at("2027-11-28 11:00:00")},
 		History: []control.Change{
-			{Time: at("2026-11-23 02:12:05"), From: "vm2", To: "vm1", Term: 7, Reason: "vm2 was silent for 500ms"},
+			{Time: at("2026-11-23 02:12:05"), From: "vm2", To: "vm1", Term: 7, Reason: "vm2 was unreachable for 500ms"},
 			{Time: at("2026-11-20 11:05:00"), From: "vm1", To: "vm2", Term: 6, Reason: "asked for by an operator"},
 			{Time: at("2026-11-20 11:00:00"), From: "", To: "vm1", Term: 5, Reason: "the first holder"},
 		},
@@ -72,7 +72,7 @@ func lost() control.Status {
 	s.Cluster.Members[1].Contact, s.Cluster.Members[2].Contact = nil, new(75_000*ms)
 	s.Cluster.Members[2].Voter = false
 	s.Cluster.Members[0].Able, s.Cluster.Members[0].Reason = false, s.Node.Reason
-	for i, why := range []string{"not able: " + s.Node.Reason, "there is no leader now", "silent for longer than 500ms"} {
+	for i, why := range []string{"ineligible: " + s.Node.Reason, "there is no leader now", "unreachable for more than 500ms"} {
 		s.Cluster.Members[i].Why = why
 	}
 	s.Checks = append(s.Checks, control.Check{Name: "disk"})
@@ -82,8 +82,8 @@ func lost() control.Status {
 	}
 	s.Hooks.Running, s.Hooks.LastError = control.StateFault, "still running after 30s, killed (/etc/vipd/notify.sh INSTANCE vipd FAULT 150)"
 	s.Warnings = []string{
-		"no leader is known here: too few members reach each other, or an election is under way; members that this host does not hear may have one",
-		"the gate is not armed, so this host does not stand for election: " + broken,
+		"no leader is known here: too few members reach each other, or an election is under way; members that this host cannot reach may have one",
+		"the gate is not armed, so this host cannot become the leader: " + broken,
 	}
 	return s
 }
@@ -96,21 +96,21 @@ func operated() control.Status {
 	paused, witness := &s.Cluster.Members[1], &s.Cluster.Members[2]
 	paused.Paused, paused.Able, paused.Healthy, paused.Reason, paused.Why = true, false, false, "paused by an operator", "paused by an operator"
 	witness.Witness, witness.Able, witness.Healthy, witness.Reason, witness.Why = true, false, false, "a witness", "a witness, which votes and never holds"
-	s.Cluster.Members[0].Why = "holds: vm2 was silent for 500ms (hint: the warnings have this) (priority 150; vm4 has 200)"
+	s.Cluster.Members[0].Why = "holds: vm2 was unreachable for 500ms (hint: the warnings have this) (priority 150; vm4 has 200)"
 	s.Cluster.Members = append(s.Cluster.Members,
 		control.Member{
 			Name: "vm4", Address: "10.11.12.7:7600", Voter: true, Able: true, Healthy: true, Version: "1.0.0", Contact: new(30 * ms), Priority: 200,
-			Preempt: true, HoldDown: at("2026-11-23 03:14:35"), Why: "ready and better (priority 200), but the cluster is frozen",
+			Preempt: true, HoldDown: at("2026-11-23 03:14:35"), Why: "ready and preferred (priority 200), but the cluster is frozen",
 		},
 		control.Member{
 			Name: "vm5", Address: "10.11.12.8:7600", Voter: true, Able: true, Healthy: true, Version: "1.0.0", Contact: new(30 * ms), Priority: 200,
-			Preempt: true, HoldDown: at("2026-11-23 03:14:45"), Why: "ready and better (priority 200), but the cluster is frozen",
+			Preempt: true, HoldDown: at("2026-11-23 03:14:45"), Why: "ready and preferred (priority 200), but the cluster is frozen",
 		})
 	s.Trust.Rotating, s.Trust.Waiting = true, []string{"vm2"}
 	s.Probe = control.Probe{Listen: "10.11.12.4:761", Answer: control.RoleHolder, Probers: []control.Prober{{Address: "168.63.129.16", Last: at("2026-11-23 03:14:12")}, {Address: "10.11.12.100"}}}
 	s.Warnings = []string{
-		"vm1 has frozen the cluster, 10 min ago: the addresses do not move unless their holder is lost, stopped, or not able to hold at all; `vipd thaw` ends it",
-		"vm2 is paused: `vipd resume vm2` when the work on it is done",
+		"vm1 has frozen the cluster, 10 min ago: the VIPs move only if their holder fails, is stopped, or cannot hold at all; `vipd thaw` ends it",
+		"vm2 is paused: `vipd resume vm2` after the maintenance",
 	}
 	return s
 }
@@ -159,12 +159,12 @@ func TestTheHistoryFitsInto80Columns(t *testing.T) {
 		}),
 		Changes: []control.Change{
 			{
-				Time: at("2026-11-23 02:12:05"), From: "vm2", To: "vm1", Term: 9, Reason: "vm2 was silent for 500ms", Unheld: 131 * ms, Measured: "exact", Started: 1260 * ms,
+				Time: at("2026-11-23 02:12:05"), From: "vm2", To: "vm1", Term: 9, Reason: "vm2 was unreachable for 500ms", Unheld: 131 * ms, Measured: "exact", Started: 1260 * ms,
 				Lost: "no answer from vm1 since 02:12:04.512 and vm3 since 02:12:04.498: look at this host's network, and check that the other hosts are running",
 			},
-			{Time: at("2026-11-22 11:05:00"), From: "vm1", To: "vm2", Term: 8, Reason: "vm1 was silent for 500ms", Unheld: 556 * ms, Measured: "at most"},
-			{Time: at("2026-11-21 07:00:21"), From: "vm1", To: "vm1", Term: 7, Reason: "the addresses can't be bound: eth0 is down", Unheld: 21_000 * ms, Measured: "exact", Again: true},
-			{Time: at("2026-11-21 06:00:00"), From: "vm3", To: "vm1", Term: 7, Reason: "nobody knows why"},
+			{Time: at("2026-11-22 11:05:00"), From: "vm1", To: "vm2", Term: 8, Reason: "vm1 was unreachable for 500ms", Unheld: 556 * ms, Measured: "at most"},
+			{Time: at("2026-11-21 07:00:21"), From: "vm1", To: "vm1", Term: 7, Reason: "the VIPs can't be bound: eth0 is down", Unheld: 21_000 * ms, Measured: "exact", Again: true},
+			{Time: at("2026-11-21 06:00:00"), From: "vm3", To: "vm1", Term: 7, Reason: "reason unknown"},
 			{Time: at("2026-11-20 11:05:00"), From: "vm1", To: "vm3", Term: 6, Reason: "asked for by alice on vm2", Planned: true, Asked: true, Unheld: 4 * ms, Measured: "exact", Stopping: 3100 * ms, Started: 900 * ms},
 			{Time: at("2026-11-20 11:00:00"), To: "vm1", Term: 5, Reason: "the first holder"},
 		},
@@ -240,7 +240,7 @@ func TestTextIsHarmlessAndFits(t *testing.T) {
 // Monitoring systems match the line, so only the screen is reworded.
 func TestOnlyTheScreenRewordsWarnings(t *testing.T) {
 	s := holding()
-	s.Warnings = []string{"vm2 is not healthy: the addresses can't be bound"}
+	s.Warnings = []string{"vm2 is not healthy: the VIPs can't be bound"}
 	if got, want := Line(s), "vm1 (this host) holds 42.159.241.126; "+s.Warnings[0]; got != want {
 		t.Errorf("the line is %q, want %q", got, want)
 	}

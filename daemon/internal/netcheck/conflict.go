@@ -29,7 +29,7 @@ type Conflicts struct {
 // Warning names the other machines; "" if there are none.
 func (c *Conflicts) Warning() string {
 	if found := c.found.Get(); found != "" {
-		return hint.Text(hint.New("ANOTHER HOST ANSWERS FOR THE ADDRESSES TOO: "+found, conflictHint))
+		return hint.Text(hint.New("ANOTHER HOST ANSWERS FOR THE VIPS TOO: "+found, conflictHint))
 	}
 	return ""
 }
@@ -97,4 +97,4 @@ func (c *Conflicts) note(owners string) {
 	})
 }
 
-const conflictHint = "`ip neigh` may tell which host that is; take the address off there, and out of what puts it there (another cluster, keepalived, the network configuration)"
+const conflictHint = "`ip neigh` may tell which host that is; remove the VIP there, and from whatever configures it (another cluster, keepalived, the network configuration)"

@@ -107,10 +107,10 @@ func (k Keeper) Warning(now cluster.Status) string {
 	case k.Settings().VIP.Relay == nil, relays, !holds, k.Node.Lease().Held:
 		return ""
 	case r == nil:
-		return "this host can't pass packets on to the holder, since its gate is not armed"
+		return "this host can't relay packets to the holder, since its gate is not armed"
 	case r.Broken() != nil:
-		return "this host can't pass packets on to the holder: " + hint.Text(r.Broken())
+		return "this host can't relay packets to the holder: " + hint.Text(r.Broken())
 	}
-	return fmt.Sprintf("what arrives here for the addresses is lost, since no packets get from %s to this host and back:"+
+	return fmt.Sprintf("what arrives here for the VIPs is lost, since no packets get from %s to this host and back:"+
 		" let UDP port %d through between the hosts, and packets of full size", holder.Name, k.Settings().VIP.Relay.Port)
 }

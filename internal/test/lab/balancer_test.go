@@ -219,7 +219,7 @@ func TestTheBalancerTreatsFlowsAsAzuresDoes(t *testing.T) {
 
 	become()
 	if f, err := open(l, "tcp4", short); err == nil {
-		t.Errorf("%s answered a new flow, though no host is well", f.server())
+		t.Errorf("%s answered a new flow, though no host is healthy", f.server())
 	}
 	same("the established TCP flow without a healthy host", kept.server(), on)
 	same("the UDP flow without a healthy host", datagrams.says([]byte{1}, short), os.ErrDeadlineExceeded.Error())

@@ -27,20 +27,20 @@ type hint struct {
 // hints are all texts of the program that tell to do so. Each must be safe to obey wherever it can appear: no second cluster
 // or holder may come of it, and no data be lost that the cluster still needs.
 var hints = []hint{
-	{"only if there is none yet, `vipd init` founds it", "a new host; one that lost its data while all others were off", "TestASecondClusterAtTheAddressOfAMemberIsWarnedOf"},
+	{"only if there is none yet, `vipd init` bootstraps one", "a new host; one that lost its data while all others were off", "TestASecondClusterAtTheAddressOfAMemberIsWarnedOf"},
 	{"use `vipd init --force` only if you know that the reply is not from a host", "init, while another host answers for the address", "TestOthersWithTheAddressAreNamed"},
 	{"run the `vipd join` command again, or `vipd leave` to abandon the join", "init, after a join that was broken off", "TestAHostThatGivesAJoinUpMayJoinLater"},
-	{"or `vipd leave`, which makes it forget", "a join or a recovery that was broken off; a member that was removed", "TestAHostThatGivesAJoinUpMayJoinLater"},
-	{"`vipd leave` makes it forget that; then it may join again", "a member that was removed, or that another host takes for such", "TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain"},
-	{"`vipd leave` on the removed host makes it forget that", "the same, when it asks or joins", "TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain"},
-	{"if this host was removed from the cluster, `vipd leave` makes it forget that", "a member, while a host of another cluster answers at the address of a member", "TestAMemberThatCannotLeaveForgetsNothing"},
+	{"or reset this host with `vipd leave`", "a join or a recovery that was broken off; a member that was removed", "TestAHostThatGivesAJoinUpMayJoinLater"},
+	{"`vipd leave` resets it; then it may join again", "a member that was removed, or that another host takes for such", "TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain"},
+	{"`vipd leave` on the removed host resets it", "the same, when it asks or joins", "TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain"},
+	{"if this host was removed from the cluster, `vipd leave` resets it", "a member, while a host of another cluster answers at the address of a member", "TestAMemberThatCannotLeaveForgetsNothing"},
 	{"restore the old value, run `vipd leave`, and then change it", "a member whose node.address was changed", "TestAMemberMovesToAnotherAddress"},
 	{"has the old address any more, run `vipd remove ", "the same, when the old address is gone", "TestAMemberWhoseAddressIsGoneJoinsAgain"},
 	{"` on another member, empty the data directory here", "the same", "TestAMemberWhoseAddressIsGoneJoinsAgain"},
 	{"run `vipd transfer` first, or `vipd leave` on it", "the holder shall be removed", "TestOperatorsSession"},
 	{"` first, or `vipd leave` on it", "a member that leads a group shall be removed", "TestAMemberThatLeadsAGroupIsRemovedAfterATransfer"},
 	{"to remove this host anyway, stop vipd here", "leave, on a host that nobody can take over from", "TestAHostGoesWithAGroupThatNobodyElseHas"},
-	{"start vipd there, or `vipd remove` who does not come back", "the CA is being replaced and a member is off", "TestARotationThatWaitsForALostMemberEndsWithItsRemovalAndAnotherFollows"},
+	{"start vipd there, or `vipd remove` those that will not return", "the CA is being replaced and a member is off", "TestARotationThatWaitsForALostMemberEndsWithItsRemovalAndAnotherFollows"},
 	{"start these hosts, or `vipd remove` those that are lost", "the same", "TestARotationThatWaitsForALostMemberEndsWithItsRemovalAndAnotherFollows"},
 	{"`vipd remove` a host that is gone for good", "hosts have an address in different groups", "TestTheAddressesOfALostHostAreFreeAfterItsRemoval"},
 	{"first, or `vipd remove %[1]s` if it is gone for good", "a reload moves an address while a member is down", "TestNoAddressMovesWhileAHostThatClaimsItIsDown"},
@@ -52,7 +52,7 @@ var hints = []hint{
 	{"if that one is gone for good: vipd release --socket", "two vipds of one host with the same address", "TestReleaseLeavesALiveDaemonAlone"},
 	{"vipd release --socket PATH needs none", "release with a broken configuration", "TestReleaseKnowsWhatADeadDaemonHadBeforeItsFileWasEdited"},
 
-	{"this host begin anew: stop vipd", "nowhere: the deprecated constant datadir.BeginAnew", "TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf"},
+	{"reset this host: stop vipd", "nowhere: the deprecated constant datadir.BeginAnew", "TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf"},
 	{"rejoin this host: stop vipd, empty the data directory", "files of the data directory are damaged", "TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf"},
 	{"this host is a clone or its disk was moved", "a clone of a member; a member on another machine; all members on other machines", "TestACloneBeginsAnewBesideItsOriginal"},
 	{"stop vipd, empty the data directory, start vipd, and run the join command", "data of a version before TLS, on one host or on all", "TestHostsThatAreAllOnOtherMachinesFormTheirClusterAnew"},
@@ -64,7 +64,7 @@ var hints = []hint{
 	{"recover on another host that is left", "a recovery on a host with a damaged log", "TestAMajorityThatHasLostItsDataIsReplaced"},
 	{"stop vipd there, empty its data directory, and let it join after the recovery", "a recovery while another member answers", "TestAMajorityThatHasLostItsDataIsReplaced"},
 	{"if none is left, stop vipd here, empty the data directory", "a recovery on a host without a vote", "TestTwoHostsThatFormTheirClusterSurviveTheLossOfTheFounder"},
-	{"type `vipd recover` there", "a host that lost its data, in a cluster that forms itself and has no leader", "TestTwoHostsThatFormTheirClusterSurviveTheLossOfTheFounder"},
+	{"run `vipd recover` there", "a host that lost its data, in a cluster that forms itself and has no leader", "TestTwoHostsThatFormTheirClusterSurviveTheLossOfTheFounder"},
 	{"then, on each other host:  empty its data directory", "after a recovery", "TestRecoverAfterTheMajorityIsLost"},
 	{"vipd recover", "the command that recover shows", "TestRecoverAfterTheMajorityIsLost"},
 }
@@ -94,7 +94,7 @@ func graveTexts(t *testing.T) []string {
 	t.Helper()
 	var found []string
 	walk(t, func(name string) {
-		if strings.HasSuffix(name, "_test.go") || strings.HasPrefix(name, "../../../internal/test/") || strings.Contains(name, "/internal/wording/") || strings.Contains(name, "/controltest/") {
+		if strings.HasSuffix(name, "_test.go") || strings.HasPrefix(name, "../../../internal/test/") || strings.Contains(name, "/controltest/") {
 			return
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)

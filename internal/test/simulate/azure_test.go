@@ -344,7 +344,7 @@ func TestAllGroupsAreAwayWhenAzureInterruptsTheirHolder(t *testing.T) {
 				h.reloads(t)
 			}
 		}},
-		"the other hosts are unwell outside of the group": {restart, func(t *testing.T, w *world) {
+		"the other hosts are unhealthy outside of the group": {restart, func(t *testing.T, w *world) {
 			for _, h := range w.hosts[1:] {
 				h.unhealthy.Store(true)
 			}

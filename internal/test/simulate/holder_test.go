@@ -25,11 +25,11 @@ func TestTheHolderIsWhoeverHolds(t *testing.T) {
 		holds   bool   // in the end another host holds
 		why     string // what the status of the host says of a leader that does not hold
 	}{
-		"all hosts are unwell, and hold nothing then": {func(h *host) { h.settings.ReleaseUnwell = true }, func(w *world, _ *host) {
+		"all hosts are unhealthy, and hold nothing then": {func(h *host) { h.settings.ReleaseUnwell = true }, func(w *world, _ *host) {
 			for _, h := range w.hosts {
 				h.unhealthy.Store(true)
 			}
-		}, false, "leads, and does not hold: not able: all hosts are unwell"},
+		}, false, "leads, and does not hold: ineligible: all hosts are unhealthy"},
 		"both hosts are paused, and a witness is left": {func(h *host) { h.settings.Node.Witness = h.name == "vm3" }, func(w *world, holder *host) {
 			for _, h := range w.hosts[:2] {
 				w.daemonOf(h).agent.Report(agent.PauseChanged{Paused: true})
@@ -42,7 +42,7 @@ func TestTheHolderIsWhoeverHolds(t *testing.T) {
 				h.scripts.fence.fails.Store(true)
 			}
 			cut(w, holder)
-		}, false, "leads, and does not hold yet: a holder before can't be fenced: exit status 1"},
+		}, false, "leads, and does not hold yet: the previous holder can't be fenced: exit status 1"},
 		"the holder is cut off": {func(*host) {}, cut, true, ""},
 	}
 	for what, test := range tests {

@@ -252,6 +252,6 @@ func TestTheStatusExplainsAWitnessInAStore(t *testing.T) {
 		dies(n, holder)
 		other.returns()
 		time.Sleep(3 * time.Second)
-		says(other, "this host does not hear "+holder.name+", to which the witness has promised its vote")
+		says(other, "this host cannot reach "+holder.name+", to which the witness has promised its vote")
 	})
 }

@@ -24,10 +24,10 @@ func TestTheHistorySaysForHowLongNobodyHeld(t *testing.T) {
 		shorter, longer time.Duration // by which the history may differ from the truth
 		why             string
 	}{
-		"crash": {func(_ *world, d *vipd) { d.lose() }, cluster.AtMost, 0, detect / 5, "was silent for 500ms"},
+		"crash": {func(_ *world, d *vipd) { d.lose() }, cluster.AtMost, 0, detect / 5, "was unreachable for 500ms"},
 		"the daemon is killed, and the gate stays open for the rest of the lease": {func(_ *world, d *vipd) {
 			d.kill("is killed", false)
-		}, cluster.AtMost, 0, detect * 95 / 100, "was silent for 500ms"},
+		}, cluster.AtMost, 0, detect * 95 / 100, "was unreachable for 500ms"},
 		"transfer": {func(w *world, d *vipd) {
 			if _, err := d.operators.Transfer(context.Background(), control.Transfer{}); err != nil {
 				w.fail("transfer: %v", err)
@@ -39,12 +39,12 @@ func TestTheHistorySaysForHowLongNobodyHeld(t *testing.T) {
 			w.mu.Unlock()
 			d.session.Stop()
 		}, cluster.Exact, 0, 0, "the holder was stopped"},
-		"cut off for good": {(*world).isolate, cluster.AtMost, 0, detect * 95 / 100, "was silent for 500ms"},
+		"cut off for good": {(*world).isolate, cluster.AtMost, 0, detect * 95 / 100, "was unreachable for 500ms"},
 		"cut off for a while": {func(w *world, d *vipd) {
 			w.isolate(d)
 			time.Sleep(3 * time.Second)
 			w.network.heal()
-		}, cluster.Exact, 0, 0, "was silent for 500ms"},
+		}, cluster.Exact, 0, 0, "was unreachable for 500ms"},
 		"no majority for a while": {func(w *world, _ *vipd) {
 			for _, d := range w.alive() {
 				w.isolate(d)

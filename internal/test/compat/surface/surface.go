@@ -15,6 +15,7 @@ import (
 
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
@@ -73,11 +74,14 @@ func Commands(c *cobra.Command) []string {
 	return lines
 }
 
-// Events lists the kinds of events with their journal ids, and the states that hooks are told.
+// Events lists the kinds of events with their journal ids, the codes of diagnostics, and the states that hooks are told.
 func Events() []string {
 	var lines []string
 	for _, k := range events.Kinds() {
 		lines = append(lines, "event "+k.Name+" "+k.ID)
+	}
+	for _, e := range diag.Catalog() {
+		lines = append(lines, "diagnostic "+string(e.Code))
 	}
 	for _, state := range hooks.States() {
 		lines = append(lines, "hook state "+state)

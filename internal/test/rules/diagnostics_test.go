@@ -1,0 +1,77 @@
+package rules
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/testkit"
+)
+
+// entry returns the entry of a code, or the zero Entry.
+func entry(code diag.Code) diag.Entry {
+	for _, e := range diag.Catalog() {
+		if e.Code == code {
+			return e
+		}
+	}
+	return diag.Entry{}
+}
+
+func TestEveryCodeHasAnEntry(t *testing.T) {
+	files, err := filepath.Glob("../../diag/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	constant := regexp.MustCompile(`\bCode(?: = |: +|\()"([^"]*)"`)
+	var codes []diag.Code
+	for _, file := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+		for _, match := range constant.FindAllStringSubmatch(testkit.Read(t, file), -1) {
+			code := diag.Code(match[1])
+			if codes = append(codes, code); entry(code).Meaning == "" {
+				t.Errorf("%s: declare an Entry with a meaning for %s", file, code)
+			}
+		}
+	}
+	for _, e := range diag.Catalog() {
+		if !slices.Contains(codes, e.Code) || !regexp.MustCompile(`^[a-z]+(_[a-z0-9]+)*$`).MatchString(string(e.Code)) {
+			t.Errorf("%q is not a constant in snake case", e.Code)
+		}
+	}
+}
+
+// Codes that hide each other would both vanish.
+func TestHidingHasNoCycles(t *testing.T) {
+	var visit func(path []diag.Code)
+	visit = func(path []diag.Code) {
+		e := entry(path[len(path)-1])
+		for _, next := range slices.Concat(e.Hides, e.HidesSubject) {
+			if slices.Contains(path, next) {
+				t.Fatalf("cycle: %v, %s", path, next)
+			}
+			visit(append(slices.Clip(path), next))
+		}
+	}
+	for _, e := range diag.Catalog() {
+		visit([]diag.Code{e.Code})
+	}
+}
+
+// After a merge conflict in the table, take either side and run this test with -update.
+func TestManualListsEveryCode(t *testing.T) {
+	const page, head = "../../../docs/troubleshooting.md", "| code | meaning |\n|---|---|\n"
+	before, rest, found := strings.Cut(testkit.Read(t, page), head)
+	if !found {
+		t.Fatalf("%s has no table of codes", page)
+	}
+	_, after, _ := strings.Cut("\n"+rest, "\n\n")
+	var rows strings.Builder
+	for _, e := range diag.Catalog() {
+		fmt.Fprintf(&rows, "| `%s` | %s |\n", e.Code, e.Meaning)
+	}
+	testkit.Golden(t, page, before+head+rows.String()+"\n"+after)
+}
