@@ -28,7 +28,7 @@ type host struct {
 	cfg     Config         // its settings are the whole file
 	node    *election.Node // the default group's, whose log also carries the state of the cluster
 	main    *group         // the default group; the host lives as long as it does
-	session *Session       // passed to [Config.TakePart]
+	session *Session       // the [Config.Cluster] of the named groups
 
 	mu     sync.Mutex
 	groups []*group // sorted by name, so the default group is first

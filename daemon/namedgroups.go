@@ -15,7 +15,7 @@ import (
 // runNamedGroups runs each named group of the cluster as soon as this host knows of it, until ctx ends
 // and all of them have released their addresses.
 func (h *host) runNamedGroups(ctx context.Context) {
-	if h.cfg.TakePart == nil {
+	if h.cfg.Environment == nil && h.cfg.TakePart == nil {
 		return
 	}
 	var running sync.WaitGroup
@@ -48,7 +48,7 @@ func (h *host) runNamedGroup(ctx context.Context, g cluster.Group) {
 			return
 		}
 		began := time.Now()
-		err := h.cfg.TakePart(ctx, h.session, g)
+		err := h.takePart(ctx, g)
 		if errors.Is(err, election.ErrLeft) {
 			return // the host restarts too, and knows no groups then
 		}

@@ -26,12 +26,6 @@ type placement struct {
 	postponed bool // the group's first hooks wait for a grant: another group may still run the service
 }
 
-// withholder is a [Kernel] with a second gate. With any other, one address without a grant blocks its group.
-type withholder interface {
-	// Withhold puts exactly these addresses behind a gate that never opens. They must be behind no other gate.
-	Withhold(addresses []vip.Address) error
-}
-
 // place returns the placement of want under the current grants.
 func (g *group) place(want *config.Config) *placement {
 	before, p := g.placed.Load(), &placement{want: want, active: want}
@@ -97,8 +91,7 @@ func (g *group) sourcesRemain(addresses []string) (remain bool) {
 // briefly behind neither, which is safe only if no other program has added them
 // to this host.
 func (g *group) canWithhold() bool {
-	_, ok := g.cfg.Kernel.(withholder)
-	return ok && checkNotForeign(g.cfg.Kernel) == nil
+	return hasSecondGate(g.cfg.Platform) && checkNotForeign(g.cfg.Kernel) == nil
 }
 
 // activate applies want, as far as it is granted. On error nothing has changed.
@@ -146,8 +139,8 @@ func (g *group) changeKernel(before, after *placement, validFor time.Duration) e
 		}
 		return g.cfg.Kernel.Change(to.active.VIP, validFor)
 	}
-	k, ok := g.cfg.Kernel.(withholder)
-	if !ok || slices.Equal(before.withheld, after.withheld) {
+	k := g.cfg.Platform
+	if slices.Equal(before.withheld, after.withheld) {
 		return change(after)
 	}
 	staying := slices.DeleteFunc(slices.Clone(before.withheld), func(a vip.Address) bool { return !slices.Contains(after.withheld, a) })

@@ -78,18 +78,17 @@ func (k *kernel) exchangeWithRoutes(before, next vip.Config, validFor time.Durat
 // watchStaticRoutes is called before a reload. The function that it returns warns of the routes that vipd does
 // not manage and that the kernel has since deleted with a VIP.
 func (h *host) watchStaticRoutes(next *config.Config) (warnings func() []string) {
-	_, linux := h.cfg.Kernel.(*kernel)
 	var before []string
-	if linux && slices.ContainsFunc(h.all(), func(g *group) bool {
+	if slices.ContainsFunc(h.all(), func(g *group) bool {
 		return g.serves() && len(g.cfg.settings().VIP.Without(next.In(g.name).VIP).Addresses) > 0
 	}) {
-		before, _ = route.Static() // the warning is not worth refusing the reload
+		before, _ = h.cfg.Platform.StaticRoutes() // the warning is not worth refusing the reload
 	}
 	return func() []string {
 		if len(before) == 0 {
 			return nil
 		}
-		after, err := route.Static()
+		after, err := h.cfg.Platform.StaticRoutes()
 		if lost := except(before, after); err == nil && len(lost) > 0 {
 			return []string{fmt.Sprintf("the kernel deleted routes together with a VIP: %.500s; list them in vip.routes, and vipd maintains them", strings.Join(lost, ", "))}
 		}
@@ -98,12 +97,7 @@ func (h *host) watchStaticRoutes(next *config.Config) (warnings func() []string)
 }
 
 // routing returns the state of the group's routes and rules.
-func (g *group) routing() route.Status {
-	if k, linux := g.cfg.Kernel.(*kernel); linux {
-		return k.routes.Status()
-	}
-	return route.Status{}
-}
+func (g *group) routing() route.Status { return g.cfg.Platform.Routes() }
 
 func routeStates(states []route.State) (converted []control.RouteState) {
 	for _, s := range states {

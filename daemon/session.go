@@ -38,8 +38,13 @@ type Config struct {
 	// Dial or Wire.
 	Cluster *Session
 	Group   cluster.Group
+	// Environment returns the environment of the named group with these settings, whose sessions the host then
+	// runs. It is nil for a named group, and if the host runs none.
+	Environment func(ctx context.Context, settings *config.Config) (Environment, error)
 	// TakePart runs the sessions of the named group g alongside s, the default
-	// group's session, until ctx is done. It is nil for a named group.
+	// group's session, until ctx is done.
+	//
+	// Deprecated: Set Environment instead.
 	TakePart func(ctx context.Context, s *Session, g cluster.Group) error
 
 	Settings *atomic.Pointer[config.Config] // replaced by a reload; see [Config.settings]
@@ -65,7 +70,8 @@ type Config struct {
 	Machine  string // for clone detection, see [datadir.MachineID]; empty if the machine has no ID
 	Now      func() lease.Instant
 	Alarm    beat.Alarm // see [election.Config]
-	Kernel   Kernel
+	Platform Platform
+	Kernel   Kernel       // used if Platform is nil; the session then lacks what only a Platform can do
 	Disk     datadir.Disk // closed by the session, also if [Open] fails
 	Listener net.Listener // closed by the session, also if [Open] fails
 	Dial     link.Dialer
@@ -113,7 +119,7 @@ type Session struct {
 // the election. If the gate cannot be armed, the session runs but does not
 // hold. Call [Session.Run] next.
 func Open(cfg Config) (*Session, error) {
-	if cfg.Cluster != nil {
+	if cfg = cfg.withPlatform(); cfg.Cluster != nil {
 		return cfg.Cluster.group.host.openNamedGroup(cfg)
 	}
 	return openHost(cfg)

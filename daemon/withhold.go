@@ -10,7 +10,7 @@ import (
 // gate.
 const withheldSuffix = ".withheld"
 
-// Withhold implements [withholder]. Nothing ever sets the deadline of that gate.
+// Withhold implements [Platform]. Nothing ever sets the deadline of that gate.
 func (k *kernel) Withhold(addresses []vip.Address) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -69,29 +69,37 @@ func (h *host) session() *vipd {
 	return nil
 }
 
-// runGroup runs the sessions of a daemon in a named group.
-func (d *vipd) runGroup(ctx context.Context, s *daemon.Session, g cluster.Group) error {
-	for h := d.host.in(g.Name); ; {
-		in, err := d.beginGroup(h, s.Node().HasBegun(g))
-		if err != nil {
-			return err
-		}
-		cfg := in.config(d.settings.Load().In(g.Name))
-		cfg.Cluster, cfg.Group = s, g
-		err = in.runSession(ctx, cfg)
-		h.world.checkExit(in, err)
-		h.world.mu.Lock()
-		if h.daemon == in {
-			h.daemon = nil
-		}
-		h.world.mu.Unlock()
-		if _, rehearsed := errors.AsType[*daemon.RehearsedError](err); !rehearsed {
-			return err
-		} else if ctx.Err() != nil {
-			return nil //nolint:nilerr // the error only says that the drill is over
-		}
+// groupEnvironment is the [daemon.Environment] of a daemon in a named group.
+type groupEnvironment struct {
+	daemon *vipd
+	host   *host // in the group
+	part   *vipd // of the last session
+}
+
+func (d *vipd) environment(_ context.Context, settings *config.Config) (daemon.Environment, error) {
+	return &groupEnvironment{daemon: d, host: d.host.in(settings.Group)}, nil
+}
+
+func (e *groupEnvironment) Equip(_ context.Context, begun bool) (cfg daemon.Config, err error) {
+	if e.part, err = e.daemon.beginGroup(e.host, begun); err != nil {
+		return cfg, err
+	}
+	return e.part.config(e.daemon.settings.Load().In(e.host.settings.Group)), nil
+}
+
+func (e *groupEnvironment) Opened(s *daemon.Session) { e.part.opened(s) }
+
+func (e *groupEnvironment) Ended(err error) {
+	w := e.host.world
+	w.checkExit(e.part, err)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if e.host.daemon == e.part {
+		e.host.daemon = nil
 	}
 }
+
+func (*groupEnvironment) Close() {}
 
 // beginGroup returns the daemon's part in the named group of h. It fails if the daemon is dead, since
 // its successor may be running already, and where the real data directory would not open.

@@ -214,20 +214,17 @@ func (d *vipd) run() error {
 	}
 	cfg.Store = d.openStore
 	if d.host.group != nil {
-		cfg.TakePart = d.runGroup
+		cfg.Environment = d.environment
 	}
-	return d.runSession(context.Background(), cfg)
-}
-
-// runSession runs one session of the cluster or of a named group, and returns its error.
-func (d *vipd) runSession(ctx context.Context, cfg daemon.Config) error {
 	session, err := daemon.Open(cfg)
 	if err != nil {
 		return err
 	}
-	d.session, d.node, d.agent = session, session.Node(), session.Agent()
-	return session.Run(ctx)
+	d.opened(session)
+	return session.Run(context.Background())
 }
+
+func (d *vipd) opened(s *daemon.Session) { d.session, d.node, d.agent = s, s.Node(), s.Agent() }
 
 // config returns the configuration of a session, with the simulated host in place of the real one.
 func (d *vipd) config(settings *config.Config) daemon.Config {
@@ -244,7 +241,7 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 		Settings: d.settings, Read: func() (*config.Config, error) { return h.file(), nil }, Fit: func(context.Context, *config.Config) error { return nil },
 		Listen: h.listen, Owners: h.owners, JSON: new(atomic.Bool),
 		Version: "simulated", Started: time.Now(), Left: d.left, Log: h.log, Level: zap.NewAtomicLevel(), Events: events.NewRecorder(nil),
-		Now: d.now, Kernel: calls{h, d.process}, Disk: volume{d.handle, d}, Monitor: monitor, Scripts: scripts, Systemd: unitCalls{&h.units.systemd, d}, Azure: h.azure, Probers: new(control.Probers),
+		Now: d.now, Platform: platform{calls{h, d.process}, d}, Disk: volume{d.handle, d}, Monitor: monitor, Scripts: scripts, Systemd: unitCalls{&h.units.systemd, d}, Azure: h.azure, Probers: new(control.Probers),
 		LostSize: func(context.Context, netip.Addr, netip.Addr) (int, error) { return 0, nil },
 		TryStore: func(context.Context, string) error { return nil },
 		Serve:    d.serve, Notify: func(string) {},

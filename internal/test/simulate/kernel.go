@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/vip"
@@ -25,6 +24,7 @@ type kernel struct {
 	noExpiry   bool          // the kernel never removes the address, only the daemon does
 	lastOpen   lease.Instant // the last known instant at which the gate was open
 	opened     time.Time     // when the gate was opened last
+	announced  time.Time     // when the neighbours last heard an announcement
 	reset      lease.Instant // when clients last got a reset: a closed gate drops the resets
 	leased     lease.Instant // the end of a lease during which the gate was armed again, which closes the gate
 	faults     kernelFaults
@@ -91,8 +91,6 @@ type calls struct {
 }
 
 var (
-	_ daemon.Kernel = calls{}
-
 	errDead   = errors.New("the process is dead")
 	errKernel = errors.New("operation not permitted")
 )
@@ -293,7 +291,7 @@ func (calls) Announced() uint64 { return 0 }
 func (c calls) Announce() error {
 	return c.do(func(k *kernel, now lease.Instant) error {
 		if k.isOpen(now) {
-			c.host.world.announced = c.host
+			c.host.world.announced, k.announced = c.host, time.Now()
 		}
 		return nil
 	})

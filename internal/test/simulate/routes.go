@@ -108,12 +108,12 @@ func (h *host) takeRemovals() (all []string) {
 	return all
 }
 
-// inspectNeighbours checks that the neighbours have heard of a host that has served for a while. The caller
+// inspectNeighbours checks that the neighbours keep hearing of a host that has served for a while. The caller
 // holds w.mu.
 func (w *world) inspectNeighbours(d *vipd) {
 	h, now := d.host, d.host.clock.now()
 	serves := h.kernel.isOpen(now) && h.kernel.has(now) && d.script.up && d.agent.State().Answering()
-	if w.lasts(h, &d.unannounced, serves && w.announced != h, 2*time.Second) {
+	if w.lasts(h, &d.unannounced, serves && (w.announced != h || time.Since(h.kernel.announced) > announceInterval), 2*time.Second) {
 		w.failLocked("%s serves, and the neighbours have not heard of it", h.name)
 	}
 }

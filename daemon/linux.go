@@ -1,0 +1,138 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	systemd "github.com/coreos/go-systemd/v22/daemon"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/vip"
+)
+
+// linux is the [Environment] of a group on a real host. It owns the events, the control socket, the public ports
+// and the scripts.
+type linux struct {
+	base    Config
+	main    *linux // the default group's; nil if this is it
+	ports   ports
+	kernel  *kernel               // of the last session
+	running atomic.Pointer[group] // nil between sessions
+	opened  func(*host)           // called for each session of the default group
+	closers []func()
+}
+
+// openLinux claims the control socket of the group that cfg describes, and opens its ports.
+func openLinux(ctx context.Context, base Config, cfg *config.Config, main *linux) (*linux, error) {
+	recorder := events.NewRecorder(cfg.Redact())
+	log := base.Log.WithOptions(zap.WrapCore(recorder.Beside))
+	if main == nil {
+		base.Notify = onFirstReady(base.Notify, func() {
+			event.Started.Info(log, zap.String("node", cfg.Node.Name), zap.Stringer("address", cfg.Node.Address), zap.String("version", base.Version))
+		})
+	} else {
+		log = log.With(zap.String("group", cfg.Group))
+	}
+	file := filepath.Join(cfg.DataDir, eventsFile)
+	restoreEvents(recorder, file, log)
+	socket, err := control.Claim(cfg.Socket)
+	if err != nil {
+		return nil, err
+	}
+	l := &linux{main: main}
+	l.onClose(func() { _ = socket.Unlock() }) // process exit releases the lock anyway
+	if err := clearRoutes(vip.Config{Instance: cfg.Socket}); err != nil {
+		log.Warn("cannot remove the routes that an earlier run left", zap.Error(err))
+	}
+	operators, err := socket.Listen(log)
+	if err != nil {
+		l.Close()
+		return nil, err
+	}
+	l.onClose(func() { _ = operators.Close() }) // nothing is left to serve
+	if l.ports.probe = openProbe(ctx, cfg.Probe.Listen, &l.running, log); main == nil {
+		l.ports.admin = openAdmin(ctx, cfg.Admin, &l.running, recorder, log)
+	}
+	l.onClose(l.ports.close)
+	base.Settings.Store(cfg)
+	base.Read, base.Listen = cfg.Reread, l.ports.reopen
+	base.Fit = func(ctx context.Context, next *config.Config) error {
+		return errors.Join(validateOnHost(ctx, next), tryPorts(ctx, base.Settings.Load(), next))
+	}
+	base.Log, base.Events = log, recorder
+	base.Scripts, base.Probers = hooks.NewRunner(cfg.Hooks, log), &l.ports.probe.probers
+	base.Serve = func(ctx context.Context, d control.Daemon) error {
+		listener, err := operators.Share()
+		if err != nil {
+			return err
+		}
+		return control.Serve(ctx, listener, d, log)
+	}
+	l.onClose(startEventFile(ctx, recorder, file, log))
+	l.onClose(startEventHook(ctx, recorder, base.Scripts, log))
+	l.base = base
+	return l, nil
+}
+
+// onFirstReady returns notify, extended to call ready when the daemon first reports that it is ready.
+func onFirstReady(notify func(state string), ready func()) func(string) {
+	once := sync.OnceFunc(ready)
+	return func(state string) {
+		notify(state)
+		if state == systemd.SdNotifyReady {
+			once()
+		}
+	}
+}
+
+// Equip locks the data directory. Only then may the session touch the kernel: until then the VIPs and the gate
+// may belong to another daemon.
+func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
+	cfg = l.base
+	now := cfg.settings()
+	l.kernel = newKernel(now.VIP, cfg.Log)
+	cfg.Platform, cfg.Monitor = l.kernel, health.NewMonitor(slices.Concat(now.Checks, l.ports.probe.checks()), cfg.Log)
+	if l.main != nil {
+		l.kernel.watched = l.main.kernel.changes // the host watches the kernel for all groups
+		l.kernel.ListWith(l.main.kernel.Binder)
+		cfg.Disk, err = datadir.OpenGroup(now.DataDir, begun, cfg.Log)
+		return cfg, err
+	}
+	if cfg.Listener, err = listen(ctx, now.Node.Address); err != nil {
+		return cfg, cannotListen(err)
+	}
+	if cfg.Disk, err = datadir.Open(now.DataDir, cfg.Log); err != nil {
+		return cfg, errors.Join(err, cfg.Listener.Close())
+	}
+	return cfg, nil
+}
+
+// Opened makes the ports report on s.
+func (l *linux) Opened(s *Session) {
+	if l.running.Store(s.group); l.opened != nil {
+		l.opened(s.group.host)
+	}
+}
+
+// Ended undoes Opened.
+func (l *linux) Ended(error) { l.running.Store(nil) }
+
+func (l *linux) onClose(f func()) { l.closers = append(l.closers, f) }
+
+// Close releases everything, in reverse order.
+func (l *linux) Close() {
+	for _, f := range slices.Backward(l.closers) {
+		f()
+	}
+}

@@ -1,0 +1,82 @@
+package simulate
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/route"
+	"github.com/vipd/vipd/vip"
+)
+
+// platform is the [daemon.Platform] of one session. All hosts share the segment of the VIPs, which loses nothing.
+type platform struct {
+	calls
+	daemon *vipd
+}
+
+func (h *host) mac() net.HardwareAddr {
+	return net.HardwareAddr{2, 0, 0, 0, 0, h.settings.Node.Address.Addr().As4()[3]}
+}
+
+// Config returns the addresses that are behind the gate.
+func (p platform) Config() vip.Config {
+	cfg, w := p.daemon.settings.Load().VIP, p.host.world
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	cfg.Addresses = slices.DeleteFunc(slices.Clone(cfg.Addresses), func(a vip.Address) bool {
+		return !slices.Contains(p.host.kernel.gated, a.Prefix.Addr().String())
+	})
+	return cfg
+}
+
+// Routes returns no state: the routes come and go with the address.
+func (platform) Routes() route.Status { return route.Status{} }
+
+// StaticRoutes finds none.
+func (platform) StaticRoutes() ([]string, error) { return nil, nil }
+
+// AwaitLinkChange sees none.
+func (platform) AwaitLinkChange(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// AwaitClaim hears none. The world itself notices two open gates.
+func (platform) AwaitClaim(ctx context.Context) (vip.Owner, error) {
+	<-ctx.Done()
+	return vip.Owner{}, ctx.Err()
+}
+
+func (p platform) Stations() ([]vip.Station, error) {
+	return []vip.Station{{Interface: "eth0", Carrier: true, MACs: []string{p.host.mac().String()}}}, nil
+}
+
+func (platform) InSubnet(vip.Address) bool { return true }
+
+// Neighbours finds none, so a standby judges only a VIP that has answered before.
+func (platform) Neighbours(string) ([]string, error) { return nil, nil }
+
+// Resolve returns the other hosts that have the addresses behind an open gate.
+func (p platform) Resolve(some []vip.Address, _ func([]vip.Owner) bool) (owners []vip.Owner, _ error) {
+	w := p.host.world
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, h := range w.hosts {
+		k, now := &h.kernel, h.clock.now()
+		for _, a := range some {
+			if h != p.host && k.isOpen(now) && k.has(now) && slices.Contains(k.gated, a.Prefix.Addr().String()) {
+				owners = append(owners, vip.Owner{Addr: a.Prefix.Addr(), Interface: a.Interface, MAC: h.mac()})
+			}
+		}
+	}
+	return owners, nil
+}
+
+// ProbeOnce is not called, since no host has a drill.probe.
+func (platform) ProbeOnce(context.Context, health.Probe) error { return errKernel }
+
+// announceInterval is the vip.announce_interval of all hosts.
+const announceInterval = 5 * time.Second
