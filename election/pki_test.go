@@ -345,7 +345,7 @@ func TestAHostOfARetiredCAIsNotTrusted(t *testing.T) {
 		}
 		await(t, "it is over", func() bool { return !hosts[0].node.PKI.Trust().Rotating && !hosts[1].node.PKI.Trust().Rotating })
 		_, err := hosts[1].node.peers.port.Connect(t.Context(), "10.11.12.4:7600", trust.Raft, old)
-		if err == nil || !strings.Contains(err.Error(), "not of this cluster") {
+		if err == nil || !strings.Contains(err.Error(), "not in this cluster") {
 			t.Errorf("got %v", err)
 		}
 		haltAll(t, hosts)

@@ -39,7 +39,7 @@ func TestAHostThatWasStoppedInOrderDoesNotPassForLost(t *testing.T) {
 		if err := vm3.halt(); err != nil { // like a crash
 			t.Fatal(err)
 		}
-		await(t, "it is lost", func() bool { return strings.HasPrefix(said("vm3").Why, "silent") })
+		await(t, "it is lost", func() bool { return strings.HasPrefix(said("vm3").Why, "unreachable") })
 		haltAll(t, hosts[:2])
 	})
 }

@@ -50,7 +50,7 @@ func TestRealStores(t *testing.T) {
 		},
 		{
 			"rclone", "rclone serve s3 --addr 127.0.0.1:PORT --auth-key vipd,vipd-secret DIR",
-			"s3://test?endpoint=http://127.0.0.1:PORT", s3, "can't keep two hosts apart",
+			"s3://test?endpoint=http://127.0.0.1:PORT", s3, "cannot prevent split brain",
 		},
 	}
 	for _, test := range tests {

@@ -230,7 +230,7 @@ func TestBindSaysWhyItCannot(t *testing.T) {
 		want, hint string
 	}{
 		{
-			"no such link", address("192.0.2.100/32", "eth7"), time.Second, func(*host) {},
+			"no such interface", address("192.0.2.100/32", "eth7"), time.Second, func(*host) {},
 			"bind 192.0.2.100/32 on eth7: this host has no such interface", "`ip link`",
 		},
 		{

@@ -205,7 +205,7 @@ func TestALostObjectHasNoVote(t *testing.T) {
 			a.lead(t, 3, 1)
 			object.Delete()
 			_, _ = object.Swap(t.Context(), "", old)
-		}, "set back"},
+		}, "rolled back"},
 		"replaced": {func(t *testing.T, _ *host, object *storetest.Memory) {
 			object.Delete()
 			_, _ = object.Swap(t.Context(), "", []byte("hello"))

@@ -59,7 +59,7 @@ func TestTheHistorySaysForHowLongNobodyHeld(t *testing.T) {
 			time.Sleep(time.Second)
 			holder.lose()
 			others[1].host.boot()
-		}, cluster.AtMost, 0, detect / 5, "has been silent since vipd was started on "},
+		}, cluster.AtMost, 0, detect / 5, "has been unreachable since vipd was started on "},
 		"all hosts are off for a while": {func(w *world, _ *vipd) {
 			time.Sleep(65 * time.Second)
 			for _, d := range w.alive() {
