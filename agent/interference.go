@@ -1,8 +1,10 @@
 package agent
 
 import (
-	"fmt"
+	"strings"
 	"time"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Interference tracks changes that other software or an operator makes to the
@@ -23,12 +25,14 @@ func (i *Interference) note(what string, now time.Time) {
 	i.Times, i.Ever, i.Last, i.What = i.Times+1, i.Ever+1, now, what
 }
 
-// Warning returns a warning about repeated interference, or "". The first two
-// changes cause none, since they may be an operator's mistake.
-func (i Interference) Warning() string {
+// Diagnostics reports repeated interference. The first two changes cause no
+// diagnostic, since they may be an operator's mistake.
+func (i Interference) Diagnostics() []diag.Diagnostic {
 	if i.Times < 3 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("SOMETHING ELSE ON THIS HOST CHANGES THE VIPS, %d times by now; last it %s (keepalived, the network configuration, or a script? `ip monitor address` shows when)",
-		i.Times, i.What)
+	return []diag.Diagnostic{diag.Interference(i.Times, i.What)}
 }
+
+// Warning returns [Interference.Diagnostics] as one line, or "".
+func (i Interference) Warning() string { return strings.Join(diag.Lines(i.Diagnostics()), "; ") }

@@ -1,12 +1,11 @@
 package config
 
 import (
-	"fmt"
 	"net/netip"
 	"net/url"
 
 	"github.com/vipd/vipd/health"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Warnings returns the settings of this group that are valid but defeat failover. Each has a hint.
@@ -14,9 +13,7 @@ func (c *Config) Warnings() []error {
 	var warnings []error
 	for _, check := range c.Checks {
 		if target := checkTarget(check.Probe); !check.Holder && c.isVIP(target) {
-			warnings = append(warnings, hint.New(
-				fmt.Sprintf("check %s connects to the VIP %s, so it tests the holder from every host and fails on all of them at once", check.Name, target),
-				"add `when: holder` to the check, or point it at this host's own address"))
+			warnings = append(warnings, diag.CheckTargetsVIP(check.Name, target).Err())
 		}
 	}
 	return warnings

@@ -12,12 +12,12 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/oldtext"
 )
 
 // maxResponse is the maximum size of a response, in bytes. It fits the events of
@@ -279,7 +279,7 @@ func decodeError(status string, text []byte) error {
 	if err := json.Unmarshal(text, &e); err != nil || e.Message == "" {
 		return &Error{Message: "the daemon answered " + status, Code: CodeFailed}
 	}
-	if strings.HasPrefix(e.Message, "vipd has no ") || strings.HasPrefix(e.Message, "read the request: json: unknown field") {
+	if oldtext.IsUnsupportedRequest(e.Message) {
 		e.Advice = cmp.Or(e.Advice, "the daemon runs an earlier version than this command; restart it to finish the upgrade")
 	}
 	return &e

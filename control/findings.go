@@ -1,28 +1,29 @@
 package control
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
-// findings derives warnings from the status alone, most severe first. A
-// warning's text stays the same while its fault lasts, so that a new text means
-// a new fault.
-func (s Status) findings() []string {
+// findings derives diagnostics from the status alone.
+func (s Status) findings() []Diagnostic {
 	if s.Cluster.ID == "" || len(s.Cluster.Members) == 0 {
 		return s.localFindings()
 	}
 	found := append(s.formingFindings(), s.holderFindings()...)
-	s.Warnings = slices.Concat(s.Warnings, found)
+	s.Diagnostics = slices.Concat(s.Diagnostics, found)
 	return append(found, s.localFindings()...)
 }
 
 // localFindings returns the findings that need no information from the leader.
-func (s Status) localFindings() []string {
+func (s Status) localFindings() []Diagnostic {
 	if s.Cluster.ID == "" {
-		return append([]string{s.noClusterFinding()}, s.hostFindings()...)
+		return append([]Diagnostic{s.noClusterFinding()}, s.hostFindings()...)
 	}
 	if len(s.Cluster.Members) == 0 { // removed or not yet admitted: the daemon warns
 		return append(s.formingFindings(), s.hostFindings()...)
@@ -32,21 +33,21 @@ func (s Status) localFindings() []string {
 
 // formingFindings says what keeps this host from bootstrapping with the hosts
 // of cluster.expect.
-func (s Status) formingFindings() []string {
+func (s Status) formingFindings() []Diagnostic {
 	if s.Cluster.Forming == "" {
 		return nil
 	}
-	return []string{s.noClusterFinding()}
+	return []Diagnostic{s.noClusterFinding()}
 }
 
 // weightFindings names the weighted checks that fail on the holder. They only lower its priority, so the VIP
 // may stay on a host whose service is down.
-func (s Status) weightFindings() []string {
-	var found []string
+func (s Status) weightFindings() []Diagnostic {
+	var found []Diagnostic
 	for _, m := range s.Cluster.Members {
 		for _, c := range m.Checks {
 			if s.Holder != nil && s.Holder.Name == m.Name && c.Weight != 0 && !c.Healthy && c.Reason != "" {
-				found = append(found, fmt.Sprintf("check %s fails on the holder %s: %s; it has a weight, so the VIP moves only if a host with a higher priority preempts", c.Name, m.Name, c.Reason))
+				found = append(found, diag.WeightedCheckFails(c.Name, m.Name, c.Reason))
 			}
 		}
 	}
@@ -54,23 +55,26 @@ func (s Status) weightFindings() []string {
 }
 
 // noClusterFinding describes a host that is in no cluster, and how it can join one.
-func (s Status) noClusterFinding() string {
-	if s.Cluster.Forming != "" {
-		return "this host is bootstrapping a cluster with the hosts in cluster.expect: " + s.Cluster.Forming
+func (s Status) noClusterFinding() Diagnostic {
+	switch {
+	case s.Cluster.Forming != "":
+		d := diag.Bootstrapping(s.Cluster.Forming)
+		if s.leader() == nil {
+			d.Severity = diag.Critical
+		}
+		return d
+	case s.Cluster.Claimant != "":
+		return diag.OwnDataLost(s.Node.Name, s.Cluster.Claimant)
 	}
-	if s.Cluster.Claimant != "" {
-		return fmt.Sprintf("THIS HOST HAS LOST ITS DATA: %s knows it as a member of a cluster; to let it join again, `vipd token create` on a member prints the command to run here", s.Cluster.Claimant)
-	}
-	return "this host is in no cluster: to join one, `vipd token create` on a member prints the command to run here; only if there is none yet, `vipd init` bootstraps one"
+	return diag.NoCluster()
 }
 
 // holderFindings reports a missing holder or quorum, and problems of a holder
 // on another host.
-func (s Status) holderFindings() []string {
-	var found []string
+func (s Status) holderFindings() []Diagnostic {
+	var found []Diagnostic
 	if q := s.Cluster.Quorum; q.Reachable != nil && *q.Reachable < q.Needed {
-		found = append(found, fmt.Sprintf("%s can be reached and %d are needed: nobody can hold the VIPs",
-			voters(*q.Reachable), q.Needed))
+		found = append(found, diag.NoQuorum(*q.Reachable, q.Needed))
 	}
 	if s.Holder != nil {
 		found = append(found, s.Holder.serviceFindings()...)
@@ -79,17 +83,30 @@ func (s Status) holderFindings() []string {
 	case s.Bare() && leader != nil: // no VIPs to hold
 	case s.Holder != nil && s.Holder.Name != s.Node.Name:
 		return append(found, s.Holder.findings(leader)...)
-	case s.Holder != nil || s.Node.State == StateMaster: // hostFindings says more about this host
+	case s.Holder != nil: // the daemon and hostFindings say more about this host
+	case s.HolderUnknown():
+		found = append(found, diag.HolderUnknown(leader.Name))
 	case leader != nil && leader.Witness:
-		found = append(found, "nobody is known to hold the VIPs: "+s.whyNotHeld())
+		found = append(found, diag.NoHolder(leader.Name, s.whyNotHeld()))
 	case leader != nil:
-		found = append(found, fmt.Sprintf("nobody is known to hold the VIPs: %s %s", leader.Name, leader.Why))
-	case s.promiseFinding() != "":
-		found = append(found, s.promiseFinding())
+		found = append(found, diag.NoHolder(leader.Name, leader.Name+" "+leader.Why))
 	default:
-		found = append(found, "no leader is known here: too few members reach each other, or an election is under way; members that this host cannot reach may have one")
+		found = append(found, s.noLeaderFinding())
+	}
+	if s.Bare() { // the named groups have leaders of their own
+		for i := range found {
+			found[i].Severity = diag.Warning
+		}
 	}
 	return found
+}
+
+// HolderUnknown reports whether Holder is nil only because the leader, whose heartbeats arrive, has not answered
+// this host's query.
+func (s Status) HolderUnknown() bool {
+	leader := s.leader()
+	return s.Holder == nil && s.Cluster.Quorum.Reachable == nil &&
+		leader != nil && !leader.Self && !leader.Witness && leader.Contact != nil && *leader.Contact <= s.Cluster.Detect
 }
 
 // whyNotHeld lists why each member, other than witnesses, does not hold.
@@ -116,35 +133,37 @@ func (s Status) leader() *Member {
 }
 
 // findings reports problems with the service on a remote holder. leader is its record, or nil.
-func (h Holder) findings(leader *Member) []string {
+func (h Holder) findings(leader *Member) []Diagnostic {
 	switch {
 	case h.Failure != "":
-		return []string{fmt.Sprintf("%s holds, but %s", h.Name, h.Failure)}
+		d := diag.HolderFailing(h.Name, h.Failure)
+		d.Code = cmp.Or(diag.Code(h.FailureCode), d.Code)
+		return []Diagnostic{d}
 	case h.Starting > slowHook && leader != nil && leader.SlowHook != "":
-		return []string{fmt.Sprintf("the notify script (%s) of %s still runs, so the service has not been started yet", leader.SlowHook, h.Name)}
+		return []Diagnostic{diag.ServiceAwaitsHook(h.Name, leader.SlowHook)}
 	case h.Starting > slowHook && h.Service == "":
-		return []string{fmt.Sprintf("%s is still starting the service, so it may not be up yet", h.Name)}
+		return []Diagnostic{diag.ServiceStarting(h.Name)}
 	}
 	return nil
 }
 
 // hostFindings says what is wrong on this host.
-func (s Status) hostFindings() []string {
-	var found []string
+func (s Status) hostFindings() []Diagnostic {
+	var found []Diagnostic
 	if s.Node.Paused && !s.Bare() {
-		found = append(found, "THIS HOST IS PAUSED and does not take over the VIPs: `vipd resume` after the maintenance")
+		found = append(found, diag.HostPaused(s.Node.Name))
 	}
 	if !s.Gate.Armed {
-		found = append(found, Because("the gate is not armed, so this host cannot become the leader", s.Gate.Error))
+		found = append(found, diag.GateNotArmed(s.Node.Name, s.Gate.Error))
 	}
-	if leader := s.leader(); s.Node.State == StateFault && s.Gate.Armed && !(leader != nil && leader.Self && s.warns(s.Node.Reason)) {
-		found = append(found, Because("this host is in FAULT", s.Node.Reason))
+	if s.Node.State == StateFault {
+		found = append(found, diag.HostFault(s.Node.Name, s.Node.Reason))
 	}
-	if s.Node.State == StateMaster && !s.VIP.Bound {
-		found = append(found, "this host holds the lease but the VIPs are not bound")
+	if s.Node.State == StateMaster && !s.VIP.Bound && s.Lease.Held {
+		found = append(found, diag.VIPsNotBound())
 	}
-	if s.Node.State != StateMaster && s.VIP.Bound {
-		found = append(found, "the VIPs are bound though this host does not hold them (the gate blocks their traffic)")
+	if s.Node.State != StateMaster && s.VIP.Bound && !s.Lease.Held {
+		found = append(found, diag.VIPsLeft())
 	}
 	return append(found, s.hookFindings()...)
 }
@@ -154,22 +173,17 @@ const slowHook = Millis(time.Second)
 
 // hookFindings says what is wrong with the notify script. A script that runs with MASTER starts the
 // service.
-func (s Status) hookFindings() []string {
-	h := s.Hooks
-	took, since := Millis(s.Time.Sub(h.Last)), s.clock(h.Last)
-	switch {
-	case h.Running == StateMaster && took > slowHook:
-		return []string{fmt.Sprintf("the notify script (MASTER) has been running since %s, so the service may not be up yet", since)}
-	case h.Running != "" && took > slowHook && s.Lease.Held:
-		return []string{fmt.Sprintf("the notify script (%s) has been running since %s; the switchover waits for it", h.Running, since)}
-	case h.Running != "" && took > slowHook:
-		return []string{fmt.Sprintf("the notify script (%s) has been running since %s", h.Running, since)}
-	case slices.ContainsFunc(s.Warnings, func(w string) bool { return h.LastError != "" && strings.Contains(w, h.LastError) }):
-		return nil // another warning already includes the error
-	case h.Running == "" && h.LastError != "":
-		return []string{Because("the last run of the notify script ("+h.LastState+") failed", h.LastError)}
+func (s Status) hookFindings() []Diagnostic {
+	switch h := s.Hooks; {
+	case h.Running != "" && Millis(s.Time.Sub(h.Last)) > slowHook:
+		return []Diagnostic{diag.HookSlow(h.Running, s.inZone(h.Last), s.Lease.Held)}
+	case h.Running != "" || h.LastError == "":
+		return nil
+	case h.LastState == StateMaster && s.Node.Backoff != nil && s.reports(s.Node.Name, diag.CodeNoSuccessor, diag.CodeNoHolder):
+		return nil // that diagnostic gives the error as its reason
+	default:
+		return []Diagnostic{diag.HookFailed(h.LastState, h.LastError)}
 	}
-	return nil
 }
 
 // lateRenewal is the remaining certificate lifetime below which renewal must
@@ -177,83 +191,72 @@ func (s Status) hookFindings() []string {
 const lateRenewal = 60 * 24 * time.Hour
 
 // trustFindings reports an expiring certificate and a stalled CA rotation.
-func (s Status) trustFindings() []string {
-	var found []string
+func (s Status) trustFindings() []Diagnostic {
+	var found []Diagnostic
 	switch left := s.Trust.Ends.Sub(s.Time); {
 	case s.Trust.Ends.IsZero():
 	case left <= 0:
-		found = append(found, "the certificate of this host has expired according to its clock, and is being replaced: is the clock right (`timedatectl`)? if this stays, `journalctl -u vipd` says why")
+		found = append(found, diag.CertificateExpired())
 	case left < lateRenewal:
-		found = append(found, fmt.Sprintf("the certificate of this host expires on %s and was not renewed: `journalctl -u vipd` says why", s.Trust.Ends.In(s.Time.Location()).Format(time.DateOnly)))
+		found = append(found, diag.CertificateExpiring(s.inZone(s.Trust.Ends)))
 	}
 	if s.Trust.Rotating && len(s.Trust.Waiting) > 0 {
-		found = append(found, fmt.Sprintf("the certification authority is being replaced, and that waits for %s: start vipd there, or `vipd remove` those that will not return",
-			strings.Join(s.Trust.Waiting, ", ")))
+		found = append(found, diag.RotationWaiting(s.Trust.Waiting))
 	}
 	return found
 }
 
 // frozenFindings says that an operator has frozen the cluster.
-func (s Status) frozenFindings() []string {
+func (s Status) frozenFindings() []Diagnostic {
 	f := s.Cluster.Frozen
 	if f == nil || s.Bare() {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s froze the cluster at %s: the VIPs move only if their holder fails, is stopped, or cannot hold at all; `vipd thaw` ends it",
-		f.By, f.Time.In(s.Time.Location()).Format("2006-01-02 15:04"))} // without the seconds: groups are frozen one by one
+	return []Diagnostic{diag.Frozen(f.By, s.inZone(f.Time))}
 }
 
-// clock formats t in the daemon's time zone.
-func (s Status) clock(t time.Time) string {
-	return t.In(s.Time.Location()).Format(time.DateTime)
-}
+// inZone returns t in the daemon's time zone.
+func (s Status) inZone(t time.Time) time.Time { return t.In(s.Time.Location()) }
 
 // memberFindings says what is wrong with the members.
-func (s Status) memberFindings() []string {
-	var found []string
+func (s Status) memberFindings() []Diagnostic {
+	var found []Diagnostic
 	for _, m := range s.Cluster.Members {
-		switch {
+		switch missing, more := s.otherAddresses(m); {
 		case m.Store != "": // see witnessFindings
 		case m.Stopped:
-			found = append(found, fmt.Sprintf("vipd was stopped on %s: `systemctl start vipd` there after the maintenance", m.Name))
+			found = append(found, diag.MemberStopped(m.Name))
 		case m.Contact != nil && *m.Contact > s.Cluster.Detect:
-			found = append(found, m.Name+" is unreachable: check that host, vipd on it, and the network")
+			found = append(found, diag.MemberUnreachable(m.Name))
 		case m.Witness, m.Paused: // need not be healthy
-		case s.otherAddresses(m) != "":
-			found = append(found, fmt.Sprintf("%s has different VIPs: %s; it takes over only if no other host can. Change its file, and run `vipd reload` there", m.Name, s.otherAddresses(m)))
-		case !m.Healthy && !m.Excluded && !(m.Self && s.Node.State == StateFault) && !((m.Self || m.Leader) && s.warns(m.Reason)):
-			found = append(found, Because(m.Name+" is not healthy", m.Reason))
+		case len(missing)+len(more) > 0:
+			found = append(found, diag.VIPsDiffer(m.Name, s.leader().Name, missing, more))
+		case !m.Healthy && !m.Excluded:
+			found = append(found, diag.MemberUnhealthy(m.Name, m.Reason))
 		}
 	}
 	for _, m := range s.Cluster.Members {
 		if m.StopFailure != "" && !m.Self { // hookFindings covers this host
-			found = append(found, fmt.Sprintf("the service may still run on %s, where %s", m.Name, m.StopFailure))
+			found = append(found, diag.ServiceNotStopped(m.Name, m.StopFailure))
 		}
 		if m.Paused && !m.Self && !s.Bare() {
-			found = append(found, fmt.Sprintf("%s is paused: `vipd resume %[1]s` after the maintenance", m.Name))
+			found = append(found, diag.MemberPaused(m.Name))
 		}
 	}
 	if v := s.versions(); len(v) > 1 {
-		found = append(found, "the members run different versions: "+strings.Join(v, ", "))
+		found = append(found, diag.VersionsDiffer(v))
 	}
 	return found
 }
 
-// otherAddresses describes how a member's configured VIPs differ from the
-// leader's; "" if they do not, or if that is unknown.
-func (s Status) otherAddresses(m Member) string {
+// otherAddresses returns the leader's VIPs that a member lacks, and those that only the member has. Both are
+// empty if that is unknown.
+func (s Status) otherAddresses(m Member) (missing, more []string) {
 	leader := s.leader()
 	if leader == nil || !leader.reportsAddresses() || !m.reportsAddresses() {
-		return ""
+		return nil, nil
 	}
-	var parts []string
-	if missing := without(leader.Addresses, m.Addresses); len(missing) > 0 {
-		parts = append(parts, fmt.Sprintf("not %s, as %s has", strings.Join(missing, ", "), leader.Name))
-	}
-	if more := without(m.Addresses, leader.Addresses); len(more) > 0 {
-		parts = append(parts, fmt.Sprintf("%s, which %s lacks", strings.Join(more, ", "), leader.Name))
-	}
-	return strings.Join(parts, ", and ")
+	return without(leader.Addresses, m.Addresses), without(m.Addresses, leader.Addresses)
 }
 
 // without returns the texts of list that other lacks.
@@ -261,27 +264,10 @@ func without(list, other []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(text string) bool { return slices.Contains(other, text) })
 }
 
-// warns reports whether a warning of the daemon contains that text already.
-func (s Status) warns(of string) bool {
-	return of != "" && slices.ContainsFunc(s.Warnings, func(w string) bool { return strings.Contains(w, of) })
-}
-
 // sizeFindings warns if the cluster is too small to tolerate a failure.
-func (s Status) sizeFindings() []string {
-	voters, witnesses := s.voters()
-	switch {
-	case voters == 1 && len(s.Cluster.Members) == 1:
-		return []string{"one voter: losing this host causes an outage; join two more, or one and a witness"}
-	case voters == 1 && len(s.Cluster.Members) == 2:
-		return []string{"only one of the two members has a vote, and losing it causes an outage; join a third, or run `vipd witness add`, and all have one"}
-	case voters == 1:
-		return []string{"only one member has a vote, and losing it causes an outage until the others have caught up and have theirs"}
-	case voters == 2 && len(s.Cluster.Members) > 2:
-		return []string{"two members have a vote, and the loss of either stops the service until another one has caught up and has its vote"}
-	case voters == 2 && witnesses == 0:
-		return []string{"with two hosts that vote the loss of either stops the service; add a third, or a witness: `vipd witness add` needs no machine"}
-	case voters == 2:
-		return []string{"with one host and a witness the loss of either stops the service; add a host"}
+func (s Status) sizeFindings() []Diagnostic {
+	if voters, witnesses := s.voters(); voters == 1 || voters == 2 {
+		return []Diagnostic{diag.TooFewVoters(len(s.Cluster.Members), voters, witnesses)}
 	}
 	return nil
 }
@@ -316,13 +302,6 @@ func (s Status) versions() []string {
 		order[i] = fmt.Sprintf("%s (%s)", v, strings.Join(who[v], ", "))
 	}
 	return order
-}
-
-func voters(n int) string {
-	if n == 1 {
-		return "one voter"
-	}
-	return fmt.Sprintf("%d voters", n)
 }
 
 // Because returns what with the reason why, if there is one.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Role returns a member's role in the cluster, for display.
@@ -47,17 +49,17 @@ func (s Status) Health(m Member) string {
 	return "UNHEALTHY"
 }
 
+// shortReason is the length up to which a reason reads better than a reference to it.
+const shortReason = 15
+
 // Unrepeated returns text for a screen that also shows the warnings. A member's reason that a warning already
 // states is replaced by a reference to it.
 func (s Status) Unrepeated(text string) string {
-	reasons := []string{s.Node.Reason}
-	for _, m := range s.Cluster.Members {
-		reasons = append(reasons, m.Reason)
-	}
-	slices.SortFunc(reasons, func(a, b string) int { return len(b) - len(a) }) // one may contain another
-	for _, reason := range reasons {
-		if strings.Contains(reason, ": ") && s.warns(reason) { // a word such as "paused" is shorter than the reference
-			text = strings.ReplaceAll(text, reason, "see the warning above")
+	members := append([]Member{{Name: s.Node.Name, Reason: s.Node.Reason, Paused: s.Node.Paused}}, s.Cluster.Members...)
+	slices.SortStableFunc(members, func(a, b Member) int { return len(b.Reason) - len(a.Reason) }) // one may contain another
+	for _, m := range members {
+		if len(m.Reason) > shortReason && !m.Paused && s.givesReason(m.Name, m.Reason) {
+			text = strings.ReplaceAll(text, m.Reason, "see the warning above")
 		}
 	}
 	return text
@@ -65,10 +67,20 @@ func (s Status) Unrepeated(text string) string {
 
 // CheckReason returns why a check of this host fails, or "" if a warning already says so.
 func (s Status) CheckReason(c Check) string {
-	if s.warns(c.Name + ": " + c.Reason) {
+	if s.reportsCheck(c) {
 		return ""
 	}
 	return c.Reason
+}
+
+// reportsCheck reports whether a warning says why a check of this host fails.
+func (s Status) reportsCheck(c Check) bool {
+	if c.Weight != 0 {
+		return s.Holder != nil && s.Holder.Name == s.Node.Name && s.reports(c.Name, diag.CodeWeightedCheckFails)
+	}
+	// The reason of a host is sure to name only the first check that fails.
+	first := slices.IndexFunc(s.Checks, func(c Check) bool { return c.Known && !c.Healthy && c.Weight == 0 && !c.Exclusive })
+	return first >= 0 && s.Checks[first].Name == c.Name && s.Gate.Armed && !s.Node.Paused && s.givesReason(s.Node.Name, c.Name+": "+c.Reason)
 }
 
 // Addresses returns the holder's VIPs. If no holder is known, it returns those

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/oldtext"
 )
 
 // GroupName returns the group's name. The default group is named after the
@@ -38,47 +41,91 @@ func (s Status) abandoned() bool {
 	return s.Group != "" && len(s.Cluster.Members) > 0 && !slices.ContainsFunc(s.Cluster.Members, func(m Member) bool { return !m.Witness })
 }
 
-// Unheld returns the names of the groups that have no holder, as far as this host knows.
+// Unheld returns the names of the groups that have no holder, as far as this host knows. It leaves out those
+// of [Status.Unknown].
 func (s Status) Unheld() []string {
 	var names []string
 	for _, part := range s.Parts() {
-		if part.Holder == nil {
+		if part.Holder == nil && !part.HolderUnknown() {
 			names = append(names, part.GroupName())
 		}
 	}
 	return names
 }
 
-// AllWarnings returns the warnings of s and its groups, without duplicates. A
-// warning that applies to only some groups is prefixed with their names. A
-// warning that contains one of the default group's as its reason is omitted.
+// Unknown returns the names of the groups whose holder is unknown, see [Status.HolderUnknown].
+func (s Status) Unknown() []string {
+	var names []string
+	for _, part := range s.Parts() {
+		if part.HolderUnknown() {
+			names = append(names, part.GroupName())
+		}
+	}
+	return names
+}
+
+// Critical reports whether a group has no holder, its service is down, or any other diagnostic is critical.
+func (s Status) Critical() bool {
+	return len(s.Unheld()) > 0 || len(s.Down()) > 0 || diag.AnyCritical(s.AllDiagnostics())
+}
+
+// AllWarnings returns [Status.AllDiagnostics], each as one line.
 func (s Status) AllWarnings() []string {
-	parts := s.Parts()
-	var texts []string
-	groups := make(map[string][]string) // the names, by warning
+	if all := s.AllDiagnostics(); len(all) > 0 {
+		return diag.Lines(all)
+	}
+	return nil
+}
+
+// AllDiagnostics returns the diagnostics of s and its groups without duplicates, the critical ones first. The
+// text of one that applies to only some groups is prefixed with their names.
+func (s Status) AllDiagnostics() []Diagnostic {
+	own, parts := s.stated(), s.Parts()
+	var distinct []Diagnostic
+	groups := make(map[Diagnostic][]string)
 	for _, part := range parts {
-		for _, text := range part.Warnings {
-			if slices.ContainsFunc(s.Warnings, func(w string) bool { return text != w && strings.Contains(text, w) }) {
+		for _, d := range part.stated() {
+			if part.Group != s.Group && part.followsFrom(d, own) {
 				continue
 			}
-			if groups[text] == nil {
-				texts = append(texts, text)
+			if groups[d] == nil {
+				distinct = append(distinct, d)
 			}
-			groups[text] = append(groups[text], part.GroupName())
+			groups[d] = append(groups[d], part.GroupName())
 		}
 	}
-	var all []string
+	var all []Diagnostic
 	if s.Bare() {
-		all = slices.Clone(s.Warnings)
+		all = slices.Clone(own)
 	}
-	for _, text := range texts {
-		switch {
-		case slices.Contains(all, text):
-		case len(groups[text]) == len(parts):
-			all = append(all, text)
-		default:
-			all = append(all, strings.Join(groups[text], ", ")+": "+text)
+	for _, d := range distinct {
+		if slices.Contains(all, d) {
+			continue
 		}
+		if len(groups[d]) < len(parts) {
+			d.Text = strings.Join(groups[d], ", ") + ": " + d.Text
+		}
+		all = append(all, d)
 	}
+	slices.SortStableFunc(all, diag.BySeverity)
 	return all
+}
+
+// followsFrom reports whether d, a diagnostic of the named group s, only repeats one of the host's: members are
+// unhealthy in a group whose VIP is disputed.
+func (s Status) followsFrom(d Diagnostic, host []Diagnostic) bool {
+	return slices.ContainsFunc(host, func(cause Diagnostic) bool {
+		if d.Code == diag.Other {
+			return d != cause && oldtext.Mentions([]string{d.String()}, cause.String())
+		}
+		return cause.Code == diag.CodeVIPDisputed && (d.Code == diag.CodeHostFault || d.Code == diag.CodeMemberUnhealthy) && s.configures(cause.Subject)
+	})
+}
+
+// configures reports whether this host or a member has that IP among the group's VIPs.
+func (s Status) configures(ip string) bool {
+	has := func(prefixes []string) bool {
+		return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(p, ip+"/") })
+	}
+	return has(s.VIP.Addresses) || slices.ContainsFunc(s.Cluster.Members, func(m Member) bool { return has(m.Addresses) })
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Scrape holds the values behind one group's metrics on this host.
@@ -131,8 +133,9 @@ func hostMetrics() []metric {
 		}},
 		{"vipd_certificate_expiry_timestamp_seconds", "gauge", "When the certificate of this host expires.", certificate},
 		{"vipd_warnings", "gauge", "How many warnings this host has.", func(s Scrape) []sample {
-			return one(float64(len(s.Diagnostics) + len(s.Warnings) + len(s.localFindings())))
+			return one(float64(len(diag.Sorted(append(s.stated(), s.localFindings()...)))))
 		}},
+		{"vipd_diagnostic", "gauge", "1 for each diagnostic that this host has without asking the leader.", diagnosticSamples},
 		{"vipd_backoff_seconds", "gauge", "Time until this host tries again after a failure; 0 if it does not wait.", backoffLeft},
 		{"vipd_unit_running", "gauge", "1 if the unit of services is active on this host.", unitsRunning},
 		{"vipd_check_healthy", "gauge", "1 if the check succeeds.", checks(func(c Check) float64 { return number(c.Healthy) })},
@@ -187,7 +190,8 @@ func clusterMetrics() []metric {
 				if !m.reportsAddresses() || s.leader() == nil {
 					return nil
 				}
-				return one(number(s.otherAddresses(m) != ""), "member", m.Name)
+				missing, more := s.otherAddresses(m)
+				return one(number(len(missing)+len(more) > 0), "member", m.Name)
 			})(s)
 		}},
 		{"vipd_member_silence_seconds", "gauge", "Time since the last contact with the member; a follower has contact only with the leader.", members(func(m Member) []sample {

@@ -92,10 +92,10 @@ func TestAnAbandonedGroupIsNotMissed(t *testing.T) {
 // A follower that has not asked the leader can't know the holder, and does not warn of that.
 func TestAFollowerCountsNoWarningForWhatOnlyTheLeaderKnows(t *testing.T) {
 	s := scraped()
-	before := len(s.Warnings) + len(s.localFindings())
-	s.Holder, s.Node.Name, s.Node.State, s.VIP.Bound, s.Cluster.Quorum.Reachable = nil, "vm2", StateBackup, false, nil
-	if after := len(s.Warnings) + len(s.localFindings()); after != before {
-		t.Errorf("%d warnings, want %d: %q", after, before, s.localFindings())
+	before := diagnosticSamples(s)
+	s.unanswered(0)
+	if after := diagnosticSamples(s); len(after) != len(before) {
+		t.Errorf("%v, want %v", after, before)
 	}
 }
 

@@ -3,6 +3,8 @@ package control
 import (
 	"fmt"
 	"time"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // The values of [Holder.Service].
@@ -54,12 +56,12 @@ func (s Status) Down() []string {
 }
 
 // serviceFindings says that the holder checks do not pass on the holder.
-func (h Holder) serviceFindings() []string {
+func (h Holder) serviceFindings() []Diagnostic {
 	switch h.Service {
 	case ServiceDown:
-		return []string{fmt.Sprintf("THE SERVICE IS DOWN on %s: fix the cause, and `vipd resume %[1]s` tries again at once", h.Name)}
+		return []Diagnostic{diag.ServiceDown(h.Name)}
 	case ServiceStarting:
-		return []string{"the service is starting on " + h.Name + " and has not passed its checks yet"}
+		return []Diagnostic{diag.ServiceUnchecked(h.Name)}
 	}
 	return nil
 }

@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 func TestTheServiceOfTheHolderShowsInFindingsAndMetrics(t *testing.T) {
@@ -16,11 +19,11 @@ func TestTheServiceOfTheHolderShowsInFindingsAndMetrics(t *testing.T) {
 		"":              {},
 		ServiceUp:       {nil, one(1)},
 		ServiceStarting: {[]string{"the service is starting on vm1 and has not passed its checks yet"}, one(0)},
-		ServiceDown:     {[]string{"THE SERVICE IS DOWN on vm1: fix the cause, and `vipd resume vm1` tries again at once"}, one(0)},
+		ServiceDown:     {[]string{"THE SERVICE IS DOWN on vm1 (hint: fix the cause, and `vipd resume vm1` tries again at once)"}, one(0)},
 	} {
 		for _, host := range []string{"vm1", "vm2"} {
 			s := Status{Instance: "vipd", Node: Node{Name: host}, Holder: &Holder{Name: "vm1", Service: service}}
-			if diff := cmp.Diff(want.findings, s.holderFindings()); diff != "" {
+			if diff := cmp.Diff(want.findings, diag.Lines(s.holderFindings()), cmpopts.EquateEmpty()); diff != "" {
 				t.Errorf("service %q on %s (-want +got):\n%s", service, host, diff)
 			}
 			if down := slices.Equal(s.Down(), []string{"vipd"}); down != (service == ServiceDown) {

@@ -3,6 +3,8 @@ package control
 import (
 	"cmp"
 	"time"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // The four states of a host, with the names that keepalived gives its notify scripts.
@@ -45,11 +47,10 @@ type Status struct {
 	// Availability covers the last 30 days; nil if this host knows of no holder
 	// so far.
 	Availability *Availability `json:"availability"`
-	// Warnings are sentences about what needs an operator's attention. The server
-	// appends those that follow from the rest of the status.
+	// Warnings are the Diagnostics, each as one line.
 	Warnings []string `json:"warnings"`
-	// Diagnostics are the warnings with their codes, in the same order. The server
-	// derives each list from the other.
+	// Diagnostics say what needs an operator's attention, the critical ones first. The server adds those that
+	// follow from the rest of the status. A daemon of an earlier release sends only Warnings.
 	Diagnostics []Diagnostic `json:"diagnostics"`
 	// Groups are the statuses of the named groups, sorted by name. Only the
 	// default group's status has them.
@@ -188,6 +189,8 @@ type Holder struct {
 	// the service is started.
 	Starting Millis `json:"starting_ms"`
 	Failure  string `json:"failure"` // why the holder could not start the service, or ""
+	// FailureCode is the code of the diagnostic for Failure, if it is not "holder_failing".
+	FailureCode string `json:"failure_code,omitempty"`
 	// Service is one of the Service constants; "" if the holder has no holder checks, or they have yet to run.
 	Service string `json:"service"`
 }
@@ -295,7 +298,7 @@ type Change struct {
 func (s Status) Complete() Status {
 	s = s.normalized()
 	s.Diagnostics = s.diagnose()
-	s.Warnings = lines(s.Diagnostics)
+	s.Warnings = diag.Lines(s.Diagnostics)
 	for i, group := range s.Groups {
 		s.Groups[i] = group.Complete()
 	}

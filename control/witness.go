@@ -1,9 +1,10 @@
 package control
 
 import (
-	"fmt"
 	"strings"
 	"time"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // The modes in which a member uses the object-store witness.
@@ -60,36 +61,31 @@ const maxURL = 1000
 func (w Witness) Slow(detect Millis) Millis { return max(0, w.Write-detect*3/8) }
 
 // witnessFindings says what is wrong with the witness in a store, as far as this host sees it.
-func (s Status) witnessFindings() []string {
+func (s Status) witnessFindings() []Diagnostic {
 	w := s.Cluster.Witness
 	if w == nil {
 		return nil
 	}
 	switch needed := w.State == WitnessDegraded || s.leader() == nil; {
-	case w.Lost && needed:
-		return []string{fmt.Sprintf("THE WITNESS IS LOST, and too few other hosts answer: nobody can hold the VIPs until another host is back; then run `vipd witness remove` and `vipd witness add '%s'`", w.URL)}
 	case w.Lost:
-		return []string{fmt.Sprintf("THE WITNESS IS LOST: its object was deleted or rolled back; while all hosts are up, run `vipd witness remove` and `vipd witness add '%s'`", w.URL)}
-	case w.Trouble != "" && needed:
-		return []string{fmt.Sprintf("this host can't use the store of the witness, and too few other hosts answer: nobody can hold the VIPs until one of the two is fixed: %s", w.Trouble)}
+		return []Diagnostic{diag.WitnessLost(w.URL, needed)}
 	case w.Trouble != "":
-		return []string{fmt.Sprintf("this host can't use the store of the witness: the VIPs stay where they are, but if another host is lost now, nobody may hold them: %s", w.Trouble)}
+		return []Diagnostic{diag.WitnessUnusable(s.Node.Name, w.Trouble, needed)}
 	case w.State == WitnessDegraded && s.Lease.Held:
-		return []string{fmt.Sprintf("since %s this host holds with the vote of the witness: if the store is lost as well, nobody holds the VIPs; bring the other host back", s.clock(w.Since))}
+		return []Diagnostic{diag.WitnessNeeded(s.inZone(w.Since))}
 	}
 	return nil
 }
 
-// promiseFinding reports that the witness's vote is promised to a member that this host
-// cannot reach; otherwise it returns "".
-func (s Status) promiseFinding() string {
+// noLeaderFinding says that this host knows no leader, and whether the witness's vote is promised to a member
+// that this host cannot reach.
+func (s Status) noLeaderFinding() Diagnostic {
 	w := s.Cluster.Witness
 	if w == nil || w.Trouble != "" || w.Promised == "" || w.Promised == s.Node.Name {
-		return ""
+		return diag.NoLeader()
 	}
 	lasts := max(Millis(10*time.Second), 2*s.Cluster.Detect) // see lease.StoredDetect
-	return fmt.Sprintf("this host cannot reach %[1]s, to which the witness has promised its vote: either %[1]s holds the VIPs, or %[1]s is lost, and this host can take over %s later",
-		w.Promised, Span(lasts.Duration()))
+	return diag.VotePromised(w.Promised, Span(lasts.Duration()))
 }
 
 // witnessHealth returns the object-store witness's health, as seen by this

@@ -126,7 +126,7 @@ func (g *group) scrape() control.Scrape {
 	st := g.node.Status()
 	state, measured := g.agent.State(), g.node.Figures()
 	scrape := control.Scrape{
-		Status: g.api().describe(st), Term: st.Term, Rivals: g.conflicts.Warning() != "", Pending: g.reportsHost() && g.host.pending.Get() != "", Disk: g.node.DiskFails(),
+		Status: g.api().describe(st), Term: st.Term, Rivals: len(g.rivals()) > 0, Pending: g.reportsHost() && g.host.pending.Load() != nil, Disk: g.node.DiskFails(),
 		Relay: g.cfg.settings().VIP.Relay != nil, Changes: control.Changes(g.node.Holders.Changes()), Unheld: g.node.Holders.Unheld(),
 		UnreachableFrom: len(netcheck.Unreachable(st)),
 		Figures: control.Figures{

@@ -9,6 +9,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // api serves the control socket of one group. Its own methods apply to that
@@ -111,7 +112,7 @@ func (a api) Simulate(ctx context.Context, suppose control.Suppose) (control.For
 
 // Leader returns the member that holds the addresses.
 func (a api) Leader(ctx context.Context) (control.Leader, error) {
-	s := a.node.Ask(ctx)
+	s := a.node.StatusOfAll(ctx)
 	h, holds := s.Holder()
 	if !holds {
 		return control.Leader{}, noHolderError(s)
@@ -120,6 +121,9 @@ func (a api) Leader(ctx context.Context) (control.Leader, error) {
 }
 
 func noHolderError(s cluster.Status) error {
+	if s.Unanswered() && !s.Leader.Witness && !s.Removed {
+		return diag.HolderUnknown(s.Leader.Name).Err()
+	}
 	e := control.ErrorOf(s.NoLeader())
 	if s.Leader.ID != "" && !s.Removed {
 		e = &control.Error{Message: fmt.Sprintf("nobody is known to hold the VIPs: %s %s", s.Leader.Name, s.WhyLeader()), Advice: "`vipd status` shows who could"}

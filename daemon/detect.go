@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"go.uber.org/zap"
@@ -10,6 +9,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Once `vipd detect` has changed detect, the cluster's value replaces that of the file in the daemon's settings.
@@ -63,11 +63,10 @@ func (h *host) applyDetect(ctx context.Context, detect time.Duration) error {
 	return err
 }
 
-func (h *host) detectWarnings() []string {
+func (h *host) detectDiagnostics() []diag.Diagnostic {
 	t, file := h.node.Timing(), time.Duration(h.fileDetect.Load())
 	if t.Number == 0 || t.Next != 0 || t.Detect == file {
 		return nil
 	}
-	return []string{fmt.Sprintf("the cluster uses detect %s, and %s has %s, which is ignored: write `detect: %[1]s` and run `vipd reload`",
-		config.FormatDuration(t.Detect), h.cfg.settings().File, config.FormatDuration(file))}
+	return []diag.Diagnostic{diag.DetectIgnored(config.FormatDuration(t.Detect), h.cfg.settings().File, config.FormatDuration(file))}
 }

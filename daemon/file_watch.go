@@ -2,16 +2,12 @@ package daemon
 
 import (
 	"context"
-	"fmt"
-	"strings"
 	"time"
-
-	"github.com/vipd/vipd/daemon/internal/poll"
-
-	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // watchFile checks every minute whether the configuration file differs from the
@@ -20,25 +16,25 @@ import (
 func (h *host) watchFile(ctx context.Context) error {
 	for poll.Sleep(ctx, coalesce.Wait(time.Minute)) {
 		settings := h.cfg.settings()
-		pending := pendingText(settings, h.readFile)
-		if settings == h.cfg.settings() && h.pending.Set(pending) && pending != "" {
-			h.cfg.Log.Warn("the configuration file differs from the running configuration", zap.String("reason", pending))
+		if pending := pendingChanges(settings, h.readFile); settings == h.cfg.settings() {
+			h.pending.Store(pending)
 		}
 	}
 	return nil
 }
 
-func pendingText(now *config.Config, read func() (*config.Config, error)) string {
+// pendingChanges says how the file differs from the running configuration, or returns nil.
+func pendingChanges(now *config.Config, read func() (*config.Config, error)) *diag.Diagnostic {
 	next, err := read()
 	if err != nil {
-		return now.File + " has mistakes, and vipd could not start again with it: `vipd check` shows them"
+		return new(diag.ConfigInvalid(now.File))
 	}
 	var keys []string
 	for _, c := range config.Difference(now, next) {
 		keys = append(keys, c.Key)
 	}
 	if len(keys) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s has changes that are not applied yet: %s; `vipd reload` applies them, or says what to do", now.File, strings.Join(keys, ", "))
+	return new(diag.ConfigPending(now.File, keys))
 }

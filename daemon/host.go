@@ -8,17 +8,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/evacuate"
-	"github.com/vipd/vipd/daemon/internal/netcheck"
-	"github.com/vipd/vipd/daemon/internal/poll"
-
 	systemd "github.com/coreos/go-systemd/v22/daemon"
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/vipd/vipd/daemon/internal/evacuate"
+	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // host owns the groups and everything that they share: the membership, the
@@ -36,8 +34,8 @@ type host struct {
 	stopping   chan struct{} // closed by the first stop request
 	stops      atomic.Int32
 	reloads    reloads
-	pending    poll.Result  // warning about unapplied changes in the file; empty if there are none
-	fileDetect atomic.Int64 // the detect in the file when it was last read
+	pending    atomic.Pointer[diag.Diagnostic] // about unapplied changes in the file; nil if there are none
+	fileDetect atomic.Int64                    // the detect in the file when it was last read
 	failures   groupFailures
 	mtu        netcheck.MTU
 	witness    witness
@@ -136,6 +134,7 @@ func (h *host) evacuations() (all []*evacuate.Group) {
 // tasks returns the host-wide tasks.
 func (h *host) tasks() []task {
 	tasks := []task{{"witness", readyAtStart(h.witness.watch)}, {"packets", readyAtStart(h.mtu.Run)}, {"configuration file", readyAtStart(h.watchFile)}, {"detect", readyAtStart(h.followDetect)}}
+	tasks = append(tasks, task{"diagnostics", readyAtStart(h.logDiagnostics)})
 	if h.azure != nil {
 		tasks = append(tasks, task{"metadata service", readyAtStart(h.azure.Poll)}, task{"scheduled events", readyAtStart(h.azure.Follow)})
 	}
@@ -186,35 +185,4 @@ func (h *host) alive() bool {
 		last := g.alive.Load()
 		return last != 0 && time.Since(time.Unix(last, 0)) > hangTimeout
 	})
-}
-
-func (h *host) shortages() []string {
-	if h.cfg.Shortages == nil {
-		return nil
-	}
-	return h.cfg.Shortages()
-}
-
-// warnings returns the host-wide warnings.
-func (h *host) warnings() []string {
-	var w []string
-	for _, d := range h.node.Disputes() {
-		w = append(w, hint.Text(d))
-	}
-	if pending := h.pending.Get(); pending != "" {
-		w = append(w, pending)
-	}
-	if refused := h.witness.refused.Load(); refused != nil {
-		w = append(w, "the configured witness can't be added yet: "+*refused)
-	}
-	if without := h.witness.peerWarning.Load(); without != nil {
-		w = append(w, *without)
-	}
-	w = append(w, h.shortages()...)
-	w = append(w, h.detectWarnings()...)
-	w = append(w, h.mtu.Warnings()...)
-	if h.azure != nil {
-		w = append(w, h.azure.Warnings()...)
-	}
-	return w
 }

@@ -37,9 +37,8 @@ func (r redactor) status(s *control.Status) {
 		r.texts(&s.Warnings[i])
 	}
 	for i := range s.Diagnostics {
-		r.texts(&s.Diagnostics[i].Text)
+		r.texts(&s.Diagnostics[i].Text, &s.Diagnostics[i].Hint)
 	}
-	r.changes(s.History)
 }
 
 func (r redactor) changes(changes []control.Change) {

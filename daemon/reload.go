@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -83,9 +84,9 @@ func (h *host) Reload(ctx context.Context, r control.Reload) (control.Reloaded, 
 		answer.Warnings = append(answer.Warnings, slices.Concat(warnings, lostRoutes())...)
 	}
 	if !r.DryRun || len(changes) == 0 {
-		h.pending.Set("")
+		h.pending.Store(nil)
 	}
-	answer.Warnings = append(answer.Warnings, h.detectWarnings()...)
+	answer.Warnings = append(answer.Warnings, diag.Lines(h.detectDiagnostics())...)
 	for _, d := range h.previewDisputes(next) {
 		answer.Warnings = append(answer.Warnings, hint.Text(d))
 	}

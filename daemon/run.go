@@ -41,8 +41,8 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	ctx, whole.Terminate = context.WithCancel(ctx)
 	defer whole.Terminate()
 	var monitor resources.Monitor
-	go monitor.Run(ctx, cfg.DataDir, log) // not awaited: it may hang with the disk
-	whole.Shortages = monitor.Warnings
+	go monitor.Run(ctx, cfg.DataDir) // not awaited: it may hang with the disk
+	whole.resources = monitor.Diagnostics
 	if cfg.ScheduledEvents {
 		whole.Azure = azure.NewMetadata()
 	}

@@ -7,11 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/vipd/vipd/azure"
-
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/azure"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election"
@@ -23,6 +22,7 @@ import (
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/trust"
@@ -91,6 +91,7 @@ type Config struct {
 	Owners func(vip.Config) ([]vip.Owner, error)
 	// Shortages returns warnings about resources that are running out. It must not block, and may be nil.
 	Shortages func() []string
+	resources func() []diag.Diagnostic // the same with codes
 	// TryStore tests whether a store can keep a witness. If TryStore is nil, the daemon opens the real store.
 	TryStore func(ctx context.Context, url string) error
 	// Serve serves the operator API until ctx is done.

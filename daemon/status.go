@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -10,7 +9,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Status returns the group's status. The default group's includes those of all
@@ -36,6 +35,16 @@ func (a api) Status(ctx context.Context) (control.Status, error) {
 func (g *group) reportsHost() bool { return g == g.host.main }
 
 func (a api) describe(s cluster.Status) control.Status {
+	status := a.describeNow(s)
+	if status.History = history(s.History); len(status.History) > 0 {
+		status.Availability = new(availability(s, a.node.Holders.Review(status.Time.Add(-control.AvailabilityWindow))))
+	}
+	a.redactor().changes(status.History)
+	return status
+}
+
+// describeNow is describe without the history.
+func (a api) describeNow(s cluster.Status) control.Status {
 	now := a.cfg.Now()
 	status := control.Status{
 		Time: time.Now(), Instance: a.cfg.settings().Name, Group: a.cfg.settings().Group, Node: a.nodeStatus(s), Cluster: clusterStatus(s), Holder: holder(s),
@@ -50,16 +59,9 @@ func (a api) describe(s cluster.Status) control.Status {
 		}
 	}
 	status.Services = a.unitsStatus()
-	if status.History = history(s.History); len(status.History) > 0 {
-		status.Availability = new(availability(s, a.node.Holders.Review(status.Time.Add(-control.AvailabilityWindow))))
-	}
-	status.Warnings = a.warnings(s)
-	status.Diagnostics = append(status.Diagnostics, a.cfg.settings().ScriptDiagnostics()...)
-	status.Diagnostics = append(status.Diagnostics, a.units.Diagnostics()...)
-	if a.reportsHost() {
-		status.Diagnostics = append(status.Diagnostics, a.host.failures.diagnostics()...)
-	}
+	status.Warnings, status.Diagnostics = netcheck.Unreachable(s), a.diagnostics(s)
 	a.redactor().status(&status)
+	status.Warnings = append(diag.Lines(status.Diagnostics), status.Warnings...)
 	return status
 }
 
@@ -131,58 +133,12 @@ func (a api) hooksStatus() control.Hooks {
 	return h
 }
 
-// warnings returns the problems that no other part of the status shows.
-func (a api) warnings(s cluster.Status) []string {
-	state := a.agent.State()
-	w := slices.Concat(netcheck.Unreachable(s), s.Trouble)
-	for _, mistake := range a.cfg.settings().Warnings() {
-		w = append(w, hint.Text(mistake))
-	}
-	if a.reportsHost() {
-		w = append(w, a.host.warnings()...)
-	} else if len(a.host.node.Disputes()) == 0 { // otherwise an operator is in the middle of changing the groups
-		w = append(w, singleHostWarning(s)...)
-	}
-	if state.Addresses.UnbindErr != "" {
-		w = append(w, "the VIPs can't be removed from this host (the gate blocks their traffic): "+state.Addresses.UnbindErr)
-	}
-	if h := a.holding(); h.Held && h.Failure != state.Backoff.Failure {
-		w = append(w, h.Failure)
-	}
-	if warning := state.Interference.Warning(); warning != "" {
-		w = append(w, warning)
-	}
-	if replaced("/proc/self/exe") {
-		w = append(w, "another version of vipd was installed than the one that runs: `systemctl restart vipd`, on one host after the other")
-	}
-	if warning := a.relay.Warning(s); warning != "" {
-		w = append(w, warning)
-	}
-	w = append(w, a.routing().Warnings...)
-	if state.Fencing.Err != "" {
-		w = append(w, "the previous holder could not be fenced: "+state.Fencing.Err)
-	}
-	if state.Search.Alone && state.Addresses.Complete {
-		w = append(w, "this host should hand over, but no other healthy member is reachable: "+state.Told.Reason)
-	}
-	return w
-}
-
-// singleHostWarning warns about a group that only one host configures.
-func singleHostWarning(s cluster.Status) []string {
-	hosts := slices.DeleteFunc(slices.Clone(s.Members), func(m cluster.MemberStatus) bool { return m.Witness })
-	if len(hosts) != 1 || len(s.Members) == 1 {
-		return nil
-	}
-	return []string{"only " + hosts[0].Name + " has this group in its file, and losing that host causes an outage: add the group to other hosts' files, and run `vipd reload` there"}
-}
-
 // holding returns the VIP and service status that this host reports to members
 // and operators.
 func (g *group) holding() cluster.Holding {
 	h := g.agent.State().Holding(time.Now())
-	if h.Held && h.Failure == "" {
-		h.Failure = g.conflicts.Warning()
+	if rivals := g.rivals(); h.Held && h.Failure == "" && len(rivals) > 0 {
+		h.Failure, h.FailureCode = rivals[0].String(), string(rivals[0].Code)
 	}
 	return h
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 func TestAGroupThatASingleHostHasIsWarnedOf(t *testing.T) {
@@ -20,7 +21,7 @@ func TestAGroupThatASingleHostHasIsWarnedOf(t *testing.T) {
 		"nobody has it":         {[]cluster.MemberStatus{host("vm1", true), host("vm2", true)}, ""},
 		"there is one host yet": {[]cluster.MemberStatus{host("vm1", false)}, ""},
 	} {
-		if got := strings.Join(singleHostWarning(cluster.Status{Members: test.members}), "; "); !strings.HasPrefix(got, test.want) || (test.want == "") != (got == "") {
+		if got := strings.Join(diag.Lines(singleHost(cluster.Status{Members: test.members})), "; "); !strings.HasPrefix(got, test.want) || (test.want == "") != (got == "") {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}

@@ -2,20 +2,19 @@ package daemon
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/poll"
-	"github.com/vipd/vipd/internal/event"
-
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/store"
 )
 
@@ -34,8 +33,8 @@ func OpenObject(location, credentialsFile string) (store.Register, error) {
 type witness struct {
 	cfg         *Config
 	node        *election.Node
-	refused     atomic.Pointer[string] // why the configured witness cannot be added yet, or nil
-	peerWarning atomic.Pointer[string] // which other host can't use the witness, and why; nil if all can
+	refused     atomic.Pointer[diag.Diagnostic] // why the configured witness cannot be added yet, or nil
+	peerWarning atomic.Pointer[diag.Diagnostic] // which other host can't use the witness, and why; nil if all can
 }
 
 // add adds a witness after all hosts have tested the store.
@@ -90,7 +89,7 @@ const witnessCheckInterval = 30 * time.Second
 // checkPeers returns a warning if another host cannot use the witness's store although
 // this host can, for example because it joined without credentials. Otherwise
 // it returns nil.
-func (w *witness) checkPeers(ctx context.Context, now cluster.WitnessStatus) *string {
+func (w *witness) checkPeers(ctx context.Context, now cluster.WitnessStatus) *diag.Diagnostic {
 	if now.ID == "" || now.Trouble != "" {
 		return nil
 	}
@@ -98,7 +97,7 @@ func (w *witness) checkPeers(ctx context.Context, now cluster.WitnessStatus) *st
 	defer cancel()
 	for _, m := range w.node.Status().Hosts() {
 		if s, err := w.node.WitnessOf(ctx, m.ID); err == nil && s.Trouble != "" {
-			return new(fmt.Sprintf("%[1]s can't use the store of the witness: if another host is lost, %[1]s may not hold the VIPs: %[2]s", m.Name, s.Trouble))
+			return new(diag.WitnessUnusableFor(m.Name, s.Trouble))
 		}
 	}
 	return nil
@@ -110,8 +109,8 @@ func (w *witness) addConfigured(ctx context.Context, at string) {
 	if err == nil || ctx.Err() != nil {
 		return
 	}
-	text := hint.Text(err)
-	if before := w.refused.Swap(&text); before == nil || *before != text {
+	d := diag.WitnessNotAdded(err.Error(), hint.Of(err))
+	if before := w.refused.Swap(&d); before == nil || *before != d {
 		w.cfg.Log.Warn("the configured witness can't be added yet", zap.String("url", at), zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 }

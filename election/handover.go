@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 const (
@@ -266,8 +267,7 @@ func (v *Mover) Bequeath(ctx context.Context, to cluster.Member, connections []c
 // only if this member is no longer the leader. If a hung or full disk prevents
 // the record, it logs that and returns nil so that the switchover proceeds.
 func (v *Mover) Intend(reason string, cause cluster.Cause) error {
-	reason, _, _ = strings.Cut(reason, " (hint: ") // the hint would be stale in the history
-	reason = cluster.Brief(reason)
+	reason = cluster.Brief(diag.WithoutHints(reason)) // a hint would be stale in the history
 	err := v.replicator.commitBriefly(cluster.Command{Intent: &cluster.Intent{Term: v.raft.CurrentTerm(), Reason: reason, Cause: cause}})
 	if err == nil || errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 		return err

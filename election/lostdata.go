@@ -6,6 +6,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -42,16 +43,16 @@ func (j *joiner) MayFound() error {
 // data, with advice on restoring them. foreign says why the host at an address
 // is not the expected member. forms says whether automatic bootstrap is
 // configured.
-func lostMembers(s cluster.Status, foreign func(address string) error, forms bool) []string {
-	var lost []string
+func lostMembers(s cluster.Status, foreign func(address string) error, forms bool) []diag.Diagnostic {
+	var lost []diag.Diagnostic
 	for _, m := range s.Members {
 		why := foreign(m.Address)
 		switch {
 		case m.ID == s.ID || why == nil:
 		case errors.Is(why, trust.ErrLostData):
-			lost = append(lost, fmt.Sprintf("%s has lost its data: the host at %s belongs to no cluster; %s", m.Name, m.Address, rejoinHint(s, forms)))
+			lost = append(lost, diag.DataLost(m.Name, m.Address, rejoinHint(s, forms)))
 		case s.Leader.ID != "":
-			lost = append(lost, fmt.Sprintf("ANOTHER CLUSTER answers at %s, the address of %s. If it has the same VIPs, there may be two holders: stop vipd there at once, empty its data directory, start vipd, and run the join command that `vipd token create` prints on a member; if it is an unrelated host, `vipd remove %s`", m.Address, m.Name, m.Name))
+			lost = append(lost, diag.ForeignCluster(m.Name, m.Address))
 		}
 	}
 	return lost

@@ -2,8 +2,8 @@ package election
 
 import (
 	"context"
-	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // The methods in this file run on every host, except answerLead, which runs on
@@ -41,19 +42,8 @@ func (n *Node) Status() cluster.Status {
 		}
 	}
 	slices.SortFunc(s.Members, func(a, b cluster.MemberStatus) int { return cluster.CompareNames(a.Name, b.Name) })
-	s.Trouble = append(s.Trouble, n.store.Trouble()...)
-	s.Trouble = append(s.Trouble, lostMembers(s, n.peers.port.Foreign, n.settings.Load().Forms != nil)...)
-	s.Trouble = append(s.Trouble, n.host.timing.warnings()...)
-	if other, taken := st.Namesake(cluster.Member{ID: s.ID, Name: n.name}); taken {
-		s.Trouble = append(s.Trouble, fmt.Sprintf("the name %s is that of the member at %s as well: set another node.name on this host, and restart vipd", other.Name, other.Address))
-	}
-	if s.Removed {
-		s.Trouble = append(s.Trouble, "this host was removed from its cluster: "+hint.Of(cluster.ErrWasRemoved))
-	} else if refused := n.peers.port.LastRefusal(); refused != "" && s.Leader.ID == "" && n.Formation() == "" {
-		s.Trouble = append(s.Trouble, refused)
-	}
-	if s.Cluster != "" && !s.Member && !s.Removed && n.Formation() == "" {
-		s.Trouble = append(s.Trouble, "this host is not yet, or no longer, a member of its cluster: run the join command that `vipd token create` prints on a member, or reset this host with `vipd leave`")
+	if s.Diagnostics = n.diagnose(s, st); len(s.Diagnostics) > 0 {
+		s.Trouble = diag.Lines(s.Diagnostics)
 	}
 	q := n.quorumWithout("")
 	s.Needed = q.needed
@@ -65,13 +55,43 @@ func (n *Node) Status() cluster.Status {
 	return s
 }
 
+// diagnose returns the problems of this host's disk and membership.
+func (n *Node) diagnose(s cluster.Status, st cluster.State) []diag.Diagnostic {
+	all := lostMembers(s, n.peers.port.Foreign, n.settings.Load().Forms != nil)
+	if trouble := n.store.Trouble(); len(trouble) > 0 {
+		all = append(all, diag.DiskTrouble(n.name, strings.Join(trouble, "; ")))
+	}
+	if step := n.host.timing.latest(); step.Next != 0 {
+		all = append(all, diag.DetectChanging(step.Detect, step.Next))
+	}
+	if other, taken := st.Namesake(cluster.Member{ID: s.ID, Name: n.name}); taken {
+		all = append(all, diag.NameTaken(other.Name, other.Address))
+	}
+	if s.Removed {
+		all = append(all, diag.Removed(hint.Of(cluster.ErrWasRemoved)))
+	} else if refused := n.peers.port.LastRefusal(); refused != "" && s.Leader.ID == "" && n.Formation() == "" {
+		all = append(all, diag.Refused(refused))
+	}
+	if s.Cluster != "" && !s.Member && !s.Removed && n.Formation() == "" {
+		all = append(all, diag.NotMember())
+	}
+	return all
+}
+
 // StatusOfAll is like Ask, but also waits, within the same timeout, until this
 // host has applied everything that the leader had committed. All members
-// therefore report a freeze right after `vipd freeze`.
+// therefore report a freeze right after `vipd freeze`. It asks a second time if a
+// leader whose heartbeats arrive has not answered: one lost packet can delay a new
+// connection by a second.
 func (n *Node) StatusOfAll(ctx context.Context) cluster.Status {
-	return n.completeStatus(ctx, func(ctx context.Context, l cluster.LeaderView) {
+	applied := func(ctx context.Context, l cluster.LeaderView) {
 		n.changed.until(ctx, func() bool { return n.raft.AppliedIndex() >= l.Commit })
-	})
+	}
+	s := n.completeStatus(ctx, applied)
+	if s.Unanswered() {
+		s = n.completeStatus(ctx, applied)
+	}
+	return s
 }
 
 // Ask returns Status plus what only the leader knows: whether it holds the
@@ -91,7 +111,7 @@ func (n *Node) completeStatus(ctx context.Context, wait func(context.Context, cl
 	defer cancel()
 	l, err := n.peers.askLeader(ctx)
 	if err != nil {
-		return s
+		return n.Status() // the leader may have been lost meanwhile
 	}
 	wait(ctx, l)
 	if s = n.Status(); s.Leading {

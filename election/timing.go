@@ -2,7 +2,6 @@ package election
 
 import (
 	"context"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -132,14 +131,6 @@ func (m *raftGroup) applyTimeouts() {
 	if err := m.protocol.SetRaftTimers(m.raft); err != nil {
 		m.log.Error("cannot change Raft's timeouts; restart vipd", zap.Error(err))
 	}
-}
-
-func (t *timing) warnings() []string {
-	step := t.latest()
-	if step.Next == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("detect is being changed from %s to %s, which needs all hosts; `vipd detect %[1]s` cancels that", step.Detect, step.Next)}
 }
 
 // Detect returns the detect that this host uses now. During a change it lies between the old and the new value.

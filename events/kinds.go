@@ -1,6 +1,9 @@
 package events
 
-import "github.com/vipd/vipd/internal/event"
+import (
+	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/oldtext"
+)
 
 // Kind is a kind of event that operators and programs look for. docs/monitoring.md describes each.
 type Kind struct {
@@ -20,7 +23,7 @@ func Kinds() []Kind {
 
 // KindOf returns the kind of events with that message, in this or an earlier release. It returns a zero Kind
 // if the message has none.
-func KindOf(message string) Kind { return exported(event.OfUntyped(message).Kind()) }
+func KindOf(message string) Kind { return exported(oldtext.EventType(message).Kind()) }
 
 func exported(k event.Kind) Kind {
 	kind := Kind{Name: k.Name, ID: k.ID}

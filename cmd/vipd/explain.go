@@ -50,7 +50,7 @@ func incident(ctx context.Context, daemon *control.Client, which string, now tim
 		return explain.Incident{}, err
 	}
 	period := explain.Around(change)
-	if which == "" && s.Holder == nil { // the outage may have lasted for days
+	if which == "" && s.Holder == nil && !s.HolderUnknown() { // the outage may have lasted for days
 		change, period.To = explain.Unheld(change, now), now
 	}
 	evidence, err := daemon.Evidence(ctx, period)

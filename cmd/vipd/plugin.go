@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,7 @@ import (
 	"github.com/vipd/vipd/cmd/vipd/statustext"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/hint"
 )
 
 // severity is the exit code of a Nagios-compatible plugin (Monitoring Plugins
@@ -41,16 +43,34 @@ func (o *options) plugin(c *cobra.Command) error {
 	switch {
 	case misfiled:
 		return conclude(c, severityUnknown, "the configuration can't be used: `vipd check` says why")
-	case errors.Is(err, fs.ErrPermission), err != nil && control.ErrorOf(err).Code == control.CodeUsage:
+	case errors.Is(err, fs.ErrPermission), err != nil && (control.ErrorOf(err).Code == control.CodeUsage || c.Context().Err() != nil):
 		return conclude(c, severityUnknown, err.Error())
 	case err != nil:
 		return conclude(c, severityCritical, err.Error())
-	case len(s.Unheld()) > 0, len(s.Down()) > 0:
+	case s.Critical():
 		return conclude(c, severityCritical, statustext.Line(s), performance(s)...)
+	case len(s.Unknown()) > 0:
+		return conclude(c, severityUnknown, statustext.Line(s), performance(s)...)
 	case len(s.AllWarnings()) > 0:
 		return conclude(c, severityWarning, statustext.Line(s), performance(s)...)
 	}
 	return conclude(c, severityOK, statustext.Line(s), performance(s)...)
+}
+
+// asPlugin turns an error that ended `vipd status --check` before it could conclude, such as a wrong argument, into
+// UNKNOWN. A monitoring system would take the usual exit code for CRITICAL or WARNING. c is the command that ran.
+func asPlugin(c *cobra.Command, args []string, err error) error {
+	_, concluded := errors.AsType[severity](err)
+	check := func(arg string) bool {
+		return arg == "--check" || strings.HasPrefix(arg, "--check=") && arg != "--check=false"
+	}
+	// Parsing stops at the first wrong flag, and a wrong flag before the command's name hides that name.
+	isStatus := c.Name() == "status" || !c.HasParent() && slices.Contains(args, "status")
+	if err == nil || concluded || !isStatus || !slices.ContainsFunc(args, check) {
+		return err
+	}
+	_ = conclude(c, severityUnknown, hint.Text(err)) // the exit code says it even if the line cannot be written
+	return severityUnknown
 }
 
 // conclude prints the plugin's line, in which "|" starts the performance data,

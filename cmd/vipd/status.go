@@ -17,7 +17,7 @@ func leaderCommand(o *options) *cobra.Command {
 		GroupID: groupMonitoring,
 		Short:   "Print the name of the host that holds the VIP",
 		Long: `Print only the name of the host that holds the VIP. Run it on any member. The exit
-code is 3 if there is no holder.`,
+code is 3 if there is no holder, and 1 if the leader does not answer.`,
 		Args: noArguments,
 	}
 	c.RunE = o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
@@ -43,8 +43,9 @@ With --watch, the status is refreshed every second until Ctrl-C. If the output i
 a terminal, one line is printed per change.
 
 With --check, it is a Nagios-compatible plugin that prints one line. The exit code is 0
-if healthy, 1 with warnings, 2 if no holder is known, the service is down on the holder
-or the daemon does not respond, and 3 if this user cannot query the daemon.`,
+if healthy, 1 with warnings, 2 if a diagnostic is critical (such as no holder) or the
+daemon does not respond, and 3 if the leader does not answer, this user cannot query the
+daemon or an argument is wrong.`,
 		Args: noArguments,
 	}
 	watch := c.Flags().Bool("watch", false, "refresh every second until Ctrl-C")

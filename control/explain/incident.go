@@ -8,6 +8,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/oldtext"
 )
 
 // Incident is a change of holder, with the members' events around it.
@@ -55,7 +56,7 @@ func (i Incident) all() []memberEvent {
 
 func (s memberEvent) eventType() event.Type {
 	if s.Type == "" {
-		return event.OfUntyped(s.Message)
+		return oldtext.EventType(s.Message)
 	}
 	return event.Type(s.Type)
 }

@@ -15,20 +15,21 @@ type group struct{ Name, Link, Addresses, Holder, Since, Mood string }
 
 // overview returns what the page shows of several groups. Each group has a page of its own.
 func overview(s control.Status, log []events.Event) view {
-	warnings, unheld, down := s.AllWarnings(), s.Unheld(), s.Down()
+	mood, warnings := verdict(s)
+	unheld, unknown, down := s.Unheld(), s.Unknown(), s.Down()
 	parts := s.Parts()
 	s.History, s.Availability = nil, nil
-	s.Groups, s.Warnings = nil, warnings
+	s.Groups = nil
 	v := newView(s, log, explain.Story{})
 	v.Host = slices.DeleteFunc(v.Host, func(e entry) bool { return e.Name != "certificate" && e.Name != "version" }) // the others concern a group
-	v.Title, v.Since, v.Mood = "Every VIP group has a holder", "", "good"
+	v.Title, v.Since, v.Mood, v.Warnings = "Every VIP group has a holder", "", mood, warnings
 	switch {
 	case len(unheld) > 0:
-		v.Title, v.Mood = "No known holder of "+control.Plain(strings.Join(unheld, ", ")), "bad"
+		v.Title = "No known holder of " + control.Plain(strings.Join(unheld, ", "))
 	case len(down) > 0:
-		v.Title, v.Mood = "The service of "+control.Plain(strings.Join(down, ", "))+" is down", "bad"
-	case len(warnings) > 0:
-		v.Mood = "warn"
+		v.Title = "The service of " + control.Plain(strings.Join(down, ", ")) + " is down"
+	case len(unknown) > 0:
+		v.Title = "The holder of " + control.Plain(strings.Join(unknown, ", ")) + " is unknown"
 	}
 	holds := make(map[string][]string)
 	for _, part := range parts {
@@ -40,6 +41,8 @@ func overview(s control.Status, log []events.Event) view {
 				g.Mood = "bad"
 			}
 			holds[g.Holder] = append(holds[g.Holder], name)
+		} else if part.HolderUnknown() {
+			g.Holder, g.Mood = "unknown", "warn"
 		}
 		v.Groups = append(v.Groups, g)
 	}

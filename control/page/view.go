@@ -59,19 +59,13 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 	if s.Grouped() {
 		return overview(s, log)
 	}
-	v := view{Title: "No known holder of " + addresses(s), Mood: "bad", Zone: zone(s)}
+	v := view{Title: "No known holder of " + addresses(s), Zone: zone(s)}
 	if h := s.Holder; h != nil {
-		v.Title, v.Mood, v.Since = control.Plain(h.Name)+" holds "+addresses(s), "good", control.Clock(h.Since, s.Time)
-		if len(s.Warnings) > 0 {
-			v.Mood = "warn"
-		}
-		if h.Service == control.ServiceDown {
-			v.Mood = "bad"
-		}
+		v.Title, v.Since = control.Plain(h.Name)+" holds "+addresses(s), control.Clock(h.Since, s.Time)
+	} else if s.HolderUnknown() {
+		v.Title = "The holder of " + addresses(s) + " is unknown"
 	}
-	for _, w := range s.Warnings {
-		v.Warnings = append(v.Warnings, control.Plain(w))
-	}
+	v.Mood, v.Warnings = verdict(s)
 	for _, m := range s.Cluster.Members {
 		v.Members = append(v.Members, newMember(s, m))
 	}
@@ -94,6 +88,20 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 		v.Events = append(v.Events, newEventRow(e, s.Time))
 	}
 	return v
+}
+
+// verdict returns the mood of the page, and its warnings with their codes.
+func verdict(s control.Status) (mood string, warnings []string) {
+	for _, d := range s.AllDiagnostics() {
+		warnings = append(warnings, control.Plain(d.Labelled()))
+	}
+	switch {
+	case s.Critical():
+		return "bad", warnings
+	case len(warnings) > 0:
+		return "warn", warnings
+	}
+	return "good", nil
 }
 
 func newEventRow(e events.Event, now time.Time) eventRow {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Status is one host's view of the cluster.
@@ -33,7 +35,8 @@ type Status struct {
 	Frozen *Freeze // nil if switchovers are allowed
 	// The scheduled switchover; zero if there is none.
 	Appointment Appointment
-	Trouble     []string // local problems to show to the operator
+	Diagnostics []diag.Diagnostic // local problems to show to the operator
+	Trouble     []string          // Diagnostics, each as one line
 }
 
 // MemberStatus is one member as this host sees it.
@@ -56,6 +59,14 @@ func (s Status) Holder() (Member, bool) {
 		return Member{}, false
 	}
 	return s.Leader, true
+}
+
+// Unanswered reports whether a leader whose heartbeats arrive has not said whether it holds. The holder is then
+// unknown, not missing.
+func (s Status) Unanswered() bool {
+	return s.Holding == nil && slices.ContainsFunc(s.Members, func(m MemberStatus) bool {
+		return m.ID == s.Leader.ID && m.ID != s.ID && m.Contact >= 0 && m.Contact <= s.Detect
+	})
 }
 
 // Hosts returns the members that accept RPCs: all except an object-store
@@ -141,6 +152,8 @@ type Holding struct {
 	// neither.
 	Starting time.Duration `json:"starting,omitempty"`
 	Failure  string        `json:"failure,omitempty"` // why the host does not hold or start the service
+	// The code of the diagnostic for Failure, if it is not [diag.CodeHolderFailing].
+	FailureCode string `json:"failure_code,omitempty"`
 	// The result of the holder-only checks; empty if there are none or they have
 	// not run yet.
 	Service ServiceState `json:"service,omitempty"`

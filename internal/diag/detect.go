@@ -9,11 +9,15 @@ import (
 const (
 	CodeDetectTooShort  Code = "detect_too_short"
 	CodeDetectForgotten Code = "detect_forgotten"
+	CodeDetectChanging  Code = "detect_changing"
+	CodeDetectIgnored   Code = "detect_ignored"
 )
 
 var _ = declare(
 	Entry{Code: CodeDetectTooShort, Meaning: "`vipd detect` refuses a value that the network cannot carry"},
 	Entry{Code: CodeDetectForgotten, Meaning: "the leader lost a change of `detect` in a downgrade"},
+	Entry{Code: CodeDetectChanging, Meaning: "a change of `detect` waits for a member"},
+	Entry{Code: CodeDetectIgnored, Meaning: "the file's `detect` is not the cluster's"},
 )
 
 // DetectTooShort says that the network cannot carry a value of detect. least is the shortest that it can.
@@ -31,5 +35,21 @@ func DetectForgotten() Diagnostic {
 		Code: CodeDetectForgotten, Severity: Warning,
 		Text: "the leader has lost the last change of detect in a downgrade",
 		Hint: "upgrade the leader, and repeat the command",
+	}
+}
+
+// DetectChanging says that a change of detect is under way.
+func DetectChanging(from, to time.Duration) Diagnostic {
+	return Diagnostic{
+		CodeDetectChanging, Warning, "", fmt.Sprintf("detect is being changed from %s to %s, which needs all hosts", from, to),
+		fmt.Sprintf("`vipd detect %s` cancels that", from),
+	}
+}
+
+// DetectIgnored says that the cluster uses another detect than the file has. Both are formatted as in the file.
+func DetectIgnored(used, file, configured string) Diagnostic {
+	return Diagnostic{
+		CodeDetectIgnored, Warning, file, "the cluster uses detect " + used + ", and " + file + " has " + configured + ", which is ignored",
+		"write `detect: " + used + "` and run `vipd reload`",
 	}
 }

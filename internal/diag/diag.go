@@ -38,14 +38,6 @@ type Diagnostic struct {
 	Hint     string   `json:"hint,omitempty"` // the remedy: one line without a full stop
 }
 
-// String returns the text and the hint as one line.
-func (d Diagnostic) String() string {
-	if d.Hint == "" {
-		return d.Text
-	}
-	return d.Text + " (hint: " + d.Hint + ")"
-}
-
 // Err returns d as an error, from which [Of] recovers it. Package hint finds its hint.
 func (d Diagnostic) Err() error { return carrier{d} }
 
@@ -61,6 +53,19 @@ func Of(err error) (Diagnostic, bool) {
 	return c.d, ok
 }
 
+// Has reports whether one of the diagnostics has one of the codes.
+func Has(all []Diagnostic, codes ...Code) bool {
+	return slices.ContainsFunc(all, func(d Diagnostic) bool { return slices.Contains(codes, d.Code) })
+}
+
+// AnyCritical reports whether one of the diagnostics is critical.
+func AnyCritical(all []Diagnostic) bool {
+	return slices.ContainsFunc(all, func(d Diagnostic) bool { return d.Severity == Critical })
+}
+
+// BySeverity orders the critical diagnostics first.
+func BySeverity(a, b Diagnostic) int { return cmp.Compare(a.Severity.rank(), b.Severity.rank()) }
+
 // Sorted returns the diagnostics with the critical ones first, and otherwise in their order. Of
 // several with the same code and subject it keeps the first, except for the code [Other]. It drops those
 // that another one hides.
@@ -74,7 +79,7 @@ func Sorted(all []Diagnostic) []Diagnostic {
 			kept = append(kept, d)
 		}
 	}
-	slices.SortStableFunc(kept, func(a, b Diagnostic) int { return cmp.Compare(a.Severity.rank(), b.Severity.rank()) })
+	slices.SortStableFunc(kept, BySeverity)
 	return kept
 }
 

@@ -48,6 +48,12 @@ const (
 	ConfigurationChanged Type = "configuration_changed"
 )
 
+// The types for changes of the status's diagnostics. The detail "code" says which.
+const (
+	DiagnosticRaised  Type = "diagnostic_raised"
+	DiagnosticCleared Type = "diagnostic_cleared"
+)
+
 // The types that only `vipd explain` reads.
 const (
 	CheckChanged        Type = "check_changed"
@@ -84,7 +90,7 @@ func Of(message string, fields []zap.Field) Type {
 			return Type(f.String)
 		}
 	}
-	return OfUntyped(message)
+	return WithMessage(message)
 }
 
 // Debug logs the event at debug level.

@@ -1,6 +1,6 @@
 package event
 
-// Message returns the log message of the type.
+// Message returns the log message of the type. To reword one, add its old text to package oldtext.
 func (t Type) Message() string { return messages[t] }
 
 var messages = map[Type]string{ //nolint:gochecknoglobals // a constant table
@@ -34,6 +34,8 @@ var messages = map[Type]string{ //nolint:gochecknoglobals // a constant table
 	UnitFailed:           "unit did not start or stop",
 	UnitOnStandby:        "unit runs on a standby",
 	ConfigurationChanged: "the configuration has changed",
+	DiagnosticRaised:     "diagnostic raised",
+	DiagnosticCleared:    "diagnostic cleared",
 	CheckChanged:         "check changed",
 	SwitchoverStarted:    "handing over",
 	Draining:             "draining",
@@ -51,27 +53,13 @@ var messages = map[Type]string{ //nolint:gochecknoglobals // a constant table
 	ElectionStarted:      "raft: heartbeat timeout reached, starting election",
 }
 
-// reworded holds the messages of earlier releases that differ from today's. To reword a message, add its
-// old text here.
-var reworded = map[string]Type{ //nolint:gochecknoglobals // a constant table
-	"lease regained: addresses and service go on":                                                       LeaseRegained,
-	"lease lost: addresses and service wait behind the closed gate":                                     LeaseInGrace,
-	"this host can't hold the addresses":                                                                CannotHold,
-	"ANOTHER HOST ANSWERS FOR THE ADDRESSES, and clients may reach either":                              AddressConflict,
-	"fencing a holder before":                                                                           Fencing,
-	"member is silent":                                                                                  MemberSilent,
-	"the other hosts answer: this host needs the vote of the witness no more":                           WitnessNotNeeded,
-	"a write to the data directory hangs; this host does not hold the addresses until it has come back": DiskHangs,
-	"an operator gives an order":                                                                        OperatorCommand,
-}
-
-// OfUntyped returns the type of an event that does not state it, or "" if it has none. Such events come from
-// hashicorp/raft, or were recorded or saved by an earlier release.
-func OfUntyped(message string) Type {
+// WithMessage returns the type that has this message today, or "". It is for entries that were not logged through
+// a Type, such as those of hashicorp/raft.
+func WithMessage(message string) Type {
 	for t, text := range messages {
 		if text == message {
 			return t
 		}
 	}
-	return reworded[message]
+	return ""
 }

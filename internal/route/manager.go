@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Manager keeps the routes and rules of one group in the kernel between Install and Remove. Its methods
@@ -28,7 +29,7 @@ type Manager struct {
 // Status is the state of a group's routes and rules on this host, in the order of the configuration.
 type Status struct {
 	Routes, Rules []State
-	Warnings      []string // failures that do not make the host unhealthy
+	Diagnostics   []diag.Diagnostic // failures that do not make the host unhealthy
 }
 
 // State is the state of one route or rule.
@@ -150,7 +151,7 @@ func (m *Manager) publish(leftover error) {
 	state := func(e entry) State {
 		err, tried := m.results[name(e)]
 		if err != nil && e.isOptional() {
-			s.Warnings = append(s.Warnings, "cannot "+hint.Text(err))
+			s.Diagnostics = append(s.Diagnostics, diag.RouteFailed(e.String(), err.Error(), hint.Of(err)))
 		}
 		return State{Text: e.String(), Installed: tried && err == nil, Error: hint.Text(err)}
 	}
@@ -161,7 +162,7 @@ func (m *Manager) publish(leftover error) {
 		s.Rules = append(s.Rules, state(r))
 	}
 	if leftover != nil {
-		s.Warnings = append(s.Warnings, "routes or rules are left on this host although it does not hold: "+hint.Text(leftover))
+		s.Diagnostics = append(s.Diagnostics, diag.RoutesNotRemoved(leftover.Error(), hint.Of(leftover)))
 	}
 	m.status.Store(&s)
 }

@@ -134,7 +134,7 @@ func TestEntriesComeAreRepairedAndGo(t *testing.T) {
 	}
 	m.Remove()
 	expect(t, "removed", nil)
-	if s := m.Status(); s.Routes[0].Installed || s.Warnings != nil || Journaled(filepath.Dir(instance)) != nil {
+	if s := m.Status(); s.Routes[0].Installed || s.Diagnostics != nil || Journaled(filepath.Dir(instance)) != nil {
 		t.Errorf("status after Remove: %+v; journals: %v", s, Journaled(filepath.Dir(instance)))
 	}
 }
@@ -245,7 +245,7 @@ func TestFailuresAreForeseenAndExplained(t *testing.T) {
 		m := NewManager(instance, set, zap.NewNop())
 		must(t, set.Check(nil))
 		must(t, m.Install())
-		if s := m.Status(); len(s.Warnings) != 1 || s.Routes[0].Installed || !strings.Contains(s.Routes[0].Error, want) {
+		if s := m.Status(); len(s.Diagnostics) != 1 || s.Routes[0].Installed || !strings.Contains(s.Routes[0].Error, want) {
 			t.Errorf("%s no_track: %+v", text, s)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/program"
 	"github.com/vipd/vipd/store"
 )
@@ -19,6 +20,8 @@ type Finding struct {
 	What   string `json:"what"`   // what was observed
 	Why    string `json:"why"`    // its effect
 	Remedy string `json:"remedy"` // what to run or change; never empty
+
+	Code diag.Code `json:"code,omitempty"` // of the diagnostic, if the finding is one
 }
 
 // Unknown says what a check could not examine.

@@ -8,6 +8,7 @@ import (
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Text formats the findings, then what could not be checked, then what passed.
@@ -22,7 +23,7 @@ func (r Report) Text(style terminal.Style) string {
 		lines = append(lines, style.Green("no problems found in the checks that ran"))
 	}
 	for _, f := range r.Findings {
-		for i, line := range entry("! ", f.Check+": "+f.What) {
+		for i, line := range entry("! ", f.Check+": "+diag.Diagnostic{Code: f.Code, Text: f.What}.Labelled()) {
 			if i == 0 {
 				line = style.Yellow(line)
 			}

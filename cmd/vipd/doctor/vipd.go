@@ -26,9 +26,9 @@ func daemonWarns(_ context.Context, h *Host) ([]Finding, error) {
 			Remedy: cmp.Or(hint.Of(h.statusErr), "`journalctl -u "+config.Unit(h.cfg.Name)+"` says why"),
 		})
 	}
-	for _, warning := range h.status.AllWarnings() {
-		what, remedy := splitRemedy(warning)
-		found = append(found, Finding{What: what, Why: h.impact(), Remedy: remedy})
+	for _, d := range h.status.AllDiagnostics() {
+		remedy := cmp.Or(d.Hint, "see https://github.com/vipd/vipd/blob/main/docs/troubleshooting.md")
+		found = append(found, Finding{Code: d.Code, What: d.Text, Why: h.impact(), Remedy: remedy})
 	}
 	return found, nil
 }
@@ -42,16 +42,10 @@ func (h *Host) impact() string {
 		return "this host knows of no holder, so the VIP is probably down"
 	case len(h.status.Down()) > 0:
 		return "the service is down"
+	case len(h.status.Unknown()) > 0:
+		return "this host cannot tell whether the VIP is served"
 	}
 	return "the VIP has a holder, but service or failover may be impaired"
-}
-
-// splitRemedy separates a warning from the hint at its end. Most other warnings name their remedy in the text.
-func splitRemedy(warning string) (what, remedy string) {
-	if what, remedy, ok := strings.Cut(warning, " (hint: "); ok && strings.HasSuffix(remedy, ")") {
-		return what, strings.TrimSuffix(remedy, ")")
-	}
-	return warning, "see https://github.com/vipd/vipd/blob/main/docs/troubleshooting.md"
 }
 
 // configuration validates the file against this host, as `vipd check` does.

@@ -1,6 +1,7 @@
 package statustext
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -37,18 +38,8 @@ func (p *printer) groups() {
 
 // groupsHeadline says whether each group has a holder, and what is wrong.
 func (p *printer) groupsHeadline() {
-	parts, unheld, warnings := p.s.Parts(), p.s.Unheld(), p.s.AllWarnings()
-	colour, text := p.style.Green, terminal.Plural(len(parts), "group")+" of addresses, and each has a holder"
-	if len(warnings) > 0 {
-		colour = p.style.Yellow
-	}
-	if len(p.s.Down()) > 0 {
-		colour = p.style.Red
-	}
-	if len(unheld) > 0 {
-		colour, text = p.style.Red, "this host knows of no holder of "+strings.Join(unheld, ", ")
-	}
-	p.verdict(colour, text, warnings)
+	parts := p.s.Parts()
+	p.verdict(cmp.Or(strings.Join(p.withoutHolder(), "; "), terminal.Plural(len(parts), "group")+" of addresses, and each has a holder"))
 	for _, part := range parts {
 		p.appointment(part)
 	}
@@ -98,8 +89,16 @@ func (p *printer) groupsLine() string {
 			parts = append(parts, fmt.Sprintf("%s holds %s", m.Name, strings.Join(names, ", ")))
 		}
 	}
+	return strings.Join(append(parts, p.withoutHolder()...), "; ")
+}
+
+// withoutHolder names the groups that have no holder, and those whose holder is unknown.
+func (p *printer) withoutHolder() (clauses []string) {
 	if unheld := p.s.Unheld(); len(unheld) > 0 {
-		parts = append(parts, "this host knows of no holder of "+strings.Join(unheld, ", "))
+		clauses = append(clauses, "this host knows of no holder of "+strings.Join(unheld, ", "))
 	}
-	return strings.Join(parts, "; ")
+	if unknown := p.s.Unknown(); len(unknown) > 0 {
+		clauses = append(clauses, "the holder of "+strings.Join(unknown, ", ")+" is unknown")
+	}
+	return clauses
 }

@@ -2,11 +2,11 @@ package statustext
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // storeWidth limits a store's URL in the member table, so that the health
@@ -80,12 +80,8 @@ func (p *printer) reasons() {
 	}
 }
 
-// advice matches the hint that [hint.Text] appends to an error. The warnings at
-// the top already show it.
-var advice = regexp.MustCompile(` \(hint: [^()]*\)`)
-
 func (p *printer) why(m control.Member) string {
-	m.Why = advice.ReplaceAllString(p.s.Unrepeated(m.Why), "")
+	m.Why = diag.WithoutHints(p.s.Unrepeated(m.Why)) // the warnings at the top show them
 	if !m.HoldDown.After(p.now) {
 		return m.Why
 	}

@@ -71,18 +71,11 @@ func (p *printer) addColoured(colour func(string) string, line string) {
 
 // headline names the holder, since when the member has held, and what is wrong.
 func (p *printer) headline() {
-	colour := p.style.Green
-	if len(p.s.Warnings) > 0 {
-		colour = p.style.Yellow
-	}
-	if p.s.Holder == nil || p.s.Holder.Service == control.ServiceDown {
-		colour = p.style.Red
-	}
 	since := ""
 	if h := p.s.Holder; h != nil {
 		since = " since " + terminal.Since(h.Since, p.now)
 	}
-	p.verdict(colour, p.holding()+since, p.s.Warnings)
+	p.verdict(p.holding() + since)
 	p.appointment(p.s)
 }
 
@@ -103,17 +96,20 @@ func (p *printer) appointment(s control.Status) {
 	}
 }
 
-// verdict adds a text in a colour, and the warnings below it.
-func (p *printer) verdict(colour func(string) string, text string, warnings []string) {
-	mood := "all is well"
+// verdict adds a text in the colour of the status, and the warnings below it.
+func (p *printer) verdict(text string) {
+	colour, mood, warnings := p.style.Green, "all is well", p.s.AllDiagnostics()
 	if n := len(warnings); n > 0 {
-		mood = terminal.Plural(n, "warning")
+		colour, mood = p.style.Yellow, terminal.Plural(n, "warning")
+	}
+	if p.s.Critical() {
+		colour = p.style.Red
 	}
 	for _, line := range terminal.Wrap(text+"; "+mood, p.width, "  ") {
 		p.addColoured(colour, line)
 	}
 	for _, warning := range warnings {
-		for _, line := range terminal.Wrap("! "+warning, p.width-2, "  ") {
+		for _, line := range terminal.Wrap("! "+warning.Labelled(), p.width-2, "  ") {
 			p.add("  " + line)
 		}
 	}
@@ -126,6 +122,8 @@ func (p *printer) holding() string {
 		return terminal.Fit(p.s.Node.Name, terminal.NameWidth) + " is in no cluster and does not hold " + what
 	case p.s.Cluster.Removed:
 		return terminal.Fit(p.s.Node.Name, terminal.NameWidth) + " was removed from its cluster and does not hold " + what
+	case p.s.HolderUnknown():
+		return "the holder of " + what + " is unknown"
 	case h == nil:
 		return "this host knows of no holder of " + what
 	default:

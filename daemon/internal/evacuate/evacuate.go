@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Metadata is a client of Azure's instance metadata service; see
@@ -49,7 +50,7 @@ type Evacuator struct {
 	cfg Config
 
 	last     atomic.Pointer[response]
-	outage   poll.Result // warning that the metadata service is not responding; empty if it is
+	outage   atomic.Pointer[diag.Diagnostic] // nil while the metadata service responds
 	notices  atomic.Pointer[[]azure.Notice]
 	imminent atomic.Bool
 
@@ -124,35 +125,28 @@ func (m *Evacuator) fetch(ctx context.Context, last response) (next response, er
 // noteOutage records whether the metadata service responds, for the status,
 // and logs each change.
 func (m *Evacuator) noteOutage(since time.Time, err error) {
-	text := ""
-	if err != nil {
-		text = "the metadata service of Azure has not answered since " + since.Format(time.DateTime) + ", so this host does not see scheduled events"
-	}
-	switch {
-	case !m.outage.Set(text):
-	case text == "":
-		m.cfg.Log.Info("the metadata service of Azure answers again")
-	default:
-		m.cfg.Log.Warn(text, zap.Error(err), zap.String("hint", outageHint))
+	if err == nil {
+		if m.outage.Swap(nil) != nil {
+			m.cfg.Log.Info("the metadata service of Azure answers again")
+		}
+	} else if d := diag.MetadataUnreachable(since); m.outage.Swap(&d) == nil {
+		m.cfg.Log.Warn(d.Text, zap.Error(err), zap.String("hint", d.Hint))
 	}
 }
-
-const outageHint = "`curl -H Metadata:true http://169.254.169.254/metadata/instance/compute/name?api-version=2021-02-01` on this host shows more;" +
-	" outside Azure, take azure.scheduled_events out of the configuration"
 
 // Imminent reports whether an event is about to interrupt this host.
 func (m *Evacuator) Imminent() bool { return m.imminent.Load() }
 
-// Warnings describes the upcoming events and how they are being handled.
-func (m *Evacuator) Warnings() []string {
-	var w []string
+// Diagnostics describes the upcoming events and how they are being handled.
+func (m *Evacuator) Diagnostics() []diag.Diagnostic {
+	var all []diag.Diagnostic
 	for _, n := range *m.notices.Load() {
-		w = append(w, n.Text)
+		all = append(all, diag.CloudEvent(n.ID, n.Text))
 	}
-	if silence := m.outage.Get(); silence != "" {
-		w = append(w, silence+": "+outageHint)
+	if outage := m.outage.Load(); outage != nil {
+		all = append(all, *outage)
 	}
-	return w
+	return all
 }
 
 // Follow acts on the events once a second, until ctx is done. It blocks during

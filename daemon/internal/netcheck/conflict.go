@@ -12,7 +12,7 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/daemon/internal/poll"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/vip"
 )
@@ -26,12 +26,12 @@ type Conflicts struct {
 	found poll.Result
 }
 
-// Warning names the other machines; "" if there are none.
-func (c *Conflicts) Warning() string {
+// Diagnostics names the other machines, if there are any. self is the name of this host.
+func (c *Conflicts) Diagnostics(self string) []diag.Diagnostic {
 	if found := c.found.Get(); found != "" {
-		return hint.Text(hint.New("ANOTHER HOST ANSWERS FOR THE VIPS TOO: "+found, conflictHint))
+		return []diag.Diagnostic{diag.AddressConflict(self, found)}
 	}
-	return ""
+	return nil
 }
 
 // A holder probes for duplicate addresses every fastInterval just after gaining
@@ -93,8 +93,6 @@ func OwnersText(owners []vip.Owner) string {
 // note stores the owners for the status, and logs each change.
 func (c *Conflicts) note(owners string) {
 	c.found.Note(owners, c.Log, "no other host answers for the VIPs any more", func() {
-		event.AddressConflict.Error(c.Log, zap.String("host", owners), zap.String("hint", conflictHint))
+		event.AddressConflict.Error(c.Log, zap.String("host", owners), zap.String("hint", diag.AddressConflict("", "").Hint))
 	})
 }
-
-const conflictHint = "`ip neigh` may tell which host that is; remove the VIP there, and from whatever configures it (another cluster, keepalived, the network configuration)"

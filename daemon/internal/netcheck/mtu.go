@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // MTU detects members that large packets do not reach. All exported fields are required.
@@ -23,10 +24,10 @@ type MTU struct {
 	lost poll.Result
 }
 
-// Warnings says which packets are lost, if any.
-func (c *MTU) Warnings() []string {
+// Diagnostics says which packets are lost, if any.
+func (c *MTU) Diagnostics() []diag.Diagnostic {
 	if lost := c.lost.Get(); lost != "" {
-		return []string{"packets " + lost + " are lost, and small ones are not: " + lostPacketsHint}
+		return []diag.Diagnostic{diag.LargePacketsLost(lost)}
 	}
 	return nil
 }
@@ -68,8 +69,6 @@ func (c *MTU) Run(ctx context.Context) error {
 // note stores the result for the status, and logs each change.
 func (c *MTU) note(lost string) {
 	c.lost.Note(lost, c.Log, "large packets get through again", func() {
-		c.Log.Warn("large packets are lost, and small ones are not", zap.String("packets", lost), zap.String("hint", lostPacketsHint))
+		c.Log.Warn("large packets are lost, and small ones are not", zap.String("packets", lost), zap.String("hint", diag.LargePacketsLost(lost).Hint))
 	})
 }
-
-const lostPacketsHint = "set the same MTU on all hosts' interfaces and the switches between them (`ip link` shows it); until then connections of the service may hang"

@@ -4,7 +4,6 @@ package relay
 
 import (
 	"context"
-	"fmt"
 	"hash/crc32"
 	"net/netip"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 const keepalivesPerDetect = 4 // keepalives per detect interval
@@ -97,20 +97,20 @@ func (k Keeper) Target() (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
-// Warning says why packets for the VIPs that arrive here do not reach the
-// holder. It is "" if they do, or if there is no holder.
-func (k Keeper) Warning(now cluster.Status) string {
+// Diagnostics says why packets for the VIPs that arrive here do not reach the
+// holder. It is empty if they do, or if there is no holder.
+func (k Keeper) Diagnostics(now cluster.Status) []diag.Diagnostic {
 	holder, holds := now.Holder()
 	_, relays := k.Target()
 	r := k.Tunnel()
 	switch {
 	case k.Settings().VIP.Relay == nil, relays, !holds, k.Node.Lease().Held:
-		return ""
+		return nil
 	case r == nil:
-		return "this host can't relay packets to the holder, since its gate is not armed"
-	case r.Broken() != nil:
-		return "this host can't relay packets to the holder: " + hint.Text(r.Broken())
+		return []diag.Diagnostic{diag.RelayBroken("its gate is not armed", "")}
 	}
-	return fmt.Sprintf("what arrives here for the VIPs is lost, since no packets get from %s to this host and back:"+
-		" let UDP port %d through between the hosts, and packets of full size", holder.Name, k.Settings().VIP.Relay.Port)
+	if err := r.Broken(); err != nil {
+		return []diag.Diagnostic{diag.RelayBroken(err.Error(), hint.Of(err))}
+	}
+	return []diag.Diagnostic{diag.RelayBlocked(holder.Name, k.Settings().VIP.Relay.Port)}
 }

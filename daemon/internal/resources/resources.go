@@ -4,18 +4,17 @@ package resources
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 const (
@@ -28,22 +27,20 @@ const (
 
 // Monitor samples the resources in the background, since statfs may hang with the disk. Its zero value has no
 // warnings.
-type Monitor struct{ warnings atomic.Pointer[[]string] }
+type Monitor struct {
+	warnings atomic.Pointer[[]diag.Diagnostic]
+}
 
 // Run samples until ctx ends. dataDir is the daemon's data directory.
-func (m *Monitor) Run(ctx context.Context, dataDir string, log *zap.Logger) {
-	var logged poll.Result
+func (m *Monitor) Run(ctx context.Context, dataDir string) {
 	for ok := true; ok; ok = poll.Sleep(ctx, coalesce.Wait(interval)) {
 		warnings := sample(dataDir).warnings(dataDir)
 		m.warnings.Store(&warnings)
-		if text := strings.Join(warnings, "; "); logged.Set(text) && text != "" {
-			log.Warn("resources are running low", zap.String("reason", text))
-		}
 	}
 }
 
-// Warnings returns the result of the last sample. The text of a warning does not change while it lasts.
-func (m *Monitor) Warnings() []string {
+// Diagnostics returns the result of the last sample.
+func (m *Monitor) Diagnostics() []diag.Diagnostic {
 	if w := m.warnings.Load(); w != nil {
 		return *w
 	}
@@ -59,19 +56,19 @@ func poolOf(used, total uint64) pool { return pool{total - min(used, total), tot
 
 type usage struct{ bytes, inodes, descriptors, conntrack pool }
 
-func (u usage) warnings(dataDir string) []string {
-	var w []string
+func (u usage) warnings(dataDir string) []diag.Diagnostic {
+	var w []diag.Diagnostic
 	if u.bytes.low() && u.bytes.free < lowBytes {
-		w = append(w, fmt.Sprintf("the file system of %[1]s is almost full, and a host that cannot write there cannot hold the VIP: free some space (`df -h %[1]s`)", dataDir))
+		w = append(w, diag.DiskSpaceLow(dataDir))
 	}
 	if u.inodes.low() && u.inodes.free < lowInodes {
-		w = append(w, fmt.Sprintf("the file system of %[1]s is almost out of inodes: delete some files (`df -i %[1]s`)", dataDir))
+		w = append(w, diag.InodesLow(dataDir))
 	}
 	if u.descriptors.low() {
-		w = append(w, "vipd is almost out of file descriptors, which checks, hooks and peer connections need: raise LimitNOFILE in its unit")
+		w = append(w, diag.DescriptorsLow())
 	}
 	if u.conntrack.low() {
-		w = append(w, "the conntrack table is almost full, and the kernel then drops new connections: raise the sysctl net.netfilter.nf_conntrack_max")
+		w = append(w, diag.ConntrackLow())
 	}
 	return w
 }

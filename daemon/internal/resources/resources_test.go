@@ -3,6 +3,8 @@ package resources
 import (
 	"strings"
 	"testing"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 func TestWarnsOnlyWhenLittleIsLeft(t *testing.T) {
@@ -19,7 +21,7 @@ func TestWarnsOnlyWhenLittleIsLeft(t *testing.T) {
 		"conntrack half full": {usage{conntrack: poolOf(500, 1000)}, ""},
 		"conntrack overfull":  {usage{conntrack: poolOf(1001, 1000)}, "nf_conntrack_max"},
 	} {
-		if got := strings.Join(c.warnings("/data"), "; "); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if got := strings.Join(diag.Lines(c.warnings("/data")), "; "); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}

@@ -58,7 +58,7 @@ var hints = []hint{
 	{"stop vipd, empty the data directory, start vipd, and run the join command", "data of a version before TLS, on one host or on all", "TestHostsThatAreAllOnOtherMachinesFormTheirClusterAnew"},
 	{"the disk of the one that wants to join was copied or set back", "a join with the id of a member", "TestACopyOfAFreshHostGetsAnIDOfItsOwn"},
 	{"if they are two clusters, each has a holder", "a join by a member of another cluster", "TestTwoClustersBecomeOne"},
-	{"ANOTHER CLUSTER answers at", "init on a member without data; a recovery whose lost members came back; a strange host at the address of a member", "TestASecondClusterAtTheAddressOfAMemberIsWarnedOf"},
+	{"stop vipd there at once, empty its data directory", "init on a member without data; a recovery whose lost members came back; a strange host at the address of a member", "TestASecondClusterAtTheAddressOfAMemberIsWarnedOf"},
 	{"to dissolve the cluster, stop vipd and empty the data directory", "the only member shall leave", "TestAFounderWhoseSecondHostWaitsIsNotTheLastMember"},
 	{"if a `vipd recover` was interrupted, repeat it", "half of a recovery", "TestARecoveryThatWasBrokenOffIsRepeated"},
 	{"recover on another host that is left", "a recovery on a host with a damaged log", "TestAMajorityThatHasLostItsDataIsReplaced"},

@@ -1,0 +1,55 @@
+package diag
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+)
+
+// The codes about the configuration.
+const (
+	CodeConfigInvalid   Code = "config_invalid"
+	CodeConfigPending   Code = "config_pending"
+	CodeCheckTargetsVIP Code = "check_targets_vip"
+	CodeVIPDisputed     Code = "vip_disputed"
+	CodeGroupOnOneHost  Code = "group_on_one_host"
+)
+
+var _ = declare(
+	Entry{Code: CodeConfigInvalid, Meaning: "vipd could not restart with the file as it is now"},
+	Entry{Code: CodeConfigPending, Meaning: "the file has changes that were not reloaded"},
+	Entry{Code: CodeCheckTargetsVIP, Meaning: "a check connects to the VIP from every host"},
+	Entry{Code: CodeVIPDisputed, Meaning: "hosts have a VIP in different groups"},
+	Entry{Code: CodeGroupOnOneHost, Meaning: "only one host configures a group"},
+)
+
+// ConfigInvalid says that the file has become invalid since the daemon read it.
+func ConfigInvalid(file string) Diagnostic {
+	return Diagnostic{CodeConfigInvalid, Warning, file, file + " has mistakes, and vipd could not start again with it", "`vipd check` shows them"}
+}
+
+// ConfigPending names the keys in which the file differs from the running configuration.
+func ConfigPending(file string, keys []string) Diagnostic {
+	return Diagnostic{CodeConfigPending, Warning, file, file + " has changes that are not applied yet: " + strings.Join(keys, ", "), "`vipd reload` applies them, or says what to do"}
+}
+
+// CheckTargetsVIP says that a check which runs on every host connects to the VIP.
+func CheckTargetsVIP(check string, vip netip.Addr) Diagnostic {
+	return Diagnostic{
+		CodeCheckTargetsVIP, Warning, check, fmt.Sprintf("check %s connects to the VIP %s, so it tests the holder from every host and fails on all of them at once", check, vip),
+		"add `when: holder` to the check, or point it at this host's own address",
+	}
+}
+
+// VIPDisputed says where members have a VIP, the first of those concerned, in different groups.
+func VIPDisputed(vip, places, hint string) Diagnostic {
+	return Diagnostic{CodeVIPDisputed, Warning, vip, places, hint}
+}
+
+// GroupOnOneHost says that only one member can hold a group.
+func GroupOnOneHost(member string) Diagnostic {
+	return Diagnostic{
+		CodeGroupOnOneHost, Warning, member, "only " + member + " has this group in its file, and losing that host causes an outage",
+		"add the group to other hosts' files, and run `vipd reload` there",
+	}
+}

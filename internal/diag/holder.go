@@ -1,0 +1,130 @@
+package diag
+
+import (
+	"fmt"
+)
+
+// The codes about the holder and its service. Their subject is the leader or the host concerned, if there is one.
+const (
+	CodeNoQuorum           Code = "no_quorum"
+	CodeNoLeader           Code = "no_leader"
+	CodeNoHolder           Code = "no_holder"
+	CodeHolderUnknown      Code = "holder_unknown"
+	CodeHolderFailing      Code = "holder_failing"
+	CodeNoSuccessor        Code = "no_successor"
+	CodeAddressConflict    Code = "address_conflict"
+	CodeFencingFailed      Code = "fencing_failed"
+	CodeServiceDown        Code = "service_down"
+	CodeServiceStarting    Code = "service_starting"
+	CodeServiceNotStopped  Code = "service_not_stopped"
+	CodeWeightedCheckFails Code = "weighted_check_fails" // the subject is the check
+)
+
+var _ = declare(
+	Entry{Code: CodeNoQuorum, Meaning: "the leader reaches [too few voters](#quorum-loss)"},
+	Entry{Code: CodeNoLeader, Meaning: "this host knows no leader: [quorum loss](#quorum-loss), a partition or an election"},
+	Entry{Code: CodeNoHolder, Meaning: "the leader does not hold the VIPs", HidesSubject: []Code{CodeHostFault, CodeMemberUnhealthy}},
+	Entry{Code: CodeHolderUnknown, Meaning: "the leader's heartbeats arrive, but it did not answer a query, as with packet loss"},
+	Entry{Code: CodeHolderFailing, Meaning: "the holder's hook, unit or holder check failed", HidesSubject: []Code{CodeMemberUnhealthy}},
+	Entry{Code: CodeNoSuccessor, Meaning: "this host holds only because no other can", HidesSubject: []Code{CodeHostFault, CodeMemberUnhealthy}},
+	Entry{Code: CodeAddressConflict, Meaning: "another machine answers for a VIP; find it by the MAC address in the text"},
+	Entry{Code: CodeFencingFailed, Meaning: "the [fence hook](fencing.md) fails; make sure that the previous holder is off"},
+	Entry{Code: CodeServiceDown, Meaning: "a unit or a holder check fails, and no other host can take over"},
+	Entry{Code: CodeServiceStarting, Meaning: "the holder has not finished starting the service"},
+	Entry{Code: CodeServiceNotStopped, Meaning: "another member failed to stop the service"},
+	Entry{Code: CodeWeightedCheckFails, Meaning: "a check with a weight fails on the holder"},
+)
+
+// NoQuorum says that the leader reaches too few voters.
+func NoQuorum(reachable, needed int) Diagnostic {
+	voters := fmt.Sprintf("%d voters", reachable)
+	if reachable == 1 {
+		voters = "one voter"
+	}
+	return Diagnostic{CodeNoQuorum, Critical, "", fmt.Sprintf("%s can be reached and %d are needed: nobody can hold the VIPs", voters, needed), ""}
+}
+
+// NoLeader says that this host knows no leader.
+func NoLeader() Diagnostic {
+	return Diagnostic{
+		CodeNoLeader, Critical, "",
+		"no leader is known here: too few members reach each other, or an election is under way; members that this host cannot reach may have one", "",
+	}
+}
+
+// VotePromised is [NoLeader] when the witness has promised its vote, for that long, to an unreachable member.
+func VotePromised(member, lasts string) Diagnostic {
+	return Diagnostic{
+		CodeNoLeader, Critical, "",
+		fmt.Sprintf("this host cannot reach %[1]s, to which the witness has promised its vote: either %[1]s holds the VIPs, or %[1]s is lost, and this host can take over %s later", member, lasts), "",
+	}
+}
+
+// NoHolder says why there is no holder although there is a leader.
+func NoHolder(leader, why string) Diagnostic {
+	return Diagnostic{CodeNoHolder, Critical, leader, "nobody is known to hold the VIPs: " + why, ""}
+}
+
+// HolderUnknown says that a leader whose heartbeats arrive did not answer a query.
+func HolderUnknown(leader string) Diagnostic {
+	return Diagnostic{
+		CodeHolderUnknown, Warning, leader, leader + " leads and sends heartbeats, but did not answer in time whether it holds the VIPs",
+		"try again, or ask on " + leader + "; `vipd doctor` measures packet loss",
+	}
+}
+
+// HolderFailing says what has failed on the holder.
+func HolderFailing(holder, failure string) Diagnostic {
+	return withHint(Diagnostic{Code: CodeHolderFailing, Severity: Warning, Subject: holder}, holder+" holds, but "+failure)
+}
+
+// NoSuccessor says why this host, self, would hand over if it could.
+func NoSuccessor(self, why string) Diagnostic {
+	return caused(CodeNoSuccessor, self, "this host should hand over, but no other healthy member is reachable", why)
+}
+
+// AddressConflict names the other machines that answer for the holder's VIPs.
+func AddressConflict(holder, machines string) Diagnostic {
+	return Diagnostic{
+		CodeAddressConflict, Warning, holder, "ANOTHER HOST ANSWERS FOR THE VIPS TOO: " + machines,
+		"`ip neigh` may tell which host that is; remove the VIP there, and from whatever configures it (another cluster, keepalived, the network configuration)",
+	}
+}
+
+// FencingFailed says why this host could not fence an earlier holder.
+func FencingFailed(why string) Diagnostic {
+	return caused(CodeFencingFailed, "", "the previous holder could not be fenced", why)
+}
+
+// ServiceDown says that the service has failed on the holder.
+func ServiceDown(holder string) Diagnostic {
+	return Diagnostic{CodeServiceDown, Critical, holder, "THE SERVICE IS DOWN on " + holder, "fix the cause, and `vipd resume " + holder + "` tries again at once"}
+}
+
+// ServiceUnchecked says that the holder checks have not all passed yet.
+func ServiceUnchecked(holder string) Diagnostic {
+	return Diagnostic{CodeServiceStarting, Warning, holder, "the service is starting on " + holder + " and has not passed its checks yet", ""}
+}
+
+// ServiceStarting says that another host has been starting the service for some time.
+func ServiceStarting(holder string) Diagnostic {
+	return Diagnostic{CodeServiceStarting, Warning, holder, holder + " is still starting the service, so it may not be up yet", ""}
+}
+
+// ServiceAwaitsHook says that another host cannot start the service before its hook for an earlier state ends.
+func ServiceAwaitsHook(holder, state string) Diagnostic {
+	return Diagnostic{CodeServiceStarting, Warning, holder, "the notify script (" + state + ") of " + holder + " still runs, so the service has not been started yet", ""}
+}
+
+// ServiceNotStopped says how another member failed to stop the service.
+func ServiceNotStopped(member, failure string) Diagnostic {
+	return withHint(Diagnostic{Code: CodeServiceNotStopped, Severity: Warning, Subject: member}, "the service may still run on "+member+", where "+failure)
+}
+
+// WeightedCheckFails says that a check fails on the holder without making it unhealthy.
+func WeightedCheckFails(check, holder, why string) Diagnostic {
+	return Diagnostic{
+		CodeWeightedCheckFails, Warning, check,
+		fmt.Sprintf("check %s fails on the holder %s: %s; it has a weight, so the VIP moves only if a host with a higher priority preempts", check, holder, why), "",
+	}
+}

@@ -1,0 +1,144 @@
+package diag
+
+import (
+	"fmt"
+	"time"
+)
+
+// The codes about this host's gate, VIPs, hooks and certificate.
+const (
+	CodeHostFault           Code = "host_fault"
+	CodeGateNotArmed        Code = "gate_not_armed"
+	CodeVIPsNotBound        Code = "vips_not_bound"
+	CodeVIPsNotRemoved      Code = "vips_not_removed"
+	CodeInterference        Code = "interference"
+	CodeRouteFailed         Code = "route_failed"
+	CodeRoutesNotRemoved    Code = "routes_not_removed"
+	CodeRelayFailing        Code = "relay_failing"
+	CodeLargePacketsLost    Code = "large_packets_lost"
+	CodeHookSlow            Code = "hook_slow"
+	CodeHookFailed          Code = "hook_failed"
+	CodeCertificateExpiring Code = "certificate_expiring"
+	CodeCertificateExpired  Code = "certificate_expired"
+	CodeRestartPending      Code = "restart_pending"
+)
+
+var _ = declare(
+	Entry{Code: CodeHostFault, Meaning: "this host is in FAULT", HidesSubject: []Code{CodeMemberUnhealthy}},
+	Entry{
+		Code: CodeGateNotArmed, Meaning: "a capability or [kernel feature](install.md#supported-systems) is missing, or something detached the gate",
+		HidesSubject: []Code{CodeHostFault, CodeMemberUnhealthy},
+	},
+	Entry{Code: CodeVIPsNotBound, Meaning: "this host is MASTER without its VIPs"},
+	Entry{Code: CodeVIPsNotRemoved, Meaning: "VIPs are left on this standby, behind the closed gate"},
+	Entry{Code: CodeInterference, Meaning: "another program keeps changing the VIPs, and vipd reverts that"},
+	Entry{Code: CodeRouteFailed, Meaning: "an optional route or rule cannot be added"},
+	Entry{Code: CodeRoutesNotRemoved, Meaning: "routes or rules are left on this standby"},
+	Entry{Code: CodeRelayFailing, Meaning: "this host cannot relay packets to the holder"},
+	Entry{Code: CodeLargePacketsLost, Meaning: "an MTU mismatch: vipd copes, but your service may not"},
+	Entry{Code: CodeHookSlow, Meaning: "the notify script has been running for more than a second"},
+	Entry{Code: CodeHookFailed, Meaning: "the last run of the notify script failed"},
+	Entry{Code: CodeCertificateExpiring, Meaning: "this host's certificate was not renewed"},
+	Entry{Code: CodeCertificateExpired, Meaning: "this host's certificate has expired, or its clock is wrong"},
+	Entry{Code: CodeRestartPending, Meaning: "the installed vipd is not the one that runs"},
+)
+
+// HostFault says why this host, self, is in FAULT.
+func HostFault(self, why string) Diagnostic {
+	return caused(CodeHostFault, self, "this host is in FAULT", why)
+}
+
+// GateNotArmed says why this host, self, has no working gate.
+func GateNotArmed(self, why string) Diagnostic {
+	return caused(CodeGateNotArmed, self, "the gate is not armed, so this host cannot become the leader", why)
+}
+
+// VIPsNotBound says that this host is MASTER without its VIPs.
+func VIPsNotBound() Diagnostic {
+	return Diagnostic{CodeVIPsNotBound, Warning, "", "this host holds the lease but the VIPs are not bound", ""}
+}
+
+// VIPsLeft says that the VIPs are bound on a host that does not hold.
+func VIPsLeft() Diagnostic {
+	return Diagnostic{CodeVIPsNotRemoved, Warning, "", "the VIPs are bound though this host does not hold them (the gate blocks their traffic)", ""}
+}
+
+// VIPsNotRemoved is [VIPsLeft] with the error of the attempt to remove them.
+func VIPsNotRemoved(why string) Diagnostic {
+	return caused(CodeVIPsNotRemoved, "", "the VIPs can't be removed from this host (the gate blocks their traffic)", why)
+}
+
+// Interference says how often another program has changed the VIPs, and what it did last.
+func Interference(times int, last string) Diagnostic {
+	return Diagnostic{
+		CodeInterference, Warning, "", fmt.Sprintf("SOMETHING ELSE ON THIS HOST CHANGES THE VIPS, %d times by now; last it %s", times, last),
+		"keepalived, the network configuration, or a script? `ip monitor address` shows when",
+	}
+}
+
+// RouteFailed says that an optional route or rule cannot be added. failure begins with a verb.
+func RouteFailed(route, failure, hint string) Diagnostic {
+	return Diagnostic{CodeRouteFailed, Warning, route, "cannot " + failure, hint}
+}
+
+// RoutesNotRemoved says why routes or rules are left on a standby.
+func RoutesNotRemoved(why, hint string) Diagnostic {
+	return Diagnostic{CodeRoutesNotRemoved, Warning, "", "routes or rules are left on this host although it does not hold: " + why, hint}
+}
+
+// RelayBroken says why this host's relay does not work.
+func RelayBroken(why, hint string) Diagnostic {
+	return Diagnostic{CodeRelayFailing, Warning, "", "this host can't relay packets to the holder: " + why, hint}
+}
+
+// RelayBlocked says that the relay's packets do not get through.
+func RelayBlocked(holder string, port uint16) Diagnostic {
+	return Diagnostic{
+		CodeRelayFailing, Warning, "", "what arrives here for the VIPs is lost, since no packets get from " + holder + " to this host and back",
+		fmt.Sprintf("let UDP port %d through between the hosts, and packets of full size", port),
+	}
+}
+
+// LargePacketsLost says which packets are lost, as in "of 9000 bytes to vm2".
+func LargePacketsLost(packets string) Diagnostic {
+	return Diagnostic{
+		CodeLargePacketsLost, Warning, "", "packets " + packets + " are lost, and small ones are not",
+		"set the same MTU on all hosts' interfaces and the switches between them (`ip link` shows it); until then connections of the service may hang",
+	}
+}
+
+// HookSlow says since when the notify script has been running for a state. holds says that this host has the lease.
+func HookSlow(state string, since time.Time, holds bool) Diagnostic {
+	text := "the notify script (" + state + ") has been running since " + since.Format(time.DateTime)
+	if state == "MASTER" {
+		text += ", so the service may not be up yet"
+	} else if holds {
+		text += "; the switchover waits for it"
+	}
+	return Diagnostic{CodeHookSlow, Warning, state, text, ""}
+}
+
+// HookFailed says how the last run of the notify script, for a state, failed.
+func HookFailed(state, why string) Diagnostic {
+	return caused(CodeHookFailed, state, "the last run of the notify script ("+state+") failed", why)
+}
+
+// CertificateExpiring says that this host's certificate should have been renewed by now.
+func CertificateExpiring(at time.Time) Diagnostic {
+	return Diagnostic{
+		CodeCertificateExpiring, Warning, "", "the certificate of this host expires on " + at.Format(time.DateOnly) + " and was not renewed", "`journalctl -u vipd` says why",
+	}
+}
+
+// CertificateExpired says that this host's certificate has expired.
+func CertificateExpired() Diagnostic {
+	return Diagnostic{
+		CodeCertificateExpired, Warning, "", "the certificate of this host has expired according to its clock, and is being replaced",
+		"is the clock right (`timedatectl`)? if this stays, `journalctl -u vipd` says why",
+	}
+}
+
+// RestartPending says that the program was replaced while it ran.
+func RestartPending() Diagnostic {
+	return Diagnostic{CodeRestartPending, Warning, "", "another version of vipd was installed than the one that runs", "`systemctl restart vipd`, on one host after the other"}
+}

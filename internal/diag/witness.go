@@ -1,0 +1,53 @@
+package diag
+
+import "time"
+
+// The codes about a witness in an object store.
+const (
+	CodeWitnessLost     Code = "witness_lost"
+	CodeWitnessUnusable Code = "witness_unusable" // the subject is the member that cannot use it
+	CodeWitnessNeeded   Code = "witness_needed"
+	CodeWitnessNotAdded Code = "witness_not_added"
+)
+
+var _ = declare(
+	Entry{Code: CodeWitnessLost, Meaning: "the [witness's](witness.md#failures) object was deleted or rolled back"},
+	Entry{Code: CodeWitnessUnusable, Meaning: "a member cannot use the witness's store"},
+	Entry{Code: CodeWitnessNeeded, Meaning: "this host holds only with the witness's vote"},
+	Entry{Code: CodeWitnessNotAdded, Meaning: "the configured witness cannot be added"},
+)
+
+// WitnessLost says that the witness at url must be replaced. needed says that there is no quorum without it.
+func WitnessLost(url string, needed bool) Diagnostic {
+	replace := "run `vipd witness remove` and `vipd witness add '" + url + "'`"
+	if needed {
+		return Diagnostic{CodeWitnessLost, Warning, "", "THE WITNESS IS LOST, and too few other hosts answer: nobody can hold the VIPs until another host is back", "then " + replace}
+	}
+	return Diagnostic{CodeWitnessLost, Warning, "", "THE WITNESS IS LOST: its object was deleted or rolled back", "while all hosts are up, " + replace}
+}
+
+// WitnessUnusable says why this host, self, cannot use the store. needed is as for [WitnessLost].
+func WitnessUnusable(self, why string, needed bool) Diagnostic {
+	if needed {
+		return caused(CodeWitnessUnusable, self, "this host can't use the store of the witness, and too few other hosts answer: nobody can hold the VIPs until one of the two is fixed", why)
+	}
+	return caused(CodeWitnessUnusable, self, "this host can't use the store of the witness: the VIPs stay where they are, but if another host is lost now, nobody may hold them", why)
+}
+
+// WitnessUnusableFor says why another member cannot use the store.
+func WitnessUnusableFor(member, why string) Diagnostic {
+	return caused(CodeWitnessUnusable, member, member+" can't use the store of the witness: if another host is lost, "+member+" may not hold the VIPs", why)
+}
+
+// WitnessNeeded says since when this host's lease has depended on the store.
+func WitnessNeeded(since time.Time) Diagnostic {
+	return Diagnostic{
+		CodeWitnessNeeded, Warning, "",
+		"since " + since.Format(time.DateTime) + " this host holds with the vote of the witness: if the store is lost as well, nobody holds the VIPs", "bring the other host back",
+	}
+}
+
+// WitnessNotAdded says why the witness in the configuration cannot be added.
+func WitnessNotAdded(why, hint string) Diagnostic {
+	return Diagnostic{CodeWitnessNotAdded, Warning, "", "the configured witness can't be added yet: " + why, hint}
+}

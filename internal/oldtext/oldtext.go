@@ -1,0 +1,57 @@
+// Package oldtext understands the prose of earlier releases, which had no codes. That prose is in stored history and
+// saved events, and peers and daemons that were not upgraded yet still send it.
+//
+// Nothing else may look into the text of a message. Callers come here only for data without a code.
+package oldtext
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/vipd/vipd/internal/event"
+)
+
+// ClockStopped reports whether the reason for a lost lease says that the host was paused with its clock.
+func ClockStopped(lost string) bool { return strings.Contains(lost, "its clock stood still") }
+
+// WithoutAdvice removes the advice from the reason for a lost lease.
+func WithoutAdvice(lost string) string {
+	lost, _, _ = strings.Cut(lost, ": look at ")
+	return lost
+}
+
+// HandOverReason returns the reason that the member from gave for a switchover.
+func HandOverReason(reason, from string) string {
+	return strings.TrimPrefix(reason, from+" handed over: ")
+}
+
+// Mentions reports whether one of a daemon's warnings contains a reason.
+func Mentions(warnings []string, reason string) bool {
+	return reason != "" && slices.ContainsFunc(warnings, func(w string) bool { return strings.Contains(w, reason) })
+}
+
+// IsUnsupportedRequest reports whether a daemon's error says that it does not know a route or a field.
+func IsUnsupportedRequest(message string) bool {
+	return strings.HasPrefix(message, "vipd has no ") || strings.HasPrefix(message, "read the request: json: unknown field")
+}
+
+// EventType returns the type of an event that has none because an earlier release recorded or saved it. It
+// returns "" for a plain log entry.
+func EventType(message string) event.Type {
+	return cmp.Or(reworded[message], event.WithMessage(message))
+}
+
+// reworded holds the messages of earlier releases that differ from today's. To reword a message, add its
+// old text here.
+var reworded = map[string]event.Type{ //nolint:gochecknoglobals // a constant table
+	"lease regained: addresses and service go on":                                                       event.LeaseRegained,
+	"lease lost: addresses and service wait behind the closed gate":                                     event.LeaseInGrace,
+	"this host can't hold the addresses":                                                                event.CannotHold,
+	"ANOTHER HOST ANSWERS FOR THE ADDRESSES, and clients may reach either":                              event.AddressConflict,
+	"fencing a holder before":                                                                           event.Fencing,
+	"member is silent":                                                                                  event.MemberSilent,
+	"the other hosts answer: this host needs the vote of the witness no more":                           event.WitnessNotNeeded,
+	"a write to the data directory hangs; this host does not hold the addresses until it has come back": event.DiskHangs,
+	"an operator gives an order":                                                                        event.OperatorCommand,
+}
