@@ -162,6 +162,7 @@ func clusterMetrics() []metric {
 		{"vipd_vip_unreachable", "gauge", "How many standbys report that the VIPs do not answer from the holder.", unlessBare(func(s Scrape) []sample {
 			return one(float64(s.UnreachableFrom))
 		})},
+		{"vipd_failover_ready", "gauge", "1 if a failover would work now; absent if this host cannot judge.", failoverReady},
 		{"vipd_has_leader", "gauge", "1 if this host knows a leader.", func(s Scrape) []sample { return is(s.leader() != nil) }},
 		{"vipd_term", "gauge", "The current election term.", func(s Scrape) []sample { return one(float64(s.Term)) }},
 		{"vipd_voters_needed", "gauge", "How many voters a holder needs.", func(s Scrape) []sample { return one(float64(s.Cluster.Quorum.Needed)) }},

@@ -71,6 +71,9 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 	if tuner, ok := d.(Tuner); ok {
 		mux.Handle("POST /v1/detect", commandWithoutResult(g, tuner.SetDetect))
 	}
+	if tester, ok := d.(PortTester); ok {
+		mux.Handle("POST /v1/test-ports", commandHandler(g, tester.TestPorts))
+	}
 	mux.Handle("POST /v1/pause", commandWithoutResult(g, d.Pause))
 	mux.Handle("POST /v1/resume", commandWithoutResult(g, d.Resume))
 	for name, do := range map[string]func(context.Context) error{

@@ -30,8 +30,10 @@ type Status struct {
 	// Holder is the member that holds the VIPs; nil if there is none or this host
 	// does not know.
 	Holder *Holder `json:"holder"`
-	Lease  Lease   `json:"lease"`
-	Gate   Gate    `json:"gate"`
+	// Failover says whether a failover would work now; nil if there is nothing to fail over, or the daemon is older.
+	Failover *Failover `json:"failover,omitempty"`
+	Lease    Lease     `json:"lease"`
+	Gate     Gate      `json:"gate"`
 	// Deprecated: Fence is a copy of Gate, under the name that it had in the first release.
 	Fence Gate `json:"fence"`
 

@@ -12,7 +12,6 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/explain"
 	"github.com/vipd/vipd/control/page"
-	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/hint"
@@ -128,7 +127,7 @@ func (g *group) scrape() control.Scrape {
 	scrape := control.Scrape{
 		Status: g.api().describe(st), Term: st.Term, Rivals: len(g.rivals()) > 0, Pending: g.reportsHost() && g.host.pending.Load() != nil, Disk: g.node.DiskFails(),
 		Relay: g.cfg.settings().VIP.Relay != nil, Changes: control.Changes(g.node.Holders.Changes()), Unheld: g.node.Holders.Unheld(),
-		UnreachableFrom: len(netcheck.Unreachable(st)),
+		UnreachableFrom: len(g.unreachable(st)),
 		Figures: control.Figures{
 			Renewals: measured.Renewals, Lowest: measured.Lowest, Late: measured.Late, RoundTrips: measured.RoundTrips,
 			Dropped: g.cfg.Kernel.Dropped(), Announced: g.cfg.Kernel.Announced(),

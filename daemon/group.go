@@ -57,6 +57,7 @@ type group struct {
 	relay      relay.Keeper
 	drain      relay.Drain
 	conflicts  netcheck.Conflicts
+	observed   observations
 	evacuation evacuate.Group
 }
 
@@ -208,6 +209,6 @@ func (g *group) answering() bool {
 func (g *group) elect(ctx context.Context) error {
 	return g.node.Run(ctx, election.Handlers{
 		Move: g.agent.Transfer, Prepare: g.agent.Prepare, Timing: g.probes.Schedule, Inherit: g.inherit, Pause: g.setPaused,
-		Drill: g.drills.Handle, TryStore: g.host.witness.try, Holding: g.holding, Events: g.cfg.Events,
+		Drill: g.drills.Handle, TryStore: g.host.witness.try, Holding: g.holding, Events: g.cfg.Events, Verifier: g.host.verifier,
 	})
 }

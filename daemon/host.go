@@ -39,6 +39,7 @@ type host struct {
 	failures   groupFailures
 	mtu        netcheck.MTU
 	witness    witness
+	verifier   verifier
 	azure      *evacuate.Evacuator // nil without scheduled events
 }
 
@@ -60,6 +61,7 @@ func openHost(cfg Config) (*Session, error) {
 		h.node.Claim(part.Group, addressStrings(part))
 	}
 	h.witness.cfg, h.witness.node = &h.cfg, h.node
+	h.verifier = newVerifier(h)
 	h.mtu = netcheck.MTU{Own: cfg.settings().Node.Address.Addr(), Status: h.node.Status, LostSize: cfg.LostSize, Log: cfg.Log}
 	if cfg.Azure != nil {
 		h.azure = evacuate.New(evacuate.Config{Azure: cfg.Azure, Node: h.node, Groups: h.evacuations, Log: cfg.Log})
@@ -134,7 +136,7 @@ func (h *host) evacuations() (all []*evacuate.Group) {
 // tasks returns the host-wide tasks.
 func (h *host) tasks() []task {
 	tasks := []task{{"witness", readyAtStart(h.witness.watch)}, {"packets", readyAtStart(h.mtu.Run)}, {"configuration file", readyAtStart(h.watchFile)}, {"detect", readyAtStart(h.followDetect)}}
-	tasks = append(tasks, task{"diagnostics", readyAtStart(h.logDiagnostics)})
+	tasks = append(tasks, task{"diagnostics", readyAtStart(h.logDiagnostics)}, task{"readiness", readyAtStart(h.verifier.Run)})
 	if h.azure != nil {
 		tasks = append(tasks, task{"metadata service", readyAtStart(h.azure.Poll)}, task{"scheduled events", readyAtStart(h.azure.Follow)})
 	}

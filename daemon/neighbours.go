@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -23,7 +24,11 @@ func (g *group) runEndToEnd(ctx context.Context) error {
 			return nil, ""
 		},
 		Status: g.node.Status, Ask: g.node.Ask, Report: g.node.SetReach, Log: g.cfg.Log,
-		Network: netcheck.Network{Stations: k.Stations, InSubnet: k.InSubnet, Neighbours: k.Neighbours, Resolve: k.Resolve, Once: k.ProbeOnce},
+		Segments: func(s []readiness.Segment) { g.observed.segments.Store(&s) },
+		Network: netcheck.Network{
+			Stations: k.Stations, InSubnet: k.InSubnet, Neighbours: k.Neighbours, Resolve: k.Resolve, Once: k.ProbeOnce,
+			OwnSubnet: func(a vip.Address) bool { return k.OwnSubnet(a, g.host.verifier.IsVIP) },
+		},
 	}
 	return check.Run(ctx)
 }

@@ -13,6 +13,7 @@ import (
 // simulation runs every feature.
 type Platform interface {
 	Kernel
+	Inspector
 
 	// Withhold puts exactly these addresses behind a gate that never opens. They must be behind no other gate.
 	Withhold(addresses []vip.Address) error

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
@@ -59,9 +58,10 @@ func (a api) describeNow(s cluster.Status) control.Status {
 		}
 	}
 	status.Services = a.unitsStatus()
-	status.Warnings, status.Diagnostics = netcheck.Unreachable(s), a.diagnostics(s)
+	status.Diagnostics = a.diagnostics(s)
+	a.addReadiness(&status, s)
 	a.redactor().status(&status)
-	status.Warnings = append(diag.Lines(status.Diagnostics), status.Warnings...)
+	status.Warnings = diag.Lines(status.Diagnostics)
 	return status
 }
 

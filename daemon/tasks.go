@@ -29,6 +29,7 @@ func (g *group) tasks() []task {
 		{"rivals", readyAtStart(g.conflicts.Run)},
 		{"announcements", readyAtStart(g.runAnnouncer)},
 		{"end-to-end check", readyAtStart(g.runEndToEnd)},
+		{"service port", readyAtStart(g.watchServicePort)},
 		{"relay", readyAtStart(g.relay.Run)},
 		{"inherited", readyAtStart(g.runTickles)},
 		{"scripts", readyAtStart(g.watchScripts)},

@@ -123,6 +123,8 @@ func (h *localHost) route(r *router) {
 	})
 	apiDetectApplied.handle(r, h.timing.answerEarlierLeader)
 	apiRaftDetect.handle(r, h.timing.handleRaftDetect)
+	apiReadiness.handle(r, h.answerReadiness)
+	apiConnect.handle(r, h.answerConnect)
 	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return h.voter.Status(), nil })
 	apiTryStore.handle(r, func(ctx context.Context, at string) error { return h.handlers.Load().TryStore(ctx, at) })
 	apiAddWitness.handle(r, admin.addWitness)
@@ -190,6 +192,8 @@ type Handlers struct {
 	Holding func() cluster.Holding
 	// Events is this host's event recorder, which other members may query.
 	Events *events.Recorder
+	// Verifier answers the other members' tests of failover readiness.
+	Verifier Verifier
 }
 
 // handleWith installs h for the peer RPCs and the status, with defaults for nil

@@ -58,6 +58,13 @@ groups:
         annotations:
           summary: If cluster {{ $labels.cluster }} loses one more voter, the VIPs of group {{ $labels.group }} go down.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdjustaquorum
+      - alert: VipdFailoverNotReady
+        expr: min by (job, cluster, group) (vipd_failover_ready) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: If the holder of group {{ $labels.group }} in cluster {{ $labels.cluster }} fails now, its VIPs go down.
+          runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdfailovernotready
       - alert: VipdWitnessAway
         expr: vipd_witness_silence_seconds > 120 or vipd_witness_lost == 1
         labels: {severity: warning}

@@ -15,6 +15,7 @@ tests:
       - {series: 'vipd_voters_needed{job="vipd", instance="vm1", cluster="a"}', values: 2x180}
       - {series: 'vipd_witness_silence_seconds{job="vipd", instance="vm1", cluster="a"}', values: 29x180}
       - {series: 'vipd_witness_lost{job="vipd", instance="vm1", cluster="a"}', values: 0x180}
+      - {series: 'vipd_failover_ready{job="vipd", instance="vm1", cluster="a"}', values: 1x60 0x2 1x117}
       - {series: 'vipd_gate_armed{job="vipd", instance="vm1"}', values: 1x180}
       - {series: 'vipd_state{job="vipd", instance="vm1", state="FAULT"}', values: 0x180}
       - {series: 'vipd_detect_seconds{job="vipd", instance="vm1"}', values: 0.5x180}
@@ -68,6 +69,8 @@ tests:
       - {series: 'vipd_voters_needed{job="vipd", instance="vm1", cluster="a"}', values: 2x180}
       - {series: 'vipd_witness_silence_seconds{job="vipd", instance="vm1", cluster="a"}', values: 0+60x180}
       - {series: 'vipd_witness_lost{job="vipd", instance="vm2", cluster="a"}', values: 1x180}
+      - {series: 'vipd_failover_ready{job="vipd", instance="vm1", cluster="a"}', values: 0x180}
+      - {series: 'vipd_failover_ready{job="vipd", instance="vm2", cluster="a"}', values: 0x180}
       - {series: 'vipd_gate_armed{job="vipd", instance="vm1"}', values: 0x180}
       - {series: 'vipd_state{job="vipd", instance="vm1", state="FAULT"}', values: 1x180}
       - {series: 'vipd_detect_seconds{job="vipd", instance="vm1"}', values: 0.5x180}
@@ -95,6 +98,7 @@ tests:
           - {labels: '{alertname="VipdDown"}', value: 1}
           - {labels: '{alertname="VipdMemberSilent"}', value: 1}
           - {labels: '{alertname="VipdJustAQuorum"}', value: 1}
+          - {labels: '{alertname="VipdFailoverNotReady"}', value: 1}
           - {labels: '{alertname="VipdWitnessAway"}', value: 2}
           - {labels: '{alertname="VipdGateNotArmed"}', value: 1}
           - {labels: '{alertname="VipdFault"}', value: 1}

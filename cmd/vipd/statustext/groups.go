@@ -33,7 +33,9 @@ func (p *printer) groups() {
 		})
 	}
 	p.table(rows)
-	p.add(p.quorum(), "", "`vipd status -g NAME` shows one group")
+	p.add(p.quorum())
+	p.groupFailovers()
+	p.add("", "`vipd status -g NAME` shows one group")
 }
 
 // groupsHeadline says whether each group has a holder, and what is wrong.

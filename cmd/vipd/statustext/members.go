@@ -31,6 +31,7 @@ func (p *printer) members() {
 	p.addColoured(p.style.Bold, lines[0])
 	p.add(lines[1:]...)
 	p.add(p.quorum())
+	p.failover()
 	p.reasons()
 }
 

@@ -14,6 +14,8 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -25,12 +27,13 @@ import (
 // Neither happens across a router, or in a cloud that answers all ARP requests itself.
 type Reach struct {
 	// Targets returns the VIPs to check, and drill.probe if it is set.
-	Targets func() (vips []vip.Address, service string)
-	Status  func() cluster.Status
-	Ask     func(context.Context) cluster.Status // Status, with what the leader says of its VIPs
-	Report  func(cluster.Reach)                  // to all members
-	Network Network
-	Log     *zap.Logger
+	Targets  func() (vips []vip.Address, service string)
+	Status   func() cluster.Status
+	Ask      func(context.Context) cluster.Status // Status, with what the leader says of its VIPs
+	Report   func(cluster.Reach)                  // to all members
+	Segments func([]readiness.Segment)            // for failover readiness
+	Network  Network
+	Log      *zap.Logger
 
 	shared   map[vip.Address]bool // members are known to be on the segment of these
 	next     int                  // where the next sample of the VIPs begins
@@ -38,12 +41,17 @@ type Reach struct {
 	since    time.Time            // when the current failure was first seen; zero if there is none
 	reported cluster.Reach
 	logged   poll.Result
+
+	absent      map[vip.Address]absence
+	subnets     map[vip.Address]bool // cached results of OwnSubnet
+	subnetsRead time.Time
 }
 
 // Network is how a [Reach] sees the network; see the functions of the same names in packages vip and health.
 type Network struct {
 	Stations   func() ([]vip.Station, error)
 	InSubnet   func(vip.Address) bool
+	OwnSubnet  func(vip.Address) bool
 	Neighbours func(link string) ([]string, error)
 	Resolve    func([]vip.Address, func([]vip.Owner) bool) ([]vip.Owner, error)
 	Once       func(context.Context, health.Probe) error
@@ -65,7 +73,7 @@ const (
 
 // Run checks until ctx ends.
 func (r *Reach) Run(ctx context.Context) error {
-	r.shared = make(map[vip.Address]bool)
+	r.shared, r.absent = make(map[vip.Address]bool), make(map[vip.Address]absence)
 	for {
 		if !poll.Sleep(ctx, r.round(ctx)) {
 			return nil
@@ -87,9 +95,13 @@ func (r *Reach) round(ctx context.Context) time.Duration {
 	s, failure := r.Status(), ""
 	// Skip the first round of a term: a solicitation could reach an IPv6 address
 	// while it is being bound, and the kernel would mark it as a duplicate.
+	pending := false
 	if s.Term == r.term && s.Leader.ID != s.ID && len(s.Leader.Reach.MACs) > 0 {
-		failure = r.check(ctx, s, candidates(vips, stations, s.Leader), service)
+		tried := candidates(vips, stations, s.Leader)
+		failure = r.check(ctx, s, tried, service)
+		pending = r.confirmAbsences(ctx, s.Term, tried)
 	}
+	r.reportSegments(vips, stations)
 	newTerm := s.Term != r.term
 	r.term = s.Term
 	if failure != "" && (!serves(r.Ask(ctx), s.Term) || ctx.Err() != nil) {
@@ -97,7 +109,7 @@ func (r *Reach) round(ctx context.Context) time.Duration {
 	}
 	r.report(stations, r.confirmed(failure, began))
 	switch {
-	case failure != "" && r.reported.Failure == "":
+	case failure != "" && r.reported.Failure == "", pending:
 		return retryInterval
 	case len(stations) > 0 && (newTerm || s.Leader.ID == s.ID || service != ""): // a probe that times out takes a second more to confirm
 		return coalesce.Wait(time.Second)
@@ -160,6 +172,7 @@ func (r *Reach) checkAddresses(s cluster.Status, sample []vip.Address) string {
 	for _, a := range failing {
 		switch others := macsFor(a, answers); {
 		case !r.shared[a]:
+			r.noteAbsence(a, len(others) > 0)
 		case len(others) > 0:
 			return fmt.Sprintf("%s answers on %s from %s, which is not the holder", a.Prefix.Addr(), a.Interface, slices.Min(others))
 		default:
@@ -228,17 +241,24 @@ func (r *Reach) report(stations []vip.Station, failure string) {
 	})
 }
 
-// Unreachable returns a warning for each member that reports a failure of the
-// current holder.
-func Unreachable(s cluster.Status) (warnings []string) {
+// Unreachable returns a diagnostic for each member that reports a failure of the current holder. They are critical
+// if no standby that can judge disagrees. segments returns what a member has reported.
+func Unreachable(s cluster.Status, segments func(id string) []readiness.Segment) (found []diag.Diagnostic) {
+	severity := diag.Critical
 	for _, m := range s.Members {
-		current := m.Contact >= 0 && m.Contact <= s.Detect || m.Contact < 0 && time.Since(time.Unix(m.Reach.Seen, 0)) < staleTime
-		if m.Reach.Failure != "" && m.Reach.Term == s.Term && s.Leader.ID != "" && !m.Stopped && current {
-			warnings = append(warnings, fmt.Sprintf("%s holds, but is unreachable from %s: %s; %s",
-				s.Leader.Name, m.Name, cluster.Brief(m.Reach.Failure), reachHint(m.Reach.Failure)))
+		if s.Leader.ID == "" || m.Stopped || m.Contact > s.Detect {
+			continue
+		}
+		if current := m.Contact >= 0 || time.Since(time.Unix(m.Reach.Seen, 0)) < staleTime; m.Reach.Failure != "" && m.Reach.Term == s.Term && current {
+			found = append(found, diag.VIPUnreachable(s.Leader.Name, m.Name, cluster.Brief(m.Reach.Failure), reachHint(m.Reach.Failure)))
+		} else if m.ID != s.Leader.ID && m.Reach.Failure == "" && judges(m, segments(m.ID)) {
+			severity = diag.Warning
 		}
 	}
-	return warnings
+	for i := range found {
+		found[i].Severity = severity
+	}
+	return found
 }
 
 const probeFails = "drill.probe fails on "

@@ -13,6 +13,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -29,6 +31,7 @@ type segment struct {
 	service     string
 	serviceErr  error
 	reported    cluster.Reach
+	segments    []readiness.Segment
 }
 
 func (n *segment) status() cluster.Status {
@@ -48,7 +51,9 @@ func (n *segment) check() *Reach {
 		Targets: func() ([]vip.Address, string) { return []vip.Address{testVIP}, n.service },
 		Status:  n.status, Ask: func(context.Context) cluster.Status { return n.status() },
 		Report: func(r cluster.Reach) { n.reported = r }, Log: zap.NewNop(), shared: make(map[vip.Address]bool),
+		Segments: func(s []readiness.Segment) { n.segments = s }, absent: make(map[vip.Address]absence),
 		Network: Network{
+			OwnSubnet:  func(vip.Address) bool { return !n.otherSubnet },
 			Stations:   func() ([]vip.Station, error) { return []vip.Station{{Interface: "eth0", Carrier: !n.noCarrier}}, nil },
 			InSubnet:   func(vip.Address) bool { return !n.otherSubnet },
 			Neighbours: func(string) ([]string, error) { return n.neighbours, nil },
@@ -93,7 +98,11 @@ func TestTheEndToEndCheckReportsOnlyWhatItCanJudge(t *testing.T) {
 						r.round(t.Context())
 						time.Sleep(retryInterval)
 					}
-					return strings.Join(Unreachable(n.status()), "\n")
+					var texts []string
+					for _, d := range Unreachable(n.status(), noSegments) {
+						texts = append(texts, d.Text)
+					}
+					return strings.Join(texts, "\n")
 				}
 				if c.workedBefore {
 					rounds(2)
@@ -128,8 +137,56 @@ func TestAStaleReportIsNotShown(t *testing.T) {
 	} {
 		s := (&segment{reported: cluster.Reach{Failure: "no answer", Term: 3, Seen: time.Now().Unix()}}).status()
 		c.change(&s.Members[1])
-		if got := Unreachable(s); len(got) != c.want {
+		if got := Unreachable(s, noSegments); len(got) != c.want {
 			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
+func noSegments(string) []readiness.Segment { return nil }
+
+func TestUnreachableIsCriticalUnlessAStandbyDisagrees(t *testing.T) {
+	for name, c := range map[string]struct {
+		vm3      cluster.MemberStatus
+		segments []readiness.Segment
+		want     diag.Severity
+	}{
+		"vm3 agrees":             {vm3: cluster.MemberStatus{Member: cluster.Member{Reach: cluster.Reach{Failure: "no answer", Term: 3}}}, want: diag.Critical},
+		"vm3 reaches the VIP":    {segments: []readiness.Segment{{Shared: readiness.Yes}}, want: diag.Warning},
+		"vm3 is older":           {want: diag.Warning},
+		"vm3 is behind a router": {segments: []readiness.Segment{{Shared: readiness.No}}, want: diag.Critical},
+		"vm3 is down":            {vm3: cluster.MemberStatus{Contact: 2 * detect}, want: diag.Critical},
+	} {
+		s := (&segment{holderMACs: []string{holderMAC}, reported: cluster.Reach{Failure: "no answer", Term: 3}}).status()
+		c.vm3.ID, c.vm3.Reach.MACs = "3", []string{otherMAC}
+		s.Members = append(s.Members, c.vm3)
+		if got := Unreachable(s, func(string) []readiness.Segment { return c.segments }); len(got) == 0 || got[0].Severity != c.want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestSegmentSaysWhetherTheHolderAnswers(t *testing.T) {
+	for name, c := range map[string]struct {
+		network segment
+		want    readiness.Segment
+	}{
+		"it answers":              {segment{answers: []string{holderMAC}}, readiness.Segment{InSubnet: true, Shared: readiness.Yes}},
+		"behind a router":         {segment{otherSubnet: true}, readiness.Segment{Shared: readiness.No}},
+		"a cloud answers":         {segment{answers: []string{otherMAC}}, readiness.Segment{InSubnet: true, Shared: readiness.No, Proxied: true}},
+		"the holder still starts": {segment{starting: true}, readiness.Segment{InSubnet: true}},
+		"no carrier":              {segment{noCarrier: true}, readiness.Segment{InSubnet: true}},
+	} {
+		n := &c.network
+		n.holderMACs, c.want.VIP, c.want.Interface = []string{holderMAC}, "192.0.2.100", "eth0"
+		r := n.check()
+		for round := range 2 * absentRounds {
+			if r.round(t.Context()); round < absentRounds && n.segments[0].Shared == readiness.No {
+				t.Errorf("%s: absent after %d rounds", name, round)
+			}
+		}
+		if len(n.segments) != 1 || n.segments[0] != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, n.segments, c.want)
 		}
 	}
 }

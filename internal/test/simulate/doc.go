@@ -27,6 +27,8 @@
 //   - Acknowledged joins, removals and transfers stay in effect, and history never changes.
 //   - After the last fault a member holds within 8 × detect + 5 s, and in the end the preferred
 //     host holds if it preempts.
+//   - If a host says that a failover would work and then only the holder fails, a healthy successor serves. If it
+//     says that it would not, it has a warning, and none serves.
 //   - No host preempts while it is stuck in a hook, or takes the VIP from a working holder to a service
 //     that is known to be dead. No hold-down keeps the VIP on a holder whose weighted check fails.
 //

@@ -77,6 +77,8 @@ type host struct {
 	diskFull      atomic.Bool // for all groups; in a named group, only its log can't be created
 	weightedFails atomic.Bool // the check with a weight fails
 
+	offSegment atomic.Bool // a router separates the host from the network of the VIPs
+
 	weightedFailed atomic.Bool // it has failed at some time
 
 	scripts scripts

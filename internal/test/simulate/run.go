@@ -86,6 +86,7 @@ func (w *world) play(n *nemesis) {
 	if w.profile.Varied {
 		w.awaitBest()
 		w.awaitRelief()
+		w.checkReadiness(newRandom(n.seed, 31))
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// platform is the [daemon.Platform] of one session. All hosts share the segment of the VIPs, which loses nothing.
+// platform is the [daemon.Platform] of one session. The segment of the VIPs loses nothing.
 type platform struct {
 	calls
 	daemon *vipd
@@ -67,7 +67,7 @@ func (p platform) Resolve(some []vip.Address, _ func([]vip.Owner) bool) (owners 
 	for _, h := range w.hosts {
 		k, now := &h.kernel, h.clock.now()
 		for _, a := range some {
-			if h != p.host && k.isOpen(now) && k.has(now) && slices.Contains(k.gated, a.Prefix.Addr().String()) {
+			if h != p.host && !h.offSegment.Load() && !p.host.offSegment.Load() && k.isOpen(now) && k.has(now) && slices.Contains(k.gated, a.Prefix.Addr().String()) {
 				owners = append(owners, vip.Owner{Addr: a.Prefix.Addr(), Interface: a.Interface, MAC: h.mac()})
 			}
 		}

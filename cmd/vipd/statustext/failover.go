@@ -1,0 +1,27 @@
+package statustext
+
+import "github.com/vipd/vipd/control"
+
+// failover says whether a failover of the group would work. Daemons of earlier releases do not know.
+func (p *printer) failover() {
+	if f := p.s.Failover; f != nil {
+		p.wrap("", "next failover: "+f.Text())
+	}
+}
+
+// groupFailovers explains the groups that are not ready for a failover, or says that all are.
+func (p *printer) groupFailovers() {
+	ready := 0
+	for _, part := range p.s.Parts() {
+		if f := part.Failover; f != nil && f.State == control.FailoverReady {
+			ready++
+		} else if f != nil {
+			p.wrap("", "next failover of "+part.GroupName()+": "+f.Text())
+		}
+	}
+	if ready == len(p.s.Parts()) {
+		p.add("next failover: ready in all groups")
+	} else if ready > 0 {
+		p.add("next failover: ready in the other groups")
+	}
+}

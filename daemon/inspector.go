@@ -1,0 +1,42 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/vip"
+)
+
+// Inspector is the part of a [Platform] with which a host verifies that it could take over.
+type Inspector interface {
+	// Probes returns the probes of the machine.
+	Probes(*config.Config) []readiness.Probe
+	// OwnSubnet reports whether the interface of a has an address in its subnet, other than a VIP.
+	OwnSubnet(a vip.Address, isVIP func(netip.Addr) bool) bool
+	// DialService connects to a TCP port as a client would.
+	DialService(ctx context.Context, address string) (net.Conn, error)
+}
+
+func (*kernel) Probes(cfg *config.Config) []readiness.Probe {
+	return []readiness.Probe{readiness.DataDir(cfg.Node.Name, cfg.DataDir), readiness.Descriptors(cfg.Node.Name)}
+}
+
+func (*kernel) OwnSubnet(a vip.Address, isVIP func(netip.Addr) bool) bool {
+	return netcheck.OwnSubnet(a, isVIP)
+}
+
+func (*kernel) DialService(ctx context.Context, address string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
+
+func (bareKernel) Probes(*config.Config) []readiness.Probe           { return nil }
+func (bareKernel) OwnSubnet(vip.Address, func(netip.Addr) bool) bool { return false }
+
+func (bareKernel) DialService(context.Context, string) (net.Conn, error) {
+	return nil, errors.ErrUnsupported
+}

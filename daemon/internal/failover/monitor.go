@@ -1,0 +1,267 @@
+// Package failover tells whether a failover would work now.
+//
+// A failover needs things that the steady state does not exercise, such as connections between the standbys. Each
+// host verifies its part at intervals, and its [Monitor] exchanges the resulting report with all other voters. The
+// exchange is itself the test of the connections and the certificates. Reports stay out of the replicated log, so that
+// they also travel when a disk fails. [Assess] combines them with the cluster's status. Nothing here moves a VIP.
+package failover
+
+import (
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/readiness"
+)
+
+const (
+	// retryInterval is the time between two attempts after a failure.
+	retryInterval = 2 * time.Second
+	// confirmations is how many attempts in a row must fail before a link counts as blocked.
+	confirmations = 3
+)
+
+// Config holds the dependencies of a [Monitor]. All fields but Probes are required.
+type Config struct {
+	Status func() cluster.Status                // of the default group
+	Ask    func(context.Context) cluster.Status // Status, with the leader's contacts
+	// Exchange sends a message to a member over a new connection. The answer is nil if its release has no reports.
+	Exchange func(ctx context.Context, id string, m readiness.Message) (*readiness.Message, error)
+	Parts    func() map[string]readiness.Part // must not block
+	Probes   []readiness.Probe
+}
+
+// Monitor verifies this host's part in a failover, and collects the reports of the other hosts. Its methods are safe
+// for concurrent use.
+type Monitor struct {
+	cfg Config
+
+	mu       sync.Mutex // never held during a call to cfg
+	links    map[string]*link
+	problems [][]readiness.Problem // by probe
+	direct   map[string]received
+	relayed  map[string]received
+	last     readiness.Report // this host's, at the last tick
+	version  int              // counts the changes of last and direct, which the peers are told at once
+}
+
+type received struct {
+	readiness.Report
+	at time.Time
+}
+
+type link struct {
+	result   *readiness.Link // nil if untested
+	failures int             // in a row, while the peer was running
+	down     bool
+	busy     bool
+	due      time.Time
+	told     int // the version that the peer has
+}
+
+// NewMonitor returns a monitor, which answers at once and verifies once it runs.
+func NewMonitor(cfg Config) *Monitor {
+	return &Monitor{
+		cfg: cfg, links: make(map[string]*link), problems: make([][]readiness.Problem, len(cfg.Probes)),
+		direct: make(map[string]received), relayed: make(map[string]received),
+	}
+}
+
+func interval(s cluster.Status) time.Duration { return max(readiness.Interval, 4*s.Detect) }
+
+// Run verifies and exchanges until ctx ends.
+func (m *Monitor) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for i := range m.cfg.Probes {
+		running.Go(func() { m.runProbe(ctx, i) })
+	}
+	for {
+		s := m.cfg.Status()
+		for id, l := range m.due(s, m.cfg.Parts()) {
+			running.Go(func() { m.exchange(ctx, s, id, l) })
+		}
+		if !sleep(ctx, max(time.Second, s.Detect)) {
+			return nil
+		}
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(coalesce.Wait(d)):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// peers returns the IDs of the other hosts that vote, if this one does.
+func peers(s cluster.Status) (ids []string) {
+	votes := false
+	for _, h := range s.Hosts() {
+		if h.ID == s.ID {
+			votes = h.Voter && !s.Removed
+		} else if h.Voter {
+			ids = append(ids, h.ID)
+		}
+	}
+	if !votes {
+		return nil
+	}
+	return ids
+}
+
+// due forgets former members and old reports, and returns the links to test now.
+func (m *Monitor) due(s cluster.Status, parts map[string]readiness.Part) map[string]*link {
+	ids, due := peers(s), make(map[string]*link)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.links, func(id string, _ *link) bool { return !slices.Contains(ids, id) })
+	for _, reports := range []map[string]received{m.direct, m.relayed} {
+		maps.DeleteFunc(reports, func(_ string, r received) bool { return time.Since(r.at) > 3*interval(s) })
+	}
+	if own := m.report(parts); !reflect.DeepEqual(own, m.last) {
+		m.last = own
+		m.version++
+	}
+	for _, id := range ids {
+		if m.links[id] == nil {
+			m.links[id] = new(link)
+		}
+		l := m.links[id]
+		if news := l.told != m.version && l.failures == 0 && !l.down; !l.busy && (news || !time.Now().Before(l.due)) {
+			l.busy, l.told, due[id] = true, m.version, l
+		}
+	}
+	return due
+}
+
+// report returns this host's report. The caller holds m.mu.
+func (m *Monitor) report(parts map[string]readiness.Part) readiness.Report {
+	r := readiness.Report{Links: make(map[string]readiness.Link), Problems: slices.Concat(m.problems...), Groups: parts}
+	for id, l := range m.links {
+		if l.result != nil {
+			r.Links[id] = *l.result
+		}
+	}
+	return r
+}
+
+func (m *Monitor) message() readiness.Message {
+	parts := m.cfg.Parts()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	out := readiness.Message{Own: m.report(parts), Heard: make(map[string]readiness.Aged)}
+	for id, r := range m.direct {
+		out.Heard[id] = readiness.Aged{Report: r.Report, Age: time.Since(r.at)}
+	}
+	return out
+}
+
+// exchange tests one link.
+func (m *Monitor) exchange(ctx context.Context, s cluster.Status, id string, l *link) {
+	limited, cancel := context.WithTimeout(ctx, max(readiness.Timeout, s.Detect))
+	answer, err := m.cfg.Exchange(limited, id, m.message())
+	cancel()
+	if ctx.Err() != nil {
+		return
+	}
+	if err != nil {
+		s = m.cfg.Ask(ctx)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	l.busy = false
+	if err != nil {
+		l.fail(s, id, err)
+		return
+	}
+	l.result, l.failures, l.down, l.due = new(readiness.Link), 0, false, time.Now().Add(interval(s))
+	if answer == nil {
+		delete(m.direct, id)
+		delete(m.relayed, id)
+		return
+	}
+	m.receive(id, *answer)
+}
+
+// fail records a failed attempt. That says something about the link only while the cluster works and the peer runs.
+func (l *link) fail(s cluster.Status, id string, err error) {
+	l.due = time.Now().Add(max(retryInterval, s.Detect))
+	l.down = slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == id && (m.Stopped || m.Contact > s.Detect) })
+	if _, led := leader(s); l.down || !led {
+		if l.failures = 0; l.result != nil && l.result.Failure != "" {
+			l.result = nil
+		}
+		l.down = l.down || !led
+		return
+	}
+	if l.failures++; l.failures == confirmations { // later errors may differ in details
+		l.result = &readiness.Link{Failure: cluster.Brief(err.Error())}
+	}
+}
+
+// leader returns the leader, if this host hears it.
+func leader(s cluster.Status) (cluster.MemberStatus, bool) {
+	i := slices.IndexFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == s.Leader.ID && m.Contact <= s.Detect })
+	if i < 0 {
+		return cluster.MemberStatus{}, false
+	}
+	return s.Members[i], true
+}
+
+// Answer is the other end of an exchange. from is the ID of the authenticated caller.
+func (m *Monitor) Answer(from string, in readiness.Message) readiness.Message {
+	m.mu.Lock()
+	m.receive(from, in)
+	if l := m.links[from]; l != nil && l.down {
+		l.down, l.due = false, time.Time{}
+	}
+	m.mu.Unlock()
+	return m.message()
+}
+
+// receive stores a peer's reports. The caller holds m.mu.
+func (m *Monitor) receive(from string, in readiness.Message) {
+	if !reflect.DeepEqual(m.direct[from].Report, in.Own) {
+		m.version++
+	}
+	m.direct[from] = received{in.Own, time.Now()}
+	for id, heard := range in.Heard {
+		if at := time.Now().Add(-max(0, heard.Age)); m.links[id] != nil && at.After(m.relayed[id].at) {
+			m.relayed[id] = received{heard.Report, at}
+		}
+	}
+}
+
+// Knowledge is what a host knows of all hosts.
+type Knowledge struct {
+	Reports map[string]readiness.Report // the current ones by member ID, with its own
+	Down    []string                    // IDs of the members that neither this host nor the leader reaches
+}
+
+// Knowledge returns the newest report of each host. self is this host's ID. It does not block.
+func (m *Monitor) Knowledge(self string) Knowledge {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	k := Knowledge{Reports: map[string]readiness.Report{self: m.report(m.last.Groups)}}
+	for id, l := range m.links {
+		newest := m.direct[id]
+		if relayed := m.relayed[id]; relayed.at.After(newest.at.Add(time.Second)) { // its age lacks the time in transit
+			newest = relayed
+		}
+		if !newest.at.IsZero() {
+			k.Reports[id] = newest.Report
+		}
+		if l.down {
+			k.Down = append(k.Down, id)
+		}
+	}
+	return k
+}

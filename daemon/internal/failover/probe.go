@@ -1,0 +1,43 @@
+package failover
+
+import (
+	"context"
+	"time"
+
+	"github.com/vipd/vipd/internal/readiness"
+)
+
+// runProbe runs the probe with that index until ctx ends.
+func (m *Monitor) runProbe(ctx context.Context, i int) {
+	p := m.cfg.Probes[i]
+	set := func(problems []readiness.Problem) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.problems[i] = problems
+	}
+	for suspect := false; ; {
+		done := make(chan []readiness.Problem, 1)
+		go func() { done <- p.Run(ctx) }() // abandoned if it hangs on a disk
+		var found []readiness.Problem
+		for waiting, overdue := true, time.After(readiness.Interval); waiting; {
+			select {
+			case found = <-done:
+				waiting = false
+			case <-overdue:
+				set(p.Overdue)
+			case <-ctx.Done():
+				return
+			}
+		}
+		if suspect || len(found) == 0 {
+			set(found)
+		}
+		wait := max(p.Every, readiness.Interval)
+		if suspect = len(found) > 0; suspect {
+			wait /= 5
+		}
+		if !sleep(ctx, wait) {
+			return
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package netcheck
+
+import (
+	"context"
+	"net/netip"
+	"sync/atomic"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/readiness"
+)
+
+// ServicePort finds out to which hosts a connection to the service's port gets through. The service need not run
+// there: a refusal has passed the firewall too. The zero value is ready for use.
+type ServicePort struct{ last atomic.Pointer[portResult] }
+
+type portResult struct {
+	port   uint16
+	passes map[string]readiness.Evidence
+}
+
+// PortConfig holds the dependencies of [ServicePort.Run].
+type PortConfig struct {
+	Service  func() string // drill.probe, if it is set
+	Status   func() cluster.Status
+	Connect  func(context.Context, []netip.AddrPort) []readiness.Outcome
+	Responds func(ctx context.Context, id string) bool
+}
+
+// Result returns the port, 0 if none is known, and the result for each member by ID.
+func (p *ServicePort) Result() (uint16, map[string]readiness.Evidence) {
+	if last := p.last.Load(); last != nil {
+		return last.port, last.passes
+	}
+	return 0, nil
+}
+
+// Run tests at intervals until ctx ends.
+func (p *ServicePort) Run(ctx context.Context, cfg PortConfig) {
+	for poll.Sleep(ctx, coalesce.Wait(readiness.Interval)) {
+		port := readiness.Target(cfg.Service()).Port()
+		if port == 0 {
+			p.last.Store(nil)
+			continue
+		}
+		s, passes := cfg.Status(), make(map[string]readiness.Evidence)
+		for _, m := range s.Hosts() {
+			if at, err := netip.ParseAddrPort(m.Address); err == nil && m.ID != s.ID && !m.Witness {
+				passes[m.ID] = cfg.passes(ctx, m.ID, netip.AddrPortFrom(at.Addr(), port))
+			}
+		}
+		p.last.Store(&portResult{port, passes})
+	}
+}
+
+// passes blames a firewall only if the member answers on the peer port after each of two failed attempts.
+func (cfg PortConfig) passes(ctx context.Context, id string, at netip.AddrPort) readiness.Evidence {
+	for range 2 {
+		switch outcome := cfg.Connect(ctx, []netip.AddrPort{at})[0]; {
+		case outcome == readiness.Connected, outcome == readiness.Refused:
+			return readiness.Yes
+		case outcome != readiness.Dropped, !cfg.Responds(ctx, id):
+			return ""
+		}
+	}
+	return readiness.No
+}

@@ -1,0 +1,70 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/readiness"
+)
+
+// The RPCs with which hosts verify what a failover needs.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	apiReadiness = endpoint[readiness.Message, readiness.Message]{path: "/readiness", survivesElection: true}
+	apiConnect   = endpoint[[]netip.AddrPort, []readiness.Outcome]{path: "/connect", survivesElection: true}
+)
+
+// Verifier is a host's end of the calls of [Node.ExchangeReadiness] and [Node.ConnectFrom].
+type Verifier interface {
+	Answer(from string, m readiness.Message) readiness.Message
+	// IsVIP reports whether this host configures ip as a VIP.
+	IsVIP(ip netip.Addr) bool
+	Connect(ctx context.Context, to []netip.AddrPort) []readiness.Outcome
+}
+
+// ExchangeReadiness sends a message to a member over a new connection. The answer is nil if the member's release
+// does not know the call.
+func (n *Node) ExchangeReadiness(ctx context.Context, id string, m readiness.Message) (*readiness.Message, error) {
+	server, _, _ := n.find(id)
+	answer, err := apiReadiness.call(ctx, n.peers, string(server.Address), m)
+	if errors.Is(err, errLegacyPeer) {
+		return nil, nil //nolint:nilnil // the connection works
+	}
+	if silent, ok := errors.AsType[*unreachable](err); ok {
+		err = silent.cause()
+	}
+	return &answer, err
+}
+
+// ConnectFrom makes a member try TCP connections to this host's node IP or to VIPs.
+func (n *Node) ConnectFrom(ctx context.Context, id string, to []netip.AddrPort) ([]readiness.Outcome, error) {
+	server, _, _ := n.find(id)
+	return apiConnect.call(ctx, n.peers, string(server.Address), to)
+}
+
+func (h *localHost) answerReadiness(ctx context.Context, m readiness.Message) (readiness.Message, error) {
+	verifier := h.handlers.Load().Verifier
+	if verifier == nil {
+		return readiness.Message{}, errUnsupported
+	}
+	return verifier.Answer(callerOf(ctx).ID, m), nil
+}
+
+// answerConnect connects only to the caller and to VIPs, so that a member cannot scan the network through another.
+func (h *localHost) answerConnect(ctx context.Context, to []netip.AddrPort) ([]readiness.Outcome, error) {
+	verifier := h.handlers.Load().Verifier
+	if verifier == nil {
+		return nil, errUnsupported
+	}
+	server, _, _ := h.cluster.find(callerOf(ctx).ID)
+	caller, err := netip.ParseAddrPort(string(server.Address))
+	if err != nil || len(to) > readiness.MaxTargets ||
+		slices.ContainsFunc(to, func(t netip.AddrPort) bool { return t.Addr() != caller.Addr() && !verifier.IsVIP(t.Addr()) }) {
+		return nil, cluster.Mistake("a member tests only a few ports, on the caller's node IP and on its own VIPs", "configure the same VIPs on all hosts")
+	}
+	return verifier.Connect(ctx, to), nil
+}

@@ -1,0 +1,133 @@
+package diag
+
+import (
+	"fmt"
+	"strings"
+)
+
+// The codes of failover readiness that appear as warnings.
+const (
+	CodeVIPUnreachable     Code = "vip_unreachable"
+	CodePeerLinkBlocked    Code = "peer_link_blocked"
+	CodeMemberOffSegment   Code = "member_off_segment"
+	CodeServicePortBlocked Code = "service_port_blocked"
+	CodeDataDirUnwritable  Code = "data_dir_unwritable"
+	CodeOutOfDescriptors   Code = "out_of_descriptors"
+	CodeSettingMissing     Code = "setting_missing"
+	CodeExclusiveViolated  Code = "exclusive_violated"
+)
+
+// The codes that appear only among the reasons for a failover's state. Another warning has the cause.
+const (
+	CodeFailoverNoQuorum   Code = "failover_no_quorum"
+	CodeFailoverNoStandby  Code = "failover_no_standby"
+	CodeFailoverUnverified Code = "failover_unverified"
+)
+
+var _ = declare(
+	Entry{Code: CodeVIPUnreachable, Meaning: "a standby cannot reach the held VIP; critical if none can"},
+	Entry{Code: CodePeerLinkBlocked, Meaning: "a member cannot open new connections to another"},
+	Entry{Code: CodeMemberOffSegment, Meaning: "a member is not in the VIP's subnet or VLAN"},
+	Entry{Code: CodeServicePortBlocked, Meaning: "a standby's firewall blocks the port of `drill.probe`"},
+	Entry{Code: CodeDataDirUnwritable, Meaning: "a test write to a member's `data_dir` fails"},
+	Entry{Code: CodeOutOfDescriptors, Meaning: "a member has too few file descriptors for a failover"},
+	Entry{Code: CodeSettingMissing, Meaning: "a standby lacks the holder's fence hook, relay or service"},
+	Entry{Code: CodeExclusiveViolated, Meaning: "an exclusive check passes on several hosts"},
+	Entry{Code: CodeFailoverNoQuorum, Meaning: "too few voters would remain without the holder"},
+	Entry{Code: CodeFailoverNoStandby, Meaning: "a standby would not take over, or there is none"},
+	Entry{Code: CodeFailoverUnverified, Meaning: "vipd cannot tell whether a failover would work"},
+)
+
+// VIPUnreachable says that the end-to-end check fails on a standby. It is critical if it fails on all.
+func VIPUnreachable(holder, standby, failure, hint string) Diagnostic {
+	return Diagnostic{
+		Code: CodeVIPUnreachable, Severity: Warning, Subject: standby,
+		Text: fmt.Sprintf("%s holds, but is unreachable from %s: %s", holder, standby, failure), Hint: hint,
+	}
+}
+
+// PeerLinkBlocked says that a member cannot open new connections to others that are running.
+func PeerLinkBlocked(member string, peers []string, why string) Diagnostic {
+	return Diagnostic{
+		Code: CodePeerLinkBlocked, Severity: Warning, Subject: member,
+		Text: fmt.Sprintf("%s cannot connect to %s, which an election needs: %s", member, strings.Join(peers, ", "), why),
+		Hint: "open the peer port between all hosts, in both directions; `vipd doctor` tests it",
+	}
+}
+
+// MemberOffSegment says that a member is not attached to the network of a VIP, while other is.
+func MemberOffSegment(member, vip, link, other string) Diagnostic {
+	return Diagnostic{
+		Code: CodeMemberOffSegment, Severity: Warning, Subject: member,
+		Text: fmt.Sprintf("%s on %s is not in the subnet or VLAN of %s, as %s is, so clients would not reach the VIP there", link, member, vip, other),
+		Hint: "connect that interface to the VIP's network or correct vip.interface; if the VIP is routed, set `announce: false` under vip",
+	}
+}
+
+// ServicePortBlocked says that connections to the service's port reach the holder, and not a standby.
+func ServicePortBlocked(member, holder string, port uint16) Diagnostic {
+	return Diagnostic{
+		Code: CodeServicePortBlocked, Severity: Warning, Subject: member,
+		Text: fmt.Sprintf("a firewall blocks the service's port %d on %s, and not on the holder %s", port, member, holder),
+		Hint: "open the port there; `vipd doctor` on that host prints the command",
+	}
+}
+
+// DataDirUnwritable says that a test write to a member's data directory fails.
+func DataDirUnwritable(member, dir, why string) Diagnostic {
+	return Diagnostic{
+		Code: CodeDataDirUnwritable, Severity: Warning, Subject: member,
+		Text: fmt.Sprintf("%s cannot write to %s, which an election needs: %s", member, dir, why),
+		Hint: fmt.Sprintf("see `df %s` and `dmesg` there", dir),
+	}
+}
+
+// OutOfDescriptors says that a member's daemon has too few file descriptors left for a failover.
+func OutOfDescriptors(member string) Diagnostic {
+	return Diagnostic{
+		Code: CodeOutOfDescriptors, Severity: Warning, Subject: member,
+		Text: "vipd on " + member + " has too few file descriptors left to take over",
+		Hint: "raise LimitNOFILE in its unit, and restart it",
+	}
+}
+
+// SettingMissing says that a member lacks keys which the holder has, and which all hosts need alike.
+func SettingMissing(member, holder string, keys []string) Diagnostic {
+	return Diagnostic{
+		Code: CodeSettingMissing, Severity: Warning, Subject: member,
+		Text: fmt.Sprintf("the configuration of %s lacks %s, which the holder %s has", member, strings.Join(keys, " and "), holder),
+		Hint: "configure all hosts alike, and run `vipd reload` where you changed the file",
+	}
+}
+
+// ExclusiveViolated says that a check which should pass on one host passes on several.
+func ExclusiveViolated(check string, members []string) Diagnostic {
+	return Diagnostic{
+		Code: CodeExclusiveViolated, Severity: Warning, Subject: check,
+		Text: fmt.Sprintf("the exclusive check %s passes on %s, so the service may have several primaries", check, strings.Join(members, " and ")),
+		Hint: "demote all but one, or correct the check",
+	}
+}
+
+// FailoverNoQuorum says that too few voters would remain without the holder.
+func FailoverNoQuorum(holder string, left, needed int) Diagnostic {
+	return Diagnostic{
+		Code: CodeFailoverNoQuorum, Severity: Warning,
+		Text: fmt.Sprintf("no quorum without %s: %d of the %d votes needed", holder, left, needed),
+		Hint: "restore the missing members, or add a host or a witness",
+	}
+}
+
+// FailoverNoStandby says why a member would not take over. Without a member, it says that there is no standby.
+func FailoverNoStandby(member, why, hint string) Diagnostic {
+	d := Diagnostic{Code: CodeFailoverNoStandby, Severity: Warning, Subject: member, Text: member + ": " + why, Hint: hint}
+	if member == "" {
+		d.Text = why
+	}
+	return d
+}
+
+// FailoverUnverified says why vipd cannot tell whether a failover would work. member may be empty.
+func FailoverUnverified(member, why string) Diagnostic {
+	return Diagnostic{Code: CodeFailoverUnverified, Severity: Warning, Subject: member, Text: why}
+}

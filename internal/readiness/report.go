@@ -1,0 +1,89 @@
+// Package readiness defines what hosts verify for a failover, and the reports in which they tell each other.
+// Package daemon/internal/failover runs the verification and judges the reports. To verify something more, add a
+// [Probe] in the daemon's newVerifier.
+package readiness
+
+import (
+	"time"
+
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// Message is the request and the response of an exchange. Its JSON form is part of the peer protocol.
+type Message struct {
+	Own Report `json:"own"`
+	// Heard has the reports that the sender received directly, by member ID, for hosts that cannot reach each other.
+	Heard map[string]Aged `json:"heard,omitempty"`
+}
+
+// Aged is a report and the time since it was received.
+type Aged struct {
+	Report Report        `json:"report"`
+	Age    time.Duration `json:"age"`
+}
+
+// Report is what one host has verified.
+type Report struct {
+	Links    map[string]Link `json:"links,omitempty"` // by member ID; an untested link is missing
+	Problems []Problem       `json:"problems,omitempty"`
+	Groups   map[string]Part `json:"groups,omitempty"` // by name; "" is the default group
+}
+
+// Link is the result of trying to use another voter.
+type Link struct {
+	Failure string `json:"failure,omitempty"` // empty if it works
+}
+
+// Problem is something that a [Probe] has found.
+type Problem struct {
+	diag.Diagnostic
+	Effect Effect   `json:"effect"`
+	Groups []string `json:"groups,omitempty"` // those affected; empty means all
+}
+
+// Effect says what a problem would do to a failover. One from a later release counts as [Doubt].
+type Effect string
+
+// The effects. All but Doubt raise a warning on every host.
+const (
+	NoVote    Effect = "no_vote"    // the host could neither vote nor take over
+	NoHold    Effect = "no_hold"    // it would vote, and leave the VIPs to another host
+	NoService Effect = "no_service" // it would take over, and clients would not be served
+	Doubt     Effect = "doubt"      // vipd cannot judge whether it would serve
+)
+
+// Certain reports whether a problem with this effect is known to impair a failover.
+func (e Effect) Certain() bool { return e == NoVote || e == NoHold || e == NoService }
+
+// Part holds facts about one group on one host. Most mean something only next to those of other hosts.
+type Part struct {
+	Store       *Link     `json:"store,omitempty"`        // to the witness in an object store; nil if untested
+	DiskTrouble bool      `json:"disk_trouble,omitempty"` // real writes fail or hang
+	Segments    []Segment `json:"segments,omitempty"`
+	Settings    []string  `json:"settings,omitempty"`  // keys that are set here, and that every successor needs too
+	Exclusive   []string  `json:"exclusive,omitempty"` // names of the exclusive checks
+	Probed      Evidence  `json:"probed,omitempty"`    // a load balancer probes this host
+
+	Port   uint16              `json:"port,omitempty"`   // of the service; 0 if unknown
+	Passes map[string]Evidence `json:"passes,omitempty"` // by member ID: a connection to Port gets through to that host
+}
+
+// Evidence is an observation that may be missing, which the empty value means.
+type Evidence string
+
+// The observations.
+const (
+	Yes Evidence = "yes"
+	No  Evidence = "no"
+)
+
+// Segment is what a host knows about its attachment to the network of a VIP.
+type Segment struct {
+	VIP       string `json:"vip"`
+	Interface string `json:"interface"`
+	InSubnet  bool   `json:"in_subnet,omitempty"` // the interface has an address of its own in the VIP's subnet
+	// Shared says whether a member answers for the VIP on that interface.
+	Shared Evidence `json:"shared,omitempty"`
+	// Proxied says that something else answers instead, as a cloud or a router may.
+	Proxied bool `json:"proxied,omitempty"`
+}

@@ -1,0 +1,155 @@
+package simulate
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/vip"
+)
+
+// Probes finds a disk that hangs.
+func (p platform) Probes(cfg *config.Config) []readiness.Probe {
+	return []readiness.Probe{{
+		Overdue: []readiness.Problem{{Diagnostic: diag.DataDirUnwritable(cfg.Node.Name, "/data", "a write hangs"), Effect: readiness.NoVote}},
+		Run: func(ctx context.Context) []readiness.Problem {
+			p.host.disk.mu.Lock()
+			hang := p.host.disk.faults.hang
+			p.host.disk.mu.Unlock()
+			if hang != nil {
+				select {
+				case <-hang:
+				case <-ctx.Done():
+				}
+			}
+			return nil
+		},
+	}}
+}
+
+// OwnSubnet is true unless the host is behind a router.
+func (p platform) OwnSubnet(vip.Address, func(netip.Addr) bool) bool {
+	return !p.host.offSegment.Load()
+}
+
+// DialService is not called, since nobody runs vipd doctor.
+func (platform) DialService(context.Context, string) (net.Conn, error) {
+	return nil, errors.ErrUnsupported
+}
+
+// latentFault is a fault of a standby that leaves the holder alone.
+type latentFault struct {
+	name   string
+	spoils bool // clients are not served properly if that host takes over
+	inject func(w *world, h *host, others []*host)
+}
+
+var latentFaults = []latentFault{
+	{"is cut off from the other standbys and the store", false, func(w *world, h *host, others []*host) {
+		for _, o := range others {
+			w.network.change(h.address, o.address, func(l *link) { l.cut = true })
+			w.network.change(o.address, h.address, func(l *link) { l.cut = true })
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.store.cutOffHosts[h] = true
+	}},
+	{"is off", true, func(_ *world, h *host, _ []*host) { h.powerOffForGood() }},
+	{"fails its check", true, func(_ *world, h *host, _ []*host) { h.unhealthy.Store(true) }},
+	{"has a disk that hangs", true, func(_ *world, h *host, _ []*host) { h.disk.set(diskFaults{hang: make(chan struct{})}) }},
+	{"cannot add its routes", true, func(w *world, h *host, _ []*host) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		h.kernel.faults.route = true
+		h.kernel.changed()
+	}},
+	{"is in another subnet", true, func(_ *world, h *host, _ []*host) {
+		h.offSegment.Store(true)
+		h.restart()
+	}},
+}
+
+func (h *host) powerOffForGood() {
+	h.world.mu.Lock()
+	h.down, h.retired = true, true
+	d := h.daemon
+	h.world.mu.Unlock()
+	if d != nil {
+		d.kill("loses its power for good", true)
+	}
+}
+
+// checkReadiness ends a run: some standbys get a latent fault, and then the holder fails.
+func (w *world) checkReadiness(c *random) {
+	var faults []*latentFault
+	for range w.hosts[1:] {
+		f := &latentFaults[c.below(len(latentFaults))]
+		// Long delays can elect another host than the best, which only matters if vipd considers it eligible.
+		if c.in(2) || f == &latentFaults[len(latentFaults)-1] && w.profile.Far > 0 {
+			f = nil
+		}
+		faults = append(faults, f)
+	}
+	w.failOverWith(faults...)
+}
+
+// failOverWith gives each standby the fault at its index, if any, and then cuts the holder's power. A successor must
+// serve if any host said that a failover would work, and none may if any said that it would not. It returns what the
+// hosts said.
+func (w *world) failOverWith(faults ...*latentFault) (said []control.Failover) {
+	holder := w.serving(true)
+	if holder == nil || w.failed() {
+		return nil
+	}
+	standbys := slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h == holder.host })
+	var spoiled []*host
+	for i, f := range faults {
+		if h := standbys[i]; f != nil {
+			w.timeline.add(h.name, "latent fault: %s", f.name)
+			if f.inject(w, h, slices.Delete(slices.Clone(standbys), i, i+1)); f.spoils {
+				spoiled = append(spoiled, h)
+			}
+		}
+	}
+	time.Sleep(time.Minute + 16*w.detect)
+	if w.serving(true) != holder {
+		return nil
+	}
+	said, waiting := w.askReadiness()
+	holder.host.powerOffForGood()
+	served := false
+	for end := time.Now().Add(w.recoveryTime() + holder.host.settings.Grace); !served && time.Now().Before(end); time.Sleep(w.detect / 4) {
+		d := w.serving(true)
+		served = d != nil && !slices.Contains(spoiled, d.host)
+	}
+	for _, f := range said {
+		if f.State == control.FailoverReady && !served || f.State == control.FailoverNotReady && served && !waiting {
+			w.fail("a host said %q; then the holder failed, and a healthy successor served: %t", f.Text(), served)
+		}
+	}
+	return said
+}
+
+// askReadiness returns what each running host says. waiting reports a back-off, which ends by itself.
+func (w *world) askReadiness() (said []control.Failover, waiting bool) {
+	for _, d := range w.alive() {
+		ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
+		s, err := d.operators.Status(ctx)
+		if cancel(); err != nil || s.Failover == nil {
+			continue
+		}
+		w.timeline.add(d.host.name, "next failover: %s", s.Failover.Text())
+		if s.Failover.State == control.FailoverNotReady && len(s.Complete().Warnings) == 0 {
+			w.fail("%s says %q, and has no warning", d.host.name, s.Failover.Text())
+		}
+		said, waiting = append(said, *s.Failover), waiting || s.Node.Backoff != nil
+	}
+	return said, waiting
+}
