@@ -8,20 +8,33 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 )
 
-// disk measures how long a synced write to data_dir takes.
+// disk tests a synced write to data_dir, and measures how long it takes.
 func disk(_ context.Context, h *Host) ([]Finding, error) {
 	took, err := syncedWrite(filepath.Join(h.cfg.DataDir, "doctor.tmp"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("vipd has not created %s yet", h.cfg.DataDir)
 	}
-	if err != nil || took <= h.detect()/10 {
-		return nil, err
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return []Finding{{
+			What: "the disk of " + h.cfg.DataDir + " is full", Why: "once its reserve is used up, this host cannot hold the VIP",
+			Remedy: fmt.Sprintf("free some space: `df -h %[1]s` and `df -i %[1]s` show what has run out", h.cfg.DataDir),
+		}}, nil
+	}
+	if err != nil {
+		return []Finding{{
+			What: "a test write fails: " + err.Error(), Why: "a host that cannot write to data_dir neither votes nor takes over",
+			Remedy: fmt.Sprintf("`findmnt -T %s` shows whether it is read-only, and `dmesg` shows errors of the disk", h.cfg.DataDir),
+		}}, nil
+	}
+	if took <= h.detect()/10 {
+		return nil, nil
 	}
 	return []Finding{{
 		What: fmt.Sprintf("a synced write to %s takes %s", h.cfg.DataDir, control.Span(took)),

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -51,6 +52,9 @@ type Host struct {
 	// tryStore tests the store of a witness.
 	tryStore func(ctx context.Context, at config.Witness) (store.Speed, error)
 
+	// testPorts has the other members connect to this host; nil if the daemon cannot do that.
+	testPorts func(context.Context, control.PortTest) ([]control.PortResult, error)
+
 	status    control.Status // of the daemon
 	statusErr error          // why the daemon does not respond; nil if it does
 	watched   *Watched       // what the check "heartbeats" has measured
@@ -61,6 +65,9 @@ type Host struct {
 func NewHost(ctx context.Context, cfg *config.Config, daemon control.Daemon, watch time.Duration) *Host {
 	h := &Host{cfg: cfg, watch: watch, files: os.DirFS("/"), run: program.Output, clock: clockStatus, tryStore: OpenAndTry}
 	h.status, h.statusErr = daemon.Status(ctx)
+	if tester, ok := daemon.(control.PortTester); ok && h.statusErr == nil {
+		h.testPorts = tester.TestPorts
+	}
 	return h
 }
 
@@ -115,6 +122,7 @@ func (h *Host) Examine(ctx context.Context) Report {
 			r.Findings = append(r.Findings, f)
 		}
 		switch {
+		case errors.Is(err, errNotApplicable):
 		case err != nil:
 			r.Unknown = append(r.Unknown, Unknown{c.name, err.Error()})
 		case len(found) == 0:

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -67,14 +68,22 @@ func illnesses() map[string]illness {
 			testkit.IP(t, "link", "set", "eth0", "mtu", "9000") // the other end of the cable takes 1500
 			return func() { testkit.IP(t, "link", "set", "eth0", "mtu", "1500") }
 		},
-		"firewall: the port of vipd is closed": func(t *testing.T, _ *Host) func() {
-			nft(t, "table inet filter { chain input { type filter hook input priority 0; policy drop; tcp dport 22 accept; }; }")
-			return func() { nft(t, "insert rule inet filter input tcp dport 7600 accept") }
+		"firewall: the port of vipd is closed": func(t *testing.T, h *Host) func() {
+			h.cfg = load(t, "drill: {probe: 80}\n")
+			nft(t, "table inet filter { chain input { type filter hook input priority 0; policy drop; tcp dport 80 accept; }; }")
+			h.testPorts = func(ctx context.Context, test control.PortTest) ([]control.PortResult, error) {
+				results, err := vm2Connects(ctx, test)
+				results[0].Outcomes[0] = "dropped"
+				return results, err
+			}
+			return func() {
+				h.testPorts = vm2Connects
+			}
 		},
 		"firewall: the port of the relay is closed": func(t *testing.T, h *Host) func() {
-			h.cfg = load(t, "relay: true\n")
+			h.cfg, h.testPorts = load(t, "relay: true\ndrill: {probe: 80}\n"), vm2Connects
 			nft(t, "table inet filter { chain input { type filter hook input priority 0; policy drop; tcp dport 7600 accept; }; }")
-			return func() { nft(t, "insert rule inet filter input udp dport 7600 accept") }
+			return func() { h.status.VIP.RelaysTo = "10.11.12.5" }
 		},
 		"other programs: netplan gives the address to the host": func(_ *testing.T, h *Host) func() {
 			const file = "etc/netplan/50.yaml"
@@ -178,6 +187,11 @@ func TestEachCheckFindsWhatWouldGoWrongAndNothingElse(t *testing.T) {
 			t.Errorf("no illness shows the check %q failing", c.name)
 		}
 	}
+}
+
+// vm2Connects stands in for a daemon whose peer gets through to all TCP ports.
+func vm2Connects(_ context.Context, test control.PortTest) ([]control.PortResult, error) {
+	return []control.PortResult{{Member: "vm2", Outcomes: slices.Repeat([]string{"connected"}, len(test.Targets))}}, nil
 }
 
 // slowStore is a store with writes of that length.

@@ -5,72 +5,155 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"slices"
 	"strings"
 
-	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/readiness"
 )
 
-// firewall finds ports that other hosts need but that nftables blocks. It
-// cannot see cloud security rules or legacy iptables.
+// firewall has the other members connect to the ports that this host needs open. The rule set only names the cause,
+// and stands in where they cannot test. It never shows that a filtered port is open.
 func firewall(ctx context.Context, h *Host) ([]Finding, error) {
-	rules, err := h.readRuleset(ctx)
-	if err != nil {
-		return nil, err
-	}
+	rules, unread := h.readRuleset(ctx)
+	needs := h.needed()
+	f := filter{rules: rules, absent: unread == nil && !rules.filters(), attempts: h.attempts(ctx, needs)}
 	var found []Finding
-	for _, n := range h.needed() {
-		chain, closed := rules.closedTo(n.port)
-		if !closed {
-			continue
-		}
-		found = append(found, Finding{
-			What: fmt.Sprintf("the firewall of this host drops %s packets to port %d (chain %s of table %s %s)",
-				strings.ToUpper(n.port.protocol), n.port.number, chain.Name, chain.Family, chain.Table),
-			Why: n.why, Remedy: rules.remedy(chain, n.port),
-		})
-	}
-	if older := strings.Fields(h.read("proc/thread-self/net/ip_tables_names")); len(older) > 0 {
-		return found, errors.New("rules of the older iptables were not checked: `iptables-legacy -S` shows them")
-	}
-	return found, nil
-}
-
-type need struct {
-	port port
-	why  string
-}
-
-// needed lists the ports that other hosts connect to.
-func (h *Host) needed() []need {
-	own := h.cfg.Node.Address.Port()
-	needs := []need{{port{"tcp", own}, "the other hosts of the cluster can't connect to this one: it neither votes nor takes over"}}
-	for _, group := range h.cfg.All() {
-		if p := group.Probe.Listen; p.IsValid() {
-			needs = append(needs, need{port{"tcp", p.Port()}, "load balancers cannot probe this host, and send nothing to it when it holds"})
+	var unknown []string
+	for _, n := range needs {
+		closed, doubt := f.judge(n)
+		if found = append(found, closed...); doubt != "" && !slices.Contains(unknown, doubt) {
+			unknown = append(unknown, doubt)
 		}
 	}
-	if slices.ContainsFunc(h.cfg.All(), func(group *config.Config) bool { return group.VIP.Relay != nil }) {
-		needs = append(needs, need{port{"udp", own}, "what clients send to other hosts does not get here when this host holds, and this host never learns who holds"})
+	if len(unknown) == 0 {
+		return found, nil
 	}
-	if p := h.cfg.Admin.Listen; p.IsValid() && !p.Addr().IsLoopback() {
-		needs = append(needs, need{port{"tcp", p.Port()}, "monitoring cannot reach this host"})
+	if unread != nil {
+		unknown = append(unknown, unread.Error())
 	}
-	return needs
+	return found, errors.New(strings.Join(unknown, "; "))
 }
 
-// readRuleset asks nft(8).
+// attempt is what the other members met at one port, by their names.
+type attempt struct{ connected, refused, dropped, untried []string }
+
+// attempts asks the other members to connect. They try again where packets were dropped, which may have been by chance.
+func (h *Host) attempts(ctx context.Context, needs []need) map[netip.AddrPort]attempt {
+	var targets []netip.AddrPort
+	for _, n := range needs {
+		for _, number := range n.ports {
+			if at := netip.AddrPortFrom(n.at, number); n.at.IsValid() && !slices.Contains(targets, at) {
+				targets = append(targets, at)
+			}
+		}
+	}
+	all := make(map[netip.AddrPort]attempt)
+	for round := 0; round < 2 && h.testPorts != nil; round++ {
+		for some := range slices.Chunk(targets, control.MaxPortTargets) {
+			results, _ := h.testPorts(ctx, control.PortTest{Targets: some}) // without results the ports count as untested
+			for i, at := range some {
+				all[at] = attemptAt(results, i)
+			}
+		}
+		targets = slices.DeleteFunc(targets, func(at netip.AddrPort) bool { return len(all[at].dropped) == 0 })
+	}
+	return all
+}
+
+func attemptAt(results []control.PortResult, i int) (a attempt) {
+	for _, r := range results {
+		list := &a.untried
+		if i < len(r.Outcomes) {
+			switch readiness.Outcome(r.Outcomes[i]) {
+			case readiness.Connected:
+				list = &a.connected
+			case readiness.Refused:
+				list = &a.refused
+			case readiness.Dropped:
+				list = &a.dropped
+			}
+		}
+		*list = append(*list, r.Member)
+	}
+	return a
+}
+
+// filter is the evidence about this host's firewall.
+type filter struct {
+	rules    ruleset
+	absent   bool // it is established that no rule filters incoming packets
+	attempts map[netip.AddrPort]attempt
+}
+
+// judge returns the findings if all ports of n are closed, nothing if one is open, and otherwise why that is unknown.
+func (f filter) judge(n need) (closed []Finding, doubt string) {
+	if len(n.ports) == 0 && !f.absent {
+		return nil, "the service's port is not known here: set drill.probe, or run this on the holder"
+	}
+	for _, number := range n.ports {
+		what, why := f.judgePort(n, port{n.protocol, number})
+		switch {
+		case what != "":
+			closed = append(closed, Finding{What: what, Why: n.why, Remedy: f.rules.remedy(port{n.protocol, number}) + n.advice})
+		case why != "":
+			doubt = why
+		default:
+			return nil, ""
+		}
+	}
+	if doubt != "" {
+		return nil, doubt
+	}
+	return closed, ""
+}
+
+// judgePort says what shows a port to be closed, or why that is unknown. Both are empty if it is open.
+func (f filter) judgePort(n need, p port) (closed, doubt string) {
+	a := f.attempts[netip.AddrPortFrom(n.at, p.number)]
+	passed, failed := a.connected, a.dropped
+	if n.listens {
+		failed = slices.Concat(failed, a.refused)
+	} else if f.absent || f.rules.names(p) { // otherwise the refusal may be the firewall's
+		passed = slices.Concat(passed, a.refused)
+	}
+	c, drops := f.rules.closedTo(p)
+	cannot := fmt.Sprintf("%s cannot connect to %s", strings.Join(failed, ", "), netip.AddrPortFrom(n.at, p.number))
+	switch {
+	case n.inUse, len(a.connected) > 0 && n.from != members, len(passed) > 0 && len(failed)+len(a.untried) == 0 && (!drops || len(a.connected) > 0):
+		return "", ""
+	case drops && len(a.connected) == 0:
+		return fmt.Sprintf("the firewall of this host drops %s packets to port %d (chain %s of table %s %s)",
+			strings.ToUpper(p.protocol), p.number, c.Name, c.Family, c.Table), ""
+	case len(failed) > 0 && (n.from == members || n.from == clients && len(passed) == 0 && f.rules.filters() && !f.rules.names(p)):
+		return cannot, ""
+	case len(failed) > 0:
+		return "", cannot + ", which may be open to other hosts"
+	case f.absent && n.from != members:
+		return "", ""
+	case len(a.untried) > 0:
+		return "", fmt.Sprintf("%s could not test %s port %d", strings.Join(a.untried, ", "), strings.ToUpper(p.protocol), p.number)
+	}
+	return "", fmt.Sprintf("no other member could show that %s port %d is open", strings.ToUpper(p.protocol), p.number)
+}
+
+// readRuleset asks nft(8). After an error the rule set may be incomplete.
 func (h *Host) readRuleset(ctx context.Context) (ruleset, error) {
 	text, err := h.run(ctx, "/usr/sbin/nft", "--json", "list", "ruleset")
 	if errors.Is(err, fs.ErrNotExist) {
-		return ruleset{}, errors.New("nft is not installed, so it is not known what the firewall of this host lets through")
+		return ruleset{}, errors.New("nft is not installed, so the rules were not read")
 	}
 	if err != nil {
 		return ruleset{}, err
 	}
-	version := "ip"
+	version, legacy := "ip", "ip_tables_names"
 	if h.cfg.Node.Address.Addr().Is6() {
-		version = "ip6"
+		version, legacy = "ip6", "ip6_tables_names"
 	}
-	return parseRuleset(text, version)
+	rules, err := parseRuleset(text, version)
+	if err == nil && strings.TrimSpace(h.read("proc/thread-self/net/"+legacy)) != "" {
+		err = errors.New("rules of the older iptables were not read: `iptables-legacy -S` shows them")
+	}
+	return rules, err
 }

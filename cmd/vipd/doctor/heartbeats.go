@@ -42,6 +42,15 @@ func heartbeats(ctx context.Context, h *Host) ([]Finding, error) {
 	if unknown == nil && len(h.watched.Trials) == 0 {
 		unknown = errors.New("too few hosts answer `ping`, so only the timers of this host were watched")
 	}
+	var silent []string
+	for _, way := range h.watched.Ways {
+		if way.Answered == 0 {
+			silent = append(silent, way.Host)
+		}
+	}
+	if unknown == nil && len(silent) > 0 {
+		unknown = noPing(silent)
+	}
 	return h.judge(h.watched), unknown
 }
 
@@ -81,6 +90,13 @@ func (h *Host) judge(w *Watched) []Finding {
 			Remedy: "put the hosts nearer to each other, " + changeDetect + "; `vipd doctor --watch 10m` recommends one",
 		})
 	}
+	if lossy := w.lossy(); len(lossy) > 0 {
+		found = append(found, Finding{
+			What:   "packet loss: " + strings.Join(lossy, ", "),
+			Why:    "clients on the same path suffer, and a little more loss costs the lease",
+			Remedy: "check the cables, the switch ports and `ip -s link`; if a firewall limits the rate of ping, exempt the members",
+		})
+	}
 	i := slices.IndexFunc(w.Trials, func(t Trial) bool { return t.Detect.Duration() == detect })
 	if i >= 0 && w.Trials[i].Lapses > 0 && !late {
 		found = append(found, Finding{
@@ -91,6 +107,18 @@ func (h *Host) judge(w *Watched) []Finding {
 		})
 	}
 	return found
+}
+
+// lossy describes the paths that answer, and lose at least a fiftieth of the requests.
+func (w *Watched) lossy() (paths []string) {
+	const least = 3 // fewer lost requests may be chance
+	for _, way := range w.Ways {
+		underWay := int(way.Longest.Duration()/pingInterval) + 1 // when the watch ended
+		if lost := way.Asked - way.Answered - underWay; way.Answered > 0 && lost >= max(least, way.Asked/50) {
+			paths = append(paths, fmt.Sprintf("%d %% to %s", 100*lost/way.Asked, way.Host))
+		}
+	}
+	return paths
 }
 
 func (w *Watched) remedyForLate() string {

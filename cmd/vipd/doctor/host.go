@@ -21,6 +21,9 @@ type peer struct {
 }
 
 var (
+	// errNotApplicable says that the configuration gives a check nothing to examine. The report omits it.
+	errNotApplicable = errors.New("not applicable")
+
 	errAlone    = errors.New("this host knows no other host yet")
 	errNoDaemon = errors.New("only the daemon knows the other hosts, and it does not answer")
 )

@@ -15,7 +15,11 @@ import (
 // must accept packets for the VIP, which the gate of a standby drops.
 func directRouting(_ context.Context, h *Host) ([]Finding, error) {
 	var found []Finding
-	for _, r := range directRoutes(h.read("proc/net/ip_vs")) {
+	routes := directRoutes(h.read("proc/net/ip_vs"))
+	if len(routes) > 0 && h.statusErr != nil {
+		return nil, errNoDaemon
+	}
+	for _, r := range routes {
 		if !slices.ContainsFunc(h.cfg.Floating(), func(a vip.Address) bool { return a.Prefix.Addr() == r.service }) {
 			continue
 		}

@@ -40,13 +40,18 @@ func loopbackNetworks(context.Context, *Host) ([]Finding, error) {
 // own subnet, so it is reported only if packets have been dropped.
 func reversePathFilter(_ context.Context, h *Host) ([]Finding, error) {
 	gateways, drops := h.gatewayLinks(), h.sourceDrops()
-	if len(gateways) == 0 || drops == "" || drops == "0" {
+	if len(gateways) == 0 {
 		return nil, nil
 	}
+	var unknown error
 	var found []Finding
 	for _, link := range h.clientLinks() {
 		const strict = 1
 		if h.linkSetting(link, "rp_filter") != strict || slices.Contains(gateways, link) {
+			continue
+		}
+		if drops == "" || drops == "0" {
+			unknown = fmt.Errorf("rp_filter would drop what clients behind a router send to %s, and none is known to have tried", link)
 			continue
 		}
 		found = append(found, Finding{
@@ -56,7 +61,7 @@ func reversePathFilter(_ context.Context, h *Host) ([]Finding, error) {
 			Remedy: "sysctl -w net.ipv4.conf.all.rp_filter=2, and the same in a file in /etc/sysctl.d",
 		})
 	}
-	return found, nil
+	return found, unknown
 }
 
 // clientLinks lists the interfaces on which packets for the VIPs arrive. For a

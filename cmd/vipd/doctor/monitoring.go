@@ -21,7 +21,7 @@ func monitoring(ctx context.Context, h *Host) ([]Finding, error) {
 	at := admin.Listen
 	switch {
 	case !at.IsValid():
-		return nil, nil
+		return nil, errNotApplicable
 	case h.statusErr != nil:
 		return nil, errors.New("vipd does not run, so it does not answer monitoring either")
 	}

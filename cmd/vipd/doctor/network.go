@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
+	"strings"
 	"syscall"
 	"time"
 
@@ -66,10 +68,14 @@ func (h *Host) remedyFor(p peer, err error) string {
 func largePackets(ctx context.Context, h *Host) ([]Finding, error) {
 	peers, err := h.peers()
 	var found []Finding
+	var silent []string
 	for _, p := range peers {
 		size, err := ping.LostSize(ctx, h.cfg.Node.Address.Addr(), p.address.Addr())
 		if err != nil {
 			return found, err
+		}
+		if size == 0 && !answersPing(h.cfg.Node.Address.Addr(), p.address.Addr()) {
+			silent = append(silent, p.name)
 		}
 		if size > 0 {
 			found = append(found, Finding{
@@ -80,5 +86,27 @@ func largePackets(ctx context.Context, h *Host) ([]Finding, error) {
 			})
 		}
 	}
+	if len(silent) > 0 {
+		err = noPing(silent)
+	}
 	return found, err
+}
+
+func noPing(hosts []string) error {
+	return errors.New("no answer to `ping` from " + strings.Join(hosts, ", "))
+}
+
+// answersPing sends a few echo requests, and waits briefly for one answer.
+func answersPing(own, peer netip.Addr) bool {
+	conn, err := ping.Dial(own, peer)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	for seq := range 5 {
+		_ = conn.Ask(seq, ping.Size) // a request that can't leave gets no answer
+	}
+	_ = conn.SetDeadline(time.Now().Add(time.Second)) // can't fail on an open socket
+	_, _, err = conn.Answer()
+	return err == nil
 }

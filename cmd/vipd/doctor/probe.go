@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 )
 
@@ -17,21 +19,31 @@ const probeQuiet = 2 * time.Minute
 
 // probe checks that a load balancer is probing this host.
 func probe(_ context.Context, h *Host) (found []Finding, err error) {
-	for _, s := range h.status.Parts() {
-		if s.Probe.Listen != "" {
-			missing, unknown := h.probed(s)
-			found, err = append(found, missing...), errors.Join(err, unknown)
-		}
+	if h.statusErr != nil && slices.ContainsFunc(h.cfg.All(), func(group *config.Config) bool { return group.Probe.Listen.IsValid() }) {
+		return nil, errors.New("vipd does not run, so it answers no probes either")
+	}
+	probed := slices.DeleteFunc(h.status.Parts(), func(s control.Status) bool { return s.Probe.Listen == "" })
+	if len(probed) == 0 {
+		return nil, errNotApplicable
+	}
+	for _, s := range probed {
+		missing, unknown := h.probed(s)
+		found, err = append(found, missing...), cmp.Or(err, unknown)
 	}
 	return found, err
 }
 
+// remoteProbers returns the senders of probes without an operator's local test.
+func remoteProbers(s control.Status) []control.Prober {
+	return slices.DeleteFunc(slices.Clone(s.Probe.Probers), func(p control.Prober) bool {
+		ip, err := netip.ParseAddr(p.Address)
+		return err != nil || linkOf(ip) != ""
+	})
+}
+
 // probed checks that a load balancer is probing one group.
 func (h *Host) probed(s control.Status) ([]Finding, error) {
-	others := slices.DeleteFunc(slices.Clone(s.Probe.Probers), func(p control.Prober) bool {
-		ip, err := netip.ParseAddr(p.Address)
-		return err != nil || linkOf(ip) != "" // ignore an operator's local test
-	})
+	others := remoteProbers(s)
 	what := "no load balancer has probed this host on " + s.Probe.Listen
 	switch {
 	case len(others) > 0 && s.Time.Sub(others[0].Last) < probeQuiet:

@@ -10,7 +10,7 @@ import (
 // ruleset is the part of `nft --json list ruleset` (libnftables-json(5)) that
 // affects a new TCP connection or a datagram from another host. Anything that
 // this package does not understand is assumed to accept, so a port that is
-// reported as closed really is.
+// reported as closed really is, and nothing is known about any other.
 type ruleset struct {
 	bases []chain // the base chains of the input hook
 	rules map[chainName][]rule
@@ -72,9 +72,39 @@ func (r ruleset) closedTo(to port) (chain, bool) {
 	return r.bases[i], true
 }
 
-// remedy returns the command that opens a port in a chain, for the tool that
-// manages that chain.
-func (r ruleset) remedy(c chain, to port) string {
+// filters reports whether incoming packets meet any rule.
+func (r ruleset) filters() bool { return slices.ContainsFunc(r.bases, r.mayDrop) }
+
+func (r ruleset) mayDrop(c chain) bool { return c.Policy == "drop" || len(r.rules[c.chainName]) > 0 }
+
+// names reports whether some rule accepts a port by its number, perhaps only from certain hosts.
+func (r ruleset) names(to port) bool {
+	for _, rules := range r.rules {
+		for _, one := range rules {
+			matches, accepts := false, false
+			for _, statement := range one {
+				match := statement["match"]
+				matches = matches || text(field(field(match, "left"), "payload"), "field") == "dport" && mayMatch(match, to)
+				_, accepts = statement["accept"] // a verdict comes last
+			}
+			if matches && accepts {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// remedy returns the command that opens a port, for the tool that manages the chain which most likely closes it.
+func (r ruleset) remedy(to port) string {
+	c, closed := r.closedTo(to)
+	if !closed {
+		i := slices.IndexFunc(r.bases, func(c chain) bool { return c.Policy == "drop" || c.Table == "firewalld" })
+		if i < 0 {
+			return fmt.Sprintf("open %s port %d in the firewalls of the hosts, and in the network's or the cloud's rules", strings.ToUpper(to.protocol), to.number)
+		}
+		c = r.bases[i]
+	}
 	_, ufw := r.rules[chainName{c.Family, c.Table, "ufw-before-input"}]
 	switch {
 	case c.Table == "firewalld":

@@ -17,8 +17,8 @@ func TestTheRemedySpeaksTheLanguageOfTheFirewall(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, closed := rules.closedTo(port{"tcp", 7600})
-		if got := rules.remedy(c, port{"tcp", 7600}); !closed || !strings.HasPrefix(got, want) {
+		_, closed := rules.closedTo(port{"tcp", 7600})
+		if got := rules.remedy(port{"tcp", 7600}); !closed || !strings.HasPrefix(got, want) {
 			t.Errorf("closed: %t, %s; want %s", closed, got, want)
 		}
 	}

@@ -40,6 +40,9 @@ func services(ctx context.Context, h *Host) ([]Finding, error) {
 			})
 		}
 	}
+	for _, group := range h.cfg.All() {
+		found = append(found, h.hookedUnits(group)...)
+	}
 	for _, d := range UnitWarnings(ctx, h.cfg) {
 		found = append(found, Finding{What: d.Text, Why: "a switchover or a reboot may not be clean", Remedy: d.Hint})
 	}
@@ -74,10 +77,7 @@ func (h *Host) checkThatTestsNginx() string {
 			if !ok || c.Holder {
 				continue
 			}
-			text := strings.Join(script.Command, " ") + "\n"
-			if content := h.read(strings.TrimPrefix(script.Command[0], "/")); strings.HasPrefix(content, "#!") {
-				text += content
-			}
+			text := h.textOf(script.Command)
 			for _, started := range startsUnit.FindAllStringSubmatch(text, -1) {
 				text += "\n" + h.read("etc/systemd/system/"+strings.TrimSuffix(started[1], ".service")+".service")
 			}

@@ -3,6 +3,7 @@ package doctor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -19,8 +20,10 @@ func witnessStore(ctx context.Context, h *Host) ([]Finding, error) {
 	if w := h.status.Cluster.Witness; w != nil {
 		at.URL = w.URL
 	}
-	if at.URL == "" {
-		return nil, nil
+	if at.URL == "" && h.statusErr != nil {
+		return nil, errors.New("only the daemon knows whether the cluster has a witness, and it does not answer")
+	} else if at.URL == "" {
+		return nil, errNotApplicable
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout-5*time.Second) // time out first, so that the finding names the store; see [check.runWithTimeout]
 	defer cancel()

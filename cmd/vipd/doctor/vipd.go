@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/hint"
 )
@@ -101,10 +102,20 @@ func kernel(ctx context.Context, h *Host) ([]Finding, error) {
 // sameAddresses compares the VIPs that the hosts' daemons report, ignoring
 // their order.
 func sameAddresses(_ context.Context, h *Host) ([]Finding, error) {
+	switch {
+	case h.statusErr != nil:
+		return nil, errNoDaemon
+	case !slices.ContainsFunc(h.status.Cluster.Members, func(m control.Member) bool { return !m.Self }):
+		return nil, errAlone
+	}
 	var found []Finding
+	var unknown error
 	for _, s := range h.status.Parts() {
 		own := slices.Sorted(slices.Values(s.VIP.Addresses))
 		for _, m := range s.Cluster.Members {
+			if len(own) > 0 && len(m.Addresses) == 0 && !m.Self && !m.Witness && !m.NoAddress {
+				unknown = errors.New(m.Name + " has not reported its VIPs")
+			}
 			if m.Self || len(own) == 0 || len(m.Addresses) == 0 || slices.Equal(slices.Sorted(slices.Values(m.Addresses)), own) {
 				continue
 			}
@@ -115,5 +126,5 @@ func sameAddresses(_ context.Context, h *Host) ([]Finding, error) {
 			})
 		}
 	}
-	return found, nil
+	return found, unknown
 }

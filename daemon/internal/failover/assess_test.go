@@ -1,0 +1,107 @@
+package failover
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/readiness"
+)
+
+// scene is a cluster in which vm1 holds and everything is verified. Names are IDs too.
+type scene struct {
+	cluster.Status
+	Knowledge
+}
+
+func newScene() *scene {
+	s := &scene{Status: cluster.Status{ID: "vm1", Term: 2, Detect: time.Second, Needed: 2}, Knowledge: Knowledge{Reports: map[string]readiness.Report{}}}
+	for _, name := range []string{"vm1", "vm2", "vm3"} {
+		s.Members = append(s.Members, cluster.MemberStatus{Member: cluster.Member{ID: name, Name: name, Able: true, Healthy: true}, Voter: true})
+		s.Reports[name] = readiness.Report{Links: map[string]readiness.Link{"vm1": {}, "vm2": {}, "vm3": {}}, Groups: map[string]readiness.Part{"": {}}}
+	}
+	s.Leader = s.Members[0].Member
+	return s
+}
+
+func (s *scene) set(name string, p readiness.Part) { s.Reports[name].Groups[""] = p }
+
+func (s *scene) segments(all ...readiness.Segment) {
+	for i, one := range all {
+		s.set(s.Members[i].Name, readiness.Part{Segments: []readiness.Segment{one}})
+	}
+}
+
+func (s *scene) problem(name string, effect readiness.Effect, groups ...string) {
+	r := s.Reports[name]
+	r.Problems = []readiness.Problem{{Diagnostic: diag.OutOfDescriptors(name), Effect: effect, Groups: groups}}
+	s.Reports[name] = r
+}
+
+func (s *scene) passes(holder, standby readiness.Evidence) {
+	s.set("vm1", readiness.Part{Port: 80, Passes: map[string]readiness.Evidence{"vm2": standby}})
+	s.set("vm3", readiness.Part{Port: 80, Passes: map[string]readiness.Evidence{"vm1": holder, "vm2": standby}})
+}
+
+func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
+	const yes, no = readiness.Yes, readiness.No
+	type segment = readiness.Segment
+	blocked := readiness.Link{Failure: "i/o timeout"}
+	for name, c := range map[string]struct {
+		change    func(*scene)
+		state     State
+		successor string
+		warning   diag.Code
+	}{
+		"everything is verified": {func(*scene) {}, Ready, "vm2", ""},
+		"no leader":              {func(s *scene) { s.Leader = cluster.Member{} }, Unknown, "", ""},
+		"an older successor":     {func(s *scene) { delete(s.Reports, "vm2") }, Unknown, "vm2", ""},
+		"an older voter":         {func(s *scene) { delete(s.Reports, "vm3") }, Ready, "vm2", ""},
+		"an untested link":       {func(s *scene) { delete(s.Reports["vm2"].Links, "vm3") }, Unknown, "vm2", ""},
+		"one direction blocked":  {func(s *scene) { s.Reports["vm2"].Links["vm3"] = blocked }, Ready, "vm3", diag.CodePeerLinkBlocked},
+		"the witness is blocked": {func(s *scene) { s.Reports["vm2"].Links["vm3"], s.Members[2].Witness = blocked, true }, NotReady, "", diag.CodePeerLinkBlocked},
+		"a silent member":        {func(s *scene) { s.Reports["vm2"].Links["vm3"], s.Members[2].Contact = blocked, time.Hour }, NotReady, "", ""},
+		"a follower misses one":  {func(s *scene) { s.Members[2].Contact, s.Down = -1, []string{"vm3"} }, NotReady, "", ""},
+
+		"a full disk":              {func(s *scene) { s.problem("vm2", readiness.NoHold) }, Ready, "vm3", diag.CodeOutOfDescriptors},
+		"a voter cannot vote":      {func(s *scene) { s.problem("vm3", readiness.NoVote) }, NotReady, "", diag.CodeOutOfDescriptors},
+		"the successor would fail": {func(s *scene) { s.problem("vm2", readiness.NoService) }, NotReady, "vm2", diag.CodeOutOfDescriptors},
+		"in another group":         {func(s *scene) { s.problem("vm2", readiness.NoService, "web") }, Ready, "vm2", ""},
+		"a later release's effect": {func(s *scene) { s.problem("vm2", "new") }, Unknown, "vm2", ""},
+
+		"another subnet":          {func(s *scene) { s.segments(segment{InSubnet: true}, segment{Shared: no}) }, NotReady, "vm2", diag.CodeMemberOffSegment},
+		"another VLAN":            {func(s *scene) { s.segments(segment{}, segment{Shared: no}, segment{Shared: yes}) }, NotReady, "vm2", diag.CodeMemberOffSegment},
+		"an unnumbered interface": {func(s *scene) { s.segments(segment{InSubnet: true}, segment{Shared: yes}) }, Ready, "vm2", ""},
+		"a VIP routed to all":     {func(s *scene) { s.segments(segment{}, segment{Shared: no}, segment{Shared: no}) }, Ready, "vm2", ""},
+		"a cloud's proxy ARP": {func(s *scene) {
+			s.segments(segment{InSubnet: true}, segment{InSubnet: true, Shared: no, Proxied: true}, segment{InSubnet: true, Shared: yes})
+		}, Ready, "vm2", ""},
+
+		"the port is closed on vm2": {func(s *scene) { s.passes(yes, no) }, NotReady, "vm2", diag.CodeServicePortBlocked},
+		"it is open only to others": {func(s *scene) { s.passes(no, no) }, Ready, "vm2", ""},
+		"only the holder fences":    {func(s *scene) { s.set("vm1", readiness.Part{Settings: []string{"hooks.fence"}}) }, NotReady, "vm2", diag.CodeSettingMissing},
+		"only the holder is probed": {func(s *scene) { s.set("vm1", readiness.Part{Probed: yes}); s.set("vm2", readiness.Part{Probed: no}) }, Unknown, "vm2", ""},
+		"replicas": {func(s *scene) {
+			for i := range s.Members[1:] {
+				m := &s.Members[i+1]
+				m.Able, m.Healthy, m.Excluded = false, false, true
+			}
+		}, Unknown, "vm2", ""},
+		"two primaries": {func(s *scene) {
+			for i := range 2 {
+				s.Members[i].Checks = []cluster.Check{{Name: "primary", Healthy: true}}
+				s.set(s.Members[i].Name, readiness.Part{Exclusive: []string{"primary"}})
+			}
+		}, Ready, "vm2", diag.CodeExclusiveViolated},
+	} {
+		s := newScene()
+		c.change(s)
+		v := Assess(s.Status, "", s.Knowledge)
+		warns := slices.ContainsFunc(v.Warnings, func(d diag.Diagnostic) bool { return d.Code == c.warning })
+		if v.State != c.state || v.Successor != c.successor || (v.State == Ready) != (len(v.Reasons) == 0) || !warns && (c.warning != "" || len(v.Warnings) > 0) {
+			t.Errorf("%s: got %+v, want %s, %q and the warning %q", name, v, c.state, c.successor, c.warning)
+		}
+	}
+}
