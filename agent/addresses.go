@@ -78,7 +78,7 @@ func (d *decision) noteDrift(e Drifted) {
 		// the next tick binds what is missing
 	case e.Missing && d.Addresses.Complete && d.Move.keepsAddresses():
 		if d.Addresses.Obstacle == "" { // otherwise the VIP disappeared with its interface
-			d.Interference.note("took an address off while this host held it, and the routes with it as their source went too: add them again", d.now)
+			d.Interference.note("removed a VIP while this host held it; routes with it as their source come back only if they are in vip.routes", d.now)
 		}
 		d.do(Bind{})
 		d.do(Announce{})

@@ -35,7 +35,7 @@ func TestWhoeverWorksAgainstVipdIsNamedAndNobodyElse(t *testing.T) {
 		drift  Drifted
 		want   string
 	}{
-		{"takes the address off the holder", []Event{lease, Bound{}}, Drifted{Missing: true}, "took an address off"},
+		{"takes the address off the holder", []Event{lease, Bound{}}, Drifted{Missing: true}, "removed a VIP while this host held it"},
 		{"the link of the holder went", []Event{lease, Bound{}, Bindable{Err: "the interface is down"}}, Drifted{Missing: true}, ""},
 		{"puts the address on another host", nil, Drifted{Strays: []string{"192.0.2.1/24 on eth0"}}, "put 192.0.2.1/24 on eth0"},
 		{"puts it on the holder", []Event{lease, Bound{}}, Drifted{Strays: []string{"192.0.2.1/24 on eth0"}}, ""},
