@@ -72,6 +72,9 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 	if q := s.Cluster.Quorum; q.Reachable != nil {
 		v.Quorum = fmt.Sprintf("voters: %d reachable, %d needed", *q.Reachable, q.Needed)
 	}
+	if s.Failover != nil {
+		v.Quorum = strings.TrimPrefix(v.Quorum+"; next failover: "+control.Plain(s.Failover.Text()), "; ")
+	}
 	v.Lanes, v.Began = timeline(s)
 	for _, c := range s.History[:min(len(s.History), shownChanges)] {
 		v.Changes = append(v.Changes, change{control.Clock(c.Time, s.Time), name(c.From), name(c.To), c.Gap(), control.Plain(c.Reason)})
