@@ -172,15 +172,19 @@ func (a api) TestPorts(ctx context.Context, t control.PortTest) ([]control.PortR
 			return nil, control.UsageError("name node.address or a VIP", "%s is not an address of this host", ip)
 		}
 	}
-	s := a.host.node.Status()
+	s := a.host.node.Ask(ctx)
 	peers := slices.DeleteFunc(s.Hosts(), func(m cluster.MemberStatus) bool { return m.ID == s.ID })
 	results := make([]control.PortResult, len(peers))
-	ctx, cancel := context.WithTimeout(ctx, 2*readiness.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, readiness.Timeout+2*time.Second)
 	defer cancel()
 	var asking sync.WaitGroup
 	for i, m := range peers {
+		results[i] = control.PortResult{Member: m.Name, Outcomes: make([]string, len(t.Targets))}
+		if m.Contact > s.Detect {
+			results[i].Error = "it is unreachable"
+			continue
+		}
 		asking.Go(func() {
-			results[i] = control.PortResult{Member: m.Name, Outcomes: make([]string, len(t.Targets))}
 			outcomes, err := a.host.node.ConnectFrom(ctx, m.ID, t.Targets)
 			if err != nil {
 				results[i].Error = err.Error()

@@ -18,7 +18,7 @@ import (
 func firewall(ctx context.Context, h *Host) ([]Finding, error) {
 	rules, unread := h.readRuleset(ctx)
 	needs := h.needed()
-	f := filter{rules: rules, absent: unread == nil && !rules.filters(), attempts: h.attempts(ctx, needs)}
+	f := filter{rules: rules, absent: unread == nil && !rules.filters(), attempts: h.attempts(ctx, needs, rules)}
 	var found []Finding
 	var unknown []string
 	for _, n := range needs {
@@ -39,8 +39,8 @@ func firewall(ctx context.Context, h *Host) ([]Finding, error) {
 // attempt is what the other members met at one port, by their names.
 type attempt struct{ connected, refused, dropped, untried []string }
 
-// attempts asks the other members to connect. They try again where packets were dropped, which may have been by chance.
-func (h *Host) attempts(ctx context.Context, needs []need) map[netip.AddrPort]attempt {
+// attempts asks the other members to connect. They try again where packets may have been dropped by chance.
+func (h *Host) attempts(ctx context.Context, needs []need, rules ruleset) map[netip.AddrPort]attempt {
 	var targets []netip.AddrPort
 	for _, n := range needs {
 		for _, number := range n.ports {
@@ -57,7 +57,10 @@ func (h *Host) attempts(ctx context.Context, needs []need) map[netip.AddrPort]at
 				all[at] = attemptAt(results, i)
 			}
 		}
-		targets = slices.DeleteFunc(targets, func(at netip.AddrPort) bool { return len(all[at].dropped) == 0 })
+		targets = slices.DeleteFunc(targets, func(at netip.AddrPort) bool {
+			_, explained := rules.closedTo(port{"tcp", at.Port()})
+			return explained || len(all[at].dropped) == 0
+		})
 	}
 	return all
 }

@@ -39,9 +39,9 @@ func TestAllHostsTellOfAVIPThatDoesNotAnswerAndLossOfCarrierMovesIt(t *testing.T
 	}
 
 	run(holder, "nft", "table ip fault { chain in { type filter hook input priority 0; tcp dport 80 drop; }; }")
-	s.everyPluginSays(t, 1, "drill.probe fails on 10.11.12.200")
+	s.everyPluginSays(t, 2, "drill.probe fails on 10.11.12.200")
 	run(holder, "nft", "flush ruleset; table arp fault { chain in { type filter hook input priority 0; arp daddr ip 10.11.12.200 drop; }; }")
-	s.everyPluginSays(t, 1, "10.11.12.200 does not answer on eth0")
+	s.everyPluginSays(t, 2, "10.11.12.200 does not answer on eth0")
 	run(holder, "nft", "flush ruleset")
 	s.everyPluginSays(t, 0, "all is well")
 	if now, err := s.Agreed(t.Context()); now != holder {
