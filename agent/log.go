@@ -42,9 +42,9 @@ func (a *Agent) logLease(before, after State) {
 	case before.Lease.Held && !after.Lease.Held && before.Move.Stage == Moving:
 		event.LeaseReleased.Info(log, zap.Uint64("term", before.Lease.Term))
 	case before.Lease.Held && after.inGrace():
-		event.LeaseInGrace.Warn(log, zap.Uint64("term", before.Lease.Term), zap.Duration("for", after.Policy.Grace), zap.String("reason", a.cfg.Election.WhyLost()))
+		event.LeaseInGrace.Warn(log, zap.Uint64("term", before.Lease.Term), zap.Duration("for", after.Policy.Grace), zap.String("reason", a.cfg.Election.WhyLost()), a.lostCode())
 	case before.Lease.Held && !after.Lease.Held:
-		event.LeaseLost.Warn(log, zap.Uint64("term", before.Lease.Term), zap.String("reason", a.cfg.Election.WhyLost()))
+		event.LeaseLost.Warn(log, zap.Uint64("term", before.Lease.Term), zap.String("reason", a.cfg.Election.WhyLost()), a.lostCode())
 	}
 	switch {
 	case after.Lease.Frozen && !before.Lease.Frozen:
@@ -180,4 +180,12 @@ func logHandedOver(log *zap.Logger, to cluster.Member, err error) {
 		return
 	}
 	log.Info("handed over", zap.String("to", to.Name))
+}
+
+// lostCode returns the code of [Election.WhyLost] as a log field. The released interface cannot have that method.
+func (a *Agent) lostCode() zap.Field {
+	if e, ok := a.cfg.Election.(interface{ LostCode() string }); ok {
+		return zap.String("lost_code", e.LostCode())
+	}
+	return zap.Skip()
 }

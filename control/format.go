@@ -99,6 +99,7 @@ func (s Status) Addresses() []string {
 }
 
 // ClockStopped occurs in [Change.Lost] if the previous holder was paused together with its clock.
+// Compare [Change.LostCode] with "clock_stopped" instead, where there is one.
 const ClockStopped = "its clock stood still"
 
 // Gap formats the downtime before the change, with its accuracy; "" for the

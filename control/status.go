@@ -293,6 +293,12 @@ type Change struct {
 	Stopping Millis `json:"stopping_ms"` // how long the notify script of From had been stopping the service before; 0 if not known
 	Started  Millis `json:"started_ms"`  // how long the notify script of To then took to start the service; 0 if not known
 	Lost     string `json:"lost"`        // why From lost its lease, as From itself says; "" if From says nothing
+
+	// ReasonCode and LostCode are the stable codes of Reason and Lost. They are "" if an earlier release recorded the change.
+	ReasonCode string `json:"reason_code,omitempty"`
+	LostCode   string `json:"lost_code,omitempty"`
+	// Detail is Reason without the words that name the previous holder; "" from a daemon of an earlier release.
+	Detail string `json:"detail,omitempty"`
 }
 
 // Complete returns s as the server sends it: without null lists, and with the

@@ -5,13 +5,14 @@ package daemon
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/oldtext"
 )
 
 // healthChanged converts a verdict for the agent and the cluster.
@@ -105,12 +106,13 @@ func when(holder bool) string {
 }
 
 func change(c cluster.Change) control.Change {
-	if c.Measured == cluster.Exact && strings.Contains(c.Lost, control.ClockStopped) { // measured by that very clock
+	if c.Measured == cluster.Exact && oldtext.LostCode(c.LostCode, c.Lost) == diag.LostClockStopped { // measured by that very clock
 		c.Measured = cluster.AtLeast
 	}
 	return control.Change{
 		Time: c.Time, From: c.From, To: c.To, Term: c.Term, Reason: c.Why(), Planned: c.Planned, Asked: c.Asked, Again: c.Again, Drill: c.Drill,
 		Unheld: control.Millis(c.Unheld), Measured: string(c.Measured), Stopping: control.Millis(c.Stopping), Started: control.Millis(c.Started), Lost: c.Lost,
+		ReasonCode: c.ReasonCode, LostCode: c.LostCode, Detail: c.Reason,
 	}
 }
 

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/evacuate"
-
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/azure"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/evacuate"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // A conversion of a value without empty fields must return a value without empty fields.
@@ -113,4 +113,16 @@ func empty(v reflect.Value, name string) []string {
 		}
 	}
 	return found
+}
+
+func TestStoppedClockMakesDowntimeALowerBound(t *testing.T) {
+	for _, c := range []struct{ code, lost, want string }{
+		{diag.LostClockStopped, "any words", "at least"},
+		{"", "the others continued without this host: this host and its clock stood still", "at least"}, // as stored by earlier releases
+		{diag.LostIneligible, "the script says: its clock stood still", "exact"},
+	} {
+		if got := change(cluster.Change{Measured: cluster.Exact, LostCode: c.code, Lost: c.lost}).Measured; got != c.want {
+			t.Errorf("%q, %q: measured %q, want %q", c.code, c.lost, got, c.want)
+		}
+	}
 }

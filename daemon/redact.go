@@ -43,7 +43,7 @@ func (r redactor) status(s *control.Status) {
 
 func (r redactor) changes(changes []control.Change) {
 	for i := range changes {
-		r.texts(&changes[i].Reason, &changes[i].Lost)
+		r.texts(&changes[i].Reason, &changes[i].Detail, &changes[i].Lost)
 	}
 }
 

@@ -142,7 +142,7 @@ func (w *downtimeTracker) measureBefore(ctx context.Context) {
 		}
 		m := cluster.Measurement{Term: t.term, Unheld: t.began.Sub(until), Measured: accuracy}
 		if accuracy == cluster.Exact {
-			m.Lost = w.reporter.WhyLost()
+			m.LostCode, m.Lost = w.reporter.lost()
 		}
 		w.mu.Lock()
 		w.add(m)
@@ -279,7 +279,8 @@ func (w *downtimeTracker) measureAfter(ctx context.Context) bool {
 	if l.Term > last.term+1 && w.raft.AppliedIndex() < l.Commit {
 		return false // another host may have held in between
 	}
-	m := cluster.Measurement{Term: l.Term, After: last.term, Lost: w.reporter.WhyLost()}
+	m := cluster.Measurement{Term: l.Term, After: last.term}
+	m.LostCode, m.Lost = w.reporter.lost()
 	if last.stopping != 0 {
 		m.Stopping = last.ended.Sub(last.stopping)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
 )
 
@@ -31,19 +32,19 @@ type Holders struct {
 // takeoverReason explains, from local knowledge, why this host became the holder in
 // term after the change last. A reason that the previous holder recorded takes
 // precedence.
-func (h *Holders) takeoverReason(last cluster.Change, term uint64) string {
+func (h *Holders) takeoverReason(last cluster.Change, term uint64) (code, reason string) {
 	heard := h.protocol.HeardIn(last.Term)
 	switch {
 	case last.To == h.name:
-		return "a majority is in contact again"
+		return diag.ReasonQuorumRegained, "a majority is in contact again"
 	case last.Term == term-1 && h.protocol.HasObeyed(last.Term):
-		return last.To + " handed over for an unknown reason"
+		return diag.ReasonUnknown, last.To + " handed over for an unknown reason"
 	case heard == 0:
-		return fmt.Sprintf("%s has been unreachable since vipd was started on %s", last.To, h.name)
+		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s has been unreachable since vipd was started on %s", last.To, h.name)
 	case h.now().Sub(heard) >= h.detect():
-		return fmt.Sprintf("%s was unreachable for %s", last.To, h.detect())
+		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s was unreachable for %s", last.To, h.detect())
 	}
-	return "reason unknown"
+	return diag.ReasonUnknown, "reason unknown"
 }
 
 // recordMeasured adds a member's measurement to the history.
@@ -77,13 +78,14 @@ func (h *Holders) record(ctx context.Context, term uint64) error {
 	if err := h.replicator.barrier(ctx); err != nil {
 		return err // this member is no longer the leader
 	}
-	holder := cluster.Change{Time: time.Now(), To: h.name, Term: term, Reason: "the first holder"}
+	holder := cluster.Change{Time: time.Now(), To: h.name, Term: term, Reason: "the first holder", ReasonCode: diag.ReasonFirstHolder}
 	last := h.machine.State().History.Last()
 	if last.Term >= term {
 		return nil
 	}
 	if last.Term != 0 {
-		holder.Lasted, holder.Reason = max(h.sinceChange(), 1), h.takeoverReason(last, term)
+		holder.Lasted = max(h.sinceChange(), 1)
+		holder.ReasonCode, holder.Reason = h.takeoverReason(last, term)
 	}
 	c := cluster.Command{Holder: &holder}
 	if h.settings.Load().Fences {

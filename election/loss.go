@@ -9,28 +9,45 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // WhyLost explains why this host lost its last lease and what to check. It
 // returns "" if that is unknown or the lease was given up. It runs on every
 // host.
 func (r *reporter) WhyLost() string {
+	_, text := r.lost()
+	return text
+}
+
+// LostCode returns the code of [reporter.WhyLost], or "".
+func (r *reporter) LostCode() string {
+	code, _ := r.lost()
+	return code
+}
+
+func (r *reporter) lost() (code, text string) {
 	switch l := r.protocol.LastLoss(); {
 	case l.Ended == 0:
-		return ""
+		return "", ""
 	case l.Silent:
-		return cmp.Or(strings.Join(r.store.Trouble(), "; "), "data directory: a write hung")
+		return diag.LostDiskHung, cmp.Or(strings.Join(r.store.Trouble(), "; "), "data directory: a write hung")
 	case l.Late:
-		return "the others continued without this host: this host was suspended, and its clock stood still; did the hypervisor suspend or move it?"
+		// Earlier releases look for the words "its clock stood still".
+		return diag.LostClockStopped, "the others continued without this host: this host was suspended, and its clock stood still; did the hypervisor suspend or move it?"
 	case l.Unable:
-		return "this host can't hold the VIPs: " + r.reported().Reason
+		return diag.LostIneligible, "this host can't hold the VIPs: " + r.reported().Reason
 	case l.Looked < l.Ended.Add(-r.nearEnd()):
 		// watchLease checks just before a lease expires. It did not, so this
 		// process was stalled.
 		pause := l.Noticed.Sub(slices.Max(append(slices.Collect(maps.Values(l.Acked)), l.Looked)))
-		return fmt.Sprintf("this host stalled for about %d ms: vipd was frozen, or starved of CPU by load or the hypervisor", pause.Milliseconds())
+		return diag.LostStalled, fmt.Sprintf("this host stalled for about %d ms: vipd was frozen, or starved of CPU by load or the hypervisor", pause.Milliseconds())
 	default:
-		return r.describeUnreachable(l)
+		if text = r.describeUnreachable(l); text != "" {
+			code = diag.LostNoQuorum
+		}
+		return code, text
 	}
 }
 
@@ -50,7 +67,7 @@ func (r *reporter) describeUnreachable(l lease.Loss) string {
 	if len(silent) == 0 {
 		return ""
 	}
-	return "no answer from " + strings.Join(silent, " and ") + ": look at this host's network, and check that the other hosts are running"
+	return hint.Text(hint.New("no answer from "+strings.Join(silent, " and "), "check the network, and that the other hosts are running"))
 }
 
 // formatInstant formats an instant as local wall-clock time, with the date if it was

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 func TestALostLeaseHasAReason(t *testing.T) {
@@ -15,17 +16,18 @@ func TestALostLeaseHasAReason(t *testing.T) {
 	tests := map[string]struct {
 		lose func(w *network, holder *host, ahead *atomic.Int64)
 		want string
+		code string
 	}{
 		"cut off": {func(w *network, holder *host, _ *atomic.Int64) {
 			w.isolate(holder.cfg.Address.String(), true)
-		}, `^no answer from vm2 since ` + clock + ` and vm3 since ` + clock + `: look at this host's network, and check that the other hosts are running$`},
+		}, `^no answer from vm2 since ` + clock + ` and vm3 since ` + clock + ` \(hint: check the network, and that the other hosts are running\)$`, diag.LostNoQuorum},
 		"frozen": {func(_ *network, _ *host, ahead *atomic.Int64) {
 			ahead.Store(int64(2 * time.Second))
-		}, `^this host stalled for about 2\d{3} ms: `},
+		}, `^this host stalled for about 2\d{3} ms: `, diag.LostStalled},
 		"disk": {func(_ *network, holder *host, _ *atomic.Int64) {
 			holder.drive.hang("any")
 			write(holder)
-		}, `^data directory: a write hangs since `},
+		}, `^data directory: a write hangs since `, diag.LostDiskHung},
 		"handed over": {func(_ *network, holder *host, _ *atomic.Int64) {
 			to, err := holder.node.Mover.Successor(context.Background(), "", lease.Ready)
 			if err == nil {
@@ -34,7 +36,7 @@ func TestALostLeaseHasAReason(t *testing.T) {
 			if err != nil {
 				holder.t.Error(err)
 			}
-		}, `^$`},
+		}, `^$`, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -52,6 +54,9 @@ func TestALostLeaseHasAReason(t *testing.T) {
 				}
 				if got := hosts[0].node.WhyLost(); !regexp.MustCompile(test.want).MatchString(got) {
 					t.Errorf("got %q, want %s", got, test.want)
+				}
+				if got := hosts[0].node.LostCode(); got != test.code {
+					t.Errorf("got the code %q, want %q", got, test.code)
 				}
 				hosts[0].drive.mend()
 				haltAll(t, hosts)

@@ -1,13 +1,14 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/oldtext"
 )
 
 // facts are the key events of an incident. One is zero if no member recorded
@@ -69,9 +70,9 @@ func (i Incident) examine() facts {
 	f.stopped = last(since(f.events, f.handOver.Time), f.stages.gained, func(s memberEvent) bool {
 		return c.Planned && s.by == c.From && s.has(event.HookFinished) && s.Detail("state") != "MASTER"
 	})
-	f.check = last(all, f.stages.gained, func(s memberEvent) bool {
-		return s.by == c.From && s.has(event.CheckChanged, "healthy", "false") && strings.Contains(c.Reason, s.Detail("check")+": ")
-	})
+	if c.Planned && !c.Asked && c.ReasonCode != diag.ReasonCloud {
+		f.check = failingCheck(all, c.From, cmp.Or(f.handOver.Time, f.stages.gained))
+	}
 	if f.lost {
 		f.stages.noticed = first(f.events, time.Time{}, func(s memberEvent) bool { return s.by != c.From && s.has(event.ElectionStarted) }).Time
 		if !f.stages.noticed.IsZero() {
@@ -84,6 +85,27 @@ func (i Incident) examine() facts {
 		f.stages.silent = first(f.events, f.handOver.Time, func(s memberEvent) bool { return s.is(c.From, "state_changed") && s.Detail("previous") == "MASTER" }).Time
 	}
 	return f
+}
+
+// failingCheck returns the failure of the check that failed last among those still failing on a member at that time.
+func failingCheck(all []memberEvent, by string, at time.Time) memberEvent {
+	passed := make(map[string]bool)
+	return last(all, at, func(s memberEvent) bool {
+		if s.by != by || !s.has(event.CheckChanged) {
+			return false
+		}
+		check := s.Detail("check")
+		passed[check] = passed[check] || s.Detail("healthy") == "true"
+		return !passed[check]
+	})
+}
+
+// lostCode returns the code of why the previous holder lost its lease, or "".
+func (f facts) lostCode(c control.Change) string {
+	if reason := f.loss.Detail("reason"); reason != "" {
+		return oldtext.LostCode(f.loss.Detail("lost_code"), reason)
+	}
+	return oldtext.LostCode(c.LostCode, c.Lost)
 }
 
 // examineUnits finds the jobs of the units, and when the service was up. A MASTER hook runs after the units' start.

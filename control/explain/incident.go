@@ -2,11 +2,11 @@ package explain
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/internal/oldtext"
 )
@@ -107,8 +107,4 @@ func last(found []memberEvent, to time.Time, fits func(memberEvent) bool) member
 }
 
 // withoutAdvice strips the hint from a reason.
-func withoutAdvice(reason string) string {
-	reason, _, _ = strings.Cut(reason, " (hint: ")
-	reason, _, _ = strings.Cut(reason, ": look at ")
-	return reason
-}
+func withoutAdvice(reason string) string { return oldtext.WithoutAdvice(diag.WithoutHints(reason)) }

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/oldtext"
 )
 
 // Story is a readable report of an incident.
@@ -45,7 +47,7 @@ func (i Incident) headline(f facts, zone *time.Location) []string {
 			lines = append(lines, i.failureCause(f))
 		}
 	default:
-		reason := withoutAdvice(strings.TrimPrefix(c.Reason, c.From+" handed over: "))
+		reason := withoutAdvice(cmp.Or(c.Detail, oldtext.HandOverReason(c.Reason, c.From)))
 		lines = append(lines, fmt.Sprintf("%s handed the VIP over to %s at %s: %s.", c.From, c.To, at, reason))
 	}
 	if c.Drill != "" {
@@ -104,7 +106,7 @@ func (f facts) interruption(c control.Change) string {
 		return fmt.Sprintf("THE SERVICE MAY BE DOWN: the notify script of %s has failed: %s.", c.To, withoutAdvice(f.failure.Detail("error")))
 	case s.served.IsZero() && f.hookBegan(c.To):
 		return fmt.Sprintf("THE SERVICE MAY BE DOWN: the notify script of %s has not finished.", c.To)
-	case strings.Contains(cmp.Or(f.loss.Detail("reason"), c.Lost), control.ClockStopped):
+	case f.lostCode(c) == diag.LostClockStopped:
 		return fmt.Sprintf("The downtime is unknown, because the clock of %s stopped. When it resumed, %[1]s may have answered briefly beside the new holder.", c.From)
 	case c.Measured == "about": // the holder notes the time once a minute
 		return fmt.Sprintf("The downtime was about %s, or up to a minute less: all hosts were down.", control.Span((c.Unheld + c.Started).Duration()))

@@ -3,6 +3,8 @@ package cluster
 import (
 	"slices"
 	"time"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Tenure says whether a host currently holds the VIPs, and in which term. If it
@@ -38,11 +40,12 @@ func (a Accuracy) Betters(b Accuracy) bool {
 // fields are unknown.
 type Measurement struct {
 	Term     uint64        `json:"term"`
-	Unheld   time.Duration `json:"unheld,omitempty"` // this field and the next four: see [Change]
+	Unheld   time.Duration `json:"unheld,omitempty"` // this field and the next five: see [Change]
 	Measured Accuracy      `json:"measured,omitempty"`
 	Started  time.Duration `json:"started,omitempty"`
 	Stopping time.Duration `json:"stopping,omitempty"`
 	Lost     string        `json:"lost,omitempty"`
+	LostCode string        `json:"lost_code,omitempty"`
 
 	// The term in which the measuring host previously held; 0 if it is the new
 	// holder.
@@ -107,7 +110,7 @@ func (s State) withMeasurement(m Measurement) State {
 	}
 	if m.Again {
 		to := s.History.Last().To
-		c := Change{Time: m.Time, From: to, To: to, Term: m.Term, Reason: Brief(m.Lost), Unheld: max(0, m.Unheld), Measured: Exact, Again: true}
+		c := Change{Time: m.Time, From: to, To: to, Term: m.Term, Reason: Brief(m.Lost), ReasonCode: diag.ReasonRegained, Unheld: max(0, m.Unheld), Measured: Exact, Again: true}
 		s.Unheld += c.Unheld
 		return s.appendHistory(c)
 	}
@@ -126,7 +129,7 @@ func (s State) withMeasurement(m Measurement) State {
 		c.Stopping = max(0, m.Stopping)
 	}
 	if c.Lost == "" {
-		c.Lost = Brief(m.Lost)
+		c.Lost, c.LostCode = Brief(m.Lost), Brief(m.LostCode)
 	}
 	return s
 }

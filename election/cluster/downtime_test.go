@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // day returns noon of a day of November 2026.
@@ -74,7 +76,7 @@ func TestAHolderThatHasTheAddressesAgainIsInTheHistoryOnce(t *testing.T) {
 	for _, m := range []Measurement{again, again, other} {
 		s = s.Apply(Command{Measurement: &m})
 	}
-	want := History{{To: "a", Term: 3}, {Time: day(1), From: "a", To: "a", Term: 3, Reason: "eth0 is down", Unheld: time.Minute, Measured: Exact, Again: true}}
+	want := History{{To: "a", Term: 3}, {Time: day(1), From: "a", To: "a", Term: 3, Reason: "eth0 is down", ReasonCode: diag.ReasonRegained, Unheld: time.Minute, Measured: Exact, Again: true}}
 	if diff := cmp.Diff(want, s.History); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}

@@ -3,6 +3,8 @@ package cluster
 import (
 	"fmt"
 	"time"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // historySize is the number of changes of holder kept in full detail.
@@ -26,6 +28,9 @@ type Change struct {
 	To     string    `json:"to"`
 	Term   uint64    `json:"term"`
 	Reason string    `json:"reason"`
+	// The codes of Reason and Lost; empty in data from earlier releases. See package diag.
+	ReasonCode string `json:"reason_code,omitempty"`
+	LostCode   string `json:"lost_code,omitempty"`
 
 	// How long the previous holder held, as seen by the new one; 0 if unknown.
 	Lasted time.Duration `json:"lasted,omitempty"`
@@ -113,6 +118,21 @@ const (
 	ByCloud    Cause = "cloud"    // the cloud is about to interrupt the holder
 	ByRecovery Cause = "recovery" // no switchover: the cluster was recovered from a loss of quorum
 )
+
+// code returns the code of the reason for a change with this cause.
+func (c Cause) code() string {
+	switch c {
+	case ByItself:
+		return diag.ReasonHolder
+	case ByOperator:
+		return diag.ReasonOperator
+	case ByCloud:
+		return diag.ReasonCloud
+	case ByRecovery:
+		return diag.ReasonRecovery
+	}
+	return diag.ReasonUnknown // from a later release
+}
 
 const (
 	flapThreshold = 5 * time.Minute // losing the lease within this time counts as flapping

@@ -191,6 +191,7 @@ func (s State) record(c Change, by *Holder) State {
 	for _, i := range s.Intents {
 		if i.Term == before && (i.Term+1 == c.Term || i.Cause == ByRecovery) { // ignore intents of leaders that never held; a recovery skips terms
 			c.Reason, c.Asked, c.Cloud, c.Planned = i.Reason, i.Cause == ByOperator, i.Cause == ByCloud, i.Cause != ByRecovery
+			c.ReasonCode = i.Cause.code()
 		}
 	}
 	c = s.markDrill(c, before)

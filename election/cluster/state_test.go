@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 func TestTheStateRemembersWhoHeldAndWhy(t *testing.T) {
@@ -29,7 +31,7 @@ func TestTheStateRemembersWhoHeldAndWhy(t *testing.T) {
 	}
 	want := History{
 		{To: "vm1", Term: 2, Reason: "the first holder"},
-		{From: "vm1", To: "vm2", Term: 3, Reason: "asked for by an operator", Planned: true},
+		{From: "vm1", To: "vm2", Term: 3, Reason: "asked for by an operator", ReasonCode: diag.ReasonHolder, Planned: true},
 		{From: "vm2", To: "vm3", Term: 5, Reason: "vm2 was unreachable for 500ms"},
 		{From: "vm3", To: "vm2", Term: 7, Reason: "vm3 was unreachable for 500ms"},
 	}

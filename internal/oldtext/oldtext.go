@@ -9,13 +9,20 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
 )
 
-// ClockStopped reports whether the reason for a lost lease says that the host was paused with its clock.
-func ClockStopped(lost string) bool { return strings.Contains(lost, "its clock stood still") }
+// LostCode returns the code of a reason for a lost lease. For a reason without one it knows only
+// [diag.LostClockStopped].
+func LostCode(code, lost string) string {
+	if code == "" && strings.Contains(lost, "its clock stood still") {
+		return diag.LostClockStopped
+	}
+	return code
+}
 
-// WithoutAdvice removes the advice from the reason for a lost lease.
+// WithoutAdvice removes the advice that earlier releases appended to the reason for a lost lease.
 func WithoutAdvice(lost string) string {
 	lost, _, _ = strings.Cut(lost, ": look at ")
 	return lost

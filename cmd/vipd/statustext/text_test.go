@@ -160,7 +160,7 @@ func TestTheHistoryFitsInto80Columns(t *testing.T) {
 		Changes: []control.Change{
 			{
 				Time: at("2026-11-23 02:12:05"), From: "vm2", To: "vm1", Term: 9, Reason: "vm2 was unreachable for 500ms", Unheld: 131 * ms, Measured: "exact", Started: 1260 * ms,
-				Lost: "no answer from vm1 since 02:12:04.512 and vm3 since 02:12:04.498: look at this host's network, and check that the other hosts are running",
+				Lost: "no answer from vm1 since 02:12:04.512 and vm3 since 02:12:04.498 (hint: check the network, and that the other hosts are running)",
 			},
 			{Time: at("2026-11-22 11:05:00"), From: "vm1", To: "vm2", Term: 8, Reason: "vm1 was unreachable for 500ms", Unheld: 556 * ms, Measured: "at most"},
 			{Time: at("2026-11-21 07:00:21"), From: "vm1", To: "vm1", Term: 7, Reason: "the VIPs can't be bound: eth0 is down", Unheld: 21_000 * ms, Measured: "exact", Again: true},

@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // The members measure for how long nobody held, without clocks that agree. Here the simulation knows
@@ -103,7 +104,7 @@ func TestTheHistorySaysForHowLongNobodyHeld(t *testing.T) {
 				d := w.serving(true)
 				c := d.node.Status().History.Last()
 				t.Logf("nobody held for %s; the history says %s %s, %s", truth, c.Measured, c.Unheld, c.Reason)
-				if c.Measured != test.measured || c.Unheld < truth-test.shorter-slack || c.Unheld > truth+test.longer+slack || !strings.Contains(c.Reason, test.why) {
+				if c.Measured != test.measured || c.Unheld < truth-test.shorter-slack || c.Unheld > truth+test.longer+slack || !strings.Contains(c.Reason, test.why) || c.ReasonCode == "" {
 					t.Errorf("nobody held for %s, and the history says: %+v\n%s", truth, c, w.timeline)
 				}
 				if sum := d.node.Holders.Unheld() - before; sum < c.Unheld {
@@ -141,7 +142,7 @@ func TestTheHistorySaysWhyAHolderWasLostAlsoAfterTheNextChange(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		history := w.serving(true).node.Status().History
 		c := history[len(history)-2]
-		if c.From != lost.host.name || c.Measured != cluster.AtMost || !strings.HasPrefix(c.Lost, "no answer from ") {
+		if c.From != lost.host.name || c.Measured != cluster.AtMost || c.LostCode != diag.LostNoQuorum {
 			t.Errorf("the history says: %+v\n%s", c, w.timeline)
 		}
 	})

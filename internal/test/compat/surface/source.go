@@ -28,6 +28,9 @@ func Declared(t testing.TB, root string) []string {
 		{"route admin", "control", `^Admin\.`, literal(`^[A-Z]+ /.*`)},
 		{"peer call", "election", `^api[A-Z]`, literal(`^/.*`)},
 		{"peer protocol", "trust", `.`, literal(`^vipd-[a-z]+/\d+$`)},
+		{"reason code", "internal/diag", `^Reason[A-Z]`, literal(`.+`)},
+		{"lost code", "internal/diag", `^Lost[A-Z]`, literal(`.+`)},
+		{"event type", "internal/event", `^[A-Z][A-Za-z]+$`, typed("Type")},
 		{"hook variable", "hooks", `.`, literal(`^VIPD_[A-Z_]+`)},
 		{"check variable", "health", `.`, literal(`^VIPD_[A-Z_]+`)},
 	} {
@@ -60,6 +63,16 @@ func labels(scrape string) []string {
 func literal(pattern string) func(ast.Node) string {
 	wanted := regexp.MustCompile(pattern)
 	return func(n ast.Node) string { return wanted.FindString(text(n)) }
+}
+
+// typed returns a function that gives the value of a constant of that type.
+func typed(name string) func(ast.Node) string {
+	return func(n ast.Node) string {
+		if c, ok := n.(*ast.ValueSpec); ok && len(c.Values) == 1 && c.Type != nil && types.ExprString(c.Type) == name {
+			return text(c.Values[0])
+		}
+		return ""
+	}
 }
 
 // row returns a function that gives the first columns of a row of a table, if the row begins with a pattern.
