@@ -80,6 +80,7 @@ func keys() []key {
 			path: "vip.announce_interval", kind: "a duration", example: "10s",
 			field: shown(func(c *Config) string { return FormatDuration(announceInterval(c.VIP)) }),
 		},
+		{path: "vip.duplicate_check", kind: "true or false", example: "false", field: shown(func(c *Config) string { return strconv.FormatBool(!c.VIP.NoDuplicateCheck) })},
 		{path: "vip.track_carrier", kind: "true or false", example: "false"},
 		{path: "vip.forward", kind: "true or false", example: "true", field: shown(func(c *Config) string { return strconv.FormatBool(!c.VIP.NoForward) })},
 		{path: "vip.routes", kind: "a list", example: "[default via 192.0.2.1]", field: shown(func(c *Config) string { return listText(c.VIP.Routing.Routes) })},

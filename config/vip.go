@@ -22,10 +22,11 @@ func (r *reader) vip(m mapping, c *Config) {
 	c.VIP.AnnounceInterval = r.announceInterval(m.get("announce_interval"), c.VIP.Announce)
 	track := r.boolean(m.get("track_carrier"), true)
 	c.VIP.NoForward = !r.boolean(m.get("forward"), true)
+	c.VIP.NoDuplicateCheck = !r.boolean(m.get("duplicate_check"), true)
 	list := r.required(m, "addresses")
 	c.VIP.Routing = r.routing(m)
 	if c.NoAddress = isNoAddress(list); c.NoAddress {
-		r.refuseWithoutAddress(m, "interface", "announce", "announce_interval", "track_carrier", "forward")
+		r.refuseWithoutAddress(m, "interface", "announce", "announce_interval", "duplicate_check", "track_carrier", "forward")
 		return
 	}
 	items := r.list(list)

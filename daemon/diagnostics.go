@@ -14,6 +14,12 @@ func (g *group) diagnostics(s cluster.Status) []diag.Diagnostic {
 	if g.holding().Held {
 		all = g.rivals()
 	}
+	if d := g.vacancy.owner.Load(); d != nil {
+		all = append(all, *d)
+	}
+	if g.node.Restored() {
+		all = append(all, diag.Restored(settings.Node.Name))
+	}
 	if state.Fencing.Err != "" {
 		all = append(all, diag.FencingFailed(state.Fencing.Err))
 	}

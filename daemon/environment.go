@@ -25,7 +25,7 @@ type Environment interface {
 }
 
 // runSessions runs the sessions of one group in turn, and closes env. A new one starts after a drill has stopped
-// vipd and, in the default group, after the host has left its cluster. h is nil for the default group, each of whose
+// vipd and, in the default group, after the host has left its cluster or must discard its logs. h is nil for the default group, each of whose
 // sessions opens a host.
 func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group) error {
 	defer env.Close()
@@ -49,6 +49,8 @@ func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group)
 			return nil //nolint:nilerr // the error only says that the drill is over
 		case stopped:
 			rehearsed = drill.Steps
+		case h == nil && errors.Is(err, election.ErrDiverged) && ctx.Err() == nil:
+			cfg.Log.Warn(err.Error())
 		case h == nil && errors.Is(err, election.ErrLeft):
 			cfg.Log.Info("this host belongs to no cluster now", zap.String("hint", hint.Of(cluster.ErrNotMember)))
 			left = true

@@ -29,14 +29,15 @@ import (
 // group is a set of VIPs that move together, with its Raft log, lease, gate, agent, checks, hooks and
 // probe. The default group and the named groups differ only in how they are constructed.
 type group struct {
-	host   *host
-	name   string // "" for the default group
-	cfg    Config
-	node   *election.Node
-	agent  *agent.Agent
-	kernel *grantGuard
-	hooks  *scripts
-	units  *services.Manager
+	host    *host
+	name    string // "" for the default group
+	cfg     Config
+	node    *election.Node
+	agent   *agent.Agent
+	kernel  *grantGuard
+	vacancy *vacancyGuard // inside kernel
+	hooks   *scripts
+	units   *services.Manager
 
 	restartable bool // the host outlives the group, so a reload may stop it and start it again
 
@@ -73,9 +74,10 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		cfg.Log.Warn("cannot remove the VIPs that an earlier run may have left", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 	c := cfg.settings()
-	k := &grantGuard{Kernel: cfg.Kernel, parts: []*config.Config{c}}
+	vacancy := newVacancyGuard(cfg.Kernel)
+	k := &grantGuard{Kernel: vacancy, parts: []*config.Config{c}}
 	node, err := openNode(election.Config{
-		Name: c.Node.Name, Address: c.Node.Address, Version: cfg.Version, Detect: c.Detect, Witness: c.Node.Witness, Settings: membership(c),
+		Name: c.Node.Name, Address: c.Node.Address, Version: cfg.Version, Detect: c.Detect, Witness: c.Node.Witness, Settings: h.membership(c),
 		Disk: cfg.Disk, Machine: cfg.Machine, Listener: cfg.Listener, Dial: cfg.Dial, Wire: cfg.Wire, Left: cfg.Left,
 		Gate: k, Now: cfg.Now, Alarm: cfg.Alarm, Log: cfg.Log, Store: cfg.Store,
 	})
@@ -87,7 +89,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	}
 	manager := services.NewManager(cfg.Systemd, c.Services, cfg.Log)
 	g := &group{
-		host: h, name: cfg.Group.Name, cfg: cfg, node: node, kernel: k, claims: claims{node: h.node, group: cfg.Group.Name},
+		host: h, name: cfg.Group.Name, cfg: cfg, node: node, kernel: k, vacancy: vacancy, claims: claims{node: h.node, group: cfg.Group.Name},
 		hooks: &scripts{runner: cfg.Scripts, units: manager, node: node}, units: manager, recheck: make(chan struct{}, 1),
 		ending: make(chan struct{}), pausing: make(chan struct{}, 1), inherited: make(chan []cluster.Connection, 100),
 	}
@@ -105,7 +107,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	}
 	g.agent = agent.New(agent.Config{
 		Policy: policy(c), Paused: node.Paused(),
-		Election: node, Mover: mover, Holders: grantedHolders{holders, k}, Kernel: k, Hooks: g.hooks, Units: g.hooks, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
+		Election: node, Mover: mover, Holders: grantedHolders{holders, k, vacancy}, Kernel: k, Hooks: g.hooks, Units: g.hooks, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 	})
 	cfg.Monitor.SetEnvironment(g.checkEnvironment)
@@ -124,8 +126,8 @@ func (g *group) addFeatures() {
 		CarriesGroups: func() bool { return g == g.host.main && len(g.host.activeGroups()) > 0 },
 	})
 	g.probes = lbprobe.Timer{Node: g.node, Probers: cfg.Probers, Settings: cfg.settings, State: g.agent.State, Answering: g.answering, Log: cfg.Log}
-	g.relay = relay.Keeper{Node: g.node, Host: g.host.node, GroupID: cfg.Group.ID, Settings: cfg.settings, Tunnel: func() relay.Tunnel { return cfg.Kernel.Relay() }, Log: cfg.Log}
-	g.conflicts = netcheck.Conflicts{Holds: func() bool { return g.node.Lease().Held && g.kernel.check() == nil }, Owners: cfg.Kernel.Owners, Log: cfg.Log}
+	g.relay = relay.Keeper{Node: g.node, Host: g.host.node, GroupID: cfg.Group.ID, Settings: cfg.settings, Tunnel: func() relay.Tunnel { return cfg.Kernel.Relay() }, MayServe: g.vacancy.isCleared, Log: cfg.Log}
+	g.conflicts = netcheck.Conflicts{Holds: func() bool { return g.node.Lease().Held && g.kernel.check() == nil && g.vacancy.owner.Load() == nil }, Owners: cfg.Kernel.Owners, Log: cfg.Log}
 	g.evacuation = evacuate.Group{Node: g.node, Transfer: g.agent.Transfer, Drained: g.drained, Settings: cfg.settings, Log: cfg.Log}
 }
 
@@ -202,7 +204,7 @@ func (g *group) answering() bool {
 	granted := g.kernel.allGranted // the agent learns of a missing grant only when it renews the addresses
 	g.kernel.mu.Unlock()
 	state, lease := g.agent.State(), g.node.Lease()
-	return granted && state.Answering() && lease.Held && lease.Term == state.Lease.Term
+	return granted && g.vacancy.isCleared() && state.Answering() && lease.Held && lease.Term == state.Lease.Term
 }
 
 // elect runs the group's election.

@@ -37,6 +37,7 @@ type host struct {
 	pending    atomic.Pointer[diag.Diagnostic] // about unapplied changes in the file; nil if there are none
 	fileDetect atomic.Int64                    // the detect in the file when it was last read
 	failures   groupFailures
+	vouched    sync.Map // group name → time.Time, see [host.vouch]
 	mtu        netcheck.MTU
 	witness    witness
 	verifier   verifier

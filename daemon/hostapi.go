@@ -25,6 +25,9 @@ func (h *host) Init(ctx context.Context, f control.Founding) (control.Formed, er
 			return control.Formed{}, withExitCode(err)
 		}
 	}
+	if h.node.Status().Cluster == "" {
+		h.vouch()
+	}
 	already, err := h.node.Init(ctx)
 	if err != nil {
 		return control.Formed{}, withExitCode(err)

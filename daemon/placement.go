@@ -123,7 +123,7 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		return err
 	}
 	g.units.Wake() // only now, since the new policy may have ended the supervision
-	g.node.Set(membership(next))
+	g.node.Set(g.host.membership(next))
 	if blocked && g.kernel.check() == nil {
 		g.agent.Report(agent.Bindable{Err: hint.Text(g.kernel.Bindable())})
 	}

@@ -56,15 +56,16 @@ func (h *host) requestFencingIn(ctx context.Context, name string) error {
 }
 
 // grantedHolders delays the query for hosts to fence until the VIPs are
-// granted.
+// granted and no other machine serves them.
 type grantedHolders struct {
 	agent.Holders
-	guard *grantGuard
+	guard   *grantGuard
+	vacancy *vacancyGuard
 }
 
 // Claim implements [agent.Holders].
 func (h grantedHolders) Claim(ctx context.Context) (election.Claim, error) {
-	for h.guard.check() != nil {
+	for h.guard.check() != nil || h.vacancy.await() != nil {
 		if !poll.Sleep(ctx, unstoppedRetry) {
 			return election.Claim{}, context.Cause(ctx)
 		}

@@ -16,9 +16,9 @@ import (
 func (c *Config) settings() *config.Config { return c.Settings.Load() }
 
 // membership returns the part of the configuration that the election needs.
-func membership(cfg *config.Config) election.Settings {
+func (h *host) membership(cfg *config.Config) election.Settings {
 	return election.Settings{
-		Addresses: prefixStrings(cfg.VIP), Pair: cfg.AllowTwoVoters, Grace: cfg.Grace, Fences: len(cfg.Hooks.Fence) > 0, Forms: formation(cfg),
+		Addresses: prefixStrings(cfg.VIP), Pair: cfg.AllowTwoVoters, Grace: cfg.Grace, Fences: len(cfg.Hooks.Fence) > 0, Forms: h.formation(cfg),
 		Groups: groupNames(cfg), NoAddress: cfg.NoAddress,
 	}
 }
@@ -42,11 +42,11 @@ func prefixStrings(cfg vip.Config) []string {
 
 // formation returns the settings for automatic bootstrap, or nil if it is not
 // configured.
-func formation(cfg *config.Config) *election.Formation {
+func (h *host) formation(cfg *config.Config) *election.Formation {
 	if len(cfg.Formation.Expect) == 0 {
 		return nil
 	}
-	return &election.Formation{Expect: cfg.Formation.Expect, Secret: cfg.Secret}
+	return &election.Formation{Expect: cfg.Formation.Expect, Secret: cfg.Secret, MayCreate: h.checkNoOtherOwner}
 }
 
 // prepareGrace is added to the prepare script's timeout, so that the successor

@@ -27,6 +27,7 @@ func (g *group) tasks() []task {
 		{"kernel", g.cfg.Kernel.Watch},
 		{"checks", g.runChecks},
 		{"rivals", readyAtStart(g.conflicts.Run)},
+		{"vacancy", readyAtStart(g.watchVacancy)},
 		{"announcements", readyAtStart(g.runAnnouncer)},
 		{"end-to-end check", readyAtStart(g.runEndToEnd)},
 		{"service port", readyAtStart(g.watchServicePort)},

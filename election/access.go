@@ -25,7 +25,8 @@ type access struct {
 // tell, and that new member may be the leader. A follower therefore admits any
 // host with a member certificate, unless it knows that the member was removed.
 // The Raft configuration decides what an admitted host may do other than lead,
-// see ifMember, the rule "votes" and model/lag.pml.
+// see ifMember, the rule "votes" and model/lag.pml. A leader may have been
+// restored from a backup, so it lets such a host call [marks.answer].
 func (a *access) admits(peer trust.Peer) error {
 	st := a.machine.State()
 	switch {
@@ -37,7 +38,7 @@ func (a *access) admits(peer trust.Peer) error {
 		return nil
 	case slices.Contains(st.Removed, peer.ID), slices.Contains(a.removedAtStart, peer.ID):
 		return cluster.ErrRemoved
-	case !a.leading():
+	case !a.leading(), peer.Protocol == trust.Members && !peer.Joins:
 		return nil
 	case peer.Protocol == trust.Members && slices.ContainsFunc(st.Enrolled, func(e cluster.Enrolment) bool { return e.ID == peer.ID && time.Now().Before(e.Expires) }):
 		return nil

@@ -33,6 +33,8 @@ var (
 	apiLeave     = command[string]{path: "/leave", leader: true, timeout: noTimeout}  // the caller's ID
 	apiRemoved   = command[raft.ServerID]{path: "/removed"}                           // the recipient's ID
 
+	apiMarks = endpoint[markCall, markReport]{path: "/marks", callers: certified, timeout: retryTimeout, survivesElection: true}
+
 	apiToken  = endpoint[tokenRequest, newToken]{path: "/token", leader: true}
 	apiRevoke = command[string]{path: "/revoke", leader: true} // the token's ID
 	apiRotate = command[string]{path: "/rotate", leader: true} // the fingerprint of the CA to replace
@@ -112,6 +114,7 @@ func (h *localHost) route(r *router) {
 	})
 	apiLeave.handle(r, h.roster.leave)
 	apiRemoved.handle(r, func(_ context.Context, id raft.ServerID) error { return h.handleRemoved(id) })
+	apiMarks.handle(r, h.marks.answer)
 	apiToken.handle(r, h.pki.registrar.makeToken)
 	apiRevoke.handle(r, h.pki.registrar.revoke)
 	apiRotate.handle(r, h.pki.registrar.beginRotation)

@@ -60,9 +60,10 @@ func (h *localHost) assemble(cfg Config) *Node {
 // newDefaultGroup creates the default group's node along with the host. The
 // port does not accept connections yet, because the node must read its log to
 // know which hosts to admit.
-func newDefaultGroup(cfg Config, id datadir.Identity) *Node {
+func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node {
 	h := &localHost{identity: &ownIdentity{id: id}, groups: new(groups), openStore: cfg.Store}
 	h.timing = newTiming(h, cfg.Detect)
+	h.marks = newMarks(h, stored)
 	n := h.assemble(cfg)
 	n.role = h
 	h.cluster, h.peers, h.voter, h.handlers = n.raftGroup, n.peers, n.Witness, &n.handlers
@@ -79,6 +80,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity) *Node {
 	h.port = link.New(link.Config{
 		Listener: cfg.Listener, Dial: cfg.Dial, Wire: cfg.Wire, Keys: n.peers.keys,
 		Admits: access.admits, Removed: h.noteRemoved, IsMember: access.isPeerIP, Log: cfg.Log,
+		Greet: h.marks.greeting, Greeted: h.marks.checkGreeting,
 	})
 	n.peers.port = h.port.Lane("", access.expects)
 	h.beat = beat.New(beat.Config{Detect: n.detect(), Address: cfg.Address.String(), Now: cfg.Now, Dial: n.peers.connectBeats, Alarm: cfg.Alarm})

@@ -25,6 +25,9 @@ import (
 type Formation struct {
 	Expect []netip.AddrPort       // all hosts, this host included; the same on all hosts
 	Secret func() ([]byte, error) // the same secret on all hosts; called each second; may block
+
+	// MayCreate returns why this host must not create the cluster now. It may block, and may be nil.
+	MayCreate func() error
 }
 
 // bootstrapInterval is how often a host without a cluster polls the expected hosts.
@@ -148,6 +151,11 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	}
 	if b.address != forms.first() {
 		return fmt.Sprintf("it waits for %s to bootstrap the cluster", forms.first())
+	}
+	if forms.MayCreate != nil {
+		if err := forms.MayCreate(); err != nil {
+			return hint.Text(err)
+		}
 	}
 	if err := b.joiner.createCluster(ctx); err != nil {
 		return err.Error()

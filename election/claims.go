@@ -14,7 +14,6 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/rejoin"
 	"github.com/vipd/vipd/hint"
 )
 
@@ -194,7 +193,7 @@ func (c *claims) syncLoop(ctx context.Context) {
 // claim to the leader. That costs a log entry, so it is skipped if the cluster
 // already has the claim and nothing more can be granted.
 func (c *claims) submit(ctx context.Context, own cluster.Claim) error {
-	last, before, outdated := c.loadStored()
+	last, before, _ := c.loadStored()
 	known, _ := c.machine.State().ClaimOf(own.ID)
 	if known.Equal(own) && last.Equal(own) && maps.EqualFunc(before, own.Addresses, slices.Equal) {
 		return nil
@@ -202,10 +201,6 @@ func (c *claims) submit(ctx context.Context, own cluster.Claim) error {
 	kept := filterClaim(own, func(group, address string) bool { return containsSorted(before[group], address) })
 	if err := c.persist(own, kept); err != nil {
 		return err
-	}
-	if outdated != 0 {
-		c.log.Warn("the data directory is older than the cluster's record of this host, so it may lack votes",
-			zap.String("hint", rejoin.Hint))
 	}
 	granted := func(disputes []cluster.Dispute) map[string][]string {
 		return filterClaim(own, func(group, address string) bool {

@@ -142,6 +142,9 @@ func (n *Node) bootstrapLog() error {
 	if !slices.Contains(ids(first.Servers), n.self) {
 		return nil
 	}
+	if len(first.Servers) == 1 && n.Restored() && n.host.marks.restoreState().Shared {
+		return nil // this host may have done so before, and would elect itself
+	}
 	if err := raft.BootstrapCluster(n.raftConfig(), n.store, n.store, n.store, nil, first); err != nil || len(first.Servers) > 1 {
 		return err
 	}

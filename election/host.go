@@ -34,6 +34,7 @@ type localHost struct {
 	roster    *roster
 	bootstrap *bootstrap
 	timing    *timing
+	marks     *marks
 	openStore func(url string) (store.Register, error) // see Config.Store
 
 	removed atomic.Int64 // the [lease.Instant] of the last call of noteRemoved; 0 if none
@@ -46,6 +47,8 @@ func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync
 	g.Go(func() error { h.roster.keepPromoting(ctx); return nil })
 	g.Go(func() error { h.roster.completeDetectChanges(ctx); return nil })
 	g.Go(func() error { return serve(ctx, h.peers.port.Unauthenticated(), routes.uncertified) })
+	g.Go(func() error { return h.marks.awaitDivergence(ctx) })
+	background.Go(func() { h.marks.keep(ctx) })
 	background.Go(h.serveBeats)
 	background.Go(func() { h.pki.maintain(ctx) })
 	background.Go(func() { h.bootstrap.run(ctx) })
@@ -53,6 +56,9 @@ func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync
 	background.Go(func() { h.timing.follow(ctx) })
 	background.Go(func() { h.timing.keepLongerTimeouts(ctx) })
 }
+
+// logs returns the default group and the named groups that are running.
+func (h *localHost) logs() []*raftGroup { return append(h.groups.all(), h.cluster) }
 
 func (h *localHost) close() {
 	h.beat.Close()

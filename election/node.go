@@ -121,10 +121,14 @@ func Open(cfg Config) (*Node, error) {
 		id.Left = true
 		err = st.SetIdentity(id)
 	}
+	stored := loadMarks(st)
+	if err == nil && stored.Restore.Diverged {
+		err = discardLogs(st, &id, &stored)
+	}
 	if err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
-	n := newDefaultGroup(cfg, id)
+	n := newDefaultGroup(cfg, id, stored)
 	if err := n.start(); err != nil {
 		n.host.close()
 		return nil, errors.Join(err, n.store.Close())
@@ -146,6 +150,7 @@ func detectDiffers(here, there time.Duration) error {
 
 // start creates the transport and starts Raft on top of it.
 func (n *Node) start() error {
+	n.protocol.SetRestored(n.Restored(), "")
 	timeout := rpcTimeout(n.detect())
 	calls := transport.New(inspect.Layer{StreamLayer: n.peers.port.Raft(), Patience: timeout}, timeout, n.log)
 	n.background.Go(calls.Serve)
@@ -200,8 +205,8 @@ func (n *Node) raftConfig() *raft.Config {
 }
 
 // Run runs the node until ctx is done, and then returns nil. It returns
-// [ErrLeft] if this host has left its cluster, and another error if the disk
-// has become unreliable.
+// [ErrLeft] if this host has left its cluster, [ErrDiverged] after a restore, and
+// another error if the disk has become unreliable.
 func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.handleWith(h)
 	g, ctx := errgroup.WithContext(ctx)
@@ -214,6 +219,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	// Some of the following goroutines write to the disk, which may hang.
 	n.background.Go(func() { n.downtimeTracker.stamp(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
+	n.background.Go(func() { n.catchUp(ctx) })
 	routes := n.routes()
 	n.role.run(ctx, g, &n.background, routes)
 	g.Go(func() error { return serve(ctx, n.peers.port.Members(), routes.certified) })

@@ -30,6 +30,9 @@ type Recovery struct {
 	Term    uint64           // term of this host's last log entry
 	Index   uint64           // index of that entry
 
+	// Veto, if set, is the last check of [Recovery.Perform] before it changes anything.
+	Veto func() error
+
 	cfg     Config
 	group   func(name string) (datadir.Disk, error)
 	store   *datadir.Store
@@ -87,7 +90,7 @@ func (r *Recovery) read() error {
 		return err
 	}
 	r.splitMembers(members.Servers, id.ID)
-	r.stored = witnessSuffices(members)
+	r.stored = witnessSuffices(members) && !loadMarks(r.store).Restore.pending() // a restored host does not vote
 	if r.Self.ID == "" {
 		return hint.New("this host is no voting member of its cluster, so it may lack what the others agreed on", "recover on a host that is one; if none is left, stop vipd here, empty the data directory, start vipd, and create a new cluster")
 	}
@@ -172,6 +175,11 @@ func (r *Recovery) Perform(ctx context.Context, lost []string) (founded string, 
 	if err := r.checkUnreachable(ctx); err != nil {
 		return "", err
 	}
+	if r.Veto != nil {
+		if err := r.Veto(); err != nil {
+			return "", err
+		}
+	}
 	self := datadir.Identity{ID: datadir.NewID(), Machine: r.cfg.Machine, Cluster: datadir.NewID(), Detect: r.cfg.Detect, Timing: r.timing}
 	authority, credentials, err := newAuthority(self.Cluster, self.ID)
 	if err != nil {
@@ -179,6 +187,9 @@ func (r *Recovery) Perform(ctx context.Context, lost []string) (founded string, 
 	}
 	self.Credentials = credentials
 	if err := r.store.SetIdentity(self); err != nil {
+		return "", fmt.Errorf("record the new cluster: %w", err)
+	}
+	if err := saveMarks(r.store, storedMarks{}); err != nil {
 		return "", fmt.Errorf("record the new cluster: %w", err)
 	}
 	if err := r.createCluster(self, authority, groups); err != nil {

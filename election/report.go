@@ -143,6 +143,7 @@ func (r *reporter) HasTurn() bool {
 // reported returns this host's current member record.
 func (r *reporter) reported() cluster.Member {
 	disk, trouble, id := r.diskFitness(), r.store.Trouble(), r.identity.get()
+	restored := r.Restored()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m, s := r.condition.Of(r.member), r.settings.Load()
@@ -158,6 +159,9 @@ func (r *reporter) reported() cluster.Member {
 	m.Groups = r.role.reportedGroups()
 	if id.Credentials != nil {
 		m.Authority = id.Credentials.Authority()
+	}
+	if restored {
+		m.Able, m.Healthy, m.Excluded, m.Reason = false, false, false, "was restored from a backup and has not caught up"
 	}
 	if len(trouble) > 0 {
 		m.Healthy, m.Excluded, m.Reason = false, false, cluster.Brief(trouble[0])

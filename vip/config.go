@@ -35,6 +35,8 @@ type Config struct {
 	Announce bool
 	// AnnounceInterval is how often the holder repeats the announcements; 0 turns that off.
 	AnnounceInterval time.Duration
+	// NoDuplicateCheck turns [Binder.Owners] off, for a network that answers for the VIPs itself.
+	NoDuplicateCheck bool
 	// NoForward makes the closed gate also drop packets to the VIPs that this
 	// host only bridges or routes. Without it, guests and containers behind a
 	// standby host can reach the VIPs. That is unsafe if this host's firewall

@@ -1,6 +1,7 @@
 package vip
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -38,15 +39,15 @@ const probeTimeout = 100 * time.Millisecond
 // each time, and stops at the first reply. It uses ARP probes (RFC 5227 §2.1.1)
 // and DAD neighbour solicitations (RFC 4862 §5.4.2). Neither has a sender
 // address, so neighbour caches do not change and Linux does not reply as a
-// proxy.
+// proxy. Other proxies are ignored, see proxies.go.
 //
 // A host with a closed gate does not reply, so while this host holds, no member
 // of a healthy cluster is an owner. This host itself never is. Owners probes
-// only where Announce announces: it does nothing without cfg.Announce, and
-// skips the same interfaces, as well as those that are missing or down. It
+// only where Announce announces: it does nothing without cfg.Announce or with
+// cfg.NoDuplicateCheck, and skips the same interfaces, as well as those that are missing or down. It
 // needs CAP_NET_RAW.
 func (b *Binder) Owners(questions int) ([]Owner, error) {
-	if !b.Config().Announce {
+	if cfg := b.Config(); !cfg.Announce || cfg.NoDuplicateCheck {
 		return nil, nil
 	}
 	own, err := hardwareAddresses()
@@ -69,11 +70,21 @@ func (b *Binder) Owners(questions int) ([]Owner, error) {
 		for _, q := range asked {
 			found = append(found, q.collectReplies(own, deadline)...)
 		}
-		if len(found) > 0 {
-			break
+		if len(found) == 0 {
+			continue
+		}
+		for _, q := range asked {
+			proxies, err := q.proxies(own)
+			if err != nil {
+				return nil, fmt.Errorf("ask who has the addresses on %s: %w", q.link, err)
+			}
+			own = append(own, proxies...)
+		}
+		if found = slices.DeleteFunc(found, func(o Owner) bool { return slices.Contains(own, string(o.MAC)) }); len(found) > 0 {
+			return found, nil
 		}
 	}
-	return found, nil
+	return nil, nil
 }
 
 // openProbers opens a probe for each segment of the addresses. The caller must close
@@ -160,21 +171,21 @@ func (q *prober) whoHas(ip netip.Addr) (to net.HardwareAddr, payload []byte) {
 	return broadcast(), arp(arpRequest, q.mac, netip.IPv4Unspecified(), [6]byte{}, ip)
 }
 
-// collectReplies returns, for each address, the first other host that replies before
-// the deadline.
+// collectReplies returns the other hosts that reply before the deadline, each once per address.
 func (q *prober) collectReplies(own []string, deadline time.Time) (found []Owner) {
-	for open := slices.Clone(q.addrs); len(open) > 0; {
+	for {
 		host := q.nextReply(own, deadline)
 		if host.MAC == nil {
-			break
+			slices.SortFunc(found, func(a, b Owner) int { return cmp.Or(a.Addr.Compare(b.Addr), slices.Compare(a.MAC, b.MAC)) })
+			return found
 		}
-		if i := slices.Index(open, host.Addr); i >= 0 {
+		if len(found) < maxReplies && !slices.ContainsFunc(found, func(o Owner) bool { return o.Addr == host.Addr && slices.Equal(o.MAC, host.MAC) }) {
 			found = append(found, host)
-			open = slices.Delete(open, i, i+1)
 		}
 	}
-	return found
 }
+
+const maxReplies = 1024
 
 // nextReply returns the next other host that replies, or the zero Owner at the
 // deadline.

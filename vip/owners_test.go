@@ -3,10 +3,12 @@
 package vip
 
 import (
+	"net"
 	"slices"
 	"testing"
 
 	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
 )
 
 // owners is what the neighbours of the host say.
@@ -65,5 +67,35 @@ func TestNobodyIsTakenForAnOwner(t *testing.T) {
 	}
 	if got := a.owners(cfg); got != nil {
 		t.Errorf("owners %q, though nobody else has the addresses", got)
+	}
+}
+
+// TestOwnersIgnoresADeviceThatAnswersForTheWholeSubnet lets the neighbour be such a device, and then a real owner.
+func TestOwnersIgnoresADeviceThatAnswersForTheWholeSubnet(t *testing.T) {
+	a, b := neighbours(t)
+	cfg := testConfig(float4)
+	subnet := &net.IPNet{IP: cfg.Addresses[0].Prefix.Addr().AsSlice(), Mask: net.CIDRMask(24, 32)}
+	subnet.IP = subnet.IP.Mask(subnet.Mask)
+	everything := &netlink.Route{Dst: subnet, Table: unix.RT_TABLE_LOCAL, Type: unix.RTN_LOCAL, Scope: netlink.SCOPE_HOST}
+	b.in(func() {
+		everything.LinkIndex = b.link("lo").Attrs().Index
+		must(t, netlink.RouteAdd(everything))
+	})
+	a.in(func() {
+		if replies, err := Resolve(cfg.Addresses, func([]Owner) bool { return false }); err != nil || len(replies) == 0 {
+			t.Fatalf("the device does not answer: %v", err)
+		}
+	})
+	if got := a.owners(cfg); got != nil {
+		t.Errorf("owners %q, though only the network answers", got)
+	}
+	b.in(func() { must(t, netlink.RouteDel(everything)) })
+	b.bind(cfg)
+	if got := a.owners(cfg); len(got) != 1 {
+		t.Errorf("owners %q, want the other host", got)
+	}
+	cfg.NoDuplicateCheck = true
+	if got := a.owners(cfg); got != nil {
+		t.Errorf("owners %q, though the check is off", got)
 	}
 }

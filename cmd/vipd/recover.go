@@ -17,7 +17,9 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/link"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/store"
+	"github.com/vipd/vipd/vip"
 )
 
 func recoverCommand(o *options) *cobra.Command {
@@ -94,11 +96,23 @@ func recoverMember(ctx context.Context, cfg *config.Config, without []string) (f
 		}
 		return found, storedStateText(member, cfg.File), nil
 	}
+	member.Veto = func() error { return checkNotServed(cfg) }
 	cluster, err := member.Perform(ctx, without)
 	if err != nil {
 		return nil, "", err
 	}
 	return recovered{cluster}, recoveredText(member.Self.Name, cluster, config.Unit(cfg.Name), config.Command("vipd token create", cfg.File), len(without)), nil
+}
+
+// checkNotServed refuses a recovery while another machine, probably a member, answers for a VIP. If this
+// host cannot ask, the daemon tries again before it takes the VIPs.
+func checkNotServed(cfg *config.Config) error {
+	for _, part := range cfg.All() {
+		if owners, _ := vip.NewBinder(part.VIP).Owners(vip.Questions); len(owners) > 0 {
+			return diag.RecoveryWhileServed(owners[0].String()).Err()
+		}
+	}
+	return nil
 }
 
 // recoveredText lists the remaining steps. others is the number of the other hosts.

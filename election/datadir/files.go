@@ -311,6 +311,19 @@ func (d *dataDir) Remove() error {
 	return removeAuxiliaryFiles(d.path)
 }
 
+// RemoveSnapshots deletes all snapshots. One that is half deleted counts as unfinished.
+func (d *dataDir) RemoveSnapshots() error {
+	path := filepath.Join(d.path, snapshotsDir)
+	names, err := snapshotNames(path)
+	for _, name := range names {
+		err = errors.Join(err, os.Rename(filepath.Join(path, name), filepath.Join(path, name+snapshotSuffix)))
+	}
+	if err = errors.Join(err, syncDir(path)); err == nil {
+		_, err = snapshotNames(path)
+	}
+	return err
+}
+
 // removeAuxiliaryFiles removes the files that are meaningless without raft.db.
 func removeAuxiliaryFiles(dir string) error {
 	var err error

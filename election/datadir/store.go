@@ -126,6 +126,20 @@ func (s *Store) DeleteRange(first, last uint64) error {
 	return s.write(func() error { return s.Disk.DeleteRange(first, last) })
 }
 
+// DiscardLog deletes all entries and snapshots, and keeps all values. Raft must not
+// run on the disk until it has succeeded.
+func (s *Store) DiscardLog() error {
+	disk, ok := s.Disk.(interface{ RemoveSnapshots() error })
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	last, err := s.LastIndex()
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.DeleteRange(0, last), s.write(disk.RemoveSnapshots))
+}
+
 // Create starts a snapshot and blocks on the first disk writes. The snapshot is
 // durable only once the sink is closed.
 func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configured uint64, t raft.Transport) (sink raft.SnapshotSink, err error) {

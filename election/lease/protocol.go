@@ -76,6 +76,10 @@ type Protocol struct {
 	forgotten   Instant       // promises from before the start may run until then, by the bounds of other members
 	callerBound time.Duration // of the request that is being answered
 
+	// See restored.go.
+	restored bool
+	sponsor  raft.ServerID
+
 	silence silence
 	report  report
 	ids     []raft.ServerID // buffer reused by [Protocol.voters]
@@ -132,11 +136,12 @@ func (p *Protocol) beginTerm(term uint64) {
 }
 
 // extend moves the deadline to the latest time that a majority's
-// acknowledgements cover (Rule "send time"), unless another rule forbids it.
+// acknowledgements cover (Rule "send time"), unless another rule, such as Rule
+// "restore", forbids it.
 func (p *Protocol) extend(now Instant) {
 	term := p.held.term
 	switch {
-	case !p.mayHold, now < p.quarantine, p.voted > term, p.abdicated >= term && !leftOut(ruleAbdication), p.boundToOther(p.self, now), p.silence.term >= term:
+	case !p.mayHold, p.restored, now < p.quarantine, p.voted > term, p.abdicated >= term && !leftOut(ruleAbdication), p.boundToOther(p.self, now), p.silence.term >= term:
 		return
 	}
 	voters := p.voters(term)
@@ -325,10 +330,13 @@ func (p *Protocol) recordCandidacy(term uint64, transfer bool) error {
 }
 
 // checkVote returns why this member must not vote for candidate, which may be the
-// member itself (Rules "quarantine", "promise" and "take-over call").
+// member itself (Rules "quarantine", "restore", "promise" and "take-over call").
 func (p *Protocol) checkVote(term uint64, candidate raft.ServerID, transfer bool, now Instant) error {
 	if now < p.quarantine {
 		return errQuarantine
+	}
+	if p.restored && candidate != p.sponsor {
+		return errRestored
 	}
 	if now < p.forgotten && !transfer { // an abdication has ended the lease that those promises supported
 		return errQuarantine
@@ -394,7 +402,7 @@ func (p *Protocol) acceptTimeoutNow(term uint64, leader raft.ServerID) error {
 // "fitness" and "quarantine").
 func (p *Protocol) checkMayTakeOver() error {
 	switch {
-	case !p.mayHold || p.silence.hanging:
+	case !p.mayHold || p.silence.hanging || p.restored:
 		return errUnable
 	case p.now() < p.quarantine:
 		return errQuarantine

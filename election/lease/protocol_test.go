@@ -558,3 +558,30 @@ func TestTheBeginningOfALeadAndTheLastAcknowledgementsAreReported(t *testing.T) 
 		t.Errorf("it leads since %d; a acknowledged what left at %d, c at %d", led, a, c)
 	}
 }
+
+func TestRestoredMemberHasNoLease(t *testing.T) {
+	b := newBench(t)
+	b.Acknowledged(7, "a", 10_000)
+	b.SetRestored(false, "")
+	b.wantGate(10_750)
+	b.SetRestored(true, "")
+	b.wantGate(0)
+	b.Acknowledged(7, "a", 10_000)
+	b.wantGate(0)
+	b.want(b.checkMayTakeOver(), errUnable)
+	b.SetRestored(false, "")
+	b.Acknowledged(7, "a", 10_000)
+	b.wantGate(10_750)
+}
+
+func TestRestoredMemberVotesOnlyForItsSponsor(t *testing.T) {
+	b := newBench(t)
+	b.SetRestored(true, "")
+	b.want(b.vote(8, "a", false), errRestored)
+	b.want(b.recordCandidacy(8, false), errRestored)
+	b.SetRestored(true, "c")
+	b.want(b.vote(8, "a", true), errRestored)
+	b.want(b.vote(8, "c", false), nil)
+	b.SetRestored(false, "c")
+	b.want(b.vote(9, "a", false), nil)
+}

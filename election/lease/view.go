@@ -134,6 +134,17 @@ func (v *View) Snapshot() (index, term uint64) {
 	return index, term
 }
 
+// LastEntry returns the index and term of the last entry, in the log or the snapshot.
+func (v *View) LastEntry() (index, term uint64) {
+	if index, term = v.Snapshot(); v.LastIndex() > index {
+		var last raft.Log
+		if v.log.GetLog(v.LastIndex(), &last) == nil {
+			return last.Index, last.Term
+		}
+	}
+	return index, term
+}
+
 // Forget deletes the log entries up to index, which the snapshot must cover. It
 // blocks on a disk write.
 func (v *View) Forget(index uint64) error {

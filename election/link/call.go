@@ -80,6 +80,11 @@ func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protoc
 	if w.Removed {
 		l.cfg.Removed()
 	}
+	if trust.IsRaft(protocol) && l.cfg.Greeted != nil && !w.Removed {
+		if err := l.cfg.Greeted(peer, w.Greeting); err != nil {
+			return nil, fmt.Errorf("%s: %w", address, err)
+		}
+	}
 	if w.Refused != "" {
 		return nil, l.refusal(address, w.refusal(address))
 	}

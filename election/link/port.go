@@ -29,6 +29,11 @@ type Config struct {
 	Removed  func()                 // called when another host says that this host was removed
 	IsMember func(netip.Addr) bool  // reports whether a member has this address
 	Log      *zap.Logger            // must not block
+
+	// Greet returns up to 2 KiB for the welcome message to a client. There, Greeted gets them, and may
+	// veto a Raft connection. Both may be nil.
+	Greet   func(client trust.Peer) string
+	Greeted func(server trust.Peer, greeting string) error
 }
 
 // Port is a host's peer port. It demultiplexes protocols and groups, and lets
@@ -114,6 +119,9 @@ func (p *Port) serveConn(caller *unauthenticated, conn *trackedConn) {
 	}
 	lane := p.laneOf(peer)
 	w := welcome{Away: lane == nil, Beats: true}
+	if p.cfg.Greet != nil {
+		w.Greeting = p.cfg.Greet(peer)
+	}
 	if err = p.cfg.Admits(peer); err != nil {
 		p.logRefusal(conn.RemoteAddr(), err)
 		w.Refused, w.Removed = err.Error(), errors.Is(err, cluster.ErrRemoved)

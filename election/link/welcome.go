@@ -18,6 +18,8 @@ type welcome struct {
 	Removed bool   `json:"removed,omitempty"` // the client was removed from the cluster
 	Away    bool   `json:"away,omitempty"`    // the server is not running the client's group
 	Beats   bool   `json:"beats,omitempty"`   // the server supports [trust.Beats]
+
+	Greeting string `json:"greeting,omitempty"` // see [Config.Greet]
 }
 
 // refusal converts a rejection by the server at address into an error.

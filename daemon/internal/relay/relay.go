@@ -35,6 +35,7 @@ type Keeper struct {
 	GroupID  string         // empty for the default group
 	Settings func() *config.Config
 	Tunnel   func() Tunnel // returns nil if the relay is disabled or unavailable
+	MayServe func() bool   // false while a lease does not open the gate
 	Log      *zap.Logger
 }
 
@@ -57,7 +58,7 @@ func (k Keeper) Run(ctx context.Context) error {
 					told, members, key = r, now, number
 				}
 			}
-			if lease := k.Node.Lease(); err == nil && lease.Held {
+			if lease := k.Node.Lease(); err == nil && lease.Held && k.MayServe() {
 				err = r.Greet(lease.Term)
 			}
 			text := hint.Text(err)

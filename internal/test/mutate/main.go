@@ -25,13 +25,13 @@ type target struct {
 
 var targets = []target{
 	{
-		dir: "election/lease", slow: "^$", files: []string{"protocol.go", "silence.go", "report.go", "guard.go", "heartbeat.go", "view.go", "bound.go"},
+		dir: "election/lease", slow: "^$", files: []string{"protocol.go", "silence.go", "report.go", "guard.go", "heartbeat.go", "view.go", "bound.go", "restored.go"},
 		tests: []string{"protocol_test.go", "stored_test.go", "guard_test.go", "heartbeat_test.go", "view_test.go", "property_test.go"},
 		functions: []string{
 			"NewProtocol", "Acknowledged", "extend", "voters", "majority", "open", "fault", "promise", "mayFollow", "checkLeader", "mayVote", "vote", "recordCandidacy",
 			"checkVote", "boundToOther", "Abdicate", "close", "HasAbdicated", "silent", "maySend", "stepAsideIfHung", "acceptTimeoutNow", "checkMayTakeOver", "SetFitness", "Current",
 			"handleAppend", "handleVote", "eligible", "handleTimeoutNow", "checkResponse", "append", "TimeoutNow",
-			"handleSerially", "Hear", "tryFastAck", "recordResponse", "Speak", "Answered", "Configuration", "decodeBound", "learnBound",
+			"handleSerially", "Hear", "tryFastAck", "recordResponse", "Speak", "Answered", "Configuration", "decodeBound", "learnBound", "SetRestored",
 		},
 	},
 	{

@@ -316,6 +316,9 @@ func (s *sink) Close() error {
 	})
 }
 
+// RemoveSnapshots deletes all snapshots.
+func (h *handle) RemoveSnapshots() error { return h.write(func(d *data) { d.snapshots = nil }) }
+
 // List returns the snapshots, the newest first.
 func (h *handle) List() ([]*raft.SnapshotMeta, error) {
 	h.mu.Lock()

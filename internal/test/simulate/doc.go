@@ -46,6 +46,9 @@
 // In the profile [Timing] an operator changes detect, downgrades hosts and recovers from a lost majority. Members that
 // are not changing detect must use the same, and a detect that is too short for the network can be raised again.
 //
+// In the profile [Restores] an operator restores hosts from backups, and another machine serves the VIPs during an
+// outage. No gate may open until that machine is gone.
+//
 // The simulation can delay a whole process, or one goroutine of a process. A goroutine can be
 // delayed wherever it sends, receives, reads the clock, writes to the disk, stores to the gate or
 // asks the kernel, even while it holds the lock of the rules. Between two such places a goroutine

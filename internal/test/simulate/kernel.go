@@ -260,9 +260,6 @@ func (c calls) Changed() <-chan struct{} {
 // Foreign finds nothing, because only the daemon binds the address.
 func (calls) Foreign() ([]string, error) { return nil, nil }
 
-// Owners finds none. The world itself notices two open gates.
-func (calls) Owners(int) ([]vip.Owner, error) { return nil, nil }
-
 // Close closes the gate and removes the address.
 func (c calls) Close() error {
 	c.SetDeadline(0)

@@ -74,6 +74,8 @@ var faults = map[string]func(*nemesis){
 	"change detect":          changeDetect,
 	"detect too short":       detectTooShort,
 	"downgraded":             downgrade,
+	"restored":               restoreHosts,
+	"rival":                  rivalServes,
 	"recover":                loseMajority,
 	"add group":              reconfigure(layout.addGroup),
 	"remove group":           reconfigure(layout.removeGroup),

@@ -24,7 +24,7 @@ var (
 	seeds     = flag.Uint64("seeds", 16, "how many seeds, unless -hours is given")
 	hours     = flag.Float64("hours", 0, "simulated hours")
 	detect    = flag.Duration("detect", 0, "the detect time; 0: another for each seed")
-	rule      = flag.String("rule", "", `the profile that looks for what this rule prevents, or "store", "timing" or "operations"; by default a mix`)
+	rule      = flag.String("rule", "", `the profile that looks for what this rule prevents, or "store", "timing", "restore" or "operations"; by default a mix`)
 	child     = flag.Uint64("child", 0, "used by the test itself: it is one of so many processes")
 )
 
@@ -85,6 +85,8 @@ func profile(seed uint64) Profile {
 		p.Detect = 20 * time.Second // above 5 s, the promise of the witness depends on detect
 	case *rule == "timing", !narrow && seed%16 == 11:
 		p = Timing(seed)
+	case *rule == "restore", !narrow && seed%16 == 7:
+		p = Restores(seed)
 	case *rule == "operations", !narrow && seed%8 == 6:
 		p = Operations(seed)
 	case !narrow:

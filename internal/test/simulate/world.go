@@ -41,6 +41,7 @@ type world struct {
 	slowest   time.Duration // the highest latency between two relays
 
 	highestTerm uint64 // see checkTerm
+	rival       bool   // a machine outside the cluster has the VIPs
 
 	steadiness Steadiness
 
@@ -113,7 +114,7 @@ func (w *world) checkExit(d *vipd, err error) {
 		return
 	}
 	_, rehearsed := errors.AsType[*daemon.RehearsedError](err)
-	asked := rehearsed || errors.Is(err, election.ErrLeft) || d.agent != nil && d.agent.State().Orders.Stopping
+	asked := rehearsed || errors.Is(err, election.ErrLeft) || errors.Is(err, election.ErrDiverged) && h.restored || d.agent != nil && d.agent.State().Orders.Stopping
 	if err != nil && !asked && !alone && !d.process.dead.Load() && !d.diskFailed.Load() {
 		w.failLocked("%s: the daemon exits unasked: %v", h.name, err)
 	}
@@ -131,6 +132,7 @@ func (w *world) checkGates(h *host, opens bool) {
 			w.totals.Regained++
 		}
 		w.checkOpen(h)
+		w.checkNoRival(h)
 	}
 	var open []string
 	for _, other := range w.hosts {

@@ -1,0 +1,58 @@
+// Package lineage tells whether a data directory still has the state that a peer has seen.
+//
+// A host renews its [Mark] after it has made progress, and its peers store the mark. A counter would not
+// do: a restored host counts on from its backup, and soon passes the number that a peer has. So each mark
+// names the run of the daemon that made it, and a host remembers which numbers its recent runs have used.
+package lineage
+
+import "slices"
+
+// Mark names a state of a data directory. Every lineage has the zero Mark.
+type Mark struct {
+	Run    string `json:"r"` // random
+	Number uint64 `json:"n"`
+}
+
+// Lineage lists the last mark of each recent run of a host, the oldest first.
+type Lineage struct {
+	Runs      []Mark `json:"runs,omitempty"`
+	Forgotten uint64 `json:"forgotten,omitempty"` // marks up to this number are no longer checked
+}
+
+const (
+	maxRuns = 32
+	// unseenMarks is more marks than a host can have made after the one that a peer has.
+	unseenMarks = 1_000_000
+)
+
+// Last returns the newest mark.
+func (l Lineage) Last() Mark {
+	if len(l.Runs) == 0 {
+		return Mark{Number: l.Forgotten}
+	}
+	return l.Runs[len(l.Runs)-1]
+}
+
+// Has reports whether the directory has been in the state m.
+func (l Lineage) Has(m Mark) bool {
+	return m.Number <= l.Forgotten || slices.ContainsFunc(l.Runs, func(last Mark) bool { return last.Run == m.Run && m.Number <= last.Number })
+}
+
+// Renewed returns l with a new mark of run.
+func (l Lineage) Renewed(run string) Lineage {
+	last := l.Last()
+	l.Runs = slices.Clone(l.Runs)
+	if last.Run == run {
+		l.Runs = l.Runs[:len(l.Runs)-1]
+	}
+	if l.Runs = append(l.Runs, Mark{run, last.Number + 1}); len(l.Runs) > maxRuns {
+		l.Forgotten, l.Runs = l.Runs[0].Number, l.Runs[1:]
+	}
+	return l
+}
+
+// After returns the lineage of a host that has learned from the mark lost that it was restored. It has all
+// earlier marks, so that other peers do not report the same restore again.
+func (l Lineage) After(lost Mark) Lineage {
+	return Lineage{Forgotten: max(l.Last().Number, lost.Number) + unseenMarks}
+}

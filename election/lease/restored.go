@@ -1,0 +1,32 @@
+package lease
+
+import (
+	"errors"
+
+	"github.com/hashicorp/raft"
+)
+
+// A member whose disk was restored has lost votes and entries that others rely on. Package election finds
+// that out, and decides when the member has caught up (Rule "restore", model/restore.pml).
+
+var errRestored = errors.New("the data directory was restored and has not caught up")
+
+// SetRestored sets whether this member's disk was restored and has not caught up. Such a member has no
+// lease, and votes for nobody but sponsor, which may be empty or the member itself (Rule "restore").
+func (p *Protocol) SetRestored(restored bool, sponsor raft.ServerID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.restored, p.sponsor = restored, sponsor
+	if restored {
+		p.close(p.now())
+	}
+}
+
+// SkipTo makes Raft a follower without a leader in term, unless it is in a later one. The caller must have
+// closed the gate. Raft has no such call, but enters the term of any heartbeat.
+func (g *Guard) SkipTo(term uint64) error {
+	g.serial.Lock()
+	defer g.serial.Unlock()
+	_, err := g.pass(raft.RPC{}, &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term})
+	return err
+}

@@ -1,0 +1,281 @@
+package election
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/lineage"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/trust"
+)
+
+// marks keeps this host's lineage and the last mark of each peer, see package lineage. The server of each
+// connection shows both to the client, so no vote passes between a restored host and a peer that knows
+// better (Rule "restore"). Its methods run on every host.
+type marks struct {
+	host *localHost
+	run  string
+	due  chan struct{} // wakes [marks.keep]
+
+	mu       sync.Mutex
+	own      lineage.Lineage // as on disk
+	peers    map[raft.ServerID]lineage.Mark
+	lost     lineage.Mark // has revealed a restore that is not on disk yet; else zero
+	restore  restoreState
+	unsaved  bool
+	contacts map[raft.ServerID]markContact
+
+	restoreChanged broadcast
+	diverged       chan struct{} // closed once the disk says that the logs must be discarded
+}
+
+// markContact is the state of the exchanges with one peer.
+type markContact struct {
+	told         lineage.Mark
+	retry        lease.Instant // no attempt before then, unless it is urgent
+	urgent, busy bool
+}
+
+// storedMarks has a key of its own, which earlier releases leave alone.
+type storedMarks struct {
+	Own     lineage.Lineage                `json:"own"`
+	Peers   map[raft.ServerID]lineage.Mark `json:"peers,omitempty"`
+	Restore restoreState                   `json:"restore,omitzero"`
+}
+
+const keyMarks = "vipd/marks"
+
+// markReport is what a host tells a peer. The greeting of a connection has no Logs.
+type markReport struct {
+	Own   lineage.Lineage       `json:"own"`
+	Yours lineage.Mark          `json:"yours"`
+	Logs  map[string]logSummary `json:"logs,omitempty"` // by the ID of the group
+}
+
+// markCall names its recipient, because another member may have taken over the address.
+type markCall struct {
+	To     raft.ServerID `json:"to"`
+	Report markReport    `json:"report"`
+}
+
+const (
+	markInterval      = time.Second // how often a host looks for progress
+	markRetryInterval = 5 * time.Second
+)
+
+// loadMarks treats marks that it cannot read as missing. The peers then report a restore.
+func loadMarks(st *datadir.Store) (m storedMarks) {
+	if b, err := st.Get([]byte(keyMarks)); err != nil || json.Unmarshal(b, &m) != nil {
+		return storedMarks{}
+	}
+	return m
+}
+
+func saveMarks(st *datadir.Store, m storedMarks) error {
+	b, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return st.Set([]byte(keyMarks), b)
+}
+
+func newMarks(h *localHost, stored storedMarks) *marks {
+	m := &marks{
+		host: h, run: datadir.NewID(), due: make(chan struct{}, 1), diverged: make(chan struct{}),
+		own: stored.Own, peers: make(map[raft.ServerID]lineage.Mark), restore: stored.Restore, contacts: make(map[raft.ServerID]markContact),
+	}
+	maps.Copy(m.peers, stored.Peers)
+	return m
+}
+
+// keep renews this host's mark after progress in any log, stores it, and then tells the peers. It may
+// block on a hung disk.
+func (m *marks) keep(ctx context.Context) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	var marked uint64
+	for next := m.host.cluster.now().Add(markInterval); ; {
+		select {
+		case <-m.due:
+		case <-time.After(coalesce.Wait(markInterval)):
+		case <-ctx.Done():
+			return
+		}
+		progress, now := m.progress(), m.host.cluster.now()
+		renew := progress != marked && now >= next && m.host.cluster.isMember()
+		if err := m.save(renew); err != nil {
+			m.host.cluster.log.Debug("cannot store the marks", zap.Error(err))
+		} else if renew {
+			marked, next = progress, now.Add(markInterval/2)
+		}
+		for _, peer := range m.untold(now) {
+			calls.Go(func() { m.tell(ctx, peer) })
+		}
+	}
+}
+
+// progress changes whenever a log grows or enters a term.
+func (m *marks) progress() (sum uint64) {
+	for _, g := range m.host.logs() {
+		sum += g.raft.CurrentTerm() + g.raft.LastIndex()
+	}
+	return sum
+}
+
+// save writes what has changed. Peers must not see a mark before it is on disk.
+func (m *marks) save(renew bool) error {
+	n := m.host.cluster
+	m.mu.Lock()
+	if len(m.peers) > len(n.view.Configuration().Servers) && n.isMember() {
+		maps.DeleteFunc(m.peers, func(id raft.ServerID, _ lineage.Mark) bool { return !n.inConfiguration(id) })
+	}
+	next, lost, unsaved := storedMarks{m.own, maps.Clone(m.peers), m.restore}, m.lost, m.unsaved
+	m.unsaved = false
+	m.mu.Unlock()
+	switch {
+	case lost != lineage.Mark{}:
+		next.Own = next.Own.After(lost).Renewed(m.run)
+	case renew:
+		next.Own = next.Own.Renewed(m.run)
+	case !unsaved:
+		return nil
+	}
+	err := saveMarks(n.data, next)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err != nil {
+		m.unsaved = true
+		return err
+	}
+	if m.own = next.Own; lost != (lineage.Mark{}) {
+		m.lost = lineage.Mark{}
+	}
+	select {
+	case <-m.diverged:
+	default:
+		if next.Restore.Diverged {
+			close(m.diverged)
+		}
+	}
+	return nil
+}
+
+// untold returns the peers to call now.
+func (m *marks) untold(now lease.Instant) (peers []raft.Server) {
+	n := m.host.cluster
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, s := range n.view.Configuration().Servers {
+		c := m.contacts[s.ID]
+		if s.ID == n.self || lease.IsStored(s.ID) || c.busy {
+			continue
+		}
+		if c.urgent || c.told != m.own.Last() && now >= c.retry {
+			m.contacts[s.ID] = markContact{told: c.told, retry: now.Add(markRetryInterval), busy: true}
+			peers = append(peers, s)
+		}
+	}
+	return peers
+}
+
+// tell sends this host's mark to a peer.
+func (m *marks) tell(ctx context.Context, peer raft.Server) {
+	mark := m.report(peer.ID).Own.Last()
+	_, err := m.exchange(ctx, peer)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c := m.contacts[peer.ID]
+	if c.busy = false; err == nil || errors.Is(err, errLegacyPeer) {
+		c.told, c.retry = mark, 0
+	}
+	m.contacts[peer.ID] = c
+}
+
+// exchange swaps reports with a peer, and returns the peer's.
+func (m *marks) exchange(ctx context.Context, peer raft.Server) (markReport, error) {
+	own := m.report(peer.ID)
+	own.Logs = m.host.summarizeLogs()
+	theirs, err := apiMarks.call(ctx, m.host.peers, string(peer.Address), markCall{peer.ID, own})
+	if err == nil {
+		m.learn(peer.ID, theirs)
+	}
+	return theirs, err
+}
+
+// answer serves [marks.exchange], also for a caller that a restored leader does not know yet.
+func (m *marks) answer(ctx context.Context, call markCall) (markReport, error) {
+	from, n := callerOf(ctx), m.host.cluster
+	id := raft.ServerID(from.ID)
+	switch {
+	case call.To != n.self:
+		return markReport{}, errUnexpectedPeer
+	case from.Joins && !n.inConfiguration(id):
+		return markReport{}, errNoMember
+	}
+	m.learn(id, call.Report)
+	own := m.report(id)
+	own.Logs = m.host.summarizeLogs()
+	return own, nil
+}
+
+func (m *marks) report(to raft.ServerID) markReport {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return markReport{Own: m.own, Yours: m.peers[to]}
+}
+
+// learn checks this host's lineage, and stores the peer's mark. A restored peer's old mark stays until that
+// peer has recorded the restore.
+func (m *marks) learn(peer raft.ServerID, theirs markReport) {
+	m.mu.Lock()
+	restored := !m.own.Has(theirs.Yours) && !leftOut(ruleRestore)
+	if last := theirs.Own.Last(); theirs.Own.Has(m.peers[peer]) && m.peers[peer] != last {
+		m.peers[peer], m.unsaved = last, true
+		signal(m.due)
+	}
+	m.mu.Unlock()
+	if restored {
+		m.noteRestored(theirs)
+	}
+}
+
+// greeting returns this host's part of the welcome message for a client.
+func (m *marks) greeting(client trust.Peer) string {
+	if client.ID == "" {
+		return ""
+	}
+	b, _ := json.Marshal(m.report(raft.ServerID(client.ID))) // has only strings and numbers
+	return string(b)
+}
+
+var errRestoreUnsettled = errors.New("one of the two hosts was restored from a backup and has not recorded that yet")
+
+// checkGreeting returns an error if either end of a new connection lacks the mark that the other has for
+// it, and then has the two exchange their reports. Earlier releases send no greeting.
+func (m *marks) checkGreeting(server trust.Peer, greeting string) error {
+	var theirs markReport
+	if json.Unmarshal([]byte(greeting), &theirs) != nil || leftOut(ruleRestore) {
+		return nil //nolint:nilerr // there is nothing to check
+	}
+	id := raft.ServerID(server.ID)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.own.Has(theirs.Yours) && theirs.Own.Has(m.peers[id]) {
+		return nil
+	}
+	if c := m.contacts[id]; !c.busy {
+		c.urgent = true
+		m.contacts[id] = c
+		signal(m.due)
+	}
+	return errRestoreUnsettled
+}

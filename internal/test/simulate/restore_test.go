@@ -1,0 +1,139 @@
+package simulate
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
+)
+
+// switchOver moves the VIP to h, and waits until the peers have the new marks.
+func (n *nemesis) switchOver(t *testing.T, h *host) {
+	t.Helper()
+	if d := n.serving(true); d.host != h {
+		if _, err := d.node.Mover.Move(t.Context(), election.Move{Target: h.name, Cause: cluster.ByOperator}); err != nil {
+			t.Error(err)
+		}
+	}
+	time.Sleep(4 * time.Second)
+}
+
+func (n *nemesis) expectCaughtUp(t *testing.T) {
+	t.Helper()
+	time.Sleep(30 * time.Second)
+	for _, w := range append([]*world{n.world}, n.groups...) {
+		holder := w.serving(true)
+		if holder == nil {
+			t.Error("nobody serves")
+			return
+		}
+		want := holder.node.Status()
+		for _, d := range w.alive() {
+			s := d.node.Status()
+			if d.node.Restored() || !allVote(s, len(w.hosts)) || !slices.EqualFunc(s.History, want.History, func(a, b cluster.Change) bool { return a.Term == b.Term && a.To == b.To }) {
+				t.Errorf("%s has not caught up: %+v", d.host.name, s)
+			}
+		}
+	}
+}
+
+func TestRestoredOnlyVoterYieldsAndCatchesUp(t *testing.T) {
+	setRandom(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		n := newNemesis(newWorld(1, Profile{Nodes: 3, Detect: time.Second, Groups: true}), 1)
+		vm1 := n.hosts[0]
+		n.powerOnAll()
+		if err := n.initCluster(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		early := vm1.backUp()
+		if err := n.joinAll(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(15 * time.Second)
+		n.powerOff(vm1)
+		vm1.restore(early)
+		time.Sleep(5 * time.Second)
+		for _, h := range n.hosts[1:] {
+			n.cut(vm1, h, true)
+			n.cut(h, vm1, true)
+		}
+		for range 3 { // each start is progress that the peers have not seen
+			n.powerOff(vm1)
+			n.powerOn(vm1)
+			time.Sleep(time.Minute)
+		}
+		if s := vm1.session().node.Status(); !s.Leading {
+			t.Errorf("vm1 has not elected itself: %+v", s)
+		}
+		term := n.serving(true).node.Status().Term
+		n.network.heal()
+		n.expectCaughtUp(t)
+		if last := n.hosts[1].session().node.Status().History.Last(); last.Term > term && !last.Asked && last.To != vm1.name {
+			t.Errorf("the holder was deposed: %+v", last)
+		}
+		n.switchOver(t, vm1)
+		n.stop()
+		if n.failed() || t.Failed() {
+			t.Errorf("%q\n%s", n.broken, n.timeline)
+		}
+		time.Sleep(2 * time.Minute)
+	})
+}
+
+func TestRestoredHostDoesNotElectALaggingOne(t *testing.T) {
+	withCluster(t, func(t *testing.T, n *nemesis) {
+		vm1, vm2, vm3 := n.hosts[0], n.hosts[1], n.hosts[2]
+		old := vm2.backUp()
+		n.switchOver(t, vm3)
+		n.switchOver(t, vm1)
+		n.powerOff(vm3)
+		n.switchOver(t, vm2)
+		n.switchOver(t, vm1)
+		n.powerOff(vm1)
+		n.powerOff(vm2)
+		vm2.restore(old)
+		n.powerOn(vm2)
+		n.powerOn(vm3)
+		time.Sleep(10 * time.Second)
+		n.powerOff(vm2) // it must remember, although vm3 has its new mark now
+		n.powerOn(vm2)
+		time.Sleep(time.Minute)
+		if n.serving(false) != nil || !vm2.session().node.Restored() || vm3.session().node.Restored() {
+			t.Error("a host holds, or the wrong one counts as restored")
+		}
+		n.powerOn(vm1)
+		n.expectCaughtUp(t)
+	})
+}
+
+func TestRestoredClusterHoldsAgainWithAHigherTerm(t *testing.T) {
+	withCluster(t, func(t *testing.T, n *nemesis) {
+		var backups []backup
+		for i, h := range n.hosts {
+			backups = append(backups, h.backUp())
+			n.switchOver(t, n.hosts[(i+1)%3])
+			n.switchOver(t, h)
+		}
+		for i, h := range n.hosts {
+			n.powerOff(h)
+			h.restore(backups[i])
+		}
+		n.powerOnAll()
+		n.expectCaughtUp(t) // the world checks the term
+	})
+}
+
+func TestRivalKeepsTheVIPUntilItIsGone(t *testing.T) {
+	for seed := range uint64(4) {
+		withCluster(t, func(_ *testing.T, n *nemesis) {
+			n.rng = newRandom(seed, 1)
+			rivalServes(n)
+			n.checkRecovery()
+		})
+	}
+}
