@@ -112,7 +112,7 @@ func (h *host) takeRemovals() (all []string) {
 // holds w.mu.
 func (w *world) inspectNeighbours(d *vipd) {
 	h, now := d.host, d.host.clock.now()
-	serves := h.kernel.isOpen(now) && h.kernel.has(now) && d.script.up && d.agent.State().Answering()
+	serves := len(d.settings.Load().VIP.Addresses) > 0 && h.kernel.isOpen(now) && h.kernel.has(now) && d.script.up && d.agent.State().Answering()
 	if w.lasts(h, &d.unannounced, serves && (w.announced != h || time.Since(h.kernel.announced) > announceInterval), 2*time.Second) {
 		w.failLocked("%s serves, and the neighbours have not heard of it", h.name)
 	}
