@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -30,11 +31,12 @@ type operator struct {
 	*testing.T
 	random   *rand.Rand
 	editions []edition
-	detect   time.Duration     // the value that the cluster has accepted last
-	terms    map[string]uint64 // the highest term in which each group had a holder
+	detect   time.Duration           // the value that the cluster has accepted last
+	terms    map[string]uint64       // the highest term in which each group had a holder
+	backups  map[*Host]time.Duration // the detect in each host's backup
 }
 
-// TestRandomOperations gives bursts of commands, restarts, upgrades, downgrades and faults. A command may be
+// TestRandomOperations gives bursts of commands, restarts, restores, upgrades, downgrades and faults. A command may be
 // refused. Two hosts must never answer, no daemon may exit unasked, and after each burst all hosts must
 // agree on detect and on a holder that serves, in a term that has not fallen.
 func TestRandomOperations(t *testing.T) {
@@ -42,7 +44,7 @@ func TestRandomOperations(t *testing.T) {
 	editions := []edition{buildCurrent(t), buildCommit(t, compat.ThirdRelease), buildCommit(t, compat.SecondRelease)}
 	o := &operator{
 		mixed: newMixed(t, features{groups: true}, editions[0]), T: t, editions: editions,
-		random: rand.New(rand.NewPCG(*operationsSeed, 0)), detect: detect, terms: map[string]uint64{},
+		random: rand.New(rand.NewPCG(*operationsSeed, 0)), detect: detect, terms: map[string]uint64{}, backups: map[*Host]time.Duration{},
 	}
 	var kinds []string
 	for _, kind := range slices.Sorted(maps.Keys(operations)) {
@@ -87,6 +89,7 @@ var operations = map[string]struct {
 			o.install(h, e)
 		}
 	}},
+	"restore": {3, (*operator).restore},
 	"kill": {2, func(o *operator, h *Host) {
 		o.stillRuns(h)
 		o.daemons[h].Kill()
@@ -149,6 +152,23 @@ func (o *operator) install(h *Host, e edition) {
 	}
 	e.put(o.T, h)
 	o.start(o.T, h, e)
+}
+
+// restore puts back the data directory of h from its backup, or makes one. The cluster is whole meanwhile, since
+// a peer of an earlier release does not notice the restore.
+func (o *operator) restore(h *Host) {
+	o.recovers()
+	o.must(o.daemons[h].Stop())
+	data, backup := filepath.Join(h.Dir, "vipd"), filepath.Join(h.Dir, "backup")
+	from, to := data, backup
+	if o.backups[h] == o.detect && o.random.IntN(4) > 0 {
+		from, to = backup, data
+	}
+	o.Logf("  copies %s", filepath.Base(from))
+	o.backups[h] = o.detect
+	o.must(copyDataDir(o.T, to, from))
+	o.start(o.T, h, o.runs[h])
+	o.recovers()
 }
 
 // mayRun reports whether the manual allows a downgrade of h now: not during a change of detect.
