@@ -292,11 +292,7 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 		return fmt.Errorf("hand over to %s: the lease was of term %d, and this is term %d", to.Name, term, now)
 	}
 	v.protocol.Abdicate(term)
-	future := v.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address))
-	failed := make(chan error, 1)
-	// During shutdown, Raft may never complete a transfer that it has not
-	// started.
-	go func() { failed <- future.Error() }()
+	failed := outcome(v.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)), v.replicator.ended)
 	ctx, cancel := context.WithTimeout(ctx, 2*v.detect())
 	defer cancel()
 	for {

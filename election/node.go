@@ -264,7 +264,6 @@ func (n *Node) Close() error {
 }
 
 func (n *Node) shutDown() error {
-	n.replicator.drain(min(n.detect()/4, time.Second))
 	n.host.beat.Leave(n.group.ID)
 	n.guard.End()
 	end := n.raft.Shutdown()

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -25,13 +24,12 @@ const maxEntry = maxBody
 var errCommitTimeout = errors.New("not confirmed by a majority within " + briefTimeout.String())
 
 // replicator commits entries to the replicated log. Its methods fail with
-// [cluster.ErrNoLeader] on any member but the leader, except [replicator.drain]
-// and [replicator.end], which run on every host.
+// [cluster.ErrNoLeader] on any member but the leader, except [replicator.end],
+// which runs on every host.
 type replicator struct {
 	*raftGroup
-	ended   chan struct{}  // closed when Raft has shut down
-	pending atomic.Int64   // pending Raft futures
-	late    sync.WaitGroup // commits that may outlive commitBriefly
+	ended chan struct{}  // closed when Raft has shut down
+	late  sync.WaitGroup // commits that may outlive commitBriefly
 }
 
 // commit replicates c and blocks until it is committed.
@@ -76,17 +74,9 @@ func (r *replicator) barrier(ctx context.Context) error {
 func (r *replicator) awaitFuture(ctx context.Context, f raft.Future) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	done := make(chan error, 1)
-	r.pending.Add(1)
-	go func() { // during shutdown, Raft may never complete a pending future
-		done <- f.Error()
-		r.pending.Add(-1)
-	}()
 	select {
-	case <-r.ended:
-		return cluster.ErrNoLeader
-	case err := <-done:
-		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
+	case err := <-outcome(f, r.ended):
+		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) || errors.Is(err, raft.ErrRaftShutdown) {
 			return cluster.ErrNoLeader
 		}
 		if errors.Is(err, raft.ErrLeadershipTransferInProgress) { // nothing was appended, so callers may retry
@@ -95,14 +85,6 @@ func (r *replicator) awaitFuture(ctx context.Context, f raft.Future) error {
 		return err
 	case <-ctx.Done():
 		return hint.New(fmt.Sprintf("not confirmed by a majority within %s", commitTimeout), "it may still take effect; `vipd status` shows which members are unreachable or unhealthy")
-	}
-}
-
-// drain waits up to limit for all pending futures, which Raft would abandon at
-// shutdown.
-func (r *replicator) drain(limit time.Duration) {
-	for until := time.Now().Add(limit); r.pending.Load() > 0 && time.Now().Before(until); {
-		time.Sleep(time.Millisecond)
 	}
 }
 

@@ -24,7 +24,6 @@ type contract struct {
 
 func withDaemons(t *testing.T, p Profile, test func(context.Context, contract)) {
 	t.Helper()
-	defer ignoreLeak()
 	synctest.Test(t, func(t *testing.T) {
 		p.Detect = 500 * time.Millisecond
 		w := newWorld(1, p)

@@ -127,14 +127,3 @@ func TestGroupWithoutAddressIsNotRenamedByOneReload(t *testing.T) {
 		})
 	}
 }
-
-func TestLeakIsToldFromAWaitForRaft(t *testing.T) {
-	const (
-		outer = "goroutine 1 [running]:\nmain.main()"
-		known = "goroutine 7 [chan receive (durable), synctest bubble 1]:\ngithub.com/hashicorp/raft.(*deferError).Error()\ncreated by github.com/vipd/vipd/election.(*Mover).HandOver"
-		leak  = "goroutine 8 [select (durable), synctest bubble 1]:\ngithub.com/vipd/vipd/agent.(*Agent).Run()"
-	)
-	if got := unknownLeaks(outer + "\n\n" + known + "\n\n" + leak); !slices.Equal(got, []string{leak}) {
-		t.Errorf("leaks: %q", got)
-	}
-}

@@ -31,7 +31,6 @@ const (
 
 // Run runs one seed of a profile on virtual time.
 func Run(t *testing.T, seed uint64, p Profile) (r Result) {
-	defer ignoreLeak()
 	synctest.Test(t, func(*testing.T) {
 		w := newWorld(seed, p)
 		currentWorld.Store(w)

@@ -100,7 +100,6 @@ func (s *Steadiness) stored(h *host, was, left time.Duration) {
 // RunSteady runs a cluster for a while under a profile without temporary faults, and observes
 // whether the holder stays.
 func RunSteady(t *testing.T, seed uint64, p Profile, length time.Duration) (s Steadiness) {
-	defer ignoreLeak()
 	synctest.Test(t, func(*testing.T) {
 		w := newWorld(seed, p)
 		for _, h := range w.hosts {
