@@ -85,7 +85,9 @@ func TestDaemonsThatEndUnaskedAreTold(t *testing.T) {
 		{At: 2500 * time.Millisecond, Host: "vm2", Kind: "start"},
 		{At: 6 * second, Host: "vm1", Kind: "start"},
 		{At: 6 * second, Host: "vm1", Kind: "holder"},
+		{At: 9 * second, Host: "vm2", Kind: "start"},
 	}
+	r.Faults = append(r.Faults, fault{Kind: "disk fails", Hosts: []string{"vm2"}, From: 8 * second, To: 9 * second})
 	if diff := cmp.Diff(r.Events[1:3], r.unasked()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
