@@ -60,7 +60,10 @@ func (v verifier) parts() map[string]readiness.Part {
 	parts := make(map[string]readiness.Part)
 	for _, g := range v.host.all() {
 		cfg := g.cfg.settings()
-		p := readiness.Part{Store: storeLink(g.node.Witness.Status()), DiskTrouble: g.node.DiskFails(), Settings: sharedSettings(cfg), Probed: g.probed()}
+		p := readiness.Part{
+			Store: storeLink(g.node.Witness.Status()), DiskTrouble: g.node.DiskFails(), Probed: g.probed(),
+			Settings: sharedSettings(cfg), Notifies: cfg.Hooks.Notifies(),
+		}
 		if segments := g.observed.segments.Load(); segments != nil {
 			p.Segments = *segments
 		}
@@ -95,8 +98,8 @@ func sharedSettings(cfg *config.Config) (keys []string) {
 	if cfg.VIP.Relay != nil {
 		keys = append(keys, "relay")
 	}
-	if len(cfg.Services) > 0 || cfg.Hooks.Notifies() {
-		keys = append(keys, "services or a notify hook")
+	if len(cfg.Services) > 0 {
+		keys = append(keys, readiness.ServicesKey)
 	}
 	return keys
 }

@@ -61,12 +61,16 @@ type Part struct {
 	DiskTrouble bool      `json:"disk_trouble,omitempty"` // real writes fail or hang
 	Segments    []Segment `json:"segments,omitempty"`
 	Settings    []string  `json:"settings,omitempty"`  // keys that are set here, and that every successor needs too
+	Notifies    bool      `json:"notifies,omitempty"`  // a notify hook may do what the key services does elsewhere
 	Exclusive   []string  `json:"exclusive,omitempty"` // names of the exclusive checks
 	Probed      Evidence  `json:"probed,omitempty"`    // a load balancer probes this host
 
 	Port   uint16              `json:"port,omitempty"`   // of the service; 0 if unknown
 	Passes map[string]Evidence `json:"passes,omitempty"` // by member ID: a connection to Port gets through to that host
 }
+
+// ServicesKey is the key services in [Part.Settings].
+const ServicesKey = "services"
 
 // Evidence is an observation that may be missing, which the empty value means.
 type Evidence string

@@ -145,7 +145,7 @@ func (v view) failures(m cluster.MemberStatus) []diag.Diagnostic {
 	if m.Witness {
 		return nil
 	}
-	return slices.Concat(v.problems(m, readiness.NoService), v.offSegment(m), v.blockedPort(m), v.missingSettings(m))
+	return slices.Concat(v.problems(m, readiness.NoService), v.offSegment(m), v.blockedPort(m))
 }
 
 // doubts returns why vipd cannot tell whether m would serve.
@@ -166,7 +166,7 @@ func (v view) doubts(m cluster.MemberStatus) []diag.Diagnostic {
 	case v.part(m.Member).Probed == readiness.No && v.part(v.Leader).Probed == readiness.Yes:
 		why = "gets no probes from a load balancer, unlike the holder"
 	default:
-		return v.problems(m, readiness.Doubt)
+		return append(v.problems(m, readiness.Doubt), v.missingSettings(m)...)
 	}
 	return []diag.Diagnostic{diag.FailoverUnverified(m.Name, m.Name+" "+why)}
 }
@@ -174,7 +174,7 @@ func (v view) doubts(m cluster.MemberStatus) []diag.Diagnostic {
 func (v view) warnings() (all []diag.Diagnostic) {
 	for _, m := range v.Members { // in an order that does not change
 		if v.runs(m.ID) {
-			all = slices.Concat(all, v.blockedLinks(m), v.problems(m, readiness.NoVote, readiness.NoHold), v.failures(m))
+			all = slices.Concat(all, v.blockedLinks(m), v.problems(m, readiness.NoVote, readiness.NoHold), v.failures(m), v.missingSettings(m))
 		}
 	}
 	return append(all, v.severalPrimaries()...)

@@ -81,7 +81,12 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 
 		"the port is closed on vm2": {func(s *scene) { s.passes(yes, no) }, NotReady, "vm2", diag.CodeServicePortBlocked},
 		"it is open only to others": {func(s *scene) { s.passes(no, no) }, Ready, "vm2", ""},
-		"only the holder fences":    {func(s *scene) { s.set("vm1", readiness.Part{Settings: []string{"hooks.fence"}}) }, NotReady, "vm2", diag.CodeSettingMissing},
+		"only the holder fences":    {func(s *scene) { s.set("vm1", readiness.Part{Settings: []string{"hooks.fence"}}) }, Unknown, "vm2", diag.CodeSettingMissing},
+		"hooks in place of services": {func(s *scene) {
+			s.set("vm1", readiness.Part{Settings: []string{readiness.ServicesKey}})
+			s.set("vm2", readiness.Part{Notifies: true})
+			s.Members[2].Witness = true
+		}, Ready, "vm2", ""},
 		"only the holder is probed": {func(s *scene) { s.set("vm1", readiness.Part{Probed: yes}); s.set("vm2", readiness.Part{Probed: no}) }, Unknown, "vm2", ""},
 		"replicas": {func(s *scene) {
 			for i := range s.Members[1:] {

@@ -65,7 +65,7 @@ func (v view) missingSettings(m cluster.MemberStatus) []diag.Diagnostic {
 	own, reported := v.Reports[m.ID].Groups[v.group]
 	var missing []string
 	for _, key := range v.part(v.Leader).Settings {
-		if reported && !slices.Contains(own.Settings, key) {
+		if reported && !m.Witness && !slices.Contains(own.Settings, key) && (key != readiness.ServicesKey || !own.Notifies) {
 			missing = append(missing, cluster.Brief(key))
 		}
 	}

@@ -8,6 +8,7 @@ package failover
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"reflect"
 	"slices"
@@ -158,10 +159,21 @@ func (m *Monitor) message() readiness.Message {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	out := readiness.Message{Own: m.report(parts), Heard: make(map[string]readiness.Aged)}
+	room := maxMessage - size(out.Own)
 	for id, r := range m.direct {
-		out.Heard[id] = readiness.Aged{Report: r.Report, Age: time.Since(r.at)}
+		if room -= size(r.Report); room > 0 {
+			out.Heard[id] = readiness.Aged{Report: r.Report, Age: time.Since(r.at)}
+		}
 	}
 	return out
+}
+
+// maxMessage is how many bytes of reports fit into a call. A longer one would look like a blocked link.
+const maxMessage = 56 << 10
+
+func size(r readiness.Report) int {
+	encoded, _ := json.Marshal(r) // it has nothing that could fail
+	return len(encoded)
 }
 
 // exchange tests one link.
