@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"io/fs"
+	"net"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -97,13 +98,20 @@ func (h *Host) service(group *config.Config, holds bool) need {
 		n.advice = "; if clients use another port, set drill.probe to it"
 	}
 	for _, a := range group.VIP.Addresses {
-		if ip := a.Prefix.Addr(); holds && !isLoopback(a.Interface) && !ip.IsLinkLocalUnicast() && (ip == target.Addr() || !target.IsValid()) {
+		if ip := a.Prefix.Addr(); holds && h.onLink(a) && (ip == target.Addr() || !target.IsValid()) {
 			n.at = ip
 			n.listens = !slices.ContainsFunc(n.ports, func(p uint16) bool { return !slices.Contains(listening, p) })
 			break
 		}
 	}
 	return n
+}
+
+// onLink reports whether a VIP is in a subnet of this host, where members reach it without a router.
+func (h *Host) onLink(a vip.Address) bool {
+	link, err := net.InterfaceByName(a.Interface)
+	ip := a.Prefix.Addr()
+	return err == nil && !ip.IsLinkLocalUnicast() && slices.ContainsFunc(prefixesOn(*link), func(p netip.Prefix) bool { return p.Contains(ip) && !h.isVIP(p.Addr()) })
 }
 
 // listeningPorts returns the TCP ports on which something listens on a VIP of the group, or one of its units on all
