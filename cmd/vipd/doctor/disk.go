@@ -28,7 +28,7 @@ func disk(_ context.Context, h *Host) ([]Finding, error) {
 		}}, nil
 	}
 	if err != nil {
-		return []Finding{{
+		return []Finding{{ //nolint:nilerr // the error is the finding
 			What: "a test write fails: " + err.Error(), Why: "a host that cannot write to data_dir neither votes nor takes over",
 			Remedy: fmt.Sprintf("`findmnt -T %s` shows whether it is read-only, and `dmesg` shows errors of the disk", h.cfg.DataDir),
 		}}, nil

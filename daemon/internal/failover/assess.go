@@ -151,7 +151,7 @@ func (v view) failures(m cluster.MemberStatus) []diag.Diagnostic {
 // doubts returns why vipd cannot tell whether m would serve.
 func (v view) doubts(m cluster.MemberStatus) []diag.Diagnostic {
 	_, reported := v.Reports[m.ID].Groups[v.group]
-	why := ""
+	var why string
 	switch {
 	case !reported:
 		why = "has not reported yet, or runs an earlier release"
