@@ -11,7 +11,6 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/hint"
 )
 
 // Election is the election state that the agent reads on every step. No method
@@ -53,12 +52,13 @@ type Hooks interface {
 	Fence(ctx context.Context, previous cluster.Member, term uint64, reason string) error // fences the previous holder
 }
 
-// Config holds the settings and dependencies of an [Agent]. Policy and Paused
+// Config holds the settings and dependencies of an [Agent]. Policy, Paused and Resume
 // are optional. AwaitProbes is required only with Policy.AwaitProbes, and
 // CheckService only with Policy.HolderChecks. All other fields are required.
 type Config struct {
 	Policy   Policy // initial policy; see [Agent.Adopt]
 	Paused   bool   // an operator paused this host before the daemon started
+	Resume   *State // after a restart, see [State.Resumed]; otherwise nil
 	Election Election
 	Mover    Mover
 	Holders  Holders
@@ -92,6 +92,7 @@ type Agent struct {
 	replies      map[int]chan Reply // used only by the Run goroutine
 	requestQueue chan pendingRequest
 	changes      chan configChange
+	suspensions  chan suspension
 	state        atomic.Pointer[State]
 	expiry       atomic.Pointer[time.Time] // when the kernel will have removed the VIPs by itself
 	stages       stageTimer
@@ -121,7 +122,8 @@ func New(cfg Config) *Agent {
 		cfg.Units = noUnits{}
 	}
 	a := &Agent{cfg: cfg, events: make(chan Event, 16), done: make(chan struct{}), replies: make(map[int]chan Reply), requestQueue: make(chan pendingRequest), changes: make(chan configChange)}
-	a.state.Store(&State{Policy: cfg.Policy, Orders: Orders{Paused: cfg.Paused}})
+	a.suspensions = make(chan suspension)
+	a.state.Store(new(cfg.initialState()))
 	return a
 }
 
@@ -182,10 +184,7 @@ func (a *Agent) Run(ctx context.Context) {
 	defer a.shutdown(cancel)
 	tick := time.NewTimer(coalesce.Wait(time.Second))
 	defer tick.Stop()
-	a.extendExpiry(a.cfg.validity()) // of what a previous run has left
-	released := a.perform(ctx, Unbind{})
-	a.process(ctx, a.callWithWatchdog(ctx, func() Event { return GateChecked{Err: hint.Text(a.cfg.Kernel.Check())} }))
-	a.process(ctx, released)
+	a.begin(ctx)
 	for !a.State().Orders.Done {
 		drift := a.cfg.Drift
 		if a.driftDone != nil {
@@ -200,6 +199,8 @@ func (a *Agent) Run(ctx context.Context) {
 			a.process(ctx, q.event)
 		case c := <-a.changes:
 			c.reply <- a.reconfigure(ctx, c)
+		case s := <-a.suspensions:
+			a.staySuspended(ctx, s)
 		case <-a.cfg.Lease:
 			a.process(ctx, a.lease())
 		case <-drift:

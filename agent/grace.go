@@ -37,19 +37,21 @@ func (d *decision) updateGrace() {
 		d.do(Bind{}) // the VIPs may have been removed meanwhile
 		d.markServing()
 	case !held && !d.inGrace():
-		g.Until = d.now.Add(d.Policy.Grace)
-		d.do(Wait{For: d.Policy.Grace}) // the result only wakes the agent
+		if wait := max(d.Policy.Grace, d.Restart.Until.Sub(d.now)); wait > 0 {
+			g.Until = d.now.Add(wait)
+			d.do(Wait{For: wait}) // the result only wakes the agent
+		}
 	}
 }
 
 // graceAllowed reports whether the VIPs and the service may outlive the lease
-// under which the service runs. This host must be healthy and not in a
+// under which the service runs. This host must be healthy or have just restarted, and not be in a
 // switchover, and no other member may have held since. That is certain if this
 // host has acknowledged no other leader and no term lies between that lease and
 // the current term, because a term has at most one leader.
 func (s State) graceAllowed() bool {
 	h, l := s.Hook, s.Lease
-	runs := s.Addresses.Complete && h.Wanted == Master && h.Role == Master && (h.Running || h.Err == "")
-	stays := s.Move.Stage == Staying && s.fitness() == lease.Ready
-	return s.Policy.Grace > 0 && runs && stays && !l.Superseded && l.Term <= h.Term+1
+	runs := s.Addresses.Complete && h.Wanted == Master && h.Role == Master && s.Move.Stage == Staying
+	healthy := (h.Running || h.Err == "") && s.fitness() == lease.Ready
+	return runs && (s.Policy.Grace > 0 && healthy || s.carriesOver()) && !l.Superseded && l.Term <= h.Term+1
 }

@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"time"
+
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
@@ -41,6 +43,9 @@ func (a *Agent) logLease(before, after State) {
 		event.LeaseGained.Info(log, zap.Uint64("term", after.Lease.Term))
 	case before.Lease.Held && !after.Lease.Held && before.Move.Stage == Moving:
 		event.LeaseReleased.Info(log, zap.Uint64("term", before.Lease.Term))
+	case before.Lease.Held && after.inGrace() && after.Restart.InProgress():
+		event.LeaseInGrace.Warn(log, zap.Uint64("term", before.Lease.Term), zap.Duration("for", time.Until(after.Grace.Until).Round(time.Millisecond)),
+			zap.String("reason", "the restart has outlasted the lease"))
 	case before.Lease.Held && after.inGrace():
 		event.LeaseInGrace.Warn(log, zap.Uint64("term", before.Lease.Term), zap.Duration("for", after.Policy.Grace), zap.String("reason", a.cfg.Election.WhyLost()), a.lostCode())
 	case before.Lease.Held && !after.Lease.Held:

@@ -10,6 +10,9 @@ type Orders struct {
 	Done     bool // the agent has stopped
 }
 
+// reset forgets all requests but the pause.
+func (o *Orders) reset(paused bool) { *o = Orders{Paused: paused} }
+
 func (d *decision) notePause(e PauseChanged) {
 	if d.Orders.Paused != e.Paused {
 		d.Search.restart()
@@ -47,6 +50,6 @@ func (d *decision) finishStop() {
 		d.exit()
 		return
 	}
-	d.Orders = Orders{Paused: d.Orders.Paused}
+	d.Orders.reset(d.Orders.Paused)
 	d.reportCondition()
 }

@@ -58,6 +58,9 @@ func (s State) serviceState() cluster.ServiceState {
 	return ""
 }
 
+// endChecks records that the holder checks have ended with their process. Their results stay.
+func (s *Service) endChecks() { s.Checking = false }
+
 // noteStart records that the MASTER hook has finished.
 func (d *decision) noteStart(failed bool) {
 	s, checked := &d.Service, d.Policy.HolderChecks

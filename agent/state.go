@@ -64,6 +64,7 @@ type State struct {
 	Orders       Orders
 	Lease        Lease
 	Grace        Grace
+	Restart      Restart
 	Health       Health
 	Gate         Gate
 	Addresses    Addresses
@@ -176,3 +177,13 @@ func (s State) mayKeep() bool { return s.mayBind() || s.inGrace() }
 
 // serves reports whether clients can reach the VIPs on this host.
 func (s State) serves() bool { return s.mayBind() && s.Addresses.Complete }
+
+// initialState returns the state before the first step.
+func (c Config) initialState() (s State) {
+	if c.Resume != nil {
+		s = *c.Resume
+	}
+	s.Policy = c.Policy
+	s.Orders.reset(c.Paused)
+	return s
+}

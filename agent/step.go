@@ -118,6 +118,7 @@ func (d *decision) reconcile() {
 	d.reportCondition()
 	d.abortMoveIfStale()
 	d.updateGrace()
+	d.updateRestart()
 	if !d.Lease.Leading && !d.Search.Running {
 		d.refuseTransfer(errLeaseLost)
 	}

@@ -225,8 +225,16 @@ func exchange[A any](ctx context.Context, c *Client, method, name string, argume
 	return a, err
 }
 
-// do sends one request and passes the response body to read.
+// do sends a request and passes the response body to read. It repeats a query that a restart may have cut off.
 func (c *Client) do(ctx context.Context, method, name string, arguments any, read func([]byte) error) error {
+	err := c.doOnce(ctx, method, name, arguments, read)
+	if method == http.MethodGet && isCutOff(err) {
+		return c.doOnce(ctx, method, name, arguments, read)
+	}
+	return err
+}
+
+func (c *Client) doOnce(ctx context.Context, method, name string, arguments any, read func([]byte) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, clientTimeout(method), errNoAnswer)
 	defer cancel()
 	request, err := newRequest(ctx, method, name, arguments)
@@ -303,6 +311,6 @@ func (c *Client) explain(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return fmt.Errorf("interrupted, though the command may still take effect: %w", context.Cause(ctx))
 	default:
-		return &Error{Message: fmt.Sprintf("the daemon on %s closed the connection before it answered: %v", c.socket, err), Code: CodeFailed}
+		return cutOffError{&Error{Message: fmt.Sprintf("the daemon on %s closed the connection before it answered: %v", c.socket, err), Code: CodeFailed}}
 	}
 }

@@ -74,6 +74,7 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 	if tester, ok := d.(PortTester); ok {
 		mux.Handle("POST /v1/test-ports", commandHandler(g, tester.TestPorts))
 	}
+	routeRestart(mux, g, d)
 	mux.Handle("POST /v1/pause", commandWithoutResult(g, d.Pause))
 	mux.Handle("POST /v1/resume", commandWithoutResult(g, d.Resume))
 	for name, do := range map[string]func(context.Context) error{

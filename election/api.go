@@ -65,6 +65,7 @@ var (
 	apiTiming   = endpoint[Rhythm, time.Duration]{path: "/timing", scope: perGroup}
 	apiInherit  = command[[]cluster.Connection]{path: "/inherit", scope: perGroup}
 
+	apiRestart = command[none]{path: "/restart", scope: perGroup}
 	apiPause   = command[bool]{path: "/pause", scope: perGroup, survivesElection: true} // false resumes
 	apiFreeze  = command[cluster.Freeze]{path: "/freeze", scope: perGroup, leader: true}
 	apiThaw    = command[none]{path: "/thaw", scope: perGroup, leader: true}
@@ -147,6 +148,7 @@ func (n *Node) routes() *router {
 		n.handlers.Load().Inherit(c)
 		return nil
 	})
+	apiRestart.handle(r, n.handleRestart)
 	apiPause.handle(r, n.handlePause)
 	apiFreeze.handle(r, func(ctx context.Context, f cluster.Freeze) error { return n.membership.commitFreeze(ctx, &f) })
 	apiThaw.handle(r, func(ctx context.Context, _ none) error { return n.membership.commitFreeze(ctx, nil) })

@@ -29,7 +29,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 		host: h, self: self, name: cfg.Name, address: cfg.Address, data: n.store, now: cfg.Now, log: cfg.Log,
 		namesAtStart: sync.OnceValue(n.store.Names),
 		machine:      cluster.NewMachine(func() { n.applied.send(); n.changed.send() }),
-		view:         view, protocol: lease.NewProtocol(self, bound, cfg.Now, view, cfg.Gate),
+		view:         view, protocol: newProtocol(cfg, self, bound, view),
 	}
 	n.protocol.SetDetect(detect, bound)
 	n.settings.Store(cfg.Settings.inOrder())
@@ -54,6 +54,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 		raftGroup: n.raftGroup, reporter: n.reporter, peers: n.peers, disk: cfg.Disk, started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
 	}
 	n.handleWith(Handlers{})
+	n.inherit(cfg.Resume)
 	return n
 }
 

@@ -120,7 +120,7 @@ func (n *Node) Appoint(ctx context.Context, a cluster.Appointment) error {
 func (n *Node) Preferred() string {
 	st := n.machine.State()
 	holder, known := st.Member(string(n.leader()))
-	if !known || holder.ID == string(n.self) {
+	if !known || holder.ID == string(n.self) || n.Resuming() {
 		return ""
 	}
 	me := n.reported()

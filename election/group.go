@@ -93,10 +93,10 @@ func (n *Node) Rests(g cluster.Group) bool { return n.host.cluster.machine.State
 func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.hasBegun(g) }
 
 // OpenGroup is like [Open] for a named group. It uses only the fields Witness,
-// Disk, Gate, Log and Settings of cfg. The disk must come from
+// Disk, Gate, Log, Resume and Settings of cfg. The disk must come from
 // [datadir.OpenGroup].
 func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
-	cfg.Gate.SetDeadline(0)
+	cfg.closeGate()
 	n.host.timing.mu.Lock() // so that the group misses no change of detect
 	defer n.host.timing.mu.Unlock()
 	cfg.Name, cfg.Address, cfg.Now = n.name, n.address, n.now

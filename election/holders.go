@@ -86,6 +86,7 @@ func (h *Holders) record(ctx context.Context, term uint64) error {
 	if last.Term != 0 {
 		holder.Lasted = max(h.sinceChange(), 1)
 		holder.ReasonCode, holder.Reason = h.takeoverReason(last, term)
+		h.markRestart(&holder, last)
 	}
 	c := cluster.Command{Holder: &holder}
 	if h.settings.Load().Fences {
@@ -208,7 +209,7 @@ func (h *Holders) logChange() {
 		return
 	}
 	before := h.logged
-	if h.logged = last.Term; old {
+	if h.logged = last.Term; old || last.Again && last.Asked { // the latter is a restart
 		return
 	}
 	h.mu.Lock()

@@ -52,6 +52,8 @@ type Config struct {
 	// Store opens the object at a URL with this host's credentials, see
 	// [store.Open]. If it is nil, this host cannot use an object store.
 	Store func(url string) (store.Register, error)
+	// Resume is the record of the process that this one has replaced; nil after any other start.
+	Resume *Record
 	Settings
 }
 
@@ -111,11 +113,14 @@ type Node struct {
 // machine, on a directory in use, and if the configured detect differs from the
 // cluster's. The caller must call [Node.Run] and then [Node.Close].
 func Open(cfg Config) (*Node, error) {
-	cfg.Gate.SetDeadline(0)
+	cfg.closeGate()
 	st := &datadir.Store{Disk: cfg.Disk}
 	id, err := st.Identify(cfg.Machine)
 	if err == nil && id.Cluster != "" && id.Timing.Number == 0 && id.Detect != cfg.Detect {
 		err = detectDiffers(cfg.Detect, id.Detect)
+	}
+	if err == nil && cfg.Resume != nil && string(cfg.Resume.Lease.Self) != id.ID {
+		err = errForeignRecord
 	}
 	if err == nil && cfg.Left && !id.Left && id.Cluster == "" {
 		id.Left = true
@@ -211,6 +216,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.handleWith(h)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return n.protocol.Run(ctx, n.raft, n.log) })
+	g.Go(func() error { n.resume(ctx); return nil })
 	g.Go(func() error { n.watchLease(ctx); return nil })
 	g.Go(func() error { n.reportLoop(ctx); return nil })
 	g.Go(func() error { n.watch(ctx); return nil })

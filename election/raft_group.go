@@ -43,7 +43,8 @@ type raftGroup struct {
 	data         *datadir.Store
 	settings     atomic.Pointer[Settings]
 	changed      broadcast // sent when the replicated state, raft's state, the leader or the lease changes
-	admitted     sync.Map  // raft.ServerID → lease.Instant: when this leader admitted the member
+	resumed      resumption
+	admitted     sync.Map // raft.ServerID → lease.Instant: when this leader admitted the member
 }
 
 // detect returns this host's current T.

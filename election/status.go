@@ -175,4 +175,4 @@ func (n *Node) DiskFails() bool { return len(n.store.Trouble()) > 0 }
 
 // Leading reports whether this member is the leader, with or without a lease. A leader that waits
 // for its successor does not count.
-func (n *Node) Leading() bool { return n.leading() }
+func (n *Node) Leading() bool { return n.leading() && !n.Resuming() }

@@ -28,6 +28,8 @@ type Monitor struct {
 	states         []*checkState                   // owned by the Run goroutine; nil before the first checks
 	appliedSession *holderSession                  // the holder session last applied; owned by the Run goroutine
 	drill          atomic.Pointer[drill]
+	suspension     suspension
+	resumed        []Result // see Resume; nil once the first checks are applied
 
 	mu      sync.Mutex
 	checks  []Check        // see Set
@@ -199,6 +201,7 @@ func (m *Monitor) applyChecks(ctx context.Context) (begin []func(chan<- outcome)
 			old = before[i]
 			w.result.Timeouts = old.result.Timeouts
 		}
+		last, inherited := m.inherited(c)
 		switch continues := old != nil && old.result.Holder == c.Holder && (old.result.Exclusive || !c.Exclusive) && old.session == w.session; {
 		case continues && old.runner.check.equals(c):
 			m.states = append(m.states, old)
@@ -211,7 +214,9 @@ func (m *Monitor) applyChecks(ctx context.Context) (begin []func(chan<- outcome)
 			if old != nil && old.drilled {
 				m.drill.Store(nil) // the drill has moved the VIPs, which may come back immediately
 			}
-		case before != nil && m.presumesHealthy(c):
+		case inherited:
+			w.state.known, w.state.healthy, w.state.failures, w.result = last.Known || last.Healthy, last.Healthy, last.Failures, last
+		case (before != nil || m.resumed != nil) && m.presumesHealthy(c):
 			w.state.known, w.state.healthy, w.result.Healthy = true, true, true
 		}
 		w.state.fall, w.state.rise, w.result.Weight = max(c.Fall, 1), max(c.Rise, 1), c.Weight
@@ -225,6 +230,7 @@ func (m *Monitor) applyChecks(ctx context.Context) (begin []func(chan<- outcome)
 			w.end()
 		}
 	}
+	m.resumed = nil
 	m.publish()
 	return begin
 }
@@ -243,7 +249,7 @@ func (m *Monitor) runLoop(ctx context.Context, w, old *checkState, outcomes chan
 	for passed := (time.Time{}); ctx.Err() == nil; {
 		next, changed := time.After(r.check.nextDelay()), r.changed()
 		began := time.Now()
-		output, err := r.run(ctx)
+		output, err := m.suspension.run(ctx, r)
 		now := time.Now()
 		excused := err != nil && m.excuses(ctx, w, passed, began)
 		if ctx.Err() != nil {

@@ -18,6 +18,11 @@ import (
 // error, the gate guards what it did before; if even that fails, [Gate.Check]
 // reports it.
 func (g *Gate) Change(cfg Config) error {
+	if g.adopted {
+		if err := g.replaceAdopted(); err != nil {
+			return err
+		}
+	}
 	next, err := loadPairs(cfg, g.table.FD())
 	if err != nil {
 		closePairs(next)

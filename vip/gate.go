@@ -74,6 +74,7 @@ type Gate struct {
 	order map[int]programOrder // the program order that verifyTCX last approved on each
 	relay *Relay               // nil if none is configured
 
+	adopted       bool      // the programs are still those of the previous process, see [Adopt]
 	lastFullCheck time.Time // time of the last full check
 	zones         []uint64  // copy of the page's zones
 

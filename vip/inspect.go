@@ -21,6 +21,9 @@ import (
 // stay unbound until Arm succeeds again. Check costs one dump of the interfaces
 // and a few system calls for each.
 func (g *Gate) Check() error {
+	if g.adopted {
+		return g.replaceAdopted()
+	}
 	g.lastFullCheck = time.Now()
 	g.updateZones()
 	if g.tcx {

@@ -63,11 +63,8 @@ func newPage() (*ebpf.Map, *page, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("create the map of the deadline: %w", err)
 	}
-	memory, err := unix.Mmap(table.FD(), 0, os.Getpagesize(), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
-	if err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("map the deadline into memory: %w", err), table.Close())
-	}
-	return table, (*page)(unsafe.Pointer(&memory[0])), nil //nolint:gosec // aligned to a page
+	page, err := mapPage(table)
+	return table, page, err
 }
 
 func (p *page) unmap() {

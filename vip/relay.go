@@ -81,16 +81,22 @@ const maxFlows = 1 << 16 // the kernel evicts the least recently used flow
 
 // newRelay creates the BPF maps. [Relay.check] does the rest.
 func newRelay(g *Gate) (*Relay, error) {
-	r := &Relay{settings: *g.cfg.Relay, cfg: g.cfg, log: g.log, page: g.page}
-	var err error
-	if r.peers, err = ebpf.NewMap(&ebpf.MapSpec{Name: "vipd_peers", Type: ebpf.Hash, KeySize: 4, ValueSize: 8, MaxEntries: 64}); err != nil {
+	peers, err := ebpf.NewMap(&ebpf.MapSpec{Name: "vipd_peers", Type: ebpf.Hash, KeySize: 4, ValueSize: 8, MaxEntries: 64})
+	if err != nil {
 		return nil, fmt.Errorf("create the table of members: %w", err)
 	}
-	if r.flows, err = ebpf.NewMap(&ebpf.MapSpec{Name: "vipd_flows", Type: ebpf.LRUHash, KeySize: flowSize, ValueSize: 4, MaxEntries: maxFlows}); err != nil {
-		return nil, errors.Join(fmt.Errorf("create the table of flows: %w", err), r.peers.Close())
+	flows, err := ebpf.NewMap(&ebpf.MapSpec{Name: "vipd_flows", Type: ebpf.LRUHash, KeySize: flowSize, ValueSize: 4, MaxEntries: maxFlows})
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("create the table of flows: %w", err), peers.Close())
 	}
-	r.programs = relayPrograms{cfg: g.cfg, page: g.table.FD(), peers: r.peers.FD(), flows: r.flows.FD()}
-	return r, nil
+	return relayWith(g, peers, flows), nil
+}
+
+func relayWith(g *Gate, peers, flows *ebpf.Map) *Relay {
+	return &Relay{
+		settings: *g.cfg.Relay, cfg: g.cfg, log: g.log, page: g.page, peers: peers, flows: flows,
+		programs: relayPrograms{cfg: g.cfg, page: g.table.FD(), peers: peers.FD(), flows: flows.FD()},
+	}
 }
 
 // check ensures that the relay is set up in the kernel. It logs each distinct

@@ -196,7 +196,7 @@ func (s State) record(c Change, by *Holder) State {
 	}
 	c = s.markDrill(c, before)
 	s.Unfenced = s.toFence(c, s.Released == before, by)
-	s.Holder = by
+	s.Holder, s.Unheld = by, s.Unheld+max(0, c.Unheld) // only a restart comes with its downtime
 	return s.appendHistory(c)
 }
 

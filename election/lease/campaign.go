@@ -187,7 +187,7 @@ func sleep(d time.Duration, done <-chan struct{}) error {
 func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any, error) {
 	refused := &raft.RequestPreVoteResponse{RPCHeader: g.header(), Term: g.raft.Term()}
 	candidate, ok := g.eligible(c.RPCHeader, c.Term, false)
-	if !ok {
+	if !ok || g.protocol.awaitsRestart(candidate) {
 		return refused, nil
 	}
 	response, err := g.pass(call, c)
@@ -212,7 +212,11 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 		g.stages.detected(since, start)
 	}
 	var failure error
-	for wait, failures := g.campaign.delay(), 0; ; {
+	wait := g.campaign.delay()
+	if p.resumesLease() {
+		wait = 0
+	}
+	for failures := 0; ; {
 		if err := sleep(wait, g.ending); err != nil {
 			return err
 		}
@@ -220,7 +224,7 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 			return cmp.Or(failure, errors.New("no longer a candidate"))
 		}
 		wait = preVoteInterval(p.Detect())
-		if g.campaign.recentlyGranted() || p.mayVote(args.Term, p.self, false) != nil {
+		if g.campaign.recentlyGranted() || p.mayVote(args.Term, p.self, false) != nil || p.awaitsRestart(p.self) {
 			continue
 		}
 		sent := p.now()

@@ -80,6 +80,7 @@ type Protocol struct {
 	restored bool
 	sponsor  raft.ServerID
 
+	restart restart
 	silence silence
 	report  report
 	ids     []raft.ServerID // buffer reused by [Protocol.voters]
@@ -129,7 +130,7 @@ func (p *Protocol) Acknowledged(term uint64, peer raft.ServerID, sent Instant) (
 // beginTerm discards the acknowledgements of earlier terms.
 func (p *Protocol) beginTerm(term uint64) {
 	if term > p.held.term {
-		p.held.term, p.held.acked, p.held.until, p.Stored.wrote = term, make(map[raft.ServerID]Instant), 0, 0
+		p.held.term, p.held.acked, p.held.until, p.Stored.wrote = term, make(map[raft.ServerID]Instant), p.carried(), 0
 		p.report.led = p.now()
 		p.signal()
 	}
@@ -142,6 +143,8 @@ func (p *Protocol) extend(now Instant) {
 	term := p.held.term
 	switch {
 	case !p.mayHold, p.restored, now < p.quarantine, p.voted > term, p.abdicated >= term && !leftOut(ruleAbdication), p.boundToOther(p.self, now), p.silence.term >= term:
+		return
+	case term == p.restart.inherited: // Rule "restart": Raft no longer leads that term
 		return
 	}
 	voters := p.voters(term)

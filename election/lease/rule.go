@@ -13,6 +13,7 @@ const (
 	ruleAbdication rule = "abdication"
 	ruleTakeOver   rule = "take-over call"
 	ruleDetect     rule = "detect"
+	ruleRestart    rule = "restart"
 	ruleFresh      rule = "configuration of the term"
 
 	ruleStoredSendTime rule = "stored promise: send time"

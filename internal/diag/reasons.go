@@ -7,6 +7,7 @@ const (
 	ReasonHolderUnreachable = "holder_unreachable"
 	ReasonQuorumRegained    = "quorum_regained"
 	ReasonRegained          = "regained" // the holder lost the VIPs and regained them in the same term
+	ReasonRestart           = "restart"  // `vipd restart` on the holder, which kept the VIPs
 	ReasonOperator          = "operator"
 	ReasonCloud             = "cloud"
 	ReasonHolder            = "holder" // it was unhealthy or ineligible, or was preempted

@@ -49,3 +49,11 @@ func (p peer) readOnly(path string) bool {
 	var system unix.Statfs_t
 	return unix.Statfs(p.path("/root"+path), &system) == nil && system.Flags&unix.ST_RDONLY != 0
 }
+
+// isUpgraded reports whether the client runs the installed binary, and this process does not.
+func (p peer) isUpgraded() bool {
+	installed, err := os.Stat(os.Args[0])
+	own, ownErr := os.Stat("/proc/self/exe")
+	client, clientErr := os.Stat(p.path("/exe"))
+	return errors.Join(err, ownErr, clientErr) == nil && os.SameFile(client, installed) && !os.SameFile(own, installed)
+}

@@ -32,13 +32,16 @@ const (
 type runner struct {
 	catalog      *catalog
 	authenticate func(*net.UnixConn) (peer, error)
+	retire       func() // ends the runner once no script runs; may be nil
 }
 
 // Serve runs the scripts of source for the daemon in the systemd unit of that name. It returns after a minute
-// without requests, or when ctx is done and no script runs. It keeps its state beside the socket.
+// without requests, and once no script runs after ctx is done or the daemon was upgraded. It keeps its state beside the socket.
 func Serve(ctx context.Context, listener *net.UnixListener, unit string, source Source) error {
 	store := strings.TrimSuffix(listener.Addr().String(), ".sock") + ".json"
-	r := runner{openCatalog(source, store), func(conn *net.UnixConn) (peer, error) { return authenticate(conn, unit) }}
+	ctx, retire := context.WithCancel(ctx)
+	defer retire()
+	r := runner{openCatalog(source, store), func(conn *net.UnixConn) (peer, error) { return authenticate(conn, unit) }, retire}
 	return r.serve(ctx, listener)
 }
 
@@ -136,6 +139,9 @@ func (r runner) admit(conn *net.UnixConn, req request, out *os.File) ([]Spec, er
 	daemon, err := r.authenticate(conn)
 	if err != nil {
 		return nil, err
+	}
+	if req.Op == opRegister && r.retire != nil && daemon.isUpgraded() {
+		r.retire() // the socket starts the installed binary for the next request
 	}
 	if own := r.catalog.source.File; req.File != own {
 		return nil, hint.New(fmt.Sprintf("it reads %s, and the daemon reads %s", own, req.File),

@@ -72,7 +72,7 @@ func (f *fixture) start() {
 			return program.User{Home: "/runner"}, err
 		},
 	}
-	r := runner{openCatalog(source, f.dir+"/web.json"), func(*net.UnixConn) (p peer, _ error) {
+	r := runner{catalog: openCatalog(source, f.dir+"/web.json"), authenticate: func(*net.UnixConn) (p peer, _ error) {
 		f.change(func() { p = f.daemon })
 		return p, nil
 	}}

@@ -25,13 +25,14 @@ type target struct {
 
 var targets = []target{
 	{
-		dir: "election/lease", slow: "^$", files: []string{"protocol.go", "silence.go", "report.go", "guard.go", "heartbeat.go", "view.go", "bound.go", "restored.go"},
-		tests: []string{"protocol_test.go", "stored_test.go", "guard_test.go", "heartbeat_test.go", "view_test.go", "property_test.go"},
+		dir: "election/lease", slow: "^$", files: []string{"protocol.go", "silence.go", "report.go", "guard.go", "heartbeat.go", "view.go", "bound.go", "restored.go", "restart.go"},
+		tests: []string{"protocol_test.go", "stored_test.go", "guard_test.go", "heartbeat_test.go", "view_test.go", "restart_test.go", "property_test.go"},
 		functions: []string{
 			"NewProtocol", "Acknowledged", "extend", "voters", "majority", "open", "fault", "promise", "mayFollow", "checkLeader", "mayVote", "vote", "recordCandidacy",
 			"checkVote", "boundToOther", "Abdicate", "close", "HasAbdicated", "silent", "maySend", "stepAsideIfHung", "acceptTimeoutNow", "checkMayTakeOver", "SetFitness", "Current",
 			"handleAppend", "handleVote", "eligible", "handleTimeoutNow", "checkResponse", "append", "TimeoutNow",
 			"handleSerially", "Hear", "tryFastAck", "recordResponse", "Speak", "Answered", "Configuration", "decodeBound", "learnBound", "SetRestored",
+			"Suspend", "ResumeProtocol", "carried",
 		},
 	},
 	{
@@ -48,7 +49,7 @@ var targets = []target{
 	},
 	{
 		dir: "agent", slow: "^$", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go"},
-		tests:     []string{"fence_test.go", "step_test.go", "lease_test.go", "property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go"},
+		tests:     []string{"fence_test.go", "step_test.go", "lease_test.go", "restart_test.go", "property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go"},
 		functions: []string{"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind"},
 	},
 	{

@@ -1,0 +1,59 @@
+package agent
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// restartedHolder returns the first state of a holder's new process, whose service waits for a second.
+func restartedHolder(now time.Time) State {
+	before := State{
+		Lease: Lease{Held: true, Leading: true, Term: 4}, Health: Health{Known: true, Healthy: true}, Gate: Gate{Armed: true},
+		Addresses: Addresses{Bound: true, Complete: true}, Hook: Hook{Role: Master, Term: 4, Wanted: Master, WantedTerm: 4},
+	}
+	return Config{Resume: new(before.Resumed(now.Add(time.Second)))}.initialState()
+}
+
+func disturbsClients(a Action) bool {
+	switch a.(type) {
+	case RunHook, ResetConnections, Unbind:
+		return true
+	}
+	return false
+}
+
+func TestRestartCarriesServiceOnlyIfNoOtherHostHasHeld(t *testing.T) {
+	type step struct {
+		after time.Duration
+		event Event
+	}
+	ending, lost := step{0, LeaseChanged{Held: true, Ending: true, Term: 4}}, step{0, LeaseChanged{Term: 4}}
+	next := step{0, LeaseChanged{Held: true, Leading: true, Term: 5}}
+	for name, c := range map[string]struct {
+		steps     []step
+		disturbed bool
+	}{
+		"in time":             {[]step{next, {0, Tick{}}}, false},
+		"late":                {[]step{ending, lost, next}, false},
+		"unhealthy":           {[]step{{0, HealthChanged{Reason: "down"}}, lost, next}, false},
+		"too late":            {[]step{lost, {time.Second, Tick{}}}, true},
+		"started too late":    {[]step{{time.Second, lost.event}}, true},
+		"superseded":          {[]step{{0, LeaseChanged{Term: 4, Superseded: true}}}, true},
+		"a term in between":   {[]step{lost, {0, LeaseChanged{Held: true, Leading: true, Term: 6}}}, true},
+		"a loss after it all": {[]step{next, {0, Tick{}}, {0, LeaseChanged{Term: 5}}}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			now, disturbed := time.Now(), false
+			s := restartedHolder(now)
+			for _, step := range c.steps {
+				var actions []Action
+				s, actions = Step(s, step.event, now.Add(step.after))
+				disturbed = disturbed || slices.ContainsFunc(actions, disturbsClients)
+			}
+			if disturbed != c.disturbed {
+				t.Errorf("the service is disturbed: %t, want %t", disturbed, c.disturbed)
+			}
+		})
+	}
+}

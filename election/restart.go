@@ -1,0 +1,129 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// The methods in this file run on every host.
+
+// RestartTimeout is how long the members wait for a leader that has announced its restart.
+const RestartTimeout = 3 * time.Second
+
+// Record is what a node passes on to the process that replaces its own; see [lease.Record].
+type Record struct {
+	Lease   lease.Record `json:"lease"`
+	Leading bool         `json:"leading"`
+	Applied uint64       `json:"applied"` // the index of the last applied entry
+}
+
+var errForeignRecord = errors.New("the previous process was another member than the one in the data directory")
+
+// resumption is the state of a node that was opened with a [Record].
+type resumption struct {
+	record    *Record     // nil after any other start
+	replaying atomic.Bool // the replicated state is older than what the previous process knew
+}
+
+// newProtocol returns the lease state of a node that is opened.
+func newProtocol(cfg Config, self raft.ServerID, bound time.Duration, view *lease.View) *lease.Protocol {
+	if cfg.Resume == nil {
+		return lease.NewProtocol(self, bound, cfg.Now, view, cfg.Gate)
+	}
+	return lease.ResumeProtocol(cfg.Resume.Lease, bound, cfg.Now, view, cfg.Gate)
+}
+
+// closeGate closes the gate, unless its deadline is inherited.
+func (cfg Config) closeGate() {
+	if cfg.Resume == nil {
+		cfg.Gate.SetDeadline(0)
+	}
+}
+
+// inherit prepares an assembled node for r, which may be nil.
+func (n *Node) inherit(r *Record) {
+	n.resumed.record = r
+	n.resumed.replaying.Store(r != nil)
+	if r != nil && r.Lease.Until != 0 {
+		n.downtimeTracker.tenures = []tenure{{term: r.Lease.Term, began: n.now(), started: true, measuredBefore: true}}
+	}
+}
+
+// AnnounceRestart asks the members to wait for this host if it leads. A member that does not hear that, or is of an
+// earlier release, waits for detect as usual.
+func (n *Node) AnnounceRestart(ctx context.Context) {
+	if !n.leading() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
+	defer cancel()
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	for _, s := range n.view.Configuration().Servers {
+		if s.ID == n.self || lease.IsStored(s.ID) || !n.reachable(s.ID) {
+			continue
+		}
+		calls.Go(func() {
+			if err := apiRestart.call(ctx, n.peers, string(s.Address), none{}); err != nil {
+				n.log.Debug("cannot announce the restart", zap.String("address", string(s.Address)), zap.Error(err))
+			}
+		})
+	}
+}
+
+func (n *Node) handleRestart(ctx context.Context, _ none) error {
+	n.protocol.AwaitRestart(raft.ServerID(callerOf(ctx).ID), RestartTimeout)
+	return nil
+}
+
+// Suspend stops the node from promising, voting and moving the gate until the process ends or calls abandon. Most of
+// its methods block meanwhile.
+func (n *Node) Suspend() (r Record, abandon func()) {
+	r.Leading, r.Applied = n.leading(), n.raft.AppliedIndex()
+	r.Lease, abandon = n.protocol.Suspend()
+	return r, abandon
+}
+
+// Resuming reports whether the node was opened with a [Record], and has not caught up with the cluster since.
+func (n *Node) Resuming() bool { return n.resumed.replaying.Load() }
+
+// resume has a previous leader elected again, and waits for the replicated state. Raft restores that from its last
+// snapshot, where the cluster may not be frozen yet, or another host may be preferred.
+func (n *Node) resume(ctx context.Context) {
+	r := n.resumed.record
+	if r == nil {
+		return
+	}
+	if r.Leading {
+		n.protocol.StandAlone(n.raft, n.log)
+	}
+	n.changed.until(ctx, func() bool {
+		return !n.isMember() || n.leading() || n.leader() != "" && n.raft.AppliedIndex() >= r.Applied
+	})
+	if !n.leading() || n.replicator.barrier(ctx) != nil {
+		sleep(ctx, applyDelay)
+	}
+	n.resumed.replaying.Store(false)
+	signal(n.watched)
+}
+
+// applyDelay is how long the state machine may take for the entries that Raft counts as applied.
+const applyDelay = 100 * time.Millisecond
+
+// markRestart describes c as a restart if the last holder is the process that this one has replaced.
+func (h *Holders) markRestart(c *cluster.Change, last cluster.Change) {
+	if r := h.resumed.record; r != nil && r.Lease.Until != 0 && last.Term == r.Lease.Term && c.Term == last.Term+1 {
+		c.ReasonCode, c.Reason, c.Again, c.Asked = diag.ReasonRestart, "vipd was restarted", true, true
+		c.Unheld, c.Measured = max(0, h.protocol.LedSince().Sub(r.Lease.Until)), cluster.Exact
+	}
+}

@@ -1,0 +1,45 @@
+package health
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+)
+
+func TestSuspendInterruptsRunWithoutFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScripts(map[string]behaviour{"web": {takes: 400 * time.Millisecond}})
+		m := s.monitor(t, check("web"))
+		s.after(1200 * time.Millisecond)
+		ctx, resume := context.WithCancel(t.Context())
+		m.Suspend(ctx)
+		s.after(5 * time.Second)
+		if r := m.Verdict().Checks[0]; len(s.starts["web"]) != 2 || r.Failures != 0 {
+			t.Errorf("while suspended: starts %v, %+v", s.starts["web"], r)
+		}
+		resume()
+		if s.after(0); len(s.starts["web"]) != 3 {
+			t.Errorf("the run is not repeated: starts %v", s.starts["web"])
+		}
+	})
+}
+
+func TestResumeKeepsVerdictAndFall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScripts(map[string]behaviour{"web": {fails: true}, "new": {takes: 400 * time.Millisecond}})
+		m := NewMonitor([]Check{check("web"), check("new")}, zap.NewNop())
+		m.start = s.start
+		m.Resume([]Result{{Name: "web", Known: true, Healthy: true}})
+		healthy := true
+		go func() { _ = m.Run(t.Context(), func(v Verdict) { healthy = healthy && v.Known && v.Healthy }) }()
+		if s.after(900 * time.Millisecond); !healthy {
+			t.Error("unknown or unhealthy after one failure")
+		}
+		if s.after(200 * time.Millisecond); healthy {
+			t.Error("healthy after two failures")
+		}
+	})
+}

@@ -1,0 +1,234 @@
+package restart
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/program"
+)
+
+const (
+	// PlanCommand is the hidden command that prints a binary's [Plan].
+	PlanCommand = "successor"
+
+	manifestVariable = "VIPD_RESTART_FD" // the descriptor of the manifest
+	planTimeout      = 30 * time.Second
+)
+
+// manifest is what a process passes on.
+type manifest struct {
+	PID    int             `json:"pid"`
+	Format int             `json:"format"`
+	Files  map[string]int  `json:"files"`
+	Record json.RawMessage `json:"record"`
+}
+
+// Process is the running daemon's process. A nil Process has inherited nothing.
+type Process struct {
+	path      string                 // of the binary, as it was started: a symbolic link may lead elsewhere after an upgrade
+	inspected map[string]os.FileInfo // the binary and the file of the last plan, by path
+
+	mu        sync.Mutex
+	inherited manifest
+}
+
+// Receive takes over what the previous process has passed on. Call it before any program is started. The Process is
+// usable even after an error, and has then inherited nothing.
+func Receive() (*Process, error) {
+	p := &Process{path: ownPath()}
+	number, passed := os.LookupEnv(manifestVariable)
+	if !passed {
+		return p, nil
+	}
+	_ = os.Unsetenv(manifestVariable) // fails only for an invalid name
+	m, err := readManifest(number)
+	if err != nil {
+		return p, fmt.Errorf("read the record of the previous process: %w", err)
+	}
+	for _, fd := range m.Files {
+		unix.CloseOnExec(fd)
+	}
+	if p.inherited = m; m.PID != os.Getpid() || m.Format != Format {
+		p.inherited.Record = nil
+		p.CloseRest()
+		return p, fmt.Errorf("the record is for process %d and has format %d", m.PID, m.Format)
+	}
+	return p, nil
+}
+
+// readManifest reads the manifest, and empties it for any other process that has the descriptor.
+func readManifest(number string) (m manifest, err error) {
+	fd, err := strconv.Atoi(number)
+	if err != nil {
+		return m, err
+	}
+	if seals, err := unix.FcntlInt(uintptr(fd), unix.F_GET_SEALS, 0); err != nil || seals&unix.F_SEAL_GROW == 0 { //nolint:gosec // an invalid one fails
+		return m, fmt.Errorf("descriptor %d is no record", fd)
+	}
+	file := os.NewFile(uintptr(fd), "record") //nolint:gosec // it is open
+	defer file.Close()
+	text, err := io.ReadAll(io.NewSectionReader(file, 0, 1<<30))
+	if err := errors.Join(err, file.Truncate(0)); err != nil {
+		return m, err
+	}
+	return m, json.Unmarshal(text, &m)
+}
+
+// ownPath returns the name by which this binary was started, or else its real path.
+func ownPath() string {
+	resolved, _ := os.Executable() // Inspect reports an empty path
+	candidates := []string{os.Args[0]}
+	if !strings.Contains(os.Args[0], "/") {
+		candidates = nil
+		for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
+			candidates = append(candidates, filepath.Join(dir, os.Args[0]))
+		}
+	}
+	for _, name := range candidates {
+		name, _ = filepath.Abs(name) // an empty name does not resolve
+		if target, err := filepath.EvalSymlinks(name); err == nil && target == resolved {
+			return name
+		}
+	}
+	return resolved
+}
+
+// Record returns the inherited record, once; otherwise nil.
+func (p *Process) Record() []byte {
+	if p == nil {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	record := p.inherited.Record
+	p.inherited.Record = nil
+	return record
+}
+
+// Descriptor returns an inherited descriptor, once, which the caller must close; otherwise -1.
+func (p *Process) Descriptor(name string) int {
+	if p == nil {
+		return -1
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	fd, found := p.inherited.Files[name]
+	if delete(p.inherited.Files, name); !found {
+		return -1
+	}
+	return fd
+}
+
+// File is like Descriptor, and returns nil if there is none.
+func (p *Process) File(name string) *os.File {
+	if fd := p.Descriptor(name); fd >= 0 {
+		return os.NewFile(uintptr(fd), name)
+	}
+	return nil
+}
+
+// CloseRest closes the inherited descriptors that nobody has taken.
+func (p *Process) CloseRest() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, fd := range p.inherited.Files {
+		_ = unix.Close(fd) // nothing was written
+	}
+	p.inherited.Files = nil
+}
+
+// Inspect runs the installed binary, and returns its plan for a configuration file.
+func (p *Process) Inspect(ctx context.Context, file string) (plan Plan, err error) {
+	if file, err = filepath.Abs(file); err != nil {
+		return plan, err
+	}
+	var out bytes.Buffer
+	var child *program.Process
+	p.inspected = make(map[string]os.FileInfo)
+	p.inspected[file], _ = os.Stat(file) // the plan reports the error
+	if p.inspected[p.path], err = os.Stat(p.path); err == nil {
+		child, err = program.Start(program.Command{Argv: []string{p.path, PlanCommand, "--config", file}}, &out)
+	}
+	if err != nil {
+		return plan, hint.Add(fmt.Errorf("the installed binary %s cannot run: %w", p.path, err), "install vipd again")
+	}
+	ctx, cancel := context.WithTimeout(ctx, planTimeout)
+	defer cancel()
+	if err = child.Wait(ctx, time.Second); ctx.Err() != nil {
+		return plan, hint.New("the installed binary "+p.path+" did not answer in time", "`"+p.path+" check` may show why")
+	}
+	if err == nil && json.Unmarshal(out.Bytes(), &plan) == nil && len(plan.Formats) > 0 {
+		return plan, nil
+	}
+	said, _, _ := strings.Cut(strings.TrimSpace(out.String()), "\n")
+	if said == "" && err != nil {
+		said = err.Error()
+	}
+	return plan, hint.New(fmt.Sprintf("the installed binary %s is broken, or too old to take over from a running daemon (%.200q)", p.path, said),
+		"if `"+p.path+" version` shows the intended release, restart vipd with systemctl, which hands over first")
+}
+
+// Exec replaces this process with the binary that Inspect has run. It returns only on failure, which changes nothing.
+func (p *Process) Exec(record []byte, files map[string]int) error {
+	for path, was := range p.inspected {
+		if now, err := os.Stat(path); err != nil || !os.SameFile(now, was) || !now.ModTime().Equal(was.ModTime()) {
+			return hint.New(path+" was changed during the restart", "run the command again")
+		}
+	}
+	syscall.ForkLock.Lock() // no script may inherit the descriptors
+	defer syscall.ForkLock.Unlock()
+	m := manifest{PID: os.Getpid(), Format: Format, Files: make(map[string]int), Record: record}
+	defer func() {
+		for _, fd := range m.Files {
+			_ = unix.Close(fd) // a duplicate
+		}
+	}()
+	for name, fd := range files {
+		inheritable, err := unix.Dup(fd)
+		if err != nil {
+			return fmt.Errorf("pass on %s: %w", name, err)
+		}
+		m.Files[name] = inheritable
+	}
+	fd, err := unix.MemfdCreate("vipd-restart", unix.MFD_ALLOW_SEALING)
+	if err != nil {
+		return fmt.Errorf("create the record: %w", err)
+	}
+	file := os.NewFile(uintptr(fd), "record") //nolint:gosec // a descriptor is not negative
+	defer file.Close()
+	if err = json.NewEncoder(file).Encode(m); err == nil {
+		_, err = unix.FcntlInt(file.Fd(), unix.F_ADD_SEALS, unix.F_SEAL_GROW)
+	}
+	if err != nil {
+		return fmt.Errorf("write the record: %w", err)
+	}
+	err = syscall.Exec(p.path, os.Args, append(os.Environ(), manifestVariable+"="+strconv.Itoa(fd))) //nolint:gosec // the daemon's own binary
+	return fmt.Errorf("execute %s: %w", p.path, err)
+}
+
+type contextKey struct{}
+
+// With returns a context that allows the daemon to replace p. A program that only embeds the daemon has none.
+func With(ctx context.Context, p *Process) context.Context {
+	return context.WithValue(ctx, contextKey{}, p)
+}
+
+// From returns the Process of [With], or nil.
+func From(ctx context.Context) *Process {
+	p, _ := ctx.Value(contextKey{}).(*Process)
+	return p
+}

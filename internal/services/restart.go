@@ -1,0 +1,24 @@
+package services
+
+// Resume makes the manager continue where that of a previous process has ended, without a job. started says
+// whether that has started the units; otherwise it has stopped them. Call it before [Manager.Run].
+func (m *Manager) Resume(started bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.standby, m.placed = !started, true
+	for _, u := range m.units {
+		u.started = started
+	}
+}
+
+// Settled reports whether the manager of a new process would judge the units as this one does. It would take a unit
+// that is restarting for a failed one, and know nothing of a removed one.
+func (m *Manager) Settled() bool {
+	m.mu.Lock()
+	removing := len(m.removed) > 0
+	m.mu.Unlock()
+	return !removing && !m.Busy() && !m.has(func(u *unit) bool {
+		phase := u.verdict().Phase
+		return u.started && (phase == Restarting || phase == Abandoned)
+	})
+}
