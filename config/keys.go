@@ -29,7 +29,7 @@ const (
 
 // Hints for settings that a reload cannot apply.
 const (
-	restart  = "run `systemctl restart vipd`, which hands over first"
+	restart  = "run `vipd restart`"
 	changeIt = "restore the old value; \"Changing the configuration\" in docs/operations.md says how to change it"
 )
 

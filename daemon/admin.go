@@ -24,9 +24,9 @@ type admin struct {
 	singleGroup bool // report on this group only, not on all groups of the host
 }
 
-// openAdmin opens the endpoint for the metrics and the status page.
-func openAdmin(ctx context.Context, at config.Admin, session *atomic.Pointer[group], recorder *events.Recorder, log *zap.Logger) *endpoint {
-	a, e := admin{session: session.Load, recorder: recorder}, &endpoint{log: log}
+// startAdmin makes e serve the metrics and the status page.
+func (e *endpoint) startAdmin(ctx context.Context, at config.Admin, session *atomic.Pointer[group], recorder *events.Recorder) {
+	a, log := admin{session: session.Load, recorder: recorder}, e.log
 	e.handle = func(ctx context.Context, l net.Listener) error {
 		return control.ServeAdmin(ctx, l, control.Admin{Scrape: a.scrape, Events: recorder, Page: page.New(a), TLS: e.at.TLS.Server()}, log)
 	}
@@ -37,7 +37,6 @@ func openAdmin(ctx context.Context, at config.Admin, session *atomic.Pointer[gro
 	if err := at.TLS.Check(); err != nil {
 		log.Warn("the admin endpoint is unavailable until its certificate can be loaded", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
-	return e
 }
 
 func (a admin) scrape() []control.Scrape {

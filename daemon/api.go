@@ -22,6 +22,7 @@ type api struct {
 // hostAPI is the part of [control.Daemon] that concerns the host and its membership.
 type hostAPI interface {
 	control.Tuner
+	control.Restarter
 	Init(context.Context, control.Founding) (control.Formed, error)
 	Join(ctx context.Context, peer, token string) (control.Joined, error)
 	Leave(context.Context, control.Leaving) error

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/vipd/vipd/daemon/internal/poll"
@@ -15,17 +16,22 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/restart"
 )
 
 // endpoint is a TCP listener for unauthenticated clients that outlives the
 // daemon's sessions. While its port is in use, it retries every second. Apart
 // from [endpoint.listenError], its methods must not be called concurrently.
 type endpoint struct {
-	handle   func(ctx context.Context, l net.Listener) error
-	log      *zap.Logger
-	at       config.Admin // listen address and certificate; zero if not configured
-	listener net.Listener // nil while the port is in use
-	close    func()       // stops serving and waits for that
+	handle func(ctx context.Context, l net.Listener) error
+	log    *zap.Logger
+	at     config.Admin // listen address and certificate; zero if not configured
+	close  func()       // stops serving and waits for that
+
+	process *restart.Process // may have inherited the listener; may be nil
+	opened  <-chan struct{}  // closed when the first session runs, for which the clients of an inherited listener wait
+
+	listener atomic.Pointer[pausableListener] // nil while the port is in use
 
 	mu  sync.Mutex
 	err error // why the port is not available; nil if it is
@@ -40,10 +46,24 @@ func (e *endpoint) open(ctx context.Context, at config.Admin) error {
 	if !at.Listen.IsValid() {
 		return nil
 	}
-	err := e.listen(ctx)
+	var err error
+	inherited := inheritedListener(e.process, at.Listen)
+	if inherited != nil {
+		e.use(inherited)
+	} else {
+		err = e.listen(ctx)
+	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var serving sync.WaitGroup
-	serving.Go(func() { e.serve(ctx) })
+	serving.Go(func() {
+		if inherited != nil {
+			select {
+			case <-e.opened:
+			case <-ctx.Done():
+			}
+		}
+		e.serve(ctx)
+	})
 	e.close = func() { cancel(); serving.Wait() }
 	return err
 }
@@ -69,9 +89,13 @@ func (e *endpoint) listen(ctx context.Context) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.err = err; err == nil {
-		e.listener = listener
+		e.use(listener)
 	}
 	return err
+}
+
+func (e *endpoint) use(l net.Listener) {
+	e.listener.Store(&pausableListener{TCPListener: l.(*net.TCPListener), address: e.at.Listen}) //nolint:forcetypeassert // the network is tcp
 }
 
 // listenError returns why the port is not available; nil if it is.
@@ -83,11 +107,11 @@ func (e *endpoint) listenError() error {
 
 func (e *endpoint) serve(ctx context.Context) {
 	for {
-		if e.listener != nil {
-			if err := e.handle(ctx, e.listener); err != nil {
+		if l := e.listener.Load(); l != nil {
+			if err := e.handle(ctx, l); err != nil {
 				e.log.Error("serving a port failed", zap.Error(err))
 			}
-			e.listener = nil
+			e.listener.Store(nil)
 		}
 		if !poll.Sleep(ctx, listenRetry) {
 			return
@@ -114,6 +138,19 @@ func (p ports) reopen(ctx context.Context, next *config.Config) ([]health.Check,
 		}
 	}
 	return p.probe.checks(), nil
+}
+
+// listeners returns those of the ports that are open.
+func (p ports) listeners() (open []*pausableListener) {
+	for _, e := range []*endpoint{&p.probe.endpoint, p.admin} {
+		if e == nil {
+			continue
+		}
+		if l := e.listener.Load(); l != nil {
+			open = append(open, l)
+		}
+	}
+	return open
 }
 
 func (p ports) close() {

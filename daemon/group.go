@@ -21,7 +21,6 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/services"
 	units "github.com/vipd/vipd/internal/systemd"
 )
@@ -62,24 +61,16 @@ type group struct {
 	evacuation evacuate.Group
 }
 
-// openGroup arms a closed gate, removes leftover addresses, and opens the election with openNode.
+// openGroup prepares the kernel, and opens the election with openNode.
 func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.Node, error)) (*group, error) {
-	if err := cfg.Kernel.Arm(); err != nil {
-		cfg.Log.Error("the gate can't be armed; this host will not hold the VIPs", zap.Error(err), zap.String("hint", hint.Of(err)))
-	}
-	if err := checkNotForeign(cfg.Kernel); err != nil {
-		cfg.Log.Warn(err.Error(), zap.String("hint", hint.Of(err)))
-	}
-	if err := cfg.Kernel.Unbind(); err != nil { // the agent tries again
-		cfg.Log.Warn("cannot remove the VIPs that an earlier run may have left", zap.Error(err), zap.String("hint", hint.Of(err)))
-	}
+	previous := h.prepareKernel(&cfg)
 	c := cfg.settings()
 	vacancy := newVacancyGuard(cfg.Kernel)
 	k := &grantGuard{Kernel: vacancy, parts: []*config.Config{c}}
 	node, err := openNode(election.Config{
 		Name: c.Node.Name, Address: c.Node.Address, Version: cfg.Version, Detect: c.Detect, Witness: c.Node.Witness, Settings: h.membership(c),
 		Disk: cfg.Disk, Machine: cfg.Machine, Listener: cfg.Listener, Dial: cfg.Dial, Wire: cfg.Wire, Left: cfg.Left,
-		Gate: k, Now: cfg.Now, Alarm: cfg.Alarm, Log: cfg.Log, Store: cfg.Store,
+		Gate: k, Now: cfg.Now, Alarm: cfg.Alarm, Log: cfg.Log, Store: cfg.Store, Resume: previous.election(),
 	})
 	if err != nil {
 		return nil, err
@@ -106,7 +97,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		mover, holders = cfg.Observe(node)
 	}
 	g.agent = agent.New(agent.Config{
-		Policy: policy(c), Paused: node.Paused(),
+		Policy: policy(c), Paused: node.Paused(), Resume: g.resume(previous),
 		Election: node, Mover: mover, Holders: grantedHolders{holders, k, vacancy}, Kernel: k, Hooks: g.hooks, Units: g.hooks, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 	})

@@ -33,6 +33,8 @@ type host struct {
 
 	stopping   chan struct{} // closed by the first stop request
 	stops      atomic.Int32
+	restarting atomic.Bool // a call of Restart is in progress
+	inherited  inheritance
 	reloads    reloads
 	pending    atomic.Pointer[diag.Diagnostic] // about unapplied changes in the file; nil if there are none
 	fileDetect atomic.Int64                    // the detect in the file when it was last read
@@ -47,6 +49,7 @@ type host struct {
 // openHost opens a host with its default group.
 func openHost(cfg Config) (*Session, error) {
 	h := &host{cfg: cfg, stopping: make(chan struct{}), reloads: make(reloads, 1)}
+	h.inherited.load(&cfg)
 	g, err := h.openGroup(cfg, func(c election.Config) (_ *election.Node, err error) {
 		h.node, err = election.Open(c)
 		return h.node, err
@@ -137,7 +140,7 @@ func (h *host) evacuations() (all []*evacuate.Group) {
 // tasks returns the host-wide tasks.
 func (h *host) tasks() []task {
 	tasks := []task{{"witness", readyAtStart(h.witness.watch)}, {"packets", readyAtStart(h.mtu.Run)}, {"configuration file", readyAtStart(h.watchFile)}, {"detect", readyAtStart(h.followDetect)}}
-	tasks = append(tasks, task{"diagnostics", readyAtStart(h.logDiagnostics)}, task{"readiness", readyAtStart(h.verifier.Run)})
+	tasks = append(tasks, task{"diagnostics", readyAtStart(h.logDiagnostics)}, task{"readiness", readyAtStart(h.verifier.Run)}, task{"restart", readyAtStart(h.awaitResumption)})
 	if h.azure != nil {
 		tasks = append(tasks, task{"metadata service", readyAtStart(h.azure.Poll)}, task{"scheduled events", readyAtStart(h.azure.Follow)})
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/restart"
 	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/vip"
 )
@@ -59,13 +60,16 @@ type Relay interface {
 // else.
 type kernel struct {
 	*vip.Binder
-	routes *route.Manager
-	log    *zap.Logger
+	routes  *route.Manager
+	log     *zap.Logger
+	process *restart.Process // has the inherited gate; may be nil
 
 	changes *vip.Changes // changes by other programs that Check has not yet examined
 	watched *vip.Changes // for a named group, the default group's watcher, which it shares; else nil
 
 	gate atomic.Pointer[vip.Gate] // nil until the gate is armed
+
+	settling atomic.Bool // the gate is adopted, and Check must not replace its programs yet
 
 	added atomic.Pointer[[]vip.Address] // by the last Change that added any
 
@@ -207,7 +211,7 @@ func (k *kernel) Check() error {
 	k.routes.Recheck()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if g := k.gate.Load(); k.Broken() == nil && g != nil {
+	if g := k.gate.Load(); k.Broken() == nil && g != nil && !k.settling.Load() {
 		err := g.CheckChanges(k.changes)
 		if err == nil && k.withheldGate != nil {
 			err = k.withheldGate.Check()

@@ -18,23 +18,27 @@ import (
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/event"
-	"github.com/vipd/vipd/vip"
 )
 
 // linux is the [Environment] of a group on a real host. It owns the events, the control socket, the public ports
 // and the scripts.
 type linux struct {
-	base    Config
-	main    *linux // the default group's; nil if this is it
-	ports   ports
-	kernel  *kernel               // of the last session
-	running atomic.Pointer[group] // nil between sessions
-	opened  func(*host)           // called for each session of the default group
-	closers []func()
+	base       Config
+	main       *linux // the default group's; nil if this is it
+	process    *linuxProcess
+	socket     *control.Socket
+	operators  *control.Listener
+	ports      ports
+	ready      func()                // lets inherited ports accept connections
+	stopEvents func()                // see startEvents
+	kernel     *kernel               // of the last session
+	running    atomic.Pointer[group] // nil between sessions
+	opened     func(*host)           // called for each session of the default group
+	closers    []func()
 }
 
 // openLinux claims the control socket of the group that cfg describes, and opens its ports.
-func openLinux(ctx context.Context, base Config, cfg *config.Config, main *linux) (*linux, error) {
+func openLinux(ctx context.Context, base Config, cfg *config.Config, main *linux, process *linuxProcess) (*linux, error) {
 	recorder := events.NewRecorder(cfg.Redact())
 	log := base.Log.WithOptions(zap.WrapCore(recorder.Beside))
 	if main == nil {
@@ -44,25 +48,20 @@ func openLinux(ctx context.Context, base Config, cfg *config.Config, main *linux
 	} else {
 		log = log.With(zap.String("group", cfg.Group))
 	}
-	file := filepath.Join(cfg.DataDir, eventsFile)
-	restoreEvents(recorder, file, log)
-	socket, err := control.Claim(cfg.Socket)
+	restoreEvents(recorder, filepath.Join(cfg.DataDir, eventsFile), log)
+	socket, operators, err := claimSocket(process.Process, cfg.Socket, log)
 	if err != nil {
 		return nil, err
 	}
-	l := &linux{main: main}
-	l.onClose(func() { _ = socket.Unlock() }) // process exit releases the lock anyway
-	if err := clearRoutes(vip.Config{Instance: cfg.Socket}); err != nil {
-		log.Warn("cannot remove the routes that an earlier run left", zap.Error(err))
-	}
-	operators, err := socket.Listen(log)
-	if err != nil {
-		l.Close()
-		return nil, err
-	}
+	opened := make(chan struct{})
+	l := &linux{main: main, process: process, socket: socket, operators: operators, ready: sync.OnceFunc(func() { close(opened) })}
+	l.onClose(func() { _ = socket.Unlock() })   // process exit releases the lock anyway
 	l.onClose(func() { _ = operators.Close() }) // nothing is left to serve
-	if l.ports.probe = openProbe(ctx, cfg.Probe.Listen, &l.running, log); main == nil {
-		l.ports.admin = openAdmin(ctx, cfg.Admin, &l.running, recorder, log)
+	port := func() endpoint { return endpoint{log: log, process: process.Process, opened: opened} }
+	l.ports.probe = &probe{endpoint: port(), session: &l.running}
+	if l.ports.probe.start(ctx, cfg.Probe.Listen); main == nil {
+		l.ports.admin = new(port())
+		l.ports.admin.startAdmin(ctx, cfg.Admin, &l.running, recorder)
 	}
 	l.onClose(l.ports.close)
 	base.Settings.Store(cfg)
@@ -79,10 +78,23 @@ func openLinux(ctx context.Context, base Config, cfg *config.Config, main *linux
 		}
 		return control.Serve(ctx, listener, d, log)
 	}
-	l.onClose(startEventFile(ctx, recorder, file, log))
-	l.onClose(startEventHook(ctx, recorder, base.Scripts, log))
 	l.base = base
+	l.startEvents(ctx)
+	l.onClose(func() { l.stopEvents() })
+	process.add(l)
+	l.onClose(func() { process.remove(l) })
 	return l, nil
+}
+
+// startEvents saves the events and runs the event hook until stopEvents is called.
+func (l *linux) startEvents(ctx context.Context) {
+	if l.stopEvents != nil {
+		l.stopEvents()
+	}
+	c := &l.base
+	stopFile := startEventFile(ctx, c.Events, filepath.Join(c.settings().DataDir, eventsFile), c.Log)
+	stopHook := startEventHook(ctx, c.Events, c.Scripts, c.Log)
+	l.stopEvents = sync.OnceFunc(func() { stopHook(); stopFile() })
 }
 
 // onFirstReady returns notify, extended to call ready when the daemon first reports that it is ready.
@@ -102,6 +114,7 @@ func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 	cfg = l.base
 	now := cfg.settings()
 	l.kernel = newKernel(now.VIP, cfg.Log)
+	l.kernel.process = l.process.Process
 	cfg.Platform, cfg.Monitor = l.kernel, health.NewMonitor(slices.Concat(now.Checks, l.ports.probe.checks()), cfg.Log)
 	if l.main != nil {
 		l.kernel.watched = l.main.kernel.changes // the host watches the kernel for all groups
@@ -109,8 +122,11 @@ func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 		cfg.Disk, err = datadir.OpenGroup(now.DataDir, begun, cfg.Log)
 		return cfg, err
 	}
-	if cfg.Listener, err = listen(ctx, now.Node.Address); err != nil {
-		return cfg, cannotListen(err)
+	cfg.Record = l.process.Record()
+	if cfg.Listener = inheritedListener(l.process.Process, now.Node.Address); cfg.Listener == nil {
+		if cfg.Listener, err = listen(ctx, now.Node.Address); err != nil {
+			return cfg, cannotListen(err)
+		}
 	}
 	if cfg.Disk, err = datadir.Open(now.DataDir, cfg.Log); err != nil {
 		return cfg, errors.Join(err, cfg.Listener.Close())
@@ -120,7 +136,8 @@ func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 
 // Opened makes the ports report on s.
 func (l *linux) Opened(s *Session) {
-	if l.running.Store(s.group); l.opened != nil {
+	l.running.Store(s.group)
+	if l.ready(); l.opened != nil {
 		l.opened(s.group.host)
 	}
 }

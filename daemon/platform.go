@@ -15,6 +15,9 @@ type Platform interface {
 	Kernel
 	Inspector
 
+	// Adopt replaces Arm after a restart: the VIPs stay, and SetDeadline from now on controls the gate that the previous
+	// process has left, or one that has replaced it. Work that would delay the elections waits until settled is closed.
+	Adopt(settled <-chan struct{}) error
 	// Withhold puts exactly these addresses behind a gate that never opens. They must be behind no other gate.
 	Withhold(addresses []vip.Address) error
 
@@ -68,6 +71,7 @@ func (k bareKernel) Withhold(addresses []vip.Address) error {
 	return errors.ErrUnsupported
 }
 
+func (bareKernel) Adopt(<-chan struct{}) error           { return errors.ErrUnsupported }
 func (bareKernel) Routes() route.Status                  { return route.Status{} }
 func (bareKernel) StaticRoutes() ([]string, error)       { return nil, nil }
 func (bareKernel) Config() vip.Config                    { return vip.Config{} }

@@ -25,16 +25,14 @@ type probe struct {
 	probers control.Probers
 }
 
-func openProbe(ctx context.Context, address netip.AddrPort, session *atomic.Pointer[group], log *zap.Logger) *probe {
-	p := &probe{endpoint: endpoint{log: log}, session: session}
+func (p *probe) start(ctx context.Context, address netip.AddrPort) {
 	p.handle = func(ctx context.Context, l net.Listener) error {
-		return control.ServeProbe(ctx, l, p.role, &p.probers, log)
+		return control.ServeProbe(ctx, l, p.role, &p.probers, p.log)
 	}
 	if err := p.open(ctx, config.Admin{Listen: address}); err != nil {
 		err = listenFailure("probe.listen", err)
-		log.Warn("the probe endpoint is not listening, so this host holds only if no other can", zap.Error(err), zap.String("hint", hint.Of(err)))
+		p.log.Warn("the probe endpoint is not listening, so this host holds only if no other can", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
-	return p
 }
 
 func (p *probe) role(ctx context.Context) control.Role {
@@ -61,12 +59,13 @@ const holderWait = time.Second // how long a probe response is delayed while no 
 
 // role returns the response to a load balancer probe. If all hosts relay, the
 // load balancer need not notice a failover, so while no holder is known the
-// response waits up to holderWait for the next one.
+// response waits up to holderWait for the next one. So it does on a holder that is restarting.
 func (g *group) role(ctx context.Context) control.Role {
 	g.probes.DelayAnswer(ctx)
 	for began := time.Now(); ; {
 		now := g.roleNow()
-		if now != control.RoleStandby || !g.relaysAsStandby() || time.Since(began) >= holderWait || !poll.Sleep(ctx, holderWait/100) {
+		awaited := g.relaysAsStandby() || g.agent.State().Restart.InProgress()
+		if now != control.RoleStandby || !awaited || time.Since(began) >= holderWait || !poll.Sleep(ctx, holderWait/100) {
 			g.drain.Note(g.cfg.Probers.Last(), now.Passes())
 			return now
 		}

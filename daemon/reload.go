@@ -70,30 +70,42 @@ func (h *host) Reload(ctx context.Context, r control.Reload) (control.Reloaded, 
 	if err != nil {
 		return control.Reloaded{}, refusal(err)
 	}
-	changes := config.Difference(h.cfg.settings(), next)
-	if err := h.validate(ctx, next, changes); err != nil {
+	answer, err := h.reloadWith(ctx, next, config.Difference(h.cfg.settings(), next), r.DryRun)
+	if err != nil {
 		return control.Reloaded{}, refusal(err)
 	}
-	answer := control.Reloaded{File: next.File, Warnings: []string{}}
-	if !r.DryRun && len(changes) > 0 {
+	return answer, nil
+}
+
+// reloadWith validates and applies next. The caller holds [host.reloads].
+func (h *host) reloadWith(ctx context.Context, next *config.Config, changes []config.Change, dryRun bool) (control.Reloaded, error) {
+	if err := h.validate(ctx, next, changes); err != nil {
+		return control.Reloaded{}, err
+	}
+	answer := control.Reloaded{File: next.File, Changes: settingsOf(changes), Warnings: []string{}}
+	if !dryRun && len(changes) > 0 {
 		lostRoutes := h.watchStaticRoutes(next)
 		warnings, err := h.apply(ctx, h.all(), next)
 		if err != nil {
-			return control.Reloaded{}, refusal(err)
+			return control.Reloaded{}, err
 		}
 		answer.Warnings = append(answer.Warnings, slices.Concat(warnings, lostRoutes())...)
 	}
-	if !r.DryRun || len(changes) == 0 {
+	if !dryRun || len(changes) == 0 {
 		h.pending.Store(nil)
 	}
 	answer.Warnings = append(answer.Warnings, diag.Lines(h.detectDiagnostics())...)
 	for _, d := range h.previewDisputes(next) {
 		answer.Warnings = append(answer.Warnings, hint.Text(d))
 	}
-	for _, c := range changes {
-		answer.Changes = append(answer.Changes, control.Setting{Key: c.Key, From: c.From, To: c.To})
-	}
 	return answer, nil
+}
+
+func settingsOf(changes []config.Change) (all []control.Setting) {
+	for _, c := range changes {
+		all = append(all, control.Setting{Key: c.Key, From: c.From, To: c.To})
+	}
+	return all
 }
 
 // validate returns all reasons not to apply next. It changes nothing.
@@ -204,7 +216,7 @@ func (r reloads) begin(ctx context.Context) (end func(), err error) {
 // program may still be writing it.
 func (h *host) checkFileStable(next *config.Config) error {
 	again, err := h.readFile()
-	if err != nil || len(config.Difference(next, again)) > 0 {
+	if err != nil || len(config.Difference(next, withRestartKeys(again, next))) > 0 {
 		return hint.New(next.File+" was changed while it was read", "run the command again once the file is complete")
 	}
 	return nil

@@ -14,12 +14,14 @@ import (
 	"github.com/vipd/vipd/azure"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/resources"
+	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/restart"
 	"github.com/vipd/vipd/ping"
 	"github.com/vipd/vipd/trust"
 )
@@ -52,13 +54,18 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	whole.Settings = new(atomic.Pointer[config.Config])
 	defer keepScriptRunner(ctx, whole.Settings)()
 	whole.Store = (&stores{file: func() string { return whole.Settings.Load().Witness.CredentialsFile }}).object
+	process := &linuxProcess{Process: restart.From(ctx), file: cfg.File}
+	if process.Process != nil {
+		whole.Process = process
+		defer time.AfterFunc(election.RestartTimeout+2*cfg.Detect, process.CloseRest).Stop() // of groups that no longer run
+	}
 	var main *linux
 	whole.Environment = func(ctx context.Context, settings *config.Config) (Environment, error) {
 		part := base
 		part.Notify, part.Settings, part.Store = func(string) {}, new(atomic.Pointer[config.Config]), whole.Store
-		return openLinux(ctx, part, settings, main)
+		return openLinux(ctx, part, settings, main, process)
 	}
-	main, err := openLinux(ctx, whole, cfg, nil)
+	main, err := openLinux(ctx, whole, cfg, nil, process)
 	if err != nil {
 		return err
 	}

@@ -102,6 +102,10 @@ type Config struct {
 	// Terminate, if set, makes the daemon stop as the first signal does. It is called when the host
 	// shuts down and stops the service before vipd.
 	Terminate func()
+	// Process, if set, lets the daemon restart. Record is what the previous process has passed to its Replace. It
+	// must be used for one session only. A named group uses neither.
+	Process Process
+	Record  []byte
 	// Observe, if set, returns the Mover and Holders that the agent uses in place
 	// of the node's.
 	Observe func(*election.Node) (agent.Mover, agent.Holders)

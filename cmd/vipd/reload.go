@@ -106,8 +106,12 @@ func reloadText(r control.Reloaded, dry bool) string {
 	default:
 		what += " applied"
 	}
+	return strings.Join(append([]string{r.File + ": " + what}, changeLines(r.Changes, r.Warnings)...), "\n  ")
+}
+
+func changeLines(changes []control.Setting, warnings []string) []string {
 	var rows [][]string
-	for _, c := range r.Changes {
+	for _, c := range changes {
 		text := c.From + " → " + c.To
 		switch {
 		case c.From == "":
@@ -118,8 +122,8 @@ func reloadText(r control.Reloaded, dry bool) string {
 		rows = append(rows, []string{c.Key, control.Plain(text)})
 	}
 	lines := terminal.Table(rows)
-	for _, warning := range r.Warnings {
+	for _, warning := range warnings {
 		lines = append(lines, terminal.Wrap("! "+control.Plain(warning), terminal.Style{}.LineWidth()-2, "  ")...)
 	}
-	return strings.Join(append([]string{r.File + ": " + what}, lines...), "\n  ")
+	return lines
 }

@@ -47,7 +47,7 @@ through your notify script. If the leader fails, another host takes over.`,
 		initCommand(o), joinCommand(o), leaveCommand(o), removeCommand(o), tokenCommand(o), rotateCommand(o), witnessCommand(o), detectCommand(o),
 		transferCommand(o), drillCommand(o), pauseCommand(o), resumeCommand(o), freezeCommand(o), thawCommand(o),
 		leaderCommand(o), statusCommand(o), historyCommand(o), explainCommand(o), eventsCommand(o), reportCommand(o), doctorCommand(o), simulateCommand(o),
-		runCommand(o), scriptRunnerCommand(o), reloadCommand(o), logLevelCommand(o), checkCommand(o), importCommand(o), closeCommand(o), releaseCommand(o), recoverCommand(o), versionCommand(o), completionCommand(),
+		runCommand(o), scriptRunnerCommand(o), reloadCommand(o), restartCommand(o), restartPlanCommand(o), logLevelCommand(o), checkCommand(o), importCommand(o), closeCommand(o), releaseCommand(o), recoverCommand(o), versionCommand(o), completionCommand(),
 	)
 }
 

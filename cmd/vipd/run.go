@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/journal"
 	"github.com/vipd/vipd/daemon"
+	"github.com/vipd/vipd/internal/restart"
 )
 
 func runCommand(o *options) *cobra.Command {
@@ -22,6 +23,7 @@ waiting for hooks. SIGQUIT also prints the stacks of all goroutines. SIGHUP relo
 the configuration.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
+			process, unusable := restart.Receive()
 			if err := disableCoreDumps(); err != nil {
 				return err
 			}
@@ -34,9 +36,12 @@ the configuration.`,
 			json.Store(cfg.Log.JSON)
 			log, lines := journal.Open(c.ErrOrStderr(), journal.Config{Level: level, JSON: json, Stream: os.Getenv("JOURNAL_STREAM"), Socket: journal.Socket})
 			defer lines.Close()
+			if unusable != nil {
+				log.Warn("starting as after a crash", zap.Error(unusable))
+			}
 			logHostProblems(hostProblems, log)
 			addHostProblemChecks(cfg, hostProblems)
-			return final(daemon.Run(handleSignals(c.Context(), log, reloadOnHangup(cfg, log), lines.Last), cfg, programVersion(), log, level, json))
+			return final(daemon.Run(handleSignals(restart.With(c.Context(), process), log, reloadOnHangup(cfg, log), lines.Last), cfg, programVersion(), log, level, json))
 		},
 	}
 }

@@ -140,5 +140,5 @@ func CertificateExpired() Diagnostic {
 
 // RestartPending says that the program was replaced while it ran.
 func RestartPending() Diagnostic {
-	return Diagnostic{CodeRestartPending, Warning, "", "another version of vipd was installed than the one that runs", "`systemctl restart vipd`, on one host after the other"}
+	return Diagnostic{CodeRestartPending, Warning, "", "another version of vipd was installed than the one that runs", "`vipd restart`, on one host after the other"}
 }

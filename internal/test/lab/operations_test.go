@@ -83,7 +83,14 @@ var operations = map[string]struct {
 	"reload":   {1, func(o *operator, h *Host) { o.try(h, "reload") }},
 	"detect":   {2, (*operator).changeDetect},
 	"restart":  {2, func(o *operator, h *Host) { o.install(h, o.runs[h]) }},
-	"upgrade":  {6, func(o *operator, h *Host) { o.install(h, o.editions[0]) }},
+	"vipd restart": {4, func(o *operator, h *Host) {
+		if o.runs[h] == o.editions[0] {
+			o.editions[0].put(o.T, h)
+			o.try(h, "restart")
+		}
+	}},
+	"vipd restart of a calm holder": {2, (*operator).restartHolder},
+	"upgrade":                       {6, func(o *operator, h *Host) { o.install(h, o.editions[0]) }},
 	"downgrade": {2, func(o *operator, h *Host) {
 		if e := pickOne(o.random, o.editions[1:]); o.mayRun(h, e) {
 			o.install(h, e)
@@ -169,6 +176,20 @@ func (o *operator) restore(h *Host) {
 	o.must(copyDataDir(o.T, to, from))
 	o.start(o.T, h, o.runs[h])
 	o.recovers()
+}
+
+// restartHolder checks that `vipd restart` on a calm holder runs no hook and moves nothing, whichever releases the
+// other hosts run.
+func (o *operator) restartHolder(*Host) {
+	o.recovers()
+	h := o.holder()
+	if o.runs[h] != o.editions[0] {
+		return
+	}
+	calls := len(notified(o.T, h))
+	if !o.try(h, "restart") || o.holder() != h || len(notified(o.T, h)) != calls {
+		o.Errorf("the restart of %s has failed, moved a VIP or run a hook:\n%s", h, o.daemons[h].Log())
+	}
 }
 
 // mayRun reports whether the manual allows a downgrade of h now: not during a change of detect.

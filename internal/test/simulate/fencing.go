@@ -55,7 +55,7 @@ func (w *world) inspectRelease(d *vipd) {
 		w.failLocked("%s leads and has stopped its service cleanly, and does not say so: it will be fenced", h.name)
 	}
 	runs := d.script.up && d.script.running == "" && !d.script.detached && !s.Hook.Running && !h.kernel.isOpen(h.clock.now())
-	if w.lasts(h, &d.overstays, runs && !s.Lease.Held, h.settings.Grace+2*time.Second) {
+	if w.lasts(h, &d.overstays, runs && !s.Lease.Held, h.grace()+2*time.Second) {
 		w.failLocked("%s has no lease, and keeps its service running", h.name)
 	}
 }

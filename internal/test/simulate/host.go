@@ -56,8 +56,9 @@ type host struct {
 	reached   time.Time                // when a client's packet that came in here got to the holder
 	heard     map[netip.Addr]time.Time // when the host got a datagram from each member's tunnel
 
-	needsFencing bool        // the host had the address, and the next holder must fence the host
-	released     uint64      // the term whose release is on record, if the host has not held since
+	needsFencing bool   // the host had the address, and the next holder must fence the host
+	released     uint64 // the term whose release is on record, if the host has not held since
+	restarted    restartState
 	paused       pauseRecord // by an operator
 	resume       bool        // an operator shall resume the host after the round
 	resumes      resumes
@@ -95,6 +96,7 @@ type vipd struct {
 	process   *process
 	handle    *handle
 	settings  *atomic.Pointer[config.Config] // of the session
+	record    []byte                         // from the process that this one has replaced
 	left      bool                           // the last session ended because the host left its cluster
 	ended     atomic.Bool                    // the daemon has ended by itself
 	ready     atomic.Bool                    // the fields below are set
@@ -147,6 +149,7 @@ func (h *host) spawn() *vipd {
 	d := &vipd{host: h, process: p, handle: h.disk.open(p)}
 	h.kernel.drift = make(chan struct{}, 1)
 	h.daemon = d
+	h.forgetRestart()
 	return d
 }
 
@@ -215,7 +218,7 @@ func (d *vipd) run() error {
 		}
 		return w.network.dial(ctx, d.process, d.host.address, address)
 	}
-	cfg.Store = d.openStore
+	cfg.Store, cfg.Process, cfg.Record = d.openStore, replacement{d}, d.record
 	if d.host.group != nil {
 		cfg.Environment = d.environment
 	}
@@ -234,6 +237,7 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 	h := d.host
 	d.settings = new(atomic.Pointer[config.Config])
 	d.settings.Store(settings)
+	d.inherit(settings)
 	if !settings.Hooks.Notifies() {
 		d.detachHooks()
 	}

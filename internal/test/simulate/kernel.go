@@ -202,6 +202,7 @@ func (c calls) ResetConnections() error {
 	return c.do(func(k *kernel, now lease.Instant) error {
 		if k.isOpen(now) {
 			k.reset = now
+			c.host.world.checkResetAfterRestart(c.host)
 		}
 		return nil
 	})

@@ -20,6 +20,7 @@ var Narrow = map[string]Profile{
 	}}),
 	"serial":     narrow(Profile{Far: 0.15, Hesitate: 100, Every: 3, Weight: map[string]int{"silence": 6, "partition": 1, "one-way cut": 1}}),
 	"quarantine": narrow(Profile{Weight: map[string]int{"partition": 3, "one-way cut": 3, "bridge": 2, "process killed": 8}}),
+	"restart":    narrow(Profile{Weight: map[string]int{"partition": 3, "one-way cut": 3, "bridge": 2, "restart": 12}}),
 	"abdication": narrow(Profile{Far: 0.1, Weight: map[string]int{"transfer": 8, "slow link": 6, "one-way cut": 2}}),
 	"take-over call": narrow(Profile{Detect: 100 * time.Millisecond, Far: 0.1, Every: 1.5, Weight: map[string]int{
 		"transfer": 8, "loss": 8, "flapping link": 2, "one-way cut": 2, "process killed": 1,

@@ -59,6 +59,7 @@ var faults = map[string]func(*nemesis){
 	"pause":                  (*nemesis).pause,
 	"freeze":                 (*nemesis).freeze,
 	"drill":                  (*nemesis).drill,
+	"restart":                restartDaemon,
 	"rotate":                 (*nemesis).rotate,
 	"reload":                 (*nemesis).reload,
 	"group in no file":       suspendGroup,
@@ -118,6 +119,7 @@ func (n *nemesis) round() {
 			fault = unitFaults[kind]
 		}
 		fault(n.victim(kind))
+		n.restartAtTimes()
 	}
 	n.timeline.add("nemesis", "mends all")
 	close(n.healed)

@@ -29,6 +29,7 @@ type Profile struct {
 	Units      bool        // each group has the key services, see units.go
 	Exclusive  bool        // each group has an exclusive check, see exclusive.go
 	Fenced     bool        // all groups have a fence hook; otherwise see Varied
+	Restarts   bool        // an operator runs `vipd restart` beside some of the faults, see restart.go
 	Singleton  bool        // in the end an operator renames a group without an address, see singleton.go
 	Loss       float64     // the share of lost segments on every good link
 	Starvation *Starvation // of every host; nil: none
@@ -48,7 +49,7 @@ func Everything(seed uint64) Profile {
 		"service unwell": 3, "hook fails": 1, "hook slow": 1, "address refused": 1, "unbind refused": 1, "gate removed": 1, "address removed": 1,
 		"transfer": 6, "leave": 1, "remove": 1, "pause": 3, "freeze": 3, "drill": 3, "rotate": 2, "reload": 2,
 		"weighted check fails": 3, "prepare hook": 2, "fence hook": 2, "strangers": 1,
-	}, Varied: true, Relay: seed%3 != 0, Groups: seed%4 == 1}
+	}, Varied: true, Restarts: true, Relay: seed%3 != 0, Groups: seed%4 == 1}
 	if p.Groups {
 		p.Weight["group in no file"] = 4
 	}
@@ -87,7 +88,7 @@ func (p Profile) withStore() Profile {
 func Operations(seed uint64) Profile {
 	c := newRandom(seed, 3)
 	p := Profile{
-		Nodes: 3, Operated: true, Rounds: 3, Faults: 40, Every: 1 + 3*c.unit(),
+		Nodes: 3, Operated: true, Restarts: true, Rounds: 3, Faults: 40, Every: 1 + 3*c.unit(),
 		Detect: c.between(300*time.Millisecond, time.Minute).Round(time.Millisecond),
 		Weight: map[string]int{
 			"add group": 3, "remove group": 2, "rename group": 4, "move address": 4, "add address": 2, "remove address": 1, "failing reload": 6,
@@ -124,6 +125,7 @@ type Totals struct {
 	Pauses     int     // pauses that a daemon has accepted
 	Freezes    int     // acknowledged freezes
 	Drills     int     // drills that have begun
+	Restarts   int     // processes that `vipd restart` has replaced
 	Rotations  int     // acknowledged rotations of the CA
 	Reloads    int     // applied reloads of an operator who changes the groups
 	Refusals   int     // refused reloads of that operator
@@ -150,6 +152,7 @@ func (t *Totals) Add(o Totals) {
 	t.Pauses += o.Pauses
 	t.Freezes += o.Freezes
 	t.Drills += o.Drills
+	t.Restarts += o.Restarts
 	t.Rotations += o.Rotations
 	t.Reloads += o.Reloads
 	t.Refusals += o.Refusals
@@ -162,6 +165,6 @@ func (t *Totals) Add(o Totals) {
 
 // String returns the totals in one line.
 func (t Totals) String() string {
-	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d starts of units, %d fencings, %d pauses, %d freezes, %d drills, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times, and %d times the best one",
-		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.UnitStarts, t.Fencings, t.Pauses, t.Freezes, t.Drills, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended, t.Worst, t.Preferred)
+	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d starts of units, %d fencings, %d pauses, %d freezes, %d drills, %d restarts, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times, and %d times the best one",
+		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.UnitStarts, t.Fencings, t.Pauses, t.Freezes, t.Drills, t.Restarts, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended, t.Worst, t.Preferred)
 }

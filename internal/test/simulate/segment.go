@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/vip"
@@ -30,6 +31,14 @@ func (p platform) Config() vip.Config {
 		return !slices.Contains(p.host.kernel.gated, a.Prefix.Addr().String())
 	})
 	return cfg
+}
+
+// Adopt continues with the gate as it is.
+func (p platform) Adopt(<-chan struct{}) error {
+	return p.do(func(k *kernel, _ lease.Instant) error {
+		k.armedBy = p.daemon
+		return nil
+	})
 }
 
 // Routes returns no state: the routes come and go with the address.

@@ -149,7 +149,7 @@ func (w *world) checkGates(h *host, opens bool) {
 // checkBind is called whenever an address is bound or renewed. The caller holds w.mu.
 func (w *world) checkBind(h *host, now lease.Instant) {
 	closed := h.kernel.closedFor(now)
-	if closed > h.settings.Grace+w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
+	if closed > h.grace()+w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
 		w.failLocked("%s binds the address, and its gate has been closed for %s", h.name, closed)
 	}
 	if !h.kernel.has(now) {
@@ -171,6 +171,7 @@ func (w *world) hookBegins(d *vipd, e hooks.Event) {
 		w.failLocked("%s: notify %s begins while %s runs", h.name, e.State, s.running)
 	}
 	s.running = e.State
+	w.checkHookAfterRestart(d, e)
 	switch e.State {
 	case prepare:
 		s.warm = true
@@ -255,7 +256,7 @@ func (w *world) inspect() {
 			continue
 		}
 		closed, unarmed := h.kernel.closedFor(now), h.kernel.unarmedFor(now)
-		if max(closed-h.settings.Grace, unarmed) > 2*time.Second+w.tolerance() {
+		if max(closed-h.grace(), unarmed) > 2*time.Second+w.tolerance() {
 			w.failLocked("%s still has the address, and its gate has been closed for %s, away for %s", h.name, closed, unarmed)
 			h.disturbed = time.Now() // report the failure only once
 		}

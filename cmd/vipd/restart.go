@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/vipd/vipd/cmd/vipd/terminal"
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/restart"
+	"github.com/vipd/vipd/vip"
+)
+
+func restartCommand(o *options) *cobra.Command {
+	var order control.Restart
+	var onlyAsk bool
+	c := &cobra.Command{
+		Use:     "restart",
+		GroupID: groupHost,
+		Short:   "Restart the daemon, and keep the VIP and the service",
+		Long: `Replace the daemon with the installed binary and the current configuration, for an
+upgrade or a key that needs a restart. The VIPs, routes, units and connections stay, and
+no hook runs. It first applies what a reload can, and waits for running hooks.
+
+If the binary or the file cannot start, the daemon keeps running, and the exit code is 2.
+It is 1 if the new process fails or loses a VIP. The other hosts then take over, about
+3 s after the restart, or after detect if that is longer.
+
+systemctl restart vipd hands over instead, and stops the service.`,
+		Example: "  vipd restart --dry-run\n  vipd restart",
+		Args:    noArguments,
+	}
+	dryRunFlag(c, &order.DryRun)
+	c.Flags().BoolVar(&onlyAsk, "supported", false, "only test whether the running daemon has this command")
+	ask := o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+		if _, err := daemon.Restarted(ctx); err != nil && control.ErrorOf(err).Code == control.CodeUsage {
+			return control.UsageError("restart it with systemctl, which hands over first", "the running daemon is of a release without `vipd restart`")
+		} else if err != nil || onlyAsk {
+			return err
+		}
+		r, err := daemon.Restart(ctx, order)
+		if err != nil {
+			return err
+		}
+		if err := o.show(c, r, restartText(r, order.DryRun)); err != nil || len(r.Lost) == 0 {
+			return err
+		}
+		return &control.Error{
+			Message: "this host no longer holds " + strings.Join(r.Lost, ", "), Advice: "`vipd status` shows the holder, and `vipd events` what happened", Code: control.CodeFailed,
+		}
+	})
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if o.socket == "" && !onlyAsk {
+			if err := o.validateFile(c); err != nil {
+				return err
+			}
+		}
+		return ask(c, args)
+	}
+	return o.withDaemonFlags(c)
+}
+
+func restartText(r control.Restarted, dry bool) string {
+	version := "version " + r.Version
+	if r.Previous != r.Version {
+		version = "version " + r.Previous + " → " + r.Version
+	}
+	text := terminal.Name(r.Node) + " was restarted, " + control.Plain(version)
+	if dry {
+		text = terminal.Name(r.Node) + " can restart, " + control.Plain(version)
+	}
+	if len(r.Kept) > 0 && r.Pause == 0 {
+		text += "; it holds without a pause"
+	} else if len(r.Kept) > 0 {
+		text += "; it holds after a pause of " + control.Span(r.Pause.Duration())
+	}
+	return strings.Join(append([]string{text}, changeLines(r.Changes, r.Warnings)...), "\n  ")
+}
+
+// restartPlanCommand is how a running daemon asks the installed binary whether it could take over.
+func restartPlanCommand(o *options) *cobra.Command {
+	return &cobra.Command{
+		Use:    restart.PlanCommand,
+		Hidden: true,
+		Short:  "Print how this binary would run with the configuration (the daemon does this)",
+		Args:   noArguments,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return json.NewEncoder(c.OutOrStdout()).Encode(restartPlan(o.config))
+		},
+	}
+}
+
+// restartPlan does not judge scripts: the script runner serves only the daemon itself.
+func restartPlan(file string) restart.Plan {
+	cfg, err := config.Load(file)
+	if err == nil {
+		err = cfg.CheckHost()
+	}
+	if problems, ok := errors.AsType[*config.Errors](err); err != nil && (cfg == nil || !ok || problems.Prevents() != config.Holding) {
+		return restart.Plan{Version: programVersion(), Formats: []int{restart.Format}, Refusal: hint.Text(err)}
+	}
+	plan := daemon.RestartPlan(cfg, programVersion())
+	plan.GateErrors = make(map[string]string)
+	for _, group := range cfg.All() {
+		if len(group.VIP.Addresses) > 0 {
+			plan.GateErrors[group.Group] = hint.Text(vip.Try(group.VIP))
+		}
+	}
+	return plan
+}

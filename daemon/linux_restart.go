@@ -1,0 +1,167 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/restart"
+	"github.com/vipd/vipd/vip"
+)
+
+// linuxProcess is the [Process] on a real host. Besides the record it passes on the gates, the locks and the
+// listening sockets, whose clients then wait for the new process instead of being refused.
+type linuxProcess struct {
+	*restart.Process // nil if the daemon cannot restart
+	file             string
+
+	mu     sync.Mutex // held while the process is replaced
+	groups []*linux
+}
+
+func (p *linuxProcess) add(l *linux) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.groups = append(p.groups, l)
+}
+
+func (p *linuxProcess) remove(l *linux) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.groups = slices.DeleteFunc(p.groups, func(other *linux) bool { return other == l })
+}
+
+func (p *linuxProcess) Inspect(ctx context.Context) (restart.Plan, error) {
+	return p.Process.Inspect(ctx, p.file)
+}
+
+func (p *linuxProcess) Flush(ctx context.Context) (undo func()) {
+	each := func(f func(*linux)) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		var all sync.WaitGroup
+		for _, l := range p.groups {
+			all.Go(func() { f(l) })
+		}
+		all.Wait()
+	}
+	each(func(l *linux) { l.stopEvents() })
+	return func() { each(func(l *linux) { l.startEvents(ctx) }) }
+}
+
+// requestTimeout is how long a restart waits for the probes and scrapes that are being answered.
+const requestTimeout = 20 * time.Millisecond
+
+func (p *linuxProcess) Replace(record func() ([]byte, error)) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	files := make(map[string]int)
+	var public []*pausableListener
+	for _, l := range p.groups {
+		maps.Copy(files, l.descriptors())
+		public = append(public, l.ports.listeners()...)
+	}
+	for _, l := range public {
+		defer l.pause()()
+		addDescriptor(files, listenerName(l.address), l.TCPListener)
+	}
+	for began := time.Now(); slices.ContainsFunc(public, (*pausableListener).isServing) && time.Since(began) < requestTimeout; {
+		time.Sleep(requestTimeout / 40)
+	}
+	text, err := record()
+	if err != nil {
+		return err
+	}
+	return p.Exec(text, files)
+}
+
+// descriptors returns what the group passes on, apart from its public ports. A named group that is just starting
+// has no record, and so needs no gate.
+func (l *linux) descriptors() map[string]int {
+	files, socket := make(map[string]int), l.base.settings().Socket
+	addDescriptor(files, "lock "+socket, l.socket.Lock())
+	addDescriptor(files, "control "+socket, l.operators)
+	g := l.running.Load()
+	if g == nil {
+		return files
+	}
+	if peers, ok := g.cfg.Listener.(syscall.Conn); ok {
+		addDescriptor(files, listenerName(g.cfg.settings().Node.Address), peers)
+	}
+	if gate := l.kernel.gate.Load(); gate != nil {
+		for name, fd := range gate.Descriptors() {
+			files[name+" "+socket] = fd
+		}
+	}
+	return files
+}
+
+// addDescriptor adds that of c, unless c is closed.
+func addDescriptor(files map[string]int, name string, c syscall.Conn) {
+	if raw, err := c.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { files[name] = int(fd) }) //nolint:gosec // a descriptor is an int
+	}
+}
+
+func listenerName(address netip.AddrPort) string { return "tcp " + address.String() }
+
+// inheritedListener returns the previous process's listener on an address, or nil.
+func inheritedListener(p *restart.Process, address netip.AddrPort) net.Listener {
+	file := p.File(listenerName(address))
+	if file == nil {
+		return nil
+	}
+	defer file.Close() // FileListener duplicates the descriptor
+	listener, _ := net.FileListener(file)
+	return listener
+}
+
+// claimSocket locks the control socket and listens on it, or takes both over from the previous process. Otherwise
+// that has crashed or stopped, and its routes are removed.
+func claimSocket(p *restart.Process, path string, log *zap.Logger) (*control.Socket, *control.Listener, error) {
+	if lock, listener := p.File("lock "+path), p.File("control "+path); lock != nil && listener != nil {
+		return control.Inherit(path, lock, listener)
+	}
+	socket, err := control.Claim(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := clearRoutes(vip.Config{Instance: path}); err != nil {
+		log.Warn("cannot remove the routes that an earlier run left", zap.Error(err))
+	}
+	listener, err := socket.Listen(log)
+	if err != nil {
+		return nil, nil, errors.Join(err, socket.Unlock())
+	}
+	return socket, listener, nil
+}
+
+// Adopt implements [Platform]. If the previous process had a gate that this one cannot use, a new one replaces it.
+func (k *kernel) Adopt(settled <-chan struct{}) error {
+	cfg := k.Config()
+	if len(cfg.Addresses) > 0 {
+		g, err := vip.Adopt(cfg, func(name string) int { return k.process.Descriptor(name + " " + cfg.Instance) }, k.log)
+		if err != nil {
+			k.log.Warn("cannot continue with the previous gate; arming a new one", zap.Error(err))
+			return k.Arm()
+		}
+		k.gate.Store(g)
+		k.settling.Store(true)
+		go func() {
+			<-settled
+			k.settling.Store(false)
+			k.changes.Doubt()
+		}()
+	}
+	k.broken.Store(new(error))
+	return nil
+}

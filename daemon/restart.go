@@ -1,0 +1,293 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/restart"
+)
+
+// This file has the old process's part of `vipd restart`; resume.go has the new one's. The old process shuts nothing
+// down. It waits until no hook or switchover is in progress, suspends its groups, and is replaced as abruptly as in a
+// crash. Until that instant it can continue as if nothing had happened.
+
+// Process is the daemon's process, as far as a restart concerns it.
+type Process interface {
+	// Inspect returns how the installed binary would run with the configuration file.
+	Inspect(context.Context) (restart.Plan, error)
+	// Flush delivers the pending events, and no others until undo is called.
+	Flush(context.Context) (undo func())
+	// Replace calls record at the last moment, and starts the installed binary with the result as its
+	// [Config.Record]. It returns only on failure.
+	Replace(record func() ([]byte, error)) error
+}
+
+const (
+	idleTimeout    = 2 * time.Minute // how long a restart waits for hooks, switchovers and drills
+	suspendTimeout = 2 * time.Second // how long one attempt may keep the checks and the agents from running
+)
+
+// busyError says why a restart has to wait.
+type busyError struct{ error }
+
+// Restart implements [control.Restarter].
+func (h *host) Restart(ctx context.Context, order control.Restart) (control.Restarted, error) {
+	if h.cfg.Process == nil {
+		return control.Restarted{}, control.UsageError("restart the program that runs it", "this daemon cannot replace its process")
+	}
+	if !h.restarting.CompareAndSwap(false, true) {
+		return control.Restarted{}, &control.Error{Message: "a restart is in progress already", Code: control.CodeFailed}
+	}
+	defer h.restarting.Store(false)
+	outcome := control.Restarted{ID: order.ID, Node: h.cfg.settings().Node.Name, Previous: h.cfg.Version}
+	plan, err := h.cfg.Process.Inspect(ctx)
+	if outcome.Version = plan.Version; err == nil {
+		err = h.checkPlan(plan)
+	}
+	if err == nil {
+		err = h.reloadForRestart(ctx, plan, order.DryRun, &outcome)
+	}
+	if err != nil {
+		return control.Restarted{}, restartRefusal(err)
+	}
+	if order.DryRun {
+		return outcome, nil
+	}
+	h.cfg.Log.Info("restarting", zap.String("version", plan.Version))
+	for began := time.Now(); ; {
+		err := h.replace(ctx, plan, outcome)
+		if _, busy := errors.AsType[busyError](err); busy && h.stops.Load() == 0 && time.Since(began) < idleTimeout && poll.Sleep(ctx, 50*time.Millisecond) {
+			continue
+		} else if busy {
+			err = hint.Add(err, "see `vipd status`, and run the command again")
+		}
+		return control.Restarted{}, fmt.Errorf("vipd was not restarted: %w", err)
+	}
+}
+
+// restartRefusal is [refusal] for a restart.
+func restartRefusal(err error) error {
+	e := control.ErrorOf(refusal(err))
+	if !errors.Is(err, errRollback) {
+		e.Message = "vipd was not restarted, and keeps running unchanged"
+	}
+	return e
+}
+
+// checkPlan returns why the installed binary could not start, or not continue as this member.
+func (h *host) checkPlan(p restart.Plan) error {
+	now := h.cfg.settings()
+	switch {
+	case p.Refusal != "":
+		return errors.New(p.Refusal)
+	case !slices.Contains(p.Formats, restart.Format):
+		return hint.New("version "+p.Version+" cannot take over from this one", "run `systemctl restart "+config.Unit(now.Name)+"`, which hands over first")
+	}
+	next := *now
+	if next.Node.Address, next.DataDir, next.Socket = p.Address, p.DataDir, p.Socket; h.node.Timing().Number == 0 && h.node.Status().Cluster != "" {
+		next.Detect = p.Detect
+	}
+	var problems []error
+	if fixed := next.Obstacles(config.Difference(now, &next)); len(fixed) > 0 {
+		problems = append(problems, &config.Errors{Problems: fixed})
+	}
+	for _, g := range h.all() {
+		if failure := p.GateErrors[g.name]; failure != "" && g.cfg.Platform.Broken() == nil {
+			problems = append(problems, errors.New("version "+p.Version+" cannot arm its gate: "+failure))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// reloadForRestart applies all that a reload can, so that the new process finds the VIPs, routes and units of its
+// file. It leaves a file that only the new binary can read to that, and one that makes this host a witness or ends that.
+func (h *host) reloadForRestart(ctx context.Context, plan restart.Plan, dryRun bool, outcome *control.Restarted) error {
+	end, err := h.reloads.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	now := h.cfg.settings()
+	file, err := h.readFile()
+	if err == nil {
+		outcome.Changes = settingsOf(config.Difference(now, file))
+	}
+	if err != nil || file.Node.Witness != now.Node.Witness {
+		return h.checkLayouts(plan)
+	}
+	next := withRestartKeys(file, now)
+	changes := config.Difference(now, next)
+	if len(changes) == 0 {
+		return nil
+	}
+	reloaded, err := h.reloadWith(ctx, next, changes, dryRun)
+	outcome.Warnings = reloaded.Warnings
+	return err
+}
+
+// withRestartKeys returns a copy of file with the values of now for the keys that only a new process can change.
+func withRestartKeys(file, now *config.Config) *config.Config {
+	file = file.WithDetect(now.Detect) // a copy; checkPlan has compared the two
+	for _, part := range file.All() {
+		part.Node.Name, part.ScheduledEvents = now.Node.Name, now.ScheduledEvents
+		if before := now.In(part.Group); !before.Node.Witness {
+			part.VIP.Relay = before.VIP.Relay
+		}
+	}
+	return file
+}
+
+// checkLayouts returns an error if the new process could not continue a group that this host serves.
+func (h *host) checkLayouts(plan restart.Plan) error {
+	for _, g := range h.all() {
+		if c := g.cfg.settings(); plan.Layouts[g.name] != layout(c) && g.mayServe() {
+			return hint.New(fmt.Sprintf("this host holds %s, and the new process would not have the same VIPs, routes and services there", g.displayName()),
+				"run `vipd transfer` first, or `systemctl restart "+config.Unit(c.Name)+"`, which hands over")
+		}
+	}
+	return nil
+}
+
+// mayServe reports whether the group may have VIPs or a running service on this host.
+func (g *group) mayServe() bool {
+	c := g.cfg.settings()
+	return c.HasVIP() && (g.node.Lease().Held || g.agent.State().Addresses.Bound || g.hooks.mayRun())
+}
+
+// busy returns why the group cannot be suspended now, or nil.
+func (g *group) busy() error {
+	placed, reason := g.placed.Load(), g.agent.State().Busy()
+	switch {
+	case reason != "":
+	case g.stops.Load() > 0 || g.host.stops.Load() > 0:
+		reason = "it is stopping"
+	case g.node.Restored():
+		reason = "its data directory was restored, and has not caught up"
+	case g.drills.Busy():
+		reason = "a drill is in progress"
+	case !g.units.Settled():
+		reason = "a unit is starting or stopping"
+	case g.node.Lease().Held && g.node.Resuming():
+		reason = "it is regaining its lease"
+	case g.restartsFor(g.host.cfg.settings().In(g.name)), g.outdated():
+		reason = "a reload is not applied yet"
+	case len(placed.withheld) > 0, placed.postponed:
+		reason = "another member has one of its VIPs in another group"
+	default:
+		return nil
+	}
+	return g.busyError(reason)
+}
+
+func (g *group) busyError(reason string) error {
+	return busyError{fmt.Errorf("%s is busy: %s", g.displayName(), reason)}
+}
+
+// replace makes one attempt to replace the process, and undoes its preparations if that fails.
+func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.Restarted) error {
+	end, err := h.reloads.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	groups := h.all()
+	if err := firstError(groups, (*group).busy); err != nil {
+		return err
+	}
+	defer h.cfg.Process.Flush(ctx)()
+	var announcing sync.WaitGroup
+	for _, g := range groups {
+		announcing.Go(func() { g.node.AnnounceRestart(ctx) })
+	}
+	announcing.Wait()
+
+	// The suspension has no deadline of its own: it must last until the process is replaced.
+	suspended, abandon := context.WithCancel(context.WithoutCancel(ctx))
+	defer abandon()
+	timeout := time.AfterFunc(suspendTimeout, abandon)
+	records, err := suspend(suspended, groups)
+	if !timeout.Stop() {
+		return busyError{errors.New("the kernel or a check does not answer")}
+	}
+	if err = errors.Join(err, ctx.Err()); err == nil {
+		err = errors.Join(h.checkLayouts(plan), firstError(groups, (*group).busy))
+	}
+	if err != nil {
+		return err
+	}
+	var undo []func()
+	defer func() {
+		for _, resume := range undo {
+			resume()
+		}
+	}()
+	return h.cfg.Process.Replace(func() ([]byte, error) {
+		if h.stops.Load() > 0 {
+			return nil, errors.New("it is stopping")
+		}
+		r := record{Outcome: outcome, Made: h.cfg.Now(), Detect: h.node.Detect(), Groups: make(map[string]*groupRecord)}
+		for i, g := range groups {
+			election, resume := g.node.Suspend()
+			records[i].Election, r.Groups[g.name], undo = election, &records[i], append(undo, resume)
+		}
+		return r.encode()
+	})
+}
+
+// suspend stops the checks and the agents until ctx is done, and returns their state. It does so just after a renewal
+// of the leases, which leaves the new process the most time.
+func suspend(ctx context.Context, groups []*group) ([]groupRecord, error) {
+	var steps errgroup.Group
+	records := make([]groupRecord, len(groups))
+	for _, g := range groups {
+		steps.Go(func() error { g.cfg.Monitor.Suspend(ctx); return nil })
+	}
+	_ = steps.Wait()
+	if i := slices.IndexFunc(groups, func(g *group) bool { return g.node.Lease().Held }); i >= 0 {
+		awaitRenewal(ctx, groups[i].node) // all groups share their heartbeats
+	}
+	for i, g := range groups {
+		steps.Go(func() error {
+			state, err := g.agent.Suspend(ctx, election.RestartTimeout)
+			if err != nil {
+				return g.busyError(err.Error())
+			}
+			records[i] = groupRecord{
+				Layout: layout(g.cfg.settings()), Agent: state, Checks: g.cfg.Monitor.Verdict().Checks,
+				Accounted: g.vacancy.isCleared(), HookStarted: g.hooks.started.Load(), UnitsStarted: g.hooks.running.Load(),
+			}
+			return nil
+		})
+	}
+	return records, steps.Wait()
+}
+
+// awaitRenewal waits until the lease was just renewed, or else for as long as that should take. A long lease leaves
+// enough time anyway.
+func awaitRenewal(ctx context.Context, n *election.Node) {
+	detect := n.Detect()
+	enough := min(detect*72/100, time.Second)
+	for began := time.Now(); n.Lease().Left < enough && time.Since(began) < min(detect/5, suspendTimeout/4) && poll.Sleep(ctx, detect/250); {
+	}
+}
+
+func firstError(groups []*group, f func(*group) error) error {
+	for _, g := range groups {
+		if err := f(g); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,193 @@
+package daemon
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/hint"
+)
+
+// record is what a process passes on to the one that replaces it, which may be of a later release; see
+// Format in internal/restart. The types without JSON tags are released API, so their fields keep their names.
+type record struct {
+	Outcome control.Restarted       `json:"outcome"` // as far as the old process knows it
+	Made    lease.Instant           `json:"made"`
+	Detect  time.Duration           `json:"detect"` // in force, which the file may not say
+	Groups  map[string]*groupRecord `json:"groups"` // by name
+}
+
+type groupRecord struct {
+	Layout       string          `json:"layout"`
+	Election     election.Record `json:"election"`
+	Agent        agent.State     `json:"agent"`
+	Checks       []health.Result `json:"checks"`
+	Accounted    bool            `json:"accounted"`     // see [vacancyGuard.cleared]
+	HookStarted  bool            `json:"hook_started"`  // see [scripts.started]
+	UnitsStarted bool            `json:"units_started"` // see [scripts.running]
+}
+
+func (r record) encode() ([]byte, error) {
+	for _, g := range r.Groups {
+		if b := &g.Agent.Backoff; !b.Until.IsZero() { // JSON has only the time of day, which may have been set since
+			b.Until = time.Now().Add(time.Until(b.Until))
+		}
+	}
+	return json.Marshal(r)
+}
+
+// inheritance is the record in the new process. The zero value is that of a process without one.
+type inheritance struct {
+	record
+	until   time.Time     // when a holder's service stops waiting for the lease
+	settled chan struct{} // see awaitResumption
+
+	mu    sync.Mutex
+	taken map[string]bool // the groups that have used their record
+}
+
+// load decodes the record of cfg, if it has one.
+func (in *inheritance) load(cfg *Config) {
+	if cfg.Record == nil {
+		return
+	}
+	if err := json.Unmarshal(cfg.Record, &in.record); err != nil {
+		in.record = record{}
+		cfg.Log.Error("cannot read the record of the previous process; starting as after a crash", zap.Error(err))
+		return
+	}
+	in.until = time.Now().Add(in.Made.Sub(cfg.Now()) + election.RestartTimeout + 2*in.Detect)
+	in.taken, in.settled = make(map[string]bool), make(chan struct{})
+}
+
+// take returns the record of a group, only once (Rule "restart"), and only if the group can continue from it.
+func (in *inheritance) take(cfg *Config) *groupRecord {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	r := in.Groups[cfg.Group.Name]
+	if r == nil || in.taken[cfg.Group.Name] {
+		return nil
+	}
+	if in.taken[cfg.Group.Name] = true; r.Layout != layout(cfg.settings()) {
+		return nil
+	}
+	return r
+}
+
+// prepareKernel continues with the gate and the VIPs of the previous process, and returns its record. Without a
+// record it arms a closed gate and removes leftover addresses.
+func (h *host) prepareKernel(cfg *Config) *groupRecord {
+	if r := h.inherited.take(cfg); r != nil {
+		err := cfg.Platform.Adopt(h.inherited.settled)
+		if err == nil {
+			return r
+		}
+		cfg.Log.Error("cannot take over the gate; starting as after a crash", zap.Error(err))
+	}
+	if err := cfg.Kernel.Arm(); err != nil {
+		cfg.Log.Error("the gate can't be armed; this host will not hold the VIPs", zap.Error(err), zap.String("hint", hint.Of(err)))
+	}
+	if err := checkNotForeign(cfg.Kernel); err != nil {
+		cfg.Log.Warn(err.Error(), zap.String("hint", hint.Of(err)))
+	}
+	if err := cfg.Kernel.Unbind(); err != nil { // the agent tries again
+		cfg.Log.Warn("cannot remove the VIPs that an earlier run may have left", zap.Error(err), zap.String("hint", hint.Of(err)))
+	}
+	return nil
+}
+
+// uncheckedTimeout is how long the gates may go unchecked after a restart.
+const uncheckedTimeout = time.Second
+
+// awaitResumption closes [inheritance.settled] once all groups have a leader again.
+func (h *host) awaitResumption(ctx context.Context) error {
+	in := &h.inherited
+	if in.settled == nil {
+		return nil
+	}
+	defer close(in.settled)
+	resumed := func() bool {
+		groups := h.all()
+		return len(groups) >= len(in.Groups) && !slices.ContainsFunc(groups, func(g *group) bool { return g.node.Resuming() })
+	}
+	for began := time.Now(); !resumed() && time.Since(began) < uncheckedTimeout && poll.Sleep(ctx, uncheckedTimeout/100); {
+	}
+	return nil
+}
+
+// election returns the [election.Config].Resume of r, which may be nil.
+func (r *groupRecord) election() *election.Record {
+	if r == nil {
+		return nil
+	}
+	return &r.Election
+}
+
+// resume makes the parts of the group continue from r, which may be nil. It returns the [agent.Config].Resume.
+func (g *group) resume(r *groupRecord) *agent.State {
+	if r == nil {
+		return nil
+	}
+	state := r.Agent.Resumed(g.host.inherited.until)
+	g.vacancy.setCleared(r.Accounted && time.Now().Before(g.host.inherited.until))
+	g.cfg.Monitor.Resume(r.Checks)
+	g.node.SetCondition(state.Told)
+	if g.hooks.last = string(state.Hook.Role); state.Hook.Role != "" {
+		g.units.Resume(r.UnitsStarted && state.Hook.Role == agent.Master)
+	}
+	g.hooks.started.Store(r.HookStarted)
+	g.hooks.running.Store(r.UnitsStarted)
+	return &state
+}
+
+// Restarted implements [control.Restarter].
+func (h *host) Restarted(context.Context) (control.Restarted, error) {
+	in := &h.inherited
+	outcome := in.Outcome
+	outcome.Node, outcome.Version = h.cfg.settings().Node.Name, h.cfg.Version
+	running, waiting := h.all(), time.Now().Before(in.until)
+	for _, name := range slices.Sorted(maps.Keys(in.Groups)) {
+		before := in.Groups[name].Agent
+		i := slices.IndexFunc(running, func(g *group) bool { return g.name == name })
+		if i < 0 {
+			if before.Addresses.Complete {
+				outcome.Lost, outcome.Pending = append(outcome.Lost, name), outcome.Pending || waiting
+			}
+			continue
+		}
+		g := running[i]
+		now := g.agent.State()
+		outcome.Pending = outcome.Pending || waiting && (g.node.Resuming() || now.Restart.InProgress() && !g.hasRecordedTerm())
+		switch {
+		case !before.Addresses.Complete || before.Policy.Bare:
+		case now.Lease.Held && now.Addresses.Complete && now.Hook.Since.Equal(before.Hook.Since):
+			outcome.Kept = append(outcome.Kept, g.displayName())
+			if last := g.node.Status().History.Last(); last.Again && last.Asked {
+				outcome.Pause = max(outcome.Pause, control.Millis(last.Unheld))
+			}
+		default:
+			outcome.Lost = append(outcome.Lost, g.displayName())
+		}
+	}
+	if s := h.node.Status(); !outcome.Pending && in.Groups != nil && s.Cluster != "" && s.Leader.ID == "" {
+		outcome.Warnings = append(slices.Clone(outcome.Warnings), "the new process knows no leader: see `vipd status`")
+	}
+	return outcome, nil
+}
+
+// hasRecordedTerm reports whether the group holds in a term that it has begun since the restart, and the history has that.
+func (g *group) hasRecordedTerm() bool {
+	s := g.agent.State()
+	return s.Lease.Held && s.Lease.Term > s.Restart.Term && g.node.Status().History.Last().Term == s.Lease.Term
+}
