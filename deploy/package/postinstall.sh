@@ -1,7 +1,6 @@
 #!/bin/sh
 # Does not start vipd, which needs the operator's configuration first. Does not restart it on
-# upgrade either, because that moves the VIPs, unless /etc/vipd/restart-on-upgrade exists. vipd then
-# hands over before it restarts.
+# upgrade either, unless /etc/vipd/restart-on-upgrade exists.
 set -e
 
 if command -v systemd-sysusers >/dev/null; then
@@ -34,11 +33,21 @@ spare() {
 	[ -n "$compare" ] && eval "[ $compare ]"
 }
 
+# "vipd restart" keeps the VIPs and the service. A daemon of an earlier release hands over instead.
+restart() {
+	if vipd restart --supported --config "$1" 2>/dev/null; then
+		command="vipd restart --config $1"
+	else
+		command="systemctl restart $2"
+	fi
+	[ -e /etc/vipd/restart-on-upgrade ] && spare "$1" && $command
+}
+
 for unit in $(systemctl list-units --plain --no-legend --state=active vipd.service 'vipd@*.service' | cut -d ' ' -f 1); do
 	instance=${unit#vipd@}
-	if [ -e /etc/vipd/restart-on-upgrade ] && spare "/etc/vipd/${instance%.service}.yaml" && systemctl restart "$unit"; then
+	if restart "/etc/vipd/${instance%.service}.yaml" "$unit"; then
 		echo "vipd: $unit runs the new version"
 	else
-		echo "vipd: the old version is still running; run on one host at a time: systemctl restart ${unit%.service}"
+		echo "vipd: if the old version is still running, run on one host at a time: $command"
 	fi
 done

@@ -2,8 +2,9 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"strings"
+
+	"github.com/vipd/vipd/internal/test/lab"
 )
 
 // ansible lets the administrator's machine set the hosts up anew. The hosts form their cluster by
@@ -44,17 +45,7 @@ func (s *site) ansible(ctx context.Context) error {
 // ansibleUpgrade has the role install the next version, and restart vipd on one host after the
 // other.
 func (s *site) ansibleUpgrade(ctx context.Context) error {
-	if err := s.play(ctx, "next/vipd_*.deb"); err != nil {
-		return err
-	}
-	if _, err := s.whole(ctx); err != nil {
-		return err
-	}
-	versions, err := run(ctx, s.hosts[0], "vipd status | grep -c ' next$'")
-	if err == nil && versions != "3\n" {
-		err = fmt.Errorf("%s hosts run the next version", versions)
-	}
-	return err
+	return s.unnoticed(ctx, func(*lab.System) error { return s.play(ctx, "next/vipd_*.deb") })
 }
 
 // play runs the example playbook with a package.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/vipd/vipd/internal/test/lab"
@@ -133,26 +134,61 @@ func (s *site) allOff(ctx context.Context) error {
 }
 
 // upgrade installs the next version on all hosts, and restarts vipd on one host after the other, the
-// holder last. On the first host the package does both.
+// holder last. On the holder the package does both.
 func (s *site) upgrade(ctx context.Context) error {
+	return s.unnoticed(ctx, func(holder *lab.System) error {
+		const install = "apt install ./next/vipd_*.deb"
+		for _, host := range s.others(holder) {
+			if _, err := run(ctx, host, install+" && vipd status | grep 'another version of vipd was installed' && vipd restart"); err != nil {
+				return err
+			}
+			if err := s.reached(ctx); err != nil {
+				return err
+			}
+		}
+		_, err := run(ctx, holder, "touch /etc/vipd/restart-on-upgrade && "+install+" | grep 'runs the new version'")
+		return err
+	})
+}
+
+// unnoticed upgrades all hosts under load. No request may fail, no connection break, and Apache must stay the
+// same process.
+func (s *site) unnoticed(ctx context.Context, upgrade func(holder *lab.System) error) error {
 	holder, err := s.whole(ctx)
 	if err != nil {
 		return err
 	}
-	const install = "apt install ./next/vipd_*.deb"
-	first := s.others(holder)[0]
-	if _, err := run(ctx, first, "touch /etc/vipd/restart-on-upgrade && "+install+" | grep 'runs the new version'"); err != nil {
+	const process = "systemctl show -p MainPID -p InvocationID apache2"
+	before, err := run(ctx, holder, process)
+	if err != nil {
 		return err
 	}
-	for _, host := range []*lab.System{s.others(holder)[1], holder} {
-		if err := s.reached(ctx); err != nil {
-			return err
-		}
-		if _, err := run(ctx, host, install+" && vipd status | grep 'another version of vipd was installed' && systemctl restart vipd"); err != nil {
-			return err
-		}
+	began, load, clients := time.Now(), s.StartLoad(25), s.StartPersistentLoad(5)
+	err = upgrade(holder)
+	lab.Pause(ctx, time.Second) // a late switchover counts too
+	load.Stop()
+	clients.Stop()
+	if err != nil {
+		return err
 	}
-	_, err = s.whole(ctx)
+	requests := load.Requests(began)
+	s.remark = fmt.Sprintf("%d requests", len(requests))
+	if i := slices.IndexFunc(requests, func(r lab.Request) bool { return r.Err != nil }); i >= 0 {
+		return fmt.Errorf("the request at %s has failed: %w", requests[i].At.Format(time.StampMilli), requests[i].Err)
+	}
+	if breaks := clients.Breaks(); len(breaks) > 0 {
+		return fmt.Errorf("connections were lost: %v", breaks)
+	}
+	if after, err := run(ctx, holder, process); err != nil || after != before {
+		return errors.Join(fmt.Errorf("the service was %q, and is %q", before, after), err)
+	}
+	if _, err := s.whole(ctx); err != nil {
+		return err
+	}
+	versions, err := run(ctx, s.hosts[0], "vipd status | grep -c ' next$'")
+	if err == nil && versions != "3\n" {
+		err = fmt.Errorf("%s hosts run the next version", versions)
+	}
 	return err
 }
 

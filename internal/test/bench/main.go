@@ -67,7 +67,10 @@ func (b *bench) Do(ctx context.Context, vipd string, stdout, stderr io.Writer) (
 		return 1, err
 	}
 	saved, all := filepath.Join(b.out, "results.json"), newResults(ctx, b.scale)
-	if b.only != "" {
+	if b.only == restartSection { // its table names its own commit, and leaves the other results alone
+		saved = filepath.Join(b.out, "restart.json")
+	}
+	if b.only != "" && b.only != restartSection {
 		all.resume(saved)
 	}
 	for _, s := range sections() {
@@ -75,14 +78,22 @@ func (b *bench) Do(ctx context.Context, vipd string, stdout, stderr io.Writer) (
 			continue
 		}
 		all.Sections[s.name] = b.measure(ctx, s)
-		if err = all.save(saved); err == nil && b.docs {
+		switch err = all.save(saved); {
+		case err != nil || !b.docs:
+		case b.only == restartSection:
+			err = update(pagePath, restartBlock(all))
+		default:
 			err = writeDocs(all)
 		}
 		if err != nil {
 			return 1, err
 		}
 	}
-	fmt.Fprint(stdout, page(all))
+	if b.only == restartSection {
+		fmt.Fprint(stdout, restartBlock(all).text)
+	} else {
+		fmt.Fprint(stdout, page(all))
+	}
 	if len(all.problems()) > 0 || all.splitBrains() > 0 {
 		code = 1
 	}

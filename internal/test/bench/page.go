@@ -16,6 +16,7 @@ func blocks(r *results) []block {
 	return []block{
 		{"targets", origin(r) + "\n" + targetTable(r) + problemList(r)},
 		{"failover", failoverTable(r)},
+		restartBlock(r),
 		{"balancer", balancerTables(r)},
 		{"throughput", throughputTable(r)},
 		{"programs", programTable(r)},

@@ -32,6 +32,7 @@ func sections() []section {
 		{"groups", 240 * time.Second, inRounds(cell{groupedVipd(tenGroups, 10), crash(), variantRuns, 2})},
 		{"witness", 130 * time.Second, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
 		{"switchover", 130 * time.Second, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},
+		{restartSection, 240 * time.Second, measureRestarts},
 		{"throughput", 150 * time.Second, measureThroughput},
 		{"idle", 110 * time.Second, measureIdle},
 		{"faults", 100 * time.Second, inRounds(each(plainVipd(), switchover(), stop(), freeze(), partition())...)},
