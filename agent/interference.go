@@ -25,14 +25,14 @@ func (i *Interference) note(what string, now time.Time) {
 	i.Times, i.Ever, i.Last, i.What = i.Times+1, i.Ever+1, now, what
 }
 
-// Diagnostics reports repeated interference. The first two changes cause no
-// diagnostic, since they may be an operator's mistake.
-func (i Interference) Diagnostics() []diag.Diagnostic {
-	if i.Times < 3 {
+// Diagnostics reports repeated interference until five minutes have passed without
+// any. The first two changes cause no diagnostic, since they may be an operator's mistake.
+func (i Interference) Diagnostics(now time.Time) []diag.Diagnostic {
+	if i.Times < 3 || now.Sub(i.Last) > stablePeriod {
 		return nil
 	}
 	return []diag.Diagnostic{diag.Interference(i.Times, i.What)}
 }
 
-// Warning returns [Interference.Diagnostics] as one line, or "".
-func (i Interference) Warning() string { return strings.Join(diag.Lines(i.Diagnostics()), "; ") }
+// Warning returns [Interference.Diagnostics] after the last change as one line, or "".
+func (i Interference) Warning() string { return strings.Join(diag.Lines(i.Diagnostics(i.Last)), "; ") }

@@ -220,6 +220,8 @@ func (s Status) inZone(t time.Time) time.Time { return t.In(s.Time.Location()) }
 
 // memberFindings says what is wrong with the members.
 func (s Status) memberFindings() []Diagnostic {
+	// A leader that cannot write stops calling the members, so their silence says nothing about them.
+	steppedDown := s.leader() == nil && s.reports(s.Node.Name, diag.CodeDiskTrouble)
 	var found []Diagnostic
 	for _, m := range s.Cluster.Members {
 		switch missing, more := s.otherAddresses(m); {
@@ -227,10 +229,13 @@ func (s Status) memberFindings() []Diagnostic {
 		case m.Stopped:
 			found = append(found, diag.MemberStopped(m.Name))
 		case m.Contact != nil && *m.Contact > s.Cluster.Detect:
-			found = append(found, diag.MemberUnreachable(m.Name))
+			if !steppedDown {
+				found = append(found, diag.MemberUnreachable(m.Name))
+			}
 		case m.Witness, m.Paused: // need not be healthy
 		case len(missing)+len(more) > 0:
 			found = append(found, diag.VIPsDiffer(m.Name, s.leader().Name, missing, more))
+		case !m.Self && s.leader() == nil: // its last report may be long out of date
 		case !m.Healthy && !m.Excluded:
 			found = append(found, diag.MemberUnhealthy(m.Name, m.Reason))
 		}

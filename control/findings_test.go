@@ -43,7 +43,7 @@ func TestFindings(t *testing.T) {
 		"unhealthy, as the daemon warns already": {func(s *Status) {
 			s.Diagnostics, s.Cluster.Members[0].Healthy = []Diagnostic{diag.NoSuccessor("vm1", "web fails")}, false
 		}, []string{"this host should hand over, but no other healthy member is reachable: web fails [no_successor]"}},
-		"the leader is heard, and does not answer": {func(s *Status) { s.unanswered(0) }, []string{"vm2 leads and sends heartbeats, but did not answer in time whether it holds the VIPs (hint: try again, or ask on vm2; `vipd doctor` measures packet loss) [holder_unknown]"}},
+		"the leader is heard, and does not answer": {func(s *Status) { s.unanswered(0) }, []string{"vm2 was just heard as the leader, but did not say in time whether it holds the VIPs (hint: try again, or ask on vm2; `vipd doctor` measures packet loss) [holder_unknown]"}},
 		"the leader is no longer heard": {func(s *Status) { s.unanswered(time.Second) }, []string{
 			"nobody is known to hold the VIPs: vm2 leads, and does not say whether it holds [no_holder]",
 			"vm2 is unreachable (hint: check that host, vipd on it, and the network) [member_unreachable]",

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"slices"
+	"time"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
@@ -26,7 +27,7 @@ func (g *group) diagnostics(s cluster.Status) []diag.Diagnostic {
 	if state.Search.Alone && state.Addresses.Complete {
 		all = append(all, diag.NoSuccessor(settings.Node.Name, state.Told.Reason))
 	}
-	all = slices.Concat(all, s.Diagnostics, g.relay.Diagnostics(s), g.units.Diagnostics(), state.Interference.Diagnostics())
+	all = slices.Concat(all, s.Diagnostics, g.relay.Diagnostics(s), g.units.Diagnostics(), state.Interference.Diagnostics(time.Now()))
 	if state.Addresses.UnbindErr != "" {
 		all = append(all, diag.VIPsNotRemoved(state.Addresses.UnbindErr))
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // The tests of this file do what hints say. internal/test/rules has the list of all hints, with the test
@@ -317,6 +318,9 @@ func TestAHostThatGivesAJoinUpMayJoinLater(t *testing.T) {
 		if got := late.node.PKI.Trust(); !got.Ends.IsZero() {
 			t.Errorf("the certificate for joining counts as that of a member: %+v", got)
 		}
+		if got := late.node.Status().Diagnostics; !diag.Has(got, diag.CodeNotMember) {
+			t.Errorf("its status has only %v", got)
+		}
 		_, err := late.node.Init(t.Context())
 		wants(t, err, "this host has begun to join cluster", "`vipd leave` to abandon the join")
 		late.leaves()
@@ -358,7 +362,9 @@ func TestARotationThatWaitsForALostMemberEndsWithItsRemovalAndAnotherFollows(t *
 		one(t, rest)
 
 		lost.start() // the lost member comes back after all
-		await(t, "it says what to do", func() bool { return strings.Contains(lost.troubles(), "`vipd leave` resets it") })
+		await(t, "it says what to do", func() bool {
+			return diag.Has(lost.node.Status().Diagnostics, diag.CodeRefused) && strings.Contains(lost.troubles(), "`vipd leave` resets it")
+		})
 		lost.leaves()
 		if _, err := lost.join(rest[2]); err != nil {
 			t.Fatal(err)

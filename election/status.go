@@ -26,12 +26,18 @@ func (n *Node) Status() cluster.Status {
 		ID: string(n.self), Cluster: n.identity.get().Cluster, Member: n.isMember(), Removed: n.host.isRemoved(), Term: n.raft.CurrentTerm(), Lease: n.Lease(),
 		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect(), Reachable: -1, History: slices.Clone(st.History), Unheld: n.unheld(), Frozen: st.Frozen, Appointment: st.Appointment,
 	}
+	// For a moment, a new leader has only the acknowledgements of an earlier term.
+	heard, _ := n.protocol.LastHeard()
+	elected := s.Leading && !s.Lease.Held && n.protocol.LedSince() < heard
 	for _, server := range n.view.Configuration().Servers {
 		_, m, _ := n.find(string(server.ID))
 		if server.ID == n.self { // the local record is newer than the replicated one
 			m = n.reported()
 		}
 		seen := cluster.MemberStatus{Member: m, Voter: server.Suffrage == raft.Voter, Contact: n.contact(server.ID, leader)}
+		if elected {
+			seen.Contact = 0
+		}
 		if wait := n.Holders.holdDown(m.Name); wait > 0 {
 			seen.HoldDown = time.Now().Add(wait)
 		}
@@ -78,18 +84,24 @@ func (n *Node) diagnose(s cluster.Status, st cluster.State) []diag.Diagnostic {
 	return all
 }
 
+// maxQueries limits the queries of StatusOfAll, so that it ends before a client gives up.
+const maxQueries = 3
+
 // StatusOfAll is like Ask, but also waits, within the same timeout, until this
 // host has applied everything that the leader had committed. All members
 // therefore report a freeze right after `vipd freeze`. It asks a second time if a
 // leader whose heartbeats arrive has not answered: one lost packet can delay a new
-// connection by a second.
+// connection by a second. A leader that was elected meanwhile is asked too.
 func (n *Node) StatusOfAll(ctx context.Context) cluster.Status {
 	applied := func(ctx context.Context, l cluster.LeaderView) {
 		n.changed.until(ctx, func() bool { return n.raft.AppliedIndex() >= l.Commit })
 	}
-	s := n.completeStatus(ctx, applied)
-	if s.Unanswered() {
-		s = n.completeStatus(ctx, applied)
+	s, asked := n.Status(), make(map[string]int) // by leader
+	for range maxQueries {
+		asked[s.Leader.ID]++
+		if s = n.completeStatus(ctx, applied); !s.Unanswered() || asked[s.Leader.ID] == 2 {
+			break
+		}
 	}
 	return s
 }

@@ -7,6 +7,7 @@ type Reach struct {
 	MACs []string `json:"macs,omitempty"`
 	// Failure says how the VIPs fail when this member tries them; empty if they work, or it cannot judge.
 	Failure string `json:"failure,omitempty"`
-	Term    uint64 `json:"term,omitempty"` // of the holder that Failure is about
-	Seen    int64  `json:"seen,omitempty"` // when Failure was last confirmed, roughly, in Unix seconds
+	Probe   bool   `json:"probe,omitempty"` // the VIPs answer, and it is drill.probe that fails
+	Term    uint64 `json:"term,omitempty"`  // of the holder that Failure is about
+	Seen    int64  `json:"seen,omitempty"`  // when Failure was last confirmed, roughly, in Unix seconds
 }

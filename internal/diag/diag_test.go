@@ -31,3 +31,23 @@ func TestDiagnosticSurvivesWrapping(t *testing.T) {
 		t.Error("a plain error has a diagnostic")
 	}
 }
+
+func TestSortedDropsConsequences(t *testing.T) {
+	cause, other := HostFault("vm1", "web fails"), MemberUnhealthy("vm2", "web fails")
+	if got, want := Sorted([]Diagnostic{MemberUnhealthy("vm1", "web fails"), other, cause}), []Diagnostic{other, cause}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestHintIsSeparatedFromAReason(t *testing.T) {
+	for _, c := range []struct{ line, text, hint, bare string }{
+		{"it fails", "it fails", "", "it fails"},
+		{"it fails (hint: fix it (now))", "it fails", "fix it (now)", "it fails"},
+		{"it fails (hint: fix it); may try again", "it fails (hint: fix it); may try again", "", "it fails; may try again"},
+		{"it fails (hint: fix (it…", "it fails (hint: fix (it…", "", "it fails"},
+	} {
+		if d := Uncoded(c.line); d.Text != c.text || d.Hint != c.hint || d.String() != c.line || WithoutHints(c.line) != c.bare {
+			t.Errorf("%q: text %q, hint %q, without hints %q", c.line, d.Text, d.Hint, WithoutHints(c.line))
+		}
+	}
+}

@@ -24,7 +24,7 @@ var _ = declare(
 	Entry{Code: CodeNoQuorum, Meaning: "the leader reaches [too few voters](#quorum-loss)"},
 	Entry{Code: CodeNoLeader, Meaning: "this host knows no leader: [quorum loss](#quorum-loss), a partition or an election"},
 	Entry{Code: CodeNoHolder, Meaning: "the leader does not hold the VIPs", HidesSubject: []Code{CodeHostFault, CodeMemberUnhealthy}},
-	Entry{Code: CodeHolderUnknown, Meaning: "the leader's heartbeats arrive, but it did not answer a query, as with packet loss"},
+	Entry{Code: CodeHolderUnknown, Meaning: "the leader was just heard, but did not answer a query, as with packet loss"},
 	Entry{Code: CodeHolderFailing, Meaning: "the holder's hook, unit or holder check failed", HidesSubject: []Code{CodeMemberUnhealthy}},
 	Entry{Code: CodeNoSuccessor, Meaning: "this host holds only because no other can", HidesSubject: []Code{CodeHostFault, CodeMemberUnhealthy}},
 	Entry{Code: CodeAddressConflict, Meaning: "another machine answers for a VIP; find it by the MAC address in the text"},
@@ -68,7 +68,7 @@ func NoHolder(leader, why string) Diagnostic {
 // HolderUnknown says that a leader whose heartbeats arrive did not answer a query.
 func HolderUnknown(leader string) Diagnostic {
 	return Diagnostic{
-		CodeHolderUnknown, Warning, leader, leader + " leads and sends heartbeats, but did not answer in time whether it holds the VIPs",
+		CodeHolderUnknown, Warning, leader, leader + " was just heard as the leader, but did not say in time whether it holds the VIPs",
 		"try again, or ask on " + leader + "; `vipd doctor` measures packet loss",
 	}
 }

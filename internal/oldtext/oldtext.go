@@ -33,6 +33,9 @@ func HandOverReason(reason, from string) string {
 	return strings.TrimPrefix(reason, from+" handed over: ")
 }
 
+// IsProbeFailure reports whether a member's failure in the end-to-end check is that of drill.probe.
+func IsProbeFailure(failure string) bool { return strings.HasPrefix(failure, "drill.probe fails on ") }
+
 // Mentions reports whether one of a daemon's warnings contains a reason.
 func Mentions(warnings []string, reason string) bool {
 	return reason != "" && slices.ContainsFunc(warnings, func(w string) bool { return strings.Contains(w, reason) })

@@ -214,6 +214,7 @@ func TestSetupDisablesAnUmbrellaWithoutOtherParts(t *testing.T) {
 func TestSetupIsUndoneWhereverItFailsOrIsInterrupted(t *testing.T) {
 	r, whole := serving("db@main.service", "nginx.service"), newMachine(t)
 	whole.setUp(t, r)
+	var reported []diag.Diagnostic
 	for at := 1; at <= whole.changes; at++ {
 		for _, interrupt := range []bool{false, true} {
 			m := newMachine(t)
@@ -230,11 +231,18 @@ func TestSetupIsUndoneWhereverItFailsOrIsInterrupted(t *testing.T) {
 				return nil
 			}
 			state := m.state()
-			if _, err := Run(ctx, r, m.Host); err == nil || m.state() != state {
+			_, err := Run(ctx, r, m.Host)
+			if d, ok := diag.Of(err); ok {
+				reported = append(reported, d)
+			}
+			if err == nil || m.state() != state {
 				t.Errorf("change %d, interrupt %t: %v\nbefore: %s\nafter: %s", at, interrupt, err, state, m.state())
 			}
 			cancel()
 		}
+	}
+	if !diag.Has(reported, diag.CodeSetupInterrupted) || !diag.Has(reported, diag.CodeSetupStartFailed) {
+		t.Errorf("the failures were reported as %v", reported)
 	}
 }
 

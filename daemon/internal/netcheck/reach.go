@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -15,6 +14,7 @@ import (
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/oldtext"
 	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
@@ -35,12 +35,13 @@ type Reach struct {
 	Network  Network
 	Log      *zap.Logger
 
-	shared   map[vip.Address]bool // members are known to be on the segment of these
-	next     int                  // where the next sample of the VIPs begins
-	term     uint64               // of the last round
-	since    time.Time            // when the current failure was first seen; zero if there is none
-	reported cluster.Reach
-	logged   poll.Result
+	shared     map[vip.Address]bool // members are known to be on the segment of these
+	next       int                  // where the next sample of the VIPs begins
+	term       uint64               // of the last round
+	since      time.Time            // when the current failure was first seen; zero if there is none
+	probeFails bool                 // the failure in the last round was that of drill.probe
+	reported   cluster.Reach
+	logged     poll.Result
 
 	absent      map[vip.Address]absence
 	subnets     map[vip.Address]bool // cached results of OwnSubnet
@@ -132,6 +133,7 @@ func candidates(vips []vip.Address, stations []vip.Station, holder cluster.Membe
 
 // check returns what fails; "" if nothing does, or this host cannot judge. It stays with a failing sample.
 func (r *Reach) check(ctx context.Context, s cluster.Status, vips []vip.Address, service string) string {
+	r.probeFails = false
 	if len(vips) == 0 {
 		return ""
 	}
@@ -149,7 +151,8 @@ func (r *Reach) check(ctx context.Context, s cluster.Status, vips []vip.Address,
 	}
 	if err := r.Network.Once(ctx, probe); err != nil {
 		r.Log.Debug("drill.probe fails", zap.String("error", hint.Text(err)))
-		return probeFails + ip.String() // the error may differ each time, and quote the URL
+		r.probeFails = true
+		return "drill.probe fails on " + ip.String() // the error may differ each time, and quote the URL
 	}
 	return ""
 }
@@ -229,7 +232,7 @@ func (r *Reach) report(stations []vip.Station, failure string) {
 		next.MACs = nil // a partial list would make the others report failures
 	}
 	if failure != "" {
-		next.Failure, next.Term, next.Seen = failure, r.term, r.reported.Seen
+		next.Failure, next.Probe, next.Term, next.Seen = failure, r.probeFails, r.term, r.reported.Seen
 		if time.Since(time.Unix(next.Seen, 0)).Abs() >= refreshTime {
 			next.Seen = time.Now().Unix()
 		}
@@ -237,7 +240,7 @@ func (r *Reach) report(stations []vip.Station, failure string) {
 	r.reported = next
 	r.Report(next)
 	r.logged.Note(failure, r.Log, "the end-to-end check of the VIPs no longer fails", func() {
-		r.Log.Warn("the VIPs are unreachable from this host", zap.String("reason", failure), zap.String("hint", reachHint(failure)))
+		r.Log.Warn("the VIPs are unreachable from this host", zap.String("reason", failure), zap.String("hint", reachHint(next)))
 	})
 }
 
@@ -250,7 +253,7 @@ func Unreachable(s cluster.Status, segments func(id string) []readiness.Segment)
 			continue
 		}
 		if current := m.Contact >= 0 || time.Since(time.Unix(m.Reach.Seen, 0)) < staleTime; m.Reach.Failure != "" && m.Reach.Term == s.Term && current {
-			found = append(found, diag.VIPUnreachable(s.Leader.Name, m.Name, cluster.Brief(m.Reach.Failure), reachHint(m.Reach.Failure)))
+			found = append(found, diag.VIPUnreachable(s.Leader.Name, m.Name, cluster.Brief(m.Reach.Failure), reachHint(m.Reach)))
 		} else if m.ID != s.Leader.ID && m.Reach.Failure == "" && judges(m, segments(m.ID)) {
 			severity = diag.Warning
 		}
@@ -261,10 +264,8 @@ func Unreachable(s cluster.Status, segments func(id string) []readiness.Segment)
 	return found
 }
 
-const probeFails = "drill.probe fails on "
-
-func reachHint(failure string) string {
-	if strings.HasPrefix(failure, probeFails) {
+func reachHint(r cluster.Reach) string {
+	if r.Probe || oldtext.IsProbeFailure(r.Failure) {
 		return "check the service and the firewall on the holder"
 	}
 	return "run `vipd doctor` on both hosts, and check their switch ports and VLANs"

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -22,19 +23,28 @@ func entry(code diag.Code) diag.Entry {
 	return diag.Entry{}
 }
 
-func TestEveryCodeHasAnEntry(t *testing.T) {
+// codeConstants returns the codes in the source of package diag, by the name of their constant.
+func codeConstants(t *testing.T) map[string]diag.Code {
+	t.Helper()
 	files, err := filepath.Glob("../../diag/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	constant := regexp.MustCompile(`\bCode(?: = |: +|\()"([^"]*)"`)
-	var codes []diag.Code
-	for _, file := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+	constant := regexp.MustCompile(`(\w+) +Code = "([^"]*)"`)
+	codes := make(map[string]diag.Code)
+	for _, file := range files {
 		for _, match := range constant.FindAllStringSubmatch(testkit.Read(t, file), -1) {
-			code := diag.Code(match[1])
-			if codes = append(codes, code); entry(code).Meaning == "" {
-				t.Errorf("%s: declare an Entry with a meaning for %s", file, code)
-			}
+			codes[match[1]] = diag.Code(match[2])
+		}
+	}
+	return codes
+}
+
+func TestEveryCodeHasAnEntry(t *testing.T) {
+	codes := slices.Collect(maps.Values(codeConstants(t)))
+	for _, code := range codes {
+		if entry(code).Meaning == "" {
+			t.Errorf("declare an Entry with a meaning for %s", code)
 		}
 	}
 	for _, e := range diag.Catalog() {

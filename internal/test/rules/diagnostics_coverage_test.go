@@ -1,0 +1,79 @@
+package rules
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/testkit"
+)
+
+// truthsFile has the simulator's table: for each code the real condition, and how to cause it.
+const truthsFile = "../simulate/diagnostics_truths_test.go"
+
+// raisedBy names the codes for which that table has no cause, by the test that raises them.
+var raisedBy = map[string]string{
+	"TestFindings":                          "no_quorum bootstrapping versions_differ certificate_expiring certificate_expired vips_not_bound",
+	"TestWarningsOfGroupsAreSaidOnce":       "other",
+	"TestAHostThatGivesAJoinUpMayJoinLater": "not_member",
+	"TestARotationThatWaitsForALostMemberEndsWithItsRemovalAndAnotherFollows": "refused",
+	"TestAMemberThatTakesTheNameOfAnotherKeepsItsOwnUntilItHasANewOne":        "name_taken",
+	"TestASecondClusterAtTheAddressOfAMemberIsWarnedOf":                       "foreign_cluster",
+	"TestInvalidFileIsReported":                                               "config_invalid",
+	"TestDetectBelowFiveRoundTripsIsRefused":                                  "detect_too_short",
+	"TestAHostConfirmsNothingToAnEarlierReleaseThatHasLostSteps":              "detect_forgotten",
+	"TestARestartDuringAChangeKeepsTheLongerBound":                            "detect_changing",
+	"TestGroupThatCannotStartLeavesTheDaemonRunning":                          "group_failed",
+	"TestGroupWithoutAddressIsNotRenamedByOneReload":                          "group_renamed",
+	"TestFailuresAreForeseenAndExplained":                                     "route_failed",
+	"TestLeftoverRoutesAreReportedUntilTheyAreGone":                           "routes_not_removed",
+	"TestHostsFormAClusterThroughASwitchThatDropsTheirLargePackets":           "large_packets_lost",
+	"TestAReplacedProgramIsNoticed":                                           "restart_pending",
+	"TestWarnsOnlyWhenLittleIsLeft":                                           "disk_space_low inodes_low descriptors_low conntrack_low",
+	"TestTheEndToEndCheckReportsOnlyWhatItCanJudge":                           "vip_unreachable",
+	"TestReadinessIsKnownOnEveryHost":                                         "peer_link_blocked member_off_segment data_dir_unwritable failover_no_quorum failover_no_standby",
+	"TestAssessJudgesOnlyWhatTheReportsShow":                                  "service_port_blocked out_of_descriptors setting_missing exclusive_violated failover_unverified",
+	"TestDispatcherReportsAPermissionErrorInTheSandbox":                       "script_denied",
+	"TestDispatcherRunsScriptsItselfWhileTheRunnerIsAway":                     "script_runner_unavailable",
+	"TestStartEndsAtTheFirstFailure":                                          "unit_start_failed",
+	"TestStopGoesOnAfterATimeout":                                             "unit_stop_failed",
+	"TestUnitStartIsCancelledWithTheLease":                                    "unit_busy",
+	"TestServicesAreExaminedByCheck":                                          "unit_unusable unit_enabled unit_stop_unawaited unit_before_vipd",
+	"TestDerive":                                                              "setup_bad_flag setup_vip_not_floating setup_vip_off_link setup_interface_ambiguous setup_address_ambiguous setup_peer_unreachable",
+	"TestSetupRefusesUnsuitableUnits":                                         "setup_unit_unusable setup_unit_umbrella",
+	"TestSetupDisablesAnUmbrellaWithoutOtherParts":                            "setup_unit_has_starter",
+	"TestSetupNamesTheCommandThatOpensTheFirewall":                            "setup_firewall",
+	"TestSetupKeepsAnEditedFile":                                              "setup_file_edited setup_already_member",
+	"TestSetupIsUndoneWhereverItFailsOrIsInterrupted":                         "setup_interrupted setup_start_failed",
+	"TestSetupKeepsTheDataOfAHostThatCannotLeave":                             "setup_incomplete",
+}
+
+// needSystemd are refusals of a setup that need root and a booted host. `make acceptance` provokes the first two.
+var needSystemd = []string{"setup_unsupported", "setup_vip_in_use", "setup_busy", "setup_port_in_use"}
+
+func TestEveryCodeIsRaisedByATest(t *testing.T) {
+	tests, covered := testNames(t), slices.Clone(needSystemd)
+	for test, codes := range raisedBy {
+		if covered = append(covered, strings.Fields(codes)...); !tests[test] {
+			t.Errorf("%s: there is no %s", codes, test)
+		}
+	}
+	constants := codeConstants(t)
+	for _, row := range strings.Split(testkit.Read(t, truthsFile), "\n\t\tdiag.")[1:] {
+		if name, truth, _ := strings.Cut(row, ":"); regexp.MustCompile(`\bcause: `).MatchString(truth) {
+			covered = append(covered, string(constants[name]))
+		}
+	}
+	for _, e := range diag.Catalog() {
+		if !slices.Contains(covered, string(e.Code)) {
+			t.Errorf("%s: add a truth with a cause to %s, or name the test that raises it in raisedBy", e.Code, truthsFile)
+		}
+	}
+	for _, code := range covered {
+		if entry(diag.Code(code)).Code == "" {
+			t.Errorf("there is no code %q", code)
+		}
+	}
+}
