@@ -46,7 +46,7 @@ func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group)
 		env.Ended(err)
 		switch drill, stopped := errors.AsType[*RehearsedError](err); {
 		case stopped && ctx.Err() != nil:
-			return nil //nolint:nilerr // the error only says that the drill is over
+			return nil
 		case stopped:
 			rehearsed = drill.Steps
 		case h == nil && errors.Is(err, election.ErrDiverged) && ctx.Err() == nil:

@@ -264,7 +264,7 @@ var errRestoreUnsettled = errors.New("one of the two hosts was restored from a b
 func (m *marks) checkGreeting(server trust.Peer, greeting string) error {
 	var theirs markReport
 	if json.Unmarshal([]byte(greeting), &theirs) != nil || leftOut(ruleRestore) {
-		return nil //nolint:nilerr // there is nothing to check
+		return nil
 	}
 	id := raft.ServerID(server.ID)
 	m.mu.Lock()

@@ -37,7 +37,7 @@ func passAll(t *testing.T) *ebpf.Program {
 // bpfFilter is a tc filter as another program might add.
 func bpfFilter(t *testing.T, link netlink.Link, d direction, priority uint16, handle uint32, name string) *netlink.BpfFilter {
 	return &netlink.BpfFilter{
-		FilterAttrs: netlink.FilterAttrs{LinkIndex: link.Attrs().Index, Parent: d.parent(), Handle: handle, Priority: priority, Protocol: unix.ETH_P_ALL},
+		FilterAttrs: netlink.FilterAttrs{LinkIndex: link.Attrs().Index, Parent: parentOf(d), Handle: handle, Priority: priority, Protocol: unix.ETH_P_ALL},
 		Fd:          passAll(t).FD(), Name: name, DirectAction: true,
 	}
 }
@@ -48,7 +48,7 @@ func clsact(link netlink.Link) *netlink.Clsact {
 
 // attachTCX attaches another program's filter that lets everything through, at the given place.
 func attachTCX(t *testing.T, link netlink.Link, d direction, anchor bpflink.Anchor) error {
-	l, err := bpflink.AttachTCX(bpflink.TCXOptions{Interface: link.Attrs().Index, Program: passAll(t), Attach: d.tcx(), Anchor: anchor})
+	l, err := bpflink.AttachTCX(bpflink.TCXOptions{Interface: link.Attrs().Index, Program: passAll(t), Attach: tcxHook(d), Anchor: anchor})
 	if err == nil {
 		t.Cleanup(func() { l.Close() })
 	}
@@ -253,7 +253,7 @@ func TestArmRefusesWhereSomethingComesBeforeIt(t *testing.T) {
 		}, "arm gate: gate on eth0: the egress filter (bpf) of priority 1 is not vipd's", "tc filter show dev eth0 egress"},
 		{"foreign filter of another kind", func(t *testing.T, l netlink.Link) error {
 			must(t, netlink.QdiscAdd(clsact(l)))
-			return netlink.FilterAdd(&netlink.U32{FilterAttrs: netlink.FilterAttrs{LinkIndex: l.Attrs().Index, Parent: ingress.parent(), Priority: 1, Protocol: unix.ETH_P_IP}})
+			return netlink.FilterAdd(&netlink.U32{FilterAttrs: netlink.FilterAttrs{LinkIndex: l.Attrs().Index, Parent: parentOf(ingress), Priority: 1, Protocol: unix.ETH_P_IP}})
 		}, "arm gate: gate on eth0: the ingress filter (u32) of priority 1 is not vipd's", "tc filter show dev eth0 ingress"},
 	} {
 		t.Run(obstacle.name, func(t *testing.T) {

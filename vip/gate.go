@@ -152,24 +152,24 @@ func (g *Gate) arm() error {
 // time in the past, or 0, closes it. The change applies from the next packet
 // on. SetDeadline is a single atomic store: it neither blocks nor fails, and
 // may be called from any goroutine, even after Close.
-func (g *Gate) SetDeadline(boottime int64) { g.page.deadline.Store(boottime) }
+func (g *Gate) SetDeadline(boottime int64) { g.page.Deadline.Store(boottime) }
 
 // Deadline returns the current deadline from the page that the kernel reads. It
 // neither blocks nor fails.
-func (g *Gate) Deadline() int64 { return g.page.deadline.Load() }
+func (g *Gate) Deadline() int64 { return g.page.Deadline.Load() }
 
 // Dropped returns how many packets the gate has dropped since Arm, as the kernel counts them. It
 // neither blocks nor fails.
-func (g *Gate) Dropped() uint64 { return g.page.dropped.Load() }
+func (g *Gate) Dropped() uint64 { return g.page.Dropped.Load() }
 
 // StopAdmitting blocks new TCP connections to the VIPs while the gate is open.
 // Existing ones continue. A client retransmits its SYN after a second, by which
 // time another host may have the VIPs. Like SetDeadline, it is a single atomic
 // store.
-func (g *Gate) StopAdmitting() { g.page.noNew.Store(1) }
+func (g *Gate) StopAdmitting() { g.page.NoNew.Store(1) }
 
 // Admit allows new TCP connections again.
-func (g *Gate) Admit() { g.page.noNew.Store(0) }
+func (g *Gate) Admit() { g.page.NoNew.Store(0) }
 
 // Close closes the gate and drops this process's references to the programs. In the kernel the
 // programs stay until Arm replaces or Clear removes them. After Close, only SetDeadline,

@@ -228,7 +228,7 @@ func (h *host) countBehindGate(link string) func() uint64 {
 	h.in(func() {
 		must(h.t, addClsact(h.link(link)))
 		must(h.t, netlink.FilterAdd(&netlink.BpfFilter{
-			FilterAttrs: netlink.FilterAttrs{LinkIndex: h.link(link).Attrs().Index, Parent: ingress.parent(), Handle: 1, Priority: 2, Protocol: unix.ETH_P_ALL},
+			FilterAttrs: netlink.FilterAttrs{LinkIndex: h.link(link).Attrs().Index, Parent: parentOf(ingress), Handle: 1, Priority: 2, Protocol: unix.ETH_P_ALL},
 			Fd:          counter.FD(), Name: "counter", DirectAction: true,
 		}))
 	})

@@ -115,7 +115,7 @@ func attachLabels(program *ebpf.Program, all []label) error {
 		chain := uint32(labelChain)
 		if err := netlink.FilterAdd(&netlink.BpfFilter{
 			FilterAttrs: netlink.FilterAttrs{
-				LinkIndex: loopback, Parent: ingress.parent(), Priority: filterPriority, Protocol: unix.ETH_P_ALL, Chain: &chain,
+				LinkIndex: loopback, Parent: parentOf(ingress), Priority: filterPriority, Protocol: unix.ETH_P_ALL, Chain: &chain,
 			},
 			Fd: program.FD(), Name: l.String(), DirectAction: true,
 		}); err != nil {

@@ -1,13 +1,13 @@
 package vip
 
 import (
-	"hash/fnv"
 	"net/netip"
 	"slices"
 
-	"github.com/cilium/ebpf/asm"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
 // An IPv6 link-local address is unique only on its link (RFC 4007 §5): fe80::1 on eth1 is not the VIP
@@ -61,16 +61,6 @@ func isLeased(addr netlink.Addr) bool {
 	return addr.Flags&(unix.IFA_F_PERMANENT|unix.IFA_F_NODAD) == unix.IFA_F_NODAD
 }
 
-// maxZones is how many pairs of a link-local VIP and a link fit into the page.
-const maxZones = 64
-
-// zoneKey identifies a link-local address on a link. The programs add the index to the key for index 0.
-func zoneKey(ip netip.Addr, index int) uint64 {
-	sum := fnv.New64a()
-	_, _ = sum.Write(ip.AsSlice())     // never fails
-	return sum.Sum64() + uint64(index) //nolint:gosec // an index is positive
-}
-
 // updateZones tells the programs on which links the link-local VIPs are gated. That is every link, unless
 // the host has the same address for itself on another link. It is also every link in case of doubt.
 func (g *Gate) updateZones() {
@@ -79,15 +69,15 @@ func (g *Gate) updateZones() {
 		return
 	}
 	g.zones = keys
-	g.page.zoned.Store(0)
-	for i := range g.page.zones {
-		g.page.zones[i].Store(0)
+	g.page.Zoned.Store(0)
+	for i := range g.page.Zones {
+		g.page.Zones[i].Store(0)
 	}
 	for i, key := range keys {
-		g.page.zones[i].Store(key)
+		g.page.Zones[i].Store(key)
 	}
 	if len(keys) > 0 {
-		g.page.zoned.Store(1)
+		g.page.Zoned.Store(1)
 	}
 }
 
@@ -107,12 +97,12 @@ func zoneKeys(cfg Config) (keys []uint64) {
 		if index == 0 {
 			return nil
 		}
-		keys = append(keys, zoneKey(ip, index))
+		keys = append(keys, bpf.ZoneKey(ip, index))
 	}
 	isVIP, shared := among(addresses(cfg)), false
 	for _, addr := range all {
 		ip := prefixOf(addr).Addr()
-		switch key := zoneKey(ip, addr.LinkIndex); {
+		switch key := bpf.ZoneKey(ip, addr.LinkIndex); {
 		case !isLinkLocal(ip) || !isVIP(ip) || slices.Contains(keys, key):
 		case isLeased(addr):
 			keys = append(keys, key)
@@ -120,37 +110,8 @@ func zoneKeys(cfg Config) (keys []uint64) {
 			shared = true
 		}
 	}
-	if !shared || len(keys) > maxZones {
+	if !shared || len(keys) > bpf.MaxZones {
 		return nil
 	}
 	return keys
-}
-
-// matchZoned is like match6, but skips a link-local address on an interface
-// where it is not gated, see [Gate.updateZones]. name must be unique in the
-// program.
-func matchZoned(name string, offset int16, addrs []netip.Addr, hit string, page int) asm.Instructions {
-	code := match6(offset, slices.DeleteFunc(slices.Clone(addrs), isLinkLocal), hit)
-	if !slices.ContainsFunc(addrs, isLinkLocal) {
-		return code
-	}
-	for _, ip := range addrs {
-		if isLinkLocal(ip) {
-			code = append(code, asm.LoadImm(asm.R5, int64(zoneKey(ip, 0)), asm.DWord)) //nolint:gosec // the same bits
-			code = append(code, match6(offset, []netip.Addr{ip}, name)...)
-		}
-	}
-	code = append(code,
-		asm.Ja.Label(name+"_end"),
-		asm.LoadMapValue(asm.R1, page, 0).WithSymbol(name),
-		asm.LoadMem(asm.R0, asm.R1, pageZoned, asm.Word),
-		asm.JEq.Imm(asm.R0, 0, hit),
-		asm.LoadMem(asm.R0, skb, offsetLink, asm.Word),
-		asm.JEq.Imm(asm.R0, loopback, hit),
-		asm.Add.Reg(asm.R5, asm.R0),
-	)
-	for i := range int16(maxZones) {
-		code = append(code, asm.LoadMem(asm.R0, asm.R1, pageZones+8*i, asm.DWord), asm.JEq.Reg(asm.R0, asm.R5, hit))
-	}
-	return append(code, asm.Mov.Imm(asm.R0, 0).WithSymbol(name+"_end"))
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/cilium/ebpf"
 	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
 // BenchmarkPrograms reports the time that each program takes for a packet, as the kernel measures
@@ -37,7 +39,7 @@ func benchmarkPrograms(b *testing.B, cfg Config) {
 		b.Fatal(err)
 	}
 	defer g.discard()
-	empty, err := loadProgram("vipd_empty", exit(pass)) // shows the cost of calling and timing a program
+	empty, err := bpf.Load("vipd_empty", bpf.Exit(bpf.Pass)) // shows the cost of calling and timing a program
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -53,8 +55,8 @@ func benchmarkPrograms(b *testing.B, cfg Config) {
 		{"gate/vip4", g.pairs[0].programs[ingress], addrB, float4},
 		{"gate/other6", g.pairs[0].programs[ingress], addrB6, addrA6},
 		{"gate/vip6", g.pairs[0].programs[ingress], addrB6, float6},
-		{"relay/other4", g.relay.loaded[toUplink], addrA, addrB},
-		{"relay/vip4", g.relay.loaded[toUplink], float4, addrB},
+		{"relay/other4", g.relay.loaded[bpf.ToUplink], addrA, addrB},
+		{"relay/vip4", g.relay.loaded[bpf.ToUplink], float4, addrB},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			frame := append(ipFrame(netip.MustParseAddr(c.src), netip.MustParseAddr(c.dst)), make([]byte, 32)...)

@@ -9,10 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cilium/ebpf/asm"
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
+
+	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
 // matches is the rule of the gate, in Go: does the gate drop this frame once the deadline has
@@ -36,18 +37,6 @@ func matches(d direction, addrs []netip.Addr, frame []byte) bool {
 		return d == egress && (advertised || ours(14+8, 16)) || d == ingress && !toOther && ours(14+24, 16)
 	}
 	return false
-}
-
-// A pause between the two reads then closes the gate. In the other order, the program would compare
-// the deadline with a time from before the pause, and pass a packet too late.
-func TestTheGuardReadsTheDeadlineBeforeTheClock(t *testing.T) {
-	code := assembleDeadline(0)
-	deadline := slices.IndexFunc(code, func(i asm.Instruction) bool { return i.IsLoadFromMap() })
-	read := slices.IndexFunc(code, func(i asm.Instruction) bool { return i.OpCode.Class() == asm.LdXClass })
-	clock := slices.IndexFunc(code, func(i asm.Instruction) bool { return i.IsBuiltinCall() })
-	if deadline < 0 || read < deadline || clock < read {
-		t.Errorf("the deadline is found at %d and read at %d, the clock at %d:\n%v", deadline, read, clock, code)
-	}
 }
 
 // loaded loads a gate's programs without attaching them.
@@ -82,9 +71,9 @@ func TestProgramsObeyTheRule(t *testing.T) {
 					deadline += Boottime()
 				}
 				f.SetDeadline(deadline)
-				want := pass
+				want := bpf.Pass
 				if lease <= 0 && matches(d, addrs, frame) {
-					want = drop
+					want = bpf.Drop
 				}
 				got, err := f.run(d, frame)
 				if err != nil {

@@ -15,6 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/hint"
+
+	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
 // RelayConfig configures how hosts forward packets for the VIPs to the holder.
@@ -70,7 +72,7 @@ type Relay struct {
 
 	mu       sync.Mutex
 	cfg      Config // its Relay points to settings, where only Valid changes, under mu
-	programs relayPrograms
+	programs bpf.RelayPrograms
 	loaded   [3]*ebpf.Program // by place
 	socket   *net.UDPConn     // nil until this host has its node address
 	members  []netip.Addr     // excluding this host
@@ -85,7 +87,7 @@ func newRelay(g *Gate) (*Relay, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create the table of members: %w", err)
 	}
-	flows, err := ebpf.NewMap(&ebpf.MapSpec{Name: "vipd_flows", Type: ebpf.LRUHash, KeySize: flowSize, ValueSize: 4, MaxEntries: maxFlows})
+	flows, err := ebpf.NewMap(&ebpf.MapSpec{Name: "vipd_flows", Type: ebpf.LRUHash, KeySize: bpf.FlowSize, ValueSize: 4, MaxEntries: maxFlows})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("create the table of flows: %w", err), peers.Close())
 	}
@@ -95,7 +97,7 @@ func newRelay(g *Gate) (*Relay, error) {
 func relayWith(g *Gate, peers, flows *ebpf.Map) *Relay {
 	return &Relay{
 		settings: *g.cfg.Relay, cfg: g.cfg, log: g.log, page: g.page, peers: peers, flows: flows,
-		programs: relayPrograms{cfg: g.cfg, page: g.table.FD(), peers: peers.FD(), flows: flows.FD()},
+		programs: bpf.RelayPrograms{Config: forPrograms(g.cfg), Page: g.table.FD(), Peers: peers.FD(), Flows: flows.FD()},
 	}
 }
 
@@ -115,8 +117,8 @@ func (r *Relay) check() {
 // kept.
 func (r *Relay) change(cfg Config) {
 	r.mu.Lock()
-	r.cfg, r.programs.cfg, r.settings.Valid = cfg, cfg, cfg.Relay.Valid
-	r.programs.uplink = 0 // makes [Relay.restore] reload the programs
+	r.cfg, r.programs.Config, r.settings.Valid = cfg, forPrograms(cfg), cfg.Relay.Valid
+	r.programs.Uplink = 0 // makes [Relay.restore] reload the programs
 	r.mu.Unlock()
 	r.check()
 }
@@ -198,12 +200,12 @@ func (r *Relay) noteMembers(members []netip.Addr, key uint32) error {
 		return r.broken
 	}
 	key &= 1<<24 - 1 // the size of a VXLAN network identifier
-	if before := r.page.keys[0].Load(); before != key {
+	if before := r.page.Keys[0].Load(); before != key {
 		if before == 0 {
 			before = key
 		}
-		r.page.keys[1].Store(before)
-		r.page.keys[0].Store(key)
+		r.page.Keys[1].Store(before)
+		r.page.Keys[0].Store(key)
 	}
 	for _, m := range r.members {
 		if slices.Contains(members, m) {
@@ -220,7 +222,7 @@ func (r *Relay) noteMembers(members []netip.Addr, key uint32) error {
 		}
 	}
 	if r.broken == nil {
-		_ = r.sendKeepalives(0, func(netip.Addr) uint32 { return keepaliveQuery }) // a holder that is missed now sends a keepalive later
+		_ = r.sendKeepalives(0, func(netip.Addr) uint32 { return bpf.KeepaliveQuery }) // a holder that is missed now sends a keepalive later
 	}
 	return nil
 }
@@ -241,13 +243,13 @@ func (r *Relay) Greet(term uint64) error {
 	if r.broken != nil {
 		return nil // [Relay.check] has logged it
 	}
-	r.page.held.Store(term)
+	r.page.Held.Store(term)
 	err := r.sendKeepalives(term, func(m netip.Addr) uint32 {
 		var answered int64
 		if err := r.peers.Lookup(tunnelAddress(m), &answered); err == nil && answered > 0 && Boottime()-answered < r.settings.Valid.Nanoseconds() {
-			return keepaliveConfirmed
+			return bpf.KeepaliveConfirmed
 		}
-		return keepaliveHolder
+		return bpf.KeepaliveHolder
 	})
 	if err != nil {
 		return fmt.Errorf("greet the members: %w", err)
@@ -268,15 +270,15 @@ func (r *Relay) sendKeepalives(term uint64, kind func(member netip.Addr) uint32)
 // keepalive returns a keepalive: a VXLAN header (RFC 7348 §5) and the inner
 // frame.
 func (r *Relay) keepalive(kind uint32, term uint64) []byte {
-	b := make([]byte, 0, r.programs.mtu)
+	b := make([]byte, 0, r.programs.MTU)
 	b = binary.BigEndian.AppendUint32(b, 1<<27) // the VNI is valid
-	b = binary.BigEndian.AppendUint32(b, r.page.keys[0].Load()<<8)
+	b = binary.BigEndian.AppendUint32(b, r.page.Keys[0].Load()<<8)
 	b = append(b, 2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2) // arbitrary MAC addresses
-	b = binary.BigEndian.AppendUint16(b, keepaliveEtherType)
+	b = binary.BigEndian.AppendUint16(b, bpf.KeepaliveEtherType)
 	b = binary.BigEndian.AppendUint32(b, kind)
 	b = binary.BigEndian.AppendUint32(b, 0)
 	b = binary.BigEndian.AppendUint64(b, term)
-	return b[:r.programs.mtu-28] // the MTU minus the IPv4 and UDP headers
+	return b[:r.programs.MTU-28] // the MTU minus the IPv4 and UDP headers
 }
 
 // Holder returns the member that the kernel currently relays to, if the round
@@ -284,8 +286,8 @@ func (r *Relay) keepalive(kind uint32, term uint64) []byte {
 // may refer to the previous holder. It only reads the clock and the shared
 // page.
 func (r *Relay) Holder() (netip.Addr, bool) {
-	if Boottime() >= r.page.proven.Load() {
+	if Boottime() >= r.page.Proven.Load() {
 		return netip.Addr{}, false
 	}
-	return netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, r.page.holder.Load()))), true
+	return netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, r.page.Holder.Load()))), true
 }

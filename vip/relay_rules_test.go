@@ -25,7 +25,7 @@ func TestTheProgramsKeepTheRulesOfTheRelay(t *testing.T) {
 		greeted := func(term uint64) func() bool {
 			return func() bool {
 				must(t, e.open.Relay().Greet(term))
-				return standby.term.Load() == term
+				return standby.Term.Load() == term
 			}
 		}
 		testkit.Eventually(t, "the standby hears of term 7", greeted(7))
@@ -33,10 +33,10 @@ func TestTheProgramsKeepTheRulesOfTheRelay(t *testing.T) {
 			greeted(6)()
 			time.Sleep(time.Millisecond)
 		}
-		if term := standby.term.Load(); term != 7 {
+		if term := standby.Term.Load(); term != 7 {
 			t.Errorf("the standby follows the holder of term %d", term)
 		}
-		standby.until.Store(Boottime()) // the holder of term 7 has fallen silent
+		standby.Until.Store(Boottime()) // the holder of term 7 has fallen silent
 		testkit.Eventually(t, "the standby hears of term 6", greeted(6))
 	})
 
@@ -44,11 +44,11 @@ func TestTheProgramsKeepTheRulesOfTheRelay(t *testing.T) {
 		e.holder.nft("table inet answers { chain input { type filter hook input priority 0; udp dport 7600 drop; }; }")
 		must(t, e.open.Relay().SetMembers(nil, relayKey)) // forgets the answers
 		must(t, e.open.Relay().SetMembers([]netip.Addr{netip.MustParseAddr(addrB)}, relayKey))
-		standby.proven.Store(0)
-		known := standby.until.Load()
+		standby.Proven.Store(0)
+		known := standby.Until.Load()
 		testkit.Eventually(t, "the standby hears the holder", func() bool {
 			must(t, e.open.Relay().Greet(6))
-			return standby.until.Load() > known
+			return standby.Until.Load() > known
 		})
 		if _, proven := e.closed.Relay().Holder(); proven {
 			t.Error("no answer has arrived, and the way counts")
@@ -64,7 +64,7 @@ func TestTheProgramsKeepTheRulesOfTheRelay(t *testing.T) {
 	t.Run("a packet is relayed once", func(t *testing.T) {
 		testkit.Eventually(t, "each host takes the other for the holder", func() bool {
 			must(t, e.closed.Relay().Greet(9))
-			return e.open.page.until.Load() > Boottime()
+			return e.open.page.Until.Load() > Boottime()
 		})
 		e.open.SetDeadline(0)
 		e.enter(addrB, addrB6)

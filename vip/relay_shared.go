@@ -8,6 +8,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
 // A UDP port can have only one such VXLAN interface, so the relays of a
@@ -31,14 +33,14 @@ func dropUnclaimed(tunnel netlink.Link) error {
 	}) {
 		return nil
 	}
-	p, err := loadProgram(unclaimedName, exit(drop))
+	p, err := bpf.Load(unclaimedName, bpf.Exit(bpf.Drop))
 	if err != nil {
 		return explainRelay(fmt.Errorf("load the program %s: %w", unclaimedName, err))
 	}
 	defer p.Close()
 	if err = addClsact(tunnel); err == nil {
 		err = netlink.FilterReplace(&netlink.BpfFilter{
-			FilterAttrs: netlink.FilterAttrs{LinkIndex: tunnel.Attrs().Index, Parent: ingress.parent(), Handle: 1, Priority: unclaimedPriority, Protocol: unix.ETH_P_ALL},
+			FilterAttrs: netlink.FilterAttrs{LinkIndex: tunnel.Attrs().Index, Parent: parentOf(ingress), Handle: 1, Priority: unclaimedPriority, Protocol: unix.ETH_P_ALL},
 			Fd:          p.FD(), Name: unclaimedName, DirectAction: true,
 		})
 	}

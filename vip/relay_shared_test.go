@@ -64,6 +64,6 @@ func TestAChangeAppliesToHowLongAGreetingCounts(t *testing.T) {
 	e.standby.in(func() { must(t, e.closed.Change(cfg)) })
 	testkit.Eventually(t, "a greeting counts for a minute", func() bool {
 		must(t, e.open.Relay().Greet(1))
-		return e.closed.page.until.Load() <= Boottime()+time.Minute.Nanoseconds()
+		return e.closed.page.Until.Load() <= Boottime()+time.Minute.Nanoseconds()
 	})
 }

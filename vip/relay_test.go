@@ -19,6 +19,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+
+	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
 func TestAHostWithoutTheLeaseIsAnEntrance(t *testing.T) {
@@ -34,7 +36,7 @@ func TestAHostWithoutTheLeaseIsAnEntrance(t *testing.T) {
 					}
 				}
 			}
-			var key [flowSize]byte
+			var key [bpf.FlowSize]byte
 			err := e.open.Relay().flows.NextKey(nil, &key)
 			if back := err == nil; back == direct {
 				t.Errorf("the answers leave by the other host: %t", back)
@@ -91,14 +93,14 @@ func TestTheTunnelIsSplitOnlyWhereItMustBe(t *testing.T) {
 	e.holder.echo(float4)
 	e.enter(addrB, addrB6)
 	wire := newTap(e.holder, e.standby, "eth0")
-	for size, whole := range map[int]bool{1: true, 1500 - vxlanOverhead - 28: true, 1500 - vxlanOverhead - 27: false} {
+	for size, whole := range map[int]bool{1: true, 1500 - bpf.VXLANOverhead - 28: true, 1500 - bpf.VXLANOverhead - 27: false} {
 		if !e.client.asks(addrC, float4, size) {
 			t.Fatalf("%d bytes do not come back", size)
 		}
 		for {
 			frame := wire.hear()
 			length := int(binary.BigEndian.Uint16(frame[14+2:]))
-			if frame[14+9] != unix.IPPROTO_UDP || whole && length != 28+vxlanOverhead+size || !whole && length < 1400 {
+			if frame[14+9] != unix.IPPROTO_UDP || whole && length != 28+bpf.VXLANOverhead+size || !whole && length < 1400 {
 				continue // a greeting, or the rest of a packet
 			}
 			if flags := frame[14+6] >> 5; flags != map[bool]byte{true: 2, false: 1}[whole] {
@@ -160,7 +162,7 @@ func TestNothingIsDeliveredBehindAClosedGate(t *testing.T) {
 	}
 	must(t, e.closed.Relay().Greet(2))
 	testkit.Eventually(t, "each host takes the other for the holder", func() bool {
-		return e.open.page.holder.Load() == tunnelAddress(netip.MustParseAddr(addrB)) && e.open.page.until.Load() > Boottime()
+		return e.open.page.Holder.Load() == tunnelAddress(netip.MustParseAddr(addrB)) && e.open.page.Until.Load() > Boottime()
 	})
 	e.open.SetDeadline(0)
 	for _, by := range []string{addrA, addrB} {
@@ -176,7 +178,7 @@ func TestTheKernelRelaysWithoutADaemon(t *testing.T) {
 	e.holder.echo(float4)
 	e.enter(addrB, addrB6)
 	e.closed.Close()
-	known := &e.closed.page.until // stays mapped
+	known := &e.closed.page.Until // stays mapped
 	before := known.Load()
 	must(t, e.open.Relay().Greet(1))
 	testkit.Eventually(t, "the kernel notes a greeting", func() bool { return known.Load() > before })
@@ -212,7 +214,7 @@ func TestANewGateAsksWhoHolds(t *testing.T) {
 	e.open.SetDeadline(0)
 	last := e.standby.arm(e.cfg[e.standby])
 	must(t, last.Relay().SetMembers([]netip.Addr{netip.MustParseAddr(addrA)}, relayKey))
-	if e.client.asks(addrC, float4, 100) || last.page.until.Load() != 0 {
+	if e.client.asks(addrC, float4, 100) || last.page.Until.Load() != 0 {
 		t.Error("a host without the lease says that it holds")
 	}
 }

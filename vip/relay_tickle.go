@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
 // Tickle is [Binder.Tickle] for connections that may enter by any member. A load balancer may
@@ -31,12 +33,12 @@ func (r *Relay) Tickle(b *Binder, connections []Connection) error {
 }
 
 // flowOf returns the key of a TCP connection in the table of flows.
-func flowOf(c Connection) (key [flowSize]byte) {
+func flowOf(c Connection) (key [bpf.FlowSize]byte) {
 	client, floating := c.Client.Addr().As16(), c.Address.Addr().As16()
-	copy(key[flowClient:], client[:])
-	copy(key[flowFloating:], floating[:])
-	binary.BigEndian.PutUint16(key[flowPorts:], c.Client.Port())
-	binary.BigEndian.PutUint16(key[flowPorts+2:], c.Address.Port())
-	binary.NativeEndian.PutUint32(key[flowProtocol:], unix.IPPROTO_TCP)
+	copy(key[bpf.FlowClient:], client[:])
+	copy(key[bpf.FlowFloating:], floating[:])
+	binary.BigEndian.PutUint16(key[bpf.FlowPorts:], c.Client.Port())
+	binary.BigEndian.PutUint16(key[bpf.FlowPorts+2:], c.Address.Port())
+	binary.NativeEndian.PutUint32(key[bpf.FlowProtocol:], unix.IPPROTO_TCP)
 	return key
 }

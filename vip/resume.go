@@ -101,7 +101,7 @@ func (g *Gate) adoptRelay(take func(name string) int) (err error) {
 	r := g.relay
 	uplink, err := uplinkOf(r.settings.Own)
 	if r.broken = err; err == nil {
-		r.programs.mtu, r.broken = uplink.Attrs().MTU, r.listen()
+		r.programs.MTU, r.broken = uplink.Attrs().MTU, r.listen()
 	}
 	r.loadState()
 	return nil

@@ -17,6 +17,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hint"
+
+	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
 // addressLists are generators for the kinds of lists that the search treats differently.
@@ -87,7 +89,7 @@ func loadedWithRelay(t *testing.T, vips []string) (g *Gate) {
 		return g.relay.try(false)
 	}))
 	t.Cleanup(g.discard)
-	g.page.until.Store(Boottime() + time.Hour.Nanoseconds())
+	g.page.Until.Store(Boottime() + time.Hour.Nanoseconds())
 	return g
 }
 
@@ -105,11 +107,11 @@ func checkVerdicts(t *testing.T, g *Gate, a netip.Addr, isVIP bool) {
 		frame   []byte
 		forVIP  netlink.TcAct
 	}{
-		{"egress, from", g.pairs[0].programs[egress], from, drop},
+		{"egress, from", g.pairs[0].programs[egress], from, bpf.Drop},
 		{"ingress, to", g.pairs[0].programs[ingress], to, netlink.TC_ACT_REDIRECT},
-		{"relay, to", g.relay.loaded[toUplink], to, netlink.TC_ACT_REDIRECT},
+		{"relay, to", g.relay.loaded[bpf.ToUplink], to, netlink.TC_ACT_REDIRECT},
 	} {
-		want := pass
+		want := bpf.Pass
 		if isVIP {
 			want = c.forVIP
 		}
@@ -134,7 +136,7 @@ func TestAGroupThatExceedsAProgramIsRefused(t *testing.T) {
 	if err == nil {
 		g.discard()
 	}
-	if !errors.Is(err, errTooManyVIPs) || !strings.Contains(hint.Of(err), "groups") {
+	if !errors.Is(err, bpf.ErrTooManyVIPs) || !strings.Contains(hint.Of(err), "groups") {
 		t.Errorf("error %v, hint %q", err, hint.Of(err))
 	}
 }

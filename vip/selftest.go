@@ -11,13 +11,15 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/hint"
+
+	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
 // selfTest runs the programs in the kernel (BPF_PROG_TEST_RUN) on synthetic
 // packets for each VIP, before they are attached. It leaves the gate closed and
 // the drop counter at zero.
 func (g *Gate) selfTest() error {
-	defer func() { g.SetDeadline(0); g.page.dropped.Store(0) }()
+	defer func() { g.SetDeadline(0); g.page.Dropped.Store(0) }()
 	addrs, others := addresses(g.cfg), make(map[int]netip.Addr) // one non-VIP address per family
 	for _, addr := range addrs {
 		if !others[addr.BitLen()].IsValid() {
@@ -33,17 +35,17 @@ func (g *Gate) selfTest() error {
 }
 
 func (g *Gate) selfTestAddress(d direction, addr, other netip.Addr) error {
-	if err := g.expect(d, addr, 0, drop); err != nil {
+	if err := g.expect(d, addr, 0, bpf.Drop); err != nil {
 		return err
 	}
-	if err := g.expect(d, other, 0, pass); err != nil {
+	if err := g.expect(d, other, 0, bpf.Pass); err != nil {
 		return err
 	}
 	now := Boottime()
 	for _, c := range []struct {
 		deadline int64
 		want     netlink.TcAct
-	}{{now + time.Second.Nanoseconds(), pass}, {now, drop}} {
+	}{{now + time.Second.Nanoseconds(), bpf.Pass}, {now, bpf.Drop}} {
 		if err := g.expect(d, addr, c.deadline, c.want); err != nil {
 			return hint.Add(err, "the kernel's boot clock is not this process's: do not run vipd in a time namespace"+
 				" with an offset (/proc/self/timens_offsets)")

@@ -12,7 +12,7 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-func (d direction) parent() uint32 {
+func parentOf(d direction) uint32 {
 	return [...]uint32{ingress: netlink.HANDLE_MIN_INGRESS, egress: netlink.HANDLE_MIN_EGRESS}[d]
 }
 
@@ -32,7 +32,7 @@ func (g *Gate) attach(link netlink.Link) error {
 		for part, l := range labels(g.cfg) {
 			if err := netlink.FilterReplace(&netlink.BpfFilter{
 				FilterAttrs: netlink.FilterAttrs{
-					LinkIndex: link.Attrs().Index, Parent: direction(d).parent(), Handle: handle(g.cfg.Instance, part),
+					LinkIndex: link.Attrs().Index, Parent: parentOf(direction(d)), Handle: handle(g.cfg.Instance, part),
 					Priority: filterPriority, Protocol: unix.ETH_P_ALL,
 				},
 				Fd: program.FD(), Name: l.String(), DirectAction: true,
@@ -175,7 +175,7 @@ func linkAt(index int) netlink.Link {
 }
 
 func filtersOn(link netlink.Link, d direction) ([]netlink.Filter, error) {
-	return retryDump(func() ([]netlink.Filter, error) { return netlink.FilterList(link, d.parent()) })
+	return retryDump(func() ([]netlink.Filter, error) { return netlink.FilterList(link, parentOf(d)) })
 }
 
 // explainTC adds a hint to an error of tc: which kernel modules or which capabilities are missing.

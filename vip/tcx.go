@@ -17,7 +17,7 @@ import (
 // loopback is the index of lo in every network namespace (LOOPBACK_IFINDEX).
 const loopback = 1
 
-func (d direction) tcx() ebpf.AttachType {
+func tcxHook(d direction) ebpf.AttachType {
 	return [...]ebpf.AttachType{ingress: ebpf.AttachTCXIngress, egress: ebpf.AttachTCXEgress}[d]
 }
 
@@ -47,7 +47,7 @@ const maxAttempts = 100
 // order.
 func programsOn(index int, d direction) (*bpflink.QueryResult, error) {
 	for attempt := 1; ; attempt++ {
-		result, err := bpflink.QueryPrograms(bpflink.QueryOptions{Target: index, Attach: d.tcx()})
+		result, err := bpflink.QueryPrograms(bpflink.QueryOptions{Target: index, Attach: tcxHook(d)})
 		if errors.Is(err, unix.ENOSPC) && attempt < maxAttempts { // a program was attached between the library's count and its read
 			continue
 		}
@@ -139,7 +139,7 @@ func (g *Gate) attachTCX(index int) error {
 // attachFirst attaches the program directly, because a bpf_link would end with
 // this process.
 func attachFirst(index int, d direction, program *ebpf.Program) error {
-	err := bpflink.RawAttachProgram(bpflink.RawAttachProgramOptions{Target: index, Program: program, Attach: d.tcx(), Anchor: bpflink.Head()})
+	err := bpflink.RawAttachProgram(bpflink.RawAttachProgramOptions{Target: index, Program: program, Attach: tcxHook(d), Anchor: bpflink.Head()})
 	if err != nil {
 		return explainBPF(fmt.Errorf("attach the %s program: %w", d, err))
 	}
@@ -232,7 +232,7 @@ func detach(index int, d direction, ids ...ebpf.ProgramID) error {
 		if at < 0 {
 			return nil
 		}
-		a := detachment{target: uint32(index), kind: uint32(d.tcx()), flags: unix.BPF_F_BEFORE, revision: found.Revision} //nolint:gosec // an index is positive
+		a := detachment{target: uint32(index), kind: uint32(tcxHook(d)), flags: unix.BPF_F_BEFORE, revision: found.Revision} //nolint:gosec // an index is positive
 		if at > 0 {
 			a.flags, a.relative = unix.BPF_F_AFTER|unix.BPF_F_ID, uint32(found.Programs[at-1].ID)
 		}

@@ -24,7 +24,7 @@ func TestTheProgramsOfALinkCanBeListedWhileOthersAreAttached(t *testing.T) {
 		defer close(done)
 		a.in(func() {
 			for range 30 {
-				err := bpflink.RawAttachProgram(bpflink.RawAttachProgramOptions{Target: loopback, Program: twin.programs[ingress], Attach: ingress.tcx()})
+				err := bpflink.RawAttachProgram(bpflink.RawAttachProgramOptions{Target: loopback, Program: twin.programs[ingress], Attach: tcxHook(ingress)})
 				if err == nil {
 					err = detach(loopback, ingress, twin.ids[ingress])
 				}

@@ -9,6 +9,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
 // Try tests whether the daemon could arm a gate and run its relay on this host.
@@ -80,7 +82,7 @@ func (g *Gate) tryAttach() error {
 // try loads the programs for a dummy uplink. In an isolated namespace, it also
 // creates the tunnel and attaches them, with lo as the uplink.
 func (r *Relay) try(isolated bool) error {
-	r.programs.uplink, r.programs.mtu, r.programs.mac = loopback, 1500, make([]byte, 6)
+	r.programs.Uplink, r.programs.MTU, r.programs.MAC = loopback, 1500, make([]byte, 6)
 	if err := r.load(); err != nil || !isolated {
 		return err
 	}
@@ -89,7 +91,7 @@ func (r *Relay) try(isolated bool) error {
 		return err
 	}
 	lo := linkAt(loopback)
-	return errors.Join(r.attach(tunnel, fromTunnel), r.attach(lo, fromUplink), r.attach(lo, toUplink))
+	return errors.Join(r.attach(tunnel, bpf.FromTunnel), r.attach(lo, bpf.FromUplink), r.attach(lo, bpf.ToUplink))
 }
 
 // findObstacles returns what would keep the programs off the host's interfaces. With tcx, only lo

@@ -5,7 +5,7 @@
 // without involving the rest of the daemon.
 //
 // To verify that there are never two holders, read protocol.go, guard.go and
-// vip/program.go, the gate's eBPF program. The rules are named as in
+// vip/internal/bpf/program.go, the gate's eBPF program. The rules are named as in
 // docs/design.md, and T is the failure detection timeout (detect). The other
 // files decide who is elected and how quickly. The argument also requires that
 // votes survive a restart (package datadir) and that membership changes one

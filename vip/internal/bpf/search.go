@@ -1,4 +1,4 @@
-package vip
+package bpf
 
 import (
 	"cmp"
@@ -94,6 +94,6 @@ func search[K cmp.Ordered](compare comparison[K], sorted []K, try func(key K) as
 
 // skipping joins two pieces of code, so that the jump at the end of the first skips the second.
 func skipping(jump, code asm.Instructions) asm.Instructions {
-	jump[len(jump)-1].Offset = int16(code.Size() / asm.InstructionSize) //nolint:gosec // loadProgram refuses longer code
+	jump[len(jump)-1].Offset = int16(code.Size() / asm.InstructionSize) //nolint:gosec // Load refuses longer code
 	return slices.Concat(jump, code)
 }

@@ -1,4 +1,4 @@
-package vip
+package bpf
 
 import (
 	"slices"
@@ -9,16 +9,16 @@ import (
 
 // TCP headers (RFC 9293 §3.1).
 const (
-	tcpSize, tcpSequence, tcpFlags = 20, 4, 13
+	TCPSize, tcpSequence, tcpFlags = 20, 4, 13
 
 	synOnly, synAndAck = 0x02, 0x12 // the flag SYN, and the mask of SYN and ACK
 	resetAck           = 0x14       // the flags RST and ACK
 )
 
 // assembleOpen handles a VIP's packet while the gate is open.
-func assembleOpen(d direction, cfg Config, page int) asm.Instructions {
+func assembleOpen(d Direction, cfg Config, page int) asm.Instructions {
 	switch {
-	case d == ingress:
+	case d == Ingress:
 		return assembleDropSYN(page)
 	case cfg.Quiet:
 		return assembleDropRST()
@@ -26,7 +26,7 @@ func assembleOpen(d direction, cfg Config, page int) asm.Instructions {
 	return section("open", otherwise())
 }
 
-// assembleDropSYN drops a SYN while [Gate.StopAdmitting] is in effect.
+// assembleDropSYN drops a SYN while [Page.NoNew] is set.
 func assembleDropSYN(page int) asm.Instructions {
 	return slices.Concat(
 		section("open", asm.Instructions{
@@ -78,19 +78,19 @@ func onTCP(decide func(header int16) asm.Instructions) asm.Instructions {
 			asm.JEq.Imm(asm.R0, ethertype(unix.ETH_P_IPV6), "open6"),
 			asm.JNE.Imm(asm.R0, ethertype(unix.ETH_P_IP), "pass"),
 		},
-		loadHeader("tcp4", 0, ipv4Size+tcpSize, "pass"),
+		loadHeader("tcp4", 0, IPv4Size+TCPSize, "pass"),
 		asm.Instructions{
 			asm.LoadMem(asm.R0, asm.RFP, buffer, asm.Byte),
 			asm.JNE.Imm(asm.R0, 0x45, "pass"),
 			asm.LoadMem(asm.R0, asm.RFP, buffer+ipv4Protocol, asm.Byte),
 			asm.JNE.Imm(asm.R0, unix.IPPROTO_TCP, "pass"),
 		},
-		decide(ipv4Size),
-		section("open6", loadHeader("tcp6", 0, ipv6Size+tcpSize, "pass")),
+		decide(IPv4Size),
+		section("open6", loadHeader("tcp6", 0, IPv6Size+TCPSize, "pass")),
 		asm.Instructions{
-			asm.LoadMem(asm.R0, asm.RFP, buffer+ipv6Next, asm.Byte),
+			asm.LoadMem(asm.R0, asm.RFP, buffer+IPv6Next, asm.Byte),
 			asm.JNE.Imm(asm.R0, unix.IPPROTO_TCP, "pass"),
 		},
-		decide(ipv6Size),
+		decide(IPv6Size),
 	)
 }

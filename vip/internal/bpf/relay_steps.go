@@ -1,4 +1,4 @@
-package vip
+package bpf
 
 import (
 	"encoding/binary"
@@ -28,12 +28,12 @@ func storeBytes(offset asm.Instruction, size int32) asm.Instructions {
 // R8 is the offset of the TCP header. It checks only the first option, where
 // common TCP stacks put the MSS. Segments of other stacks are fragmented in the
 // tunnel.
-func (p relayPrograms) clamp() asm.Instructions {
+func (p RelayPrograms) clamp() asm.Instructions {
 	const flags, option, size, checksumAt, header = 13, 20, 22, 16, 24
-	limit := binary.BigEndian.AppendUint16(nil, uint16(p.mtu-vxlanOverhead-ipv6Size-20)) //nolint:gosec // a link has at least 1,280
+	limit := binary.BigEndian.AppendUint16(nil, uint16(p.MTU-VXLANOverhead-IPv6Size-20)) //nolint:gosec // a link has at least 1,280
 	return slices.Concat(
 		asm.Instructions{
-			asm.LoadMem(asm.R0, asm.RFP, flow+flowProtocol, asm.Word),
+			asm.LoadMem(asm.R0, asm.RFP, flow+FlowProtocol, asm.Word),
 			asm.JNE.Imm(asm.R0, unix.IPPROTO_TCP, "clamped"),
 		},
 		loadFrom("tcp_header", asm.Mov.Reg(asm.R2, asm.R8), header, "clamped"),
@@ -50,7 +50,7 @@ func (p relayPrograms) clamp() asm.Instructions {
 			asm.JLE.Imm(asm.R0, int32(binary.BigEndian.Uint16(limit)), "clamped"),
 			asm.Mov.Imm(asm.R4, int32(binary.NativeEndian.Uint16(limit))),
 			asm.Mov.Reg(asm.R1, skb),
-			asm.Add.Imm(asm.R8, ethernetSize+checksumAt),
+			asm.Add.Imm(asm.R8, EthernetSize+checksumAt),
 			asm.Mov.Reg(asm.R2, asm.R8),
 			asm.Mov.Imm(asm.R5, 2), // size of the changed field
 			asm.FnL4CsumReplace.Call(),
@@ -64,7 +64,7 @@ func (p relayPrograms) clamp() asm.Instructions {
 
 // lookUp looks up the key on the stack in a map. R0 then points to the value,
 // or is 0.
-func (p relayPrograms) lookUp(table int, key int32) asm.Instructions {
+func (p RelayPrograms) lookUp(table int, key int32) asm.Instructions {
 	return asm.Instructions{
 		asm.LoadMapPtr(asm.R1, table),
 		asm.Mov.Reg(asm.R2, asm.RFP),
@@ -76,7 +76,7 @@ func (p relayPrograms) lookUp(table int, key int32) asm.Instructions {
 // recordFlow records the member that a flow came through. Its address is on the
 // stack; 0 means this host. A non-TCP flow is also recorded without ports, for
 // fragments and errors that may come back.
-func (p relayPrograms) recordFlow(name string, member int32) asm.Instructions {
+func (p RelayPrograms) recordFlow(name string, member int32) asm.Instructions {
 	return slices.Concat(
 		p.note(name+"_flow", member), otherFlow(name+"_noted"), p.note(name+"_other", member),
 		asm.Instructions{asm.Mov.Imm(asm.R0, 0).WithSymbol(name + "_noted")},
@@ -85,13 +85,13 @@ func (p relayPrograms) recordFlow(name string, member int32) asm.Instructions {
 
 // note is remember for the flow on the stack alone. It writes only a change, since an update takes
 // locks and costs several times as much as a lookup.
-func (p relayPrograms) note(name string, member int32) asm.Instructions {
-	return append(p.lookUp(p.flows, flow),
+func (p RelayPrograms) note(name string, member int32) asm.Instructions {
+	return append(p.lookUp(p.Flows, flow),
 		asm.JEq.Imm(asm.R0, 0, name+"_changed"),
 		asm.LoadMem(asm.R1, asm.R0, 0, asm.Word),
 		asm.LoadMem(asm.R2, asm.RFP, int16(member), asm.Word), //nolint:gosec // an offset in the stack
 		asm.JEq.Reg(asm.R1, asm.R2, name+"_current"),
-		asm.LoadMapPtr(asm.R1, p.flows).WithSymbol(name+"_changed"),
+		asm.LoadMapPtr(asm.R1, p.Flows).WithSymbol(name+"_changed"),
 		asm.Mov.Reg(asm.R2, asm.RFP),
 		asm.Add.Imm(asm.R2, flow),
 		asm.Mov.Reg(asm.R3, asm.RFP),
@@ -106,9 +106,9 @@ func (p relayPrograms) note(name string, member int32) asm.Instructions {
 // are those of a floating address. It spares most packets of the uplink the work of match: its
 // loads (BPF_ABS) use no stack, so the verifier adds no speculation barriers. Such a load ends the
 // program if the frame is too short, hence the length checks.
-func (p relayPrograms) skipUnrelated() asm.Instructions {
+func (p RelayPrograms) skipUnrelated() asm.Instructions {
 	ends := make(map[bool][]uint32) // by whether the address is IPv4
-	for _, a := range addresses(p.cfg) {
+	for _, a := range p.Config.Addresses {
 		b := a.As16()
 		ends[a.Is4()] = append(ends[a.Is4()], binary.BigEndian.Uint32(b[12:]))
 	}
@@ -119,11 +119,11 @@ func (p relayPrograms) skipUnrelated() asm.Instructions {
 		return slices.Concat(
 			asm.Instructions{
 				asm.LoadMem(asm.R0, skb, offsetLen, asm.Word),
-				asm.JLT.Imm(asm.R0, ethernetSize+size, "end"),
-				asm.LoadAbs(ethernetSize+source, asm.Word),
+				asm.JLT.Imm(asm.R0, EthernetSize+size, "end"),
+				asm.LoadAbs(EthernetSize+source, asm.Word),
 			},
 			matchWord(asm.R0, values, "related"),
-			asm.Instructions{asm.LoadAbs(ethernetSize+destination, asm.Word)},
+			asm.Instructions{asm.LoadAbs(EthernetSize+destination, asm.Word)},
 			matchWord(asm.R0, values, "related"),
 			asm.Instructions{asm.Ja.Label("end")},
 		)
@@ -134,8 +134,8 @@ func (p relayPrograms) skipUnrelated() asm.Instructions {
 			asm.JEq.Imm(asm.R0, ethertype(unix.ETH_P_IPV6), "screen_ipv6"),
 			asm.JNE.Imm(asm.R0, ethertype(unix.ETH_P_IP), "end"),
 		},
-		family(ends[true], ipv4Size, ipv4Src, ipv4Src+4),
-		section("screen_ipv6", family(ends[false], ipv6Size, ipv6Src+12, ipv6Dst+12)),
+		family(ends[true], IPv4Size, ipv4Src, ipv4Src+4),
+		section("screen_ipv6", family(ends[false], IPv6Size, ipv6Src+12, ipv6Dst+12)),
 		asm.Instructions{asm.Mov.Imm(asm.R0, 0).WithSymbol("related")},
 	)
 }
@@ -145,7 +145,7 @@ func (p relayPrograms) skipUnrelated() asm.Instructions {
 // fragmented.
 func otherFlow(tcp string) asm.Instructions {
 	return append(asm.Instructions{
-		asm.LoadMem(asm.R0, asm.RFP, flow+flowProtocol, asm.Word),
+		asm.LoadMem(asm.R0, asm.RFP, flow+FlowProtocol, asm.Word),
 		asm.JEq.Imm(asm.R0, unix.IPPROTO_TCP, tcp),
 	}, withoutPorts()...)
 }
@@ -153,18 +153,18 @@ func otherFlow(tcp string) asm.Instructions {
 // withoutPorts sets the protocol of the flow on the stack to [protocolOther] and clears
 // its ports.
 func withoutPorts() asm.Instructions {
-	return storeConstant(flow+flowProtocol, binary.NativeEndian.AppendUint32(nil, protocolOther)...)
+	return storeConstant(flow+FlowProtocol, binary.NativeEndian.AppendUint32(nil, protocolOther)...)
 }
 
 // isOwnFrame jumps to foreign if the frame's source MAC address is not the
 // uplink's, as for a container or guest with its own address on the network.
-func (p relayPrograms) isOwnFrame(foreign string) asm.Instructions {
+func (p RelayPrograms) isOwnFrame(foreign string) asm.Instructions {
 	const source = 6
 	return append(loadBytes(asm.Mov.Imm(asm.R2, source), slotSize, headerStartMAC),
 		asm.LoadMem(asm.R0, asm.RFP, buffer, asm.DWord),
 		asm.LoadImm(asm.R1, slotValue(0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff), asm.DWord), // the ethertype follows
 		asm.And.Reg(asm.R0, asm.R1),
-		asm.LoadImm(asm.R1, slotValue(0, p.mac...), asm.DWord),
+		asm.LoadImm(asm.R1, slotValue(0, p.MAC...), asm.DWord),
 		asm.JNE.Reg(asm.R0, asm.R1, foreign),
 	)
 }
@@ -184,14 +184,14 @@ func storeMapped(to, from int16) asm.Instructions {
 // storePorts adds the two ports in the buffer to the flow, beside its protocol.
 func storePorts(to [2]int16) asm.Instructions {
 	return asm.Instructions{
-		asm.LoadMem(asm.R0, asm.RFP, flow+flowPorts, asm.DWord),
+		asm.LoadMem(asm.R0, asm.RFP, flow+FlowPorts, asm.DWord),
 		asm.LoadMem(asm.R1, asm.RFP, buffer, asm.Half),
 		toField(asm.R1, flow+to[0], asm.Half),
 		asm.Or.Reg(asm.R0, asm.R1),
 		asm.LoadMem(asm.R1, asm.RFP, buffer+2, asm.Half),
 		toField(asm.R1, flow+to[1], asm.Half),
 		asm.Or.Reg(asm.R0, asm.R1),
-		storeSlot(flow+flowPorts, asm.R0),
+		storeSlot(flow+FlowPorts, asm.R0),
 	}
 }
 
@@ -199,10 +199,10 @@ func storePorts(to [2]int16) asm.Instructions {
 // address is a VIP: the destination for ingress, the source for egress. R8 is
 // then the offset of the IP payload. All fragments between two hosts are one
 // flow, since only the first has ports. It jumps to "end" for non-IP packets.
-func (p relayPrograms) match(d direction, hit string) asm.Instructions {
-	source, destination, ports := int16(flowClient), int16(flowFloating), [2]int16{flowPorts, flowPorts + 2}
-	if d == egress {
-		source, destination, ports = flowFloating, flowClient, [2]int16{flowPorts + 2, flowPorts}
+func (p RelayPrograms) match(d Direction, hit string) asm.Instructions {
+	source, destination, ports := int16(FlowClient), int16(FlowFloating), [2]int16{FlowPorts, FlowPorts + 2}
+	if d == Egress {
+		source, destination, ports = FlowFloating, FlowClient, [2]int16{FlowPorts + 2, FlowPorts}
 	}
 	name := func(part string) string { return d.String() + "_" + part }
 	return slices.Concat(
@@ -211,7 +211,7 @@ func (p relayPrograms) match(d direction, hit string) asm.Instructions {
 			asm.JEq.Imm(asm.R0, ethertype(unix.ETH_P_IPV6), name("ipv6")),
 			asm.JNE.Imm(asm.R0, ethertype(unix.ETH_P_IP), "end"),
 		},
-		loadHeader(name("ipv4_header"), 0, ipv4Size, "end"),
+		loadHeader(name("ipv4_header"), 0, IPv4Size, "end"),
 		storeMapped(source, ipv4Src), storeMapped(destination, ipv4Src+4),
 		asm.Instructions{
 			asm.LoadMem(asm.R8, asm.RFP, buffer, asm.Byte),
@@ -224,19 +224,19 @@ func (p relayPrograms) match(d direction, hit string) asm.Instructions {
 			asm.LoadMem(asm.R0, asm.RFP, buffer+ipv4Protocol, asm.Byte),
 			asm.Ja.Label(name("protocol")),
 		},
-		section(name("ipv6"), loadHeader(name("ipv6_header"), 0, ipv6Size, "end")),
+		section(name("ipv6"), loadHeader(name("ipv6_header"), 0, IPv6Size, "end")),
 		copySlots(flow+source, buffer+ipv6Src, 16), copySlots(flow+destination, buffer+ipv6Dst, 16),
 		asm.Instructions{
-			asm.Mov.Imm(asm.R8, ipv6Size),
-			asm.LoadMem(asm.R0, asm.RFP, buffer+ipv6Next, asm.Byte),
+			asm.Mov.Imm(asm.R8, IPv6Size),
+			asm.LoadMem(asm.R0, asm.RFP, buffer+IPv6Next, asm.Byte),
 			asm.JEq.Imm(asm.R0, unix.IPPROTO_TCP, name("ports")).WithSymbol(name("protocol")),
 			asm.JEq.Imm(asm.R0, unix.IPPROTO_UDP, name("ports")),
 		},
 		section(name("fragment"), withoutPorts()),
 		asm.Instructions{asm.Ja.Label(name("read"))},
-		section(name("ports"), storeField(flow+flowProtocol, asm.R0, asm.Word)),
+		section(name("ports"), storeField(flow+FlowProtocol, asm.R0, asm.Word)),
 		loadFrom(name("port_numbers"), asm.Mov.Reg(asm.R2, asm.R8), 4, name("read")),
 		storePorts(ports),
-		section(name("read"), match16(flow+flowFloating, addresses(p.cfg), hit)),
+		section(name("read"), match16(flow+FlowFloating, p.Config.Addresses, hit)),
 	)
 }

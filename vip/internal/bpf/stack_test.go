@@ -1,10 +1,11 @@
-package vip
+package bpf
 
 import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
 	"net/netip"
+	"slices"
 	"testing"
 
 	"github.com/cilium/ebpf/asm"
@@ -14,18 +15,18 @@ import (
 func everyProgram() map[string]asm.Instructions {
 	all := make(map[string]asm.Instructions)
 	own := netip.MustParseAddr("192.0.2.1")
-	for name, relay := range map[string]*RelayConfig{"none": nil, "back": {Own: own}, "direct": {Own: own, Direct: true}} {
+	for name, relay := range map[string]*Relay{"none": nil, "back": {Own: own, Tunnel: 1 << 24}, "direct": {Own: own, Tunnel: 1 << 24, Direct: true}} {
 		for options := range 4 {
-			cfg := testConfig(float4, float6, "fe80::1")
+			cfg := Config{Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.100"), netip.MustParseAddr("2001:db8::100"), netip.MustParseAddr("fe80::1")}}
 			cfg.Relay, cfg.Quiet, cfg.NoForward = relay, options&1 != 0, options&2 != 0
-			for _, d := range []direction{ingress, egress} {
-				all[fmt.Sprintf("%s/relay=%s,quiet=%t,no_forward=%t", d, name, cfg.Quiet, cfg.NoForward)] = assemble(d, cfg, 3)
+			for _, d := range []Direction{Ingress, Egress} {
+				all[fmt.Sprintf("%s/relay=%s,quiet=%t,no_forward=%t", d, name, cfg.Quiet, cfg.NoForward)] = Gate(d, cfg, 3)
 			}
 			if relay == nil {
 				continue
 			}
-			for _, at := range []place{fromTunnel, fromUplink, toUplink} {
-				all[fmt.Sprintf("%s/relay=%s", at, name)] = relayPrograms{cfg: cfg, mtu: 1500, mac: make([]byte, 6)}.assemble(at)
+			for _, at := range []Place{FromTunnel, FromUplink, ToUplink} {
+				all[fmt.Sprintf("%s/relay=%s", at, name)] = RelayPrograms{Config: cfg, MTU: 1500, MAC: make([]byte, 6)}.Assemble(at)
 			}
 		}
 	}
@@ -95,5 +96,17 @@ func TestAFieldLandsOnItsBytes(t *testing.T) {
 		if got := binary.NativeEndian.AppendUint64(nil, c.value<<code[0].Constant); !bytes.Equal(got, want) || code[1].Offset != -32 {
 			t.Errorf("offset %d: % x at %d, want % x at -32", c.offset, got, code[1].Offset, want)
 		}
+	}
+}
+
+// A pause between the two reads then closes the gate. In the other order, the program would compare
+// the deadline with a time from before the pause, and pass a packet too late.
+func TestGateReadsTheDeadlineBeforeTheClock(t *testing.T) {
+	code := assembleDeadline(0)
+	deadline := slices.IndexFunc(code, func(i asm.Instruction) bool { return i.IsLoadFromMap() })
+	read := slices.IndexFunc(code, func(i asm.Instruction) bool { return i.OpCode.Class() == asm.LdXClass })
+	clock := slices.IndexFunc(code, func(i asm.Instruction) bool { return i.IsBuiltinCall() })
+	if deadline < 0 || read < deadline || clock < read {
+		t.Errorf("the deadline is found at %d and read at %d, the clock at %d:\n%v", deadline, read, clock, code)
 	}
 }

@@ -1,4 +1,4 @@
-package vip
+package bpf
 
 import (
 	"net/netip"
@@ -9,18 +9,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-type direction int
+// Direction is the way of a packet through an interface.
+type Direction int
 
+// The directions.
 const (
-	ingress direction = iota
-	egress
+	Ingress Direction = iota
+	Egress
 )
 
-func (d direction) String() string { return [...]string{"ingress", "egress"}[d] }
+// String names the direction.
+func (d Direction) String() string { return [...]string{"ingress", "egress"}[d] }
 
+// The verdicts.
 const (
-	pass = netlink.TC_ACT_UNSPEC // continue with the next filter, if any
-	drop = netlink.TC_ACT_SHOT
+	Pass = netlink.TC_ACT_UNSPEC // continue with the next filter, if any
+	Drop = netlink.TC_ACT_SHOT
 )
 
 // Registers of the programs. R0 is the result, R1 to R5 are scratch. The stack is in stack.go.
@@ -34,14 +38,14 @@ const (
 // preserves when forwarding and which is 0 in locally generated packets.
 const markForeignSource = 0x7669
 
-// assemble returns the program for one direction. Read it from top to bottom.
+// Gate returns the program for one direction. Read it from top to bottom.
 // Each section ends in a jump to "gated", where the deadline decides, to
 // "known", which marks packets that other hosts send from a VIP, or to "pass".
 // The VIPs are constants in the code. The program reads the clock only for
 // matching packets.
-func assemble(d direction, cfg Config, page int) asm.Instructions {
-	addrs := addresses(cfg)
-	fromVIP := [...]string{ingress: "known", egress: "gated"}[d] // target for packets from a VIP
+func Gate(d Direction, cfg Config, page int) asm.Instructions {
+	addrs := cfg.Addresses
+	fromVIP := [...]string{Ingress: "known", Egress: "gated"}[d] // target for packets from a VIP
 	return slices.Concat(
 		asm.Instructions{
 			asm.Mov.Reg(skb, asm.R1),
@@ -61,7 +65,7 @@ func assemble(d direction, cfg Config, page int) asm.Instructions {
 		assembleClosed(d, cfg.NoForward),
 		section("drop", assembleRelay(d, cfg.Relay, page)),
 		assembleOpen(d, cfg, page),
-		section("pass", exit(pass)),
+		section("pass", Exit(Pass)),
 	)
 }
 
@@ -69,8 +73,8 @@ func assemble(d direction, cfg Config, page int) asm.Instructions {
 // incoming packet for a VIP is tunnelled to the holder instead, unless it
 // already came through a tunnel. Neighbour solicitations for an IPv6 VIP are
 // not relayed.
-func assembleRelay(d direction, relay *RelayConfig, page int) asm.Instructions {
-	if d == egress || relay == nil {
+func assembleRelay(d Direction, relay *Relay, page int) asm.Instructions {
+	if d == Egress || relay == nil {
 		return discard(page)
 	}
 	return slices.Concat(
@@ -78,28 +82,28 @@ func assembleRelay(d direction, relay *RelayConfig, page int) asm.Instructions {
 			asm.LoadMem(asm.R0, skb, offsetIndex, asm.Word),
 			asm.JEq.Imm(asm.R0, markTunnelled, "nobody"),
 			asm.LoadMem(asm.R0, skb, offsetLink, asm.Word),
-			asm.JEq.Imm(asm.R0, int32(relay.tunnelIndex()), "nobody"), //nolint:gosec // an index of a link
+			asm.JEq.Imm(asm.R0, int32(relay.Tunnel), "nobody"), //nolint:gosec // an index of a link
 			asm.LoadMem(asm.R0, skb, offsetProtocol, asm.Word),
 			asm.JNE.Imm(asm.R0, ethertype(unix.ETH_P_IPV6), "relayed"),
 		},
-		loadHeader("solicited", 0, ipv6Size+1, "relayed"),
+		loadHeader("solicited", 0, IPv6Size+1, "relayed"),
 		asm.Instructions{
-			asm.LoadMem(asm.R0, asm.RFP, buffer+ipv6Next, asm.Byte),
-			asm.JNE.Imm(asm.R0, icmpv6, "relayed"),
-			asm.LoadMem(asm.R0, asm.RFP, buffer+ipv6Size, asm.Byte),
-			asm.JEq.Imm(asm.R0, solicitation, "nobody"),
+			asm.LoadMem(asm.R0, asm.RFP, buffer+IPv6Next, asm.Byte),
+			asm.JNE.Imm(asm.R0, ICMPv6, "relayed"),
+			asm.LoadMem(asm.R0, asm.RFP, buffer+IPv6Size, asm.Byte),
+			asm.JEq.Imm(asm.R0, Solicitation, "nobody"),
 			asm.Mov.Reg(asm.R1, skb).WithSymbol("relayed"),
 			asm.FnSkbVlanPop.Call(), // on the parent of a VLAN interface the packet still has its tag
 			asm.LoadMapValue(asm.R9, page, 0),
 		},
-		toHolder(relay.tunnelIndex(), "nobody"),
+		toHolder(relay.Tunnel, "nobody"),
 		section("nobody", discard(page)),
 	)
 }
 
 // assembleMark marks incoming packets whose source is a VIP.
-func assembleMark(d direction) asm.Instructions {
-	if d == egress {
+func assembleMark(d Direction) asm.Instructions {
+	if d == Egress {
 		return nil
 	}
 	return append(section("known", asm.Instructions{
@@ -116,7 +120,7 @@ func assembleARP(addrs []netip.Addr, fromVIP string) asm.Instructions {
 		return otherwise()
 	}
 	return slices.Concat(
-		loadHeader("arp_sender", arpSender, 4, "pass"),
+		loadHeader("arp_sender", ARPSender, 4, "pass"),
 		asm.Instructions{asm.LoadMem(regIPv4, asm.RFP, buffer, asm.Word)},
 		match4(addrs, fromVIP), otherwise(),
 	)
@@ -127,8 +131,8 @@ func assembleARP(addrs []netip.Addr, fromVIP string) asm.Instructions {
 // the kernel strips the second one too after the program has run, and delivers
 // the packet on this interface (__netif_receive_skb_core, check_vlan_id). A
 // frame with a VLAN ID goes to that VLAN's interface, whose program sees it.
-func assembleTagged(d direction) asm.Instructions {
-	if d == egress {
+func assembleTagged(d Direction) asm.Instructions {
+	if d == Egress {
 		return otherwise()
 	}
 	return slices.Concat(
@@ -147,12 +151,12 @@ func assembleTagged(d direction) asm.Instructions {
 	)
 }
 
-func assembleIPv4(d direction, addrs []netip.Addr, fromVIP string) asm.Instructions {
+func assembleIPv4(d Direction, addrs []netip.Addr, fromVIP string) asm.Instructions {
 	if !slices.ContainsFunc(addrs, netip.Addr.Is4) {
 		return otherwise()
 	}
 	code := loadHeader("ipv4_addresses", ipv4Src, 8, "gated")
-	if d == ingress {
+	if d == Ingress {
 		code = slices.Concat(code, asm.Instructions{asm.LoadMem(regIPv4, asm.RFP, buffer+4, asm.Word)}, match4(addrs, "gated"))
 	}
 	return slices.Concat(code, asm.Instructions{asm.LoadMem(regIPv4, asm.RFP, buffer, asm.Word)}, match4(addrs, fromVIP), otherwise())
@@ -161,26 +165,26 @@ func assembleIPv4(d direction, addrs []netip.Addr, fromVIP string) asm.Instructi
 // assembleIPv6 checks the packet's addresses and then the target of a neighbour
 // advertisement. It ignores extension headers, which the kernel does not use in
 // neighbour advertisements.
-func assembleIPv6(d direction, addrs []netip.Addr, fromVIP string, page int) asm.Instructions {
+func assembleIPv6(d Direction, addrs []netip.Addr, fromVIP string, page int) asm.Instructions {
 	if !slices.ContainsFunc(addrs, netip.Addr.Is6) {
 		return otherwise()
 	}
-	code := loadHeader("ipv6_header", 0, ipv6Size, "gated")
-	if d == ingress {
+	code := loadHeader("ipv6_header", 0, IPv6Size, "gated")
+	if d == Ingress {
 		code = slices.Concat(code, matchZoned("dst_zone", ipv6Dst, addrs, "gated", page))
 	}
 	return slices.Concat(code,
 		matchZoned("src_zone", ipv6Src, addrs, fromVIP, page),
 		asm.Instructions{
-			asm.LoadMem(asm.R0, asm.RFP, buffer+ipv6Next, asm.Byte),
-			asm.JNE.Imm(asm.R0, icmpv6, "pass"),
+			asm.LoadMem(asm.R0, asm.RFP, buffer+IPv6Next, asm.Byte),
+			asm.JNE.Imm(asm.R0, ICMPv6, "pass"),
 		},
-		loadHeader("nd_message", ipv6Size, ndSize, "pass"),
+		loadHeader("nd_message", IPv6Size, NDSize, "pass"),
 		asm.Instructions{
 			asm.LoadMem(asm.R0, asm.RFP, buffer, asm.Byte),
-			asm.JNE.Imm(asm.R0, advertisement, "pass"),
+			asm.JNE.Imm(asm.R0, Advertisement, "pass"),
 		},
-		matchZoned("target_zone", ndTarget, addrs, fromVIP, page), otherwise(),
+		matchZoned("target_zone", NDTarget, addrs, fromVIP, page), otherwise(),
 	)
 }
 
@@ -207,9 +211,9 @@ func assembleDeadline(page int) asm.Instructions {
 // Ingress passes only a packet that is not for this host: a frame to another
 // MAC address, which the network stack leaves to bridges and the like, or a
 // packet that the kernel would forward. With noForward, ingress passes nothing.
-func assembleClosed(d direction, noForward bool) asm.Instructions {
+func assembleClosed(d Direction, noForward bool) asm.Instructions {
 	switch {
-	case d == egress:
+	case d == Egress:
 		return asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetIndex, asm.Word),
 			asm.JEq.Imm(asm.R0, markForeignSource, "pass"),

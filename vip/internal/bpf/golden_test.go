@@ -1,9 +1,8 @@
-//go:build !s390x
-
-package vip
+package bpf
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,8 +13,11 @@ import (
 )
 
 // TestProgramsMatchTheirDisassembly makes each change of the generated code show in a diff. The variants with
-// most code are listed in full, the others as checksums. The constants are little-endian.
+// most code are listed in full, the others as checksums. The constants depend on the byte order.
 func TestProgramsMatchTheirDisassembly(t *testing.T) {
+	if binary.NativeEndian.Uint16([]byte{1, 0}) != 1 {
+		t.Skip("the disassembly was recorded on a little-endian machine")
+	}
 	var got strings.Builder
 	all := everyProgram()
 	for _, name := range slices.Sorted(maps.Keys(all)) {

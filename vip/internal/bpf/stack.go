@@ -1,4 +1,4 @@
-package vip
+package bpf
 
 import (
 	"encoding/binary"
@@ -25,7 +25,7 @@ import (
 //   - Linux 7.3 does not count what a helper fills as initialized.
 //
 // So the programs store whole slots only, and never into the part that helpers fill. On a kernel
-// with the second rule, loadProgram adds the stores that clear that part.
+// with the second rule, Load adds the stores that clear that part.
 //
 // A per-CPU map as scratch space would avoid both rules. But on a PREEMPT_RT kernel a program can
 // be preempted by another run of itself, and the gate would then judge a packet by another's header.
@@ -37,7 +37,7 @@ const (
 	// Written by the programs.
 	route     = receivedKey - routeEnd // struct bpf_fib_lookup
 	tunnelKey = route - 32             // struct bpf_tunnel_key to send with
-	flow      = tunnelKey - flowSize   // key of the flow map
+	flow      = tunnelKey - FlowSize   // key of the flow map
 	output    = flow - keepaliveSize   // bytes to write into the packet or a map
 
 	slotSize = 8
@@ -46,7 +46,7 @@ const (
 // filled marks a call of a helper that fills size bytes of the stack at offset.
 type filled struct{ offset, size int16 }
 
-// fills marks a call for loadProgram.
+// fills marks a call for Load.
 func fills(call asm.Instruction, offset, size int16) asm.Instruction {
 	call.Metadata.Set(filled{}, filled{offset, size})
 	return call
@@ -76,16 +76,17 @@ func needsClearing() bool {
 	return errors.Is(err, unix.EACCES)
 }
 
-var errTooManyVIPs = errors.New("the group has more VIPs than fit into an eBPF program")
+// ErrTooManyVIPs is returned by [Load].
+var ErrTooManyVIPs = errors.New("the group has more VIPs than fit into an eBPF program")
 
-// loadProgram loads code in the form that this kernel's verifier accepts. It refuses code that a
+// Load loads code in the form that this kernel's verifier accepts. It refuses code that a
 // 16-bit jump cannot span, since the assembler would truncate the jump without an error.
-func loadProgram(name string, code asm.Instructions) (*ebpf.Program, error) {
+func Load(name string, code asm.Instructions) (*ebpf.Program, error) {
 	if needsClearing() {
 		code = clearingFilled(code)
 	}
 	if code.Size()/asm.InstructionSize > math.MaxInt16 {
-		return nil, hint.Add(errTooManyVIPs, "split the VIPs into groups of at most 1,000")
+		return nil, hint.Add(ErrTooManyVIPs, "split the VIPs into groups of at most 1,000")
 	}
 	return ebpf.NewProgram(programSpec(name, code))
 }

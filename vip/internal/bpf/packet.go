@@ -1,8 +1,7 @@
-package vip
+package bpf
 
 import (
 	"encoding/binary"
-	"net/netip"
 	"slices"
 
 	"github.com/cilium/ebpf/asm"
@@ -24,17 +23,17 @@ const (
 	pulled         = 128
 	vlanIDMask     = 0xfff // the VLAN ID bits of a tag
 
-	arpSender          = 14
-	ipv4Size           = 20
+	ARPSender          = 14
+	IPv4Size           = 20
 	ipv4Fragment       = 6
 	ipv4Protocol       = 9
 	ipv4Src            = 12 // the destination follows
 	ipv6Src, ipv6Dst   = 8, 24
-	ipv6Next, ipv6Size = 6, 40
-	icmpv6             = 58
-	solicitation       = 135
-	advertisement      = 136
-	ndTarget, ndSize   = 8, 24
+	IPv6Next, IPv6Size = 6, 40
+	ICMPv6             = 58
+	Solicitation       = 135
+	Advertisement      = 136
+	NDTarget, NDSize   = 8, 24
 )
 
 // struct bpf_fib_lookup (linux/bpf.h).
@@ -90,7 +89,8 @@ func section(name string, code asm.Instructions) asm.Instructions {
 	return code
 }
 
-func exit(verdict netlink.TcAct) asm.Instructions {
+// Exit ends a program with a verdict.
+func Exit(verdict netlink.TcAct) asm.Instructions {
 	return asm.Instructions{asm.Mov.Imm(asm.R0, int32(verdict)), asm.Return()}
 }
 
@@ -100,7 +100,7 @@ func discard(page int) asm.Instructions {
 		asm.LoadMapValue(asm.R1, page, uint32(pageDropped)),
 		asm.Mov.Imm(asm.R2, 1),
 		asm.StoreXAdd(asm.R1, asm.R2, asm.DWord),
-	}, exit(drop)...)
+	}, Exit(Drop)...)
 }
 
 func otherwise() asm.Instructions {
@@ -110,21 +110,4 @@ func otherwise() asm.Instructions {
 // ethertype returns a protocol as __sk_buff.protocol shows the protocol: in network byte order.
 func ethertype(protocol uint16) int32 {
 	return int32(binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, protocol)))
-}
-
-func addresses(cfg Config) []netip.Addr {
-	var addrs []netip.Addr
-	for _, a := range cfg.Addresses {
-		addrs = append(addrs, a.Prefix.Addr())
-	}
-	return addrs
-}
-
-// among returns a set membership test for addrs.
-func among(addrs []netip.Addr) func(netip.Addr) bool {
-	known := make(map[netip.Addr]bool, len(addrs))
-	for _, a := range addrs {
-		known[a] = true
-	}
-	return func(a netip.Addr) bool { return known[a] }
 }

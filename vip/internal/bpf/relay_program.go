@@ -1,4 +1,4 @@
-package vip
+package bpf
 
 import (
 	"net/netip"
@@ -11,11 +11,11 @@ import (
 // Fields and sizes in the programs of the relay.
 const (
 	keyNumber, keyRemote, keyTTL, keySize             = 0, 4, 21, 28 // struct bpf_tunnel_key (linux/bpf.h); the 28 bytes that every kernel supports
-	flowClient, flowFloating, flowPorts, flowProtocol = 0, 16, 32, 36
-	flowSize                                          = 40
+	FlowClient, FlowFloating, FlowPorts, FlowProtocol = 0, 16, 32, 36
+	FlowSize                                          = 40
 
-	ethernetSize  = 14
-	vxlanOverhead = 50 // IPv4, UDP, VXLAN and Ethernet headers (RFC 7348 §5)
+	EthernetSize  = 14
+	VXLANOverhead = 50 // IPv4, UDP, VXLAN and Ethernet headers (RFC 7348 §5)
 
 	protocolOther = 255 // pseudo-protocol for fragments and anything but TCP and UDP
 )
@@ -27,44 +27,47 @@ const markTunnelled = 0x7670
 // A keepalive (greeting) is an Ethernet frame with a local experimental
 // EtherType (IEEE 802 §9.2.3). It holds a kind and a term, both big-endian.
 const (
-	keepaliveEtherType = 0x88b5 // ETH_P_802_EX1
+	KeepaliveEtherType = 0x88b5 // ETH_P_802_EX1
 	keepaliveTerm      = 8
 	keepaliveSize      = 16
 
-	keepaliveHolder    = 1 // the sender is the holder
-	keepaliveConfirmed = 2 // the sender is the holder and receives this host's replies
+	KeepaliveHolder    = 1 // the sender is the holder
+	KeepaliveConfirmed = 2 // the sender is the holder and receives this host's replies
 	keepaliveReply     = 3
-	keepaliveQuery     = 4 // the sender asks who the holder is
+	KeepaliveQuery     = 4 // the sender asks who the holder is
 )
 
-// place is an attachment point of the relay's programs.
-type place int
+// Place is an attachment point of the relay's programs.
+type Place int
 
+// The places.
 const (
-	fromTunnel place = iota // tunnel ingress
-	fromUplink              // uplink ingress, after the gate
-	toUplink                // uplink egress, after the gate
+	FromTunnel Place = iota // tunnel ingress
+	FromUplink              // uplink ingress, after the gate
+	ToUplink                // uplink egress, after the gate
 )
 
-func (h place) String() string { return [...]string{"from_tunnel", "from_uplink", "to_uplink"}[h] }
+// String names the place.
+func (h Place) String() string { return [...]string{"from_tunnel", "from_uplink", "to_uplink"}[h] }
 
-// relayPrograms assembles the programs of a relay.
-type relayPrograms struct {
-	cfg    Config
-	page   int // file descriptors of the maps
-	peers  int
-	flows  int
-	uplink int    // interface index
-	mac    []byte // of the uplink
-	mtu    int    // of the uplink
+// RelayPrograms assembles the programs of a relay.
+type RelayPrograms struct {
+	Config Config
+	Page   int // file descriptors of the maps
+	Peers  int
+	Flows  int
+	Uplink int    // interface index
+	MAC    []byte // of the uplink
+	MTU    int    // of the uplink
 }
 
-func (p relayPrograms) assemble(h place) asm.Instructions {
-	body := map[place]func() asm.Instructions{fromTunnel: p.fromTunnel, fromUplink: p.fromUplink, toUplink: p.toUplink}[h]()
+// Assemble returns the program for one place.
+func (p RelayPrograms) Assemble(h Place) asm.Instructions {
+	body := map[Place]func() asm.Instructions{FromTunnel: p.fromTunnel, FromUplink: p.fromUplink, ToUplink: p.toUplink}[h]()
 	return slices.Concat(
 		asm.Instructions{asm.Mov.Reg(skb, asm.R1)},
 		body,
-		section("end", exit(map[place]netlink.TcAct{fromTunnel: drop, fromUplink: pass, toUplink: pass}[h])),
+		section("end", Exit(map[Place]netlink.TcAct{FromTunnel: Drop, FromUplink: Pass, ToUplink: Pass}[h])),
 	)
 }
 
@@ -72,9 +75,9 @@ func (p relayPrograms) assemble(h place) asm.Instructions {
 // client packets to a VIP, and replies to clients. A packet to a VIP continues
 // as if it had arrived on the uplink, where the gate decides. A reply leaves
 // through the uplink, unless the client is a local process.
-func (p relayPrograms) fromTunnel() asm.Instructions {
+func (p RelayPrograms) fromTunnel() asm.Instructions {
 	remember := p.recordFlow("tunnel", receivedKey+keyRemote)
-	if p.cfg.Relay.Direct {
+	if p.Config.Relay.Direct {
 		remember = nil // replies never return through the tunnel
 	}
 	return slices.Concat(
@@ -87,22 +90,22 @@ func (p relayPrograms) fromTunnel() asm.Instructions {
 			fills(asm.FnSkbGetTunnelKey.Call(), receivedKey, keySize),
 			asm.JNE.Imm(asm.R0, 0, "end"),
 			asm.LoadMem(asm.R1, asm.RFP, receivedKey+keyNumber, asm.Word),
-			asm.LoadMapValue(asm.R9, p.page, 0),
+			asm.LoadMapValue(asm.R9, p.Page, 0),
 			asm.LoadMem(asm.R2, asm.R9, pageKeys, asm.Word),
 			asm.JEq.Reg(asm.R1, asm.R2, "known"),
 			asm.LoadMem(asm.R2, asm.R9, pageKeys+4, asm.Word),
 			asm.JEq.Reg(asm.R1, asm.R2, "known"),
 		},
-		exit(pass), // to the relay of another group, see dropUnclaimed
-		section("known", p.lookUp(p.peers, receivedKey+keyRemote)),
+		Exit(Pass), // to the relay of another group, see dropUnclaimed
+		section("known", p.lookUp(p.Peers, receivedKey+keyRemote)),
 		asm.Instructions{
 			asm.JEq.Imm(asm.R0, 0, "end"),
 			asm.Mov.Reg(asm.R7, asm.R0), // points to the time of this member's last reply
 			asm.LoadMem(asm.R0, skb, offsetProtocol, asm.Word),
-			asm.JEq.Imm(asm.R0, ethertype(keepaliveEtherType), "greeting"),
+			asm.JEq.Imm(asm.R0, ethertype(KeepaliveEtherType), "greeting"),
 		},
-		p.match(ingress, "for_service"),
-		p.match(egress, "for_client"),
+		p.match(Ingress, "for_service"),
+		p.match(Egress, "for_client"),
 		asm.Instructions{asm.Ja.Label("end")},
 
 		section("for_service", p.clamp()),
@@ -113,15 +116,15 @@ func (p relayPrograms) fromTunnel() asm.Instructions {
 		},
 		section("into_host", p.intoHost()),
 
-		section("for_client", match16(flow+flowClient, []netip.Addr{p.cfg.Relay.Own}, "into_host")),
-		p.lookUp(p.flows, flow),
+		section("for_client", match16(flow+FlowClient, []netip.Addr{p.Config.Relay.Own}, "into_host")),
+		p.lookUp(p.Flows, flow),
 		asm.Instructions{
 			asm.JEq.Imm(asm.R0, 0, "to_client"),
 			asm.LoadMem(asm.R0, asm.R0, 0, asm.Word),
 			asm.JEq.Imm(asm.R0, 0, "into_host"),
 			asm.Mov.Imm(asm.R0, markForeignSource).WithSymbol("to_client"),
 			asm.StoreMem(skb, offsetIndex, asm.R0, asm.Word),
-			asm.Mov.Imm(asm.R1, int32(p.uplink)), //nolint:gosec // an index of a link
+			asm.Mov.Imm(asm.R1, int32(p.Uplink)), //nolint:gosec // an index of a link
 			asm.Mov.Imm(asm.R2, 0),
 			asm.Mov.Imm(asm.R3, 0),
 			asm.Mov.Imm(asm.R4, 0),
@@ -133,7 +136,7 @@ func (p relayPrograms) fromTunnel() asm.Instructions {
 }
 
 // handleKeepalive handles a keepalive: it records the holder and replies.
-func (p relayPrograms) handleKeepalive() asm.Instructions {
+func (p RelayPrograms) handleKeepalive() asm.Instructions {
 	return slices.Concat(
 		loadHeader("greeting_read", 0, keepaliveSize, "end"),
 		asm.Instructions{
@@ -141,7 +144,7 @@ func (p relayPrograms) handleKeepalive() asm.Instructions {
 			asm.LoadMem(asm.R8, asm.RFP, buffer, asm.Word),
 			asm.HostTo(asm.BE, asm.R8, asm.Word),
 			asm.JEq.Imm(asm.R8, keepaliveReply, "answer"),
-			asm.JEq.Imm(asm.R8, keepaliveQuery, "asked"),
+			asm.JEq.Imm(asm.R8, KeepaliveQuery, "asked"),
 			asm.LoadMem(asm.R1, asm.RFP, buffer+keepaliveTerm, asm.DWord),
 			asm.HostTo(asm.BE, asm.R1, asm.DWord),
 			asm.LoadMem(asm.R2, asm.R9, pageUntil, asm.DWord),
@@ -151,10 +154,10 @@ func (p relayPrograms) handleKeepalive() asm.Instructions {
 			asm.StoreMem(asm.R9, pageTerm, asm.R1, asm.DWord).WithSymbol("newer"),
 			asm.LoadMem(asm.R1, asm.RFP, receivedKey+keyRemote, asm.Word),
 			asm.StoreMem(asm.R9, pageHolder, asm.R1, asm.Word),
-			asm.LoadImm(asm.R1, p.cfg.Relay.Valid.Nanoseconds(), asm.DWord),
+			asm.LoadImm(asm.R1, p.Config.Relay.Valid.Nanoseconds(), asm.DWord),
 			asm.Add.Reg(asm.R0, asm.R1),
 			asm.StoreMem(asm.R9, pageUntil, asm.R0, asm.DWord),
-			asm.JNE.Imm(asm.R8, keepaliveConfirmed, "reply"),
+			asm.JNE.Imm(asm.R8, KeepaliveConfirmed, "reply"),
 			asm.StoreMem(asm.R9, pageProven, asm.R0, asm.DWord),
 		},
 		section("reply", storeKind(keepaliveReply)),
@@ -168,10 +171,10 @@ func (p relayPrograms) handleKeepalive() asm.Instructions {
 			asm.HostTo(asm.BE, asm.R1, asm.DWord),
 			storeSlot(output+keepaliveTerm, asm.R1),
 		},
-		storeKind(keepaliveConfirmed), // the request itself proves that the path works
-		section("send", storeBytes(asm.Mov.Imm(asm.R2, ethernetSize), keepaliveSize)),
+		storeKind(KeepaliveConfirmed), // the request itself proves that the path works
+		section("send", storeBytes(asm.Mov.Imm(asm.R2, EthernetSize), keepaliveSize)),
 		asm.Instructions{asm.LoadMem(asm.R7, asm.RFP, receivedKey+keyRemote, asm.Word)},
-		intoTunnel(p.cfg.Relay.tunnelIndex()),
+		intoTunnel(p.Config.Relay.Tunnel),
 		asm.Instructions{
 			asm.StoreMem(asm.R7, 0, asm.R0, asm.DWord).WithSymbol("answer"),
 		},
@@ -183,14 +186,14 @@ func storeKind(kind byte) asm.Instructions { return storeConstant(output, 0, 0, 
 
 // fromUplink forgets a tunnelled flow once it arrives directly, so that its
 // replies leave directly too.
-func (p relayPrograms) fromUplink() asm.Instructions {
+func (p RelayPrograms) fromUplink() asm.Instructions {
 	return slices.Concat(
 		asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetIndex, asm.Word),
 			asm.JEq.Imm(asm.R0, markTunnelled, "end"),
 		},
 		p.skipUnrelated(),
-		p.match(ingress, "direct"),
+		p.match(Ingress, "direct"),
 		asm.Instructions{asm.Ja.Label("end")},
 		section("direct", p.deleteFlow("flow_forgotten")),
 		otherFlow("end"),
@@ -199,10 +202,10 @@ func (p relayPrograms) fromUplink() asm.Instructions {
 }
 
 // deleteFlow removes the flow on the stack from the table. It looks first, since a removal takes a lock.
-func (p relayPrograms) deleteFlow(done string) asm.Instructions {
-	return append(p.lookUp(p.flows, flow),
+func (p RelayPrograms) deleteFlow(done string) asm.Instructions {
+	return append(p.lookUp(p.Flows, flow),
 		asm.JEq.Imm(asm.R0, 0, done),
-		asm.LoadMapPtr(asm.R1, p.flows),
+		asm.LoadMapPtr(asm.R1, p.Flows),
 		asm.Mov.Reg(asm.R2, asm.RFP),
 		asm.Add.Imm(asm.R2, flow),
 		asm.FnMapDeleteElem.Call(),
@@ -214,23 +217,23 @@ func (p relayPrograms) deleteFlow(done string) asm.Instructions {
 // client's packets. While another host holds, it also tunnels packets from
 // local processes and containers to a VIP straight to the holder, since a load
 // balancer might send them back here.
-func (p relayPrograms) toUplink() asm.Instructions {
+func (p RelayPrograms) toUplink() asm.Instructions {
 	return slices.Concat(
 		asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetIndex, asm.Word),
 			asm.JEq.Imm(asm.R0, markForeignSource, "end"), // another host's reply, in transit
-			asm.LoadMapValue(asm.R9, p.page, 0),
+			asm.LoadMapValue(asm.R9, p.Page, 0),
 		},
 		p.skipUnrelated(),
-		p.match(egress, "from_service"),
-		p.match(ingress, "from_client"),
+		p.match(Egress, "from_service"),
+		p.match(Ingress, "from_client"),
 		asm.Instructions{asm.Ja.Label("end")},
 
 		section("from_service", p.clamp()),
-		p.lookUp(p.flows, flow),
+		p.lookUp(p.Flows, flow),
 		asm.Instructions{asm.JNE.Imm(asm.R0, 0, "way_back")},
 		otherFlow("end"),
-		p.lookUp(p.flows, flow),
+		p.lookUp(p.Flows, flow),
 		asm.Instructions{
 			asm.JEq.Imm(asm.R0, 0, "end"),
 			asm.LoadMem(asm.R7, asm.R0, 0, asm.Word).WithSymbol("way_back"),
@@ -246,7 +249,7 @@ func (p relayPrograms) toUplink() asm.Instructions {
 		p.isOwnFrame("end"),
 		zeros(output, slotSize),
 		p.recordFlow("client", output),
-		toHolder(p.cfg.Relay.tunnelIndex(), "end"),
+		toHolder(p.Config.Relay.Tunnel, "end"),
 	)
 }
 
@@ -271,7 +274,7 @@ func toHolder(tunnel int, nobody string) asm.Instructions {
 // fragmented here anyway. Azure fragments packets without that flag at 1,400
 // bytes, and drops fragments that arrive out of order.
 func intoTunnel(tunnel int) asm.Instructions {
-	const dontFragment, headers = 4, ethernetSize + ipv6Size + tcpSize // BPF_F_DONT_FRAGMENT
+	const dontFragment, headers = 4, EthernetSize + IPv6Size + TCPSize // BPF_F_DONT_FRAGMENT
 	return slices.Concat(
 		asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetSegment, asm.Word).WithSymbol("tunnel"),
@@ -307,12 +310,12 @@ func intoTunnel(tunnel int) asm.Instructions {
 }
 
 // intoHost redirects a packet to the uplink's ingress.
-func (p relayPrograms) intoHost() asm.Instructions {
+func (p RelayPrograms) intoHost() asm.Instructions {
 	return slices.Concat(
-		storeConstant(output, p.mac...),
+		storeConstant(output, p.MAC...),
 		storeBytes(asm.Mov.Imm(asm.R2, 0), 6),
 		asm.Instructions{
-			asm.Mov.Imm(asm.R1, int32(p.uplink)), //nolint:gosec // an index of a link
+			asm.Mov.Imm(asm.R1, int32(p.Uplink)), //nolint:gosec // an index of a link
 			asm.Mov.Imm(asm.R2, 1),               // BPF_F_INGRESS
 			asm.FnRedirect.Call(),
 			asm.Return(),
