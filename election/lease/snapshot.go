@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"errors"
 	"io"
 	"time"
 
@@ -30,8 +31,14 @@ func (g *Guard) appendAfterSnapshot(call raft.RPC, c *raft.AppendEntriesRequest,
 	own.LeaderCommitIndex = min(c.LeaderCommitIndex, c.PrevLogEntry+uint64(len(c.Entries)))
 	response, err := pass(call, &own)
 	a, ok := response.(*raft.AppendEntriesResponse)
-	if err != nil || !ok || a.Success || a.Term != c.Term || c.PrevLogEntry == 0 {
+	if err != nil || !ok || a.Success || a.Term != c.Term {
 		return response, err
+	}
+	if !a.NoRetryBackoff && len(c.Entries) > 0 {
+		return nil, errNotStored
+	}
+	if c.PrevLogEntry == 0 {
+		return response, nil
 	}
 	if index, term := g.raft.Snapshot(); index != c.PrevLogEntry || term != c.PrevLogTerm || g.raft.Forget(index) != nil {
 		return response, err
@@ -39,6 +46,11 @@ func (g *Guard) appendAfterSnapshot(call raft.RPC, c *raft.AppendEntriesRequest,
 	own.PrevLogEntry, own.PrevLogTerm = 0, 0
 	return pass(call, &own)
 }
+
+// errNotStored replaces Raft's answer to entries that it could not write, as on a full disk. The leader would take
+// that for a mismatch and go back in the log each time, until it sends a snapshot that may be older than this
+// member's. Raft would install it, and then miss the entries in between.
+var errNotStored = errors.New("this member cannot store the entries")
 
 const (
 	snapshotBackoff    = 100 * time.Millisecond // initial backoff before a snapshot is resent; doubles each time

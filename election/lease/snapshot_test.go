@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -29,5 +30,17 @@ func TestASnapshotThatDoesNotHelpIsSentLessAndLessOften(t *testing.T) {
 	g.progress.Store(raft.ServerID("a"), uint64(12))
 	if wait := g.resendDelay("a", 12); wait != 0 {
 		t.Errorf("it waits %s though the member has caught up since", wait)
+	}
+}
+
+func TestAppendThatCannotBeStoredIsAnErrorAndNoMismatch(t *testing.T) {
+	for _, mismatch := range []bool{false, true} {
+		g := newGuarded(t, func(any) any { return &raft.AppendEntriesResponse{Term: 7, NoRetryBackoff: mismatch} })
+		_, err := g.ask(&raft.AppendEntriesRequest{
+			RPCHeader: from("a", "10.0.0.1:7600"), Term: 7, PrevLogEntry: 4, PrevLogTerm: 7, Entries: []*raft.Log{{Index: 5, Term: 7, Type: raft.LogNoop}},
+		})
+		if errors.Is(err, errNotStored) == mismatch {
+			t.Errorf("the logs differ: %t; error: %v", mismatch, err)
+		}
 	}
 }
