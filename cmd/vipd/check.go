@@ -210,7 +210,7 @@ func longestStop(c *config.Config) time.Duration {
 func configText(c *config.Config) string {
 	rows := [][]string{{"node", fmt.Sprintf("%s at %s", c.Node.Name, c.Node.Address)}}
 	if c.Node.Witness {
-		rows = append(rows, []string{"witness", statustext.Witness})
+		rows = append(rows, []string{"witness", statustext.WitnessRole})
 	}
 	rows = append(rows, []string{"detect", config.FormatDuration(c.Detect)})
 	if c.HasVIP() {

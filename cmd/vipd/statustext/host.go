@@ -10,8 +10,13 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// Witness says what a witness does.
-const Witness = "votes, and never holds the VIP"
+// WitnessRole says what a witness does.
+const WitnessRole = "votes, and never holds the VIP"
+
+// Witness is the released wording of [WitnessRole].
+//
+// Deprecated: use WitnessRole.
+const Witness = "votes, and never holds the address"
 
 // host adds the state of the responding host.
 func (p *printer) host() {
@@ -26,7 +31,7 @@ func (p *printer) host() {
 		p.entry("reason", n.Reason)
 	}
 	if n.Witness {
-		p.entry("witness", Witness)
+		p.entry("witness", WitnessRole)
 	} else {
 		p.entry("lease", p.lease())
 		p.entry("gate", p.gate())

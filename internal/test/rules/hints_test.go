@@ -52,7 +52,7 @@ var hints = []hint{
 	{"if that one is gone for good: vipd release --socket", "two vipds of one host with the same address", "TestReleaseLeavesALiveDaemonAlone"},
 	{"vipd release --socket PATH needs none", "release with a broken configuration", "TestReleaseKnowsWhatADeadDaemonHadBeforeItsFileWasEdited"},
 
-	{"reset this host: stop vipd", "nowhere: the deprecated constant datadir.BeginAnew", "TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf"},
+	{"this host begin anew: stop vipd", "nowhere: the deprecated constant datadir.BeginAnew", "TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf"},
 	{"rejoin this host: stop vipd, empty the data directory", "files of the data directory are damaged", "TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf"},
 	{"this host is a clone or its disk was moved", "a clone of a member; a member on another machine; all members on other machines", "TestACloneBeginsAnewBesideItsOriginal"},
 	{"stop vipd, empty the data directory, start vipd, and run the join command", "data of a version before TLS, on one host or on all", "TestHostsThatAreAllOnOtherMachinesFormTheirClusterAnew"},
