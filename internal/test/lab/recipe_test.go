@@ -19,7 +19,7 @@ import (
 )
 
 // recipe runs the files of one directory in deploy/examples on three hosts, with a client that records
-// when it is served. The recipes run one after the other with the default detect, since docs/recipes.md
+// when it is served. The recipes run one after the other with the default detect, since docs/benchmarks.md
 // quotes the outages that they log.
 type recipe struct {
 	*session
