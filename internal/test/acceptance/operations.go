@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"time"
@@ -176,7 +177,8 @@ func (s *site) unnoticed(ctx context.Context, upgrade func(holder *lab.System) e
 	if i := slices.IndexFunc(requests, func(r lab.Request) bool { return r.Err != nil }); i >= 0 {
 		return fmt.Errorf("the request at %s has failed: %w", requests[i].At.Format(time.StampMilli), requests[i].Err)
 	}
-	if breaks := clients.Breaks(); len(breaks) > 0 {
+	orderly := func(b lab.Break) bool { return errors.Is(b.Err, io.EOF) } // Apache's MaxKeepAliveRequests
+	if breaks := slices.DeleteFunc(clients.Breaks(), orderly); len(breaks) > 0 {
 		return fmt.Errorf("connections were lost: %v", breaks)
 	}
 	if after, err := run(ctx, holder, process); err != nil || after != before {

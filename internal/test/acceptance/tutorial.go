@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/vipd/vipd/internal/test/lab"
@@ -109,7 +110,10 @@ func (s *site) doctor(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if found := regexp.MustCompile(`(?m)^[!?] (.*)`).FindAllString(r.Stdout, -1); len(found) != 1 || !strings.HasPrefix(found[0], "! clock: ") {
+		found := slices.DeleteFunc(regexp.MustCompile(`(?m)^[!?] (.*)`).FindAllString(r.Stdout, -1), func(line string) bool {
+			return strings.HasPrefix(line, "? firewall, not checked") // a standby does not know the service's port
+		})
+		if len(found) != 1 || !strings.HasPrefix(found[0], "! clock: ") {
 			return fmt.Errorf("%s# vipd doctor\n%s%s", host.Host, r.Stdout, r.Stderr)
 		}
 	}
