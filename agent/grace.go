@@ -33,9 +33,13 @@ func (d *decision) updateGrace() {
 	d.Fencing.extendTo(d.Lease.Term)
 	switch {
 	case regained:
-		g.Until = time.Time{}
 		d.do(Bind{}) // the VIPs may have been removed meanwhile
-		d.markServing()
+		if d.Restart.InProgress() && !d.inGrace() {
+			d.do(Announce{}) // the new process does not know when the last one was
+		} else {
+			d.markServing()
+		}
+		g.Until = time.Time{}
 	case !held && !d.inGrace():
 		if wait := max(d.Policy.Grace, d.Restart.Until.Sub(d.now)); wait > 0 {
 			g.Until = d.now.Add(wait)

@@ -180,7 +180,8 @@ func (h *host) Restarted(context.Context) (control.Restarted, error) {
 			outcome.Lost = append(outcome.Lost, g.displayName())
 		}
 	}
-	if s := h.node.Status(); !outcome.Pending && in.Groups != nil && s.Cluster != "" && s.Leader.ID == "" {
+	if s := h.node.Status(); in.Groups != nil && s.Cluster != "" && s.Leader.ID == "" {
+		outcome.Pending = outcome.Pending || waiting
 		outcome.Warnings = append(slices.Clone(outcome.Warnings), "the new process knows no leader: see `vipd status`")
 	}
 	return outcome, nil

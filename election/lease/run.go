@@ -82,7 +82,13 @@ func (p *Protocol) triggerLeaderCheck(r *raft.Raft, log *zap.Logger) {
 // another leader, so it returns an error: the daemon exits and starts a new
 // term after its restart.
 func (p *Protocol) holdAlone(ctx context.Context, r *raft.Raft) error {
-	for wait := p.Detect(); sleep(wait, ctx.Done()) == nil; {
+	soon := func(wait time.Duration) time.Duration { // an inherited lease would not last that long
+		if p.resumesLease() {
+			return min(wait, preVoteInterval(p.Detect()))
+		}
+		return wait
+	}
+	for wait := p.Detect(); sleep(soon(wait), ctx.Done()) == nil; {
 		now, term := p.now(), r.CurrentTerm()
 		voters := len(Voters(p.raft.Configuration()))
 		if wait = p.Detect() / 2; voters > 2 { // shorter than a lease, in case the last peer is removed

@@ -20,7 +20,7 @@ func restartWorld(t *testing.T, p Profile, test func(t *testing.T, w *world, hol
 		if !w.formCluster() {
 			t.Fatal(w.broken)
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(20 * time.Second)
 		done := make(chan struct{})
 		defer close(done)
 		w.running.Go(func() { w.watch(done) })
@@ -40,7 +40,7 @@ func (w *world) restartTaking(t *testing.T, h *host, start time.Duration) contro
 	if err := h.session().restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(start + 15*time.Second)
+	time.Sleep(start + 8*time.Second)
 	outcome, _ := h.session().operators.(control.Restarter).Restarted(t.Context())
 	return outcome
 }
@@ -57,7 +57,7 @@ func (w *world) effects() (all Totals) {
 
 func TestRestartInTimeHasNoEffect(t *testing.T) {
 	for name, p := range map[string]Profile{
-		"three hosts": {Nodes: 3, Relay: true}, "five hosts": {Nodes: 5}, "pair": {Nodes: 2, Pair: true}, "store witness": {Nodes: 2, Stored: true},
+		"three hosts": {Nodes: 3, Relay: true}, "five hosts": {Nodes: 5}, "one host": {Nodes: 1}, "pair": {Nodes: 2, Pair: true}, "store witness": {Nodes: 2, Stored: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			restartWorld(t, p, func(t *testing.T, w *world, holder *host) {
