@@ -18,9 +18,10 @@ import (
 // restartState is what the invariants know of the last `vipd restart` of a host in one group. world.mu guards it.
 type restartState struct {
 	at       time.Time
-	previous *vipd // the session that was replaced, until the next one has begun
-	next     *vipd // the session that has replaced it
-	served   bool  // previous was a healthy holder, whose service ran
+	previous *vipd  // the session that was replaced, until the next one has begun
+	layout   string // of previous when it ended: the goroutines of a dead process may still reload
+	next     *vipd  // the session that has replaced it
+	served   bool   // previous was a healthy holder, whose service ran
 
 	// In the default group: what becomes of the next restart.
 	startTime time.Duration // of the new process
@@ -115,7 +116,7 @@ func (h *host) noteRestart(sessions []*vipd) {
 		}
 		if d := sessions[i]; d != nil && d.ready.Load() {
 			s := d.agent.State()
-			part.restarted.at, part.restarted.previous = time.Now(), d
+			part.restarted.at, part.restarted.previous, part.restarted.layout = time.Now(), d, restartLayout(d.settings.Load())
 			part.restarted.served = d.script.up && s.Lease.Held && s.Told.Fitness == lease.Ready
 		}
 		if part != h {
@@ -134,11 +135,12 @@ func (d *vipd) inherit(settings *config.Config) {
 	if before == nil || d.process.dead.Load() {
 		return
 	}
-	layout := func(c *config.Config) string { return daemon.RestartPlan(c, "").Layouts[c.Group] }
-	if h.restarted.previous = nil; layout(before.settings.Load()) == layout(settings) {
+	if h.restarted.previous = nil; h.restarted.layout == restartLayout(settings) {
 		d.script, d.bound, d.excluded, h.restarted.next = before.script, before.bound, before.excluded, d
 	}
 }
+
+func restartLayout(c *config.Config) string { return daemon.RestartPlan(c, "").Layouts[c.Group] }
 
 // forgetRestart is called for each new process. The caller holds world.mu.
 func (h *host) forgetRestart() {
