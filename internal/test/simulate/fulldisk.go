@@ -43,6 +43,20 @@ func (v volume) DeleteRange(first, last uint64) error {
 	return v.watch(func() error { return v.handle.DeleteRange(first, last) })
 }
 
+// Create begins a snapshot.
+func (v volume) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configured uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	sink, err := v.handle.Create(version, index, term, c, configured, t)
+	return watchedSink{sink, v}, err
+}
+
+type watchedSink struct {
+	raft.SnapshotSink
+	volume volume
+}
+
+// Close writes the snapshot.
+func (s watchedSink) Close() error { return s.volume.watch(s.SnapshotSink.Close) }
+
 // watch records that the daemon writes to a faulty disk, which may end it.
 func (v volume) watch(write func() error) error {
 	v.disk.mu.Lock()
