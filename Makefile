@@ -103,7 +103,7 @@ takeover: root deps-bench build ## as root: migrate three hosts from keepalived 
 	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd -takeover
 
 # `go test ./...` runs the unit tests, as any user.
-test: root deps-test ## as root: unit tests under the race detector, integration tests with real packets, and a check for leftovers
+test: root deps-test ## as root: unit tests, integration tests with real packets, and a check for leftovers
 	@code=0; $(GO) run ./internal/test/remains tools/test || code=$$?; $(call give_back,dist); exit $$code
 
 race: root deps-test ## as root: "make test" with the race detector on everything
