@@ -108,7 +108,7 @@ func (l *linux) descriptors() map[string]int {
 // addDescriptor adds that of c, unless c is closed.
 func addDescriptor(files map[string]int, name string, c syscall.Conn) {
 	if raw, err := c.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { files[name] = int(fd) }) //nolint:gosec // a descriptor is an int
+		_ = raw.Control(func(fd uintptr) { files[name] = int(fd) })
 	}
 }
 

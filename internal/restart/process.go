@@ -76,10 +76,10 @@ func readManifest(number string) (m manifest, err error) {
 	if err != nil {
 		return m, err
 	}
-	if seals, err := unix.FcntlInt(uintptr(fd), unix.F_GET_SEALS, 0); err != nil || seals&unix.F_SEAL_GROW == 0 { //nolint:gosec // an invalid one fails
+	if seals, err := unix.FcntlInt(uintptr(fd), unix.F_GET_SEALS, 0); err != nil || seals&unix.F_SEAL_GROW == 0 {
 		return m, fmt.Errorf("descriptor %d is no record", fd)
 	}
-	file := os.NewFile(uintptr(fd), "record") //nolint:gosec // it is open
+	file := os.NewFile(uintptr(fd), "record")
 	defer file.Close()
 	text, err := io.ReadAll(io.NewSectionReader(file, 0, 1<<30))
 	if err := errors.Join(err, file.Truncate(0)); err != nil {
@@ -208,7 +208,7 @@ func (p *Process) Exec(record []byte, files map[string]int) error {
 	if err != nil {
 		return fmt.Errorf("create the record: %w", err)
 	}
-	file := os.NewFile(uintptr(fd), "record") //nolint:gosec // a descriptor is not negative
+	file := os.NewFile(uintptr(fd), "record")
 	defer file.Close()
 	if err = json.NewEncoder(file).Encode(m); err == nil {
 		_, err = unix.FcntlInt(file.Fd(), unix.F_ADD_SEALS, unix.F_SEAL_GROW)

@@ -52,7 +52,7 @@ func (p peer) readOnly(path string) bool {
 
 // isUpgraded reports whether the client runs the installed binary, and this process does not.
 func (p peer) isUpgraded() bool {
-	installed, err := os.Stat(os.Args[0])
+	installed, err := os.Stat(os.Args[0]) //nolint:gosec // the unit names the binary
 	own, ownErr := os.Stat("/proc/self/exe")
 	client, clientErr := os.Stat(p.path("/exe"))
 	return errors.Join(err, ownErr, clientErr) == nil && os.SameFile(client, installed) && !os.SameFile(own, installed)
