@@ -48,31 +48,22 @@ func serve(t *testing.T, d control.Daemon, log *zap.Logger) *control.Client {
 }
 
 // The socket must carry each call, answer and error unchanged. internal/test/simulate checks the contract against the real daemon.
-func TestADaemonKeepsItsPromisesDirectlyAndThroughTheSocket(t *testing.T) {
-	t.Run("directly", func(t *testing.T) {
-		keepsItsPromises(t, func(h *controltest.Host) control.Daemon { return h })
-		keepsItsPromisesToKeepStill(t, func(h *controltest.Host) control.Daemon { return h })
-		keepsItsPromisesOfTokens(t, func(h *controltest.Host) control.Daemon { return h })
-		keepsItsPromisesToLog(t, func(h *controltest.Host) control.Daemon { return h })
-		keepsItsPromisesOfAWitness(t, func(h *controltest.Host) control.Daemon { return h })
-	})
-	t.Run("through the socket", func(t *testing.T) {
-		keepsItsPromises(t, func(h *controltest.Host) control.Daemon { return serve(t, h, zap.NewNop()) })
-		keepsItsPromisesToKeepStill(t, func(h *controltest.Host) control.Daemon { return serve(t, h, zap.NewNop()) })
-		keepsItsPromisesOfTokens(t, func(h *controltest.Host) control.Daemon { return serve(t, h, zap.NewNop()) })
-		keepsItsPromisesToLog(t, func(h *controltest.Host) control.Daemon { return serve(t, h, zap.NewNop()) })
-		keepsItsPromisesOfAWitness(t, func(h *controltest.Host) control.Daemon { return serve(t, h, zap.NewNop()) })
-	})
+func TestSocketCarriesEveryCall(t *testing.T) {
+	keepsItsPromises(t)
+	keepsItsPromisesToKeepStill(t)
+	keepsItsPromisesOfTokens(t)
+	keepsItsPromisesToLog(t)
+	keepsItsPromisesOfAWitness(t)
 }
 
 // token is the first token in each model. Init makes this token.
 const token = "vipd1.model1"
 
-func keepsItsPromises(t *testing.T, way func(*controltest.Host) control.Daemon) {
+func keepsItsPromises(t *testing.T) {
 	t.Helper()
 	ctx := t.Context()
 	cluster := controltest.NewCluster("vm1", "vm2", "vm3")
-	vm1, vm2, vm3 := way(cluster.Host("vm1")), way(cluster.Host("vm2")), way(cluster.Host("vm3"))
+	vm1, vm2, vm3 := serve(t, cluster.Host("vm1"), zap.NewNop()), serve(t, cluster.Host("vm2"), zap.NewNop()), serve(t, cluster.Host("vm3"), zap.NewNop())
 
 	founded := control.Formed{
 		Cluster: controltest.ClusterID, Node: "vm1", JoinCommand: "vipd join 10.11.12.4 --token vipd1.model1",
@@ -147,9 +138,9 @@ func keepsItsPromises(t *testing.T, way func(*controltest.Host) control.Daemon) 
 }
 
 // keepsItsPromisesToLog tests LogLevel and SetLogLevel.
-func keepsItsPromisesToLog(t *testing.T, way func(*controltest.Host) control.Daemon) {
+func keepsItsPromisesToLog(t *testing.T) {
 	t.Helper()
-	vm1 := way(controltest.NewCluster("vm1").Host("vm1"))
+	vm1 := serve(t, controltest.NewCluster("vm1").Host("vm1"), zap.NewNop())
 	l, err := vm1.LogLevel(t.Context())
 	same(t, "the level", control.LogLevel{Level: "info"}, l, err)
 	done(t, "another level", vm1.SetLogLevel(t.Context(), control.LogLevel{Level: "debug"}))
@@ -158,11 +149,11 @@ func keepsItsPromisesToLog(t *testing.T, way func(*controltest.Host) control.Dae
 }
 
 // keepsItsPromisesToKeepStill tests Pause and Freeze.
-func keepsItsPromisesToKeepStill(t *testing.T, way func(*controltest.Host) control.Daemon) {
+func keepsItsPromisesToKeepStill(t *testing.T) {
 	t.Helper()
 	ctx := t.Context()
 	cluster := controltest.NewCluster("vm1", "vm2", "vm3")
-	vm1, vm2, vm3 := way(cluster.Host("vm1")), way(cluster.Host("vm2")), way(cluster.Host("vm3"))
+	vm1, vm2, vm3 := serve(t, cluster.Host("vm1"), zap.NewNop()), serve(t, cluster.Host("vm2"), zap.NewNop()), serve(t, cluster.Host("vm3"), zap.NewNop())
 	refused(t, "freeze without a cluster", vm1.Freeze(ctx), control.CodeFailed)
 	done(t, "pause without a cluster", vm2.Pause(ctx, control.Target{}))
 	_, err := vm1.Init(ctx, control.Founding{})
@@ -206,11 +197,11 @@ func keepsItsPromisesToKeepStill(t *testing.T, way func(*controltest.Host) contr
 }
 
 // keepsItsPromisesOfTokens tests tokens.
-func keepsItsPromisesOfTokens(t *testing.T, way func(*controltest.Host) control.Daemon) {
+func keepsItsPromisesOfTokens(t *testing.T) {
 	t.Helper()
 	ctx := t.Context()
 	cluster := controltest.NewCluster("vm1", "vm2", "vm3")
-	vm1, vm2, vm3 := way(cluster.Host("vm1")), way(cluster.Host("vm2")), way(cluster.Host("vm3"))
+	vm1, vm2, vm3 := serve(t, cluster.Host("vm1"), zap.NewNop()), serve(t, cluster.Host("vm2"), zap.NewNop()), serve(t, cluster.Host("vm3"), zap.NewNop())
 	once := control.TokenUse{TTL: control.Millis(time.Minute), Uses: 1}
 	_, err := vm1.CreateToken(ctx, once)
 	refused(t, "make a token without a cluster", err, control.CodeFailed)
@@ -266,11 +257,11 @@ func keepsItsPromisesOfTokens(t *testing.T, way func(*controltest.Host) control.
 }
 
 // keepsItsPromisesOfAWitness tests a witness in a store.
-func keepsItsPromisesOfAWitness(t *testing.T, way func(*controltest.Host) control.Daemon) {
+func keepsItsPromisesOfAWitness(t *testing.T) {
 	t.Helper()
 	ctx := t.Context()
 	cluster := controltest.NewCluster("vm1", "vm2")
-	vm1, vm2 := way(cluster.Host("vm1")), way(cluster.Host("vm2"))
+	vm1, vm2 := serve(t, cluster.Host("vm1"), zap.NewNop()), serve(t, cluster.Host("vm2"), zap.NewNop())
 	store := control.WitnessPlace{URL: "azure://example/vipd"}
 	refused(t, "add a witness without a cluster", vm1.AddWitness(ctx, store), control.CodeFailed)
 	_, err := vm1.Init(ctx, control.Founding{})
