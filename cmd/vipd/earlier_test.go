@@ -61,7 +61,10 @@ func TestLeaveAndRemoveWorkWithEarlierDaemons(t *testing.T) {
 		},
 		"second": func(body string) error {
 			if !strings.Contains(body, `"two_voters":true`) {
-				return control.TwoVotersRemain("vm3")
+				return &control.Error{ // as that release words it
+					Message: "without vm3 two members have the only votes, and the loss of either would stop the service",
+					Advice:  "let another host or a witness join first; if two are meant to remain, type it again with --two-voters", Code: control.CodeFailed,
+				}
 			}
 			return nil
 		},

@@ -7,7 +7,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/oldtext"
 )
 
 // withTwoVotersWarning makes c warn before it removes a cluster's last redundant
@@ -75,7 +75,7 @@ func spareOf(s control.Status, who string) (name string, spare bool) {
 // the field.
 func retryWithTwoVoters(send func(control.Leaving) error) error {
 	err := send(control.Leaving{})
-	if e, ok := errors.AsType[*control.Error](err); ok && e.Advice == hint.Of(control.TwoVotersRemain("")) {
+	if e, ok := errors.AsType[*control.Error](err); ok && oldtext.AsksForTwoVoters(e.Advice) {
 		return send(control.Leaving{TwoVoters: true})
 	}
 	return err

@@ -46,6 +46,12 @@ func IsUnsupportedRequest(message string) bool {
 	return strings.HasPrefix(message, "vipd has no ") || strings.HasPrefix(message, "read the request: json: unknown field")
 }
 
+// AsksForTwoVoters reports whether the hint of a daemon's error asks to confirm that two voters remain. Only the
+// second release does that.
+func AsksForTwoVoters(advice string) bool {
+	return strings.HasSuffix(advice, "type it again with --two-voters")
+}
+
 // EventType returns the type of an event that has none because an earlier release recorded or saved it. It
 // returns "" for a plain log entry.
 func EventType(message string) event.Type {
