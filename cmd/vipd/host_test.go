@@ -18,9 +18,11 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/vip"
 )
@@ -203,5 +205,20 @@ func TestCheckWarnsWhereAMachineCannotBeToldFromItsClones(t *testing.T) {
 	got := vipd(t, "check", "--config", path)
 	if want := noMachineID(); got.Code != 0 || got.Stderr != want {
 		t.Errorf("got %+v, want exit 0 and %q", got, want)
+	}
+}
+
+func TestSetupRefusesAPeerPortInUse(t *testing.T) {
+	ownNetwork(t)
+	ip(t, "address", "add", "10.11.12.4/32", "dev", "lo")
+	other, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "10.11.12.4:7600")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	host := setupDaemon{defaults: &config.Config{File: config.DefaultFile}, client: control.NewClient(filepath.Join(t.TempDir(), "vipd.sock"), "vipd")}
+	err = host.Check(t.Context(), "node: {name: vm1, address: 10.11.12.4}\nvip: {interface: lo, addresses: [192.0.2.10]}\n")
+	if d, _ := diag.Of(err); d.Code != diag.CodeSetupPortInUse || d.Subject != "10.11.12.4:7600" {
+		t.Errorf("got %v", err)
 	}
 }

@@ -101,15 +101,11 @@ func (o *options) setUp(c *cobra.Command, r setup.Request, e entry) error {
 	if err != nil {
 		return err
 	}
-	// Two setups at once would undo each other's changes.
-	lock, err := os.Open("/run/systemd/system")
+	lock, err := lockSetup("/run/systemd/system")
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
-	if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
-		return diag.SetupBusy().Err()
-	}
 	unit := config.Unit(defaults.Name)
 	changes, err := setup.Run(c.Context(), r, setup.Host{
 		File: file, Unit: unit + ".service", DataDir: defaults.DataDir, Peer: e.peer, Network: network, Run: setup.Execute,
@@ -125,6 +121,19 @@ func (o *options) setUp(c *cobra.Command, r setup.Request, e entry) error {
 	refusal := control.ErrorOf(err)
 	refusal.Details += "nothing was changed\n"
 	return refusal
+}
+
+// lockSetup locks dir until the result is closed. Two setups at once would undo each other's changes.
+func lockSetup(dir string) (*os.File, error) {
+	lock, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+		_ = lock.Close() // it was only read
+		return nil, diag.SetupBusy().Err()
+	}
+	return lock, nil
 }
 
 // canSetUp checks the preconditions that do not depend on the flags.

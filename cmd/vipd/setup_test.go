@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Each of these is refused before the host is examined. make acceptance runs the setups that get further.
@@ -26,4 +27,22 @@ func TestSetupFlagsThatCannotWorkAreRefused(t *testing.T) {
 			t.Errorf("vipd %s: exit code %d, %q, %q; want %q", line, code, &stdout, &stderr, want)
 		}
 	}
+}
+
+func TestSetupIsRefusedWhileAnotherRuns(t *testing.T) {
+	dir := t.TempDir()
+	first, err := lockSetup(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = lockSetup(dir)
+	if d, _ := diag.Of(err); d.Code != diag.CodeSetupBusy {
+		t.Errorf("beside another setup: %v", err)
+	}
+	_ = first.Close()
+	next, err := lockSetup(dir)
+	if err != nil {
+		t.Fatalf("after the other setup: %v", err)
+	}
+	_ = next.Close()
 }

@@ -45,13 +45,15 @@ var raisedBy = map[string]string{
 	"TestSetupRefusesUnsuitableUnits":                                         "setup_unit_unusable setup_unit_umbrella",
 	"TestSetupDisablesAnUmbrellaWithoutOtherParts":                            "setup_unit_has_starter",
 	"TestSetupNamesTheCommandThatOpensTheFirewall":                            "setup_firewall",
+	"TestSetupIsRefusedWhileAnotherRuns":                                      "setup_busy",
+	"TestSetupRefusesAPeerPortInUse":                                          "setup_port_in_use",
 	"TestSetupKeepsAnEditedFile":                                              "setup_file_edited setup_already_member",
 	"TestSetupIsUndoneWhereverItFailsOrIsInterrupted":                         "setup_interrupted setup_start_failed",
 	"TestSetupKeepsTheDataOfAHostThatCannotLeave":                             "setup_incomplete",
 }
 
-// needSystemd are refusals of a setup that need root and a booted host. `make acceptance` provokes the first two.
-var needSystemd = []string{"setup_unsupported", "setup_vip_in_use", "setup_busy", "setup_port_in_use"}
+// needSystemd are refusals of a setup that need root and a booted host. `make acceptance` provokes them.
+var needSystemd = []string{"setup_unsupported", "setup_vip_in_use"}
 
 func TestEveryCodeIsRaisedByATest(t *testing.T) {
 	tests, covered := testNames(t), slices.Clone(needSystemd)
