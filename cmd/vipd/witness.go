@@ -45,7 +45,11 @@ on any member while all hosts are up.`,
 			if err != nil {
 				return err
 			}
-			return o.show(c, done{}, control.Plain("the witness in "+args[0]+" votes; "+faultToleranceText(s))+slowText(s))
+			vote := " votes; "
+			if len(s.Cluster.Members) <= 2 && !slices.ContainsFunc(s.Cluster.Members, func(m control.Member) bool { return m.Store != "" && m.Voter }) {
+				vote = " gets its vote when a second host joins; until then "
+			}
+			return o.show(c, done{}, control.Plain("the witness in "+args[0]+vote+faultToleranceText(s))+slowText(s))
 		}),
 	})
 }

@@ -32,6 +32,9 @@ func (i Incident) timeline(f facts, zone *time.Location) [][]string {
 	told := make(map[string]time.Time) // raft may ask for the same vote twice
 	for _, s := range f.events {
 		what := s.sentence()
+		if i.Change.From == "" && s.has(event.ElectionStarted) { // a new cluster has no leader to lose
+			continue
+		}
 		if s.Time.Sub(told[s.by+what]) < time.Second {
 			continue
 		}

@@ -100,7 +100,7 @@ func (s State) MayEnrol(e Enrolment) error {
 	t, ok := s.Token(e.Token)
 	switch {
 	case !ok:
-		return RefusedToken("the cluster knows no token %s: it was made by another, or before the last `vipd rotate`", e.Token)
+		return RefusedToken("the cluster knows no token %s: it was made by another cluster, or before the last `vipd rotate`", e.Token)
 	case t.Revoked:
 		return RefusedToken("the token %s was revoked", e.Token)
 	case !e.Time.Before(t.Expires):
