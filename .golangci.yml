@@ -83,7 +83,7 @@ linters:
       # The switches that only the simulator's mutants are built with.
       - path: /mutants\.go$
         linters: [gochecknoglobals]
-      # The model still supplies the answers for the tests of the socket and of the CLI's formatting.
+      # The model still supplies the answers for the tests of the socket and its routes.
       - path: _test\.go
         text: "SA1019: .*control/controltest"
       # Raft no longer reads these fields, so they carry the sender's bound, see election/lease/bound.go.

@@ -12,14 +12,12 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"github.com/vipd/vipd/control/controltest"
 )
 
 func TestAReportHasNoSecretAndOnlyItsOwnerCanReadIt(t *testing.T) {
 	dir := t.TempDir()
-	host := controltest.NewCluster("vm1").Host("vm1")
-	serve(t, filepath.Join(dir, "vm1.sock"), host)
+	cluster := newSimulated(t)
+	cluster.listen(t, filepath.Join(dir, "vm1.sock"), "vm1", "")
 	secrets := []string{"hunter2", "correct-horse", "xyzzy", "plugh", "aGVsbG8", "tr0ub4dor", "waldo"}
 	write(t, filepath.Join(dir, "secret"), secrets[3])
 	config := filepath.Join(dir, "vm1.yaml")
@@ -37,7 +35,7 @@ socket: DIR/vm1.sock
 	file := filepath.Join(dir, "report.tar.gz")
 	var out, errs strings.Builder
 	typed := func(args ...string) int {
-		return run(t.Context(), append([]string{"--config", config}, args...), strings.NewReader(""), &out, &errs)
+		return cluster.run(t, append([]string{"--config", config}, args...), strings.NewReader(""), &out, &errs)
 	}
 	if code := typed("init") + typed("report", file); code != 0 {
 		t.Fatal(errs.String())

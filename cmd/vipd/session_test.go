@@ -2,20 +2,18 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/spf13/cobra"
-	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/control/controltest"
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
@@ -35,10 +33,11 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// Each file below testdata/sessions is a session on three hosts that run a model of the daemon. A
-// line such as "vm1# vipd leader" is typed. Below the line follow the output to stdout, the output
-// to stderr (after "! "), and the exit code if it is not 0. "<FILE" at the end is standard input. "vm1# cut" cuts the hosts off from each
-// other, and "vm1# group NAME ADDRESS HOLDER" adds a group of addresses.
+// Each file below testdata/sessions is a session on three hosts whose daemons run in the simulator; see
+// [simulated.mask] for what is not shown as it is. A line such as "vm1# vipd leader" is typed. Below the line
+// follow the output to stdout, the output to stderr (after "! "), and the exit code if it is not 0. "<FILE" at
+// the end is standard input. "vm1# cut" cuts the members off from each other and from the witness,
+// "vm1# group NAME ADDRESS HOLDER" adds a group, and "vm1# priority N" edits the daemon's file.
 func TestSessions(t *testing.T) {
 	files, err := filepath.Glob("testdata/sessions/*.txt")
 	if err != nil || len(files) == 0 {
@@ -75,12 +74,12 @@ func replay(t *testing.T, script string) string {
 // world is three hosts.
 type world struct {
 	dir     string
-	cluster *controltest.Cluster
+	cluster *simulated
 }
 
 func newWorld(t *testing.T) world {
 	t.Helper()
-	w := world{dir: t.TempDir(), cluster: controltest.NewCluster("vm1", "vm2", "vm3")}
+	w := world{dir: t.TempDir(), cluster: newSimulated(t)}
 	for i, name := range []string{"vm1", "vm2", "vm3", "down"} {
 		text := fmt.Sprintf(`node: {name: %[1]s, address: 10.11.12.%[2]d}
 vip: {interface: eth0, addresses: [42.159.241.126]}
@@ -89,7 +88,7 @@ socket: %[3]s/%[1]s.sock
 `, name, 4+i, w.dir)
 		write(t, w.config(name), text)
 		if name != "down" {
-			serve(t, filepath.Join(w.dir, name+".sock"), w.cluster.Host(name))
+			w.cluster.listen(t, filepath.Join(w.dir, name+".sock"), name, "")
 		}
 	}
 	write(t, w.config("broken"), "node: {nam: vm1}\n")
@@ -106,28 +105,6 @@ func write(t *testing.T, file, text string) {
 	}
 }
 
-func serve(t *testing.T, path string, d control.Daemon) {
-	t.Helper()
-	socket, err := control.Claim(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := socket.Listen(zap.NewNop())
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- control.Serve(ctx, l, d, zap.NewNop()) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Errorf("Serve: %v", err)
-		}
-		_ = socket.Unlock()
-	})
-}
-
 // enter runs one command on a host, and returns the output as in a script.
 func (w world) enter(t *testing.T, host, command string) string {
 	t.Helper()
@@ -136,10 +113,19 @@ func (w world) enter(t *testing.T, host, command string) string {
 		w.cluster.Cut()
 		return ""
 	case "group":
-		group := w.cluster.Group(words[1], words[2], words[3])
-		for _, name := range []string{"vm1", "vm2", "vm3"} {
-			serve(t, filepath.Join(w.dir, name+"+"+words[1]+".sock"), group.Host(name))
+		if err := w.cluster.AddGroup(words[1], words[2], words[3]); err != nil {
+			t.Fatal(err)
 		}
+		for _, name := range []string{"vm1", "vm2", "vm3"} {
+			w.cluster.listen(t, filepath.Join(w.dir, name+"+"+words[1]+".sock"), name, words[1])
+		}
+		return ""
+	case "priority":
+		priority, err := strconv.Atoi(words[1])
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.cluster.Edit(host, func(file *config.Config) { file.Node.Priority = priority })
 		return ""
 	}
 	args, ok := strings.CutPrefix(command, "vipd")
@@ -157,7 +143,7 @@ func (w world) enter(t *testing.T, host, command string) string {
 	}
 	defer stdin.Close()
 	var stdout, stderr strings.Builder
-	code := run(t.Context(), fields, stdin, &stdout, &stderr)
+	code := w.cluster.run(t, fields, stdin, &stdout, &stderr)
 	text := stdout.String() + behind("! ", stderr.String())
 	if code != 0 {
 		text += fmt.Sprintf("exit %d\n", code)

@@ -1,13 +1,18 @@
 package main
 
 import (
+	"context"
 	"net/netip"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"testing"
 
+	"go.uber.org/zap"
+
 	"github.com/vipd/vipd/cmd/vipd/doctor"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/control/controltest"
 	"github.com/vipd/vipd/control/explain"
 	"github.com/vipd/vipd/internal/test/compat/surface"
 	"github.com/vipd/vipd/keepalived"
@@ -32,9 +37,27 @@ var results = map[string]reflect.Type{
 func TestThePublicSurfaceOnlyGrows(t *testing.T) {
 	const root = "../.."
 	now := slices.Concat(surface.Commands(newRoot()), surface.Events(), surface.Declared(t, root), surface.Stored(t, root),
-		surface.Routes(t, filepath.Join(newWorld(t).dir, "vm1.sock")))
+		surface.Routes(t, serveModel(t)))
 	for command, result := range results {
 		now = append(now, surface.JSON(command, result)...)
 	}
 	surface.Check(t, root, now)
+}
+
+// serveModel returns the socket of a control server. Only its routes matter: a real daemon would act on the
+// meaningless arguments of the requests.
+func serveModel(t *testing.T) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "vm1.sock")
+	l := claim(t, path)
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan error, 1)
+	go func() { ended <- control.Serve(ctx, l, controltest.NewCluster("vm1").Host("vm1"), zap.NewNop()) }()
+	t.Cleanup(func() {
+		cancel()
+		if err := <-ended; err != nil {
+			t.Errorf("Serve: %v", err)
+		}
+	})
+	return path
 }

@@ -61,9 +61,7 @@ func awaitText(t *testing.T, from io.Reader, text string) string {
 func watched(t *testing.T, stdout io.Writer) (w world, stop func()) {
 	t.Helper()
 	w = newWorld(t)
-	if _, err := w.cluster.Host("vm1").Init(t.Context(), control.Founding{}); err != nil {
-		t.Fatal(err)
-	}
+	w.enter(t, "vm1", "vipd init")
 	ctx, cancel := context.WithCancel(t.Context())
 	code := make(chan int, 1)
 	var stderr strings.Builder
@@ -86,10 +84,15 @@ func TestWatchPrintsALineForEachChange(t *testing.T) {
 	if !regexp.MustCompile(`^[-0-9]+ [:0-9]+ vm1 \(this host\) holds 42.159.241.126; one voter: .*\n$`).MatchString(first) {
 		t.Errorf("got %q", first)
 	}
-	w.cluster.Cut()
-	if second := awaitText(t, from, "\n"); !strings.Contains(second, " this host knows of no holder of 42.159.241.126; ") {
+	w.enter(t, "vm2", "vipd join 10.11.12.4 --token vipd1.model1")
+	if second := awaitText(t, from, "\n"); !strings.Contains(second, "; only one of the two members has a vote") {
 		t.Errorf("got %q", second)
 	}
+	w.enter(t, "vm1", "vipd witness add azure://example/vipd")
+	w.cluster.Cut()
+	awaitText(t, from, " this host knows of no holder of 42.159.241.126; ")
+	go func() { _, _ = io.Copy(io.Discard, from) }()
+	defer from.Close()
 	stop()
 }
 
@@ -118,9 +121,7 @@ func TestOnATerminalTheUserIsAsked(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
-			if _, err := w.cluster.Host("vm1").Init(t.Context(), control.Founding{}); err != nil {
-				t.Fatal(err)
-			}
+			w.enter(t, "vm1", "vipd init")
 			user, command := newTerminal(t)
 			if _, err := user.WriteString(test.typed); err != nil {
 				t.Fatal(err)

@@ -35,6 +35,8 @@ type host struct {
 	disk    *disk
 	log     *zap.Logger
 
+	recordsEvents bool // the log also feeds `vipd events`, which costs time
+
 	groups   []*host       // this host in the named groups
 	group    *host         // the first of groups; nil if there is none
 	parent   *host         // in a named group: this host in the default group; else nil
@@ -244,10 +246,14 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 	monitor, scripts := health.NewMonitor(settings.Checks, h.log), hooks.NewRunner(settings.Hooks, zap.NewNop())
 	monitor.RunInstead(d.check)
 	scripts.RunInstead(d.execute)
+	log, recorder := h.log, events.NewRecorder(nil)
+	if h.recordsEvents {
+		log = log.WithOptions(zap.WrapCore(recorder.Beside))
+	}
 	return daemon.Config{
 		Settings: d.settings, Read: func() (*config.Config, error) { return h.file(), nil }, Fit: func(context.Context, *config.Config) error { return nil },
 		Listen: h.listen, Owners: h.owners, JSON: new(atomic.Bool),
-		Version: "simulated", Started: time.Now(), Left: d.left, Log: h.log, Level: zap.NewAtomicLevel(), Events: events.NewRecorder(nil),
+		Version: "simulated", Started: time.Now(), Left: d.left, Log: log, Level: zap.NewAtomicLevel(), Events: recorder,
 		Now: d.now, Platform: platform{calls{h, d.process}, d}, Disk: volume{d.handle, d}, Monitor: monitor, Scripts: scripts, Systemd: unitCalls{&h.units.systemd, d}, Azure: h.azure, Probers: new(control.Probers),
 		LostSize: func(context.Context, netip.Addr, netip.Addr) (int, error) { return 0, nil },
 		TryStore: func(context.Context, string) error { return nil },
