@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -70,6 +71,7 @@ const (
 	none    danger = iota
 	distant        // the hardware may fail, or the event is days away
 	near
+	evicted // the machine is about to be removed
 )
 
 // danger returns how imminent an event is. A distant event eventually becomes
@@ -77,6 +79,9 @@ const (
 func (v View) danger(e Event) danger {
 	if !e.Started && e.NotBefore.Sub(v.Now) > distantThreshold {
 		return distant
+	}
+	if e.Kind == "Preempt" || e.Kind == "Terminate" {
+		return evicted
 	}
 	return near
 }
@@ -108,7 +113,7 @@ func Decide(v View) Plan {
 	d := decision{v, v.all()}
 	self := d.self()
 	p := Plan{
-		Report: v.Read, Endangered: d.threat(self) > none, Imminent: d.threat(self) == near, Turn: d.wantsLock(self), HandOver: d.handOver(self),
+		Report: v.Read, Endangered: d.threat(self) > none, Imminent: d.threat(self) >= near, Turn: d.wantsLock(self), HandOver: d.handOver(self),
 	}
 	for _, e := range d.known {
 		approved, outcome := d.judge(e)
@@ -158,9 +163,14 @@ func (v View) ofMembers() []Event {
 			events = append(events, e)
 		}
 	}
+	slices.SortFunc(events, byStart)
+	events = events[:min(len(events), maxReported)]
 	slices.SortFunc(events, byID)
-	return events[:min(len(events), maxReported)]
+	return events
 }
+
+// byStart puts the earliest event first. One that has started has no NotBefore.
+func byStart(a, b Event) int { return cmp.Or(a.NotBefore.Compare(b.NotBefore), byID(a, b)) }
 
 func byID(a, b Event) int { return strings.Compare(a.ID, b.ID) }
 
@@ -208,7 +218,7 @@ func (d decision) handOver(self Host) *HandOver {
 	if !self.Leads || to == "" || d.Frozen {
 		return nil
 	}
-	for _, e := range d.known {
+	for _, e := range slices.SortedFunc(slices.Values(d.known), byStart) {
 		occasion := fmt.Sprint(e.ID, " ", d.danger(e))
 		if e.affects(self) && d.danger(e) == d.threat(self) && !slices.Contains(d.HandedOver, occasion) {
 			return &HandOver{to, d.text(e), occasion, e}
@@ -220,12 +230,25 @@ func (d decision) handOver(self Host) *HandOver {
 // successor returns the best host at lower risk than the holder, or "" if there
 // is none.
 func (d decision) successor(holder Host) string {
+	if to := d.firstBelow(min(near, d.threat(holder)), holder); to != "" {
+		return to
+	}
+	return d.firstBelow(d.threat(holder), holder) // an evicted host gives way even to one that has a near event
+}
+
+// firstBelow returns the best eligible host other than holder whose danger is below limit.
+func (d decision) firstBelow(limit danger, holder Host) string {
 	for _, h := range d.Hosts {
-		if h.Name != holder.Name && h.Fit && d.threat(h) < d.threat(holder) {
+		if h.Name != holder.Name && h.Fit && d.threat(h) < limit && !d.interrupted(h) {
 			return h.Name
 		}
 	}
 	return ""
+}
+
+// interrupted reports whether an event for a host has started.
+func (d decision) interrupted(h Host) bool {
+	return slices.ContainsFunc(d.known, func(e Event) bool { return e.Started && e.affects(h) })
 }
 
 // members returns the members that an event affects.
@@ -296,8 +319,7 @@ func (d decision) whyHeld(holder Host) string {
 func (d decision) remaining(e Event) int {
 	n := 0
 	for _, h := range d.Hosts {
-		gone := slices.ContainsFunc(d.known, func(o Event) bool { return (o.Started || o.ID == e.ID) && o.affects(h) })
-		if h.Voter && h.Heard && !gone {
+		if h.Voter && h.Heard && !e.affects(h) && !d.interrupted(h) {
 			n++
 		}
 	}

@@ -99,6 +99,22 @@ func TestDecide(t *testing.T) {
 			v.Read = []Event{reboot("a", "prod-vm1"), {ID: "b", VMs: []string{"prod-vm2"}, NotBefore: now.Add(24 * time.Hour)}}
 		}, want{leaves: "vm2", endangered: true, says: "when vm1 has handed over"}},
 
+		"the holder is evicted while all await a freeze": {func(v *View) {
+			v.as("vm1")
+			v.Read = []Event{
+				{ID: "a", Kind: "Freeze", VMs: []string{"prod-vm1", "prod-vm2", "prod-vm3"}, NotBefore: now.Add(15 * time.Minute)},
+				{ID: "b", Kind: "Preempt", VMs: []string{"prod-vm1"}, NotBefore: now.Add(30 * time.Second)},
+				{ID: "c", Kind: "Reboot", VMs: []string{"prod-vm2"}, Started: true},
+			}
+		}, want{leaves: "vm3", endangered: true, says: "when vm1 has handed over"}},
+		"the holder is evicted after many events for another host": {func(v *View) {
+			v.as("vm1")
+			for _, id := range strings.Split("abcdefgh", "") {
+				v.Read = append(v.Read, reboot(id, "prod-vm2"))
+			}
+			v.Read = append(v.Read, Event{ID: "z", Kind: "Preempt", VMs: []string{"prod-vm1"}, NotBefore: now.Add(30 * time.Second)})
+		}, want{leaves: "vm3", endangered: true, says: "when vm1 has handed over"}},
+
 		"a silent member has read of an event for others": {func(v *View) {
 			h := v.host("vm3")
 			h.Heard, h.Mute = false, true

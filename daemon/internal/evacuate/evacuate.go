@@ -32,8 +32,9 @@ const (
 	answerTimeout      = 5 * time.Second
 	answerLifetime     = 5 * time.Minute  // how long the last response stays valid
 	unreachableAfter   = 10 * time.Second // how long a host must be unreachable before the others approve its user-initiated events
-	retryDelay         = 30 * time.Second // after a hand-over that failed
-	moveDelay          = 10 * time.Minute // after a hand-over, whatever the metadata service says
+	retryDelay         = 30 * time.Second // after a hand-over that failed, unless the event is closer
+	moveDelay          = 10 * time.Minute // after a hand-over, for events that can wait
+	margin             = time.Minute      // an event cannot wait if less than this would be left
 )
 
 // Config is what an [Evacuator] needs of its host.
@@ -67,7 +68,10 @@ type Group struct {
 	Log      *zap.Logger
 
 	occasions []string  // of the last hand-overs, see [azure.HandOver]
-	notBefore time.Time // earliest time of the next switchover
+	moved     time.Time // when the last one ended
+	late      bool      // its event had started already
+	failed    string    // the occasion of the last hand-over that failed
+	retry     time.Time // when to repeat that one
 }
 
 // response is the latest response of the metadata service.
@@ -273,30 +277,49 @@ func (m *Evacuator) approve(ctx context.Context, id string) {
 func (m *Evacuator) handOverAll(ctx context.Context, v azure.View) {
 	var moving sync.WaitGroup
 	for _, part := range m.cfg.Groups() {
-		if !part.Node.Leading() || time.Now().Before(part.notBefore) {
+		if !part.Node.Leading() {
 			continue
 		}
-		if h := azure.Decide(m.viewOf(part, v)).HandOver; h != nil {
+		if h := azure.Decide(m.viewOf(part, v)).HandOver; h != nil && !part.postpones(*h) {
 			moving.Go(func() { part.handOver(ctx, *h) })
 		}
 	}
 	moving.Wait()
 }
 
+// postpones reports whether a hand-over has to wait because of an earlier one. That limits the moves which a faulty
+// metadata service can cause, but must not make the group miss an event.
+func (g *Group) postpones(h azure.HandOver) bool {
+	now, resumes := time.Now(), g.moved.Add(moveDelay)
+	switch {
+	case h.Occasion == g.failed && now.Before(g.retry):
+		return true
+	case !now.Before(resumes):
+		return false
+	case h.Started:
+		return g.late
+	}
+	return h.NotBefore.Sub(resumes) > g.needs()+margin
+}
+
+// needs returns how long a switchover may take.
+func (g *Group) needs() time.Duration {
+	cfg := g.Settings()
+	return cfg.DrainTime + cfg.LongestProbeWait() + 2*cfg.Hooks.Timeout
+}
+
 // handOver hands over one group. If time is short, it skips the warm-up and the
 // drain time.
 func (g *Group) handOver(ctx context.Context, h azure.HandOver) {
-	cfg := g.Settings()
-	needs := cfg.DrainTime + cfg.LongestProbeWait() + 2*cfg.Hooks.Timeout
 	_, err := g.Transfer(ctx, election.Move{
-		Target: h.To, Reason: h.Reason, Cause: cluster.ByCloud, Hasty: h.Started || time.Until(h.NotBefore) < needs,
+		Target: h.To, Reason: h.Reason, Cause: cluster.ByCloud, Hasty: h.Started || time.Until(h.NotBefore) < g.needs(),
 	})
 	if err != nil {
-		g.notBefore = time.Now().Add(retryDelay)
+		g.failed, g.retry = h.Occasion, time.Now().Add(min(retryDelay, max(time.Until(h.NotBefore), retryDelay)/10))
 		g.Log.Warn("this host can't hand over before a scheduled event", zap.String("to", h.To), zap.String("error", hint.Text(err)))
 		return
 	}
-	g.notBefore = time.Now().Add(moveDelay)
+	g.moved, g.late = time.Now(), h.Started
 	g.occasions = append(g.occasions[max(0, len(g.occasions)-100):], h.Occasion)
 }
 
