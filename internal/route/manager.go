@@ -2,6 +2,7 @@ package route
 
 import (
 	"fmt"
+	"os"
 	"sync"
 	"sync/atomic"
 
@@ -23,6 +24,8 @@ type Manager struct {
 	set       Set
 	clean     bool             // nothing of this instance is in the kernel
 	journaled bool             // the journal lists set
+	maintains bool             // see Maintain
+	watching  *os.File         // see watch; nil unless entries are installed
 	results   map[string]error // of the last attempt to add each entry, by name
 }
 
@@ -66,6 +69,7 @@ func (m *Manager) Install() error {
 		return err
 	}
 	defer k.Close()
+	m.watch()
 	entries := m.set.entries()
 	if m.clean = false; !m.journaled {
 		m.journaled = true // one attempt: a full /run must not cause an outage
@@ -110,9 +114,13 @@ func (m *Manager) add(k *kernel, e entry, before map[string]error) error {
 	case err != nil && last == nil && e.isOptional():
 		m.log.Warn("cannot add an optional route or rule", zap.Error(err), zap.String("hint", hint.Of(err)))
 	case added && tried && last == nil:
-		m.log.Warn("a route or rule was missing and has been restored", zap.String(e.noun(), e.String()))
+		m.logRestored(e)
 	}
 	return err
+}
+
+func (m *Manager) logRestored(e entry) {
+	m.log.Warn("a route or rule was missing and has been restored", zap.String(e.noun(), e.String()))
 }
 
 // Remove deletes all entries. A failure must not delay a failover, so Remove only reports it in the log and
@@ -120,7 +128,7 @@ func (m *Manager) add(k *kernel, e entry, before map[string]error) error {
 func (m *Manager) Remove() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.clean {
+	if m.unwatch(); m.clean {
 		return
 	}
 	err := Clear(m.instance, m.set)
