@@ -126,8 +126,29 @@ func (b *Beat) run() {
 			}
 			continue
 		}
-		wait(b.interval())
+		b.pause(wait)
 	}
+}
+
+// pause waits for one interval. While a lease is in danger, it repeats the unanswered heartbeats twice meanwhile.
+// That uses up the connections which wait for TCP's backoff, so that a new one is being dialled when the outage ends.
+func (b *Beat) pause(wait func(time.Duration)) {
+	b.mu.Lock()
+	lines := b.conns
+	b.mu.Unlock()
+	if !slices.ContainsFunc(lines, (*peerConn).urgent) {
+		wait(b.interval())
+		return
+	}
+	for range 2 {
+		wait(b.interval() / 3)
+		for _, l := range lines {
+			if l.urgent() {
+				l.repeat()
+			}
+		}
+	}
+	wait(b.interval() / 3)
 }
 
 // send sends one batch to each member. It returns false if there was nothing to

@@ -83,6 +83,14 @@ func (l *peerConn) miss() {
 	if l.missed++; l.missed == l.maxMissed {
 		_ = l.conn.Close() // the member may be reachable on a new connection
 	}
+	l.repeat()
+}
+
+// urgent reports whether the batch in flight is overdue, and the lease that it should extend is about to end.
+func (l *peerConn) urgent() bool { return l.inFlight.Load() && (l.missed == 2 || l.missed == 3) }
+
+// repeat makes the guards send the unanswered heartbeats on other connections.
+func (l *peerConn) repeat() {
 	for _, a := range l.batch {
 		if a.guard != nil {
 			a.guard.Late(l.to)

@@ -20,16 +20,15 @@ type Dialer func(ctx context.Context, address string) (net.Conn, error)
 // Connect dials address, authenticates the server and waits for its welcome
 // message. It returns when ctx is done at the latest.
 func (l *Lane) Connect(ctx context.Context, address, protocol string, keys trust.Keys) (net.Conn, error) {
-	return l.dial(ctx, ctx, address, protocol, keys)
+	return l.dial(ctx, l.cfg.Dial, address, protocol, keys)
 }
 
-// dial is Connect with a separate context, reaching, for establishing the TCP
-// connection.
-func (l *Lane) dial(ctx, dialCtx context.Context, address, protocol string, keys trust.Keys) (net.Conn, error) {
+// dial is Connect with another way to establish the TCP connection.
+func (l *Lane) dial(ctx context.Context, connect Dialer, address, protocol string, keys trust.Keys) (net.Conn, error) {
 	if l.mute.active() {
 		return nil, errMute
 	}
-	plain, err := l.cfg.Dial(dialCtx, address)
+	plain, err := connect(ctx, address)
 	if err != nil {
 		return nil, err
 	}

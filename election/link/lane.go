@@ -90,7 +90,10 @@ func (r raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.
 		case <-ctx.Done():
 		}
 	}()
-	dialCtx, stop := context.WithTimeout(ctx, timeout/4)
-	defer stop()
-	return r.lane.dial(ctx, dialCtx, string(address), trust.Raft, r.lane.cfg.Keys())
+	connect := func(ctx context.Context, address string) (net.Conn, error) {
+		ctx, stop := context.WithTimeout(ctx, timeout/4)
+		defer stop()
+		return r.lane.redial(ctx, address, timeout)
+	}
+	return r.lane.dial(ctx, connect, string(address), trust.Raft, r.lane.cfg.Keys())
 }

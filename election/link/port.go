@@ -56,6 +56,7 @@ type Port struct {
 	refused        *RefusedError           // the last rejection of this host by a member
 	refusedAt      time.Time
 	supportsBeats  sync.Map // address → bool: the member supports batched heartbeats
+	redialers      sync.Map // address → *redialer
 	handshakeSlots sync.Map // address → chan struct{}: semaphore for outgoing handshakes, see acquireHandshakeSlot
 }
 
