@@ -26,6 +26,9 @@ type Addresses struct {
 // part. Otherwise any VIPs present are leftovers that could not be removed.
 func (a Addresses) boundUnderLease() bool { return a.Complete || a.BindErr != "" }
 
+// ignoreObstacle forgets the obstacle.
+func (a *Addresses) ignoreObstacle() { a.Obstacle = "" }
+
 // silenced reports whether clients cannot reach the VIPs here once this host has given up its lease. Then a
 // failure to remove them delays neither a switchover nor a shutdown.
 func (s State) silenced() bool {
@@ -40,6 +43,9 @@ func (s State) silenced() bool {
 // until it has handed over.
 func (d *decision) noteBound(e Bound) {
 	a := &d.Addresses
+	if e.Err != "" && e.Tolerate > 0 && a.Complete && d.tolerates(e.Obstacle, e.Tolerate) {
+		return
+	}
 	recovered := a.BindErr != "" && e.Err == "" && d.Backoff.Failures <= 1
 	usable := e.Err == "" || e.OfRoutes && (a.Complete || d.isLastResort())
 	a.Bound, a.Complete, a.BindErr, a.UnbindErr = true, usable, e.Err, ""
@@ -61,6 +67,9 @@ func (d *decision) noteUnbound(e Unbound) {
 // noteBindable records whether the VIPs can be bound. Once an obstacle clears,
 // the agent retries immediately.
 func (d *decision) noteBindable(e Bindable) {
+	if d.tolerates(e.Err, e.Tolerate) {
+		return
+	}
 	if d.Addresses.Obstacle != "" && e.Err == "" {
 		d.Addresses.BindErr = ""
 	}
@@ -71,13 +80,13 @@ func (d *decision) noteDrift(e Drifted) {
 	if len(e.Strays) > 0 && !d.Addresses.Bound {
 		d.Interference.note("put "+strings.Join(e.Strays, ", "), d.now)
 	}
-	switch {
+	switch recovered := d.Network.takeRecovered(); {
 	case !d.mayKeep():
 		d.do(Unbind{})
-	case d.inGrace():
-		// the next tick binds what is missing
-	case e.Missing && d.Addresses.Complete && d.Move.keepsAddresses():
-		if d.Addresses.Obstacle == "" { // otherwise the VIP disappeared with its interface
+	case d.inGrace(), d.Network.waits():
+		// the next tick or check binds what is missing
+	case (e.Missing || recovered) && d.Addresses.Complete && d.Move.keepsAddresses():
+		if d.Addresses.Obstacle == "" && !recovered { // otherwise the VIP disappeared with its interface
 			d.Interference.note("removed a VIP while this host held it; routes with it as their source come back only if they are in vip.routes", d.now)
 		}
 		d.do(Bind{})

@@ -186,6 +186,9 @@ func (a *Agent) Run(ctx context.Context) {
 	defer tick.Stop()
 	a.begin(ctx)
 	for !a.State().Orders.Done {
+		if a.State().Network.overdue(time.Now()) {
+			a.startDriftCheck()
+		}
 		drift := a.cfg.Drift
 		if a.driftDone != nil {
 			drift = nil // leave the signal for the next drift check

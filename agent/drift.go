@@ -84,7 +84,8 @@ func (a *Agent) inspect(s State) []Event {
 			events = append(events, GateChecked{Err: hint.Text(err)})
 		}
 	}
-	events = append(events, Bindable{Err: hint.Text(a.cfg.Kernel.Bindable())})
+	obstacle := a.cfg.Kernel.Bindable()
+	events = append(events, Bindable{Err: hint.Text(obstacle), Tolerate: tolerance(obstacle)})
 	bound, err := a.cfg.Kernel.Bound()
 	if err != nil {
 		a.cfg.Log.Warn("cannot read the VIPs", zap.String("error", hint.Text(err)))

@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"time"
+
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 )
@@ -14,11 +16,12 @@ type (
 	LeaseChanged Lease
 	// HealthChanged carries the result of the health checks.
 	HealthChanged struct {
-		Healthy  bool
-		Reason   string
-		Checks   []cluster.Check
-		Service  ServiceVerdict
-		Excluded string // see [Health]
+		Healthy   bool
+		Reason    string
+		Checks    []cluster.Check
+		Service   ServiceVerdict
+		Excluded  string // see [Health]
+		OnlyLinks bool   // see [Health]
 	}
 	// PolicyChanged carries the new policy after a reload. Added means that there
 	// are new VIPs, which are bound if the others are. Untold means that the
@@ -32,14 +35,18 @@ type (
 	// GateChecked reports whether the gate is active. Err is empty if it is.
 	GateChecked struct{ Err string }
 	// Bindable reports why [Bind] would fail. Err is empty if no cause is known.
-	Bindable struct{ Err string }
+	Bindable struct {
+		Err      string
+		Tolerate time.Duration // if Err is a fault of the network, how long it may last without consequences
+	}
 	// Runnable reports why the operator's scripts would fail to start. Err is
 	// empty if no cause is known.
 	Runnable struct{ Err string }
 	// Bound is the result of [Bind]. Obstacle is the cause of a failure, or an obstacle that remains.
 	Bound struct {
 		Err, Obstacle string
-		OfRoutes      bool // the VIPs are bound, and Err is that of their routes or rules
+		OfRoutes      bool          // the VIPs are bound, and Err is that of their routes or rules
+		Tolerate      time.Duration // for Obstacle, see [Bindable]
 	}
 	// Unbound is the result of [Unbind].
 	Unbound struct {

@@ -52,10 +52,11 @@ func (d *decision) updateGrace() {
 // under which the service runs. This host must be healthy or have just restarted, and not be in a
 // switchover, and no other member may have held since. That is certain if this
 // host has acknowledged no other leader and no term lies between that lease and
-// the current term, because a term has at most one leader.
+// the current term, because a term has at most one leader. A lost carrier does not
+// count, since a restarting switch takes that of every host.
 func (s State) graceAllowed() bool {
 	h, l := s.Hook, s.Lease
 	runs := s.Addresses.Complete && h.Wanted == Master && h.Role == Master && s.Move.Stage == Staying
-	healthy := (h.Running || h.Err == "") && s.fitness() == lease.Ready
+	healthy := (h.Running || h.Err == "") && s.withWorkingNetwork().fitness() == lease.Ready
 	return runs && (s.Policy.Grace > 0 && healthy || s.carriesOver()) && !l.Superseded && l.Term <= h.Term+1
 }

@@ -4,12 +4,16 @@ import "github.com/vipd/vipd/election/cluster"
 
 // Health is the latest result of the health checks.
 type Health struct {
-	Known    bool // every check has reported a result
-	Healthy  bool
-	Reason   string          // why the host is not healthy
-	Checks   []cluster.Check // the result of each check
-	Excluded string          // why an exclusive check fails; empty if none does
+	Known     bool // every check has reported a result
+	Healthy   bool
+	Reason    string          // why the host is not healthy
+	Checks    []cluster.Check // the result of each check
+	Excluded  string          // why an exclusive check fails; empty if none does
+	OnlyLinks bool            // nothing but link checks makes the host unhealthy
 }
+
+// ignoreLinks makes the host healthy if only link checks fail.
+func (h *Health) ignoreLinks() { h.Healthy = h.Healthy || h.OnlyLinks }
 
 // noteHealth records a health result. The first result, and every change
 // between healthy and unhealthy, restarts the search for a successor.
@@ -17,6 +21,6 @@ func (d *decision) noteHealth(e HealthChanged) {
 	if !d.Health.Known || d.Health.Healthy != e.Healthy || (d.Health.Excluded == "") != (e.Excluded == "") {
 		d.Search.restart()
 	}
-	d.Health = Health{Known: true, Healthy: e.Healthy, Reason: e.Reason, Checks: e.Checks, Excluded: e.Excluded}
+	d.Health = Health{Known: true, Healthy: e.Healthy, Reason: e.Reason, Checks: e.Checks, Excluded: e.Excluded, OnlyLinks: e.OnlyLinks}
 	d.noteService(e.Service)
 }

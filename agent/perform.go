@@ -64,7 +64,8 @@ func (a *Agent) performKernel(action Action) Event {
 		}
 		if err := a.bind(); err != nil {
 			_, ofRoutes := errors.AsType[routingError](err)
-			return Bound{Err: hint.Text(err), Obstacle: hint.Text(k.Bindable()), OfRoutes: ofRoutes}
+			obstacle := k.Bindable()
+			return Bound{Err: hint.Text(err), Obstacle: hint.Text(obstacle), OfRoutes: ofRoutes, Tolerate: tolerance(obstacle)}
 		}
 		if a.State().Addresses.Obstacle != "" { // Bind succeeds on an interface without a carrier
 			return Bound{Obstacle: hint.Text(k.Bindable())}

@@ -54,7 +54,7 @@ func (s State) Busy() string {
 // A holder's service waits for the lease until the given time.
 func (s State) Resumed(until time.Time) State {
 	next := State{
-		Lease: s.Lease, Health: s.Health, Gate: s.Gate, Addresses: s.Addresses, Interference: s.Interference, Hook: s.Hook, Service: s.Service,
+		Lease: s.Lease, Health: s.Health, Gate: s.Gate, Addresses: s.Addresses, Network: s.Network, Interference: s.Interference, Hook: s.Hook, Service: s.Service,
 		Backoff: s.Backoff, Risks: s.Risks, Fencing: s.Fencing, Release: s.Release, Told: s.Told,
 	}
 	next.Service.endChecks()

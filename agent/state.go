@@ -68,6 +68,7 @@ type State struct {
 	Health       Health
 	Gate         Gate
 	Addresses    Addresses
+	Network      Network
 	Interference Interference
 	Hook         Hook
 	Service      Service

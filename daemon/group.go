@@ -98,11 +98,13 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	}
 	g.agent = agent.New(agent.Config{
 		Policy: policy(c), Paused: node.Paused(), Resume: g.resume(previous),
-		Election: node, Mover: mover, Holders: grantedHolders{holders, k, vacancy}, Kernel: k, Hooks: g.hooks, Units: g.hooks, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
+		Election: node, Mover: mover, Holders: grantedHolders{holders, k, vacancy}, Kernel: tolerantKernel{&greetingKernel{Kernel: k, group: g}, g.tolerance},
+		Hooks: g.hooks, Units: g.hooks, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 	})
 	cfg.Monitor.SetEnvironment(g.checkEnvironment)
 	cfg.Monitor.SetHolding(func() bool { return g.agent.State().Addresses.Complete })
+	cfg.Monitor.SetLinkTolerance(g.tolerance)
 	cfg.Monitor.SetRestarts(manager.Restarted)
 	cfg.Monitor.Set(g.withUnitChecks(c, cfg.Monitor.Checks()))
 	g.addFeatures()

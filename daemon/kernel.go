@@ -155,7 +155,10 @@ func (k *kernel) reset(b *vip.Binder) error {
 // Bindable returns why clients could not reach the addresses on this host. Bind succeeds without a carrier,
 // so that a holder which no other host can replace keeps its addresses and connections.
 func (k *kernel) Bindable() error {
-	return cmp.Or(k.Binder.Bindable(), k.Carrier(), checkRoutes(k.Config()), checkRouteCarrier(k.Config()))
+	if err := cmp.Or(k.Binder.Bindable(), k.Carrier(), checkRoutes(k.Config()), checkRouteCarrier(k.Config())); err != nil {
+		return interfaceError{err}
+	}
+	return nil
 }
 
 // Relay returns the relay of the gate.
@@ -222,8 +225,9 @@ func (k *kernel) Check() error {
 }
 
 // Watch watches for other programs' changes to interfaces, addresses, filters
-// and tcx programs.
+// and tcx programs, and restores the routes and rules that they delete.
 func (k *kernel) Watch(ctx context.Context, ready func()) error {
+	defer k.routes.Maintain()()
 	if k.watched == nil {
 		var wg sync.WaitGroup
 		defer wg.Wait()

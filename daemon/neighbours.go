@@ -2,6 +2,10 @@ package daemon
 
 import (
 	"context"
+	"net/netip"
+	"time"
+
+	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/internal/readiness"
@@ -11,6 +15,23 @@ import (
 // runAnnouncer keeps the neighbours' caches right while this host holds.
 func (g *group) runAnnouncer(ctx context.Context) error {
 	return (&netcheck.Announcer{Wire: g.cfg.Platform, Status: g.node.Status, Changed: g.node.NextChange, Log: g.cfg.Log}).Run(ctx)
+}
+
+// resolvePeers keeps a brief loss of carrier from silencing the members for longer.
+func (h *host) resolvePeers(ctx context.Context) error {
+	err := h.cfg.Platform.ResolvePeers(ctx, func() (peers []netip.Addr, span time.Duration) {
+		s := h.node.Status()
+		for _, m := range s.Members {
+			if address, err := netip.ParseAddrPort(m.Address); err == nil && m.ID != s.ID {
+				peers = append(peers, address.Addr())
+			}
+		}
+		return peers, h.node.Detect() / 2
+	})
+	if err != nil {
+		h.cfg.Log.Warn("a brief loss of carrier may cost the lease", zap.Error(err))
+	}
+	return nil
 }
 
 // runEndToEnd checks the holder's VIPs while this host is a standby.

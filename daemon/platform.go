@@ -3,6 +3,8 @@ package daemon
 import (
 	"context"
 	"errors"
+	"net/netip"
+	"time"
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/route"
@@ -29,6 +31,7 @@ type Platform interface {
 	Config() vip.Config
 	AwaitLinkChange(ctx context.Context) error
 	AwaitClaim(ctx context.Context) (vip.Owner, error)
+	ResolvePeers(ctx context.Context, peers func() ([]netip.Addr, time.Duration)) error
 	Stations() ([]vip.Station, error)
 	InSubnet(vip.Address) bool
 	Neighbours(link string) ([]string, error)
@@ -43,6 +46,10 @@ func (*kernel) Neighbours(link string) ([]string, error) { return vip.Neighbours
 
 func (*kernel) Resolve(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error) {
 	return vip.Resolve(some, enough)
+}
+
+func (*kernel) ResolvePeers(ctx context.Context, peers func() ([]netip.Addr, time.Duration)) error {
+	return vip.ResolvePeers(ctx, peers)
 }
 
 func (*kernel) ProbeOnce(ctx context.Context, p health.Probe) error { return health.Once(ctx, p) }
@@ -81,6 +88,10 @@ func (bareKernel) InSubnet(vip.Address) bool             { return false }
 func (bareKernel) Neighbours(string) ([]string, error)   { return nil, errors.ErrUnsupported }
 
 func (bareKernel) ProbeOnce(context.Context, health.Probe) error { return errors.ErrUnsupported }
+
+func (bareKernel) ResolvePeers(context.Context, func() ([]netip.Addr, time.Duration)) error {
+	return nil
+}
 
 func (bareKernel) AwaitClaim(context.Context) (vip.Owner, error) {
 	return vip.Owner{}, errors.ErrUnsupported

@@ -125,4 +125,6 @@ type Verdict struct {
 	Service ServiceVerdict
 	// Excluded is Reason for the exclusive checks, which Healthy and Reason leave out; empty if they all pass.
 	Excluded string
+	// OnlyLinks reports whether failing [Link] checks are the only reason why Healthy is false.
+	OnlyLinks bool
 }

@@ -24,6 +24,7 @@ type Monitor struct {
 	env            func() []string                 // see SetEnvironment; may be nil
 	restarted      func(context.Context) time.Time // see SetRestarts; may be nil
 	holding        func() bool                     // see SetHolding; may be nil
+	linkTolerance  func() time.Duration            // see SetLinkTolerance; may be nil
 	changed        chan struct{}                   // signals Run to apply new checks
 	states         []*checkState                   // owned by the Run goroutine; nil before the first checks
 	appliedSession *holderSession                  // the holder session last applied; owned by the Run goroutine
@@ -246,10 +247,15 @@ func (m *Monitor) runLoop(ctx context.Context, w, old *checkState, outcomes chan
 	}
 	r, end := w.runner.following(ctx)
 	defer end()
+	passing := false
 	for passed := (time.Time{}); ctx.Err() == nil; {
 		next, changed := time.After(r.check.nextDelay()), r.changed()
 		began := time.Now()
 		output, err := m.suspension.run(ctx, r)
+		if err != nil && passing && m.awaitLink(ctx, r.check) {
+			output, err = m.suspension.run(ctx, r)
+		}
+		passing = err == nil
 		now := time.Now()
 		excused := err != nil && m.excuses(ctx, w, passed, began)
 		if ctx.Err() != nil {
@@ -338,6 +344,7 @@ func (m *Monitor) publish() {
 	known := m.verdict.Known // a check that is added later counts as healthy or unhealthy at once
 	m.verdict = summarize(results)
 	m.verdict.Known = m.verdict.Known || known
+	m.verdict.OnlyLinks = !m.verdict.Healthy && m.onlyLinksFail()
 	m.verdict.Service = serviceVerdict(m.appliedSession, m.states)
 }
 

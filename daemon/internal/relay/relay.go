@@ -78,6 +78,13 @@ func (k Keeper) Run(ctx context.Context) error {
 	return nil
 }
 
+// Greet tells the members at once that this host holds in term, if it does. Run repeats that, and reports failures.
+func (k Keeper) Greet(term uint64) {
+	if r, lease := k.Tunnel(), k.Node.Lease(); r != nil && lease.Held && lease.Term == term && k.MayServe() {
+		_ = r.Greet(term)
+	}
+}
+
 // peers returns the other members and the key of the group, which tells its packets from those of other groups in
 // the same tunnel. The default group has the key of the cluster, as in earlier releases. 0 is no key.
 func (k Keeper) peers() ([]netip.Addr, uint32) {

@@ -15,20 +15,22 @@ import (
 // kernel is the state of a host's kernel: the gate and the address. The state outlives the daemon,
 // but not a loss of power. world.mu guards all fields.
 type kernel struct {
-	deadline   lease.Instant // of the gate
-	armed      bool
-	disarmed   lease.Instant // when the gate was disarmed, if armed is false
-	bound      bool
-	validUntil lease.Instant // when the kernel removes the address
-	stuck      bool          // the last attempt to remove the address has failed
-	noExpiry   bool          // the kernel never removes the address, only the daemon does
-	lastOpen   lease.Instant // the last known instant at which the gate was open
-	opened     time.Time     // when the gate was opened last
-	announced  time.Time     // when the neighbours last heard an announcement
-	reset      lease.Instant // when clients last got a reset: a closed gate drops the resets
-	leased     lease.Instant // the end of a lease during which the gate was armed again, which closes the gate
-	faults     kernelFaults
-	relay      *relay // nil if none is configured
+	deadline       lease.Instant // of the gate
+	armed          bool
+	boundUngreeted bool // the address was once bound before the relays of the members were told
+	noCarrier      bool
+	disarmed       lease.Instant // when the gate was disarmed, if armed is false
+	bound          bool
+	validUntil     lease.Instant // when the kernel removes the address
+	stuck          bool          // the last attempt to remove the address has failed
+	noExpiry       bool          // the kernel never removes the address, only the daemon does
+	lastOpen       lease.Instant // the last known instant at which the gate was open
+	opened         time.Time     // when the gate was opened last
+	announced      time.Time     // when the neighbours last heard an announcement
+	reset          lease.Instant // when clients last got a reset: a closed gate drops the resets
+	leased         lease.Instant // the end of a lease during which the gate was armed again, which closes the gate
+	faults         kernelFaults
+	relay          *relay // nil if none is configured
 
 	gated    []string // the addresses behind the gate
 	withheld []string // the addresses behind the second gate, which never opens
@@ -166,6 +168,7 @@ func (c calls) Bind(validFor time.Duration) error {
 		}
 		c.host.world.checkBind(c.host, now)
 		c.host.world.checkFenced(c.host, now)
+		k.boundUngreeted = k.boundUngreeted || !k.bound && k.relay != nil && k.relay.greeted.Before(k.opened)
 		k.stuck = false
 		k.bound, k.validUntil = true, now.Add((validFor + time.Second - 1).Truncate(time.Second))
 		if k.faults.route {
@@ -183,6 +186,9 @@ func (c calls) Bindable() error {
 		}
 		if k.faults.route {
 			return errRoute.Err
+		}
+		if k.noCarrier {
+			return noCarrier{}
 		}
 		return nil
 	})

@@ -26,6 +26,7 @@ var faults = map[string]func(*nemesis){
 	"one-way cut":            (*nemesis).oneWay,
 	"bridge":                 (*nemesis).bridge,
 	"silence":                (*nemesis).silence,
+	"brief carrier loss":     (*nemesis).briefCarrierLoss,
 	"flapping link":          (*nemesis).flap,
 	"shifting majority":      (*nemesis).shift,
 	"slow link":              (*nemesis).slowLink,

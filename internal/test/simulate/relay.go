@@ -21,6 +21,7 @@ type relay struct {
 	proven   lease.Instant // the way to the holder and back works before this instant
 
 	// For the invariants:
+	greeted     time.Time // when this host last greeted the members
 	since       time.Time // when another member became the holder
 	latest      uint64    // of the terms of all greetings that still count
 	latestUntil lease.Instant
@@ -99,6 +100,7 @@ func (t tunnel) Greet(term uint64) error {
 		if t.host.world.profile.without(relayGreets) {
 			return nil
 		}
+		t.relay.greeted = time.Now()
 		for _, m := range t.relay.members {
 			how := greets
 			if at, ok := t.relay.answered[m]; ok && now.Sub(at) < t.host.world.detect {

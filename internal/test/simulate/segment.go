@@ -3,6 +3,7 @@ package simulate
 import (
 	"context"
 	"net"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -52,6 +53,9 @@ func (platform) AwaitLinkChange(ctx context.Context) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
+
+// ResolvePeers has nothing to do: the network needs no address resolution.
+func (platform) ResolvePeers(context.Context, func() ([]netip.Addr, time.Duration)) error { return nil }
 
 // AwaitClaim hears none. The world itself notices two open gates.
 func (platform) AwaitClaim(ctx context.Context) (vip.Owner, error) {

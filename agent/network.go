@@ -1,0 +1,67 @@
+package agent
+
+import (
+	"errors"
+	"time"
+)
+
+// Network tracks a fault of this host's interfaces, such as a lost carrier. A brief one is no obstacle: a
+// switchover, or the FAULT hook on a standby, would cost more than the fault.
+type Network struct {
+	Faulty    bool      // the last known obstacle is such a fault
+	Tolerated time.Time // until when it is ignored; zero if none is being ignored
+	Recovered bool      // an ignored fault has ended, and may have taken VIPs and routes with it
+}
+
+// networkFault is an error of [Kernel].Bindable that the interfaces cause.
+type networkFault interface {
+	error
+	Tolerance() time.Duration
+}
+
+// tolerance returns how long err may last without consequences; 0 unless it is a [networkFault].
+func tolerance(err error) time.Duration {
+	if fault, ok := errors.AsType[networkFault](err); ok {
+		return fault.Tolerance()
+	}
+	return 0
+}
+
+// tolerates records the result of a look at the interfaces, and reports whether to ignore the obstacle for now.
+func (d *decision) tolerates(obstacle string, limit time.Duration) bool {
+	n := &d.Network
+	n.Faulty = obstacle != "" && limit > 0
+	switch {
+	case !n.Faulty || d.Addresses.Obstacle != "":
+		n.Recovered = n.Recovered || obstacle == "" && n.waits()
+	case !n.waits():
+		n.Tolerated = d.now.Add(limit)
+		d.do(Wait{For: limit}) // the result wakes the agent, which looks again
+		return true
+	case d.now.Before(n.Tolerated):
+		return true
+	}
+	n.Tolerated = time.Time{}
+	return false
+}
+
+// waits reports whether a fault is being ignored.
+func (n Network) waits() bool { return !n.Tolerated.IsZero() }
+
+// overdue reports whether the interfaces must be examined again.
+func (n Network) overdue(now time.Time) bool { return n.waits() && !now.Before(n.Tolerated) }
+
+// takeRecovered reports, once, that an ignored fault has ended.
+func (n *Network) takeRecovered() (recovered bool) {
+	recovered, n.Recovered = n.Recovered, false
+	return recovered
+}
+
+// withWorkingNetwork returns s without the effects of a lost carrier on its fitness.
+func (s State) withWorkingNetwork() State {
+	if s.Network.Faulty {
+		s.Addresses.ignoreObstacle()
+	}
+	s.Health.ignoreLinks()
+	return s
+}
