@@ -74,7 +74,8 @@ func TestCarrierLossOnAllHostsIsCoveredByGrace(t *testing.T) {
 
 // A client that the new holder resets reconnects at once, through any member.
 func TestRelaysAreToldOfTheHolderBeforeItBinds(t *testing.T) {
-	inQuietWorld(t, Profile{Nodes: 3, Detect: 500 * time.Millisecond, Relay: true}, 0, func(t *testing.T, n *nemesis) {
+	busy := &Starvation{OneIn: 2, Wait: time.Millisecond, MostWait: 3 * time.Millisecond} // goroutines overtake each other
+	inQuietWorld(t, Profile{Nodes: 3, Detect: 500 * time.Millisecond, Relay: true, Starvation: busy}, 0, func(t *testing.T, n *nemesis) {
 		for _, h := range n.hosts {
 			n.world.mu.Lock()
 			h.kernel.boundUngreeted = false // the first holder has no predecessor
