@@ -62,9 +62,10 @@ func ResumeProtocol(r Record, detect time.Duration, now func() Instant, own ownR
 	p := NewProtocol(r.Self, detect, now, own, noGate{})
 	p.gate, p.started, p.quarantine, p.forgotten = gate, r.Started, r.Quarantine, r.Forgotten
 	p.voted, p.abdicated, p.obeyed = r.Voted, r.Abdicated, r.Obeyed
-	if !leftOut(ruleRestart) {
-		p.promised.term, p.promised.to, p.promised.until = r.PromisedTerm, r.PromisedTo, r.PromisedUntil
+	if leftOut(ruleRestart) { // the time of the last contact would delay the vote as well
+		r.PromisedUntil, r.Heard = 0, 0
 	}
+	p.promised.term, p.promised.to, p.promised.until = r.PromisedTerm, r.PromisedTo, r.PromisedUntil
 	p.held.term, p.held.until, p.held.acked = r.Term, r.Until, make(map[raft.ServerID]Instant)
 	p.restart.inherited, p.Stored.degraded = r.Term, r.Degraded
 	if r.Heard != 0 {
