@@ -18,12 +18,14 @@ var errTermReleased = errors.New("this host has released the VIPs in this term, 
 
 // holdAgain makes sure that the next holder fences this member although it may have released term. No command
 // that all releases of vipd know takes a release back, so the member gives up the term. The only voter can't be
-// elected again; it enters itself among the hosts to fence.
+// elected again; it enters itself among the hosts to fence. So does a holder that enables fencing during its term,
+// whose switchover would otherwise count as a clean release.
 func (h *Holders) holdAgain(ctx context.Context, term uint64) error {
-	if h.releases.attempted.Load() != term {
+	released := h.releases.attempted.Load() == term
+	if !released && h.machine.State().Holder != nil {
 		return nil
 	}
-	if len(h.view.Voters()) > 1 {
+	if released && len(h.view.Voters()) > 1 {
 		h.protocol.Abdicate(term)
 		return errTermReleased
 	}
