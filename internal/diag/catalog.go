@@ -22,14 +22,15 @@ type Entry struct {
 
 var catalog = map[Code]Entry{} //nolint:gochecknoglobals // constant once the package is initialized
 
-func declare(entries ...Entry) struct{} {
+// declare returns the number of codes so far, so that a variable declaration can call it.
+func declare(entries ...Entry) int {
 	for _, e := range entries {
 		if _, taken := catalog[e.Code]; taken {
 			panic("diag: code declared twice: " + e.Code)
 		}
 		catalog[e.Code] = e
 	}
-	return struct{}{}
+	return len(catalog)
 }
 
 // Catalog returns the entries of all codes, ordered by code.

@@ -14,13 +14,13 @@ func renew(l Lineage, run string, times int) Lineage {
 
 func TestLineageLacksTheMarksAfterItsBackup(t *testing.T) {
 	for name, backup := range map[string]Lineage{"earlier release": {}, "same run": renew(Lineage{}, "a", 3), "earlier run": renew(Lineage{}, "0", 3)} {
-		real := renew(backup, "a", 2)
-		if !real.Has(backup.Last()) || !real.Has(real.Last()) || !renew(real, "b", 1).Has(real.Last()) {
-			t.Errorf("%s: %v lacks one of its own marks", name, real)
+		later := renew(backup, "a", 2)
+		if !later.Has(backup.Last()) || !later.Has(later.Last()) || !renew(later, "b", 1).Has(later.Last()) {
+			t.Errorf("%s: %v lacks one of its own marks", name, later)
 		}
 		for _, restored := range []Lineage{backup, renew(backup, "b", 1), renew(renew(backup, "b", 50), "c", 50)} {
-			if restored.Has(real.Last()) {
-				t.Errorf("%s: %v has %v", name, restored, real.Last())
+			if restored.Has(later.Last()) {
+				t.Errorf("%s: %v has %v", name, restored, later.Last())
 			}
 		}
 	}

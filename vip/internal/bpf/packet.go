@@ -23,17 +23,19 @@ const (
 	pulled         = 128
 	vlanIDMask     = 0xfff // the VLAN ID bits of a tag
 
-	ARPSender          = 14
-	IPv4Size           = 20
-	ipv4Fragment       = 6
-	ipv4Protocol       = 9
-	ipv4Src            = 12 // the destination follows
-	ipv6Src, ipv6Dst   = 8, 24
-	IPv6Next, IPv6Size = 6, 40
-	ICMPv6             = 58
-	Solicitation       = 135
-	Advertisement      = 136
-	NDTarget, NDSize   = 8, 24
+	ARPSender        = 14
+	IPv4Size         = 20
+	ipv4Fragment     = 6
+	ipv4Protocol     = 9
+	ipv4Src          = 12 // the destination follows
+	ipv6Src, ipv6Dst = 8, 24
+	IPv6Next         = 6
+	IPv6Size         = 40
+	ICMPv6           = 58
+	Solicitation     = 135
+	Advertisement    = 136
+	NDTarget         = 8
+	NDSize           = 24
 )
 
 // struct bpf_fib_lookup (linux/bpf.h).

@@ -10,9 +10,13 @@ import (
 
 // Fields and sizes in the programs of the relay.
 const (
-	keyNumber, keyRemote, keyTTL, keySize             = 0, 4, 21, 28 // struct bpf_tunnel_key (linux/bpf.h); the 28 bytes that every kernel supports
-	FlowClient, FlowFloating, FlowPorts, FlowProtocol = 0, 16, 32, 36
-	FlowSize                                          = 40
+	keyNumber, keyRemote, keyTTL, keySize = 0, 4, 21, 28 // struct bpf_tunnel_key (linux/bpf.h); the 28 bytes that every kernel supports
+
+	FlowClient   = 0
+	FlowFloating = 16
+	FlowPorts    = 32
+	FlowProtocol = 36
+	FlowSize     = 40
 
 	EthernetSize  = 14
 	VXLANOverhead = 50 // IPv4, UDP, VXLAN and Ethernet headers (RFC 7348 §5)
