@@ -22,15 +22,14 @@ type Entry struct {
 
 var catalog = map[Code]Entry{} //nolint:gochecknoglobals // constant once the package is initialized
 
-// declare returns the number of codes so far, so that a variable declaration can call it.
-func declare(entries ...Entry) int {
+func declare(entries ...Entry) struct{} { //nolint:unparam // a variable declaration needs a result
 	for _, e := range entries {
 		if _, taken := catalog[e.Code]; taken {
 			panic("diag: code declared twice: " + e.Code)
 		}
 		catalog[e.Code] = e
 	}
-	return len(catalog)
+	return struct{}{}
 }
 
 // Catalog returns the entries of all codes, ordered by code.
