@@ -49,6 +49,8 @@ const (
 
 // Run announces while this host holds, until ctx ends.
 func (a *Announcer) Run(ctx context.Context) error {
+	var plan schedule
+	var term uint64
 	for ctx.Err() == nil {
 		changed := a.Changed()
 		s := a.Status()
@@ -56,7 +58,10 @@ func (a *Announcer) Run(ctx context.Context) error {
 		switch cfg := a.Wire.Config(); {
 		case !cfg.Announce || len(cfg.Addresses) == 0:
 		case holds(s):
-			a.serve(ctx, cfg, s)
+			if s.Term != term { // a reload must not postpone the next announcement
+				plan, term = schedule{last: time.Now()}, s.Term
+			}
+			a.serve(ctx, cfg, s, &plan)
 			continue
 		case s.Lease.Held: // about to bind
 			wait = step(s)
@@ -77,7 +82,7 @@ func holds(s cluster.Status) bool { return s.Leading && s.Holding != nil && s.Ho
 func step(s cluster.Status) time.Duration { return min(max(s.Detect/4, minStep), time.Second/2) }
 
 // serve announces until ctx ends, the term of first is over, or the configuration differs from cfg.
-func (a *Announcer) serve(ctx context.Context, cfg vip.Config, first cluster.Status) {
+func (a *Announcer) serve(ctx context.Context, cfg vip.Config, first cluster.Status, plan *schedule) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -93,7 +98,6 @@ func (a *Announcer) serve(ctx context.Context, cfg vip.Config, first cluster.Sta
 		})
 	})
 
-	plan := schedule{last: time.Now()}
 	var silent []string
 	event := ""
 	for s := first; ctx.Err() == nil && holds(s) && s.Term == first.Term; s = a.Status() {
