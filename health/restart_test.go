@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,12 +34,14 @@ func TestResumeKeepsVerdictAndFall(t *testing.T) {
 		m := NewMonitor([]Check{check("web"), check("new")}, zap.NewNop())
 		m.start = s.start
 		m.Resume([]Result{{Name: "web", Known: true, Healthy: true}})
-		healthy := true
-		go func() { _ = m.Run(t.Context(), func(v Verdict) { healthy = healthy && v.Known && v.Healthy }) }()
-		if s.after(900 * time.Millisecond); !healthy {
+		var unhealthy atomic.Bool
+		go func() {
+			_ = m.Run(t.Context(), func(v Verdict) { unhealthy.CompareAndSwap(false, !v.Known || !v.Healthy) })
+		}()
+		if s.after(900 * time.Millisecond); unhealthy.Load() {
 			t.Error("unknown or unhealthy after one failure")
 		}
-		if s.after(200 * time.Millisecond); healthy {
+		if s.after(200 * time.Millisecond); !unhealthy.Load() {
 			t.Error("healthy after two failures")
 		}
 	})
