@@ -49,7 +49,7 @@ const (
 
 // Run announces while this host holds, until ctx ends.
 func (a *Announcer) Run(ctx context.Context) error {
-	var plan schedule
+	plan := schedule{last: time.Now()}
 	var term uint64
 	for ctx.Err() == nil {
 		changed := a.Changed()
