@@ -325,7 +325,12 @@ func (k *kernel) reconfigure(before, next vip.Config, validFor time.Duration) er
 	return vip.NewBinder(next.Without(before)).Bind(validFor)
 }
 
-// AnnounceAdded announces the VIPs that the last Change added.
-func (k *kernel) AnnounceAdded() error { return k.AnnounceOnly(*k.added.Load()) }
+// AnnounceAdded announces the VIPs that the last Change added, or all if that was before a restart.
+func (k *kernel) AnnounceAdded() error {
+	if added := k.added.Load(); added != nil {
+		return k.AnnounceOnly(*added)
+	}
+	return k.Announce()
+}
 
 func boottime() lease.Instant { return lease.Instant(vip.Boottime()) }

@@ -27,3 +27,10 @@ func TestNoAddressIsBoundWithoutAGate(t *testing.T) {
 		t.Errorf("it has tried to: %v", err)
 	}
 }
+
+// After a restart, the agent goes on announcing what the previous process has added.
+func TestAnnounceAddedNeedsNoChange(t *testing.T) {
+	if err := newKernel(vip.Config{}, zap.NewNop()).AnnounceAdded(); err != nil {
+		t.Error(err)
+	}
+}
