@@ -84,3 +84,24 @@ func TestASuccessEndsTheBackoffOfTheFirstFailureOnly(t *testing.T) {
 		}
 	}
 }
+
+func TestDriftDuringABriefNetworkFaultWaitsForItsEnd(t *testing.T) {
+	now := time.Now()
+	for name, c := range map[string]struct {
+		network Network
+		missing bool
+		actions int
+	}{
+		"during the fault":        {Network{Tolerated: now.Add(time.Second)}, true, 0},
+		"after it":                {Network{Recovered: true}, false, 2},
+		"after it, without a VIP": {Network{Recovered: true}, true, 2},
+	} {
+		d := &decision{now: now, State: State{
+			Lease: Lease{Held: true, Leading: true, Term: 2}, Gate: Gate{Armed: true}, Health: Health{Known: true, Healthy: true},
+			Addresses: Addresses{Bound: true, Complete: true}, Network: c.network,
+		}}
+		if d.noteDrift(Drifted{Missing: c.missing}); len(d.actions) != c.actions || d.Interference.Ever != 0 {
+			t.Errorf("%s: actions %#v, %+v", name, d.actions, d.Interference)
+		}
+	}
+}
