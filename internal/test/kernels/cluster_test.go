@@ -22,6 +22,8 @@ const (
 	detect  = "5s"            // the guest is emulated
 	limit   = 2 * time.Minute // for anything that must happen
 	silence = time.Second     // how long a client waits for a connection
+
+	resetAttempts = 8
 )
 
 // cluster is three hosts with vipd and a service, and a client.
@@ -42,19 +44,18 @@ func TestCluster(t *testing.T) {
 			c.switchOver(first)
 			c.expectHolder(first, third)
 
-			if n.resets { // the first reset may miss its time limit, while QEMU translates the code
-				c.connect(first)
+			for attempt := 1; ; attempt++ { // a reset has 200 ms, which an emulated machine may miss
+				idle := c.connect(first)
 				c.switchOver(second)
 				c.expectHolder(second, first)
+				if !n.resets || c.hasEnded(idle, first) {
+					break
+				}
+				if attempt == resetAttempts {
+					t.Fatalf("none of %d switchovers has reset the connection", attempt)
+				}
 				c.switchOver(first)
 				c.expectHolder(first, third)
-			}
-
-			idle := c.connect(first)
-			c.switchOver(second)
-			c.expectHolder(second, first)
-			if n.resets {
-				c.expectEnded(idle, first)
 			}
 
 			c.crash(second)
@@ -162,18 +163,12 @@ func (c *cluster) expectHolder(holder, other *lab.Host) {
 	}
 }
 
-// expectEnded checks that the old holder has closed the socket of a connection. The reset itself
-// has 200 ms to get out, which an emulated machine may miss.
-func (c *cluster) expectEnded(conn net.Conn, old *lab.Host) {
+// hasEnded reports whether the old holder has closed the socket of a connection.
+func (c *cluster) hasEnded(conn net.Conn, old *lab.Host) bool {
 	c.t.Helper()
-	established := fmt.Sprintf(":%04X 01 ", conn.LocalAddr().(*net.TCPAddr).Port)
-	c.eventually("the connection ends on "+old.Name, func() error {
-		sockets, err := old.Run(c.t.Context(), "cat", "/proc/net/tcp6")
-		if strings.Contains(sockets, established) {
-			return errors.New("it is still established")
-		}
-		return err
-	})
+	sockets, err := old.Run(c.t.Context(), "cat", "/proc/net/tcp6")
+	c.must(err)
+	return !strings.Contains(sockets, fmt.Sprintf(":%04X 01 ", conn.LocalAddr().(*net.TCPAddr).Port))
 }
 
 // serve answers on port 80 of the host with its name, and then echoes.

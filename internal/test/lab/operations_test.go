@@ -89,8 +89,8 @@ var operations = map[string]struct {
 			o.try(h, "restart")
 		}
 	}},
-	"vipd restart of a calm holder": {2, (*operator).restartHolder},
-	"upgrade":                       {6, func(o *operator, h *Host) { o.install(h, o.editions[0]) }},
+	"vipd restart of a healthy holder": {2, (*operator).restartHolder},
+	"upgrade":                          {6, func(o *operator, h *Host) { o.install(h, o.editions[0]) }},
 	"downgrade": {2, func(o *operator, h *Host) {
 		if e := pickOne(o.random, o.editions[1:]); o.mayRun(h, e) {
 			o.install(h, e)
@@ -178,12 +178,12 @@ func (o *operator) restore(h *Host) {
 	o.recovers()
 }
 
-// restartHolder checks that `vipd restart` on a calm holder runs no hook and moves nothing, whichever releases the
-// other hosts run.
+// restartHolder checks that `vipd restart` on a healthy holder runs no hook and moves nothing. Earlier releases
+// wait for it only for detect, which a busy machine may miss.
 func (o *operator) restartHolder(*Host) {
 	o.recovers()
 	h := o.holder()
-	if o.runs[h] != o.editions[0] {
+	if slices.ContainsFunc(o.Hosts, func(h *Host) bool { return o.runs[h] != o.editions[0] }) {
 		return
 	}
 	calls := len(notified(o.T, h))
