@@ -160,10 +160,10 @@ func gatedBy(filters []*netlink.BpfFilter) []netip.Addr {
 	return slices.Compact(addrs)
 }
 
-// removeFilter removes a filter. It succeeds if the interface has disappeared.
+// removeFilter removes a filter. It succeeds if the filter or the interface has disappeared.
 func removeFilter(filter *netlink.BpfFilter) error {
 	link := linkAt(filter.LinkIndex)
-	if err := netlink.FilterDel(filter); err != nil && exists(link) {
+	if err := netlink.FilterDel(filter); err != nil && !errors.Is(err, unix.ENOENT) && exists(link) {
 		return explainNetlink(fmt.Errorf("remove a filter of an earlier run from link %d: %w", filter.LinkIndex, err))
 	}
 	return nil
