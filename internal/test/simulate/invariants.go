@@ -193,7 +193,7 @@ func (w *world) checkClose(h *host) {
 	if h.parent != nil && d.agent.State().Orders.Stopping {
 		return // only the default group knows that the daemon was told to stop
 	}
-	if d.agent.State().Health.Excluded != "" {
+	if d.agent != nil && d.agent.State().Health.Excluded != "" {
 		return // an exclusive check overrides a freeze
 	}
 	w.failLocked("%s gives up its lease, and the cluster is frozen", h.name)
