@@ -80,6 +80,7 @@ func keys() []key {
 			path: "vip.announce_interval", kind: "a duration", example: "10s",
 			field: shown(func(c *Config) string { return FormatDuration(announceInterval(c.VIP)) }),
 		},
+		{path: "vip.announce_rate", kind: "a whole number", example: "10", field: shown(func(c *Config) string { return strconv.Itoa(c.VIP.AnnounceRate) })},
 		{path: "vip.duplicate_check", kind: "true or false", example: "false", field: shown(func(c *Config) string { return strconv.FormatBool(!c.VIP.NoDuplicateCheck) })},
 		{path: "vip.track_carrier", kind: "true or false", example: "false"},
 		{path: "vip.forward", kind: "true or false", example: "true", field: shown(func(c *Config) string { return strconv.FormatBool(!c.VIP.NoForward) })},

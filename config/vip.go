@@ -20,13 +20,14 @@ func (r *reader) vip(m mapping, c *Config) {
 	link := r.link(common)
 	c.VIP.Announce = r.boolean(m.get("announce"), true)
 	c.VIP.AnnounceInterval = r.announceInterval(m.get("announce_interval"), c.VIP.Announce)
+	c.VIP.AnnounceRate = r.announceRate(m.get("announce_rate"), c.VIP.Announce)
 	track := r.boolean(m.get("track_carrier"), true)
 	c.VIP.NoForward = !r.boolean(m.get("forward"), true)
 	c.VIP.NoDuplicateCheck = !r.boolean(m.get("duplicate_check"), true)
 	list := r.required(m, "addresses")
 	c.VIP.Routing = r.routing(m)
 	if c.NoAddress = isNoAddress(list); c.NoAddress {
-		r.refuseWithoutAddress(m, "interface", "announce", "announce_interval", "duplicate_check", "track_carrier", "forward")
+		r.refuseWithoutAddress(m, "interface", "announce", "announce_interval", "announce_rate", "duplicate_check", "track_carrier", "forward")
 		return
 	}
 	items := r.list(list)
@@ -71,6 +72,15 @@ func (r *reader) announceInterval(v value, announce bool) time.Duration {
 		r.refuse(v, "remove announce_interval, or set announce: true", "has no effect with announce: false")
 	}
 	return interval
+}
+
+// announceRate reads vip.announce_rate.
+func (r *reader) announceRate(v value, announce bool) int {
+	rate := r.number(v, 0, intRange{0, 100000})
+	if !announce && rate > 0 {
+		r.refuse(v, "remove announce_rate, or set announce: true", "has no effect with announce: false")
+	}
+	return rate
 }
 
 // announceInterval returns the value of vip.announce_interval; the default in a file without vip.

@@ -53,6 +53,19 @@ func TestALinkLocalAddressMayBeOnSeveralInterfaces(t *testing.T) {
 	}
 }
 
+func TestAnnounceRate(t *testing.T) {
+	for keys, want := range map[string]int{"": 0, ", announce_rate: 0": 0, ", announce_rate: 10": 10} {
+		if c, err := parseVIP("addresses: [192.0.2.1]" + keys); err != nil || c.VIP.AnnounceRate != want {
+			t.Errorf("%q: %+v, %v; want %d", keys, c, err, want)
+		}
+	}
+	for keys, want := range map[string]string{"announce_rate: -1": "0 to 100000", "announce: false, announce_rate: 5": "no effect"} {
+		if _, err := parseVIP("addresses: [192.0.2.1], " + keys); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", keys, err, want)
+		}
+	}
+}
+
 func TestAnnounceInterval(t *testing.T) {
 	for keys, want := range map[string]time.Duration{"": 3 * time.Second, ", announce_interval: 0s": 0, ", announce_interval: 1m": time.Minute} {
 		if c, err := parseVIP("addresses: [192.0.2.1]" + keys); err != nil || c.VIP.AnnounceInterval != want {

@@ -35,6 +35,9 @@ type Config struct {
 	Announce bool
 	// AnnounceInterval is how often the holder repeats the announcements; 0 turns that off.
 	AnnounceInterval time.Duration
+	// AnnounceRate limits the announcements on each interface, in packets per second. With 0, the first
+	// announcement of each VIP is sent at once, and only the repetitions are paced.
+	AnnounceRate int
 	// NoDuplicateCheck turns [Binder.Owners] off, for a network that answers for the VIPs itself.
 	NoDuplicateCheck bool
 	// NoForward makes the closed gate also drop packets to the VIPs that this
