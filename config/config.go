@@ -175,10 +175,6 @@ type places struct {
 	socket     value
 }
 
-// maxSize is the maximum file size in bytes, so that a wrong path (a log,
-// /dev/zero) fails early.
-const maxSize = 64 << 10
-
 // Load reads and validates file. Any error is an [*Errors] with all of the
 // file's problems, sorted by position. Apart from the file, Load reads only the
 // host name, which is the default for node.name.

@@ -159,7 +159,7 @@ func scalar(kind, value string) (schema map[string]any, types []string) {
 		return map[string]any{}, nil
 	case "a whole number":
 		ends := regexp.MustCompile(`(-?\d+) to (-?\d+)`).FindStringSubmatch(value)
-		return map[string]any{"minimum": json.Number(ends[1]), "maximum": json.Number(ends[2])}, []string{"integer"}
+		return map[string]any{"minimum": json.Number(ends[1]), "maximum": json.Number(ends[2]), "pattern": `^[-+]?[0-9]+$`}, []string{"integer", "string"}
 	case "a duration":
 		return map[string]any{"pattern": `^([0-9.]+(ns|us|µs|ms|s|m|h))+$`}, []string{"string"}
 	case "an absolute path", "a command":
@@ -175,12 +175,12 @@ func scalar(kind, value string) (schema map[string]any, types []string) {
 	return map[string]any{}, []string{"string", "number"}
 }
 
-// choices returns the words in backquotes, true and false as booleans.
+// choices returns the words in backquotes, true and false also as booleans and as Python writes them.
 func choices(value string) []any {
 	var found []any
 	for _, word := range regexp.MustCompile("`(\\w+)`").FindAllStringSubmatch(value, -1) {
 		if b, err := strconv.ParseBool(word[1]); err == nil {
-			found = append(found, b)
+			found = append(found, b, word[1], strings.ToUpper(word[1][:1])+word[1][1:])
 		} else {
 			found = append(found, word[1])
 		}

@@ -19,7 +19,7 @@ func (r *reader) holder(m mapping, c *Config) {
 // readPolicy reads the failover policy.
 func readPolicy(r *reader, m mapping, c *Config) {
 	r.topLevel(m, c, inherited)
-	if v := m.get("preempt"); !c.Preempt && (v.node == nil || v.node.Tag == "!!bool") {
+	if v := m.get("preempt"); !c.Preempt && (v.node == nil || isBoolean(v.node)) {
 		r.requires(m.get("preempt_delay"), "preempt: true")
 	}
 }

@@ -1,5 +1,13 @@
 package config
 
+const (
+	// maxSize is the maximum file size in bytes, so that a wrong path (a log, /dev/zero) fails early. It has room
+	// for the most VIPs, each with all its keys and a comment.
+	maxSize = 1 << 20
+	// maxValues limits the keys and values of a file with its aliases expanded, and so the time to read it.
+	maxValues = 100_000
+)
+
 // maxAddressBytes limits the VIPs of one file, as JSON. A member replicates them in one Raft entry of at
 // most 64 KiB, together with its name and its checks.
 const maxAddressBytes = 60 << 10

@@ -85,11 +85,10 @@ func describe(n *yaml.Node) string {
 	}
 }
 
-// given reports whether v has a value, and rejects a key without one. Aliases
-// have already been reported.
+// given reports whether v has a value, and rejects a key without one.
 func (r *reader) given(v value) bool {
 	switch {
-	case v.node == nil, v.node.Kind == yaml.AliasNode:
+	case v.node == nil:
 		return false
 	case v.node.Kind == yaml.ScalarNode && v.node.Tag == "!!null":
 		k := keyAt(v.path)

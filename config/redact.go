@@ -2,6 +2,7 @@ package config
 
 import (
 	"encoding/json"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -97,8 +98,12 @@ func (c *Config) Redacted() (string, error) {
 	if err := yaml.Load([]byte(strings.Join(c.source.lines, "\n")), &document); err != nil {
 		return "", err
 	}
-	redactNode(&document, "")
-	text, err := yaml.Marshal(&document)
+	root, ok := parser{&reader{source: c.source}}.expand(&document) // a key decides what is secret, also behind an alias
+	if !ok {
+		return "", errors.New("the file's aliases cannot be expanded")
+	}
+	redactNode(root, "")
+	text, err := yaml.Marshal(root)
 	return string(text), err
 }
 

@@ -8,7 +8,7 @@ import (
 
 // relay reads whether this host forwards packets for the VIPs to the holder.
 func (r *reader) relay(v value, c *Config) {
-	if v.node != nil && v.node.Tag == "!!bool" { // True and TRUE, as for other keys
+	if v.node != nil && isBoolean(v.node) { // True and TRUE, as for other keys
 		v.node.Value = strings.ToLower(v.node.Value)
 	}
 	mode, own := r.choice(v, "false", "true", "direct"), c.Node.Address

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,15 +33,17 @@ func (r *reader) boolean(v value, fallback bool) bool {
 	switch text, ok := r.text(v); {
 	case !ok:
 		return fallback
-	case v.node.Tag == "!!str" && (text == "true" || text == "false"):
-		r.refuse(v, "remove the quotes", "%s is a string, not a boolean", quote(text))
-		return fallback
-	case v.node.Tag != "!!bool":
+	case !isBoolean(v.node):
 		r.wrongKind(v)
 		return fallback
 	default:
 		return strings.EqualFold(text, "true")
 	}
+}
+
+// isBoolean reports whether n is true or false. It may be in quotes, as templates render computed values.
+func isBoolean(n *yaml.Node) bool {
+	return n.Kind == yaml.ScalarNode && slices.Contains([]string{"true", "True", "TRUE", "false", "False", "FALSE"}, n.Value)
 }
 
 // choice reads one of the given words. If the key is missing, choice returns the first word.
@@ -67,18 +70,14 @@ func (r *reader) count(v value, most int) int { return r.number(v, 1, intRange{1
 // intRange is an inclusive range of integers.
 type intRange struct{ min, max int }
 
-// number reads an integer. A missing key yields the default.
+// number reads an integer, with or without quotes. A missing key yields the default.
 func (r *reader) number(v value, fallback int, allowed intRange) int {
 	text, ok := r.text(v)
 	if !ok {
 		return fallback
 	}
 	n, err := strconv.Atoi(text)
-	if err == nil && v.node.Tag == "!!str" {
-		r.refuse(v, "remove the quotes", "%s is a string, not a number", quote(text))
-		return fallback
-	}
-	if err != nil || v.node.Tag != "!!int" {
+	if err != nil {
 		r.wrongKind(v)
 		return fallback
 	}
@@ -94,6 +93,22 @@ type durationRange struct{ min, max time.Duration }
 
 func (s durationRange) String() string { return FormatDuration(s.min) + " to " + FormatDuration(s.max) }
 
+// unitHint offers the valid durations that a number without a unit may stand for.
+func (s durationRange) unitHint(number string) string {
+	for _, units := range [][]string{{"ms", "s"}, {"m"}, {"h"}} {
+		var valid []string
+		for _, unit := range units {
+			if d, err := time.ParseDuration(number + unit); err == nil && d >= s.min && d <= s.max {
+				valid = append(valid, number+unit)
+			}
+		}
+		if len(valid) > 0 {
+			return "write " + strings.Join(valid, " or ")
+		}
+	}
+	return "write a duration from " + s.String()
+}
+
 // duration reads a duration in the syntax of [time.ParseDuration]. A missing
 // key yields the default.
 func (r *reader) duration(v value, fallback time.Duration, allowed durationRange) time.Duration {
@@ -103,8 +118,8 @@ func (r *reader) duration(v value, fallback time.Duration, allowed durationRange
 	}
 	d, err := time.ParseDuration(text)
 	switch {
-	case err != nil && (v.node.Tag == "!!int" || v.node.Tag == "!!float"):
-		r.refuse(v, fmt.Sprintf("write %sms or %ss", text, text), "%s has no unit", text)
+	case err != nil && plainNumber.MatchString(text):
+		r.refuse(v, allowed.unitHint(text), "%s has no unit", text)
 	case err != nil:
 		r.refuse(v, "write a number and a unit (ms, s, m, h), for example "+keyAt(v.path).assignment(),
 			"%s is not a duration", quote(text))
@@ -117,6 +132,8 @@ func (r *reader) duration(v value, fallback time.Duration, allowed durationRange
 	}
 	return fallback
 }
+
+var plainNumber = regexp.MustCompile(`^[-+]?\d*\.?\d+$`)
 
 // FormatDuration formats d as it would be written in the file: 2m, not 2m0s.
 func FormatDuration(d time.Duration) string {

@@ -11,6 +11,7 @@ import (
 type source struct {
 	name  string
 	lines []string
+	ends  []int // the column after each line
 }
 
 // position is a location in a file. Lines and columns count from 1; columns
@@ -23,7 +24,11 @@ const byteOrderMark = "\ufeff"
 func newSource(name string, data []byte) source {
 	text := strings.TrimPrefix(string(data), byteOrderMark)
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
-	return source{name: name, lines: strings.Split(strings.TrimSuffix(text, "\n"), "\n")}
+	s := source{name: name, lines: strings.Split(strings.TrimSuffix(text, "\n"), "\n")}
+	for _, line := range s.lines {
+		s.ends = append(s.ends, utf8.RuneCountInString(line)+1)
+	}
+	return s
 }
 
 func (s source) problem(at position, hint, message string) Problem {
@@ -39,11 +44,10 @@ func (s source) problem(at position, hint, message string) Problem {
 // end.
 func (s source) clamp(at position) position {
 	if at.line > len(s.lines) {
-		at = position{len(s.lines), utf8.RuneCountInString(s.lines[len(s.lines)-1]) + 1}
+		at = position{len(s.lines), s.ends[len(s.lines)-1]}
 	}
 	at.line = max(at.line, 1)
-	end := utf8.RuneCountInString(s.lines[at.line-1]) + 1
-	at.column = min(max(at.column, 1), end)
+	at.column = min(max(at.column, 1), s.ends[at.line-1])
 	return at
 }
 

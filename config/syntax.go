@@ -18,12 +18,11 @@ var keepalivedBlock = regexp.MustCompile(`^\s*(global_defs|vrrp_instance|vrrp_sy
 // parser turns the text of a file into a tree of values.
 type parser struct{ *reader }
 
-// tree parses the file into mappings, lists and scalars. It reports aliases as problems, but leaves
-// them in the tree.
+// tree parses the file into mappings, lists and scalars, with all aliases expanded.
 func (p parser) tree(data []byte) (value, bool) {
 	if len(data) > maxSize {
 		p.refuseAt(position{1, 1}, "a configuration takes a few dozen lines; is this the right file?",
-			"the file is larger than %d KiB", maxSize>>10)
+			"the file is larger than %d MiB", maxSize>>20)
 		return value{}, false
 	}
 	if i := slices.IndexFunc(p.lines, keepalivedBlock.MatchString); i >= 0 {
@@ -53,8 +52,11 @@ func (p parser) tree(data []byte) (value, bool) {
 	} else if !errors.Is(err, io.EOF) {
 		p.syntax(err)
 	}
-	root := document.Content[0]
-	p.rejectAliases(root)
+	p.rejectTags(document.Content[0])
+	root, ok := p.expand(document.Content[0])
+	if !ok {
+		return value{}, false
+	}
 	return value{node: root, at: place(root), key: place(root)}, true
 }
 
@@ -113,23 +115,17 @@ func syntaxHint(message string, before, on rune) string {
 	case has("unknown escape"):
 		return `write \\ for a backslash, or use single quotes`
 	case has("unknown anchor"):
-		return "put text that begins with * in quotes"
+		return "define the anchor above this line, or put text that begins with * in quotes"
 	}
 	return "fix the indentation: keys of one mapping, and the dashes of one list, must line up"
 }
 
-// rejectAliases rejects anchors, aliases and tags, with which a value could differ from
-// what a reader sees at that place in the file.
-func (p parser) rejectAliases(n *yaml.Node) {
-	switch {
-	case n.Kind == yaml.AliasNode:
-		p.refuseAt(place(n), "write the value out; text that begins with * goes in quotes", "aliases (*%s) are not supported", n.Value)
-	case n.Anchor != "":
-		p.refuseAt(place(n), "write the value out where it is used; text that begins with & goes in quotes", "anchors (&%s) are not supported", n.Anchor)
-	case n.Style&yaml.TaggedStyle != 0:
+// rejectTags rejects tags, with which a value could differ from what a reader sees.
+func (p parser) rejectTags(n *yaml.Node) {
+	if n.Style&yaml.TaggedStyle != 0 && n.Tag != mergeTag {
 		p.refuseAt(place(n), "leave the tag out; text that begins with ! goes in quotes", "tags (%s) are not supported", n.Tag)
 	}
 	for _, child := range n.Content {
-		p.rejectAliases(child)
+		p.rejectTags(child)
 	}
 }

@@ -64,11 +64,16 @@ const defaultAnnounceInterval = 3 * time.Second
 
 // announceInterval reads vip.announce_interval.
 func (r *reader) announceInterval(v value, announce bool) time.Duration {
-	interval := r.duration(v, defaultAnnounceInterval, durationRange{0, 24 * time.Hour})
-	switch {
-	case interval > 0 && interval < time.Second:
-		r.refuse(v, "write a duration from 1s to 24h, or 0s to turn the refresh off", "%s is shorter than 1s", FormatDuration(interval))
-	case !announce && v.node != nil && interval > 0:
+	if v.node != nil {
+		if off, err := time.ParseDuration(v.node.Value); err == nil && off == 0 {
+			return 0
+		}
+	}
+	problems := len(r.problems)
+	interval := r.duration(v, defaultAnnounceInterval, durationRange{time.Second, 24 * time.Hour})
+	if len(r.problems) > problems {
+		r.problems[problems].Hint += ", or 0s to turn the refresh off"
+	} else if !announce && v.node != nil {
 		r.refuse(v, "remove announce_interval, or set announce: true", "has no effect with announce: false")
 	}
 	return interval

@@ -14,7 +14,7 @@ type Witness struct {
 }
 
 func readWitness(r *reader, section value) (w Witness) {
-	if section.node != nil && section.node.Tag == "!!bool" {
+	if section.node != nil && isBoolean(section.node) {
 		r.refuse(section, "a host that votes and never holds the VIP has witness: true under node", "%s is not a mapping", describe(section.node))
 		return w
 	}
