@@ -52,7 +52,8 @@ func (r *reader) hooks(v value, c *Config) {
 		}
 	}
 	c.Hooks.Notify, c.Hooks.Prepare, c.Hooks.Fence, c.Hooks.Event = command("notify"), command("prepare"), command("fence"), command("event")
-	if len(c.Hooks.States) == 0 && len(c.Services) == 0 {
+	onlyEvents := m.get("event").node != nil && m.get("prepare").node == nil && m.get("fence").node == nil
+	if len(c.Hooks.States) == 0 && len(c.Services) == 0 && !onlyEvents {
 		r.required(m, "notify")
 	}
 	fence := m.get("fence")
@@ -61,6 +62,10 @@ func (r *reader) hooks(v value, c *Config) {
 	if c.StopLast && fence.node != nil {
 		r.refuse(m.get("stop_last"), "remove stop_last, or remove fence if the hosts share no storage",
 			"lets the service run on two hosts at once, and fence is for services that must not")
+	}
+	if c.Hooks.IgnoreFailure && fence.node != nil {
+		r.refuse(m.get("ignore_failure"), "remove ignore_failure, and end the scripts with exit 0 where a failure is harmless",
+			"would hide a failed stop, after which fence must run")
 	}
 	if fence.node == nil {
 		r.requires(m.get("fence_failure"), "fence")

@@ -177,6 +177,7 @@ func keys() []key {
 		},
 		{path: "hooks.stop[]", kind: "a word", example: "/usr/bin/systemctl"},
 		{path: "hooks.stop_last", kind: "true or false", example: "true", field: boolField(func(c *Config) *bool { return &c.StopLast })},
+		{path: "hooks.ignore_failure", kind: "true or false", example: "true", field: boolField(func(c *Config) *bool { return &c.Hooks.IgnoreFailure })},
 		{
 			path: "hooks.prepare", kind: "a command", example: "/etc/vipd/prepare.sh",
 			field: shown(func(c *Config) string { return commandText(c.Hooks.Prepare) }),

@@ -28,6 +28,8 @@ type Config struct {
 	// Event is the script to call for each notable event of the daemon, see [Runner.Tell]. Empty means
 	// no script.
 	Event []string
+	// IgnoreFailure makes [Runner.Notify] log the failure of a script and succeed, as keepalived does.
+	IgnoreFailure bool
 	// User is the account that runs the scripts.
 	User program.User
 	// Vet validates a command and returns the account to run it as, overriding

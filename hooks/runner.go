@@ -84,9 +84,15 @@ func (r *Runner) RunInstead(f func(context.Context, Event) error) {
 // outlasts Config.Timeout or ctx. In the last two cases the script's process
 // group is killed. The error includes the last line of output, so that other
 // members can show the reason. The second script runs even if the first fails.
-// With no script configured, Notify does nothing.
+// With no script configured, Notify does nothing. With Config.IgnoreFailure, it
+// fails only if ctx is done.
 func (r *Runner) Notify(ctx context.Context, e Event) error {
-	return errors.Join(r.run(ctx, r.config().forState(e.State), e), r.run(ctx, r.config().notify(), e))
+	err := errors.Join(r.run(ctx, r.config().forState(e.State), e), r.run(ctx, r.config().notify(), e))
+	if err != nil && r.config().IgnoreFailure && ctx.Err() == nil {
+		event.HookFailed.Warn(r.log, zap.String("state", e.State), zap.String("error", err.Error()), zap.Bool("ignored", true))
+		return nil
+	}
+	return err
 }
 
 // Prepare is like Notify, but runs the prepare script with the state PREPARE.
