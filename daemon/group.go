@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/evacuate"
 	"github.com/vipd/vipd/daemon/internal/lbprobe"
 	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/daemon/internal/pace"
 	"github.com/vipd/vipd/daemon/internal/relay"
 
 	systemd "github.com/coreos/go-systemd/v22/daemon"
@@ -57,6 +58,8 @@ type group struct {
 	relay      relay.Keeper
 	drain      relay.Drain
 	conflicts  netcheck.Conflicts
+	queues     *pace.Host // shared by all groups
+	sender     *pace.Sender
 	observed   observations
 	evacuation evacuate.Group
 }
@@ -98,7 +101,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	}
 	g.agent = agent.New(agent.Config{
 		Policy: policy(c), Paused: node.Paused(), Resume: g.resume(previous),
-		Election: node, Mover: mover, Holders: grantedHolders{holders, k, vacancy}, Kernel: tolerantKernel{&greetingKernel{Kernel: k, group: g}, g.tolerance},
+		Election: node, Mover: mover, Holders: grantedHolders{holders, k, vacancy}, Kernel: tolerantKernel{&greetingKernel{Kernel: g.paced(k), group: g}, g.tolerance},
 		Hooks: g.hooks, Units: g.hooks, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 	})
@@ -120,7 +123,8 @@ func (g *group) addFeatures() {
 	})
 	g.probes = lbprobe.Timer{Node: g.node, Probers: cfg.Probers, Settings: cfg.settings, State: g.agent.State, Answering: g.answering, Log: cfg.Log}
 	g.relay = relay.Keeper{Node: g.node, Host: g.host.node, GroupID: cfg.Group.ID, Settings: cfg.settings, Tunnel: func() relay.Tunnel { return cfg.Kernel.Relay() }, MayServe: g.vacancy.isCleared, Log: cfg.Log}
-	g.conflicts = netcheck.Conflicts{Holds: func() bool { return g.node.Lease().Held && g.kernel.check() == nil && g.vacancy.owner.Load() == nil }, Owners: cfg.Kernel.Owners, Log: cfg.Log}
+	g.sender = g.newSender()
+	g.conflicts = netcheck.Conflicts{Holds: func() bool { return g.node.Lease().Held && g.kernel.check() == nil && g.vacancy.owner.Load() == nil }, Owners: g.probeRivals, Log: cfg.Log}
 	g.evacuation = evacuate.Group{Node: g.node, Transfer: g.agent.Transfer, Drained: g.drained, Settings: cfg.settings, Log: cfg.Log}
 }
 

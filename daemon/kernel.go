@@ -325,12 +325,15 @@ func (k *kernel) reconfigure(before, next vip.Config, validFor time.Duration) er
 	return vip.NewBinder(next.Without(before)).Bind(validFor)
 }
 
-// AnnounceAdded announces the VIPs that the last Change added, or all if that was before a restart.
-func (k *kernel) AnnounceAdded() error {
+// Added returns the VIPs that the last Change added, or all if that was before a restart.
+func (k *kernel) Added() []vip.Address {
 	if added := k.added.Load(); added != nil {
-		return k.AnnounceOnly(*added)
+		return *added
 	}
-	return k.Announce()
+	return k.Config().Addresses
 }
+
+// AnnounceAdded announces the VIPs of Added.
+func (k *kernel) AnnounceAdded() error { return k.AnnounceOnly(k.Added()) }
 
 func boottime() lease.Instant { return lease.Instant(vip.Boottime()) }

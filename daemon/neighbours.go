@@ -3,18 +3,64 @@ package daemon
 import (
 	"context"
 	"net/netip"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/daemon/internal/pace"
 	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
 
+// newSender returns the queue for the group's announcements and probes.
+func (g *group) newSender() *pace.Sender {
+	if g.queues = new(pace.Host); g.host.main != nil {
+		g.queues = g.host.main.queues
+	}
+	return g.queues.NewSender(pace.Config{
+		VIPs: g.cfg.Platform.Config, Send: g.cfg.Platform.SendAnnouncements, Log: g.cfg.Log,
+		Term:  func() uint64 { return g.node.Lease().Term },
+		Holds: func() bool { return g.node.Lease().Held && g.agent.State().Addresses.Complete },
+	})
+}
+
+// paced returns k with the agent's announcements going through the queue.
+func (g *group) paced(k Kernel) Kernel {
+	if _, bare := g.cfg.Platform.(bareKernel); bare {
+		return k
+	}
+	return pacedKernel{k, g}
+}
+
+type pacedKernel struct {
+	Kernel
+	group *group
+}
+
+func (k pacedKernel) Announce() error {
+	return k.group.sender.Announce(k.group.cfg.Platform.Config().Addresses)
+}
+
+func (k pacedKernel) AnnounceAdded() error {
+	return k.group.sender.Announce(k.group.cfg.Platform.Added())
+}
+
+// probeRivals probes once for each VIP that this host holds.
+func (g *group) probeRivals(ctx context.Context) ([]vip.Owner, error) {
+	if _, bare := g.cfg.Platform.(bareKernel); bare {
+		return g.cfg.Kernel.Owners(1)
+	}
+	return g.sender.Probe(ctx, g.cfg.Platform.OwnersOf)
+}
+
 // runAnnouncer keeps the neighbours' caches right while this host holds.
 func (g *group) runAnnouncer(ctx context.Context) error {
-	return (&netcheck.Announcer{Wire: g.cfg.Platform, Status: g.node.Status, Changed: g.node.NextChange, Log: g.cfg.Log}).Run(ctx)
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	sending.Go(func() { g.sender.Run(ctx) })
+	return (&netcheck.Announcer{Wire: g.cfg.Platform, Sender: g.sender, Status: g.node.Status, Changed: g.node.NextChange, Log: g.cfg.Log}).Run(ctx)
 }
 
 // resolvePeers keeps a brief loss of carrier from silencing the members for longer.

@@ -29,6 +29,9 @@ type Platform interface {
 	// The network of the VIPs; see the functions of the same names in packages vip and health.
 
 	Config() vip.Config
+	Added() []vip.Address // the VIPs that the last Change added, or all if that was before a restart
+	SendAnnouncements(some []vip.Address, replies bool) error
+	OwnersOf(some []vip.Address) ([]vip.Owner, error) // Owners with one probe for some of the VIPs
 	AwaitLinkChange(ctx context.Context) error
 	AwaitClaim(ctx context.Context) (vip.Owner, error)
 	ResolvePeers(ctx context.Context, peers func() ([]netip.Addr, time.Duration)) error
@@ -43,6 +46,10 @@ func (k *kernel) Routes() route.Status                   { return k.routes.Statu
 func (*kernel) StaticRoutes() ([]string, error)          { return route.Static() }
 func (*kernel) InSubnet(a vip.Address) bool              { return vip.InSubnet(a) }
 func (*kernel) Neighbours(link string) ([]string, error) { return vip.Neighbours(link) }
+
+func (*kernel) OwnersOf(some []vip.Address) ([]vip.Owner, error) {
+	return vip.NewBinder(vip.Config{Addresses: some, Announce: true}).Owners(1)
+}
 
 func (*kernel) Resolve(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error) {
 	return vip.Resolve(some, enough)
@@ -86,6 +93,10 @@ func (bareKernel) AwaitLinkChange(context.Context) error { return errors.ErrUnsu
 func (bareKernel) Stations() ([]vip.Station, error)      { return nil, nil }
 func (bareKernel) InSubnet(vip.Address) bool             { return false }
 func (bareKernel) Neighbours(string) ([]string, error)   { return nil, errors.ErrUnsupported }
+
+func (bareKernel) Added() []vip.Address                        { return nil }
+func (bareKernel) SendAnnouncements([]vip.Address, bool) error { return errors.ErrUnsupported }
+func (bareKernel) OwnersOf([]vip.Address) ([]vip.Owner, error) { return nil, errors.ErrUnsupported }
 
 func (bareKernel) ProbeOnce(context.Context, health.Probe) error { return errors.ErrUnsupported }
 

@@ -1,15 +1,15 @@
 package vip
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
+	"time"
 
-	"github.com/mdlayher/packet"
-	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
 )
 
@@ -29,58 +29,84 @@ func (b *Binder) Announce() error { return b.AnnounceOnly(b.Config().Addresses) 
 
 // AnnounceOnly is like Announce for a subset of the VIPs.
 func (b *Binder) AnnounceOnly(some []Address) error {
+	// All requests precede the replies. Most neighbours then learn each of many addresses
+	// from the first round, and a full queue does not drop both packets for one address.
+	return cmp.Or(b.SendAnnouncements(some, false), b.SendAnnouncements(some, true))
+}
+
+// SendAnnouncements is one half of AnnounceOnly, for a caller that paces the packets. It sends either the ARP
+// requests and neighbour advertisements, or the ARP replies. It continues after an error.
+func (b *Binder) SendAnnouncements(some []Address, replies bool) error {
 	if !b.Config().Announce {
 		return nil
 	}
 	all, err := segments(some)
+	if err != nil || len(all) == 0 {
+		return wrapAnnounce(err)
+	}
+	socket, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0) // receives nothing
 	if err != nil {
-		return fmt.Errorf("announce the VIPs: %w", explainNetlink(err))
+		return wrapAnnounce(err)
+	}
+	defer func() { go unix.Close(socket) }() //nolint:errcheck // takes milliseconds, see [segment]; nothing is buffered
+	timeout := unix.NsecToTimeval(sendTimeout.Nanoseconds())
+	if err := unix.SetsockoptTimeval(socket, unix.SOL_SOCKET, unix.SO_SNDTIMEO, &timeout); err != nil {
+		return wrapAnnounce(err)
 	}
 	var problems []error
 	for _, s := range all {
-		told, err := s.announce()
+		sent, err := s.announce(socket, replies)
 		if err != nil {
-			problems = append(problems, fmt.Errorf("announce the VIPs on %s: %w", s.link, explainNetlink(err)))
+			problems = append(problems, fmt.Errorf("announce the VIPs on %s: %d of %d failed, first %w", s.link, len(s.addrs)-sent, len(s.addrs), explainNetlink(err)))
 		}
-		b.announced.Add(told)
+		if !replies {
+			b.announced.Add(uint64(sent)) //nolint:gosec // not negative
+		}
 	}
 	return errors.Join(problems...)
+}
+
+// sendTimeout is how long an announcement waits for an interface that does not transmit.
+const sendTimeout = 200 * time.Millisecond
+
+func wrapAnnounce(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("announce the VIPs: %w", explainNetlink(err))
 }
 
 // Announced returns the total number of address announcements.
 func (b *Binder) Announced() uint64 { return b.announced.Load() }
 
-// announce announces the segment's addresses and returns their number.
-func (s *segment) announce() (told uint64, err error) {
-	conn, err := s.listen(bpf.RetConstant{Val: 0}) // receives nothing
-	if err != nil {
-		return 0, err
+// announce sends one packet per address. It returns how many it sent, and the first error.
+func (s *segment) announce(socket int, replies bool) (sent int, failed error) {
+	protocol, mac, operation := uint16(unix.ETH_P_ARP), broadcast(), byte(arpRequest)
+	switch {
+	case s.is6 && replies:
+		return 0, nil
+	case s.is6:
+		protocol, mac = unix.ETH_P_IPV6, net.HardwareAddr{0x33, 0x33, 0, 0, 0, 1}
+	case replies:
+		operation = arpReply
 	}
-	defer conn.Close()
-	if s.is6 {
-		return s.sendForEach(conn, net.HardwareAddr{0x33, 0x33, 0, 0, 0, 1}, func(mac [6]byte, ip netip.Addr) []byte { return unsolicitedNA(mac, ip, s.router) })
-	}
-	// Send all requests before any reply. Most neighbours then learn each of many
-	// addresses from the first round, and a full queue does not drop both packets
-	// for one address.
-	for _, operation := range []byte{arpRequest, arpReply} {
-		told, err = s.sendForEach(conn, broadcast(), func(mac [6]byte, ip netip.Addr) []byte { return gratuitousARP(operation, mac, ip) })
-		if err != nil {
-			break
-		}
-	}
-	return told, err
-}
-
-// sendForEach sends one packet per address and returns how many it sent.
-func (s *segment) sendForEach(conn *packet.Conn, to net.HardwareAddr, about func(mac [6]byte, ip netip.Addr) []byte) (told uint64, err error) {
+	to := &unix.SockaddrLinklayer{Protocol: binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, protocol)), Ifindex: s.index, Halen: 6}
+	copy(to.Addr[:], mac)
+	flags := 0
 	for _, ip := range s.addrs {
-		if _, err := conn.WriteTo(about(s.mac, ip), &packet.Addr{HardwareAddr: to}); err != nil {
-			return told, fmt.Errorf("%s: %w", ip, err)
+		payload := gratuitousARP(operation, s.mac, ip)
+		if s.is6 {
+			payload = unsolicitedNA(s.mac, ip, s.router)
 		}
-		told++
+		err := unix.Sendto(socket, payload, flags, to)
+		if err == nil {
+			sent++
+			continue
+		}
+		flags = unix.MSG_DONTWAIT // one timeout is enough
+		failed = cmp.Or(failed, fmt.Errorf("%s: %w", ip, err))
 	}
-	return told, nil
+	return sent, failed
 }
 
 func broadcast() net.HardwareAddr { return net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff} }

@@ -152,3 +152,14 @@ func TestAnnouncingThroughAClosedGateIsAnError(t *testing.T) {
 		}
 	})
 }
+
+func TestAnnouncingContinuesAfterAnError(t *testing.T) {
+	a, _ := neighbours(t)
+	a.arm(testConfig(float4))
+	binder := NewBinder(testConfig(float4, "192.0.2.77"))
+	a.in(func() {
+		if err := binder.Announce(); !errors.Is(err, unix.ENOBUFS) || binder.Announced() != 1 {
+			t.Errorf("%d VIPs were announced, want the one without a gate; error %v", binder.Announced(), err)
+		}
+	})
+}

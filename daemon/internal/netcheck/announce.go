@@ -18,19 +18,25 @@ import (
 // Wire is what an [Announcer] needs of a [vip.Binder].
 type Wire interface {
 	Config() vip.Config
-	Announce() error
 	AwaitLinkChange(ctx context.Context) error
 	AwaitClaim(ctx context.Context) (vip.Owner, error)
+}
+
+// Sender paces the announcements. Refresh sends one packet per VIP, and Announce both forms.
+type Sender interface {
+	Announce([]vip.Address) error
+	Refresh([]vip.Address) error
 }
 
 // Announcer keeps the neighbours' caches pointing at the holder after the agent's announcements of a
 // takeover have ended. All exported fields are required.
 //
-// It announces the VIPs every vip.announce_interval, and in a burst after each event that can make a cache
+// It announces each VIP in turn within vip.announce_interval, and all in a burst after each event that can make a cache
 // wrong: an interface has changed, another host has claimed a VIP, or a silent member is back. That member
 // may have been a paused holder, or a partition may have hidden the takeover from some neighbours.
 type Announcer struct {
 	Wire    Wire
+	Sender  Sender
 	Status  func() cluster.Status
 	Changed func() <-chan struct{} // closed at the next change of the leader or the lease
 	Log     *zap.Logger
@@ -103,6 +109,7 @@ func (a *Announcer) serve(ctx context.Context, cfg vip.Config, first cluster.Sta
 	for s := first; ctx.Err() == nil && holds(s) && s.Term == first.Term; s = a.Status() {
 		now := a.Wire.Config()
 		if !now.Announce || !slices.Equal(now.Addresses, cfg.Addresses) {
+			plan.last, plan.done = time.Time{}, 0 // the turns have changed, and no VIP may miss its own
 			return
 		}
 		was := silent
@@ -116,10 +123,8 @@ func (a *Announcer) serve(ctx context.Context, cfg vip.Config, first cluster.Sta
 			a.Log.Debug("announcing the VIPs again", zap.String("reason", event))
 			plan.burst(s)
 		}
-		if plan.due(now.AnnounceInterval) {
-			if err := a.Wire.Announce(); err != nil && holds(a.Status()) {
-				a.Log.Warn("cannot announce the VIPs", zap.String("error", hint.Text(err)))
-			}
+		if err := plan.send(a.Sender, now); err != nil && holds(a.Status()) {
+			a.Log.Warn("cannot announce the VIPs", zap.String("error", hint.Text(err)))
 		}
 		wait := coalesce.Wait(time.Second)
 		if len(plan.pending) > 0 || len(silent) > 0 || s.Holding.For < 2*s.Detect {
@@ -166,7 +171,8 @@ func silentMembers(s cluster.Status) (names []string) {
 
 // schedule says when to announce.
 type schedule struct {
-	last    time.Time
+	last    time.Time   // when the round of refreshes began
+	done    int         // how many VIPs have had their turn in it
 	pending []time.Time // the rest of a burst
 }
 
@@ -180,14 +186,24 @@ func (p *schedule) burst(s cluster.Status) {
 	}
 }
 
-// due reports whether to announce now, and records that as done.
-func (p *schedule) due(interval time.Duration) bool {
+// send sends what is due.
+func (p *schedule) send(to Sender, cfg vip.Config) error {
 	const early = 100 * time.Millisecond // otherwise jitter would delay a refresh by a whole polling interval
 	now, planned := time.Now(), len(p.pending)
-	p.pending = slices.DeleteFunc(p.pending, func(at time.Time) bool { return !at.After(now) })
-	if len(p.pending) == planned && (interval == 0 || now.Sub(p.last) < interval-early) {
-		return false
+	if p.pending = slices.DeleteFunc(p.pending, func(at time.Time) bool { return !at.After(now) }); len(p.pending) < planned {
+		p.last, p.done = now, 0
+		return to.Announce(cfg.Addresses)
 	}
-	p.last = now
-	return true
+	if cfg.AnnounceInterval == 0 {
+		return nil
+	}
+	passed := min(now.Sub(p.last), cfg.AnnounceInterval) + early
+	from, until := p.done, min(len(cfg.Addresses), int(time.Duration(len(cfg.Addresses))*passed/cfg.AnnounceInterval))
+	if until <= from {
+		return nil
+	}
+	if p.done = until; until == len(cfg.Addresses) {
+		p.last, p.done = now, 0
+	}
+	return to.Refresh(cfg.Addresses[from:until])
 }

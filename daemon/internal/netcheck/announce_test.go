@@ -36,7 +36,7 @@ func startHolder(t *testing.T, interval time.Duration, silent bool) *holder {
 		links: make(chan struct{}), claims: make(chan struct{}), began: time.Now(), silent: silent,
 		cfg: vip.Config{Addresses: []vip.Address{testVIP}, Announce: true, AnnounceInterval: interval},
 	}
-	a := Announcer{Wire: h, Status: h.status, Changed: func() <-chan struct{} { return nil }, Log: zap.NewNop()}
+	a := Announcer{Wire: h, Sender: h, Status: h.status, Changed: func() <-chan struct{} { return nil }, Log: zap.NewNop()}
 	go func() { _ = a.Run(t.Context()) }()
 	return h
 }
@@ -52,8 +52,10 @@ func (h *holder) Config() (cfg vip.Config) {
 	return cfg
 }
 
-func (h *holder) Announce() error {
-	h.set(func() { h.announced = append(h.announced, time.Now()) })
+func (h *holder) Announce(some []vip.Address) error { return h.Refresh(some) }
+
+func (h *holder) Refresh(some []vip.Address) error {
+	h.set(func() { h.announced = append(h.announced, slices.Repeat([]time.Time{time.Now()}, len(some))...) })
 	return nil
 }
 
@@ -149,6 +151,19 @@ func TestALastingConflictDoesNotFloodTheNetwork(t *testing.T) {
 		close(h.claims)
 		if got := h.during(time.Minute - time.Second); len(got) != 6*6 {
 			t.Errorf("%d announcements, want six bursts", len(got))
+		}
+	})
+}
+
+func TestRefreshIsSpreadOverItsInterval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startHolder(t, 10*time.Second, false)
+		h.set(func() { h.cfg.Addresses = slices.Repeat(h.cfg.Addresses, 30) })
+		h.during(10500 * time.Millisecond)
+		for range 20 {
+			if got := h.during(time.Second); len(got) != 3 {
+				t.Fatalf("%d of 30 VIPs were refreshed in one second of ten", len(got))
+			}
 		}
 	})
 }

@@ -19,8 +19,8 @@ import (
 
 // Conflicts detects other machines that answer for the VIPs of a group. All exported fields are required.
 type Conflicts struct {
-	Holds  func() bool // this host has the lease and the grants
-	Owners func(questions int) ([]vip.Owner, error)
+	Holds  func() bool                                // this host has the lease and the grants
+	Owners func(context.Context) ([]vip.Owner, error) // sends one probe for each VIP: the next round follows soon
 	Log    *zap.Logger
 
 	found poll.Result
@@ -66,7 +66,7 @@ func (c *Conflicts) Run(ctx context.Context) error {
 			c.note("")
 			continue
 		}
-		owners, err := c.Owners(1) // one request is enough: the next round follows soon
+		owners, err := c.Owners(ctx)
 		if err != nil {
 			c.Log.Warn("cannot check for duplicate addresses", zap.Error(err))
 		}

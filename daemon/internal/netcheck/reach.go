@@ -68,7 +68,6 @@ const (
 	// itself ignores a report that is older than staleTime.
 	refreshTime = 30 * time.Second
 	staleTime   = 3 * refreshTime
-	sampleSize  = 16 // VIPs in one round
 	maxMACs     = 64
 )
 
@@ -140,6 +139,8 @@ func (r *Reach) check(ctx context.Context, s cluster.Status, vips []vip.Address,
 	if r.next >= len(vips) {
 		r.next = 0
 	}
+	// The holder answers each probe, and those of all standbys count towards a switch's limit on its ARP packets.
+	sampleSize := min(max(len(vips)/16, 3), 16)
 	if failure := r.checkAddresses(s, vips[r.next:min(r.next+sampleSize, len(vips))]); failure != "" {
 		return failure
 	}

@@ -21,14 +21,14 @@ type kernel struct {
 	noCarrier      bool
 	disarmed       lease.Instant // when the gate was disarmed, if armed is false
 	bound          bool
-	validUntil     lease.Instant // when the kernel removes the address
-	stuck          bool          // the last attempt to remove the address has failed
-	noExpiry       bool          // the kernel never removes the address, only the daemon does
-	lastOpen       lease.Instant // the last known instant at which the gate was open
-	opened         time.Time     // when the gate was opened last
-	announced      time.Time     // when the neighbours last heard an announcement
-	reset          lease.Instant // when clients last got a reset: a closed gate drops the resets
-	leased         lease.Instant // the end of a lease during which the gate was armed again, which closes the gate
+	validUntil     lease.Instant        // when the kernel removes the address
+	stuck          bool                 // the last attempt to remove the address has failed
+	noExpiry       bool                 // the kernel never removes the address, only the daemon does
+	lastOpen       lease.Instant        // the last known instant at which the gate was open
+	opened         time.Time            // when the gate was opened last
+	announced      map[string]time.Time // when the neighbours last heard an announcement, by address
+	reset          lease.Instant        // when clients last got a reset: a closed gate drops the resets
+	leased         lease.Instant        // the end of a lease during which the gate was armed again, which closes the gate
 	faults         kernelFaults
 	relay          *relay // nil if none is configured
 
@@ -291,18 +291,11 @@ func (calls) Dropped() uint64 { return 0 }
 // Announced counts nothing.
 func (calls) Announced() uint64 { return 0 }
 
-// Announce tells the neighbours of this host, unless the gate drops the announcement.
-func (c calls) Announce() error {
-	return c.do(func(k *kernel, now lease.Instant) error {
-		if k.isOpen(now) {
-			c.host.world.announced, k.announced = c.host, time.Now()
-		}
-		return nil
-	})
-}
+// Announce is not called: a session paces its announcements, see [platform.SendAnnouncements].
+func (calls) Announce() error { return errKernel }
 
-// AnnounceAdded is Announce, since the simulation binds the addresses as one.
-func (c calls) AnnounceAdded() error { return c.Announce() }
+// AnnounceAdded is not called either.
+func (calls) AnnounceAdded() error { return errKernel }
 
 // Change records which addresses are behind the gate. The simulation binds them as one.
 func (c calls) Change(next vip.Config, validFor time.Duration) error {

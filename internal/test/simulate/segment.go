@@ -34,6 +34,38 @@ func (p platform) Config() vip.Config {
 	return cfg
 }
 
+// Added returns all addresses, since the simulation binds them as one.
+func (p platform) Added() []vip.Address { return p.Config().Addresses }
+
+// SendAnnouncements tells the neighbours of this host, unless the gate drops the packets.
+func (p platform) SendAnnouncements(some []vip.Address, _ bool) error {
+	return p.do(func(k *kernel, now lease.Instant) error {
+		if !k.isOpen(now) {
+			return nil
+		}
+		if w := p.host.world; w.announced != p.host || k.announced == nil {
+			w.announced, k.announced = p.host, make(map[string]time.Time)
+		}
+		for _, ip := range ips(some) {
+			k.announced[ip] = time.Now()
+		}
+		return nil
+	})
+}
+
+// overdue reports whether the neighbours have not heard of one of the addresses for too long.
+func (k *kernel) overdue(addresses []vip.Address) bool {
+	return slices.ContainsFunc(ips(addresses), func(ip string) bool {
+		return slices.Contains(k.gated, ip) && time.Since(k.announced[ip]) > announceInterval
+	})
+}
+
+// OwnersOf is Owners, since a rival has all addresses or none.
+func (p platform) OwnersOf(some []vip.Address) ([]vip.Owner, error) {
+	owners, err := p.Owners(1)
+	return slices.DeleteFunc(owners, func(o vip.Owner) bool { return !slices.Contains(ips(some), o.Addr.String()) }), err
+}
+
 // Adopt continues with the gate as it is.
 func (p platform) Adopt(<-chan struct{}) error {
 	return p.do(func(k *kernel, _ lease.Instant) error {
@@ -93,3 +125,6 @@ func (platform) ProbeOnce(context.Context, health.Probe) error { return errKerne
 
 // announceInterval is the vip.announce_interval of all hosts.
 const announceInterval = 5 * time.Second
+
+// announceRate is the vip.announce_rate of all hosts. Most packets then wait in the queue.
+const announceRate = 20
