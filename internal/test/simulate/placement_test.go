@@ -191,9 +191,6 @@ func TestSuccessorIsNotAHostThatIsStuckInAHook(t *testing.T) {
 					if m, stuck := vm1.member(t, vm2), c.next == 2; !m.Healthy || (m.SlowHook == "BACKUP") != stuck || strings.Contains(m.Why, "BACKUP hook") != stuck {
 						t.Errorf("vm1 says of vm2: %+v", m)
 					}
-					if c.next == 2 {
-						time.Sleep(w.detect) // the followers apply an entry up to that much later than the leader
-					}
 					if err := leave(w.daemonOf(vm1)); err != nil {
 						t.Fatal(err)
 					}
