@@ -164,7 +164,7 @@ func (n *Node) start() error {
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
-		r, err = raft.NewRaft(n.raftConfig(), n.machine, &lease.Journal{LogStore: n.store, Guard: n.guard}, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
+		r, err = raft.NewRaft(n.raftConfig(), n.machine, &lease.Journal{LogStore: yieldingLog{n.store, n.raftGroup}, Guard: n.guard}, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
 		return err
 	})
 	if err != nil {

@@ -1,0 +1,60 @@
+package election
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// With a slow disk, the time of a failover shows how many writes it waits for: the term and the vote of the candidate and
+// of a voter, the candidate's vote perhaps beside the voter's term.
+func TestFailoverWaitsOnlyForTermsAndVotes(t *testing.T) {
+	const latency = 10 * time.Millisecond
+	bubble(t, func(t *testing.T) {
+		w, hosts := form(t, 3, half)
+		old := awaitHolder(t, hosts, hosts)
+		time.Sleep(time.Minute)
+		for _, h := range hosts {
+			h.drive.slow(latency)
+		}
+		w.isolate(old.cfg.Address.String(), true)
+		next := awaitHolder(t, hosts, slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool { return h == old }))
+		heard, _ := next.node.protocol.LastHeard()
+		if took := next.node.protocol.LedSince().Sub(heard); took > half+4*latency+latency/2 {
+			t.Errorf("the lease began %s after the last heartbeat", took)
+		}
+		haltAll(t, hosts)
+	})
+}
+
+func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, hosts := formGroups(t, 3, "web")
+		for _, h := range hosts {
+			h.in("web").Set(Settings{})
+		}
+		old := awaitHolderOf(t, "web", hosts)
+		if !old.node.Lease().Held {
+			t.Fatal("the groups have different holders")
+		}
+		time.Sleep(time.Minute)
+		others := slices.DeleteFunc(slices.Clone(hosts), func(h *inGroups) bool { return h == old })
+		for _, h := range others {
+			h.drive.slow(30 * time.Millisecond) // only the default group's disk
+		}
+		last := old.in("web").raft.LastIndex()
+		w.isolate(old.cfg.Address.String(), true)
+		next := awaitHolderOf(t, "web", others)
+		time.Sleep(30 * time.Millisecond)
+		if holder([]*host{others[0].host, others[1].host}) != nil || next.in("web").raft.LastIndex() != last {
+			t.Error("web has written to its log during the election of the default group")
+		}
+		time.Sleep(half / 2)
+		if next.in("web").raft.CommitIndex() <= last {
+			t.Error("web has committed nothing after that election")
+		}
+		for _, h := range hosts {
+			h.stopAll()
+		}
+	})
+}
