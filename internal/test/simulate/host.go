@@ -49,6 +49,7 @@ type host struct {
 	units     units
 	daemon    *vipd                    // the living daemon; nil if there is none
 	opener    *vipd                    // in a named group: the last session that has opened the disk
+	probed    time.Time                // when the last probe for another owner ended; a bind may have waited for it
 	disturbed time.Time                // until when the host was, or is, stopped, slow or obstructed by its kernel
 	down      bool                     // the daemon shall not start
 	retired   bool                     // an operator is replacing the host, so no fault restarts its daemon

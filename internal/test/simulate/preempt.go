@@ -91,13 +91,14 @@ func (w *world) awaitRelief() {
 func (o observed) Preempt(ctx context.Context, reason string) error {
 	d, w := o.vipd, o.vipd.host.world
 	s := d.agent.State()
-	dead := s.Service.Failed && s.Backoff.Failures > 0 && s.Backoff.Until.Sub(s.Service.Since) >= 30*time.Second // a back-off followed the last start
+	dead := s.Service.Failed && s.Backoff.Failures > 0 && s.Backoff.Until.Sub(s.Service.Since) >= 30*time.Second                      // a back-off followed the last start
+	timedOut := slices.ContainsFunc(d.node.Status().Leader.Checks, func(c cluster.Check) bool { return c.Weight != 0 && !c.Healthy }) // as on a stalled host
 	w.mu.Lock()
 	switch h := d.host; {
 	case d.process.dead.Load(), time.Since(h.disturbed) <= w.tolerance():
 	case s.Hook.Running && time.Since(s.Hook.Since) > 2*time.Second+w.tolerance():
 		w.failLocked("%s preempts, and its %s hook has been running for %s", h.name, s.Hook.Role, time.Since(s.Hook.Since))
-	case dead && h.resumes.begun == 0 && !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.weightedFailed.Load() }):
+	case dead && !timedOut && h.resumes.begun == 0 && !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.weightedFailed.Load() }):
 		w.failLocked("%s preempts, and its service is known to be dead", h.name)
 	}
 	w.mu.Unlock()

@@ -20,6 +20,9 @@ func (p platform) Owners(questions int) (owners []vip.Owner, _ error) {
 		}
 		w.mu.Unlock()
 		time.Sleep(100 * time.Millisecond)
+		w.mu.Lock()
+		p.host.probed = time.Now()
+		w.mu.Unlock()
 	}
 	return owners, nil
 }

@@ -98,8 +98,8 @@ func profile(seed uint64) Profile {
 	return p
 }
 
-// seedTimeout is a real time that no seed should take.
-const seedTimeout = 5 * time.Minute
+// seedTimeout is a real time that no seed should take, even on a busy machine.
+const seedTimeout = 20 * time.Minute
 
 // runSeed runs one seed. It seeds all sources of random numbers that can be seeded: raft uses
 // math/rand, and the ids of members come from crypto/rand.

@@ -149,7 +149,7 @@ func (w *world) checkGates(h *host, opens bool) {
 // checkBind is called whenever an address is bound or renewed. The caller holds w.mu.
 func (w *world) checkBind(h *host, now lease.Instant) {
 	closed := h.kernel.closedFor(now)
-	if closed > h.grace()+w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
+	if closed > h.grace()+w.tolerance() && time.Since(h.disturbed) > w.tolerance() && time.Since(h.probed) > w.tolerance() {
 		w.failLocked("%s binds the address, and its gate has been closed for %s", h.name, closed)
 	}
 	if !h.kernel.has(now) {
