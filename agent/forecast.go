@@ -208,7 +208,7 @@ func predictHolder(s cluster.Status) (name, why string, planned bool) {
 	if len(left) < s.Needed || len(left) == 0 {
 		return "", fmt.Sprintf("%d of %d voters would be left, and %d are needed", len(left), voters, s.Needed), false
 	}
-	slices.SortFunc(left, func(a, b cluster.MemberStatus) int { return cluster.Compare(a.Member, b.Member) })
+	slices.SortFunc(left, func(a, b cluster.MemberStatus) int { return s.Leader.CompareSuccessors(a.Member, b.Member) })
 	i := slices.IndexFunc(left, func(m cluster.MemberStatus) bool { return m.ID == s.Leader.ID })
 	if i < 0 {
 		return predictFailover(left[0].Member)

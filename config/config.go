@@ -62,6 +62,8 @@ type Config struct {
 	// outranked it for PreemptDelay (0 … 1 h).
 	Preempt      bool
 	PreemptDelay time.Duration
+	// Spread distributes the groups evenly over the hosts of equal priority.
+	Spread bool
 	// Formation configures automatic bootstrap, which is off if Formation.Expect
 	// is empty.
 	Formation Formation

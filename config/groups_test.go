@@ -84,7 +84,7 @@ func TestAHostWithoutTheGroupIsAWitnessThere(t *testing.T) {
 func TestAGroupHasWhatTheHostHasOnce(t *testing.T) {
 	own := []string{"NoAddress", "Services", "Checks", "Hooks", "StopLast", "FenceProceeds", "DrainTime", "Probe", "DrillProbe", "Groups"}
 	top := parsed(t, string(contents(t, "testdata/good/web.yaml")))
-	top.ScheduledEvents, top.StopLast, top.SandboxScripts = true, true, true
+	top.ScheduledEvents, top.StopLast, top.SandboxScripts, top.Spread = true, true, true, true
 	top.Witness = Witness{CredentialsFile: "/etc/vipd/store"}
 	group := reflect.ValueOf(top.common("db")).Elem()
 	for i, f := range reflect.VisibleFields(group.Type()) {

@@ -106,6 +106,7 @@ func keys() []key {
 			path: "preempt_delay", kind: "a duration", example: "30s", scope: inherited,
 			field: durationField(func(c *Config) *time.Duration { return &c.PreemptDelay }, 30*time.Second, durationRange{0, time.Hour}),
 		},
+		{path: "spread", kind: "true or false", example: "true", scope: inherited, field: boolField(func(c *Config) *bool { return &c.Spread })},
 		{
 			path: "grace", kind: "a duration", example: "5s", scope: inherited,
 			field: durationField(func(c *Config) *time.Duration { return &c.Grace }, 0, durationRange{0, time.Minute}),

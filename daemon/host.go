@@ -14,6 +14,7 @@ import (
 
 	"github.com/vipd/vipd/daemon/internal/evacuate"
 	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/daemon/internal/spreader"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
@@ -43,6 +44,7 @@ type host struct {
 	mtu        netcheck.MTU
 	witness    witness
 	verifier   verifier
+	spreader   *spreader.Spreader
 	azure      *evacuate.Evacuator // nil without scheduled events
 }
 
@@ -65,7 +67,7 @@ func openHost(cfg Config) (*Session, error) {
 		h.node.Claim(part.Group, addressStrings(part))
 	}
 	h.witness.cfg, h.witness.node = &h.cfg, h.node
-	h.verifier = newVerifier(h)
+	h.verifier, h.spreader = newVerifier(h), h.newSpreader()
 	h.mtu = netcheck.MTU{Own: cfg.settings().Node.Address.Addr(), Status: h.node.Status, LostSize: cfg.LostSize, Log: cfg.Log}
 	if cfg.Azure != nil {
 		h.azure = evacuate.New(evacuate.Config{Azure: cfg.Azure, Node: h.node, Groups: h.evacuations, Log: cfg.Log})
@@ -79,6 +81,9 @@ func openHost(cfg Config) (*Session, error) {
 // openNamedGroup opens a named group, which is listed in [host.groups] while it
 // runs.
 func (h *host) openNamedGroup(cfg Config) (*Session, error) {
+	if !h.node.HasBegun(cfg.Group) {
+		h.spreader.Begin(cfg.Group.Name)
+	}
 	g, err := h.openGroup(cfg, func(c election.Config) (*election.Node, error) { return h.node.OpenGroup(cfg.Group, c) })
 	if err != nil {
 		return nil, err
@@ -140,7 +145,7 @@ func (h *host) evacuations() (all []*evacuate.Group) {
 // tasks returns the host-wide tasks.
 func (h *host) tasks() []task {
 	tasks := []task{{"witness", readyAtStart(h.witness.watch)}, {"packets", readyAtStart(h.mtu.Run)}, {"configuration file", readyAtStart(h.watchFile)}, {"detect", readyAtStart(h.followDetect)}}
-	tasks = append(tasks, task{"neighbours", readyAtStart(h.resolvePeers)})
+	tasks = append(tasks, task{"neighbours", readyAtStart(h.resolvePeers)}, task{"spreading", readyAtStart(h.spreader.Run)})
 	tasks = append(tasks, task{"diagnostics", readyAtStart(h.logDiagnostics)}, task{"readiness", readyAtStart(h.verifier.Run)}, task{"restart", readyAtStart(h.awaitResumption)})
 	if h.azure != nil {
 		tasks = append(tasks, task{"metadata service", readyAtStart(h.azure.Poll)}, task{"scheduled events", readyAtStart(h.azure.Follow)})

@@ -39,6 +39,7 @@ func (g *group) tasks() []task {
 		{"witness log", readyAtStart(witnessLog{&g.cfg, g.node}.watch)},
 		{"appointment", readyAtStart(g.runScheduledTransfer)},
 		{"grants", readyAtStart(g.watchGrants)},
+		{"spread", readyAtStart(g.wakeSpreader)},
 		{"placement", readyAtStart(g.followGrants)},
 	}
 }

@@ -125,7 +125,7 @@ func (n *Node) Preferred() string {
 	}
 	me := n.reported()
 	me = me.Beside(holder)
-	if !n.reporter.knowsCloud() || st.Frozen != nil || !n.isVoter(n.self) || !me.Preempts(holder, n.Holders.holdDown(me.Name) > 0) {
+	if !n.reporter.knowsCloud() || st.Frozen != nil || !n.isVoter(n.self) || !me.Preempts(holder, n.HeldDown()) {
 		return ""
 	}
 	return cluster.Ranks(me, holder)

@@ -183,7 +183,7 @@ func (m *raftGroup) successorOrder(holder raft.ServerID) func(a, b raft.ServerID
 	}
 	before := known(holder)
 	return func(a, b raft.ServerID) int {
-		return cmp.Or(cluster.Compare(known(a).Beside(before), known(b).Beside(before)), cluster.CompareNames(string(a), string(b)))
+		return cmp.Or(before.CompareSuccessors(known(a).Beside(before), known(b).Beside(before)), cluster.CompareNames(string(a), string(b)))
 	}
 }
 

@@ -57,6 +57,8 @@ type reporter struct {
 	mu        sync.Mutex
 	condition Condition
 	reach     cluster.Reach
+	successor string // see SetSpread, like coldStart
+	coldStart bool
 	cloud     *cluster.Cloud // nil until SetCloud or [reporter.restoreCloud] is called
 }
 
@@ -148,7 +150,7 @@ func (r *reporter) reported() cluster.Member {
 	defer r.mu.Unlock()
 	m, s := r.condition.Of(r.member), r.settings.Load()
 	m.Addresses, m.Grace, m.Reach = s.Addresses, s.Grace, r.reach
-	m.NoAddress = s.NoAddress
+	m.NoAddress, m.Successor, m.ColdStart = s.NoAddress, r.successor, r.coldStart
 	if r.cloud != nil {
 		m.Cloud = *r.cloud
 	} else {

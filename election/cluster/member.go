@@ -62,6 +62,11 @@ type Member struct {
 	// SlowHook is the role of a notify hook that has been running for long, and that a start of the service
 	// would have to wait for; empty if there is none.
 	SlowHook string `json:"slow_hook,omitempty"`
+
+	// Successor is the ID of the member that this holder prefers among equal candidates, to spread the groups.
+	Successor string `json:"successor,omitempty"`
+	// ColdStart says that this leader was elected after all hosts were down, and that the groups are not spread yet.
+	ColdStart bool `json:"cold_start,omitempty"`
 }
 
 // Check is the result of one check of a member.
@@ -96,8 +101,17 @@ func (m Member) binds() string {
 
 // Compare orders members by suitability as holder, best first: by health, then
 // by known risks to the service, then priority, then name.
-func Compare(a, b Member) int {
-	return cmp.Or(b.condition()-a.condition(), a.risk()-b.risk(), b.EffectivePriority()-a.EffectivePriority(), CompareNames(a.Name, b.Name))
+func Compare(a, b Member) int { return Member{}.CompareSuccessors(a, b) }
+
+// CompareSuccessors is [Compare] for the successors of m, whose choice comes before the name.
+func (m Member) CompareSuccessors(a, b Member) int {
+	chosen := func(c Member) int {
+		if m.Successor != "" && c.ID == m.Successor {
+			return 1
+		}
+		return 0
+	}
+	return cmp.Or(b.condition()-a.condition(), a.risk()-b.risk(), b.EffectivePriority()-a.EffectivePriority(), chosen(b)-chosen(a), CompareNames(a.Name, b.Name))
 }
 
 // condition ranks a member's health: 2 healthy, 1 unhealthy but eligible, 0

@@ -43,6 +43,7 @@
 //   - The service of a group without an address does not run under two names.
 //   - A healthy majority with the same files serves each VIP, and can remove the lost host.
 //   - A healthy cluster reports no warning.
+//   - With spread, the groups of a lost host go to the hosts that hold the fewest.
 //
 // In the profile [Timing] an operator changes detect, downgrades hosts and recovers from a lost majority. Members that
 // are not changing detect must use the same, and a detect that is too short for the network can be raised again.

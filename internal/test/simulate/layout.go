@@ -41,6 +41,9 @@ func (w *world) addOperatedGroups(c *random) {
 			w.addGroup(name)
 		}
 	}
+	if w.profile.Spread {
+		w.spreadAll()
+	}
 	w.plan = layout{}.addGroup(c).addAddress(c).edit(c)
 	stopTime := c.between(10*time.Millisecond, hookTimeout/2)
 	for _, h := range w.hosts {

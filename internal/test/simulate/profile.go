@@ -30,6 +30,7 @@ type Profile struct {
 	Exclusive  bool        // each group has an exclusive check, see exclusive.go
 	Fenced     bool        // all groups have a fence hook; otherwise see Varied
 	Restarts   bool        // an operator runs `vipd restart` beside some of the faults, see restart.go
+	Spread     bool        // all hosts have the same priority and the key spread, see spread.go
 	Singleton  bool        // in the end an operator renames a group without an address, see singleton.go
 	Loss       float64     // the share of lost segments on every good link
 	Starvation *Starvation // of every host; nil: none
@@ -102,6 +103,7 @@ func Operations(seed uint64) Profile {
 		p = p.withUnits("unit restarted", "unit upgraded", "systemd re-executed")
 	}
 	p.Weight["full disk"], p.Fenced, p.Singleton = 2, newRandom(seed, 21).in(3), newRandom(seed, 22).in(2)
+	p.Spread = newRandom(seed, 23).in(2)
 	if c.in(2) {
 		p.Nodes, p.Stored = 2, true
 		maps.Copy(p.Weight, map[string]int{"add witness": 3, "remove witness": 3, "store away": 2, "store slow": 2})

@@ -209,8 +209,12 @@ func (n *nemesis) outage() {
 // loseBeforeChange changes the groups while a host is down. A reload must be refused, or leave no
 // VIP without a holder.
 func (n *nemesis) loseBeforeChange(lost *host, survivors []*host) {
-	lost.retire()
-	n.awaitHolders(n.plan)
+	if n.profile.Spread {
+		n.loseWithSpread(lost, survivors)
+	} else {
+		lost.retire()
+		n.awaitHolders(n.plan)
+	}
 	for range 1 + n.rng.below(3) {
 		if !n.failed() && n.deployOrRevert(survivors, n.plan.edit(n.rng)) {
 			n.awaitHolders(n.plan)
