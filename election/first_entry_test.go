@@ -6,22 +6,22 @@ import (
 	"time"
 )
 
-// With a slow disk, the time of a failover shows how many writes it waits for: the term and the vote of the candidate and
-// of a voter, the candidate's vote perhaps beside the voter's term.
-func TestFailoverWaitsOnlyForTermsAndVotes(t *testing.T) {
-	const latency = 10 * time.Millisecond
+func TestLeaseBeginsBeforeTheFirstEntryIsWritten(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		old := awaitHolder(t, hosts, hosts)
 		time.Sleep(time.Minute)
-		for _, h := range hosts {
-			h.drive.slow(latency)
+		others := slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool { return h == old })
+		for _, h := range others {
+			h.drive.slow(10 * time.Millisecond)
 		}
+		last := old.node.raft.LastIndex()
 		w.isolate(old.cfg.Address.String(), true)
-		next := awaitHolder(t, hosts, slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool { return h == old }))
-		heard, _ := next.node.protocol.LastHeard()
-		if took := next.node.protocol.LedSince().Sub(heard); took > half+4*latency+latency/2 {
-			t.Errorf("the lease began %s after the last heartbeat", took)
+		for holder(others) == nil {
+			time.Sleep(time.Millisecond)
+		}
+		if holder(others).node.raft.LastIndex() != last {
+			t.Error("the lease has waited for the leader's first entry")
 		}
 		haltAll(t, hosts)
 	})
