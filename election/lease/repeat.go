@@ -133,3 +133,15 @@ func (g *Guard) Attend() (end func()) {
 	g.pacer.resume()
 	return func() { g.pacer.attending.Add(-1) }
 }
+
+// Journal wraps Raft's log store and notifies the guard when the log grows.
+type Journal struct {
+	raft.LogStore
+	Guard *Guard
+}
+
+// StoreLogs writes entries to the log.
+func (j *Journal) StoreLogs(logs []*raft.Log) error {
+	defer j.Guard.pacer.resume()
+	return j.LogStore.StoreLogs(logs)
+}
