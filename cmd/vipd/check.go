@@ -68,10 +68,22 @@ func checkHost(c *cobra.Command, file string) verdict {
 	if err == nil {
 		err = daemon.Try(c.Context(), cfg)
 	}
-	if err != nil {
-		return refused(file, err)
+	if err != nil { // as on keepalived's master, whose scripts need the review too
+		v := refused(file, err)
+		v.warn(scriptWarnings(cfg))
+		return v
 	}
-	return accepted(file, configText(cfg), append(hostWarnings(c.Context(), cfg), fileWarnings(cfg)...))
+	return accepted(file, configText(cfg), slices.Concat(hostWarnings(c.Context(), cfg), scriptWarnings(cfg), fileWarnings(cfg)))
+}
+
+// scriptWarnings returns the commands in the scripts that depend on keepalived. cfg may be nil.
+func scriptWarnings(cfg *config.Config) (warnings []error) {
+	if cfg != nil {
+		for _, d := range doctor.ScriptWarnings(cfg) {
+			warnings = append(warnings, d.Err())
+		}
+	}
+	return warnings
 }
 
 // checkFile validates a file that may be for another host.

@@ -24,11 +24,15 @@ type verdict struct {
 
 // accepted returns the verdict on a valid file, with text as its text output.
 func accepted(file, text string, warnings []error) verdict {
-	v := verdict{File: file, Problems: []config.Problem{}, Warnings: []string{}, text: text, warnings: warnings}
-	for _, w := range warnings {
-		v.Warnings = append(v.Warnings, hint.Text(w))
-	}
+	v := verdict{File: file, Problems: []config.Problem{}, Warnings: []string{}, text: text}
+	v.warn(warnings)
 	return v
+}
+
+func (v *verdict) warn(warnings []error) {
+	for _, w := range warnings {
+		v.warnings, v.Warnings = append(v.warnings, w), append(v.Warnings, hint.Text(w))
+	}
 }
 
 // refused is the verdict on a file with problems.

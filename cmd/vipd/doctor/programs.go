@@ -19,7 +19,7 @@ func networkFiles() []string {
 }
 
 // otherPrograms finds programs that add a VIP to this host, now or at the next
-// boot. The check "kernel" finds VIPs that are already present.
+// boot, and scripts that depend on keepalived. The check "kernel" finds VIPs that are already present.
 func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 	var found []Finding
 	add := func(pattern, remedy string) {
@@ -37,7 +37,15 @@ func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 		add(pattern, "remove the VIP from that file and from the interface: `ip address show` says where it is")
 	}
 	if h.runs("keepalived") {
-		add("etc/keepalived/*.conf", "systemctl disable --now keepalived")
+		names, _ := fs.Glob(h.files, "etc/keepalived/*.conf") // the pattern is valid
+		for _, name := range names {
+			if bindsAddresses.MatchString(h.read(name)) { // a virtual_server only names the VIP
+				add(name, "systemctl disable --now keepalived; if it balances load, give it the keepalived.conf that `vipd import` writes")
+			}
+		}
+	}
+	for _, d := range scanScripts(h.cfg, h.files) {
+		found = append(found, Finding{Code: d.Code, What: d.Text, Why: "the script was written for keepalived, and no longer does what it is meant to", Remedy: d.Hint})
 	}
 	if h.runs("google_guest_agent") && len(h.cfg.Floating()) > 0 && !noForwarding.MatchString(h.read("etc/default/instance_configs.cfg")) {
 		found = append(found, Finding{
@@ -55,6 +63,7 @@ func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 func givesAddress(line string) bool { return !aboutRoutes.MatchString(line) }
 
 var (
-	aboutRoutes  = regexp.MustCompile(`(?i)\b(from|to|via|gateway\d?|routes?\d?|dns)\b`)
-	noForwarding = regexp.MustCompile(`(?m)^\s*ip_forwarding\s*=\s*false`)
+	aboutRoutes    = regexp.MustCompile(`(?i)\b(from|to|via|gateway\d?|routes?\d?|dns)\b`)
+	bindsAddresses = regexp.MustCompile(`(?m)^[^#!\n]*(virtual|static)_ipaddress`)
+	noForwarding   = regexp.MustCompile(`(?m)^\s*ip_forwarding\s*=\s*false`)
 )

@@ -37,6 +37,7 @@ var raisedBy = map[string]string{
 	"TestAssessJudgesOnlyWhatTheReportsShow":                                  "service_port_blocked out_of_descriptors setting_missing exclusive_violated failover_unverified",
 	"TestDispatcherReportsAPermissionErrorInTheSandbox":                       "script_denied",
 	"TestDispatcherRunsScriptsItselfWhileTheRunnerIsAway":                     "script_runner_unavailable",
+	"TestScriptsWrittenForKeepalivedAreFound":                                 "script_uses_keepalived script_expects_prefix",
 	"TestStartEndsAtTheFirstFailure":                                          "unit_start_failed",
 	"TestStopGoesOnAfterATimeout":                                             "unit_stop_failed",
 	"TestUnitStartIsCancelledWithTheLease":                                    "unit_busy",

@@ -1,0 +1,73 @@
+package doctor
+
+import (
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/script"
+	"github.com/vipd/vipd/internal/scriptscan"
+)
+
+// ScriptWarnings returns the commands in the checks and hooks of this host that worked only under keepalived.
+func ScriptWarnings(cfg *config.Config) []diag.Diagnostic { return scanScripts(cfg, os.DirFS("/")) }
+
+func scanScripts(cfg *config.Config, files fs.FS) []diag.Diagnostic {
+	host := scriptscan.Host{Read: func(path string) string { return readScript(files, path) }}
+	for _, a := range cfg.Floating() {
+		host.VIPs = append(host.VIPs, a.Prefix.Addr())
+	}
+	type command struct {
+		name string
+		argv []string
+	}
+	var commands []command
+	for _, group := range cfg.All() {
+		for _, check := range group.Checks {
+			switch probe := check.Probe.(type) {
+			case health.Script:
+				commands = append(commands, command{"the check " + check.Name, probe.Command})
+			case health.Process, health.PIDFile, health.Unit:
+				host.Balances = host.Balances || strings.Contains(probe.String(), "keepalived")
+			}
+		}
+		for _, s := range group.Hooks.Scripts() {
+			commands = append(commands, command{"hooks." + s.Name, s.Command})
+		}
+	}
+	result := make(chan []diag.Diagnostic, 1)
+	if err := new(script.Guard).Do("", script.InspectTimeout, func() {
+		var all []diag.Diagnostic
+		for _, c := range commands {
+			for _, f := range host.Scan(c.name, c.argv) {
+				if !slices.Contains(all, f.Diagnostic) {
+					all = append(all, f.Diagnostic)
+				}
+			}
+		}
+		result <- all
+	}); err != nil {
+		return nil // a file system hangs, which CheckHost reports if a script is on it
+	}
+	return <-result
+}
+
+// readScript returns the start of a regular file; "" if it cannot be read.
+func readScript(files fs.FS, path string) string {
+	name := strings.TrimPrefix(path, "/")
+	if info, err := fs.Stat(files, name); err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	f, err := files.Open(name)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	text, _ := io.ReadAll(io.LimitReader(f, scriptscan.MaxSize)) // the part before an error is enough
+	return string(text)
+}

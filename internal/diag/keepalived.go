@@ -1,0 +1,74 @@
+package diag
+
+import (
+	"fmt"
+	"net/netip"
+)
+
+// The codes about scripts that were written for keepalived.
+const (
+	CodeScriptUsesKeepalived Code = "script_uses_keepalived"
+	CodeScriptExpectsPrefix  Code = "script_expects_prefix"
+)
+
+var _ = declare(
+	Entry{Code: CodeScriptUsesKeepalived, Meaning: "a script [stops, starts or queries keepalived](keepalived.md#scripts)"},
+	Entry{Code: CodeScriptExpectsPrefix, Meaning: "a script expects a VIP with the prefix length of its subnet"},
+)
+
+// KeepalivedUse is what a script does with keepalived.
+type KeepalivedUse int
+
+// The uses. The zero value is none.
+const (
+	StopsKeepalived KeepalivedUse = iota + 1
+	RestartsKeepalived
+	StartsKeepalived
+	ReloadsKeepalived
+	QueriesKeepalived   // whether it runs
+	ReadsVRRPState      // from its dump files, D-Bus or SNMP
+	ReadsKeepalivedConf // or changes it
+)
+
+// StopFile takes the place of a stopped keepalived: a check fails while it exists.
+const StopFile = "/run/vipd.stopped"
+
+// ScriptUsesKeepalived says that the command at a place, such as FILE:LINE, depends on keepalived.
+func ScriptUsesKeepalived(place string, use KeepalivedUse) Diagnostic {
+	const check = ", with the check `{name: stopped, file: {path: " + StopFile + ", absent: true}}` in each group, which `vipd import` adds when it finds this"
+	var does, hint string
+	switch use {
+	case StopsKeepalived:
+		does = "stops keepalived, which no longer moves the VIP"
+		hint = "write `touch " + StopFile + "` instead" + check + "; the host holds again once you remove that file. In a check without a weight, `exit 1` works too"
+	case RestartsKeepalived:
+		does, hint = "restarts keepalived, which no longer moves the VIP, and would bind it beside vipd", "write `touch "+StopFile+"; (sleep 10; rm -f "+StopFile+") &` instead"+check
+	case StartsKeepalived:
+		does, hint = "starts keepalived, which would bind the VIP beside vipd", "write `rm -f "+StopFile+"` instead, which undoes the replacement for a stop"
+	case ReloadsKeepalived:
+		does, hint = "reloads keepalived, which has no effect on vipd", "delete the command; after a change of vipd's file, run `vipd reload`"
+	case QueriesKeepalived:
+		does, hint = "looks for keepalived, which no longer runs", "delete the test, since vipd runs whenever it runs a script; or look for `vipd` instead"
+	case ReadsVRRPState:
+		does, hint = "asks keepalived for its state, which it no longer has", "test `[ \"$VIPD_STATE\" = MASTER ]` instead"
+	case ReadsKeepalivedConf:
+		does, hint = "uses keepalived.conf, which vipd does not read", "take the VIPs from `$VIPD_ADDRESSES` and the interface from `$VIPD_INTERFACE`; a check's weight changes the priority"
+	}
+	return Diagnostic{CodeScriptUsesKeepalived, Warning, place, place + " " + does, hint}
+}
+
+// ScriptExpectsPrefix says that the command at a place has a VIP with a prefix length that vipd does not bind.
+func ScriptExpectsPrefix(place string, vip netip.Prefix) Diagnostic {
+	bound := netip.PrefixFrom(vip.Addr(), vip.Addr().BitLen())
+	return Diagnostic{
+		CodeScriptExpectsPrefix, Warning, place, fmt.Sprintf("%s expects %s, but vipd binds the VIP as %s", place, vip, bound), fmt.Sprintf("write `%s` instead", bound),
+	}
+}
+
+// ScriptExpectsSecondary says that the command at a place looks for a secondary address, which a /32 never is.
+func ScriptExpectsSecondary(place string) Diagnostic {
+	return Diagnostic{
+		CodeScriptExpectsPrefix, Warning, place, place + " looks for a secondary address, but vipd binds a VIP as /32, which is never secondary",
+		"test `[ \"$VIPD_STATE\" = MASTER ]` instead",
+	}
+}
