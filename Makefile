@@ -56,6 +56,7 @@ install: build ## install into DESTDIR/PREFIX (/usr/local); an existing configur
 	install -D -m 0644 deploy/vipd.8 $(DESTDIR)$(PREFIX)/share/man/man8/vipd.8
 	install -D -m 0644 deploy/vipd.yaml.5 $(DESTDIR)$(PREFIX)/share/man/man5/vipd.yaml.5
 	install -D -m 0644 deploy/vipd.schema.json $(DESTDIR)$(PREFIX)/share/vipd/vipd.schema.json
+	install -m 0755 deploy/examples/event-mail.sh $(DESTDIR)$(PREFIX)/share/vipd/event-mail.sh
 	install -D -m 0644 deploy/completion.bash $(DESTDIR)$(PREFIX)/share/bash-completion/completions/vipd
 	install -D -m 0644 deploy/completion.zsh $(DESTDIR)$(PREFIX)/share/zsh/site-functions/_vipd
 	install -D -m 0644 deploy/completion.fish $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/vipd.fish
