@@ -38,6 +38,7 @@ contents:
   - {src: deploy/examples/vipd.yaml, dst: /usr/share/doc/vipd/examples/vipd.yaml, file_info: {mode: 0644}}
   - {src: deploy/examples/bgp/*, dst: /usr/share/doc/vipd/examples/bgp/, file_info: {mode: 0644}}
   - {src: deploy/examples/haproxy/*, dst: /usr/share/doc/vipd/examples/haproxy/, file_info: {mode: 0644}}
+  - {src: deploy/examples/lvs/*, dst: /usr/share/doc/vipd/examples/lvs/, file_info: {mode: 0644}}
   - {src: deploy/examples/nat-gateway/*, dst: /usr/share/doc/vipd/examples/nat-gateway/, file_info: {mode: 0644}}
   - {src: deploy/examples/patroni/*, dst: /usr/share/doc/vipd/examples/patroni/, file_info: {mode: 0644}}
   - {src: deploy/prometheus/alerts.yml, dst: /usr/share/doc/vipd/examples/prometheus-alerts.yml, file_info: {mode: 0644}}
@@ -50,6 +51,7 @@ contents:
   - {src: dist/.package/vipd.8.gz, dst: /usr/share/man/man8/vipd.8.gz, file_info: {mode: 0644}}
   - {src: dist/.package/vipd.yaml.5.gz, dst: /usr/share/man/man5/vipd.yaml.5.gz, file_info: {mode: 0644}}
   - {src: deploy/vipd.schema.json, dst: /usr/share/vipd/vipd.schema.json, file_info: {mode: 0644}}
+  - {src: deploy/examples/event-mail.sh, dst: /usr/share/vipd/event-mail.sh, file_info: {mode: 0755}}
   - {src: deploy/package/copyright, dst: /usr/share/doc/vipd/copyright, file_info: {mode: 0644}, packager: deb}
   - {src: dist/.package/changelog.gz, dst: /usr/share/doc/vipd/changelog.gz, file_info: {mode: 0644}, packager: deb}
   - {src: deploy/package/lintian-overrides, dst: /usr/share/lintian/overrides/vipd, file_info: {mode: 0644}, packager: deb}
@@ -63,6 +65,7 @@ contents:
   - {dst: /usr/share/doc/vipd/examples, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/bgp, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/haproxy, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/doc/vipd/examples/lvs, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/nat-gateway, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/patroni, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/licenses/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}

@@ -1,10 +1,10 @@
 package keepalived
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -14,14 +14,12 @@ import (
 func (in *instance) trackedLinks() []string {
 	var links []string
 	primary, untracked := in.link(""), !in.last("dont_track_primary").missing()
-	if !untracked {
+	if !untracked && !in.last("interface").missing() {
 		links = append(links, primary)
 	}
 	for _, item := range in.items("virtual_ipaddress", "virtual_ipaddress_excluded") {
-		if dev := item.after("dev"); dev != "" && !item.has("no_track") {
-			if link := in.link(dev); link != primary {
-				links = append(links, link)
-			}
+		if link := in.link(item.after("dev")); !item.has("no_track") && (link != primary || in.last("interface").missing()) {
+			links = append(links, link)
 		}
 	}
 	for _, item := range in.items("virtual_routes", "virtual_rules") {
@@ -52,6 +50,7 @@ type addressList struct {
 	carriers map[string]bool
 	seen     map[netip.Addr]bool
 	items    []*yaml.Node
+	invalid  error // about the first line without an address
 }
 
 // vip sets the key vip. It returns the interfaces of the VIPs, whose carrier vipd tracks by itself.
@@ -66,12 +65,14 @@ func (s section) vip() (carriers map[string]bool, err error) {
 	v := newMapping()
 	switch {
 	case len(list.items) > 0:
-		if list.usual != "" {
-			v.set("interface", list.usual, lead.last("interface"))
-		}
+		v.set("interface", list.usual, lead.setting("interface", "default_interface"))
 		v.set("addresses", list.items, nil)
 		s.announceInterval(v)
-	case s.actsWithoutAddress():
+		s.announceRate(v, list)
+		s.forward(v)
+	case list.invalid != nil:
+		return nil, list.invalid
+	case s.actsWithoutAddress() || len(s.host.instances) > len(s.instances):
 		v.set("addresses", "none", nil)
 		lead.changed("%s with addresses: none, because it has no VIP: the hosts elect a leader and run the hooks, and the kernel gate protects nothing", s.place).review()
 	default:
@@ -91,7 +92,7 @@ func (s section) vip() (carriers map[string]bool, err error) {
 
 // explainInterface sets the fates of interface and dont_track_primary.
 func (in *instance) explainInterface(list addressList) {
-	line, untracked := in.last("interface"), in.last("dont_track_primary")
+	line, untracked := in.setting("interface", "default_interface"), in.last("dont_track_primary")
 	tracked := slices.Contains(list.tracked, line.value())
 	switch {
 	case list.carriers[line.value()]:
@@ -99,7 +100,7 @@ func (in *instance) explainInterface(list addressList) {
 	case tracked:
 		line.changed("no VIP is on it, so only its carrier is checked; the hosts talk through node.address")
 	default:
-		line.dropped("no VIP is on it, and the hosts talk through node.address")
+		line.unused("no VIP is on it, and the hosts talk through node.address")
 	}
 	if tracked {
 		untracked.dropped("a route, a rule or another instance of the group tracks %s", line.value())
@@ -121,11 +122,9 @@ func (s section) addAddresses(list *addressList, in *instance) error {
 		for _, line := range block.block {
 			text, _, _ := strings.Cut(line.keyword(), "/")
 			ip, err := netip.ParseAddr(text)
-			if strings.Contains(text, "$") {
-				return line.At.Errorf("define the variable above this line, and write ${NAME} if text follows it", "keepalived does not replace %q here", text)
-			}
 			if err != nil {
-				return line.At.Errorf("write an IP address, such as 42.159.241.126", "%q is not an IP address", text)
+				list.skip(line, text)
+				continue
 			}
 			advertised := block.keyword() == "virtual_ipaddress"
 			if advertised && !first.IsValid() {
@@ -152,30 +151,55 @@ func (s section) addAddresses(list *addressList, in *instance) error {
 	return nil
 }
 
+// skip drops a line that has no address, as keepalived does.
+func (l *addressList) skip(line *statement, text string) {
+	problem, advice := fmt.Sprintf("%q is not an IP address", text), "write an IP address, such as 42.159.241.126"
+	switch {
+	case strings.HasPrefix(line.keyword(), "//"):
+		return
+	case strings.Contains(text, "$"):
+		problem, advice = fmt.Sprintf("keepalived does not replace %q here", text), "define the variable above this line, and write ${NAME} if text follows it"
+	}
+	line.dropped("%s, so keepalived ignores the line: %s", problem, advice).review()
+	if l.invalid == nil {
+		l.invalid = line.At.Errorf(advice, "%s", problem)
+	}
+}
+
+// bindable returns the address of a line as vipd.yaml has it. It omits a prefix length that would add no route
+// under keepalived, or that vipd refuses.
+func bindable(line *statement, ip netip.Addr, link string) (text string, prefix netip.Prefix) {
+	single := netip.PrefixFrom(ip, ip.BitLen())
+	prefix, err := netip.ParsePrefix(line.keyword())
+	edge := err == nil && ip.Is4() && prefix.Bits() < 31 && (ip == prefix.Masked().Addr() || !prefix.Contains(ip.Next()))
+	switch {
+	case !strings.Contains(line.keyword(), "/"), prefix.IsSingleIP():
+		return line.keyword(), single
+	case line.has("noprefixroute"):
+		line.changed("vip.addresses, bound as /%d", ip.BitLen())
+	case err != nil, edge, link == "lo", prefix.Bits() == 0:
+		line.changed("vip.addresses, without the prefix length, which vipd refuses here: if the host needs a route to that subnet, add it to vip.routes").review()
+	default:
+		line.changed("vip.addresses, bound as /%d, with a route to the subnet if the host has none", ip.BitLen())
+		return line.keyword(), prefix
+	}
+	return ip.String(), single
+}
+
 // add appends a line of virtual_ipaddress, and returns the address with its prefix length.
 func (l *addressList) add(line *statement, ip netip.Addr, link string) string {
-	var lost []string
-	text := line.keyword()
-	prefix, err := netip.ParsePrefix(text)
-	if err == nil && link == "lo" && !prefix.IsSingleIP() {
-		text, lost = ip.String(), []string{"the prefix length"}
-	}
-	if err != nil || link == "lo" {
-		prefix = netip.PrefixFrom(ip, ip.BitLen())
-	}
+	text, prefix := bindable(line, ip, link)
 	m := newMapping()
 	m.set("address", text, nil)
 	if link != l.usual || ip.IsLinkLocalUnicast() && ip.Is6() {
 		m.set("interface", link, nil)
 	}
-	lost = append(lost, addressOptions(m, line.Words[1:], link, ip.Is4())...)
+	line.taken("vip.addresses")
+	addressOptions(m, line, link, ip.Is4())
 	if !slices.Contains(l.tracked, link) {
 		m.set("track_carrier", false, nil)
 	} else if line.has("no_track") {
-		lost = append(lost, "no_track, because the instance tracks "+link+" anyway")
-	}
-	if line.taken("vip.addresses"); len(lost) > 0 {
-		line.changed("vip.addresses, without %s", strings.Join(lost, ", "))
+		line.changed("vip.addresses, without no_track, because the instance tracks %s anyway", link)
 	}
 	item := m.Node
 	if len(m.Content) == 2 {
@@ -187,53 +211,23 @@ func (l *addressList) add(line *statement, ip netip.Addr, link string) string {
 	return prefix.String()
 }
 
-// addressOptions sets the options of an address that vipd has, and returns the others.
-func addressOptions(m mapping, words []string, link string, v4 bool) (lost []string) {
+// addressOptions sets the options of an address that vipd has, and reports the others.
+func addressOptions(m mapping, line *statement, link string, v4 bool) {
 	const maxLabel = 15
-	for len(words) > 0 {
+	for words := line.Words[1:]; len(words) > 0 && !strings.HasPrefix(words[0], "//"); {
 		word, value := words[0], ""
 		if words = words[1:]; len(words) > 0 && slices.Contains([]string{"dev", "scope", "label", "brd", "broadcast", "peer", "preferred_lft"}, word) {
 			value, words = words[0], words[1:]
 		}
-		switch {
-		case word == "dev", word == "no_track", word == "scope" && value == "global":
+		switch option := strings.TrimSpace(word + " " + value); {
+		case word == "dev", word == "no_track", word == "noprefixroute", word == "-nodad", option == "scope global", !v4 && option == "preferred_lft 0":
 		case v4 && word == "scope" && (value == "link" || value == "host"),
 			v4 && word == "label" && len(value) <= maxLabel && (value == link || strings.HasPrefix(value, link+":")):
 			m.set(word, value, nil)
+		case v4 && (word == "scope" || word == "label"), slices.Contains([]string{"peer", "preferred_lft", "home", "mngtmpaddr", "autojoin", "use_vmac"}, word):
+			line.changed("without %s, which vipd cannot set", option).review()
 		default:
-			lost = append(lost, strings.TrimSpace(word+" "+value))
+			line.changed("without %s, which has no effect", option)
 		}
-	}
-	return lost
-}
-
-// announceInterval sets the shortest garp_master_refresh of the instances. Without one, vipd's default
-// applies.
-func (s section) announceInterval(v mapping) {
-	global := s.host.globals.last("vrrp_garp_master_refresh")
-	intervals := make(map[*statement]time.Duration)
-	var chosen *statement
-	for _, in := range s.instances {
-		line := in.last("garp_master_refresh")
-		if line.missing() {
-			line = global
-		}
-		if line.missing() {
-			continue
-		}
-		interval := time.Duration(line.number(0, 24*60*60, 0)) * time.Second
-		if intervals[line] = interval; chosen == nil || interval > 0 && (intervals[chosen] == 0 || interval < intervals[chosen]) {
-			chosen = line
-		}
-	}
-	if chosen == nil {
-		return
-	}
-	v.set("announce_interval", intervals[chosen], chosen)
-	for line, interval := range intervals {
-		if interval == intervals[chosen] {
-			line.taken("vip.announce_interval")
-		}
-		line.unused("the group has one interval, that of %s", chosen.where())
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/keepalived/internal/command"
 )
 
@@ -35,7 +36,8 @@ func (s section) checks(carriers map[string]bool) {
 			checks = append(checks, m.Node)
 		}
 	}
-	if release {
+	own, needed := s.keepalivedChecks(used)
+	if checks = append(checks, own...); release || needed {
 		s.set("all_unhealthy", "release", nil)
 	}
 	if len(checks) > 0 {
@@ -50,6 +52,8 @@ func (s section) check(t tracker, used names) (m mapping, ok bool) {
 	switch {
 	case t.list == "track_script":
 		ok = s.scriptCheck(m, t)
+	case t.list == "track_file":
+		t, ok = fileCheck(m, t)
 	case t.reverse:
 		t.ignore("vipd can reverse only a script: write one that exits with 0 when this host should hold, and add it to checks")
 	case t.list == "track_process":
@@ -70,7 +74,7 @@ func (s section) check(t tracker, used names) (m mapping, ok bool) {
 		t.weightFrom.taken("checks[].weight")
 		t.item.taken("a check that changes the priority")
 	} else {
-		if t.weightFrom.value() == "0" {
+		if t.weightFrom.value() == "0" || t.list == "track_file" {
 			t.weightFrom.taken("a check without a weight")
 		}
 		t.item.taken("a check, with all_unhealthy: release, so a host on which it fails never holds; if it passes on one host only, add exclusive: true")
@@ -97,7 +101,66 @@ func processCheck(m mapping, t tracker) bool {
 			count.dropped("vipd does not count processes: use a script if the number matters").review()
 		}
 	}
+	processDelays(m, t.definition)
 	return true
+}
+
+// maxRuns is the limit of checks[].fall and rise.
+const maxRuns = 100
+
+// processDelays converts how long a process may be gone, or must be back, into a number of runs.
+func processDelays(m mapping, definition *statement) {
+	keys := []string{"fall", "rise"}
+	var lines [2]*statement
+	var delays [2]time.Duration
+	for i, keyword := range []string{"terminate_delay", "fork_delay"} {
+		for _, line := range definition.all("delay", keyword) {
+			line.unused("a later line overrides it")
+			lines[i], delays[i] = line, line.seconds(0, time.Hour, 0)
+		}
+	}
+	interval := time.Second
+	if longest := max(delays[0], delays[1]); longest > (maxRuns-1)*interval {
+		interval = (longest / (maxRuns - 1)).Truncate(time.Second) + time.Second
+		m.set("interval", interval, nil)
+	}
+	for i, line := range lines {
+		if delays[i] > 0 {
+			runs := int((delays[i]+interval-1)/interval) + 1 // the first and the last are at least the delay apart
+			m.set(keys[i], runs, line)
+			line.changed("%s: %d, with a run every %s", keys[i], runs, config.FormatDuration(interval))
+		} else if line != nil {
+			line.taken("no delay")
+		}
+	}
+}
+
+// fileCheck converts a tracked file into a script that fails unless the number in the file is 0. It returns the
+// tracker of that script.
+func fileCheck(m mapping, t tracker) (tracker, bool) {
+	line := t.definition.first("file")
+	if line.value() == "" {
+		t.ignore("%s names no file, so keepalived ignores it", t.name())
+		return t, false
+	}
+	if t.weight != 0 { // keepalived adds the weight times the number
+		t.reverse, t.weight = (t.weight > 0) != t.reverse, -max(t.weight, -t.weight)
+		t.item.changed("every number in the file but 0 counts as 1, because a check has one weight").review()
+	}
+	test := `grep -qs '^[[:blank:]]*[-+]\{0,1\}0*[1-9]' "$1"`
+	if !t.reverse {
+		test = "! " + test
+	}
+	m.set("script", []string{"/bin/sh", "-c", test, "sh", path.Join("/", line.value())}, line)
+	line.changed("a script that reads the file each second; a missing file counts as 0")
+	for _, start := range t.definition.all("init_file") {
+		if len(start.Words) == 1 || len(start.Words) == 2 && start.value() == "0" {
+			start.dropped("a missing file counts as 0")
+		} else {
+			start.dropped("vipd does not write the file: write it at boot, for example with tmpfiles.d(5)").review()
+		}
+	}
+	return t, true
 }
 
 func (s section) scriptCheck(m mapping, t tracker) bool {
@@ -117,7 +180,6 @@ func (s section) scriptCheck(m mapping, t tracker) bool {
 		if s.startsService(strings.TrimSuffix(builtin.Value, ".service")) && t.weight == 0 {
 			line.changed("notify_master starts this service, so the check fails on a standby: add when: holder").review()
 		}
-		noteKeepalived(line, c)
 		user.unused("vipd starts no program for this check")
 	} else {
 		argv := c.Argv()
@@ -132,7 +194,7 @@ func (s section) scriptCheck(m mapping, t tracker) bool {
 		}
 		setUser(m, user.value(), user)
 	}
-	if len(c.Extra) > 0 {
+	if len(c.Extra) > 0 && !strings.HasPrefix(c.Extra[0], "//") {
 		line.changed("without %q, which keepalived ignores: only words within the quotes are arguments", strings.Join(c.Extra, " ")).review()
 	}
 	schedule(m, t)
@@ -158,9 +220,12 @@ func schedule(m mapping, t tracker) {
 			i = 1 - i
 		}
 		if line := t.definition.last(keyword); !line.missing() {
-			m.set(keys[i], line.number(1, 100, 1), line)
+			m.set(keys[i], line.number(1, maxRuns, 1), line)
 			line.taken("checks[].%s", keys[i])
 		}
+	}
+	if t.definition.last("rise").number(1, maxRuns, 1) > 1 {
+		t.definition.last("init_fail").dropped("vipd does not wait for rise successes when it starts: the first result counts at once").review()
 	}
 }
 

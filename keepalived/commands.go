@@ -34,17 +34,6 @@ func explainCommand(line *statement, c command.Command, key string) {
 	if c.Ambiguous {
 		line.changed("its backslashes are resolved twice, as up to keepalived 2.3.1; later versions pass other arguments").review()
 	}
-	if c.SendsSignals() {
-		line.changed("it can signal other users' processes only if vipd's unit gets CAP_KILL").review()
-	}
-	noteKeepalived(line, c)
-}
-
-// noteKeepalived marks a command that tests, starts or stops keepalived.
-func noteKeepalived(line *statement, c command.Command) {
-	if slices.Contains(c.Words, "keepalived") || slices.Contains(c.Words, "keepalived.service") {
-		line.changed("it names keepalived, which will no longer run").review()
-	}
 }
 
 // setUser sets the key user, unless the name is that of root, who runs scripts by default. from is the
@@ -56,4 +45,14 @@ func setUser(m mapping, name string, from *statement) {
 	}
 	m.set("user", name, from)
 	from.changed("user: %s, with that user's own groups", name)
+	if !strings.HasPrefix(from.keyword(), "notify") {
+		noteGroup(from, from.Words[1:])
+	}
+}
+
+// noteGroup marks a line on which a group follows the user.
+func noteGroup(line *statement, account []string) {
+	if len(account) > 1 && strings.TrimPrefix(account[1], ":") != account[0] && !strings.HasPrefix(account[1], "//") {
+		line.changed("vipd sets no group of its own: make %s a member of %s if the script needs it", account[0], strings.TrimPrefix(account[1], ":")).review()
+	}
 }

@@ -20,12 +20,14 @@ type Result struct {
 	Files []File   `json:"files"`
 	Lines []Line   `json:"lines"`
 	Todo  []string `json:"todo"` // what the operator must do or review, one sentence each
+	// Balancers are the keepalived.conf files, without VRRP, of the hosts that have a virtual_server.
+	Balancers []File `json:"balancers,omitempty"`
 }
 
-// File is a configuration of vipd.
+// File is a configuration of vipd, or of the keepalived that remains for LVS.
 type File struct {
 	Host string `json:"host"` // named after the host's file; "witness" for the witness
-	Name string `json:"name"` // in /etc/vipd
+	Name string `json:"name"` // in /etc/vipd or /etc/keepalived
 	Text string `json:"text"`
 }
 
@@ -40,7 +42,7 @@ type Options struct {
 }
 
 // Import converts the configurations of all hosts of a service. It fails at the first thing that it
-// cannot read. config.Vet may still refuse a file of the result.
+// cannot read, or that vipd would refuse; the error names the place in the source.
 func Import(of []Host, o Options) (*Result, error) {
 	hosts, err := readHosts(of, o.Read)
 	if err != nil {
@@ -50,8 +52,12 @@ func Import(of []Host, o Options) (*Result, error) {
 	if err := c.convert(groupsOf(hosts), o.Separate); err != nil {
 		return nil, err
 	}
+	if err := c.vet(); err != nil {
+		return nil, err
+	}
 	var r report
 	for _, h := range hosts {
+		c.balancer(h)
 		r.add(h)
 	}
 	c.Lines, c.Todo = r.lines, append(r.actions(), c.Todo...)
@@ -97,13 +103,13 @@ func (c *conversion) asCluster(g *group, port int) error {
 			c.noteMissing(h, g)
 			continue
 		}
-		node, m := nodeOf(h.address, port), newMapping()
+		node, m := nodeOf(h.address, port, h.origin), newMapping()
 		m.set("node", node, nil)
 		m.set("detect", g.detect, g.members[i].instances[0].last("advert_int"))
-		s := section{mapping: m, group: g, member: g.members[i], homes: c.homes, place: g.name + ".yaml"}
+		s := section{mapping: m, group: g, member: g.members[i], hosts: c.hosts, homes: c.homes, place: g.name + ".yaml"}
 		s.priority(node, "node.priority")
 		if err := s.fill(); err != nil {
-			return err
+			return h.source.Blame(err)
 		}
 		c.write(h.name, g.name, h.comment(), port, m)
 	}
@@ -120,7 +126,7 @@ func (c *conversion) asGroups(groups []*group) error {
 	detect := slices.MinFunc(groups, func(a, b *group) int { return cmp.Compare(a.detect, b.detect) }).detect
 	for i, h := range c.hosts {
 		m, all := newMapping(), newMapping()
-		m.set("node", nodeOf(h.address, firstPort), nil)
+		m.set("node", nodeOf(h.address, firstPort, h.origin), nil)
 		m.set("detect", detect, nil)
 		m.set("groups", all, nil)
 		for _, g := range groups {
@@ -129,11 +135,11 @@ func (c *conversion) asGroups(groups []*group) error {
 				c.noteMissing(h, g)
 				continue
 			}
-			s := section{mapping: newMapping(), group: g, member: g.members[i], homes: c.homes, place: "groups." + g.name}
+			s := section{mapping: newMapping(), group: g, member: g.members[i], hosts: c.hosts, homes: c.homes, place: "groups." + g.name}
 			all.set(g.name, s.mapping, nil)
 			s.priority(s.mapping, s.place+".priority")
 			if err := s.fill(); err != nil {
-				return err
+				return h.source.Blame(err)
 			}
 		}
 		c.write(h.name, "vipd", h.comment(), firstPort, m)

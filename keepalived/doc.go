@@ -6,5 +6,7 @@
 // listed in [Result.Todo]. What keepalived ignores is not imported. docs/keepalived.md lists the
 // differences that apply to every configuration, and internal/oracle compares the rest with keepalived.
 //
+// testdata/keywords.txt says for each keyword of keepalived whether it is converted, marked, or makes no difference.
+//
 // The package writes no files and starts nothing. All functions may be called from any goroutine.
 package keepalived

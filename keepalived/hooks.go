@@ -3,6 +3,7 @@ package keepalived
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/vipd/vipd/keepalived/internal/command"
 )
@@ -37,7 +38,10 @@ func (s section) hooks() {
 		}
 	}
 	if len(all) > 0 {
+		hooks.set("ignore_failure", true, nil)
 		s.hookUser(hooks, all)
+	}
+	if s.mail(hooks); len(hooks.Content) > 0 {
 		s.set("hooks", hooks, nil)
 	}
 }
@@ -62,8 +66,12 @@ func (s section) notifications(key string) []notification {
 			n.line.dropped("keepalived does not run it, because %v", err).review()
 			continue
 		}
+		if len(n.Extra) > 0 && strings.ContainsAny(n.Extra[0], "/<>&|:") {
+			n.line.dropped("keepalived does not run it, because it reads %q as a user: an argument belongs within the quotes, and a remark after a #", n.Extra[0]).review()
+			continue
+		}
 		if key == "master" || key == "notify" {
-			n.line.changed("hooks.%s: if it fails at MASTER or runs longer than 30s, vipd hands the VIP over", key)
+			n.line.changed("hooks.%s: vipd waits for it, and kills it after 30s; as in keepalived, a failure does not move the VIP", key)
 		}
 		explainCommand(n.line, n.Command, "hooks."+key)
 		found = append(found, n)
@@ -91,7 +99,7 @@ func (s section) batch(key string, scripts []notification) []string {
 			n.line.changed("its fourth argument is always %d", n.priority)
 		}
 		if i+1 < len(scripts) {
-			n.line.changed("the next script of the group waits for it, and only the exit status of the last one counts")
+			n.line.changed("the next script of the group waits for it")
 		}
 	}
 	return b.Argv()
@@ -114,6 +122,7 @@ func (s section) hookUser(hooks mapping, scripts []notification) {
 	}
 	setUser(hooks, user, from)
 	for _, n := range scripts {
+		noteGroup(n.line, n.Extra)
 		if userOf(n) != user {
 			n.line.changed("it runs as %s, like all hooks of the group", user).review()
 		}

@@ -14,21 +14,36 @@ import (
 // host is a Host whose configuration was read.
 type host struct {
 	name       string // after the file
+	id         string // the name that @ conditions compare with
 	file       string
 	address    string
+	origin     *statement // of the address; nil if it was given
 	root       *statement
 	directives []*statement
 	globals    *statement // the statements of all global_defs
 	instances  []*instance
 	defined    map[string]*statement // by keyword and name, as "vrrp_script web"
+	source     *syntax.Config
+	stopped    bool // a script stops keepalived
 }
 
 func (h *host) comment() string { return fmt.Sprintf("# %s, from %s\n", h.name, printable(h.file)) }
 
-// id returns the name that @ conditions compare with.
-func (h *host) id() string {
-	id, _, _ := strings.Cut(h.name, ".")
-	return id
+// parse reads the configuration. keepalived compares @ conditions with the host name up to its first dot, unless it
+// was started with another id; a condition with the whole name of the file or its directory shows that.
+func (h *host) parse(in Input, files *includer) (err error) {
+	h.id, _, _ = strings.Cut(h.name, ".")
+	if h.source, err = syntax.Parse(syntax.File(in), syntax.Options{ID: h.id, Include: files.reader(h)}); err != nil {
+		return err
+	}
+	for _, id := range []string{strings.TrimSuffix(filepath.Base(h.file), ".conf"), h.name} {
+		if _, used := h.source.IDs[id]; used && id != h.id {
+			h.id = id
+			h.source, err = syntax.Parse(syntax.File(in), syntax.Options{ID: id, Include: files.reader(h)})
+			break
+		}
+	}
+	return err
 }
 
 // readHosts parses the configuration of each host, and finds its instances and its fixed address.
@@ -39,15 +54,17 @@ func readHosts(of []Host, read Reader) ([]*host, error) {
 	}
 	files := newIncluder(hosts, read)
 	for i, h := range hosts {
-		c, err := syntax.Parse(syntax.File(of[i].Config), syntax.Options{ID: h.id(), Include: files.reader(h)})
-		if err != nil {
+		if err := h.parse(of[i].Config, files); err != nil {
 			return nil, err
 		}
-		h.load(c)
-		h.loadDirectives(c, files, hosts)
+	}
+	for _, h := range hosts {
+		h.load(h.source)
+		h.loadDirectives(h.source, files, hosts)
 		if len(h.instances) == 0 {
-			return nil, noInstance(h, c)
+			return nil, h.source.Blame(noInstance(h, h.source))
 		}
+		h.scanScripts(files)
 	}
 	identify(hosts)
 	return hosts, chooseAddresses(hosts)
@@ -72,8 +89,8 @@ func (h *host) load(c *syntax.Config) {
 		h.globals.block = append(h.globals.block, s.block...)
 	}
 	var instances, syncs []*statement
-	for _, s := range h.root.all("vrrp_script", "vrrp_track_process", "vrrp_instance", "vrrp_sync_group") {
-		key := s.keyword() + " " + s.value()
+	for _, s := range h.root.all("vrrp_script", "vrrp_track_process", "vrrp_instance", "vrrp_sync_group", "track_file", "vrrp_track_file") {
+		key := strings.Replace(s.keyword(), "vrrp_track_file", "track_file", 1) + " " + s.value()
 		switch first := h.defined[key]; {
 		case first != nil:
 			s.dropped("keepalived ignores it, because %s has the same name", first.where()).review()
@@ -107,17 +124,20 @@ func (h *host) loadDirectives(c *syntax.Config, files *includer, hosts []*host) 
 		case syntax.Include:
 			files.judge(h, s, d.Files)
 		case syntax.OtherHost:
-			s.dropped("the line is not for %s", h.id())
+			s.dropped("the line is not for %s", h.id)
 		case syntax.Directory:
 			s.changed("replaced by %s: correct the path if the host keeps this file elsewhere", syntax.ConfigDir).review()
 		case syntax.ExtraBrace:
 			s.dropped("this } closes nothing, so a block above may end too early, for keepalived as for the import").review()
 		case syntax.MissingBrace:
 			s.changed("the block has no closing }, and ends with the file: is the file complete?").review()
+		case syntax.Suspect:
+			s.Words[0] = fmt.Sprint("column ", d.At.Column)
+			s.changed("%s. The import reads it as keepalived does; if that is not what you mean, %s, and import again", d.Text, d.Advice).review()
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.IDs)) {
-		if !slices.ContainsFunc(hosts, func(other *host) bool { return other.id() == id }) {
+		if !slices.ContainsFunc(hosts, func(other *host) bool { return other.id == id }) {
 			add(c.IDs[id], 0, "@"+id).dropped("no file is named after the host %s: if it is one of these hosts, name its file %[1]s.conf and import again", id).review()
 		}
 	}
@@ -165,7 +185,7 @@ func chooseAddresses(hosts []*host) error {
 		origin := "--address"
 		for _, in := range h.instances {
 			if source := in.source(); h.address == "" && (common == "" || in.id == common) {
-				h.address, origin = source.value(), source.where()
+				h.address, h.origin, origin = source.value(), source, source.where()
 			}
 		}
 		if h.address == "" {

@@ -21,6 +21,7 @@ type instance struct {
 	master   bool       // the initial state is MASTER
 	preempt  bool
 	delay    time.Duration // before it preempts
+	globals  *statement    // of its host
 	trackers []tracker     // its own and those of its sync group
 }
 
@@ -50,7 +51,7 @@ func instancesOf(h *host, instances, syncs []*statement) []*instance {
 	owned := make(map[*statement]bool) // the sync groups with a priority of 255
 	strict := h.globals.last("vrrp_strict").enabled()
 	for _, s := range instances {
-		in := &instance{statement: s, sync: syncOf[s.value()]}
+		in := &instance{statement: s, sync: syncOf[s.value()], globals: h.globals}
 		in.readPriority(strict)
 		owned[in.sync] = owned[in.sync] || in.priority == ownerPriority
 		all = append(all, in)
@@ -87,6 +88,10 @@ func (in *instance) readPriority(strict bool) {
 	if mode := in.last("strict_mode"); !mode.missing() {
 		strict = mode.enabled()
 	}
+	if strict && n != ownerPriority && len(in.all("accept")) == 0 {
+		in.setting("strict_mode", "vrrp_strict").dropped("in strict mode keepalived drops packets for the VIP, and vipd accepts them: " +
+			"block them in the firewall if the host must only forward").review()
+	}
 	if strict || len(states) == 0 {
 		in.master = n == ownerPriority
 	}
@@ -105,6 +110,14 @@ func (in *instance) readPriority(strict bool) {
 	default:
 		in.delay = delay.seconds(0, time.Hour, 0)
 	}
+}
+
+// setting returns the instance's own statement, or else the one in global_defs that is its default.
+func (in *instance) setting(own, global string) *statement {
+	if s := in.last(own); !s.missing() {
+		return s
+	}
+	return in.globals.last(global)
 }
 
 // name returns the name of the sync group, or else of the instance.
@@ -126,12 +139,12 @@ func (in *instance) link(dev string) string {
 			dev = ""
 		}
 	}
-	return cmp.Or(dev, in.last("interface").value())
+	return cmp.Or(dev, in.last("interface").value(), in.globals.last("default_interface").value(), "eth0")
 }
 
 // timeout returns how long a backup waits for advertisements.
 func (in *instance) timeout() time.Duration {
-	missed := in.last("down_timer_adverts").number(1, 100, 3)
+	missed := in.setting("down_timer_adverts", "vrrp_down_timer_adverts").number(1, 100, 3)
 	return time.Duration(missed) * in.last("advert_int").seconds(time.Millisecond, time.Hour, time.Second)
 }
 

@@ -16,10 +16,10 @@ import (
 // TestGoodFilesBecomeThis imports each folder of testdata. The golden file has all that an operator
 // gets.
 func TestGoodFilesBecomeThis(t *testing.T) {
-	for _, name := range []string{"pair", "unicast", "crossed", "crossed-separate", "sync", "odd", "six"} {
+	for _, name := range []string{"pair", "unicast", "crossed", "crossed-separate", "sync", "odd", "six", "lvs"} {
 		t.Run(name, func(t *testing.T) {
 			folder, separate := strings.CutSuffix(name, "-separate")
-			o := Options{Separate: separate, Read: Files}
+			o := Options{Separate: separate, Read: onlyTestdata}
 			if folder == "crossed" {
 				o.Witness = "10.11.12.6"
 			}
@@ -42,6 +42,9 @@ func TestGoodFilesBecomeThis(t *testing.T) {
 				}
 				fmt.Fprintf(&text, "== %s/%s\n%s\n", f.Host, f.Name, f.Text)
 			}
+			for _, f := range r.Balancers {
+				fmt.Fprintf(&text, "== %s/%s\n%s\n", f.Host, f.Name, f.Text)
+			}
 			for _, l := range r.Lines {
 				fmt.Fprintf(&text, "%s:%d: %s: %s\n  %s\n", l.File, l.Line, l.Text, l.Fate, l.Why)
 			}
@@ -51,6 +54,14 @@ func TestGoodFilesBecomeThis(t *testing.T) {
 			testkit.Golden(t, filepath.Join("testdata", name+".txt"), text.String())
 		})
 	}
+}
+
+// onlyTestdata is a [Reader] that does not depend on the scripts of this machine.
+func onlyTestdata(pattern string) ([]Input, error) {
+	if filepath.IsAbs(pattern) {
+		return nil, nil
+	}
+	return Files(pattern)
 }
 
 // hostsIn reads the keepalived.conf of each host in a folder, and gives the hosts addresses.
@@ -103,7 +114,7 @@ func TestAHostNeedsAnAddress(t *testing.T) {
 // FuzzImport imports any bytes, as two hosts that include a file. Import answers soon; an error has a
 // place; otherwise each statement has a fate and a reason, and no password is shown.
 func FuzzImport(f *testing.F) {
-	for _, folder := range []string{"pair", "unicast", "crossed", "sync", "odd", "six", "bad"} {
+	for _, folder := range []string{"pair", "unicast", "crossed", "sync", "odd", "six", "lvs", "bad"} {
 		for _, h := range hostsIn(f, "testdata/"+folder) {
 			f.Add(h.Config.Data)
 		}
@@ -129,7 +140,9 @@ func FuzzImport(f *testing.F) {
 			}
 		}
 		for _, file := range r.Files {
-			_, _ = config.Vet("-", strings.NewReader(file.Text)) // must not panic
+			if _, err := config.Vet("-", strings.NewReader(file.Text)); err != nil {
+				t.Error(err)
+			}
 		}
 	})
 }

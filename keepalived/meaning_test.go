@@ -109,7 +109,7 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 			lacks: "extra", todo: `without "extra"`,
 		}, {
 			name: "the word after a notify command is a user", text: instanceText("A", 100, "notify_master /bin/n start"),
-			has: "master: /bin/n user: start", todo: `"start" as a user`,
+			has: "master: /bin/n ignore_failure: true user: start", todo: `"start" as a user`,
 		}, {
 			name: "pgrep matches a part of a name", text: scriptText("a", `script "pgrep cache"`) + instanceText("A", 100, "track_script { a }"),
 			has: "script: /usr/bin/env pgrep cache",
@@ -150,12 +150,60 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 			name: "use_vmac", text: instanceText("A", 100, "use_vmac", "virtual_ipaddress { 10.0.0.7 dev vrrp.100 }"),
 			has: "- 10.0.0.100 - 10.0.0.7", todo: "virtual MAC",
 		}, {
-			name: "a lost check", text: instanceText("A", 100, "track_file { load }"),
+			name: "a lost check", text: instanceText("A", 100, "track_bfd { peer }"),
 			lacks: "checks", todo: "check is lost",
 		}, {
 			name: "a real server whose failure stops keepalived",
 			text: instanceText("A", 100) + "virtual_server 10.0.0.100 3306 {\nreal_server 10.0.0.1 3306 {\nnotify_down /bin/n\nTCP_CHECK {\n}\n}\n}",
-			todo: `tcp: "10.0.0.1:3306"`,
+			has:  "all_unhealthy: release checks: - name: lvs process: keepalived", todo: "restart keepalived",
+		}, {
+			name: "a firewall mark with direct routing", text: instanceText("A", 100) + "virtual_server fwmark 1 {\nlb_kind DR\nreal_server 10.0.0.50 {\n}\n}",
+			has: "forward: false", todo: "restart keepalived",
+		}, {
+			name: "a failing notify script moves nothing", text: instanceText("A", 100, "notify_master /bin/n"),
+			has: "ignore_failure: true",
+		}, {
+			name: "a remark after a notify command is a user", text: instanceText("A", 100, "notify_master /bin/n //主"),
+			lacks: "hooks", todo: "as a user",
+		}, {
+			name: "remarks after //", text: instanceText("A", 100, "// 主机（一）", "priority 150 //优先级，勿改", "virtual_ipaddress { // 地址\n10.0.0.7 //dev\n}"),
+			has: "priority: 150",
+		}, {
+			name: "a space that is none", text: instanceText("A", 100, "\u00a0nopreempt"),
+			has: "preempt: true", todo: "U+00A0",
+		}, {
+			name: "a file that ends within a list", text: "vrrp_instance A {\nvirtual_ipaddress {\n10.0.0.100",
+			has: "10.0.0.100", todo: "is the file complete",
+		}, {
+			name: "a line without an address", text: instanceText("A", 100, "virtual_ipaddress { 10.0.0.256 }"),
+			has: "10.0.0.100", todo: "not an IP address",
+		}, {
+			name: "a subnet's own address", text: instanceText("A", 100, "virtual_ipaddress {\n10.1.0.0/24\n10.2.0.255/24\n10.3.0.1/0\n10.4.0.1/24 noprefixroute\n}"),
+			has: "- 10.1.0.0 - 10.2.0.255 - 10.3.0.1 - 10.4.0.1 ", todo: "without the prefix length",
+		}, {
+			name: "no interface", text: "vrrp_instance A {\nvirtual_ipaddress { 10.1.0.1 }\n}",
+			has: "interface: eth0 addresses: - 10.1.0.1 ",
+		}, {
+			name: "the delays of a process", text: "vrrp_track_process p {\nprocess p\ndelay 6\nfork_delay 0.5\n}\n" + instanceText("A", 100, "track_process { p }"),
+			has: "process: p fall: 7 rise: 2",
+		}, {
+			name: "a long delay of a process", text: "vrrp_track_process p {\nprocess p\nterminate_delay 300\n}\n" + instanceText("A", 100, "track_process { p }"),
+			has: "interval: 4s fall: 76", lacks: "rise",
+		}, {
+			name: "a file with a weight", text: "track_file f {\nfile /run/f\n}\n" + instanceText("A", 100, "track_file { f weight 20 }"),
+			has: `-c, 'grep -qs`, todo: "counts as 1",
+		}, {
+			name: "the rate of a garp_group", text: "global_defs { vrrp_garp_interval 0.5 }\ngarp_group {\ngarp_interval 0.1\ngna_interval 1\ninterface eth0\n}\n" + instanceText("A", 100),
+			has: "announce_rate: 10 ",
+		}, {
+			name: "mail", text: "global_defs {\nnotification_email {\na@example.org\n\"B B\" <b@example.org>\n-oQ@x\n}\nnotification_email_from k@example.org\nsmtp_server ::1\n}\n" + instanceText("A", 100, "smtp_alert"),
+			has: "hooks: event: /usr/share/vipd/event-mail.sh -f k@example.org a@example.org b@example.org", lacks: "-oQ", todo: "sendmail",
+		}, {
+			name: "mail that an instance turns off", text: "global_defs {\nnotification_email { root }\nsmtp_server ::1\nsmtp_alert\n}\n" + instanceText("A", 100, "smtp_alert off"),
+			lacks: "hooks",
+		}, {
+			name: "a command that stops keepalived", text: instanceText("A", 100, `notify_fault "/bin/systemctl stop keepalived"`),
+			has: "all_unhealthy: release checks: - name: stopped file: {path: /run/vipd.stopped, absent: true}", todo: "touch /run/vipd.stopped",
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -103,13 +103,29 @@ func (r *includer) glob(directory, pattern string) ([]syntax.File, error) {
 	if r.read == nil {
 		return nil, nil
 	}
-	literal := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(directory)
-	found, err := r.read(filepath.Join(literal, pattern))
+	found, err := r.read(filepath.Join(literal(directory), pattern))
 	var files []syntax.File
 	for _, in := range found {
 		files = append(files, syntax.File(in))
 	}
 	return files, err
+}
+
+// literal returns the pattern that matches only this path.
+func literal(path string) string {
+	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(path)
+}
+
+// script returns the text of a file that has this path on the host: the copy beside the host's configuration, or
+// else the file of this machine. It returns "" if there is none.
+func (r *includer) script(h *host, path string) string {
+	directory, relative := filepath.Dir(h.file), strings.TrimPrefix(path, syntax.ConfigDir+"/")
+	for _, name := range []string{filepath.Join(directory, relative), filepath.Join(directory, filepath.Base(path)), path} {
+		if found, err := r.glob("", literal(name)); err == nil && len(found) == 1 {
+			return string(found[0].Data)
+		}
+	}
+	return ""
 }
 
 // judge sets the fate of an include line, given the files that it matched.

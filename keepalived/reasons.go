@@ -1,24 +1,21 @@
 package keepalived
 
-import (
-	"fmt"
-	"net"
-	"strings"
-)
+import "strings"
 
 // imported are the keywords that the package converts, for the advice about unknown ones.
 const imported = `global_defs vrrp_instance vrrp_sync_group state interface priority advert_int down_timer_adverts
 nopreempt preempt preempt_delay unicast_src_ip mcast_src_ip unicast_peer dont_track_primary
 virtual_ipaddress virtual_ipaddress_excluded no_virtual_ipaddress virtual_routes virtual_rules virtual_server
-track_script track_interface track_process sync_group_tracking_weight
+track_script track_interface track_process sync_group_tracking_weight global_tracking
 notify notify_master notify_backup notify_fault notify_stop
-script interval timeout weight fall rise user group process`
+script interval timeout weight fall rise user group process quorum quorum_max delay fork_delay terminate_delay file init_file interfaces`
 
 // reason says why statements with some keywords are dropped.
 type reason struct {
 	why      string
 	keywords string
-	review   bool // dropping them can change who holds, or what clients see
+	review   bool // dropping them can change who holds, or what clients or operators see
+	lvs      bool // a keepalived that remains for LVS keeps them
 }
 
 // reasons returns the reason for each keyword that is known and not converted.
@@ -32,81 +29,120 @@ func reasons() map[string]reason {
 	return all
 }
 
-func reasonTable() []reason {
+func reasonTable() []reason { return append(harmless(), consequential()...) }
+
+// harmless lists the keywords without which vipd behaves as keepalived does with them.
+func harmless() []reason {
 	return []reason{
-		{why: "no instance tracks it", keywords: `vrrp_script vrrp_track_process`},
+		{why: "no instance tracks it", keywords: `vrrp_script vrrp_track_process track_file vrrp_track_file`},
 		{why: "no script needs it", keywords: `script_user`},
-		{why: "no VIP uses it", keywords: `garp_master_refresh vrrp_garp_master_refresh`},
-		{why: "the hosts talk over TLS, with certificates that vipd creates", keywords: `authentication auth_type auth_pass auth_hmac`},
-		{why: "vipd does not speak VRRP: each cluster has its own identity", keywords: `virtual_router_id version vrrp_version`},
+		{
+			why: "no VIP uses it",
+			keywords: `garp_master_refresh vrrp_garp_master_refresh garp_interval gna_interval garp_group vrrp_garp_interval vrrp_gna_interval
+			default_interface vrrp_down_timer_adverts`,
+		},
+		{
+			why:      "the hosts talk over TLS, with certificates that vipd creates",
+			keywords: `authentication auth_type auth_pass auth_hmac`,
+		},
+		{
+			why: "vipd does not speak VRRP: each cluster has its own identity",
+			keywords: `virtual_router_id version vrrp_version native_ipv6 old_unicast_checksum v3_checksum_as_v2 log_unknown_vrids
+			lower_prio_no_advert higher_prio_send_advert vrrp_lower_prio_no_advert vrrp_higher_prio_send_advert
+			owner_ignore_adverts vrrp_owner_ignore_adverts timer_expired_backup thread_timer_expired`,
+		},
 		{
 			why: "the hosts talk over TCP port 7600, not by multicast: open this port between them",
-			keywords: `mcast_dst_ip vrrp_mcast_group4 vrrp_mcast_group6 unicast_ttl unicast_fault_no_peer check_unicast_src
+			keywords: `mcast_dst_ip vrrp_mcast_group4 vrrp_mcast_group6 unicast_ttl check_unicast_src
 			vrrp_check_unicast_src skip_check_adv_addr vrrp_skip_check_adv_addr`,
 		},
+		{why: "a host that reaches no other member never holds", keywords: `unicast_fault_no_peer track_src_ip`},
 		{
-			why:      "vipd has no strict mode and adds no firewall rules: the holder accepts all packets for the VIP",
-			keywords: `strict_mode vrrp_strict vrrp_iptables vrrp_ipsets nftables accept`,
+			why: "vipd has no strict mode and adds no firewall rules: the holder accepts all packets for the VIP",
+			keywords: `strict_mode vrrp_strict vrrp_iptables vrrp_ipsets namespace_with_ipsets nftables nftables_priority nftables_ifindex
+			nftables_counters accept`,
 		},
-		{why: "the holder accepts packets for the VIP: block them in the firewall if it must only forward", keywords: `no_accept`, review: true},
 		{
 			why: "vipd announces the VIPs after a move and at vip.announce_interval, with its own timing",
 			keywords: `garp_master_delay garp_master_repeat garp_master_refresh_repeat garp_lower_prio_delay garp_lower_prio_repeat
-			garp_interval gna_interval garp_group vrrp_garp_master_delay vrrp_garp_master_repeat vrrp_garp_master_refresh_repeat
-			vrrp_garp_lower_prio_delay vrrp_garp_lower_prio_repeat vrrp_garp_interval vrrp_gna_interval lower_prio_no_advert
-			higher_prio_send_advert vrrp_lower_prio_no_advert vrrp_higher_prio_send_advert`,
+			vrrp_garp_master_delay vrrp_garp_master_repeat vrrp_garp_master_refresh_repeat vrrp_garp_lower_prio_delay
+			vrrp_garp_lower_prio_repeat vrrp_min_garp garp_extra_if vrrp_garp_extra_if vmac_garp_intvl vrrp_vmac_garp_intvl`,
 		},
 		{
-			why: "vipd sends no mail: send it from hooks.event, or use the Prometheus alerts (docs/metrics.md)",
-			keywords: `notification_email notification_email_from smtp_server smtp_connect_timeout smtp_helo_name
-			smtp_alert smtp_alert_vrrp smtp_alert_checker no_email_faults`,
+			why: "keepalived mails no state changes here: that takes smtp_alert, smtp_server and notification_email", lvs: true,
+			keywords: `notification_email notification_email_from smtp_server smtp_alert smtp_alert_vrrp no_email_faults`,
 		},
-		{why: "vipd does not balance load: keep it with the virtual_server blocks", keywords: `virtual_server_group lvs_flush lvs_flush_on_stop lvs_timeouts lvs_id`},
-		{why: "vipd does not synchronize IPVS connections: run ipvsadm --start-daemon on all hosts", keywords: `lvs_sync_daemon lvs_sync_daemon_interface`, review: true},
-		{why: "these do not move with a VIP: put them into the host's network configuration", keywords: `static_ipaddress static_routes static_rules`, review: true},
+		{why: "the host's sendmail has its own settings", keywords: `smtp_connect_timeout smtp_helo_name`, lvs: true},
 		{
-			why:      "vipd has no virtual MAC: the VIP is on the instance's interface, and neighbours learn the holder's MAC from gratuitous ARP. Remove static ARP entries, and firewall rules for the virtual interface",
-			keywords: `use_vmac use_vmac_addr use_ipvlan`, review: true,
+			why: "no virtual_server uses it", lvs: true,
+			keywords: `virtual_server_group SSL lvs_id lvs_notify_fifo lvs_notify_fifo_script smtp_alert_checker no_checker_emails rs_init_notifies
+			checker_log_all_failures nftables_ipvs nftables_ipvs_priority nftables_ipvs_start_fwmark net_namespace_ipvs enable_snmp_checker
+			snmp_vs_stats_update_interval snmp_rs_stats_update_interval checker_priority checker_no_swap checker_rt_priority
+			checker_cpu_affinity checker_rlimit_rttime checker_rlimit_rtime checker_process_name lvs_process_name
+			lvs_netlink_cmd_rcv_bufs lvs_netlink_cmd_rcv_bufs_force lvs_netlink_monitor_rcv_bufs lvs_netlink_monitor_rcv_bufs_force`,
 		},
-		{why: "vipd creates no virtual interfaces", keywords: `vmac_xmit_base vmac_prefix vmac_addr_prefix`},
-		{why: "vipd reads no priority from a file, so this check is lost: test the file with checks[].file or a script", keywords: `track_file vrrp_track_file`, review: true},
-		{why: "vipd has no BFD, so this check is lost: test the neighbour with a script", keywords: `track_bfd bfd_instance`, review: true},
-		{
-			why: "vipd runs hooks for MASTER, BACKUP, FAULT and STOP, and hooks.event for other events; it has no FIFO",
-			keywords: `notify_fifo vrrp_notify_fifo notify_fifo_script vrrp_notify_fifo_script notify_deleted
-			notify_master_rx_lower_pri notify_priority_changes vrrp_notify_priority_changes`, review: true,
-		},
-		{why: "vipd runs no script when it starts or ends: use ExecStartPre= and ExecStopPost= in its unit", keywords: `startup_script shutdown_script`, review: true},
-		{why: "vipd runs in the namespace and VRF of its unit: set them there", keywords: `net_namespace vrf`, review: true},
+		{why: "vipd creates no virtual interfaces", keywords: `vmac_xmit_base vmac_prefix vmac_addr_prefix disable_local_igmp`},
+		{why: "it only concerns a FIFO", keywords: `notify_priority_changes vrrp_notify_priority_changes fifo_write_vrrp_states_on_reload`},
 		{why: "a member's name is its host name (node.name)", keywords: `router_id`},
 		{why: "vipd always refuses scripts that other users could change", keywords: `enable_script_security script_security`},
 		{why: "vipd waits for the first result, which counts at once", keywords: `init_fail`},
-		{why: "vipd compares the name of a process only", keywords: `full_command param_match`, review: true},
-		{why: "vipd looks for the process each second: set checks[].fall and rise for a delay", keywords: `delay fork_delay terminate_delay`},
+		{why: "vipd binds each VIP as a primary address, and waits for a missing interface", keywords: `promote_secondaries dynamic_interfaces`},
+		{why: "vipd always runs a script by the path in its file, with all groups of its user", keywords: `use_symlink_paths set_supplementary_groups`},
 		{
-			why: "vipd has no such setting",
-			keywords: `debug native_ipv6 promote_secondaries dynamic_interfaces enable_dbus track_src_ip max_auto_priority
-			enable_snmp_vrrp enable_snmp_checker enable_snmp_rfc enable_traps snmp_socket instance use_pid_dir
-			process_names vrrp_priority checker_priority vrrp_no_swap checker_no_swap vrrp_rt_priority checker_rt_priority
-			vrrp_startup_delay linkbeat_use_polling lvs_notify_fifo lvs_notify_fifo_script`,
+			why: "it only concerns keepalived's own processes and files",
+			keywords: `debug instance use_pid_dir child_wait_time process_names process_name vrrp_process_name bfd_process_name
+			max_auto_priority min_auto_priority_delay vrrp_priority vrrp_no_swap vrrp_rt_priority vrrp_cpu_affinity vrrp_rlimit_rttime vrrp_rlimit_rtime
+			bfd_priority bfd_no_swap bfd_rt_priority bfd_cpu_affinity bfd_rlimit_rttime bfd_rlimit_rtime
+			vrrp_netlink_cmd_rcv_bufs vrrp_netlink_cmd_rcv_bufs_force vrrp_netlink_monitor_rcv_bufs vrrp_netlink_monitor_rcv_bufs_force
+			process_monitor_rcv_bufs process_monitor_rcv_bufs_force vrrp_rx_bufs_policy vrrp_rx_bufs_multiplier kernel_rx_buf_size
+			snmp_socket dbus_service_name dbus_no_interface_name startup_script_timeout shutdown_script_timeout random_seed
+			reload_check_config reload_file include_check config_save_dir tmp_config_directory data_use_instance json_version
+			iproute_usr_dir iproute_etc_dir state_dump_file stats_dump_file json_dump_file state_file_location stats_file_location json_file_location`,
 		},
 	}
 }
 
-// dropVirtualServer explains how to keep a virtual_server. Its health checks often cause the failover, through
-// a script that stops keepalived; that no longer moves the VIP.
-func dropVirtualServer(s *statement) {
-	why := "vipd does not balance load: keep the block in keepalived, without the vrrp blocks, on all hosts"
-	scripts, example := s.all("quorum_down"), "a check"
-	for _, server := range s.all("real_server") {
-		down := server.all("notify_down")
-		if scripts = append(scripts, down...); len(down) > 0 && len(server.Words) > 2 && len(server.all("TCP_CHECK")) > 0 {
-			example = fmt.Sprintf("the check {name: service, tcp: %q}", net.JoinHostPort(server.Words[1], server.Words[2]))
-		}
+// consequential lists the keywords whose effect is lost.
+func consequential() []reason {
+	all := []reason{
+		{why: "the holder accepts packets for the VIP: block them in the firewall if it must only forward", keywords: `no_accept`},
+		{
+			why:      "vipd does not configure IPVS: if the host uses it, run ipvsadm at boot, with --start-daemon, --set or --clear",
+			keywords: `lvs_sync_daemon lvs_sync_daemon_interface lvs_timeouts lvs_flush lvs_flush_on_stop lvs_flush_onstop`, lvs: true,
+		},
+		{why: "these do not move with a VIP: put them into the host's network configuration", keywords: `static_ipaddress static_routes static_rules`},
+		{why: "vipd does not track static addresses, routes and rules: test them with a script in checks", keywords: `track_group`},
+		{
+			why:      "vipd has no virtual MAC: the VIP is on the instance's interface, and neighbours learn the holder's MAC from gratuitous ARP. Remove static ARP entries, and firewall rules for the virtual interface",
+			keywords: `use_vmac use_vmac_addr use_ipvlan`,
+		},
+		{why: "vipd has no BFD, so this check is lost: test the neighbour with a script", keywords: `track_bfd bfd_instance`},
+		{
+			why:      "vipd runs hooks for MASTER, BACKUP, FAULT and STOP, and hooks.event for other events; it has no FIFO",
+			keywords: `notify_fifo vrrp_notify_fifo notify_fifo_script vrrp_notify_fifo_script notify_deleted notify_master_rx_lower_pri`,
+		},
+		{
+			why:      "vipd runs no script when it starts or ends: add ExecStartPre=+COMMAND or ExecStopPost=+COMMAND with `systemctl edit vipd`",
+			keywords: `startup_script shutdown_script`, lvs: true,
+		},
+		{why: "vipd runs in the network namespace of its units: set NetworkNamespacePath= in vipd, vipd-close and vipd-scripts", keywords: `net_namespace`},
+		{why: "the members talk outside any VRF: node.address must be reachable there", keywords: `vrf`},
+		{why: "vipd compares the name of a process only: use a script with pgrep -f if the arguments matter", keywords: `full_command param_match`},
+		{why: "vipd may hold as soon as it has a quorum: to wait longer, raise preempt_delay, or add a check for what must be ready", keywords: `vrrp_startup_delay vrrp_delay_after_boot`},
+		{
+			why:      "vipd reacts to the carrier at once: for a delay, set vip.track_carrier: false, and add a check with link, fall and rise",
+			keywords: `interface_up_down_delays`,
+		},
+		{why: "vipd does not poll interfaces: if `ip link` does not show their carrier, test it with a script", keywords: `linkbeat_use_polling linkbeat_interfaces`},
+		{
+			why:      "vipd has neither SNMP nor D-Bus, so monitoring that uses them ends: use admin.listen and the alerts in docs/metrics.md",
+			keywords: `enable_snmp_vrrp enable_snmp_keepalived enable_snmp_rfc enable_snmp_rfcv2 enable_snmp_rfcv3 enable_traps enable_dbus`,
+		},
+		{why: "vipd reloads only when told to: schedule `vipd reload` with a timer", keywords: `reload_time_file reload_repeat`},
+		{why: "scripts get the umask of vipd-scripts.service: call umask in those that create files", keywords: `umask`},
 	}
-	if len(scripts) > 0 {
-		why += fmt.Sprintf(". Its %s in %s can no longer cause a failover: if that is its purpose, add %s and all_unhealthy: release",
-			scripts[0].keyword(), scripts[0].where(), example)
+	for i := range all {
+		all[i].review = true
 	}
-	s.dropped("%s", why).review()
+	return all
 }

@@ -35,6 +35,7 @@ type outcome struct {
 	fate     Fate
 	reasons  []string
 	urgent   []string // the reasons that the operator must review
+	notes    []string // further reasons, which do not affect the fate
 	fallback string   // why the statement is dropped if nothing uses it
 }
 
@@ -72,7 +73,7 @@ func (o *outcome) changed(why string, args ...any) remark {
 
 func (o *outcome) dropped(why string, args ...any) remark {
 	text := fmt.Sprintf(why, args...)
-	o.fate, o.reasons, o.urgent = Dropped, []string{text}, nil
+	o.fate, o.reasons, o.urgent, o.notes = Dropped, []string{text}, nil, nil
 	return remark{o, text}
 }
 
@@ -112,7 +113,7 @@ func (r *report) add(h *host) {
 	all := r.visible(slices.Clone(h.directives), h.root.block)
 	slices.SortStableFunc(all, func(a, b *statement) int { return a.Order - b.Order })
 	for _, s := range all {
-		r.lines = append(r.lines, Line{File: s.At.File, Line: s.At.Line, Text: s.text(), Fate: s.fate, Why: strings.Join(s.reasons, "; ")})
+		r.lines = append(r.lines, Line{File: s.At.File, Line: s.At.Line, Text: s.text(), Fate: s.fate, Why: strings.Join(slices.Concat(s.reasons, s.notes), "; ")})
 		if len(s.urgent) == 0 {
 			continue
 		}
@@ -133,7 +134,7 @@ func (r *report) visible(all, block []*statement) []*statement {
 		if s.fate == "" {
 			r.drop(s)
 		}
-		if all = append(all, s); s.fate != Dropped {
+		if all = append(all, s); s.fate != Dropped && !s.opaque {
 			all = r.visible(all, s.block)
 		}
 	}
@@ -145,9 +146,9 @@ func (r *report) drop(s *statement) {
 	switch {
 	case s.fallback != "":
 		s.dropped("%s", s.fallback)
-	case s.keyword() == "virtual_server":
-		dropVirtualServer(s)
-	case ok && known.review:
+	case strings.HasPrefix(s.keyword(), "//") && len(s.block) == 0:
+		s.dropped("a remark, which keepalived ignores as an unknown keyword")
+	case ok && known.review && s.enabled():
 		s.dropped("%s", known.why).review()
 	case ok:
 		s.dropped("%s", known.why)
@@ -161,7 +162,7 @@ func (r *report) drop(s *statement) {
 }
 
 func (r *report) dropUnknown(s *statement) {
-	why := "vipd import does not know this keyword: look it up in keepalived.conf(5)"
+	why := "keepalived 2.4 does not know this keyword, and ignores it"
 	if r.guesses++; r.guesses <= maxGuesses {
 		if near, ok := hint.Nearest(s.keyword(), r.known); ok {
 			why = "unknown keyword: did you mean " + near + "?"
@@ -196,7 +197,7 @@ func (s *statement) text() string {
 	case s.Secret:
 		text = "…"
 	}
-	if len(s.block) > 0 && s.fate == Dropped {
+	if len(s.block) > 0 && (s.fate == Dropped || s.opaque) {
 		text += " {…}"
 	}
 	return text

@@ -15,6 +15,7 @@ type section struct {
 	mapping
 	*group
 	*member
+	hosts []*host               // all of them
 	homes map[netip.Addr]*group // the group of each VIP
 	place string                // the file or key that the group becomes
 }
@@ -37,7 +38,7 @@ func (s section) fill() error {
 			in.changed("%s, together with %s: they have the same priorities and checks on every host", s.place, lead.value())
 		}
 		in.taken("%s", s.place)
-		for _, line := range in.all("advert_int", "down_timer_adverts") {
+		for _, line := range append(in.all("advert_int"), in.setting("down_timer_adverts", "vrrp_down_timer_adverts")) {
 			line.changed("detect: %s, where keepalived waited %s; the default is 500ms. To change it later, run vipd detect",
 				config.FormatDuration(s.detect), config.FormatDuration(in.timeout()))
 		}
@@ -69,10 +70,10 @@ func (s section) priority(m mapping, key string) {
 	}
 }
 
-// nodeOf returns the node section of a host.
-func nodeOf(address string, port int) mapping {
+// nodeOf returns the node section of a host. from may be nil.
+func nodeOf(address string, port int, from *statement) mapping {
 	n := newMapping()
-	n.set("address", withPort(address, port), nil)
+	n.set("address", withPort(address, port), from)
 	return n
 }
 

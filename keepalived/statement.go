@@ -18,7 +18,8 @@ import (
 // instead of nil; its fate is never reported.
 type statement struct {
 	syntax.Statement
-	block []*statement
+	block  []*statement
+	opaque bool // the report does not list its block
 	outcome
 }
 
@@ -105,7 +106,7 @@ func (s *statement) number(least, most, fallback int) int {
 	}
 	limited := min(max(n, least), most)
 	if limited != n {
-		s.changed("%d, because vipd allows %d to %d", limited, least, most)
+		s.changed("%d, because vipd allows %d to %d", limited, least, most).review()
 	}
 	return limited
 }
@@ -123,7 +124,7 @@ func (s *statement) seconds(least, most, fallback time.Duration) time.Duration {
 	d := time.Duration(min(max(n, 0), most.Seconds()+1)*1000+0.5) * time.Millisecond
 	limited := min(max(d, least), most)
 	if limited != d {
-		s.changed("%s, because vipd allows %s to %s", config.FormatDuration(limited), config.FormatDuration(least), config.FormatDuration(most))
+		s.changed("%s, because vipd allows %s to %s", config.FormatDuration(limited), config.FormatDuration(least), config.FormatDuration(most)).review()
 	}
 	return limited
 }

@@ -8,11 +8,11 @@ import (
 // maxWeight is the greatest weight, as in keepalived.conf(5).
 const maxWeight = 253
 
-// tracker is an item of track_script, track_process or track_interface that keepalived acts on.
+// tracker is an item of track_script, track_process, track_file or track_interface that keepalived acts on.
 type tracker struct {
 	list       string // the keyword of the list
 	item       *statement
-	definition *statement // the vrrp_script or vrrp_track_process; for an interface, item
+	definition *statement // the vrrp_script, vrrp_track_process or track_file; for an interface, item
 	weight     int        // 0: a failure is a fault
 	weightFrom *statement
 	reverse    bool
@@ -40,8 +40,11 @@ func (in *instance) ownTrackers(h *host) []tracker {
 		case fixed && t.list == "track_interface":
 			t.weight = 0
 			t.item.changed("a check without a weight: keepalived ignores the weight of an interface in a sync group")
-		case fixed && t.list == "track_script":
-			t.ignore("keepalived ignores a script with a weight in an instance of a sync group: track it in the vrrp_sync_group if it should count")
+		case t.list == "track_file" && t.weight == 1 && (fixed || in.priority == ownerPriority):
+			t.weight = 0
+			t.item.changed("a check without a weight: keepalived clears a file's default weight in a sync group and at priority 255")
+		case fixed && t.list != "track_process":
+			t.ignore("keepalived ignores a check with a weight in an instance of a sync group: track it in the vrrp_sync_group if it should count")
 			continue
 		case in.priority == ownerPriority:
 			t.ignore("keepalived ignores a check with a weight at priority 255, which is the default with state MASTER")
@@ -75,14 +78,17 @@ func syncTrackers(h *host, sync *statement, hasOwner bool) []tracker {
 func trackersIn(h *host, owner *statement) []tracker {
 	var all []tracker
 	seen := make(map[string]bool)
-	for _, list := range owner.all("track_script", "track_process", "track_interface") {
+	for _, list := range owner.all("track_script", "track_process", "track_file", "track_interface") {
 		list.taken("checks")
 		for _, item := range list.block {
 			t := tracker{list: list.keyword(), item: item, definition: item, weightFrom: item}
 			if seen[t.id()] {
 				item.dropped("it is in the list already")
 			} else if t.resolve(h) && t.readOptions() {
-				seen[t.id()] = true
+				if t.list == "track_file" && t.weight < -maxWeight && !t.reverse { // a fault
+					t.weight = 0
+				}
+				t.weight, seen[t.id()] = min(max(t.weight, -maxWeight), maxWeight), true
 				all = append(all, t)
 			}
 		}
@@ -90,9 +96,9 @@ func trackersIn(h *host, owner *statement) []tracker {
 	return all
 }
 
-// resolve finds the definition of a script or process, and the weight in it.
+// resolve finds the definition of a script, process or file, and the weight in it.
 func (t *tracker) resolve(h *host) bool {
-	block := map[string]string{"track_script": "vrrp_script", "track_process": "vrrp_track_process"}[t.list]
+	block := map[string]string{"track_script": "vrrp_script", "track_process": "vrrp_track_process", "track_file": "track_file"}[t.list]
 	if block == "" {
 		return true
 	}
@@ -105,7 +111,11 @@ func (t *tracker) resolve(h *host) bool {
 		return false
 	}
 	t.weightFrom = t.definition.last("weight")
-	t.weight, t.reverse = t.weightFrom.number(-maxWeight, maxWeight, 0), t.weightFrom.has("reverse")
+	byDefault := 0
+	if t.list == "track_file" {
+		byDefault = 1
+	}
+	t.weight, t.reverse = t.weightFrom.number(-maxWeight-1, maxWeight+1, byDefault), t.weightFrom.has("reverse")
 	t.weightFrom.unused("overridden or ignored where it is tracked")
 	return true
 }
@@ -122,7 +132,7 @@ func (t *tracker) readOptions() bool {
 		return false
 	}
 	if n, err := strconv.Atoi(options[1]); err == nil && max(n, -n) <= maxWeight+1 {
-		t.weight, t.weightFrom = min(max(n, -maxWeight), maxWeight), t.item
+		t.weight, t.weightFrom = n, t.item
 	} else {
 		t.item.changed("without the weight %q, which keepalived ignores: it is not a number from -253 to 253", options[1]).review()
 	}

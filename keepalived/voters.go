@@ -100,7 +100,7 @@ func bootstrapComment(voters []string, port int) string {
 
 // witness returns the file of a host that only votes.
 func witness(address string, port int, detect time.Duration) mapping {
-	n := nodeOf(address, port)
+	n := nodeOf(address, port, nil)
 	n.set("witness", true, nil)
 	m := newMapping()
 	m.set("node", n, nil)

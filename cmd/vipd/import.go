@@ -6,12 +6,12 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/keepalived"
@@ -28,10 +28,12 @@ it over, changes it or drops it, and why. Nothing on this host is changed or sta
 
 Lines that begin with ! need your review. Instances that move independently become
 groups of one file. A host is named after its file, or after its directory if all files
-have one name; @host lines use that name.
+have one name; @host lines use that name. Scripts are searched for commands that need
+keepalived, if they are beside the file or at their path on this machine.
 
 With --to DIR, the files for a host go into a folder of DIR that is named after the
-host's file, to be copied to /etc/vipd there. A single file goes to stdout.`,
+host's file, to be copied to /etc/vipd there. A host with virtual_server blocks also gets
+a keepalived.conf without VRRP. Without --to, a single vipd.yaml goes to stdout.`,
 		Example: "  vipd import vm1.conf vm2.conf --address 10.11.12.4,10.11.12.5 --witness 10.11.12.6 --to new",
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -56,26 +58,9 @@ host's file, to be copied to /etc/vipd there. A single file goes to stdout.`,
 		if err != nil {
 			return control.UsageError(hint.Of(err), "%v", err)
 		}
-		for _, made := range r.Files {
-			if err := vetMade(made); err != nil {
-				return err
-			}
-		}
 		return o.deliver(c, r, to)
 	}
 	return o.withOutputFlag(c)
-}
-
-// vetMade validates a generated file as vipd check would. The comments in the
-// file name the source lines.
-func vetMade(f keepalived.File) error {
-	_, err := config.Vet("-", strings.NewReader(f.Text))
-	if wrong, ok := errors.AsType[*config.Errors](err); ok {
-		for i := range wrong.Problems {
-			wrong.Problems[i].File = filepath.Join(f.Host, f.Name)
-		}
-	}
-	return err
 }
 
 // sources reads the configuration of each host.
@@ -109,7 +94,7 @@ func (o *options) deliver(c *cobra.Command, r *keepalived.Result, to string) err
 	text := strings.TrimSuffix(r.Files[0].Text, "\n")
 	switch {
 	case to != "":
-		names, err := save(r.Files, to)
+		names, err := save(slices.Concat(r.Files, r.Balancers), to)
 		if err != nil {
 			return err
 		}
@@ -157,7 +142,11 @@ func save(files []keepalived.File, to string) ([]string, error) {
 		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil { //nolint:gosec // see above
 			return nil, err
 		}
-		if err := os.WriteFile(name, []byte(f.Text), 0o644); err != nil { //nolint:gosec // see above
+		mode := os.FileMode(0o644)
+		if filepath.Ext(name) == ".conf" { // keepalived's checkers may have passwords
+			mode = 0o600
+		}
+		if err := os.WriteFile(name, []byte(f.Text), mode); err != nil {
 			return nil, err
 		}
 		names = append(names, name)

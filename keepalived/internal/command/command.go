@@ -54,6 +54,8 @@ func parse(line string, unescapeTwice bool) (Command, error) {
 		return Command{}, errors.New("it names no program")
 	case slices.ContainsFunc(words, func(word string) bool { return !utf8.ValidString(word) }):
 		return Command{}, errors.New("an escape sequence in it is not UTF-8 text")
+	case strings.IndexAny(words[0], "“”„‘’") == 0:
+		return Command{}, errors.New("its quotes are typographic ones, and keepalived finds no program " + words[0])
 	case onlyInShell.MatchString(words[0]):
 		return Command{}, errors.New("it begins with shell syntax, and keepalived 2 finds no program " + words[0])
 	}
@@ -95,9 +97,4 @@ func (c Command) ShellSyntax() string {
 		return ""
 	}
 	return c.Words[1+i]
-}
-
-// SendsSignals reports whether the program needs CAP_KILL for the processes of other users.
-func (c Command) SendsSignals() bool {
-	return slices.Contains([]string{"kill", "killall", "pkill"}, path.Base(c.Words[0]))
 }

@@ -20,11 +20,12 @@ const (
 	failback      difference = "Failback"       // the test transfers the VIP instead of waiting a minute
 	passingStates difference = "Passing states" // only the last call of a script in a step is compared
 	priorityValue difference = "Priority"       // the fourth argument is not compared where it can differ
-	scripts       difference = "Scripts"        // the scenarios' notify scripts succeed at once, as root
+	prefixLength  difference = "Prefix length"  // a script that expects it is changed as the import advises
+	scripts       difference = "Scripts"        // the scenarios' notify scripts end at once, as root
 )
 
 func TestTheManualListsTheSameDifferences(t *testing.T) {
-	want := []difference{quorum, firstHolder, failback, passingStates, priorityValue, scripts}
+	want := []difference{quorum, firstHolder, failback, passingStates, priorityValue, prefixLength, scripts}
 	_, section, _ := strings.Cut(testkit.Read(t, "../../../docs/keepalived.md"), "\n## Intended differences\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	var got []difference

@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-const blanks = " \t"
+const blanks = " \t\v\f"
 
 // multiLine matches the first line of a definition that continues on the next line.
 var multiLine = regexp.MustCompile(`^(?:@\S+\s+)*\$[A-Za-z_]\w*=.*\\$`)
@@ -29,7 +29,7 @@ func (p *parser) file(f File) error {
 	var start Place     // of the line, or of the first line of a definition
 	var joined []string // the lines of a multi-line definition so far
 	for raw := range strings.SplitSeq(text+"\n", "\n") {
-		line, err := clean(at, raw)
+		line, err := p.clean(at, raw)
 		if err != nil {
 			return err
 		}
@@ -51,26 +51,33 @@ func (p *parser) file(f File) error {
 	return nil
 }
 
-// clean returns a line without its comment and the blanks around it. It refuses a line that cannot mean
-// what its author sees.
-func clean(at Place, raw string) (string, error) {
+// clean returns a line without its comment and the blanks around it, as UTF-8. It notes what cannot mean what
+// its author sees.
+func (p *parser) clean(at Place, raw string) (string, error) {
 	line, end, openQuote := stripComment(raw)
 	if len(line) > MaxLine {
-		return "", at.Errorf("split the line, or move the command into a script", "the line is longer than the %d bytes that keepalived reads", MaxLine)
+		return "", p.suspect(at, "split the line, or move the command into a script", "keepalived ignores the line, because it is longer than %d bytes", MaxLine)
 	}
 	code := raw[:end]
 	if i := strings.Index(code, "auth_pass "); i >= 0 {
 		code, openQuote = code[:i], -1 // a password may contain anything
 	}
-	if err := checkCharacters(at, code); err != nil {
-		return "", err
+	for _, m := range remark.FindAllStringIndex(code, -1) {
+		if strings.Count(code[:m[0]], `"`)%2 == 0 {
+			code, openQuote = code[:m[0]], -1
+			break
+		}
 	}
-	if openQuote >= 0 {
+	err := p.checkCharacters(at, code)
+	if openQuote >= 0 && err == nil {
 		at.Column += utf8.RuneCountInString(raw[:openQuote])
-		return "", at.Errorf("close the quotes on the same line", "the quotes that open here are not closed")
+		err = p.suspect(at, "close the quotes on the same line", "the quotes that open here are not closed")
 	}
-	return line, nil
+	return strings.ToValidUTF8(line, "\uFFFD"), err
 }
+
+// remark matches the start of a remark after //. To keepalived it is surplus words, which most keywords ignore.
+var remark = regexp.MustCompile(`(?:^|[ \t{}])//`)
 
 // stripComment removes what follows a # or ! outside double quotes; a backslash escapes both. end is
 // where the comment begins in raw, and openQuote the offset of an unclosed quote or -1.
@@ -98,8 +105,9 @@ func stripComment(raw string) (line string, end, openQuote int) {
 	return line, end, openQuote
 }
 
-// checkCharacters refuses what is not text, what only looks like ASCII, and the marks of templates.
-func checkCharacters(at Place, code string) error {
+// checkCharacters refuses what is not text and the marks of templates. It notes the first character that only
+// looks like ASCII: keepalived reads it as part of a word.
+func (p *parser) checkCharacters(at Place, code string) error {
 	quoted := false
 	for i, c := range code {
 		quoted = quoted != (c == '"')
@@ -107,16 +115,16 @@ func checkCharacters(at Place, code string) error {
 		switch rest := code[i:]; {
 		case !quoted && (strings.HasPrefix(rest, "{{") || strings.HasPrefix(rest, "{%") || strings.HasPrefix(rest, "<%")):
 			return at.Errorf("run vipd import on the rendered files, as they are on the hosts", "this is a template")
-		case c == utf8.RuneError:
-			return at.Errorf("save the file as UTF-8", "this is not UTF-8 text")
 		case c == 0:
 			return at.Errorf("save the file as UTF-8", "a zero byte is not text; the file may be encoded in UTF-16")
-		case c != '\t' && unicode.IsControl(c), c == '\u2028', c == '\u2029', c == '\uFFFE', c == '\uFFFF':
-			return at.Errorf("delete the character", "the control character U+%04X is not text", c)
+		case c == utf8.RuneError:
+			return p.suspect(at, "save the file as UTF-8", "this is not UTF-8 text")
+		case !strings.ContainsRune(blanks, c) && unicode.IsControl(c), c == '\u2028', c == '\u2029', c == '\uFFFE', c == '\uFFFF':
+			return p.suspect(at, "delete the character", "the control character U+%04X is not text", c)
 		case c > unicode.MaxASCII && (unicode.IsSpace(c) || unicode.Is(unicode.Cf, c)):
-			return at.Errorf("type a plain space there", "U+%04X looks like a space (or like nothing) but is another character", c)
+			return p.suspect(at, "type a plain space there", "U+%04X looks like a space (or like nothing) but is another character", c)
 		case lookalike && !quoted:
-			return at.Errorf("type "+string(ascii)+" there", "%c (U+%04X) looks like %c but is another character", c, c, ascii)
+			return p.suspect(at, "type "+string(ascii)+" there", "%c (U+%04X) looks like %c but is another character", c, c, ascii)
 		}
 		at.Column++
 	}
@@ -140,7 +148,7 @@ func words(text string) []string {
 		if i%2 == 1 {
 			all = append(all, part)
 		} else {
-			all = append(all, strings.Fields(part)...)
+			all = append(all, strings.FieldsFunc(part, func(c rune) bool { return strings.ContainsRune(blanks, c) })...)
 		}
 	}
 	return all

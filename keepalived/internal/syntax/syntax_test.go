@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -46,6 +47,7 @@ func TestLinesAreReadAsKeepalivedReadsThem(t *testing.T) {
 		{"nested loops", "~SEQ(i, 1, 2) ~LST(j, x, y) a ${i}${j}", "a|1x;a|1y;a|2x;a|2y"},
 		{"a list of pairs", "~LST({i, j}, {1, x}, {2, y}) a $i $j", "a|1|x;a|2|y"},
 		{"includes", "a {\ninclude {x,y}.conf\n}\nincluder z", "a{from|x.conf;from|y.conf};from|z"},
+		{"remarks after //", "a 1 //间隔（秒），\"{{\n// \xd6\xd0：", "a|1|//间隔（秒），|{{;//|\uFFFD："},
 		{"Chinese text", "a \"主机：一\" # 注释：\xd6\xd0", "a|主机：一"},
 	} {
 		c, err := parse(test.text)
@@ -53,15 +55,35 @@ func TestLinesAreReadAsKeepalivedReadsThem(t *testing.T) {
 			t.Errorf("%s: %v", test.name, err)
 		} else if got := flatten(c.Statements); got != test.want {
 			t.Errorf("%s: got %s, want %s", test.name, got, test.want)
+		} else if err := c.Blame(errPlain); !errors.Is(err, errPlain) {
+			t.Errorf("%s: %v", test.name, err)
+		}
+	}
+}
+
+var errPlain = errors.New("plain")
+
+func TestMistakesThatKeepalivedReadsPastAreNoted(t *testing.T) {
+	for _, test := range []struct{ text, want, note string }{
+		{"weight –20", "weight|–20", "a.conf:1:8: – (U+2013) looks like -"},
+		{"a\u00a0b\u00a0", "a\u00a0b\u00a0", "a.conf:1:2: U+00A0"},
+		{"a caf\xe9", "a|caf\uFFFD", "a.conf:1:6: this is not UTF-8"},
+		{"a \"b\nc", "a|b;c", "a.conf:1:3: the quotes"},
+		{"{\na", "a", "a.conf:1:1: this { belongs to no keyword"},
+		{"vrrp_instance A\ninterface eth0\n}\nb", "vrrp_instance|A{interface|eth0};b", "a.conf:1:1: vrrp_instance has no opening brace"},
+		{"a " + strings.Repeat("b", MaxLine) + "\nc", "c", "longer than 1023 bytes"},
+	} {
+		c, err := parse(test.text)
+		if err != nil {
+			t.Errorf("%.40q: %v", test.text, err)
+		} else if got, blamed := flatten(c.Statements), c.Blame(errPlain); got != test.want || !strings.Contains(blamed.Error(), test.note) {
+			t.Errorf("%.40q: got %s and %v, want %s and %s", test.text, got, blamed, test.want, test.note)
 		}
 	}
 }
 
 func TestWhatCannotBeReadIsRefusedWithItsPlace(t *testing.T) {
 	for text, want := range map[string]string{
-		"a\nb ｛":                                "a.conf:2:3: ｛ (U+FF5B) looks like {",
-		"script “/bin/a”":                       "a.conf:1:8: “ (U+201C) looks like \"",
-		"weight –20":                            "a.conf:1:8: – (U+2013) looks like -",
 		"\xff\xfea\x00":                         "UTF-16",
 		"a\x00b\x00":                            "UTF-16",
 		"priority ${P}":                         "not defined",
@@ -73,9 +95,8 @@ func TestWhatCannotBeReadIsRefusedWithItsPlace(t *testing.T) {
 		"~SEQ(i, 999) ~SEQ(j, 999) a":           "more than 50000 statements",
 		"~SEQ(i, 9999) ~SEQ(j, 9999)":           "too large",
 		"~SEQ(i, 2000) include x":               "more than 1000 includes",
-		"vrrp_instance A\ninterface eth0":       "a.conf:1:1: vrrp_instance has no opening brace",
+		"a\nb ｛\nc ${P}":                        "a.conf:2:3: ｛ (U+FF5B) looks like {",
 		"vrrp_instance A {\nvrrp_instance B {}": "a.conf:1:1: the braces of \"vrrp_instance\" are not closed before",
-		"a " + strings.Repeat("b", MaxLine):     "longer than the 1023 bytes",
 	} {
 		if _, err := parse(text); err == nil || !strings.Contains(err.Error(), want) || hint.Of(err) == "" {
 			t.Errorf("%.40q: got %v, want %s and a hint", text, err, want)

@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,6 +43,7 @@ type Statement struct {
 	Words  []string // without double quotes; at least one
 	Raw    string   // the text, which keepalived splits by other rules if it is a command
 	Secret bool     // the text may be part of a password
+	Braces bool     // it has a block, which may be empty
 	Block  []*Statement
 }
 
@@ -57,15 +59,17 @@ const (
 	Directory                // a use of ${_PWD}, for which [ConfigDir] was assumed
 	ExtraBrace               // a } that closes nothing
 	MissingBrace             // a block that the end of the file closes
+	Suspect                  // something that keepalived reads, but not as its author is likely to have meant
 )
 
 // Directive is a line that affects how the configuration is read and is no statement.
 type Directive struct {
-	At    Place
-	Order int
-	Kind  Kind
-	Text  string   // short, and without values that could be secret
-	Files []string // what an Include has read
+	At     Place
+	Order  int
+	Kind   Kind
+	Text   string   // short, and without values that could be secret
+	Files  []string // what an Include has read
+	Advice string   // for a Suspect, whose Text says what is wrong
 }
 
 // Config is the configuration of one host.
@@ -75,9 +79,19 @@ type Config struct {
 	IDs        map[string]Place // the host names in @ conditions, each with its first use
 }
 
+// Blame adds the first suspect to an error about the configuration, because it is a likely cause.
+func (c *Config) Blame(err error) error {
+	i := slices.IndexFunc(c.Directives, func(d Directive) bool { return d.Kind == Suspect })
+	if err == nil || i < 0 {
+		return err
+	}
+	d := c.Directives[i]
+	return d.At.Errorf(d.Advice+"; if the error remains: "+hint.Of(err), "%s, which may be the cause of this: %v", d.Text, err)
+}
+
 // Options say for which host to read a configuration.
 type Options struct {
-	// ID is the name that @ conditions compare with: the host name up to its first dot.
+	// ID is the name that @ conditions compare with: the host name up to its first dot, or keepalived's --config-id.
 	ID string
 	// Include returns the files that a pattern in the file named from matches, sorted by name. The
 	// pattern has no braces.
@@ -105,10 +119,10 @@ func Parse(file File, o Options) (*Config, error) {
 		variables: map[string]string{"_HASH": "#", "_BANG": "!", "_INSTANCE": o.ID},
 	}
 	if err := p.file(file); err != nil {
-		return nil, err
+		return nil, p.config.Blame(err)
 	}
 	if err := p.closeAll(); err != nil {
-		return nil, err
+		return nil, p.config.Blame(err)
 	}
 	p.config.Statements = p.open[0].Block
 	return &p.config, nil
@@ -139,7 +153,7 @@ func (p *parser) statements(at Place, line string) error {
 		case end == 0:
 			end = len(line)
 		}
-		piece := strings.TrimSpace(line[:end])
+		piece := strings.Trim(line[:end], blanks)
 		secret = secret || isPassword(piece)
 		if err := p.piece(at, piece, secret); err != nil {
 			return err
@@ -156,18 +170,21 @@ func isPassword(text string) bool { return strings.Contains(text, "auth_pass") }
 // piece adds a brace or a statement.
 func (p *parser) piece(at Place, text string, secret bool) error {
 	if s := p.needBrace; s != nil && text != "{" {
-		return s.At.Errorf("write { after it", "%s has no opening brace", s.Words[0])
+		if err := errors.Join(p.piece(at, "{", false), p.suspect(s.At, "write { after it", "%s has no opening brace", s.Words[0])); err != nil {
+			return err
+		}
 	}
 	p.needBrace = nil
 	parent := p.open[len(p.open)-1]
 	switch {
 	case text == "{" && secret: // keepalived ignores it
 	case text == "{" && len(parent.Block) == 0:
-		return at.Errorf("write a keyword before the {", "this { belongs to no keyword")
+		return p.suspect(at, "write a keyword before the {", "this { belongs to no keyword")
 	case text == "{" && len(p.open) > MaxDepth:
 		return at.Errorf("close the braces before it", "the braces are nested more than %d deep", MaxDepth)
 	case text == "{":
 		p.open = append(p.open, parent.Block[len(parent.Block)-1])
+		p.open[len(p.open)-1].Braces = true
 	case text == "}" && len(p.open) == 1:
 		return p.note(Directive{At: at, Kind: ExtraBrace, Text: "}"})
 	case text == "}":
@@ -199,6 +216,11 @@ func (p *parser) note(d Directive) (err error) {
 	return err
 }
 
+// suspect notes a mistake that keepalived reads past.
+func (p *parser) suspect(at Place, advice, format string, args ...any) error {
+	return p.note(Directive{At: at, Kind: Suspect, Text: fmt.Sprintf(format, args...), Advice: advice})
+}
+
 // next counts a statement or directive.
 func (p *parser) next(at Place) (int, error) {
 	if p.count++; p.count > MaxStatements {
@@ -207,17 +229,15 @@ func (p *parser) next(at Place) (int, error) {
 	return p.count, nil
 }
 
-// closeAll accepts a missing last brace, as keepalived does. If more is open, the file is likely to be
-// truncated.
+// closeAll accepts missing last braces, as keepalived does.
 func (p *parser) closeAll() error {
-	last := p.open[len(p.open)-1]
-	switch {
-	case p.needBrace != nil:
-		return p.needBrace.At.Errorf("write { after it", "%s has no opening brace", p.needBrace.Words[0])
-	case len(p.open) > 2:
-		return last.At.Errorf("write the missing }", "the braces of %q are not closed", last.Words[0])
-	case len(p.open) == 2:
-		return p.note(Directive{At: last.At, Kind: MissingBrace, Text: last.Words[0] + " {"})
+	if s := p.needBrace; s != nil {
+		return s.At.Errorf("write { after it", "%s has no opening brace", s.Words[0])
+	}
+	for _, s := range p.open[1:] {
+		if err := p.note(Directive{At: s.At, Kind: MissingBrace, Text: s.Words[0] + " {"}); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -1,0 +1,11 @@
+# /etc/vipd/vipd.yaml for LVS directors with NAT; see docs/recipes.md. Only node.address differs between hosts.
+node:
+  address: 10.11.12.4
+vip:
+  interface: eth0
+  addresses:
+    - 10.11.12.20
+    - {address: 192.168.10.1, interface: eth1} # the default gateway of the real servers
+all_unhealthy: release
+checks:
+  - {name: lvs, process: keepalived}
