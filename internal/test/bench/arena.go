@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/vipd/vipd/control"
@@ -15,7 +17,7 @@ import (
 )
 
 const (
-	settleTimeout = 30 * time.Second
+	settleTimeout = 45 * time.Second
 	pollInterval  = 250 * time.Millisecond
 	// sparseProbes is the time between probes where one a millisecond would load the machine.
 	sparseProbes = 10 * time.Millisecond
@@ -26,7 +28,8 @@ type arena struct {
 	*lab.Lab
 	system   system
 	daemons  map[*lab.Host]*lab.Daemon
-	probers  []*lab.Prober // one for each group
+	apaches  map[*lab.Host]*lab.Daemon // of a monitored service
+	probers  []*lab.Prober             // one for each group
 	balancer *lab.Balancer
 }
 
@@ -36,7 +39,7 @@ func openArena(ctx context.Context, s system, vipd string) (*arena, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &arena{Lab: l, system: s, daemons: make(map[*lab.Host]*lab.Daemon)}
+	a := &arena{Lab: l, system: s, daemons: make(map[*lab.Host]*lab.Daemon), apaches: make(map[*lab.Host]*lab.Daemon)}
 	if err := a.build(ctx, vipd); err != nil {
 		return nil, errors.Join(fmt.Errorf("start %s: %w", s.name, err), l.Close())
 	}
@@ -45,7 +48,7 @@ func openArena(ctx context.Context, s system, vipd string) (*arena, error) {
 
 func (a *arena) build(ctx context.Context, vipd string) (err error) {
 	for i, h := range a.Hosts {
-		if a.daemons[h], err = a.system.start(h, i, vipd); err != nil {
+		if a.daemons[h], err = a.start(ctx, i, vipd); err != nil {
 			return err
 		}
 	}
@@ -56,20 +59,36 @@ func (a *arena) build(ctx context.Context, vipd string) (err error) {
 		}
 		a.balancer = a.StartBalancer(lab.BalancerConfig{Port: port, Interval: probeInterval})
 	}
-	if a.system.keepalived {
+	if !a.system.isVipd() {
 		return nil
 	}
-	if err := a.FormCluster(ctx); err != nil {
-		return err
-	}
 	if a.system.witness {
+		if err := a.FormCluster(ctx); err != nil {
+			return err
+		}
 		store, err := a.StartStore(storeDelay)
 		if err != nil {
 			return err
 		}
 		return a.AddWitness(ctx, store)
 	}
-	return poll(ctx, "all hosts vote in all groups", func() bool { return a.allVote(ctx) })
+	return a.form(ctx)
+}
+
+// form forms the cluster. With many groups a join can give up before the host has all its votes,
+// which it then gets by itself. So its error counts only if they don't come.
+func (a *arena) form(ctx context.Context) error {
+	if err := command(ctx, a.Hosts[0], "init"); err != nil {
+		return err
+	}
+	var joins error
+	for _, h := range a.Hosts[1:] {
+		joins = errors.Join(joins, h.Join(ctx, a.Hosts[0]))
+	}
+	if err := poll(ctx, "all hosts vote in all groups", func() bool { return a.allVote(ctx) }); err != nil {
+		return errors.Join(err, joins, errors.New(string(a.logs())))
+	}
+	return nil
 }
 
 func (a *arena) allVote(ctx context.Context) bool {
@@ -102,12 +121,8 @@ func (a *arena) vips() (all []netip.Addr) {
 }
 
 func (a *arena) startProbers() error {
-	interval := time.Millisecond
-	if a.system.groups > 0 || a.system.service == onHolder {
-		interval = sparseProbes
-	}
 	for _, vip := range a.vips() {
-		p, err := a.StartProberFor(vip, interval)
+		p, err := a.StartProberFor(vip, cmp.Or(a.system.probes, time.Millisecond))
 		if err != nil {
 			return err
 		}
@@ -133,6 +148,8 @@ func (a *arena) holder(ctx context.Context) (*lab.Host, error) {
 	switch {
 	case a.system.keepalived:
 		return a.Hosts[0], nil // it preempts
+	case a.system.pacemaker:
+		return a.pacemakerHolder(ctx)
 	case a.system.groups > 0:
 		return a.gather(ctx)
 	case a.system.witness:
@@ -163,10 +180,16 @@ func (a *arena) gather(ctx context.Context) (most *lab.Host, err error) {
 				most, missing = h, lacks
 			}
 		}
-		for _, i := range missing {
-			_ = command(ctx, most, "transfer", "-g", groupName(i), most.Name) // the next poll repeats it
+		var moving sync.WaitGroup
+		for some := range slices.Chunk(missing, 4) {
+			moving.Go(func() {
+				for _, i := range some {
+					_ = command(ctx, most, "transfer", "-g", groupName(i), most.Name) // the next poll repeats it
+				}
+			})
 		}
-		return len(missing) == 0
+		moving.Wait()
+		return len(a.groupsNotOn(ctx, most)) == 0
 	})
 	return most, err
 }
@@ -186,7 +209,7 @@ func (a *arena) groupsNotOn(ctx context.Context, h *lab.Host) (missing []int) {
 func (a *arena) settle(ctx context.Context) (*lab.Host, error) {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	holder, err := a.probers[0].Whole(ctx, detect*6/5, a.holder)
+	holder, err := a.probers[0].Whole(ctx, max(a.system.detection()*6/5, 2*aftermath), a.holder)
 	if err != nil || a.balancer == nil {
 		return holder, err
 	}
@@ -200,6 +223,11 @@ func (a *arena) settle(ctx context.Context) (*lab.Host, error) {
 		}
 		return slices.Equal(up, a.Hosts) && a.system.relay || slices.Equal(up, []*lab.Host{holder}) && !a.system.relay
 	})
+}
+
+// answers reports whether the host is answering for all groups.
+func (a *arena) answers(h *lab.Host) bool {
+	return !slices.ContainsFunc(a.probers, func(p *lab.Prober) bool { return p.Answering() != h })
 }
 
 // command runs a vipd command that must succeed.

@@ -1,11 +1,11 @@
-// Command bench measures vipd and keepalived in network namespaces, and writes the results into
-// docs/benchmarks.md, docs/failover.svg and the READMEs. Run it as root in the repository's root,
+// Command bench measures vipd, keepalived and Pacemaker in network namespaces, and writes the results
+// into docs/benchmarks.md, docs/failover.svg and the READMEs. Run it as root in the repository's root,
 // on an otherwise idle machine.
 //
-//	go run ./internal/test/bench                          # everything, in about 20 minutes
+//	go run ./internal/test/bench                          # everything, in about 30 minutes
 //	go run ./internal/test/bench -only crash,throughput   # repeat some sections
 //	go run ./internal/test/bench -scale 0.05 -docs=false  # a trial that only prints its results
 //
 // All samples are saved in dist/bench after each section, with the daemons' logs of slow or failed
-// runs. Sections that are not repeated keep their samples if the commit is the same.
+// runs. With -only, the other sections keep their saved samples.
 package main

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	idleWindow   = 1500 * time.Millisecond
+	idleWindow   = time.Second
 	twentyGroups = "vipd, 20 groups"
 
 	idleCPU    = "idle CPU"    // percent of a core
@@ -46,7 +46,7 @@ func measureIdle(ctx context.Context, b *bench, r *record) (err error) {
 				return err
 			}
 			if last, ok := before[name]; ok {
-				r.add(key(name, idleCPU), 100*(now.cpu-last.cpu).Seconds()/now.at.Sub(last.at).Seconds())
+				r.add(key(name, idleCPU), now.percentSince(last))
 				r.add(key(name, idleMemory), float64(now.memory)/(1<<20))
 			}
 			before[name] = now
@@ -63,6 +63,11 @@ type usage struct {
 	at     time.Time
 	cpu    time.Duration
 	memory int // resident bytes
+}
+
+// percentSince returns the share of a core that was used since an earlier sample.
+func (u usage) percentSince(last usage) float64 {
+	return 100 * (u.cpu - last.cpu).Seconds() / u.at.Sub(last.at).Seconds()
 }
 
 // usageOf adds up the processes in the daemon's process group.

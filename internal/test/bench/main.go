@@ -12,10 +12,17 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
-func main() { lab.Main(lab.ProgramOf("bench", &bench{})) }
+func main() {
+	if len(os.Args) == 3 && (os.Args[1] == ballastRole || os.Args[1] == serverRole) {
+		lab.Complain(os.Stderr, "bench", playRole(os.Args[1], os.Args[2]))
+		os.Exit(1)
+	}
+	lab.Main(lab.ProgramOf("bench", &bench{}))
+}
 
 // bench is one run of the command.
 type bench struct {
@@ -27,14 +34,15 @@ type bench struct {
 
 	vipd     string
 	progress io.Writer
+	began    time.Time // of the current section
 }
 
 // Flags implements [lab.Command].
 func (b *bench) Flags(f *flag.FlagSet) {
 	f.StringVar(&b.only, "only", "", "measure only these sections, separated by commas: "+strings.Join(sectionNames(), ", "))
-	f.Float64Var(&b.scale, "scale", 1, "multiply the number of runs by this factor")
-	f.DurationVar(&b.limit, "limit", 21*time.Minute, "end after this time, with the samples so far")
-	f.BoolVar(&b.docs, "docs", true, "write the results into docs/ and the READMEs")
+	f.Float64Var(&b.scale, "scale", 1, "multiply the numbers of runs by this factor; below 1 it also shrinks the busy host")
+	f.DurationVar(&b.limit, "limit", 31*time.Minute+30*time.Second, "end after this time, with the samples so far")
+	f.BoolVar(&b.docs, "docs", true, "write the results into docs/ and the READMEs; without it, the saved results stay as they are")
 	f.StringVar(&b.out, "out", "dist/bench", "directory for the samples and logs")
 }
 
@@ -57,58 +65,63 @@ func (b *bench) Check() error {
 // runs scales a number of runs.
 func (b *bench) runs(n int) int { return max(1, int(float64(n)*b.scale+0.5)) }
 
+func (b *bench) scaled(d time.Duration) time.Duration { return time.Duration(float64(d) * b.scale) }
+
 // Do implements [lab.Command]. It exits with 1 if a run failed or two vipd hosts answered at once,
 // but not for a missed target.
 func (b *bench) Do(ctx context.Context, vipd string, stdout, stderr io.Writer) (code int, err error) {
 	b.vipd, b.progress = vipd, stderr
-	ctx, cancel := context.WithTimeout(ctx, b.limit)
+	end := time.Now().Add(b.limit)
+	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
 	if err := os.MkdirAll(b.out, 0o755); err != nil {
 		return 1, err
 	}
 	saved, all := filepath.Join(b.out, "results.json"), newResults(ctx, b.scale)
-	if b.only == restartSection { // its table names its own commit, and leaves the other results alone
-		saved = filepath.Join(b.out, "restart.json")
-	}
-	if b.only != "" && b.only != restartSection {
-		all.resume(saved)
-	}
-	for _, s := range sections() {
-		if b.only != "" && !slices.Contains(strings.Split(b.only, ","), s.name) || ctx.Err() != nil {
-			continue
+	commit := all.Commit
+	if !b.docs {
+		saved = filepath.Join(b.out, "trial.json")
+	} else if b.only != "" {
+		if all, err = load(saved, b.scale); err != nil {
+			return 1, hint.Add(fmt.Errorf("-only needs the results of a whole run: %w", err), "run everything first, or add -docs=false")
 		}
-		all.Sections[s.name] = b.measure(ctx, s)
-		switch err = all.save(saved); {
-		case err != nil || !b.docs:
-		case b.only == restartSection:
-			err = update(pagePath, restartBlock(all))
-		default:
+	}
+	for todo := b.chosen(); len(todo) > 0 && ctx.Err() == nil; todo = todo[1:] {
+		r := b.measure(ctx, todo[0], allowance(todo, time.Until(end), b.scale))
+		r.Commit, all.Sections[todo[0].name] = commit, r
+		if err = all.save(saved); err == nil && b.docs {
 			err = writeDocs(all)
 		}
 		if err != nil {
-			return 1, err
+			lab.Complain(stderr, "bench", err) // the next section tries again
 		}
 	}
-	if b.only == restartSection {
-		fmt.Fprint(stdout, restartBlock(all).text)
-	} else {
-		fmt.Fprint(stdout, page(all))
-	}
+	fmt.Fprint(stdout, page(all))
 	if len(all.problems()) > 0 || all.splitBrains() > 0 {
 		code = 1
 	}
-	return code, ctx.Err()
+	return code, errors.Join(err, ctx.Err())
+}
+
+func (b *bench) chosen() []section {
+	return slices.DeleteFunc(sections(), func(s section) bool { return b.only != "" && !slices.Contains(strings.Split(b.only, ","), s.name) })
+}
+
+// note reports the progress of a section.
+func (b *bench) note(format string, args ...any) {
+	fmt.Fprintf(b.progress, "  after %v: %s\n", time.Since(b.began).Round(100*time.Millisecond), fmt.Sprintf(format, args...))
 }
 
 // measure runs a section until it is complete or its time is up.
-func (b *bench) measure(ctx context.Context, s section) *record {
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(float64(s.limit)*max(1, b.scale)))
+func (b *bench) measure(ctx context.Context, s section, limit time.Duration) *record {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	r, began := &record{Samples: make(map[string]samples)}, time.Now()
-	fmt.Fprintf(b.progress, "%s %s begins\n", began.Format(time.TimeOnly), s.name)
+	r := &record{Samples: make(map[string]samples)}
+	b.began = time.Now()
+	fmt.Fprintf(b.progress, "%s %s begins, and may take %v\n", b.began.Format(time.TimeOnly), s.name, limit.Round(time.Second))
 	if err := s.measure(ctx, b, r); err != nil {
 		r.fail(err)
 	}
-	fmt.Fprintf(b.progress, "%s took %v; problems: %q\n", s.name, time.Since(began).Round(time.Second), r.Problems)
+	fmt.Fprintf(b.progress, "%s took %v; problems: %q\n", s.name, time.Since(b.began).Round(time.Second), r.Problems)
 	return r
 }

@@ -16,7 +16,9 @@ func blocks(r *results) []block {
 	return []block{
 		{"targets", origin(r) + "\n" + targetTable(r) + problemList(r)},
 		{"failover", failoverTable(r)},
-		restartBlock(r),
+		{"detection", detectionTables(r)},
+		{"busy", busyTable(r)},
+		{"restart", restartTable(r)},
 		{"balancer", balancerTables(r)},
 		{"throughput", throughputTable(r)},
 		{"programs", programTable(r)},
@@ -63,7 +65,13 @@ func origin(r *results) string {
 	if r.Scale != 1 {
 		command = fmt.Sprintf("sudo go run ./internal/test/bench -scale %v", r.Scale)
 	}
-	return fmt.Sprintf("Commit %s, %s, `%s`. %s.\n", cmp.Or(r.Commit, "unknown"), r.Date, command, r.Machine)
+	text := fmt.Sprintf("Commit %s, %s, `%s`. %s.", cmp.Or(r.Commit, "unknown"), r.Date, command, r.Machine)
+	for _, name := range sectionNames() {
+		if s := r.Sections[name]; s != nil && s.Commit != r.Commit {
+			text += fmt.Sprintf(" The section `%s` was repeated at %s.", name, s.Commit)
+		}
+	}
+	return text + "\n"
 }
 
 func targetTable(r *results) string {
@@ -73,7 +81,7 @@ func targetTable(r *results) string {
 		if x.atLeast {
 			relation = "≥ "
 		}
-		t.row(x.what, strconv.Itoa(x.n), number(x.value, x.decimals), fmt.Sprintf("%s%.4g", relation, x.limit), x.verdict())
+		t.row(x.what, strconv.Itoa(x.n), x.result(), fmt.Sprintf("%s%.5g", relation, x.limit), x.verdict())
 	}
 	return t.String()
 }
@@ -87,12 +95,12 @@ func problemList(r *results) string {
 
 // crashedSystems lists the systems whose holder crashes.
 func crashedSystems() []string {
-	return []string{plain, relayed, tenGroups, witnessed, keepTuned, keepDefault}
+	return []string{plain, relayed, witnessed, tenGroups, mostGroups, keepTuned, keepDefault, paceTuned, paceDefault}
 }
 
 func failoverTable(r *results) string {
 	t := newTable("event", "system", "n", "median", "p95", "p99", "max", "split brains")
-	for _, event := range []string{crashed, switchedOver, stopped, frozen, partitioned} {
+	for _, event := range []string{crashed, switchedOver, serviceDied, stopped, frozen, partitioned} {
 		title := event
 		for _, name := range crashedSystems() {
 			if s := r.of(name, event, outage); len(s) > 0 {
@@ -118,17 +126,22 @@ func balancerTables(r *results) string {
 }
 
 func throughputTable(r *results) string {
-	const payload = 1448 // bytes in a 1,500-byte packet with TCP timestamps
-	t := newTable("path", "n", "Gbit/s "+offloaded, "relative", "Gbit/s in "+segmented, "relative", "ns per 1,448 bytes")
+	t := newTable("path", "n", "Gbit/s "+offloaded, "relative (95 % interval)", "n", "Gbit/s in "+segmented, "relative (95 % interval)")
 	row := func(name, base string) {
-		cells := []string{name, count(r.of(name, segmented))}
+		cells := []string{name}
 		for _, mode := range []string{offloaded, segmented} {
-			s := r.of(name, mode)
-			cells = append(cells, number(s.median()*8/1e9, 2), number(s.over(r.of(base, mode)).median(), 2))
+			s, relative := r.of(name, mode), "1"
+			if name != base {
+				ratios := s.over(r.of(base, mode))
+				low, high := ratios.interval()
+				relative = withInterval(ratios.median(), low, high)
+			}
+			cells = append(cells, count(s), number(s.median()*8/1e9, 2), relative)
 		}
-		t.row(append(cells, whole(payload*1e9/r.of(name, segmented).median()))...)
+		t.row(cells...)
 	}
 	row(bare, bare)
+	row(bareAgain, bare)
 	for _, name := range []string{oneAddress, manyAddresses, manyGroups} {
 		row(name+toVIP, bare)
 		row(name+toHost, bare)

@@ -1,21 +1,18 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
 const (
-	restartSection = "restart"
-	restarted      = "vipd restart"
+	restarted = "vipd restart"
 
 	broken = "broken" // connections that were lost
 	moved  = "moved"  // 1 if another host has answered, or the command has failed
@@ -39,83 +36,94 @@ func measureRestarts(ctx context.Context, b *bench, r *record) error {
 	for _, c := range restartCells() {
 		a, err := openArena(ctx, c.system, b.vipd)
 		if err != nil {
-			return err
+			r.fail(err)
+			continue
 		}
 		if err = restartRepeatedly(ctx, a, b.runs(c.runs), r); err != nil {
 			err = fmt.Errorf("%s: %w", c.system.name, err)
 		}
 		err = errors.Join(err, os.WriteFile(filepath.Join(b.out, "restart "+c.system.name+".log"), a.logs(), 0o644), a.Close())
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
 		if err != nil {
-			return err
+			r.fail(err)
 		}
 	}
 	return nil
 }
 
 func restartRepeatedly(ctx context.Context, a *arena, runs int, r *record) error {
-	interval := time.Millisecond
-	if a.system.groups > 0 {
-		interval = sparseProbes
+	if err := a.startProbers(); err != nil {
+		return err
 	}
-	for _, vip := range a.vips() {
-		p, err := a.StartProberFor(vip, interval)
-		if err != nil {
-			return err
-		}
-		a.probers = append(a.probers, p)
-	}
-	holder, err := a.settle(ctx)
+	holder, err := a.settleService(ctx)
 	if err != nil {
 		return err
 	}
 	breaks := func() int { return 0 }
 	if a.system.service != noService {
-		route := " dev eth0"
-		if a.system.relay {
-			route = " via " + a.Others(holder)[0].Address.String()
-		}
-		if err := a.Client.IP("route replace " + a.Floating.String() + route); err != nil {
-			return err
-		}
-		if err := poll(ctx, "the service answers", func() bool {
-			page, err := a.Client.Exec(ctx, "curl", "-sf", "-m", "1", "http://"+a.Floating.String()+"/")
-			return err == nil && page.Code == 0
-		}); err != nil {
-			return err
-		}
 		clients := a.StartPersistentLoad(persistentClients)
 		defer clients.Stop()
 		breaks = func() int { return len(clients.Breaks()) }
 	}
 	for range runs {
-		began, lost := time.Now(), breaks()
-		failure := command(ctx, holder, "restart")
-		if lab.Pause(ctx, detect); ctx.Err() != nil { // for the gate's programs to be replaced, and the first renewals
+		lost := breaks()
+		seen, failure := restartOnce(ctx, a, holder)
+		if ctx.Err() != nil {
 			return ctx.Err()
-		}
-		seen := observation{broken: float64(breaks() - lost), outage: 0, overlap: 0, moved: 0}
-		for _, p := range a.probers {
-			t := p.Timeline(p.At(began)).Between(p.At(began), p.Now()-2*interval)
-			seen[outage], seen[overlap] = max(seen[outage], ms(t.Longest())), max(seen[overlap], ms(t.Overlap()))
-			if failure != nil || slices.ContainsFunc(a.Others(holder), func(h *lab.Host) bool { return t.First(h.Name) >= 0 }) {
-				seen[moved] = 1
-			}
-		}
-		for metric, value := range seen {
-			r.add(key(a.system.name, restarted, metric), value)
 		}
 		if failure != nil {
 			r.fail(failure)
-			if holder, err = a.settle(ctx); err != nil {
-				return err
-			}
+		}
+		if seen[moved] > 0 || !a.answers(holder) { // or the next runs would restart a standby, and count this move again
+			holder, err = a.settleService(ctx)
+		}
+		seen[broken] = float64(breaks() - lost)
+		if r.observed(seen, a.system.name, restarted); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// restartBlock has its own origin, because the section can be measured alone.
-func restartBlock(r *results) block {
+// settleService is [arena.settle], and then routes the client to the service.
+func (a *arena) settleService(ctx context.Context) (*lab.Host, error) {
+	holder, err := a.settle(ctx)
+	if err != nil || a.system.service == noService {
+		return holder, err
+	}
+	route := " dev eth0"
+	if a.system.relay {
+		route = " via " + a.Others(holder)[0].Address.String()
+	}
+	if err := a.Client.IP("route replace " + a.Floating.String() + route); err != nil {
+		return nil, err
+	}
+	return holder, poll(ctx, "the service answers", func() bool {
+		page, err := a.Client.Exec(ctx, "curl", "-sf", "-m", "1", "http://"+a.Floating.String()+"/")
+		return err == nil && page.Code == 0
+	})
+}
+
+// restartOnce returns what the probers see, also if the command fails.
+func restartOnce(ctx context.Context, a *arena, holder *lab.Host) (observation, error) {
+	began := time.Now()
+	err := command(ctx, holder, "restart")
+	lab.Pause(ctx, detect) // for the gate's programs to be replaced, and the first renewals
+	seen := observation{outage: 0, anyOverlap: 0, moved: 0}
+	for _, p := range a.probers {
+		t := p.Timeline(p.At(began))
+		t = t.Between(0, p.Now()-2*t.Interval)
+		seen[outage], seen[anyOverlap] = max(seen[outage], ms(t.Longest())), max(seen[anyOverlap], ms(t.Overlap()))
+		if err != nil || takenOver(a, t, holder) {
+			seen[moved] = 1
+		}
+	}
+	return seen, err
+}
+
+func restartTable(r *results) string {
 	t := newTable("system", "n", "without a lost probe", "longest pause, ms", "broken connections", "moves")
 	for _, c := range restartCells() {
 		of := func(metric string) samples { return r.of(c.system.name, restarted, metric) }
@@ -125,9 +133,5 @@ func restartBlock(r *results) block {
 		}
 		t.row(c.system.name, count(pauses), fmt.Sprint(len(pauses)-pauses.positive()), whole(pauses.max()), connections, whole(of(moved).sum()))
 	}
-	command := "sudo go run ./internal/test/bench -only restart"
-	if r.Scale != 1 {
-		command += fmt.Sprintf(" -scale %v", r.Scale)
-	}
-	return block{restartSection, fmt.Sprintf("%s\nCommit %s, %s, `%s`.\n", t, cmp.Or(r.Commit, "unknown"), r.Date, command)}
+	return t.String()
 }

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// results has all samples of one commit.
+// results has all samples of one run.
 type results struct {
 	Commit   string             `json:"commit"`
 	Date     string             `json:"date"`
@@ -29,6 +29,7 @@ type results struct {
 type record struct {
 	mu       sync.Mutex
 	Samples  map[string]samples `json:"samples"` // by key
+	Commit   string             `json:"commit"`
 	Problems []string           `json:"problems"`
 }
 
@@ -39,6 +40,13 @@ func (r *record) add(key string, value float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.Samples[key] = append(r.Samples[key], value)
+}
+
+// observed adds a sample to the series of each metric.
+func (r *record) observed(seen observation, parts ...string) {
+	for metric, value := range seen {
+		r.add(key(key(parts...), metric), value)
+	}
 }
 
 func (r *record) fail(err error) {
@@ -62,19 +70,24 @@ func newResults(ctx context.Context, scale float64) *results {
 	}
 	return &results{
 		Commit: commit, Date: time.Now().UTC().Format(time.DateOnly), Scale: scale, Sections: make(map[string]*record),
-		Machine: fmt.Sprintf("Linux %s, %d cores (%s), %s of memory, keepalived %s",
+		Machine: fmt.Sprintf("Linux %s, %d cores (%s), %s of memory, keepalived %s, Pacemaker %s, Corosync %s, iperf %s",
 			find(`^([0-9.]+)`, "uname", "-r"), runtime.NumCPU(), find(`Model name:\s+(.+)`, "lscpu"),
-			find(`Mem:\s+(\S+)`, "free", "-h")+"B", find(`v([0-9.]+)`, "keepalived", "--version")),
+			find(`Mem:\s+(\S+)`, "free", "-h")+"B", find(`v([0-9.]+)`, "keepalived", "--version"),
+			find(`Pacemaker ([0-9.]+)`, "pacemakerd", "--version"), find(`version .([0-9.]+)`, "corosync", "-v"), find(`iperf ([0-9.]+)`, "iperf3", "-v")),
 	}
 }
 
-// resume takes the sections of an earlier run of the same commit and scale, if there is one.
-func (r *results) resume(path string) {
-	var earlier results
+// load reads the results of an earlier run, which must have the same scale.
+func load(path string, scale float64) (*results, error) {
+	r := new(results)
 	text, err := os.ReadFile(path)
-	if err == nil && json.Unmarshal(text, &earlier) == nil && earlier.Commit == r.Commit && earlier.Scale == r.Scale {
-		maps.Copy(r.Sections, earlier.Sections)
+	if err == nil {
+		err = json.Unmarshal(text, r)
 	}
+	if err == nil && r.Scale != scale {
+		err = fmt.Errorf("%s was measured with -scale %v", path, r.Scale)
+	}
+	return r, err
 }
 
 func (r *results) save(path string) error {
@@ -132,7 +145,20 @@ func (s samples) quantile(share float64) float64 {
 }
 
 func (s samples) median() float64 { return s.quantile(0.5) }
+func (s samples) min() float64    { return s.quantile(0) }
 func (s samples) max() float64    { return s.quantile(1) }
+
+// interval returns the 95 % confidence interval of the median. It assumes no distribution: the
+// number of samples below the true median is binomial.
+func (s samples) interval() (low, high float64) {
+	n := float64(len(s))
+	outside := int((n + 1 - 1.96*math.Sqrt(n)) / 2) // the rank of the lower end
+	if outside < 1 {
+		return math.NaN(), math.NaN()
+	}
+	sorted := slices.Sorted(slices.Values(s))
+	return sorted[outside-1], sorted[len(s)-outside]
+}
 
 // percentile returns a percentile only if at least five samples lie beyond it.
 func (s samples) percentile(percent int) float64 {

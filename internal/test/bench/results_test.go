@@ -22,7 +22,7 @@ func upTo(n int) (s samples) {
 }
 
 func withCrashes(s samples) *results {
-	return &results{Commit: "abc", Scale: 1, Sections: map[string]*record{"crash": {Samples: map[string]samples{key(plain, crashed, outage): s}}}}
+	return &results{Commit: "abc", Scale: 1, Sections: map[string]*record{"crash": {Commit: "abc", Samples: map[string]samples{key(plain, crashed, outage): s}}}}
 }
 
 func TestAPercentileNeedsFiveSamplesBeyondIt(t *testing.T) {
@@ -43,6 +43,47 @@ func TestATargetIsMetOnlyWithAllItsRuns(t *testing.T) {
 	} {
 		if got := targetTable(withCrashes(s)); !strings.Contains(got, "| slowest failover, ms: vipd "+want) {
 			t.Errorf("want %s in\n%s", want, got)
+		}
+	}
+}
+
+func TestIntervalOfTheMedianHasTheBinomialRanks(t *testing.T) {
+	if low, high := upTo(100).interval(); low != 40 || high != 61 {
+		t.Errorf("the interval of 100 samples is %v to %v, want 40 to 61", low, high)
+	}
+	if low, _ := upTo(5).interval(); !math.IsNaN(low) {
+		t.Errorf("5 samples have an interval from %v", low)
+	}
+}
+
+func TestThroughputVerdictRestsOnTheInterval(t *testing.T) {
+	for want, middle := range map[string]float64{"met": 0.99, "cannot tell": 0.975, "**missed** by 0.020": 0.95} {
+		r := &record{Samples: map[string]samples{}}
+		for i := range 101 {
+			r.add(key(bare, offloaded), 2)
+			r.add(key(oneAddress+toVIP, offloaded), 2*(middle+float64(i-50)/1000))
+		}
+		if got := throughputTargets(&results{Sections: map[string]*record{"": r}})[0]; got.verdict() != want {
+			t.Errorf("%s is %q, want %q", got.result(), got.verdict(), want)
+		}
+	}
+}
+
+func TestFalseFailoversCountHostsThatBeginToAnswer(t *testing.T) {
+	line := lab.Timeline{Interval: time.Millisecond}
+	for _, who := range []lab.Answers{1, 0, 1, 3, 3, 1, 0, 0, 4, 4} {
+		line.Ticks = append(line.Ticks, lab.Tick{Answered: who})
+	}
+	if seen := disturbances(line); seen[falseFailovers] != 2 || seen[unanswered] != 3 || seen[anyOverlap] != 2 {
+		t.Errorf("got %v, want 2 false failovers, 3 ms without an answer and 2 ms with two", seen)
+	}
+}
+
+func TestAllowanceLeavesLaterSectionsTheirTime(t *testing.T) {
+	todo := []section{{seconds: 100}, {seconds: 200}}
+	for left, want := range map[time.Duration]time.Duration{250: 100, 330: 130, 2000: 245} {
+		if got := allowance(todo, left*time.Second, 1); got != want*time.Second {
+			t.Errorf("with %d s left the allowance is %v, want %d s", left, got, want)
 		}
 	}
 }

@@ -49,10 +49,12 @@ func inRounds(cells ...cell) func(context.Context, *bench, *record) error {
 			}
 		}
 		sideBySide(ctx, lanes, (*lane).prepare)
+		b.note("%d labs are ready", len(lanes))
 		for ctx.Err() == nil && slices.ContainsFunc(lanes, func(l *lane) bool { return l.left > 0 }) {
 			sideBySide(ctx, lanes, (*lane).run)
 			sideBySide(ctx, lanes, (*lane).prepare)
 		}
+		b.note("the rounds are over")
 		sideBySide(ctx, lanes, func(l *lane, _ context.Context) error { return l.close() })
 		return ctx.Err()
 	}
@@ -80,6 +82,8 @@ func sideBySide(ctx context.Context, lanes []*lane, step func(*lane, context.Con
 // prepare opens or repairs the lab, and waits for its normal state.
 func (l *lane) prepare(ctx context.Context) (err error) {
 	switch {
+	case l.left == 0 && !l.system.isVipd():
+		return nil // only vipd's repairs are judged
 	case l.arena == nil && l.left > 0:
 		if l.arena, err = openArena(ctx, l.system, l.bench.vipd); err == nil {
 			err = l.arena.startProbers()
@@ -109,7 +113,7 @@ func (l *lane) run(ctx context.Context) error {
 		return nil
 	}
 	lab.Pause(ctx, time.Duration(l.index)*l.system.stagger)
-	if slices.ContainsFunc(l.arena.probers, func(p *lab.Prober) bool { return p.Answering() != l.holder }) {
+	if !l.arena.answers(l.holder) {
 		l.holder = nil // a VIP has moved since the lab settled, and a fault of a standby would count as no outage
 		return nil
 	}
@@ -119,10 +123,9 @@ func (l *lane) run(ctx context.Context) error {
 		return err
 	}
 	l.left--
-	for metric, value := range seen {
-		l.record.add(key(l.system.name, l.fault.name, metric), value)
-	}
-	if !l.system.keepalived && (seen[outage] > slowest*ms(detect) || seen[overlap] > 0 || seen[retries] > 0) {
+	l.record.observed(seen, l.system.name, l.fault.name)
+	slow := seen[outage] > slowest*ms(l.system.detection()) && l.fault.name != serviceDied
+	if l.system.isVipd() && (slow || seen[overlap] > 0 || seen[retries] > 0) {
 		l.saveLogs(fmt.Sprintf("%.0fms", seen[outage]))
 	}
 	return nil

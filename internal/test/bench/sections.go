@@ -7,40 +7,53 @@ import (
 
 // The numbers of runs.
 const (
-	cellRuns    = 20
-	variantRuns = 100
-	crashRuns   = 500
+	pacemakerRuns = 12
+	cellRuns      = 20
+	variantRuns   = 100
+	crashRuns     = 500 // for the 99th percentile
 )
 
 // section is a part of the benchmark that has the machine to itself.
 type section struct {
 	name    string
-	limit   time.Duration // after this time the section ends with the samples that it has
+	seconds int // that it is expected to take on two idle cores
 	measure func(ctx context.Context, b *bench, r *record) error
 }
 
 func sections() []section {
-	each := func(s system, faults ...fault) (cells []cell) {
-		for _, f := range faults {
-			cells = append(cells, cell{s, f, cellRuns, 1})
+	each := func(s system, labs int) (cells []cell) {
+		for _, f := range []fault{stop(), freeze(), partition()} {
+			cells = append(cells, cell{s, f, cellRuns, labs})
 		}
 		return cells
 	}
+	var short []cell
+	for _, s := range shortSystems() {
+		short = append(short, cell{s, crash(), cellRuns, 1})
+	}
 	return []section{
-		{"crash", 330 * time.Second, inRounds(cell{plainVipd(), crash(), crashRuns, 8})},
-		{"relay", 110 * time.Second, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
-		{"groups", 240 * time.Second, inRounds(cell{groupedVipd(tenGroups, 10), crash(), variantRuns, 2})},
-		{"witness", 130 * time.Second, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
-		{"switchover", 130 * time.Second, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},
-		{restartSection, 240 * time.Second, measureRestarts},
-		{"throughput", 150 * time.Second, measureThroughput},
-		{"idle", 110 * time.Second, measureIdle},
-		{"faults", 100 * time.Second, inRounds(each(plainVipd(), switchover(), stop(), freeze(), partition())...)},
-		{"keepalived", 220 * time.Second, inRounds(append(
-			each(defaultKeepalived(), crash(), stop(), freeze(), partition()),
-			each(tunedKeepalived(), crash(), stop(), freeze(), partition())...)...)},
-		{"programs", 120 * time.Second, measurePrograms},
-		{"balancer", 200 * time.Second, inRounds(
+		{"groups", 140, inRounds(cell{groupedVipd(tenGroups, 10), crash(), variantRuns, 2})},
+		{"groups32", 230, inRounds(cell{groupedVipd(mostGroups, 32), crash(), variantRuns, 2})},
+		{"crash", 200, inRounds(cell{plainVipd(), crash(), crashRuns, 8})},
+		{"throughput", 200, measureThroughput},
+		{"busy", 180, measureBusyHost},
+		{"pacemaker", 110, inRounds(
+			cell{defaultPacemaker(), crash(), pacemakerRuns, 3}, cell{tunedPacemaker(), crash(), pacemakerRuns, 3})},
+		{"service", 80, inRounds(
+			cell{checked(plainVipd()), deadService(), pacemakerRuns, 2}, cell{checked(defaultKeepalived()), deadService(), pacemakerRuns, 2},
+			cell{checked(defaultPacemaker()), deadService(), pacemakerRuns, 2}, cell{defaultPacemaker(), pacemakerSwitchover(), pacemakerRuns, 2})},
+		{"short", 40, inRounds(short...)},
+		{"load", 55, measureLoad},
+		{"relay", 55, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
+		{"witness", 65, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
+		{"switchover", 80, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},
+		{"restart", 150, measureRestarts},
+		{"faults", 30, inRounds(append(each(plainVipd(), 2), cell{plainVipd(), switchover(), cellRuns, 2})...)},
+		{"keepalived", 60, inRounds(append(each(defaultKeepalived(), 3), cell{defaultKeepalived(), crash(), cellRuns, 3})...)},
+		{"keepalived-tuned", 25, inRounds(append(each(tunedKeepalived(), 2), cell{tunedKeepalived(), crash(), cellRuns, 2})...)},
+		{"idle", 55, measureIdle},
+		{"programs", 30, measurePrograms},
+		{"balancer", 100, inRounds(
 			cell{balanced(plainVipd()), clientCrash(), cellRuns, 4},
 			cell{balanced(relayVipd()), clientCrash(), cellRuns, 4},
 			cell{balanced(defaultKeepalived()), clientCrash(), cellRuns, 4})},
@@ -52,4 +65,15 @@ func sectionNames() (names []string) {
 		names = append(names, s.name)
 	}
 	return names
+}
+
+// allowance returns how long the first of the remaining sections may take. It may run late, but not
+// with the time that the later ones are expected to need.
+func allowance(remaining []section, left time.Duration, scale float64) time.Duration {
+	expected := func(s section) time.Duration { return time.Duration(float64(s.seconds)*max(1, scale)) * time.Second }
+	for _, s := range remaining[1:] {
+		left -= expected(s)
+	}
+	own := expected(remaining[0])
+	return min(2*own+settleTimeout, max(own, left))
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"time"
 
@@ -22,9 +24,12 @@ const (
 	plain       = "vipd"
 	relayed     = "vipd, relay"
 	tenGroups   = "vipd, 10 groups"
+	mostGroups  = "vipd, 32 groups"
 	witnessed   = "vipd, 2 hosts and a store witness"
 	keepDefault = "keepalived, defaults"
 	keepTuned   = "keepalived, advert_int 0.14"
+	paceDefault = "Pacemaker, defaults"
+	paceTuned   = "Pacemaker, token 500"
 )
 
 // service says how Apache runs on the hosts.
@@ -34,6 +39,7 @@ const (
 	noService  service = iota
 	onHolder           // the notify script starts and stops it
 	everywhere         // all the time
+	monitored          // all the time, unless it dies; the system checks it
 )
 
 // system describes what runs in a lab.
@@ -45,18 +51,36 @@ type system struct {
 	// stagger is the mean time between the faults in two labs, so that their elections rarely coincide.
 	stagger time.Duration
 
+	probes time.Duration // the time between probes; 0 is a millisecond
+	detect time.Duration // 0 is vipd's default
+
+	pacemaker bool
+	token     time.Duration // 0 is Corosync's default
+
 	keepalived bool
 	advert     time.Duration // 0 is keepalived's default
 
 	groups, addresses int
 	relay, witness    bool
+	votesOnly         bool // the last host is a witness
 
 	service  service
 	balancer bool
 }
 
+func (s system) isVipd() bool { return !s.keepalived && !s.pacemaker }
+
+// detection returns the detection time of vipd, or of a keepalived that is tuned to compare with it.
+func (s system) detection() time.Duration { return cmp.Or(s.detect, s.advert*36/10, detect) }
+
 func plainVipd() system {
 	return system{name: plain, hosts: 3, phase: detect * 15 / 100, stagger: 80 * time.Millisecond}
+}
+
+func shortVipd(detect time.Duration) system {
+	s := plainVipd()
+	s.name, s.detect = fmt.Sprintf("vipd, detect %v", detect), detect
+	return s
 }
 
 func relayVipd() system {
@@ -67,8 +91,8 @@ func relayVipd() system {
 
 func groupedVipd(name string, groups int) system {
 	s := plainVipd()
-	s.name, s.groups = name, groups
-	s.stagger = 200 * time.Millisecond
+	s.name, s.groups, s.probes = name, groups, sparseProbes
+	s.stagger = time.Duration(max(10, groups)) * 20 * time.Millisecond
 	return s
 }
 
@@ -92,34 +116,66 @@ func tunedKeepalived() system {
 	return system{name: keepTuned, hosts: 3, phase: 5 * tunedInterval, keepalived: true, advert: tunedInterval}
 }
 
+func shortKeepalived(advert time.Duration) system {
+	s := tunedKeepalived()
+	s.name, s.advert = fmt.Sprintf("keepalived, advert_int %v", advert.Seconds()), advert
+	s.phase, s.stagger = 6*advert, plainVipd().stagger
+	return s
+}
+
+func defaultPacemaker() system {
+	return system{name: paceDefault, hosts: 3, phase: time.Second, stagger: 700 * time.Millisecond, pacemaker: true}
+}
+
+func tunedPacemaker() system {
+	s := defaultPacemaker()
+	s.name, s.token = paceTuned, detect
+	return s
+}
+
 // balanced puts a system behind the load balancer, whose probes then determine the phase.
 func balanced(s system) system {
-	s.service, s.balancer, s.phase = onHolder, true, probeInterval
+	s.service, s.balancer, s.phase, s.probes = onHolder, true, probeInterval, sparseProbes
 	return s
 }
 
 // start starts the service and the daemon on the host with the given index.
-func (s system) start(h *lab.Host, index int, vipd string) (_ *lab.Daemon, err error) {
-	notify := ""
+func (a *arena) start(ctx context.Context, index int, vipd string) (_ *lab.Daemon, err error) {
+	s, h := a.system, a.Hosts[index]
+	var notify, check string
 	switch s.service {
 	case onHolder:
 		notify, err = h.InstallApache()
 	case everywhere:
 		err = h.RunApache()
+	case monitored:
+		check, err = a.startMonitoredApache(ctx, h)
 	case noService:
 	}
 	if err != nil {
 		return nil, err
 	}
-	if s.keepalived {
+	switch {
+	case s.pacemaker:
+		return a.startPacemaker(h, check)
+	case s.keepalived:
 		// With adjacent priorities, both backups would take over at once.
-		return h.StartKeepalived(lab.KeepalivedConfig{Priority: 150 - 50*index, AdvertInt: s.advert, Notify: notify})
+		return h.StartKeepalived(lab.KeepalivedConfig{Priority: 150 - 50*index, AdvertInt: s.advert, Notify: notify, Check: check, Fall: 1})
+	case s.votesOnly && index == s.hosts-1:
+		return h.StartWitness(lab.VipdConfig{Binary: vipd, Detect: s.detection()})
 	}
-	cfg := lab.VipdConfig{Binary: vipd, Detect: detect, Groups: s.groups, Further: max(0, s.addresses-1), Notify: notify}
+	return s.startVipd(h, lab.VipdConfig{Binary: vipd, Notify: notify}, check)
+}
+
+func (s system) startVipd(h *lab.Host, cfg lab.VipdConfig, check string) (_ *lab.Daemon, err error) {
+	cfg.Detect, cfg.Groups, cfg.Further = s.detection(), s.groups, max(0, s.addresses-1)
 	if s.witness {
 		if cfg.More, err = h.UseStore(); err != nil {
 			return nil, err
 		}
+	}
+	if check != "" {
+		cfg.More += fmt.Sprintf("\nchecks: [{name: web, script: %s, interval: 1s, fall: 1}]", check)
 	}
 	if s.relay {
 		cfg.More += "\nrelay: true"

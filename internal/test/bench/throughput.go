@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/vipd/vipd/internal/test/lab"
@@ -13,13 +14,14 @@ import (
 
 // Many short runs, since the machine's speed varies more than the paths differ.
 const (
-	transferTime = 50 * time.Millisecond
-	transferRuns = 3 * cellRuns
+	offloadedTime, offloadedAmount = 170 * time.Second, "64M"
+	segmentedTime, segmentedAmount = 15 * time.Second, "2M"
 )
 
 // The names of the paths.
 const (
 	bare      = "without vipd"
+	bareAgain = "another host without vipd, as a control"
 	bareVXLAN = "plain VXLAN forwarding"
 	viaRelay  = "through the relay"
 
@@ -40,14 +42,14 @@ const (
 type path struct {
 	name string
 	lab  *lab.Lab
-	host *lab.Host
 	to   netip.Addr
 }
 
 // paths collects the paths, and the labs that they need.
 type paths struct {
-	all  []path
-	labs []*lab.Lab
+	all     []path
+	labs    []*lab.Lab
+	servers []*lab.Host
 }
 
 // measureThroughput measures all paths in turn, in a new order each round, so that a drift of the
@@ -59,38 +61,55 @@ func measureThroughput(ctx context.Context, b *bench, r *record) (err error) {
 			err = errors.Join(err, l.Close())
 		}
 	}()
-	if err := errors.Join(p.addBaselines(ctx), p.addGates(ctx, b.vipd), p.addRelay(ctx, b.vipd)); err != nil {
+	if err := errors.Join(p.addBaselines(ctx), p.addControl(), p.addGates(ctx, b.vipd), p.addRelay(ctx, b.vipd)); err != nil {
 		r.fail(err) // the other paths are still of use
 	}
-	lab.Pause(ctx, 5*time.Second) // until the VIPs have been announced
-	if err := p.measure(ctx, offloaded, b.runs(transferRuns), r); err != nil {
+	lab.Pause(ctx, 3*time.Second) // until the VIPs have been announced
+	b.note("%d paths are ready", len(p.all))
+	if err := p.measure(ctx, offloaded, offloadedAmount, b.scaled(offloadedTime), r); err != nil {
 		return err
 	}
+	b.note("the rounds %s are over", offloaded)
 	for _, l := range p.labs {
 		if err := l.Client.IP("link set eth0 gso_max_segs 1"); err != nil {
 			return err
 		}
 	}
-	return p.measure(ctx, segmented, b.runs(transferRuns), r)
+	return p.measure(ctx, segmented, segmentedAmount, b.scaled(segmentedTime), r)
 }
 
-func (p *paths) measure(ctx context.Context, mode string, rounds int, r *record) error {
-	for range rounds {
-		for _, i := range rand.Perm(len(p.all)) {
-			way := p.all[i]
-			rate, err := way.lab.MeasureThroughput(ctx, way.host, way.to, transferTime)
+// measure runs as many rounds as fit into a time. It drops a path that fails, so that all samples
+// stay paired.
+func (p *paths) measure(ctx context.Context, mode, amount string, length time.Duration, r *record) error {
+	for began := time.Now(); time.Since(began) < length && len(p.all) > 0; {
+		rand.Shuffle(len(p.all), func(i, j int) { p.all[i], p.all[j] = p.all[j], p.all[i] })
+		var working []path
+		for _, way := range p.all {
+			rate, err := way.rate(ctx, amount)
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
 			if err != nil {
-				return fmt.Errorf("%s: %w", way.name, err)
+				r.fail(fmt.Errorf("%s: %w", way.name, err))
+				continue
 			}
 			r.add(key(way.name, mode), rate)
+			working = append(working, way)
 		}
+		p.all = working
 	}
 	return nil
 }
 
 // add routes the client's packets for an address to the host via.
 func (p *paths) add(name string, l *lab.Lab, via, host *lab.Host, to netip.Addr) error {
-	p.all = append(p.all, path{name, l, host, to})
+	p.all = append(p.all, path{name, l, to})
+	if !slices.Contains(p.servers, host) {
+		p.servers = append(p.servers, host)
+		if err := startIperfServer(host); err != nil {
+			return err
+		}
+	}
 	if to == via.Address {
 		return nil
 	}
@@ -114,6 +133,16 @@ func (p *paths) addBaselines(ctx context.Context) error {
 	return errors.Join(err, server.IP("addr add "+l.Floating.String()+"/32 dev lo"),
 		tunnel(server, entrance, 1, 2, l.Client.Address), tunnel(entrance, server, 2, 1, l.Floating),
 		p.add(bare, l, direct, direct, direct.Address), p.add(bareVXLAN, l, entrance, server, l.Floating))
+}
+
+// addControl adds a path that is the same as the baseline. Its ratio shows the method's own error.
+func (p *paths) addControl() error {
+	l, err := lab.New(lab.Config{Hosts: 1})
+	if err != nil {
+		return err
+	}
+	p.labs = append(p.labs, l)
+	return p.add(bareAgain, l, l.Hosts[0], l.Hosts[0], l.Hosts[0].Address)
 }
 
 // addGates adds clusters of one host, which keeps the background load low.

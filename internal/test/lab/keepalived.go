@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -12,7 +13,8 @@ type KeepalivedConfig struct {
 	Priority  int           // 1 … 255; usually 101 for the first host, 100 for the second, 99 for the third
 	AdvertInt time.Duration // 0 means keepalived's default, 1 s; shorter intervals need VRRP version 3
 	Notify    string        // path of the notify script, "" for none
-	Check     string        // path of the check script, run each second with fall 2 and rise 2; "" for none
+	Check     string        // path of the check script, run each second with rise 2; "" for none
+	Fall      int           // failures of the check in a row that count; 0 means 2
 }
 
 // StartKeepalived starts keepalived with one instance for the floating address and all other hosts
@@ -45,7 +47,7 @@ func (h *Host) keepalivedConf(cfg KeepalivedConfig) string {
 	}
 	line("}")
 	if cfg.Check != "" {
-		line("vrrp_script appsvc {\n script %q\n interval 1\n fall 2\n rise 2\n}", cfg.Check)
+		line("vrrp_script appsvc {\n script %q\n interval 1\n fall %d\n rise 2\n}", cfg.Check, cmp.Or(cfg.Fall, 2))
 	}
 	line("vrrp_instance vipd {\n interface eth0\n virtual_router_id 51\n priority %d", cfg.Priority)
 	line(" state %s", map[bool]string{true: "MASTER", false: "BACKUP"}[h == h.lab.Hosts[0]])
