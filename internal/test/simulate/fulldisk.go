@@ -23,8 +23,12 @@ func (v volume) StoreLog(entry *raft.Log) error { return v.StoreLogs([]*raft.Log
 // StoreLogs writes entries, unless there is no space.
 func (v volume) StoreLogs(entries []*raft.Log) error {
 	if h := v.vipd.host; cmp.Or(h.parent, h).diskFull.Load() {
+		if v.vipd.truncated.Load() { // Raft believes that the deleted entries exist, so the daemon must end
+			v.vipd.diskFailed.Store(true)
+		}
 		return errFull
 	}
+	v.vipd.truncated.Store(false)
 	return v.watch(func() error { return v.handle.StoreLogs(entries) })
 }
 
@@ -40,6 +44,9 @@ func (v volume) SetUint64(key []byte, value uint64) error {
 
 // DeleteRange removes entries.
 func (v volume) DeleteRange(first, last uint64) error {
+	if end, err := v.LastIndex(); err == nil && last >= end {
+		v.vipd.truncated.Store(true)
+	}
 	return v.watch(func() error { return v.handle.DeleteRange(first, last) })
 }
 

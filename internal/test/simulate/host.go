@@ -108,6 +108,7 @@ type vipd struct {
 	agent     *agent.Agent   // of the session
 	operators control.Daemon // the API for operators
 
+	truncated  atomic.Bool // the daemon has deleted the end of its log, and not replaced it yet
 	diskFailed atomic.Bool // the daemon has written to a faulty disk
 	diskClosed atomic.Bool
 
