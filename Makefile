@@ -100,7 +100,7 @@ reproduce: ## check that the packages, image and SBOM are reproducible; as root,
 demo: root deps-demo build ## as root: show failovers with three hosts, a load balancer and Apache in network namespaces
 	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd
 
-takeover: root deps-bench build ## as root: migrate three hosts from keepalived to vipd, and show the effect on clients
+takeover: root deps-keepalived build ## as root: migrate three hosts from keepalived to vipd, and show the effect on clients
 	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd -takeover
 
 # `go test ./...` runs the unit tests, as any user.
@@ -142,7 +142,7 @@ FUZZ     ?= .
 fuzz: ## fuzz each parser of external input for 10m, and save failures as test cases; FUZZTIME=… FUZZ=…
 	@tools/fuzz '$(FUZZTIME)' '$(FUZZ)'
 
-bench: root deps-bench build ## as root: measure vipd and keepalived for about 20 minutes, and update the docs
+bench: root deps-bench build ## as root: measure vipd, keepalived and Pacemaker for about 30 minutes, and update the docs
 	@code=0; $(GO) run ./internal/test/bench -vipd $(CURDIR)/bin/vipd || code=$$?; $(call give_back,dist docs); exit $$code
 
 # SEED determines the faults. Without it, a random seed is chosen and printed.
@@ -195,7 +195,7 @@ templates: ## the Azure templates, the Ansible role and the workflow, validated 
 	tools/templates
 
 evidence: MINUTES = 60
-evidence: root deps-bench build ## as root: run chaos, attack, simulate, steady and fuzz, and update the docs; MINUTES=… in total, at least 15
+evidence: root deps-keepalived build ## as root: run chaos, attack, simulate, steady and fuzz, and update the docs; MINUTES=… in total, at least 15
 	@code=0; tools/evidence $(CURDIR)/bin/vipd $(MINUTES) || code=$$?; $(call give_back,dist docs); exit $$code
 
 model: ## model-check the lease protocol with spin, with and without each rule; QUICK=1 for smaller bounds
