@@ -77,29 +77,30 @@ func (a *Agent) handOver(ctx context.Context, x HandOver) error {
 	if err := a.cfg.Mover.HandOver(ctx, *x.To, x.Term); err != nil {
 		return err
 	}
-	a.sendConnections(ctx, *x.To)
+	a.background.Go(func() { a.sendConnections(context.WithoutCancel(ctx), *x.To) })
 	return nil
 }
 
-// sendConnectionsTimeout is the timeout for sending the connection list. Shutdown waits
-// for that call.
-const sendConnectionsTimeout = time.Second
+// The timeout for sending the connection list grows with its length. Shutdown waits for that call.
+const sendConnectionsTimeout, timePerConnection = time.Second, 200 * time.Microsecond
 
 // sendConnections sends the connection list to the new holder, which resets the
 // connections once its service is up; a client that was reset earlier would
 // reconnect too soon. This host only drops its sockets: its gate is closed, so
-// no reset reaches the clients.
+// no reset reaches the clients. The switchover does not wait, since the kernel
+// walks all sockets of the host for the list.
 func (a *Agent) sendConnections(ctx context.Context, to cluster.Member) {
 	connections, err := a.cfg.Kernel.Connections()
-	if len(connections) > 0 {
-		a.background.Go(func() {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendConnectionsTimeout)
-			defer cancel()
-			a.logResetError(a.cfg.Mover.Bequeath(ctx, to, connections))
-		})
-		err = a.cfg.Kernel.ResetConnections()
-	}
 	a.logResetError(err)
+	if len(connections) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, sendConnectionsTimeout+time.Duration(len(connections))*timePerConnection)
+	defer cancel()
+	a.logResetError(a.cfg.Mover.Bequeath(ctx, to, connections))
+	if !a.cfg.Election.Lease().Held { // otherwise the VIPs are back, with new connections
+		a.logResetError(a.cfg.Kernel.ResetConnections())
+	}
 }
 
 func (a *Agent) logResetError(err error) {

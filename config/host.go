@@ -14,9 +14,9 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/route/rtnl"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
-	"github.com/vipd/vipd/vip"
 )
 
 // CheckHost validates a Config from [Load] against this host:
@@ -56,27 +56,22 @@ func thisHost() (host, error) {
 		return h, err
 	}
 	h.links = make(map[string]net.Flags)
-	links, err := net.Interfaces()
+	links, err := rtnl.Links()
 	if err != nil {
 		return h, fmt.Errorf("list the interfaces of this host: %w", err)
 	}
-	others, err := vip.OtherNames()
-	if err != nil {
-		return h, err
-	}
 	for _, link := range links {
-		h.links[link.Name] = link.Flags
-		for _, name := range others[link.Name] {
-			h.links[name] = link.Flags
+		for _, name := range append(link.Attrs().AltNames, link.Attrs().Name) {
+			h.links[name] = link.Attrs().Flags
 		}
 	}
-	addresses, err := net.InterfaceAddrs()
+	addresses, err := rtnl.Addresses(0, 0, nil)
 	if err != nil {
 		return h, fmt.Errorf("list the addresses of this host: %w", err)
 	}
 	for _, address := range addresses {
-		if prefix, err := netip.ParsePrefix(address.String()); err == nil {
-			h.addresses = append(h.addresses, prefix.Addr())
+		if ip, ok := netip.AddrFromSlice(address.IP); ok {
+			h.addresses = append(h.addresses, ip)
 		}
 	}
 	return h, nil

@@ -29,6 +29,12 @@ type Scrape struct {
 	UnreachableFrom int // how many standbys report that the end-to-end check of the VIPs fails
 }
 
+// RelayUsage describes the relay's table of established TCP connections.
+type RelayUsage struct {
+	Connections, Limit int
+	Overflows          uint64 // packets whose connection did not fit
+}
+
 // Figures are the daemon's measurements. Counters start when the daemon does.
 type Figures struct {
 	Renewals  uint64        // of leases
@@ -38,6 +44,7 @@ type Figures struct {
 	Announced uint64        // VIP announcements sent
 	Mended    int           // changes by other programs that were reverted
 	Writes    Writes
+	Relay     RelayUsage
 	// RoundTrips is the duration of the last RPC to each member, by ID. Only a
 	// leader has it.
 	RoundTrips map[string]time.Duration
@@ -115,6 +122,9 @@ func hostMetrics() []metric {
 			return is(s.Rivals)
 		}},
 		{"vipd_relay_ready", "gauge", "1 if this host holds the VIPs or knows the holder to relay packets to.", relayReady},
+		{"vipd_relay_connections", "gauge", "Open TCP connections in the relay's table.", ofRelay(func(u RelayUsage) float64 { return float64(u.Connections) })},
+		{"vipd_relay_connections_limit", "gauge", "Size of the relay's table.", ofRelay(func(u RelayUsage) float64 { return float64(u.Limit) })},
+		{"vipd_relay_overflows_total", "counter", "Packets whose connection did not fit into the relay's table.", ofRelay(func(u RelayUsage) float64 { return float64(u.Overflows) })},
 		{"vipd_disk_trouble", "gauge", "1 if writes to the data directory fail, hang or were late.", func(s Scrape) []sample { return is(s.Disk) }},
 		{"vipd_resources_low", "gauge", "1 if the host is running out of disk space, inodes, file descriptors or conntrack entries.", func(s Scrape) []sample {
 			return is(s.Scarce)
@@ -266,6 +276,16 @@ func tokens(s Scrape) (found []sample) {
 		}
 	}
 	return found
+}
+
+// ofRelay returns a metric that exists only with a relay.
+func ofRelay(value func(RelayUsage) float64) func(Scrape) []sample {
+	return func(s Scrape) []sample {
+		if !s.Relay {
+			return nil
+		}
+		return one(value(s.Figures.Relay))
+	}
 }
 
 func relayReady(s Scrape) []sample {

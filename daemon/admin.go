@@ -133,6 +133,7 @@ func (g *group) scrape() control.Scrape {
 			Mended: state.Interference.Ever + state.Gate.Breaks, Writes: control.Writes(measured.Writes),
 		},
 	}
+	scrape.Figures.Relay = control.RelayUsage(g.cfg.Platform.RelayUsage())
 	scrape.Scarce = g.reportsHost() && len(g.host.shortages()) > 0
 	for _, t := range g.node.PKI.Tokens() {
 		scrape.Tokens = append(scrape.Tokens, tokenStatus(t))

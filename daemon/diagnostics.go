@@ -31,7 +31,7 @@ func (g *group) diagnostics(s cluster.Status) []diag.Diagnostic {
 	if state.Addresses.UnbindErr != "" {
 		all = append(all, diag.VIPsNotRemoved(state.Addresses.UnbindErr))
 	}
-	all = slices.Concat(all, g.routing().Diagnostics, settings.ScriptDiagnostics())
+	all = slices.Concat(all, relayTableDiagnostics(g.cfg.Platform.RelayUsage()), g.resets.Diagnostics(), g.routing().Diagnostics, settings.ScriptDiagnostics())
 	for _, mistake := range settings.Warnings() {
 		if d, ok := diag.Of(mistake); ok {
 			all = append(all, d)

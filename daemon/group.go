@@ -58,6 +58,7 @@ type group struct {
 	relay      relay.Keeper
 	drain      relay.Drain
 	conflicts  netcheck.Conflicts
+	resets     netcheck.Resets
 	queues     *pace.Host // shared by all groups
 	sender     *pace.Sender
 	observed   observations
@@ -85,7 +86,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	g := &group{
 		host: h, name: cfg.Group.Name, cfg: cfg, node: node, kernel: k, vacancy: vacancy, claims: claims{node: h.node, group: cfg.Group.Name},
 		hooks: &scripts{runner: cfg.Scripts, units: manager, node: node}, units: manager, recheck: make(chan struct{}, 1),
-		ending: make(chan struct{}), pausing: make(chan struct{}, 1), inherited: make(chan []cluster.Connection, 100),
+		ending: make(chan struct{}), pausing: make(chan struct{}, 1), inherited: make(chan []cluster.Connection, inheritedLists),
 	}
 	g.placed.Store(&placement{want: c, active: c})
 	k.granted = func(part *config.Config) error {
@@ -101,7 +102,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	}
 	g.agent = agent.New(agent.Config{
 		Policy: policy(c), Paused: node.Paused(), Resume: g.resume(previous),
-		Election: node, Mover: mover, Holders: grantedHolders{holders, k, vacancy}, Kernel: tolerantKernel{&greetingKernel{Kernel: g.paced(k), group: g}, g.tolerance},
+		Election: node, Mover: reportingMover{mover, &g.resets}, Holders: grantedHolders{holders, k, vacancy}, Kernel: tolerantKernel{&greetingKernel{Kernel: g.paced(reportingKernel{k, &g.resets}), group: g}, g.tolerance},
 		Hooks: g.hooks, Units: g.hooks, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 	})

@@ -71,6 +71,9 @@ type kernel struct {
 
 	settling atomic.Bool // the gate is adopted, and Check must not replace its programs yet
 
+	binds     atomic.Uint64  // calls of Bind
+	resetting sync.WaitGroup // resets that have outlasted the open gate
+
 	added atomic.Pointer[[]vip.Address] // by the last Change that added any
 
 	mu     sync.Mutex            // serializes Check, Arm, Change and Close
@@ -121,6 +124,7 @@ func (k *kernel) Bind(validFor time.Duration) error {
 	if err := k.Broken(); err != nil {
 		return err
 	}
+	k.binds.Add(1)
 	if g := k.gate.Load(); g != nil {
 		g.Admit()
 	}
@@ -128,28 +132,6 @@ func (k *kernel) Bind(validFor time.Duration) error {
 		return err
 	}
 	return k.installRoutes()
-}
-
-// ResetConnections resets the connections to the VIPs, and blocks new ones
-// until the next Bind: a client that reconnected immediately would hang once
-// the VIPs are removed. If the gate has closed, only the local service sees the
-// reset. That still matters, or old connections would resume if the VIPs came
-// back.
-func (k *kernel) ResetConnections() error {
-	if g := k.gate.Load(); g != nil {
-		g.StopAdmitting()
-	}
-	return k.reset(k.Binder)
-}
-
-// reset ends the connections to the addresses of b. Translated connections can be reset only through an
-// open gate.
-func (k *kernel) reset(b *vip.Binder) error {
-	err := b.ResetConnections()
-	if k.Deadline() > boottime() {
-		err = errors.Join(err, b.ResetTranslated())
-	}
-	return err
 }
 
 // Bindable returns why clients could not reach the addresses on this host. Bind succeeds without a carrier,
@@ -228,11 +210,12 @@ func (k *kernel) Check() error {
 // and tcx programs, and restores the routes and rules that they delete.
 func (k *kernel) Watch(ctx context.Context, ready func()) error {
 	defer k.routes.Maintain()()
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	wg.Go(func() { k.sweepFlows(ctx) })
 	if k.watched == nil {
-		var wg sync.WaitGroup
-		defer wg.Wait()
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
 		wg.Go(func() { vip.WatchOrder(ctx, k.changes) })
 		return vip.Watch(ctx, k.changes, ready)
 	}
@@ -248,6 +231,7 @@ func (k *kernel) Changed() <-chan struct{} { return k.changes.Told() }
 // Close closes the gate and removes the VIPs. The closed gate stays in the
 // kernel.
 func (k *kernel) Close() error {
+	defer k.resetting.Wait()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.broken.Store(&errNeverArmed)
@@ -295,7 +279,7 @@ func (k *kernel) Change(next vip.Config, validFor time.Duration) error {
 
 func (k *kernel) reconfigure(before, next vip.Config, validFor time.Duration) error {
 	if gone := vip.NewBinder(before.Without(next)); len(gone.Config().Addresses) > 0 {
-		if err := k.reset(gone); err != nil {
+		if err := k.reset(gone, nil); err != nil {
 			k.log.Warn("cannot reset the connections to the removed VIPs", zap.Error(err))
 		}
 		if err := gone.Unbind(); err != nil {

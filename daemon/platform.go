@@ -24,6 +24,7 @@ type Platform interface {
 	Withhold(addresses []vip.Address) error
 
 	Routes() route.Status            // the state of the group's routes and rules
+	RelayUsage() vip.RelayUsage      // the state of the relay's table; does not block
 	StaticRoutes() ([]string, error) // the routes that vipd does not manage
 
 	// The network of the VIPs; see the functions of the same names in packages vip and health.
@@ -94,6 +95,7 @@ func (bareKernel) Stations() ([]vip.Station, error)      { return nil, nil }
 func (bareKernel) InSubnet(vip.Address) bool             { return false }
 func (bareKernel) Neighbours(string) ([]string, error)   { return nil, errors.ErrUnsupported }
 
+func (bareKernel) RelayUsage() vip.RelayUsage                  { return vip.RelayUsage{} }
 func (bareKernel) Added() []vip.Address                        { return nil }
 func (bareKernel) SendAnnouncements([]vip.Address, bool) error { return errors.ErrUnsupported }
 func (bareKernel) OwnersOf([]vip.Address) ([]vip.Owner, error) { return nil, errors.ErrUnsupported }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // Process checks that a process with the given name is running, in any
@@ -30,7 +31,18 @@ type PIDFile struct {
 	Path string
 }
 
+// lastFound maps a name to the PID that last had it, so that only a missing process costs a scan of all.
+var lastFound sync.Map //nolint:gochecknoglobals // a cache, verified on each use; a Process is a comparable value
+
+func (p Process) is(pid int) bool {
+	name, running := processState(pid)
+	return running && (name == p.Name || executableName(pid) == p.Name)
+}
+
 func (p Process) try(ctx context.Context) error {
+	if pid, known := lastFound.Load(p.Name); known && p.is(pid.(int)) {
+		return nil
+	}
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
 		return err
@@ -40,7 +52,8 @@ func (p Process) try(ctx context.Context) error {
 		if err != nil {
 			continue
 		}
-		if name, running := processState(pid); running && (name == p.Name || executableName(pid) == p.Name) {
+		if p.is(pid) {
+			lastFound.Store(p.Name, pid)
 			return nil
 		}
 		if ctx.Err() != nil {

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // Binder adds the VIPs to their interfaces and removes them. The kernel's state
@@ -23,12 +24,12 @@ type Binder struct {
 	cfg       atomic.Pointer[Config]
 	renewal   atomic.Pointer[renewal] // the last one; nil before the first
 	announced atomic.Uint64           // see Announced
-	dumps     *sharedDumps            // connection dumps, which several Binders may share
+	dumps     *dumps                  // connection dumps, which several Binders may share
 }
 
 // NewBinder returns a Binder for cfg.Addresses. It does not touch the kernel.
 func NewBinder(cfg Config) *Binder {
-	b := &Binder{dumps: new(sharedDumps)}
+	b := &Binder{dumps: new(dumps)}
 	b.Set(cfg)
 	return b
 }
@@ -88,7 +89,7 @@ func (b *Binder) Bindable() error {
 // OtherNames returns the alternative names (ip-link(8), altname) of the
 // interfaces in this network namespace, by interface name.
 func OtherNames() (map[string][]string, error) {
-	links, err := retryDump(netlink.LinkList)
+	links, err := rtnl.Links()
 	if err != nil {
 		return nil, fmt.Errorf("list the names of the links: %w", explainNetlink(err))
 	}
@@ -281,7 +282,18 @@ func (b *Binder) Bound() (bool, error) {
 // with any prefix length. A link-local address counts only on its zone's
 // interface; without a zone, as in a label, only where vipd has bound it.
 func present(addrs []netip.Addr) ([]netlink.Addr, error) {
-	all, err := retryDump(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
+	if len(addrs) == 0 {
+		return nil, nil
+	}
+	var family uint8 // both
+	if !slices.ContainsFunc(addrs, netip.Addr.Is6) {
+		family = unix.AF_INET
+	}
+	unzoned := make([]netip.Addr, 0, len(addrs))
+	for _, ip := range addrs {
+		unzoned = append(unzoned, ip.WithZone(""))
+	}
+	all, err := rtnl.Addresses(family, 0, among(unzoned))
 	if err != nil {
 		return nil, fmt.Errorf("list addresses: %w", explainNetlink(err))
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/vishvananda/netlink"
+
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // Clear removes the kernel state of this or an earlier run of cfg.Instance. It
@@ -35,7 +37,7 @@ func Clear(cfg Config) ([]netip.Addr, error) {
 // removeGate removes the programs first, and their labels last.
 func removeGate(earlier []*netlink.BpfFilter) error {
 	if slices.ContainsFunc(earlier, isLabel) {
-		links, err := retryDump(netlink.LinkList)
+		links, err := rtnl.Links()
 		if err != nil {
 			return fmt.Errorf("list links: %w", explainNetlink(err))
 		}

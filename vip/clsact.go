@@ -3,13 +3,13 @@ package vip
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // addClsact adds the clsact qdisc, which has an ingress and an egress hook,
@@ -52,16 +52,15 @@ func removeIngress(link netlink.Link) error {
 // replaceableIngress reports whether an interface has an unused ingress qdisc. One that is in use is
 // an error.
 func replaceableIngress(link netlink.Link) (bool, error) {
-	qdiscs, err := retryDump(func() ([]netlink.Qdisc, error) { return netlink.QdiscList(link) })
-	at := slices.IndexFunc(qdiscs, func(q netlink.Qdisc) bool { return q.Type() == "ingress" })
-	if err != nil || at < 0 {
+	found, shared, err := rtnl.IngressQdisc(link.Attrs().Index)
+	if err != nil || !found {
 		return false, err
 	}
 	used, err := hasFilters(link)
 	if err != nil {
 		return false, err
 	}
-	if !used && qdiscs[at].Attrs().IngressBlock == nil {
+	if !used && !shared {
 		return true, nil
 	}
 	name := link.Attrs().Name

@@ -1,6 +1,7 @@
 package vip
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // translated is a TCP connection whose destination the firewall has rewritten
@@ -43,13 +46,14 @@ func (c conntrack) ask(operation, flags int, body []byte, take func([]byte) bool
 }
 
 // list returns the open translated connections to the VIPs. After an error it returns those found so far.
-func (c conntrack) list(isVIP func(netip.Addr) bool) (found []translated, err error) {
+func (c conntrack) list(addrs []netip.Addr) (found []translated, err error) {
+	isVIP := among(addrs)
 	status := binary.BigEndian.AppendUint32(nil, statusDNAT) // older kernels ignore the filter
 	body := append([]byte{unix.AF_UNSPEC, nl.NFNETLINK_V0, 0, 0}, nl.NewRtAttr(nl.CTA_STATUS, status).Serialize()...)
 	body = append(body, nl.NewRtAttr(ctaStatusMask, status).Serialize()...)
 	err = c.ask(nl.IPCTNL_MSG_CT_GET, unix.NLM_F_DUMP, body, func(entry []byte) bool {
 		if ends, ok := readTranslated(entry); ok && isVIP(ends.Address.Addr()) {
-			found = append(found, translated{ends, entry})
+			found = append(found, translated{ends, bytes.Clone(entry)})
 		}
 		c.wait(time.Until(c.deadline))
 		return true
@@ -85,18 +89,18 @@ func readTranslated(entry []byte) (Connection, bool) {
 		return Connection{}, false
 	}
 	entry = entry[nl.SizeofNfgenmsg:]
-	status, state := attribute(entry, nl.CTA_STATUS), attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
+	status, state := rtnl.Attribute(entry, nl.CTA_STATUS), rtnl.Attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
 	if len(status) != 4 || binary.BigEndian.Uint32(status)&statusDNAT == 0 ||
 		len(state) != 1 || state[0] == nl.TCP_CONNTRACK_TIME_WAIT || state[0] == nl.TCP_CONNTRACK_CLOSE {
 		return Connection{}, false
 	}
-	tuple := attribute(entry, nl.CTA_TUPLE_ORIG)
+	tuple := rtnl.Attribute(entry, nl.CTA_TUPLE_ORIG)
 	end := func(v4, v6, port uint16) netip.AddrPort {
-		ip, ok := netip.AddrFromSlice(attribute(tuple, nl.CTA_TUPLE_IP, v4))
+		ip, ok := netip.AddrFromSlice(rtnl.Attribute(tuple, nl.CTA_TUPLE_IP, v4))
 		if !ok {
-			ip, _ = netip.AddrFromSlice(attribute(tuple, nl.CTA_TUPLE_IP, v6))
+			ip, _ = netip.AddrFromSlice(rtnl.Attribute(tuple, nl.CTA_TUPLE_IP, v6))
 		}
-		number := attribute(tuple, nl.CTA_TUPLE_PROTO, port)
+		number := rtnl.Attribute(tuple, nl.CTA_TUPLE_PROTO, port)
 		if len(number) != 2 {
 			return netip.AddrPort{}
 		}
@@ -107,22 +111,4 @@ func readTranslated(entry []byte) (Connection, bool) {
 		Client:  end(nl.CTA_IP_V4_SRC, nl.CTA_IP_V6_SRC, nl.CTA_PROTO_SRC_PORT),
 	}
 	return c, c.Address.IsValid() && c.Client.IsValid()
-}
-
-// attribute returns the value of a nested netlink attribute; nil if there is none.
-func attribute(data []byte, path ...uint16) []byte {
-	if len(path) == 0 {
-		return data
-	}
-	for len(data) >= unix.SizeofNlAttr {
-		size, kind := int(binary.NativeEndian.Uint16(data)), binary.NativeEndian.Uint16(data[2:])
-		if size < unix.SizeofNlAttr || size > len(data) {
-			break
-		}
-		if kind&nl.NLA_TYPE_MASK == path[0] {
-			return attribute(data[unix.SizeofNlAttr:size], path[1:]...)
-		}
-		data = data[min(len(data), (size+unix.NLA_ALIGNTO-1)&^(unix.NLA_ALIGNTO-1)):]
-	}
-	return nil
 }

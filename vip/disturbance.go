@@ -13,6 +13,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // AwaitLinkChange blocks until ctx is done or a VIP's interface, a lower device
@@ -74,10 +76,10 @@ func concerns(m syscall.NetlinkMessage, links map[int]bool) bool {
 		return false
 	}
 	attributes := m.Data[unix.SizeofIfInfomsg:]
-	if attribute(attributes, unix.IFLA_WIRELESS) != nil { // as after each scan
+	if rtnl.Attribute(attributes, unix.IFLA_WIRELESS) != nil { // as after each scan
 		return false
 	}
-	master := attribute(attributes, unix.IFLA_MASTER)
+	master := rtnl.Attribute(attributes, unix.IFLA_MASTER)
 	return links[index] || len(master) == 4 && links[int(binary.NativeEndian.Uint32(master))]
 }
 

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,10 +27,10 @@ const tickleWait = 100 * time.Millisecond
 // sockets are out of reach, so it deletes their conntrack entries and sends
 // tickle ACKs, whose replies this host's kernel then resets; see
 // [Binder.Tickle]. That takes a round trip, during which the VIPs must stay
-// bound and the gate open. It gives up after 300 ms.
+// bound and the gate open. It gives up after about 2 s.
 func (b *Binder) ResetTranslated() error {
 	var open []Connection
-	err := b.eachTranslated(func(c conntrack, t translated) error {
+	err := b.eachTranslated(resetLimit, func(c conntrack, t translated) error {
 		open = append(open, t.Connection)
 		return c.remove(t)
 	})
@@ -42,20 +43,26 @@ func (b *Binder) ResetTranslated() error {
 	return nil
 }
 
-// eachTranslated calls f for each translated connection to the VIPs, until f fails or resetLimit has passed.
-func (b *Binder) eachTranslated(f func(conntrack, translated) error) error {
-	if !isTracking() {
+// eachTranslated calls f for each translated connection to the VIPs, until f fails or limit has passed.
+func (b *Binder) eachTranslated(limit time.Duration, f func(conntrack, translated) error) error {
+	addrs := addresses(b.Config())
+	if len(addrs) == 0 || !isTracking() {
 		return nil
 	}
-	call, err := openCall(unix.NETLINK_NETFILTER, time.Now().Add(resetLimit))
+	call, err := openCall(unix.NETLINK_NETFILTER, time.Now().Add(limit))
 	if err != nil {
 		return fmt.Errorf("list translated connections: %w", explainConntrack(err))
 	}
 	defer call.socket.Close()
 	c := conntrack{call}
-	found, incomplete := c.list(among(addresses(b.Config())))
+	all, incomplete := b.dumps.translated.next(addrs, c.list)
+	if incomplete != nil {
+		c.deadline = time.Now().Add(limit / 2) // for those that were found
+	}
+	isVIP := among(addrs)
+	found := slices.DeleteFunc(slices.Clone(all), func(t translated) bool { return !isVIP(t.Address.Addr()) })
 	for i, t := range found {
-		if incomplete == nil && !time.Now().Before(c.deadline) {
+		if !time.Now().Before(c.deadline) {
 			return fmt.Errorf("%d of %d translated connections are left: %w", len(found)-i, len(found), errTooLong)
 		}
 		if err := f(c, t); err != nil {
@@ -110,13 +117,10 @@ func awaitSegments(socket *net.IPConn, clients map[netip.AddrPort]bool) {
 	}
 }
 
-// ipvsLimit is how long the table of IPVS may take to read. No switchover waits for it.
-const ipvsLimit = time.Second
-
 // forwarded lists the TCP connections to the VIPs that DNAT or IPVS passes on. After an error it returns
 // those found so far.
 func (b *Binder) forwarded() (found []Connection, err error) {
-	err = b.eachTranslated(func(_ conntrack, t translated) error {
+	err = b.eachTranslated(listLimit, func(_ conntrack, t translated) error {
 		found = append(found, t.Connection)
 		return nil
 	})
@@ -128,7 +132,7 @@ func (b *Binder) forwarded() (found []Connection, err error) {
 		return found, errors.Join(err, failed)
 	}
 	defer table.Close()
-	balanced, failed := readIPVS(table, among(addresses(b.Config())), time.Now().Add(ipvsLimit))
+	balanced, failed := readIPVS(table, among(addresses(b.Config())), time.Now().Add(listLimit))
 	return append(found, balanced...), errors.Join(err, failed)
 }
 

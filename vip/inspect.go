@@ -8,6 +8,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // Check verifies that the gate is attached in both directions on every
@@ -31,7 +33,7 @@ func (g *Gate) Check() error {
 			return fmt.Errorf("check gate: %w", err)
 		}
 	}
-	links, err := retryDump(netlink.LinkList)
+	links, err := rtnl.Links()
 	if err != nil {
 		return fmt.Errorf("check gate: list links: %w", explainNetlink(err))
 	}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // Carrier returns an error if the interface of an address has no carrier, unless the address has
@@ -39,7 +40,7 @@ func hasCarrier(link *netlink.LinkAttrs) bool {
 // CheckInterfaces returns an error for the first address that can be bound on its interface, but that
 // neighbours would not find or follow there. The hint names the interface to use.
 func CheckInterfaces(cfg Config) error {
-	all, err := retryDump(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
+	all, err := rtnl.Addresses(0, 0, nil)
 	if err != nil {
 		return fmt.Errorf("list addresses: %w", explainNetlink(err))
 	}

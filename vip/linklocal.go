@@ -7,6 +7,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/vipd/vipd/internal/route/rtnl"
 	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
@@ -88,7 +89,7 @@ func zoneKeys(cfg Config) (keys []uint64) {
 	if len(vips) == 0 {
 		return nil
 	}
-	all, err := retryDump(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_V6) })
+	all, err := rtnl.Addresses(unix.AF_INET6, 0, among(addresses(cfg)))
 	if err != nil {
 		return nil
 	}
@@ -99,11 +100,11 @@ func zoneKeys(cfg Config) (keys []uint64) {
 		}
 		keys = append(keys, bpf.ZoneKey(ip, index))
 	}
-	isVIP, shared := among(addresses(cfg)), false
+	shared := false
 	for _, addr := range all {
 		ip := prefixOf(addr).Addr()
 		switch key := bpf.ZoneKey(ip, addr.LinkIndex); {
-		case !isLinkLocal(ip) || !isVIP(ip) || slices.Contains(keys, key):
+		case !isLinkLocal(ip) || slices.Contains(keys, key):
 		case isLeased(addr):
 			keys = append(keys, key)
 		default:

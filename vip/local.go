@@ -3,7 +3,6 @@ package vip
 import (
 	"fmt"
 	"net/netip"
-	"slices"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -12,8 +11,8 @@ import (
 // Foreign lists the reasons why this host accepts packets for VIPs that no vipd
 // has bound: an address that another program added, or a local route that
 // contains the VIP, as some cloud agents create. On such a host, only the gate
-// blocks the VIP. Foreign costs one dump of the addresses and one of the local
-// routes.
+// blocks the VIP. Foreign costs one dump of the addresses and a few route
+// lookups for each VIP.
 func (b *Binder) Foreign() ([]string, error) {
 	found, err := present(zoned(b.Config()))
 	if err != nil {
@@ -25,38 +24,31 @@ func (b *Binder) Foreign() ([]string, error) {
 			foreign = append(foreign, describe(addr))
 		}
 	}
-	routes, err := localRoutes()
-	if err != nil {
-		return nil, fmt.Errorf("list local routes: %w", explainNetlink(err))
-	}
 	for _, ip := range addresses(b.Config()) {
-		for _, prefix := range routes {
-			if prefix.Contains(ip) {
-				foreign = append(foreign, fmt.Sprintf("%s in the local route %s", ip, prefix))
-			}
+		if prefix, found := localRoute(ip); found {
+			foreign = append(foreign, fmt.Sprintf("%s in the local route %s", ip, prefix))
 		}
 	}
 	return foreign, nil
 }
 
-// localRoutes lists the prefixes of the local routes, except those that the
-// kernel added for its addresses.
-func localRoutes() ([]netip.Prefix, error) {
-	routes, err := retryDump(func() ([]netlink.Route, error) {
-		return netlink.RouteListFiltered(netlink.FAMILY_ALL, &netlink.Route{Table: unix.RT_TABLE_LOCAL, Type: unix.RTN_LOCAL},
-			netlink.RT_FILTER_TABLE|netlink.RT_FILTER_TYPE)
-	})
-	if err != nil {
-		return nil, err
-	}
-	var prefixes []netip.Prefix
-	for _, r := range routes {
-		if r.Dst == nil || r.Protocol == unix.RTPROT_KERNEL {
-			continue
+// localRoute finds a local route that contains ip, other than those that the kernel added for its addresses. Such
+// an address hides a wider route, so the search continues in each adjacent block while it meets one. A dump of the
+// local table would make the kernel walk the main table too, with which it shares a tree.
+func localRoute(ip netip.Addr) (netip.Prefix, bool) {
+	for bit := -1; bit < ip.BitLen(); bit++ {
+		near := ip.AsSlice()
+		if bit >= 0 {
+			near[len(near)-1-bit/8] ^= 1 << (bit % 8)
 		}
-		ip, _ := netip.AddrFromSlice(r.Dst.IP)
-		bits, _ := r.Dst.Mask.Size()
-		prefixes = append(prefixes, netip.PrefixFrom(ip.Unmap(), bits))
+		routes, _ := netlink.RouteGetWithOptions(near, &netlink.RouteGetOptions{FIBMatch: true}) // fails if there is no route
+		if len(routes) == 0 || routes[0].Type != unix.RTN_LOCAL && routes[0].Type != unix.RTN_BROADCAST && routes[0].Type != unix.RTN_ANYCAST {
+			break
+		}
+		if r := routes[0]; r.Type == unix.RTN_LOCAL && r.Protocol != unix.RTPROT_KERNEL && r.Dst != nil && r.Dst.Contains(ip.AsSlice()) {
+			bits, _ := r.Dst.Mask.Size()
+			return netip.PrefixFrom(ip, bits).Masked(), true
+		}
 	}
-	return slices.Compact(prefixes), nil
+	return netip.Prefix{}, false
 }

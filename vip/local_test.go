@@ -38,4 +38,9 @@ func TestForeignAddressesAreToldFromThoseThatVipdBinds(t *testing.T) {
 		}))
 	})
 	foreign(float4 + " in the local route " + float4 + "/32")
+	a.shell("ip route flush table local proto 66; ip route add local 192.0.2.96/28 dev lo; ip route add local 2001:db8::100/120 dev lo")
+	wider := []string{float4 + " in the local route 192.0.2.96/28", float6 + " in the local route 2001:db8::100/120"}
+	foreign(wider...)
+	a.bind(cfg)
+	foreign(wider...)
 }

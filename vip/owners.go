@@ -11,8 +11,9 @@ import (
 	"time"
 
 	"github.com/mdlayher/packet"
-	"github.com/vishvananda/netlink"
 	"golang.org/x/net/bpf"
+
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // Owner is another host that answers for a VIP.
@@ -113,7 +114,7 @@ func closeAll(asked []*prober) {
 // hardwareAddresses lists this host's MAC addresses. With two interfaces in one
 // network, it replies to its own probes (arp_ignore in ip-sysctl).
 func hardwareAddresses() ([]string, error) {
-	links, err := retryDump(netlink.LinkList)
+	links, err := rtnl.Links()
 	own := make([]string, 0, len(links))
 	for _, link := range links {
 		own = append(own, string(link.Attrs().HardwareAddr))

@@ -13,6 +13,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // resolveAttempts is how often [ResolvePeers] asks for a silent neighbour after one change of its interface.
@@ -88,7 +90,7 @@ func changesAny(data []byte, hops map[int][]net.IP) bool {
 // packets that are queued there. After a failure, the kernel's own timer still applies.
 func resolveAgain(hops map[int][]net.IP) {
 	for index, ips := range hops {
-		neighbours, _ := netlink.NeighList(index, netlink.FAMILY_ALL)
+		neighbours, _ := rtnl.Neighbours(index)
 		for _, n := range neighbours {
 			if n.State == netlink.NUD_INCOMPLETE && slices.ContainsFunc(ips, n.IP.Equal) {
 				entry := netlink.Neigh{LinkIndex: index, Family: n.Family, IP: n.IP, State: netlink.NUD_NONE}

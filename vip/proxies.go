@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vishvananda/netlink"
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // Many clouds and some routers answer ARP for every address. Such a reply says nothing about the VIP, so a
@@ -35,9 +35,7 @@ func (q *prober) proxies(own []string) (macs []string, err error) {
 func (q *prober) subnet() netip.Prefix {
 	ip := q.addrs[0]
 	subnet := netip.PrefixFrom(ip, ip.BitLen()-8)
-	own, _ := retryDump(func() ([]netlink.Addr, error) { // none after an error
-		return netlink.AddrList(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: q.index}}, netlink.FAMILY_ALL)
-	})
+	own, _ := rtnl.Addresses(0, q.index, nil) // none after an error
 	for _, addr := range own {
 		if p := prefixOf(addr); p.Contains(ip) && p.Bits() > subnet.Bits() && !p.IsSingleIP() {
 			subnet = p

@@ -67,8 +67,7 @@ type Relay struct {
 	settings RelayConfig
 	log      *zap.Logger
 	page     *page
-	peers    *ebpf.Map // member's IPv4 address → time of its last keepalive reply
-	flows    *ebpf.Map // flow → the member that it came through; 0 for this host
+	relayTables
 
 	mu       sync.Mutex
 	cfg      Config // its Relay points to settings, where only Valid changes, under mu
@@ -79,25 +78,20 @@ type Relay struct {
 	broken   error
 }
 
-const maxFlows = 1 << 16 // the kernel evicts the least recently used flow
-
 // newRelay creates the BPF maps. [Relay.check] does the rest.
 func newRelay(g *Gate) (*Relay, error) {
-	peers, err := ebpf.NewMap(&ebpf.MapSpec{Name: "vipd_peers", Type: ebpf.Hash, KeySize: 4, ValueSize: 8, MaxEntries: 64})
+	tables, err := newRelayTables()
 	if err != nil {
-		return nil, fmt.Errorf("create the table of members: %w", err)
+		return nil, err
 	}
-	flows, err := ebpf.NewMap(&ebpf.MapSpec{Name: "vipd_flows", Type: ebpf.LRUHash, KeySize: bpf.FlowSize, ValueSize: 4, MaxEntries: maxFlows})
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("create the table of flows: %w", err), peers.Close())
-	}
-	return relayWith(g, peers, flows), nil
+	g.page.Open.Store(0) // an adopted page may have counted for another table
+	return relayWith(g, tables), nil
 }
 
-func relayWith(g *Gate, peers, flows *ebpf.Map) *Relay {
+func relayWith(g *Gate, t relayTables) *Relay {
 	return &Relay{
-		settings: *g.cfg.Relay, cfg: g.cfg, log: g.log, page: g.page, peers: peers, flows: flows,
-		programs: bpf.RelayPrograms{Config: forPrograms(g.cfg), Page: g.table.FD(), Peers: peers.FD(), Flows: flows.FD()},
+		settings: *g.cfg.Relay, cfg: g.cfg, log: g.log, page: g.page, relayTables: t,
+		programs: bpf.RelayPrograms{Config: forPrograms(g.cfg), Page: g.table.FD(), Peers: t.peers.FD(), Open: t.open.FD(), Flows: t.flows.FD()},
 	}
 }
 
@@ -174,7 +168,7 @@ func (r *Relay) close() {
 	for _, p := range r.loaded {
 		_ = p.Close() // close(2) of a bpf descriptor has nothing to report
 	}
-	_, _ = r.peers.Close(), r.flows.Close()
+	r.relayTables.close()
 	if r.socket != nil {
 		_ = r.socket.Close()
 	}

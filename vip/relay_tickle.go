@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"net/netip"
 
 	"golang.org/x/sys/unix"
 
@@ -17,19 +18,31 @@ import (
 func (r *Relay) Tickle(b *Binder, connections []Connection) error {
 	problems := []error{b.Tickle(connections)}
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.broken != nil || r.settings.Direct {
+	members, idle := r.members, r.broken != nil || r.settings.Direct
+	r.mu.Unlock()
+	if idle {
 		return problems[0]
 	}
-	for _, member := range r.members {
-		for _, c := range connections {
-			if err := r.flows.Put(flowOf(c), tunnelAddress(member)); err != nil {
-				return fmt.Errorf("tickle clients through %s: %w", member, err)
-			}
+	for _, member := range members {
+		if err := r.steer(connections, member); err != nil {
+			return fmt.Errorf("tickle clients through %s: %w", member, err)
 		}
 		problems = append(problems, b.Tickle(connections))
 	}
 	return errors.Join(problems...)
+}
+
+// steer sends the packets of ended connections through a member. It does not affect a client that has since
+// reconnected from the same port.
+func (r *Relay) steer(connections []Connection, member netip.Addr) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, c := range connections {
+		if err := r.flows.Put(flowOf(c), bpf.FlowValue{Member: tunnelAddress(member), Closed: 1}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // flowOf returns the key of a TCP connection in the table of flows.

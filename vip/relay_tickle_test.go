@@ -37,6 +37,7 @@ func TestATickleReachesAClientThatAcceptsOnlyItsEntrance(t *testing.T) {
 		e.open.SetDeadline(0)
 		e.holder.in(func() { must(t, binder.ResetConnections()) })
 		must(t, e.open.relay.flows.Delete(flowOf(c)))
+		e.holder.in(func() { must(t, e.open.relay.Sweep(binder)) })
 		e.open.SetDeadline(Boottime() + time.Hour.Nanoseconds())
 
 		e.holder.in(func() { must(t, e.open.Relay().Tickle(binder, []Connection{c})) })

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/vishvananda/netlink/nl"
@@ -15,11 +15,10 @@ import (
 )
 
 // resetLimit is the timeout of ResetConnections, which a switchover waits for.
-const resetLimit = 200 * time.Millisecond
+const resetLimit = 2 * time.Second
 
-// ackLimit is the timeout for the kernel to acknowledge a reset. It does so
-// before the request's system call returns.
-const ackLimit = 100 * time.Millisecond
+// listLimit is the timeout of Connections, which no switchover waits for.
+const listLimit = 5 * time.Second
 
 // ResetConnections aborts every TCP connection of the VIPs. The kernel sends
 // the peer a RST (RFC 9293 §3.10.5), so it reconnects immediately instead of
@@ -27,29 +26,36 @@ const ackLimit = 100 * time.Millisecond
 // while the VIPs are bound and the gate is open.
 //
 // Listeners and connections opened during the call are not affected. It gives
-// up after 200 ms, and the error then says how many connections are left. If
+// up after 2 s, and the error then says how many connections are left. If
 // the kernel lacks CONFIG_INET_DIAG_DESTROY, the error has a hint. Kernels from
 // 2024 and earlier do not reset a connection that its process has already
 // closed, although it is counted.
-func (b *Binder) ResetConnections() error {
-	_, err := b.resetWithin(resetLimit)
+func (b *Binder) ResetConnections() error { return b.ResetUnless(nil) }
+
+// ResetUnless is ResetConnections for a caller that does not wait for it. It resets nothing if obsolete reports,
+// once the connections are listed, that some may be new and wanted.
+func (b *Binder) ResetUnless(obsolete func() bool) error {
+	_, err := b.resetWithin(resetLimit, obsolete)
 	return err
 }
 
-// resetWithin is like ResetConnections with a given timeout. It returns how
-// many connections it reset.
-func (b *Binder) resetWithin(limit time.Duration) (int, error) {
+// resetWithin is like ResetUnless with a given timeout. It returns how many connections it reset. If the list is
+// incomplete, it resets those that it has.
+func (b *Binder) resetWithin(limit time.Duration, obsolete func() bool) (int, error) {
 	d, err := openDiag(time.Now().Add(limit))
 	if err != nil {
 		return 0, fmt.Errorf("reset connections: %w", explainDiag(err))
 	}
 	defer d.socket.Close()
-	connections, err := b.ownConnections(d)
-	if err != nil {
-		return 0, fmt.Errorf("reset connections: list them: %w", explainDiag(err))
+	connections, incomplete := b.ownConnections(d)
+	if obsolete != nil && obsolete() {
+		return 0, nil
+	}
+	if incomplete != nil {
+		incomplete, d.deadline = fmt.Errorf("list them: %w", explainDiag(incomplete)), time.Now().Add(limit/2)
 	}
 	reset, err := d.resetAll(connections)
-	if err != nil {
+	if err = errors.Join(incomplete, err); err != nil {
 		return reset, fmt.Errorf("reset connections: %w", err)
 	}
 	return reset, nil
@@ -100,126 +106,76 @@ func openDiag(deadline time.Time) (*diag, error) {
 const openStates = 1<<unix.BPF_TCP_ESTABLISHED | 1<<unix.BPF_TCP_SYN_SENT | 1<<unix.BPF_TCP_SYN_RECV | 1<<unix.BPF_TCP_NEW_SYN_RECV |
 	1<<unix.BPF_TCP_FIN_WAIT1 | 1<<unix.BPF_TCP_FIN_WAIT2 | 1<<unix.BPF_TCP_CLOSE_WAIT | 1<<unix.BPF_TCP_LAST_ACK | 1<<unix.BPF_TCP_CLOSING
 
-// ownConnections lists the connections of the VIPs.
-func (b *Binder) ownConnections(d *diag) ([]connection, error) {
-	all, err := b.dumps.next(d.connections)
-	var found []connection
-	wanted := onLink(zoned(b.Config()))
-	for _, c := range all {
-		if wanted(c.local(), c.link()) {
-			found = append(found, c)
+// ownConnections lists the connections of the VIPs. After an error it returns those found so far.
+func (b *Binder) ownConnections(d *diag) ([]connection, error) { return b.socketLister(d)() }
+
+// socketLister returns ownConnections as a function that any thread may run, whatever its network namespace.
+func (b *Binder) socketLister(d *diag) func() ([]connection, error) {
+	cfg := b.Config()
+	wanted := onLink(zoned(cfg))
+	return func() (found []connection, err error) {
+		if len(cfg.Addresses) == 0 {
+			return nil, nil
 		}
-	}
-	return found, err
-}
-
-// sharedDumps shares connection dumps among Binders. For each dump the kernel scans
-// its whole connection hash table, which takes 8 ms on a host with 24 GB of
-// memory, however few connections there are.
-type sharedDumps struct {
-	making sync.Mutex // held during a dump
-
-	mu      sync.Mutex
-	waiting *connectionDump // for all callers since the last dump started; nil if there are none
-}
-
-type connectionDump struct {
-	once  sync.Once
-	found []connection
-	err   error
-}
-
-// next returns a dump that started after the call. One of the callers that wait
-// for it performs it.
-func (l *sharedDumps) next(dump func() ([]connection, error)) ([]connection, error) {
-	n := l.join()
-	n.once.Do(func() {
-		l.making.Lock()
-		defer l.making.Unlock()
-		l.mu.Lock()
-		l.waiting = nil
-		l.mu.Unlock()
-		n.found, n.err = dump()
-	})
-	return n.found, n.err
-}
-
-// join returns the next dump to start.
-func (l *sharedDumps) join() *connectionDump {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.waiting == nil {
-		l.waiting = new(connectionDump)
-	}
-	return l.waiting
-}
-
-// connections lists the connections of this host.
-func (d *diag) connections() ([]connection, error) {
-	var found []connection
-	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
-		list, err := retryDump(func() ([]connection, error) { return d.dump(family) })
-		if err != nil {
-			return nil, err
+		all, err := b.dumps.sockets.next(addresses(cfg), d.connections)
+		for _, c := range all {
+			if wanted(c.local(), c.link()) {
+				found = append(found, c)
+			}
 		}
-		found = append(found, list...)
+		return found, err
 	}
-	return found, nil
 }
 
-func (d *diag) dump(family uint8) ([]connection, error) {
-	var found []connection
-	take := func(message []byte) bool {
+// connections lists the connections with one of the local addresses, and perhaps others. It uses the older request
+// (struct inet_diag_req in linux/inet_diag.h), for which the kernel walks its sockets once for both families.
+func (d *diag) connections(addrs []netip.Addr) (found []connection, err error) {
+	const getTCPSockets, bytecode = 18, 1 // TCPDIAG_GETSOCK, INET_DIAG_REQ_BYTECODE
+	r := nl.NewNetlinkRequest(getTCPSockets, unix.NLM_F_DUMP)
+	r.Sockets = d.shared
+	r.AddRawData(slices.Concat(make([]byte, 4+len(connection{}.id)), nl.Uint32Attr(openStates), nl.Uint32Attr(0)))
+	r.AddRawData(nl.NewRtAttr(bytecode, socketFilter(covering(addrs))).Serialize())
+	d.wait(time.Until(d.deadline))
+	err = r.ExecuteIter(unix.NETLINK_SOCK_DIAG, 0, func(message []byte) bool {
 		if c, ok := readConnection(message); ok {
 			found = append(found, c)
 		}
 		d.wait(time.Until(d.deadline))
 		return true
-	}
-	d.wait(time.Until(d.deadline))
-	err := d.ask(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP, connection{family: family}, take)
+	})
 	return found, err
 }
 
-// resetAll resets the connections until a reset fails, and returns how many connections it has
-// reset.
-func (d *diag) resetAll(connections []connection) (int, error) {
-	reset := 0
-	d.wait(ackLimit)
-	for i, c := range connections {
+// resetAll resets the connections until a reset fails, and returns how many connections it has reset. The cookie
+// in each ID prevents the kernel from destroying a listener instead of a connection that has ended.
+func (d *diag) resetAll(connections []connection) (reset int, err error) {
+	left := len(connections)
+	for some := range slices.Chunk(connections, batchSize) {
 		if !time.Now().Before(d.deadline) {
-			return reset, fmt.Errorf("%d of %d are left: %w", len(connections)-i, len(connections), errTooLong)
+			return reset, fmt.Errorf("%d of %d are left: %w", left, len(connections), errTooLong)
 		}
-		gone, err := d.destroy(c)
+		requests := make([]*nl.NetlinkRequest, 0, len(some))
+		for _, c := range some {
+			r := nl.NewNetlinkRequest(nl.SOCK_DESTROY, unix.NLM_F_ACK) // struct inet_diag_req_v2 (sock_diag(7))
+			r.AddRawData(slices.Concat([]byte{c.family, unix.IPPROTO_TCP, 0, 0}, nl.Uint32Attr(openStates), c.id[:]))
+			requests = append(requests, r)
+		}
+		answers, err := pack(requests).sendTo(unix.NETLINK_SOCK_DIAG)
+		for _, answer := range answers {
+			switch {
+			case answer == nil:
+				reset, left = reset+1, left-1
+			case errors.Is(answer, unix.ENOENT), errors.Is(answer, unix.ESTALE):
+				left--
+			default:
+				err = answer
+			}
+		}
 		if err != nil {
-			return reset, fmt.Errorf("%d of %d are left: %w", len(connections)-i, len(connections), explainDiag(err))
-		}
-		if !gone {
-			reset++
+			return reset, fmt.Errorf("%d of %d are left: %w", left, len(connections), explainDiag(err))
 		}
 	}
 	return reset, nil
-}
-
-// destroy resets a connection; gone means that it had already ended. The cookie
-// in the ID prevents the kernel from destroying a listener instead.
-func (d *diag) destroy(c connection) (gone bool, err error) {
-	err = d.ask(nl.SOCK_DESTROY, unix.NLM_F_ACK, c, func([]byte) bool { return true })
-	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ESTALE) {
-		return true, nil
-	}
-	return false, err
-}
-
-// ask sends a struct inet_diag_req_v2 (sock_diag(7)) and passes each message of
-// the response to take.
-func (d *diag) ask(kind, flags int, c connection, take func([]byte) bool) error {
-	r := nl.NewNetlinkRequest(kind, flags)
-	r.Sockets = d.shared
-	r.AddRawData([]byte{c.family, unix.IPPROTO_TCP, 0, 0})
-	r.AddRawData(nl.Uint32Attr(openStates))
-	r.AddRawData(c.id[:])
-	return r.ExecuteIter(unix.NETLINK_SOCK_DIAG, 0, take)
 }
 
 // wait sets the socket's receive timeout.

@@ -3,10 +3,12 @@
 package vip
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -90,7 +92,7 @@ func within(comes bool) time.Duration {
 func (h *host) expectReset(cfg Config, want int) {
 	h.t.Helper()
 	h.in(func() {
-		if got, err := NewBinder(cfg).resetWithin(patience); err != nil || got != want {
+		if got, err := NewBinder(cfg).resetWithin(patience, nil); err != nil || got != want {
 			h.t.Errorf("%d reset, %v; want %d", got, err, want)
 		}
 	})
@@ -180,7 +182,7 @@ func TestResetOfAThousandConnections(t *testing.T) {
 	}
 	a.in(func() {
 		began := time.Now()
-		got, err := NewBinder(cfg).resetWithin(patience)
+		got, err := NewBinder(cfg).resetWithin(patience, nil)
 		t.Logf("%d connections reset in %s", got, time.Since(began))
 		if err != nil || got != n {
 			t.Errorf("%d reset, %v; want %d", got, err, n)
@@ -192,13 +194,17 @@ func TestResetOfAThousandConnections(t *testing.T) {
 }
 
 func TestAllWhoAskBeforeAListIsBegunShareIt(t *testing.T) {
-	var shared sharedDumps
-	first := shared.join()
-	if shared.join() != first {
+	var shared sharedDumps[connection]
+	vips := addresses(testConfig(float4, float6))
+	first := shared.join(vips[:1])
+	if shared.join(nil) != first {
 		t.Error("the second group gets a list of its own")
 	}
-	found, err := shared.next(func() ([]connection, error) {
-		if shared.join() == first {
+	found, err := shared.next(vips[1:], func(addrs []netip.Addr) ([]connection, error) {
+		if len(addrs) != 2 {
+			t.Errorf("the list covers %v, want %v", addrs, vips)
+		}
+		if shared.join(nil) == first {
 			t.Error("who asks now gets a list that may lack the last connections")
 		}
 		return make([]connection, 7), nil
@@ -216,7 +222,7 @@ func TestResetGivesUpInTimeAndSaysWhatIsLeft(t *testing.T) {
 	defer l.Close()
 	p := b.connect(l, float4)
 	a.in(func() {
-		got, err := NewBinder(cfg).resetWithin(0)
+		got, err := NewBinder(cfg).resetWithin(0, nil)
 		if got != 0 || !errors.Is(err, errTooLong) {
 			t.Errorf("without any time: %d reset, %v", got, err)
 		}
@@ -264,7 +270,7 @@ func TestWithoutPrivilegeNothingIsReset(t *testing.T) {
 	p := b.connect(l, float4)
 	a.in(func() {
 		unprivileged(t, func() {
-			got, err := NewBinder(cfg).resetWithin(patience)
+			got, err := NewBinder(cfg).resetWithin(patience, nil)
 			if got != 0 || !errors.Is(err, unix.EPERM) || !strings.Contains(err.Error(), "1 of 1 are left") || !strings.Contains(hint.Of(err), "CAP_NET_ADMIN") {
 				t.Errorf("%d reset, %v, hint %q", got, err, hint.Of(err))
 			}
@@ -279,4 +285,28 @@ func TestAKernelThatCannotResetIsNamed(t *testing.T) {
 			t.Errorf("%v: hint %q", err, hint.Of(err))
 		}
 	}
+}
+
+func TestSocketFilterLeavesOtherSocketsInTheKernel(t *testing.T) {
+	a, b := neighbours(t)
+	a.bind(testConfig(float4, float6))
+	l := a.listen("tcp", "[::]:0")
+	for _, to := range []string{float4, float6, addrA, addrA6} {
+		b.connect(l, to)
+	}
+	b.connect(a.listen("tcp4", "0.0.0.0:0"), float4)
+	many := addresses(testConfig(float4, float6))
+	for i := range uint32(1000) {
+		many = append(many, netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, 10<<24+i))))
+	}
+	a.in(func() {
+		for vips, want := range map[int]int{1: 2, 2: 3, len(many): 3} {
+			d, err := openDiag(time.Now().Add(patience))
+			must(t, err)
+			defer d.socket.Close()
+			if found, err := d.connections(many[:vips]); err != nil || len(found) != want {
+				t.Errorf("for %d VIPs the kernel returns %d sockets, want %d; %v", vips, len(found), want, err)
+			}
+		}
+	})
 }

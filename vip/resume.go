@@ -15,14 +15,15 @@ import (
 const (
 	filePage  = "page.1"
 	filePeers = "peers.1"
-	fileFlows = "flows.1"
+	fileFlows = "flows.2"
+	fileOpen  = "open.1"
 )
 
 // Descriptors returns the maps that [Adopt] needs, by name. They are valid until the gate is closed.
 func (g *Gate) Descriptors() map[string]int {
 	all := map[string]int{filePage: g.table.FD()}
 	if g.relay != nil {
-		all[filePeers], all[fileFlows] = g.relay.peers.FD(), g.relay.flows.FD()
+		all[filePeers], all[fileOpen], all[fileFlows] = g.relay.peers.FD(), g.relay.open.FD(), g.relay.flows.FD()
 	}
 	return all
 }
@@ -90,13 +91,14 @@ func mapPage(table *ebpf.Map) (*page, error) {
 func (g *Gate) adoptRelay(take func(name string) int) (err error) {
 	peers, noPeers := inheritedMap(take(filePeers))
 	flows, noFlows := inheritedMap(take(fileFlows))
-	if noPeers != nil || noFlows != nil {
-		_, _ = peers.Close(), flows.Close() // close(2) of a bpf descriptor has nothing to report
+	open, noOpen := inheritedMap(take(fileOpen))
+	if tables := (relayTables{peers: peers, open: open, flows: flows}); errors.Join(noPeers, noFlows, noOpen) != nil {
+		tables.close()
 		if g.relay, err = newRelay(g); err != nil {
 			return err
 		}
 	} else {
-		g.relay = relayWith(g, peers, flows)
+		g.relay = relayWith(g, tables)
 	}
 	r := g.relay
 	uplink, err := uplinkOf(r.settings.Own)

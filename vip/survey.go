@@ -2,10 +2,13 @@ package vip
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/vishvananda/netlink"
+
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // Station is how this host appears to its neighbours on the interface of a VIP.
@@ -45,7 +48,7 @@ func macsOf(link netlink.Link) ([]string, error) {
 	if link.Type() != "bond" && link.Type() != "team" && attrs.MasterIndex == 0 && (attrs.ParentIndex == 0 || attrs.NetNsID >= 0) {
 		return macs, nil
 	}
-	links, err := retryDump(netlink.LinkList)
+	links, err := rtnl.Links()
 	bonds := make(map[int]bool) // balance-alb answers with the addresses of its ports, also for a VLAN on it
 	for _, l := range links {
 		if index := l.Attrs().Index; (l.Type() == "bond" || l.Type() == "team") && (index == attrs.Index || index == attrs.ParentIndex) {
@@ -63,12 +66,19 @@ func macsOf(link netlink.Link) ([]string, error) {
 
 // InSubnet reports whether this host has an address in the subnet of a on its interface, or a is link-local.
 func InSubnet(a Address) bool {
-	link, err := netlink.LinkByName(a.Interface)
-	if err != nil {
-		return false
+	ip := a.Prefix.Addr()
+	return isLinkLocal(ip) && indexOf(a.Interface) != 0 || slices.ContainsFunc(PrefixesOn(a.Interface), func(p netip.Prefix) bool { return p.Contains(ip) })
+}
+
+// PrefixesOn lists the addresses of an interface; none if it is missing or cannot be read.
+func PrefixesOn(name string) (prefixes []netip.Prefix) {
+	if index := indexOf(name); index != 0 {
+		own, _ := rtnl.Addresses(0, index, nil)
+		for _, addr := range own {
+			prefixes = append(prefixes, prefixOf(addr))
+		}
 	}
-	own, _ := retryDump(func() ([]netlink.Addr, error) { return netlink.AddrList(link, netlink.FAMILY_ALL) }) // none after an error
-	return isLinkLocal(a.Prefix.Addr()) || slices.ContainsFunc(own, func(addr netlink.Addr) bool { return prefixOf(addr).Contains(a.Prefix.Addr()) })
+	return prefixes
 }
 
 // Neighbours returns the hardware addresses in the kernel's neighbour cache for an interface. It sends nothing.
@@ -77,7 +87,7 @@ func Neighbours(name string) (macs []string, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("find %s: %w", name, explainNetlink(err))
 	}
-	entries, err := retryDump(func() ([]netlink.Neigh, error) { return netlink.NeighList(link.Attrs().Index, netlink.FAMILY_ALL) })
+	entries, err := rtnl.Neighbours(link.Attrs().Index)
 	if err != nil {
 		return nil, fmt.Errorf("list the neighbours on %s: %w", name, explainNetlink(err))
 	}

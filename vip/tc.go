@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 func parentOf(d direction) uint32 {
@@ -128,12 +129,16 @@ func (g *Gate) shared(d direction, other label) error {
 // filtersOf lists an instance's filters on all interfaces. It skips interfaces
 // that disappear meanwhile.
 func filtersOf(instance string) ([]*netlink.BpfFilter, error) {
-	links, err := retryDump(netlink.LinkList)
+	links, err := rtnl.Links()
 	if err != nil {
 		return nil, fmt.Errorf("list links: %w", explainNetlink(err))
 	}
+	unfiltered, _ := rtnl.Unfiltered() // after an error, each interface is asked
 	var found []*netlink.BpfFilter
 	for _, link := range links {
+		if unfiltered[link.Attrs().Index] {
+			continue
+		}
 		for _, d := range []direction{ingress, egress} {
 			filters, err := filtersOn(link, d)
 			if err != nil && exists(link) {

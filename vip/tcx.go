@@ -12,6 +12,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // loopback is the index of lo in every network namespace (LOOPBACK_IFINDEX).
@@ -103,7 +105,7 @@ func (g *Gate) refuseShared() error {
 
 // programIDs returns the ids of all tcx programs in this network namespace.
 func (g *Gate) programIDs() (map[ebpf.ProgramID]bool, error) {
-	links, err := retryDump(netlink.LinkList)
+	links, err := rtnl.Links()
 	if err != nil {
 		return nil, fmt.Errorf("list links: %w", explainNetlink(err))
 	}

@@ -30,7 +30,7 @@ func TestClientsOfAnotherHostLearnThatTheirConnectionsAreGone(t *testing.T) {
 				t.Fatalf("found %v, want that of %s", found, client)
 			}
 			gate.SetDeadline(0)
-			_, err = binder.resetWithin(patience)
+			_, err = binder.resetWithin(patience, nil)
 			must(t, err)
 			a.bind(cfg)
 			gate.SetDeadline(Boottime() + time.Hour.Nanoseconds())
@@ -41,5 +41,39 @@ func TestClientsOfAnotherHostLearnThatTheirConnectionsAreGone(t *testing.T) {
 			t.Errorf("%s: the client reads: %v, want ECONNRESET", addr, err)
 		}
 		other.expectAlive(t)
+	}
+}
+
+// The firewall drops a segment that acknowledges what the client has not sent, which is 0 for half of the clients.
+func TestTickleReachesEveryClient(t *testing.T) {
+	for name, routes := range map[string]string{
+		"behind a firewall": "true",
+		"by a rule":         "ip route add 192.0.2.0/24 dev eth0 table 7 && ip rule add from " + float4 + " table 7 && ip route add unreachable " + addrB,
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, b := neighbours(t)
+			b.nft("table inet f { chain in { type filter hook input priority 0; ct state invalid drop; }; }")
+			cfg := testConfig(float4)
+			gate, binder := a.arm(cfg), NewBinder(cfg)
+			a.bind(cfg)
+			gate.SetDeadline(Boottime() + time.Hour.Nanoseconds())
+			l := a.listen("tcp", float4+":0")
+			var pairs []pair
+			for range 20 {
+				pairs = append(pairs, b.connect(l, float4))
+			}
+			a.shell(routes)
+			a.in(func() {
+				found, err := binder.Connections()
+				must(t, err)
+				gate.SetDeadline(0)
+				must(t, binder.ResetConnections())
+				gate.SetDeadline(Boottime() + time.Hour.Nanoseconds())
+				must(t, binder.Tickle(found))
+			})
+			for _, p := range pairs {
+				p.expectReset(t)
+			}
+		})
 	}
 }

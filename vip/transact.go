@@ -50,8 +50,11 @@ func pack(requests []*nl.NetlinkRequest) batch {
 
 // send is like transact for a packed batch. It blocks while the kernel holds
 // the RTNL lock.
-func (b batch) send() (answers []error, err error) {
-	socket, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
+func (b batch) send() (answers []error, err error) { return b.sendTo(unix.NETLINK_ROUTE) }
+
+// sendTo is send for any netlink protocol.
+func (b batch) sendTo(protocol int) (answers []error, err error) {
+	socket, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, protocol)
 	if err != nil {
 		return nil, err
 	}

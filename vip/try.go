@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
+	"github.com/vipd/vipd/internal/route/rtnl"
 	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
@@ -97,7 +98,7 @@ func (r *Relay) try(isolated bool) error {
 // findObstacles returns what would keep the programs off the host's interfaces. With tcx, only lo
 // (for the labels) and the relay's uplink need tc filters.
 func findObstacles(cfg Config, tcx bool) error {
-	links, err := retryDump(netlink.LinkList)
+	links, err := rtnl.Links()
 	if err != nil {
 		return fmt.Errorf("list links: %w", explainNetlink(err))
 	}
@@ -110,8 +111,9 @@ func findObstacles(cfg Config, tcx bool) error {
 			return fmt.Errorf("relay: %w", err)
 		}
 	}
+	unfiltered, _ := rtnl.Unfiltered() // after an error, each interface is asked
 	for _, link := range links {
-		if a := link.Attrs(); !tcx || a.Index == loopback || a.Index == uplink {
+		if a := link.Attrs(); !unfiltered[a.Index] && (!tcx || a.Index == loopback || a.Index == uplink) {
 			if err := findObstacle(link, tcx); err != nil && exists(link) {
 				return fmt.Errorf("%s: %w", a.Name, err)
 			}

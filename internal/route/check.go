@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // Check returns what would keep the routes of s from being added once the VIPs are bound, as far as a standby
@@ -25,7 +26,7 @@ func (s Set) Check(vips []netip.Prefix) error {
 		return err
 	}
 	defer k.Close()
-	addrs, err := k.AddrList(nil, netlink.FAMILY_ALL)
+	addrs, err := rtnl.Addresses(0, 0, nil)
 	if errors.Is(err, netlink.ErrDumpInterrupted) {
 		return nil // the change that interrupted it causes another check
 	} else if err != nil {
@@ -34,6 +35,9 @@ func (s Set) Check(vips []netip.Prefix) error {
 	c := checker{kernel: k, own: slices.Clone(vips)}
 	for _, a := range addrs {
 		c.own = append(c.own, prefixOf(a.IPNet))
+	}
+	for _, r := range s.Rules {
+		c.tables = append(c.tables, r.table)
 	}
 	c.direct = slices.Clone(c.own)
 	for _, r := range s.Routes {
@@ -53,6 +57,7 @@ type checker struct {
 	*kernel
 	own    []netip.Prefix // the addresses of this host as the holder
 	direct []netip.Prefix // the networks that it then reaches without a gateway
+	tables []uint32       // that the rules of the set name
 }
 
 func (c checker) check(r Route) error {
@@ -69,7 +74,7 @@ func (c checker) check(r Route) error {
 				return hint.New(h.dev+" is down", "ip link set "+h.dev+" up")
 			}
 		}
-		if h.via.IsValid() && !h.onlink && !c.reaches(h.via) && (r.table == unix.RT_TABLE_MAIN || !c.mayReach(h.via)) {
+		if h.via.IsValid() && !h.onlink && !c.reaches(h.via) && (r.table == unix.RT_TABLE_MAIN || !c.mayReach(h.via, r.table)) {
 			return hint.New("the gateway is not on a network of this host", gatewayHint)
 		}
 	}
@@ -85,17 +90,28 @@ func (c checker) reaches(gateway netip.Addr) bool {
 	return err == nil && len(found) > 0 && found[0].Gw == nil
 }
 
-// mayReach reports whether any table has a direct route to a gateway. For a route outside the main table, the
-// kernel also consults that route's table and the rules.
-func (c checker) mayReach(gateway netip.Addr) (found bool) {
-	family := netlink.FAMILY_V6
+// mayReach reports whether a route's own table, or one that a rule names, has a direct route to a gateway. The
+// kernel consults these for a route outside the main table, which [checker.reaches] has covered.
+func (c checker) mayReach(gateway netip.Addr, own uint32) (found bool) {
+	f := rtnl.RouteFilter{Family: unix.AF_INET6, Type: unix.RTN_UNICAST}
 	if gateway.Is4() {
-		family = netlink.FAMILY_V4
+		f.Family = unix.AF_INET
 	}
-	err := c.RouteListFilteredIter(family, &netlink.Route{}, netlink.RT_FILTER_TABLE, func(n netlink.Route) bool {
-		found = found || n.Type == unix.RTN_UNICAST && n.Gw == nil && prefixOf(n.Dst).Contains(gateway)
-		return !found
-	})
+	rules, err := c.RuleList(int(f.Family))
+	tables := append([]uint32{own}, c.tables...)
+	for _, rule := range rules {
+		tables = append(tables, uint32(rule.Table)) //nolint:gosec // the kernel's 32 bits
+	}
+	seen := map[uint32]bool{0: true, unix.RT_TABLE_MAIN: true, unix.RT_TABLE_LOCAL: true}
+	for _, f.Table = range tables {
+		if !seen[f.Table] && !found && err == nil {
+			seen[f.Table] = true
+			err = rtnl.EachRoute(f, func(n rtnl.Route) bool {
+				found = !n.Gateway.IsValid() && n.To.Contains(gateway)
+				return !found
+			})
+		}
+	}
 	return found || err != nil
 }
 

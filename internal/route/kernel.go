@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // kernel is a connection to rtnetlink for one pass over the entries.
@@ -138,27 +139,32 @@ func (r Route) remove(k *kernel) (failures error) {
 // dropSourceless deletes the IPv6 routes that have lost their source address, so that add restores them.
 // When an address goes, the kernel deletes the IPv4 routes that use it, but only strips it from IPv6 routes.
 func (k *kernel) dropSourceless(routes []Route) error {
-	var sourced, stripped []Route
+	var stripped []Route
+	var err error
 	for _, r := range routes {
-		if r.source.Is6() {
-			sourced = append(sourced, r)
+		if !r.source.Is6() {
+			continue
 		}
-	}
-	if len(sourced) == 0 {
-		return nil
-	}
-	err := k.RouteListFilteredIter(netlink.FAMILY_V6, &netlink.Route{Protocol: Protocol}, netlink.RT_FILTER_PROTOCOL|netlink.RT_FILTER_TABLE, func(n netlink.Route) bool {
-		for _, r := range sourced {
-			if n.Src == nil && prefixOf(n.Dst) == r.to && n.Table == int(r.table) && n.Priority == int(r.metric) {
+		if found, _ := k.RouteGetWithOptions(r.to.Addr().AsSlice(), &netlink.RouteGetOptions{FIBMatch: true}); len(found) == 1 && r.isIntact(found[0]) {
+			continue // the usual case, which needs no walk of the table
+		}
+		err = errors.Join(err, rtnl.EachRoute(rtnl.RouteFilter{Family: unix.AF_INET6, Protocol: Protocol, Table: r.table}, func(n rtnl.Route) bool {
+			same := n.To == r.to && n.Metric == r.metric
+			if same && !n.Source.IsValid() {
 				stripped = append(stripped, r)
 			}
-		}
-		return true
-	})
+			return !same
+		}))
+	}
 	for _, r := range stripped {
 		err = errors.Join(err, r.remove(k))
 	}
 	return err
+}
+
+// isIntact reports whether n is r with its source address.
+func (r Route) isIntact(n netlink.Route) bool {
+	return n.Protocol == Protocol && n.Src != nil && prefixOf(n.Dst) == r.to && n.Table == int(r.table) && n.Priority == int(r.metric)
 }
 
 func (r Rule) request() *netlink.Rule {

@@ -3,25 +3,25 @@ package route
 import (
 	"fmt"
 
-	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
 // Static lists the IPv4 routes that an operator, a hook or the network configuration has added, except those to
 // the subnet of their source address. The kernel deletes such a route when its source address goes, or the last
 // address of its interface.
 func Static() (routes []string, err error) {
-	err = netlink.RouteListFilteredIter(netlink.FAMILY_V4, &netlink.Route{}, netlink.RT_FILTER_TABLE, func(n netlink.Route) bool {
-		subnet := n.Gw == nil && n.Dst.Contains(n.Src)
-		if (n.Protocol == unix.RTPROT_BOOT || n.Protocol == unix.RTPROT_STATIC) && !subnet {
-			r := Route{to: prefixOf(n.Dst), hops: []hop{{via: addrOf(n.Gw)}}, source: addrOf(n.Src)}
-			r.table, r.metric = uint32(n.Table), uint32(n.Priority) //nolint:gosec // the kernel's, both 32 bits
-			routes = append(routes, r.String())
+	for _, protocol := range []uint8{unix.RTPROT_BOOT, unix.RTPROT_STATIC} {
+		err := rtnl.EachRoute(rtnl.RouteFilter{Family: unix.AF_INET, Protocol: protocol}, func(n rtnl.Route) bool {
+			if subnet := !n.Gateway.IsValid() && n.To.Contains(n.Source); !subnet {
+				routes = append(routes, Route{to: n.To, hops: []hop{{via: n.Gateway}}, source: n.Source, table: n.Table, metric: n.Metric}.String())
+			}
+			return true
+		})
+		if err != nil {
+			return nil, fmt.Errorf("list routes: %w", err)
 		}
-		return true
-	})
-	if err != nil {
-		return nil, fmt.Errorf("list routes: %w", err)
 	}
 	return routes, nil
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/internal/route/rtnl"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -81,9 +82,9 @@ func (h *Host) runs(program string) bool {
 
 // linkOf returns the name of the interface that has ip, or "".
 func linkOf(ip netip.Addr) string {
-	links, _ := net.Interfaces() // the check "configuration" reports a missing address
-	for _, link := range links {
-		if slices.ContainsFunc(prefixesOn(link), func(p netip.Prefix) bool { return p.Addr() == ip }) {
+	found, _ := rtnl.Addresses(0, 0, func(own netip.Addr) bool { return own == ip }) // the check "configuration" reports a missing address
+	for _, address := range found {
+		if link, err := net.InterfaceByIndex(address.LinkIndex); err == nil {
 			return link.Name
 		}
 	}

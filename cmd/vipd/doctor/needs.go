@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"bufio"
 	"encoding/binary"
 	"encoding/hex"
 	"io/fs"
@@ -118,19 +119,37 @@ func (h *Host) onLink(a vip.Address) bool {
 // addresses (proc_net(5)).
 func (h *Host) listeningPorts(group *config.Config) (ports []uint16) {
 	sockets := h.socketsOf(h.unitsOf(group))
-	for line := range strings.Lines(h.read("proc/thread-self/net/tcp") + h.read("proc/thread-self/net/tcp6")) {
-		const local, state, inode, listen = 1, 3, 9, "0A"
-		f := strings.Fields(line)
-		if len(f) <= inode || f[state] != listen {
-			continue
-		}
-		at := socketAddress(f[local])
-		if at.Addr().IsUnspecified() && slices.Contains(sockets, "socket:["+f[inode]+"]") ||
+	for _, f := range slices.Concat(h.listeners("tcp"), h.listeners("tcp6")) {
+		at := socketAddress(f[socketLocal])
+		if at.Addr().IsUnspecified() && slices.Contains(sockets, "socket:["+f[socketInode]+"]") ||
 			at != group.Probe.Listen && slices.ContainsFunc(group.VIP.Addresses, func(a vip.Address) bool { return a.Prefix.Addr() == at.Addr() }) {
 			ports = append(ports, at.Port())
 		}
 	}
 	return ports
+}
+
+// The columns of a table of sockets.
+const socketLocal, socketState, socketInode = 1, 3, 9
+
+// listeners returns the fields of each listening socket in a table. The kernel lists them first, and the
+// connections that follow may take seconds to read.
+func (h *Host) listeners(table string) (rows [][]string) {
+	file, err := h.files.Open("proc/thread-self/net/" + table)
+	if err != nil {
+		return nil // as without IPv6
+	}
+	defer file.Close()
+	for lines := bufio.NewScanner(file); lines.Scan(); {
+		switch f := strings.Fields(lines.Text()); {
+		case len(f) <= socketInode || f[socketState] == "st": // the heading
+		case f[socketState] == "0A":
+			rows = append(rows, f)
+		default:
+			return rows
+		}
+	}
+	return rows
 }
 
 // socketAddress parses 0100007F:0050, whose address consists of 32-bit words in the host's byte order.

@@ -2,7 +2,6 @@ package netcheck
 
 import (
 	"context"
-	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -97,15 +96,7 @@ func representatives(vips []vip.Address, stations []vip.Station) (chosen []vip.A
 
 // OwnSubnet reports whether the interface of a has an address in its subnet, other than a VIP.
 func OwnSubnet(a vip.Address, isVIP func(netip.Addr) bool) bool {
-	link, err := net.InterfaceByName(a.Interface)
-	if err != nil {
-		return false
-	}
-	addresses, _ := link.Addrs() // none after an error
-	return slices.ContainsFunc(addresses, func(address net.Addr) bool {
-		p, err := netip.ParsePrefix(address.String())
-		return err == nil && p.Contains(a.Prefix.Addr()) && !isVIP(p.Addr())
-	})
+	return slices.ContainsFunc(vip.PrefixesOn(a.Interface), func(p netip.Prefix) bool { return p.Contains(a.Prefix.Addr()) && !isVIP(p.Addr()) })
 }
 
 // judges reports whether a standby takes part in the end-to-end check. One of an earlier release has no segments.

@@ -89,6 +89,18 @@ func (s *Sender) Probe(ctx context.Context, ask func([]vip.Address) ([]vip.Owner
 	}
 }
 
+// Introducing reports whether a VIP still waits for its first announcement.
+func (s *Sender) Introducing() bool {
+	s.host.mu.Lock()
+	defer s.host.mu.Unlock()
+	for _, l := range s.host.links {
+		if slices.ContainsFunc(l.first, func(p packet) bool { return p.from == s }) {
+			return true
+		}
+	}
+	return false
+}
+
 func (s *Sender) awaitsProbes() bool {
 	s.host.mu.Lock()
 	defer s.host.mu.Unlock()

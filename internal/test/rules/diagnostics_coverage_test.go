@@ -30,6 +30,8 @@ var raisedBy = map[string]string{
 	"TestFailuresAreForeseenAndExplained":                                     "route_failed",
 	"TestLeftoverRoutesAreReportedUntilTheyAreGone":                           "routes_not_removed",
 	"TestHostsFormAClusterThroughASwitchThatDropsTheirLargePackets":           "large_packets_lost",
+	"TestFailedResetIsReportedForAWhile":                                      "reset_failed",
+	"TestRelayTableIsReportedWhenNearlyFull":                                  "relay_table_full",
 	"TestAReplacedProgramIsNoticed":                                           "restart_pending",
 	"TestWarnsOnlyWhenLittleIsLeft":                                           "disk_space_low inodes_low descriptors_low conntrack_low",
 	"TestTheEndToEndCheckReportsOnlyWhatItCanJudge":                           "vip_unreachable",

@@ -77,6 +77,9 @@ func (p platform) Adopt(<-chan struct{}) error {
 // Routes returns no state: the routes come and go with the address.
 func (platform) Routes() route.Status { return route.Status{} }
 
+// RelayUsage is zero: the simulation has no connections.
+func (platform) RelayUsage() vip.RelayUsage { return vip.RelayUsage{} }
+
 // StaticRoutes finds none.
 func (platform) StaticRoutes() ([]string, error) { return nil, nil }
 

@@ -59,6 +59,7 @@ type RelayPrograms struct {
 	Config Config
 	Page   int // file descriptors of the maps
 	Peers  int
+	Open   int
 	Flows  int
 	Uplink int    // interface index
 	MAC    []byte // of the uplink
@@ -80,7 +81,7 @@ func (p RelayPrograms) Assemble(h Place) asm.Instructions {
 // as if it had arrived on the uplink, where the gate decides. A reply leaves
 // through the uplink, unless the client is a local process.
 func (p RelayPrograms) fromTunnel() asm.Instructions {
-	remember := p.recordFlow("tunnel", receivedKey+keyRemote)
+	remember := append(asm.Instructions{asm.LoadMem(regMember, asm.RFP, receivedKey+keyRemote, asm.Word)}, p.recordFlow("tunnel")...)
 	if p.Config.Relay.Direct {
 		remember = nil // replies never return through the tunnel
 	}
@@ -112,7 +113,8 @@ func (p RelayPrograms) fromTunnel() asm.Instructions {
 		p.match(Egress, "for_client"),
 		asm.Instructions{asm.Ja.Label("end")},
 
-		section("for_service", p.clamp()),
+		section("for_service", readFlags("request")),
+		p.clamp(),
 		remember,
 		asm.Instructions{
 			asm.Mov.Imm(asm.R0, markTunnelled),
@@ -121,11 +123,10 @@ func (p RelayPrograms) fromTunnel() asm.Instructions {
 		section("into_host", p.intoHost()),
 
 		section("for_client", match16(flow+FlowClient, []netip.Addr{p.Config.Relay.Own}, "into_host")),
-		p.lookUp(p.Flows, flow),
+		readFlags("reply"),
+		p.findFlow("reply", "to_client"),
 		asm.Instructions{
-			asm.JEq.Imm(asm.R0, 0, "to_client"),
-			asm.LoadMem(asm.R0, asm.R0, 0, asm.Word),
-			asm.JEq.Imm(asm.R0, 0, "into_host"),
+			asm.JEq.Imm(regMember, 0, "into_host"),
 			asm.Mov.Imm(asm.R0, markForeignSource).WithSymbol("to_client"),
 			asm.StoreMem(skb, offsetIndex, asm.R0, asm.Word),
 			asm.Mov.Imm(asm.R1, int32(p.Uplink)), //nolint:gosec // an index of a link
@@ -199,21 +200,7 @@ func (p RelayPrograms) fromUplink() asm.Instructions {
 		p.skipUnrelated(),
 		p.match(Ingress, "direct"),
 		asm.Instructions{asm.Ja.Label("end")},
-		section("direct", p.deleteFlow("flow_forgotten")),
-		otherFlow("end"),
-		p.deleteFlow("other_forgotten"),
-	)
-}
-
-// deleteFlow removes the flow on the stack from the table. It looks first, since a removal takes a lock.
-func (p RelayPrograms) deleteFlow(done string) asm.Instructions {
-	return append(p.lookUp(p.Flows, flow),
-		asm.JEq.Imm(asm.R0, 0, done),
-		asm.LoadMapPtr(asm.R1, p.Flows),
-		asm.Mov.Reg(asm.R2, asm.RFP),
-		asm.Add.Imm(asm.R2, flow),
-		asm.FnMapDeleteElem.Call(),
-		asm.Mov.Imm(asm.R0, 0).WithSymbol(done),
+		section("direct", p.forgetFlow()),
 	)
 }
 
@@ -222,6 +209,10 @@ func (p RelayPrograms) deleteFlow(done string) asm.Instructions {
 // local processes and containers to a VIP straight to the holder, since a load
 // balancer might send them back here.
 func (p RelayPrograms) toUplink() asm.Instructions {
+	flags := readFlags("request")
+	if p.Config.Relay.Direct {
+		flags = asm.Instructions{asm.Mov.Imm(regFlags, 0)} // the relay would not see the connection end
+	}
 	return slices.Concat(
 		asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetIndex, asm.Word),
@@ -233,14 +224,16 @@ func (p RelayPrograms) toUplink() asm.Instructions {
 		p.match(Ingress, "from_client"),
 		asm.Instructions{asm.Ja.Label("end")},
 
-		section("from_service", p.clamp()),
-		p.lookUp(p.Flows, flow),
-		asm.Instructions{asm.JNE.Imm(asm.R0, 0, "way_back")},
-		otherFlow("end"),
+		section("from_service", readFlags("reply")),
+		p.clamp(),
+		p.findFlow("reply", "portless"),
+		asm.Instructions{asm.Ja.Label("way_back")},
+		section("portless", otherFlow("end")),
 		p.lookUp(p.Flows, flow),
 		asm.Instructions{
 			asm.JEq.Imm(asm.R0, 0, "end"),
-			asm.LoadMem(asm.R7, asm.R0, 0, asm.Word).WithSymbol("way_back"),
+			asm.LoadMem(regMember, asm.R0, 0, asm.Word),
+			asm.Mov.Reg(asm.R7, regMember).WithSymbol("way_back"),
 			asm.JEq.Imm(asm.R7, 0, "end"),
 			asm.Ja.Label("tunnel"),
 		},
@@ -251,8 +244,9 @@ func (p RelayPrograms) toUplink() asm.Instructions {
 			asm.JSLT.Reg(asm.R0, asm.R1, "end"), // this host holds
 		}),
 		p.isOwnFrame("end"),
-		zeros(output, slotSize),
-		p.recordFlow("client", output),
+		flags,
+		asm.Instructions{asm.Mov.Imm(regMember, 0)},
+		p.recordFlow("client"),
 		toHolder(p.Config.Relay.Tunnel, "end"),
 	)
 }

@@ -25,22 +25,16 @@ func storeBytes(offset asm.Instruction, size int32) asm.Instructions {
 }
 
 // clamp does MSS clamping on a TCP SYN, so that segments fit into the tunnel.
-// R8 is the offset of the TCP header. It checks only the first option, where
+// It follows readFlags. R8 is the offset of the TCP header. It checks only the first option, where
 // common TCP stacks put the MSS. Segments of other stacks are fragmented in the
 // tunnel.
 func (p RelayPrograms) clamp() asm.Instructions {
-	const flags, option, size, checksumAt, header = 13, 20, 22, 16, 24
+	const option, size, checksumAt, header = 20, 22, 16, 24
 	limit := binary.BigEndian.AppendUint16(nil, uint16(p.MTU-VXLANOverhead-IPv6Size-20)) //nolint:gosec // a link has at least 1,280
 	return slices.Concat(
-		asm.Instructions{
-			asm.LoadMem(asm.R0, asm.RFP, flow+FlowProtocol, asm.Word),
-			asm.JNE.Imm(asm.R0, unix.IPPROTO_TCP, "clamped"),
-		},
+		unless(flagSYN, "clamped"),
 		loadFrom("tcp_header", asm.Mov.Reg(asm.R2, asm.R8), header, "clamped"),
 		asm.Instructions{
-			asm.LoadMem(asm.R0, asm.RFP, buffer+flags, asm.Byte),
-			asm.And.Imm(asm.R0, 2), // SYN
-			asm.JEq.Imm(asm.R0, 0, "clamped"),
 			asm.LoadMem(asm.R0, asm.RFP, buffer+option, asm.Half),
 			asm.HostTo(asm.BE, asm.R0, asm.Half),
 			asm.JNE.Imm(asm.R0, 2<<8|4, "clamped"), // kind 2, four bytes (RFC 9293 §3.2)
@@ -71,35 +65,6 @@ func (p RelayPrograms) lookUp(table int, key int32) asm.Instructions {
 		asm.Add.Imm(asm.R2, key),
 		asm.FnMapLookupElem.Call(),
 	}
-}
-
-// recordFlow records the member that a flow came through. Its address is on the
-// stack; 0 means this host. A non-TCP flow is also recorded without ports, for
-// fragments and errors that may come back.
-func (p RelayPrograms) recordFlow(name string, member int32) asm.Instructions {
-	return slices.Concat(
-		p.note(name+"_flow", member), otherFlow(name+"_noted"), p.note(name+"_other", member),
-		asm.Instructions{asm.Mov.Imm(asm.R0, 0).WithSymbol(name + "_noted")},
-	)
-}
-
-// note is remember for the flow on the stack alone. It writes only a change, since an update takes
-// locks and costs several times as much as a lookup.
-func (p RelayPrograms) note(name string, member int32) asm.Instructions {
-	return append(p.lookUp(p.Flows, flow),
-		asm.JEq.Imm(asm.R0, 0, name+"_changed"),
-		asm.LoadMem(asm.R1, asm.R0, 0, asm.Word),
-		asm.LoadMem(asm.R2, asm.RFP, int16(member), asm.Word), //nolint:gosec // an offset in the stack
-		asm.JEq.Reg(asm.R1, asm.R2, name+"_current"),
-		asm.LoadMapPtr(asm.R1, p.Flows).WithSymbol(name+"_changed"),
-		asm.Mov.Reg(asm.R2, asm.RFP),
-		asm.Add.Imm(asm.R2, flow),
-		asm.Mov.Reg(asm.R3, asm.RFP),
-		asm.Add.Imm(asm.R3, member),
-		asm.Mov.Imm(asm.R4, 0),
-		asm.FnMapUpdateElem.Call(),
-		asm.Mov.Imm(asm.R0, 0).WithSymbol(name+"_current"),
-	)
 }
 
 // skipUnrelated jumps to "end" unless the last four bytes of the packet's source or destination
