@@ -106,7 +106,7 @@ func TestTheNewHolderHearsOfOpenConnections(t *testing.T) {
 		h.agent.Report(StopAsked{})
 		<-h.ended
 		h.set(func() { h.did = h.did[len(h.did)-4:] })
-		want(t, h.since(), "unbind, hand over to vm2, reset, tell vm2 of 3 connections")
+		want(t, h.since(), "unbind, hand over to vm2, tell vm2 of 3 connections, reset")
 	})
 }
 
