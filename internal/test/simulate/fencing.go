@@ -47,10 +47,25 @@ func (w *world) checkServiceAtHandOver(d *vipd) {
 	}
 }
 
+// forgetsFencing is called for a daemon with the lease. If its file lacks the default group, or that group still waits
+// for its VIPs, the cluster forgets whom to fence; see docs/limits.md. The caller holds w.mu.
+func (w *world) forgetsFencing(d *vipd) bool {
+	if w.vips == nil || d.agent.State().Policy.Fence {
+		return false
+	}
+	for _, other := range w.hosts {
+		other.needsFencing = false
+	}
+	return true
+}
+
 // inspectRelease checks that a leader without a successor records a clean stop, and that a host without a lease
 // begins to stop its service. The caller holds w.mu.
 func (w *world) inspectRelease(d *vipd) {
 	h, s := d.host, d.agent.State()
+	if s.Lease.Held {
+		w.forgetsFencing(d)
+	}
 	if w.lasts(h, &d.unreleased, d.owesRelease() && s.Search.Alone && s.Lease.Leading && s.Health.Excluded != "", 3*time.Second) {
 		w.failLocked("%s leads and has stopped its service cleanly, and does not say so: it will be fenced", h.name)
 	}

@@ -165,10 +165,7 @@ func (w *world) checkFenced(h *host, now lease.Instant) {
 	if len(h.settings.Hooks.Fence) == 0 {
 		return
 	}
-	if w.vips != nil && !h.daemon.agent.State().Policy.Fence { // a default group that is not in the file fences nobody
-		for _, other := range w.hosts {
-			other.needsFencing = false
-		}
+	if w.forgetsFencing(h.daemon) {
 		return
 	}
 	h.needsFencing, h.released, h.daemon.bound = true, 0, true
