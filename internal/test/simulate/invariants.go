@@ -212,6 +212,8 @@ func (w *world) trackPinned(h *host) {
 	switch {
 	case w.thawing, d.stopping, !h.kernel.armed, time.Since(h.disturbed) <= w.tolerance():
 		h.pinned = nil
+	case d.agent.State().Health.Excluded != "": // even if the check passes again, a host that has released needs a new term
+		h.pinned = nil
 	case h.pinned == nil && serves && time.Since(h.frozen) > w.reactionTime() && d.settled():
 		h.pinned = d
 	}
