@@ -81,6 +81,9 @@ func (r *run) play() error {
 		}
 	}
 	r.allow(quorum, "only %s is stopped", hostName(r.stop))
+	if r.legacy.stop != "" {
+		return r.stopByScript()
+	}
 	must(r.t, errors.Join(r.keepalived.daemons[r.stop].Stop(), r.vipd.daemons[r.stop].Stop()))
 	return r.compare("the shutdown of " + hostName(r.stop))
 }
@@ -93,6 +96,7 @@ type run struct {
 	keepalived, vipd *side
 	groups           map[string]string // vipd's group of each VIP
 	started          bool
+	onlyNetwork      bool              // the scripts' calls are no longer compared
 	network          map[string]string // before this step
 	keepalivedCalls  map[string]int    // how often each script had run before this step
 	vipdCalls        map[string]int
@@ -106,9 +110,15 @@ func start(t *testing.T, s scenario) *run {
 	t.Cleanup(func() { must(t, r.vipd.Close()) })
 	shared := r.keepalived.Client
 	r.dir = shared.Dir
-	_, err1 := shared.WriteFile("notify", record, 0o755)
+	_, err1 := shared.WriteFile("notify", record+map[bool]string{true: "exit 1"}[s.notifyFails], 0o755)
 	_, err2 := shared.WriteFile("check", record+verdict, 0o755)
 	must(t, errors.Join(err1, err2))
+	for host := range s.hosts {
+		for _, c := range s.checks {
+			r.writeValue(result{host, c.name}, "0")
+		}
+		r.writeLegacy(host)
+	}
 	for _, f := range s.failing {
 		r.toggle(f)
 	}
@@ -145,7 +155,7 @@ func start(t *testing.T, s scenario) *run {
 		r.keepalived.startKeepalived(t, i, source.Config.Name)
 	}
 	for i, f := range imported.Files {
-		r.vipd.startVipd(t, i, f.Text)
+		r.vipd.startVipd(t, i, r.followAdvice(i, f.Text, imported.Todo))
 	}
 	must(t, r.vipd.FormCluster(t.Context()))
 	return r
@@ -159,9 +169,18 @@ func (r *run) allow(d difference, format string, args ...any) {
 
 func (r *run) toggle(f result) {
 	file := filepath.Join(r.dir, "failing."+hostName(f.host)+"."+f.check)
-	if os.Remove(file) != nil {
-		must(r.t, os.WriteFile(file, nil, 0o644))
+	if os.Remove(file) == nil {
+		r.writeValue(f, "0")
+		return
 	}
+	must(r.t, os.WriteFile(file, nil, 0o644))
+	r.writeValue(f, "1")
+}
+
+// writeValue replaces the file of a track_file.
+func (r *run) writeValue(f result, value string) {
+	file := filepath.Join(r.dir, "value."+hostName(f.host)+"."+f.check)
+	must(r.t, errors.Join(os.WriteFile(file+".new", []byte(value+"\n"), 0o644), os.Rename(file+".new", file)))
 }
 
 // compare waits until both sides have reacted to a step and agree.
@@ -186,7 +205,7 @@ func (r *run) compare(step string) error {
 	}
 	network := r.vipd.network(r.t)
 	r.t.Logf("after %s: %v", step, network)
-	err := r.checkForExtraCalls(step, r.started && maps.Equal(network, r.network)) // passingStates
+	err := r.checkForExtraCalls(step, r.started && !r.onlyNetwork && maps.Equal(network, r.network)) // passingStates
 	r.started, r.network = true, network
 	return err
 }
@@ -209,6 +228,9 @@ func (r *run) ignoreFirstState(want, got map[string]string) {
 // observe returns who has each VIP, route and rule, and the last arguments of each script on each host.
 func (r *run) observe(s *side) map[string]string {
 	state := s.network(r.t)
+	if r.onlyNetwork {
+		return state
+	}
 	for log, calls := range s.calls(r.t, r.dir) {
 		last := calls[len(calls)-1] // passingStates
 		if name, isNotify := strings.CutSuffix(log[len("vm1."):], ".notify"); isNotify && r.priorityVaries(name) {

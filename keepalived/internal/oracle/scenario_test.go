@@ -3,6 +3,7 @@
 package oracle
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -12,14 +13,17 @@ import (
 // scenario is a configuration for all hosts and what happens to them. It has no expectations: keepalived
 // provides those.
 type scenario struct {
-	hosts     int // 2, with a witness for vipd, or 3
-	checks    []check
-	instances []instance
-	sync      *owner   // a vrrp_sync_group with the first two instances
-	style     int      // how the files are laid out; see files
-	failing   []result // at the start
-	steps     []result // each toggles the result of one check on one host
-	stop      int      // the host that is shut down at the end
+	hosts       int // 2, with a witness for vipd, or 3
+	checks      []check
+	instances   []instance
+	sync        *owner   // a vrrp_sync_group with the first two instances
+	style       int      // how the files are laid out; see files
+	failing     []result // at the start
+	steps       []result // each toggles the result of one check on one host
+	stop        int      // the host that is shut down at the end
+	legacy      legacy
+	globals     []string // further lines of global_defs
+	notifyFails bool     // the notify scripts exit with 1
 }
 
 // result names the result of one check on one host.
@@ -31,6 +35,7 @@ type result struct {
 type check struct {
 	name, arguments string
 	weight          string // the rest of the line; "" for none
+	file            bool   // a track_file, which holds 1 in place of a failure
 	late            bool   // defined below the instances
 }
 
@@ -113,7 +118,28 @@ func generate(seed uint64) scenario {
 	if again := pick(r, s.steps...); r.IntN(2) == 0 { // one fault comes and goes
 		s.steps = append(s.steps, again, again, again)
 	}
+	s.addForms(r)
 	return s
+}
+
+// addForms adds scripts that depend on keepalived, and keywords that are converted into something else.
+func (s *scenario) addForms(r *rand.Rand) {
+	s.notifyFails = r.IntN(2) == 0
+	for _, line := range []string{"vrrp_down_timer_adverts 4", "vrrp_garp_interval 0.05", "router_id a //主机（一），勿改"} {
+		if r.IntN(3) == 0 {
+			s.globals = append(s.globals, line)
+		}
+	}
+	if c := &s.checks[r.IntN(len(s.checks))]; s.sync == nil && r.IntN(3) == 0 {
+		c.file, c.weight = true, cmp.Or(c.weight, "0")
+	}
+	if r.IntN(3) == 0 {
+		s.legacy = legacy{stop: pick(r, stops...), sourced: r.IntN(2) == 0}
+		if s.sync == nil && !slices.Contains(s.instances[0].priorities, 255) {
+			s.legacy.weight = pick(r, 0, -10)
+		}
+		s.legacy.exits = s.legacy.weight == 0 && len(s.instances) == 1
+	}
 }
 
 // repeatedFailures returns a scenario in which the service of the preferred host fails again and again, and only
@@ -201,20 +227,27 @@ func (s scenario) files(host int, dir string) map[string]string {
 		return text
 	}
 	head.WriteString("$WORD=w\n" + perHost(func(h int) string { return "$HOST=" + hostName(h) }))
-	head.WriteString("global_defs {\n script_user root\n vrrp_version 3\n}\n")
+	head.WriteString("global_defs {\n script_user root\n vrrp_version 3\n" + strings.Join(s.globals, "\n") + "\n}\n")
+	if s.legacy.stop != "" {
+		fmt.Fprintf(&head, "vrrp_script legacy {\n script %s/legacy.${HOST}\n interval 1\n timeout 5\n weight %d\n}\n", dir, s.legacy.weight)
+	}
 	for _, c := range s.checks {
 		to := &head
 		if c.late {
 			to = &tail
 		}
-		fmt.Fprintf(to, "vrrp_script %s {\n script \"%s/check ${HOST} %[1]s %[3]s\" # a comment\n interval 1\n timeout 5\n", c.name, dir, c.arguments)
+		if c.file {
+			fmt.Fprintf(to, "track_file %s {\n file %s/value.${HOST}.%[1]s\n", c.name, dir)
+		} else {
+			fmt.Fprintf(to, "vrrp_script %s {\n script \"%s/check ${HOST} %[1]s %[3]s\" # a comment\n interval 1\n timeout 5\n", c.name, dir, c.arguments)
+		}
 		if c.weight != "" {
 			fmt.Fprintf(to, " weight %s\n", c.weight)
 		}
 		to.WriteString("}\n")
 	}
 	if s.sync != nil {
-		fmt.Fprintf(&body, "vrrp_sync_group G {\n group {\n  VI_0\n  VI_1\n }\n%s}\n", s.sync.text(dir))
+		fmt.Fprintf(&body, "vrrp_sync_group G {\n group {\n  VI_0\n  VI_1\n }\n%s}\n", s.sync.text(dir, s.checks))
 	}
 	for _, in := range s.instances {
 		fmt.Fprintf(&body, "vrrp_instance %s {\n interface eth0\n virtual_router_id %d\n advert_int 0.3\n", in.name, 50+in.id)
@@ -225,7 +258,11 @@ func (s scenario) files(host int, dir string) map[string]string {
 		for distance := 1; distance < s.hosts; distance++ {
 			body.WriteString(perHost(func(h int) string { return hostAddress((h + distance) % s.hosts) }))
 		}
-		fmt.Fprintf(&body, " }\n virtual_ipaddress { %s }\n", in.vip())
+		if s.legacy.stop != "" && in.id == 0 {
+			fmt.Fprintf(&body, " }\n virtual_ipaddress { %s/24 }\n track_script { legacy }\n", in.vip())
+		} else {
+			fmt.Fprintf(&body, " }\n virtual_ipaddress { %s }\n", in.vip())
+		}
 		if !in.preempt {
 			body.WriteString(" nopreempt\n")
 		}
@@ -233,7 +270,7 @@ func (s scenario) files(host int, dir string) map[string]string {
 			fmt.Fprintf(&body, " virtual_routes {\n  src %s to 10.20.%d.0/24 via 10.11.12.100 dev eth0 table 7\n }\n", in.vip(), in.id)
 			fmt.Fprintf(&body, " virtual_rules {\n  from %s table 7 priority %d\n }\n", in.vip(), 1000+in.id)
 		}
-		body.WriteString(in.text(dir) + "}\n")
+		body.WriteString(in.text(dir, s.checks) + "}\n")
 	}
 	if s.style == 1 {
 		return map[string]string{"keepalived.conf": head.String() + "include *.inc\n" + tail.String(), "instances.inc": body.String()}
@@ -241,10 +278,13 @@ func (s scenario) files(host int, dir string) map[string]string {
 	return map[string]string{"keepalived.conf": head.String() + body.String() + tail.String()}
 }
 
-func (o owner) text(dir string) string {
+func (o owner) text(dir string, checks []check) string {
 	lines := slices.Clone(o.lines)
-	if len(o.tracked) > 0 {
-		lines = slices.Concat(lines, []string{"track_script {"}, o.tracked, []string{"}"})
+	for _, list := range []string{"track_script", "track_file"} {
+		items := slices.DeleteFunc(slices.Clone(o.tracked), func(line string) bool { return checks[line[1]-'0'].file != (list == "track_file") })
+		if len(items) > 0 {
+			lines = slices.Concat(lines, []string{list + " {"}, items, []string{"}"})
+		}
 	}
 	for _, keyword := range o.notifies {
 		log := o.name + ".state" // the scripts for single states share a log

@@ -57,7 +57,7 @@ func (s *side) startKeepalived(t *testing.T, host int, file string) {
 	h := s.Hosts[host]
 	d, err := h.StartService(lab.Service{Name: "keepalived", Start: []string{
 		"keepalived", "--dont-fork", "--log-console", "--no-syslog", "--vrrp", "--config-id", h.Name,
-		"--pid", h.Dir + "/pid", "--vrrp_pid", h.Dir + "/vrrp.pid", "--use-file", file,
+		"--pid", h.Dir + "/keepalived.pid", "--vrrp_pid", h.Dir + "/vrrp.pid", "--use-file", file,
 	}})
 	must(t, err)
 	s.daemons = append(s.daemons, d)
