@@ -76,7 +76,8 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-func newCluster(t *testing.T, n network) *cluster {
+// emptyCluster returns hosts on which nothing runs yet.
+func emptyCluster(t *testing.T, n network) *cluster {
 	l, err := lab.New(lab.Config{})
 	c := &cluster{Lab: l, network: n, t: t, daemons: make(map[*lab.Host]*lab.Daemon)}
 	c.must(err)
@@ -88,6 +89,12 @@ func newCluster(t *testing.T, n network) *cluster {
 		}
 		c.must(l.Close())
 	})
+	return c
+}
+
+func newCluster(t *testing.T, n network) *cluster {
+	c := emptyCluster(t, n)
+	l := c.Lab
 	n.setUp(c)
 	var addresses []string
 	for _, vip := range n.vips {
