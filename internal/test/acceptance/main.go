@@ -121,6 +121,8 @@ var steps = []step{
 	{"purge once more", (*site).purge},
 	{"install with Ansible", (*site).ansible},
 	{"upgrade with Ansible", (*site).ansibleUpgrade},
+	{"purge for the migration", (*site).purge},
+	{"migrate from keepalived", (*site).migrate},
 }
 
 // take does a step, and says how long it took and what clients could notice.
