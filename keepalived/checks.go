@@ -135,6 +135,9 @@ func processDelays(m mapping, definition *statement) {
 	}
 }
 
+// lookTimeout is the timeout of a check for something that keepalived knew without one. A busy host must not fail it.
+const lookTimeout = 10 * time.Second
+
 // fileCheck converts a tracked file into a script that fails unless the number in the file is 0. It returns the
 // tracker of that script.
 func fileCheck(m mapping, t tracker) (tracker, bool) {
@@ -152,6 +155,7 @@ func fileCheck(m mapping, t tracker) (tracker, bool) {
 		test = "! " + test
 	}
 	m.set("script", []string{"/bin/sh", "-c", test, "sh", path.Join("/", line.value())}, line)
+	m.set("timeout", lookTimeout, nil)
 	line.changed("a script that reads the file each second; a missing file counts as 0")
 	for _, start := range t.definition.all("init_file") {
 		if len(start.Words) == 1 || len(start.Words) == 2 && start.value() == "0" {

@@ -75,6 +75,7 @@ func (s section) keepalivedChecks(used names) (checks []*yaml.Node, release bool
 		m := newMapping()
 		m.set("name", used.unique("lvs"), nil)
 		m.set("process", s.host.processName(), nil)
+		m.set("timeout", lookTimeout, nil)
 		checks = append(checks, m.Node)
 	}
 	stopped := slices.ContainsFunc(s.hosts, func(h *host) bool { return h.stopped }) // another host's copy may be unread
@@ -85,6 +86,7 @@ func (s section) keepalivedChecks(used names) (checks []*yaml.Node, release bool
 		file.set("absent", true, nil)
 		m.set("name", used.unique("stopped"), nil)
 		m.set("file", file, nil)
+		m.set("timeout", lookTimeout, nil)
 		checks = append(checks, m.Node)
 	}
 	return checks, stopped || slices.ContainsFunc(s.hosts, (*host).balances)

@@ -8,4 +8,4 @@ vip:
     - {address: 192.168.10.1, interface: eth1} # the default gateway of the real servers
 all_unhealthy: release
 checks:
-  - {name: lvs, process: keepalived}
+  - {name: lvs, process: keepalived, timeout: 10s}

@@ -6,4 +6,4 @@ vip:
   addresses: [10.11.12.20]
 all_unhealthy: release
 checks:
-  - {name: lvs, process: keepalived}
+  - {name: lvs, process: keepalived, timeout: 10s}

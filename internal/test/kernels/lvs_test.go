@@ -72,7 +72,7 @@ func startDirectors(t *testing.T, suffix string) directors {
 			"--use-file", recipe + "keepalived" + suffix + ".conf",
 		}})
 		d.must(err)
-		own := strings.NewReplacer("10.11.12.4", h.Address.String(), "process: keepalived", "process: {pidfile: "+pid+"}, timeout: 1m") // the hosts share their processes, and are slow
+		own := strings.NewReplacer("10.11.12.4", h.Address.String(), "process: keepalived, timeout: 10s", "process: {pidfile: "+pid+"}, timeout: 1m") // the hosts share their processes, and are slow
 		d.daemons[h], err = h.StartImported("/bin/vipd", own.Replace(testkit.Read(t, recipe+"vipd"+suffix+".yaml"))+"detect: "+detect+"\n")
 		d.must(err)
 	}
