@@ -11,7 +11,7 @@ import (
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
-const smallest = "node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [10.11.12.20]}\n"
+const minimalFile = "node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [10.11.12.20]}\n"
 
 // messagesAbout returns the problems of a file with only one key, without those about other keys.
 func messagesAbout(t *testing.T, path, text string) (found []Problem) {
@@ -36,11 +36,11 @@ func TestNumbersAndBooleansMayBeQuoted(t *testing.T) {
 			}
 		}
 	}
-	c, err := parse("vipd.yaml", []byte(strings.Replace(smallest, "}", ", priority: '149'}", 1)+"preempt: 'True'\nquiet: \"false\"\nrelay: 'True'\n"), hostname)
+	c, err := parse("vipd.yaml", []byte(strings.Replace(minimalFile, "}", ", priority: '149'}", 1)+"preempt: 'True'\nquiet: \"false\"\nrelay: 'True'\n"), hostname)
 	if err != nil || c.Node.Priority != 149 || !c.Preempt || c.VIP.Quiet || c.VIP.Relay == nil {
 		t.Errorf("got %+v, %v", c, err)
 	}
-	if got := problemsOf(smallest + "preempt: 'false'\npreempt_delay: 1s\n"); len(got) != 1 {
+	if got := problemsOf(minimalFile + "preempt: 'false'\npreempt_delay: 1s\n"); len(got) != 1 {
 		t.Errorf("preempt_delay without preempt: %v", got)
 	}
 }
@@ -139,7 +139,7 @@ func TestAnEventHookNeedsNoOther(t *testing.T) {
 		"event: /bin/e": 0, "event: /bin/e, fence: /bin/f": 1,
 		"notify: /bin/n, ignore_failure: true": 0, "notify: /bin/n, ignore_failure: true, fence: /bin/f": 1,
 	} {
-		if got := problemsOf(smallest + "hooks: {" + hooks + "}\n"); len(got) != problems {
+		if got := problemsOf(minimalFile + "hooks: {" + hooks + "}\n"); len(got) != problems {
 			t.Errorf("%s: got %v", hooks, got)
 		}
 	}

@@ -116,7 +116,7 @@ func processDelays(m mapping, definition *statement) {
 	for i, keyword := range []string{"terminate_delay", "fork_delay"} {
 		for _, line := range definition.all("delay", keyword) {
 			line.unused("a later line overrides it")
-			lines[i], delays[i] = line, line.seconds(0, time.Hour, 0)
+			lines[i], delays[i] = line, line.seconds(0, 0)
 		}
 	}
 	interval := time.Second
@@ -214,7 +214,7 @@ func schedule(m mapping, t tracker) {
 			m.set(key, time.Second, line)
 			line.changed("%s: 1s, as in keepalived", key)
 		case !line.missing():
-			m.set(key, line.seconds(50*time.Millisecond, time.Hour, time.Second), line)
+			m.set(key, line.seconds(50*time.Millisecond, time.Second), line)
 			line.taken("checks[].%s", key)
 		}
 	}

@@ -108,7 +108,7 @@ func (in *instance) readPriority(strict bool) {
 	case in.master || strict:
 		delay.dropped("keepalived ignores it with state MASTER or in strict mode; set preempt_delay if you want it")
 	default:
-		in.delay = delay.seconds(0, time.Hour, 0)
+		in.delay = delay.seconds(0, 0)
 	}
 }
 
@@ -145,7 +145,7 @@ func (in *instance) link(dev string) string {
 // timeout returns how long a backup waits for advertisements.
 func (in *instance) timeout() time.Duration {
 	missed := in.setting("down_timer_adverts", "vrrp_down_timer_adverts").number(1, 100, 3)
-	return time.Duration(missed) * in.last("advert_int").seconds(time.Millisecond, time.Hour, time.Second)
+	return time.Duration(missed) * in.last("advert_int").seconds(time.Millisecond, time.Second)
 }
 
 // behaviour describes everything that decides where the instance is held. Instances with the same

@@ -111,8 +111,9 @@ func (s *statement) number(least, most, fallback int) int {
 	return limited
 }
 
-// seconds is number for a time.
-func (s *statement) seconds(least, most, fallback time.Duration) time.Duration {
+// seconds is number for a time of up to an hour.
+func (s *statement) seconds(least, fallback time.Duration) time.Duration {
+	const most = time.Hour
 	if s.missing() {
 		return fallback
 	}

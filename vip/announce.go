@@ -48,7 +48,7 @@ func (b *Binder) SendAnnouncements(some []Address, replies bool) error {
 	if err != nil {
 		return wrapAnnounce(err)
 	}
-	defer func() { go unix.Close(socket) }() //nolint:errcheck // takes milliseconds, see [segment]; nothing is buffered
+	defer func() { go unix.Close(socket) }() // takes milliseconds, see [segment]; nothing is buffered
 	timeout := unix.NsecToTimeval(sendTimeout.Nanoseconds())
 	if err := unix.SetsockoptTimeval(socket, unix.SOL_SOCKET, unix.SO_SNDTIMEO, &timeout); err != nil {
 		return wrapAnnounce(err)

@@ -96,7 +96,7 @@ func TestTakeoverStaysWithinTheRate(t *testing.T) {
 				for _, g := range groups {
 					_ = g.Announce(g.vips)
 					if second == 1 {
-						go g.Probe(t.Context(), func(some []vip.Address) ([]vip.Owner, error) { //nolint:errcheck // ask does not fail
+						go g.Probe(t.Context(), func(some []vip.Address) ([]vip.Owner, error) {
 							probed.Add(int32(len(some)))
 							w.record(some, false)
 							return nil, nil

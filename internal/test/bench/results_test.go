@@ -81,9 +81,9 @@ func TestFalseFailoversCountHostsThatBeginToAnswer(t *testing.T) {
 
 func TestAllowanceLeavesLaterSectionsTheirTime(t *testing.T) {
 	todo := []section{{seconds: 100}, {seconds: 200}}
-	for left, want := range map[time.Duration]time.Duration{250: 100, 330: 130, 2000: 245} {
-		if got := allowance(todo, left*time.Second, 1); got != want*time.Second {
-			t.Errorf("with %d s left the allowance is %v, want %d s", left, got, want)
+	for left, want := range map[int]float64{250: 100, 330: 130, 2000: 245} {
+		if got := allowance(todo, time.Duration(left)*time.Second, 1); got.Seconds() != want {
+			t.Errorf("with %d s left the allowance is %v, want %v s", left, got, want)
 		}
 	}
 }
