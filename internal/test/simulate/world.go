@@ -203,8 +203,10 @@ func (w *world) roleBegins(d *vipd, e hooks.Event) {
 		w.checkPrimaryStarts(d)
 		w.vips.serviceStarts(d)
 		w.checkTerm(h, e)
-		if now := h.clock.now(); h.kernel.closedFor(now) > w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
-			w.failLocked("%s: notify MASTER, and the gate has been closed for %s", h.name, h.kernel.closedFor(now))
+		closed := h.kernel.closedFor(h.clock.now())
+		probes := e.Previous == e.State && closed > 4*w.detect && closed <= h.grace()+w.tolerance() // a service that grace has kept learns the term first
+		if closed > w.tolerance() && !probes && time.Since(h.disturbed) > w.tolerance() {
+			w.failLocked("%s: notify MASTER, and the gate has been closed for %s", h.name, closed)
 		}
 	}
 	s.up, s.warm, s.detached = false, false, false
