@@ -168,7 +168,7 @@ func bands(rec record) []mark {
 			if r.Back > 3*rec.Detect {
 				m.Class = "back late"
 			}
-			m.Tip = fmt.Sprintf("round %d: one holder again %s after the last mending", r.Number, lab.Millis(r.Back))
+			m.Tip = fmt.Sprintf("round %d: one holder again %s after the last repair", r.Number, lab.Millis(r.Back))
 			all = append(all, m)
 		}
 	}

@@ -29,7 +29,7 @@ func (r record) figures() []figure {
 		{
 			Name: "longest without an answer while no fault was active", Value: lab.Millis(quietLongest) + "; once one holder was back: " + lab.Millis(calmLongest),
 		},
-		{Name: "back to one holder after the last mending", Value: r.backs(), Bad: len(r.failures()) > 0},
+		{Name: "back to one holder after the last repair", Value: r.backs(), Bad: len(r.failures()) > 0},
 		{Name: fmt.Sprintf("later than %v", r.limit()), Value: fmt.Sprintf("%d of %d rounds", r.late(), len(r.Rounds)), Bad: r.late() > 0},
 		{
 			Name: fmt.Sprintf("status OK with the client unserved for over %v", unservedLimit), Value: fmt.Sprintf("%d of %d checks", len(r.falseOKs()), len(r.Audits)),
