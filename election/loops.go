@@ -105,7 +105,11 @@ func (n *Node) watchLease(ctx context.Context) {
 // out.
 func (n *Node) keepConnected(ctx context.Context) {
 	another := func() time.Duration { return 5*time.Second + time.Duration(rand.Int63n(int64(10*time.Second))) } //nolint:gosec // no secret
-	for sleep(ctx, another()) {
+	first := another()
+	if n.resumed.record == nil { // after `vipd restart`, the leases come first
+		first /= 10
+	}
+	for wait := first; sleep(ctx, wait); wait = another() {
 		for _, s := range n.view.Configuration().Servers {
 			if s.ID != n.self && !lease.IsStored(s.ID) {
 				n.calls.Warm(s.Address)
