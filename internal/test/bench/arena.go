@@ -19,6 +19,8 @@ import (
 const (
 	settleTimeout = 45 * time.Second
 	pollInterval  = 250 * time.Millisecond
+	// connectTime is how long a daemon that has started takes to connect to the other standby in each group.
+	connectTime = 1500 * time.Millisecond
 	// sparseProbes is the time between probes where one a millisecond would load the machine.
 	sparseProbes = 10 * time.Millisecond
 )
@@ -151,6 +153,7 @@ func (a *arena) holder(ctx context.Context) (*lab.Host, error) {
 	case a.system.pacemaker:
 		return a.pacemakerHolder(ctx)
 	case a.system.groups > 0:
+		lab.Pause(ctx, connectTime)
 		return a.gather(ctx)
 	case a.system.witness:
 		if err := poll(ctx, "no host needs the witness", func() bool { return a.witnessIsIdle(ctx) }); err != nil {

@@ -32,18 +32,18 @@ func sections() []section {
 		short = append(short, cell{s, crash(), cellRuns, 1})
 	}
 	return []section{
-		{"groups", 140, inRounds(cell{groupedVipd(tenGroups, 10), crash(), variantRuns, 2})},
-		{"groups32", 230, inRounds(cell{groupedVipd(mostGroups, 32), crash(), variantRuns, 2})},
+		{"busy", 180, measureBusyHost},
+		{"load", 55, measureLoad},
+		{"groups", 350, inRounds(cell{groupedVipd(tenGroups, 10), crash(), variantRuns, 1})},
+		{"groups32", 450, inRounds(cell{groupedVipd(mostGroups, 32), crash(), variantRuns, 1})},
 		{"crash", 200, inRounds(cell{plainVipd(), crash(), crashRuns, 8})},
 		{"throughput", 200, measureThroughput},
-		{"busy", 180, measureBusyHost},
 		{"pacemaker", 110, inRounds(
 			cell{defaultPacemaker(), crash(), pacemakerRuns, 3}, cell{tunedPacemaker(), crash(), pacemakerRuns, 3})},
 		{"service", 80, inRounds(
 			cell{checked(plainVipd()), deadService(), pacemakerRuns, 2}, cell{checked(defaultKeepalived()), deadService(), pacemakerRuns, 2},
 			cell{checked(defaultPacemaker()), deadService(), pacemakerRuns, 2}, cell{defaultPacemaker(), pacemakerSwitchover(), pacemakerRuns, 2})},
 		{"short", 40, inRounds(short...)},
-		{"load", 55, measureLoad},
 		{"relay", 55, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
 		{"witness", 65, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
 		{"switchover", 80, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},

@@ -92,7 +92,6 @@ func relayVipd() system {
 func groupedVipd(name string, groups int) system {
 	s := plainVipd()
 	s.name, s.groups, s.probes = name, groups, sparseProbes
-	s.stagger = time.Duration(max(10, groups)) * 20 * time.Millisecond
 	return s
 }
 
