@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	busyRuns     = 8
+	busyRuns     = 4 // a start takes long at full size
+	idleSeconds  = 8
 	resetRuns    = 2
 	vipClients   = 10_000
 	resetTimeout = 8 * time.Second
@@ -89,9 +90,9 @@ func (l *busyLab) measure(ctx context.Context, extra *ballast) error {
 	}
 	l.record.observed(counts, l.size)
 	stop, began := extra.changeLinks(ctx), l.probers[0].Now()
-	l.repeat(ctx, busyRuns, l.operate)
 	l.repeat(ctx, 1, l.idle)
 	l.repeat(ctx, resetRuns, l.resetClients)
+	l.repeat(ctx, busyRuns, l.operate)
 	l.record.add(key(l.system.name, l.size, anyOverlap), ms(l.probers[0].Timeline(began).Overlap()))
 	return errors.Join(stop(), ctx.Err())
 }
@@ -186,7 +187,7 @@ func (l *busyLab) idle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for range l.bench.runs(busyRuns) {
+	for range l.bench.runs(idleSeconds) {
 		lab.Pause(ctx, time.Second)
 		now, err := usageOf(l.daemons[l.busy])
 		if err := errors.Join(err, ctx.Err()); err != nil {

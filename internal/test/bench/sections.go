@@ -32,7 +32,7 @@ func sections() []section {
 		short = append(short, cell{s, crash(), cellRuns, 1})
 	}
 	return []section{
-		{"busy", 180, measureBusyHost},
+		{"busy", 260, measureBusyHost},
 		{"load", 55, measureLoad},
 		{"groups", 350, inRounds(cell{groupedVipd(tenGroups, 10), crash(), variantRuns, 1})},
 		{"groups32", 450, inRounds(cell{groupedVipd(mostGroups, 32), crash(), variantRuns, 1})},
