@@ -41,7 +41,7 @@ type bench struct {
 func (b *bench) Flags(f *flag.FlagSet) {
 	f.StringVar(&b.only, "only", "", "measure only these sections, separated by commas: "+strings.Join(sectionNames(), ", "))
 	f.Float64Var(&b.scale, "scale", 1, "multiply the numbers of runs by this factor; below 1 it also shrinks the busy host")
-	f.DurationVar(&b.limit, "limit", 40*time.Minute, "end after this time, with the samples so far")
+	f.DurationVar(&b.limit, "limit", 50*time.Minute, "end after this time, with the samples so far")
 	f.BoolVar(&b.docs, "docs", true, "write the results into docs/ and the READMEs; without it, the saved results stay as they are")
 	f.StringVar(&b.out, "out", "dist/bench", "directory for the samples and logs")
 }

@@ -36,17 +36,17 @@ func sections() []section {
 		{"load", 55, measureLoad},
 		{"groups", 350, inRounds(cell{groupedVipd(tenGroups, 10), crash(), variantRuns, 1})},
 		{"groups32", 450, inRounds(cell{groupedVipd(mostGroups, 32), crash(), variantRuns, 1})},
-		{"crash", 200, inRounds(cell{plainVipd(), crash(), crashRuns, 8})},
+		{"crash", 330, inRounds(cell{plainVipd(), crash(), crashRuns, 8})},
 		{"throughput", 200, measureThroughput},
 		{"pacemaker", 110, inRounds(
 			cell{defaultPacemaker(), crash(), pacemakerRuns, 3}, cell{tunedPacemaker(), crash(), pacemakerRuns, 3})},
-		{"service", 80, inRounds(
+		{"service", 110, inRounds(
 			cell{checked(plainVipd()), deadService(), pacemakerRuns, 2}, cell{checked(defaultKeepalived()), deadService(), pacemakerRuns, 2},
 			cell{checked(defaultPacemaker()), deadService(), pacemakerRuns, 2}, cell{defaultPacemaker(), pacemakerSwitchover(), pacemakerRuns, 2})},
-		{"short", 40, inRounds(short...)},
-		{"relay", 55, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
-		{"witness", 65, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
-		{"switchover", 80, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},
+		{"short", 55, inRounds(short...)},
+		{"relay", 85, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
+		{"witness", 90, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
+		{"switchover", 90, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},
 		{"restart", 150, measureRestarts},
 		{"faults", 30, inRounds(append(each(plainVipd(), 2), cell{plainVipd(), switchover(), cellRuns, 2})...)},
 		{"keepalived", 60, inRounds(append(each(defaultKeepalived(), 3), cell{defaultKeepalived(), crash(), cellRuns, 3})...)},
