@@ -70,12 +70,18 @@ func TestStaleConnectionsDoNotDelayAFailover(t *testing.T) {
 	})
 }
 
-// outage makes the dials of all hosts fail until an instant.
+// outage makes the dials of all hosts fail until an instant. Before that is set, the standbys cannot connect to each
+// other, so a failover has to dial.
 func outage(until *atomic.Int64) func(*host) {
+	var first *host
 	return func(h *host) {
+		if first == nil {
+			first = h
+		}
+		leader := first.cfg.Address
 		dial := h.cfg.Dial
 		h.cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-			if time.Now().UnixNano() < until.Load() {
+			if time.Now().UnixNano() < until.Load() || until.Load() == 0 && h.cfg.Address != leader && address != leader.String() {
 				return nil, errors.New("no route to host")
 			}
 			return dial(ctx, address)
