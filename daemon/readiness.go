@@ -92,7 +92,7 @@ func storeLink(w cluster.WitnessStatus) *readiness.Link {
 
 // sharedSettings names the keys of cfg without which a successor would not do what this host does.
 func sharedSettings(cfg *config.Config) (keys []string) {
-	if len(cfg.Hooks.Fence) > 0 {
+	if cfg.Fences() {
 		keys = append(keys, "hooks.fence")
 	}
 	if cfg.VIP.Relay != nil {

@@ -30,7 +30,7 @@ func (g *group) requestFencing(ctx context.Context, file *config.Config) (err er
 	defer cancel()
 	for _, part := range file.All() {
 		inherits := len(except(addressStrings(part), *g.claims.own.Load())) < len(part.VIP.Addresses)
-		if inherits && part.Group != g.name && len(part.Hooks.Fence) > 0 && !g.host.node.Established(part.Group) {
+		if inherits && part.Group != g.name && part.Fences() && !g.host.node.Established(part.Group) {
 			err = errors.Join(err, g.host.requestFencingIn(ctx, part.Group))
 		}
 	}

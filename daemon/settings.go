@@ -18,7 +18,7 @@ func (c *Config) settings() *config.Config { return c.Settings.Load() }
 // membership returns the part of the configuration that the election needs.
 func (h *host) membership(cfg *config.Config) election.Settings {
 	return election.Settings{
-		Addresses: prefixStrings(cfg.VIP), Pair: cfg.AllowTwoVoters, Grace: cfg.Grace, Fences: len(cfg.Hooks.Fence) > 0, Forms: h.formation(cfg),
+		Addresses: prefixStrings(cfg.VIP), Pair: cfg.AllowTwoVoters, Grace: cfg.Grace, Fences: cfg.Fences(), Forms: h.formation(cfg),
 		Groups: groupNames(cfg), NoAddress: cfg.NoAddress,
 	}
 }
@@ -66,7 +66,7 @@ func policy(cfg *config.Config) agent.Policy {
 		Priority: cfg.Node.Priority, Witness: cfg.Node.Witness,
 		Preempt: cfg.Preempt, PreemptDelay: cfg.PreemptDelay, Grace: cfg.Grace, DrainTime: cfg.DrainTime, Release: cfg.ReleaseUnwell,
 		Prepare: len(cfg.Hooks.Prepare) > 0, PrepareLimit: cfg.Hooks.Timeout + prepareGrace,
-		AwaitProbes: cfg.LongestProbeWait() > 0, StopLast: cfg.StopLast, Bequeath: connectionsFollow(cfg), Fence: len(cfg.Hooks.Fence) > 0, FenceProceeds: cfg.FenceProceeds, WaitForHook: cfg.Probe.WaitForHook,
+		AwaitProbes: cfg.LongestProbeWait() > 0, StopLast: cfg.StopLast, Bequeath: connectionsFollow(cfg), Fence: cfg.Fences(), FenceProceeds: cfg.FenceProceeds, WaitForHook: cfg.Probe.WaitForHook,
 		HolderChecks: len(cfg.Services) > 0 || slices.ContainsFunc(cfg.Checks, func(c health.Check) bool { return c.Holder }),
 		Bare:         !cfg.HasVIP() && len(cfg.Groups) > 0,
 	}

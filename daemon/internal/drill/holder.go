@@ -22,7 +22,7 @@ import (
 func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.DrillAnswer, error) {
 	st := r.Node.Status()
 	f, err := r.Forecast(st, c.Drill.Kind, c.To)
-	if err == nil && c.Drill.Kind == cluster.DrillCrash && len(r.Settings().Hooks.Fence) > 0 {
+	if err == nil && c.Drill.Kind == cluster.DrillCrash && r.Settings().Fences() {
 		err = hint.New("the next holder would call hooks.fence, which would fence this host", "run a stop drill instead")
 	}
 	if err != nil {

@@ -162,7 +162,7 @@ func (w *world) checkFenced(h *host, now lease.Instant) {
 	if h.settings.Node.Witness {
 		w.failLocked("%s is a witness, and binds the address", h.name)
 	}
-	if len(h.settings.Hooks.Fence) == 0 {
+	if !h.settings.Fences() {
 		return
 	}
 	if w.forgetsFencing(h.daemon) {
