@@ -58,17 +58,19 @@ func (c *campaign) delay() time.Duration {
 // awaitsBetterCandidate reports whether candidate must wait for a better one that may not have
 // detected the leader failure yet. If this member is the best candidate, it is
 // about to detect the failure and the wait is short. Otherwise it cannot know
-// the best candidate's state, and waits for the maximum skew in detection
-// between two members.
+// the state of the better ones, and waits for each of them for the maximum skew
+// in detection between two members.
 func (c *campaign) awaitsBetterCandidate(candidate raft.ServerID) bool {
 	order := c.Order()
-	if len(order) == 0 || order[0] == candidate || !slices.Contains(order, candidate) {
+	rank := slices.Index(order, candidate)
+	if rank <= 0 {
 		return false
 	}
 	grace := c.detect() / 5
 	if order[0] == c.self {
 		grace = max(c.detect()/25, 2*preVoteInterval(c.detect()))
 	}
+	grace += time.Duration(rank-1) * c.detect() / 5
 	heard, _ := c.heard()
 	return heard != 0 && c.now() < heard.Add(c.detect()+grace)
 }

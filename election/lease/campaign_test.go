@@ -99,7 +99,10 @@ func TestAWorseMemberWaitsForTheBestToNotice(t *testing.T) {
 	if all["b"].grant("c") {
 		t.Error("b can't know yet that a does not stand")
 	}
-	if clock = lost.Add(half + half/5); !all["b"].grant("c") {
+	if clock = lost.Add(half + half/5); all["b"].grant("c") || !all["c"].grant("b") {
+		t.Error("a does not stand, and b is not next")
+	}
+	if clock = lost.Add(half + 2*half/5); !all["b"].grant("c") {
 		t.Error("c is given none though nobody better stands")
 	}
 }
