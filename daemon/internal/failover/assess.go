@@ -50,6 +50,9 @@ func Assess(s cluster.Status, group string, k Knowledge) Verdict {
 	}
 	slices.SortFunc(v.running, func(a, b cluster.MemberStatus) int { return cluster.Compare(a.Member, b.Member) })
 	verdict := v.judge()
+	if self, outdated := v.outdated(); outdated && !slices.ContainsFunc(verdict.Reasons, func(d diag.Diagnostic) bool { return d.Subject == self }) {
+		verdict = Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified(self, self+" cannot store the state of the other members")}}
+	}
 	verdict.Reasons, verdict.Warnings = diag.Sorted(verdict.Reasons), v.warnings()
 	return verdict
 }
@@ -57,6 +60,17 @@ func Assess(s cluster.Status, group string, k Knowledge) Verdict {
 func stored(m cluster.MemberStatus) bool { return m.Address == cluster.StoredAddress }
 
 func (v view) part(m cluster.Member) readiness.Part { return v.Reports[m.ID].Groups[v.group] }
+
+// outdated reports whether this host's disk keeps it from following the log, which has the members' health. It
+// also returns this host's name.
+func (v view) outdated() (self string, outdated bool) {
+	for _, m := range v.Members {
+		if m.ID == v.ID {
+			return m.Name, v.part(m.Member).DiskTrouble
+		}
+	}
+	return "", false
+}
 
 // judge finds the standby that would win the election, and says whether it would serve.
 func (v view) judge() Verdict {

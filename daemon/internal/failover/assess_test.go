@@ -65,6 +65,8 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 		"a silent member":        {func(s *scene) { s.Reports["vm2"].Links["vm3"], s.Members[2].Contact = blocked, time.Hour }, NotReady, "", ""},
 		"a follower misses one":  {func(s *scene) { s.Members[2].Contact, s.Down = -1, []string{"vm3"} }, NotReady, "", ""},
 
+		"this standby's disk fails": {func(s *scene) { s.ID = "vm3"; s.set("vm3", readiness.Part{DiskTrouble: true}); s.Needed = 1 }, Unknown, "", ""},
+
 		"a full disk":              {func(s *scene) { s.problem("vm2", readiness.NoHold) }, Ready, "vm3", diag.CodeOutOfDescriptors},
 		"a voter cannot vote":      {func(s *scene) { s.problem("vm3", readiness.NoVote) }, NotReady, "", diag.CodeOutOfDescriptors},
 		"the successor would fail": {func(s *scene) { s.problem("vm2", readiness.NoService) }, NotReady, "vm2", diag.CodeOutOfDescriptors},
