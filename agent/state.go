@@ -29,7 +29,7 @@ type Policy struct {
 	WaitForHook   bool          // the probe succeeds only after the MASTER hook has, and while the holder checks pass
 	HolderChecks  bool          // there are checks that run only on the holder, see [Service]
 	Bare          bool          // all VIPs are in named groups, so lease and role changes are not logged
-	Replaces      bool          // with this change the service replaces that of another group, whose holder may need fencing
+	Replaces      bool          // with this change the service takes effect here, and an earlier holder may need fencing
 }
 
 // notePolicy applies a new policy. Whatever started under the old one

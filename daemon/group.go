@@ -71,8 +71,9 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	c := cfg.settings()
 	vacancy := newVacancyGuard(cfg.Kernel)
 	k := &grantGuard{Kernel: vacancy, parts: []*config.Config{c}}
+	placed := &placement{want: c, active: c}
 	node, err := openNode(election.Config{
-		Name: c.Node.Name, Address: c.Node.Address, Version: cfg.Version, Detect: c.Detect, Witness: c.Node.Witness, Settings: h.membership(c),
+		Name: c.Node.Name, Address: c.Node.Address, Version: cfg.Version, Detect: c.Detect, Witness: c.Node.Witness, Settings: h.membership(placed),
 		Disk: cfg.Disk, Machine: cfg.Machine, Listener: cfg.Listener, Dial: cfg.Dial, Wire: cfg.Wire, Left: cfg.Left,
 		Gate: k, Now: cfg.Now, Alarm: cfg.Alarm, Log: cfg.Log, Store: cfg.Store, Resume: previous.election(),
 	})
@@ -88,7 +89,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		hooks: &scripts{runner: cfg.Scripts, units: manager, node: node}, units: manager, recheck: make(chan struct{}, 1),
 		ending: make(chan struct{}), pausing: make(chan struct{}, 1), inherited: make(chan []cluster.Connection, inheritedLists),
 	}
-	g.placed.Store(&placement{want: c, active: c})
+	g.placed.Store(placed)
 	k.granted = func(part *config.Config) error {
 		if reason := g.blocked.Load(); reason != nil {
 			return *reason

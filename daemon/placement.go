@@ -26,6 +26,9 @@ type placement struct {
 	postponed bool // the group's first hooks wait for a grant: another group may still run the service
 }
 
+// idle reports whether the hooks that the group has on other hosts are not in effect here.
+func (p *placement) idle() bool { return p.postponed || !p.active.HasVIP() }
+
 // place returns the placement of want under the current grants.
 func (g *group) place(want *config.Config) *placement {
 	before, p := g.placed.Load(), &placement{want: want, active: want}
@@ -113,7 +116,7 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		g.cfg.Scripts.Set(next.Hooks)
 		g.units.Set(next.Services, unitsOfOthers(g.host.cfg.settings(), g.name))
 		p := policy(next)
-		p.Replaces = before.postponed && !after.postponed
+		p.Replaces = before.idle() && !after.idle()
 		return agent.PolicyChanged{
 			Policy: p, Added: len(next.VIP.Without(now.VIP).Addresses) > 0,
 			Untold: !now.Hooks.Notifies() && next.Hooks.Notifies() || !now.RunsService() && next.RunsService(),
@@ -123,7 +126,7 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		return err
 	}
 	g.units.Wake() // only now, since the new policy may have ended the supervision
-	g.node.Set(g.host.membership(next))
+	g.node.Set(g.host.membership(after))
 	if blocked && g.kernel.check() == nil {
 		g.agent.Report(agent.Bindable{Err: hint.Text(g.kernel.Bindable())})
 	}

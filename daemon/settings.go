@@ -16,10 +16,11 @@ import (
 func (c *Config) settings() *config.Config { return c.Settings.Load() }
 
 // membership returns the part of the configuration that the election needs.
-func (h *host) membership(cfg *config.Config) election.Settings {
+func (h *host) membership(p *placement) election.Settings {
+	cfg := p.active
 	return election.Settings{
 		Addresses: prefixStrings(cfg.VIP), Pair: cfg.AllowTwoVoters, Grace: cfg.Grace, Fences: cfg.Fences(), Forms: h.formation(cfg),
-		Groups: groupNames(cfg), NoAddress: cfg.NoAddress,
+		Groups: groupNames(cfg), NoAddress: cfg.NoAddress, Idle: p.idle(),
 	}
 }
 

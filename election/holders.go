@@ -88,8 +88,9 @@ func (h *Holders) record(ctx context.Context, term uint64) error {
 		holder.ReasonCode, holder.Reason = h.takeoverReason(last, term)
 		h.markRestart(&holder, last)
 	}
-	c := cluster.Command{Holder: &holder}
-	if h.settings.Load().Fences {
+	settings := h.settings.Load()
+	c := cluster.Command{Holder: &holder, Idle: settings.Idle}
+	if settings.Fences {
 		c.By = h.own()
 	}
 	return h.replicator.commit(ctx, c)
@@ -148,9 +149,9 @@ func (h *Holders) Fenced(ctx context.Context, m cluster.Member, term uint64) err
 // Released records that this holder has stopped the service and unbound the
 // VIPs that it held in term. Without that record, the next holder fences this
 // host. It blocks for one commit, or two after a regained lease, at most a
-// second each. It does nothing if fencing is disabled.
+// second each. It does nothing if fencing is disabled, and was when the term began.
 func (h *Holders) Released(term uint64) error {
-	if !h.settings.Load().Fences {
+	if !h.settings.Load().Fences && h.machine.State().Holder == nil {
 		return nil
 	}
 	if h.machine.State().History.Last().Term < term { // a lease that was regained is recorded in the background

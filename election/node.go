@@ -63,6 +63,7 @@ type Settings struct {
 	Pair      bool          // as the leader, allow two hosts to be the only voters, without a witness
 	Grace     time.Duration // how long this host keeps its VIPs and service while trying to regain a lost lease
 	Fences    bool          // fence holders that did not release gracefully; must be the same on all members
+	Idle      bool          // the group's hooks are not in effect on this host, which so cannot tell whether the group fences
 	Forms     *Formation    // nil disables automatic bootstrap
 	Groups    []string      // names of the groups in this host's configuration
 	NoAddress bool          // the group is configured without an address

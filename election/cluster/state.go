@@ -74,7 +74,7 @@ type State struct {
 }
 
 // Command is one entry of the replicated log. Exactly one field is set, apart
-// from the modifiers By, Term and FreezesSeen.
+// from the modifiers By, Idle, Term and FreezesSeen.
 type Command struct {
 	Found  *State  `json:"found,omitempty"`
 	Member *Member `json:"member,omitempty"`
@@ -106,6 +106,7 @@ type Command struct {
 
 	Released bool    `json:"released,omitempty"` // with Term: the holder of that term has released the VIPs
 	By       *Holder `json:"by,omitempty"`       // with Holder: the new holder, if it uses fencing
+	Idle     bool    `json:"idle,omitempty"`     // with Holder: the new holder runs no service yet, and leaves the fencing to whoever does
 	Term     uint64  `json:"term,omitempty"`
 
 	FreezesSeen uint64 `json:"freezes_seen,omitempty"` // with Freeze or Thaw, see [State.FreezesSeen]
@@ -113,6 +114,19 @@ type Command struct {
 
 // Apply returns the state after c.
 func (s State) Apply(c Command) State {
+	next := s.apply(c)
+	if next.Holder == nil && s.configured() && !next.configured() {
+		next.Unfenced = nil // or they would be fenced when the group is configured again, however much later
+	}
+	return next
+}
+
+// configured reports whether the group is in the file of any member.
+func (s State) configured() bool {
+	return slices.ContainsFunc(s.Members, func(m Member) bool { return len(m.Addresses) > 0 || m.NoAddress })
+}
+
+func (s State) apply(c Command) State {
 	switch {
 	case c.Found != nil:
 		if s.Cluster == "" {
@@ -146,7 +160,7 @@ func (s State) Apply(c Command) State {
 	case c.Intent != nil:
 		s.Intents = append(slices.Clone(s.Intents[max(0, len(s.Intents)-1):]), *c.Intent)
 	case c.Holder != nil:
-		s = s.record(*c.Holder, c.By)
+		s = s.record(*c.Holder, c.By, c.Idle)
 	case c.Fenced != nil && s.holds(c.Term):
 		s.Unfenced = slices.DeleteFunc(slices.Clone(s.Unfenced), func(p Holder) bool { return p == *c.Fenced })
 	case c.Unstopped != nil && !slices.Contains(s.Unfenced, *c.Unstopped):
@@ -179,8 +193,8 @@ func (s State) holds(term uint64) bool {
 // record appends a change of holder, filling in the previous holder and the
 // reason that it gave for a switchover. A term has one holder, so a second
 // record for it is ignored. by is the new holder if it uses fencing, and nil
-// otherwise.
-func (s State) record(c Change, by *Holder) State {
+// otherwise. It never has to fence itself, or an earlier host at its address.
+func (s State) record(c Change, by *Holder, idle bool) State {
 	var before uint64
 	if n := len(s.History); n > 0 {
 		if before = s.History[n-1].Term; before >= c.Term {
@@ -195,18 +209,21 @@ func (s State) record(c Change, by *Holder) State {
 		}
 	}
 	c = s.markDrill(c, before)
-	s.Unfenced = s.toFence(c, s.Released == before, by)
+	switch {
+	case by != nil:
+		s.Unfenced = slices.DeleteFunc(s.toFence(c, s.Released == before), func(p Holder) bool { return p.ID == by.ID || p.Address == by.Address })
+	case idle && s.configured() && (s.Holder != nil || len(s.Unfenced) > 0):
+		s.Unfenced = slices.DeleteFunc(s.toFence(c, s.Released == before), func(p Holder) bool { return p.Name == c.To })
+	default:
+		s.Unfenced = nil
+	}
 	s.Holder, s.Unheld = by, s.Unheld+max(0, c.Unheld) // only a restart comes with its downtime
 	return s.appendHistory(c)
 }
 
-// toFence returns the hosts that the new holder, by, must fence: those still
-// unfenced, plus the last holder unless it released the VIPs. The list never
-// includes the new holder or an earlier host at its address.
-func (s State) toFence(c Change, released bool, by *Holder) []Holder {
-	if by == nil {
-		return nil
-	}
+// toFence returns the hosts that may still run the service at the change c: those
+// still unfenced, plus the last holder unless it released the VIPs.
+func (s State) toFence(c Change, released bool) []Holder {
 	last := s.Holder
 	if last == nil && c.From != "" { // without fencing, the last holder did not record a release
 		m, known := s.find(func(m Member) bool { return m.Name == c.From })
@@ -219,7 +236,7 @@ func (s State) toFence(c Change, released bool, by *Holder) []Holder {
 	if last != nil && !released && !slices.Contains(owed, *last) {
 		owed = append(owed, *last)
 	}
-	return slices.DeleteFunc(owed, func(p Holder) bool { return p.ID == by.ID || p.Address == by.Address })
+	return owed
 }
 
 // Member returns the member with the given id.

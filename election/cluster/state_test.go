@@ -52,6 +52,12 @@ func TestWhomAHolderHasToFence(t *testing.T) {
 		return Command{Holder: &Change{To: name, Term: term}, By: by}
 	}
 	released := func(term uint64) Command { return Command{Released: true, Term: term} }
+	idle := func(name string, term uint64) Command {
+		return Command{Holder: &Change{To: name, Term: term}, Idle: true}
+	}
+	has := func(addresses ...string) Command {
+		return Command{Member: &Member{ID: "id-a", Name: "a", Addresses: addresses}}
+	}
 	tests := map[string]struct {
 		commands []Command
 		want     []string // ids
@@ -74,6 +80,13 @@ func TestWhomAHolderHasToFence(t *testing.T) {
 		"and then somebody does":       {[]Command{holds("a", 1, at("a")), holds("b", 2, at("b")), holds("c", 3, nil), holds("d", 4, at("d"))}, []string{"c"}},
 		"itself with a new disk":       {[]Command{holds("a", 1, at("a")), holds("a", 2, &Holder{"new", "a", "address-a"})}, nil},
 		"another one of the same name": {[]Command{holds("a", 1, at("a")), holds("a", 2, &Holder{"new", "a", "elsewhere"})}, []string{"id-a"}},
+
+		"an idle holder keeps the list": {[]Command{has("vip"), holds("a", 1, at("a")), idle("b", 2)}, []string{"id-a"}},
+		"and so does the next":          {[]Command{has("vip"), holds("a", 1, at("a")), idle("b", 2), {Intent: &Intent{Term: 2}}, idle("c", 3)}, []string{"id-a"}},
+		"but not itself":                {[]Command{has("vip"), holds("a", 1, at("a")), idle("a", 2)}, nil},
+		"nor without fencing":           {[]Command{has("vip"), holds("a", 1, nil), idle("b", 2)}, nil},
+		"nor if nobody has the group":   {[]Command{has(), holds("a", 1, at("a")), idle("b", 2)}, nil},
+		"nor once nobody has it":        {[]Command{has("vip"), holds("a", 1, at("a")), idle("b", 2), has()}, nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

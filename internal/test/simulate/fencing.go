@@ -1,9 +1,11 @@
 package simulate
 
 import (
+	"slices"
 	"time"
 
 	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hooks"
 )
 
@@ -47,16 +49,14 @@ func (w *world) checkServiceAtHandOver(d *vipd) {
 	}
 }
 
-// forgetsFencing is called for a daemon with the lease. If its file lacks the default group, or that group still waits
-// for its VIPs, the cluster forgets whom to fence; see docs/limits.md. The caller holds w.mu.
-func (w *world) forgetsFencing(d *vipd) bool {
-	if w.vips == nil || d.agent.State().Policy.Fence {
-		return false
+// forgetFencing follows a cluster in which no file has the group any more: it forgets whom to fence. The caller holds w.mu.
+func (w *world) forgetFencing(d *vipd) {
+	has := func(m cluster.MemberStatus) bool { return len(m.Addresses) > 0 || m.NoAddress }
+	if w.vips != nil && d.agent.State().Policy.Bare && !slices.ContainsFunc(d.node.Status().Members, has) {
+		for _, h := range w.hosts {
+			h.needsFencing = false
+		}
 	}
-	for _, other := range w.hosts {
-		other.needsFencing = false
-	}
-	return true
 }
 
 // inspectRelease checks that a leader without a successor records a clean stop, and that a host without a lease
@@ -64,7 +64,7 @@ func (w *world) forgetsFencing(d *vipd) bool {
 func (w *world) inspectRelease(d *vipd) {
 	h, s := d.host, d.agent.State()
 	if s.Lease.Held {
-		w.forgetsFencing(d)
+		w.forgetFencing(d)
 	}
 	if w.lasts(h, &d.unreleased, d.owesRelease() && s.Search.Alone && s.Lease.Leading && s.Health.Excluded != "", 3*time.Second) {
 		w.failLocked("%s leads and has stopped its service cleanly, and does not say so: it will be fenced", h.name)

@@ -165,7 +165,7 @@ func (w *world) checkFenced(h *host, now lease.Instant) {
 	if !h.settings.Fences() {
 		return
 	}
-	if w.forgetsFencing(h.daemon) {
+	if w.vips != nil && !h.daemon.agent.State().Policy.Fence { // the group has no VIPs here, or still waits for them
 		return
 	}
 	h.needsFencing, h.released, h.daemon.bound = true, 0, true

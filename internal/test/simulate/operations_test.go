@@ -221,6 +221,51 @@ func TestARenamedGroupFencesAHolderThatHasNotStoppedTheService(t *testing.T) {
 	}
 }
 
+// A host that has removed the top-level vip takes the lease of the default group, since the other one is unhealthy.
+func TestFencingOutlastsALeaderWithoutTheGroup(t *testing.T) {
+	with, without := layout{"": {inside}, "web": {another}}, layout{"web": {another}}
+	takeOver := func(t *testing.T, _, sick *host) {
+		sick.unhealthy.Store(false)
+		time.Sleep(5 * time.Second)
+		_, _ = sick.session().operators.Transfer(t.Context(), control.Transfer{Node: sick.name}) // it may not wait for the fencing
+	}
+	for name, c := range map[string]struct {
+		crashes bool
+		then    func(t *testing.T, idle, sick *host)
+		want    int
+	}{
+		"another host takes over": {true, takeOver, 1},
+		"it adds the VIP again":   {true, func(t *testing.T, idle, _ *host) { mustDeploy(t, with, idle) }, 1},
+		"the holder has stopped":  {false, takeOver, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fenced := func(h *host) {
+				if h.settings.ReleaseUnwell = true; h.parent == nil {
+					h.settings.Hooks.Fence = []string{"fence"}
+				}
+			}
+			operated(t, with, fenced, func(t *testing.T, w *world) {
+				old := w.holderOf("", inside)
+				idle, sick := w.others(old)[0], w.others(old)[1]
+				mustDeploy(t, without, idle)
+				sick.unhealthy.Store(true)
+				time.Sleep(10 * time.Second)
+				if c.crashes {
+					old.retire()
+				} else {
+					mustDeploy(t, without, old)
+				}
+				time.Sleep(20 * time.Second)
+				c.then(t, idle, sick)
+				time.Sleep(30 * time.Second)
+				if holder := w.holderOf("", inside); holder == nil || w.fencings() != c.want {
+					t.Errorf("served: %t, after %d fencings, want %d", holder != nil, w.fencings(), c.want)
+				}
+			})
+		})
+	}
+}
+
 // One host leads a group whose only VIP is disputed, and moves the VIP back.
 func TestAGroupThatLosesItsDisputedAddressStartsNoService(t *testing.T) {
 	before := layout{"": {inside}}
