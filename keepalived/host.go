@@ -127,6 +127,8 @@ func (h *host) loadDirectives(c *syntax.Config, files *includer, hosts []*host) 
 			s.dropped("the line is not for %s", h.id)
 		case syntax.Directory:
 			s.changed("replaced by %s: correct the path if the host keeps this file elsewhere", syntax.ConfigDir).review()
+		case syntax.Random:
+			s.changed("replaced by the middle of its range: vipd needs no random values, and hosts may have the same priority").review()
 		case syntax.ExtraBrace:
 			s.dropped("this } closes nothing, so a block above may end too early, for keepalived as for the import").review()
 		case syntax.MissingBrace:

@@ -1,8 +1,10 @@
 package syntax
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -19,6 +21,7 @@ var (
 	definition = regexp.MustCompile(`(?s)^\$([A-Za-z_]\w*)=(.*)`)
 	// Without braces, a name is replaced only before a blank, a comma, a ) or the end of the line.
 	reference = regexp.MustCompile(`\$\{([A-Za-z_]\w*)\}|\$([A-Za-z_]\w*)(?:[ \t,)]|$)`)
+	random    = regexp.MustCompile(`\$\{_RANDOM(?:[ \t]+(\d{1,9}))?(?:[ \t]+(\d{1,9}))?[ \t]*\}|\$_RANDOM\b`)
 	volatile  = regexp.MustCompile(`\$\{?(_RANDOM|_ENV)\b`)
 	include   = regexp.MustCompile(`^include[rmwba]?[ \t]+(.*)`)
 )
@@ -105,7 +108,18 @@ func (p *parser) substitute(at Place, text string) (result string, found bool, e
 		}
 		return result, true, err
 	}
-	return text, false, nil
+	return p.substituteRandom(at, text)
+}
+
+// substituteRandom replaces the first ${_RANDOM MIN MAX} by the middle of its range, so that all hosts agree.
+func (p *parser) substituteRandom(at Place, text string) (result string, found bool, err error) {
+	m := random.FindStringSubmatch(text)
+	if m == nil {
+		return text, false, nil
+	}
+	low, _ := strconv.Atoi(cmp.Or(m[1], "0"))
+	high, _ := strconv.Atoi(cmp.Or(m[2], "32767"))
+	return strings.Replace(text, m[0], strconv.Itoa((low+high)/2), 1), true, p.note(Directive{At: at, Kind: Random, Text: "${_RANDOM}"})
 }
 
 // expanded reads a line in which no variable is left to replace.

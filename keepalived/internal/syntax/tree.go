@@ -57,6 +57,7 @@ const (
 	Include                  // an include line
 	OtherHost                // a line that an @ condition excludes
 	Directory                // a use of ${_PWD}, for which [ConfigDir] was assumed
+	Random                   // a use of ${_RANDOM}, for which the middle of its range was assumed
 	ExtraBrace               // a } that closes nothing
 	MissingBrace             // a block that the end of the file closes
 	Suspect                  // something that keepalived reads, but not as its author is likely to have meant
