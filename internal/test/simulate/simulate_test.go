@@ -9,6 +9,7 @@ import (
 	"math/rand"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -97,6 +98,8 @@ func profile(seed uint64) Profile {
 	}
 	return p
 }
+
+var mutexWaiter = regexp.MustCompile(`(?s)goroutine [^\n]*\[sync\.(RW)?Mutex.*?\n\n`)
 
 // seedTimeout is a real time that no seed should take, even on a busy machine.
 const seedTimeout = 20 * time.Minute
@@ -204,6 +207,9 @@ func (r *reader) done() bool {
 
 // tail returns the end of a long output, from the panic on if there is one.
 func tail(b []byte) []byte {
+	if locked := mutexWaiter.FindAll(b, 4); locked != nil { // why a seed stands still
+		return bytes.Join(locked, nil)
+	}
 	if i := bytes.Index(b, []byte("panic:")); i >= 0 {
 		b = b[i:]
 		return b[:min(len(b), 8<<10)]
