@@ -22,6 +22,11 @@ type Follower struct {
 // Follow follows a unit until ctx is done or [Follower.Close] is called. It calls changed, which must not
 // block, after each change of the verdict. A unit must be seen running before a restart is tolerated.
 func Follow(ctx context.Context, host Systemd, s Service, changed func()) *Follower {
+	return followFrom(ctx, host, s, Unknown, changed)
+}
+
+// followFrom is like [Follow] for a unit that was last seen in a phase.
+func followFrom(ctx context.Context, host Systemd, s Service, last Phase, changed func()) *Follower {
 	ctx, cancel := context.WithCancel(ctx)
 	f, answers := &Follower{cancel: cancel, known: make(chan struct{}), service: s}, make(chan answer)
 	f.running.Go(func() {
@@ -32,7 +37,7 @@ func Follow(ctx context.Context, host Systemd, s Service, changed func()) *Follo
 			}
 		})
 	})
-	f.running.Go(func() { f.run(ctx, host, answers, changed) })
+	f.running.Go(func() { f.run(ctx, host, judge{Verdict: Verdict{Phase: last, Since: time.Now()}}, answers, changed) })
 	return f
 }
 
@@ -41,10 +46,9 @@ type answer struct {
 	err   error
 }
 
-func (f *Follower) run(ctx context.Context, host Systemd, answers <-chan answer, changed func()) {
+func (f *Follower) run(ctx context.Context, host Systemd, j judge, answers <-chan answer, changed func()) {
 	markKnown := sync.OnceFunc(func() { close(f.known) })
 	defer markKnown()
-	var j judge
 	var timer <-chan time.Time
 	for {
 		var around situation

@@ -37,6 +37,7 @@ type unit struct {
 	Service
 	follower   *Follower // replaced after each job, so that it knows no earlier state; nil until Run needs one
 	started    bool      // its start was tried, and no stop since
+	resumed    Phase     // as the previous process has left it, until it is followed
 	job        Job       // the running or the last one
 	stray      time.Time // when it was last found running on this standby
 	disturbed  time.Time // when it was last seen not to be up
@@ -318,7 +319,7 @@ func (m *Manager) verdictOf(ctx context.Context, u *unit) Verdict {
 // follow returns the follower of u, or nil if nobody would close one. The caller holds m.mu.
 func (m *Manager) follow(ctx context.Context, u *unit) *Follower {
 	if u.follower == nil && !m.closed && (slices.Contains(m.units, u) || slices.Contains(m.removed, u)) {
-		u.follower = Follow(context.WithoutCancel(ctx), m.host, u.Service, func() { m.noteChange(u) })
+		u.follower, u.resumed = followFrom(context.WithoutCancel(ctx), m.host, u.Service, u.resumed, func() { m.noteChange(u) }), Unknown
 	}
 	return u.follower
 }

@@ -7,7 +7,9 @@ func (m *Manager) Resume(started bool) {
 	defer m.mu.Unlock()
 	m.standby, m.placed = !started, true
 	for _, u := range m.units {
-		u.started = started
+		if u.started = started; started {
+			u.resumed = Up // so that a restart of the unit between the two processes is no failure
+		}
 	}
 }
 
