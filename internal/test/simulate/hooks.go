@@ -88,6 +88,10 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	if stop && h.stopTime > 0 {
 		took += h.world.random.upTo(h.stopTime)
 	}
+	ignored := h.settings.Hooks.IgnoreFailure && fault == &h.scripts.notify // such a script works, and always exits with 1
+	if ignored {
+		took = min(took, hookTimeout/2)
+	}
 	select {
 	case <-time.After(took):
 	case <-ctx.Done():
@@ -95,13 +99,15 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	d.process.pass()
 	h.world.checkProbe(d, e.State, !removed && d.session.Answering())
 	err := context.Cause(ctx)
-	if err == nil && fault.fails.Load() {
+	if err == nil && fault.fails.Load() && !ignored {
 		err = errors.New("exit status 1")
 	}
 	if err == nil && e.State == fence && !d.process.dead.Load() {
 		h.world.fenceHost(e.OldHolder)
 	}
-	h.world.hookEnds(d, e, err)
+	if h.world.hookEnds(d, e, err); err == nil && ignored {
+		return errors.New("exit status 1")
+	}
 	return err
 }
 

@@ -58,6 +58,11 @@ func (w *world) vary(c *random) {
 		s.Node.Priority = []int{0, 50, 100, 150, 200}[c.below(5)]
 		s.Preempt = preempt && !c.in(4)
 	}
+	if len(common.Hooks.Fence) == 0 && c.in(4) {
+		for _, h := range w.hosts {
+			h.settings.Hooks.IgnoreFailure = true
+		}
+	}
 	if last := w.hosts[len(w.hosts)-1]; len(w.hosts) >= 5 && c.in(3) {
 		last.settings = w.settings(last.name, last.address)
 		last.settings.Node.Witness, last.settings.Hooks.Fence = true, common.Hooks.Fence
