@@ -112,6 +112,20 @@ func simulate(t *testing.T, test func(*fixture)) {
 	})
 }
 
+func TestResumeToleratesARestartBetweenTheProcesses(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.hold()
+		f.Restart("b")
+		f.m = NewManager(f, list("a", "b"), zap.NewNop())
+		f.m.Resume(true)
+		go f.m.Run(f.Context())
+		synctest.Wait()
+		if failure, _ := f.failure(time.Minute); failure != "" {
+			f.Errorf("the check fails: %s", failure)
+		}
+	})
+}
+
 func TestCheckTellsRestartsFromFailures(t *testing.T) {
 	crashes := func(n int, every time.Duration) func(*fixture) {
 		return func(f *fixture) {
