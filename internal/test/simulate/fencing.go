@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/agent"
-	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hooks"
 )
 
@@ -49,10 +48,9 @@ func (w *world) checkServiceAtHandOver(d *vipd) {
 	}
 }
 
-// forgetFencing follows a cluster in which no file has the group any more: it forgets whom to fence. The caller holds w.mu.
-func (w *world) forgetFencing(d *vipd) {
-	has := func(m cluster.MemberStatus) bool { return len(m.Addresses) > 0 || m.NoAddress }
-	if w.vips != nil && d.agent.State().Policy.Bare && !slices.ContainsFunc(d.node.Status().Members, has) {
+// forgetFencing allows the cluster to forget whom to fence once no running daemon has the group. The caller holds w.mu.
+func (w *world) forgetFencing() {
+	if w.vips != nil && !slices.ContainsFunc(w.aliveLocked(), func(d *vipd) bool { return !d.agent.State().Policy.Bare }) {
 		for _, h := range w.hosts {
 			h.needsFencing = false
 		}
@@ -64,7 +62,7 @@ func (w *world) forgetFencing(d *vipd) {
 func (w *world) inspectRelease(d *vipd) {
 	h, s := d.host, d.agent.State()
 	if s.Lease.Held {
-		w.forgetFencing(d)
+		w.forgetFencing()
 	}
 	if w.lasts(h, &d.unreleased, d.owesRelease() && s.Search.Alone && s.Lease.Leading && s.Health.Excluded != "", 3*time.Second) {
 		w.failLocked("%s leads and has stopped its service cleanly, and does not say so: it will be fenced", h.name)
