@@ -60,6 +60,9 @@ func (x *scripts) Run(ctx context.Context, role, previous agent.Role, term uint6
 
 // notify runs the notify hooks. The caller holds x.notifying.
 func (x *scripts) notify(ctx context.Context, e hooks.Event) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx) // no script would run, so none knows of this state
+	}
 	x.last = e.State
 	master := e.State == string(agent.Master)
 	if master {
