@@ -13,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/trust"
 	"github.com/vipd/vipd/vip"
@@ -175,6 +176,8 @@ type places struct {
 	hooks      map[string]value // the program of each hook, by hook name
 	dataDir    value            // data_dir
 	socket     value
+
+	resources map[*ocf.Resource]resourcePlaces
 }
 
 // Load reads and validates file. Any error is an [*Errors] with all of the

@@ -34,7 +34,7 @@ func Difference(before, after *Config) []Change {
 	was, is := before.settings(), after.settings()
 	wasInherited, isInherited := sync.OnceValue(before.inheritedSettings), sync.OnceValue(after.inheritedSettings)
 	for _, s := range was {
-		if to, known := find(is, s.key); to.text != s.text && (known || !s.isIn(wasInherited())) {
+		if to, known := find(is, s.key); (to.text != s.text || to.secret != s.secret) && (known || !s.isIn(wasInherited())) {
 			changes = append(changes, Change{Key: s.key, From: s.text, To: to.text, restart: to.restart}) // a group that goes needs no restart
 		}
 	}
@@ -84,6 +84,7 @@ func named(value string) string {
 // setting is the value of one key, or of one item of a list, as text.
 type setting struct {
 	key, text string
+	secret    string // a value that is compared, and for which text stands
 	// restart is a hint on how to change the setting, if a reload cannot apply
 	// it.
 	restart string
@@ -113,12 +114,13 @@ func (c *Config) settings() []setting {
 // path.
 func (c *Config) ofGroup(all []setting) []setting {
 	path := "groups." + c.Group
-	own, keys := []setting{{path, "a group", ""}}, keysOfGroup()
+	own, keys := []setting{{key: path, text: "a group"}}, keysOfGroup()
 	for _, s := range all {
 		if s.key == "node.priority" {
-			own = append(own, setting{path + ".priority", s.text, s.restart})
+			own = append(own, setting{key: path + ".priority", text: s.text, restart: s.restart})
 		} else if slices.Contains(keys, strings.FieldsFunc(s.key, func(r rune) bool { return r == '.' || r == '[' })[0]) {
-			own = append(own, setting{path + "." + s.key, s.text, s.restart})
+			s.key = path + "." + s.key
+			own = append(own, s)
 		}
 	}
 	return own

@@ -40,6 +40,7 @@ func TestEveryKeyChangesAtRunTimeOrSaysWhatToDo(t *testing.T) {
 var derived = []string{
 	".File", ".Name", ".Group", ".Groups", ".VIP.Instance", ".VIP.Relay.Own", ".VIP.Relay.Port", ".VIP.Relay.Valid", ".VIP.Relay.Memory", ".VIP.Relay.Owner", ".Checks.Probe.Vet",
 	".Hooks.Instance", ".Hooks.Priority", ".Hooks.Addresses", ".Hooks.Interface", ".Hooks.Vet",
+	".Services.OCF", // see TestOCFParametersAreInNoMessage
 	".Hooks.Routes", ".Checks.Probe.Route",
 	".Hooks.User.Credential", ".Hooks.User.Home", ".Checks.Probe.User.Credential", ".Checks.Probe.User.Home",
 }

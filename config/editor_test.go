@@ -157,6 +157,8 @@ func scalar(kind, value string) (schema map[string]any, types []string) {
 	switch kind {
 	case "a mapping", "a list":
 		return map[string]any{}, nil
+	case paramsKind:
+		return map[string]any{"additionalProperties": map[string]any{"type": []string{"string", "number", "boolean"}}}, []string{"object"}
 	case "a whole number":
 		ends := regexp.MustCompile(`(-?\d+) to (-?\d+)`).FindStringSubmatch(value)
 		return map[string]any{"minimum": json.Number(ends[1]), "maximum": json.Number(ends[2]), "pattern": `^[-+]?[0-9]+$`}, []string{"integer", "string"}

@@ -37,6 +37,7 @@ func readService(r *reader, m mapping, c *Config) {
 	r.hooks(m.get("hooks"), c)
 	r.probe(m.get("probe"), c)
 	readDrill(r, m.get("drill"), c)
+	r.protectResources(c)
 	drain := m.get("drain_time")
 	switch {
 	case m.get("probe").node == nil:

@@ -55,6 +55,7 @@ func (c *Config) route(d *script.Dispatcher) {
 // specs returns the scripts of the groups, as route has prepared them.
 func specs(groups ...*Config) (all []script.Spec) {
 	for _, c := range groups {
+		all = append(all, c.resourceSpecs()...)
 		for _, check := range c.Checks {
 			if s, ok := check.Probe.(health.Script); ok {
 				all = append(all, s.Route.Spec)

@@ -40,6 +40,11 @@ func (c *Config) Redact() func(string) string {
 	var commands [][]string
 	for _, c := range c.All() {
 		urls := []string{c.DrillProbe}
+		for _, res := range c.resources() {
+			for _, secret := range res.Secrets() {
+				hide(secret, hidden)
+			}
+		}
 		for _, script := range c.Hooks.Scripts() {
 			commands = append(commands, script.Command)
 		}
@@ -92,7 +97,7 @@ func secretValues(command []string) (found []string) {
 }
 
 // Redacted returns the file as YAML without potential secrets: script
-// arguments, URL queries and all comments.
+// arguments, the values of params, URL queries and all comments.
 func (c *Config) Redacted() (string, error) {
 	var document yaml.Node
 	if err := yaml.Load([]byte(strings.Join(c.source.lines, "\n")), &document); err != nil {
@@ -112,6 +117,11 @@ func redactNode(n *yaml.Node, key string) {
 	n.HeadComment, n.LineComment, n.FootComment = "", "", ""
 	isCommand := slices.Contains([]string{"script", "notify", "prepare", "fence", "event"}, key) || slices.Contains(hooks.States(), strings.ToUpper(key))
 	switch {
+	case key == "params" && n.Kind == yaml.MappingNode:
+		for pair := range slices.Chunk(n.Content, 2) {
+			redactNode(pair[0], "")
+			*pair[1] = yaml.Node{Kind: yaml.ScalarNode, Value: hidden}
+		}
 	case n.Kind == yaml.MappingNode:
 		for pair := range slices.Chunk(n.Content, 2) {
 			redactNode(pair[0], "")

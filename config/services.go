@@ -13,7 +13,7 @@ import (
 	"github.com/vipd/vipd/internal/services"
 )
 
-// Service is a systemd unit that runs on the holder only, with its timeouts.
+// Service is a systemd unit or an OCF resource that runs on the holder only, with its timeouts.
 type Service = services.Service
 
 // maxServices is the maximum number of units in a group. The state of each is sent to all members.
@@ -35,6 +35,8 @@ func (r *reader) services(v value, c *Config) {
 		switch {
 		case s.Unit == "":
 			continue
+		case listed && s.OCF != nil:
+			r.refuse(at, "give each OCF item its own name, for example name: data", "the name %s is in %s already", s.Unit, first)
 		case listed:
 			r.refuse(at, "list each unit once: it runs on the holder of one group", "%s is in %s already", s.Unit, first)
 		case c.hasCheck(s.Unit):
@@ -60,6 +62,12 @@ func (r *reader) service(item value) (Service, value) {
 		return services.Default(r.serviceUnit(item)), item
 	}
 	m, allowed := r.mapping(item), durationRange{time.Second, 24 * time.Hour}
+	if m.get("ocf").node != nil {
+		return r.resource(m, allowed)
+	}
+	for _, key := range []string{"name", "params", "interval", "monitor_timeout", "allow_unfenced"} {
+		r.requires(m.get(key), "ocf")
+	}
 	unit := r.required(m, "unit")
 	s := services.Default(r.serviceUnit(unit))
 	s.StartTimeout = r.duration(m.get("start_timeout"), s.StartTimeout, allowed)
@@ -102,12 +110,18 @@ func (r *reader) serviceUnit(v value) string {
 func serviceSettings(path string, c *Config) (all []setting) {
 	for i, s := range c.Services {
 		all = append(all, setting{key: path + "[" + s.Unit + "]", text: "no. " + strconv.Itoa(i+1) + ", " + ServiceText(s)})
+		if s.OCF != nil {
+			all = append(all, paramSettings(path+"["+s.Unit+"]", s.OCF.Params)...)
+		}
 	}
 	return all
 }
 
 // ServiceText describes the timeouts of a service.
 func ServiceText(s Service) string {
+	if s.OCF != nil {
+		return resourceText(s.OCF)
+	}
 	return fmt.Sprintf("start_timeout %s, stop_timeout %s, restart_timeout %s",
 		FormatDuration(s.StartTimeout), FormatDuration(s.StopTimeout), FormatDuration(s.RestartTimeout))
 }

@@ -11,7 +11,8 @@ import (
 type source struct {
 	name  string
 	lines []string
-	ends  []int // the column after each line
+	shown []string // the lines for messages, without secrets
+	ends  []int    // the column after each line
 }
 
 // position is a location in a file. Lines and columns count from 1; columns
@@ -25,6 +26,7 @@ func newSource(name string, data []byte) source {
 	text := strings.TrimPrefix(string(data), byteOrderMark)
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	s := source{name: name, lines: strings.Split(strings.TrimSuffix(text, "\n"), "\n")}
+	s.shown = maskParams(s.lines)
 	for _, line := range s.lines {
 		s.ends = append(s.ends, utf8.RuneCountInString(line)+1)
 	}
@@ -36,7 +38,7 @@ func (s source) problem(at position, hint, message string) Problem {
 	return Problem{
 		File: s.name, Line: at.line, Column: at.column,
 		Message: message, Hint: hint,
-		text: s.lines[at.line-1],
+		text: s.shown[at.line-1],
 	}
 }
 

@@ -74,6 +74,9 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 	if tester, ok := d.(PortTester); ok {
 		mux.Handle("POST /v1/test-ports", commandHandler(g, tester.TestPorts))
 	}
+	if confirmer, ok := d.(StopConfirmer); ok {
+		mux.Handle("POST /v1/confirm-stopped", commandWithoutResult(g, confirmer.ConfirmStopped))
+	}
 	routeRestart(mux, g, d)
 	mux.Handle("POST /v1/pause", commandWithoutResult(g, d.Pause))
 	mux.Handle("POST /v1/resume", commandWithoutResult(g, d.Resume))

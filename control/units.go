@@ -10,6 +10,8 @@ import (
 // Unit is the state of one unit of the key services on this host.
 type Unit struct {
 	Name string `json:"name"`
+	// Agent is PROVIDER:TYPE if the item is an OCF resource.
+	Agent string `json:"agent,omitempty"`
 	// State is running, starting, restarting, stopping, stopped, failed or unknown.
 	State  string    `json:"state"`
 	Since  time.Time `json:"since,omitzero"` // when vipd first saw that state

@@ -18,6 +18,7 @@ func (g *group) diagnostics(s cluster.Status) []diag.Diagnostic {
 	if d := g.vacancy.owner.Load(); d != nil {
 		all = append(all, *d)
 	}
+	all = append(all, g.guard.diagnostics(s)...)
 	if g.node.Restored() {
 		all = append(all, diag.Restored(settings.Node.Name))
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/services"
 	units "github.com/vipd/vipd/internal/systemd"
 )
@@ -35,7 +36,8 @@ type group struct {
 	node    *election.Node
 	agent   *agent.Agent
 	kernel  *grantGuard
-	vacancy *vacancyGuard // inside kernel
+	vacancy *vacancyGuard  // inside kernel
+	guard   *resourceGuard // around hooks
 	hooks   *scripts
 	units   *services.Manager
 
@@ -83,12 +85,17 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	if cfg.Systemd == nil {
 		cfg.Systemd = units.Host{}
 	}
-	manager := services.NewManager(cfg.Systemd, c.Services, cfg.Log)
+	if cfg.Agents == nil {
+		cfg.Agents = h.cfg.settings().AgentHost(cfg.Group.Name)
+	}
+	resources := ocf.NewSet(cfg.Agents, cfg.Log)
+	manager := services.NewManager(cfg.Systemd, resources, c.Services, cfg.Log)
 	g := &group{
 		host: h, name: cfg.Group.Name, cfg: cfg, node: node, kernel: k, vacancy: vacancy, claims: claims{node: h.node, group: cfg.Group.Name},
 		hooks: &scripts{runner: cfg.Scripts, units: manager, node: node}, units: manager, recheck: make(chan struct{}, 1),
 		ending: make(chan struct{}), pausing: make(chan struct{}, 1), inherited: make(chan []cluster.Connection, inheritedLists),
 	}
+	g.guard = &resourceGuard{scripts: g.hooks, g: g, set: resources, fenced: make(map[string]uint64)}
 	g.placed.Store(placed)
 	k.granted = func(part *config.Config) error {
 		if reason := g.blocked.Load(); reason != nil {
@@ -103,10 +110,11 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	}
 	g.agent = agent.New(agent.Config{
 		Policy: policy(c), Paused: node.Paused(), Resume: g.resume(previous),
-		Election: node, Mover: reportingMover{mover, &g.resets}, Holders: grantedHolders{holders, k, vacancy}, Kernel: tolerantKernel{&greetingKernel{Kernel: g.paced(reportingKernel{k, &g.resets}), group: g}, g.tolerance},
-		Hooks: g.hooks, Units: g.hooks, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
+		Election: guardedElection{node, g.guard}, Mover: reportingMover{mover, &g.resets}, Holders: grantedHolders{holders, k, vacancy}, Kernel: tolerantKernel{&greetingKernel{Kernel: g.paced(reportingKernel{k, &g.resets}), group: g}, g.tolerance},
+		Hooks: g.guard, Units: g.guard, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 	})
+	g.guard.report(new(g.agent.State().Told)) // the first report must not hide a stop that has failed before
 	cfg.Monitor.SetEnvironment(g.checkEnvironment)
 	cfg.Monitor.SetHolding(func() bool { return g.agent.State().Addresses.Complete })
 	cfg.Monitor.SetLinkTolerance(g.tolerance)

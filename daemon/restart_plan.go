@@ -39,6 +39,9 @@ func layout(c *config.Config) string {
 	}
 	for _, s := range c.Services {
 		items = append(items, "unit "+s.Unit)
+		if s.OCF != nil {
+			items = append(items, "ocf "+s.OCF.Digest())
+		}
 	}
 	slices.Sort(items)
 	return strings.Join(append(items, "."), "\n")

@@ -23,6 +23,7 @@ import (
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/trust"
@@ -80,6 +81,7 @@ type Config struct {
 	Monitor  *health.Monitor // runs the health checks
 	Scripts  *hooks.Runner
 	Systemd  services.Systemd // runs the units of services; nil means the systemd of this host
+	Agents   ocf.Host         // runs the OCF agents of services; nil means on this host
 	Azure    Metadata         // nil: scheduled events are ignored
 	Probers  *control.Probers // the clients of the health probe
 

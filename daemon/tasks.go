@@ -34,7 +34,7 @@ func (g *group) tasks() []task {
 		{"relay", readyAtStart(g.relay.Run)},
 		{"inherited", readyAtStart(g.runTickles)},
 		{"scripts", readyAtStart(g.watchScripts)},
-		{"units", readyAtStart(g.units.Run)},
+		{"units", readyAtStart(g.guard.run)},
 		{"drills", readyAtStart(g.drills.Run)},
 		{"witness log", readyAtStart(witnessLog{&g.cfg, g.node}.watch)},
 		{"appointment", readyAtStart(g.runScheduledTransfer)},

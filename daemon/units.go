@@ -41,7 +41,7 @@ func unitsOfOthers(file *config.Config, group string) (all []config.Service) {
 
 func (a api) unitsStatus() (all []control.Unit) {
 	for _, r := range a.units.Reports() {
-		all = append(all, control.Unit{Name: r.Unit, State: r.State, Since: correctForClockStep(r.Since), Reason: r.Reason})
+		all = append(all, control.Unit{Name: r.Unit, Agent: r.Agent, State: r.State, Since: correctForClockStep(r.Since), Reason: r.Reason})
 	}
 	return all
 }
@@ -52,11 +52,9 @@ const shippedStopTimeout = 2 * time.Minute
 // extendStopTimeout asks systemd for the time that the units may need to stop (sd_notify(3)).
 func (h *host) extendStopTimeout() {
 	var longest time.Duration
-	for _, part := range h.cfg.settings().All() {
-		need := part.DrainTime
-		for _, s := range part.Services {
-			need += s.StopTimeout
-			longest = max(longest, need)
+	for _, g := range h.all() {
+		if need := g.units.StopTime(); need > 0 {
+			longest = max(longest, g.cfg.settings().DrainTime+need)
 		}
 	}
 	if longest > 0 {
@@ -66,7 +64,7 @@ func (h *host) extendStopTimeout() {
 
 // checkUnits returns, with their places in the file, the units of c that cannot run on this host.
 func checkUnits(ctx context.Context, c *config.Config) error {
-	var all config.Errors
+	all := config.Errors{Problems: c.CheckResources(ctx)}
 	for _, part := range c.All() {
 		for i := range part.Services {
 			if _, err := services.Inspect(ctx, part.Services, i); err != nil {

@@ -65,6 +65,8 @@ type Part struct {
 	Exclusive   []string  `json:"exclusive,omitempty"` // names of the exclusive checks
 	Probed      Evidence  `json:"probed,omitempty"`    // a load balancer probes this host
 
+	Resources *Resources `json:"resources,omitempty"` // nil if all OCF resources are known to be stopped
+
 	Port   uint16              `json:"port,omitempty"`   // of the service; 0 if unknown
 	Passes map[string]Evidence `json:"passes,omitempty"` // by member ID: a connection to Port gets through to that host
 }
@@ -90,4 +92,9 @@ type Segment struct {
 	Shared Evidence `json:"shared,omitempty"`
 	// Proxied says that something else answers instead, as a cloud or a router may.
 	Proxied bool `json:"proxied,omitempty"`
+}
+
+// Resources says that an OCF resource of a group may run on a host.
+type Resources struct {
+	StopFailure string `json:"stop_failure,omitempty"` // empty unless its stop has failed
 }

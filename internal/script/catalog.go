@@ -45,12 +45,14 @@ func (c *catalog) find(daemon peer, ids []string) ([]Spec, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.Daemon != daemon {
-		c.Daemon, c.Scripts = daemon, make(map[string]Spec)
+		c.Daemon, c.Scripts = daemon, retired(c.Scripts)
 	}
 	if slices.ContainsFunc(ids, func(id string) bool { _, known := c.Scripts[id]; return !known }) {
 		if err := c.load(); err != nil {
 			return nil, err
 		}
+	} else if slices.ContainsFunc(ids, func(id string) bool { return c.Scripts[id].Retired }) {
+		_ = c.load() // the file may still have it; a broken file must not prevent its stop
 	}
 	specs := make([]Spec, len(ids))
 	for i, id := range ids {

@@ -33,6 +33,7 @@ type runner struct {
 	catalog      *catalog
 	authenticate func(*net.UnixConn) (peer, error)
 	retire       func() // ends the runner once no script runs; may be nil
+	confined     bool   // it must not run OCF agents
 }
 
 // Serve runs the scripts of source for the daemon in the systemd unit of that name. It returns after a minute
@@ -41,7 +42,7 @@ func Serve(ctx context.Context, listener *net.UnixListener, unit string, source 
 	store := strings.TrimSuffix(listener.Addr().String(), ".sock") + ".json"
 	ctx, retire := context.WithCancel(ctx)
 	defer retire()
-	r := runner{openCatalog(source, store), func(conn *net.UnixConn) (peer, error) { return authenticate(conn, unit) }, retire}
+	r := runner{openCatalog(source, store), func(conn *net.UnixConn) (peer, error) { return authenticate(conn, unit) }, retire, confined()}
 	return r.serve(ctx, listener)
 }
 
@@ -129,7 +130,7 @@ func (r runner) answer(ctx context.Context, conn *net.UnixConn, req request, out
 	if req.Op == opVet {
 		_, err = vet()
 	} else {
-		err = Job{Command: program.Command{Argv: slices.Concat(specs[0].Command, req.Args), Env: req.Env}, Vet: vet}.execute(ctx, out)
+		err = Job{Command: program.Command{Argv: slices.Concat(specs[0].Command, req.Args), Env: slices.Concat(specs[0].Agent, req.Env)}, Vet: vet}.execute(ctx, out)
 	}
 	return reply{Failed: failureOf(err)}
 }
@@ -156,6 +157,11 @@ func (r runner) admit(conn *net.UnixConn, req request, out *os.File) ([]Spec, er
 	}
 	if info, err := out.Stat(); err != nil || info.Mode().Type() != os.ModeNamedPipe {
 		return nil, errors.New("the script's output is not a pipe")
+	}
+	if specs[0].Agent != nil && r.confined {
+		return nil, errConfined
+	} else if specs[0].Agent != nil {
+		return specs, specs[0].checkAction(req)
 	}
 	return specs, cmp.Or(specs[0].checkArguments(req.Args), checkEnvironment(req.Env))
 }

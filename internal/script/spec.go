@@ -18,12 +18,16 @@ type Spec struct {
 	Instance string   `json:"instance"` // the argument after INSTANCE, for a hook
 	// Sandboxed says that the file wants the script in the daemon's sandbox.
 	Sandboxed bool `json:"sandboxed"`
+	// Agent is the environment of an OCF agent, and nil for a script. Only the runner sets Retired: an earlier daemon
+	// has used the agent, and the file no longer has it.
+	Agent   []string `json:"agent,omitempty"`
+	Retired bool     `json:"retired,omitempty"`
 }
 
 // id names the script in requests. It differs between two versions of a script, which may both be in use during
 // a reload. A daemon and a runner of different releases must agree on it.
 func (s Spec) id() string {
-	words := append([]string{s.User, s.Instance, strconv.FormatBool(s.Sandboxed)}, s.Command...)
+	words := slices.Concat([]string{s.User, s.Instance, strconv.FormatBool(s.Sandboxed)}, s.Command, s.Agent)
 	return fmt.Sprintf("%s/%s@%x", s.Group, s.Key, sha256.Sum256([]byte(strings.Join(words, "\x00"))))
 }
 

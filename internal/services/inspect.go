@@ -19,6 +19,9 @@ const inspectTimeout = 10 * time.Second
 // cannot run it.
 func Inspect(ctx context.Context, list []Service, i int) ([]diag.Diagnostic, error) {
 	name := list[i].Unit
+	if list[i].OCF != nil { // see [ocf.Inspect]
+		return nil, nil
+	}
 	d, err := inspect(ctx, name)
 	switch {
 	case err != nil, d.State.Unusable():

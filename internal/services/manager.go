@@ -13,15 +13,17 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/ocf"
 )
 
 // Manager starts and stops the units of one group, one job at a time. It starts a unit only within
 // [Manager.Start] and [Manager.Supervise], so the caller decides when units may run. Its methods are safe
 // for concurrent use.
 type Manager struct {
-	host Systemd
-	log  *zap.Logger
-	turn chan struct{} // semaphore: held during a series of jobs
+	host      Systemd
+	resources *ocf.Set
+	log       *zap.Logger
+	turn      chan struct{} // semaphore: held during a series of jobs
 
 	mu      sync.Mutex
 	units   []*unit // in the order of their start
@@ -35,14 +37,16 @@ type Manager struct {
 // unit is a listed unit. Manager.mu guards its fields.
 type unit struct {
 	Service
-	follower   *Follower // replaced after each job, so that it knows no earlier state; nil until Run needs one
-	started    bool      // its start was tried, and no stop since
-	resumed    Phase     // as the previous process has left it, until it is followed
-	job        Job       // the running or the last one
-	stray      time.Time // when it was last found running on this standby
-	disturbed  time.Time // when it was last seen not to be up
-	restarting bool      // at the last change of its verdict
-	failures   int       // of the stop, in a row
+	instance   *ocf.Instance // nil unless it is an OCF resource; never changed
+	follower   *Follower     // replaced after each job, so that it knows no earlier state; nil until Run needs one
+	started    bool          // its start was tried, and no stop since
+	resumed    Phase         // as the previous process has left it, until it is followed
+	job        Job           // the running or the last one
+	stray      time.Time     // when it was last found running on this standby
+	disturbed  time.Time     // when it was last seen not to be up
+	restarting bool          // at the last change of its verdict
+	restarts   bool          // it is among the removed only to be stopped before its next start
+	failures   int           // of the stop, in a row
 }
 
 // Job is a start or a stop of a unit.
@@ -63,8 +67,11 @@ func (j Job) String() string {
 }
 
 // NewManager returns the manager of the units in list. Call [Manager.Run] next.
-func NewManager(host Systemd, list []Service, log *zap.Logger) *Manager {
-	m := &Manager{host: host, log: log, turn: make(chan struct{}, 1), next: make(chan struct{})}
+func NewManager(host Systemd, resources *ocf.Set, list []Service, log *zap.Logger) *Manager {
+	m := &Manager{host: host, resources: resources, log: log, turn: make(chan struct{}, 1), next: make(chan struct{})}
+	for _, left := range resources.Resources() {
+		m.removed = append(m.removed, m.newUnit(Of(left)))
+	}
 	m.Set(list, nil)
 	return m
 }
@@ -74,11 +81,13 @@ func NewManager(host Systemd, list []Service, log *zap.Logger) *Manager {
 func (m *Manager) Set(list, elsewhere []Service) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	before := slices.Concat(m.removed, m.units)
+	defer m.keepResources()
+	cut := m.firstRedefined(list)
+	before, restarted := slices.Concat(m.removed, m.units[:cut]), m.units[cut:]
 	m.units = nil
 	for _, s := range list {
-		u := &unit{}
-		if i := slices.IndexFunc(before, func(u *unit) bool { return u.Unit == s.Unit }); i >= 0 {
+		u := m.newUnit(s)
+		if i := slices.IndexFunc(before, func(u *unit) bool { return u.same(s) && !u.restarts }); i >= 0 {
 			u = before[i]
 			before = slices.Delete(before, i, i+1)
 		}
@@ -87,8 +96,11 @@ func (m *Manager) Set(list, elsewhere []Service) {
 		}
 		u.Service, m.units = s, append(m.units, u)
 	}
-	m.removed = slices.DeleteFunc(before, func(u *unit) bool {
-		moved := slices.ContainsFunc(elsewhere, func(s Service) bool { return s.Unit == u.Unit })
+	for _, u := range restarted {
+		u.restarts = true
+	}
+	m.removed = slices.DeleteFunc(append(before, restarted...), func(u *unit) bool {
+		moved := slices.ContainsFunc(elsewhere, u.same)
 		if moved {
 			u.unfollow()
 		}
@@ -164,13 +176,14 @@ func (m *Manager) Allow() {
 // Supervise starts the units that a reload adds, and those that a package upgrade has left stopped, until
 // ctx is done. A unit that fails to start then fails its [Manager.Check]. It returns true, and earlier, if
 // the host shuts down and takes a unit with it.
-func (m *Manager) Supervise(ctx context.Context) (shutdown bool) {
+// Before it starts an OCF resource, it calls await, which may block and forbid that.
+func (m *Manager) Supervise(ctx context.Context, await func(context.Context) error) (shutdown bool) {
 	for ctx.Err() == nil {
 		changed := m.Changed()
 		if m.has(func(u *unit) bool { return u.verdict().Phase == Shutdown }) {
 			return true
 		}
-		if m.has((*unit).isDue) {
+		if m.has((*unit).isDue) && (!m.has(func(u *unit) bool { return u.isDue() && u.OCF != nil }) || await(ctx) == nil) {
 			_ = m.inTurn(ctx, func() error { return m.startEach(ctx, (*unit).isDue) }) // logged, and the check fails
 		}
 		select {
@@ -213,6 +226,7 @@ func (m *Manager) stopRemoved(ctx context.Context) (failures error) {
 		m.mu.Lock()
 		if i := slices.Index(m.removed, u); i >= 0 && err == nil {
 			m.removed = slices.Delete(m.removed, i, i+1)
+			m.keepResources()
 			u.unfollow()
 		}
 		m.mu.Unlock()
@@ -246,7 +260,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	u.job = Job{Unit: s.Unit, Start: start, Began: time.Now(), Running: true}
 	u.started = false
 	m.mu.Unlock()
-	err := m.execute(ctx, s, start)
+	err := execute(ctx, m.hostOf(u), s, start)
 	m.mu.Lock()
 	u.job.Running, u.job.Took, u.started = false, time.Since(u.job.Began), start && ctx.Err() == nil
 	if ctx.Err() == nil {
@@ -267,14 +281,17 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	return err
 }
 
-// execute has systemd run a job within its timeout.
-func (m *Manager) execute(ctx context.Context, s Service, start bool) error {
-	do, timeout, key, failed := m.host.Stop, s.StopTimeout, "stop_timeout", diag.StopFailed
+// execute has a job run within its timeout.
+func execute(ctx context.Context, host Systemd, s Service, start bool) error {
+	do, timeout, key, failed := host.Stop, s.StopTimeout, "stop_timeout", diag.StopFailed
 	if start {
-		do, timeout, key, failed = m.host.Start, s.StartTimeout, "start_timeout", diag.StartFailed
+		do, timeout, key, failed = host.Start, s.StartTimeout, "start_timeout", diag.StartFailed
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("its %s of %v has expired", key, timeout))
-	defer cancel()
+	if s.OCF == nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("its %s of %v has expired", key, timeout))
+		defer cancel()
+	}
 	if err := do(ctx, s.Unit); err != nil {
 		return failed(s.Unit, err.Error(), hint.Of(err)).Err()
 	}
@@ -319,7 +336,7 @@ func (m *Manager) verdictOf(ctx context.Context, u *unit) Verdict {
 // follow returns the follower of u, or nil if nobody would close one. The caller holds m.mu.
 func (m *Manager) follow(ctx context.Context, u *unit) *Follower {
 	if u.follower == nil && !m.closed && (slices.Contains(m.units, u) || slices.Contains(m.removed, u)) {
-		u.follower, u.resumed = followFrom(context.WithoutCancel(ctx), m.host, u.Service, u.resumed, func() { m.noteChange(u) }), Unknown
+		u.follower, u.resumed = followFrom(context.WithoutCancel(ctx), m.hostOf(u), u.Service, u.resumed, func() { m.noteChange(u) }), Unknown
 	}
 	return u.follower
 }

@@ -12,6 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/test/ocftest"
 	"github.com/vipd/vipd/internal/test/systemdtest"
 )
 
@@ -83,7 +85,7 @@ func (f *fixture) hold() (shutdown chan bool) {
 	}
 	f.wantJobs("start a", "start b")
 	shutdown = make(chan bool, 1)
-	go func() { shutdown <- f.m.Supervise(f.Context()) }()
+	go func() { shutdown <- f.m.Supervise(f.Context(), nil) }()
 	return shutdown
 }
 
@@ -106,7 +108,7 @@ func (f *fixture) failure(d time.Duration) (string, time.Duration) {
 func simulate(t *testing.T, test func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{T: t, Host: new(systemdtest.Host)}
-		f.m = NewManager(f, list("a", "b"), zap.NewNop())
+		f.m = NewManager(f, ocf.NewSet(new(ocftest.Host), zap.NewNop()), list("a", "b"), zap.NewNop())
 		go f.m.Run(t.Context())
 		test(f)
 	})
@@ -116,7 +118,7 @@ func TestResumeToleratesARestartBetweenTheProcesses(t *testing.T) {
 	simulate(t, func(f *fixture) {
 		f.hold()
 		f.Restart("b")
-		f.m = NewManager(f, list("a", "b"), zap.NewNop())
+		f.m = NewManager(f, ocf.NewSet(new(ocftest.Host), zap.NewNop()), list("a", "b"), zap.NewNop())
 		f.m.Resume(true)
 		go f.m.Run(f.Context())
 		synctest.Wait()

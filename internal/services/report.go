@@ -23,6 +23,7 @@ const (
 // Report is the state of a unit for operators.
 type Report struct {
 	Unit   string
+	Agent  string // of an OCF resource
 	State  string
 	Since  time.Time
 	Reason string // why it has failed or restarts
@@ -33,8 +34,15 @@ type Report struct {
 func (m *Manager) Reports() (all []Report) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, u := range m.units {
-		all = append(all, u.report())
+	for i, u := range m.units {
+		r := u.report()
+		if u.OCF != nil {
+			r.Agent = u.OCF.Agent()
+		}
+		if err := u.obstacle(i == 0); err != nil && r.State == StateStopped {
+			r.State, r.Reason = StateFailed, u.verdict().State.Result
+		}
+		all = append(all, r)
 	}
 	return all
 }
@@ -83,6 +91,7 @@ func (m *Manager) Diagnostics() (all []diag.Diagnostic) {
 		} else if slices.Contains([]string{StateStarting, StateRestarting, StateStopping}, r.State) && time.Since(r.Since) > slowJob {
 			all = append(all, diag.Busy(u.Unit, r.State))
 		}
+		all = append(all, u.degradation()...)
 		if !u.stray.IsZero() && time.Since(u.stray) < strayMemory {
 			all = append(all, diag.OnStandby(u.Unit))
 		}
@@ -108,8 +117,16 @@ const exitDelay = 50 * time.Millisecond
 // Restarted returns when a unit was last not up, which explains why a check of the service fails. It is
 // now if one is not up now, and zero without units. It asks systemd, since a signal may be on its way.
 func (m *Manager) Restarted(ctx context.Context) (last time.Time) {
-	reports := m.Reports()
-	if len(reports) == 0 {
+	m.mu.Lock()
+	var asked []string // a resource's verdict is all that is known
+	for _, u := range m.units {
+		if u.OCF == nil {
+			asked = append(asked, u.Unit)
+		}
+	}
+	none := len(m.units) == 0
+	m.mu.Unlock()
+	if none {
 		return last
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -118,8 +135,8 @@ func (m *Manager) Restarted(ctx context.Context) (last time.Time) {
 	case <-time.After(exitDelay):
 	case <-ctx.Done():
 	}
-	for _, r := range reports {
-		if s, err := m.host.State(ctx, r.Unit); err == nil && !s.Running() {
+	for _, name := range asked {
+		if s, err := m.host.State(ctx, name); err == nil && !s.Running() {
 			return time.Now()
 		}
 	}
@@ -141,12 +158,14 @@ func (m *Manager) Obstacle(ctx context.Context) error {
 	m.mu.Lock()
 	units := slices.Clone(m.units)
 	m.mu.Unlock()
-	for _, u := range units {
+	for i, u := range units {
 		v := m.verdictOf(ctx, u)
 		m.mu.Lock()
-		name := u.Unit
+		name, ofAgent := u.Unit, u.obstacle(i == 0)
 		m.mu.Unlock()
-		if v.Phase == Down && v.State.Unusable() {
+		if ofAgent != nil {
+			return ofAgent
+		} else if v.Phase == Down && v.State.Unusable() {
 			return unusable(name, v.State, nil).Err()
 		} else if v.Phase == Down && v.State.Active == "" {
 			return unusable(name, v.State, v.Silence).Err()

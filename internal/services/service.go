@@ -1,17 +1,21 @@
-// Package services runs the systemd units of a group on its holder, and keeps them stopped elsewhere.
+// Package services runs the systemd units of a group on its holder, and keeps them stopped elsewhere. It treats
+// OCF resources as units.
 package services
 
 import (
 	"context"
 	"time"
 
+	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/systemd"
 )
 
 // Service is one item of the configuration key services.
 type Service struct {
-	// Unit is the full name of a systemd unit.
+	// Unit is the full name of a systemd unit, or the name of the OCF resource.
 	Unit string
+	// OCF is nil for a unit. A resource has timeouts of its own.
+	OCF *ocf.Resource
 	// StartTimeout and StopTimeout limit the wait for systemd's job.
 	StartTimeout, StopTimeout time.Duration
 	// RestartTimeout limits the time that systemd's Restart= may take to bring the unit back.

@@ -22,7 +22,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		changed := m.Changed()
 		var retry <-chan time.Time
 		if m.needsStop(ctx) && m.inTurn(ctx, func() error { return m.stopStrays(ctx) }) != nil {
-			changed, retry = nil, time.After(stopRetryDelay)
+			changed, retry = nil, time.After(m.retryDelay())
 		}
 		select {
 		case <-changed:

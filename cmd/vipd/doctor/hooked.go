@@ -36,7 +36,9 @@ func (h *Host) hookedUnits(group *config.Config) (found []Finding) {
 func (h *Host) unitsOf(group *config.Config) []string {
 	units := h.unitsOfHooks(group)
 	for _, s := range group.Services {
-		units = append(units, s.Unit)
+		if s.OCF == nil {
+			units = append(units, s.Unit)
+		}
 	}
 	return units
 }

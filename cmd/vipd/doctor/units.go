@@ -2,9 +2,11 @@ package doctor
 
 import (
 	"context"
+	"os"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/ocf"
 	unit "github.com/vipd/vipd/internal/services"
 )
 
@@ -16,6 +18,9 @@ func UnitWarnings(ctx context.Context, cfg *config.Config) (all []diag.Diagnosti
 		listed, hooks = append(listed, part.Services...), hooks || part.Hooks.Notifies()
 		for i := range part.Services {
 			warnings, _ := unit.Inspect(ctx, part.Services, i) // daemon.Try reports the error
+			if r := part.Services[i].OCF; r != nil && os.Geteuid() == 0 {
+				warnings = ocf.Validate(ctx, cfg.AgentHost(part.Group), r, i == 0)
+			}
 			all = append(all, warnings...)
 		}
 	}

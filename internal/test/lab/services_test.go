@@ -43,11 +43,17 @@ hooks:
 // newUnitSite returns a site in which vm1 holds. more are further files of the hosts.
 func newUnitSite(t *testing.T, more map[string]string) *unitSite {
 	t.Helper()
+	return newSiteWith(t, serviceConfig, more)
+}
+
+// newSiteWith is newUnitSite with other keys for the service.
+func newSiteWith(t *testing.T, keys string, more map[string]string) *unitSite {
+	t.Helper()
 	binary, l := vipdOf(t), newTestLab(t, Config{})
 	s := &unitSite{T: t, Lab: l, prober: startProber(t, l)}
 	boot := func(h *Host) *System {
 		files := map[string]string{
-			"etc/vipd/vipd.yaml":              fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\ndetect: 1s\n", h.Name, h.Address, l.Floating) + serviceConfig,
+			"etc/vipd/vipd.yaml":              fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\ndetect: 1s\n", h.Name, h.Address, l.Floating) + keys,
 			"etc/systemd/system/lab.target":   "[Unit]\nWants=dbus.socket vipd.service\n",
 			"etc/systemd/system/data.service": tracedUnit(""),
 			"etc/systemd/system/app.service":  tracedUnit("RuntimeDirectory=app\nExecReload=true\nExecStartPre=sleep 0.3\nRestart=on-failure\nRestartSec=300ms\n"),

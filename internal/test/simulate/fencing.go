@@ -76,7 +76,7 @@ func (w *world) inspectRelease(d *vipd) {
 // checkFence checks that a host whose release is on record is not fenced. Another group may ask for that
 // while the groups change. The caller holds w.mu.
 func (w *world) checkFence(by *host, e hooks.Event) {
-	if h := w.named(e.OldHolder); h != nil && w.vips == nil && h.released != 0 && h.released < e.Term && h.daemon != nil {
+	if h := w.named(e.OldHolder); h != nil && w.vips == nil && h.released != 0 && h.released < e.Term && h.daemon != nil && h.resources.failed.Load() == 0 {
 		w.failLocked("%s fences %s, which has stopped its service cleanly in term %d", by.name, h.name, h.released)
 	}
 }

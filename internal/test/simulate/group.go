@@ -153,7 +153,7 @@ var groupFaults = []string{
 
 // victim returns the nemesis of the group that a fault hits: that of a named group, or n itself.
 func (n *nemesis) victim(kind string) *nemesis {
-	if n.group == nil || !slices.Contains(groupFaults, kind) && unitFaults[kind] == nil || n.rng.in(2) {
+	if n.group == nil || !slices.Contains(groupFaults, kind) && unitFaults[kind] == nil && resourceFaults[kind] == nil || n.rng.in(2) {
 		return n
 	}
 	in := n.group

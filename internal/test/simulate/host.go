@@ -47,6 +47,7 @@ type host struct {
 	kernel    kernel
 	service   service
 	units     units
+	resources resources
 	daemon    *vipd                    // the living daemon; nil if there is none
 	opener    *vipd                    // in a named group: the last session that has opened the disk
 	probed    time.Time                // when the last probe for another owner ended; a bind may have waited for it
@@ -207,6 +208,7 @@ func (d *vipd) kill(how string, power bool) bool {
 func (h *host) losePower() {
 	h.service = service{broken: h.service.broken}
 	h.units.systemd.PowerOff()
+	h.resources.agents.PowerOff()
 	h.kernel.set(h.clock.now(), 0)
 	h.kernel.armed, h.kernel.bound, h.kernel.leased, h.kernel.relay = false, false, 0, nil
 	h.world.vips.gateChanged(h)
@@ -259,6 +261,7 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 		Now: d.now, Platform: platform{calls{h, d.process}, d}, Disk: volume{d.handle, d}, Monitor: monitor, Scripts: scripts, Systemd: unitCalls{&h.units.systemd, d}, Azure: h.azure, Probers: new(control.Probers),
 		LostSize: func(context.Context, netip.Addr, netip.Addr) (int, error) { return 0, nil },
 		TryStore: func(context.Context, string) error { return nil },
+		Agents:   agentCalls{&h.resources.agents, d},
 		Serve:    d.serve, Notify: func(string) {},
 		Observe: func(n *election.Node) (agent.Mover, agent.Holders) {
 			o := observed{n.Mover, n.Holders, d}

@@ -117,7 +117,10 @@ func (n *nemesis) round() {
 		n.mu.Unlock()
 		fault, known := faults[kind]
 		if !known {
-			fault = unitFaults[kind]
+			fault, known = unitFaults[kind]
+		}
+		if !known {
+			fault = resourceFaults[kind]
 		}
 		fault(n.victim(kind))
 		n.restartAtTimes()

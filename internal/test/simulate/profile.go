@@ -27,6 +27,7 @@ type Profile struct {
 
 	Monitored  bool        // a check on the holder tests the service, see service.go
 	Units      bool        // each group has the key services, see units.go
+	OCF        bool        // with Units: an OCF item comes first, see ocf.go
 	Exclusive  bool        // each group has an exclusive check, see exclusive.go
 	Fenced     bool        // all groups have a fence hook; otherwise see Varied
 	Restarts   bool        // an operator runs `vipd restart` beside some of the faults, see restart.go
@@ -59,6 +60,9 @@ func Everything(seed uint64) Profile {
 	}
 	if newRandom(seed, 7).in(2) {
 		p = p.withUnits(slices.Collect(maps.Keys(unitFaults))...)
+		if newRandom(seed, 41).in(2) {
+			p = p.withResources()
+		}
 	}
 	p.Weight["route fails"], p.Weight["full disk"] = 2, 1
 	if p.Exclusive = newRandom(seed, 21).in(2); p.Exclusive {
@@ -101,6 +105,9 @@ func Operations(seed uint64) Profile {
 	}
 	if newRandom(seed, 7).in(2) {
 		p = p.withUnits("unit restarted", "unit upgraded", "systemd re-executed")
+		if newRandom(seed, 41).in(2) {
+			p = p.withResources()
+		}
 	}
 	p.Weight["full disk"], p.Fenced, p.Singleton = 2, newRandom(seed, 21).in(3), newRandom(seed, 22).in(2)
 	p.Spread = newRandom(seed, 23).in(2)

@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/test/ocftest"
 	"github.com/vipd/vipd/internal/test/systemdtest"
 )
 
@@ -37,6 +38,9 @@ func (h *host) services() (all []config.Service) {
 	}
 	if !h.edited.Load() {
 		names = names[:2]
+	}
+	if h.world.profile.OCF {
+		all = append(all, services.Of(h.resource()))
 	}
 	for _, name := range names {
 		all = append(all, services.Default(name))
@@ -91,7 +95,7 @@ func (c unitCalls) Stop(ctx context.Context, unit string) error {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
 	if unit == names[0] && d.agent.State().Hook.Role != agent.Master {
-		h.units.harmed = h.units.broken
+		h.units.harmed = h.units.broken || h.resources.faulty
 	}
 	return err
 }
@@ -120,6 +124,9 @@ func (h *host) unitRuns() string {
 		if !h.units.systemd.Peek(name).Stopped() && time.Since(h.units.touched) > unitActionTime {
 			return name
 		}
+	}
+	if ids := h.resources.agents.Running(); len(ids) > 0 {
+		return ids[0]
 	}
 	return ""
 }
@@ -204,7 +211,10 @@ func (h *host) mayStartUnits() bool {
 
 // repairUnits ends the faults of the units. The caller holds world.mu.
 func (h *host) repairUnits() {
-	h.units.broken = false
+	h.units.broken, h.resources.faulty = false, false
+	for _, action := range []string{"start", "stop", "monitor"} {
+		h.resources.agents.Break(action, ocftest.None)
+	}
 	for _, name := range h.unitNames() {
 		h.units.systemd.Break(name, false)
 	}

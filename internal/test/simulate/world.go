@@ -246,6 +246,7 @@ func (w *world) inspect() {
 		h.enters(packet{entry: h})
 		w.trackPinned(h)
 		w.inspectService(h)
+		w.inspectResources(h)
 		w.inspectUnits(h)
 		if d := h.daemon; d != nil && d.ready.Load() {
 			w.inspectRelease(d)

@@ -1,0 +1,267 @@
+package daemon
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/readiness"
+)
+
+// An OCF resource must not start while it may run elsewhere. So a holder first asks all other hosts, and waits for
+// those that are still stopping. A host whose stop has failed is fenced if the group has fencing, and else waited for.
+// In case that host no longer answers by then, it has the failure committed before it hands over or exits. A silent host
+// without such a record counts as crashed.
+
+// resourceTag begins the [cluster.Member].StopFailure of a failed resource. It is part of the peer protocol: a field
+// of its own would be dropped by a member that runs an earlier release.
+const resourceTag = "ocf: "
+
+const (
+	// peerInterval is the pause between two rounds of questions, and the least time for an answer.
+	peerInterval = 250 * time.Millisecond
+	// peerTimeout limits the wait for a host that acknowledges heartbeats and answers no question, and for a commit.
+	peerTimeout = 10 * time.Second
+	// fenceRetry is the pause after fencing has failed.
+	fenceRetry = 5 * time.Second
+)
+
+// resourceGuard wraps the group's scripts and its election for the agent.
+type resourceGuard struct {
+	*scripts
+	g   *group
+	set *ocf.Set
+
+	mu        sync.Mutex
+	condition election.Condition // the agent's last
+	fenced    map[string]uint64  // by member ID: the term in which this host last fenced it
+}
+
+// guardedElection adds a failed stop to what the agent reports.
+type guardedElection struct {
+	*election.Node
+	guard *resourceGuard
+}
+
+// SetCondition implements [agent.Election].
+func (e guardedElection) SetCondition(c election.Condition) { e.guard.report(&c) }
+
+// report tells the cluster the agent's condition, or its last one if c is nil. It returns the failure of a stop, or "".
+func (r *resourceGuard) report(c *election.Condition) (failure string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c != nil {
+		r.condition = *c
+	}
+	told := r.condition
+	if _, failure = r.set.Stopped(); failure != "" {
+		told.StopFailure = resourceTag + failure
+	}
+	r.node.SetCondition(told)
+	return failure
+}
+
+// run runs the units, and reports when a failed stop begins or ends.
+func (r *resourceGuard) run(ctx context.Context) error {
+	var reporting sync.WaitGroup
+	defer reporting.Wait()
+	reporting.Go(func() {
+		for reported := ""; ctx.Err() == nil; {
+			changed := r.units.Changed()
+			if _, failure := r.set.Stopped(); failure != reported {
+				reported = r.report(nil)
+			}
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		}
+	})
+	return r.units.Run(ctx)
+}
+
+// part returns what this host tells a holder that asks; nil if all resources are stopped.
+func (r *resourceGuard) part() *readiness.Resources {
+	if stopped, failure := r.set.Stopped(); !stopped {
+		return &readiness.Resources{StopFailure: cluster.Brief(failure)}
+	}
+	return nil
+}
+
+// Start starts the units once no resource runs elsewhere.
+func (r *resourceGuard) Start(ctx context.Context) error {
+	if err := r.awaitPeers(ctx); err != nil {
+		return err
+	}
+	return r.scripts.Start(ctx)
+}
+
+// Stop stops the units. If a resource does not stop, it waits until the cluster has recorded that.
+func (r *resourceGuard) Stop(ctx context.Context) error {
+	err := r.scripts.Stop(ctx)
+	if err == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	for r.report(nil) != "" && !strings.HasPrefix(r.node.RecordedStopFailure(), resourceTag) && poll.Sleep(ctx, peerInterval/10) { //nolint:revive // it waits
+	}
+	return err
+}
+
+// Fence fences a member, and remembers that for this term.
+func (r *resourceGuard) Fence(ctx context.Context, m cluster.Member, term uint64, reason string) error {
+	err := r.scripts.Fence(ctx, m, term, reason)
+	if err == nil || ctx.Err() == nil && r.g.placed.Load().active.FenceProceeds {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.fenced[m.ID] = term
+	}
+	return err
+}
+
+func (r *resourceGuard) isFenced(id string, term uint64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.fenced[id] == term
+}
+
+func hasFailedResource(m cluster.MemberStatus) bool {
+	return strings.HasPrefix(m.StopFailure, resourceTag)
+}
+
+// awaitPeers blocks until this holder may start its items, or ctx is done.
+func (r *resourceGuard) awaitPeers(ctx context.Context) error {
+	for began, logged := time.Now(), false; ; {
+		isResource := func(s config.Service) bool { return s.OCF != nil }
+		if c := r.g.placed.Load().active; !slices.ContainsFunc(c.Services, isResource) &&
+			!(c.RunsService() && slices.ContainsFunc(r.node.Status().Members, hasFailedResource)) {
+			return nil
+		}
+		s, err := r.node.CommittedStatus(ctx)
+		if err == nil {
+			awaited := r.awaited(ctx, s, time.Since(began))
+			if len(awaited) == 0 {
+				return nil
+			}
+			if !logged && time.Since(began) > time.Second+s.Detect {
+				r.g.cfg.Log.Warn("the services wait, because a resource may still run on another host", zap.Strings("members", awaited))
+				logged = true
+			}
+		}
+		if !poll.Sleep(ctx, min(time.Second, max(peerInterval/5, time.Since(began)/10))) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// awaited returns the names of the hosts on which a resource may run, after it has fenced those that it should.
+func (r *resourceGuard) awaited(ctx context.Context, s cluster.Status, waited time.Duration) (names []string) {
+	peers := slices.DeleteFunc(s.Hosts(), func(m cluster.MemberStatus) bool { return m.ID == s.ID })
+	states := make([]*readiness.Resources, len(peers))
+	var asking sync.WaitGroup
+	for i, m := range peers {
+		if !r.isFenced(m.ID, s.Term) {
+			asking.Go(func() { states[i] = r.ask(ctx, m, s.Detect, waited) })
+		}
+	}
+	asking.Wait()
+	for i, m := range peers {
+		if states[i] != nil && states[i].StopFailure != "" && r.g.placed.Load().active.Fences() {
+			r.fenceFailed(ctx, m.Member, s.Term, states[i].StopFailure)
+		}
+		if fenced := r.isFenced(m.ID, s.Term); fenced && hasFailedResource(m) {
+			_ = r.node.ForgetStopFailure(ctx, m.Member) // otherwise the next holder fences it again
+		} else if !fenced && states[i] != nil {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// ask returns the state of a host's resources: by its answer, or else by its record. It is nil if none runs.
+func (r *resourceGuard) ask(ctx context.Context, m cluster.MemberStatus, detect, waited time.Duration) *readiness.Resources {
+	heard, timeout := m.Contact <= detect && !m.Stopped, peerInterval
+	if heard {
+		timeout = max(timeout, detect, min(waited, peerTimeout)) // a slow link gets more time in each round
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	switch part, err := r.g.host.verifier.Fetch(ctx, m.ID, r.g.name); {
+	case err == nil && part.Resources != nil:
+		return part.Resources
+	case hasFailedResource(m) && (err != nil || !r.g.placed.Load().active.Fences()):
+		return &readiness.Resources{StopFailure: strings.TrimPrefix(m.StopFailure, resourceTag)}
+	case err != nil && heard && waited < peerTimeout+detect:
+		return new(readiness.Resources)
+	}
+	return nil
+}
+
+// fenceFailed fences a host whose stop has failed. The agent does that only if the host was the holder.
+func (r *resourceGuard) fenceFailed(ctx context.Context, m cluster.Member, term uint64, failure string) {
+	if l := r.node.Lease(); !l.Held || l.Term != term {
+		return
+	}
+	log := r.g.cfg.Log.With(zap.String("previous", m.Name), zap.Uint64("term", term))
+	event.Fencing.Warn(log)
+	if err := r.Fence(ctx, m, term, "on "+m.Name+", "+failure); err != nil && !r.isFenced(m.ID, term) {
+		log.Error("a host with a resource that did not stop cannot be fenced", zap.Error(err))
+		poll.Sleep(ctx, fenceRetry)
+	}
+}
+
+// diagnostics returns the failed stops of all members.
+func (r *resourceGuard) diagnostics(s cluster.Status) (all []diag.Diagnostic) {
+	for _, m := range s.Members {
+		if failure, failed := strings.CutPrefix(m.StopFailure, resourceTag); failed {
+			all = append(all, diag.ResourceNotStopped(m.Name, r.g.name, failure, r.g.cfg.settings().Fences()))
+		}
+	}
+	return all
+}
+
+// ConfirmStopped implements [control.StopConfirmer].
+func (a api) ConfirmStopped(ctx context.Context, t control.Target) error {
+	s := a.node.StatusOfAll(ctx)
+	i := slices.IndexFunc(s.Members, func(m cluster.MemberStatus) bool {
+		return m.Name == t.Node || m.ID == t.Node || t.Node == "" && m.ID == s.ID
+	})
+	if i < 0 {
+		return withExitCode(cluster.UnknownMember(t.Node))
+	}
+	m := s.Members[i]
+	if !hasFailedResource(m) {
+		return nil
+	}
+	if m.ID == s.ID {
+		a.guard.set.Confirm()
+		a.guard.report(nil)
+	} else if a.answers(ctx, m, s.Detect) {
+		return control.UsageError("run the command on "+m.Name, "vipd runs on %s, and still tries to stop the resource", m.Name)
+	} else if err := a.node.ForgetStopFailure(ctx, m.Member); err != nil {
+		return withExitCode(err)
+	}
+	a.cfg.Log.Warn("an operator has confirmed that a member's resources are stopped", zap.String("member", m.Name))
+	return nil
+}
+
+// answers reports whether a member itself says that a stop has failed.
+func (g *group) answers(ctx context.Context, m cluster.MemberStatus, detect time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, max(time.Second, detect))
+	defer cancel()
+	part, _ := g.host.verifier.Fetch(ctx, m.ID, g.name) // empty without an answer
+	return part.Resources != nil && part.Resources.StopFailure != ""
+}

@@ -1,0 +1,132 @@
+package ocf
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/program"
+)
+
+// Host runs the agents of one group, and stores its records until the host boots again; see [System].
+type Host interface {
+	// Run runs an action, and kills its process group when ctx is done. It returns once that has ended. err says why
+	// the agent has not run.
+	Run(ctx context.Context, r *Resource, c Call) (code int, output string, err error)
+	Load() []Record
+	Save([]Record) error
+}
+
+// Call is one action of an agent.
+type Call struct {
+	Action   string
+	Timeout  time.Duration
+	Interval time.Duration // of a recurring monitor; 0 for a probe and the other actions
+}
+
+// The exit codes of an agent, and two outcomes without one.
+const (
+	codeSuccess          = 0
+	codeInvalid          = 2
+	codeUnimplemented    = 3
+	codePrivilege        = 4
+	codeNotInstalled     = 5
+	codeNotConfigured    = 6
+	codeNotRunning       = 7
+	codePromoted         = 8
+	codeFailedPromoted   = 9
+	codeDegraded         = 190
+	codeDegradedPromoted = 191
+
+	codeTimeout = -2
+	codeNotRun  = -3
+)
+
+// reasonPrefix begins the line of the agent's output that is meant for the operator.
+const reasonPrefix = "ocf-exit-reason:"
+
+// result is the outcome of an action.
+type result struct {
+	Call
+	Code   int
+	Output string // without secrets
+	raw    string
+	cause  error // for codeNotRun
+}
+
+// killGrace is how long a killed agent may take to end.
+const killGrace = time.Second
+
+// call runs an action within its timeout. The process outlives the call if it hangs in the kernel.
+func call(ctx context.Context, host Host, r *Resource, c Call) (result, *program.Process) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	done := make(chan result, 1)
+	p := program.Call(func(ctx context.Context) error { //nolint:contextcheck // Wait passes the end of ctx on
+		code, output, err := host.Run(ctx, r, c)
+		if ctx.Err() != nil {
+			code = codeTimeout
+		} else if err != nil {
+			code = codeNotRun
+		}
+		done <- result{Call: c, Code: code, Output: r.redact(output), raw: output, cause: err}
+		return nil
+	})
+	_ = p.Wait(ctx, killGrace) // the result says more
+	select {
+	case res := <-done:
+		return res, p
+	default:
+		return result{Call: c, Code: codeTimeout}, p
+	}
+}
+
+func (r result) running() bool { return r.Code == codeSuccess || r.Code == codeDegraded }
+
+// unusable reports whether the agent has refused to do anything, or has not run.
+func (r result) unusable() bool {
+	return r.Code >= codeInvalid && r.Code <= codeNotConfigured || r.Code == codeNotRun
+}
+
+// reason returns the agent's last exit reason, or "".
+func (r result) reason() string {
+	at := strings.LastIndex(r.Output, reasonPrefix)
+	if at < 0 {
+		return ""
+	}
+	line, _, _ := strings.Cut(r.Output[at+len(reasonPrefix):], "\n")
+	return fmt.Sprintf("%.200s", strings.TrimSpace(line))
+}
+
+// err describes a result that is not the expected one.
+func (r result) err() error {
+	meaning, remedy := "failed", "what the agent printed is in the log of that host: journalctl -u vipd"
+	switch r.Code {
+	case codeNotRun:
+		return r.cause
+	case codeTimeout:
+		return hint.Add(fmt.Errorf("%s timed out after %v", r.Action, r.Timeout), remedy)
+	case codeSuccess:
+		return hint.Add(errors.New(r.Action+" says that it runs"), remedy)
+	case codeInvalid:
+		meaning = "found a parameter that is invalid on this host"
+	case codeUnimplemented:
+		meaning = "is not implemented"
+	case codePrivilege:
+		meaning = "lacks a permission on this host"
+	case codeNotInstalled:
+		meaning = "needs something that this host lacks"
+	case codeNotConfigured:
+		meaning, remedy = "found parameters that are invalid on every host", "correct params on all hosts, and run `vipd reload`"
+	case codeNotRunning:
+		meaning = "says that it does not run"
+	case codeDegraded:
+		meaning = "says that it runs degraded"
+	case codePromoted, codeFailedPromoted, codeDegradedPromoted:
+		meaning, remedy = "reports a promoted role, which vipd does not support", "configure the service as a single instance"
+	}
+	return hint.Add(errors.New(strings.TrimSuffix(fmt.Sprintf("%s %s (exit code %d): %s", r.Action, meaning, r.Code, r.reason()), ": ")), remedy)
+}

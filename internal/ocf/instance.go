@@ -1,0 +1,311 @@
+package ocf
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/program"
+)
+
+// Phase is what is known about a resource.
+type Phase int
+
+// The phases. In all but Stopped, the resource may run.
+const (
+	Unknown Phase = iota // not probed yet
+	Starting
+	Running
+	Failed // neither running properly nor stopped
+	Stopped
+)
+
+// Status is the result of the last action on a resource.
+type Status struct {
+	Phase Phase
+	// Err is what the agent has said, unless the resource runs properly. In the phase Running, it is degraded.
+	Err error
+	// Unusable says that the agent cannot run the resource here. Missing says that an earlier item may provide
+	// what it lacks, such as a program on a shared volume.
+	Unusable, Missing bool
+	// Silence is why the monitor could not be run. The other fields are then from before.
+	Silence error
+}
+
+// Instance is a resource on this host. It runs one action at a time.
+type Instance struct {
+	set  *Set
+	turn chan struct{} // semaphore: held during a series of actions; guards starter
+	// starter is the last start, which may hang in the kernel after it was killed, and take effect later.
+	starter *program.Process
+
+	resource  *Resource
+	meta      *Metadata // nil until it has been read and fits the resource
+	active    bool      // it was started or seen running, and has not been stopped since
+	failure   string    // why the last stop has failed, until it is seen stopped or is started
+	confirmed bool      // see [Set.Confirm]
+	status    Status
+	monitored time.Time
+	interrupt context.CancelFunc // ends the recurring monitor that runs
+	next      chan struct{}      // closed at the next change
+}
+
+// retryInterval is the pause before an action is repeated that could not be run.
+const retryInterval = time.Second
+
+// change calls f under the lock, and publishes the result.
+func (i *Instance) change(f func()) {
+	i.set.mu.Lock()
+	defer i.set.mu.Unlock()
+	f()
+	i.set.save()
+	i.wake()
+}
+
+func (i *Instance) wake() {
+	close(i.next)
+	i.next = make(chan struct{})
+}
+
+// view is a copy of an instance's state.
+type view struct {
+	resource                 *Resource
+	timing                   Timing
+	inspected, active, stuck bool
+	confirmed                bool
+	status                   Status
+	due                      time.Time // of the next monitor
+	next                     <-chan struct{}
+}
+
+func (i *Instance) view() view {
+	i.set.mu.Lock()
+	defer i.set.mu.Unlock()
+	v := view{resource: i.resource, inspected: i.meta != nil, active: i.active, stuck: i.failure != "", confirmed: i.confirmed, status: i.status, next: i.next}
+	if v.timing = (Metadata{}).timing(i.resource); v.inspected {
+		v.timing = i.meta.timing(i.resource)
+	}
+	if v.due = i.monitored.Add(v.timing.Interval); i.status.Silence != nil {
+		v.due = i.monitored.Add(retryInterval)
+	}
+	return v
+}
+
+// Status returns what is known about the resource. It does not block.
+func (i *Instance) Status() Status { return i.view().status }
+
+// StopTime returns how long [Instance.Stop] may take, as far as it is known.
+func (i *Instance) StopTime() time.Duration {
+	t := i.view().timing
+	return t.Stop + 2*t.Monitor
+}
+
+// Watch monitors the resource until ctx is done, also while it is stopped. It calls report with the status once
+// that is known, and after each action.
+func (i *Instance) Watch(ctx context.Context, report func(Status)) {
+	for ctx.Err() == nil {
+		v := i.view()
+		if v.status.Phase != Unknown || v.status.Silence != nil {
+			report(v.status)
+		}
+		select {
+		case <-time.After(time.Until(v.due)):
+			i.monitorIfDue(ctx)
+		case <-v.next:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (i *Instance) monitorIfDue(ctx context.Context) {
+	select {
+	case i.turn <- struct{}{}:
+	case <-i.view().next: // a start or a stop has the turn, and its progress is to be reported
+		return
+	case <-ctx.Done():
+		return
+	}
+	defer func() { <-i.turn }()
+	if v := i.view(); !time.Now().Before(v.due) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		i.set.mu.Lock()
+		i.interrupt = cancel
+		i.set.mu.Unlock()
+		i.monitor(ctx, !v.active || v.stuck)
+	}
+}
+
+// inTurn calls f once no other action runs. It does not wait for a recurring monitor, which may hang.
+func (i *Instance) inTurn(ctx context.Context, f func() error) error {
+	for {
+		i.set.mu.Lock()
+		if i.interrupt != nil {
+			i.interrupt()
+		}
+		i.set.mu.Unlock()
+		select {
+		case i.turn <- struct{}{}:
+			defer func() { <-i.turn }()
+			return f()
+		case <-time.After(retryInterval / 10): // the monitor had only just got the turn
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// inspect reads the meta-data, unless it has done so. It returns why the resource must not be started.
+func (i *Instance) inspect(ctx context.Context) error {
+	v := i.view()
+	if v.inspected {
+		return nil
+	}
+	m, problems := Inspect(ctx, i.set.host, v.resource)
+	if len(problems) > 0 {
+		return problems[0]
+	}
+	i.change(func() { i.meta = &m })
+	return nil
+}
+
+// monitor runs the monitor action, and records and returns the status. A probe asks whether the resource runs at all.
+func (i *Instance) monitor(ctx context.Context, probe bool) Status {
+	r := result{Code: codeNotRun, cause: i.inspect(ctx)}
+	if v := i.view(); r.cause == nil || v.active {
+		c := Call{Action: "monitor", Timeout: v.timing.Monitor, Interval: v.timing.Interval}
+		if probe {
+			c.Interval = 0
+		}
+		r, _ = call(ctx, i.set.host, v.resource, c)
+		if !r.running() && r.Code != codeNotRunning && fmt.Sprint(v.status.Err) != fmt.Sprint(r.err()) {
+			i.logOutput(r)
+		}
+	}
+	if ctx.Err() == nil {
+		i.change(func() { i.note(r) })
+	}
+	return i.Status()
+}
+
+// note records the result of a monitor. The caller has the turn and the lock.
+func (i *Instance) note(r result) {
+	s := Status{Phase: Failed, Err: r.err()}
+	switch i.monitored = time.Now(); {
+	case i.starter != nil && !i.starter.Gone():
+		s.Err = errors.New("its start hangs in the kernel")
+	case r.Code == codeSuccess:
+		s = Status{Phase: Running}
+	case r.Code == codeDegraded:
+		s.Phase = Running
+	case r.Code == codeNotRunning:
+		s.Phase, i.active, i.failure, i.confirmed = Stopped, i.active && i.failure == "", "", false
+	case r.unusable() && !i.active: // otherwise a typing error could fence a host
+		s.Phase, s.Unusable, s.Missing = Stopped, true, r.Code == codeInvalid || r.Code == codeNotInstalled
+	case r.Code == codeNotRun:
+		s = i.status
+		s.Silence = r.cause
+	}
+	if !i.confirmed {
+		i.status, i.active = s, i.active || s.Phase == Running
+	}
+}
+
+// act runs the start or the stop action. It waits for the script runner if the resource may run.
+func (i *Instance) act(ctx context.Context, c Call, insist bool) (result, *program.Process) {
+	for began := time.Now(); ; {
+		r, p := call(ctx, i.set.host, i.view().resource, c)
+		if i.logOutput(r); r.Code != codeNotRun || !insist || time.Since(began) >= c.Timeout {
+			return r, p
+		}
+		select {
+		case <-time.After(retryInterval):
+		case <-ctx.Done():
+			return r, p
+		}
+	}
+}
+
+func (i *Instance) logOutput(r result) {
+	const maxLines = 50
+	lines := strings.FieldsFunc(r.Output, func(c rune) bool { return c == '\n' })
+	for _, line := range lines[max(0, len(lines)-maxLines):] {
+		i.set.log.Info("agent output", zap.String("unit", i.view().resource.Name), zap.String("action", r.Action), zap.String("line", fmt.Sprintf("%.1000s", line)))
+	}
+}
+
+// Start starts the resource. It fails unless the monitor then finds it running. The caller must stop it in any case.
+func (i *Instance) Start(ctx context.Context) error {
+	return i.inTurn(ctx, func() error {
+		if err := i.inspect(ctx); err != nil {
+			return err
+		}
+		before := i.view()
+		i.change(func() { i.active, i.confirmed, i.status = true, false, Status{Phase: Starting} })
+		r, p := i.act(ctx, Call{Action: "start", Timeout: before.timing.Start}, false)
+		if i.starter = p; r.running() {
+			return i.verifyStart(ctx)
+		}
+		s := Status{Phase: Failed, Err: r.err()}
+		if r.unusable() && !before.active { // the stop will be refused too, which must not count as a failed stop
+			i.act(ctx, Call{Action: "stop", Timeout: before.timing.Stop}, false)
+		}
+		i.change(func() { i.status, i.monitored, i.active = s, time.Now(), before.active || !r.unusable() })
+		return s.Err
+	})
+}
+
+func (i *Instance) verifyStart(ctx context.Context) error {
+	switch s := i.monitor(ctx, false); {
+	case s.Phase == Running:
+		i.change(func() { i.failure = "" })
+		return nil
+	case s.Silence != nil:
+		return s.Silence
+	case s.Err != nil:
+		return hint.Add(fmt.Errorf("start succeeded, but %w", s.Err), hint.Of(s.Err))
+	}
+	return context.Cause(ctx)
+}
+
+// Stop stops the resource, unless it was never started and a probe finds it stopped. It fails unless a probe
+// afterwards finds it stopped.
+func (i *Instance) Stop(ctx context.Context) error {
+	return i.inTurn(ctx, func() error {
+		if v := i.view(); (!v.active || v.stuck) && i.monitor(ctx, true).Phase == Stopped {
+			return context.Cause(ctx)
+		}
+		err := i.stopAndVerify(ctx)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		i.change(func() {
+			if i.confirmed {
+				err = nil
+			}
+			if i.active, i.failure = err != nil, ""; err != nil {
+				i.failure, i.status, i.monitored = err.Error(), Status{Phase: Failed, Err: err}, time.Now()
+			}
+		})
+		return err
+	})
+}
+
+func (i *Instance) stopAndVerify(ctx context.Context) error {
+	_ = i.inspect(ctx) // for the timeouts; a resource that may run is stopped whatever the meta-data says
+	if r, _ := i.act(ctx, Call{Action: "stop", Timeout: i.view().timing.Stop}, true); r.Code != codeSuccess {
+		return r.err()
+	}
+	s := i.monitor(ctx, true)
+	if s.Phase == Stopped || s.Silence != nil {
+		return s.Silence
+	}
+	err := cmp.Or(s.Err, result{Call: Call{Action: "monitor"}, Code: codeSuccess}.err())
+	return hint.Add(fmt.Errorf("stop succeeded, but %w", err), hint.Of(err))
+}

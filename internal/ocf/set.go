@@ -1,0 +1,115 @@
+package ocf
+
+import (
+	"slices"
+	"sync"
+
+	"go.uber.org/zap"
+)
+
+// Record is a resource that may run on this host. It outlives the daemon, whose successor then stops the resource with
+// the parameters that it was started with, whatever the configuration says by then.
+type Record struct {
+	Resource *Resource `json:"resource"`
+	Failure  string    `json:"failure,omitempty"` // why its last stop has failed
+}
+
+// Set holds the resources of one group on this host. Its methods, and those of its instances, are safe for
+// concurrent use.
+type Set struct {
+	host Host
+	log  *zap.Logger
+
+	mu        sync.Mutex // also guards the instances
+	instances []*Instance
+	saved     []Record
+}
+
+// NewSet returns a set with the resources that an earlier daemon may have left running.
+func NewSet(host Host, log *zap.Logger) *Set {
+	s := &Set{host: host, log: log, saved: host.Load()}
+	for _, r := range s.saved {
+		i := s.Instance(r.Resource)
+		i.active, i.failure = true, r.Failure
+	}
+	return s
+}
+
+// Resources returns the resources in the set.
+func (s *Set) Resources() (all []*Resource) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, i := range s.instances {
+		all = append(all, i.resource)
+	}
+	return all
+}
+
+// Instance returns the instance of r, which it adds if necessary. The timing of r applies from now on.
+func (s *Set) Instance(r *Resource) *Instance {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, i := range s.instances {
+		if i.resource.Same(r) {
+			i.resource = r
+			i.wake()
+			return i
+		}
+	}
+	i := &Instance{set: s, resource: r, turn: make(chan struct{}, 1), next: make(chan struct{})}
+	s.instances = append(s.instances, i)
+	return i
+}
+
+// Keep forgets all instances but these, which are in the order of their start.
+func (s *Set) Keep(instances []*Instance) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.instances = instances
+	s.save()
+}
+
+// Stopped reports whether all resources are known to be stopped. If the stop of one has failed, failure says how.
+func (s *Set) Stopped() (stopped bool, failure string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	stopped = true
+	for _, i := range s.instances {
+		if i.failure != "" {
+			return false, i.resource.Name + " did not stop: " + i.failure
+		}
+		stopped = stopped && i.status.Phase == Stopped
+	}
+	return stopped, ""
+}
+
+// Confirm takes the operator's word that the resources whose stop has failed do not run. They count as stopped until
+// their next start, whatever their agents say.
+func (s *Set) Confirm() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, i := range s.instances {
+		if i.failure != "" {
+			i.active, i.failure, i.confirmed, i.status = false, "", true, Status{Phase: Stopped}
+			i.wake()
+		}
+	}
+	s.save()
+}
+
+// save stores the records if they have changed. The caller holds s.mu.
+func (s *Set) save() {
+	var records []Record
+	for _, i := range s.instances {
+		if i.active {
+			records = append(records, Record{i.resource, i.failure})
+		}
+	}
+	if slices.Equal(records, s.saved) {
+		return
+	}
+	if err := s.host.Save(records); err != nil { // a full /run must not stop the service
+		s.log.Warn("cannot record which OCF resources run; after a crash, vipd would find only those in its configuration", zap.Error(err))
+	}
+	s.saved = records
+}

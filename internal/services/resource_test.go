@@ -1,0 +1,187 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/test/ocftest"
+	"github.com/vipd/vipd/internal/test/systemdtest"
+)
+
+const password = "m4rker"
+
+// disks returns resources for words such as "a:/dir".
+func disks(words ...string) (all []Service) {
+	for _, word := range words {
+		name, dir, _ := strings.Cut(word, ":")
+		all = append(all, Of(&ocf.Resource{Name: name, Provider: "test", Type: name, Params: map[string]string{"dir": dir, "password": password}}))
+	}
+	return all
+}
+
+// resourceRig is a manager of OCF resources on virtual time.
+type resourceRig struct {
+	*testing.T
+	*Manager
+	agents ocftest.Host
+	set    *ocf.Set
+	logged *observer.ObservedLogs
+	crash  context.CancelFunc
+}
+
+func withResources(t *testing.T, list []Service, test func(r *resourceRig)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		r := &resourceRig{T: t}
+		r.boot(list)
+		test(r)
+		r.crash()
+		time.Sleep(time.Minute)
+		if all := fmt.Sprint(r.logged.AllUntimed(), r.Reports(), r.Diagnostics()); strings.Contains(all, password) {
+			t.Errorf("a secret is in %s", all)
+		}
+	})
+}
+
+// boot starts the manager of a new daemon.
+func (r *resourceRig) boot(list []Service) {
+	core, logged := observer.New(zap.DebugLevel)
+	ctx, cancel := context.WithCancel(r.Context())
+	r.set, r.logged, r.crash = ocf.NewSet(&r.agents, zap.New(core)), logged, cancel
+	m := NewManager(new(systemdtest.Host), r.set, list, zap.New(core))
+	r.Manager = m
+	go func() { _ = m.Run(ctx) }()
+}
+
+func (r *resourceRig) expect(err error, part string) {
+	r.Helper()
+	if part == "" && err != nil || !strings.Contains(fmt.Sprint(err), part) {
+		r.Fatalf("got %v, want %q", err, part)
+	}
+}
+
+func (r *resourceRig) calls(want ...string) {
+	r.Helper()
+	if got := r.agents.Calls(); !slices.Equal(got, want) {
+		r.Fatalf("the calls are %q, want %q", got, want)
+	}
+}
+
+func TestResourceStopFailsUnlessAProbeFindsItStopped(t *testing.T) {
+	for fault, want := range map[ocftest.Fault]string{
+		ocftest.Lies: "stop succeeded, but monitor says that it runs", ocftest.Hangs: "stop timed out after 2s",
+		1: "stop failed (exit code 1): no luck with …", 5: "exit code 5",
+	} {
+		withResources(t, disks("a:/1"), func(r *resourceRig) {
+			r.expect(r.Start(r.Context()), "")
+			r.agents.Break("stop", fault)
+			r.expect(r.Stop(r.Context()), want)
+			r.crash()
+			r.boot(nil)
+			if stopped, failure := r.set.Stopped(); stopped || !strings.Contains(failure, want) {
+				r.Errorf("the next daemon knows of %q", failure)
+			}
+			time.Sleep(time.Minute)
+			r.agents.Set("a:/1", false)
+			time.Sleep(time.Minute)
+			if stopped, _ := r.set.Stopped(); !stopped || r.agents.Load() != nil {
+				r.Errorf("after a stop by hand, the records are %v", r.agents.Load())
+			}
+		})
+	}
+}
+
+func TestResourceConfirmationOverridesABrokenMonitor(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		r.expect(r.Start(r.Context()), "")
+		r.agents.Break("monitor", 1)
+		r.expect(r.Stop(r.Context()), "stop succeeded, but monitor failed")
+		r.set.Confirm()
+		time.Sleep(time.Minute)
+		if r.expect(r.Stop(r.Context()), ""); !r.Stopped() {
+			r.Error(r.Reports())
+		}
+	})
+}
+
+func TestResourceMonitorDecidesTheCheck(t *testing.T) {
+	for fault, want := range map[ocftest.Fault]string{
+		190: "", 1: "failed", 5: "this host lacks", 6: "every host", 7: "does not run", 8: "promoted", 9: "promoted", 191: "promoted", ocftest.Hangs: "timed out",
+	} {
+		withResources(t, disks("a:/1"), func(r *resourceRig) {
+			r.expect(r.Start(r.Context()), "")
+			r.agents.Break("monitor", fault)
+			time.Sleep(ocftest.Interval + ocftest.Timeout + time.Second/2)
+			if r.expect(r.Check("a"), want); diag.Has(r.Diagnostics(), diag.CodeResourceDegraded) != (fault == 190) {
+				r.Errorf("%d: %v", fault, r.Diagnostics())
+			}
+		})
+	}
+}
+
+func TestResourceIsStoppedAfterAFailedStart(t *testing.T) {
+	for fault, want := range map[ocftest.Fault]string{1: "start failed", ocftest.Hangs: "timed out", 6: "every host", ocftest.Lies: "start succeeded, but"} {
+		withResources(t, disks("a:/1", "b:/2"), func(r *resourceRig) {
+			r.agents.Break("start", fault)
+			r.expect(r.Start(r.Context()), want)
+			r.expect(r.Stop(r.Context()), "")
+			r.calls("start a:/1", "stop a:/1")
+		})
+	}
+}
+
+func TestResourceThatCannotRunHereIsNoFailedStop(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		for _, action := range []string{"start", "stop", "monitor"} {
+			r.agents.Break(action, 6)
+		}
+		r.expect(r.Start(r.Context()), "every host")
+		r.expect(r.Stop(r.Context()), "")
+		r.expect(r.Obstacle(r.Context()), "a cannot run")
+		r.agents.Break("monitor", ocftest.None)
+		time.Sleep(2 * ocftest.Interval)
+		r.expect(r.Obstacle(r.Context()), "")
+	})
+}
+
+func TestResourceOnAStandbyIsStopped(t *testing.T) {
+	withResources(t, disks("a:/1", "b:/2"), func(r *resourceRig) {
+		r.agents.Set("b:/2", true)
+		r.expect(r.Stop(r.Context()), "")
+		r.calls("stop b:/2")
+		r.agents.Set("a:/1", true)
+		time.Sleep(2 * ocftest.Interval)
+		r.calls("stop a:/1")
+	})
+}
+
+func TestResourceIsStoppedWithTheParametersOfItsStart(t *testing.T) {
+	withResources(t, disks("a:/1", "b:/2", "c:/3"), func(r *resourceRig) {
+		r.expect(r.Start(r.Context()), "")
+		r.calls("start a:/1", "start b:/2", "start c:/3")
+		ctx, cancel := context.WithCancel(r.Context())
+		go r.Supervise(ctx, func(context.Context) error { return nil })
+		reload := func(words ...string) { r.Set(disks(words...), nil); r.Wake(); time.Sleep(time.Minute) }
+		reload("a:/1", "b:/2", "c:/3")
+		r.calls()
+		reload("a:/1", "b:/new", "c:/3")
+		r.calls("stop c:/3", "stop b:/2", "start b:/new", "start c:/3")
+		reload("b:/new", "c:/3")
+		r.calls("stop a:/1")
+		cancel()
+		r.crash()
+		r.boot(disks("c:/other"))
+		r.expect(r.Stop(r.Context()), "")
+		r.calls("stop c:/3", "stop b:/new")
+	})
+}

@@ -1,0 +1,120 @@
+package simulate
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/ocftest"
+)
+
+// failResourceStop makes the holder hand over with a stop that misbehaves.
+func failResourceStop(w *world, holder *host, fault ocftest.Fault) {
+	w.mu.Lock()
+	holder.breakAgent("stop", fault)
+	w.mu.Unlock()
+	w.daemonOf(holder).pause()
+	time.Sleep(time.Minute)
+}
+
+func resourceRunsOn(w *world) (names []string) {
+	for _, h := range w.hosts {
+		if len(h.resources.agents.Running()) > 0 {
+			names = append(names, h.name)
+		}
+	}
+	return names
+}
+
+func TestResourceThatDoesNotStopIsAwaited(t *testing.T) {
+	for name, test := range map[string]struct {
+		Profile
+		fault ocftest.Fault
+	}{
+		"fails": {Profile{Nodes: 3, Relay: true}, 1}, "hangs": {Profile{Nodes: 2, Stored: true}, ocftest.Hangs}, "lies": {Profile{Nodes: 3, Groups: true}, ocftest.Lies},
+	} {
+		t.Run(name, func(t *testing.T) {
+			test.Units, test.OCF = true, true
+			monitored(t, test.Profile, defaults, func(t *testing.T, w *world, holder *host) {
+				failResourceStop(w, holder, test.fault)
+				for range 2 {
+					for _, h := range w.hosts {
+						if s := h.status(t); !diag.Has(s.Diagnostics, diag.CodeResourceNotStopped) || !slices.Equal(resourceRunsOn(w), []string{holder.name}) {
+							t.Fatalf("it runs on %v, and %s says %v", resourceRunsOn(w), h.name, s.Warnings)
+						}
+					}
+					holder.restart()
+					w.serving(false).host.restart()
+					time.Sleep(time.Minute)
+				}
+				holder.setResources(false)
+				time.Sleep(time.Minute)
+				if d := w.serving(true); d == nil || !slices.Equal(resourceRunsOn(w), []string{d.host.name}) || diag.Has(d.host.status(t).Diagnostics, diag.CodeResourceNotStopped) {
+					t.Errorf("after a stop by hand it runs on %v", resourceRunsOn(w))
+				}
+			})
+		})
+	}
+}
+
+func TestResourceOfAHostThatIsDownNeedsAConfirmation(t *testing.T) {
+	monitored(t, Profile{Nodes: 3, Units: true, OCF: true}, defaults, func(t *testing.T, w *world, holder *host) {
+		failResourceStop(w, holder, 1)
+		confirm := func() error {
+			return w.serving(false).operators.(control.StopConfirmer).ConfirmStopped(t.Context(), control.Target{Node: holder.name})
+		}
+		if confirm() == nil {
+			t.Error("another host has accepted the confirmation for one that runs")
+		}
+		w.mu.Lock()
+		holder.down = true
+		w.mu.Unlock()
+		w.daemonOf(holder).kill("is powered off", true)
+		if time.Sleep(time.Minute); resourceRunsOn(w) != nil {
+			t.Fatalf("it runs on %v", resourceRunsOn(w))
+		}
+		if err := confirm(); err != nil {
+			t.Fatal(err)
+		}
+		if time.Sleep(10 * time.Second); len(resourceRunsOn(w)) != 1 {
+			t.Errorf("it runs on %v", resourceRunsOn(w))
+		}
+	})
+}
+
+func TestResourceThatDoesNotStopIsFenced(t *testing.T) {
+	for name, onStandby := range map[string]bool{"the holder": false, "a standby": true} {
+		t.Run(name, func(t *testing.T) {
+			monitored(t, Profile{Nodes: 3, Units: true, OCF: true, Fenced: true}, defaults, func(t *testing.T, w *world, holder *host) {
+				fault := ocftest.Lies
+				if onStandby {
+					standby := w.hosts[2]
+					w.mu.Lock()
+					standby.breakAgent("stop", fault)
+					w.mu.Unlock()
+					standby.setResources(true)
+					time.Sleep(10 * time.Second)
+					fault = ocftest.None
+				}
+				failResourceStop(w, holder, fault)
+				if d := w.serving(true); d == nil || w.totals.Fencings != 1 || !slices.Equal(resourceRunsOn(w), []string{d.host.name}) {
+					t.Errorf("after %d fencings it runs on %v", w.totals.Fencings, resourceRunsOn(w))
+				}
+			})
+		})
+	}
+}
+
+func TestResourceFailsOverAfterACrashWithoutFencing(t *testing.T) {
+	monitored(t, Profile{Nodes: 3, Units: true, OCF: true}, defaults, func(t *testing.T, w *world, holder *host) {
+		w.mu.Lock()
+		holder.down = true
+		w.mu.Unlock()
+		w.daemonOf(holder).kill("loses its power", true)
+		if time.Sleep(4 * w.detect); len(resourceRunsOn(w)) != 1 {
+			t.Errorf("it runs on %v", resourceRunsOn(w))
+		}
+	})
+}
