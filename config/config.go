@@ -48,6 +48,8 @@ type Config struct {
 	Checks []health.Check
 	// Services are the units that run on the holder only, in the order in which they start.
 	Services []Service
+	// Cloud moves the provider's address or route with the VIPs; nil if there is none.
+	Cloud *Cloud
 	// Hooks are the operator's scripts. Hooks.Notifies is false if there are none.
 	Hooks hooks.Config
 	// StopLast makes a switchover stop the service only after removing the VIPs,
@@ -169,6 +171,7 @@ type places struct {
 	checks     []value          // the program, interface or CA file of each check
 	services   []value          // the name of each unit
 	users      []value          // the user of each check
+	cloud      value            // the program of cloud.script
 	user       value            // hooks.user
 	listen     value            // probe.listen
 	drill      value            // drill.probe

@@ -41,6 +41,7 @@ var derived = []string{
 	".File", ".Name", ".Group", ".Groups", ".VIP.Instance", ".VIP.Relay.Own", ".VIP.Relay.Port", ".VIP.Relay.Valid", ".VIP.Relay.Memory", ".VIP.Relay.Owner", ".Checks.Probe.Vet",
 	".Hooks.Instance", ".Hooks.Priority", ".Hooks.Addresses", ".Hooks.Interface", ".Hooks.Vet",
 	".Services.OCF", // see TestOCFParametersAreInNoMessage
+	".Cloud.Script.Vet", ".Cloud.Script.Route", ".Cloud.Script.User",
 	".Hooks.Routes", ".Checks.Probe.Route",
 	".Hooks.User.Credential", ".Hooks.User.Home", ".Checks.Probe.User.Credential", ".Checks.Probe.User.Home",
 }
@@ -50,7 +51,7 @@ func TestADifferenceInAnyFieldIsFound(t *testing.T) {
 		fresh := func() *Config {
 			return &Config{
 				VIP:    vip.Config{Addresses: []vip.Address{{}}, Relay: &vip.RelayConfig{}},
-				Checks: []health.Check{{Probe: p}}, Services: []Service{{}},
+				Checks: []health.Check{{Probe: p}}, Services: []Service{{}}, Cloud: &Cloud{AWS: new(aws)},
 			}
 		}
 		for _, path := range leaves(reflect.ValueOf(fresh()).Elem(), "") {

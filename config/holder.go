@@ -35,6 +35,7 @@ func readService(r *reader, m mapping, c *Config) {
 	r.checks(m.get("checks"), c)
 	r.services(m.get("services"), c)
 	r.hooks(m.get("hooks"), c)
+	r.cloud(m.get("cloud"), c)
 	r.probe(m.get("probe"), c)
 	readDrill(r, m.get("drill"), c)
 	r.protectResources(c)

@@ -115,6 +115,9 @@ func (c *Config) checkGroupAgainst(h host, files permissionChecker) {
 	for _, s := range c.Hooks.Scripts() {
 		files.script(h, c.places.hooks[s.Name], s.Command, c.Hooks.Routes[s.Name], c.places.user, c.Hooks.User.Name)
 	}
+	if c.hasCloudScript() {
+		files.script(h, c.places.cloud, c.Cloud.Script.Command, c.Cloud.Script.Route, value{}, "")
+	}
 	if ip := c.Probe.Listen.Addr(); ip.IsValid() && !ip.IsUnspecified() && !ip.IsLoopback() && !slices.Contains(h.addresses, ip) {
 		r.refuse(c.places.listen, h.addressesHint(c), "%s is not an address of this host", ip)
 	}

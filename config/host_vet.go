@@ -43,6 +43,11 @@ func (c *Config) route(d *script.Dispatcher) {
 			c.Checks[i].Probe = s
 		}
 	}
+	if c.hasCloudScript() {
+		s := &c.Cloud.Script
+		s.Route = script.Route{Spec: script.Spec{Group: c.Group, Key: script.CloudKey, Command: s.Command, Sandboxed: c.SandboxScripts}, Dispatcher: d}
+		s.Vet = func() (program.User, error) { return vet(s.Command, "") }
+	}
 	user := c.Hooks.User.Name
 	c.Hooks.Vet = func(command []string) (program.User, error) { return vet(command, user) }
 	c.Hooks.Routes = make(map[string]script.Route)
@@ -63,6 +68,9 @@ func specs(groups ...*Config) (all []script.Spec) {
 		}
 		for _, s := range c.Hooks.Scripts() {
 			all = append(all, c.Hooks.Routes[s.Name].Spec)
+		}
+		if c.hasCloudScript() {
+			all = append(all, c.Cloud.Script.Route.Spec)
 		}
 	}
 	return all

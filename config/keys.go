@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -209,6 +210,18 @@ func keys() []key {
 			path: "hooks.timeout", kind: "a duration", example: "30s",
 			field: shown(func(c *Config) string { return FormatDuration(cmp.Or(c.Hooks.Timeout, defaultHookTimeout)) }),
 		},
+		{path: "cloud", kind: "a mapping", example: "{script: /etc/vipd/cloud.sh}", scope: perGroup},
+		{path: "cloud.script", kind: "a command", example: "/etc/vipd/cloud.sh", field: cloudField(func(c Cloud) string { return commandText(c.Script.Command) })},
+		{path: "cloud.script[]", kind: "a word", example: "/etc/vipd/cloud.sh"},
+		{path: "cloud.aws", kind: "a mapping", example: "{}", field: awsField(func(a aws) string { return choose(a.SecondaryIPs(), a.String(), "") })},
+		{path: "cloud.aws.route_tables", kind: "a list", example: "[rtb-0a1b2c3d]", field: awsField(func(a aws) string { return strings.Join(a.RouteTables, ", ") })},
+		{path: "cloud.aws.route_tables[]", kind: "the ID of a route table", example: "rtb-0a1b2c3d"},
+		{path: "cloud.aws.elastic_ip", kind: "an allocation ID", example: "eipalloc-0a1b2c3d", field: awsField(func(a aws) string { return a.ElasticIP })},
+		{path: "cloud.aws.network_interface", kind: "the ID of a network interface", example: "eni-0a1b2c3d", field: awsField(func(a aws) string { return a.NetworkInterface })},
+		{path: "cloud.aws.region", kind: "a region", example: "eu-central-1", field: awsField(func(a aws) string { return a.Region })},
+		{path: "cloud.aws.endpoint", kind: "a URL", example: `"https://ec2.eu-central-1.amazonaws.com"`, field: awsField(func(a aws) string { return a.Endpoint })},
+		{path: "cloud.interval", kind: "a duration", example: "30s", field: cloudField(func(c Cloud) string { return FormatDuration(c.Interval) })},
+		{path: "cloud.timeout", kind: "a duration", example: "2m", field: cloudField(func(c Cloud) string { return FormatDuration(c.Timeout) })},
 		{path: "sandbox_scripts", kind: "true or false", example: "true", scope: inherited, field: boolField(func(c *Config) *bool { return &c.SandboxScripts })},
 		{path: "probe", kind: "a mapping", example: "{listen: 10.11.12.4:761}", scope: perGroup},
 		{

@@ -48,6 +48,9 @@ func (c *Config) Redact() func(string) string {
 		for _, script := range c.Hooks.Scripts() {
 			commands = append(commands, script.Command)
 		}
+		if c.hasCloudScript() {
+			commands = append(commands, c.Cloud.Script.Command)
+		}
 		for _, check := range c.Checks {
 			switch probe := check.Probe.(type) {
 			case health.Script:

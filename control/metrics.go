@@ -45,6 +45,7 @@ type Figures struct {
 	Mended    int           // changes by other programs that were reverted
 	Writes    Writes
 	Relay     RelayUsage
+	Cloud     CloudCalls
 	// RoundTrips is the duration of the last RPC to each member, by ID. Only a
 	// leader has it.
 	RoundTrips map[string]time.Duration
@@ -148,6 +149,10 @@ func hostMetrics() []metric {
 		{"vipd_diagnostic", "gauge", "1 for each diagnostic that this host has without asking the leader.", diagnosticSamples},
 		{"vipd_backoff_seconds", "gauge", "Time until this host tries again after a failure; 0 if it does not wait.", backoffLeft},
 		{"vipd_unit_running", "gauge", "1 if the unit of services is active on this host.", unitsRunning},
+		{"vipd_cloud_confirmed", "gauge", "1 if the cloud provider has confirmed its address; on the holder only.", cloudConfirmed},
+		{"vipd_cloud_claims_total", "counter", "Claims that this host has sent to the cloud provider.", ofCloud(func(c CloudCalls) int { return c.Claims })},
+		{"vipd_cloud_failures_total", "counter", "Calls to the cloud provider that have failed.", ofCloud(func(c CloudCalls) int { return c.Failures })},
+		{"vipd_cloud_stolen_total", "counter", "How often the holder found a confirmed address pointing elsewhere.", ofCloud(func(c CloudCalls) int { return c.Thefts })},
 		{"vipd_check_healthy", "gauge", "1 if the check succeeds.", checks(func(c Check) float64 { return number(c.Healthy) })},
 		{"vipd_check_duration_seconds", "gauge", "How long the last run of the check took.", checks(func(c Check) float64 { return seconds(c.Took) })},
 		{"vipd_check_failures", "gauge", "How many runs of the check have failed in a row.", checks(func(c Check) float64 { return float64(c.Failures) })},

@@ -195,6 +195,8 @@ type Holder struct {
 	FailureCode string `json:"failure_code,omitempty"`
 	// Service is one of the Service constants; "" if the holder has no holder checks, or they have yet to run.
 	Service string `json:"service"`
+	// Cloud is one of the Cloud constants; "" if the holder does not have the key cloud.
+	Cloud string `json:"cloud,omitempty"`
 }
 
 // Lease is this host's time-limited right to hold the VIPs.

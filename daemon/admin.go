@@ -134,6 +134,7 @@ func (g *group) scrape() control.Scrape {
 		},
 	}
 	scrape.Figures.Relay = control.RelayUsage(g.cfg.Platform.RelayUsage())
+	scrape.Figures.Cloud = g.cloudFigures()
 	scrape.Scarce = g.reportsHost() && len(g.host.shortages()) > 0
 	for _, t := range g.node.PKI.Tokens() {
 		scrape.Tokens = append(scrape.Tokens, tokenStatus(t))

@@ -74,6 +74,7 @@ func holder(s cluster.Status) *control.Holder {
 	return &control.Holder{
 		Name: m.Name, Addresses: m.Addresses, Term: s.Term, Since: time.Now().Add(-s.Holding.For),
 		Starting: control.Millis(s.Holding.Starting), Failure: s.Holding.Failure, FailureCode: s.Holding.FailureCode, Service: string(s.Holding.Service),
+		Cloud: s.Holding.Cloud,
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/services"
 	units "github.com/vipd/vipd/internal/systemd"
@@ -40,6 +41,7 @@ type group struct {
 	guard   *resourceGuard // around hooks
 	hooks   *scripts
 	units   *services.Manager
+	cloud   *cloud.Reconciler
 
 	restartable bool // the host outlives the group, so a reload may stop it and start it again
 
@@ -119,7 +121,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	cfg.Monitor.SetHolding(func() bool { return g.agent.State().Addresses.Complete })
 	cfg.Monitor.SetLinkTolerance(g.tolerance)
 	cfg.Monitor.SetRestarts(manager.Restarted)
-	cfg.Monitor.Set(g.withUnitChecks(c, cfg.Monitor.Checks()))
+	cfg.Monitor.Set(g.withUnitChecks(c, g.withCloudCheck(c, cfg.Monitor.Checks())))
 	g.addFeatures()
 	return g, nil
 }
@@ -133,7 +135,8 @@ func (g *group) addFeatures() {
 	})
 	g.probes = lbprobe.Timer{Node: g.node, Probers: cfg.Probers, Settings: cfg.settings, State: g.agent.State, Answering: g.answering, Log: cfg.Log}
 	g.relay = relay.Keeper{Node: g.node, Host: g.host.node, GroupID: cfg.Group.ID, Settings: cfg.settings, Tunnel: func() relay.Tunnel { return cfg.Kernel.Relay() }, MayServe: g.vacancy.isCleared, Log: cfg.Log}
-	g.sender = g.newSender()
+	g.sender, g.cloud = g.newSender(), g.newReconciler()
+	g.setCloud(cfg.settings())
 	g.conflicts = netcheck.Conflicts{Holds: func() bool { return g.node.Lease().Held && g.kernel.check() == nil && g.vacancy.owner.Load() == nil }, Owners: g.probeRivals, Log: cfg.Log}
 	g.evacuation = evacuate.Group{Node: g.node, Transfer: g.agent.Transfer, Drained: g.drained, Settings: cfg.settings, Log: cfg.Log}
 }

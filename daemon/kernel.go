@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/restart"
 	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/vip"
@@ -63,6 +64,7 @@ type kernel struct {
 	routes  *route.Manager
 	log     *zap.Logger
 	process *restart.Process // has the inherited gate; may be nil
+	clouds  cloud.Opener
 
 	changes *vip.Changes // changes by other programs that Check has not yet examined
 	watched *vip.Changes // for a named group, the default group's watcher, which it shares; else nil

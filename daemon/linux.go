@@ -114,7 +114,7 @@ func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 	cfg = l.base
 	now := cfg.settings()
 	l.kernel = newKernel(now.VIP, cfg.Log)
-	l.kernel.process = l.process.Process
+	l.kernel.process, l.kernel.clouds = l.process.Process, l.process.clouds
 	cfg.Platform, cfg.Monitor = l.kernel, health.NewMonitor(slices.Concat(now.Checks, l.ports.probe.checks()), cfg.Log)
 	if l.main != nil {
 		l.kernel.watched = l.main.kernel.changes // the host watches the kernel for all groups

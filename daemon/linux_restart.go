@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/restart"
 	"github.com/vipd/vipd/vip"
 )
@@ -23,6 +24,7 @@ import (
 type linuxProcess struct {
 	*restart.Process // nil if the daemon cannot restart
 	file             string
+	clouds           cloud.Opener
 
 	mu     sync.Mutex // held while the process is replaced
 	groups []*linux

@@ -115,6 +115,7 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		g.cfg.Events.Redact(want.Redact()) // before the first call of a new script
 		g.cfg.Scripts.Set(next.Hooks)
 		g.units.Set(next.Services, unitsOfOthers(g.host.cfg.settings(), g.name))
+		g.setCloud(next)
 		p := policy(next)
 		p.Replaces = before.idle() && !after.idle()
 		return agent.PolicyChanged{

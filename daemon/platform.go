@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/vip"
 )
@@ -22,6 +23,9 @@ type Platform interface {
 	Adopt(settled <-chan struct{}) error
 	// Withhold puts exactly these addresses behind a gate that never opens. They must be behind no other gate.
 	Withhold(addresses []vip.Address) error
+
+	// Cloud returns the driver for the key cloud.
+	Cloud(cloud.Target) cloud.Driver
 
 	Routes() route.Status            // the state of the group's routes and rules
 	RelayUsage() vip.RelayUsage      // the state of the relay's table; does not block

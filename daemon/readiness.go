@@ -33,7 +33,7 @@ type observations struct {
 
 func newVerifier(h *host) verifier {
 	v := verifier{host: h}
-	probes := append(h.cfg.Platform.Probes(h.cfg.settings()), readiness.Probe{Run: v.probeGroups})
+	probes := append(h.cfg.Platform.Probes(h.cfg.settings()), readiness.Probe{Run: v.probeGroups}, readiness.Probe{Run: v.probeClouds})
 	v.Monitor = failover.NewMonitor(failover.Config{Status: h.node.Status, Ask: h.node.Ask, Exchange: h.node.ExchangeReadiness, Parts: v.parts, Probes: probes})
 	return v
 }
@@ -62,7 +62,7 @@ func (v verifier) parts() map[string]readiness.Part {
 		cfg := g.cfg.settings()
 		p := readiness.Part{
 			Store: storeLink(g.node.Witness.Status()), DiskTrouble: g.node.DiskFails(), Probed: g.probed(),
-			Settings: sharedSettings(cfg), Notifies: cfg.Hooks.Notifies(),
+			Settings: sharedSettings(cfg), Notifies: cfg.Hooks.Notifies(), CloudTerm: g.cloudTerm(),
 		}
 		if segments := g.observed.segments.Load(); segments != nil {
 			p.Segments = *segments
@@ -98,6 +98,9 @@ func sharedSettings(cfg *config.Config) (keys []string) {
 	}
 	if cfg.VIP.Relay != nil {
 		keys = append(keys, "relay")
+	}
+	if cfg.Cloud != nil {
+		keys = append(keys, readiness.CloudKey)
 	}
 	if len(cfg.Services) > 0 {
 		keys = append(keys, readiness.ServicesKey)

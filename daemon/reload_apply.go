@@ -280,7 +280,7 @@ func (c *groupChange) commit(ctx context.Context, file *config.Config) (err erro
 		err = errors.Join(err, failed)
 	}
 	c.unblock()
-	c.cfg.Monitor.Set(c.withUnitChecks(c.next, slices.Concat(c.next.Checks, c.checks)))
+	c.cfg.Monitor.Set(c.withUnitChecks(c.next, c.withCloudCheck(c.next, slices.Concat(c.next.Checks, c.checks))))
 	c.cfg.JSON.Store(c.next.Log.JSON)
 	if c.next.Log.Level != c.now.Log.Level { // otherwise keep a level that an operator has set
 		c.cfg.Level.SetLevel(c.next.Log.Level)

@@ -21,6 +21,7 @@ import (
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/restart"
 	"github.com/vipd/vipd/ping"
 	"github.com/vipd/vipd/trust"
@@ -54,7 +55,7 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	whole.Settings = new(atomic.Pointer[config.Config])
 	defer keepScriptRunner(ctx, whole.Settings)()
 	whole.Store = (&stores{file: func() string { return whole.Settings.Load().Witness.CredentialsFile }}).object
-	process := &linuxProcess{Process: restart.From(ctx), file: cfg.File}
+	process := &linuxProcess{Process: restart.From(ctx), file: cfg.File, clouds: cloud.Drivers(ctx)}
 	if process.Process != nil {
 		whole.Process = process
 		defer time.AfterFunc(election.RestartTimeout+2*cfg.Detect, process.CloseRest).Stop() // of groups that no longer run

@@ -68,7 +68,7 @@ func policy(cfg *config.Config) agent.Policy {
 		Preempt: cfg.Preempt, PreemptDelay: cfg.PreemptDelay, Grace: cfg.Grace, DrainTime: cfg.DrainTime, Release: cfg.ReleaseUnwell,
 		Prepare: len(cfg.Hooks.Prepare) > 0, PrepareLimit: cfg.Hooks.Timeout + prepareGrace,
 		AwaitProbes: cfg.LongestProbeWait() > 0, StopLast: cfg.StopLast, Bequeath: connectionsFollow(cfg), Fence: cfg.Fences(), FenceProceeds: cfg.FenceProceeds, WaitForHook: cfg.Probe.WaitForHook,
-		HolderChecks: len(cfg.Services) > 0 || slices.ContainsFunc(cfg.Checks, func(c health.Check) bool { return c.Holder }),
+		HolderChecks: len(cfg.Services) > 0 || cfg.Cloud != nil || slices.ContainsFunc(cfg.Checks, func(c health.Check) bool { return c.Holder }),
 		Bare:         !cfg.HasVIP() && len(cfg.Groups) > 0,
 	}
 }

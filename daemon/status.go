@@ -53,7 +53,7 @@ func (a api) describeNow(s cluster.Status) control.Status {
 	status.Cluster.DetectChanged = a.node.Timing().Number > 0
 	showWitness(&status.Cluster, a.node.Witness.Status(), status.Time)
 	for _, c := range a.cfg.Monitor.Verdict().Checks {
-		if !a.isUnitCheck(c.Name) {
+		if !a.isUnitCheck(c.Name) && c.Name != cloudCheck {
 			status.Checks = append(status.Checks, checkStatus(c))
 		}
 	}
@@ -140,5 +140,5 @@ func (g *group) holding() cluster.Holding {
 	if rivals := g.rivals(); h.Held && h.Failure == "" && len(rivals) > 0 {
 		h.Failure, h.FailureCode = rivals[0].String(), string(rivals[0].Code)
 	}
-	return h
+	return g.withCloud(h)
 }

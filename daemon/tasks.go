@@ -35,6 +35,7 @@ func (g *group) tasks() []task {
 		{"inherited", readyAtStart(g.runTickles)},
 		{"scripts", readyAtStart(g.watchScripts)},
 		{"units", readyAtStart(g.guard.run)},
+		{"cloud", readyAtStart(g.cloud.Run)},
 		{"drills", readyAtStart(g.drills.Run)},
 		{"witness log", readyAtStart(witnessLog{&g.cfg, g.node}.watch)},
 		{"appointment", readyAtStart(g.runScheduledTransfer)},

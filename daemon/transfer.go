@@ -10,6 +10,8 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/cloud"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // settleTimeout is how long a transfer waits for its outcome. The notify script of the new holder may
@@ -27,6 +29,9 @@ func (a api) Transfer(ctx context.Context, t control.Transfer) (control.Moved, e
 	case !t.At.IsZero():
 		return a.scheduleTransfer(ctx, t, s)
 	case t.Node == s.Leader.Name || t.Node == s.Leader.ID:
+		if _, holds := s.Holder(); holds && awaitsCloud(s) && !t.DryRun {
+			return handOver{from: s.Leader.Name, to: s.Leader.Name, term: s.Term - 1, began: began, cloudTimeout: a.cloudTimeout()}.awaitOutcome(ctx, a.node.Ask)
+		}
 		return alreadyLeader(s)
 	case t.DryRun:
 		to, err := agent.Successor(s, t.Node)
@@ -36,7 +41,7 @@ func (a api) Transfer(ctx context.Context, t control.Transfer) (control.Moved, e
 	if err != nil {
 		return control.Moved{}, withExitCode(err)
 	}
-	m := handOver{from: s.Leader.Name, to: moved.To, term: s.Term, began: began}
+	m := handOver{from: s.Leader.Name, to: moved.To, term: s.Term, began: began, cloudTimeout: a.cloudTimeout()}
 	answer, err := m.awaitOutcome(ctx, a.node.Ask)
 	if err == nil && moved.HookErr != "" {
 		err = &control.Error{
@@ -45,6 +50,21 @@ func (a api) Transfer(ctx context.Context, t control.Transfer) (control.Moved, e
 		}
 	}
 	return answer, err
+}
+
+// cloudTimeout returns how long a transfer waits for the cloud provider. A command may take five minutes.
+func (a api) cloudTimeout() time.Duration {
+	if c := a.cfg.settings().Cloud; c != nil {
+		return min(c.Timeout, maxCloudWait)
+	}
+	return maxCloudWait
+}
+
+const maxCloudWait = 3 * time.Minute
+
+// awaitsCloud reports whether the holder in s still expects the cloud provider's confirmation.
+func awaitsCloud(s cluster.Status) bool {
+	return s.Holding.Cloud == cloud.Pending && s.Holding.Failure == ""
 }
 
 // requester describes who issued a command, and on which member.
@@ -69,16 +89,21 @@ type handOver struct {
 	to    string    // the name of the member that was told to take over; empty if not known
 	term  uint64    // the term in which from held
 	began time.Time // when the hand-over was requested
+
+	cloudTimeout time.Duration
 }
 
-// awaitOutcome polls the status until the new holder has started its service or
-// something has failed. After [settleTimeout] it returns the outcome so far.
+// awaitOutcome polls the status until the new holder has started its service and the cloud provider has confirmed, or
+// something has failed. After [settleTimeout], which the wait for the provider extends, it returns the outcome so far.
 func (h handOver) awaitOutcome(ctx context.Context, ask func(context.Context) cluster.Status) (control.Moved, error) {
-	late := time.After(settleTimeout)
+	late, handedOver := time.After(settleTimeout), time.Now()
 	for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
 		s := ask(ctx)
 		if h.isOver(s) {
 			return h.outcome(s)
+		}
+		if _, holds := s.Holder(); holds && awaitsCloud(s) && time.Since(handedOver) < h.cloudTimeout {
+			late = time.After(settleTimeout)
 		}
 		select {
 		case <-time.After(wait):
@@ -100,7 +125,7 @@ func (h handOver) isOver(s cluster.Status) bool {
 	case !h.wanted(holder):
 		return s.History.Last().Term == s.Term // the last change then says why
 	}
-	return s.Holding.Starting == 0 && s.Holding.Failure == ""
+	return s.Holding.Starting == 0 && s.Holding.Failure == "" && !awaitsCloud(s)
 }
 
 func (h handOver) wanted(holder cluster.Member) bool { return h.to == "" || h.to == holder.Name }
@@ -123,9 +148,15 @@ func (h handOver) outcome(s cluster.Status) (control.Moved, error) {
 		return failed("%s holds now, and not %s, which did not take over in time", holder.Name, h.to)
 	case s.Holding.Failure != "":
 		return failed("%s holds now, but %s", holder.Name, s.Holding.Failure)
+	case awaitsCloud(s):
+		return failed("%s holds now, but %s", holder.Name, diag.Unconfirmed(holder.Name, s.Holding.CloudError))
+	}
+	took := time.Since(h.began)
+	if s.Holding.Cloud == "" { // otherwise clients arrive only with the confirmation
+		took -= s.Holding.For
 	}
 	return control.Moved{
 		From: h.from, To: holder.Name, Term: s.Term, Starting: s.Holding.Starting > 0,
-		Took: control.Millis(max(0, time.Since(h.began)-s.Holding.For)),
+		Took: control.Millis(max(0, took)),
 	}, nil
 }

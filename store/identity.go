@@ -3,9 +3,6 @@ package store
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/netip"
-	"net/url"
 	"sync"
 	"time"
 
@@ -106,24 +103,4 @@ func (i *identity) noteRefusal() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.refused, i.due = true, i.fetched.Add(i.delay)
-}
-
-// configureForCredentials sets up a transport for credential services. Those on
-// this machine or its hypervisor are never contacted through a proxy.
-func configureForCredentials(t *http.Transport, dial dialer) {
-	t.DialContext, t.DisableKeepAlives = dial, true
-	t.TLSHandshakeTimeout, t.ResponseHeaderTimeout, t.MaxResponseHeaderBytes = connectTimeout, requestTimeout, 16<<10
-	t.Proxy = func(r *http.Request) (*url.URL, error) {
-		if ip, err := netip.ParseAddr(r.URL.Hostname()); err == nil && (ip.IsLinkLocalUnicast() || ip.Is6() && ip.IsPrivate()) {
-			return nil, nil
-		}
-		return http.ProxyFromEnvironment(r)
-	}
-}
-
-// metadataClient returns a client for a metadata service. It follows no redirects.
-func metadataClient(dial dialer) *http.Client {
-	t := new(http.Transport)
-	configureForCredentials(t, dial)
-	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }

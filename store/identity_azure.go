@@ -15,6 +15,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/credential"
 )
 
 // azureScope covers every storage account that lets the identity in, in all clouds of Azure.
@@ -32,17 +33,17 @@ func azureProvider(server string, dial dialer) provider {
 					"write an https:// endpoint, or azure_account_key into the file that witness.credentials_file names")
 			}
 			var options azidentity.ManagedIdentityCredentialOptions
-			options.Transport = metadataClient(dial)
+			options.Transport = credential.MetadataClient(dial)
 			options.Retry = policy.RetryOptions{MaxRetries: 3, RetryDelay: 200 * time.Millisecond, TryTimeout: connectTimeout}
 			if clientID != "" {
 				options.ID = azidentity.ClientID(clientID)
 			}
-			credential, err := azidentity.NewManagedIdentityCredential(&options)
+			identity, err := azidentity.NewManagedIdentityCredential(&options)
 			if err != nil {
-				return nil, time.Time{}, withoutSecrets(err)
+				return nil, time.Time{}, credential.WithoutSecrets(err)
 			}
 			// Any claims bypass the library's cache, which would return a token that the store has refused.
-			token, err := credential.GetToken(ctx, policy.TokenRequestOptions{Scopes: []string{azureScope}, Claims: "{}"})
+			token, err := identity.GetToken(ctx, policy.TokenRequestOptions{Scopes: []string{azureScope}, Claims: "{}"})
 			if err != nil {
 				return nil, time.Time{}, explainAzure(err)
 			}
@@ -65,7 +66,7 @@ func isInClear(server string) bool {
 func explainAzure(err error) error {
 	failed, ok := errors.AsType[*azidentity.AuthenticationFailedError](err)
 	if !ok || failed.RawResponse == nil || failed.RawResponse.StatusCode < http.StatusMultipleChoices {
-		return withoutSecrets(err)
+		return credential.WithoutSecrets(err)
 	}
 	var reason struct {
 		Description string `json:"error_description"`

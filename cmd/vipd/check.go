@@ -280,6 +280,9 @@ func holderRows(c *config.Config) [][]string {
 	if c.VIP.Relay != nil {
 		rows = append(rows, []string{"relay", relayText(c.VIP.Relay.Direct)})
 	}
+	if c.Cloud != nil {
+		rows = append(rows, []string{"cloud", config.CloudText(*c.Cloud)})
+	}
 	for _, s := range c.Services {
 		rows = append(rows, []string{"service", s.Unit + ": " + config.ServiceText(s)})
 	}

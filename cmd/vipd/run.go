@@ -41,7 +41,7 @@ the configuration.`,
 			}
 			logHostProblems(hostProblems, log)
 			addHostProblemChecks(cfg, hostProblems)
-			return final(daemon.Run(handleSignals(restart.With(c.Context(), process), log, reloadOnHangup(cfg, log), lines.Last), cfg, programVersion(), log, level, json))
+			return final(daemon.Run(handleSignals(restart.With(withAWS(c.Context()), process), log, reloadOnHangup(cfg, log), lines.Last), cfg, programVersion(), log, level, json))
 		},
 	}
 }

@@ -22,6 +22,15 @@ import (
 const marker = "m4rker"
 
 func TestNoOutputHasASecret(t *testing.T) {
+	t.Run("script", func(t *testing.T) {
+		noOutputHasASecret(t, "{script: [SCRIPT, --password, SECRET-cloud]}", "cloud.script claim: exit status 1")
+	})
+	t.Run("AWS", func(t *testing.T) {
+		noOutputHasASecret(t, `{aws: {network_interface: eni-1, region: eu-central-1, endpoint: "http://ECHO"}}`, "EC2 refuses: AuthFailure")
+	})
+}
+
+func noOutputHasASecret(t *testing.T, cloud, failure string) {
 	ownNetwork(t)
 	echo := echoRequests(t)
 	config := configured(t, "10.11.12.4", strings.NewReplacer("SECRET", marker, "ECHO", echo, "SCRIPT", testkit.Script(t, "#!/bin/sh\necho \"$@\"\nexit 1\n")).Replace(`
@@ -34,7 +43,10 @@ checks:
   - {name: refused, fall: 1, http: {url: "http://127.0.0.1:9/?user=a&key=SECRET-refused"}}
   - {name: echoed, fall: 1, http: {url: "http://ECHO/?key=SECRET-echoed&b", body: absent}}
   - {name: script, fall: 1, script: [SCRIPT, --password, SECRET-script]}
-`))
+cloud: `+cloud+"\n"))
+	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"} {
+		t.Setenv(name, marker+"-aws")
+	}
 	// An earlier release stored the query of a check that is gone by now.
 	data := filepath.Join(filepath.Dir(config), "data")
 	if err := os.Mkdir(data, 0o700); err != nil {
@@ -44,7 +56,7 @@ checks:
 		`"details":{"reason":"stored: GET http://h/?a\u0026key=`+marker+`-stored: refused"}}`+"\n")
 	d := start(t, config, nil)
 	d.answers("init")
-	d.says("holds", "connection refused", "does not contain", "--password …")
+	d.says("holds", "connection refused", "does not contain", "--password …", failure)
 
 	outputs := map[string]string{}
 	for _, command := range []string{"status", "status -o json", "status --check", "history", "history -o json", "explain", "explain -o json", "events", "events -o json", "simulate -o json"} {
@@ -95,14 +107,22 @@ func TestSIGHUPReloadsAndADryRunTriesNewChecks(t *testing.T) {
 	d.says("check web connects to the VIP", "check web fails on the holder vm1")
 }
 
-// echoRequests serves the URL of each request as its body, and returns the server's address.
+// echoRequests serves the URL of each request as its body, and returns the server's address. It refuses a POST
+// as EC2 does, quoting the header.
 func echoRequests(t *testing.T) string {
 	t.Helper()
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RequestURI) })}
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			w.WriteHeader(http.StatusUnauthorized)
+			fmt.Fprintf(w, "<Response><Errors><Error><Code>AuthFailure</Code><Message>%v</Message></Error></Errors></Response>", r.Header)
+			return
+		}
+		_, _ = io.WriteString(w, r.RequestURI)
+	})}
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(func() { _ = server.Shutdown(context.Background()) })
 	return l.Addr().String()

@@ -157,6 +157,9 @@ type Holding struct {
 	// The result of the holder-only checks; empty if there are none or they have
 	// not run yet.
 	Service ServiceState `json:"service,omitempty"`
+	// Whether the cloud provider points at the host: pending, confirmed, repaired or unknown; empty without the key cloud.
+	Cloud      string `json:"cloud,omitempty"`
+	CloudError string `json:"cloud_error,omitempty"` // why the last call to the provider failed
 }
 
 // ServiceState is the state of the service according to the checks that run

@@ -45,6 +45,7 @@ const (
 	Started              Type = "started"
 	UnitFailed           Type = "unit_failed"
 	UnitOnStandby        Type = "unit_on_standby"
+	CloudAddressStolen   Type = "cloud_address_stolen"
 	ConfigurationChanged Type = "configuration_changed"
 )
 

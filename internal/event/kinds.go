@@ -33,6 +33,7 @@ func Kinds() []Kind {
 		{"unit_on_standby", "a3b1e7c24d5f4869930c7f1e8b62d4a5", []Type{UnitOnStandby}},
 		{"cannot_hold", "e19ae1bb37984f109fbcbdb6ecc0c6d3", []Type{CannotHold}},
 		{"address_conflict", "40fcd4e0c73845d58b48b11a8f9208ea", []Type{AddressConflict}},
+		{"cloud_address_stolen", "7c2e9b41d6a34f08b5e1a0c39f47d812", []Type{CloudAddressStolen}},
 		{"fencing", "b7f22af2e6e14c129dc718fd6c1a463f", []Type{Fencing}},
 		{"member_joined", "88b3c873a4b44d63a8440b85ffae86e8", []Type{MemberJoined}},
 		{"member_removed", "215f2504838f4c1c99e8d6b62f8a61fb", []Type{MemberRemoved, SelfRemoved}},

@@ -33,6 +33,7 @@ var messages = map[Type]string{ //nolint:gochecknoglobals // a constant table
 	Started:              "vipd is running",
 	UnitFailed:           "unit did not start or stop",
 	UnitOnStandby:        "unit runs on a standby",
+	CloudAddressStolen:   "the cloud provider's address was stolen, and this host claims it again",
 	ConfigurationChanged: "the configuration has changed",
 	DiagnosticRaised:     "diagnostic raised",
 	DiagnosticCleared:    "diagnostic cleared",

@@ -69,7 +69,12 @@ type Part struct {
 
 	Port   uint16              `json:"port,omitempty"`   // of the service; 0 if unknown
 	Passes map[string]Evidence `json:"passes,omitempty"` // by member ID: a connection to Port gets through to that host
+
+	CloudTerm uint64 `json:"cloud_term,omitempty"` // the term of the last verification for the key cloud; 0 if that failed
 }
+
+// CloudKey is the key cloud in [Part.Settings].
+const CloudKey = "cloud"
 
 // ServicesKey is the key services in [Part.Settings].
 const ServicesKey = "services"

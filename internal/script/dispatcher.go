@@ -111,6 +111,8 @@ func (r Route) note(j Job, message string) {
 	d, id, state := r.Dispatcher, r.Spec.id(), ""
 	if r.Spec.states() != nil { // one state's run says nothing about the other branches of the script
 		state = j.Command.Argv[len(j.Command.Argv)-2]
+	} else if r.Spec.Key == CloudKey {
+		state = j.Command.Argv[len(j.Command.Argv)-1]
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

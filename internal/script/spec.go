@@ -42,9 +42,15 @@ func (s Spec) states() []string {
 	return nil
 }
 
-// checkArguments accepts only what the daemon appends to this script: nothing, or INSTANCE NAME STATE PRIORITY.
+// CloudKey is the key of the script that moves a cloud provider's address.
+const CloudKey = "cloud.script"
+
+// checkArguments accepts only what the daemon appends to this script: nothing, a verb, or INSTANCE NAME STATE PRIORITY.
 func (s Spec) checkArguments(args []string) error {
-	if len(args) == 0 && s.states() == nil {
+	if s.Key == CloudKey && len(args) == 1 && (args[0] == "status" || args[0] == "claim") {
+		return nil
+	}
+	if len(args) == 0 && s.states() == nil && s.Key != CloudKey {
 		return nil
 	}
 	if len(args) == 4 && args[0] == "INSTANCE" && args[1] == s.Instance && slices.Contains(s.states(), args[2]) {
@@ -58,7 +64,7 @@ func (s Spec) checkArguments(args []string) error {
 // variable matches each variable that a script may get, with the form of its value.
 var variable = regexp.MustCompile(`^VIPD_(?:` +
 	`(?:STATE|PREVIOUS)=[A-Z]*|TERM=[0-9]+|ADDRESSES=[0-9a-f.: ]*|OLD_ADDRESS=[0-9a-f.:]*(?:%[\w.-]+)?|` +
-	`(?:LEADER|OLD_HOLDER|CHECK|EVENT)=[\w.-]*|INTERFACE=[^\x00-\x20/]*|(?:REASON|JSON)=[^\x00]*)$`)
+	`(?:NODE|LEADER|OLD_HOLDER|CHECK|EVENT)=[\w.-]*|INTERFACE=[^\x00-\x20/]*|(?:REASON|JSON)=[^\x00]*)$`)
 
 // checkEnvironment accepts only the documented variables.
 func checkEnvironment(env []string) error {

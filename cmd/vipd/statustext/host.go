@@ -38,6 +38,7 @@ func (p *printer) host() {
 		p.bound()
 		p.routing("route", p.s.VIP.Routes)
 		p.routing("rule", p.s.VIP.Rules)
+		p.cloud()
 		if p.s.Probe.Listen != "" {
 			p.entry("probe", p.probe())
 		}
@@ -104,6 +105,19 @@ func (p *printer) bound() {
 	}
 	for _, a := range v.Addresses {
 		p.entry("address", control.Address(a)+" "+state)
+	}
+}
+
+// cloud adds where the cloud provider's address points.
+func (p *printer) cloud() {
+	switch h := p.s.Holder; {
+	case h == nil || h.Cloud == "":
+	case h.Cloud == control.CloudPending:
+		p.entry("cloud", "NOT CONFIRMED for "+h.Name)
+	case h.Cloud == control.CloudUnknown:
+		p.entry("cloud", "pointed at "+h.Name+" when the provider last answered")
+	default:
+		p.entry("cloud", "points at "+h.Name)
 	}
 }
 

@@ -96,6 +96,13 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
+		reason: "only internal/cloud/ec2 may import the SDK for EC2, and only the main package that: it takes minutes to compile",
+		forbids: func(importer, imported string) bool {
+			return within(imported, "github.com/aws/aws-sdk-go-v2/service/ec2") && importer != "internal/cloud/ec2" ||
+				imported == module+"internal/cloud/ec2" && importer != "cmd/vipd"
+		},
+	},
+	{
 		reason: "only cmd may run the daemon, which puts the other packages together",
 		forbids: func(importer, imported string) bool {
 			return imported == module+"daemon" && !within(importer, "cmd")
@@ -154,6 +161,7 @@ func TestEachRuleForbidsSomething(t *testing.T) {
 		{"agent", module + "config", "agent may know"},
 		{"config", module + "agent", "config may know"},
 		{"keepalived", module + "control", "keepalived may know"},
+		{"daemon", module + "internal/cloud/ec2", "the SDK for EC2"},
 		{"control", module + "daemon", "run the daemon"},
 		{"cmd/vipd", module + "internal/test/lab", "internal/test is"},
 	}

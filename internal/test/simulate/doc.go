@@ -21,6 +21,8 @@
 //     with a lower term than before.
 //   - Units start in order behind an open gate, and stop in reverse before a release. They run on the
 //     holder and on no standby, and only a real failure fails their checks.
+//   - Only a lease holder writes to the cloud provider. After the last fault and the last late call, each address
+//     points at its holder within the bound of docs/clouds.md.
 //   - `vipd restart` runs no hook and resets no connection while the host stays healthy and its gate open.
 //   - The probe calls a host the holder only behind an open gate, and not while its service stops.
 //   - A relayed packet is accepted only behind an open gate, crosses one tunnel at most, and comes

@@ -23,7 +23,7 @@ import (
 func (w *world) addGroup(name string) *world {
 	in := &world{
 		profile: w.profile, detect: w.detect, began: w.began, random: w.random, network: w.network, ledger: newLedger(),
-		timeline: &timeline{outer: w.timeline, group: name}, vips: w.vips,
+		timeline: &timeline{outer: w.timeline, group: name}, vips: w.vips, provider: w.provider,
 	}
 	in.profile.Relay, in.profile.Varied = false, false
 	for i, h := range w.hosts {

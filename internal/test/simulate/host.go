@@ -293,7 +293,7 @@ func (h *host) owners(cfg vip.Config) ([]vip.Owner, error) {
 // file returns what the configuration file of the host says now.
 func (h *host) file() *config.Config {
 	c := h.settings
-	c.Checks, c.Services = h.checks(), h.services()
+	c.Checks, c.Services, c.Cloud = h.checks(), h.services(), h.cloud()
 	if c.Node.Witness {
 		c.VIP = vip.Config{}
 	}
@@ -359,6 +359,9 @@ func (d *vipd) now() lease.Instant {
 // check runs in place of the checks' scripts.
 func (d *vipd) check(ctx context.Context, c health.Check) error {
 	d.process.pass()
+	if own, ok := c.Probe.(health.Own); ok && c.Name == "cloud claim" {
+		return own.Try(ctx)
+	}
 	if own, ofUnit := c.Probe.(health.Own); ofUnit && c.Holder {
 		return d.checkUnit(ctx, own)
 	}

@@ -73,6 +73,12 @@ var faults = map[string]func(*nemesis){
 	"object deleted":         deleteObject,
 	"holder fades":           isolateGradually,
 	"object set back":        rollBackObject,
+	"cloud late":             cloudFault(callsLate),
+	"cloud loses":            cloudFault(callsLost),
+	"cloud throttles":        cloudFault(callsThrottled),
+	"cloud away":             cloudFault(callsFail),
+	"cloud refuses":          cloudFault(callsRefused),
+	"cloud stolen":           stealAddresses,
 	"change detect":          changeDetect,
 	"detect too short":       detectTooShort,
 	"downgraded":             downgrade,
@@ -149,6 +155,7 @@ func (n *nemesis) heal() {
 	}
 	n.network.heal()
 	n.store.heal()
+	n.provider.set("", n.hosts...)
 	n.resumeAll()
 }
 

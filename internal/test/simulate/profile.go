@@ -29,6 +29,7 @@ type Profile struct {
 	Units      bool        // each group has the key services, see units.go
 	OCF        bool        // with Units: an OCF item comes first, see ocf.go
 	Exclusive  bool        // each group has an exclusive check, see exclusive.go
+	Cloud      bool        // each group has the key cloud, see cloud.go
 	Fenced     bool        // all groups have a fence hook; otherwise see Varied
 	Restarts   bool        // an operator runs `vipd restart` beside some of the faults, see restart.go
 	Spread     bool        // all hosts have the same priority and the key spread, see spread.go
@@ -63,6 +64,9 @@ func Everything(seed uint64) Profile {
 		if newRandom(seed, 41).in(2) {
 			p = p.withResources()
 		}
+	}
+	if newRandom(seed, 41).in(3) {
+		p = p.withCloud()
 	}
 	p.Weight["route fails"], p.Weight["full disk"] = 2, 1
 	if p.Exclusive = newRandom(seed, 21).in(2); p.Exclusive {
@@ -110,6 +114,9 @@ func Operations(seed uint64) Profile {
 		}
 	}
 	p.Weight["full disk"], p.Fenced, p.Singleton = 2, newRandom(seed, 21).in(3), newRandom(seed, 22).in(2)
+	if newRandom(seed, 41).in(2) {
+		p = p.withCloud()
+	}
 	p.Spread = newRandom(seed, 23).in(2)
 	if c.in(2) {
 		p.Nodes, p.Stored = 2, true
@@ -130,6 +137,7 @@ type Totals struct {
 	Changes    int // acknowledged changes of membership
 	Hooks      int
 	UnitStarts int
+	Claims     int     // writes to the cloud provider
 	Fencings   int     // by the fence hook
 	Pauses     int     // pauses that a daemon has accepted
 	Freezes    int     // acknowledged freezes
@@ -157,6 +165,7 @@ func (t *Totals) Add(o Totals) {
 	t.Changes += o.Changes
 	t.Hooks += o.Hooks
 	t.UnitStarts += o.UnitStarts
+	t.Claims += o.Claims
 	t.Fencings += o.Fencings
 	t.Pauses += o.Pauses
 	t.Freezes += o.Freezes
@@ -174,6 +183,6 @@ func (t *Totals) Add(o Totals) {
 
 // String returns the totals in one line.
 func (t Totals) String() string {
-	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d starts of units, %d fencings, %d pauses, %d freezes, %d drills, %d restarts, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times, and %d times the best one",
-		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.UnitStarts, t.Fencings, t.Pauses, t.Freezes, t.Drills, t.Restarts, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended, t.Worst, t.Preferred)
+	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d starts of units, %d cloud claims, %d fencings, %d pauses, %d freezes, %d drills, %d restarts, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times, and %d times the best one",
+		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.UnitStarts, t.Claims, t.Fencings, t.Pauses, t.Freezes, t.Drills, t.Restarts, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended, t.Worst, t.Preferred)
 }

@@ -39,6 +39,7 @@ func (w *world) converge() {
 		w.fail("the plan %s can't be applied: %v", w.plan, err)
 		return
 	}
+	w.checkCloud()
 	problem := ""
 	for began, repairs := time.Now(), 0; !w.failed() && time.Since(began) < w.recoveryTime()+time.Minute; time.Sleep(w.detect) {
 		if repairs < maxRepairs && w.repair() {
@@ -99,7 +100,7 @@ func (h *host) restart() {
 
 // repair does what the warnings of the faults ask an operator to do, and reports whether there was anything.
 func (w *world) repair() bool {
-	if w.resumeSessions() {
+	if w.resumeSessions() || w.forgiveClaims() {
 		return true
 	}
 	for _, h := range w.hosts {

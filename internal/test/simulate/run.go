@@ -75,7 +75,7 @@ func (w *world) play(n *nemesis) {
 		} else if w.checkRecovery(); w.group != nil && !w.failed() {
 			w.checkGroupRecovery()
 		}
-		if w.failed() {
+		if w.checkCloud(); w.failed() {
 			return
 		}
 	}

@@ -84,6 +84,10 @@ func profile(seed uint64) Profile {
 	case *rule == "detect" && seed%3 == 2:
 		p = withDetectChanges(stored("store away"))
 		p.Detect = 20 * time.Second // above 5 s, the promise of the witness depends on detect
+	case *rule == "cloud" && seed%3 == 0:
+		p = Operations(seed).withCloud()
+	case *rule == "cloud":
+		p = Everything(seed).withCloud()
 	case *rule == "timing", !narrow && seed%16 == 11:
 		p = Timing(seed)
 	case *rule == "restore", !narrow && seed%16 == 7:

@@ -26,6 +26,7 @@ type world struct {
 	timeline *timeline
 	network  *network
 	store    *storage
+	provider *provider
 	hosts    []*host
 	running  sync.WaitGroup
 
@@ -68,7 +69,7 @@ func newWorld(seed uint64, p Profile) *world {
 	}
 	near.loss = p.Loss
 	w.store = &storage{world: w, objects: make(map[string]*object), cutOffHosts: make(map[*host]bool)}
-	w.network = newNetwork(w.random, near)
+	w.network, w.provider = newNetwork(w.random, near), newProvider(newRandom(seed, 42))
 	for i := range p.Nodes {
 		w.hosts = append(w.hosts, newHost(w, i))
 		w.hosts[i].kernel.noExpiry = seed%2 == 0

@@ -1,4 +1,4 @@
-package store
+package credential
 
 import (
 	"context"
@@ -16,12 +16,12 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// plainCode matches the code of an error of AWS, such as AccessDenied.
-var plainCode = regexp.MustCompile(`^[A-Za-z]{1,39}$`)
+// plainCode matches the code of an error of AWS, such as AccessDenied or InvalidRoute.NotFound.
+var plainCode = regexp.MustCompile(`^[A-Za-z]{1,39}(\.[A-Za-z]{1,19})?$`)
 
-// withoutSecrets replaces an error of a credential library. Their texts quote URLs, answers and the output of
+// WithoutSecrets replaces an error of a credential library. Their texts quote URLs, answers and the output of
 // programs, so only the causes that are known to contain no secret keep theirs.
-func withoutSecrets(err error) error {
+func WithoutSecrets(err error) error {
 	if _, ofProcess := errors.AsType[*processcreds.ProviderError](err); ofProcess {
 		const advice = "run it as vipd's user: it must print only the credentials, as JSON with Version 1"
 		if exit, ran := errors.AsType[interface {
@@ -32,6 +32,11 @@ func withoutSecrets(err error) error {
 		}
 		return hint.New("the profile's credential_process gives no valid credentials", advice)
 	}
+	return Cause(err, "the credential service")
+}
+
+// Cause is [WithoutSecrets] for the error of a request to any service.
+func Cause(err error, service string) error {
 	if cause, ok := errors.AsType[*net.OpError](err); ok {
 		return cause
 	}
@@ -47,20 +52,20 @@ func withoutSecrets(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return errors.New("no answer in time")
 	}
-	return describeAnswer(err)
+	return describeAnswer(err, service)
 }
 
 // describeAnswer returns the HTTP status and the error code of a refusal, as far as err has them.
-func describeAnswer(err error) error {
-	text := "the credential service is not available, or its answer or its configuration is not valid"
+func describeAnswer(err error, service string) error {
+	text := service + " is not available, or its answer or its configuration is not valid"
 	if answer, ok := errors.AsType[interface {
 		error
 		HTTPStatusCode() int
 	}](err); ok && answer.HTTPStatusCode() >= 300 {
-		text = fmt.Sprintf("the credential service answers with status %d", answer.HTTPStatusCode())
+		text = fmt.Sprintf("%s answers with status %d", service, answer.HTTPStatusCode())
 	}
 	if refusal, ok := errors.AsType[smithy.APIError](err); ok && plainCode.MatchString(refusal.ErrorCode()) {
-		text = "the credential service refuses: " + refusal.ErrorCode()
+		text = service + " refuses: " + refusal.ErrorCode()
 	}
 	return errors.New(text)
 }

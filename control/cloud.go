@@ -1,0 +1,36 @@
+package control
+
+import "github.com/vipd/vipd/internal/cloud"
+
+// The values of [Holder.Cloud].
+const (
+	CloudPending   = cloud.Pending   // the provider has not confirmed that its address points at the holder
+	CloudConfirmed = cloud.Confirmed // it has
+	CloudRepaired  = cloud.Repaired  // it has, but the address pointed elsewhere within the last minute
+	CloudUnknown   = cloud.Unknown   // it has, and no longer answers
+)
+
+// CloudCalls counts what this host has done for the key cloud since the daemon started.
+type CloudCalls struct {
+	Configured bool
+	Claims     int
+	Failures   int // reads, claims and verifications
+	Thefts     int // how often a confirmed address pointed elsewhere
+}
+
+// ofCloud returns a metric that exists only with the key cloud.
+func ofCloud(value func(CloudCalls) int) func(Scrape) []sample {
+	return func(s Scrape) []sample {
+		if !s.Figures.Cloud.Configured {
+			return nil
+		}
+		return one(float64(value(s.Figures.Cloud)))
+	}
+}
+
+func cloudConfirmed(s Scrape) []sample {
+	if h := s.Holder; h != nil && h.Name == s.Node.Name && h.Cloud != "" {
+		return is(h.Cloud != CloudPending)
+	}
+	return nil
+}

@@ -1,0 +1,325 @@
+package cloud
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/event"
+)
+
+// View is the group as this host sees it.
+type View struct {
+	Term      uint64 // of the election
+	Member    bool   // this host is in a cluster
+	Leased    bool   // it has the lease for Term
+	Serving   bool   // and has fenced and bound the VIPs
+	Reachable int    // how many voters the leader reaches
+}
+
+// Config holds the dependencies of a [Reconciler]. No function may block.
+type Config struct {
+	Open    Opener
+	View    func() View
+	Changed func() <-chan struct{} // closed when the lease or the leader may have changed
+	// OthersReach reports whether a standby has verified its access to the provider in that term.
+	OthersReach func(term uint64) bool
+	Redact      func(string) string
+	Log         *zap.Logger
+}
+
+// Reconciler is one group's reconciler on one host. Its methods are safe for concurrent use, and only Run blocks.
+type Reconciler struct {
+	cfg  Config
+	wake chan struct{}
+
+	mu       sync.Mutex
+	target   *Target // nil without the key cloud
+	identity string
+	driver   Driver
+	tenure   tenure
+	access   Access
+	counts   Counts
+	logged   string // the last error in the log
+}
+
+// Access is the result of this host's last verification.
+type Access struct {
+	Known bool
+	Term  uint64 // in which it began
+	Err   error
+}
+
+// Counts are the totals since the daemon started.
+type Counts struct {
+	Claims, Failures, Thefts int
+}
+
+// New returns a reconciler without a target.
+func New(cfg Config) *Reconciler { return &Reconciler{cfg: cfg, wake: make(chan struct{}, 1)} }
+
+// Set replaces the target, which may be nil. The previous one is not released.
+func (r *Reconciler) Set(t *Target) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	identity := ""
+	if r.target = t; t != nil {
+		identity, r.driver = t.identity(), r.cfg.Open(*t)
+	}
+	if identity != r.identity {
+		r.identity, r.tenure, r.access = identity, tenure{}, Access{}
+	}
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// role is what the reconciler works on. When it changes, all calls are cancelled.
+type role struct {
+	identity string // empty: there is nothing to do
+	term     uint64
+	holder   bool
+	interval time.Duration
+}
+
+func (r *Reconciler) role(v View) role {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.target == nil || !v.Member {
+		return role{}
+	}
+	return role{r.identity, v.Term, v.Leased && v.Serving, r.target.Interval}
+}
+
+// Run reconciles while this host holds, and verifies while it does not, until ctx is done.
+func (r *Reconciler) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		if _, configured := r.current(); !configured {
+			select {
+			case <-r.wake:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		ro := r.role(r.cfg.View())
+		working, cancel := context.WithCancel(ctx)
+		returned := make(chan struct{}, 1)
+		var work sync.WaitGroup
+		if ro.holder {
+			work.Go(func() { r.hold(working, ro, returned) })
+		} else if ro.identity != "" {
+			work.Go(func() { r.verify(working, ro) })
+		}
+		r.watch(ctx, ro, returned)
+		cancel()
+		work.Wait()
+	}
+	return nil
+}
+
+func (r *Reconciler) current() (Driver, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.driver, r.target != nil
+}
+
+// watch returns when the role has changed. Meanwhile it signals each member that returns, whose calls may be late.
+func (r *Reconciler) watch(ctx context.Context, ro role, returned chan<- struct{}) {
+	binding := 5 * time.Millisecond // nothing signals that the VIPs are bound
+	for before := r.cfg.View(); ; {
+		changed, v := r.cfg.Changed(), r.cfg.View()
+		if r.role(v) != ro {
+			return
+		}
+		if v.Reachable > before.Reachable {
+			select {
+			case returned <- struct{}{}:
+			default:
+			}
+		}
+		wait := coalesce.Wait(time.Second)
+		if before = v; v.Leased && !v.Serving && binding < time.Second {
+			wait, binding = binding, binding*3/2
+		}
+		select {
+		case <-changed:
+		case <-r.wake:
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// hold keeps the provider pointing at this host.
+func (r *Reconciler) hold(ctx context.Context, ro role, returned <-chan struct{}) {
+	r.update(ctx, ro, func() {
+		if r.tenure.term != ro.term { // nobody else can have held within one term
+			r.tenure = tenure{term: ro.term}
+		}
+		r.tenure.alert = time.Now()
+	})
+	for {
+		r.reconcile(ctx, ro)
+		for ended, waiting := time.Now(), true; waiting; {
+			var wait time.Duration
+			if !r.update(ctx, ro, func() { wait = r.tenure.pause(ended, ro.interval) }) {
+				return
+			}
+			select {
+			case <-time.After(time.Until(ended.Add(wait))):
+				waiting = false
+			case <-returned:
+				r.update(ctx, ro, func() { r.tenure.alert = time.Now() })
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+// reconcile reads, and claims if that is needed and due.
+func (r *Reconciler) reconcile(ctx context.Context, ro role) {
+	writes, due := r.read(ctx, ro)
+	if !due {
+		return
+	}
+	var failure error
+	for _, write := range writes { // one that is refused must not keep the others from serving
+		if ctx.Err() != nil || r.role(r.cfg.View()) != ro { // the last look at the lease
+			return
+		}
+		if err := write(ctx); err != nil && !errors.Is(failure, ErrRefused) {
+			if failure = err; !errors.Is(err, ErrRefused) {
+				break
+			}
+		}
+	}
+	r.update(ctx, ro, func() {
+		r.counts.Claims++
+		r.tenure.claimed(failure)
+		r.note(failure)
+	})
+	if failure == nil {
+		r.read(ctx, ro)
+	}
+}
+
+func (r *Reconciler) read(ctx context.Context, ro role) (writes []Write, due bool) {
+	driver, _ := r.current()
+	writes, err := driver.Read(ctx)
+	r.update(ctx, ro, func() {
+		t := &r.tenure
+		switch was := t.confirmed; {
+		case err != nil:
+			t.unanswered(err)
+			r.note(err)
+		case len(writes) == 0:
+			if t.found(); !was {
+				r.cfg.Log.Info("the cloud provider confirms that the address points at this host")
+			}
+			r.note(nil)
+		default:
+			if due = t.missed(); was {
+				r.counts.Thefts++
+				event.CloudAddressStolen.Warn(r.cfg.Log, zap.Uint64("term", ro.term))
+			}
+		}
+	})
+	return writes, due
+}
+
+// verify tests this standby's access at each interval. It first leaves the provider to the new holder.
+func (r *Reconciler) verify(ctx context.Context, ro role) {
+	for wait, failures := min(fastInterval, ro.interval), 0; ; {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return
+		}
+		driver, _ := r.current()
+		err := driver.Verify(ctx)
+		r.update(ctx, ro, func() {
+			r.access = Access{true, ro.term, err}
+			r.note(err)
+		})
+		if failures++; err == nil {
+			failures = 0
+		}
+		wait = retryPause(err, failures, ro.interval, ro.interval)
+	}
+}
+
+// update calls f with r.mu held, unless the role has ended: a cancelled call says nothing about the provider.
+func (r *Reconciler) update(ctx context.Context, ro role, f func()) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	current := ctx.Err() == nil && r.identity == ro.identity
+	if current {
+		f()
+	}
+	return current
+}
+
+// note counts a failure, and logs it unless it repeats the last. The caller holds r.mu.
+func (r *Reconciler) note(err error) {
+	before := r.logged
+	if r.logged = hint.Text(err); err == nil {
+		return
+	}
+	if r.counts.Failures++; r.logged == before {
+		return
+	}
+	fields := []zap.Field{zap.String("error", r.cfg.Redact(err.Error()))}
+	if s, ok := errors.AsType[scriptError](err); ok {
+		fields = append(fields, zap.String("output", r.cfg.Redact(strings.TrimSpace(strings.ToValidUTF8(s.output, "?")))))
+	}
+	r.cfg.Log.Warn("a call to the cloud provider failed", fields...)
+}
+
+// State returns the state of this host's claim in a term in which it holds, and the last error. The state is empty
+// without a target.
+func (r *Reconciler) State(term uint64) (State, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case r.target == nil:
+		return "", nil
+	case r.tenure.term != term:
+		return Pending, nil
+	}
+	return r.tenure.state()
+}
+
+// Check returns why this holder should hand over, or nil.
+func (r *Reconciler) Check() error {
+	term := r.cfg.View().Term
+	others := r.cfg.OthersReach(term)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.target == nil || r.tenure.term != term {
+		return nil
+	}
+	return r.tenure.verdict(r.target.Settings, others)
+}
+
+// Access returns the result of the last verification on this standby.
+func (r *Reconciler) Access() Access {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.access
+}
+
+// Counts returns the totals.
+func (r *Reconciler) Counts() Counts {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.counts
+}

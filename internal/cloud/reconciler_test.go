@@ -1,0 +1,192 @@
+package cloud
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+)
+
+// fake is a provider with two addresses, and the group of the reconciler under test.
+type fake struct {
+	*Reconciler
+
+	mu                sync.Mutex
+	view              View
+	changed           chan struct{}
+	here              [2]bool
+	readErr, writeErr error
+	ignores           bool // accepts writes without applying them
+	others            bool
+	onWrite           func(context.Context)
+	reads, writes     int
+}
+
+func (f *fake) Read(context.Context) (writes []Write, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.reads++
+	for i, here := range f.here {
+		if !here {
+			writes = append(writes, func(ctx context.Context) error { return f.write(ctx, i) })
+		}
+	}
+	return writes, f.readErr
+}
+
+func (f *fake) write(ctx context.Context, i int) error {
+	if hook := get(f, &f.onWrite); hook != nil {
+		hook(ctx)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.writes++
+	if i == 0 && f.writeErr != nil {
+		return f.writeErr
+	}
+	f.here[i] = !f.ignores
+	return nil
+}
+
+func (f *fake) Verify(ctx context.Context) error {
+	_, err := f.Read(ctx)
+	return err
+}
+
+func get[T any](f *fake, field *T) T {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return *field
+}
+
+// after makes a change, signals it, and lets some time pass. It returns the calls in that time.
+func (f *fake) after(d time.Duration, change func()) (reads, writes int) {
+	f.mu.Lock()
+	f.reads, f.writes = 0, 0
+	change()
+	close(f.changed)
+	f.changed = make(chan struct{})
+	f.mu.Unlock()
+	time.Sleep(d)
+	synctest.Wait()
+	return get(f, &f.reads), get(f, &f.writes)
+}
+
+func (f *fake) hold() { f.view.Term, f.view.Leased, f.view.Serving = f.view.Term+1, true, true }
+
+func (f *fake) expect(t *testing.T, want State, handsOver bool) {
+	t.Helper()
+	if got, err := f.State(get(f, &f.view).Term); got != want || (f.Check() != nil) != handsOver {
+		t.Errorf("state %s (%v), check %v; want %s, a hand-over %t", got, err, f.Check(), want, handsOver)
+	}
+}
+
+func reconciling(t *testing.T, test func(t *testing.T, f *fake)) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fake{view: View{Member: true}, changed: make(chan struct{})}
+		f.Reconciler = New(Config{
+			Open: func(Target) Driver { return f }, View: func() View { return get(f, &f.view) }, Changed: func() <-chan struct{} { return get(f, &f.changed) },
+			OthersReach: func(uint64) bool { return get(f, &f.others) }, Redact: func(s string) string { return s }, Log: zap.NewNop(),
+		})
+		f.Set(&Target{Settings: Settings{Interval: 30 * time.Second, Timeout: 2 * time.Minute}})
+		go f.Run(t.Context())
+		test(t, f)
+	})
+}
+
+func TestReconcilerWritesOnlyWhileItServes(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		if reads, writes := f.after(5*time.Minute, func() {}); reads != 10 || writes != 0 || !f.Access().Known {
+			t.Errorf("a standby: %d reads, %d writes", reads, writes)
+		}
+		if _, writes := f.after(time.Minute, func() { f.view.Leased = true }); writes != 0 {
+			t.Errorf("%d writes before the VIPs are bound", writes)
+		}
+		f.onWrite = func(context.Context) { f.mu.Lock(); f.view.Leased = false; f.mu.Unlock() } // without a signal
+		if _, writes := f.after(time.Minute, f.hold); writes != 1 {
+			t.Errorf("%d writes, and the lease ended during the first", writes)
+		}
+	})
+}
+
+func TestReconcilerCancelsAWriteWithTheLease(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(time.Second, func() { f.hold(); f.onWrite = func(ctx context.Context) { <-ctx.Done() } })
+		if _, ended := f.after(0, func() { f.view.Leased = false }); ended != 1 {
+			t.Errorf("%d writes have ended", ended)
+		}
+	})
+}
+
+func TestReconcilerReadsFastAfterAMoveAndAReturn(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		if reads, writes := f.after(31*time.Second, f.hold); reads != 17 || writes != 2 {
+			t.Errorf("after the move: %d reads, %d writes", reads, writes)
+		}
+		if reads, writes := f.after(5*time.Minute, func() {}); reads != 10 || writes != 0 {
+			t.Errorf("later: %d reads, %d writes", reads, writes)
+		}
+		f.expect(t, Confirmed, false)
+		if _, writes := f.after(2*time.Second, func() { f.view.Reachable++; f.here[1] = false }); writes != 1 || f.Counts().Thefts != 1 {
+			t.Errorf("after a member's return: %d writes, %+v", writes, f.Counts())
+		}
+		f.expect(t, Repaired, false)
+	})
+}
+
+func TestReconcilerConfirmsEachTermAndTarget(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(time.Second, f.hold)
+		f.after(time.Second, func() { f.view.Leased, f.readErr = false, errors.New("no answer") })
+		f.after(time.Second, func() { f.view.Leased = true })
+		f.expect(t, Unknown, false)
+		f.after(time.Second, f.hold)
+		f.expect(t, Pending, false)
+		f.after(time.Minute, func() { f.readErr = nil })
+		f.expect(t, Confirmed, false)
+		f.after(0, func() { f.readErr = errors.New("no answer") })
+		f.Set(&Target{Settings: Settings{Interval: time.Minute}, Interface: "eth1"})
+		f.expect(t, Pending, false)
+		f.Set(nil)
+		if reads, _ := f.after(time.Hour, func() {}); reads > 1 {
+			t.Errorf("%d reads without a target", reads)
+		}
+	})
+}
+
+func TestReconcilerHandsOverOnlyIfThisHostCannotClaim(t *testing.T) {
+	unanswered := errors.New("no answer")
+	for name, test := range map[string]struct {
+		fault     func(*fake)
+		handsOver bool
+		calls     int // at most, in ten minutes
+	}{
+		"refused":         {func(f *fake) { f.writeErr = ErrRefused }, true, 32},
+		"reads refused":   {func(f *fake) { f.readErr = ErrRefused }, true, 25},
+		"never confirmed": {func(f *fake) { f.ignores = true }, true, 350},
+		"isolated":        {func(f *fake) { f.readErr, f.others = unanswered, true }, true, 25},
+		"outage":          {func(f *fake) { f.readErr = unanswered }, false, 25},
+		"throttled reads": {func(f *fake) { f.readErr, f.others = ErrThrottled, true }, false, 15},
+		"throttled claim": {func(f *fake) { f.writeErr, f.others = ErrThrottled, true }, false, 32},
+	} {
+		t.Run(name, func(t *testing.T) {
+			reconciling(t, func(t *testing.T, f *fake) {
+				f.after(3*time.Second, func() { f.hold(); test.fault(f) })
+				f.expect(t, Pending, false)
+				if get(f, &f.writeErr) != nil && !test.handsOver == get(f, &f.here)[1] {
+					t.Error("the second write must follow a refusal of the first, and nothing else")
+				}
+				if reads, writes := f.after(10*time.Minute, func() {}); reads+writes > test.calls {
+					t.Errorf("%d reads and %d writes", reads, writes)
+				}
+				f.expect(t, Pending, test.handsOver)
+				f.after(MaxPause+fastInterval, func() { f.readErr, f.writeErr, f.ignores = nil, nil, false })
+				f.expect(t, Confirmed, false)
+			})
+		})
+	}
+}

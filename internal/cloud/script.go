@@ -1,0 +1,101 @@
+package cloud
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/script"
+	"github.com/vipd/vipd/program"
+)
+
+// The exit statuses of a script that have a meaning.
+const (
+	exitElsewhere = 1  // of status
+	exitThrottled = 75 // EX_TEMPFAIL in sysexits.h
+)
+
+const (
+	statusTimeout = 30 * time.Second // unless cloud.timeout is shorter
+	outputLimit   = 1024             // bytes of output that are kept for the log
+)
+
+// scriptDriver runs the operator's script with the argument status or claim.
+type scriptDriver struct{ Target }
+
+func (d scriptDriver) Read(ctx context.Context) ([]Write, error) {
+	exit, err := d.run(ctx, "status", min(d.Timeout, statusTimeout))
+	if exit == exitElsewhere {
+		return []Write{d.claim}, nil
+	}
+	return nil, err
+}
+
+func (d scriptDriver) Verify(ctx context.Context) error {
+	_, err := d.Read(ctx)
+	return err
+}
+
+// claim counts a failure as a refusal, since status has just reached the provider.
+func (d scriptDriver) claim(ctx context.Context) error {
+	exit, err := d.run(ctx, "claim", d.Timeout)
+	if err != nil && exit != exitThrottled {
+		return fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	return err
+}
+
+// run returns the script's exit status, or 0 if it has none.
+func (d scriptDriver) run(ctx context.Context, verb string, timeout time.Duration) (int, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no result after %s", timeout))
+	defer cancel()
+	s, out := d.Script, new(tail)
+	job := script.Job{
+		Command: program.Command{Argv: append(s.Command[:len(s.Command):len(s.Command)], verb), Env: d.Env()}, Vet: s.Vet,
+		Read: func(r io.Reader) { _, _ = io.Copy(out, r) },
+	}
+	err := program.Call(func(ctx context.Context) error { return s.Route.Run(ctx, timeout, job) }).Wait(ctx, time.Second)
+	if err == nil {
+		return 0, nil
+	}
+	status := 0
+	if exit, ran := errors.AsType[interface {
+		error
+		ExitCode() int
+	}](err); ran {
+		status, err = exit.ExitCode(), hint.Add(err, "vipd's log on that host has the script's output")
+	}
+	if err = (scriptError{fmt.Errorf("cloud.script %s: %w", verb, err), out.String()}); status == exitThrottled {
+		err = fmt.Errorf("%w: %w", ErrThrottled, err)
+	}
+	return status, err
+}
+
+// scriptError keeps a script's output out of the error's text, which goes to all members. Only the log gets it.
+type scriptError struct {
+	error
+	output string
+}
+
+func (e scriptError) Unwrap() error { return e.error }
+
+// tail keeps the end of what one goroutine writes. Others may read it.
+type tail struct{ kept atomic.Pointer[string] }
+
+func (t *tail) Write(p []byte) (int, error) {
+	text := t.String() + string(p)
+	t.kept.Store(new(strings.Clone(text[max(0, len(text)-outputLimit):])))
+	return len(p), nil
+}
+
+func (t *tail) String() string {
+	if kept := t.kept.Load(); kept != nil {
+		return *kept
+	}
+	return ""
+}
