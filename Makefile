@@ -114,7 +114,7 @@ verify: root deps ## as root: the slow checks, before a release and after a chan
 	$(GO) test -tags model ./internal/test/model -count=1
 	$(GO) test -tags browser ./control/page ./internal/test/chaos -count=1 -run 'Page'
 	$(GO) run ./internal/test/remains $(GO) test -tags integration,stores -p 1 -count=1 ./store/server ./internal/test/lab \
-		-run '^Test(AHundredClustersFitIntoLittleMemory|ARestartIsShort|TwoHostsWithAWitnessOnAServer)$$'
+		-run '^Test(AHundredClustersFitIntoLittleMemory|ARestartIsShort|TwoHostsWithAWitnessOnAServer|FencingOverIPMI)$$'
 	$(GO) run ./internal/test/remains $(GO) test -tags integration -parallel 4 -count=1 ./internal/test/lab -run '^TestScenarios$$' -args -all-cells
 	$(GO) run ./internal/test/remains $(GO) test -tags integration -count=1 -timeout 30m -parallel 10 ./keepalived/internal/oracle -args -runs 200
 	for target in model mutants simulate steady race upgrade operations recipes kernels reproduce acceptance; do $(MAKE) $$target; done
@@ -216,7 +216,7 @@ check: ## static checks: formatting, vet, lint, API compatibility, vulnerabiliti
 	@tools/evidence age
 
 deps: ## as root: install the dependencies of all targets; each target also installs its own
-	tools/deps test kernels recipes acceptance verify
+	tools/deps test kernels recipes acceptance ipmi verify
 
 deps-%: root FORCE
 	tools/deps $*

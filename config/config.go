@@ -177,7 +177,8 @@ type places struct {
 	drill      value            // drill.probe
 	secret     value            // cluster.secret_file
 	hooks      map[string]value // the program of each hook, by hook name
-	dataDir    value            // data_dir
+	fencing    fencingPlaces
+	dataDir    value // data_dir
 	socket     value
 
 	resources map[*ocf.Resource]resourcePlaces

@@ -39,7 +39,7 @@ func Difference(before, after *Config) []Change {
 		}
 	}
 	for _, s := range is {
-		if _, known := find(was, s.key); !known && !s.isIn(isInherited()) {
+		if _, known := find(was, s.key); !known && s.text != "" && !s.isIn(isInherited()) {
 			changes = append(changes, Change{Key: s.key, To: s.text})
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/vip"
 )
@@ -22,6 +24,7 @@ func TestEveryKeyChangesAtRunTimeOrSaysWhatToDo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	c.Hooks.Agent = &fence.Device{Targets: map[string]fence.Settings{"vm1": {}}} // the file has hooks.fence in its place
 	var listed []string
 	for _, s := range c.settings() {
 		listed = append(listed, regexp.MustCompile(`\[.*\]`).ReplaceAllString(s.key, "[]"))
@@ -42,7 +45,7 @@ var derived = []string{
 	".Hooks.Instance", ".Hooks.Priority", ".Hooks.Addresses", ".Hooks.Interface", ".Hooks.Vet",
 	".Services.OCF", // see TestOCFParametersAreInNoMessage
 	".Cloud.Script.Vet", ".Cloud.Script.Route", ".Cloud.Script.User",
-	".Hooks.Routes", ".Checks.Probe.Route",
+	".Hooks.VetAgent", ".Hooks.Agent.Self", ".Hooks.Agent.Common.Params.Line", ".Hooks.Routes", ".Checks.Probe.Route",
 	".Hooks.User.Credential", ".Hooks.User.Home", ".Checks.Probe.User.Credential", ".Checks.Probe.User.Home",
 }
 
@@ -52,6 +55,7 @@ func TestADifferenceInAnyFieldIsFound(t *testing.T) {
 			return &Config{
 				VIP:    vip.Config{Addresses: []vip.Address{{}}, Relay: &vip.RelayConfig{}},
 				Checks: []health.Check{{Probe: p}}, Services: []Service{{}}, Cloud: &Cloud{AWS: new(aws)},
+				Hooks: hooks.Config{Agent: &fence.Device{Common: fence.Settings{Params: []fence.Param{{}}}}},
 			}
 		}
 		for _, path := range leaves(reflect.ValueOf(fresh()).Elem(), "") {
@@ -116,6 +120,8 @@ func alter(v reflect.Value, path []string) {
 		v.Set(reflect.Append(v, reflect.Zero(v.Type().Elem())))
 	case v.Type() == reflect.TypeFor[map[string][]string]():
 		v.Set(reflect.ValueOf(map[string][]string{"MASTER": {"/bin/true"}}))
+	case v.Type() == reflect.TypeFor[map[string]fence.Settings]():
+		v.Set(reflect.ValueOf(map[string]fence.Settings{"vm1": {File: "/f"}}))
 	case v.Type() == reflect.TypeFor[netip.AddrPort]():
 		v.Set(reflect.ValueOf(netip.MustParseAddrPort("192.0.2.1:1")))
 	case v.Type() == reflect.TypeFor[netip.Prefix]():

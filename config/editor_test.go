@@ -159,6 +159,8 @@ func scalar(kind, value string) (schema map[string]any, types []string) {
 		return map[string]any{}, nil
 	case paramsKind:
 		return map[string]any{"additionalProperties": map[string]any{"type": []string{"string", "number", "boolean"}}}, []string{"object"}
+	case "a mapping of hosts":
+		return map[string]any{"additionalProperties": map[string]any{"$ref": "#/properties/fencing/properties/params"}, "minProperties": 1}, []string{"object"}
 	case "a whole number":
 		ends := regexp.MustCompile(`(-?\d+) to (-?\d+)`).FindStringSubmatch(value)
 		return map[string]any{"minimum": json.Number(ends[1]), "maximum": json.Number(ends[2]), "pattern": `^[-+]?[0-9]+$`}, []string{"integer", "string"}

@@ -1,4 +1,197 @@
 package config
 
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/fence"
+)
+
+const (
+	defaultFenceTimeout = time.Minute  // an IPMI agent gives up after 20 s per command
+	fenceAgents         = "/usr/sbin/" // where distributions install them
+	paramsFile          = "params_file"
+)
+
 // Fences reports whether a new holder of the group fences a previous holder that did not release cleanly.
-func (c *Config) Fences() bool { return len(c.Hooks.Fence) > 0 }
+func (c *Config) Fences() bool { return len(c.Hooks.Fence) > 0 || c.Hooks.Agent != nil }
+
+// fencingPlaces records the positions of what CheckHost examines in the key fencing.
+type fencingPlaces struct {
+	agent, targets value
+	settings       map[string]settingsPlaces // by target; "" for the common ones
+	described      *descriptions
+}
+
+type settingsPlaces struct {
+	target, file value
+	params       []value // of the names
+}
+
+// fencing reads the fence agent and its parameters.
+func (r *reader) fencing(v value, c *Config) {
+	m := r.mapping(v)
+	if v.node == nil || m.broken {
+		return
+	}
+	if r.described == nil {
+		r.described = new(descriptions)
+	}
+	at := fencingPlaces{agent: r.required(m, "agent"), targets: r.required(m, "targets"), settings: make(map[string]settingsPlaces), described: r.described}
+	d := &fence.Device{
+		Agent: r.fenceAgent(at.agent), Self: c.Node.Name, Targets: make(map[string]fence.Settings),
+		Timeout: r.duration(m.get("timeout"), defaultFenceTimeout, durationRange{time.Second, time.Hour}),
+	}
+	d.Common, at.settings[""] = r.fenceSettings(r.fenceEntries(m.get("params"), "{username: vipd}"), m.get(paramsFile))
+	targets := r.fenceEntries(at.targets, "{vm1: {ip: 10.0.9.1}}")
+	if n := at.targets.node; n != nil && n.Kind == yaml.MappingNode && len(n.Content) == 0 {
+		r.refuse(at.targets, "write, for example, "+keyAt(at.targets.path).assignment(), "is empty")
+	}
+	for _, t := range targets {
+		r.fenceTarget(t, d, at)
+	}
+	at.targets.at = at.targets.key
+	c.Hooks.Agent, r.places.fencing = d, at
+}
+
+// fenceAgent returns the path of an agent that is given by its name or its path.
+func (r *reader) fenceAgent(v value) string {
+	text, ok := r.text(v)
+	switch {
+	case !ok:
+	case isName(text):
+		return fenceAgents + text
+	case badPath(text) != "" || strings.ContainsAny(text, " \t\n"):
+		r.refuse(v, "write a name such as fence_ipmilan, or an absolute path; parameters go into params", "is not the name or the path of a program")
+	}
+	return filepath.Clean(text)
+}
+
+// fenceTarget adds one host's target to d.
+func (r *reader) fenceTarget(t fenceEntry, d *fence.Device, at fencingPlaces) {
+	key, before := value{path: t.path, at: t.key}, len(r.problems)
+	if !isName(t.name) {
+		r.refuse(key, "write the member's name, as in node.name", "is not the name of a host")
+		return
+	}
+	entries := r.fenceEntries(t.value, "{ip: 10.0.9.1}")
+	var file value
+	if i := slices.IndexFunc(entries, func(e fenceEntry) bool { return e.name == paramsFile }); i >= 0 {
+		file = entries[i].value
+		entries = slices.Delete(entries, i, i+1)
+	}
+	s, places := r.fenceSettings(entries, file)
+	identity := fence.Identity(s.Params)
+	if identity == "" && len(r.problems) == before {
+		r.refuse(key, "add what selects it, such as ip or plug", "does not say which machine this is")
+	}
+	for _, other := range slices.Sorted(maps.Keys(d.Targets)) {
+		if identity != "" && fence.Identity(d.Targets[other].Params) == identity {
+			r.refuse(key, "give each host its own ip or plug", "is the same machine as %s, so fencing one would switch off the other", other)
+		}
+	}
+	places.target = key
+	d.Targets[t.name], at.settings[t.name] = s, places
+}
+
+// fenceSettings reads parameters and the path of a file with more. No message has a value in it.
+func (r *reader) fenceSettings(entries []fenceEntry, file value) (s fence.Settings, at settingsPlaces) {
+	for _, e := range entries {
+		p, key := fence.Param{Name: e.name, Value: e.node.Value}, value{path: e.path, at: e.key}
+		switch err := cmp.Or(fence.CheckName(p.Name), p.CheckValue()); {
+		case err != nil:
+			r.refuse(key, hint.Of(err), "%v", err)
+		case e.node.Kind != yaml.ScalarNode || e.node.Tag == "!!null":
+			r.refuse(key, "write a text or a number after it; a flag takes 1 or 0", "needs one value")
+		case slices.ContainsFunc(s.Params, p.SameName):
+			r.refuse(key, "keep one of them", "is set already, under another name")
+		default:
+			s.Params, at.params = append(s.Params, p), append(at.params, key)
+		}
+	}
+	slices.SortFunc(at.params, func(a, b value) int { return cmp.Compare(a.path, b.path) })
+	slices.SortFunc(s.Params, func(a, b fence.Param) int { return cmp.Compare(a.Name, b.Name) })
+	if at.file = file; file.node != nil {
+		if s.File = filepath.Clean(file.node.Value); badPath(file.node.Value) != "" {
+			r.refuse(file, "write, for example, params_file: /etc/vipd/fence.key", "is not the absolute path of a file")
+		}
+	}
+	return s, at
+}
+
+// fenceEntry is an entry of a mapping whose keys the operator chooses.
+type fenceEntry struct {
+	name string
+	value
+}
+
+// fenceEntries returns the entries of such a mapping.
+func (r *reader) fenceEntries(v value, example string) (entries []fenceEntry) {
+	if v.node == nil {
+		return nil
+	}
+	if v.node.Kind != yaml.MappingNode {
+		r.refuse(value{path: v.path, at: v.key}, "write, for example, "+example, "is not a mapping")
+		return nil
+	}
+	for pair := range slices.Chunk(v.node.Content, 2) {
+		e := fenceEntry{pair[0].Value, value{path: v.path, node: pair[1], at: place(pair[1]), key: place(pair[0])}}
+		if isName(e.name) && pair[1].Tag != "!!null" { // otherwise it may be password=SECRET, or the rest of one after a comma
+			e.path = join(v.path, e.name)
+		}
+		if slices.ContainsFunc(entries, func(other fenceEntry) bool { return other.name == e.name }) {
+			r.refuse(value{path: e.path, at: e.key}, "keep one of them", "is a duplicate")
+			continue
+		}
+		entries = append(entries, e)
+	}
+	return entries
+}
+
+// fencingField is the field of a key in fencing.
+func fencingField(settings func(path string, d *fence.Device) []setting) field {
+	return field{settings: func(path string, c *Config) []setting {
+		if c.Hooks.Agent == nil {
+			return nil
+		}
+		return settings(path, c.Hooks.Agent)
+	}}
+}
+
+func fencingText(text func(*fence.Device) string) field {
+	return fencingField(func(path string, d *fence.Device) []setting { return []setting{{key: path, text: text(d)}} })
+}
+
+func fenceParamSettings(path string, d *fence.Device) []setting {
+	return []setting{fenceSetting(path, fence.Settings{Params: d.Common.Params})}
+}
+
+func fenceTargetSettings(path string, d *fence.Device) (all []setting) {
+	for _, host := range slices.Sorted(maps.Keys(d.Targets)) {
+		all = append(all, fenceSetting(path+"["+host+"]", d.Targets[host]))
+	}
+	return all
+}
+
+// fenceSetting shows only the public values.
+func fenceSetting(key string, s fence.Settings) setting {
+	var words, secrets []string
+	for _, p := range s.Params {
+		if !fence.IsPublic(p.Name) {
+			secrets, p.Value = append(secrets, p.Value), fence.Hidden
+		}
+		words = append(words, p.Name+"="+p.Value)
+	}
+	if s.File != "" {
+		words = append(words, fmt.Sprintf("%s=%s", paramsFile, s.File))
+	}
+	return setting{key: key, text: commandText(words), secret: commandText(secrets)}
+}

@@ -34,6 +34,7 @@ func readService(r *reader, m mapping, c *Config) {
 	}
 	r.checks(m.get("checks"), c)
 	r.services(m.get("services"), c)
+	r.fencing(m.get("fencing"), c)
 	r.hooks(m.get("hooks"), c)
 	r.cloud(m.get("cloud"), c)
 	r.probe(m.get("probe"), c)

@@ -17,7 +17,7 @@ import (
 
 const defaultHookTimeout = 30 * time.Second // default for hooks.timeout
 
-// hooks reads the operator's scripts and the values that the scripts get.
+// hooks reads the operator's scripts and the values that the scripts get. The key fencing must have been read first.
 func (r *reader) hooks(v value, c *Config) {
 	m := r.mapping(v)
 	c.Hooks.Instance, c.Hooks.Priority = cmp.Or(c.Group, c.Name), c.Node.Priority
@@ -52,23 +52,35 @@ func (r *reader) hooks(v value, c *Config) {
 		}
 	}
 	c.Hooks.Notify, c.Hooks.Prepare, c.Hooks.Fence, c.Hooks.Event = command("notify"), command("prepare"), command("fence"), command("event")
-	onlyEvents := m.get("event").node != nil && m.get("prepare").node == nil && m.get("fence").node == nil
-	if len(c.Hooks.States) == 0 && len(c.Services) == 0 && !onlyEvents {
+	standsAlone := m.get("event").node != nil || c.Hooks.Agent != nil && m.get("fence_failure").node != nil
+	standsAlone = standsAlone && m.get("prepare").node == nil && m.get("fence").node == nil
+	if len(c.Hooks.States) == 0 && len(c.Services) == 0 && !standsAlone {
 		r.required(m, "notify")
 	}
-	fence := m.get("fence")
 	r.places.user = m.get("user")
 	c.Hooks.User.Name = r.user(r.places.user)
-	if c.StopLast && fence.node != nil {
-		r.refuse(m.get("stop_last"), "remove stop_last, or remove fence if the hosts share no storage",
-			"lets the service run on two hosts at once, and fence is for services that must not")
+	r.hooksAndFencing(m, c)
+}
+
+// hooksAndFencing rejects the keys of hooks that contradict fencing, or need it.
+func (r *reader) hooksAndFencing(m mapping, c *Config) {
+	key := "fence"
+	switch fence := m.get("fence"); {
+	case fence.node == nil && c.Hooks.Agent == nil:
+		r.requires(m.get("fence_failure"), "fencing or fence")
+		return
+	case fence.node == nil:
+		key = "fencing"
+	case c.Hooks.Agent != nil:
+		r.refuse(value{path: fence.path, at: fence.key}, "keep one of them", "cannot be used together with fencing")
 	}
-	if c.Hooks.IgnoreFailure && fence.node != nil {
+	if c.StopLast {
+		r.refuse(m.get("stop_last"), "remove stop_last, or remove "+key+" if the hosts share no storage",
+			"lets the service run on two hosts at once, and %s is for services that must not", key)
+	}
+	if c.Hooks.IgnoreFailure {
 		r.refuse(m.get("ignore_failure"), "remove ignore_failure, and end the scripts with exit 0 where a failure is harmless",
-			"would hide a failed stop, after which fence must run")
-	}
-	if fence.node == nil {
-		r.requires(m.get("fence_failure"), "fence")
+			"would hide a failed stop, after which %s must run", key)
 	}
 }
 

@@ -26,11 +26,12 @@ import (
 //   - data_dir and cluster.secret_file are private.
 //   - Only trusted users can write to the socket's directory.
 //   - The checks' CA files contain certificates.
+//   - The parameters of a fence agent fit its metadata, and their files are private.
 //
 // On a named group's Config, it checks only that group's own settings.
 //
 // CheckHost assumes that vipd runs as the user of this process. It changes
-// nothing and starts nothing. The error is either an [*Errors] with all
+// nothing, and starts only fence agents, for their metadata. The error is either an [*Errors] with all
 // problems and their positions in the file, or the reason why the host could
 // not be examined. Some problems do not stop vipd from starting; see
 // [Errors.Prevents].
@@ -113,7 +114,11 @@ func (c *Config) checkGroupAgainst(h host, files permissionChecker) {
 		}
 	}
 	for _, s := range c.Hooks.Scripts() {
-		files.script(h, c.places.hooks[s.Name], s.Command, c.Hooks.Routes[s.Name], c.places.user, c.Hooks.User.Name)
+		if s.IsAgent() {
+			c.checkFencing(h, files)
+		} else {
+			files.script(h, c.places.hooks[s.Name], s.Command, c.Hooks.Routes[s.Name], c.places.user, c.Hooks.User.Name)
+		}
 	}
 	if c.hasCloudScript() {
 		files.script(h, c.places.cloud, c.Cloud.Script.Command, c.Cloud.Script.Route, value{}, "")

@@ -10,7 +10,6 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/script"
-	"github.com/vipd/vipd/program"
 )
 
 // RegisterScripts tells the script runner, if there is one, that the scripts of all groups are in use. The daemon
@@ -33,7 +32,7 @@ func (c *Config) ScriptDiagnostics() []diag.Diagnostic {
 func ScriptSource(file string) script.Source {
 	return script.Source{
 		File: file,
-		Vet:  func(s script.Spec) (program.User, error) { return vet(s.Command, s.User) },
+		Vet:  vetSpec,
 		Load: func(readOnly func(string) bool) ([]script.Spec, error) {
 			if err := checkProtected(file, readOnly); err != nil {
 				return nil, err

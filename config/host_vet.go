@@ -53,6 +53,10 @@ func (c *Config) route(d *script.Dispatcher) {
 	c.Hooks.Routes = make(map[string]script.Route)
 	for _, s := range c.Hooks.Scripts() {
 		spec := script.Spec{Group: c.Group, Key: "hooks." + s.Name, Command: s.Command, User: user, Instance: c.Hooks.Instance, Sandboxed: c.SandboxScripts}
+		if s.IsAgent() {
+			spec = script.Spec{Group: c.Group, Key: "fencing", Command: s.Command, Sandboxed: c.SandboxScripts, Fence: c.Hooks.Agent}
+			c.Hooks.VetAgent = func() (program.User, error) { return vetSpec(spec) }
+		}
 		c.Hooks.Routes[s.Name] = script.Route{Spec: spec, Dispatcher: d}
 	}
 }
@@ -74,6 +78,14 @@ func specs(groups ...*Config) (all []script.Spec) {
 		}
 	}
 	return all
+}
+
+// vetSpec returns the user that a script runs as, or why it must not run.
+func vetSpec(s script.Spec) (program.User, error) {
+	if s.Fence != nil {
+		return vetAgent(s.Fence)
+	}
+	return vet(s.Command, s.User)
 }
 
 // vet returns the user that a command runs as, or why the command must not run.

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/vipd/vipd/internal/fence"
 )
 
 // key describes one key that a file may contain. The accepted keys, the hints, the parsing of plain values,
@@ -210,6 +212,15 @@ func keys() []key {
 			path: "hooks.timeout", kind: "a duration", example: "30s",
 			field: shown(func(c *Config) string { return FormatDuration(cmp.Or(c.Hooks.Timeout, defaultHookTimeout)) }),
 		},
+		{path: "fencing", kind: "a mapping", example: "{agent: fence_ipmilan, targets: {vm1: {ip: 10.0.9.1}}}", scope: perGroup},
+		{path: "fencing.agent", kind: "the name of an agent", example: "fence_ipmilan", field: fencingText(func(d *fence.Device) string { return d.Agent })},
+		{path: "fencing.params", kind: paramsKind, example: "{username: vipd}", field: fencingField(fenceParamSettings)},
+		{
+			path: "fencing.params_file", kind: "an absolute path", example: "/etc/vipd/fence.key",
+			field: fencingText(func(d *fence.Device) string { return d.Common.File }),
+		},
+		{path: "fencing.targets", kind: "a mapping of hosts", example: "{vm1: {ip: 10.0.9.1}}", field: fencingField(fenceTargetSettings)},
+		{path: "fencing.timeout", kind: "a duration", example: "1m", field: fencingText(func(d *fence.Device) string { return FormatDuration(d.Timeout) })},
 		{path: "cloud", kind: "a mapping", example: "{script: /etc/vipd/cloud.sh}", scope: perGroup},
 		{path: "cloud.script", kind: "a command", example: "/etc/vipd/cloud.sh", field: cloudField(func(c Cloud) string { return commandText(c.Script.Command) })},
 		{path: "cloud.script[]", kind: "a word", example: "/etc/vipd/cloud.sh"},

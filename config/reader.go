@@ -22,6 +22,8 @@ type reader struct {
 	taken    taken
 	routes   []located[route.Route] // of all groups so far
 	rules    []located[route.Rule]
+
+	described *descriptions // shared by the fence agents of all groups
 }
 
 // taken records the addresses and ports used so far in the file, across all

@@ -100,7 +100,7 @@ func secretValues(command []string) (found []string) {
 }
 
 // Redacted returns the file as YAML without potential secrets: script
-// arguments, the values of params, URL queries and all comments.
+// arguments, the values of params and of fencing targets, URL queries and all comments.
 func (c *Config) Redacted() (string, error) {
 	var document yaml.Node
 	if err := yaml.Load([]byte(strings.Join(c.source.lines, "\n")), &document); err != nil {
@@ -127,6 +127,9 @@ func redactNode(n *yaml.Node, key string) {
 		}
 	case n.Kind == yaml.MappingNode:
 		for pair := range slices.Chunk(n.Content, 2) {
+			if key == "fencing" && pair[0].Value == "targets" {
+				redactFenceParams(pair[1], "")
+			}
 			redactNode(pair[0], "")
 			redactNode(pair[1], pair[0].Value)
 		}

@@ -26,7 +26,7 @@ func newSource(name string, data []byte) source {
 	text := strings.TrimPrefix(string(data), byteOrderMark)
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	s := source{name: name, lines: strings.Split(strings.TrimSuffix(text, "\n"), "\n")}
-	s.shown = maskParams(s.lines)
+	s.shown = maskFencing(maskParams(s.lines))
 	for _, line := range s.lines {
 		s.ends = append(s.ends, utf8.RuneCountInString(line)+1)
 	}

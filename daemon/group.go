@@ -94,7 +94,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	manager := services.NewManager(cfg.Systemd, resources, c.Services, cfg.Log)
 	g := &group{
 		host: h, name: cfg.Group.Name, cfg: cfg, node: node, kernel: k, vacancy: vacancy, claims: claims{node: h.node, group: cfg.Group.Name},
-		hooks: &scripts{runner: cfg.Scripts, units: manager, node: node}, units: manager, recheck: make(chan struct{}, 1),
+		hooks: &scripts{runner: cfg.Scripts, units: manager, node: node, host: h}, units: manager, recheck: make(chan struct{}, 1),
 		ending: make(chan struct{}), pausing: make(chan struct{}, 1), inherited: make(chan []cluster.Connection, inheritedLists),
 	}
 	g.guard = &resourceGuard{scripts: g.hooks, g: g, set: resources, fenced: make(map[string]uint64)}

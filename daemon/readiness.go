@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
@@ -22,7 +23,8 @@ import (
 // verifier verifies this host's part in a failover of each group; see package failover.
 type verifier struct {
 	*failover.Monitor
-	host *host
+	host    *host
+	devices *fence.Watcher
 }
 
 // observations are a group's facts about the network.
@@ -32,7 +34,7 @@ type observations struct {
 }
 
 func newVerifier(h *host) verifier {
-	v := verifier{host: h}
+	v := verifier{host: h, devices: fence.NewWatcher()}
 	probes := append(h.cfg.Platform.Probes(h.cfg.settings()), readiness.Probe{Run: v.probeGroups}, readiness.Probe{Run: v.probeClouds})
 	v.Monitor = failover.NewMonitor(failover.Config{Status: h.node.Status, Ask: h.node.Ask, Exchange: h.node.ExchangeReadiness, Parts: v.parts, Probes: probes})
 	return v
@@ -62,7 +64,7 @@ func (v verifier) parts() map[string]readiness.Part {
 		cfg := g.cfg.settings()
 		p := readiness.Part{
 			Store: storeLink(g.node.Witness.Status()), DiskTrouble: g.node.DiskFails(), Probed: g.probed(),
-			Settings: sharedSettings(cfg), Notifies: cfg.Hooks.Notifies(), CloudTerm: g.cloudTerm(),
+			Settings: sharedSettings(cfg), Notifies: cfg.Hooks.Notifies(), CloudTerm: g.cloudTerm(), Fencing: v.fencing(g),
 		}
 		if segments := g.observed.segments.Load(); segments != nil {
 			p.Segments = *segments
@@ -94,7 +96,7 @@ func storeLink(w cluster.WitnessStatus) *readiness.Link {
 // sharedSettings names the keys of cfg without which a successor would not do what this host does.
 func sharedSettings(cfg *config.Config) (keys []string) {
 	if cfg.Fences() {
-		keys = append(keys, "hooks.fence")
+		keys = append(keys, readiness.FenceKey)
 	}
 	if cfg.VIP.Relay != nil {
 		keys = append(keys, "relay")

@@ -91,6 +91,9 @@ func (h *host) reloadWith(ctx context.Context, next *config.Config, changes []co
 		}
 		answer.Warnings = append(answer.Warnings, slices.Concat(warnings, lostRoutes())...)
 	}
+	if !dryRun {
+		h.verifier.devices.Recheck() // a params_file may have changed
+	}
 	if !dryRun || len(changes) == 0 {
 		h.pending.Store(nil)
 	}

@@ -23,6 +23,7 @@ type scripts struct {
 	runner    *hooks.Runner
 	units     *services.Manager
 	node      *election.Node
+	host      *host
 	notifying lease.Mutex // held during Run and stopService
 	last      string      // the state of the last notify; guarded by notifying
 	started   atomic.Bool // no hook has stopped the service since the last MASTER hook began
@@ -101,15 +102,19 @@ func (x *scripts) Prepare(ctx context.Context, reason string) error {
 	return x.runner.Prepare(ctx, hooks.Event{Term: s.Term, Reason: reason, Leader: s.Leader.Name})
 }
 
-// Fence runs the fence script against a previous holder.
+// Fence runs the fence script or agent against a previous holder.
 func (x *scripts) Fence(ctx context.Context, previous cluster.Member, term uint64, reason string) error {
 	address := previous.Address
 	if a, err := netip.ParseAddrPort(address); err == nil {
 		address = a.Addr().String()
 	}
-	return x.runner.Fence(ctx, hooks.Event{
+	err := x.runner.Fence(ctx, hooks.Event{
 		Term: term, Reason: reason, Leader: x.node.Status().Leader.Name, OldHolder: previous.Name, OldAddress: address,
 	})
+	if err != nil {
+		x.host.verifier.devices.Doubt()
+	}
+	return err
 }
 
 const scriptCheckInterval = 10 * time.Second

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
@@ -25,6 +26,10 @@ type Config struct {
 	// Fence is the script to run on a new holder to cut the previous holder off
 	// from shared resources. It is called like Notify. Empty means no script.
 	Fence []string
+	// Agent is the fence agent that runs in place of Fence, as the user of this process and with its own timeout; nil
+	// means none. VetAgent replaces Vet for it, and may be nil.
+	Agent    *fence.Device
+	VetAgent func() (program.User, error)
 	// Event is the script to call for each notable event of the daemon, see [Runner.Tell]. Empty means
 	// no script.
 	Event []string
@@ -60,6 +65,22 @@ type Script struct {
 	Name    string   // configuration key under hooks
 	Command []string // the program and its arguments; empty if not configured
 	plain   bool     // no keepalived arguments are appended
+
+	// A fence agent has these in place of the hooks' settings.
+	agent *fence.Device
+	vet   func() (program.User, error)
+	route script.Route
+}
+
+// IsAgent reports whether the script is the fence agent.
+func (s Script) IsAgent() bool { return s.agent != nil }
+
+// TimeoutOf returns the limit for one call of a script.
+func (c Config) TimeoutOf(s Script) time.Duration {
+	if s.agent != nil {
+		return s.agent.Timeout
+	}
+	return c.Timeout
 }
 
 // States lists the states that may have a script of their own.
@@ -76,13 +97,19 @@ func (c Config) Scripts() []Script {
 }
 
 func (c Config) forState(state string) Script {
-	return Script{strings.ToLower(state), c.States[state], true}
+	return Script{Name: strings.ToLower(state), Command: c.States[state], plain: true}
 }
 
 func (c Config) notify() Script  { return Script{Name: "notify", Command: c.Notify} }
 func (c Config) prepare() Script { return Script{Name: "prepare", Command: c.Prepare} }
-func (c Config) fence() Script   { return Script{Name: "fence", Command: c.Fence} }
 func (c Config) event() Script   { return Script{Name: "event", Command: c.Event} }
+
+func (c Config) fence() Script {
+	if c.Agent != nil {
+		return Script{Name: "fence", Command: []string{c.Agent.Agent}, plain: true, agent: c.Agent, vet: c.VetAgent, route: c.Routes["fence"]}
+	}
+	return Script{Name: "fence", Command: c.Fence}
+}
 
 // argv builds a script's command line as keepalived does; see "notify" and
 // "notify_master" in keepalived.conf(5).

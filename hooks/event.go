@@ -1,5 +1,7 @@
 package hooks
 
+import "github.com/vipd/vipd/internal/fence"
+
 // Event is the information passed to a script.
 type Event struct {
 	// State is the new state: MASTER, BACKUP, FAULT or STOP. [Runner.Prepare], [Runner.Fence] and
@@ -21,4 +23,6 @@ type Event struct {
 	// Kind and JSON are for [Runner.Tell]: the event's kind and its JSON
 	// encoding.
 	Kind, JSON string
+	// Agent is the call, if the script is a fence agent. The Runner sets it.
+	Agent *fence.Call
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
@@ -101,12 +102,16 @@ func (r *Runner) Prepare(ctx context.Context, e Event) error {
 	return r.run(ctx, r.config().prepare(), e)
 }
 
-// Fence is like Notify, but runs the fence script with the state FENCE. It
+// Fence is like Notify, but runs the fence script with the state FENCE, or the fence agent. It
 // returns nil if the script exits with 0, confirming that e.OldHolder is
 // fenced, or if there is no fence script.
 func (r *Runner) Fence(ctx context.Context, e Event) error {
 	e.State = "FENCE"
-	return r.run(ctx, r.config().fence(), e)
+	s := r.config().fence()
+	if s.IsAgent() {
+		return r.fenceWithAgent(ctx, s, e)
+	}
+	return r.run(ctx, s, e)
 }
 
 // Tell runs the event script with the state EVENT. Unlike Notify, it neither
@@ -169,9 +174,9 @@ func (r *Runner) run(ctx context.Context, s Script, e Event) error {
 
 // runWithTimeout runs a script under the timeout and records the outcome.
 func (r *Runner) runWithTimeout(ctx context.Context, s Script, e Event) error {
-	if r.config().Timeout > 0 {
+	if timeout := r.config().TimeoutOf(s); timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, r.config().Timeout, timeoutError(r.config().Timeout))
+		ctx, cancel = context.WithTimeoutCause(ctx, timeout, timeoutError(timeout))
 		defer cancel()
 	}
 	began := time.Now()
@@ -215,14 +220,20 @@ func (r *Runner) execute(ctx context.Context, s Script, e Event) error {
 	if cfg.Vet != nil {
 		job.Vet = func() (program.User, error) { return cfg.Vet(s.Command) }
 	}
-	key := s.Command[0] + " " + s.Name + " " + e.State
+	key, route := s.Command[0]+" "+s.Name+" "+e.State, cfg.Routes[s.Name]
+	if s.IsAgent() { // a reload must not mix two versions of it
+		job.Command, job.Vet, job.Fence = program.Command{Argv: s.Command}, s.vet, e.Agent
+		if key, route = key+" "+e.OldHolder, s.route; e.Agent.Action == fence.Status {
+			log = zap.NewNop()
+		}
+	}
 	r.mu.Lock()
 	hung := r.hung[key]
 	r.mu.Unlock()
 	if hung != nil && !hung.Gone() {
 		return errors.New("an earlier run hangs in the kernel and can't be killed")
 	}
-	p := program.Call(func(ctx context.Context) error { return cfg.Routes[s.Name].Run(ctx, cfg.Timeout, job) }) //nolint:contextcheck // Wait cancels it
+	p := program.Call(func(ctx context.Context) error { return route.Run(ctx, cfg.TimeoutOf(s), job) }) //nolint:contextcheck // Wait cancels it
 	err := p.Wait(ctx, killGrace)
 	if !p.Gone() {
 		r.mu.Lock()

@@ -33,6 +33,8 @@ type Command struct {
 	Env []string
 	// User is the account that runs the program.
 	User User
+	// Input is the program's standard input.
+	Input string
 }
 
 // Start starts a program as the leader of a new process group, with standard
@@ -92,6 +94,9 @@ func (c Command) start(out io.Writer) (*Process, error) {
 	cmd.Env = append([]string{"PATH=" + searchPath, "LANG=C.UTF-8", "HOME=" + c.User.home()}, c.Env...)
 	cmd.Dir = "/"
 	cmd.Stdout, cmd.Stderr = out, out
+	if c.Input != "" {
+		cmd.Stdin = strings.NewReader(c.Input)
+	}
 	cmd.WaitDelay = OutputGrace
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Setpgid: true, Pdeathsig: syscall.SIGKILL, Credential: c.User.Credential,

@@ -121,7 +121,7 @@ func (b bundle) parts(ctx context.Context) []part {
 	sources = append(sources, source{"vipd.yaml", b.configuration},
 		source{"log.txt", func(ctx context.Context) (string, error) {
 			log, err := program.Output(ctx, "journalctl", "--no-pager", "--output=short-iso-precise", "--lines=5000", "--unit="+b.unit)
-			return secretOption.ReplaceAllString(log, "${1}…"), err
+			return secretOption.ReplaceAllString(b.cfg.RedactFenceLog(log), "${1}…"), err
 		}})
 	redact := b.cfg.Redact()
 	var parts []part

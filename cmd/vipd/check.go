@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -23,6 +24,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/vip"
 )
@@ -34,7 +36,7 @@ func checkCommand(o *options) *cobra.Command {
 		Short:   "Validate the configuration, without a daemon",
 		Long: `Validate the configuration against this host and show the effective settings. All
 errors are listed with their location. As root, it also tests whether the kernel can
-load the gate. Nothing is changed or started.
+load the gate. Nothing is changed, and only a fence agent is run, for its metadata.
 
 With FILE arguments, only the files are validated, so they may be for other hosts.
 The FILE - is standard input. The exit code is 2 if a file is invalid.`,
@@ -206,16 +208,24 @@ const unitStopTimeout = 2 * time.Minute
 // longestStop returns the worst-case duration of a graceful stop: the drain
 // time or the wait for the load balancer, plus three hooks. These are a hook
 // that is already running, the successor's prepare hook, and the STOP hook. The
-// first and the last may each run two scripts.
+// first and the last may each run two scripts, and the first may be the fence agent.
 func longestStop(c *config.Config) time.Duration {
 	longest := c.DrainTime + c.LongestProbeWait()
+	var notify time.Duration
 	if c.Hooks.Notifies() {
-		longest += 3 * c.Hooks.Timeout
+		notify = c.Hooks.Timeout
+		longest += c.Hooks.Timeout
 	}
 	if len(c.Hooks.States) > 0 && len(c.Hooks.Notify) > 0 {
-		longest += 2 * c.Hooks.Timeout
+		notify *= 2
 	}
-	return longest
+	running := notify
+	for _, s := range c.Hooks.Scripts() {
+		if s.Name == "fence" {
+			running = max(running, c.Hooks.TimeoutOf(s))
+		}
+	}
+	return longest + running + notify
 }
 
 // configText describes the effective configuration, including defaults.
@@ -300,7 +310,7 @@ func holderRows(c *config.Config) [][]string {
 	if c.Probe.Listen.IsValid() {
 		rows = append(rows, []string{"probe", probeText(c.Probe)})
 	}
-	return append(rows, hookRows(c)...)
+	return slices.Concat(rows, hookRows(c), fencingRows(c))
 }
 
 func formationText(f config.Formation) string {
@@ -355,15 +365,13 @@ func hookRows(c *config.Config) [][]string {
 		return [][]string{{"notify", "none"}}
 	}
 	var rows [][]string
-	for i, script := range c.Hooks.Scripts() {
+	for i, script := range slices.DeleteFunc(c.Hooks.Scripts(), hooks.Script.IsAgent) {
 		text := strings.Join(script.Command, " ")
 		if i == 0 {
 			text += "; timeout " + config.FormatDuration(c.Hooks.Timeout) + asUser(c.Hooks.User.Name)
 		}
-		if script.Name == "fence" && c.FenceProceeds {
-			text += "; proceeds if it fails"
-		} else if script.Name == "fence" {
-			text += "; waits until it succeeds"
+		if script.Name == "fence" {
+			text += fenceFailureText(c)
 		}
 		rows = append(rows, []string{script.Name, text})
 	}
@@ -371,6 +379,23 @@ func hookRows(c *config.Config) [][]string {
 		rows = append(rows, []string{"stop_last", "in a switchover the service is stopped after the VIP has moved"})
 	}
 	return rows
+}
+
+// fencingRows describes the fence agent, without its parameters.
+func fencingRows(c *config.Config) [][]string {
+	d := c.Hooks.Agent
+	if d == nil {
+		return nil
+	}
+	hosts := strings.Join(slices.Sorted(maps.Keys(d.Targets)), ", ")
+	return [][]string{{"fencing", fmt.Sprintf("%s for %s; timeout %s%s", d.Agent, hosts, config.FormatDuration(d.Timeout), fenceFailureText(c))}}
+}
+
+func fenceFailureText(c *config.Config) string {
+	if c.FenceProceeds {
+		return "; proceeds if it fails"
+	}
+	return "; waits until it succeeds"
 }
 
 // asUser names the user of a script, if a user is configured.

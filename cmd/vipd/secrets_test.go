@@ -88,6 +88,60 @@ cloud: `+cloud+"\n"))
 	}
 }
 
+// The agent prints its input, as the standard ones do with a name that they do not know.
+const echoingAgent = `#!/bin/sh
+input=$(cat)
+[ "$input" != action=metadata ] || exec echo '<resource-agent><parameters><parameter name="plug"/><parameter name="password"/>
+<parameter name="snmp"/><parameter name="kg"/></parameters></resource-agent>'
+echo "$input" "$@"; env; echo refused: $input $(echo "$input" | cut -d= -f2-)
+exit 1
+`
+
+func TestNoOutputHasASecretOfAFenceAgent(t *testing.T) {
+	ownNetwork(t)
+	key := filepath.Join(t.TempDir(), "fence.key")
+	if err := os.WriteFile(key, []byte("password="+marker+"-file\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	config := configured(t, "10.11.12.4", strings.NewReplacer("SECRET", marker, "KEY", key, "AGENT", testkit.Script(t, echoingAgent)).Replace(`
+node: {name: vm1, address: 10.11.12.4}
+vip: {interface: lo, addresses: [42.159.241.126]}
+fencing: {agent: AGENT, params: {snmp: SECRET-first}, params_file: KEY, targets: {vm1: {plug: 1}, vm2: {plug: 2, kg: SECRET-target}}}
+`))
+	d := start(t, config, nil)
+	d.answers("init")
+	d.says("holds")
+	outputs := map[string]string{}
+	run := func(when string, commands ...string) {
+		for _, command := range commands { // in a process of its own, as other goroutines are outside the test's namespace
+			cmd := exec.CommandContext(t.Context(), os.Args[0], append(strings.Fields(command), "--config", config)...)
+			cmd.Env = d.cmd.Env
+			got, _ := cmd.CombinedOutput()
+			outputs[when+command] = string(got)
+		}
+	}
+	write(t, config, strings.Replace(testkit.Read(t, config), "-first", "-second", 1))
+	run("", "check", "check -o json", "reload --dry-run", "reload -o json", "doctor", "status -o json", "events -o json")
+	file := filepath.Join(t.TempDir(), "report.tar.gz")
+	d.answers("report", file)
+	for _, p := range unpack(t, file) {
+		outputs["report "+p.name] = p.text
+	}
+	write(t, config, strings.Replace(testkit.Read(t, config), "snmp:", "snmpp:", 1))
+	run("misspelled: ", "check", "reload", "status -o json", "events -o json")
+	outputs["log"] = d.log.String()
+	for name, want := range map[string]string{"doctor": "refused: snmp=…", "reload --dry-run": "fencing.params", "misspelled: reload": "did you mean snmp?"} {
+		if !strings.Contains(outputs[name], want) {
+			t.Errorf("%s lacks %q:\n%s", name, want, outputs[name])
+		}
+	}
+	for name, text := range outputs {
+		if at := strings.Index(text, marker); at >= 0 {
+			t.Errorf("%s has a secret: %.100s", name, text[max(0, at-60):])
+		}
+	}
+}
+
 func TestTheStartOfTheDaemonIsAnEvent(t *testing.T) {
 	d := start(t, theHost(t), nil)
 	testkit.Eventually(t, "the event started", func() bool { return strings.Contains(d.answers("events", "-o", "json"), `"kind":"started"`) })

@@ -28,7 +28,7 @@ var _ = declare(
 	Entry{Code: CodeHolderFailing, Meaning: "the holder's hook, unit or holder check failed", HidesSubject: []Code{CodeMemberUnhealthy}},
 	Entry{Code: CodeNoSuccessor, Meaning: "this host holds only because no other can", HidesSubject: []Code{CodeHostFault, CodeMemberUnhealthy}},
 	Entry{Code: CodeAddressConflict, Meaning: "another machine answers for a VIP; find it by the MAC address in the text"},
-	Entry{Code: CodeFencingFailed, Meaning: "the [fence hook](fencing.md) fails; make sure that the previous holder is off"},
+	Entry{Code: CodeFencingFailed, Meaning: "[fencing](fencing.md) fails; make sure that the previous holder is off"},
 	Entry{Code: CodeServiceDown, Meaning: "a unit or a holder check fails, and no other host can take over"},
 	Entry{Code: CodeServiceStarting, Meaning: "the holder has not finished starting the service"},
 	Entry{Code: CodeServiceNotStopped, Meaning: "another member failed to stop the service"},

@@ -31,7 +31,7 @@ var _ = declare(
 	Entry{Code: CodeServicePortBlocked, Meaning: "a standby's firewall blocks the port of `drill.probe`"},
 	Entry{Code: CodeDataDirUnwritable, Meaning: "a test write to a member's `data_dir` fails"},
 	Entry{Code: CodeOutOfDescriptors, Meaning: "a member has too few file descriptors for a failover"},
-	Entry{Code: CodeSettingMissing, Meaning: "a standby lacks the holder's fence hook, relay or service"},
+	Entry{Code: CodeSettingMissing, Meaning: "a standby lacks the holder's fencing, relay or service"},
 	Entry{Code: CodeExclusiveViolated, Meaning: "an exclusive check passes on several hosts"},
 	Entry{Code: CodeFailoverNoQuorum, Meaning: "too few voters would remain without the holder"},
 	Entry{Code: CodeFailoverNoStandby, Meaning: "a standby would not take over, or there is none"},

@@ -64,6 +64,7 @@ type Part struct {
 	Notifies    bool      `json:"notifies,omitempty"`  // a notify hook may do what the key services does elsewhere
 	Exclusive   []string  `json:"exclusive,omitempty"` // names of the exclusive checks
 	Probed      Evidence  `json:"probed,omitempty"`    // a load balancer probes this host
+	Fencing     *Fencing  `json:"fencing,omitempty"`   // nil without a fence agent
 
 	Resources *Resources `json:"resources,omitempty"` // nil if all OCF resources are known to be stopped
 
@@ -73,11 +74,19 @@ type Part struct {
 	CloudTerm uint64 `json:"cloud_term,omitempty"` // the term of the last verification for the key cloud; 0 if that failed
 }
 
-// CloudKey is the key cloud in [Part.Settings].
-const CloudKey = "cloud"
+// Keys in [Part.Settings].
+const (
+	ServicesKey = "services"
+	CloudKey    = "cloud"
+	FenceKey    = "hooks.fence" // also stands for the key fencing, which does the same
+)
 
-// ServicesKey is the key services in [Part.Settings].
-const ServicesKey = "services"
+// Fencing says which other hosts a fence agent could switch off.
+type Fencing struct {
+	Devices  map[string]Link `json:"devices,omitempty"`  // by member name; an untested device is missing
+	Missing  []string        `json:"missing,omitempty"`  // names of the members without a target
+	Proceeds bool            `json:"proceeds,omitempty"` // the host takes over even if fencing fails
+}
 
 // Evidence is an observation that may be missing, which the empty value means.
 type Evidence string

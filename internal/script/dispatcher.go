@@ -77,6 +77,9 @@ func (r Route) Run(ctx context.Context, timeout time.Duration, j Job) error {
 	err := capture(func(output io.Reader) { j.Read(io.TeeReader(output, &seen)) }, func(out *os.File) error {
 		if r.remote() {
 			req := request{Op: opRun, Args: j.Command.Argv[min(len(r.Spec.Command), len(j.Command.Argv)):], Env: j.Command.Env}
+			if j.Fence != nil {
+				req.Args = []string{string(j.Fence.Action), j.Fence.Host}
+			}
 			if taken, err := r.Dispatcher.ask(ctx, timeout, req, out, r.Spec); taken {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 
+	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/program"
 )
 
@@ -17,6 +18,8 @@ type Job struct {
 	// Read consumes the output up to its end, on a goroutine of its own. It outlives the run if the
 	// script leaves a process behind that keeps the output open.
 	Read func(io.Reader)
+	// Fence is the call, if the script is a fence agent.
+	Fence *fence.Call
 }
 
 // StartError is the error of a script that could not be started.
@@ -34,6 +37,14 @@ func (j Job) execute(ctx context.Context, out *os.File) (err error) {
 			return err
 		}
 	}
+	if j.Fence != nil {
+		return j.executeAgent(ctx, out)
+	}
+	return j.start(ctx, out)
+}
+
+// start runs the command to its end.
+func (j Job) start(ctx context.Context, out io.Writer) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}

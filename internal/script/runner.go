@@ -127,9 +127,13 @@ func (r runner) answer(ctx context.Context, conn *net.UnixConn, req request, out
 		return reply{Refused: failureOf(err)}
 	}
 	vet := func() (program.User, error) { return r.catalog.source.Vet(specs[0]) }
-	if req.Op == opVet {
+	switch {
+	case req.Op == opVet:
 		_, err = vet()
-	} else {
+	case specs[0].Fence != nil:
+		call, _ := specs[0].fenceCall(req.Args) // admit has checked it
+		err = Job{Command: program.Command{Argv: specs[0].Command}, Vet: vet, Fence: call}.execute(ctx, out)
+	default:
 		err = Job{Command: program.Command{Argv: slices.Concat(specs[0].Command, req.Args), Env: slices.Concat(specs[0].Agent, req.Env)}, Vet: vet}.execute(ctx, out)
 	}
 	return reply{Failed: failureOf(err)}

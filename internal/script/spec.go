@@ -2,11 +2,14 @@ package script
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/vipd/vipd/internal/fence"
 )
 
 // Spec is a script as the configuration file names it.
@@ -22,12 +25,18 @@ type Spec struct {
 	// has used the agent, and the file no longer has it.
 	Agent   []string `json:"agent,omitempty"`
 	Retired bool     `json:"retired,omitempty"`
+	// Fence has the parameters, if the script is a fence agent.
+	Fence *fence.Device `json:"fence,omitempty"`
 }
 
 // id names the script in requests. It differs between two versions of a script, which may both be in use during
 // a reload. A daemon and a runner of different releases must agree on it.
 func (s Spec) id() string {
 	words := slices.Concat([]string{s.User, s.Instance, strconv.FormatBool(s.Sandboxed)}, s.Command, s.Agent)
+	if s.Fence != nil {
+		device, _ := json.Marshal(s.Fence) // it has nothing that could fail
+		words = append(words, string(device))
+	}
 	return fmt.Sprintf("%s/%s@%x", s.Group, s.Key, sha256.Sum256([]byte(strings.Join(words, "\x00"))))
 }
 
@@ -46,7 +55,12 @@ func (s Spec) states() []string {
 const CloudKey = "cloud.script"
 
 // checkArguments accepts only what the daemon appends to this script: nothing, a verb, or INSTANCE NAME STATE PRIORITY.
+// For a fence agent, see [Spec.fenceCall].
 func (s Spec) checkArguments(args []string) error {
+	if s.Fence != nil {
+		_, err := s.fenceCall(args)
+		return err
+	}
 	if s.Key == CloudKey && len(args) == 1 && (args[0] == "status" || args[0] == "claim") {
 		return nil
 	}

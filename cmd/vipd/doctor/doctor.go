@@ -101,6 +101,7 @@ func checks() []check {
 		{"disk", disk},
 		{"clock", clock},
 		{"witness", witnessStore},
+		{"fencing", fenceDevices},
 		{"heartbeats", heartbeats}, // last, so that no other check disturbs the measurement
 	}
 }

@@ -37,7 +37,9 @@ func scanScripts(cfg *config.Config, files fs.FS) []diag.Diagnostic {
 			}
 		}
 		for _, s := range group.Hooks.Scripts() {
-			commands = append(commands, command{"hooks." + s.Name, s.Command})
+			if !s.IsAgent() {
+				commands = append(commands, command{"hooks." + s.Name, s.Command})
+			}
 		}
 	}
 	result := make(chan []diag.Diagnostic, 1)

@@ -23,7 +23,7 @@ func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.Dril
 	st := r.Node.Status()
 	f, err := r.Forecast(st, c.Drill.Kind, c.To)
 	if err == nil && c.Drill.Kind == cluster.DrillCrash && r.Settings().Fences() {
-		err = hint.New("the next holder would call hooks.fence, which would fence this host", "run a stop drill instead")
+		err = hint.New("the next holder would fence this host", "run a stop drill instead")
 	}
 	if err != nil {
 		return election.DrillAnswer{}, err

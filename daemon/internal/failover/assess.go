@@ -99,10 +99,11 @@ func (v view) judge() Verdict {
 		case sure >= v.Needed:
 			doubts = nil
 		}
-		if found := v.failures(m); len(found) > 0 {
+		unfenced, unsure := v.fencing(m)
+		if found := append(v.failures(m), unfenced...); len(found) > 0 {
 			return Verdict{State: NotReady, Successor: m.Name, Reasons: found}
 		}
-		if doubts = append(v.doubts(m), doubts...); len(doubts) > 0 {
+		if doubts = slices.Concat(v.doubts(m), unsure, doubts); len(doubts) > 0 {
 			return Verdict{State: Unknown, Successor: m.Name, Reasons: doubts}
 		}
 		return Verdict{State: Ready, Successor: m.Name}
@@ -191,7 +192,7 @@ func (v view) warnings() (all []diag.Diagnostic) {
 			all = slices.Concat(all, v.blockedLinks(m), v.problems(m, readiness.NoVote, readiness.NoHold), v.failures(m), v.missingSettings(m))
 		}
 	}
-	return append(all, v.severalPrimaries()...)
+	return slices.Concat(all, v.severalPrimaries(), v.unfenceable())
 }
 
 func (v view) runs(id string) bool {

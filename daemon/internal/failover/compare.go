@@ -66,6 +66,9 @@ func (v view) missingSettings(m cluster.MemberStatus) []diag.Diagnostic {
 	var missing []string
 	for _, key := range v.part(v.Leader).Settings {
 		if reported && !m.Witness && !slices.Contains(own.Settings, key) && (key != readiness.ServicesKey || !own.Notifies) {
+			if key == readiness.FenceKey && v.part(v.Leader).Fencing != nil {
+				key = "fencing"
+			}
 			missing = append(missing, cluster.Brief(key))
 		}
 	}

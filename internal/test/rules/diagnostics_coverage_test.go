@@ -40,6 +40,7 @@ var raisedBy = map[string]string{
 	"TestDispatcherReportsAPermissionErrorInTheSandbox":                       "script_denied",
 	"TestDispatcherRunsScriptsItselfWhileTheRunnerIsAway":                     "script_runner_unavailable",
 	"TestScriptsWrittenForKeepalivedAreFound":                                 "script_uses_keepalived script_expects_prefix",
+	"TestFenceAgentFaultsShowOnEveryHost":                                     "fence_unavailable",
 	"TestStartEndsAtTheFirstFailure":                                          "unit_start_failed",
 	"TestStopGoesOnAfterATimeout":                                             "unit_stop_failed",
 	"TestUnitStartIsCancelledWithTheLease":                                    "unit_busy",

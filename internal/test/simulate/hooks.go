@@ -32,7 +32,10 @@ func (t *hookFault) end() {
 }
 
 // scripts holds the fault of each script of one host.
-type scripts struct{ notify, prepare, fence hookFault }
+type scripts struct {
+	notify, prepare, fence hookFault
+	device                 bmc
+}
 
 func (s *scripts) faultOf(state string) *hookFault {
 	switch state {
@@ -48,6 +51,7 @@ func (s *scripts) heal() {
 	s.notify.end()
 	s.prepare.end()
 	s.fence.end()
+	s.device.heal()
 }
 
 // script is the history of the scripts in one process of a daemon. world.mu guards all fields.
@@ -75,6 +79,9 @@ func (s *script) down() bool {
 // execute runs in place of each script.
 func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	d.process.pass()
+	if e.Agent != nil && e.State != fence {
+		return d.runAgent(ctx, e)
+	}
 	h := d.host
 	fault := h.scripts.faultOf(e.State)
 	stop, orders := e.State == string(agent.Stop), d.agent.State().Orders
@@ -101,6 +108,9 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	err := context.Cause(ctx)
 	if err == nil && fault.fails.Load() && !ignored {
 		err = errors.New("exit status 1")
+	}
+	if err == nil && e.Agent != nil {
+		err = d.runAgent(ctx, e)
 	}
 	if err == nil && e.State == fence && !d.process.dead.Load() {
 		h.world.fenceHost(e.OldHolder)

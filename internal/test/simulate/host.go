@@ -302,6 +302,7 @@ func (h *host) file() *config.Config {
 	} else if h.edited.Load() {
 		c.Hooks.Prepare = nil
 	}
+	h.useAgent(&c)
 	if l := h.layout.Load(); l != nil {
 		l.applyTo(&c, h)
 	} else if h.group != nil && !h.group.settings.Node.Witness {

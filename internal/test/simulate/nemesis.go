@@ -67,6 +67,8 @@ var faults = map[string]func(*nemesis){
 	"weighted check fails":   (*nemesis).failWeightedCheck,
 	"prepare hook":           (*nemesis).injectPrepareFault,
 	"fence hook":             (*nemesis).injectFenceFault,
+	"fence device fails":     failFenceDevice,
+	"fence password rotated": rotateFencePassword,
 	"strangers":              (*nemesis).inject,
 	"store away":             storeAway,
 	"store slow":             storeSlow,

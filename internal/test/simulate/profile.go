@@ -31,6 +31,8 @@ type Profile struct {
 	Exclusive  bool        // each group has an exclusive check, see exclusive.go
 	Cloud      bool        // each group has the key cloud, see cloud.go
 	Fenced     bool        // all groups have a fence hook; otherwise see Varied
+	Agent      bool        // the groups that fence have the key fencing, see fence_agent.go
+	KeepsHook  bool        // but the first host has the hook
 	Restarts   bool        // an operator runs `vipd restart` beside some of the faults, see restart.go
 	Spread     bool        // all hosts have the same priority and the key spread, see spread.go
 	Singleton  bool        // in the end an operator renames a group without an address, see singleton.go
@@ -79,7 +81,7 @@ func Everything(seed uint64) Profile {
 		}
 		p.Weight["leave"], p.Weight["remove"], p.Weight["hanging disk"] = 8, 8, 8
 	}
-	return p
+	return p.withAgent(seed)
 }
 
 // withStore returns p for two hosts and a witness in a store, which misbehaves as well.
@@ -121,6 +123,9 @@ func Operations(seed uint64) Profile {
 	if c.in(2) {
 		p.Nodes, p.Stored = 2, true
 		maps.Copy(p.Weight, map[string]int{"add witness": 3, "remove witness": 3, "store away": 2, "store slow": 2})
+	}
+	if p.Fenced {
+		p = p.withAgent(seed)
 	}
 	return p
 }

@@ -85,7 +85,9 @@ func (w *world) play(n *nemesis) {
 	if w.profile.Varied {
 		w.awaitBest()
 		w.awaitRelief()
-		w.checkReadiness(newRandom(n.seed, 31))
+		if !w.checkFenceReadiness(newRandom(n.seed, 42)) {
+			w.checkReadiness(newRandom(n.seed, 31))
+		}
 	}
 }
 

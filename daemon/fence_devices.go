@@ -1,0 +1,56 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/readiness"
+)
+
+// Run verifies until ctx ends.
+func (v verifier) Run(ctx context.Context) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { v.devices.Run(ctx) })
+	return v.Monitor.Run(ctx)
+}
+
+// fencing says which other hosts this one could fence with the group's agent; nil if the group has none. Groups with
+// the same settings share the tests. It does not block.
+func (v verifier) fencing(g *group) *readiness.Fencing {
+	cfg := g.placed.Load().active
+	device := cfg.Hooks.Agent
+	if device == nil {
+		return nil
+	}
+	f := &readiness.Fencing{Devices: make(map[string]readiness.Link), Proceeds: cfg.FenceProceeds}
+	s := g.node.Status()
+	for _, m := range s.Hosts() {
+		call := fence.Call{Device: device, Action: fence.Status, Host: m.Name}
+		switch {
+		case m.ID == s.ID || m.Witness:
+		case call.Check() != nil:
+			f.Missing = append(f.Missing, m.Name)
+		default:
+			test := func(ctx context.Context) error { return g.testFenceDevice(ctx, device, m.Member) }
+			if failure, tested := v.devices.Result(m.ID+call.Key(), test); tested {
+				f.Devices[m.Name] = readiness.Link{Failure: cluster.Brief(failure)}
+			}
+		}
+	}
+	return f
+}
+
+// testFenceDevice asks the agent for the status of a member. A device that calls a running host off belongs to
+// another machine, and off would succeed without any effect.
+func (g *group) testFenceDevice(ctx context.Context, device *fence.Device, m cluster.Member) error {
+	ran := g.host.node.Responds(ctx, m.ID) // it may be starting or stopping, so ask before and after
+	err := g.cfg.Scripts.FenceStatus(ctx, device, m.Name)
+	if errors.Is(err, fence.ErrOff) && ran && g.host.node.Responds(ctx, m.ID) {
+		return fence.Contradiction(m.Name)
+	}
+	return err
+}

@@ -1,0 +1,135 @@
+package fence
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/vipd/vipd/hint"
+)
+
+// Param is a parameter of an agent.
+type Param struct {
+	Name  string `json:"name"`
+	Value string `json:"value"`
+	Line  int    `json:"-"` // in a parameter file; 0 if it is from the configuration file
+}
+
+var (
+	nameForm = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,63}$`)
+	// credential matches the names of passwords and keys.
+	credential = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|cred|community|kg$`)
+)
+
+// spelling returns a name as the agents' library compares it.
+func spelling(name string) string { return strings.ReplaceAll(name, "-", "_") }
+
+// canonical returns the present name of a parameter that all agents know under two.
+func canonical(name string) string {
+	name = spelling(name)
+	return cmp.Or(map[string]string{"ipaddr": "ip", "port": "plug", "login": "username", "passwd": "password"}[name], name)
+}
+
+// SameName reports whether two parameters set the same thing.
+func (p Param) SameName(other Param) bool { return canonical(p.Name) == canonical(other.Name) }
+
+// IsPublic reports whether the value of a parameter may be shown. Agents have too many names for secrets to list those.
+func IsPublic(name string) bool {
+	return slices.Contains([]string{"ip", "ipport", "plug", "nodename", "username", "lanplus", "status_file"}, canonical(name))
+}
+
+// IsCredential reports whether the name is that of a password or a key.
+func IsCredential(name string) bool { return credential.MatchString(name) }
+
+// CheckName returns why a name cannot be that of a parameter. The text lacks a subject.
+func CheckName(name string) error {
+	switch {
+	case !nameForm.MatchString(name):
+		return hint.New("has no valid name", "a name has letters, digits, '_' and '-', and begins with a letter")
+	case slices.Contains([]string{"action", "option", "operation", "o"}, strings.ToLower(name)):
+		return hint.New("would choose the action", "remove it; vipd always sends action=off")
+	case slices.Contains([]string{"help", "version"}, strings.ToLower(name)):
+		return hint.New("would make the agent succeed without fencing", "remove it")
+	}
+	return nil
+}
+
+// CheckValue returns why the value cannot be passed. The text lacks a subject.
+func (p Param) CheckValue() error {
+	breaksLine := func(r rune) bool { return unicode.IsControl(r) || unicode.In(r, unicode.Zl, unicode.Zp) }
+	switch {
+	case strings.ContainsFunc(p.Value, breaksLine) || !utf8.ValidString(p.Value):
+		return hint.New("has a line break or another character that is not text", "write the value on one line, in UTF-8")
+	case strings.EqualFold(p.Name, "method") && !strings.EqualFold(bare(p.Value), "onoff"):
+		return hint.New("could start the host again", "remove method; a fenced host must stay off")
+	}
+	return nil
+}
+
+// bare returns a value as the agents' library reads it.
+func bare(value string) string { return strings.Trim(value, `" `) }
+
+// Identity returns what selects a machine among a target's parameters, in a form that is equal for the same
+// machine. It is empty if nothing does.
+func Identity(params []Param) string {
+	var parts []string
+	for _, p := range params {
+		name := canonical(p.Name)
+		tuning := name == "username" || name == "lanplus" || name == "delay" || strings.HasSuffix(name, "_timeout") || strings.HasSuffix(name, "_wait")
+		if bare(p.Value) != "" && !tuning && (name == "key" || !IsCredential(name)) { // fence_mpath selects by key
+			parts = append(parts, name+"="+bare(p.Value))
+		}
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, "\n")
+}
+
+// maxFile is the maximum size of a parameter file, in bytes.
+const maxFile = 16 << 10
+
+// ReadFile returns the parameters in a file of name=value lines; none if path is empty.
+func ReadFile(path string) (params []Param, err error) {
+	if path == "" {
+		return nil, nil
+	}
+	text, err := readRegular(path)
+	if err != nil {
+		return nil, hint.Add(err, "write name=value lines there, in a file that only vipd's user can read")
+	}
+	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		name, value, assigns := strings.Cut(line, "=")
+		p := Param{Name: name, Value: value, Line: i + 1}
+		if !assigns || !nameForm.MatchString(name) {
+			return nil, hint.New(fmt.Sprintf("line %d of %q is not name=value", p.Line, path), "write, for example, password=SECRET, without spaces around =")
+		}
+		if err := cmp.Or(CheckName(name), p.CheckValue()); err != nil {
+			return nil, fmt.Errorf("line %d of %q %w", p.Line, path, err)
+		}
+		params = append(params, p)
+	}
+	return params, nil
+}
+
+func readRegular(path string) (string, error) {
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a FIFO would block
+	if err != nil {
+		return "", fmt.Errorf("%q cannot be read: %w", path, errors.Unwrap(err))
+	}
+	defer file.Close()
+	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() > maxFile {
+		return "", fmt.Errorf("%q is not a file of at most %d bytes", path, maxFile)
+	}
+	text, err := io.ReadAll(io.LimitReader(file, maxFile))
+	return string(text), err
+}

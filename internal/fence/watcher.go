@@ -1,0 +1,136 @@
+package fence
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+)
+
+const (
+	// StatusInterval is the time between two tests of a device that works. A BMC is slow, and has few sessions.
+	StatusInterval = 10 * time.Minute
+	// MaxRetry is the longest time between two tests after a failure, or while the target is off.
+	MaxRetry = 2 * time.Minute
+	// firstRetry is the time until a failure is confirmed. It doubles, since wrong passwords can lock an account.
+	firstRetry = 5 * time.Second
+	// minInterval spares the devices that work while a fencing fails again and again.
+	minInterval = 30 * time.Second
+)
+
+// ErrOff is the result of a test whose target is off, as far as anybody knows.
+var ErrOff = errors.New("the target is off")
+
+// Watcher tests devices in the background, for as long as somebody asks for the results. Its methods are safe for
+// concurrent use.
+type Watcher struct {
+	wake chan struct{}
+
+	mu      sync.Mutex
+	devices map[string]*watched
+}
+
+type watched struct {
+	test     func(context.Context) error
+	asked    time.Time
+	due      time.Time
+	busy     bool
+	again    bool // the running test began before a recheck
+	failures int  // in a row
+	retry    time.Duration
+	tested   bool
+	failure  string
+}
+
+// NewWatcher returns a Watcher, which tests once it runs.
+func NewWatcher() *Watcher {
+	return &Watcher{wake: make(chan struct{}, 1), devices: make(map[string]*watched)}
+}
+
+// Result returns why the device with that key has failed twice in a row, or "". If a test is due, it has test called
+// in the background. It does not block.
+func (w *Watcher) Result(key string, test func(context.Context) error) (failure string, tested bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	d := w.devices[key]
+	if d == nil {
+		d = new(watched)
+		w.devices[key] = d
+	}
+	if d.asked = time.Now(); !d.busy && !d.asked.Before(d.due) {
+		d.test = test
+		select {
+		case w.wake <- struct{}{}:
+		default:
+		}
+	}
+	return d.failure, d.tested
+}
+
+// Recheck makes a test of each device due.
+func (w *Watcher) Recheck() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, d := range w.devices {
+		d.due, d.again, d.retry = time.Time{}, d.busy, 0
+	}
+}
+
+// Doubt makes a test due for each device that has passed its last one. The others are tested soon anyway.
+func (w *Watcher) Doubt() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, d := range w.devices {
+		if passed := d.due.Add(-StatusInterval); d.retry == 0 && d.tested {
+			d.due = passed.Add(minInterval)
+			d.retry = firstRetry
+		}
+	}
+}
+
+// Run starts the tests that are due, until ctx ends.
+func (w *Watcher) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for {
+		select {
+		case <-w.wake:
+		case <-ctx.Done():
+			return
+		}
+		w.mu.Lock()
+		maps.DeleteFunc(w.devices, func(_ string, d *watched) bool { return time.Since(d.asked) > StatusInterval })
+		for _, d := range w.devices {
+			if test := d.test; test != nil {
+				d.test, d.busy = nil, true
+				running.Go(func() { w.record(d, test(ctx)) })
+			}
+		}
+		w.mu.Unlock()
+	}
+}
+
+func (w *Watcher) record(d *watched, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	d.retry = min(max(2*d.retry, firstRetry), MaxRetry)
+	wait := d.retry
+	switch {
+	case err == nil:
+		wait, d.retry = StatusInterval, 0
+		fallthrough
+	case errors.Is(err, ErrOff):
+		d.failures, d.failure, d.tested = 0, "", true
+	default:
+		if d.failures++; d.failures == 1 {
+			wait, d.retry = firstRetry, firstRetry
+		} else {
+			d.failure, d.tested = err.Error(), true
+		}
+	}
+	if d.again {
+		wait = 0
+	}
+	d.busy, d.again, d.due = false, false, time.Now().Add(wait)
+}

@@ -1,0 +1,42 @@
+package script
+
+import (
+	"io"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/program"
+)
+
+func TestRunnerGivesAFenceAgentTheInputOfItsOwnFile(t *testing.T) {
+	device := func(ip string) *fence.Device {
+		return &fence.Device{
+			Common:  fence.Settings{Params: []fence.Param{{Name: "password", Value: "m4rker"}}},
+			Targets: map[string]fence.Settings{"vm1": {Params: []fence.Param{{Name: "ip", Value: ip}}}},
+		}
+	}
+	s := Spec{Key: "fencing", Command: []string{testkit.Script(t, "#!/bin/sh\necho $HOME $# $(env | grep -c m4rker)\ncat\n")}, Fence: device("192.0.2.1")}
+	f := newFixture(t, s)
+	run := func(s Spec, call fence.Call) (string, error) {
+		output := make(chan string, 1)
+		err := Route{s, f.Dispatcher}.Run(t.Context(), time.Minute, Job{
+			Command: program.Command{Argv: s.Command, User: program.User{Home: "/daemon"}}, Fence: &call,
+			Read: func(r io.Reader) { text, _ := io.ReadAll(r); output <- string(text) },
+		})
+		return <-output, err
+	}
+	if got, err := run(s, fence.Call{Device: device("192.0.2.2"), Action: fence.Off, Host: "vm1"}); got != "/runner 0 0\npassword=…\nip=192.0.2.1\naction=off" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+	for _, call := range []fence.Call{{Device: s.Fence, Action: "on", Host: "vm1"}, {Device: s.Fence, Action: fence.Off, Host: "vm2"}} {
+		if got, err := run(s, call); got != "" || err == nil {
+			t.Errorf("%s for %s: %q, %v", call.Action, call.Host, got, err)
+		}
+	}
+	s.Fence = device("192.0.2.2") // not in the file
+	if got, err := run(s, fence.Call{Device: s.Fence, Action: fence.Status, Host: "vm1"}); got != "/daemon 0 0\npassword=…\nip=192.0.2.2\naction=status" || err != nil {
+		t.Errorf("with other parameters: %q, %v", got, err)
+	}
+}
