@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -17,7 +18,6 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/internal/ocf"
-	"github.com/vipd/vipd/internal/readiness"
 )
 
 // An OCF resource must not start while it may run elsewhere. So a holder first asks all other hosts, and waits for
@@ -66,7 +66,7 @@ func (r *resourceGuard) report(c *election.Condition) (failure string) {
 		r.condition = *c
 	}
 	told := r.condition
-	if _, failure = r.set.Stopped(); failure != "" {
+	if failure = ocf.Failure(r.set.Unstopped()); failure != "" {
 		told.StopFailure = resourceTag + failure
 	}
 	r.node.SetCondition(told)
@@ -80,7 +80,7 @@ func (r *resourceGuard) run(ctx context.Context) error {
 	reporting.Go(func() {
 		for reported := ""; ctx.Err() == nil; {
 			changed := r.units.Changed()
-			if _, failure := r.set.Stopped(); failure != reported {
+			if ocf.Failure(r.set.Unstopped()) != reported {
 				reported = r.report(nil)
 			}
 			select {
@@ -90,14 +90,6 @@ func (r *resourceGuard) run(ctx context.Context) error {
 		}
 	})
 	return r.units.Run(ctx)
-}
-
-// part returns what this host tells a holder that asks; nil if all resources are stopped.
-func (r *resourceGuard) part() *readiness.Resources {
-	if stopped, failure := r.set.Stopped(); !stopped {
-		return &readiness.Resources{StopFailure: cluster.Brief(failure)}
-	}
-	return nil
 }
 
 // Start starts the units once no resource runs elsewhere.
@@ -170,7 +162,7 @@ func (r *resourceGuard) awaitPeers(ctx context.Context) error {
 // awaited returns the names of the hosts on which a resource may run, after it has fenced those that it should.
 func (r *resourceGuard) awaited(ctx context.Context, s cluster.Status, waited time.Duration) (names []string) {
 	peers := slices.DeleteFunc(s.Hosts(), func(m cluster.MemberStatus) bool { return m.ID == s.ID })
-	states := make([]*readiness.Resources, len(peers))
+	states := make([]peerState, len(peers))
 	var asking sync.WaitGroup
 	for i, m := range peers {
 		if !r.isFenced(m.ID, s.Term) {
@@ -179,35 +171,54 @@ func (r *resourceGuard) awaited(ctx context.Context, s cluster.Status, waited ti
 	}
 	asking.Wait()
 	for i, m := range peers {
-		if states[i] != nil && states[i].StopFailure != "" && r.g.placed.Load().active.Fences() {
-			r.fenceFailed(ctx, m.Member, s.Term, states[i].StopFailure)
+		if states[i].failure != "" && r.g.placed.Load().active.Fences() {
+			r.fenceFailed(ctx, m.Member, s.Term, states[i].failure)
 		}
 		if fenced := r.isFenced(m.ID, s.Term); fenced && hasFailedResource(m) {
 			_ = r.node.ForgetStopFailure(ctx, m.Member) // otherwise the next holder fences it again
-		} else if !fenced && states[i] != nil {
+		} else if !fenced && states[i].mayRun {
 			names = append(names, m.Name)
 		}
 	}
 	return names
 }
 
-// ask returns the state of a host's resources: by its answer, or else by its record. It is nil if none runs.
-func (r *resourceGuard) ask(ctx context.Context, m cluster.MemberStatus, detect, waited time.Duration) *readiness.Resources {
+// peerState is what a holder knows of the resources on another host.
+type peerState struct {
+	mayRun  bool
+	failure string // of a stop
+}
+
+// ask returns the state of a host's resources: by its answer, or else by its record.
+func (r *resourceGuard) ask(ctx context.Context, m cluster.MemberStatus, detect, waited time.Duration) peerState {
 	heard, timeout := m.Contact <= detect && !m.Stopped, peerInterval
 	if heard {
 		timeout = max(timeout, detect, min(waited, peerTimeout)) // a slow link gets more time in each round
 	}
+	switch state, err := r.fetch(ctx, m.ID, timeout); {
+	case state.mayRun:
+		return state
+	case hasFailedResource(m) && (err != nil || !r.g.placed.Load().active.Fences()):
+		return peerState{true, strings.TrimPrefix(m.StopFailure, resourceTag)}
+	default:
+		return peerState{mayRun: err != nil && heard && waited < peerTimeout+detect}
+	}
+}
+
+// fetch asks a host for the resources of this group. Until it has reloaded, its file may have some in another group.
+func (r *resourceGuard) fetch(ctx context.Context, id string, timeout time.Duration) (peerState, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	switch part, err := r.g.host.verifier.Fetch(ctx, m.ID, r.g.name); {
-	case err == nil && part.Resources != nil:
-		return part.Resources
-	case hasFailedResource(m) && (err != nil || !r.g.placed.Load().active.Fences()):
-		return &readiness.Resources{StopFailure: strings.TrimPrefix(m.StopFailure, resourceTag)}
-	case err != nil && heard && waited < peerTimeout+detect:
-		return new(readiness.Resources)
+	parts, err := r.g.host.verifier.Fetch(ctx, id)
+	unstopped, own := make(map[string]string), r.g.placed.Load().active.Services
+	for group, part := range parts {
+		for name, failure := range part.Resources {
+			if group == r.g.name || slices.ContainsFunc(own, func(s config.Service) bool { return s.Unit == name }) {
+				unstopped[name] = cmp.Or(unstopped[name], failure)
+			}
+		}
 	}
-	return nil
+	return peerState{len(unstopped) > 0, ocf.Failure(unstopped)}, err
 }
 
 // fenceFailed fences a host whose stop has failed. The agent does that only if the host was the holder.
@@ -249,19 +260,11 @@ func (a api) ConfirmStopped(ctx context.Context, t control.Target) error {
 	if m.ID == s.ID {
 		a.guard.set.Confirm()
 		a.guard.report(nil)
-	} else if a.answers(ctx, m, s.Detect) {
+	} else if state, _ := a.guard.fetch(ctx, m.ID, max(time.Second, s.Detect)); state.failure != "" { // empty without an answer
 		return control.UsageError("run the command on "+m.Name, "vipd runs on %s, and still tries to stop the resource", m.Name)
 	} else if err := a.node.ForgetStopFailure(ctx, m.Member); err != nil {
 		return withExitCode(err)
 	}
 	a.cfg.Log.Warn("an operator has confirmed that a member's resources are stopped", zap.String("member", m.Name))
 	return nil
-}
-
-// answers reports whether a member itself says that a stop has failed.
-func (g *group) answers(ctx context.Context, m cluster.MemberStatus, detect time.Duration) bool {
-	ctx, cancel := context.WithTimeout(ctx, max(time.Second, detect))
-	defer cancel()
-	part, _ := g.host.verifier.Fetch(ctx, m.ID, g.name) // empty without an answer
-	return part.Resources != nil && part.Resources.StopFailure != ""
 }

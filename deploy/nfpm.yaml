@@ -79,7 +79,7 @@ scripts:
   preremove: deploy/package/preremove.sh
   postremove: deploy/package/postremove.sh
 overrides: # for userdel and groupadd
-  deb: {depends: [passwd]}
+  deb: {depends: [passwd], suggests: [resource-agents]}
   rpm: {depends: [shadow-utils]}
 rpm:
   group: System Environment/Daemons

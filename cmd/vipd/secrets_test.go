@@ -39,6 +39,7 @@ vip: {interface: lo, addresses: [42.159.241.126]}
 admin: {listen: "10.11.12.4:7610"}
 drill: {probe: "http://42.159.241.126/?key=SECRET-drill"}
 hooks: {notify: [/bin/true, --token, SECRET-notify], event: [/bin/false, SECRET-event]} # SECRET-comment
+services: [{ocf: "test:absent", params: {password: SECRET-ocf, other: SECRET-param}}]
 checks:
   - {name: refused, fall: 1, http: {url: "http://127.0.0.1:9/?user=a&key=SECRET-refused"}}
   - {name: echoed, fall: 1, http: {url: "http://ECHO/?key=SECRET-echoed&b", body: absent}}

@@ -86,6 +86,10 @@ func call(ctx context.Context, host Host, r *Resource, c Call) (result, *program
 
 func (r result) running() bool { return r.Code == codeSuccess || r.Code == codeDegraded }
 
+func (r result) promoted() bool {
+	return r.Code == codePromoted || r.Code == codeFailedPromoted || r.Code == codeDegradedPromoted
+}
+
 // unusable reports whether the agent has refused to do anything, or has not run.
 func (r result) unusable() bool {
 	return r.Code >= codeInvalid && r.Code <= codeNotConfigured || r.Code == codeNotRun

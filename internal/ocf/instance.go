@@ -50,6 +50,7 @@ type Instance struct {
 	active    bool      // it was started or seen running, and has not been stopped since
 	failure   string    // why the last stop has failed, until it is seen stopped or is started
 	confirmed bool      // see [Set.Confirm]
+	excused   bool      // it was never seen running, and its stop has succeeded although its probe fails
 	status    Status
 	monitored time.Time
 	interrupt context.CancelFunc // ends the recurring monitor that runs
@@ -205,9 +206,13 @@ func (i *Instance) note(r result) {
 	case r.Code == codeDegraded:
 		s.Phase = Running
 	case r.Code == codeNotRunning:
-		s.Phase, i.active, i.failure, i.confirmed = Stopped, i.active && i.failure == "", "", false
+		s.Phase, i.active, i.failure, i.confirmed, i.excused = Stopped, i.active && i.failure == "", "", false, false
+	case r.promoted():
+		i.active = i.active || !i.confirmed
 	case r.unusable() && !i.active: // otherwise a typing error could fence a host
 		s.Phase, s.Unusable, s.Missing = Stopped, true, r.Code == codeInvalid || r.Code == codeNotInstalled
+	case i.excused && !i.active && r.Code > 0: // some agents can't probe without what only the holder has
+		s.Phase = Stopped
 	case r.Code == codeNotRun:
 		s = i.status
 		s.Silence = r.cause
@@ -302,6 +307,7 @@ func (i *Instance) stopAndVerify(ctx context.Context) error {
 	if r, _ := i.act(ctx, Call{Action: "stop", Timeout: i.view().timing.Stop}, true); r.Code != codeSuccess {
 		return r.err()
 	}
+	i.change(func() { i.excused = !i.active })
 	s := i.monitor(ctx, true)
 	if s.Phase == Stopped || s.Silence != nil {
 		return s.Silence

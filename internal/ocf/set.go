@@ -1,6 +1,7 @@
 package ocf
 
 import (
+	"maps"
 	"slices"
 	"sync"
 
@@ -69,18 +70,31 @@ func (s *Set) Keep(instances []*Instance) {
 	s.save()
 }
 
-// Stopped reports whether all resources are known to be stopped. If the stop of one has failed, failure says how.
-func (s *Set) Stopped() (stopped bool, failure string) {
+// Unstopped returns the resources that are not known to be stopped, by name. The value says how the stop has failed,
+// and is empty if it has not.
+func (s *Set) Unstopped() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stopped = true
+	var all map[string]string
 	for _, i := range s.instances {
-		if i.failure != "" {
-			return false, i.resource.Name + " did not stop: " + i.failure
+		if name := i.resource.Name; (i.failure != "" || i.status.Phase != Stopped) && all[name] == "" {
+			if all == nil {
+				all = make(map[string]string)
+			}
+			all[name] = i.failure
 		}
-		stopped = stopped && i.status.Phase == Stopped
 	}
-	return stopped, ""
+	return all
+}
+
+// Failure describes the first failed stop in a result of [Set.Unstopped]; "" if there is none.
+func Failure(unstopped map[string]string) string {
+	for _, name := range slices.Sorted(maps.Keys(unstopped)) {
+		if unstopped[name] != "" {
+			return name + " did not stop: " + unstopped[name]
+		}
+	}
+	return ""
 }
 
 // Confirm takes the operator's word that the resources whose stop has failed do not run. They count as stopped until

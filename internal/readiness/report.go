@@ -66,7 +66,8 @@ type Part struct {
 	Probed      Evidence  `json:"probed,omitempty"`    // a load balancer probes this host
 	Fencing     *Fencing  `json:"fencing,omitempty"`   // nil without a fence agent
 
-	Resources *Resources `json:"resources,omitempty"` // nil if all OCF resources are known to be stopped
+	// Resources has the OCF resources that may run here, by name, with the failure of their stop or "".
+	Resources map[string]string `json:"resources,omitempty"`
 
 	Port   uint16              `json:"port,omitempty"`   // of the service; 0 if unknown
 	Passes map[string]Evidence `json:"passes,omitempty"` // by member ID: a connection to Port gets through to that host
@@ -106,9 +107,4 @@ type Segment struct {
 	Shared Evidence `json:"shared,omitempty"`
 	// Proxied says that something else answers instead, as a cloud or a router may.
 	Proxied bool `json:"proxied,omitempty"`
-}
-
-// Resources says that an OCF resource of a group may run on a host.
-type Resources struct {
-	StopFailure string `json:"stop_failure,omitempty"` // empty unless its stop has failed
 }

@@ -88,13 +88,13 @@ func TestResourceStopFailsUnlessAProbeFindsItStopped(t *testing.T) {
 			r.expect(r.Stop(r.Context()), want)
 			r.crash()
 			r.boot(nil)
-			if stopped, failure := r.set.Stopped(); stopped || !strings.Contains(failure, want) {
+			if failure := ocf.Failure(r.set.Unstopped()); !strings.Contains(failure, want) {
 				r.Errorf("the next daemon knows of %q", failure)
 			}
 			time.Sleep(time.Minute)
 			r.agents.Set("a:/1", false)
 			time.Sleep(time.Minute)
-			if stopped, _ := r.set.Stopped(); !stopped || r.agents.Load() != nil {
+			if r.set.Unstopped() != nil || r.agents.Load() != nil {
 				r.Errorf("after a stop by hand, the records are %v", r.agents.Load())
 			}
 		})
@@ -183,5 +183,18 @@ func TestResourceIsStoppedWithTheParametersOfItsStart(t *testing.T) {
 		r.boot(disks("c:/other"))
 		r.expect(r.Stop(r.Context()), "")
 		r.calls("stop c:/3", "stop b:/new")
+	})
+}
+
+func TestResourceWhoseProbeFailsOnAStandbyIsStoppedOnce(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		r.agents.Break("monitor", 1)
+		r.expect(r.Stop(r.Context()), "")
+		time.Sleep(time.Minute)
+		r.calls("stop a:/1")
+		r.agents.Break("monitor", 8)
+		if time.Sleep(time.Minute); ocf.Failure(r.set.Unstopped()) == "" {
+			r.Error("a promoted resource counts as stopped")
+		}
 	})
 }

@@ -6,11 +6,11 @@ import (
 	"github.com/vipd/vipd/internal/readiness"
 )
 
-// Fetch asks a member for its present part in a group. That is empty if the member's release has no reports.
-func (m *Monitor) Fetch(ctx context.Context, id, group string) (readiness.Part, error) {
+// Fetch asks a member for its present parts, by group. There are none if the member's release has no reports.
+func (m *Monitor) Fetch(ctx context.Context, id string) (map[string]readiness.Part, error) {
 	answer, err := m.cfg.Exchange(ctx, id, m.message())
 	if err != nil || answer == nil {
-		return readiness.Part{}, err
+		return nil, err
 	}
-	return answer.Own.Groups[group], nil
+	return answer.Own.Groups, nil
 }

@@ -42,8 +42,13 @@ type agentCalls struct {
 // Run checks each start.
 func (c agentCalls) Run(ctx context.Context, r *ocf.Resource, call ocf.Call) (int, string, error) {
 	d, h := c.vipd, c.vipd.host
+	frozen := time.AfterFunc(call.Timeout/2, func() { // the action may time out
+		h.world.mu.Lock()
+		defer h.world.mu.Unlock()
+		h.units.harmed = true
+	})
 	d.process.pass()
-	if d.process.dead.Load() {
+	if frozen.Stop(); d.process.dead.Load() {
 		return 0, "", errDead
 	}
 	if call.Action == "start" || call.Action == "stop" {

@@ -5,8 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/test/ocftest"
 )
 
@@ -105,6 +107,30 @@ func TestResourceThatDoesNotStopIsFenced(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestResourceThatMovesToAnotherGroupRunsOnce(t *testing.T) {
+	monitored(t, Profile{Nodes: 3, Units: true, OCF: true, Groups: true}, defaults, func(t *testing.T, w *world, holder *host) {
+		w.group.daemonOf(holder.group).pause()
+		time.Sleep(time.Minute)
+		other, item := w.group.serving(true).host, services.Of(holder.resource())
+		move := func(h *host) {
+			h.edit.Store(new(func(c *config.Config) {
+				c.Services, c.Groups[0].Services = c.Services[1:], append(c.Groups[0].Services, item)
+			}))
+			if err := w.daemonOf(h).reload(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+		}
+		runs := func() bool { return slices.Contains(other.resources.agents.Running(), ocftest.ID(item.OCF)) }
+		if move(other.parent); runs() {
+			t.Fatal("it runs on the holders of both groups")
+		}
+		if move(holder); !runs() {
+			t.Error("it does not run in its new group")
+		}
+	})
 }
 
 func TestResourceFailsOverAfterACrashWithoutFencing(t *testing.T) {
