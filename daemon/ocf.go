@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/internal/ocf"
@@ -44,7 +45,7 @@ type resourceGuard struct {
 	g   *group
 	set *ocf.Set
 
-	mu        sync.Mutex
+	mu        lease.Mutex        // held during a call of the election
 	condition election.Condition // the agent's last
 	fenced    map[string]uint64  // by member ID: the term in which this host last fenced it
 }
