@@ -55,7 +55,7 @@ const (
 
 // Run announces while this host holds, until ctx ends.
 func (a *Announcer) Run(ctx context.Context) error {
-	plan := schedule{last: time.Now()}
+	plan := schedule{last: time.Now(), addresses: a.Wire.Config().Addresses}
 	var term uint64
 	for ctx.Err() == nil {
 		changed := a.Changed()
@@ -65,7 +65,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 		case !cfg.Announce || len(cfg.Addresses) == 0:
 		case holds(s):
 			if s.Term != term { // a reload must not postpone the next announcement
-				plan, term = schedule{last: time.Now()}, s.Term
+				plan, term = schedule{last: time.Now(), addresses: cfg.Addresses}, s.Term
 			}
 			a.serve(ctx, cfg, s, &plan)
 			continue
@@ -109,7 +109,6 @@ func (a *Announcer) serve(ctx context.Context, cfg vip.Config, first cluster.Sta
 	for s := first; ctx.Err() == nil && holds(s) && s.Term == first.Term; s = a.Status() {
 		now := a.Wire.Config()
 		if !now.Announce || !slices.Equal(now.Addresses, cfg.Addresses) {
-			plan.last, plan.done = time.Time{}, 0 // the turns have changed, and no VIP may miss its own
 			return
 		}
 		was := silent
@@ -171,9 +170,10 @@ func silentMembers(s cluster.Status) (names []string) {
 
 // schedule says when to announce.
 type schedule struct {
-	last    time.Time   // when the round of refreshes began
-	done    int         // how many VIPs have had their turn in it
-	pending []time.Time // the rest of a burst
+	addresses []vip.Address // whose turns done counts
+	last      time.Time     // when the round of refreshes began
+	done      int           // how many VIPs have had their turn in it
+	pending   []time.Time   // the rest of a burst
 }
 
 // burst plans announcements that outlast the lease of a holder that has just woken, which is shorter than
@@ -188,7 +188,10 @@ func (p *schedule) burst(s cluster.Status) {
 
 // send sends what is due.
 func (p *schedule) send(to Sender, cfg vip.Config) error {
-	const early = 100 * time.Millisecond // otherwise jitter would delay a refresh by a whole polling interval
+	const early = 100 * time.Millisecond           // otherwise jitter would delay a refresh by a whole polling interval
+	if !slices.Equal(p.addresses, cfg.Addresses) { // the turns have changed, and no VIP may miss its own
+		p.addresses, p.last, p.done = cfg.Addresses, time.Time{}, 0
+	}
 	now, planned := time.Now(), len(p.pending)
 	if p.pending = slices.DeleteFunc(p.pending, func(at time.Time) bool { return !at.After(now) }); len(p.pending) < planned {
 		p.last, p.done = now, 0

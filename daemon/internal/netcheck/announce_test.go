@@ -167,3 +167,17 @@ func TestRefreshIsSpreadOverItsInterval(t *testing.T) {
 		}
 	})
 }
+
+func TestRefreshGoesOnAfterTheVIPsHaveChangedWhileUnbound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startHolder(t, 10*time.Second, false)
+		h.set(func() { h.cfg.Addresses = slices.Repeat([]vip.Address{testVIP}, 10) })
+		h.during(15 * time.Second) // half of them have had their turn
+		h.set(func() { h.lost = true })
+		h.during(2 * time.Second)
+		h.set(func() { h.lost, h.cfg.Addresses = false, []vip.Address{testVIP} })
+		if got := h.during(25 * time.Second); len(got) < 2 {
+			t.Errorf("announced at %v", got)
+		}
+	})
+}
