@@ -47,6 +47,10 @@ func (c agentCalls) Run(ctx context.Context, r *ocf.Resource, call ocf.Call) (in
 		defer h.world.mu.Unlock()
 		h.units.harmed = true
 	})
+	var members []cluster.MemberStatus
+	if call.Action == "start" {
+		members = d.node.Status().Members // it may wait for a stopped process, so not under the world's lock
+	}
 	d.process.pass()
 	if frozen.Stop(); d.process.dead.Load() {
 		return 0, "", errDead
@@ -55,7 +59,7 @@ func (c agentCalls) Run(ctx context.Context, r *ocf.Resource, call ocf.Call) (in
 		h.world.mu.Lock()
 		h.world.timeline.add(h.name, "%ss %s", call.Action, ocftest.ID(r))
 		if call.Action == "start" && ctx.Err() == nil {
-			h.world.checkResourceStart(d)
+			h.world.checkResourceStart(d, members)
 		}
 		h.world.mu.Unlock()
 	}
@@ -82,10 +86,10 @@ func (h *host) hasFailedStop() bool {
 
 // checkResourceStart checks that no resource starts while it runs on a reachable member whose stop had failed before.
 // Fencing would have ended it. The caller holds w.mu.
-func (w *world) checkResourceStart(d *vipd) {
+func (w *world) checkResourceStart(d *vipd, members []cluster.MemberStatus) {
 	h, began := d.host, d.agent.State().Hook.Since
 	for _, o := range w.hosts {
-		member := slices.ContainsFunc(d.node.Status().Members, func(m cluster.MemberStatus) bool { return m.Name == o.name })
+		member := slices.ContainsFunc(members, func(m cluster.MemberStatus) bool { return m.Name == o.name })
 		if o == h || !member || h.settings.FenceProceeds || !o.hasFailedStop() || len(o.resources.agents.Running()) == 0 {
 			continue
 		}
