@@ -21,7 +21,7 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: kernels recipes templates help build install package repository image sbom reproduce demo takeover test race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance stores evidence model check deps clean
+.PHONY: kernels recipes templates help build install package repository image sbom reproduce demo takeover test race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
@@ -117,7 +117,7 @@ verify: root deps ## as root: the slow checks, before a release and after a chan
 		-run '^Test(AHundredClustersFitIntoLittleMemory|ARestartIsShort|TwoHostsWithAWitnessOnAServer|FencingOverIPMI)$$'
 	$(GO) run ./internal/test/remains $(GO) test -tags integration -parallel 4 -count=1 ./internal/test/lab -run '^TestScenarios$$' -args -all-cells
 	$(GO) run ./internal/test/remains $(GO) test -tags integration -count=1 -timeout 30m -parallel 10 ./keepalived/internal/oracle -args -runs 200
-	for target in model mutants simulate steady race upgrade operations recipes kernels reproduce acceptance; do $(MAKE) $$target; done
+	for target in model mutants simulate steady race upgrade operations recipes kernels reproduce acceptance storage; do $(MAKE) $$target; done
 
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
 HOURS ?= $(if $(SEEDS),0,100)
@@ -186,6 +186,9 @@ kernels: root deps-kernels ## as root: gate, relay and failover on Debian's kern
 ANSIBLE ?=
 acceptance: root deps-acceptance package ## as root: install, use, upgrade and purge the package on three booted Debian hosts, following the docs
 	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -ansible '$(ANSIBLE)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
+
+storage: root deps-acceptance deps-ipmi package ## as root: PostgreSQL on a shared disk with fencing, on three booted hosts, through switchovers and failures
+	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -storage -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
 # Not part of "make test": it installs servers from npm, conda-forge and the Go module proxy.
 stores: ## test the object store clients against third-party servers in a temporary directory; needs npm and micromamba

@@ -40,6 +40,7 @@ contents:
   - {src: deploy/examples/haproxy/*, dst: /usr/share/doc/vipd/examples/haproxy/, file_info: {mode: 0644}}
   - {src: deploy/examples/lvs/*, dst: /usr/share/doc/vipd/examples/lvs/, file_info: {mode: 0644}}
   - {src: deploy/examples/nat-gateway/*, dst: /usr/share/doc/vipd/examples/nat-gateway/, file_info: {mode: 0644}}
+  - {src: deploy/examples/shared-disk/*, dst: /usr/share/doc/vipd/examples/shared-disk/, file_info: {mode: 0644}}
   - {src: deploy/examples/patroni/*, dst: /usr/share/doc/vipd/examples/patroni/, file_info: {mode: 0644}}
   - {src: deploy/prometheus/alerts.yml, dst: /usr/share/doc/vipd/examples/prometheus-alerts.yml, file_info: {mode: 0644}}
   - {src: deploy/grafana/vipd.json, dst: /usr/share/doc/vipd/examples/grafana-dashboard.json, file_info: {mode: 0644}}

@@ -26,6 +26,7 @@ func program(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	first := f.String("package", "", "the .deb to install")
 	cache := f.String("cache", filepath.Join(home, "vipd-acceptance"), "the directory in which the Debian of the hosts is kept")
 	ansible := f.String("ansible", "", "the absolute path of a conda environment with ansible-core, to use instead of Debian's")
+	shared := f.Bool("storage", false, "test the recipe for a shared disk instead")
 	chosen := steps
 	f.Func("steps", "run only the steps whose titles match this `regexp`; a step may need earlier ones", func(pattern string) error {
 		titles, err := regexp.Compile(pattern)
@@ -37,7 +38,13 @@ func program(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if f.Parse(args) != nil {
 		return 2 // f has said why
 	}
-	if err := accept(ctx, chosen, *first, *cache, *ansible, stdout, stderr); err != nil {
+	var err error
+	if *shared {
+		err = acceptStorage(ctx, *first, *cache, stdout, stderr)
+	} else {
+		err = accept(ctx, chosen, *first, *cache, *ansible, stdout, stderr)
+	}
+	if err != nil {
 		lab.Complain(stderr, "acceptance", err)
 		return 1
 	}
@@ -46,7 +53,7 @@ func program(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 
 // accept boots the hosts and does the steps.
 func accept(ctx context.Context, steps []step, first, cache, ansible string, stdout, stderr io.Writer) error {
-	root, err := debian(ctx, cache, stdout)
+	root, err := debian(ctx, debianScript, cache, stdout)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 type BMC struct {
 	Address netip.Addr
 	dir     string
+	cut     func() error
 
 	mu   sync.Mutex
 	cuts int
@@ -61,27 +62,31 @@ func (h *Host) StartBMC(address netip.Addr, password string, cut func() error) (
 	if _, err := machine.StartService(Service{Name: "ipmi_sim", Start: []string{"ipmi_sim", "-n", "-c", lan, "-f", commands, "-s", machine.Dir}}); err != nil {
 		return nil, err
 	}
-	b := &BMC{Address: address, dir: machine.Dir}
+	b := &BMC{Address: address, dir: machine.Dir, cut: cut}
 	ctx, stop := context.WithCancel(context.Background())
 	var serving sync.WaitGroup
-	serving.Go(func() { b.serve(ctx, cut) })
+	serving.Go(func() { b.serve(ctx) })
 	h.lab.onClose(func() { stop(); serving.Wait() })
 	return b, nil
 }
 
-func (b *BMC) serve(ctx context.Context, cut func() error) {
+func (b *BMC) serve(ctx context.Context) {
 	for ; ctx.Err() == nil; Pause(ctx, 20*time.Millisecond) {
 		if os.Remove(filepath.Join(b.dir, "requested")) != nil {
 			continue
 		}
 		b.mu.Lock()
-		err := cut()
-		if err == nil {
-			err = b.SetPower(false)
-		}
-		b.cuts, b.err = b.cuts+1, errors.Join(b.err, err)
+		b.cuts, b.err = b.cuts+1, errors.Join(b.err, b.Fail())
 		b.mu.Unlock()
 	}
+}
+
+// Fail switches the host off without a request, as a failure of its power supply does.
+func (b *BMC) Fail() error {
+	if err := b.cut(); err != nil {
+		return err
+	}
+	return b.SetPower(false)
 }
 
 // SetPower sets what the BMC reports.

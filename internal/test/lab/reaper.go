@@ -19,8 +19,8 @@ import (
 const namePrefix = "vipdlab"
 
 // reapScript waits for the end of its stdin. Then it kills the processes in the lab's namespaces,
-// and removes the namespaces, the control groups, the mounts below the lab's directory, and last the
-// directory. As long as the directory exists, something is left. The arguments are the name of the
+// and removes the namespaces, the control groups, the loop devices of a shared disk, the mounts below
+// the lab's directory, and last the directory. As long as the directory exists, something is left. The arguments are the name of the
 // lab and the directory for temporary files.
 //
 // A program that waits for a disk can't be killed, so the script first aborts the FUSE connections
@@ -54,6 +54,9 @@ for group in $(find "$2/$1"/*/memory ` + unified + ` -type d -name "$1-*" 2>/dev
   done
   left=$group
 done
+if [ -e "$2/$1/shared/image" ]; then
+  losetup --noheadings --output NAME --associated "$2/$1/shared/image" | xargs -r losetup --detach
+fi
 while read -r device path rest; do
   case $path in "$2/$1"/*) umount -l "$path" ;; esac
 done </proc/mounts

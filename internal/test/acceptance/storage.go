@@ -1,0 +1,253 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/vipd/vipd/internal/test/lab"
+)
+
+// storageSteps follow the recipe for a shared disk. Each needs the one before. The last two take a protection away,
+// and pass only if the checks then fail.
+var storageSteps = []struct {
+	title string
+	do    func(*storage, context.Context) error
+	fails error
+}{
+	{"install, as the recipe says", (*storage).install, nil},
+	{"switch over to each host", (*storage).switchOver, nil},
+	{"reboot the holder", (*storage).rebootHolder, nil},
+	{"freeze the daemon", (*storage).freezeDaemon, nil},
+	{"partition the holder", (*storage).partition, nil},
+	{"cut the holder's power", (*storage).cutPower, nil},
+	{"control: asynchronous commits", (*storage).cutPowerUnsynced, errRowsLost},
+	{"control: no fencing", (*storage).freezeUnfenced, errMountedTwice},
+}
+
+var (
+	errRowsLost     = errors.New("acknowledged rows are lost")
+	errMountedTwice = errors.New("the file system is mounted twice")
+)
+
+// acceptStorage boots the hosts and does the steps.
+func acceptStorage(ctx context.Context, deb, cache string, stdout, stderr io.Writer) error {
+	root, err := debian(ctx, storageScript, cache, stdout)
+	if err != nil {
+		return err
+	}
+	s, err := openStorage(root, deb)
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	s.background.Go(func() { s.watchMounts(ctx) })
+	s.background.Go(func() { s.client.run(ctx) })
+	for _, step := range storageSteps {
+		began := time.Now()
+		fmt.Fprintf(stdout, "%-32s", step.title)
+		found := s.check(step.do(s, ctx))
+		fmt.Fprintf(stdout, "%4.0f s   %6d rows, no commit for at most %s\n", time.Since(began).Seconds(), len(s.client.rows()), lab.Millis(s.client.takePause()))
+		if !errors.Is(found, step.fails) {
+			err = fmt.Errorf("%s: got %w, want %w", step.title, orNothing(found), orNothing(step.fails))
+			s.journals(stderr)
+			break
+		}
+		if found != nil {
+			fmt.Fprintf(stdout, "  as it must be: %v\n", found)
+		}
+	}
+	stop()
+	s.background.Wait()
+	return errors.Join(err, s.Close())
+}
+
+func orNothing(err error) error {
+	if err == nil {
+		return errors.New("no failure")
+	}
+	return err
+}
+
+// check returns what is wrong after a step with that result.
+func (s *storage) check(err error) error {
+	if hosts := s.twice.Load(); hosts != nil {
+		return fmt.Errorf("%w: on %v", errMountedTwice, *hosts)
+	}
+	if err != nil {
+		return err
+	}
+	lost, err := s.client.lost()
+	if err == nil && len(lost) > 0 {
+		return fmt.Errorf("%w: %d, from number %d on", errRowsLost, len(lost), lost[0])
+	}
+	return err
+}
+
+// recipeCommands returns the commands in a paragraph of the recipe's comments.
+func recipeCommands(recipe, paragraph string) string {
+	_, text, _ := strings.Cut(recipe, "\n# "+paragraph)
+	commands := "set -e\n"
+	for _, line := range strings.Split(text, "\n")[1:] {
+		command, ok := strings.CutPrefix(line, "#   ")
+		if !ok {
+			break
+		}
+		commands += command + "\n"
+	}
+	return commands
+}
+
+// install follows the recipe in the package, and forms the cluster.
+func (s *storage) install(ctx context.Context) error {
+	if err := eventually(ctx, time.Minute, func() error { return s.everywhere(ctx, "systemctl is-system-running") }); err != nil {
+		return err
+	}
+	if err := s.everywhere(ctx, "apt install ./vipd_*.deb"); err != nil {
+		return err
+	}
+	recipe, err := run(ctx, s.hosts[0], "cat "+recipeFile)
+	if err != nil {
+		return err
+	}
+	own := fmt.Sprintf(`sed "s/address: 10.11.12.4/address: $(hostname -I | cut -d' ' -f1)/" %s >/etc/vipd/vipd.yaml
+echo 'host all postgres %s/32 trust' >>/etc/postgresql/15/main/pg_hba.conf
+`, recipeFile, s.Client.Address)
+	if err := s.everywhere(ctx, recipeCommands(recipe, "On each host")+own); err != nil {
+		return err
+	}
+	if _, err := run(ctx, s.hosts[0], recipeCommands(recipe, "On one host")); err != nil {
+		return err
+	}
+	if err := s.everywhere(ctx, "vipd check && systemctl enable --now vipd"); err != nil {
+		return err
+	}
+	join, err := run(ctx, s.hosts[0], "vipd init | grep -o 'vipd join .*'")
+	for _, host := range s.hosts[1:] {
+		if err == nil {
+			_, err = run(ctx, host, join)
+		}
+	}
+	if err == nil {
+		err = eventually(ctx, time.Minute, func() error {
+			_, err := ask(s.Client, "CREATE TABLE IF NOT EXISTS numbers (n integer PRIMARY KEY)")
+			return err
+		})
+	}
+	if err == nil {
+		_, err = s.settle(ctx)
+	}
+	return err
+}
+
+// moves makes trouble for the holder. Another host must then serve the client, and fencing must have switched off that
+// many hosts. The old holder is started again if it is off.
+func (s *storage) moves(ctx context.Context, fenced int, trouble func(holder *lab.System) error) error {
+	holder, err := s.settle(ctx)
+	if err != nil {
+		return err
+	}
+	before, _ := s.cuts() // the error lasts
+	if err := trouble(holder); err != nil {
+		return err
+	}
+	if err := eventually(ctx, 2*time.Minute, func() error {
+		if mounted := s.disk.Mounted(); s.twice.Load() == nil && (len(mounted) != 1 || mounted[0] == holder.Host) {
+			return fmt.Errorf("%s should hand the file system over, and it is mounted on %v", holder.Host, mounted)
+		}
+		return nil
+	}); err != nil || s.twice.Load() != nil {
+		return err
+	}
+	if err := s.client.progresses(ctx); err != nil {
+		return err
+	}
+	if after, err := s.cuts(); err != nil || after-before != fenced || fenced > 0 && holder.Running() {
+		return errors.Join(err, fmt.Errorf("%d hosts were fenced, want %d; %s runs: %t", after-before, fenced, holder.Host, holder.Running()))
+	}
+	if !holder.Running() {
+		err = errors.Join(s.bmcs[holder].SetPower(true), s.powerOn(ctx, holder))
+	}
+	if err == nil {
+		_, err = s.settle(ctx)
+	}
+	return err
+}
+
+// types returns a trouble that is a command on the holder.
+func types(ctx context.Context, line string) func(*lab.System) error {
+	return func(holder *lab.System) error {
+		_, err := run(ctx, holder, line)
+		return err
+	}
+}
+
+// switchOver goes round once, so that the first holder mounts what the others have written.
+func (s *storage) switchOver(ctx context.Context) error {
+	for range s.hosts {
+		if err := s.moves(ctx, 0, func(holder *lab.System) error {
+			next := s.hosts[(slices.Index(s.hosts, holder)+1)%len(s.hosts)]
+			return types(ctx, "vipd transfer "+next.Host.Name)(holder)
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *storage) rebootHolder(ctx context.Context) error {
+	return s.moves(ctx, 0, func(holder *lab.System) error { return s.shutDown(ctx, holder, "reboot") })
+}
+
+const freezeCommand = "systemctl kill --kill-whom=main --signal STOP vipd"
+
+// freezeDaemon leaves PostgreSQL running with the file system, and nobody to stop it.
+func (s *storage) freezeDaemon(ctx context.Context) error {
+	return s.moves(ctx, 1, types(ctx, freezeCommand))
+}
+
+// partition cuts the holder off from its peers, but not from the client or the disk.
+func (s *storage) partition(ctx context.Context) error {
+	return s.moves(ctx, 1, func(holder *lab.System) error { return holder.Host.CutPeers(lab.Both) })
+}
+
+// cutPower also proves that the cut loses what was not synced. The agent finds the host off.
+func (s *storage) cutPower(ctx context.Context) error {
+	const unsynced = mountPoint + "/unsynced"
+	if err := s.moves(ctx, 0, func(holder *lab.System) error {
+		return errors.Join(types(ctx, "rm -f "+unsynced+"; echo cached >"+unsynced)(holder), s.bmcs[holder].Fail())
+	}); err != nil {
+		return err
+	}
+	holder, err := s.settle(ctx)
+	if err == nil {
+		_, err = run(ctx, holder, "! grep -s cached "+unsynced)
+	}
+	return err
+}
+
+// cutPowerUnsynced cuts the power of a server that acknowledges commits before it has written them.
+func (s *storage) cutPowerUnsynced(ctx context.Context) error {
+	for _, sql := range []string{"ALTER SYSTEM SET synchronous_commit = off", "ALTER SYSTEM SET wal_writer_delay = '10s'", "SELECT pg_reload_conf()"} {
+		if _, err := ask(s.Client, sql); err != nil {
+			return err
+		}
+	}
+	return s.cutPower(ctx)
+}
+
+// freezeUnfenced removes the key fencing, which vipd must refuse at first, and freezes the daemon.
+func (s *storage) freezeUnfenced(ctx context.Context) error {
+	if err := s.everywhere(ctx, `set -e
+sed -i '/^fencing:/,$d' /etc/vipd/vipd.yaml
+if vipd reload; then exit 1; fi
+sed -i 's/^    ocf: .*/&\n    allow_unfenced: true/' /etc/vipd/vipd.yaml
+vipd reload`); err != nil {
+		return err
+	}
+	return s.moves(ctx, 0, types(ctx, freezeCommand))
+}
