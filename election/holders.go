@@ -149,9 +149,9 @@ func (h *Holders) Fenced(ctx context.Context, m cluster.Member, term uint64) err
 // Released records that this holder has stopped the service and unbound the
 // VIPs that it held in term. Without that record, the next holder fences this
 // host. It blocks for one commit, or two after a regained lease, at most a
-// second each. It does nothing if fencing is disabled, and was when the term began.
+// second each. It does nothing if fencing has been disabled throughout the term.
 func (h *Holders) Released(term uint64) error {
-	if !h.settings.Load().Fences && h.machine.State().Holder == nil {
+	if !h.settings.Load().Fences && h.machine.State().Holder == nil && h.releases.revoked.Load() != term {
 		return nil
 	}
 	if h.machine.State().History.Last().Term < term { // a lease that was regained is recorded in the background

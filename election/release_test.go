@@ -24,6 +24,7 @@ func TestFencingEnabledDuringATermCoversItsHolder(t *testing.T) {
 			to, found := old.Mover.Successor(t.Context(), "vm2", lease.Ready)
 			err := errors.Join(claimed, found, old.Mover.Intend("asked", cluster.ByOperator))
 			if released {
+				old.Set(hosts[0].cfg.Settings) // without fencing again
 				err = errors.Join(err, old.Holders.Released(old.Lease().Term))
 			}
 			if err = errors.Join(err, old.Mover.HandOver(t.Context(), to, 0)); err != nil {
