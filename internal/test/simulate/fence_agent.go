@@ -39,7 +39,7 @@ const vacantDevice = "bmc-spare"
 
 // withAgent returns p with the key fencing in most seeds, and with its faults. One host may keep its hook.
 func (p Profile) withAgent(seed uint64) Profile {
-	c := newRandom(seed, 41)
+	c := newRandom(seed, 44)
 	if p.Agent = !c.in(4); p.Agent {
 		p.KeepsHook = c.in(4)
 		p.Weight["fence device fails"], p.Weight["fence password rotated"] = 3, 1

@@ -115,6 +115,11 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	if err == nil && e.State == fence && !d.process.dead.Load() {
 		h.world.fenceHost(e.OldHolder)
 	}
+	if err == nil && removed && !d.process.dead.Load() {
+		h.world.mu.Lock()
+		h.needsFencing = false // the service has stopped, whether or not the cluster learns of it
+		h.world.mu.Unlock()
+	}
 	if h.world.hookEnds(d, e, err); err == nil && ignored {
 		return errors.New("exit status 1")
 	}

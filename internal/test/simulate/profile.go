@@ -67,7 +67,7 @@ func Everything(seed uint64) Profile {
 			p = p.withResources()
 		}
 	}
-	if newRandom(seed, 41).in(3) {
+	if newRandom(seed, 43).in(3) {
 		p = p.withCloud()
 	}
 	p.Weight["route fails"], p.Weight["full disk"] = 2, 1
@@ -116,7 +116,7 @@ func Operations(seed uint64) Profile {
 		}
 	}
 	p.Weight["full disk"], p.Fenced, p.Singleton = 2, newRandom(seed, 21).in(3), newRandom(seed, 22).in(2)
-	if newRandom(seed, 41).in(2) {
+	if newRandom(seed, 43).in(2) {
 		p = p.withCloud()
 	}
 	p.Spread = newRandom(seed, 23).in(2)
