@@ -5,7 +5,9 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/readiness"
 )
@@ -53,4 +55,17 @@ func (g *group) testFenceDevice(ctx context.Context, device *fence.Device, m clu
 		return fence.Contradiction(m.Name)
 	}
 	return err
+}
+
+// missingTargets returns a warning for each present member that next has no fencing target for.
+func (h *host) missingTargets(next *config.Config) (all []diag.Diagnostic) {
+	for _, g := range h.all() {
+		device := next.In(g.name).Hooks.Agent
+		for _, m := range g.node.Status().Hosts() {
+			if device != nil && !m.Witness && (fence.Call{Device: device, Action: fence.Off, Host: m.Name}).Check() != nil {
+				all = append(all, diag.FenceTargetMissing(m.Name, []string{next.Node.Name}))
+			}
+		}
+	}
+	return all
 }

@@ -10,16 +10,18 @@ const CodeFenceUnavailable Code = "fence_unavailable"
 
 var _ = declare(Entry{Code: CodeFenceUnavailable, Meaning: "a host has no [fencing](fencing.md) target, or its device fails the test"})
 
-// FenceUnavailable says that the fence agents of some members would fail against a host. missing says that they have
-// no target for it.
-func FenceUnavailable(host string, members []string, why string, missing bool) Diagnostic {
-	d := Diagnostic{
+// FenceUnavailable says that the fence agents of some members would fail against a host.
+func FenceUnavailable(host string, members []string, why string) Diagnostic {
+	return Diagnostic{
 		Code: CodeFenceUnavailable, Severity: Warning, Subject: host,
 		Text: fmt.Sprintf("%s cannot fence %s: %s", strings.Join(members, " and "), host, why),
 		Hint: "check the device, its target and the password; `vipd reload` tests it again",
 	}
-	if missing {
-		d.Hint = "add " + host + " to fencing.targets on all hosts, and run `vipd reload`"
-	}
+}
+
+// FenceTargetMissing is [FenceUnavailable] for members that have no target for the host.
+func FenceTargetMissing(host string, members []string) Diagnostic {
+	d := FenceUnavailable(host, members, "fencing.targets lacks it")
+	d.Hint = "add " + host + " to fencing.targets on all hosts, and run `vipd reload`"
 	return d
 }

@@ -7,16 +7,27 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
-// cannotFence returns why the fence agent of by would fail against target, if that is known.
-func (v view) cannotFence(by, target cluster.MemberStatus) (why string, missing bool) {
-	f := v.part(by.Member).Fencing
-	switch {
-	case f == nil || by.Witness || target.Witness:
-		return "", false
-	case slices.Contains(f.Missing, target.Name):
-		return "fencing.targets lacks it", true
+// cannotFence has a diagnostic for each reason why the fence agents of some members would fail against target: they
+// lack its target, or its device fails. missing reports the first.
+func (v view) cannotFence(target cluster.MemberStatus, members ...cluster.MemberStatus) (found []diag.Diagnostic, missing bool) {
+	var lacking, failing []string
+	var why string
+	for _, m := range members {
+		switch f := v.part(m.Member).Fencing; {
+		case f == nil || m.Witness || target.Witness || !v.runs(m.ID):
+		case slices.Contains(f.Missing, target.Name):
+			lacking = append(lacking, m.Name)
+		case f.Devices[target.Name].Failure != "":
+			failing, why = append(failing, m.Name), f.Devices[target.Name].Failure
+		}
 	}
-	return cluster.Brief(f.Devices[target.Name].Failure), false
+	if len(lacking) > 0 {
+		found = append(found, diag.FenceTargetMissing(target.Name, lacking))
+	}
+	if len(failing) > 0 {
+		found = append(found, diag.FenceUnavailable(target.Name, failing, cluster.Brief(why)))
+	}
+	return found, len(lacking) > 0
 }
 
 // fencing judges the fence agent of a successor. It fails without the holder's device, and with any target missing.
@@ -28,13 +39,13 @@ func (v view) fencing(m cluster.MemberStatus) (failures, doubts []diag.Diagnosti
 	}
 	for _, target := range v.Members {
 		holds := target.ID == v.Leader.ID
-		why, missing := v.cannotFence(m, target)
+		found, missing := v.cannotFence(target, m)
 		_, tested := f.Devices[target.Name]
 		switch {
-		case why != "" && (holds || missing) && !f.Proceeds:
-			failures = append(failures, diag.FenceUnavailable(target.Name, []string{m.Name}, why, missing))
-		case why != "":
-			doubts = append(doubts, diag.FenceUnavailable(target.Name, []string{m.Name}, why, missing))
+		case len(found) > 0 && (holds || missing) && !f.Proceeds:
+			failures = append(failures, found...)
+		case len(found) > 0:
+			doubts = append(doubts, found...)
 		case holds && !tested:
 			doubts = append(doubts, diag.FailoverUnverified(m.Name, m.Name+" has not tested the fence device of "+target.Name+" yet"))
 		}
@@ -42,22 +53,11 @@ func (v view) fencing(m cluster.MemberStatus) (failures, doubts []diag.Diagnosti
 	return failures, doubts
 }
 
-// unfenceable has one warning for each host that a running one could not fence.
+// unfenceable warns of each host that a running one could not fence.
 func (v view) unfenceable() (all []diag.Diagnostic) {
 	for _, target := range v.Members {
-		var names []string
-		var why string
-		var missing bool
-		for _, by := range v.Members {
-			if reason, lacks := v.cannotFence(by, target); reason != "" && v.runs(by.ID) {
-				if names = append(names, by.Name); why == "" {
-					why, missing = reason, lacks
-				}
-			}
-		}
-		if len(names) > 0 {
-			all = append(all, diag.FenceUnavailable(target.Name, names, why, missing))
-		}
+		found, _ := v.cannotFence(target, v.Members...)
+		all = append(all, found...)
 	}
 	return all
 }

@@ -4,6 +4,7 @@ package lab
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -58,6 +59,13 @@ func TestFencingWithFenceDummy(t *testing.T) {
 		t.Fatal(err)
 	}
 	successor := l.Others(holder)[0]
+	file := filepath.Join(holder.Dir, "vipd.yaml")
+	if _, err := holder.WriteFile("vipd.yaml", strings.Replace(testkit.Read(t, file), successor.Name+": {", "vm9: {", 1), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if r, err := holder.Vipd(t.Context(), "reload", "--dry-run"); err != nil || !strings.Contains(r.Stdout+r.Stderr, "cannot fence "+successor.Name) || strings.Contains(r.Stdout+r.Stderr, "fence vm3") {
+		t.Errorf("without the target of %s: %+v, %v", successor, r, err)
+	}
 	prober := startProber(t, l)
 	if err := holder.Crash(); err != nil {
 		t.Fatal(err)
