@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -42,8 +43,9 @@ const (
 // resourceGuard wraps the group's scripts and its election for the agent.
 type resourceGuard struct {
 	*scripts
-	g   *group
-	set *ocf.Set
+	g     *group
+	set   *ocf.Set
+	waits atomic.Pointer[string] // for which failed stop the items wait; nil if for none
 
 	mu        lease.Mutex        // held during a call of the election
 	condition election.Condition // the agent's last
@@ -137,6 +139,7 @@ func hasFailedResource(m cluster.MemberStatus) bool {
 
 // awaitPeers blocks until this holder may start its items, or ctx is done.
 func (r *resourceGuard) awaitPeers(ctx context.Context) error {
+	defer r.waits.Store(nil)
 	for began, logged := time.Now(), false; ; {
 		isResource := func(s config.Service) bool { return s.OCF != nil }
 		if c := r.g.placed.Load().active; !slices.ContainsFunc(c.Services, isResource) &&
@@ -171,6 +174,8 @@ func (r *resourceGuard) awaited(ctx context.Context, s cluster.Status, waited ti
 		}
 	}
 	asking.Wait()
+	var waits *string
+	defer func() { r.waits.Store(waits) }()
 	for i, m := range peers {
 		if states[i].failure != "" && r.g.placed.Load().active.Fences() {
 			r.fenceFailed(ctx, m.Member, s.Term, states[i].failure)
@@ -178,7 +183,9 @@ func (r *resourceGuard) awaited(ctx context.Context, s cluster.Status, waited ti
 		if fenced := r.isFenced(m.ID, s.Term); fenced && hasFailedResource(m) {
 			_ = r.node.ForgetStopFailure(ctx, m.Member) // otherwise the next holder fences it again
 		} else if !fenced && states[i].mayRun {
-			names = append(names, m.Name)
+			if names = append(names, m.Name); states[i].failure != "" {
+				waits = new(cluster.Brief("its services wait for " + m.Name + ", where " + states[i].failure))
+			}
 		}
 	}
 	return names
@@ -233,6 +240,14 @@ func (r *resourceGuard) fenceFailed(ctx context.Context, m cluster.Member, term 
 		log.Error("a host with a resource that did not stop cannot be fenced", zap.Error(err))
 		poll.Sleep(ctx, fenceRetry)
 	}
+}
+
+// withWait adds to a holder's report that it waits for a failed stop.
+func (r *resourceGuard) withWait(h cluster.Holding) cluster.Holding {
+	if waits := r.waits.Load(); waits != nil && h.Held && h.Failure == "" {
+		h.Failure = *waits
+	}
+	return h
 }
 
 // diagnostics returns the failed stops of all members.

@@ -140,5 +140,5 @@ func (g *group) holding() cluster.Holding {
 	if rivals := g.rivals(); h.Held && h.Failure == "" && len(rivals) > 0 {
 		h.Failure, h.FailureCode = rivals[0].String(), string(rivals[0].Code)
 	}
-	return g.withCloud(h)
+	return g.withCloud(g.guard.withWait(h))
 }

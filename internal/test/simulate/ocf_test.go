@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -59,6 +60,18 @@ func TestResourceThatDoesNotStopIsAwaited(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestResourceThatDoesNotStopFailsTheTransfer(t *testing.T) {
+	monitored(t, Profile{Nodes: 3, Units: true, OCF: true}, defaults, func(t *testing.T, w *world, holder *host) {
+		w.mu.Lock()
+		holder.breakAgent("stop", ocftest.Lies)
+		w.mu.Unlock()
+		_, err := w.daemonOf(holder).operators.Transfer(t.Context(), control.Transfer{})
+		if err == nil || !strings.Contains(err.Error(), "wait for "+holder.name+", where default-disk did not stop") {
+			t.Errorf("the transfer ends with %v", err)
+		}
+	})
 }
 
 func TestResourceOfAHostThatIsDownNeedsAConfirmation(t *testing.T) {
