@@ -21,7 +21,7 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: kernels recipes templates help build install package repository image sbom reproduce demo takeover test race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
+.PHONY: clouds kernels recipes templates help build install package repository image sbom reproduce demo takeover test race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
@@ -117,7 +117,7 @@ verify: root deps ## as root: the slow checks, before a release and after a chan
 		-run '^Test(AHundredClustersFitIntoLittleMemory|ARestartIsShort|TwoHostsWithAWitnessOnAServer|FencingOverIPMI)$$'
 	$(GO) run ./internal/test/remains $(GO) test -tags integration -parallel 4 -count=1 ./internal/test/lab -run '^TestScenarios$$' -args -all-cells
 	$(GO) run ./internal/test/remains $(GO) test -tags integration -count=1 -timeout 30m -parallel 10 ./keepalived/internal/oracle -args -runs 200
-	for target in model mutants simulate steady race upgrade operations recipes kernels reproduce acceptance storage; do $(MAKE) $$target; done
+	for target in model mutants simulate steady race upgrade operations recipes clouds kernels reproduce acceptance storage; do $(MAKE) $$target; done
 
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
 HOURS ?= $(if $(SEEDS),0,100)
@@ -171,6 +171,9 @@ operations: root deps ## as root: random commands, faults, upgrades and downgrad
 
 recipes: root deps-recipes ## as root: docs/recipes.md against HAProxy, Patroni, nftables and BIRD, with the outages that clients see
 	$(GO) run ./internal/test/remains $(GO) test -tags integration,stores ./internal/test/lab -count=1 -timeout 20m -run '^TestRecipe' -v
+
+clouds: root deps-clouds ## as root: docs/clouds.md against moto and Neutron, and what the relay hides; needs micromamba or moto_server
+	PATH=$$PATH:$$HOME/.cache/vipd-moto/bin $(GO) run ./internal/test/remains $(GO) test -tags integration,stores ./internal/test/lab -count=1 -timeout 20m -run '^TestClouds' -v
 
 fixtures: root deps ## as root: record the data that the release FROM=… stores, for the tests that open it
 	FROM='$(FROM)' $(GO) test -tags integration,upgrade,record ./internal/test/lab -count=1 -timeout 20m -run '^TestRecordFixture$$' -v

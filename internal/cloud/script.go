@@ -20,16 +20,19 @@ const (
 	exitThrottled = 75 // EX_TEMPFAIL in sysexits.h
 )
 
-const (
-	statusTimeout = 30 * time.Second // unless cloud.timeout is shorter
-	outputLimit   = 1024             // bytes of output that are kept for the log
-)
+// outputLimit is how many bytes of output are kept for the log.
+const outputLimit = 1024
+
+// readTimeout limits a run of status. A longer timeout raises it, for clients that start slowly.
+func (s Settings) readTimeout() time.Duration {
+	return min(s.Timeout, max(30*time.Second, s.Timeout/4))
+}
 
 // scriptDriver runs the operator's script with the argument status or claim.
 type scriptDriver struct{ Target }
 
 func (d scriptDriver) Read(ctx context.Context) ([]Write, error) {
-	exit, err := d.run(ctx, "status", min(d.Timeout, statusTimeout))
+	exit, err := d.run(ctx, "status", d.readTimeout())
 	if exit == exitElsewhere {
 		return []Write{d.claim}, nil
 	}

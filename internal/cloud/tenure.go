@@ -159,7 +159,7 @@ func (t *tenure) state() (State, error) {
 func (t *tenure) verdict(s Settings, othersReach bool) error {
 	isolated := isolatedTime
 	if t.answered {
-		isolated += s.Interval + statusTimeout
+		isolated += s.Interval + s.readTimeout()
 	}
 	switch err := cmp.Or(t.readErr, t.claimErr); {
 	case t.confirmed:

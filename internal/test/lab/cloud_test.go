@@ -73,3 +73,12 @@ func TestCloudScriptFollowsTheHolder(t *testing.T) {
 	s.everyPluginSays(t, 2, "has not confirmed")
 	testkit.Eventually(t, "another host has claimed", func() bool { return s.Host(p.owner()) != nil })
 }
+
+// In the shipped unit, only the script runner can write to /etc.
+func TestCloudScriptRunsOutsideTheSandbox(t *testing.T) {
+	t.Parallel()
+	s := bootScriptHost(t, "cloud: {script: /etc/vipd/cloud.sh}\n", map[string]string{
+		"etc/vipd/cloud.sh": "#!/bin/sh\n[ $1 = status ] || echo $VIPD_NODE >/etc/owner\ngrep -qsx vm1 /etc/owner || exit 1\n",
+	})
+	s.until("vipd status | grep -q 'points at vm1'")
+}

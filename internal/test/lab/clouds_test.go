@@ -3,9 +3,11 @@
 package lab
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/netip"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -52,15 +54,20 @@ func (r *recipe) follows(owner func() *Host, steal func(by *Host)) {
 		t.Fatalf("after the transfer to %s the address points at %s", next, owner())
 	}
 	steal(r.Others(next)[0])
-	if r.everyPluginSays(t, 1, "has taken it back"); owner() != next {
-		t.Fatalf("after the repair by %s the address points at %s", next, owner())
-	}
+	r.awaitOwner(owner, next)
+	r.everyPluginSays(t, 1, "has taken it back")
 	if events := r.types(t, next, 0, "events", "-o", "json"); strings.Count(events, "cloud_address_stolen") == 0 {
 		t.Errorf("the events:\n%s", events)
 	}
 	r.crash(next)
 	heir := awaitVIP(t, r.Others(next), r.Floating)
-	testkit.Eventually(t, "the address follows the failover", func() bool { return owner() == heir })
+	r.awaitOwner(owner, heir)
+}
+
+// awaitOwner waits until the address points at h. It asks seldom, since the emulators are slow.
+func (r *recipe) awaitOwner(owner func() *Host, h *Host) {
+	r.t.Helper()
+	r.must(WaitFor(3*time.Minute, func() (bool, error) { time.Sleep(time.Second); return owner() == h, nil }))
 }
 
 // settleAt waits until the standbys have verified their access, and returns the holder.
@@ -117,6 +124,55 @@ func TestCloudsAWS(t *testing.T) {
 			r.follows(func() *Host { return hosts[r.ec2("networkInterfaceId", read)] }, func(by *Host) { r.ec2("return", write+"&NetworkInterfaceId="+interfaces[by]) })
 		})
 	}
+}
+
+const neutronURL = "http://10.11.12.2:9696"
+
+// neutron sends a request to Neutron, and returns a field of the resource in the answer.
+func (r *recipe) neutron(field, method, path, body string) string {
+	r.t.Helper()
+	out := r.run(r.Balancer, "curl", "--silent", "--show-error", "--fail-with-body", "--request", method,
+		"--header", "Content-Type: application/json", "--data", body, neutronURL+"/v2.0/"+path)
+	var resources map[string]json.RawMessage
+	var fields map[string]json.RawMessage
+	r.must(json.Unmarshal([]byte(out), &resources))
+	for _, resource := range resources {
+		_ = json.Unmarshal(resource, &fields) // the answer of an action has no resource
+	}
+	return strings.Trim(string(fields[field]), `"`)
+}
+
+func TestCloudsOpenStack(t *testing.T) {
+	r := cloudRecipe(t, "", "openstack", "curl")
+	server, err := filepath.Abs("testdata/serve_neutron.py")
+	r.must(err)
+	r.start(r.Balancer, "neutron", "/usr/bin/python3", "-B", server, r.Balancer.Dir, "10.11.12.2", "9696")
+	r.awaitAPI(neutronURL + "/v2.0/networks")
+	create := func(kind, fields string, args ...any) string {
+		return r.neutron("id", "POST", kind+"s", fmt.Sprintf(`{%q: {"project_id": "p", %s}}`, kind, fmt.Sprintf(fields, args...)))
+	}
+	public, private := create("network", `"router:external": true`), create("network", `"name": "private"`)
+	create("subnet", `"network_id": %q, "ip_version": 4, "cidr": "192.0.2.0/24"`, public)
+	subnet := create("subnet", `"network_id": %q, "ip_version": 4, "cidr": "10.11.12.0/24"`, private)
+	router := create("router", `"external_gateway_info": {"network_id": %q}`, public)
+	r.neutron("", "PUT", "routers/"+router+"/add_router_interface", fmt.Sprintf(`{"subnet_id": %q}`, subnet))
+	floating := create("floatingip", `"floating_network_id": %q`, public)
+	ports, hosts := make(map[*Host]string), make(map[string]*Host)
+	for _, h := range r.Hosts {
+		ports[h] = create("port", `"network_id": %q`, private)
+		hosts[ports[h]] = h
+	}
+	r.startWith(nil, func(h *Host) string {
+		clouds, err := h.WriteFile("clouds.yaml", "clouds: {lab: {auth_type: none, auth: {endpoint: '"+neutronURL+"'}, network_endpoint_override: '"+neutronURL+"'}}", 0o600)
+		r.must(err)
+		script, err := h.WriteFile("cloud.sh", r.example(h, "cloud-openstack.sh"), 0o755)
+		r.must(err)
+		return fmt.Sprintf("cloud: {script: /usr/bin/env HOME=%s OS_CLIENT_CONFIG_FILE=%s %s lab %s %s, timeout: 8m}", h.Dir, clouds, script, floating, ports[h])
+	})
+	path := "floatingips/" + floating
+	r.follows(func() *Host { return hosts[r.neutron("port_id", "GET", path, "")] }, func(by *Host) {
+		r.neutron("id", "PUT", path, fmt.Sprintf(`{"floatingip": {"port_id": %q}}`, ports[by]))
+	})
 }
 
 // The client's route follows a provider that needs 2 s for a move. docs/clouds.md says what the relay changes.

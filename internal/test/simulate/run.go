@@ -75,6 +75,9 @@ func (w *world) play(n *nemesis) {
 		} else if w.checkRecovery(); w.group != nil && !w.failed() {
 			w.checkGroupRecovery()
 		}
+		if w.profile.Cloud && n.rng.in(3) { // few other faults hit a confirmed holder that then stays
+			stealAddresses(n)
+		}
 		if w.checkCloud(); w.failed() {
 			return
 		}
