@@ -114,7 +114,7 @@ type Command struct {
 
 // Apply returns the state after c.
 func (s State) Apply(c Command) State {
-	next := s.apply(c)
+	next := s.execute(c)
 	if next.Holder == nil && s.configured() && !next.configured() {
 		next.Unfenced = nil // or they would be fenced when the group is configured again, however much later
 	}
@@ -126,7 +126,7 @@ func (s State) configured() bool {
 	return slices.ContainsFunc(s.Members, func(m Member) bool { return len(m.Addresses) > 0 || m.NoAddress })
 }
 
-func (s State) apply(c Command) State {
+func (s State) execute(c Command) State {
 	switch {
 	case c.Found != nil:
 		if s.Cluster == "" {
