@@ -1,6 +1,5 @@
 // Package ec2 is the driver for AWS. It is the only package that imports the SDK for EC2, which takes minutes to
-// compile, and only the main package imports it. The linker drops the unused operations as long as the client is
-// never converted to an interface.
+// compile, and only the main package imports it.
 package ec2
 
 import (
@@ -79,7 +78,7 @@ func (d *driver) routeTables(ctx context.Context) (map[string][]types.Route, err
 	tables := make(map[string][]types.Route)
 	in := &ec2.DescribeRouteTablesInput{Filters: []types.Filter{{Name: new("route-table-id"), Values: d.RouteTables}}}
 	for more := len(d.RouteTables) > 0; more; more = aws.ToString(in.NextToken) != "" {
-		out, err := d.client.DescribeRouteTables(ctx, in)
+		out, err := d.client.describeRouteTables(ctx, in)
 		if err != nil {
 			return nil, d.explain("DescribeRouteTables", err)
 		}
@@ -98,14 +97,14 @@ func missingTable(id string) error {
 func (d *driver) createRoute(ctx context.Context, table string, to netip.Prefix) error {
 	in := &ec2.CreateRouteInput{RouteTableId: &table, NetworkInterfaceId: &d.eni}
 	in.DestinationCidrBlock, in.DestinationIpv6CidrBlock = destination(to)
-	_, err := d.client.CreateRoute(ctx, in)
+	_, err := d.client.createRoute(ctx, in)
 	return d.explain("CreateRoute in "+table, err)
 }
 
 func (d *driver) replaceRoute(ctx context.Context, table string, to netip.Prefix, dryRun *bool) error {
 	in := &ec2.ReplaceRouteInput{RouteTableId: &table, NetworkInterfaceId: &d.eni, DryRun: dryRun}
 	in.DestinationCidrBlock, in.DestinationIpv6CidrBlock = destination(to)
-	_, err := d.client.ReplaceRoute(ctx, in)
+	_, err := d.client.replaceRoute(ctx, in)
 	if dryRun != nil && slices.Contains([]string{"InvalidParameterValue", "InvalidRoute.NotFound"}, errorCode(err)) {
 		return nil // the request was authorized, and there is no such route
 	}
@@ -124,7 +123,7 @@ func (d *driver) readElasticIP(ctx context.Context) ([]cloud.Write, error) {
 	if d.ElasticIP == "" {
 		return nil, nil
 	}
-	out, err := d.client.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{AllocationIds: []string{d.ElasticIP}})
+	out, err := d.client.describeAddresses(ctx, &ec2.DescribeAddressesInput{AllocationIds: []string{d.ElasticIP}})
 	if err != nil || len(out.Addresses) == 1 && aws.ToString(out.Addresses[0].NetworkInterfaceId) == d.eni {
 		return nil, d.explain("DescribeAddresses", err)
 	}
@@ -132,7 +131,7 @@ func (d *driver) readElasticIP(ctx context.Context) ([]cloud.Write, error) {
 }
 
 func (d *driver) associate(ctx context.Context, dryRun *bool) error {
-	_, err := d.client.AssociateAddress(ctx, &ec2.AssociateAddressInput{
+	_, err := d.client.associateAddress(ctx, &ec2.AssociateAddressInput{
 		AllocationId: &d.ElasticIP, NetworkInterfaceId: &d.eni, AllowReassociation: new(true), DryRun: dryRun,
 	})
 	return d.explain("AssociateAddress", err)
@@ -162,7 +161,7 @@ func (d *driver) readSecondaryIPs(ctx context.Context) ([]cloud.Write, error) {
 		return nil, nil
 	}
 	return []cloud.Write{func(ctx context.Context) error {
-		_, err := d.client.AssignPrivateIpAddresses(ctx, &ec2.AssignPrivateIpAddressesInput{
+		_, err := d.client.assignPrivateIpAddresses(ctx, &ec2.AssignPrivateIpAddressesInput{
 			NetworkInterfaceId: &d.eni, PrivateIpAddresses: missing, AllowReassignment: new(true),
 		})
 		return d.explain("AssignPrivateIpAddresses", err)
@@ -170,7 +169,7 @@ func (d *driver) readSecondaryIPs(ctx context.Context) ([]cloud.Write, error) {
 }
 
 func (d *driver) networkInterface(ctx context.Context) (types.NetworkInterface, error) {
-	out, err := d.client.DescribeNetworkInterfaces(ctx, &ec2.DescribeNetworkInterfacesInput{NetworkInterfaceIds: []string{d.eni}})
+	out, err := d.client.describeNetworkInterfaces(ctx, &ec2.DescribeNetworkInterfacesInput{NetworkInterfaceIds: []string{d.eni}})
 	if err != nil {
 		return types.NetworkInterface{}, d.explain("DescribeNetworkInterfaces", err)
 	}

@@ -28,9 +28,23 @@ import (
 // requestTimeout limits one request.
 const requestTimeout = 10 * time.Second
 
+type operation[In, Out any] func(context.Context, *In, ...func(*ec2.Options)) (*Out, error)
+
+// client has the operations that vipd uses. If an interface could reach the SDK's client, even through the fields of
+// the driver, the linker would keep all operations, which double the size of the program.
+type client struct {
+	describeRouteTables       operation[ec2.DescribeRouteTablesInput, ec2.DescribeRouteTablesOutput]
+	createRoute               operation[ec2.CreateRouteInput, ec2.CreateRouteOutput]
+	replaceRoute              operation[ec2.ReplaceRouteInput, ec2.ReplaceRouteOutput]
+	describeAddresses         operation[ec2.DescribeAddressesInput, ec2.DescribeAddressesOutput]
+	associateAddress          operation[ec2.AssociateAddressInput, ec2.AssociateAddressOutput]
+	describeNetworkInterfaces operation[ec2.DescribeNetworkInterfacesInput, ec2.DescribeNetworkInterfacesOutput]
+	assignPrivateIpAddresses  operation[ec2.AssignPrivateIpAddressesInput, ec2.AssignPrivateIpAddressesOutput]
+}
+
 // session is a client, and what the metadata service has said about this host.
 type session struct {
-	client      *ec2.Client
+	client      client
 	imds        *imds.Client
 	credentials aws.CredentialsProvider
 	eni         string
@@ -76,15 +90,18 @@ func (d *driver) newSession(ctx context.Context) (*session, error) {
 			return nil, unanswered("network_interface", err)
 		}
 	}
-	s.credentials, s.client = cfg.Credentials, ec2.NewFromConfig(cfg, func(o *ec2.Options) {
+	c := ec2.NewFromConfig(cfg, func(o *ec2.Options) {
 		o.Retryer, o.RetryMaxAttempts = aws.NopRetryer{}, 0 // a retry could outlast the lease
-		if client, ok := o.HTTPClient.(*awshttp.BuildableClient); ok {
-			o.HTTPClient = client.WithTimeout(requestTimeout)
+		if h, ok := o.HTTPClient.(*awshttp.BuildableClient); ok {
+			o.HTTPClient = h.WithTimeout(requestTimeout)
 		}
 		if d.Endpoint != "" {
 			o.BaseEndpoint = &d.Endpoint
 		}
 	})
+	s.credentials, s.client = cfg.Credentials, client{
+		c.DescribeRouteTables, c.CreateRoute, c.ReplaceRoute, c.DescribeAddresses, c.AssociateAddress, c.DescribeNetworkInterfaces, c.AssignPrivateIpAddresses,
+	}
 	return s, nil
 }
 

@@ -82,3 +82,10 @@ func TestCloudScriptRunsOutsideTheSandbox(t *testing.T) {
 	})
 	s.until("vipd status | grep -q 'points at vm1'")
 }
+
+func TestCloudDriverLinksOnlyItsOperations(t *testing.T) {
+	t.Parallel()
+	if strings.Contains(testkit.Read(t, vipdOf(t)), "ec2.(*Client).RunInstances") {
+		t.Error("the program contains all operations of EC2, see the type client in internal/cloud/ec2")
+	}
+}

@@ -50,8 +50,8 @@ func (r *recipe) awaitAPI(url string) {
 func (r *recipe) follows(owner func() *Host, steal func(by *Host)) {
 	t := r.t
 	next := r.Others(r.settleAt(owner))[0]
-	if r.types(t, next, 0, "transfer", next.Name); owner() != next {
-		t.Fatalf("after the transfer to %s the address points at %s", next, owner())
+	if result, err := next.Vipd(t.Context(), "transfer", next.Name); err != nil || result.Code != 0 || owner() != next { // may take minutes on a busy machine
+		t.Fatalf("after the transfer to %s the address points at %s: %+v, %v", next, owner(), result, err)
 	}
 	steal(r.Others(next)[0])
 	r.awaitOwner(owner, next)
