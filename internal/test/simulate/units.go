@@ -140,6 +140,10 @@ func (w *world) inspectUnits(h *host) {
 		return
 	}
 	state, wrong := d.agent.State(), make(map[string]time.Time)
+	if w.vips != nil && !state.Policy.HolderChecks { // the units wait for a grant, and may be another group's until then
+		u.since = nil
+		return
+	}
 	up := state.Holding(time.Now()).Service == cluster.ServiceUp && state.Service.Checking
 	standby := state.Hook.Role != agent.Master && state.Hook.Role != "" && !state.Hook.Running && state.Warmup.Until.IsZero()
 	for _, name := range h.unitNames() {
