@@ -237,6 +237,26 @@ func TestABetterHostPreempts(t *testing.T) {
 	})
 }
 
+// The leader fails while it has the request, and its connection stays open.
+func TestPreemptEndsWhenTheAskedLeaderIsReplaced(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, half)
+		hosts[0].node.handleWith(Handlers{Move: func(ctx context.Context, _ Move) (Moved, error) {
+			if to, err := hosts[0].node.Mover.Successor(ctx, "vm2", lease.Ready); err == nil {
+				_ = hosts[0].node.Mover.HandOver(ctx, to, 0)
+			}
+			<-ctx.Done()
+			return Moved{}, ctx.Err()
+		}})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if err := hosts[2].node.Mover.Preempt(ctx, "better"); err == nil || ctx.Err() != nil {
+			t.Errorf("got %v; it has waited for an hour: %t", err, ctx.Err() != nil)
+		}
+		haltAll(t, hosts)
+	})
+}
+
 // The cloud interrupts a host, and its log tells the host so only some moments after the restart.
 func TestARestartedHostNeverForgetsThatItsCloudInterruptsIt(t *testing.T) {
 	bubble(t, func(t *testing.T) {

@@ -314,8 +314,21 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 }
 
 // Move asks the leader for a switchover and blocks until another member leads.
-// That member may not hold the VIPs yet.
+// That member may not hold the VIPs yet. A leader that has failed leaves its
+// connection open, so the wait for an answer is limited from the next election on.
 func (v *Mover) Move(ctx context.Context, m Move) (Moved, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	term := v.view.Term()
+	go func() {
+		if v.changed.until(ctx, func() bool { return v.view.Term() != term }) {
+			select {
+			case <-time.After(callTimeout + 2*v.detect()):
+				cancel()
+			case <-ctx.Done():
+			}
+		}
+	}()
 	return apiHandOver.callLeader(ctx, v.peers, m)
 }
 
