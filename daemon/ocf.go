@@ -49,6 +49,7 @@ type resourceGuard struct {
 
 	mu        lease.Mutex        // held during a call of the election
 	condition election.Condition // the agent's last
+	reported  string             // the failure in the last report
 	fenced    map[string]uint64  // by member ID: the term in which this host last fenced it
 }
 
@@ -73,7 +74,15 @@ func (r *resourceGuard) report(c *election.Condition) (failure string) {
 		told.StopFailure = resourceTag + failure
 	}
 	r.node.SetCondition(told)
+	r.reported = failure
 	return failure
+}
+
+// outdated reports whether a failed stop has begun or ended since the last report, which may be the agent's.
+func (r *resourceGuard) outdated() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return ocf.Failure(r.set.Unstopped()) != r.reported
 }
 
 // run runs the units, and reports when a failed stop begins or ends.
@@ -81,10 +90,10 @@ func (r *resourceGuard) run(ctx context.Context) error {
 	var reporting sync.WaitGroup
 	defer reporting.Wait()
 	reporting.Go(func() {
-		for reported := ""; ctx.Err() == nil; {
+		for ctx.Err() == nil {
 			changed := r.units.Changed()
-			if ocf.Failure(r.set.Unstopped()) != reported {
-				reported = r.report(nil)
+			if r.outdated() {
+				r.report(nil)
 			}
 			select {
 			case <-changed:
@@ -111,7 +120,7 @@ func (r *resourceGuard) Stop(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	for r.report(nil) != "" && !strings.HasPrefix(r.node.RecordedStopFailure(), resourceTag) && poll.Sleep(ctx, peerInterval/10) { //nolint:revive // it waits
+	for r.report(nil) != "" && !strings.HasPrefix(r.node.RecordedStopFailure(), resourceTag) && poll.Sleep(ctx, peerInterval/10) {
 	}
 	return err
 }

@@ -62,6 +62,18 @@ func TestResourceThatDoesNotStopIsAwaited(t *testing.T) {
 	}
 }
 
+// The new process first reports the recorded failure, and then finds the resource stopped.
+func TestResourceThatStopsWhileTheDaemonIsDownIsNotAwaited(t *testing.T) {
+	monitored(t, Profile{Nodes: 3, Units: true, OCF: true}, defaults, func(t *testing.T, w *world, holder *host) {
+		failResourceStop(w, holder, 1)
+		holder.setResources(false)
+		holder.restart()
+		if time.Sleep(time.Minute); len(resourceRunsOn(w)) != 1 {
+			t.Errorf("it runs on %v", resourceRunsOn(w))
+		}
+	})
+}
+
 func TestResourceThatDoesNotStopFailsTheTransfer(t *testing.T) {
 	monitored(t, Profile{Nodes: 3, Units: true, OCF: true}, defaults, func(t *testing.T, w *world, holder *host) {
 		w.mu.Lock()
