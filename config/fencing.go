@@ -13,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/script"
 )
 
 const (
@@ -27,8 +28,8 @@ func (c *Config) Fences() bool { return len(c.Hooks.Fence) > 0 || c.Hooks.Agent 
 // fencingPlaces records the positions of what CheckHost examines in the key fencing.
 type fencingPlaces struct {
 	agent, targets value
-	settings       map[string]settingsPlaces // by target; "" for the common ones
-	described      *descriptions
+	settings       map[string]settingsPlaces                                 // by target; "" for the common ones
+	describe       func(*fence.Device, script.Route) (fence.Metadata, error) // a function, so that no comparison reads its cache
 }
 
 type settingsPlaces struct {
@@ -45,7 +46,7 @@ func (r *reader) fencing(v value, c *Config) {
 	if r.described == nil {
 		r.described = new(descriptions)
 	}
-	at := fencingPlaces{agent: r.required(m, "agent"), targets: r.required(m, "targets"), settings: make(map[string]settingsPlaces), described: r.described}
+	at := fencingPlaces{agent: r.required(m, "agent"), targets: r.required(m, "targets"), settings: make(map[string]settingsPlaces), describe: r.described.of}
 	d := &fence.Device{
 		Agent: r.fenceAgent(at.agent), Self: c.Node.Name, Targets: make(map[string]fence.Settings),
 		Timeout: r.duration(m.get("timeout"), defaultFenceTimeout, durationRange{time.Second, time.Hour}),

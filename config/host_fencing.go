@@ -83,7 +83,7 @@ func (c *Config) checkFencing(h host, files permissionChecker) {
 	if stored == nil || !files.passes(func(own permissionChecker) { own.script(h, at.agent, []string{d.Agent}, route, value{}, "") }) {
 		return
 	}
-	m, err := at.described.of(d, route)
+	m, err := at.describe(d, route)
 	if err != nil {
 		files.refuse(at.agent, "`echo action=metadata | "+hint.Quote(d.Agent)+"` must print the description of a fence agent; for another program use hooks.fence",
 			"%s gives no usable metadata: %v", quote(d.Agent), err)

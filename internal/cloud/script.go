@@ -62,7 +62,7 @@ func (d scriptDriver) run(ctx context.Context, verb string, timeout time.Duratio
 		Command: program.Command{Argv: append(s.Command[:len(s.Command):len(s.Command)], verb), Env: d.Env()}, Vet: s.Vet,
 		Read: func(r io.Reader) { _, _ = io.Copy(out, r) },
 	}
-	err := program.Call(func(ctx context.Context) error { return s.Route.Run(ctx, timeout, job) }).Wait(ctx, time.Second)
+	err := program.Call(func(ctx context.Context) error { return s.Route.Run(ctx, timeout, job) }).Wait(ctx, time.Second) //nolint:contextcheck // Wait passes the end of ctx on
 	if err == nil {
 		return 0, nil
 	}

@@ -61,7 +61,7 @@ func (s Spec) checkArguments(args []string) error {
 		_, err := s.fenceCall(args)
 		return err
 	}
-	if s.Key == CloudKey && len(args) == 1 && (args[0] == "status" || args[0] == "claim") {
+	if s.Key == CloudKey && (slices.Equal(args, []string{"status"}) || slices.Equal(args, []string{"claim"})) {
 		return nil
 	}
 	if len(args) == 0 && s.states() == nil && s.Key != CloudKey {

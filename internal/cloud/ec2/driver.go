@@ -161,7 +161,7 @@ func (d *driver) readSecondaryIPs(ctx context.Context) ([]cloud.Write, error) {
 		return nil, nil
 	}
 	return []cloud.Write{func(ctx context.Context) error {
-		_, err := d.client.assignPrivateIpAddresses(ctx, &ec2.AssignPrivateIpAddressesInput{
+		_, err := d.client.assignPrivateIPAddresses(ctx, &ec2.AssignPrivateIpAddressesInput{
 			NetworkInterfaceId: &d.eni, PrivateIpAddresses: missing, AllowReassignment: new(true),
 		})
 		return d.explain("AssignPrivateIpAddresses", err)

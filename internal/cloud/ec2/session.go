@@ -39,7 +39,7 @@ type client struct {
 	describeAddresses         operation[ec2.DescribeAddressesInput, ec2.DescribeAddressesOutput]
 	associateAddress          operation[ec2.AssociateAddressInput, ec2.AssociateAddressOutput]
 	describeNetworkInterfaces operation[ec2.DescribeNetworkInterfacesInput, ec2.DescribeNetworkInterfacesOutput]
-	assignPrivateIpAddresses  operation[ec2.AssignPrivateIpAddressesInput, ec2.AssignPrivateIpAddressesOutput]
+	assignPrivateIPAddresses  operation[ec2.AssignPrivateIpAddressesInput, ec2.AssignPrivateIpAddressesOutput]
 }
 
 // session is a client, and what the metadata service has said about this host.

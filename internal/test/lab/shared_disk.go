@@ -87,7 +87,7 @@ func (d *SharedDisk) CutPower(s *System, dir string) error {
 func (d *SharedDisk) dropCache(s *System, dir string) error {
 	pid, err := s.first()
 	if err != nil || !d.isMounted(s.Host) {
-		return nil //nolint:nilerr // it is off already
+		return nil // it is off already
 	}
 	mount, err := os.Open(fmt.Sprintf("/proc/%d/root%s", pid, dir))
 	if err != nil {
