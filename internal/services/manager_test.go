@@ -116,7 +116,9 @@ func simulate(t *testing.T, test func(*fixture)) {
 
 func TestResumeToleratesARestartBetweenTheProcesses(t *testing.T) {
 	simulate(t, func(f *fixture) {
-		f.hold()
+		if err := f.m.Start(f.Context()); err != nil {
+			f.Fatal(err)
+		}
 		f.Restart("b")
 		f.m = NewManager(f, ocf.NewSet(new(ocftest.Host), zap.NewNop()), list("a", "b"), zap.NewNop())
 		f.m.Resume(true)

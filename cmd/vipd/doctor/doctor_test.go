@@ -150,6 +150,11 @@ func illnesses() map[string]illness {
 			h.clock = func() (int32, error) { return unix.STA_UNSYNC, nil }
 			return func() { h.clock = func() (int32, error) { return 0, nil } }
 		},
+		"fencing: the device refuses the password": func(t *testing.T, h *Host) func() {
+			agent := testkit.Script(t, "#!/bin/sh\necho 'Unable to log in'\nexit 1\n")
+			h.cfg = load(t, "fencing: {agent: "+agent+", targets: {vm1: {plug: 1}, vm2: {plug: 2}}}\n")
+			return func() { write(t, agent, "#!/bin/sh\n") }
+		},
 		"heartbeats: the way is interrupted": interrupted,
 	}
 }
