@@ -31,8 +31,9 @@ func (g *group) newReconciler() *cloud.Reconciler {
 func (g *group) cloudView() cloud.View {
 	s, h := g.node.Status(), g.agent.State().Holding(time.Now())
 	v := cloud.View{Term: s.Term, Member: s.Member && !s.Removed, Reachable: s.Reachable}
-	if l := g.node.Lease(); l.Held { // read last, since a write may follow
-		v.Term, v.Leased, v.Serving = l.Term, true, h.Held && h.Term == l.Term
+	granted := h.Held && g.kernel.check() == nil // a reload may have added a VIP that another group still has
+	if l := g.node.Lease(); l.Held {             // read last, since a write may follow
+		v.Term, v.Leased, v.Serving = l.Term, true, granted && h.Term == l.Term
 	}
 	return v
 }
