@@ -281,3 +281,12 @@ func (w *world) isWaiting(id string) bool {
 	defer w.mu.Unlock()
 	return w.ledger.members[id] == waiting
 }
+
+// isMember reports whether d is in the cluster. A host that was removed may not know that, but the leader does.
+func (w *world) isMember(d *vipd) bool {
+	own := d.node.Status()
+	return own.Member && !slices.ContainsFunc(w.alive(), func(other *vipd) bool {
+		s := other.node.Status()
+		return s.Leading && !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == own.ID })
+	})
+}

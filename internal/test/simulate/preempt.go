@@ -161,7 +161,7 @@ func (w *world) leastBackoff() time.Duration {
 	for _, d := range w.alive() {
 		s := d.agent.State()
 		switch {
-		case s.Policy.Witness, !d.node.Status().Member, d.node.Status().Removed:
+		case s.Policy.Witness, !w.isMember(d):
 			continue
 		case !s.Policy.Release:
 			return 0

@@ -123,7 +123,7 @@ func (w *world) inspectService(h *host) {
 func (w *world) awaitsRetry() (waits bool) {
 	for _, d := range w.alive() {
 		switch s := d.agent.State(); {
-		case s.Policy.Witness, !d.node.Status().Member, d.node.Status().Removed:
+		case s.Policy.Witness, !w.isMember(d):
 		case !time.Now().Before(s.Backoff.Until) || s.Backoff.Failure == "":
 			return false
 		case s.Backoff.Service:
