@@ -48,7 +48,7 @@ func (g *group) anyStandby(s cluster.Status, test func(readiness.Part) bool) boo
 
 // setCloud gives the reconciler the active part of the configuration, so that it claims no VIP without a grant.
 func (g *group) setCloud(active *config.Config) {
-	if active.Cloud == nil {
+	if active.Cloud == nil || !active.HasVIP() { // a group that leaves the file loses its VIPs first
 		g.cloud.Set(nil)
 		return
 	}

@@ -140,3 +140,21 @@ func TestCloudKeyIsRemovedAndAddedByReload(t *testing.T) {
 		}
 	})
 }
+
+// The holder of www gets the VIP of db, whose slow STOP hook delays the grant. Meanwhile db has the lease and no VIP.
+func TestCloudIsNotClaimedByARemovedGroup(t *testing.T) {
+	const third = "42.159.241.129"
+	withCloud := func(h *host) { h.world.profile.Cloud = true }
+	operated(t, layout{"": {third}, "db": {inside}, "www": {another}}, withCloud, func(t *testing.T, w *world) {
+		holder, next := w.holderOf("www", another), layout{"": {third, another}, "www": {inside}}
+		holder.takeOver(t, "db")
+		time.Sleep(10 * time.Second)
+		mustDeploy(t, next, w.others(holder)...)
+		holder.in("db").scripts.notify.hangs.Store(int64(hookTimeout / 2))
+		mustDeploy(t, next, holder)
+		time.Sleep(time.Minute)
+		if h := w.holderOf("www", inside); h == nil || w.provider.target(inside) != h.name || w.provider.target("the address of db") != "" {
+			t.Errorf("the address points at %q, and the removed group's at %q", w.provider.target(inside), w.provider.target("the address of db"))
+		}
+	})
+}
