@@ -67,12 +67,19 @@ func (s Spec) checkArguments(args []string) error {
 	if len(args) == 0 && s.states() == nil && s.Key != CloudKey {
 		return nil
 	}
-	if len(args) == 4 && args[0] == "INSTANCE" && args[1] == s.Instance && slices.Contains(s.states(), args[2]) {
-		if _, err := strconv.ParseUint(args[3], 10, 8); err == nil {
-			return nil
-		}
+	if s.takesAsHook(args) {
+		return nil
 	}
 	return fmt.Errorf("%s does not take these arguments", s.Key)
+}
+
+// takesAsHook reports whether args are keepalived's four for a state of this script.
+func (s Spec) takesAsHook(args []string) bool {
+	if len(args) != 4 {
+		return false
+	}
+	_, err := strconv.ParseUint(args[3], 10, 8)
+	return err == nil && args[0] == "INSTANCE" && args[1] == s.Instance && slices.Contains(s.states(), args[2])
 }
 
 // variable matches each variable that a script may get, with the form of its value.
