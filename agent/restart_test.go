@@ -57,3 +57,15 @@ func TestRestartCarriesServiceOnlyIfNoOtherHostHasHeld(t *testing.T) {
 		})
 	}
 }
+
+// The new process never runs the holder checks, so their last result must not outlast the backoff.
+func TestRestartThatLosesTheLeaseForgetsAFailedService(t *testing.T) {
+	now := time.Now()
+	s := restartedHolder(now)
+	s.Policy.HolderChecks, s.Service.Failure = true, "the service check failed"
+	s.Backoff = Backoff{Failure: s.Service.Failure, Until: now.Add(firstBackoff), Failures: 1, Service: true}
+	s, _ = Step(s, LeaseChanged{Term: 4, Superseded: true}, now)
+	if s, _ = Step(s, Tick{}, now.Add(time.Hour)); s.Backoff.Failure != "" {
+		t.Errorf("it still backs off: %s", s.Backoff.Failure)
+	}
+}

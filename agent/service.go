@@ -141,6 +141,8 @@ func (d *decision) superviseService() {
 	case !wanted && s.Checking:
 		s.Checking, s.Failure = false, ""
 		d.actions = slices.Insert(d.actions, 0, Action(StopChecks{}))
+	case !wanted && !d.Restart.InProgress():
+		s.Failure = "" // the result of the previous process, whose checks this one has not continued
 	}
 }
 
