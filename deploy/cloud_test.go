@@ -57,7 +57,7 @@ esac
 func TestCloudExampleForHetzner(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat("/usr/bin/curl"); err != nil {
-		t.Skip("the example needs curl")
+		t.Fatal("the example needs curl")
 	}
 	var server, failure atomic.Int64
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
