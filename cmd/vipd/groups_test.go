@@ -36,9 +36,10 @@ func TestOneDaemonRunsSeveralGroups(t *testing.T) {
 	if got := d.answers("reload"); !strings.Contains(got, "groups.db.vip.addresses[192.0.2.3]") {
 		t.Errorf("reload:\n%s", got)
 	}
-	if got := d.answers("status", "-g", "db"); !strings.Contains(got, "192.0.2.3 bound to lo") || !strings.Contains(got, "disk: ") {
+	if got := d.answers("status", "-g", "db"); !strings.Contains(got, "192.0.2.3 bound to lo") {
 		t.Errorf("status after reload:\n%s", got)
 	}
+	testkit.Eventually(t, "the new check runs", func() bool { return strings.Contains(d.answers("status", "-g", "db"), "disk: ") })
 	d.stop()
 	if found := addresses(t); len(found) != 3 {
 		t.Errorf("lo has %v, want no floating address", found)
