@@ -35,7 +35,7 @@ type Policy struct {
 // notePolicy applies a new policy. Whatever started under the old one
 // continues: a wait, a hook, or a lease acquired without fencing.
 func (d *decision) notePolicy(e PolicyChanged) {
-	if e.Replaces {
+	if e.Fence && e.Replaces {
 		d.Fencing.begin(0) // ask whom to fence, even under the present lease
 	} else if e.Fence && !d.Policy.Fence {
 		d.Fencing.begin(d.Lease.Term)
