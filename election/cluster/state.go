@@ -211,9 +211,10 @@ func (s State) record(c Change, by *Holder, idle bool) State {
 	c = s.markDrill(c, before)
 	switch {
 	case by != nil:
-		s.Unfenced = slices.DeleteFunc(s.toFence(c, s.Released == before), func(p Holder) bool { return p.ID == by.ID || p.Address == by.Address })
+		s.Unfenced = slices.DeleteFunc(s.toFence(c, s.Released == before), by.replaces)
 	case idle && s.configured() && (s.Holder != nil || len(s.Unfenced) > 0):
-		s.Unfenced = slices.DeleteFunc(s.toFence(c, s.Released == before), func(p Holder) bool { return p.Name == c.To })
+		self := s.holderNamed(c.To)
+		s.Unfenced = slices.DeleteFunc(s.toFence(c, s.Released == before), self.replaces)
 	default:
 		s.Unfenced = nil
 	}
@@ -226,17 +227,26 @@ func (s State) record(c Change, by *Holder, idle bool) State {
 func (s State) toFence(c Change, released bool) []Holder {
 	last := s.Holder
 	if last == nil && c.From != "" { // without fencing, the last holder did not record a release
-		m, known := s.find(func(m Member) bool { return m.Name == c.From })
-		if !known {
-			m = Member{ID: c.From, Name: c.From} // the last holder was removed from the cluster
-		}
-		last, released = &Holder{m.ID, m.Name, m.Address}, c.Planned
+		last, released = new(s.holderNamed(c.From)), c.Planned
 	}
 	owed := slices.Clone(s.Unfenced)
 	if last != nil && !released && !slices.Contains(owed, *last) {
 		owed = append(owed, *last)
 	}
 	return owed
+}
+
+// holderNamed returns the member of that name. One that was removed from the cluster has its name as its ID.
+func (s State) holderNamed(name string) Holder {
+	if m, known := s.find(func(m Member) bool { return m.Name == name }); known {
+		return Holder{m.ID, m.Name, m.Address}
+	}
+	return Holder{ID: name, Name: name}
+}
+
+// replaces reports whether p is h, or an earlier host at its address.
+func (h Holder) replaces(p Holder) bool {
+	return p.ID == h.ID || p.Address == h.Address && h.Address != ""
 }
 
 // Member returns the member with the given id.

@@ -56,7 +56,7 @@ func TestWhomAHolderHasToFence(t *testing.T) {
 		return Command{Holder: &Change{To: name, Term: term}, Idle: true}
 	}
 	has := func(addresses ...string) Command {
-		return Command{Member: &Member{ID: "id-a", Name: "a", Addresses: addresses}}
+		return Command{Member: &Member{ID: "id-a", Name: "a", Address: "address-a", Addresses: addresses}}
 	}
 	tests := map[string]struct {
 		commands []Command
@@ -84,6 +84,8 @@ func TestWhomAHolderHasToFence(t *testing.T) {
 		"an idle holder keeps the list": {[]Command{has("vip"), holds("a", 1, at("a")), idle("b", 2)}, []string{"id-a"}},
 		"and so does the next":          {[]Command{has("vip"), holds("a", 1, at("a")), idle("b", 2), {Intent: &Intent{Term: 2}}, idle("c", 3)}, []string{"id-a"}},
 		"but not itself":                {[]Command{has("vip"), holds("a", 1, at("a")), idle("a", 2)}, nil},
+		"nor an earlier one there":      {[]Command{has("vip"), holds("a", 1, &Holder{"old", "a", "address-a"}), idle("a", 2)}, nil},
+		"but one of its name elsewhere": {[]Command{has("vip"), holds("a", 1, &Holder{"old", "a", "elsewhere"}), idle("a", 2)}, []string{"old"}},
 		"nor without fencing":           {[]Command{has("vip"), holds("a", 1, nil), idle("b", 2)}, nil},
 		"nor if nobody has the group":   {[]Command{has(), holds("a", 1, at("a")), idle("b", 2)}, nil},
 		"nor once nobody has it":        {[]Command{has("vip"), holds("a", 1, at("a")), idle("b", 2), has()}, nil},
