@@ -48,7 +48,7 @@ func (r *reader) fencing(v value, c *Config) {
 	}
 	at := fencingPlaces{agent: r.required(m, "agent"), targets: r.required(m, "targets"), settings: make(map[string]settingsPlaces), describe: r.described.of}
 	d := &fence.Device{
-		Agent: r.fenceAgent(at.agent), Self: c.Node.Name, Targets: make(map[string]fence.Settings),
+		Agent: r.fenceAgent(at.agent), Targets: make(map[string]fence.Settings),
 		Timeout: r.duration(m.get("timeout"), defaultFenceTimeout, durationRange{time.Second, time.Hour}),
 	}
 	d.Common, at.settings[""] = r.fenceSettings(r.fenceEntries(m.get("params"), "{username: vipd}"), m.get(paramsFile))

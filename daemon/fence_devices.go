@@ -7,6 +7,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/readiness"
@@ -18,6 +19,27 @@ func (v verifier) Run(ctx context.Context) error {
 	defer watching.Wait()
 	watching.Go(func() { v.devices.Run(ctx) })
 	return v.Monitor.Run(ctx)
+}
+
+// vetFenceTarget returns why the group's fence agent must not be called for a previous holder. A hook gets the old
+// address too, and decides itself.
+func (g *group) vetFenceTarget(previous cluster.Member) error {
+	if g.placed.Load().active.Hooks.Agent == nil {
+		return nil
+	}
+	return checkNotReplaced(g.node.Status(), previous)
+}
+
+// checkNotReplaced returns an error if the previous holder's name now belongs to another machine, or to this host.
+// Targets go by name, so the agent would switch a healthy host off and leave the previous holder running.
+func checkNotReplaced(s cluster.Status, previous cluster.Member) error {
+	for _, m := range s.Members {
+		if m.Name == previous.Name && m.ID != previous.ID && (m.Address != previous.Address || m.ID == s.ID) {
+			return hint.New("another host has taken the name of the previous holder "+previous.Name+", and the fence agent would switch that one off",
+				"make sure that the earlier "+previous.Name+" is off, and set `fence_failure: proceed` under hooks until this host holds")
+		}
+	}
+	return nil
 }
 
 // fencing says which other hosts this one could fence with the group's agent; nil if the group has none. Groups with

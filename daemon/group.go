@@ -97,6 +97,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		hooks: &scripts{runner: cfg.Scripts, units: manager, node: node, host: h}, units: manager, recheck: make(chan struct{}, 1),
 		ending: make(chan struct{}), pausing: make(chan struct{}, 1), inherited: make(chan []cluster.Connection, inheritedLists),
 	}
+	g.hooks.vetTarget = g.vetFenceTarget
 	g.guard = &resourceGuard{scripts: g.hooks, g: g, set: resources, fenced: make(map[string]uint64)}
 	g.placed.Store(placed)
 	k.granted = func(part *config.Config) error {

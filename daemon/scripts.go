@@ -24,10 +24,11 @@ type scripts struct {
 	units     *services.Manager
 	node      *election.Node
 	host      *host
-	notifying lease.Mutex // held during Run and stopService
-	last      string      // the state of the last notify; guarded by notifying
-	started   atomic.Bool // no hook has stopped the service since the last MASTER hook began
-	running   atomic.Bool // the same for the units, since their last start began
+	vetTarget func(cluster.Member) error // why the host must not be fenced
+	notifying lease.Mutex                // held during Run and stopService
+	last      string                     // the state of the last notify; guarded by notifying
+	started   atomic.Bool                // no hook has stopped the service since the last MASTER hook began
+	running   atomic.Bool                // the same for the units, since their last start began
 }
 
 // mayRun reports whether the service may run on this host.
@@ -104,6 +105,9 @@ func (x *scripts) Prepare(ctx context.Context, reason string) error {
 
 // Fence runs the fence script or agent against a previous holder.
 func (x *scripts) Fence(ctx context.Context, previous cluster.Member, term uint64, reason string) error {
+	if err := x.vetTarget(previous); err != nil {
+		return err
+	}
 	address := previous.Address
 	if a, err := netip.ParseAddrPort(address); err == nil {
 		address = a.Addr().String()

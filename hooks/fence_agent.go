@@ -32,10 +32,6 @@ func (r *Runner) fenceWithAgent(ctx context.Context, s Script, e Event) error {
 	if err := e.Agent.Check(); err != nil {
 		return err
 	}
-	if e.OldHolder == s.agent.Self { // a replacement at another address, whose target is its own device
-		return hint.New("the previous holder had this host's name, and this host does not switch itself off",
-			"make sure that the earlier "+e.OldHolder+" is off, and set `fence_failure: proceed` under hooks until this host holds")
-	}
 	err := r.run(ctx, s, e)
 	if _, timedOut := errors.AsType[timeoutError](err); timedOut {
 		return hint.Add(err, fmt.Sprintf("check the fence device of %s, or raise fencing.timeout", e.OldHolder))

@@ -21,7 +21,6 @@ type Device struct {
 	Agent   string              `json:"agent"` // an absolute path
 	Common  Settings            `json:"common"`
 	Targets map[string]Settings `json:"targets"` // by member name
-	Self    string              `json:"-"`       // the name of this host
 	Timeout time.Duration       `json:"-"`
 }
 

@@ -69,7 +69,7 @@ func (h *host) useAgent(c *config.Config) {
 		password = "second"
 	}
 	d := &agents.Device{
-		Agent: "fence_simulated", Self: h.name, Timeout: hookTimeout, Targets: make(map[string]agents.Settings),
+		Agent: "fence_simulated", Timeout: hookTimeout, Targets: make(map[string]agents.Settings),
 		Common: agents.Settings{Params: []agents.Param{{Name: "ip", Value: "bmc-default"}, {Name: "password", Value: password}}},
 	}
 	is := func(name *string, other *host) bool { return name != nil && *name == other.name }
