@@ -15,6 +15,7 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/vipd/vipd/hint"
@@ -25,8 +26,13 @@ import (
 // key, and creates them on the first call. Clients pin the key through their
 // token, so the certificate names no host and is valid for a hundred years.
 func (d Directory) Certificate() (certificate, key string, err error) {
-	if _, err := os.Stat(string(d)); err != nil {
+	dir, err := os.Open(string(d))
+	if err != nil {
 		return "", "", hint.Add(fmt.Errorf("the directory of the server: %w", err), "start the server first: systemctl enable --now vipd-witness")
+	}
+	defer dir.Close()
+	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX); err != nil { // the first token may be made while the server starts
+		return "", "", fmt.Errorf("lock %s: %w", string(d), err)
 	}
 	if err := d.checkFormat(); err != nil {
 		return "", "", err
