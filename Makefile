@@ -111,13 +111,7 @@ race: root deps-test ## as root: "make test" with the race detector on everythin
 	@code=0; $(GO) run ./internal/test/remains tools/test race || code=$$?; $(call give_back,dist); exit $$code
 
 verify: root deps ## as root: the slow checks, before a release and after a change to the safety code
-	$(GO) test -tags model ./internal/test/model -count=1
-	$(GO) test -tags browser ./control/page ./internal/test/chaos -count=1 -run 'Page'
-	$(GO) run ./internal/test/remains $(GO) test -tags integration,stores -p 1 -count=1 ./store/server ./internal/test/lab \
-		-run '^Test(AHundredClustersFitIntoLittleMemory|ARestartIsShort|TwoHostsWithAWitnessOnAServer|FencingOverIPMI)$$'
-	$(GO) run ./internal/test/remains $(GO) test -tags integration -parallel 4 -count=1 ./internal/test/lab -run '^TestScenarios$$' -args -all-cells
-	$(GO) run ./internal/test/remains $(GO) test -tags integration -count=1 -timeout 30m -parallel 10 ./keepalived/internal/oracle -args -runs 200
-	for target in model mutants simulate steady race upgrade operations recipes clouds kernels reproduce acceptance storage; do $(MAKE) $$target; done
+	@code=0; tools/verify || code=$$?; $(call give_back,dist); exit $$code
 
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
 HOURS ?= $(if $(SEEDS),0,100)
