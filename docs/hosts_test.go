@@ -78,9 +78,8 @@ func TestDocuments(t *testing.T) {
 		}
 	}
 	testscript.Run(t, testscript.Params{
-		Dir:             "testdata",
-		Cmds:            commands,
-		ContinueOnError: true,
+		Dir:  "testdata",
+		Cmds: commands,
 		Setup: func(env *testscript.Env) error {
 			l, err := lab.New(lab.Config{})
 			if err != nil {
