@@ -69,6 +69,7 @@ contents:
   - {dst: /usr/share/doc/vipd/examples/lvs, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/nat-gateway, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/patroni, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/doc/vipd/examples/shared-disk, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/licenses/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}
   # Unlike dpkg, rpm does not prompt about these, and an upgrade would delete them if they were no
   # longer packaged (%config in spec(5)).

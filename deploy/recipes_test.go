@@ -20,8 +20,12 @@ func TestTheFilesOfTheRecipesAreValidDocumentedAndPackaged(t *testing.T) {
 		if !strings.Contains(page, "(../deploy/"+file+")") {
 			t.Errorf("docs/recipes.md does not link to %s", file)
 		}
-		if dir := filepath.Dir(file); !strings.Contains(packaged, "src: deploy/"+dir+"/*,") {
+		dir := filepath.Dir(file)
+		if !strings.Contains(packaged, "src: deploy/"+dir+"/*,") {
 			t.Errorf("nfpm.yaml lacks %s", dir)
+		}
+		if !strings.Contains(packaged, "/examples/"+filepath.Base(dir)+", type: dir") {
+			t.Errorf("nfpm.yaml does not own the directory of %s, so rpm would leave it behind", dir)
 		}
 		if filepath.Base(file) == "vipd.yaml" {
 			if _, err := config.Vet(file, nil); err != nil {
