@@ -107,7 +107,7 @@ takeover: root deps-keepalived build ## as root: migrate three hosts from keepal
 test: root deps-test ## as root: unit tests, integration tests with real packets, and a check for leftovers
 	@code=0; $(GO) run ./internal/test/remains tools/test || code=$$?; $(call give_back,dist); exit $$code
 
-race: root deps-test ## as root: "make test" with the race detector on everything
+race: root deps-test ## as root: the unit tests, the simulator and the tests in the kernel, all with the race detector
 	@code=0; $(GO) run ./internal/test/remains tools/test race || code=$$?; $(call give_back,dist); exit $$code
 
 verify: root deps ## as root: the slow checks, before a release and after a change to the safety code
