@@ -150,6 +150,9 @@ func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 		late = r.groupOf(id)
 		return late == "" || !r.leading()
 	})
+	if dropped && late != "" { // this host may lead again by the next step
+		return cluster.ErrNoLeader
+	}
 	if !dropped {
 		err := hint.New(fmt.Sprintf("group %s has not removed that member yet", late),
 			"it needs a holder for that: see `vipd status`; start the members that are off, and repeat the command")

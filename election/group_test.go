@@ -253,6 +253,27 @@ func TestNobodyLeavesWhileTheLeaderTakesNoPartInTheGroups(t *testing.T) {
 	})
 }
 
+// A leader that has given up its lease can still change Raft's configuration. Without the departing member, a group
+// of two could never elect a leader again.
+func TestRemovalFailsIfTheLeaderStepsDownBeforeTheGroupsHaveDroppedTheMember(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := formGroups(t, 2, "web")
+		leader, leaver := hosts[0].node, hosts[1].node
+		hosts[0].end()
+		hosts[0].ended.Wait()
+		time.Sleep(4 * half)
+		removal := make(chan error)
+		go func() { removal <- leader.Remove(t.Context(), hosts[1].cfg.Name) }()
+		await(t, "the removal begins", func() bool { return leader.machine.State().Leaving != "" })
+		leader.protocol.Abdicate(leader.raft.CurrentTerm())
+		if err := <-removal; err == nil || !leader.inConfiguration(leaver.self) {
+			t.Errorf("the member is removed from the cluster and not from the group: %v", err)
+		}
+		hosts[1].stopAll()
+		hosts[0].stopAll()
+	})
+}
+
 func TestAMemberThatLeadsAGroupIsRemovedAfterATransfer(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web")
