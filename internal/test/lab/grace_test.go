@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -47,32 +46,54 @@ func TestADownloadGoesOnAfterAShortLossOfQuorum(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	conn := download(t, holder)
-	load(t, conn, 200*time.Millisecond)
-	mend, err := l.Impair(Paths(l.Hosts, l.Hosts), Impairment{Loss: 100})
+	// Grace ends if another member wins an election first, as it may when the old leader's connections recover late.
+	for range 3 {
+		term := heldTerm(t, holder)
+		conn, calls := download(t, holder), len(notified(t, holder))
+		load(t, conn, 200*time.Millisecond)
+		heal, err := l.Impair(Paths(l.Hosts, l.Hosts), Impairment{Loss: 100})
+		if err != nil {
+			t.Fatal(err)
+		}
+		load(t, conn, 2*time.Second)
+		if err := WaitFor(long/2, says("lost the lease, waiting")); err != nil { // half of the grace
+			t.Errorf("the status does not say that the host waits: %v", err)
+		}
+		if err := heal(); err != nil {
+			t.Fatal(err)
+		}
+		if next := heldTerm(t, holder); next > term+1 {
+			t.Logf("the holder of term %d is back only in term %d", term, next)
+			continue
+		}
+		_ = conn.SetReadDeadline(time.Now().Add(long))
+		if _, err := conn.Read(make([]byte, 1)); err != nil {
+			t.Errorf("the download does not go on: %v", err)
+		}
+		if later := notified(t, holder)[calls:]; len(later) > 0 {
+			t.Errorf("the notify script was called: %v", later)
+		}
+		if t.Failed() {
+			t.Log(d.Log())
+		}
+		return
+	}
+	t.Errorf("the holder has won none of three elections:\n%s", d.Log())
+}
+
+// heldTerm waits until h holds and has started the service, and returns the term.
+func heldTerm(t *testing.T, h *Host) (term uint64) {
+	t.Helper()
+	err := WaitFor(long, func() (bool, error) {
+		s, err := statusOf(t.Context(), h)
+		term = s.Lease.Term
+		calls := notified(t, h)
+		return s.Lease.Held && s.Holder != nil && s.Holder.Term == term && s.Holder.Starting == 0 && calls[len(calls)-1].State == "MASTER", err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	load(t, conn, 2*time.Second)
-	if err := WaitFor(long/2, says("lost the lease, waiting")); err != nil { // half of the grace
-		t.Errorf("the status does not say that the host waits: %v", err)
-	}
-	if err := mend(); err != nil {
-		t.Fatal(err)
-	}
-	mended := time.Now()
-	_ = conn.SetReadDeadline(mended.Add(long))
-	if _, err := conn.Read(make([]byte, 1)); err != nil {
-		t.Errorf("the download does not go on: %v", err)
-	}
-	t.Logf("the download goes on %s after the hosts hear each other again", time.Since(mended))
-	calls := notified(t, holder)
-	if i := slices.IndexFunc(calls, func(n Notification) bool { return n.State == "MASTER" }); i != len(calls)-1 {
-		t.Errorf("the notify script was called: %v", calls)
-	}
-	if t.Failed() {
-		t.Log(d.Log())
-	}
+	return term
 }
 
 // download starts to load a file of 1 GiB from the floating address, which holder has.

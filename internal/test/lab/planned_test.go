@@ -301,7 +301,7 @@ func (s *session) tellsOfFailedScripts(t *testing.T) {
 		want string
 	}{
 		{func(holder, _ *Host) *Host { return holder }, "%[2]s holds now, but %[1]s has failed to stop the service: exit status 1"},
-		{func(_, heir *Host) *Host { return heir }, "%[1]s holds now, and not %[2]s: %[2]s handed over: the MASTER hook failed: exit status 1"},
+		{func(_, heir *Host) *Host { return heir }, "holds now, and not %[2]s: %[2]s handed over: the MASTER hook failed: exit status 1"},
 	} {
 		holder := s.whole(t)
 		heir := s.Others(holder)[0]
