@@ -13,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/systemd"
 	"github.com/vipd/vipd/internal/test/ocftest"
 	"github.com/vipd/vipd/internal/test/systemdtest"
 )
@@ -34,6 +35,14 @@ func (f *fixture) Start(ctx context.Context, unit string) error {
 func (f *fixture) Stop(ctx context.Context, unit string) error {
 	f.note("stop " + unit)
 	return f.Host.Stop(ctx, unit)
+}
+
+// Watch reports the unit "slow" later than the others.
+func (f *fixture) Watch(ctx context.Context, unit string, report func(systemd.State, error)) {
+	if unit == "slow" {
+		time.Sleep(100 * time.Millisecond)
+	}
+	f.Host.Watch(ctx, unit, report)
 }
 
 func (f *fixture) note(job string) {
@@ -210,6 +219,19 @@ func TestStandbyStopsAUnitUnlessItIsPrepared(t *testing.T) {
 		f.m.Allow()
 		f.Queue("a", true)
 		f.wantJobs()
+	})
+}
+
+func TestReloadOnAStandbyStopsRunningUnitsInReverseOrder(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		if err := f.m.Stop(f.Context()); err != nil {
+			f.Fatal(err)
+		}
+		f.Queue("mount", true)
+		f.Queue("slow", true)
+		f.wantJobs("stop b", "stop a")
+		f.set("a", "b", "mount", "slow")
+		f.wantJobs("stop slow", "stop mount")
 	})
 }
 

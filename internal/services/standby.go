@@ -57,6 +57,7 @@ func (m *Manager) stopStrays(ctx context.Context) error {
 	units := slices.Clone(m.units)
 	m.mu.Unlock()
 	for _, u := range slices.Backward(units) {
+		m.verdictOf(ctx, u) // a unit that a reload has just added must not be skipped for lack of a state
 		m.mu.Lock()
 		stray, busy, known := m.isStray(u), u.verdict().State.Job != "", u.failures > 0
 		m.mu.Unlock()
