@@ -241,9 +241,10 @@ func TestAJoinOutlastsAnElection(t *testing.T) {
 
 // A member in quarantine would refuse the take-over call after the holder has let go.
 func TestAHandOverToAMemberThatHasJustStartedWaitsForItsQuarantine(t *testing.T) {
-	for _, detect := range []time.Duration{half, 10 * half} {
+	for _, detect := range []time.Duration{half, startupTimeout - time.Second} { // a longer quarantine may outlast the wait
 		bubble(t, func(t *testing.T) {
 			_, hosts := form(t, 3, detect)
+			time.Sleep(detect) // Raft would send an entry that it has missed only after a back-off
 			if err := hosts[2].halt(); err != nil {
 				t.Fatal(err)
 			}
