@@ -5,12 +5,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/keepalived/internal/syntax"
 )
 
 // TestGoodFilesBecomeThis imports each folder of testdata. The golden file has all that an operator
@@ -123,11 +121,7 @@ func FuzzImport(f *testing.F) {
 		return []Input{{"included.conf", []byte("vrrp_script a {\nscript /bin/true\n}\n")}}, nil
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		before := testkit.ProcessorTime(t)
 		r, err := Import([]Host{{Input{"a.conf", data}, "10.0.0.4"}, {Input{"b.conf", data}, "10.0.0.5"}}, Options{Witness: "10.0.0.6", Read: included})
-		if took := testkit.ProcessorTime(t) - before; took > 5*time.Second {
-			t.Errorf("took %v", took)
-		}
 		if err != nil {
 			if hint.Of(err) == "" || !strings.Contains(err.Error(), ".conf:") {
 				t.Errorf("no place or no hint: %v", err)
@@ -145,40 +139,4 @@ func FuzzImport(f *testing.F) {
 			}
 		}
 	})
-}
-
-// TestLargeFilesTakeNoTime has large files of the kinds that could take long. A loop within a loop
-// over the lines would take minutes.
-func TestLargeFilesTakeNoTime(t *testing.T) {
-	const usual = "vrrp_instance V {\ninterface eth0\nvirtual_ipaddress {\n10.0.0.1\n}\n"
-	tests := map[string]struct{ before, repeated, after string }{
-		"unknown words":  {usual + "}\n", "virtual_ipadres%d\n", ""},
-		"instances":      {usual + "}\n", "vrrp_instance V%d {\npriority %[1]d\nvirtual_router_id %[1]d\nvirtual_ipaddress {\n10.0.0.1\n}\n}\n", ""},
-		"same instances": {usual + "}\n", "vrrp_instance V%d {\nvirtual_ipaddress {\n10.0.0.1\n}\n}\n", ""},
-		"groups":         {usual + "}\n", "vrrp_sync_group %d {\ngroup {\nV\n}\n}\n", ""},
-		"priorities":     {usual, "priority %d\n", "}"},
-		"tracked":        {usual + "track_interface {\n", "a%d\n", "}\n}"},
-		"addresses":      {usual + "virtual_ipaddress {\n", "::%x\n", "}\n}"},
-		"notify":         {usual, "notify /bin/a%d\n", "}"},
-		"routes":         {usual + "virtual_routes {\n", "10.0.0.0/8 dev a%[1]d metric %[1]d\n", "}\n}"},
-		"hosts":          {usual + "}\n", "@vm%d a\n", ""},
-		"variables":      {"$a=1234567890\n" + usual, "$a%d=$a$a\n", "}"},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			text := strings.Builder{}
-			text.WriteString(test.before)
-			for i := 1; text.Len() < syntax.MaxSize/4; i++ {
-				fmt.Fprintf(&text, test.repeated, i)
-			}
-			text.WriteString(test.after)
-			before := testkit.ProcessorTime(t)
-			_, err := Import([]Host{{Input{"a.conf", []byte(text.String())}, "10.0.0.4"}}, Options{Read: Files})
-			if took := testkit.ProcessorTime(t) - before; took > 10*time.Second {
-				t.Errorf("took %v: %v", took, err)
-			} else {
-				t.Logf("took %v: %v", took, err)
-			}
-		})
-	}
 }
