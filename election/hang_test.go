@@ -118,18 +118,23 @@ func (d *drivenDisk) DeleteRange(first, last uint64) error {
 func awaitHolder(t *testing.T, all, among []*host) *host {
 	t.Helper()
 	await(t, "a holder", func() bool {
-		open := 0
-		for _, h := range all {
-			if h.gate.open(testNow()) {
-				open++
-			}
-		}
-		if open > 1 {
-			t.Fatal("two gates are open")
-		}
+		atMostOneOpenGate(t, all)
 		return holder(among) != nil
 	})
 	return holder(among)
+}
+
+func atMostOneOpenGate(t *testing.T, hosts []*host) {
+	t.Helper()
+	open := 0
+	for _, h := range hosts {
+		if h.gate.open(testNow()) {
+			open++
+		}
+	}
+	if open > 1 {
+		t.Fatal("two gates are open")
+	}
 }
 
 // write has an entry written on all members.

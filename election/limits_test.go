@@ -16,7 +16,10 @@ func TestWhatAMemberSaysReachesTheNextLeaderWhenTheOneThatWasToldIsLost(t *testi
 		time.Sleep(100 * time.Millisecond)
 		w.isolate(hosts[0].cfg.Address.String(), true)
 		// vm2 may win, since vm3 has not heard its report. It would hold nothing until an agent hands over.
-		await(t, "another host leads", func() bool { return hosts[1].node.Leading() || hosts[2].node.Leading() })
+		await(t, "another host leads", func() bool {
+			atMostOneOpenGate(t, hosts)
+			return hosts[1].node.Leading() || hosts[2].node.Leading()
+		})
 		began := time.Now()
 		await(t, "the next leader has heard of it", func() bool {
 			_, m, _ := hosts[2].node.find("vm2")
