@@ -113,7 +113,11 @@ func (h *host) takeRemovals() (all []string) {
 func (w *world) inspectNeighbours(d *vipd) {
 	h, now := d.host, d.host.clock.now()
 	serves := len(d.settings.Load().VIP.Addresses) > 0 && h.kernel.isOpen(now) && h.kernel.has(now) && d.script.up && d.agent.State().Answering()
-	if w.lasts(h, &d.unannounced, serves && (w.announced != h || h.kernel.overdue(d.settings.Load().VIP.Addresses)), 2*time.Second) {
+	silence := h.kernel.silence(d.settings.Load().VIP.Addresses)
+	if w.announced == h && silence < time.Since(d.unannounced) { // all were announced between two inspections
+		d.unannounced = time.Time{}
+	}
+	if w.lasts(h, &d.unannounced, serves && (w.announced != h || silence > announceInterval), 2*time.Second) {
 		w.failLocked("%s serves, and the neighbours have not heard of it", h.name)
 	}
 }

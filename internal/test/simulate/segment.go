@@ -53,11 +53,14 @@ func (p platform) SendAnnouncements(some []vip.Address, _ bool) error {
 	})
 }
 
-// overdue reports whether the neighbours have not heard of one of the addresses for too long.
-func (k *kernel) overdue(addresses []vip.Address) bool {
-	return slices.ContainsFunc(ips(addresses), func(ip string) bool {
-		return slices.Contains(k.gated, ip) && time.Since(k.announced[ip]) > announceInterval
-	})
+// silence returns the longest time for which the neighbours have not heard of one of the addresses.
+func (k *kernel) silence(addresses []vip.Address) (longest time.Duration) {
+	for _, ip := range ips(addresses) {
+		if slices.Contains(k.gated, ip) {
+			longest = max(longest, time.Since(k.announced[ip]))
+		}
+	}
+	return longest
 }
 
 // OwnersOf is Owners, since a rival has all addresses or none.
