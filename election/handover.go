@@ -67,6 +67,9 @@ func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitnes
 	ctx, cancel := context.WithTimeout(ctx, min(v.detect()*6/5, limit))
 	defer cancel()
 	began := v.now()
+	if target == "" {
+		v.awaitBest(ctx, least)
+	}
 	settle, late := began.Add(v.detect()/4), began.Add(successorTimeout)
 	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 40*time.Millisecond) {
 		m, err := v.successorNow(ctx, target, lease.Ready)
@@ -78,6 +81,34 @@ func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitnes
 			return m, err
 		}
 	}
+}
+
+// awaitBest gives the best member T/4, but at most 250 ms, to catch up with the log. A quicker member may have
+// just completed an entry's majority, and would be chosen in its place. Without a lease nobody serves, and speed
+// comes first.
+func (v *Mover) awaitBest(ctx context.Context, least lease.Fitness) {
+	if _, until := v.protocol.Current(); until == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(v.detect(), successorTimeout)/4)
+	defer cancel()
+	for v.bestLags(least) {
+		if !sleep(ctx, 2*time.Millisecond) {
+			return
+		}
+	}
+}
+
+// bestLags reports whether only its log keeps the best member from taking over.
+func (v *Mover) bestLags(least lease.Fitness) bool {
+	me, ids := v.reporter.reported(), v.candidates()
+	slices.SortStableFunc(ids, v.successorOrder(v.self))
+	for _, id := range ids {
+		if s, m, ok := v.find(string(id)); ok && Suffices(m.Beside(me), least) && s.Suffrage == raft.Voter && v.reachable(id) {
+			return !v.canSucceed(s)
+		}
+	}
+	return false
 }
 
 // notReadyError is a member's refusal to take over right now.
