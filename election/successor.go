@@ -1,0 +1,216 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
+)
+
+const (
+	successorTimeout = time.Second     // for a successor that is just lagging
+	startupTimeout   = 5 * time.Second // for a named successor that has just started
+)
+
+// Successor returns the member that would take over: target or, if that is
+// empty, the best member that is reachable, caught up and healthy. If least is
+// [lease.Unwell] and there is no such member, an unhealthy but eligible one
+// will do. Only the leader can choose a successor.
+//
+// It fails if no member can take over, or target cannot. Before that it retries
+// for up to 1.2 T, which outlasts a quarantine, but at most one second. The
+// limit is five seconds instead if target itself refuses, as a member that has
+// just started does.
+func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
+	limit := successorTimeout
+	if target != "" {
+		limit = startupTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(v.detect()*6/5, limit))
+	defer cancel()
+	began := v.now()
+	if target == "" {
+		v.awaitBest(ctx, least)
+	}
+	settle, late := began.Add(v.detect()/4), began.Add(successorTimeout)
+	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 40*time.Millisecond) {
+		m, err := v.successorNow(ctx, target, lease.Ready)
+		if err != nil && least == lease.Unwell && (target != "" || !v.hasHealthy() || v.now() >= settle) {
+			m, err = v.successorNow(ctx, target, lease.Unwell)
+		}
+		_, refused := errors.AsType[*notReadyError](err)
+		if err == nil || v.now() >= late && !(refused && target != "") || !sleep(ctx, wait) {
+			return m, err
+		}
+	}
+}
+
+// awaitBest gives the best member T/4, but at most 250 ms, to catch up with the log. A quicker member may have
+// just completed an entry's majority, and would be chosen in its place. Without a lease nobody serves, and speed
+// comes first.
+func (v *Mover) awaitBest(ctx context.Context, least lease.Fitness) {
+	if _, until := v.protocol.Current(); until == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(v.detect(), successorTimeout)/4)
+	defer cancel()
+	for v.bestLags(least) {
+		if !sleep(ctx, 2*time.Millisecond) {
+			return
+		}
+	}
+}
+
+// bestLags reports whether only its log keeps the best member from taking over.
+func (v *Mover) bestLags(least lease.Fitness) bool {
+	me, ids := v.reporter.reported(), v.candidates()
+	slices.SortStableFunc(ids, v.successorOrder(v.self))
+	for _, id := range ids {
+		if s, m, ok := v.find(string(id)); ok && Suffices(m.Beside(me), least) && s.Suffrage == raft.Voter && v.reachable(id) {
+			return !v.canSucceed(s)
+		}
+	}
+	return false
+}
+
+// notReadyError is a member's refusal to take over right now.
+type notReadyError struct{ error }
+
+// hasHealthy reports whether another member is reachable and healthy, even if
+// its log lags.
+func (v *Mover) hasHealthy() bool {
+	me := v.reporter.reported()
+	return slices.ContainsFunc(v.candidates(), func(id raft.ServerID) bool {
+		_, m, ok := v.find(string(id))
+		return ok && m.Beside(me).Healthy && v.reachable(id)
+	})
+}
+
+// successorNow is a single attempt of Successor. It blocks only on the members
+// that it queries.
+func (v *Mover) successorNow(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
+	if !v.leading() {
+		return cluster.Member{}, cluster.ErrNoLeader
+	}
+	if target != "" {
+		return v.namedSuccessor(ctx, target, least)
+	}
+	me, ids := v.reporter.reported(), v.candidates()
+	slices.SortStableFunc(ids, v.successorOrder(v.self))
+	for _, id := range ids {
+		s, m, ok := v.find(string(id))
+		if m = m.Beside(me); !ok || !Suffices(m, least) || !v.canSucceed(s) {
+			continue
+		}
+		if m, err := v.ready(ctx, m, least); err == nil {
+			return m, nil
+		}
+	}
+	return cluster.Member{}, ErrNoSuccessor
+}
+
+// Suffices reports whether m is at least as fit as least, which is [lease.Ready] or [lease.Unwell].
+func Suffices(m cluster.Member, least lease.Fitness) bool {
+	return m.Healthy || m.Able && least == lease.Unwell
+}
+
+// ErrNoSuccessor says that no member can take over.
+var ErrNoSuccessor = hint.New("no other healthy member is in contact", "see `vipd status`")
+
+// NoSuccessor returns the error for a requested successor that cannot take
+// over. what and advice come from [cluster.MemberStatus.Obstacle].
+func NoSuccessor(name, what, advice string) error {
+	return hint.New(fmt.Sprintf("%s can't take over: %s", name, what), strings.TrimPrefix(advice+", or name another member, or none", ", or "))
+}
+
+// namedSuccessor returns the member with a name or id, or an error if that member would not take
+// over.
+func (v *Mover) namedSuccessor(ctx context.Context, name string, least lease.Fitness) (cluster.Member, error) {
+	s, m, ok := v.find(name)
+	if !ok {
+		return cluster.Member{}, cluster.UnknownMember(name)
+	}
+	if s.ID == v.self {
+		return cluster.Member{}, hint.New(name+" leads already", "name another member, or none")
+	}
+	m = m.Beside(v.reporter.reported())
+	seen := cluster.MemberStatus{Member: m, Voter: s.Suffrage == raft.Voter, Contact: v.contact(s.ID, v.self)}
+	seen.Healthy = Suffices(m, least)
+	what, advice := seen.Obstacle(v.detect())
+	if what == "" && !v.canSucceed(s) {
+		what, advice = "has not caught up with the log", "try again in a few seconds"
+	}
+	if what != "" {
+		return cluster.Member{}, NoSuccessor(name, what, advice)
+	}
+	return v.ready(ctx, m, least)
+}
+
+// ready asks m whether it would accept TimeoutNow, and returns its current
+// record. The leader asks before giving up the lease, because m's last report
+// may be stale.
+//
+// A leader without a lease, such as an elected witness, has nothing to lose. It
+// treats only an explicit refusal as a failure: on a slow network every request
+// might time out, and there would never be a holder. If such a leader is
+// eligible but unhealthy, it waits T instead of T/4 for the response. Otherwise
+// two unhealthy members with stale records of each other would pass the
+// leadership back and forth.
+func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness) (cluster.Member, error) {
+	timeout := v.detect() / 4
+	if _, until := v.protocol.Current(); until == 0 && v.reporter.reported().Able {
+		timeout = v.detect()
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	now, err := apiReady.call(ctx, v.peers, m.Address, none{})
+	if _, until := v.protocol.Current(); until == 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return m, nil
+	}
+	if isOutOfSockets(err) {
+		return m, nil // this host can't ask, and should hand over all the more
+	}
+	if now.ID == "" { // the first release sends no record
+		now = m
+	}
+	if now = now.Beside(v.reporter.reported()); err == nil && !Suffices(now, least) {
+		err = errors.New("unhealthy: " + now.Reason)
+	}
+	if err != nil {
+		return m, hint.Explain(&notReadyError{err}, fmt.Sprintf("%s can't take over: %v", m.Name, err), "try again in a few seconds, or name another member, or none")
+	}
+	return now, nil
+}
+
+// answerReady answers the leader's readiness check before a switchover. If this
+// member is unhealthy and is told to take over anyway, it knows that there was
+// no better one.
+func (v *Mover) answerReady(context.Context, none) (cluster.Member, error) {
+	me := v.reporter.reported()
+	me.Checks = nil
+	unhealthyTerm := uint64(0)
+	if !me.Healthy {
+		unhealthyTerm = v.raft.CurrentTerm()
+	}
+	v.unhealthyTerm.Store(unhealthyTerm)
+	return me, v.protocol.MayObey()
+}
+
+// chosen reports whether the last leader handed over to this member although it
+// was unhealthy.
+func (v *Mover) chosen() bool {
+	term := v.raft.CurrentTerm()
+	return v.unhealthyTerm.Load()+1 == term && v.protocol.HasObeyed(term-1)
+}
+
+func (v *Mover) canSucceed(s raft.Server) bool {
+	return s.Suffrage == raft.Voter && v.reachable(s.ID) && v.guard.Matched(s.ID) >= v.raft.CommitIndex()
+}
