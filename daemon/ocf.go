@@ -43,9 +43,11 @@ const (
 // resourceGuard wraps the group's scripts and its election for the agent.
 type resourceGuard struct {
 	*scripts
-	g     *group
-	set   *ocf.Set
-	waits atomic.Pointer[string] // for which failed stop the items wait; nil if for none
+	g      *group
+	set    *ocf.Set
+	busy   atomic.Bool              // the agent is in Start or Stop, and not in a notify script
+	awaits atomic.Pointer[[]string] // the hosts for which the items have waited for over a second; nil if for none
+	waits  atomic.Pointer[string]   // for which failed stop the items wait; nil if for none
 
 	mu        lease.Mutex        // held during a call of the election
 	condition election.Condition // the agent's last
@@ -106,6 +108,8 @@ func (r *resourceGuard) run(ctx context.Context) error {
 
 // Start starts the units once no resource runs elsewhere.
 func (r *resourceGuard) Start(ctx context.Context) error {
+	r.busy.Store(true)
+	defer r.busy.Store(false)
 	if err := r.awaitPeers(ctx); err != nil {
 		return err
 	}
@@ -114,6 +118,8 @@ func (r *resourceGuard) Start(ctx context.Context) error {
 
 // Stop stops the units. If a resource does not stop, it waits until the cluster has recorded that.
 func (r *resourceGuard) Stop(ctx context.Context) error {
+	r.busy.Store(true)
+	defer r.busy.Store(false)
 	err := r.scripts.Stop(ctx)
 	if err == nil {
 		return nil
@@ -149,6 +155,7 @@ func hasFailedResource(m cluster.MemberStatus) bool {
 // awaitPeers blocks until this holder may start its items, or ctx is done.
 func (r *resourceGuard) awaitPeers(ctx context.Context) error {
 	defer r.waits.Store(nil)
+	defer r.awaits.Store(nil)
 	for began, logged := time.Now(), false; ; {
 		isResource := func(s config.Service) bool { return s.OCF != nil }
 		if c := r.g.placed.Load().active; !slices.ContainsFunc(c.Services, isResource) &&
@@ -160,6 +167,9 @@ func (r *resourceGuard) awaitPeers(ctx context.Context) error {
 			awaited := r.awaited(ctx, s, time.Since(began))
 			if len(awaited) == 0 {
 				return nil
+			}
+			if time.Since(began) > time.Second {
+				r.awaits.Store(&awaited)
 			}
 			if !logged && time.Since(began) > time.Second+s.Detect {
 				r.g.cfg.Log.Warn("the services wait, because a resource may still run on another host", zap.Strings("members", awaited))
@@ -259,8 +269,11 @@ func (r *resourceGuard) withWait(h cluster.Holding) cluster.Holding {
 	return h
 }
 
-// diagnostics returns the failed stops of all members.
+// diagnostics returns the failed stops of all members, and the hosts that this holder waits for.
 func (r *resourceGuard) diagnostics(s cluster.Status) (all []diag.Diagnostic) {
+	if names := r.awaits.Load(); names != nil {
+		all = append(all, diag.ServiceAwaitsResources(r.g.cfg.settings().Node.Name, *names))
+	}
 	for _, m := range s.Members {
 		if failure, failed := strings.CutPrefix(m.StopFailure, resourceTag); failed {
 			all = append(all, diag.ResourceNotStopped(m.Name, r.g.name, failure, r.g.cfg.settings().Fences()))

@@ -127,7 +127,7 @@ func (a api) hooksStatus() control.Hooks {
 	if state.Hook.OfUnits {
 		h.LastError = ""
 	}
-	if state.Hook.Running && !a.units.Busy() {
+	if state.Hook.Running && !a.guard.busy.Load() && !a.units.Busy() {
 		h.Running = h.LastState
 	}
 	return h

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -44,7 +45,7 @@ func TestResourceThatDoesNotStopIsAwaited(t *testing.T) {
 				failResourceStop(w, holder, test.fault)
 				for range 2 {
 					for _, h := range w.hosts {
-						if s := h.status(t); !diag.Has(s.Diagnostics, diag.CodeResourceNotStopped) || !slices.Equal(resourceRunsOn(w), []string{holder.name}) {
+						if s := h.status(t); !diag.Has(s.Diagnostics, diag.CodeResourceNotStopped) || s.Hooks.Running != "" || !slices.Equal(resourceRunsOn(w), []string{holder.name}) {
 							t.Fatalf("it runs on %v, and %s says %v", resourceRunsOn(w), h.name, s.Warnings)
 						}
 					}
@@ -60,6 +61,28 @@ func TestResourceThatDoesNotStopIsAwaited(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestStatusNamesTheHostWhoseResourceIsStillStopping(t *testing.T) {
+	monitored(t, Profile{Nodes: 3, Units: true, OCF: true}, defaults, func(t *testing.T, w *world, holder *host) {
+		slow, next := w.others(holder)[0], w.others(holder)[1]
+		w.mu.Lock()
+		slow.breakAgent("stop", ocftest.Hangs)
+		w.mu.Unlock()
+		slow.setResources(true)
+		for slow.status(t).Services[0].State != services.StateStopping {
+			time.Sleep(100 * time.Millisecond)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), ocftest.Timeout*3/4) // the stop has not failed yet
+		defer cancel()
+		if _, err := w.daemonOf(holder).operators.Transfer(ctx, control.Transfer{Node: next.name, Hasty: true}); err == nil {
+			t.Error("the transfer ends before the service has started")
+		}
+		s := next.status(t)
+		if want := diag.ServiceAwaitsResources(next.name, []string{slow.name}); !slices.Contains(s.Diagnostics, want) || s.Hooks.Running != "" {
+			t.Errorf("%s runs the hook %q, and says %q", next.name, s.Hooks.Running, s.Warnings)
+		}
+	})
 }
 
 // The new process first reports the recorded failure, and then finds the resource stopped.
