@@ -26,14 +26,14 @@ func (r *roster) admit(ctx context.Context, m cluster.Member) (joinResponse, err
 	if err := m.Check(); err != nil {
 		return joinResponse{}, err
 	}
-	if st := r.machine.State(); m.Groups == nil && len(st.Groups)+len(st.Claims) > 0 {
-		return joinResponse{}, hint.New("the cluster keeps groups of addresses apart, and this version of vipd knows none", "install the version of the members on this host")
-	}
 	if m.ID != callerOf(ctx).ID {
 		return joinResponse{}, errors.New("a host joins for itself")
 	}
 	var answer joinResponse
 	err := r.change(ctx, func() error {
+		if st := r.machine.State(); m.Groups == nil && len(st.Groups)+len(st.Claims) > 0 {
+			return hint.New("the cluster keeps groups of addresses apart, and this version of vipd knows none", "install the version of the members on this host")
+		}
 		if err := r.checkDetectCurrent(m); err != nil {
 			return err
 		}
@@ -45,7 +45,7 @@ func (r *roster) admit(ctx context.Context, m cluster.Member) (joinResponse, err
 			return r.replicator.barrier(ctx)
 		}
 		waited := r.inConfiguration(id)
-		if !waited { // check again: a new leader may not have applied its log
+		if !waited { // check again: an entry whose commit has timed out may still take effect
 			if err := cmp.Or(r.replicator.barrier(ctx), r.checkDetectCurrent(m)); err != nil {
 				return err
 			}

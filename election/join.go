@@ -287,8 +287,9 @@ func (j *joiner) askToLeave(ctx context.Context) error {
 		return hint.New("this host is the last member", "to dissolve the cluster, stop vipd and empty the data directory")
 	}
 	return j.peers.retryWithoutLeader(ctx, func() error {
+		credentials := j.identity.get().Credentials
 		err := apiLeave.callLeader(ctx, j.peers, string(j.self))
-		// strange means that all other members seem to be in another cluster,
+		// allForeign means that all other members seem to be in another cluster,
 		// because this host was removed and the CA rotated afterwards. An
 		// object-store witness answers no RPCs.
 		allForeign := true
@@ -301,8 +302,11 @@ func (j *joiner) askToLeave(ctx context.Context) error {
 				allForeign = allForeign && errors.Is(err, trust.ErrNotOfCluster)
 			}
 		}
-		// A host that still hears from a leader was not removed; the RPC just raced
-		// with a CA rotation.
+		// A host that has new credentials, or still hears from a leader, was not
+		// removed; the RPC just raced with a CA rotation.
+		if errors.Is(err, trust.ErrNotOfCluster) && j.identity.get().Credentials != credentials {
+			return cluster.ErrNoLeader // try again
+		}
 		heard, _ := j.protocol.LastHeard()
 		if allForeign && j.now().Sub(heard) > j.detect() || errors.Is(err, cluster.ErrRemoved) {
 			return nil

@@ -42,6 +42,16 @@ func (r *membership) change(ctx context.Context, f func() error) error {
 	return f()
 }
 
+// change is [membership.change] with a state that f can decide on, see [replicator.awaitState].
+func (r *roster) change(ctx context.Context, f func() error) error {
+	return r.membership.change(ctx, func() error {
+		if err := r.replicator.awaitState(ctx); err != nil {
+			return err
+		}
+		return f()
+	})
+}
+
 // step performs one Raft configuration change, at least T after this member's
 // previous one. By then no lease depends on the configuration before the
 // current one, whose majorities need not overlap with the next one's. Any other

@@ -40,6 +40,9 @@ func (r *registrar) makeToken(ctx context.Context, q tokenRequest) (newToken, er
 	if err := q.Check(); err != nil {
 		return newToken{}, err
 	}
+	if err := r.replicator.awaitState(ctx); err != nil {
+		return newToken{}, err
+	}
 	secret := trust.NewToken(r.machine.State().Authority)
 	now := time.Now()
 	t := cluster.Token{ID: secret.ID, Hash: secret.Hash(), Created: now, Expires: now.Add(q.TTL), By: q.By, Uses: q.Uses, Left: q.Uses}
@@ -51,6 +54,9 @@ func (r *registrar) makeToken(ctx context.Context, q tokenRequest) (newToken, er
 }
 
 func (r *registrar) revoke(ctx context.Context, id string) error {
+	if err := r.replicator.awaitState(ctx); err != nil {
+		return err
+	}
 	if _, ok := r.machine.State().Token(id); !ok {
 		return cluster.Unknown(fmt.Sprintf("there is no token %q", id), "`vipd token list` lists them")
 	}
@@ -71,6 +77,9 @@ func (r *registrar) complete(ctx context.Context) error {
 // does nothing if a rotation is in progress or before is no longer the current
 // CA's fingerprint.
 func (r *registrar) beginRotation(ctx context.Context, before string) error {
+	if err := r.replicator.awaitState(ctx); err != nil {
+		return err
+	}
 	st := r.machine.State()
 	if st.Authority.Changing() || st.Authority.Fingerprint() != before {
 		return nil
@@ -97,7 +106,7 @@ func (r *registrar) endRotation(ctx context.Context) error {
 		return nil
 	}
 	return r.roster.change(ctx, func() error { // keeps hosts that lack the new CA from joining meanwhile
-		if len(r.outdated()) > 0 {
+		if a = r.machine.State().Authority; !a.Changing() || len(r.outdated()) > 0 {
 			return nil
 		}
 		retired := a.Retired()

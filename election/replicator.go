@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -28,8 +29,9 @@ var errCommitTimeout = errors.New("not confirmed by a majority within " + briefT
 // which runs on every host.
 type replicator struct {
 	*raftGroup
-	ended chan struct{}  // closed when Raft has shut down
-	late  sync.WaitGroup // commits that may outlive commitBriefly
+	ended   chan struct{}  // closed when Raft has shut down
+	late    sync.WaitGroup // commits that may outlive commitBriefly
+	applied atomic.Uint64  // the term of the last barrier that has succeeded
 }
 
 // commit replicates c and blocks until it is committed.
@@ -67,7 +69,21 @@ func (r *replicator) commitBriefly(c cluster.Command) error {
 // barrier is a Raft barrier: it blocks until all of this leader's entries,
 // including its configuration, are committed and applied locally.
 func (r *replicator) barrier(ctx context.Context) error {
-	return r.awaitFuture(ctx, r.raft.Barrier(commitTimeout))
+	term := r.raft.CurrentTerm()
+	err := r.awaitFuture(ctx, r.raft.Barrier(commitTimeout))
+	if err == nil {
+		r.applied.Store(term)
+	}
+	return err
+}
+
+// awaitState blocks until this leader has applied the entries of earlier terms. Before that, its state is
+// stale, and empty after a restart. It needs a commit at most once in a term.
+func (r *replicator) awaitState(ctx context.Context) error {
+	if r.applied.Load() == r.raft.CurrentTerm() {
+		return nil
+	}
+	return r.barrier(ctx)
 }
 
 // awaitFuture waits for f to commit, for at most commitTimeout.

@@ -1,0 +1,86 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// The call carries the credentials from before the rotation, and so finds only strangers, as a removed host would.
+func TestLeaveThatOverlapsARotationIsNotTakenForARemoval(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		type ofLeave struct{}
+		var calls atomic.Int32
+		connected := make(chan struct{})
+		w, hosts := form(t, 2, half, func(h *host) {
+			dial := h.cfg.Dial
+			h.cfg.Dial = func(ctx context.Context, to string) (net.Conn, error) {
+				if ctx.Value(ofLeave{}) != nil {
+					if calls.Add(1) == 1 { // to the leader; the next is to any member
+						return nil, errors.New("connection refused")
+					}
+					<-connected
+				}
+				return dial(ctx, to)
+			}
+		})
+		leaver, left := hosts[1], make(chan error)
+		go func() { left <- leaver.node.Leave(context.WithValue(t.Context(), ofLeave{}, true), holdsNothing) }()
+		await(t, "the call is under way", func() bool { return calls.Load() == 2 })
+		if err := hosts[0].node.PKI.Rotate(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		w.isolate(leaver.cfg.Address.String(), true)
+		time.Sleep(half * 3 / 2)
+		w.isolate(leaver.cfg.Address.String(), false)
+		close(connected)
+		if <-left != nil { // it was elected meanwhile
+			time.Sleep(4 * half)
+			if err := leaver.node.Leave(t.Context(), func(ctx context.Context) error {
+				_, err := leaver.node.Mover.Move(ctx, Move{})
+				return err
+			}); err != nil {
+				t.Error(err)
+			}
+		}
+		if hosts[0].node.inConfiguration(leaver.node.self) {
+			t.Error("the host has erased its data, and is still a voter")
+		}
+		if err := leaver.halt(); err != nil && !errors.Is(err, ErrLeft) {
+			t.Error(err)
+		}
+		haltAll(t, hosts[:1])
+	})
+}
+
+// After a restart, a leader knows of the groups only once it has committed an entry.
+func TestRemovalByALeaderThatHasNotAppliedItsLogReachesTheGroups(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := formGroups(t, 2, "web")
+		for _, h := range hosts {
+			h.stopAll()
+		}
+		hosts[1].drive.logFull.Store(true)
+		for i, h := range hosts {
+			h.start()
+			hosts[i] = takePart(h.host)
+		}
+		leader, leaver := hosts[0], hosts[1]
+		await(t, "a leader without state", func() bool { return leader.node.leading() && len(leader.node.machine.State().Groups) == 0 })
+		time.AfterFunc(half/2, func() { leaver.drive.logFull.Store(false) })
+		await(t, "the member is removed", func() bool {
+			if leaver.holds("web") {
+				moveGroup(t, leaver, leader)
+			}
+			return leader.node.Remove(t.Context(), string(leaver.node.self)) == nil
+		})
+		leaver.stopAll()
+		if time.Sleep(20 * half); !leader.holds("web") {
+			t.Errorf("the group has no holder, and %d voters", leader.voters("web"))
+		}
+		leader.stopAll()
+	})
+}
