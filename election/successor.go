@@ -28,13 +28,13 @@ const (
 // It fails if no member can take over, or target cannot. Before that it retries
 // for up to 1.2 T, which outlasts a quarantine, but at most one second. The
 // limit is five seconds instead if target itself refuses, as a member that has
-// just started does.
+// just started does. On slow links it is at least the time to ask each member once.
 func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
 	limit := successorTimeout
 	if target != "" {
 		limit = startupTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(v.detect()*6/5, limit))
+	ctx, cancel := context.WithTimeout(ctx, max(min(v.detect()*6/5, limit), v.callTime(v.candidates()...)))
 	defer cancel()
 	began := v.now()
 	if target == "" {
@@ -51,6 +51,18 @@ func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitnes
 			return m, err
 		}
 	}
+}
+
+// callTime returns how long it may take to call those of the members that are reachable, one after the other. A call
+// takes three round trips with its handshakes, and gets twice that, but at most T.
+func (v *Mover) callTime(members ...raft.ServerID) (total time.Duration) {
+	roundTrips := v.protocol.Figures().RoundTrips
+	for _, id := range members {
+		if v.reachable(id) {
+			total += min(6*roundTrips[id], v.detect())
+		}
+	}
+	return total
 }
 
 // awaitBest gives the best member T/4, but at most 250 ms, to catch up with the log. A quicker member may have
@@ -165,7 +177,7 @@ func (v *Mover) namedSuccessor(ctx context.Context, name string, least lease.Fit
 // two unhealthy members with stale records of each other would pass the
 // leadership back and forth.
 func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness) (cluster.Member, error) {
-	timeout := v.detect() / 4
+	timeout := max(v.detect()/4, v.callTime(raft.ServerID(m.ID)))
 	if _, until := v.protocol.Current(); until == 0 && v.reporter.reported().Able {
 		timeout = v.detect()
 	}
