@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The call carries the credentials from before the rotation, and so finds only strangers, as a removed host would.
+// The call carries the credentials from before the rotation, and so trusts no member, like a removed host.
 func TestLeaveThatOverlapsARotationIsNotTakenForARemoval(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		type ofLeave struct{}
