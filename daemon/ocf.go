@@ -43,16 +43,22 @@ const (
 // resourceGuard wraps the group's scripts and its election for the agent.
 type resourceGuard struct {
 	*scripts
-	g      *group
-	set    *ocf.Set
-	busy   atomic.Bool              // the agent is in Start or Stop, and not in a notify script
-	awaits atomic.Pointer[[]string] // the hosts for which the items have waited for over a second; nil if for none
-	waits  atomic.Pointer[string]   // for which failed stop the items wait; nil if for none
+	g    *group
+	set  *ocf.Set
+	busy atomic.Bool              // the agent is in Start or Stop, and not in a notify script
+	wait atomic.Pointer[peerWait] // nil unless the items wait to be started
 
 	mu        lease.Mutex        // held during a call of the election
 	condition election.Condition // the agent's last
 	reported  string             // the failure in the last report
 	fenced    map[string]uint64  // by member ID: the term in which this host last fenced it
+}
+
+// peerWait is a holder's wait for the resources on other hosts.
+type peerWait struct {
+	began   time.Time
+	hosts   []string // on which a resource may run; nil until the first round of questions has ended
+	failure string   // says for which failed stop the items wait, if for any
 }
 
 // guardedElection adds a failed stop to what the agent reports.
@@ -154,23 +160,21 @@ func hasFailedResource(m cluster.MemberStatus) bool {
 
 // awaitPeers blocks until this holder may start its items, or ctx is done.
 func (r *resourceGuard) awaitPeers(ctx context.Context) error {
-	defer r.waits.Store(nil)
-	defer r.awaits.Store(nil)
+	defer r.wait.Store(nil)
 	for began, logged := time.Now(), false; ; {
 		isResource := func(s config.Service) bool { return s.OCF != nil }
 		if c := r.g.placed.Load().active; !slices.ContainsFunc(c.Services, isResource) &&
 			!(c.RunsService() && slices.ContainsFunc(r.node.Status().Members, hasFailedResource)) {
 			return nil
 		}
+		r.wait.CompareAndSwap(nil, &peerWait{began: began})
 		s, err := r.node.CommittedStatus(ctx)
 		if err == nil {
-			awaited := r.awaited(ctx, s, time.Since(began))
+			awaited, failure := r.awaited(ctx, s, time.Since(began))
 			if len(awaited) == 0 {
 				return nil
 			}
-			if time.Since(began) > time.Second {
-				r.awaits.Store(&awaited)
-			}
+			r.wait.Store(&peerWait{began, awaited, failure})
 			if !logged && time.Since(began) > time.Second+s.Detect {
 				r.g.cfg.Log.Warn("the services wait, because a resource may still run on another host", zap.Strings("members", awaited))
 				logged = true
@@ -183,7 +187,8 @@ func (r *resourceGuard) awaitPeers(ctx context.Context) error {
 }
 
 // awaited returns the names of the hosts on which a resource may run, after it has fenced those that it should.
-func (r *resourceGuard) awaited(ctx context.Context, s cluster.Status, waited time.Duration) (names []string) {
+// The failure describes the wait if a stop has failed on one of them.
+func (r *resourceGuard) awaited(ctx context.Context, s cluster.Status, waited time.Duration) (names []string, failure string) {
 	peers := slices.DeleteFunc(s.Hosts(), func(m cluster.MemberStatus) bool { return m.ID == s.ID })
 	states := make([]peerState, len(peers))
 	var asking sync.WaitGroup
@@ -193,8 +198,6 @@ func (r *resourceGuard) awaited(ctx context.Context, s cluster.Status, waited ti
 		}
 	}
 	asking.Wait()
-	var waits *string
-	defer func() { r.waits.Store(waits) }()
 	for i, m := range peers {
 		if states[i].failure != "" && r.g.placed.Load().active.Fences() {
 			r.fenceFailed(ctx, m.Member, s.Term, states[i].failure)
@@ -203,11 +206,11 @@ func (r *resourceGuard) awaited(ctx context.Context, s cluster.Status, waited ti
 			_ = r.node.ForgetStopFailure(ctx, m.Member) // otherwise the next holder fences it again
 		} else if !fenced && states[i].mayRun {
 			if names = append(names, m.Name); states[i].failure != "" {
-				waits = new(cluster.Brief("its services wait for " + m.Name + ", where " + states[i].failure))
+				failure = cluster.Brief("its services wait for " + m.Name + ", where " + states[i].failure)
 			}
 		}
 	}
-	return names
+	return names, failure
 }
 
 // peerState is what a holder knows of the resources on another host.
@@ -263,16 +266,20 @@ func (r *resourceGuard) fenceFailed(ctx context.Context, m cluster.Member, term 
 
 // withWait adds to a holder's report that it waits for a failed stop.
 func (r *resourceGuard) withWait(h cluster.Holding) cluster.Holding {
-	if waits := r.waits.Load(); waits != nil && h.Held && h.Failure == "" {
-		h.Failure = *waits
+	if w := r.wait.Load(); w != nil && h.Held && h.Failure == "" {
+		h.Failure = w.failure
 	}
 	return h
 }
 
-// diagnostics returns the failed stops of all members, and the hosts that this holder waits for.
+// diagnostics returns the failed stops of all members, and this holder's wait once it has lasted a second.
 func (r *resourceGuard) diagnostics(s cluster.Status) (all []diag.Diagnostic) {
-	if names := r.awaits.Load(); names != nil {
-		all = append(all, diag.ServiceAwaitsResources(r.g.cfg.settings().Node.Name, *names))
+	if w, self := r.wait.Load(), r.g.cfg.settings().Node.Name; w != nil && time.Since(w.began) > time.Second {
+		d := diag.ServiceStarting(self)
+		if w.hosts != nil {
+			d = diag.ServiceAwaitsResources(self, w.hosts)
+		}
+		all = append(all, d)
 	}
 	for _, m := range s.Members {
 		if failure, failed := strings.CutPrefix(m.StopFailure, resourceTag); failed {

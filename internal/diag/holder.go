@@ -107,7 +107,7 @@ func ServiceUnchecked(holder string) Diagnostic {
 	return Diagnostic{CodeServiceStarting, Warning, holder, "the service is starting on " + holder + " and has not passed its checks yet", ""}
 }
 
-// ServiceStarting says that another host has been starting the service for some time.
+// ServiceStarting says that the holder has been starting the service for some time.
 func ServiceStarting(holder string) Diagnostic {
 	return Diagnostic{CodeServiceStarting, Warning, holder, holder + " is still starting the service, so it may not be up yet", ""}
 }

@@ -85,6 +85,28 @@ func TestStatusNamesTheHostWhoseResourceIsStillStopping(t *testing.T) {
 	})
 }
 
+// Full disks on the standbys block the commit that precedes the questions, so the holder knows no host to name.
+func TestStatusWarnsWhileTheStartOfAResourceAwaitsACommit(t *testing.T) {
+	monitored(t, Profile{Nodes: 3, Units: true, OCF: true}, defaults, func(t *testing.T, w *world, holder *host) {
+		next := w.others(holder)[0]
+		w.delayAll(10 * time.Millisecond)
+		go func() {
+			_, _ = w.daemonOf(holder).operators.Transfer(t.Context(), control.Transfer{Node: next.name, Hasty: true})
+		}()
+		for !w.daemonOf(next).node.Lease().Held {
+			time.Sleep(time.Millisecond)
+		}
+		for _, h := range w.others(next) {
+			h.diskFull.Store(true)
+			defer h.diskFull.Store(false)
+		}
+		time.Sleep(3 * time.Second)
+		if s := next.status(t); resourceRunsOn(w) != nil || !slices.Contains(s.Diagnostics, diag.ServiceStarting(next.name)) {
+			t.Errorf("the resource runs on %v, and %s says %q", resourceRunsOn(w), next.name, s.Warnings)
+		}
+	})
+}
+
 // The new process first reports the recorded failure, and then finds the resource stopped.
 func TestResourceThatStopsWhileTheDaemonIsDownIsNotAwaited(t *testing.T) {
 	monitored(t, Profile{Nodes: 3, Units: true, OCF: true}, defaults, func(t *testing.T, w *world, holder *host) {
