@@ -7,10 +7,7 @@ import (
 
 // ParseToken accepts only the text that Text writes, apart from line breaks, which base64 skips.
 func FuzzParseToken(f *testing.F) {
-	whole := NewToken([32]byte{1}).Text()
-	f.Add(whole)
-	f.Add(whole[:40] + "\n" + whole[40:])
-	f.Add(whole[:40] + "\r\n" + whole[40:])
+	f.Add(NewToken([32]byte{1}).Text())
 	f.Add(tokenPrefix)
 	unwrap := strings.NewReplacer("\r", "", "\n", "")
 	f.Fuzz(func(t *testing.T, text string) {

@@ -88,9 +88,11 @@ func TestAKeyFileIsReadOrExplained(t *testing.T) {
 
 func TestATokenIsReadBack(t *testing.T) {
 	want := NewToken([32]byte{7})
-	got, err := ParseToken(want.Text())
-	if err != nil || got != want {
-		t.Errorf("got %#v and %v", got, err)
+	whole := want.Text()
+	for _, text := range []string{whole, whole + "\n", whole[:40] + "\r\n" + whole[40:]} {
+		if got, err := ParseToken(text); err != nil || got != want {
+			t.Errorf("%q: got another token, or %v", text, err)
+		}
 	}
 	for _, text := range []string{"", "vipd1.", want.Text()[1:], want.Text() + "A", strings.TrimSuffix(want.Text(), want.Text()[40:])} {
 		if _, err := ParseToken(text); err == nil || strings.Contains(err.Error(), text) && text != "" {
