@@ -77,7 +77,8 @@ type Config struct {
 	// CheckService runs the holder checks until ctx is done, and returns when
 	// their last run has finished.
 	CheckService func(ctx context.Context, x StartChecks)
-	Alive        func() // feeds the watchdog about once a second; see [Agent.callWithWatchdog] for the exception
+	HookEnded    func(Hook) // optional; called after each hook and its units' jobs, before the next hook starts
+	Alive        func()     // feeds the watchdog about once a second; see [Agent.callWithWatchdog] for the exception
 	Log          *zap.Logger
 }
 

@@ -81,9 +81,13 @@ func (d *decision) noteUnitsStopped() {
 	}
 }
 
+// end records the result of the running hook.
+func (h *Hook) end(e HookDone, now time.Time) {
+	h.Running, h.Err, h.OfUnits, h.Cancelled, h.Took = false, e.Err, e.OfUnits, e.Cancelled, now.Sub(h.Since)
+}
+
 func (d *decision) noteHook(e HookDone) {
-	d.Hook.Running, d.Hook.Err, d.Hook.Took = false, e.Err, d.now.Sub(d.Hook.Since)
-	if d.Hook.OfUnits, d.Hook.Cancelled = e.OfUnits, e.Cancelled; e.Cancelled {
+	if d.Hook.end(e, d.now); e.Cancelled {
 		d.Hook.repeat()
 		return
 	}

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/vipd/vipd/hint"
 )
@@ -23,13 +24,18 @@ func (noUnits) Stop(context.Context) error { return nil }
 
 // runHook changes the role of the service in the background, once the holder checks have ended.
 func (a *Agent) runHook(ctx context.Context, x RunHook) {
-	checks := a.checks
+	checks, h := a.checks, a.State().Hook
 	starting, cancel := context.WithCancel(ctx)
 	a.cancelStart = cancel
 	a.background.Go(func() {
 		defer cancel()
 		checks.wait()
-		a.Report(a.changeRole(ctx, starting, x))
+		done := a.changeRole(ctx, starting, x)
+		if a.cfg.HookEnded != nil {
+			h.end(done, time.Now())
+			a.cfg.HookEnded(h)
+		}
+		a.Report(done)
 	})
 }
 

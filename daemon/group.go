@@ -116,6 +116,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		Election: guardedElection{node, g.guard}, Mover: reportingMover{mover, &g.resets}, Holders: grantedHolders{holders, k, vacancy}, Kernel: tolerantKernel{&greetingKernel{Kernel: g.paced(reportingKernel{k, &g.resets}), group: g}, g.tolerance},
 		Hooks: g.guard, Units: g.guard, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
+		HookEnded: func(h agent.Hook) { g.drills.NoteHook(h) },
 	})
 	g.guard.report(new(g.agent.State().Told)) // the first report must not hide a stop that has failed before
 	cfg.Monitor.SetEnvironment(g.checkEnvironment)

@@ -7,6 +7,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,6 +62,8 @@ type Runner struct {
 	watching atomic.Pointer[activeWatch] // nil unless this host is probing for a drill
 	restart  atomic.Bool                 // see Restarts
 	resumed  atomic.Bool                 // the last stop drill restarted nothing, so Previous is older
+	started  atomic.Pointer[roleChange]  // the last start of the service
+	stopped  atomic.Pointer[roleChange]  // its first stop since this host began a drill
 }
 
 // New returns a Runner. The caller calls [Runner.Run].
@@ -111,11 +114,7 @@ func (r *Runner) Handle(ctx context.Context, c election.DrillCall) (election.Dri
 	case election.DrillWatch:
 		return election.DrillAnswer{}, r.beginWatch(ctx, c.Target, control.DrillLimit)
 	case election.DrillTell:
-		steps := r.Previous
-		if c.Drill.From != r.Settings().Node.Name || c.Drill.Kind != cluster.DrillStop || steps == nil || r.resumed.Load() {
-			steps = r.Steps(c.Drill)
-		}
-		return election.DrillAnswer{Steps: steps, View: r.endWatch()}, nil
+		return r.tell(c.Drill)
 	}
 	return election.DrillAnswer{}, hint.New(fmt.Sprintf("this version of vipd knows no %q", c.Step), "install the same version on all hosts")
 }
@@ -183,21 +182,47 @@ func (r *Runner) follow(ctx context.Context, begun election.DrillAnswer, back bo
 			d.Views = append(d.Views, *report.View)
 		}
 	}
-	left := r.awaitReturn(ctx, d)
+	successors, failure := takeovers(d, r.Node.Status().History)
+	d.Failure = cmp.Or(failure, d.Failure)
+	for _, name := range successors {
+		if report, err := r.queryReport(ctx, name, d); err == nil {
+			d.Steps = append(d.Steps, report.Steps...)
+		}
+	}
+	d.Steps = append(r.awaitReturn(ctx, d).Steps, d.Steps...)
 	if r.awaitHealthy(ctx, r.recoveryTimeout()) {
 		d.Whole = time.Since(began)
 	} else if d.Failure == "" {
 		d.Failure = "not all members are healthy again: `vipd status` says why"
-	}
-	d.Steps = left.Steps
-	if report, err := r.queryReport(ctx, d.To, d); err == nil && d.To != d.From {
-		d.Steps = append(d.Steps, report.Steps...)
 	}
 	if back && d.To != "" && d.To != d.From {
 		d.Back = r.moveBack(ctx, d)
 	}
 	d.Over = true
 	return d
+}
+
+// takeovers returns the members that have taken over in a drill, up to d.To. If the first has already
+// lost the VIPs, which happens between two polls if its service fails to start, failure says why.
+func takeovers(d cluster.Drill, h cluster.History) (successors []string, failure string) {
+	for _, c := range h {
+		if c.Term <= d.Term || c.From == c.To {
+			continue
+		}
+		if len(successors) > 0 && failure == "" {
+			failure = cluster.Brief(successors[0] + " did not keep the VIPs: " + c.Why())
+		}
+		if c.To == d.To {
+			break
+		}
+		if c.To != d.From && !slices.Contains(successors, c.To) {
+			successors = append(successors, c.To)
+		}
+	}
+	if d.To != "" && d.To != d.From {
+		successors = append(successors, d.To)
+	}
+	return successors, failure
 }
 
 // queryReport asks a member, given by name or id, what it did and saw.

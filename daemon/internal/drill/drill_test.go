@@ -75,3 +75,26 @@ func TestEachStageOfAMoveHasAText(t *testing.T) {
 		}
 	}
 }
+
+func TestTakeoversIncludeASuccessorThatDidNotKeepTheVIPs(t *testing.T) {
+	const gaveUp = "vm2 did not keep the VIPs: vm2 handed over: a reason"
+	for _, test := range []struct{ holders, to, successors, failure string }{
+		{"vm1", "", "", ""},
+		{"vm1", "vm2", "vm2", ""}, // the history lags
+		{"vm1 vm1", "vm1", "", ""},
+		{"vm1 vm2", "vm2", "vm2", ""},
+		{"vm1 vm2 vm1", "vm2", "vm2", ""}, // vm1 has preempted after the start
+		{"vm1 vm2 vm1", "vm1", "vm2", gaveUp},
+		{"vm1 vm2 vm3", "vm3", "vm2 vm3", gaveUp},
+		{"vm1 vm2 vm3 vm1", "vm1", "vm2 vm3", gaveUp},
+	} {
+		h := cluster.History{{To: "vm3", Term: 1}}
+		for name := range strings.FieldsSeq(test.holders) {
+			h = append(h, cluster.Change{From: h.Last().To, To: name, Term: h.Last().Term + 1, Planned: true, Reason: "a reason"})
+		}
+		successors, failure := takeovers(cluster.Drill{Term: 2, From: "vm1", To: test.to}, h)
+		if strings.Join(successors, " ") != test.successors || failure != test.failure {
+			t.Errorf("%+v: %q, %q", test, successors, failure)
+		}
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -31,6 +30,7 @@ func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.Dril
 	if r.drilling.Swap(true) {
 		return election.DrillAnswer{}, hint.New("another drill has just begun", "`vipd history` shows when it is over")
 	}
+	r.stopped.Store(nil)
 	d := cluster.Drill{Term: st.Term, Kind: c.Drill.Kind, Time: time.Now(), By: c.Drill.By, From: f.Before, Foretold: f.After, Why: f.Why}
 	if err := r.Node.RecordDrill(ctx, d); err != nil {
 		r.drilling.Store(false)
@@ -92,42 +92,4 @@ func (r *Runner) trigger(ctx context.Context, d cluster.Drill, to string) error 
 		r.Monitor.Fail(name, control.DrillLimit, lasts)
 	}
 	return nil
-}
-
-// stageText returns the name of a switchover stage in a drill report.
-func stageText(s agent.Stage) string {
-	return [...]string{
-		agent.Staying: "", agent.Preparing: "prepare", agent.Timing: "wait for the probes", agent.Draining: "drain",
-		agent.Hooking: "stop the service", agent.Unbinding: "release the VIPs", agent.Moving: "hand over",
-	}[s]
-}
-
-// Steps returns what this host did in a drill, and how long that took.
-func (r *Runner) Steps(d cluster.Drill) []cluster.DrillStep {
-	var steps []cluster.DrillStep
-	if d.From == r.Settings().Node.Name && d.Kind != cluster.DrillCrash {
-		for _, lap := range r.Agent.Laps() {
-			steps = append(steps, cluster.DrillStep{Host: d.From, What: stageText(lap.Stage), Took: lap.Took})
-		}
-	}
-	h, host := r.Agent.State().Hook, r.Settings().Node.Name
-	var jobs []cluster.DrillStep
-	for _, u := range r.Units.Reports() {
-		if job := u.Last; !job.Began.Before(h.Since) {
-			jobs = append(jobs, cluster.DrillStep{Host: host, What: job.String(), Took: job.Took, Err: cluster.Brief(hint.Text(job.Err))})
-			h.Took -= job.Took
-		}
-	}
-	var hook []cluster.DrillStep
-	if h.OfUnits {
-		h.Err = ""
-	}
-	if r.Settings().Hooks.Notifies() {
-		hook = append(hook, cluster.DrillStep{Host: host, What: "notify " + string(h.Role), Took: max(0, h.Took), Err: cluster.Brief(h.Err)})
-	}
-	if h.Role == agent.Master {
-		return slices.Concat(steps, jobs, hook)
-	}
-	slices.Reverse(jobs)
-	return slices.Concat(steps, hook, jobs)
 }
