@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/vipd/vipd/internal/test/testkit"
 )
@@ -44,7 +43,7 @@ func TestFencingWithFenceDummy(t *testing.T) {
 		}
 		power[h], targets = file, targets+fmt.Sprintf("%s: {status-file: %s}, ", h.Name, file)
 	}
-	cfg := VipdConfig{Binary: binary, Detect: time.Second, More: "fencing: {agent: fence_dummy, params: {type: file}, targets: {" + targets + "}}"}
+	cfg := VipdConfig{Binary: binary, Detect: detect, More: "fencing: {agent: fence_dummy, params: {type: file}, targets: {" + targets + "}}"}
 	for _, start := range []func(VipdConfig) (*Daemon, error){l.Hosts[0].StartVipd, l.Hosts[1].StartVipd, l.Hosts[2].StartWitness} {
 		if _, err := start(cfg); err != nil {
 			t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
@@ -19,7 +18,7 @@ func TestReadinessShowsFirewallsThatTheHolderDoesNotNotice(t *testing.T) {
 	binary := vipdOf(t)
 	l := newTestLab(t, Config{Floating: netip.MustParseAddr("10.11.12.200")})
 	for _, h := range l.Hosts {
-		if _, err := h.StartVipd(VipdConfig{Binary: binary, Detect: time.Second, More: "drill: {probe: 80}"}); err != nil {
+		if _, err := h.StartVipd(VipdConfig{Binary: binary, Detect: detect, More: "drill: {probe: 80}"}); err != nil {
 			t.Fatal(err)
 		}
 		sayName(t, h)

@@ -25,7 +25,7 @@ func bootScriptHost(t *testing.T, more string, files map[string]string) scriptHo
 	l := newTestLab(t, Config{Hosts: 1})
 	h := l.Hosts[0]
 	files["etc/vipd/notify.sh"] = privilegedNotify
-	files["etc/vipd/vipd.yaml"] = fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\ndetect: 2s\nhooks: {notify: /etc/vipd/notify.sh}\n%s", h.Name, h.Address, l.Floating, more)
+	files["etc/vipd/vipd.yaml"] = fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\ndetect: %s\nhooks: {notify: /etc/vipd/notify.sh}\n%s", h.Name, h.Address, l.Floating, detect, more)
 	s := scriptHost{&unitHost{t, nil, bootSystemd(t, h, vipdOf(t), files)}}
 	s.token()
 	return s

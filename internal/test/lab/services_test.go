@@ -53,7 +53,7 @@ func newSiteWith(t *testing.T, keys string, more map[string]string) *unitSite {
 	s := &unitSite{T: t, Lab: l, prober: startProber(t, l)}
 	boot := func(h *Host) *System {
 		files := map[string]string{
-			"etc/vipd/vipd.yaml":              fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\ndetect: 1s\n", h.Name, h.Address, l.Floating) + keys,
+			"etc/vipd/vipd.yaml":              fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\ndetect: %s\n", h.Name, h.Address, l.Floating, detect) + keys,
 			"etc/systemd/system/lab.target":   "[Unit]\nWants=dbus.socket vipd.service\n",
 			"etc/systemd/system/data.service": tracedUnit(""),
 			"etc/systemd/system/app.service":  tracedUnit("RuntimeDirectory=app\nExecReload=true\nExecStartPre=sleep 0.3\nRestart=on-failure\nRestartSec=300ms\n"),
@@ -65,7 +65,7 @@ func newSiteWith(t *testing.T, keys string, more map[string]string) *unitSite {
 	}
 	s.vm1, s.vm2 = boot(l.Hosts[0]), boot(l.Hosts[1])
 	witness := l.Hosts[2]
-	if _, err := witness.StartWitness(VipdConfig{Binary: binary, Detect: time.Second}); err != nil {
+	if _, err := witness.StartWitness(VipdConfig{Binary: binary, Detect: detect}); err != nil {
 		t.Fatal(err)
 	}
 	s.eventually(s.vm1, "systemctl is-active vipd")
