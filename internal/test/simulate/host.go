@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/health"
@@ -102,6 +103,7 @@ type vipd struct {
 	settings  *atomic.Pointer[config.Config] // of the session
 	record    []byte                         // from the process that this one has replaced
 	left      bool                           // the last session ended because the host left its cluster
+	rehearsed []cluster.DrillStep            // of the stop drill that ended the previous process
 	ended     atomic.Bool                    // the daemon has ended by itself
 	ready     atomic.Bool                    // the fields below are set
 	session   *daemon.Session
@@ -178,6 +180,9 @@ func (d *vipd) live() {
 		}
 		d = d.host.spawn()
 		d.left = errors.Is(err, election.ErrLeft)
+		if drill, ok := errors.AsType[*daemon.RehearsedError](err); ok {
+			d.rehearsed = drill.Steps
+		}
 		w.mu.Unlock()
 	}
 }
@@ -257,7 +262,7 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 	return daemon.Config{
 		Settings: d.settings, Read: func() (*config.Config, error) { return h.file(), nil }, Fit: func(context.Context, *config.Config) error { return nil },
 		Listen: h.listen, Owners: h.owners, JSON: new(atomic.Bool),
-		Version: "simulated", Started: time.Now(), Left: d.left, Log: log, Level: zap.NewAtomicLevel(), Events: recorder,
+		Version: "simulated", Started: time.Now(), Left: d.left, Rehearsed: d.rehearsed, Log: log, Level: zap.NewAtomicLevel(), Events: recorder,
 		Now: d.now, Platform: platform{calls{h, d.process}, d}, Disk: volume{d.handle, d}, Monitor: monitor, Scripts: scripts, Systemd: unitCalls{&h.units.systemd, d}, Azure: h.azure, Probers: new(control.Probers),
 		LostSize: func(context.Context, netip.Addr, netip.Addr) (int, error) { return 0, nil },
 		TryStore: func(context.Context, string) error { return nil },
