@@ -43,25 +43,17 @@ func (r *reader) cloud(v value, c *Config) {
 }
 
 func (r *reader) aws(m mapping, c *Config) *aws {
-	before, tables := len(r.problems), m.get("route_tables")
+	before := len(r.problems)
 	a := &aws{
 		ElasticIP:        r.matching(m.get("elastic_ip"), `eipalloc-[0-9a-z]+`),
 		NetworkInterface: r.matching(m.get("network_interface"), `eni-[0-9a-z]+`),
 		Region:           r.matching(m.get("region"), `[a-z][0-9a-z-]*`),
 		Endpoint:         r.endpoint(m.get("endpoint")),
+		RouteTables:      r.routeTables(m.get("route_tables")),
 	}
-	for _, item := range r.list(tables) {
-		id := r.matching(item, `rtb-[0-9a-z]+`)
-		if id != "" && slices.Contains(a.RouteTables, id) {
-			r.refuse(item, "list each table once", "%s is a duplicate", id)
-		}
-		a.RouteTables = append(a.RouteTables, id)
-	}
-	switch n := len(a.RouteTables); {
+	switch {
 	case m.broken || len(r.problems) > before:
-	case tables.node != nil && (n == 0 || n > maxRouteTables):
-		r.refuse(tables, fmt.Sprintf("list 1 to %d tables", maxRouteTables), "there are %d route tables", n)
-	case c.NoAddress && (n > 0 || a.SecondaryIPs()):
+	case c.NoAddress && (len(a.RouteTables) > 0 || a.SecondaryIPs()):
 		r.refuse(m.value, "list the addresses in vip, or use only elastic_ip", "has nothing to move with addresses: none")
 	case a.SecondaryIPs():
 		for _, vip := range c.VIP.Addresses {
@@ -71,6 +63,23 @@ func (r *reader) aws(m mapping, c *Config) *aws {
 		}
 	}
 	return a
+}
+
+// routeTables reads the IDs of the route tables.
+func (r *reader) routeTables(v value) (ids []string) {
+	items := r.list(v)
+	if items != nil && len(items) == 0 || len(items) > maxRouteTables {
+		r.refuse(v, fmt.Sprintf("list 1 to %d tables", maxRouteTables), "there are %d route tables", len(items))
+		return nil
+	}
+	for _, item := range items {
+		id := r.matching(item, `rtb-[0-9a-z]+`)
+		if id != "" && slices.Contains(ids, id) {
+			r.refuse(item, "list each table once", "%s is a duplicate", id)
+		}
+		ids = append(ids, id)
+	}
+	return ids
 }
 
 // matching reads a text of the given form, or returns "".

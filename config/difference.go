@@ -32,14 +32,15 @@ type Change struct {
 func Difference(before, after *Config) []Change {
 	var changes []Change
 	was, is := before.settings(), after.settings()
+	wasByKey, isByKey := byKey(was), byKey(is)
 	wasInherited, isInherited := sync.OnceValue(before.inheritedSettings), sync.OnceValue(after.inheritedSettings)
 	for _, s := range was {
-		if to, known := find(is, s.key); (to.text != s.text || to.secret != s.secret) && (known || !s.isIn(wasInherited())) {
+		if to, known := isByKey[s.key]; (to.text != s.text || to.secret != s.secret) && (known || !s.isIn(wasInherited())) {
 			changes = append(changes, Change{Key: s.key, From: s.text, To: to.text, restart: to.restart}) // a group that goes needs no restart
 		}
 	}
 	for _, s := range is {
-		if _, known := find(was, s.key); !known && s.text != "" && !s.isIn(isInherited()) {
+		if _, known := wasByKey[s.key]; !known && s.text != "" && !s.isIn(isInherited()) {
 			changes = append(changes, Change{Key: s.key, To: s.text})
 		}
 	}
@@ -47,16 +48,17 @@ func Difference(before, after *Config) []Change {
 }
 
 // inheritedSettings returns the settings that the groups would have from the top level, or by default.
-func (c *Config) inheritedSettings() (all []setting) {
+func (c *Config) inheritedSettings() map[string]setting {
+	var all []setting
 	for _, g := range c.Groups {
 		all = append(all, c.common(g.Group).settings()[1:]...)
 	}
-	return all
+	return byKey(all)
 }
 
 // isIn reports whether all has the key of s with the same value.
-func (s setting) isIn(all []setting) bool {
-	other, found := find(all, s.key)
+func (s setting) isIn(all map[string]setting) bool {
+	other, found := all[s.key]
 	return found && other.text == s.text
 }
 
@@ -90,12 +92,13 @@ type setting struct {
 	restart string
 }
 
-func find(all []setting, key string) (setting, bool) {
-	i := slices.IndexFunc(all, func(s setting) bool { return s.key == key })
-	if i < 0 {
-		return setting{}, false
+// byKey returns the first setting with each key.
+func byKey(all []setting) map[string]setting {
+	index := make(map[string]setting, len(all))
+	for _, s := range slices.Backward(all) {
+		index[s.key] = s
 	}
-	return all[i], true
+	return index
 }
 
 // settings lists all settings, those of the groups last. A group has only its own settings.
@@ -145,9 +148,10 @@ func addressSettings(path string, c *Config) (all []setting) {
 	if c.NoAddress {
 		return []setting{{key: path, text: noAddress}}
 	}
-	for i, a := range c.VIP.Addresses {
+	locals := make(linkLocals)
+	for _, a := range c.VIP.Addresses {
 		ip := a.Prefix.Addr()
-		if isOnAnotherLink(a, c.VIP.Addresses[:i]) {
+		if onAnotherLink := locals.add(a); onAnotherLink {
 			ip = ip.WithZone(a.Interface)
 		}
 		all = append(all, setting{key: path + "[" + ip.String() + "]", text: addressText(a)})

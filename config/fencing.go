@@ -56,8 +56,9 @@ func (r *reader) fencing(v value, c *Config) {
 	if n := at.targets.node; n != nil && n.Kind == yaml.MappingNode && len(n.Content) == 0 {
 		r.refuse(at.targets, "write, for example, "+keyAt(at.targets.path).assignment(), "is empty")
 	}
+	machines := make(map[string]string)
 	for _, t := range targets {
-		r.fenceTarget(t, d, at)
+		r.fenceTarget(t, d, at, machines)
 	}
 	at.targets.at = at.targets.key
 	c.Hooks.Agent, r.places.fencing = d, at
@@ -76,8 +77,8 @@ func (r *reader) fenceAgent(v value) string {
 	return filepath.Clean(text)
 }
 
-// fenceTarget adds one host's target to d.
-func (r *reader) fenceTarget(t fenceEntry, d *fence.Device, at fencingPlaces) {
+// fenceTarget adds one host's target to d. machines has the first host with each identity so far.
+func (r *reader) fenceTarget(t fenceEntry, d *fence.Device, at fencingPlaces, machines map[string]string) {
 	key, before := value{path: t.path, at: t.key}, len(r.problems)
 	if !isName(t.name) {
 		r.refuse(key, "write the member's name, as in node.name", "is not the name of a host")
@@ -94,10 +95,10 @@ func (r *reader) fenceTarget(t fenceEntry, d *fence.Device, at fencingPlaces) {
 	if identity == "" && len(r.problems) == before {
 		r.refuse(key, "add what selects it, such as ip or plug", "does not say which machine this is")
 	}
-	for _, other := range slices.Sorted(maps.Keys(d.Targets)) {
-		if identity != "" && fence.Identity(d.Targets[other].Params) == identity {
-			r.refuse(key, "give each host its own ip or plug", "is the same machine as %s, so fencing one would switch off the other", other)
-		}
+	if other, taken := machines[identity]; taken {
+		r.refuse(key, "give each host its own ip or plug", "is the same machine as %s, so fencing one would switch off the other", other)
+	} else if identity != "" {
+		machines[identity] = t.name
 	}
 	places.target = key
 	d.Targets[t.name], at.settings[t.name] = s, places
@@ -105,6 +106,7 @@ func (r *reader) fenceTarget(t fenceEntry, d *fence.Device, at fencingPlaces) {
 
 // fenceSettings reads parameters and the path of a file with more. No message has a value in it.
 func (r *reader) fenceSettings(entries []fenceEntry, file value) (s fence.Settings, at settingsPlaces) {
+	set := make(map[string]bool)
 	for _, e := range entries {
 		p, key := fence.Param{Name: e.name, Value: e.node.Value}, value{path: e.path, at: e.key}
 		switch err := cmp.Or(fence.CheckName(p.Name), p.CheckValue()); {
@@ -112,9 +114,10 @@ func (r *reader) fenceSettings(entries []fenceEntry, file value) (s fence.Settin
 			r.refuse(key, hint.Of(err), "%v", err)
 		case e.node.Kind != yaml.ScalarNode || e.node.Tag == "!!null":
 			r.refuse(key, "write a text or a number after it; a flag takes 1 or 0", "needs one value")
-		case slices.ContainsFunc(s.Params, p.SameName):
+		case set[p.Canonical()]:
 			r.refuse(key, "keep one of them", "is set already, under another name")
 		default:
+			set[p.Canonical()] = true
 			s.Params, at.params = append(s.Params, p), append(at.params, key)
 		}
 	}
@@ -143,16 +146,17 @@ func (r *reader) fenceEntries(v value, example string) (entries []fenceEntry) {
 		r.refuse(value{path: v.path, at: v.key}, "write, for example, "+example, "is not a mapping")
 		return nil
 	}
+	seen := make(map[string]bool)
 	for pair := range slices.Chunk(v.node.Content, 2) {
 		e := fenceEntry{pair[0].Value, value{path: v.path, node: pair[1], at: place(pair[1]), key: place(pair[0])}}
 		if isName(e.name) && pair[1].Tag != "!!null" { // otherwise it may be password=SECRET, or the rest of one after a comma
 			e.path = join(v.path, e.name)
 		}
-		if slices.ContainsFunc(entries, func(other fenceEntry) bool { return other.name == e.name }) {
+		if seen[e.name] {
 			r.refuse(value{path: e.path, at: e.key}, "keep one of them", "is a duplicate")
 			continue
 		}
-		entries = append(entries, e)
+		entries, seen[e.name] = append(entries, e), true
 	}
 	return entries
 }

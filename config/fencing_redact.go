@@ -26,7 +26,7 @@ func (c *Config) RedactFenceLog(log string) string {
 	for _, group := range c.All() {
 		for _, s := range fenceSettingsOf(group) {
 			stored, _ := fence.ReadFile(s.File) // then no agent has got its content
-			all = slices.Concat(all, s.Params, stored)
+			all = append(append(all, s.Params...), stored...)
 		}
 	}
 	return fence.Hider(all)(log)

@@ -221,9 +221,7 @@ func (c permissionChecker) bounded(v value, path string, examine func(permission
 	}
 	maps.Copy(c.reported, own.reported)
 	for _, p := range own.problems {
-		if !slices.Contains(c.problems, p) { // all hooks have the same user
-			c.problems = append(c.problems, p)
-		}
+		c.addOnce(p) // all hooks have the same user
 	}
 }
 

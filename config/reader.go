@@ -16,8 +16,9 @@ import (
 type reader struct {
 	source
 	problems []Problem
-	prevents Prevents // copied to each new problem
-	group    string   // copied to each new problem
+	added    map[Problem]bool // by addOnce
+	prevents Prevents         // copied to each new problem
+	group    string           // copied to each new problem
 	places   places
 	taken    taken
 	routes   []located[route.Route] // of all groups so far
@@ -59,6 +60,16 @@ func (r *reader) refuse(v value, hint, format string, args ...any) {
 	p := r.problem(v.at, hint, message)
 	p.Prevents, p.Group = r.prevents, r.group
 	r.problems = append(r.problems, p)
+}
+
+// addOnce reports a problem, unless an earlier call has.
+func (r *reader) addOnce(p Problem) {
+	if r.added == nil {
+		r.added = make(map[Problem]bool)
+	}
+	if !r.added[p] {
+		r.problems, r.added[p] = append(r.problems, p), true
+	}
 }
 
 // refuseAt reports a problem at a position in the file.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -34,12 +33,13 @@ func (r *reader) vip(m mapping, c *Config) {
 	if list.node != nil && list.node.Kind == yaml.SequenceNode && len(items) == 0 {
 		r.refuse(list, "write, for example, "+keyAt(list.path).assignment()+"; or addresses: none for a group that only runs hooks", "the list is empty")
 	}
+	locals := make(linkLocals)
 	for _, item := range items {
 		a := r.vipEntry(item, common, link, track)
 		if !a.Prefix.IsValid() {
 			continue
 		}
-		if !isOnAnotherLink(a.Address, c.VIP.Addresses) {
+		if onAnotherLink := locals.add(a.Address); !onAnotherLink {
 			r.checkUniqueVIP(a)
 		}
 		c.VIP.Addresses = append(c.VIP.Addresses, a.Address)
@@ -48,15 +48,22 @@ func (r *reader) vip(m mapping, c *Config) {
 	}
 }
 
-// isOnAnotherLink reports whether a is a link-local address that the group has already, but on other
+// linkLocals has the interfaces of each IPv6 link-local VIP of a group.
+type linkLocals map[netip.Addr]map[string]bool
+
+// add notes a VIP. It reports whether that is a link-local address that the group has already, but on other
 // interfaces only, as a router has fe80::1 on each VLAN.
-func isOnAnotherLink(a vip.Address, earlier []vip.Address) bool {
+func (l linkLocals) add(a vip.Address) (onAnotherLink bool) {
 	ip := a.Prefix.Addr()
 	if !ip.Is6() || !ip.IsLinkLocalUnicast() {
 		return false
 	}
-	same := slices.DeleteFunc(slices.Clone(earlier), func(b vip.Address) bool { return b.Prefix.Addr() != ip })
-	return len(same) > 0 && !slices.ContainsFunc(same, func(b vip.Address) bool { return b.Interface == a.Interface })
+	if l[ip] == nil {
+		l[ip] = make(map[string]bool)
+	}
+	onAnotherLink = len(l[ip]) > 0 && !l[ip][a.Interface]
+	l[ip][a.Interface] = true
+	return onAnotherLink
 }
 
 // No member can see a client's ARP cache, so only the refresh limits an outage that a wrong entry causes.

@@ -11,8 +11,12 @@ import (
 // Warnings returns the settings of this group that are valid but defeat failover. Each has a hint.
 func (c *Config) Warnings() []error {
 	var warnings []error
+	vips := make(map[netip.Addr]bool, len(c.VIP.Addresses))
+	for _, a := range c.VIP.Addresses {
+		vips[a.Prefix.Addr()] = true
+	}
 	for _, check := range c.Checks {
-		if target := checkTarget(check.Probe); !check.Holder && c.isVIP(target) {
+		if target := checkTarget(check.Probe); !check.Holder && vips[target] {
 			warnings = append(warnings, diag.CheckTargetsVIP(check.Name, target).Err())
 		}
 	}

@@ -88,12 +88,16 @@ func (c Call) Input() (input string, clean func(output string) string, err error
 		}
 		all = slices.Concat(all, s.Params, stored)
 	}
+	last := make(map[string]int) // the index of the parameter that prevails
+	for i, p := range all {
+		last[p.Canonical()] = i
+	}
 	var lines strings.Builder
 	for i, p := range all {
 		if err := cmp.Or(CheckName(p.Name), p.CheckValue()); err != nil {
 			return "", nil, fmt.Errorf("a parameter of the fence agent %w", err)
 		}
-		if !slices.ContainsFunc(all[i+1:], p.SameName) {
+		if last[p.Canonical()] == i {
 			lines.WriteString(p.Name + "=" + p.Value + "\n")
 		}
 	}

@@ -133,3 +133,38 @@ func TestWatcherTestsRarelyAndSoonAfterAFailureOrARecheck(t *testing.T) {
 		}
 	})
 }
+
+func TestInputChecksTheParametersOfTheConfiguration(t *testing.T) {
+	for p, allowed := range map[Param]bool{
+		{Name: "method", Value: `"OnOff"`}: true, {Name: "method", Value: "cycle"}: false, {Name: "action", Value: "on"}: false,
+		{Name: "ip=1\naction", Value: "on"}: false, {Name: "ip", Value: "1\naction=on"}: false,
+	} {
+		d := &Device{Targets: map[string]Settings{"vm1": {Params: []Param{p}}}}
+		if got, _, err := (Call{d, Status, "vm1"}).Input(); (err == nil) != allowed || allowed && !strings.HasSuffix(got, "\naction=status\n") {
+			t.Errorf("%q: %q, %v", p.Name+"="+p.Value, got, err)
+		}
+	}
+}
+
+func TestIdentityHasOnlyWhatSelectsAMachine(t *testing.T) {
+	var params []Param
+	for _, name := range strings.Fields("port login lanplus delay power_timeout power_wait password key ipaddr") {
+		params = append(params, Param{Name: name, Value: `"1"`})
+	}
+	if got := Identity(append(params, Param{Name: "empty"})); got != "ip=1\nkey=1\nplug=1" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestHiderHidesWholeValuesOfAllButPublicParameters(t *testing.T) {
+	hide := Hider([]Param{{Name: "domain", Value: "m4rk"}, {Name: "region", Value: "m4rker"}, {Name: "password"}, {Name: "ip", Value: "192.0.2.1"}})
+	if got := hide("m4rker m4rk 192.0.2.1"); got != "… … 192.0.2.1" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestReadFileRefusesAFileThatItWouldCutShort(t *testing.T) {
+	if params, err := ReadFile(device(t, strings.Repeat("#\n", maxFile/2)+"plug=2").Common.File); err == nil {
+		t.Errorf("got %v", params)
+	}
+}

@@ -38,8 +38,8 @@ func canonical(name string) string {
 	return cmp.Or(map[string]string{"ipaddr": "ip", "port": "plug", "login": "username", "passwd": "password"}[name], name)
 }
 
-// SameName reports whether two parameters set the same thing.
-func (p Param) SameName(other Param) bool { return canonical(p.Name) == canonical(other.Name) }
+// Canonical returns a name that is equal for two parameters that set the same thing.
+func (p Param) Canonical() string { return canonical(p.Name) }
 
 // IsPublic reports whether the value of a parameter may be shown. Agents have too many names for secrets to list those.
 func IsPublic(name string) bool {
