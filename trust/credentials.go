@@ -21,7 +21,8 @@ type Credentials struct {
 	cluster string
 	id      string
 
-	generation int // CA generation
+	fingerprints []string // of roots; each status asks for them
+	generation   int      // CA generation
 }
 
 // Request is a certificate request: a new private key that has no certificate
@@ -63,7 +64,11 @@ func (r Request) Credentials(c Certificate) (*Credentials, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Credentials{r.key, chain, roots, cluster, id, c.Generation}, nil
+	fingerprints := make([]string, len(roots))
+	for i, root := range roots {
+		fingerprints[i] = fingerprint(root)
+	}
+	return &Credentials{r.key, chain, roots, cluster, id, fingerprints, c.Generation}, nil
 }
 
 // Issue generates a key and a member certificate signed by a. The certificate
@@ -126,16 +131,10 @@ func (c *Credentials) Joins() bool { return isJoinCertificate(c.chain[0]) }
 // Authority returns the fingerprint of the newest root, which signed the
 // certificate. A host must persist c before it reports this fingerprint,
 // because the old root is removed once all members have reported it.
-func (c *Credentials) Authority() string { return fingerprint(c.roots[len(c.roots)-1]) }
+func (c *Credentials) Authority() string { return c.fingerprints[len(c.fingerprints)-1] }
 
 // Roots are the fingerprints of the trusted roots, the newest last.
-func (c *Credentials) Roots() []string {
-	roots := make([]string, len(c.roots))
-	for i, root := range c.roots {
-		roots[i] = fingerprint(root)
-	}
-	return roots
-}
+func (c *Credentials) Roots() []string { return slices.Clone(c.fingerprints) }
 
 // Vouchers returns the fingerprints of the roots that the certificate chains
 // to: the newest root and, during a rotation, the old root that cross-signed
@@ -149,7 +148,7 @@ func (c *Credentials) Vouchers() []string {
 
 // Trusts reports whether c trusts at least one of these roots, given by fingerprint.
 func (c *Credentials) Trusts(roots []string) bool {
-	return slices.ContainsFunc(c.roots, func(r *x509.Certificate) bool { return slices.Contains(roots, fingerprint(r)) })
+	return slices.ContainsFunc(c.fingerprints, func(root string) bool { return slices.Contains(roots, root) })
 }
 
 // storedCredentials is the on-disk encoding of Credentials.
