@@ -165,7 +165,8 @@ func (n *Node) start() error {
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
-		r, err = raft.NewRaft(n.raftConfig(), n.machine, &lease.Journal{LogStore: yieldingLog{n.store, n.raftGroup}, Guard: n.guard}, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
+		entries := yieldingLog{changeGuard{n.store, n.view}, n.raftGroup}
+		r, err = raft.NewRaft(n.raftConfig(), n.machine, &lease.Journal{LogStore: entries, Guard: n.guard}, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
 		return err
 	})
 	if err != nil {

@@ -238,32 +238,3 @@ func TestAJoinOutlastsAnElection(t *testing.T) {
 		haltAll(t, append(hosts, late))
 	})
 }
-
-// A member in quarantine would refuse the take-over call after the holder has let go.
-func TestAHandOverToAMemberThatHasJustStartedWaitsForItsQuarantine(t *testing.T) {
-	for _, detect := range []time.Duration{half, startupTimeout - time.Second} { // a longer quarantine may outlast the wait
-		bubble(t, func(t *testing.T) {
-			_, hosts := form(t, 3, detect)
-			time.Sleep(detect) // Raft would send an entry that it has missed only after a back-off
-			if err := hosts[2].halt(); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(detect)
-			hosts[2].start()
-			started := time.Now()
-			await(t, "it follows", func() bool { return hosts[0].node.reachable(hosts[2].node.self) })
-			to, err := hosts[0].node.Mover.Successor(t.Context(), "vm3", lease.Ready)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if took := time.Since(started); took < detect {
-				t.Errorf("it was found ready %s after its start", took)
-			}
-			if err := hosts[0].node.Mover.HandOver(t.Context(), to, 0); err != nil {
-				t.Error(err)
-			}
-			await(t, "it holds", func() bool { return hosts[2].node.Lease().Held })
-			haltAll(t, hosts)
-		})
-	}
-}

@@ -35,7 +35,7 @@ const keyIdentity = "vipd/identity"
 func (s *Store) SetUint64(key []byte, value uint64) error {
 	err := s.write(func() error { return s.Disk.SetUint64(key, value) })
 	if err != nil && s.started.Load() {
-		s.disableWrites(err)
+		s.DisableWrites(err)
 		runtime.Goexit() // otherwise Raft's main loop would panic without a useful message
 	}
 	return err
@@ -110,7 +110,7 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 	case err == nil:
 		s.truncated.Store(false)
 	case s.truncated.Load():
-		s.disableWrites(err)
+		s.DisableWrites(err)
 	}
 	return err
 }
@@ -190,15 +190,16 @@ func (s *Store) write(f func() error) error {
 		s.health.recordWrite(err)
 	}
 	if err != nil && !isFull(err) {
-		s.disableWrites(err) // bbolt would carry on as if the write had succeeded
+		s.DisableWrites(err) // bbolt would carry on as if the write had succeeded
 	}
 	return err
 }
 
 var errWritesDisabled = errors.New("an earlier write has failed")
 
-// disableWrites disables all writes, because the content of the disk is now unknown.
-func (s *Store) disableWrites(err error) {
+// DisableWrites disables all writes, because the content of the disk is unknown, or not what Raft believes.
+// [Store.Lost] then receives err.
+func (s *Store) DisableWrites(err error) {
 	if s.health != nil && !s.disabled.Swap(true) {
 		s.health.lost <- hint.New(fmt.Sprintf("data directory: a write failed: %v", err), WayOut(err, "see `dmesg` for disk errors; vipd verifies the files at its next start"))
 	}

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"go/ast"
-	"go/build"
 	"go/parser"
 	"go/token"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -74,11 +74,11 @@ func TestEachWarningOfRaftWasDecidedOn(t *testing.T) {
 // warnings returns the constant messages with which the source of raft calls Warn or Error.
 func warnings(t *testing.T) []string {
 	t.Helper()
-	source, err := build.Import("github.com/hashicorp/raft", ".", build.FindOnly)
+	source, err := exec.CommandContext(t.Context(), "go", "list", "-f", "{{.Dir}}", "github.com/hashicorp/raft").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	files, err := filepath.Glob(filepath.Join(source.Dir, "*.go"))
+	files, err := filepath.Glob(filepath.Join(strings.TrimSpace(string(source)), "*.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
