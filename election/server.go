@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/trust"
@@ -123,6 +124,8 @@ func (r refusal) err() error {
 		return cluster.Unknown(r.Message, r.Hint)
 	case r.Removed:
 		return link.Refuse(cluster.ErrRemoved, r.Message, r.Hint)
+	case r.Message == lease.ErrQuarantine.Error():
+		return lease.ErrQuarantine
 	case r.Hint != "":
 		return hint.New(r.Message, r.Hint)
 	}

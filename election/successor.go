@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	successorTimeout = time.Second     // for a successor that is just lagging
-	startupTimeout   = 5 * time.Second // for a named successor that has just started
+	successorTimeout = time.Second      // for a successor that is just lagging
+	namedTimeout     = 5 * time.Second  // for the answer of a successor that the operator has named
+	catchUpTimeout   = 12 * time.Second // Raft's back-off for a member that was unreachable grows to 10.24 s
 )
 
 // Successor returns the member that would take over: target or, if that is
@@ -26,15 +27,31 @@ const (
 // will do. Only the leader can choose a successor.
 //
 // It fails if no member can take over, or target cannot. Before that it retries
-// for up to 1.2 T, which outlasts a quarantine, but at most one second. The
-// limit is five seconds instead if target itself refuses, as a member that has
-// just started does. On slow links it is at least the time to ask each member once.
+// for 1.2 T, but at most one second; target has up to five to answer.
+// On slow links it is at least the time to ask each member once.
+// If least is [lease.Ready], a healthy leader goes on waiting for a member that has just started: until its
+// quarantine is over and it has the log, at most 1.2 T or 12 s, whichever is longer.
 func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
-	limit := successorTimeout
-	if target != "" {
-		limit = startupTimeout
+	end := v.now().Add(max(v.protocol.Bound()*6/5, catchUpTimeout))
+	for {
+		m, err := v.searchBriefly(ctx, target, least)
+		if err == nil || least != lease.Ready || v.now() >= end || !v.worthWaiting(ctx, target) {
+			return m, err
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, max(min(v.detect()*6/5, limit), v.callTime(v.candidates()...)))
+}
+
+// searchTimeout limits the time for answers. It is longer for a named target, since no other member will do.
+func searchTimeout(target string) time.Duration {
+	if target != "" {
+		return namedTimeout
+	}
+	return successorTimeout
+}
+
+// searchBriefly is Successor without the wait for a member that has just started.
+func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
+	ctx, cancel := context.WithTimeout(ctx, max(min(v.detect()*6/5, searchTimeout(target)), v.callTime(v.candidates()...)))
 	defer cancel()
 	began := v.now()
 	if target == "" {
@@ -46,11 +63,31 @@ func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitnes
 		if err != nil && least == lease.Unwell && (target != "" || !v.hasHealthy() || v.now() >= settle) {
 			m, err = v.successorNow(ctx, target, lease.Unwell)
 		}
-		_, refused := errors.AsType[*notReadyError](err)
-		if err == nil || v.now() >= late && !(refused && target != "") || !sleep(ctx, wait) {
+		if err == nil || v.now() >= late || !sleep(ctx, wait) {
 			return m, err
 		}
 	}
+}
+
+// worthWaiting reports whether target, or any voter if that is empty, needs only time to become a successor. It asks
+// them, since the record of a member that has just started is outdated. An unhealthy leader does not wait: it must be
+// free to hand over to any member.
+func (v *Mover) worthWaiting(ctx context.Context, target string) bool {
+	names := []raft.ServerID{raft.ServerID(target)}
+	if target == "" {
+		names = v.candidates()
+	}
+	return slices.ContainsFunc(names, func(name raft.ServerID) bool {
+		me := v.reporter.reported()
+		s, m, ok := v.find(string(name))
+		if !v.leading() || !me.Healthy || !ok || s.ID == v.self || s.Suffrage != raft.Voter || m.Witness {
+			return false
+		}
+		ctx, cancel := context.WithTimeout(ctx, max(min(v.detect(), searchTimeout(target)), v.callTime(s.ID)))
+		defer cancel()
+		now, err := apiReady.call(ctx, v.peers, m.Address, none{})
+		return errors.Is(err, lease.ErrQuarantine) || err == nil && now.Beside(me).Healthy
+	})
 }
 
 // callTime returns how long it may take to call those of the members that are reachable, one after the other. A call
@@ -92,9 +129,6 @@ func (v *Mover) bestLags(least lease.Fitness) bool {
 	}
 	return false
 }
-
-// notReadyError is a member's refusal to take over right now.
-type notReadyError struct{ error }
 
 // hasHealthy reports whether another member is reachable and healthy, even if
 // its log lags.
@@ -197,7 +231,7 @@ func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 		err = errors.New("unhealthy: " + now.Reason)
 	}
 	if err != nil {
-		return m, hint.Explain(&notReadyError{err}, fmt.Sprintf("%s can't take over: %v", m.Name, err), "try again in a few seconds, or name another member, or none")
+		return m, hint.Explain(err, fmt.Sprintf("%s can't take over: %v", m.Name, err), "try again in a few seconds, or name another member, or none")
 	}
 	return now, nil
 }

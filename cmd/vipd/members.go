@@ -87,8 +87,8 @@ func transferCommand(o *options) *cobra.Command {
 		GroupID:    groupCluster,
 		Short:      "Switch the VIP over to another member",
 		Long: `Move the VIP and the service to NODE, or to the best eligible member. This takes
-drain_time, the time that the hook needs to stop the service, and a few milliseconds.
-A NODE that has just started is eligible after detect; the command waits for that.
+drain_time, and the time to stop the service and to start it on the other host.
+A NODE that has just started is eligible after detect, and the command waits for that.
 
 With --at, the switchover is scheduled for TIME and survives restarts. Only one can be
 scheduled: a new one replaces it.`,

@@ -21,11 +21,14 @@ type Gate interface {
 	SetDeadline(boottime int64)
 }
 
+// ErrQuarantine is the refusal of a member that has just started. Peers recognize it by its text, which is the same in
+// all releases.
+var ErrQuarantine = errors.New("started less than detect ago: promises from before are forgotten and may still run")
+
 var (
-	errQuarantine = errors.New("started less than detect ago: promises from before are forgotten and may still run")
-	errPromised   = errors.New("promised to another leader")
-	errVoted      = errors.New("voted in a later term")
-	errUnable     = errors.New("this member can't hold the VIPs")
+	errPromised = errors.New("promised to another leader")
+	errVoted    = errors.New("voted in a later term")
+	errUnable   = errors.New("this member can't hold the VIPs")
 )
 
 // ErrFault means that a bug in vipd was about to violate the lease protocol.
@@ -336,13 +339,13 @@ func (p *Protocol) recordCandidacy(term uint64, transfer bool) error {
 // member itself (Rules "quarantine", "restore", "promise" and "take-over call").
 func (p *Protocol) checkVote(term uint64, candidate raft.ServerID, transfer bool, now Instant) error {
 	if now < p.quarantine {
-		return errQuarantine
+		return ErrQuarantine
 	}
 	if p.restored && candidate != p.sponsor {
 		return errRestored
 	}
 	if now < p.forgotten && !transfer { // an abdication has ended the lease that those promises supported
-		return errQuarantine
+		return ErrQuarantine
 	}
 	if !p.boundToOther(candidate, now) {
 		return nil
@@ -408,7 +411,7 @@ func (p *Protocol) checkMayTakeOver() error {
 	case !p.mayHold || p.silence.hanging || p.restored:
 		return errUnable
 	case p.now() < p.quarantine:
-		return errQuarantine
+		return ErrQuarantine
 	}
 	return nil
 }

@@ -274,15 +274,15 @@ func TestQuarantineAFreshStartNeitherVotesNorStandsNorHoldsButFollows(t *testing
 		t.Error("the gate was not closed at the start")
 	}
 	b.clock += 999
-	b.want(r.mayVote(8, "c", false), errQuarantine)
-	b.want(r.mayVote(8, "c", true), errQuarantine)
-	b.want(r.recordCandidacy(8, false), errQuarantine)
+	b.want(r.mayVote(8, "c", false), ErrQuarantine)
+	b.want(r.mayVote(8, "c", true), ErrQuarantine)
+	b.want(r.recordCandidacy(8, false), ErrQuarantine)
 	r.Acknowledged(7, "b", b.clock)
 	if gate.until != 0 {
 		t.Error("the gate was opened in quarantine")
 	}
 	b.want(r.promise(7, "a"), nil)
-	b.want(r.acceptTimeoutNow(7, "a"), errQuarantine)
+	b.want(r.acceptTimeoutNow(7, "a"), ErrQuarantine)
 	b.clock += 1_000
 	b.want(r.mayVote(8, "c", false), nil)
 	if len(r.faults) > 0 {
@@ -524,7 +524,7 @@ func TestGateADeadlineThatNoRuleAllowsClosesItAndEndsTheDaemon(t *testing.T) {
 			b.clock += 100_000
 			b.Acknowledged(8, "a", b.clock)
 			b.wantGate(0)
-			b.want(b.mayVote(9, "c", false), errQuarantine)
+			b.want(b.mayVote(9, "c", false), ErrQuarantine)
 		})
 	}
 }
