@@ -74,7 +74,8 @@ type kernel struct {
 	settling atomic.Bool // the gate is adopted, and Check must not replace its programs yet
 
 	binds     atomic.Uint64  // calls of Bind
-	resetting sync.WaitGroup // resets that have outlasted the open gate
+	resetting sync.WaitGroup // resets that have outlasted the open gate, and prepareResets
+	prepared  *sync.Once     // prepareResets, for all groups
 
 	added atomic.Pointer[[]vip.Address] // by the last Change that added any
 
@@ -89,6 +90,7 @@ var errNeverArmed = errors.New("the gate was never armed")
 
 func newKernel(cfg vip.Config, log *zap.Logger) *kernel {
 	k := &kernel{Binder: vip.NewBinder(cfg), routes: route.NewManager(cfg.Instance, cfg.Routing, log), log: log, changes: vip.NewChanges()}
+	k.prepared = new(sync.Once)
 	k.broken.Store(&errNeverArmed)
 	return k
 }
@@ -179,6 +181,7 @@ func (k *kernel) installGate(cfg vip.Config) error {
 		old.Detach()
 	}
 	k.changes.Doubt() // WatchOrder watches the new gate from the next Check on
+	k.prepareResets(cfg)
 	return nil
 }
 

@@ -119,6 +119,7 @@ func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 	if l.main != nil {
 		l.kernel.watched = l.main.kernel.changes // the host watches the kernel for all groups
 		l.kernel.ListWith(l.main.kernel.Binder)
+		l.kernel.prepared = l.main.kernel.prepared
 		cfg.Disk, err = datadir.OpenGroup(now.DataDir, begun, cfg.Log)
 		return cfg, err
 	}

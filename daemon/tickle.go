@@ -50,6 +50,14 @@ func (k *kernel) ResetConnections() error {
 	return nil
 }
 
+// prepareResets lists the connections in the background, once for all groups. The kernel then loads the modules for
+// that, which would otherwise delay the first switchover and use up the time of its reset.
+func (k *kernel) prepareResets(cfg vip.Config) {
+	k.prepared.Do(func() {
+		k.resetting.Go(func() { _, _ = vip.NewBinder(cfg).Connections() }) // a reset reports any lasting failure
+	})
+}
+
 // reset ends the connections to the addresses of b; see [vip.Binder.ResetUnless]. Translated connections can be
 // reset only through an open gate.
 func (k *kernel) reset(b *vip.Binder, obsolete func() bool) error {
