@@ -68,7 +68,13 @@ func (h *host) Leave(ctx context.Context, l control.Leaving) error {
 		return nil
 	}
 	warn := h.twoVotersWarning(ctx, s.ID, l)
-	if err := h.node.Leave(ctx, h.handOverAll); err != nil {
+	makeWay := func(ctx context.Context) error {
+		if err := h.handOverAll(ctx); err != nil {
+			return err
+		}
+		return h.checkStoppedHere()
+	}
+	if err := h.node.Leave(ctx, makeWay); err != nil {
 		return withExitCode(err)
 	}
 	warn()
@@ -102,6 +108,9 @@ func (h *host) handOverAll(ctx context.Context) error {
 
 // Remove takes a member out of the cluster.
 func (h *host) Remove(ctx context.Context, r control.Removal) error {
+	if err := h.checkStoppedOn(ctx, r.Node); err != nil {
+		return withExitCode(err)
+	}
 	if r.DryRun {
 		return withExitCode(h.node.Removable(ctx, r.Node))
 	}

@@ -217,6 +217,7 @@ func (r *resourceGuard) awaited(ctx context.Context, s cluster.Status, waited ti
 type peerState struct {
 	mayRun  bool
 	failure string // of a stop
+	told    bool   // the host has answered for this group, which it can't while the group is down there
 }
 
 // ask returns the state of a host's resources: by its answer, or else by its record.
@@ -228,8 +229,8 @@ func (r *resourceGuard) ask(ctx context.Context, m cluster.MemberStatus, detect,
 	switch state, err := r.fetch(ctx, m.ID, timeout); {
 	case state.mayRun:
 		return state
-	case hasFailedResource(m) && (err != nil || !r.g.placed.Load().active.Fences()):
-		return peerState{true, strings.TrimPrefix(m.StopFailure, resourceTag)}
+	case hasFailedResource(m) && (!state.told || !r.g.placed.Load().active.Fences()):
+		return peerState{mayRun: true, failure: strings.TrimPrefix(m.StopFailure, resourceTag)}
 	default:
 		return peerState{mayRun: err != nil && heard && waited < peerTimeout+detect}
 	}
@@ -248,7 +249,8 @@ func (r *resourceGuard) fetch(ctx context.Context, id string, timeout time.Durat
 			}
 		}
 	}
-	return peerState{len(unstopped) > 0, ocf.Failure(unstopped)}, err
+	_, told := parts[r.g.name]
+	return peerState{len(unstopped) > 0, ocf.Failure(unstopped), told}, err
 }
 
 // fenceFailed fences a host whose stop has failed. The agent does that only if the host was the holder.

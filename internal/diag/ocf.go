@@ -28,6 +28,13 @@ func ResourceNotStopped(member, group, failure string, fences bool) Diagnostic {
 	}
 }
 
+// ResourceKeepsMember refuses to take a member out of the cluster, with the remedy of [ResourceNotStopped].
+func ResourceKeepsMember(member, group, failure string) error {
+	d := ResourceNotStopped(member, group, failure, false)
+	d.Text = member + " must stay a member while a resource may still run there: " + failure
+	return d.Err()
+}
+
 // ResourceDegraded says that the monitor of a resource expects it to fail.
 func ResourceDegraded(name, why string) Diagnostic {
 	return Diagnostic{CodeResourceDegraded, Warning, name, name + ": " + why, "fix it before it fails, or move the VIP with `vipd transfer`"}
