@@ -177,7 +177,7 @@ func (g *group) busy() error {
 		reason = "its data directory was restored, and has not caught up"
 	case g.drills.Busy():
 		reason = "a drill is in progress"
-	case !g.units.Settled():
+	case !g.units.Settled(), g.units.AwaitsStart():
 		reason = "a unit is starting or stopping"
 	case g.node.Lease().Held && g.node.Resuming():
 		reason = "it is regaining its lease"

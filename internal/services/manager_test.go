@@ -2,6 +2,7 @@ package services
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +26,33 @@ type fixture struct {
 	m    *Manager
 	mu   sync.Mutex
 	jobs []string
+
+	unsignalled string // a unit that has failed, of which only State knows
+}
+
+func (f *fixture) must(err error) {
+	f.Helper()
+	if err != nil {
+		f.Fatal(err)
+	}
+}
+
+func (f *fixture) change(edit func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	edit()
+}
+
+func (f *fixture) State(ctx context.Context, unit string) (systemd.State, error) {
+	var failed bool
+	if f.change(func() { failed = unit == f.unsignalled }); failed {
+		return systemd.State{Active: "failed"}, nil
+	}
+	s, err := f.Host.State(ctx, unit)
+	if err != nil {
+		return systemd.State{}, err
+	}
+	return s, nil
 }
 
 func (f *fixture) Start(ctx context.Context, unit string) error {
@@ -37,12 +65,20 @@ func (f *fixture) Stop(ctx context.Context, unit string) error {
 	return f.Host.Stop(ctx, unit)
 }
 
-// Watch reports the unit "slow" later than the others.
+// Watch treats some units as their names say.
 func (f *fixture) Watch(ctx context.Context, unit string, report func(systemd.State, error)) {
-	if unit == "slow" {
+	switch unit {
+	case "unanswered":
+	case "unreachable":
+		report(systemd.State{}, systemd.ErrAbsent)
+	case "masked":
+		f.Host.Watch(ctx, unit, func(s systemd.State, err error) { s.Load = "masked"; report(s, err) })
+	case "slow":
 		time.Sleep(100 * time.Millisecond)
+		fallthrough
+	default:
+		f.Host.Watch(ctx, unit, report)
 	}
-	f.Host.Watch(ctx, unit, report)
 }
 
 func (f *fixture) note(job string) {
@@ -267,5 +303,78 @@ func TestCancelledStopIsNotOvertaken(t *testing.T) {
 			f.Error("the stop has succeeded")
 		}
 		f.wantJobs("start a", "start b", "stop b")
+	})
+}
+
+func TestReloadAppliesNewTimeouts(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.hold()
+		hasty := list("a", "b", "c")
+		hasty[1].RestartTimeout, hasty[1].StopTimeout, hasty[2].StartTimeout = time.Second, time.Second, time.Second
+		f.Slow("b", time.Minute)
+		f.Slow("c", time.Minute)
+		f.m.Set(hasty, nil)
+		f.Crash("b", true)
+		if failure, after := f.failure(time.Minute); after != time.Second {
+			f.Errorf("%q after %v", failure, after)
+		}
+		if time.Sleep(time.Second); !strings.Contains(fmt.Sprint(f.m.Reports()[2].Last.Err), "its start_timeout of 1s has expired") {
+			f.Errorf("the start of c: %v", f.m.Reports()[2].Last.Err)
+		}
+		if err := f.m.Stop(f.Context()); !strings.Contains(fmt.Sprint(err), "b did not stop: its stop_timeout of 1s has expired") {
+			f.Errorf("the stop: %v", err)
+		}
+	})
+}
+
+func TestSuperviseStartsAUnitOnlyAfterThoseBeforeIt(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.hold()
+		f.Break("c", true)
+		f.set("a", "b", "c", "d")
+		f.wantJobs("start c")
+		f.Break("c", false)
+		f.Queue("c", true) // by hand
+		f.wantJobs("start d")
+		f.Crash("a", false)
+		time.Sleep(time.Second)
+		f.set("a", "b", "c", "d", "e")
+		f.wantJobs("start e")
+	})
+}
+
+func TestStrayUnitIsLoggedOnlyByTheFirstStop(t *testing.T) {
+	for name, test := range map[string]struct {
+		before func(*Manager)
+		logged int
+	}{
+		"a new daemon":   {func(*Manager) {}, 1},
+		"after a start":  {(*Manager).Allow, 0},
+		"after a resume": {func(m *Manager) { m.Resume(true) }, 0},
+	} {
+		withResources(t, disks("a:/1"), func(r *resourceRig) {
+			r.agents.Set("a:/1", true)
+			time.Sleep(2 * ocftest.Interval)
+			test.before(r.Manager)
+			r.expect(r.Stop(r.Context()), "")
+			if got := r.logged.FilterField(zap.String("code", string(diag.UnitOnStandby))).Len(); got != test.logged {
+				r.Errorf("%s: logged %d times", name, got)
+			}
+		})
+	}
+}
+
+func TestReloadThatIsTakenBackKeepsARestartHarmless(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.hold()
+		f.Slow("b", time.Second)
+		f.Restart("b")
+		synctest.Wait()
+		f.m.Set(list("a"), nil)
+		f.set("a", "b")
+		if failure, _ := f.failure(time.Minute); failure != "" {
+			f.Errorf("the check says %q", failure)
+		}
+		f.wantJobs()
 	})
 }

@@ -2,6 +2,7 @@ package services
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -197,4 +198,94 @@ func TestResourceWhoseProbeFailsOnAStandbyIsStoppedOnce(t *testing.T) {
 			r.Error("a promoted resource counts as stopped")
 		}
 	})
+}
+
+func TestResourceThatIsRedefinedRestartsTheLaterItems(t *testing.T) {
+	// items returns a unit for a word such as "web", and a resource for "name:agent:dir".
+	items := func(words string) (all []Service) {
+		for word := range strings.FieldsSeq(words) {
+			s := Default(word)
+			if parts := strings.Split(word, ":"); len(parts) == 3 {
+				s = disks(parts[0] + ":" + parts[2])[0]
+				s.OCF.Type = parts[1]
+			}
+			all = append(all, s)
+		}
+		return all
+	}
+	for reloads, want := range map[string]string{
+		"web a:fs:/2 b:fs:/3 z:ip:/":                         "stop z:/, stop b:/3, stop a:/1, start a:/2, start b:/3, start z:/",
+		"web a:lv:/1 b:fs:/3 z:ip:/":                         "stop z:/, stop b:/3, stop a:/1, start a:/1, start b:/3, start z:/",
+		"web a:fs:/1 c:fs:/3 z:ip:/":                         "stop z:/, stop b:/3, start c:/3, start z:/",
+		"web a:fs:/1 b:fs:/3 c:fs:/4 z:ip:/":                 "start c:/4",
+		"web b:fs:/3 z:ip:/":                                 "stop a:/1",
+		"web a b:fs:/3 z:ip:/":                               "stop a:/1",
+		"web c:lv:/1 b:fs:/3 z:ip:/":                         "stop a:/1, start c:/1",
+		"web:lv:/4 a:fs:/1 b:fs:/3 z:ip:/":                   "start web:/4",
+		"web a:fs:/1 b:fs:/4 z:ip:/; a:fs:/1 b:fs:/4 z:ip:/": "stop z:/, stop b:/3, start b:/4, start z:/",
+	} {
+		withResources(t, items("web a:fs:/1 b:fs:/3 z:ip:/"), func(r *resourceRig) {
+			r.expect(r.Start(r.Context()), "")
+			r.agents.Calls()
+			synctest.Wait()
+			for words := range strings.SplitSeq(reloads, ";") {
+				r.Set(items(words), nil)
+			}
+			if records := r.agents.Load(); len(records) != 3 {
+				r.Errorf("%s: the records are %v", reloads, records)
+			}
+			go r.Supervise(r.Context(), func(context.Context) error { return nil })
+			r.Wake()
+			time.Sleep(time.Second)
+			r.calls(strings.Split(want, ", ")...)
+		})
+	}
+}
+
+func TestResourceStartsOnlyWithPermission(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		r.expect(r.Start(r.Context()), "")
+		go r.Supervise(r.Context(), func(context.Context) error { return errors.New("it may run elsewhere") })
+		reload := func(items ...[]Service) { r.Set(slices.Concat(items...), nil); r.Wake(); time.Sleep(time.Second) }
+		if reload(disks("a:/1"), list("web")); r.Reports()[1].State != StateRunning {
+			r.Errorf("a unit needs no permission: %v", r.Reports())
+		}
+		reload(disks("a:/1", "b:/2"))
+		r.calls("start a:/1")
+	})
+}
+
+func TestResourceThatMovesToAnotherGroupIsForgotten(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		r.expect(r.Start(r.Context()), "")
+		if r.Set(nil, disks("a:/1")); r.agents.Load() != nil {
+			r.Errorf("the records are %v", r.agents.Load())
+		}
+		r.expect(r.Stop(r.Context()), "")
+		r.calls("start a:/1")
+	})
+}
+
+func TestResourceIsNotBoundByTheTimeoutsOfUnits(t *testing.T) {
+	items := disks("a:/1")
+	items[0].StartTimeout = time.Nanosecond
+	withResources(t, items, func(r *resourceRig) { r.expect(r.Start(r.Context()), "") })
+}
+
+func TestResourceLogsEachFailedStart(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		r.agents.Break("start", 1)
+		r.expect(r.Start(r.Context()), "start failed")
+		r.expect(r.Start(r.Context()), "start failed")
+		if got := r.logged.FilterField(zap.String("code", string(diag.UnitStartFailed))).Len(); got != 2 {
+			r.Errorf("logged %d times", got)
+		}
+	})
+}
+
+func TestResourceStateShowsSilenceButNotDegradation(t *testing.T) {
+	silence := errors.New("the runner does not respond")
+	if got, err := stateOf(ocf.Status{Phase: ocf.Running, Err: errors.New("degraded"), Silence: silence}); !got.Running() || got.Result != "" || !errors.Is(err, silence) {
+		t.Errorf("got %+v, %v", got, err)
+	}
 }

@@ -24,3 +24,19 @@ func (m *Manager) Settled() bool {
 		return u.started && (phase == Restarting || phase == Abandoned)
 	})
 }
+
+// AwaitsStart reports whether a holder has yet to start a unit that a reload has added. The manager of a new process
+// would take it for a failed one. A unit after one that has failed to start does not count, since it is not due.
+func (m *Manager) AwaitsStart() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.units {
+		if !u.started {
+			return !m.standby
+		}
+		if u.job.Err != nil && u.verdict().Phase != Up {
+			break
+		}
+	}
+	return false
+}

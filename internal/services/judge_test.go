@@ -1,0 +1,91 @@
+package services
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/internal/systemd"
+)
+
+// judged returns the verdict after a history. A word of it is a state such as inactive or activating/start, an event, or a pause.
+func judged(s Service, history string) Verdict {
+	j, now, around, restarts := judge{Service: s}, time.Unix(0, 0), situation{}, uint32(0)
+	for word := range strings.FieldsSeq(history) {
+		pause, err := time.ParseDuration(word)
+		switch active, job, _ := strings.Cut(word, "/"); {
+		case err == nil:
+			now = now.Add(pause)
+		case word == "crash":
+			restarts++
+			continue
+		case word == "upgrade" || word == "upgraded":
+			around.upgrading = word == "upgrade"
+		case word == "shutdown":
+			around.shuttingDown = true
+		case word == "silent":
+			j.note(systemd.State{}, errors.New("no answer"), now)
+		case word == "absent":
+			j.note(systemd.State{}, systemd.ErrAbsent, now)
+		default:
+			j.note(systemd.State{Active: active, Job: job, Restarts: restarts}, nil, now)
+		}
+		j.update(around, now)
+	}
+	return j.Verdict
+}
+
+func TestJudgeTellsWhatBecomesOfAUnit(t *testing.T) {
+	const abandoned = "active upgrade inactive upgraded "
+	loop := "active " + strings.Repeat("crash active ", maxCrashes)
+	for history, want := range map[string]Phase{
+		"activating/start":                                 Down,
+		"inactive shutdown":                                Down,
+		"active absent":                                    Down,
+		"active silent 89s":                                Up,
+		"active silent 1m silent 30s":                      Down,
+		"active silent 1m active silent 1m":                Up,
+		"crash crash crash crash crash active":             Up,
+		loop + "59s":                                       Down,
+		loop + "1m":                                        Up,
+		"active activating activating/start 10s":           Down,
+		"active crash activating/start 10s":                Down,
+		"active activating active activating/start 10s":    Restarting,
+		"active activating upgrade inactive":               Down,
+		"active upgrade failed":                            Down,
+		"active upgrade inactive failed":                   Down,
+		"active upgrade inactive upgraded":                 Abandoned,
+		"active upgrade deactivating/stop upgraded":        Restarting,
+		"active upgrade deactivating/stop upgraded failed": Down,
+		"active upgrade inactive active upgraded inactive": Down,
+		abandoned + "1h":                                   Abandoned,
+		abandoned + "activating/start":                     Restarting,
+		abandoned + "activating/start active":              Up,
+	} {
+		if got := judged(Default("a"), history); got.Phase != want {
+			t.Errorf("%s: phase %d (%s), want %d", history, got.Phase, got.Reason, want)
+		}
+	}
+}
+
+func TestJudgeGivesTheReason(t *testing.T) {
+	strict := Default("a")
+	strict.RestartTimeout = 0
+	for history, want := range map[string]string{
+		"active crash active":         "crashing: systemd has restarted it once",
+		"active activating":           "activating",
+		"active deactivating/restart": "restarting",
+		"active upgrade inactive":     "stopped for a package upgrade",
+	} {
+		if got := judged(strict, history); got.Reason != want {
+			t.Errorf("%s: %q, want %q", history, got.Reason, want)
+		}
+	}
+}
+
+func TestJudgeDoesNotCallAUnitStoppedAfterALongSilence(t *testing.T) {
+	if got := judged(Default("a"), "inactive silent 90s"); got.State.Stopped() {
+		t.Errorf("got %+v", got)
+	}
+}

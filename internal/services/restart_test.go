@@ -1,0 +1,87 @@
+package services
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/test/ocftest"
+)
+
+// resume replaces the manager with that of a new process.
+func (f *fixture) resume(started bool, units ...string) {
+	f.m = NewManager(f, ocf.NewSet(new(ocftest.Host), zap.NewNop()), list(units...), zap.NewNop())
+	f.m.Resume(started)
+	go f.m.Run(f.Context())
+	synctest.Wait()
+}
+
+func TestResumedStandbyStopsAStrayUnit(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.Queue("a", true) // between the processes
+		f.resume(false, "a", "b")
+		f.wantJobs("stop a")
+		f.Queue("b", true)
+		f.wantJobs("stop b")
+		if failure, _ := f.failure(time.Minute); failure != "" || !f.m.Stopped() {
+			f.Errorf("the check says %q: %v", failure, f.m.Reports())
+		}
+	})
+}
+
+func TestResumedHolderKeepsAndChecksItsUnits(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.Queue("a", true)
+		f.Queue("b", true)
+		time.Sleep(time.Second)
+		f.resume(true, "a", "b")
+		go f.m.Supervise(f.Context(), nil)
+		f.wantJobs()
+		f.Crash("b", false)
+		if failure, _ := f.failure(time.Minute); failure != "failed" {
+			f.Errorf("after a crash, the check says %q", failure)
+		}
+	})
+}
+
+func TestSettledIsFalseWhileANewProcessWouldMisjudge(t *testing.T) {
+	for name, test := range map[string]struct {
+		happens func(*fixture)
+		settled bool
+	}{
+		"nothing":           {func(*fixture) {}, true},
+		"a failed unit":     {func(f *fixture) { f.Crash("b", false) }, true},
+		"a restarting unit": {func(f *fixture) { f.Slow("b", time.Minute); f.Restart("b") }, false},
+		"an abandoned unit": {func(f *fixture) { f.Upgrade("b", time.Second/2) }, false},
+		"a removed unit":    {func(f *fixture) { f.m.Set(list("a"), nil) }, false},
+		"a job":             {func(f *fixture) { f.Slow("b", time.Minute); go f.m.Stop(f.Context()) }, false},
+		"a restarting unit that is not started": {func(f *fixture) {
+			f.Queue("c", true)
+			f.set("a", "b", "c")
+			time.Sleep(time.Second)
+			f.Slow("c", time.Minute)
+			f.Restart("c")
+		}, true},
+	} {
+		simulate(t, func(f *fixture) {
+			f.must(f.m.Start(f.Context()))
+			synctest.Wait()
+			test.happens(f)
+			if time.Sleep(time.Second); f.m.Settled() != test.settled {
+				f.Errorf("%s: settled: %t", name, !test.settled)
+			}
+		})
+	}
+}
+
+func TestResumedStandbyDoesNotTakeAnUnusableUnitForARestartingOne(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.Upgrade("other", time.Minute)
+		if f.resume(false, "masked"); f.m.Obstacle(f.Context()) == nil {
+			f.Error("a masked unit is no obstacle")
+		}
+	})
+}
