@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election/cluster"
@@ -181,6 +182,32 @@ func (r *released) checkRecords(t *testing.T, n *Node) {
 	}
 	if got := n.Drills(); len(got) != len(r.Drills) {
 		t.Errorf("%d drills, want %d", len(got), len(r.Drills))
+	}
+}
+
+func TestRestoreMarksOfEachReleaseAreReadWhole(t *testing.T) {
+	for _, release := range compat.Releases()[slices.Index(compat.Releases(), compat.FourthRelease):] {
+		f, restored := compat.Extract(t, release), 0
+		for _, s := range f.Statuses {
+			disk, err := datadir.Open(filepath.Join(f.Dir, s.Node.Name), zap.NewNop())
+			if err != nil {
+				t.Fatal(err)
+			}
+			stored, err := disk.Get([]byte(keyMarks))
+			if err := errors.Join(err, disk.Close()); err != nil {
+				t.Fatalf("%s, %s: %v", release, s.Node.Name, err)
+			}
+			m := compat.Survives[storedMarks](t, release+", "+s.Node.Name, stored)
+			if len(m.Own.Runs) == 0 || len(m.Peers) == 0 {
+				t.Errorf("%s, %s: the marks %s are read as %+v", release, s.Node.Name, stored, m)
+			}
+			if m.Own.Forgotten > 0 {
+				restored++
+			}
+		}
+		if restored != 1 {
+			t.Errorf("%s: %d hosts remember a restore, want 1", release, restored)
+		}
 	}
 }
 

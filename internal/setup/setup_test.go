@@ -30,6 +30,18 @@ type machine struct {
 	before   func() error // called before each change
 	enter    func(context.Context) error
 	leave    error
+	calls    []string // of systemctl and the daemon, as in "stop nginx.service" and "Release"
+	failing  string   // the call that fails with errFailing
+}
+
+var errFailing = errors.New("the call fails")
+
+func (m *machine) call(words ...string) error {
+	call := strings.Join(words, " ")
+	if m.calls = append(m.calls, call); call == m.failing {
+		return errFailing
+	}
+	return nil
 }
 
 func newUnit(name, active, file string, more unit) unit {
@@ -71,7 +83,11 @@ func (m *machine) run(_ context.Context, argv ...string) (out string, err error)
 	if argv[0] != "systemctl" {
 		return m.outputs[strings.Join(argv, " ")], nil
 	}
-	for _, name := range argv[slices.Index(argv, "--")+1:] {
+	names := argv[slices.Index(argv, "--")+1:]
+	if err := m.call(argv[1], strings.Join(names, " ")); err != nil {
+		return "", err
+	}
+	for _, name := range names {
 		u, known := m.units[name]
 		if !known {
 			u = unit{"Id": name, "LoadState": "not-found", "ActiveState": "inactive"}
@@ -101,11 +117,12 @@ func (m *machine) run(_ context.Context, argv ...string) (out string, err error)
 
 func (m *machine) change() error { m.changes++; return m.before() }
 
-func (m *machine) Cluster(context.Context) (string, error) { return m.cluster, nil }
-func (m *machine) Check(context.Context, string) error     { return nil }
+func (m *machine) Cluster(context.Context) (string, error) { return m.cluster, m.call("Cluster") }
+func (m *machine) Check(context.Context, string) error     { return m.call("Check") }
 func (m *machine) Settle(context.Context) error            { return m.change() }
-func (m *machine) Leave(context.Context) error             { return m.leave }
-func (m *machine) Release() error                          { m.gate = false; return nil }
+func (m *machine) Leave(context.Context) error             { return errors.Join(m.call("Leave"), m.leave) }
+
+func (m *machine) Release() error { m.gate = false; return m.call("Release") }
 
 func (m *machine) Enter(ctx context.Context) error {
 	err := m.enter(ctx)

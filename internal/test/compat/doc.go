@@ -1,8 +1,8 @@
 // Package compat enforces what vipd promises to the users of a release: their programs keep working, and
 // their stored data opens whole.
 //
-// The directory testdata has the data that each release wrote, see [Fixture]. Package surface keeps the list
-// of public names. tools/apicheck compares the exported Go API, and `make upgrade` runs mixed clusters.
+// The directory testdata has the data that each release wrote, see [Fixture] and [Restart]. Package surface keeps
+// the list of public names. tools/apicheck compares the exported Go API, and `make upgrade` runs mixed clusters.
 package compat
 
 // The commits that count as released, the oldest first.
@@ -10,7 +10,11 @@ const (
 	FirstRelease  = "bdfc99f"
 	SecondRelease = "b6810c4"
 	ThirdRelease  = "1167dd2"
+	FourthRelease = "b090464"
 )
 
 // Releases returns all released commits, the oldest first.
-func Releases() []string { return []string{FirstRelease, SecondRelease, ThirdRelease} }
+func Releases() []string { return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease} }
+
+// RestartReleases returns the releases that have `vipd restart`, the oldest first.
+func RestartReleases() []string { return Releases()[3:] }

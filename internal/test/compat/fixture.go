@@ -18,8 +18,8 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 )
 
-//go:embed testdata/*.zip
-var archives embed.FS
+//go:embed testdata
+var fixtures embed.FS
 
 // Fixture is a copy of what a cluster of a released build has left on its disks. `sudo make fixtures
 // FROM=COMMIT` records the archive of a release. Never record an archive again to make a test pass. The keys
@@ -54,7 +54,7 @@ type Reported struct {
 func Extract(t testing.TB, release string) Fixture {
 	t.Helper()
 	f := Fixture{Dir: t.TempDir()}
-	packed, err := archives.ReadFile("testdata/" + release + ".zip")
+	packed, err := fixtures.ReadFile("testdata/" + release + ".zip")
 	must(t, err)
 	archive, err := zip.NewReader(bytes.NewReader(packed), int64(len(packed)))
 	must(t, err)

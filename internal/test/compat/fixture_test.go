@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 
@@ -58,7 +57,7 @@ func checkDisk(t *testing.T, dir string) (entries, snapshots int) {
 	defer func() { must(t, disk.Close()) }()
 	identity, err := disk.Get([]byte("vipd/identity"))
 	must(t, err)
-	survives[datadir.Identity](t, dir+": identity", identity)
+	compat.Survives[datadir.Identity](t, dir+": identity", identity)
 	checkVote(t, disk)
 	first, err := disk.FirstIndex()
 	must(t, err)
@@ -67,7 +66,7 @@ func checkDisk(t *testing.T, dir string) (entries, snapshots int) {
 	for i := first; i <= last; i++ {
 		var entry raft.Log
 		if must(t, disk.GetLog(i, &entry)); entry.Type == raft.LogCommand {
-			survives[cluster.Command](t, fmt.Sprintf("%s: entry %d", dir, i), entry.Data)
+			compat.Survives[cluster.Command](t, fmt.Sprintf("%s: entry %d", dir, i), entry.Data)
 			entries++
 		}
 	}
@@ -79,7 +78,7 @@ func checkDisk(t *testing.T, dir string) (entries, snapshots int) {
 		state, err := io.ReadAll(content)
 		must(t, err)
 		must(t, content.Close())
-		survives[cluster.State](t, dir+": snapshot", state)
+		compat.Survives[cluster.State](t, dir+": snapshot", state)
 	}
 	return entries, len(metas)
 }
@@ -91,7 +90,7 @@ func checkEvents(t *testing.T, text string) {
 		t.Errorf("%d of %d events were read: %v", len(read), want, err)
 	}
 	for line := range strings.Lines(text) {
-		survives[events.Event](t, "events.jsonl", []byte(line))
+		compat.Survives[events.Event](t, "events.jsonl", []byte(line))
 	}
 }
 
@@ -113,42 +112,4 @@ func checkVote(t *testing.T, disk datadir.Disk) {
 	if term == 0 || term != stored.Term || string(candidate) != string(stored.Candidate) {
 		t.Errorf("the vote %s is read as term %d for %q", text, term, candidate)
 	}
-}
-
-func survives[T any](t *testing.T, what string, stored []byte) {
-	t.Helper()
-	var value T
-	must(t, json.Unmarshal(stored, &value))
-	again, err := json.Marshal(&value)
-	must(t, err)
-	var before, after any
-	must(t, json.Unmarshal(stored, &before))
-	must(t, json.Unmarshal(again, &after))
-	for _, path := range dropped(before, after, "") {
-		t.Errorf("%s: %s is lost or changed", what, path)
-	}
-}
-
-// dropped lists the paths of the values in a decoded JSON document that another document lacks.
-func dropped(before, after any, path string) (lost []string) {
-	switch b := before.(type) {
-	case map[string]any:
-		a, _ := after.(map[string]any)
-		for name, value := range b {
-			lost = append(lost, dropped(value, a[name], path+"."+name)...)
-		}
-	case []any:
-		a, _ := after.([]any)
-		if len(a) != len(b) {
-			return []string{path}
-		}
-		for i := range b {
-			lost = append(lost, dropped(b[i], a[i], fmt.Sprintf("%s[%d]", path, i))...)
-		}
-	default:
-		if !reflect.DeepEqual(before, after) {
-			return []string{path}
-		}
-	}
-	return lost
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -177,6 +178,7 @@ func TestCloudsOpenStack(t *testing.T) {
 
 // The client's route follows a provider that needs 2 s for a move. docs/clouds.md says what the relay changes.
 func TestCloudsRelayHidesTheDelay(t *testing.T) {
+	const delay = 2 * time.Second
 	for _, relay := range []string{"false", "true"} {
 		t.Run("relay "+relay, func(t *testing.T) {
 			r := cloudRecipe(t, "cloud, relay "+relay)
@@ -194,10 +196,16 @@ func TestCloudsRelayHidesTheDelay(t *testing.T) {
 					}
 				}
 			}()
-			r.startWith(nil, func(h *Host) string { return p.settings(t, h, "2") + "\nrelay: " + relay })
+			r.startWith(nil, func(h *Host) string { return p.settings(t, h, fmt.Sprint(delay.Seconds())) + "\nrelay: " + relay })
 			r.startHTTPClient(netip.AddrPortFrom(r.Floating, 80).String(), "")
+			var outages []time.Duration
 			for range 5 {
 				r.measure("switchover", r.transfer)
+				outages = append(outages, r.outage)
+			}
+			slices.Sort(outages) // the median, since a stall of the machine looks like an outage
+			if hidden := outages[len(outages)/2] < delay/2; hidden != (relay == "true") {
+				t.Errorf("the provider needs %v, and with relay: %s the client has lost %v in the switchovers", delay, relay, outages)
 			}
 			r.measure("crash", r.crash)
 		})

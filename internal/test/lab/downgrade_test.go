@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
-// Keys that the last release refuses, one on each line. Each host has its own cloud provider and fence devices, as files.
+// Keys that [compat.ThirdRelease] refuses, one on each line. Each host has its own cloud provider and fence devices, as files.
 const (
 	resourceKeys = "services: [{ocf: 'test:liar', params: {text: x}}]\ncloud: {script: /etc/vipd/cloud.sh, interval: 1s}\n"
 	fencingKey   = "fencing: {agent: fence_dummy, params: {type: file}, targets: {vm1: {status-file: /out/vm1}, vm2: {status-file: /out/vm2}}}\n"

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -18,6 +19,11 @@ import (
 type edition struct {
 	version, path string
 	fullRoot      bool // it needs all capabilities: the first two releases cannot load the gate without them on newer kernels
+}
+
+// canRestart reports whether the edition has `vipd restart`.
+func (e edition) canRestart() bool {
+	return !slices.Contains(compat.Releases(), e.version) || slices.Contains(compat.RestartReleases(), e.version)
 }
 
 // history runs git on the checkout that the test is part of.
@@ -86,13 +92,18 @@ func program(h *Host) string { return filepath.Join(h.Dir, "vipd-program") }
 // put replaces the host's vipd as a package manager does, also while it runs: what runs keeps the old file.
 func (e edition) put(t *testing.T, h *Host) {
 	t.Helper()
-	fresh := program(h) + ".new"
+	e.putAt(t, program(h))
+}
+
+func (e edition) putAt(t *testing.T, path string) {
+	t.Helper()
+	fresh := path + ".new"
 	// Not from this process: a program that a parallel test starts would inherit the open file, and the
 	// kernel executes no file that is open for writing.
 	if err := run("install", "-m", "0755", e.path, fresh); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Rename(fresh, program(h)); err != nil {
+	if err := os.Rename(fresh, path); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/vipd/vipd/internal/test/testkit"
 )
@@ -74,5 +75,30 @@ func TestFencingWithFenceDummy(t *testing.T) {
 	}
 	if old, next := testkit.Read(t, power[holder]), testkit.Read(t, power[successor]); old != "off" || next != "on" {
 		t.Errorf("the old holder is %s, and its successor %s", old, next)
+	}
+}
+
+// TestServicesAndFencingAtTheDefaultDetect is not parallel, since other labs could cost a lease that is this short.
+func TestServicesAndFencingAtTheDefaultDetect(t *testing.T) {
+	const keys = `services: [data, app]
+fencing: {agent: fence_dummy, params: {type: file}, targets: {vm1: {status-file: /out/vm1}, vm2: {status-file: /out/vm2}}}
+`
+	s := newSiteOf(t, vipdOf(t), 500*time.Millisecond, keys, map[string]string{
+		"out/vm1": "on", "out/vm2": "on",
+		"etc/systemd/system/data.service": tracedUnit("ExecStartPre=sh -c 'echo power $$(cat /out/vm1) $$(cat /out/vm2) >>/out/trace'\n"),
+	})
+	s.traces(s.vm1, "power on on", "start data", "start app")
+	s.run(s.vm1, "vipd transfer vm2")
+	s.traces(s.vm1, "stop app", "stop data")
+	s.traces(s.vm2, "power on on", "start data", "start app")
+
+	s.eventually(s.vm1, "vipd status --check")
+	if err := s.vm2.Host.PullCable(); err != nil {
+		t.Fatal(err)
+	}
+	s.traces(s.vm1, "power on off", "start data", "start app")
+	s.holds(s.vm1)
+	if seen := s.prober.Timeline(0); seen.Overlap() != 0 {
+		t.Errorf("two hosts answered: %v", seen.Overlaps())
 	}
 }

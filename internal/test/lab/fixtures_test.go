@@ -16,15 +16,29 @@ import (
 	"github.com/vipd/vipd/internal/test/compat"
 )
 
-// TestRecordFixture has a cluster of the commit FROM store all that it can store, and writes the archive for
-// [compat.Extract]. It takes up to five minutes, since raft decides when it writes a snapshot:
+// TestRecordFixture writes the fixtures of the commit FROM. It takes up to five minutes, since raft decides when it
+// writes a snapshot:
 //
-//	sudo make fixtures FROM=1167dd2
+//	sudo make fixtures FROM=b090464
 func TestRecordFixture(t *testing.T) {
 	if os.Getenv("FROM") == "" {
 		t.Fatal("name a released commit with FROM")
 	}
-	e := onFixedMachine(t, buildCommit(t, os.Getenv("FROM")))
+	e := buildCommit(t, os.Getenv("FROM"))
+	t.Run("data", func(t *testing.T) {
+		t.Parallel()
+		recordData(t, onFixedMachine(t, e))
+	})
+	if e.canRestart() {
+		t.Run("restart", func(t *testing.T) {
+			t.Parallel()
+			recordRestarts(t, e)
+		})
+	}
+}
+
+// recordData has a cluster store all that it can store, and writes the archive for [compat.Extract].
+func recordData(t *testing.T, e edition) {
 	later := e.version != compat.FirstRelease // has groups, the witness, drills and scheduled transfers
 	m := newMixed(t, features{groups: later, witness: later}, e)
 	first, last := m.Hosts[0], m.Hosts[len(m.Hosts)-1]
@@ -63,6 +77,9 @@ func TestRecordFixture(t *testing.T) {
 		if later && e.version != compat.SecondRelease {
 			m.types(t, first, 0, "detect", to.String())
 		}
+	}
+	if e.canRestart() { // came in the same release as the restore marks
+		m.restoreFromBackup(t, last)
 	}
 	operate()
 	changeDetect(detect * 6 / 5)
@@ -113,6 +130,24 @@ func (m *mixed) askSocket(t *testing.T, h *Host, path string) string {
 		t.Fatal(err)
 	}
 	return out
+}
+
+// restoreFromBackup restores the data directory of h, so that its marks record a restore, and then a second run.
+func (m *mixed) restoreFromBackup(t *testing.T, h *Host) {
+	t.Helper()
+	data, backup := filepath.Join(h.Dir, "vipd"), filepath.Join(h.Dir, "backup")
+	for _, whileStopped := range []func() error{
+		func() error { return copyDataDir(t, backup, data) },
+		func() error { return copyDataDir(t, data, backup) },
+		func() error { return nil },
+	} {
+		if err := errors.Join(m.daemons[h].Stop(), whileStopped()); err != nil {
+			t.Fatal(err)
+		}
+		m.start(t, h, m.runs[h])
+		m.switchover(t, h) // progress, for which the peer gets a new mark
+		m.switchover(t, m.Others(h)[0])
+	}
 }
 
 // awaitSnapshots fills the log, and waits until each host has written a snapshot.

@@ -41,7 +41,7 @@ type operator struct {
 // agree on detect and on a holder that serves, in a term that has not fallen.
 func TestRandomOperations(t *testing.T) {
 	t.Parallel()
-	editions := []edition{buildCurrent(t), buildCommit(t, compat.ThirdRelease), buildCommit(t, compat.SecondRelease)}
+	editions := []edition{buildCurrent(t), buildCommit(t, compat.FourthRelease), buildCommit(t, compat.ThirdRelease), buildCommit(t, compat.SecondRelease)}
 	o := &operator{
 		mixed: newMixed(t, features{groups: true}, editions[0]), T: t, editions: editions,
 		random: rand.New(rand.NewPCG(*operationsSeed, 0)), detect: detect, terms: map[string]uint64{}, backups: map[*Host]time.Duration{},
@@ -75,20 +75,15 @@ var operations = map[string]struct {
 	weight int
 	do     func(*operator, *Host)
 }{
-	"transfer": {6, func(o *operator, h *Host) { o.try(h, o.inSomeGroup("transfer", pickOne(o.random, o.Hosts).Name)...) }},
-	"pause":    {2, func(o *operator, h *Host) { o.try(h, o.inSomeGroup("pause")...) }},
-	"resume":   {2, func(o *operator, h *Host) { o.try(h, "resume") }},
-	"freeze":   {1, func(o *operator, h *Host) { o.try(h, o.inSomeGroup("freeze")...) }},
-	"thaw":     {1, func(o *operator, h *Host) { o.try(h, "thaw") }},
-	"reload":   {1, func(o *operator, h *Host) { o.try(h, "reload") }},
-	"detect":   {2, (*operator).changeDetect},
-	"restart":  {2, func(o *operator, h *Host) { o.install(h, o.runs[h]) }},
-	"vipd restart": {4, func(o *operator, h *Host) {
-		if o.runs[h] == o.editions[0] {
-			o.editions[0].put(o.T, h)
-			o.try(h, "restart")
-		}
-	}},
+	"transfer":                         {6, func(o *operator, h *Host) { o.try(h, o.inSomeGroup("transfer", pickOne(o.random, o.Hosts).Name)...) }},
+	"pause":                            {2, func(o *operator, h *Host) { o.try(h, o.inSomeGroup("pause")...) }},
+	"resume":                           {2, func(o *operator, h *Host) { o.try(h, "resume") }},
+	"freeze":                           {1, func(o *operator, h *Host) { o.try(h, o.inSomeGroup("freeze")...) }},
+	"thaw":                             {1, func(o *operator, h *Host) { o.try(h, "thaw") }},
+	"reload":                           {1, func(o *operator, h *Host) { o.try(h, "reload") }},
+	"detect":                           {2, (*operator).changeDetect},
+	"restart":                          {2, func(o *operator, h *Host) { o.install(h, o.runs[h]) }},
+	"vipd restart":                     {4, func(o *operator, h *Host) { o.restartIntoSomeEdition(h) }},
 	"vipd restart of a healthy holder": {2, (*operator).restartHolder},
 	"upgrade":                          {6, func(o *operator, h *Host) { o.install(h, o.editions[0]) }},
 	"downgrade": {2, func(o *operator, h *Host) {
@@ -178,16 +173,28 @@ func (o *operator) restore(h *Host) {
 	o.recovers()
 }
 
-// restartHolder checks that `vipd restart` on a healthy holder runs no hook and moves nothing. Earlier releases
+// restartIntoSomeEdition upgrades or downgrades h with `vipd restart`, if it has that command, and reports whether
+// that has succeeded. After a refusal the edition takes effect at the next start.
+func (o *operator) restartIntoSomeEdition(h *Host) bool {
+	if !o.runs[h].canRestart() {
+		return false
+	}
+	o.runs[h] = pickOne(o.random, slices.DeleteFunc(slices.Clone(o.editions), func(e edition) bool { return !e.canRestart() }))
+	o.Logf("  installs %s", o.runs[h].version)
+	o.runs[h].put(o.T, h)
+	return o.try(h, "restart")
+}
+
+// restartHolder checks that `vipd restart` on a healthy holder runs no hook and moves nothing. Releases without it
 // wait for it only for detect, which a busy machine may miss.
 func (o *operator) restartHolder(*Host) {
 	o.recovers()
 	h := o.holder()
-	if slices.ContainsFunc(o.Hosts, func(h *Host) bool { return o.runs[h] != o.editions[0] }) {
+	if slices.ContainsFunc(o.Hosts, func(h *Host) bool { return !o.runs[h].canRestart() }) {
 		return
 	}
 	calls := len(notified(o.T, h))
-	if !o.try(h, "restart") || o.holder() != h || len(notified(o.T, h)) != calls {
+	if !o.restartIntoSomeEdition(h) || o.holder() != h || len(notified(o.T, h)) != calls {
 		o.Errorf("the restart of %s has failed, moved a VIP or run a hook:\n%s", h, o.daemons[h].Log())
 	}
 }

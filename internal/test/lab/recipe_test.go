@@ -31,6 +31,8 @@ type recipe struct {
 	mu      sync.Mutex
 	served  []time.Time
 	failure error // of the last request that failed
+
+	outage time.Duration // of the last call of measure
 }
 
 func newRecipe(t *testing.T, dir, vip string, programs map[string]string) *recipe {
@@ -183,11 +185,11 @@ func (r *recipe) measure(what string, fault func(holder *Host)) (old, next *Host
 	r.awaitService()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var outage time.Duration
+	r.outage = 0
 	for i := first + 1; i < len(r.served); i++ {
-		outage = max(outage, r.served[i].Sub(r.served[i-1]))
+		r.outage = max(r.outage, r.served[i].Sub(r.served[i-1]))
 	}
-	r.t.Logf("outage: %s: %s: %v (%s to %s)", r.dir, what, outage.Round(time.Millisecond), old, next)
+	r.t.Logf("outage: %s: %s: %v (%s to %s)", r.dir, what, r.outage.Round(time.Millisecond), old, next)
 	return old, next
 }
 

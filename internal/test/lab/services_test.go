@@ -49,7 +49,13 @@ func newUnitSite(t *testing.T, more map[string]string) *unitSite {
 // newSiteWith is newUnitSite with other keys for the service.
 func newSiteWith(t *testing.T, keys string, more map[string]string) *unitSite {
 	t.Helper()
-	binary, l := vipdOf(t), newTestLab(t, Config{})
+	return newSiteOf(t, vipdOf(t), detect, keys, more)
+}
+
+// newSiteOf is newSiteWith with another binary and detect. The witness runs the binary from that path.
+func newSiteOf(t *testing.T, binary string, detect time.Duration, keys string, more map[string]string) *unitSite {
+	t.Helper()
+	l := newTestLab(t, Config{})
 	s := &unitSite{T: t, Lab: l, prober: startProber(t, l)}
 	boot := func(h *Host) *System {
 		files := map[string]string{

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -29,11 +30,14 @@ type VipdConfig struct {
 	FullRoot     bool          // all capabilities instead of the unit's, for releases that need them on some kernels
 }
 
-// BuildVipd builds vipd from the module of the working directory, and returns the path of the
-// program.
+// BuildVipd puts vipd into dir, and returns its path. It copies the program that VIPD_TEST_BINARY names, or else builds
+// the module of the working directory.
 func BuildVipd(ctx context.Context, dir string) (string, error) {
 	binary := filepath.Join(dir, "vipd")
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", binary, "github.com/vipd/vipd/cmd/vipd")
+	if built := os.Getenv("VIPD_TEST_BINARY"); built != "" {
+		cmd = exec.CommandContext(ctx, "install", "-m", "0755", built, binary)
+	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build vipd: %w\n%s", err, out)
 	}

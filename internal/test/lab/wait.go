@@ -7,7 +7,7 @@ import (
 )
 
 // WaitFor calls done until done returns true or an error, or until the limit has passed. It pauses for
-// 2 ms between two calls, and for up to 100 ms if a call is expensive, as one that starts a program is:
+// 2 ms between two calls, and for up to 250 ms if a call is expensive, as one that starts a program is:
 // waiting must not take the CPU from what is awaited.
 func WaitFor(limit time.Duration, done func() (bool, error)) error {
 	for end := time.Now().Add(limit); ; {
@@ -19,7 +19,7 @@ func WaitFor(limit time.Duration, done func() (bool, error)) error {
 		if began.After(end) {
 			return fmt.Errorf("it did not happen within %v", limit)
 		}
-		time.Sleep(min(max(2*time.Millisecond, 10*time.Since(began)), 100*time.Millisecond))
+		time.Sleep(min(max(2*time.Millisecond, 10*time.Since(began)), 250*time.Millisecond))
 	}
 }
 
