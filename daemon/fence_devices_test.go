@@ -6,7 +6,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-func TestFenceAgentIsNotCalledForAReplacement(t *testing.T) {
+func TestReplacementIsAnotherMachineWithTheSameName(t *testing.T) {
 	previous := cluster.Member{ID: "old", Name: "vm1", Address: "10.11.12.4:7600"}
 	for name, test := range map[string]struct {
 		member  cluster.Member

@@ -2,7 +2,9 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"testing"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -19,5 +21,23 @@ func TestNotifyForgetsAStateThatNoScriptWasTold(t *testing.T) {
 	cancel()
 	if err := x.notify(cancelled, hooks.Event{State: "BACKUP"}); err == nil || x.last != "MASTER" || !x.mayRun() {
 		t.Errorf("error %v, last state %s, may run: %t", err, x.last, x.mayRun())
+	}
+}
+
+// Otherwise a standby whose hook fails would ask to be fenced.
+func TestServiceMayRunFromAMasterHookUntilAnotherSucceeds(t *testing.T) {
+	var failure error
+	x := &scripts{runner: hooks.NewRunner(hooks.Config{Notify: []string{"notify"}, Timeout: time.Minute}, zap.NewNop())}
+	x.runner.RunInstead(func(context.Context, hooks.Event) error { return failure })
+	for i, step := range []struct {
+		state         string
+		fails, mayRun bool
+	}{{"BACKUP", true, false}, {"MASTER", true, true}, {"FAULT", true, true}, {"BACKUP", false, false}, {"MASTER", false, true}} {
+		if failure = nil; step.fails {
+			failure = errors.New("exit status 1")
+		}
+		if err := x.notify(t.Context(), hooks.Event{State: step.state}); (err != nil) != step.fails || x.mayRun() != step.mayRun {
+			t.Errorf("step %d, %+v: error %v, may run: %t", i+1, step, err, x.mayRun())
+		}
 	}
 }

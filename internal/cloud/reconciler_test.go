@@ -20,13 +20,19 @@ type fake struct {
 	changed           chan struct{}
 	here              [2]bool
 	readErr, writeErr error
-	ignores           bool // accepts writes without applying them
+	ignores           bool  // accepts writes without applying them
+	secondErr         error // of the write for the second address
 	others            bool
+	lag               time.Duration // of a look at the view
+	onRead            func(context.Context)
 	onWrite           func(context.Context)
 	reads, writes     int
 }
 
-func (f *fake) Read(context.Context) (writes []Write, err error) {
+func (f *fake) Read(ctx context.Context) (writes []Write, err error) {
+	if hook := get(f, &f.onRead); hook != nil {
+		hook(ctx)
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.reads++
@@ -47,6 +53,9 @@ func (f *fake) write(ctx context.Context, i int) error {
 	f.writes++
 	if i == 0 && f.writeErr != nil {
 		return f.writeErr
+	}
+	if i == 1 && f.secondErr != nil {
+		return f.secondErr
 	}
 	f.here[i] = !f.ignores
 	return nil
@@ -89,7 +98,7 @@ func reconciling(t *testing.T, test func(t *testing.T, f *fake)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fake{view: View{Member: true}, changed: make(chan struct{})}
 		f.Reconciler = New(Config{
-			Open: func(Target) Driver { return f }, View: func() View { return get(f, &f.view) }, Changed: func() <-chan struct{} { return get(f, &f.changed) },
+			Open: func(Target) Driver { return f }, View: func() View { time.Sleep(get(f, &f.lag)); return get(f, &f.view) }, Changed: func() <-chan struct{} { return get(f, &f.changed) },
 			OthersReach: func(uint64) bool { return get(f, &f.others) }, Redact: func(s string) string { return s }, Log: zap.NewNop(),
 		})
 		f.Set(&Target{Settings: Settings{Interval: 30 * time.Second, Timeout: 2 * time.Minute}})
@@ -189,4 +198,113 @@ func TestReconcilerHandsOverOnlyIfThisHostCannotClaim(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReconcilerIsIdleOutsideAClusterAndWithoutATarget(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		if reads, writes := f.after(time.Minute, func() { f.hold(); f.view.Member = false }); reads+writes > 0 {
+			t.Errorf("outside a cluster: %d reads, %d writes", reads, writes)
+		}
+		f.Set(nil)
+		f.after(time.Minute, func() { f.view = View{Member: true} })
+		f.expect(t, "", false)
+	})
+}
+
+func TestReconcilerKeepsItsResultsOnlyForTheSameTarget(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(time.Minute, func() { f.view.Term = 4 })
+		f.after(time.Second, f.hold)
+		f.after(0, func() { f.readErr = errSilent })
+		f.Set(&Target{Settings: Settings{Interval: 30 * time.Second, Timeout: time.Hour}})
+		if f.expect(t, Confirmed, false); f.Access() != (Access{Known: true, Term: 4}) {
+			t.Errorf("with another timeout: %+v", f.Access())
+		}
+		if f.Set(&Target{Settings: Settings{Interval: time.Minute}, Interface: "eth1"}); f.Access().Known {
+			t.Errorf("with another interface: %+v", f.Access())
+		}
+	})
+}
+
+func TestReconcilerForgetsTheRefusalsOfAnEarlierTerm(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(time.Minute, func() { f.hold(); f.writeErr, f.secondErr = ErrRefused, errSilent })
+		f.expect(t, Pending, true)
+		f.after(0, func() { f.view.Term, f.view.Leased = f.view.Term+1, false })
+		if state, err := f.State(get(f, &f.view).Term); state != Pending || err != nil || f.Check() != nil {
+			t.Errorf("state %s (%v), check %v", state, err, f.Check())
+		}
+	})
+}
+
+func TestReconcilerIgnoresACancelledCallAndDoesNotOverlapIt(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(time.Second, func() {
+			f.hold()
+			f.readErr, f.onRead = errSilent, func(ctx context.Context) { <-ctx.Done(); time.Sleep(time.Second) }
+		})
+		f.after(0, func() { f.view.Leased, f.onRead = false, nil })
+		if reads, _ := f.after(time.Second/2, func() { f.view.Leased = true }); reads > 0 {
+			t.Errorf("%d reads beside the cancelled one", reads)
+		}
+		if reads, _ := f.after(time.Second, func() {}); reads != 2 || f.Counts().Failures != 1 {
+			t.Errorf("%d reads, %+v", reads, f.Counts())
+		}
+	})
+}
+
+func TestReconcilerDoesNotApplyAnAnswerToAnotherTarget(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		reads, _ := f.after(time.Minute, func() {
+			f.hold()
+			f.readErr, f.lag, f.onRead = errSilent, time.Second, func(context.Context) { f.Set(nil); time.Sleep(time.Second / 10) }
+		})
+		if reads != 1 || f.Counts() != (Counts{}) {
+			t.Errorf("%d reads, %+v", reads, f.Counts())
+		}
+	})
+}
+
+func TestReconcilerDoesNotWatchTheGroupWithoutATarget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		go New(Config{View: func() View { t.Error("it looks at the group"); return View{} }, Changed: func() <-chan struct{} { return nil }}).Run(t.Context())
+		time.Sleep(time.Minute)
+	})
+}
+
+func TestReconcilerWritesNothingAfterItsRoleWasInterrupted(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(time.Second, func() { f.hold(); f.onWrite = func(ctx context.Context) { <-ctx.Done(); time.Sleep(time.Second) } })
+		f.after(0, func() { f.view.Leased, f.readErr, f.onWrite = false, errSilent, nil })
+		if _, writes := f.after(time.Minute, func() { f.view.Leased = true }); writes != 1 {
+			t.Errorf("%d writes, want only the cancelled one", writes)
+		}
+	})
+}
+
+func TestReconcilerReadsFastAfterAGapInItsLease(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(5*time.Minute, f.hold)
+		f.after(0, func() { f.view.Leased = false })
+		if reads, _ := f.after(5*time.Second, func() { f.view.Leased = true }); reads != 3 {
+			t.Errorf("%d reads", reads)
+		}
+	})
+}
+
+func TestReconcilerCountsAndRetriesFailedCalls(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		for range 2 {
+			f.after(2*time.Second, func() { f.view.Term, f.readErr = f.view.Term+1, nil })
+			f.after(29*time.Second, func() { f.readErr = errSilent })
+			if reads, _ := f.after(15*time.Second, func() {}); reads != 4 || !errors.Is(f.Access().Err, errSilent) {
+				t.Errorf("a standby: %d reads, %+v", reads, f.Access())
+			}
+		}
+		f.after(time.Second, f.hold)
+		f.after(2*time.Second, func() { f.readErr, f.writeErr = nil, ErrRefused })
+		if got := f.Counts(); got != (Counts{Claims: 1, Failures: 10}) {
+			t.Errorf("got %+v", got)
+		}
+	})
 }

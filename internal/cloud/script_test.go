@@ -29,6 +29,9 @@ func TestScriptExitStatuses(t *testing.T) {
 			Env: func() []string { return []string{"VIPD_NODE=a;b"} },
 		})
 		writes, err := d.Read(t.Context())
+		if verified := d.Verify(t.Context()); (verified == nil) != (err == nil) {
+			t.Errorf("%s: the read says %v, and the verification %v", test.status, err, verified)
+		}
 		got := "here"
 		if len(writes) > 0 {
 			got, err = "claimed", writes[0](t.Context())

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/test/compat"
 )
 
 // passOn returns two descriptors of one manifest, as a process and its child would have them.
@@ -53,6 +55,18 @@ func TestReceiveAcceptsRecordOnceAndOnlyInSameProcess(t *testing.T) {
 	}
 }
 
+func TestManifestAndPlanOfEachReleaseAreReadWhole(t *testing.T) {
+	for _, release := range compat.RestartReleases() {
+		for _, r := range compat.Restarts(t, release) {
+			where := release + ", " + r.Host
+			compat.Survives[Plan](t, where+": plan", r.Plan)
+			if m := compat.Survives[manifest](t, where+": manifest", r.Manifest); m.Format != Format || len(m.Files) == 0 {
+				t.Errorf("%s: format %d with %d descriptors, want format %d", where, m.Format, len(m.Files), Format)
+			}
+		}
+	}
+}
+
 func TestReceiveLeavesOtherDescriptorAlone(t *testing.T) {
 	file, err := os.Create(t.TempDir() + "/log")
 	if err != nil {
@@ -65,5 +79,16 @@ func TestReceiveLeavesOtherDescriptorAlone(t *testing.T) {
 	}
 	if _, err := file.WriteString("still open"); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestReceiveLeavesAnUnsealedMemoryFileAlone(t *testing.T) {
+	fd, err := unix.MemfdCreate("test", unix.MFD_ALLOW_SEALING)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv(manifestVariable, strconv.Itoa(fd))
+	if _, err := Receive(); err == nil || unix.Close(fd) != nil {
+		t.Errorf("the file was taken for a record: %v", err)
 	}
 }

@@ -2,6 +2,7 @@ package script
 
 import (
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,5 +39,30 @@ func TestRunnerGivesAFenceAgentTheInputOfItsOwnFile(t *testing.T) {
 	s.Fence = device("192.0.2.2") // not in the file
 	if got, err := run(s, fence.Call{Device: s.Fence, Action: fence.Status, Host: "vm1"}); got != "/daemon 0 0\npassword=…\nip=192.0.2.2\naction=status" || err != nil {
 		t.Errorf("with other parameters: %q, %v", got, err)
+	}
+}
+
+func TestRunnerReportsTheFailureOfAFenceAgent(t *testing.T) {
+	s := shell("fencing", "exit 1")
+	s.Fence = &fence.Device{Targets: map[string]fence.Settings{"vm1": {}, "vm2": {File: "/nonexistent"}}}
+	d := newDirectRunner(t, s)
+	for host, want := range map[string]string{"vm1": "exit status 1", "vm2": "cannot be read"} {
+		if got := d.answer(t.Context(), nil, requestFor(opRun, s, "off", host), d.pipe); got.Failed == nil || !strings.Contains(got.Failed.Text, want) {
+			t.Errorf("%s: got %+v, want %q", host, got.Failed, want)
+		}
+	}
+}
+
+func TestAgentOutputLosesALineThatWasCutShort(t *testing.T) {
+	for _, test := range []struct {
+		last     string
+		complete bool
+		want     string
+	}{{"second", true, "first\nsecond"}, {"password=m4", false, "first\n"}, {strings.Repeat("x", maxAgentOutput), true, "first\n"}} {
+		var w wholeLines
+		io.WriteString(&w, "first\n"+test.last)
+		if got := w.text(test.complete); got != test.want {
+			t.Errorf("got %.40q, want %q", got, test.want)
+		}
 	}
 }

@@ -297,3 +297,21 @@ func TestDenialsAreFoundInAnyPartOfTheOutput(t *testing.T) {
 		}
 	}
 }
+
+func TestRouteWithoutADispatcherRunsAChild(t *testing.T) {
+	f := &fixture{T: t}
+	if got, err := f.run(t.Context(), shell("checks[a]", "echo $HOME; exit 3"), nil); got != "/daemon" || err == nil || err.Error() != "exit status 3" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestDispatcherForgetsAPermissionErrorOnceTheRunnerTakesTheScript(t *testing.T) {
+	check := shell("checks[a]", "echo permission denied")
+	f := newFixture(t)
+	for _, denied := range []bool{true, false} {
+		if _, err := f.run(t.Context(), check, nil); err != nil || diag.Has(f.Diagnostics([]Spec{check}), diag.CodeScriptDenied) != denied {
+			t.Errorf("%v: %v", err, f.Diagnostics([]Spec{check}))
+		}
+		f.change(func() { f.inFile = []Spec{check} })
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 )
 
@@ -24,20 +25,20 @@ func TestWhatIsChangedAndAcceptedIsThere(t *testing.T) {
 				t.Fatal(err)
 			}
 			sources = append(sources, source...)
-			if _, mutants, err = rewrite(name, source, target.functions, mutants); err != nil {
+			if _, mutants, err = target.rewrite(name, source, mutants); err != nil {
 				t.Fatal(err)
 			}
 		}
 		for _, m := range mutants {
 			delete(accepted, m.name)
 		}
-		for _, function := range target.functions {
+		for _, function := range slices.Concat(target.functions, target.except) {
 			if !regexp.MustCompile(`(?m)^func (\([^)]*\) )?` + function + `\(`).Match(sources) {
 				t.Errorf("%s: no function %s in %q", target.dir, function, target.files)
 			}
 		}
 		for _, name := range target.tests {
-			if _, err := os.Stat(filepath.Join("../../..", target.dir, name)); err != nil {
+			if _, err := os.Stat(filepath.Join("../../..", target.testDir(), name)); err != nil {
 				t.Error(err)
 			}
 		}

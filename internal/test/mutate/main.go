@@ -8,56 +8,11 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
 )
-
-// target is what of a package is changed, and which tests must notice.
-type target struct {
-	dir       string
-	files     []string
-	functions []string // in which safety is decided; the others say when, not whether
-	tests     []string // files of tests that must notice, the quickest first
-	slow      string   // tests in them that take seconds, as a regular expression
-	plain     bool     // the package has no property tests, and so lacks their flags
-}
-
-var targets = []target{
-	{
-		dir: "election/lease", slow: "^$", files: []string{"protocol.go", "silence.go", "report.go", "guard.go", "heartbeat.go", "view.go", "bound.go", "restored.go", "restart.go"},
-		tests: []string{"protocol_test.go", "stored_test.go", "guard_test.go", "heartbeat_test.go", "view_test.go", "restart_test.go", "property_test.go"},
-		functions: []string{
-			"NewProtocol", "Acknowledged", "extend", "voters", "majority", "open", "fault", "promise", "mayFollow", "checkLeader", "mayVote", "vote", "recordCandidacy",
-			"checkVote", "boundToOther", "Abdicate", "close", "HasAbdicated", "silent", "maySend", "stepAsideIfHung", "acceptTimeoutNow", "checkMayTakeOver", "SetFitness", "Current",
-			"handleAppend", "handleVote", "eligible", "handleTimeoutNow", "checkResponse", "append", "TimeoutNow",
-			"handleSerially", "Hear", "tryFastAck", "recordResponse", "Speak", "Answered", "Configuration", "decodeBound", "learnBound", "SetRestored",
-			"Suspend", "ResumeProtocol", "carried",
-		},
-	},
-	{
-		dir: "election", slow: "^$", plain: true, files: []string{"claims.go"}, tests: []string{"grants_test.go"},
-		functions: []string{"loadStored", "next", "Granted", "submit", "filterClaim", "persist", "record"},
-	},
-	{
-		dir: "election/cluster", slow: "^$", plain: true, files: []string{"claim.go"}, tests: []string{"claim_test.go"},
-		functions: []string{"Equal", "withClaim", "Disputes"},
-	},
-	{
-		dir: "daemon", slow: "^$", plain: true, files: []string{"grants.go"}, tests: []string{"grants_test.go", "firstgrant_test.go"},
-		functions: []string{"guard", "check", "allow", "SetDeadline", "Bind"},
-	},
-	{
-		dir: "agent", slow: "^$", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go"},
-		tests:     []string{"fence_test.go", "step_test.go", "lease_test.go", "restart_test.go", "property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go"},
-		functions: []string{"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind"},
-	},
-	{
-		dir: "vip", files: []string{"gate.go", "binder.go"}, tests: []string{"program_test.go", "subnet_test.go", "binder_test.go", "clear_test.go", "drift_test.go", "linklocal_test.go"},
-		slow:      "Renewed|Expire",
-		functions: []string{"arm", "SetDeadline", "Close", "Bind", "Unbind", "unbind", "Bound", "present"},
-	},
-}
 
 // list is where the survivors stand that are accepted.
 const list = "internal/test/mutate/accepted.txt"
@@ -72,7 +27,12 @@ func main() {
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f := flag.NewFlagSet("mutate", flag.ContinueOnError)
 	f.SetOutput(stderr)
-	only := f.String("only", "", "change only this package, for example election/lease")
+	only := regexp.MustCompile("")
+	f.Func("only", "make only the changes whose names match this regular expression, for example ^election/lease/", func(s string) (err error) {
+		only, err = regexp.Compile(s)
+		return err
+	})
+	verbose := f.Bool("v", false, "print the verdict on each change, the test that has noticed it, and the CPU time")
 	if err := f.Parse(args); errors.Is(err, flag.ErrHelp) {
 		return 0
 	} else if err != nil {
@@ -85,23 +45,24 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	survive := 0
 	for _, t := range targets {
-		if *only != "" && *only != t.dir {
-			continue
-		}
-		began := time.Now()
-		mutants, verdicts, err := t.judge(ctx, accepted)
+		began := cpuTime()
+		results, err := t.judge(ctx, only, accepted)
 		if err != nil {
 			fmt.Fprintf(stderr, "mutate: %s: %v\n", t.dir, err)
 			return 1
 		}
 		count := map[verdict]int{}
-		for i, v := range verdicts {
-			if count[v]++; v == survives {
-				fmt.Fprintf(stdout, "%s # (line %d)\n", mutants[i].name, mutants[i].line)
+		for _, r := range results {
+			if count[r.verdict]++; r.verdict == survives {
+				fmt.Fprintf(stdout, "%s # (line %d)\n", r.name, r.line)
+			} else if *verbose && r.verdict != untried {
+				fmt.Fprintf(stdout, "\t%.2f s\t%s %s\t%s\n", r.cpu.Seconds(), r.test, map[verdict]string{fails: "fails", hangs: "hangs"}[r.verdict], r.name)
 			}
 		}
-		fmt.Fprintf(stdout, "%s: %d mutants in %v: %d fail a test, %d hang for %v, %d are accepted, %d survive\n", t.dir, len(mutants),
-			time.Since(began).Round(time.Second), count[fails], count[hangs], confirmLimit, count[untried], count[survives])
+		if len(results) > 0 {
+			fmt.Fprintf(stdout, "%s: %d mutants in %v of CPU time: %d fail a test, %d hang one, %d are accepted, %d survive\n", t, len(results),
+				(cpuTime() - began).Round(time.Second), count[fails], count[hangs], count[untried], count[survives])
+		}
 		survive += count[survives]
 	}
 	if survive > 0 {
@@ -109,6 +70,13 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return 1
 	}
 	return 0
+}
+
+// cpuTime returns the user and system time of all builds and tests that have ended.
+func cpuTime() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_CHILDREN, &usage) // fails only for invalid arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // readAccepted returns the reason for each mutant that may survive. A line is the mutant's name, " # " and the reason.

@@ -6,25 +6,29 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 )
 
 // mutant is one change of the source. Its name does not change when lines above it do.
 type mutant struct {
-	name string // file, function and change
-	line int
+	name     string // file, function and change
+	file     string
+	function string
+	line     int
 }
 
 // rewriter builds the switches of the mutants into one file.
 type rewriter struct {
+	target
 	file     string
 	source   []byte
 	set      *token.FileSet
 	function string
 	mutants  []mutant // of the whole package; a switch has the number of its mutant, from 1
 	edits    []edit
+	seen     map[ast.Node]bool // the conditions that have their mutants, and what must get none
 }
 
 // edit is text that comes in at an offset.
@@ -36,16 +40,19 @@ type edit struct {
 }
 
 // rewrite returns the file with the switches, and the mutants with those of this file.
-func rewrite(file string, source []byte, functions []string, mutants []mutant) ([]byte, []mutant, error) {
-	r := &rewriter{file: file, source: source, set: token.NewFileSet(), mutants: mutants}
+func (t target) rewrite(file string, source []byte, mutants []mutant) ([]byte, []mutant, error) {
+	r := &rewriter{target: t, file: file, source: source, set: token.NewFileSet(), mutants: mutants, seen: make(map[ast.Node]bool)}
 	parsed, err := parser.ParseFile(r.set, file, source, parser.SkipObjectResolution)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, d := range parsed.Decls {
-		if f, ok := d.(*ast.FuncDecl); ok && f.Body != nil && slices.Contains(functions, f.Name.Name) {
-			r.function = f.Name.Name
-			ast.Inspect(f.Body, r.visit)
+		if f, ok := d.(*ast.FuncDecl); ok && f.Body != nil && t.changes(f.Name.Name) {
+			if r.function = f.Name.Name; t.wiring {
+				r.visitFunction(f.Type, f.Body)
+			} else {
+				ast.Inspect(f.Body, r.visit)
+			}
 		}
 	}
 	return r.result(), r.mutants, nil
@@ -96,6 +103,7 @@ func (r *rewriter) condition(e ast.Expr, within token.Token) {
 		r.condition(p.X, within)
 		return
 	}
+	r.seen[e] = true
 	b, binary := e.(*ast.BinaryExpr)
 	if binary && (b.Op == token.LAND || b.Op == token.LOR) {
 		r.condition(b.X, b.Op)
@@ -110,7 +118,7 @@ func (r *rewriter) condition(e ast.Expr, within token.Token) {
 	default:
 		r.wrap(e, "the opposite of "+r.text(e), "((", ") != %s)")
 	}
-	if !binary {
+	if !binary || r.wiring {
 		return
 	}
 	equal := fmt.Sprintf("(%s) == (%s)", r.text(b.X), r.text(b.Y))
@@ -141,20 +149,21 @@ func (r *rewriter) statements(list []ast.Stmt) {
 	}
 }
 
-// wrap puts text around a node; %s is the mutant's switch.
+// wrap puts text around a node; %s is the mutant's switch, and %d its number.
 func (r *rewriter) wrap(n ast.Node, change, before, after string) {
 	text := r.text(n)
 	if strings.Contains(text, "leftOut(") || strings.Contains(text, "hesitate(") {
 		return // is there to be broken
 	}
-	if text == "err != nil" || text == "err == nil" {
+	if (text == "err != nil" || text == "err == nil") && (!r.wiring || r.system) {
 		return // few of the system's errors can be had in a test
 	}
-	r.mutants = append(r.mutants, mutant{r.file + " " + r.function + ": " + change, r.set.Position(n.Pos()).Line})
-	on := fmt.Sprintf("mutant_(%d)", len(r.mutants))
+	r.mutants = append(r.mutants, mutant{r.file + " " + r.function + ": " + change, r.file, r.function, r.set.Position(n.Pos()).Line})
+	number := strconv.Itoa(len(r.mutants))
+	fill := strings.NewReplacer("%s", "mutant_("+number+")", "%d", number).Replace
 	r.edits = append(r.edits,
-		edit{r.offset(n.Pos()), false, len(r.mutants), strings.Replace(before, "%s", on, 1)},
-		edit{r.offset(n.End()), true, len(r.mutants), strings.Replace(after, "%s", on, 1)})
+		edit{r.offset(n.Pos()), false, len(r.mutants), fill(before)},
+		edit{r.offset(n.End()), true, len(r.mutants), fill(after)})
 }
 
 // result applies the edits. Of several at one offset, those that close come first, the innermost of them first; nodes were
@@ -193,22 +202,4 @@ func (r *rewriter) text(n ast.Node) string {
 
 func isBool(op token.Token) bool {
 	return slices.Contains([]token.Token{token.LAND, token.LOR, token.EQL, token.NEQ, token.LSS, token.LEQ, token.GTR, token.GEQ}, op)
-}
-
-// patterns returns one for the tests of each file.
-func patterns(dir string, files []string) (all []string, err error) {
-	for _, file := range files {
-		parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, file), nil, parser.SkipObjectResolution)
-		if err != nil {
-			return nil, err
-		}
-		var names []string
-		for _, d := range parsed.Decls {
-			if f, ok := d.(*ast.FuncDecl); ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Test") && f.Name.Name != "TestMain" {
-				names = append(names, f.Name.Name)
-			}
-		}
-		all = append(all, "^("+strings.Join(names, "|")+")$")
-	}
-	return all, nil
 }

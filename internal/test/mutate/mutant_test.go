@@ -20,7 +20,7 @@ func decide(a, b int, ok bool) bool {
 
 func other(a int) bool { return a == 1 }
 `
-	changed, mutants, err := rewrite("p.go", []byte(source), []string{"decide"}, nil)
+	changed, mutants, err := target{functions: []string{"decide"}}.rewrite("p.go", []byte(source), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

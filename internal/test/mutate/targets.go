@@ -1,0 +1,72 @@
+package main
+
+import (
+	"cmp"
+	"slices"
+)
+
+// target is what of a package is changed, and which tests must notice.
+type target struct {
+	dir       string
+	files     []string
+	functions []string // in which safety is decided; the others say when, not whether. Nil means all but except.
+	except    []string
+	testedIn  string   // the package of the tests, if it is not dir
+	tests     []string // files of tests that must notice
+	slow      string   // tests in them that take seconds, as a regular expression
+	plain     bool     // the package has no property tests, and so lacks their flags
+	wiring    bool     // use the operators of wiring.go too, and leave the bounds of comparisons alone
+	system    bool     // with wiring: the errors come from system calls, which a test can't make fail
+}
+
+func (t target) String() string {
+	if t.testedIn != "" {
+		return t.dir + " in " + t.testedIn
+	}
+	return t.dir
+}
+
+func (t target) testDir() string { return cmp.Or(t.testedIn, t.dir) }
+
+func (t target) changes(function string) bool {
+	return (t.functions == nil || slices.Contains(t.functions, function)) && !slices.Contains(t.except, function)
+}
+
+var targets = slices.Concat(leaseTargets, daemonTargets, internalTargets)
+
+// leaseTargets are the parts that keep two gates from being open.
+var leaseTargets = []target{
+	{
+		dir: "election/lease", files: []string{"protocol.go", "silence.go", "report.go", "guard.go", "heartbeat.go", "view.go", "bound.go", "restored.go", "restart.go"},
+		tests: []string{"protocol_test.go", "stored_test.go", "guard_test.go", "heartbeat_test.go", "view_test.go", "restart_test.go", "property_test.go"},
+		functions: []string{
+			"NewProtocol", "Acknowledged", "extend", "voters", "majority", "open", "fault", "promise", "mayFollow", "checkLeader", "mayVote", "vote", "recordCandidacy",
+			"checkVote", "boundToOther", "Abdicate", "close", "HasAbdicated", "silent", "maySend", "stepAsideIfHung", "acceptTimeoutNow", "checkMayTakeOver", "SetFitness", "Current",
+			"handleAppend", "handleVote", "eligible", "handleTimeoutNow", "checkResponse", "append", "TimeoutNow",
+			"handleSerially", "Hear", "tryFastAck", "recordResponse", "Speak", "Answered", "Configuration", "decodeBound", "learnBound", "SetRestored",
+			"Suspend", "ResumeProtocol", "carried",
+		},
+	},
+	{
+		dir: "election", plain: true, files: []string{"claims.go"}, tests: []string{"grants_test.go"},
+		functions: []string{"loadStored", "next", "Granted", "submit", "filterClaim", "persist", "record"},
+	},
+	{
+		dir: "election/cluster", plain: true, files: []string{"claim.go"}, tests: []string{"claim_test.go"},
+		functions: []string{"Equal", "withClaim", "Disputes"},
+	},
+	{
+		dir: "daemon", plain: true, files: []string{"grants.go"}, tests: []string{"grants_test.go", "firstgrant_test.go"},
+		functions: []string{"guard", "check", "allow", "SetDeadline", "Bind"},
+	},
+	{
+		dir: "agent", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go"},
+		tests:     []string{"fence_test.go", "step_test.go", "lease_test.go", "restart_test.go", "property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go"},
+		functions: []string{"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind"},
+	},
+	{
+		dir: "vip", files: []string{"gate.go", "binder.go"}, tests: []string{"program_test.go", "subnet_test.go", "binder_test.go", "clear_test.go", "drift_test.go", "linklocal_test.go"},
+		slow:      "Renewed|Expire",
+		functions: []string{"arm", "SetDeadline", "Close", "Bind", "Unbind", "unbind", "Bound", "present"},
+	},
+}

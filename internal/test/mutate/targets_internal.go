@@ -1,0 +1,41 @@
+package main
+
+// internalTargets are the packages that carry out services, fencing, cloud claims, restarts and set-up, and the runner's guards.
+var internalTargets = []target{
+	{
+		dir: "internal/services", wiring: true, plain: true, files: []string{"manager.go", "restart.go", "standby.go", "resource.go", "report.go", "judge.go"},
+		functions: []string{
+			"NewManager", "Set", "Start", "Stop", "Allow", "Supervise", "startEach", "stopRemoved", "runJob", "execute", "isDue", "Resume", "Settled",
+			"Run", "needsStop", "isStray", "stopStrays", "same", "keepResources", "firstRedefined", "obstacle", "Check", "Obstacle", "Stopped", "Busy",
+			"isCommanded", "decide", "decideOutage", "allowedCrashes", "inTurn", "stateOf", "Of", "StopTime", "retryDelay", "Restarted", "note", "update",
+		},
+		tests: []string{"manager_test.go", "resource_test.go", "restart_test.go", "standby_test.go", "report_test.go", "judge_test.go"},
+	},
+	{
+		dir: "internal/fence", wiring: true, plain: true, files: []string{"fence.go", "watcher.go", "output.go", "param.go"},
+		functions: []string{"Check", "Input", "Result", "Recheck", "Doubt", "Run", "record", "SaysOff", "CheckName", "CheckValue", "Identity", "Hider"},
+		tests:     []string{"fence_test.go", "watcher_test.go"},
+	},
+	{
+		dir: "internal/cloud", wiring: true, plain: true, files: []string{"reconciler.go", "tenure.go", "script.go", "cloud.go"},
+		except: []string{"New", "note", "watch", "pause", "retryPause", "backoff", "run", "Write", "String", "Unwrap"},
+		tests:  []string{"reconciler_test.go", "tenure_test.go", "script_test.go", "cloud_test.go"},
+	},
+	{
+		dir: "internal/restart", wiring: true, system: true, plain: true, files: []string{"process.go"},
+		functions: []string{"Receive", "readManifest", "Record", "Descriptor", "File", "CloseRest", "Inspect", "Exec"}, tests: []string{"process_test.go", "exec_test.go"},
+	},
+	{
+		dir: "internal/setup", wiring: true, plain: true, files: []string{"file.go", "setup.go", "units.go"},
+		except: []string{"write", "readFile", "Execute", "list"}, tests: []string{"setup_test.go", "rollback_test.go", "steps_test.go", "units_test.go"},
+	},
+	{
+		dir: "internal/script", wiring: true, plain: true, files: []string{"peer.go", "runner.go", "catalog.go", "spec.go", "agent.go", "fence.go", "dispatcher.go", "job.go"},
+		functions: []string{
+			"authenticate", "readOnly", "isUpgraded", "admit", "answer", "find", "load", "id", "checkArguments", "takesAsHook", "checkEnvironment", "checkAction", "retired", "fenceCall",
+			"confined", "RunAgent", "NewDispatcher", "remote", "execute", "executeAgent", "text",
+		},
+		tests: []string{"runner_test.go", "agent_test.go", "fence_test.go", "cloud_test.go", "admit_test.go", "peer_integration_test.go", "confined_integration_test.go"},
+		slow:  "WhileTheRunnerIsAway|LostItsRunner|KillsTheGroup",
+	},
+}
