@@ -165,19 +165,19 @@ func (w *world) moves(t *testing.T) int {
 	return len(d.node.Status().History)
 }
 
-// The flows are those that Microsoft has observed. In each, the event concerns the holder, which
-// must have handed over before. When the event has gone, the address comes back: the host has the
-// highest priority.
+// The flows are those that Microsoft has observed, but end a minute after their start. In each, the
+// event concerns the holder, which must have handed over before. When the event has gone, the address
+// comes back: the host has the highest priority.
 func TestTheAddressIsAwayWhenAzureInterruptsItsHolder(t *testing.T) {
 	tests := map[string]struct {
 		eventFlow
 		blind bool // the holder gets no answer from its own metadata service
 	}{
-		"live migration":              {eventFlow{azure.Event{Kind: "Freeze", Lasts: 5 * time.Second}, 15 * time.Minute, 5 * time.Minute, 0}, false},
-		"maintenance of the hardware": {eventFlow{azure.Event{Kind: "Freeze", Lasts: 9 * time.Second}, 15 * time.Minute, 10 * time.Minute, 0}, true},
-		"a user restarts it":          {eventFlow{azure.Event{Kind: "Reboot", User: true}, 15 * time.Minute, 10 * time.Minute, 0}, false},
-		"the platform redeploys it":   {eventFlow{azure.Event{Kind: "Redeploy"}, 15 * time.Minute, 10 * time.Minute, 0}, false},
-		"a user redeploys it":         {eventFlow{azure.Event{Kind: "Redeploy", User: true}, 15 * time.Minute, 10 * time.Minute, 0}, true},
+		"live migration":              {eventFlow{azure.Event{Kind: "Freeze", Lasts: 5 * time.Second}, 15 * time.Minute, time.Minute, 0}, false},
+		"maintenance of the hardware": {eventFlow{azure.Event{Kind: "Freeze", Lasts: 9 * time.Second}, 15 * time.Minute, time.Minute, 0}, true},
+		"a user restarts it":          {eventFlow{azure.Event{Kind: "Reboot", User: true}, 15 * time.Minute, time.Minute, 0}, false},
+		"the platform redeploys it":   {eventFlow{azure.Event{Kind: "Redeploy"}, 15 * time.Minute, time.Minute, 0}, false},
+		"a user redeploys it":         {eventFlow{azure.Event{Kind: "Redeploy", User: true}, 15 * time.Minute, time.Minute, 0}, true},
 		"a spot machine is taken":     {eventFlow{azure.Event{Kind: "Preempt"}, 30 * time.Second, time.Minute, 0}, false},
 		"cancelled":                   {eventFlow{azure.Event{Kind: "Freeze", VMs: []string{"another"}}, 15 * time.Minute, 0, 5 * time.Minute}, false},
 	}
@@ -312,7 +312,7 @@ func restartsWhileItsEventRuns(t *testing.T, w *world, c *cloud) {
 	}
 	silence(func(h *host) bool { return h != holder.host })
 	reboot := azure.Event{ID: "event", Kind: "Reboot", User: true, VMs: []string{"prod-" + holder.host.name}}
-	c.play(eventFlow{reboot, 15 * time.Minute, 10 * time.Minute, 0}, func() {
+	c.play(eventFlow{reboot, 15 * time.Minute, time.Minute, 0}, func() {
 		holder.lose()
 		time.Sleep(30 * time.Second)
 		w.mu.Lock()

@@ -133,9 +133,8 @@ func (c cloudCalls) write(ctx context.Context, address string) error {
 	w.timeline.add(h.name, "claims %s; its calls %s", address, cmp.Or(fault, "work"))
 	w.totals.Claims++
 	now := h.clock.now()
-	if ended := min(h.kernel.closedFor(now), now.Sub(h.kernel.leased)); ended > w.detect/10 && time.Since(h.disturbed) > w.tolerance() {
-		w.failLocked("%s writes to the provider, and its lease ended %s ago", h.name, ended)
-	}
+	ended := min(h.kernel.closedFor(now), now.Sub(h.kernel.leased))
+	w.judgeLocked(invClaimNeedsLease, ended <= w.detect/10).unlessStalled(h).orFail("%s writes to the provider, and its lease ended %s ago", h.name, ended)
 	w.mu.Unlock()
 	switch fault {
 	case callsThrottled:
@@ -256,13 +255,16 @@ func (w *world) checkCloud() {
 	for since := time.Now(); !w.failed(); time.Sleep(time.Second) {
 		address, d := w.misdirected()
 		if d == nil {
+			if last != nil {
+				w.upheld(invCloudConverges)
+			}
 			return
 		}
 		if d != last {
 			last, since = d, time.Now()
 		}
 		if time.Since(since) > bound {
-			w.fail("%s points at %q, and %s has held for %s without a fault", address, w.provider.target(address), d.host.name, bound)
+			w.judge(invCloudConverges, false).orFail("%s points at %q, and %s has held for %s without a fault", address, w.provider.target(address), d.host.name, bound)
 		}
 	}
 }

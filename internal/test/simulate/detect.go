@@ -52,8 +52,9 @@ func (w *world) checkDetect() {
 		case t.Next != 0, t.Detect != d.node.Detect():
 		case first == nil:
 			first = d
-		case first.node.Detect() != t.Detect:
-			w.failLocked("%s uses detect %s and %s uses %s, and neither is changing it", first.host.name, first.node.Detect(), d.host.name, t.Detect)
+		default:
+			w.judgeLocked(invSameDetect, first.node.Detect() == t.Detect).
+				orFail("%s uses detect %s and %s uses %s, and neither is changing it", first.host.name, first.node.Detect(), d.host.name, t.Detect)
 		}
 	}
 }
@@ -74,13 +75,8 @@ func (n *nemesis) tryDetect(detect time.Duration) error {
 // restoreDetect returns to the world's detect. That must succeed once the earlier faults have ended.
 func (n *nemesis) restoreDetect() bool {
 	for end := time.Now().Add(3 * n.commandTimeout()); ; time.Sleep(n.detect) {
-		err := n.tryDetect(n.detect)
-		if err == nil {
-			return true
-		}
-		if time.Now().After(end) {
-			n.fail("detect cannot be raised to %s: %v", n.detect, err)
-			return false
+		if err := n.tryDetect(n.detect); err == nil || time.Now().After(end) {
+			return !n.judge(invDetectRises, err == nil).orFail("detect cannot be raised to %s: %v", n.detect, err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -264,7 +265,7 @@ func (s *scene) compare(d *vipd, status control.Status) {
 		return
 	}
 	if diag.Has(all, diag.Other) {
-		s.failLocked("%s has a warning without a code: %q", v.name, status.Warnings)
+		s.failLocked(fmt.Sprintf("%s has a warning without a code: %q", v.name, status.Warnings))
 	}
 	for code, t := range s.truths {
 		for _, h := range s.subjects(t, v) {
@@ -273,11 +274,11 @@ func (s *scene) compare(d *vipd, status control.Status) {
 			since, due := s.due[c]
 			switch {
 			case i >= 0 && time.Since(s.allowed[c]) > usualLag+t.lag:
-				s.failLocked("%s says what is untrue: %s", v.name, all[i].Labelled())
+				s.failLocked(fmt.Sprintf("%s says what is untrue: %s", v.name, all[i].Labelled()))
 			case i >= 0:
 				s.raised[code], s.shown[code] = s.raised[code] || due, time.Now()
 			case due && time.Since(since) > usualLag+t.lag && !isHidden(diag.Diagnostic{Code: code, Subject: h.name}, all):
-				s.failLocked("%s lacks %s of %s, and has %q", v.name, code, h.name, status.Warnings)
+				s.failLocked(fmt.Sprintf("%s lacks %s of %s, and has %q", v.name, code, h.name, status.Warnings))
 			}
 		}
 	}

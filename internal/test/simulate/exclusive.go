@@ -27,6 +27,9 @@ func (d *vipd) checkPrimary(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !d.host.replica.Load() {
+		if !d.excluded.IsZero() {
+			w.upheld(invExclusiveCheck)
+		}
 		d.excluded = time.Time{}
 		return ctx.Err()
 	}
@@ -39,8 +42,9 @@ func (d *vipd) checkPrimary(ctx context.Context) error {
 // checkPrimaryStarts checks that a host which knows that it is a replica does not start the service. The
 // caller holds w.mu.
 func (w *world) checkPrimaryStarts(d *vipd) {
-	if h := d.host; !d.excluded.IsZero() && time.Since(h.disturbed) > w.tolerance() {
-		w.failLocked("%s starts the service, and its exclusive check has not passed for %s", h.name, time.Since(d.excluded))
+	if h := d.host; !d.excluded.IsZero() {
+		w.judgeLocked(invExclusiveCheck, false).unlessStalled(h).
+			orFail("%s starts the service, and its exclusive check has not passed for %s", h.name, time.Since(d.excluded))
 	}
 }
 

@@ -109,8 +109,9 @@ func (d *vipd) runAgent(ctx context.Context, e hooks.Event) error {
 		return exitStatus(2)
 	}
 	target := w.named(strings.TrimPrefix(params["ip"], "bmc-"))
-	if want := map[bool]string{true: "off", false: "status"}[e.State == fence]; params["action"] != want || target == nil || target.name != e.OldHolder {
-		w.fail("%s wants %s for %s, and the agent does %s on %s", d.host.name, want, e.OldHolder, params["action"], params["ip"])
+	want := map[bool]string{true: "off", false: "status"}[e.State == fence]
+	if w.judge(invFenceTarget, params["action"] == want && target != nil && target.name == e.OldHolder).
+		orFail("%s wants %s for %s, and the agent does %s on %s", d.host.name, want, e.OldHolder, params["action"], params["ip"]) {
 		return exitStatus(1)
 	}
 	if b := &target.scripts.device; b.dead.Load() {
@@ -212,8 +213,9 @@ func (w *world) spoilFencing(f fenceFault, waits bool) []control.Failover {
 		return nil
 	}
 	said, _ := w.askReadiness()
-	if slices.ContainsFunc(said, func(f control.Failover) bool { return f.State == control.FailoverReady }) {
-		w.fail("nobody can fence %s, because %s, and a host says that a failover would work", holder.host.name, f.name)
+	for _, forecast := range said {
+		w.judge(invFenceReadiness, forecast.State != control.FailoverReady).
+			orFail("nobody can fence %s, because %s, and a host says that a failover would work", holder.host.name, f.name)
 	}
 	return said
 }

@@ -25,10 +25,23 @@ func TestAForecastIsWhatThenHappens(t *testing.T) {
 				if !w.formCluster() {
 					t.Fatal(w.broken)
 				}
-				time.Sleep(5 * time.Minute) // until the hold-down of each host is over
+				w.awaitPlacement(t)
 				w.compare(t, newRandom(seed, 5))
 			})
 		})
+	}
+}
+
+// awaitPlacement waits until no host is in a hold-down, and none outranks the holder.
+func (w *world) awaitPlacement(t *testing.T) {
+	for waits := true; waits; time.Sleep(20 * time.Second) {
+		waits = slices.ContainsFunc(w.hosts, func(h *host) bool { return !w.waitsUntil(h).IsZero() })
+		if d := w.serving(true); d == nil || slices.ContainsFunc(w.hosts, func(h *host) bool { return h.outranks(d.host) }) {
+			waits = true
+		}
+		if time.Since(w.began) > 5*time.Minute {
+			t.Fatalf("the placement does not settle\n%s", w.timeline)
+		}
 	}
 }
 

@@ -3,7 +3,9 @@ package simulate
 import (
 	"cmp"
 	"io/fs"
+	"slices"
 	"syscall"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -22,8 +24,10 @@ func (v volume) StoreLog(entry *raft.Log) error { return v.StoreLogs([]*raft.Log
 
 // StoreLogs writes entries, unless there is no space.
 func (v volume) StoreLogs(entries []*raft.Log) error {
-	if h := v.vipd.host; cmp.Or(h.parent, h).diskFull.Load() {
-		if v.vipd.truncated.Load() { // Raft believes that the deleted entries exist, so the daemon must end
+	h, change := v.vipd.host, slices.IndexFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration })
+	if cmp.Or(h.parent, h).diskFull.Load() || change >= 0 && h.fillsAtChange.Swap(false) {
+		leads := change >= 0 && entries[change].AppendedAt.Equal(time.Now()) // a follower gets the entry later
+		if leads || v.vipd.truncated.Load() {                                // Raft believes that its change or the deleted entries exist, so the daemon must end
 			v.vipd.diskFailed.Store(true)
 		}
 		return errFull
@@ -64,16 +68,16 @@ type watchedSink struct {
 // Close writes the snapshot.
 func (s watchedSink) Close() error { return s.volume.watch(s.SnapshotSink.Close) }
 
-// watch records that the daemon writes to a faulty disk, which may end it.
+// watch records that a write hangs or fails, which may end the daemon. A slow write must not.
 func (v volume) watch(write func() error) error {
 	v.disk.mu.Lock()
-	faulty := v.disk.faults != diskFaults{}
+	hangs := v.disk.faults.hang != nil
 	v.disk.mu.Unlock()
-	if faulty {
+	if hangs {
 		v.vipd.diskFailed.Store(true)
 	}
 	err := write()
-	if err != nil { // the fault has begun meanwhile
+	if err != nil {
 		v.vipd.diskFailed.Store(true)
 	}
 	return err

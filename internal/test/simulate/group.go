@@ -24,6 +24,7 @@ func (w *world) addGroup(name string) *world {
 	in := &world{
 		profile: w.profile, detect: w.detect, began: w.began, random: w.random, network: w.network, ledger: newLedger(),
 		timeline: &timeline{outer: w.timeline, group: name}, vips: w.vips, provider: w.provider,
+		tally: w.tally, lastStarter: make(map[string]*host),
 	}
 	in.profile.Relay, in.profile.Varied = false, false
 	for i, h := range w.hosts {
@@ -171,6 +172,7 @@ func (w *world) checkGroupRecovery() {
 	for began := time.Now(); ; time.Sleep(w.detect / 20) {
 		d := g.serving(false)
 		if d != nil && allVote(d.node.Status(), len(w.hosts)) {
+			g.upheld(invGroupRecovers)
 			break
 		}
 		switch {
@@ -180,9 +182,9 @@ func (w *world) checkGroupRecovery() {
 			began = time.Now()
 		case time.Since(began) <= bound:
 		case d == nil:
-			g.fail("the group has no holder %s after the cluster is whole", bound)
+			g.judge(invGroupRecovers, false).orFail("the group has no holder %s after the cluster is whole", bound)
 		default:
-			g.fail("not all vote in the group %s after the cluster is whole: %+v", bound, d.node.Status().Members)
+			g.judge(invGroupRecovers, false).orFail("not all vote in the group %s after the cluster is whole: %+v", bound, d.node.Status().Members)
 		}
 	}
 	g.mu.Lock()

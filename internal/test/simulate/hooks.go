@@ -70,6 +70,9 @@ type script struct {
 	detached bool
 }
 
+// hasStarted reports whether a MASTER hook has begun.
+func (s *script) hasStarted() bool { return !s.since.IsZero() }
+
 // down reports whether the service is certainly stopped: the last notify was to stop the service,
 // and has succeeded.
 func (s *script) down() bool {
@@ -117,7 +120,7 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	}
 	if err == nil && removed && !d.process.dead.Load() {
 		h.world.mu.Lock()
-		h.needsFencing = false // the service has stopped, whether or not the cluster learns of it
+		h.needsFencing, h.neverFenced = false, false // the service has stopped, whether or not the cluster learns of it
 		h.world.mu.Unlock()
 	}
 	if h.world.hookEnds(d, e, err); err == nil && ignored {
@@ -141,21 +144,16 @@ func (w *world) fenceHost(name string) {
 	}
 	if h.parent != nil {
 		w.mu.Lock()
-		h.needsFencing = false
+		h.needsFencing, h.neverFenced = false, false
 		w.mu.Unlock()
 		h.parent.world.fenceHost(name)
 		return
 	}
 	w.mu.Lock()
-	h.down, h.needsFencing = true, false
-	d := h.daemon
+	h.down, h.needsFencing, h.neverFenced = true, false, false
 	w.totals.Fencings++
 	w.mu.Unlock()
-	if d == nil || !d.kill("is fenced", true) {
-		w.mu.Lock()
-		h.losePower()
-		w.mu.Unlock()
-	}
+	h.cutPower("is fenced")
 	off := w.random.upTo(2 * w.detect)
 	w.running.Go(func() {
 		time.Sleep(off)

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -61,6 +62,8 @@ type host struct {
 	reached   time.Time                // when a client's packet that came in here got to the holder
 	heard     map[netip.Addr]time.Time // when the host got a datagram from each member's tunnel
 
+	tenure       tenure
+	neverFenced  bool   // the host needed fencing, and its group has left all files since
 	needsFencing bool   // the host had the address, and the next holder must fence the host
 	released     uint64 // the term whose release is on record, if the host has not held since
 	restarted    restartState
@@ -82,14 +85,19 @@ type host struct {
 	replica       atomic.Bool // the exclusive check fails
 	renamed       atomic.Bool // the operator has renamed the exclusive check
 	diskFull      atomic.Bool // for all groups; in a named group, only its log can't be created
+	fillsAtChange atomic.Bool // the disk has no space for the next write of a change of members
 	weightedFails atomic.Bool // the check with a weight fails
 
 	offSegment atomic.Bool // a router separates the host from the network of the VIPs
 
 	weightedFailed atomic.Bool // it has failed at some time
 
+	byHand sync.Map // the names of the units and resources that an operator has started since vipd last did
+
 	scripts scripts
 	azure   daemon.Metadata // nil: the host ignores scheduled events
+
+	rewire func(*vipd, *daemon.Config) // lets a test replace dependencies of the default group; may be nil
 }
 
 // restartDelay is how long systemd waits before it restarts a daemon that has died.
@@ -126,7 +134,7 @@ type vipd struct {
 
 	excluded time.Time // since when the daemon knows that the exclusive check fails; zero if it passes
 
-	idle, unannounced, unreleased, overstays time.Time // see [world.lasts]
+	lastResort, announcing, releasing, stoppingService duty
 }
 
 func newHost(w *world, i int) *host {
@@ -209,9 +217,23 @@ func (d *vipd) kill(how string, power bool) bool {
 	return true
 }
 
+// cutPower switches a host off with all its groups, whether or not its daemon runs.
+func (h *host) cutPower(how string) {
+	w := h.world
+	if d := w.daemonOf(h); d != nil && d.kill(how, true) {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.timeline.add(h.name, "%s", how)
+	h.losePower()
+	h.dies(true)
+}
+
 // losePower clears the state of the kernel. The caller holds world.mu.
 func (h *host) losePower() {
 	h.service = service{broken: h.service.broken}
+	h.byHand.Clear()
 	h.units.systemd.PowerOff()
 	h.resources.agents.PowerOff()
 	h.kernel.set(h.clock.now(), 0)
@@ -232,6 +254,9 @@ func (d *vipd) run() error {
 	cfg.Store, cfg.Process, cfg.Record = d.openStore, replacement{d}, d.record
 	if d.host.group != nil {
 		cfg.Environment = d.environment
+	}
+	if d.host.rewire != nil {
+		d.host.rewire(d, &cfg)
 	}
 	session, err := daemon.Open(cfg)
 	if err != nil {

@@ -1,227 +1,153 @@
 package simulate
 
-import (
-	"context"
-	"slices"
-	"time"
+import "slices"
 
-	"github.com/vipd/vipd/agent"
-	"github.com/vipd/vipd/election"
-	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/lease"
+// invariant is a statement about each group that a run checks, see [world.judge]. The cases that are excused are in exemptions.go.
+type invariant struct {
+	index     int // in invariants
+	statement string
+	needs     []func(Profile) bool // what a profile must have for the invariant to reach verdicts
+}
+
+// invariants lists all that [declare] has returned.
+var invariants []*invariant
+
+func declare(statement string, needs ...func(Profile) bool) *invariant {
+	i := &invariant{len(invariants), statement, needs}
+	invariants = append(invariants, i)
+	return i
+}
+
+// applies reports whether a long run of the profile must reach a verdict.
+func (i *invariant) applies(p Profile) bool {
+	return !slices.ContainsFunc(i.needs, func(has func(Profile) bool) bool { return !has(p) })
+}
+
+// The gate and the address.
+var (
+	invOneGate         = declare("At most one gate is open, each by the clock of its own host")
+	invBindNeedsLease  = declare("A host binds the address only under a lease, or during grace")
+	invAddressRemoved  = declare("The address stays behind a closed gate only briefly, or during grace")
+	invWitnessIdle     = declare("A witness opens no gate and binds nothing", isVaried)
+	invPausedIdle      = declare("A paused host begins no lease", draws("pause"))
+	invFrozenStays     = declare("A frozen cluster keeps its holder", draws("freeze"))
+	invNoGateWithRival = declare("No gate opens while another machine serves the VIP", draws("rival"))
+	invAnnounced       = declare("The neighbours keep hearing of the holder")
+	invProbeNeedsGate  = declare("The probe answers for a host only behind an open gate")
+	invProbeStopsFirst = declare("The probe does not answer for a host while its service stops")
 )
 
-// The invariants in this file depend on both the agent and the election. So they concern
-// the effects of both on the world outside: gate, address, scripts, and the call by which a holder
-// hands over.
+// Switchovers and fencing.
+var (
+	invUnboundFirst     = declare("A holder removes the address before it hands over", draws("transfer"))
+	invStoppedFirst     = declare("A holder stops its service before it hands over", draws("transfer"))
+	invStuckAddress     = declare("A switchover does not wait for an address that can't be removed", draws("unbind refused"))
+	invFewHandOvers     = declare("Unhealthy hosts do not pass the lead around", draws("service unwell"))
+	invTransferMoves    = declare("An acknowledged transfer has moved the lease", draws("transfer"))
+	invFencedBeforeBind = declare("With fencing, a host binds only after each earlier holder has released or was fenced", mayFence)
+	invReleaseIsTrue    = declare("A host records a release only after it has removed the address and stopped its hooks' service", mayFence)
+	invReleaseOfUnits   = declare("A host records a release only after its units and resources have stopped", mayFence, hasUnits)
+	invReleaseFirst     = declare("A holder that has stopped cleanly records that before it hands over", mayFence)
+	invReleaseAlone     = declare("A leader without a successor records a clean stop", mayFence, draws("primary changes"))
+	invNoNeedlessFence  = declare("A host whose release is on record is not fenced", mayFence)
+	invNoSelfFence      = declare("No host fences itself", mayFence)
+	invFenceTarget      = declare("A fence agent gets the action and the machine that the daemon means", mayFence, hasAgent)
+)
 
-// observed is the election as the agent of one daemon sees it.
-type observed struct {
-	*election.Mover
-	*election.Holders
-	vipd *vipd
-}
+// Hooks and the service.
+var (
+	invHooksSerial      = declare("Hooks do not overlap")
+	invHooksFollow      = declare("The notify hook runs once for each change, and is told the state before")
+	invMasterNeedsLease = declare("The MASTER hook begins only under a lease")
+	invTermRises        = declare("The MASTER hook never gets a lower term than before")
+	invServiceStops     = declare("A host stops its service when its lease and grace period have ended")
+	invGroupEndStops    = declare("A group that fails stops its service", hasGroups, draws("failing disk"))
+	invExclusiveCheck   = declare("A host does not start the service while its exclusive check fails", draws("primary changes"))
+	invLastResort       = declare("The last resort starts the service even without its routes", draws("route fails"))
+	invCheckNeedsStart  = declare("A holder check runs only while the service is started", isMonitored)
+	invDeadServiceSeen  = declare("A holder reports a dead service in time", draws("service does not start"))
+	invRestartIsQuiet   = declare("`vipd restart` runs no hook and resets no connection on a healthy holder", restarts)
+	invNoUnaskedExit    = declare("No daemon exits unasked, or because it was about to break a rule", draws("stopped in good order"))
+)
 
-// HandOver checks that the host has released the address before the lease is given up.
-func (o observed) HandOver(ctx context.Context, to cluster.Member, term uint64) error {
-	o.vipd.host.world.checkHandOver(o.vipd)
-	if m := o.vipd.agent.State().Move; m.Stage != agent.Staying && m.Cause == cluster.ByItself && m.Request == 0 {
-		o.vipd.host.world.checkHandOverRate(o.vipd.host)
-	}
-	return o.Mover.HandOver(ctx, to, term)
-}
+// Units and OCF resources.
+var (
+	invResourceRunsOnce = declare("A unit or OCF resource does not start while it runs on another host", hasUnits)
+	invFailedStopBlocks = declare("A resource does not start while its stop has failed on a reachable member", draws("stop fails"))
+	invUnitNeedsLease   = declare("A unit starts only under a lease", hasUnits)
+	invUnitStartOrder   = declare("Units start in order", hasUnits)
+	invUnitStopOrder    = declare("Units stop in reverse order", hasUnits)
+	invUnitsFollowRole  = declare("Units run on the holder, and on no standby", hasUnits)
+	invUnitCheckIsTrue  = declare("Only a real failure fails the check of a unit", hasUnits)
+)
 
-func (w *world) checkHandOver(d *vipd) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if d.process.dead.Load() {
-		return
-	}
-	if d.keepsAddress() {
-		w.failLocked("%s hands over, and has the address", d.host.name)
-	}
-	w.checkServiceAtHandOver(d)
-}
+// The cloud provider and the relay.
+var (
+	invClaimNeedsLease = declare("Only a lease holder writes to the cloud provider", hasCloud)
+	invCloudConverges  = declare("After the last fault, each cloud address points at its holder within the bound of docs/clouds.md", hasCloud)
+	invRelayedOnce     = declare("A relayed packet is accepted only behind an open gate, and crosses one tunnel at most", relays)
+	invRelayMembers    = declare("The tunnel takes only what members send", relays, draws("strangers"))
+	invRelayNewestTerm = declare("A host relays to the newest holder that it has heard of", relays)
+	invRelayForgets    = declare("A host stops relaying to a holder whose lease has ended", relays)
+	invRelayBothWays   = declare("A host counts as an entrance only while the holder hears it", relays)
+	invRelayConnects   = declare("After the last fault, packets from each host reach the holder", relays)
+)
 
-// keepsAddress reports whether the host has the address although it could remove it, or although neither a gate
-// nor the end of its lifetime is known to silence it. The caller holds world.mu.
-func (d *vipd) keepsAddress() bool {
-	k, now := &d.host.kernel, d.host.clock.now()
-	exposed := k.unarmedFor(now) > d.host.world.tolerance()+3*time.Second && now < k.validUntil
-	return k.has(now) && (!k.stuck || exposed)
-}
+// Membership and recovery.
+var (
+	invMembersStay   = declare("Acknowledged joins and removals stay in effect")
+	invHistoryStays  = declare("The history never changes")
+	invAllJoin       = declare("Without faults, the cluster can be founded and every host can join")
+	invRecovers      = declare("After the last fault and any back-off, a member holds within 8 × detect + 5 s", isNotOperated)
+	invSettles       = declare("After the last fault, a member serves and knows the whole history", isNotOperated)
+	invGroupRecovers = declare("After the last fault, a named group has a holder and all its votes", hasGroups)
+	invRecoverWorks  = declare("`vipd recover` works on the last host", draws("recover"))
+	invSameDetect    = declare("Members that are not changing detect use the same", draws("change detect"))
+	invDetectRises   = declare("A detect that is too short for the network can be raised again", draws("detect too short"))
+)
 
-// inspectCleanup checks that a leader which can't remove the address hands over all the same. The caller holds w.mu.
-func (w *world) inspectCleanup(d *vipd) {
-	s := d.agent.State()
-	if stuck := s.Move.Stage == agent.Unbinding && s.Addresses.UnbindErr != "" && s.Gate.Armed; stuck && !d.process.dead.Load() {
-		w.failLocked("%s has an armed gate, and its switchover waits for: %s", d.host.name, s.Addresses.UnbindErr)
-	}
-}
+// Placement and readiness.
+var (
+	invBestHolds        = declare("In the end the best host holds, if it preempts", isVaried)
+	invWeightMoves      = declare("No hold-down keeps the VIP on a holder whose weighted check fails", isVaried)
+	invNoPreemptInHook  = declare("No host preempts while it is stuck in a hook", isVaried)
+	invNoPreemptIfDead  = declare("No host takes the VIP from a working holder to a service that is known to be dead", isVaried)
+	invLatentFaultStays = declare("A fault of a standby does not move the VIP", isVaried)
+	invReadyIsTrue      = declare("If a host says that a failover would work, a healthy successor serves", isVaried)
+	invNotReadyIsTrue   = declare("If a host says that a failover would not work, no healthy successor serves", isVaried)
+	invNotReadyWarns    = declare("A host that says that a failover would not work has a warning", isVaried)
+	invFenceReadiness   = declare("No host says that a failover would work while nobody can fence the holder", isVaried, hasAgent)
+)
 
-// checkHandOverRate is called when a host hands over by its own decision. Checks run once a second at most, so
-// no host has reason to do so more often. Unhealthy hosts must not pass the lead around with an
-// election each time.
-func (w *world) checkHandOverRate(h *host) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.handOvers = append(slices.DeleteFunc(w.handOvers, func(at time.Time) bool { return time.Since(at) > time.Second }), time.Now())
-	most := 2 * len(w.hosts)
-	if w.profile.Stored { // a host that can't hold is elected whenever the other is silent, and hands over when it is back
-		most = max(most, int(time.Second/(2*w.detect)))
-	}
-	if len(w.handOvers) > most {
-		w.failLocked("%s makes way, and that was the %dth time in a second that a host did; %d are enough", h.name, len(w.handOvers), most)
-		w.handOvers = nil // report the failure only once
-	}
-}
+// An operator's changes of groups, witness and hosts, see [Operations].
+var (
+	invOneGatePerVIP     = declare("No VIP is behind two open gates, in whichever groups", isOperated)
+	invOldGroupStops     = declare("A group's STOP hook ends before another group starts the service on its VIPs", isOperated)
+	invSingletonRunsOnce = declare("The service of a group without an address does not run under two names", hasSingleton)
+	invReloadApplies     = declare("A successful reload applies the whole file", isOperated)
+	invRefusalKeepsFile  = declare("A refused reload keeps the configuration", isOperated)
+	invRefusalKeepsVIPs  = declare("A refused reload removes no VIP or route, even for a moment", isOperated)
+	invRefusalKeepsGrant = declare("A refused reload loses no grant", isOperated)
+	invPlanApplies       = declare("Healthy hosts can all reload the same file", isOperated)
+	invConverges         = declare("A healthy cluster serves each VIP, and reports no warning", isOperated)
+	invMajorityServes    = declare("A healthy majority with the same files serves each VIP", isOperated)
+	invMajorityRemoves   = declare("A healthy majority can remove a lost host", isOperated)
+	invSpread            = declare("With spread, the groups of a lost host go to the hosts that hold the fewest", spreads)
+)
 
-// Released checks that the host has released everything before the host says so.
-func (o observed) Released(term uint64) error {
-	h, w := o.vipd.host, o.vipd.host.world
-	w.checkRelease(o.vipd)
-	began := time.Now()
-	err := o.Holders.Released(term)
-	if err == nil && o.vipd.node.Status().History.Last().Term == term {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if !o.vipd.process.dead.Load() && !h.needsFencing && h.kernel.opened.Before(began) {
-			h.released = term
-		}
-	}
-	return err
-}
+// draws requires a kind of fault.
+func draws(kind string) func(Profile) bool { return func(p Profile) bool { return p.Weight[kind] > 0 } }
 
-// checkRelease is called when a holder is about to record that it has released everything: after the
-// record nobody needs to fence the holder. (If the record fails, a later holder fences this host
-// without need.)
-func (w *world) checkRelease(d *vipd) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if d.process.dead.Load() {
-		return
-	}
-	h := d.host
-	if d.keepsAddress() || !d.script.down() {
-		w.failLocked("%s says that it has let go, and has not", h.name)
-	}
-	if unit := h.unitRuns(); unit != "" {
-		w.failLocked("%s says that it has stopped the service, and %s runs", h.name, unit)
-	}
-	h.needsFencing = false
-}
-
-// checkProbe checks the answer to a load balancer, now or while a script runs. Load balancers may be
-// told to use a host only while its gate is open, and never while a script stops the service.
-func (w *world) checkProbe(d *vipd, script string, use bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	h := d.host
-	if !use || d.process.dead.Load() {
-		return
-	}
-	if r := agent.Role(script); r == agent.Backup || r == agent.Fault || r == agent.Stop {
-		w.failLocked("%s: notify %s stops the service, and load balancers are told to use this host", h.name, script)
-	}
-	if closed := h.kernel.closedFor(h.clock.now()); closed > w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
-		w.failLocked("%s: load balancers are told to use this host, and its gate has been closed for %s", h.name, closed)
-	}
-}
-
-// reactionTime is how long an undisturbed agent may take to act on an event.
-func (w *world) reactionTime() time.Duration { return w.detect/10 + 10*time.Millisecond }
-
-// checkOpen checks whether the host h may open its gate. The caller holds w.mu.
-func (w *world) checkOpen(h *host) {
-	h.pinned, h.released = nil, 0
-	if h.settings.Node.Witness {
-		w.failLocked("%s is a witness, and opens its gate", h.name)
-	}
-	if h.clock.now() < h.kernel.leased {
-		return // under the lease that the host has already
-	}
-	if h.paused.term != 0 && h.daemon.agent.State().Lease.Held && h.daemon.agent.State().Lease.Term == h.paused.term {
-		return // the same, but the gate has waited for a grant
-	}
-	if p := h.paused; p.by != nil && p.by == h.disk.contents() && time.Since(p.since) > w.reactionTime() && time.Since(h.disturbed) > w.tolerance() {
-		w.failLocked("%s begins a lease, and has been paused for %s", h.name, time.Since(p.since))
-	}
-}
-
-// pauseRecord says that a host was told not to hold, and has recorded the pause on a disk.
-type pauseRecord struct {
-	by    *data // the disk that has recorded it; nil: the host was not paused
-	since time.Time
-	term  uint64 // of the lease that the host had then; 0 if none
-}
-
-// checkFenced checks whether the host h may bind the address, and records that h has bound it. From then
-// on the next host that binds the address must fence h first, unless h releases it cleanly. A delayed
-// goroutine that binds behind a closed gate does not count. The caller holds w.mu.
-func (w *world) checkFenced(h *host, now lease.Instant) {
-	if h.settings.Node.Witness {
-		w.failLocked("%s is a witness, and binds the address", h.name)
-	}
-	if !h.settings.Fences() {
-		return
-	}
-	if w.vips != nil && !h.daemon.agent.State().Policy.Fence { // the group has no VIPs here, or still waits for them
-		return
-	}
-	h.needsFencing, h.released, h.daemon.bound = true, 0, true
-	if !h.kernel.isOpen(now) || time.Since(h.disturbed) <= w.tolerance() {
-		return
-	}
-	for _, other := range w.hosts {
-		if other != h && other.needsFencing {
-			w.failLocked("%s binds the address, and %s, which had it, has neither let go in order nor been fenced", h.name, other.name)
-			other.needsFencing = false // report the failure only once
-		}
-	}
-}
-
-// checkClose is called when a host gives up a lease that would run on. In a frozen cluster the lease
-// must stay where it is. The caller holds w.mu.
-func (w *world) checkClose(h *host) {
-	d := h.pinned
-	if h.pinned = nil; d == nil || d != h.daemon || w.thawing || d.stopping || !h.kernel.armed || time.Since(h.disturbed) <= w.tolerance() {
-		return
-	}
-	if h.parent != nil && d.agent.State().Orders.Stopping {
-		return // only the default group knows that the daemon was told to stop
-	}
-	if d.agent != nil && d.agent.State().Health.Excluded != "" {
-		return // an exclusive check overrides a freeze
-	}
-	w.failLocked("%s gives up its lease, and the cluster is frozen", h.name)
-}
-
-// keep records which host must keep its lease because the cluster is frozen. That is a host that
-// serves, that has known of the freeze long enough to act, that nothing disturbs, and that had not
-// begun a hand-over before. The caller holds w.mu.
-func (w *world) trackPinned(h *host) {
-	d, now := h.daemon, h.clock.now()
-	if d == nil || !d.ready.Load() || d.node.Frozen() == nil {
-		h.frozen, h.pinned = time.Time{}, nil
-		return
-	}
-	if h.frozen.IsZero() {
-		h.frozen = time.Now()
-	}
-	serves := h.kernel.isOpen(now) && h.kernel.has(now) && d.script.up && d.script.since.After(h.kernel.opened)
-	switch {
-	case w.thawing, d.stopping, !h.kernel.armed, time.Since(h.disturbed) <= w.tolerance():
-		h.pinned = nil
-	case d.agent.State().Health.Excluded != "": // even if the check passes again, a host that has released needs a new term
-		h.pinned = nil
-	case h.pinned == nil && serves && time.Since(h.frozen) > w.reactionTime() && d.settled():
-		h.pinned = d
-	}
-}
-
-// settled reports whether the agent neither hands over nor is about to. An unhealthy host that
-// releases the addresses when no host is healthy never counts as settled, nor does a host that stops.
-func (d *vipd) settled() bool {
-	s := d.agent.State()
-	return s.Move.Stage == agent.Staying && s.Search.Request == nil && !s.Orders.Stopping && (s.Health.Healthy || !s.Policy.Release)
-}
+func isVaried(p Profile) bool      { return p.Varied }
+func isOperated(p Profile) bool    { return p.Operated }
+func isNotOperated(p Profile) bool { return !p.Operated }
+func isMonitored(p Profile) bool   { return p.Monitored }
+func mayFence(p Profile) bool      { return p.Fenced || p.Varied }
+func hasAgent(p Profile) bool      { return p.Agent }
+func hasUnits(p Profile) bool      { return p.Units }
+func hasCloud(p Profile) bool      { return p.Cloud }
+func hasGroups(p Profile) bool     { return p.Groups }
+func hasSingleton(p Profile) bool  { return p.Singleton }
+func relays(p Profile) bool        { return p.Relay }
+func restarts(p Profile) bool      { return p.Restarts || p.Weight["restart"] > 0 }
+func spreads(p Profile) bool       { return p.Spread }

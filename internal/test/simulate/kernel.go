@@ -21,6 +21,7 @@ type kernel struct {
 	noCarrier      bool
 	disarmed       lease.Instant // when the gate was disarmed, if armed is false
 	bound          bool
+	mustUnbind     bool                 // the address was bound since the last verdict on its removal
 	validUntil     lease.Instant        // when the kernel removes the address
 	stuck          bool                 // the last attempt to remove the address has failed
 	noExpiry       bool                 // the kernel never removes the address, only the daemon does

@@ -13,7 +13,7 @@ import (
 type ledger struct {
 	members map[string]membership // by id
 	ended   map[string]time.Time  // when the last change of each id ended
-	history map[uint64]cluster.Change
+	history map[uint64]*cluster.Change
 }
 
 // membership is what is known of the membership of one id.
@@ -28,7 +28,7 @@ const (
 )
 
 func newLedger() ledger {
-	return ledger{members: make(map[string]membership), ended: make(map[string]time.Time), history: make(map[uint64]cluster.Change)}
+	return ledger{members: make(map[string]membership), ended: make(map[string]time.Time), history: make(map[uint64]*cluster.Change)}
 }
 
 // begins records that a change of members is under way.
@@ -53,40 +53,46 @@ func (l *ledger) ends(now membership, err error, ids ...string) {
 	}
 }
 
-// compare returns the contradictions between a status and the ledger. asked is when the status was
-// requested. For the membership only the status of a holder counts, since other members may be
-// behind. A change that ended after asked may be missing from the status.
-func (l *ledger) compare(s cluster.Status, asked time.Time, holds bool) []string {
-	var problems []string
-	for _, c := range s.History {
+// compareHistory records a member's history, and describes its first contradiction to an earlier one; "" if there is none.
+func (l *ledger) compareHistory(history cluster.History) (problem string) {
+	for i := range history {
+		c := &history[i]
 		if c.Again {
 			continue // the same term once more
 		}
-		if known, ok := l.history[c.Term]; ok && (known.To != c.To || known.From != c.From || known.Reason != c.Reason) {
-			problems = append(problems, fmt.Sprintf("its history says of term %d: %s → %s, %s; it was %s → %s, %s", c.Term, c.From, c.To, c.Reason, known.From, known.To, known.Reason))
+		known, ok := l.history[c.Term]
+		if ok && known.To == c.To && known.From == c.From && known.Reason == c.Reason {
+			continue
 		}
-		l.history[c.Term] = c
+		if ok && problem == "" {
+			problem = fmt.Sprintf("its history says of term %d: %s → %s, %s; it was %s → %s, %s", c.Term, c.From, c.To, c.Reason, known.From, known.To, known.Reason)
+		}
+		l.history[c.Term] = new(*c)
 	}
-	if !holds || !s.Lease.Held {
-		return problems
-	}
+	return problem
+}
+
+// compareMembers describes a contradiction between the ledger and a holder's list of members; "" if there is none. A
+// change that ended after the holder was asked may be missing from the list.
+func (l *ledger) compareMembers(members []cluster.MemberStatus, asked time.Time) string {
 	for id, known := range l.members {
-		voter := slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == id && m.Voter })
-		member := voter || slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == id })
+		i := slices.IndexFunc(members, func(m cluster.MemberStatus) bool { return m.ID == id })
+		problem := ""
 		switch {
 		case l.ended[id].After(asked):
-		case known == in && !voter:
-			problems = append(problems, fmt.Sprintf("holds, and %s, whose join was acknowledged, is no voter", id))
-			l.members[id] = tainted
-		case known == waiting && !member:
-			problems = append(problems, fmt.Sprintf("holds, and %s, whose join was acknowledged, is no member", id))
-			l.members[id] = tainted
-		case known == out && member:
-			problems = append(problems, fmt.Sprintf("holds, and %s, whose leave or removal was acknowledged, is still a member", id))
-			l.members[id] = tainted
+		case known == in && (i < 0 || !members[i].Voter):
+			problem = "whose join was acknowledged, is no voter"
+		case known == waiting && i < 0:
+			problem = "whose join was acknowledged, is no member"
+		case known == out && i >= 0:
+			problem = "whose leave or removal was acknowledged, is still a member"
+		}
+		if problem != "" {
+			l.members[id] = tainted // report the failure only once
+			return fmt.Sprintf("holds, and %s, %s", id, problem)
 		}
 	}
-	return problems
+	return ""
 }
 
 // missing returns the terms that are missing from a holder's history although the history of

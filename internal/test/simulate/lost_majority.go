@@ -15,12 +15,12 @@ import (
 // checkTerm checks that the term given to the MASTER hook, which is a fencing token, never falls. A hook that starts late
 // may still have the term of a lease that has ended. The caller holds w.mu.
 func (w *world) checkTerm(h *host, e hooks.Event) {
-	switch {
-	case w.vips != nil && h.parent != nil: // a group that is removed and added again counts from the start
-	case !h.kernel.isOpen(h.clock.now()), time.Since(h.disturbed) <= w.tolerance():
-	case e.Term < w.highestTerm:
-		w.failLocked("%s: notify MASTER gets term %d, after term %d", h.name, e.Term, w.highestTerm)
-	default:
+	if !h.kernel.isOpen(h.clock.now()) {
+		return
+	}
+	w.judgeLocked(invTermRises, e.Term >= w.highestTerm).unlessStalled(h).
+		orFail("%s: notify MASTER gets term %d, after term %d", h.name, e.Term, w.highestTerm)
+	if !h.isStalled() {
 		w.highestTerm = e.Term
 	}
 }
@@ -46,8 +46,7 @@ func loseMajority(n *nemesis) {
 	}
 	err := last.recoverWithout(lost)
 	n.timeline.add(last.name, "operator: recover: %s", orDone(err))
-	if err != nil {
-		n.fail("%s cannot recover: %v", last.name, err)
+	if n.judge(invRecoverWorks, err == nil).orFail("%s cannot recover: %v", last.name, err) {
 		return
 	}
 	for _, w := range append([]*world{n.world}, n.groups...) {
@@ -64,9 +63,7 @@ func loseMajority(n *nemesis) {
 	if !n.restoreDetect() { // a change may have been in progress
 		return
 	}
-	if err := n.joinAll(); err != nil {
-		n.fail("not all can join after the recovery: %v", err)
-	} else if n.group != nil {
+	if n.mustJoinAll("after the recovery") && n.group != nil {
 		n.checkGroupRecovery()
 	}
 }
@@ -76,12 +73,7 @@ func (w *world) powerOff(h *host) {
 	w.mu.Lock()
 	h.retired = true
 	w.mu.Unlock()
-	if d := w.daemonOf(h); d == nil || !d.kill("is switched off", true) {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		h.losePower()
-		h.dies(true)
-	}
+	h.cutPower("is switched off")
 }
 
 // recoverWithout does what `vipd recover` does.

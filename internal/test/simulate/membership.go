@@ -77,8 +77,9 @@ func (n *nemesis) transfer() {
 			return
 		}
 		n.totals.Transfers++
-		if old != nil && n.totals.Openings == before && old.host.kernel.isOpen(old.host.clock.now()) {
-			n.failLocked("a transfer was acknowledged, and %s has held all the time", old.host.name)
+		if old != nil {
+			n.judgeLocked(invTransferMoves, n.totals.Openings != before || !old.host.kernel.isOpen(old.host.clock.now())).
+				orFail("a transfer was acknowledged, and %s has held all the time", old.host.name)
 		}
 	})
 }
@@ -107,7 +108,9 @@ func (n *nemesis) remove() {
 	if d == nil || !n.mayChange() {
 		return
 	}
-	n.changeMember(d, h, "remove "+h.name, func(ctx context.Context) error { return d.node.Remove(ctx, h.name) })
+	n.changeMember(d, h, "remove "+h.name, func(ctx context.Context) error {
+		return d.operators.Remove(ctx, control.Removal{Node: h.name, Leaving: control.Leaving{TwoVoters: true}})
+	})
 }
 
 // changeMember runs a command on d that takes h out of the cluster. Any id that h has had may be
@@ -188,6 +191,12 @@ func (w *world) joinAll() error {
 	return err
 }
 
+// mustJoinAll checks that every host can become a voter, and reports whether all have.
+func (w *world) mustJoinAll(when string) bool {
+	err := w.joinAll()
+	return !w.judge(invAllJoin, err == nil).orFail("not all can join %s: %v", when, err)
+}
+
 // rejoinAll joins the hosts that have lost their vote, and reports whether there were any.
 // A leave command from before the faults ended may take effect later, see tainted.
 func rejoinAll(w *world) bool {
@@ -195,9 +204,7 @@ func rejoinAll(w *world) bool {
 	if d == nil || len(w.notVoters(d.node.Status())) == 0 {
 		return false
 	}
-	if err := w.joinAll(); err != nil {
-		w.fail("not all can join again: %v", err)
-	}
+	w.mustJoinAll("again")
 	return true
 }
 

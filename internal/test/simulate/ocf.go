@@ -18,6 +18,7 @@ type resources struct {
 	agents ocftest.Host
 	faulty bool                // an action misbehaves
 	failed atomic.Int64        // when vipd last recorded a failed stop, in Unix nanoseconds
+	judged int64               // failed, as of the last start on another host
 	shaky  map[*host]time.Time // when another host last had reason not to reach this one
 }
 
@@ -60,6 +61,7 @@ func (c agentCalls) Run(ctx context.Context, r *ocf.Resource, call ocf.Call) (in
 		h.world.timeline.add(h.name, "%ss %s", call.Action, ocftest.ID(r))
 		if call.Action == "start" && ctx.Err() == nil {
 			h.world.checkResourceStart(d, members)
+			h.world.checkRunsOnce(d, r.Name)
 		}
 		h.world.mu.Unlock()
 	}
@@ -90,12 +92,13 @@ func (w *world) checkResourceStart(d *vipd, members []cluster.MemberStatus) {
 	h, began := d.host, d.agent.State().Hook.Since
 	for _, o := range w.hosts {
 		member := slices.ContainsFunc(members, func(m cluster.MemberStatus) bool { return m.Name == o.name })
-		if o == h || !member || h.settings.FenceProceeds || !o.hasFailedStop() || len(o.resources.agents.Running()) == 0 {
+		failed, runs := o.resources.failed.Load(), o.hasFailedStop() && len(o.resources.agents.Running()) > 0
+		if o == h || !member || !runs && failed == o.resources.judged {
 			continue
 		}
-		if failed := time.Unix(0, o.resources.failed.Load()); !failed.After(began) && began.Sub(o.resources.shaky[h]) > 3*w.detect {
-			w.failLocked("%s starts a resource that has failed to stop on %s, which is reachable and not fenced", h.name, o.name)
-		}
+		o.resources.judged = failed
+		w.judgeLocked(invFailedStopBlocks, !runs).unless(exUnreportedStop, time.Unix(0, failed).After(began) || began.Sub(o.resources.shaky[h]) <= 3*w.detect).
+			orFail("%s starts a resource that has failed to stop on %s, which is reachable and not fenced", h.name, o.name)
 	}
 }
 
@@ -165,6 +168,9 @@ func confirmLater(n *nemesis, h *host) {
 
 // setResources starts the resource of h by hand, or stops all.
 func (h *host) setResources(run bool) {
+	if run {
+		h.byHand.Store(h.resource().Name, true)
+	}
 	for _, id := range h.resources.agents.Running() {
 		h.resources.agents.Set(id, run)
 	}

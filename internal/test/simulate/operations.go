@@ -97,9 +97,8 @@ func (d *vipd) checkedReload() error {
 		return errDead
 	}
 	if err == nil {
-		if missing := config.Difference(d.settings.Load(), h.file()); len(missing) > 0 {
-			w.fail("%s: the reload has succeeded without applying %+v", h.name, missing)
-		}
+		missing := config.Difference(d.settings.Load(), h.file())
+		w.judge(invReloadApplies, len(missing) == 0).orFail("%s: the reload has succeeded without applying %+v", h.name, missing)
 		w.count(&w.totals.Reloads)
 		return nil
 	}
@@ -107,15 +106,13 @@ func (d *vipd) checkedReload() error {
 	if refusal.Code != control.CodeUsage {
 		return fmt.Errorf("%w: %s", err, refusal.Details)
 	}
-	if d.settings.Load() != before {
-		w.fail("%s: a refused reload has changed the configuration", h.name)
-	}
-	if removed := h.takeRemovals(); len(removed) > 0 {
-		w.fail("%s: a refused reload has removed %s for a moment", h.name, removed[0])
+	w.judge(invRefusalKeepsFile, d.settings.Load() == before).orFail("%s: a refused reload has changed the configuration", h.name)
+	if removed := h.takeRemovals(); len(removed) > 0 || h.countServed(*h.layout.Load()) > 0 {
+		w.judge(invRefusalKeepsVIPs, len(removed) == 0).orFail("%s: a refused reload has removed %s for a moment", h.name, removed)
 	}
 	for _, g := range grants {
-		if g.isRunning() && !d.isGranted(g) {
-			w.fail("%s: a refused reload has given up %s", g.session.host.label(), g.vip)
+		if g.isRunning() {
+			w.judge(invRefusalKeepsGrant, d.isGranted(g)).orFail("%s: a refused reload has given up %s", g.session.host.label(), g.vip)
 		}
 	}
 	w.count(&w.totals.Refusals)
@@ -198,11 +195,8 @@ func (h *host) retire() {
 	w := h.world
 	w.mu.Lock()
 	h.retired = true
-	d := h.daemon
 	w.mu.Unlock()
-	if d != nil {
-		d.kill("loses its power, and stays off", true)
-	}
+	h.cutPower("loses its power, and stays off")
 }
 
 // reinstate powers a retired host on.

@@ -103,9 +103,7 @@ func afterServiceFailure(t *testing.T, test func(t *testing.T, w *world, repair 
 			monitored(t, Profile{Nodes: 3}, func(h *host) { preferring(h); withChecks(h, -135, c.holderCheck) }, func(t *testing.T, w *world, vm1 *host) {
 				vm1.weightedFails.Store(true)
 				w.wantServing(t, w.hosts[1], 2*time.Minute, "after the holder's check has failed")
-				vm1.scripts.notify.hangs.Store(int64(50 * time.Millisecond)) // or vm2 may not have the new term's log yet
 				c.set(vm1, true)
-				vm1.scripts.notify.hangs.Store(int64(100 * time.Millisecond)) // so that vm2 has caught up when vm1 needs a successor
 				vm1.weightedFails.Store(false)
 				w.wantServing(t, w.hosts[1], 20*time.Second, "after vm1 has preempted and failed")
 				test(t, w, func() { c.set(vm1, false) })

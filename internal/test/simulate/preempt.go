@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 )
@@ -22,18 +23,19 @@ const maxPreemptWait = 20
 // preempts.
 func (w *world) awaitBest() {
 	best := w.best()
-	if best == nil || !best.settings.Preempt || !w.isNear() {
+	if best == nil || !best.file().Preempt {
 		return
 	}
 	bound := w.preemptBound(best)
-	for free := time.Now(); !w.failed(); time.Sleep(w.detect / 10) {
+	for free, waited := time.Now(), false; !w.failed(); time.Sleep(w.detect / 10) {
 		d := w.serving(true)
 		if d != nil && d.host == best {
-			w.mu.Lock()
-			w.totals.Preferred++
-			w.mu.Unlock()
+			if waited { // otherwise it may have won an election
+				w.upheld(invBestHolds)
+			}
 			return
 		}
+		waited = true
 		if b := w.daemonOf(best); b != nil && b.ready.Load() && b.agent.State().Risks.ServiceFailed {
 			w.resume(best) // its service is repaired, and only an operator can say so
 			free = time.Now()
@@ -49,10 +51,42 @@ func (w *world) awaitBest() {
 			free = time.Now()
 		}
 		if time.Since(free) > bound {
-			w.fail("%s is the best host and preempts, and %s holds after %s", best.name, name(d), bound)
+			w.judge(invBestHolds, false).unless(exSlowLink, !w.isNear()).
+				orFail("%s is the best host and preempts, and %s holds after %s", best.name, name(d), bound)
 			return
 		}
 	}
+}
+
+// promoteStandby makes a standby the best host by a reload, and checks that it preempts. After many faults the host that
+// was the best from the start is mostly in a hold-down, or holds already.
+func (w *world) promoteStandby() {
+	holder, highest := w.serving(true), 0
+	var standby *vipd
+	for _, h := range w.hosts {
+		highest = max(highest, h.priority())
+		if d := h.session(); d != nil && d != holder && !h.settings.Node.Witness && w.waitsUntil(h).IsZero() {
+			standby = d
+		}
+	}
+	if holder == nil || standby == nil || w.failed() {
+		return
+	}
+	standby.host.edit.Store(new(func(c *config.Config) { c.Node.Priority, c.Preempt = highest+10, true }))
+	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
+	defer cancel()
+	w.timeline.add(standby.host.name, "operator: raises its priority, and reloads: %s", orDone(standby.reload(ctx)))
+	w.awaitBest()
+}
+
+// priority returns the priority in the host's file, with the weight of a failing check.
+func (h *host) priority() int {
+	return cluster.Priority(h.file().Node.Priority, []cluster.Check{{Weight: weighted, Healthy: !h.weightedFails.Load()}})
+}
+
+// outranks reports whether h may take the VIP from holder.
+func (h *host) outranks(holder *host) bool {
+	return h.file().Preempt && h.priority() > holder.priority()
 }
 
 // preemptBound is how long h may take to preempt.
@@ -64,24 +98,28 @@ func (w *world) preemptBound(h *host) time.Duration {
 // must move, however often that host has flapped before.
 func (w *world) awaitRelief() {
 	d := w.serving(true)
-	if d == nil || w.failed() || !w.isNear() {
+	if d == nil || w.failed() {
 		return
 	}
 	holder := d.host
 	w.timeline.add(holder.name, "its weighted check fails, and all else is healthy")
 	holder.weightedFails.Store(true)
-	lowered := cluster.Priority(holder.settings.Node.Priority, []cluster.Check{{Weight: weighted}})
 	for since := time.Now(); !w.failed(); time.Sleep(w.detect / 10) {
+		if w.serving(false) != d {
+			w.upheld(invWeightMoves)
+			return
+		}
 		i := slices.IndexFunc(w.hosts, func(h *host) bool {
-			other := w.daemonOf(h)
-			return h != holder && h.settings.Preempt && cluster.Priority(h.settings.Node.Priority, nil) > lowered &&
-				other != nil && other.ready.Load() && other.node.Status().Member && other.agent.State().Told.Fitness == lease.Ready
+			other := h.session()
+			return h.outranks(holder) && other != nil && other.node.Status().Member && other.agent.State().Told.Fitness == lease.Ready
 		})
-		if i < 0 || w.serving(false) != d {
+		if i < 0 {
 			return
 		}
 		if bound := w.preemptBound(w.hosts[i]); time.Since(since) > bound {
-			w.fail("%s holds %s after its weighted check has failed, and %s is better and preempts", holder.name, bound, w.hosts[i].name)
+			w.judge(invWeightMoves, false).unless(exSlowLink, !w.isNear()).
+				orFail("%s holds %s after its weighted check has failed, and %s is better and preempts", holder.name, bound, w.hosts[i].name)
+			return
 		}
 	}
 }
@@ -94,23 +132,21 @@ func (o observed) Preempt(ctx context.Context, reason string) error {
 	dead := s.Service.Failed && s.Backoff.Failures > 0 && s.Backoff.Until.Sub(s.Service.Since) >= 30*time.Second                      // a back-off followed the last start
 	timedOut := slices.ContainsFunc(d.node.Status().Leader.Checks, func(c cluster.Check) bool { return c.Weight != 0 && !c.Healthy }) // as on a stalled host
 	w.mu.Lock()
-	switch h := d.host; {
-	case d.process.dead.Load(), time.Since(h.disturbed) <= w.tolerance():
-	case s.Hook.Running && time.Since(s.Hook.Since) > 2*time.Second+w.tolerance():
-		w.failLocked("%s preempts, and its %s hook has been running for %s", h.name, s.Hook.Role, time.Since(s.Hook.Since))
-	case dead && !timedOut && h.resumes.begun == 0 && !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.weightedFailed.Load() }):
-		w.failLocked("%s preempts, and its service is known to be dead", h.name)
+	if h := d.host; !d.process.dead.Load() {
+		w.judgeLocked(invNoPreemptInHook, !s.Hook.Running || time.Since(s.Hook.Since) <= 2*time.Second+w.tolerance()).unlessStalled(h).
+			orFail("%s preempts, and its %s hook has been running for %s", h.name, s.Hook.Role, time.Since(s.Hook.Since))
+		if !timedOut && h.resumes.begun == 0 && !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.weightedFailed.Load() }) {
+			w.judgeLocked(invNoPreemptIfDead, !dead).unlessStalled(h).orFail("%s preempts, and its service is known to be dead", h.name)
+		}
 	}
 	w.mu.Unlock()
 	return o.Mover.Preempt(ctx, reason)
 }
 
-// isNear reports whether a holder hears in time that its successor can take over. On a new
-// connection the answer takes three round trips, and the holder waits for a quarter of detect, or a
-// second (Successor in package election). With longer round trips no holder hands over.
+// isNear reports whether vipd supports the healthy links: no round trip is longer than a fifth of detect.
 func (w *world) isNear() bool {
 	near := w.network.near
-	return 6*(near.delay+near.jitter) < min(w.detect/4, time.Second)
+	return 2*(near.delay+near.jitter) <= w.detect/5
 }
 
 func name(d *vipd) string {
@@ -124,7 +160,7 @@ func name(d *vipd) string {
 func (w *world) best() (best *host) {
 	highest := 0
 	for _, h := range w.hosts {
-		switch p := (cluster.Member{Priority: h.settings.Node.Priority}).EffectivePriority(); {
+		switch p := h.priority(); {
 		case h.settings.Node.Witness:
 		case p > highest:
 			best, highest = h, p

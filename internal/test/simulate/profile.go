@@ -153,9 +153,29 @@ type Totals struct {
 	Refusals   int     // refused reloads of that operator
 	Outages    int     // how often the groups were changed while a host was down, and all had a holder
 	Relayed    int     // clients' packets that another host has passed on to the holder
-	Preferred  int     // how often the best host was to preempt, and held in the end
 	Mended     int     // how often a holder was found after the faults had stopped
-	Worst      float64 // the longest time until then, in units of detect
+	Worst      Longest // the longest time until then, in units of detect, if no back-off kept all hosts from holding
+	Backoff    Longest // the longest time until then, in seconds, if one did
+}
+
+// Longest is the longest of some times, and the run that had it.
+type Longest struct {
+	Time   float64
+	Seed   uint64
+	Detect time.Duration
+}
+
+func (l *Longest) add(o Longest) {
+	if o.Time > l.Time {
+		*l = o
+	}
+}
+
+func (l Longest) source() string {
+	if l.Time == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (seed %d, detect %s)", l.Seed, l.Detect)
 }
 
 // Add adds the totals of another run.
@@ -181,13 +201,14 @@ func (t *Totals) Add(o Totals) {
 	t.Refusals += o.Refusals
 	t.Outages += o.Outages
 	t.Relayed += o.Relayed
-	t.Preferred += o.Preferred
 	t.Mended += o.Mended
-	t.Worst = max(t.Worst, o.Worst)
+	t.Worst.add(o.Worst)
+	t.Backoff.add(o.Backoff)
 }
 
 // String returns the totals in one line.
 func (t Totals) String() string {
-	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d starts of units, %d cloud claims, %d fencings, %d pauses, %d freezes, %d drills, %d restarts, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times, and %d times the best one",
-		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.UnitStarts, t.Claims, t.Fencings, t.Pauses, t.Freezes, t.Drills, t.Restarts, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended, t.Worst, t.Preferred)
+	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d starts of units, %d cloud claims, %d fencings, %d pauses, %d freezes, %d drills, %d restarts, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times%s, or within %.0f s where all hosts were in a back-off%s",
+		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.UnitStarts, t.Claims, t.Fencings, t.Pauses, t.Freezes, t.Drills, t.Restarts, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended,
+		t.Worst.Time, t.Worst.source(), t.Backoff.Time, t.Backoff.source())
 }

@@ -46,13 +46,14 @@ func (platform) DialService(context.Context, string) (net.Conn, error) {
 
 // latentFault is a fault of a standby that leaves the holder alone.
 type latentFault struct {
-	name   string
-	spoils bool // clients are not served properly if that host takes over
-	inject func(w *world, h *host, others []*host)
+	name     string
+	spoils   bool // clients are not served properly if that host takes over
+	silences bool // the host misses heartbeats, at least for a while
+	inject   func(w *world, h *host, others []*host)
 }
 
 var latentFaults = []latentFault{
-	{"is cut off from the other standbys and the store", false, func(w *world, h *host, others []*host) {
+	{"is cut off from the other standbys and the store", false, false, func(w *world, h *host, others []*host) {
 		for _, o := range others {
 			w.network.change(h.address, o.address, func(l *link) { l.cut = true })
 			w.network.change(o.address, h.address, func(l *link) { l.cut = true })
@@ -61,16 +62,16 @@ var latentFaults = []latentFault{
 		defer w.mu.Unlock()
 		w.store.cutOffHosts[h] = true
 	}},
-	{"is off", true, func(_ *world, h *host, _ []*host) { h.powerOffForGood() }},
-	{"fails its check", true, func(_ *world, h *host, _ []*host) { h.unhealthy.Store(true) }},
-	{"has a disk that hangs", true, func(_ *world, h *host, _ []*host) { h.disk.set(diskFaults{hang: make(chan struct{})}) }},
-	{"cannot add its routes", true, func(w *world, h *host, _ []*host) {
+	{"is off", true, true, func(_ *world, h *host, _ []*host) { h.powerOffForGood() }},
+	{"fails its check", true, false, func(_ *world, h *host, _ []*host) { h.unhealthy.Store(true) }},
+	{"has a disk that hangs", true, true, func(_ *world, h *host, _ []*host) { h.disk.set(diskFaults{hang: make(chan struct{})}) }},
+	{"cannot add its routes", true, false, func(w *world, h *host, _ []*host) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		h.kernel.faults.route = true
 		h.kernel.changed()
 	}},
-	{"is in another subnet", true, func(_ *world, h *host, _ []*host) {
+	{"is in another subnet", true, true, func(_ *world, h *host, _ []*host) {
 		h.offSegment.Store(true)
 		h.restart()
 	}},
@@ -79,11 +80,8 @@ var latentFaults = []latentFault{
 func (h *host) powerOffForGood() {
 	h.world.mu.Lock()
 	h.down, h.retired = true, true
-	d := h.daemon
 	h.world.mu.Unlock()
-	if d != nil {
-		d.kill("loses its power for good", true)
-	}
+	h.cutPower("loses its power for good")
 }
 
 // checkReadiness ends a run: some standbys get a latent fault, and then the holder fails.
@@ -91,8 +89,7 @@ func (w *world) checkReadiness(c *random) {
 	var faults []*latentFault
 	for range w.hosts[1:] {
 		f := &latentFaults[c.below(len(latentFaults))]
-		// Long delays can elect another host than the best, which only matters if vipd considers it eligible.
-		if c.in(2) || f == &latentFaults[len(latentFaults)-1] && w.profile.Far > 0 {
+		if c.in(2) || w.exempts(exDistantStandby, f == &latentFaults[len(latentFaults)-1] && w.profile.Far > 0) {
 			f = nil
 		}
 		faults = append(faults, f)
@@ -110,16 +107,29 @@ func (w *world) failOverWith(faults ...*latentFault) (said []control.Failover) {
 	}
 	standbys := slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h == holder.host })
 	var spoiled []*host
+	votes, silent := len(w.hosts), 0
+	if w.profile.Stored {
+		votes++
+	}
 	for i, f := range faults {
 		if h := standbys[i]; f != nil {
 			w.timeline.add(h.name, "latent fault: %s", f.name)
 			if f.inject(w, h, slices.Delete(slices.Clone(standbys), i, i+1)); f.spoils {
 				spoiled = append(spoiled, h)
 			}
+			if f.silences {
+				silent++
+			}
 		}
 	}
 	time.Sleep(time.Minute + 16*w.detect)
-	if w.serving(true) != holder {
+	now := w.serving(true)
+	preempted := now != nil && now.host.outranks(holder.host) // its hold-down or back-off has ended
+	if !preempted && slices.ContainsFunc(faults, func(f *latentFault) bool { return f != nil }) {
+		w.judge(invLatentFaultStays, now == holder).unless(exNoQuorum, 2*silent >= votes).
+			orFail("%s served, and after a fault of a standby %s does", name(holder), name(now))
+	}
+	if now != holder {
 		return nil
 	}
 	said, waiting := w.askReadiness()
@@ -130,8 +140,12 @@ func (w *world) failOverWith(faults ...*latentFault) (said []control.Failover) {
 		served = d != nil && !slices.Contains(spoiled, d.host)
 	}
 	for _, f := range said {
-		if f.State == control.FailoverReady && !served || f.State == control.FailoverNotReady && served && !waiting {
-			w.fail("a host said %q; then the holder failed, and a healthy successor served: %t", f.Text(), served)
+		const failure = "a host said %q; then the holder failed, and a healthy successor served: %t"
+		if f.State == control.FailoverReady {
+			w.judge(invReadyIsTrue, served).orFail(failure, f.Text(), served)
+		}
+		if f.State == control.FailoverNotReady {
+			w.judge(invNotReadyIsTrue, !served).unless(exBackoffEnds, waiting).orFail(failure, f.Text(), served)
 		}
 	}
 	return said
@@ -146,8 +160,8 @@ func (w *world) askReadiness() (said []control.Failover, waiting bool) {
 			continue
 		}
 		w.timeline.add(d.host.name, "next failover: %s", s.Failover.Text())
-		if s.Failover.State == control.FailoverNotReady && len(s.Complete().Warnings) == 0 {
-			w.fail("%s says %q, and has no warning", d.host.name, s.Failover.Text())
+		if s.Failover.State == control.FailoverNotReady {
+			w.judge(invNotReadyWarns, len(s.Complete().Warnings) > 0).orFail("%s says %q, and has no warning", d.host.name, s.Failover.Text())
 		}
 		said, waiting = append(said, *s.Failover), waiting || s.Node.Backoff != nil
 	}

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,6 +51,22 @@ func TestReadinessIsKnownOnEveryHost(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLatentFaultThatMovesTheVIPIsAViolation(t *testing.T) {
+	setRandom(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(1, Profile{Nodes: 3, Detect: 4 * time.Second})
+		defer w.stop()
+		if !w.formCluster() {
+			t.Fatal(w.broken)
+		}
+		w.settled()
+		w.failOverWith(&latentFault{name: "pauses the holder", inject: func(w *world, _ *host, _ []*host) { w.serving(true).pause() }})
+		if len(w.broken) != 1 || !strings.Contains(w.broken[0], "after a fault of a standby") {
+			t.Errorf("violations: %q", w.broken)
+		}
+	})
 }
 
 func TestReadinessIsPerGroup(t *testing.T) {

@@ -35,8 +35,7 @@ const maxRepairs = 20
 
 // converge finishes the operator's changes. Then each VIP must have a holder, and no host may warn.
 func (w *world) converge() {
-	if err := w.deployEverywhere(); err != nil {
-		w.fail("the plan %s can't be applied: %v", w.plan, err)
+	if err := w.deployEverywhere(); w.judge(invPlanApplies, err == nil).orFail("the plan %s can't be applied: %v", w.plan, err) {
 		return
 	}
 	w.checkCloud()
@@ -51,11 +50,12 @@ func (w *world) converge() {
 		}
 		if problem == "" {
 			w.count(&w.totals.Mended)
+			w.upheld(invConverges)
 			return
 		}
 	}
 	if !w.failed() {
-		w.fail("all hosts are healthy and have %s, and %s", w.plan, problem)
+		w.judge(invConverges, false).orFail("all hosts are healthy and have %s, and %s", w.plan, problem)
 	}
 }
 
@@ -67,7 +67,7 @@ func (w *world) deployEverywhere() (err error) {
 		if refusing, err = w.deployTo(w.hosts, w.plan); err == nil {
 			break
 		}
-		if strings.Contains(err.Error(), "the holder last") {
+		if w.exempts(exSwapRefused, strings.Contains(err.Error(), "the holder last")) {
 			refusing.restart()
 		}
 	}
@@ -242,7 +242,7 @@ func (n *nemesis) loseDuringChange(lost *host, survivors []*host) {
 	expected := n.plan
 	for name, vips := range n.plan {
 		for other, claimed := range n.await(survivors[0].session).node.Claimed(id) {
-			if _, disputed := shared(vips, claimed); !disputed || other == name {
+			if _, disputed := shared(vips, claimed); !n.exempts(exLostDuringMove, disputed && other != name) {
 				continue
 			}
 			if expected = expected.without(claimed...); !before.has(name) || !after.has(name) {
@@ -269,8 +269,11 @@ func (w *world) awaitHolders(l layout) {
 	for began := time.Now(); !w.failed() && w.unserved(l) != ""; time.Sleep(w.detect / 4) {
 		w.resumeSessions() // a dormant group wakes with its old pause
 		if problem := w.unserved(l); problem != "" && time.Since(began) > w.recoveryTime() {
-			w.fail("a healthy majority has %s, and %s", w.plan, problem)
+			w.judge(invMajorityServes, false).orFail("a healthy majority has %s, and %s", w.plan, problem)
 		}
+	}
+	if !w.failed() && len(l) > 0 {
+		w.upheld(invMajorityServes)
 	}
 }
 
@@ -292,7 +295,6 @@ func (w *world) replace(lost, by *host) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ledger.ends(out, err, ids...)
-	if w.countChange(err); err != nil {
-		w.failLocked("a healthy majority can't remove %s: %v", lost.name, err)
-	}
+	w.countChange(err)
+	w.judgeLocked(invMajorityRemoves, err == nil).orFail("a healthy majority can't remove %s: %v", lost.name, err)
 }

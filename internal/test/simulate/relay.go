@@ -157,13 +157,15 @@ func (h *host) sends(to netip.Addr, d datagram) {
 // world.mu.
 func (h *host) receives(d datagram) {
 	r, w := h.kernel.relay, h.world
-	if r == nil ||
-		!slices.Contains(r.members, d.from) && !w.profile.without(relayMembers) ||
-		!slices.Contains(r.keys[:], d.key) && !w.profile.without(relayKey) {
+	if r == nil {
 		return
 	}
+	refused := !slices.Contains(r.members, d.from) && !w.profile.without(relayMembers) ||
+		!slices.Contains(r.keys[:], d.key) && !w.profile.without(relayKey)
 	if d.forged {
-		w.failLocked("%s takes what a stranger sends into the tunnel", h.name)
+		w.judgeLocked(invRelayMembers, refused).orFail("%s takes what a stranger sends into the tunnel", h.name)
+	}
+	if refused || d.forged {
 		return
 	}
 	h.heard[d.from] = time.Now()
@@ -205,6 +207,7 @@ func (h *host) enters(p packet) {
 	case k.isOpen(now), p.relayed && w.profile.without(relayGate):
 		h.takes(p)
 	case p.relayed && !w.profile.without(relayOnce):
+		w.upheld(invRelayedOnce)
 	case now < r.until, w.profile.without(relayDeadline):
 		h.passesOn(p)
 		h.sends(r.holder, datagram{kind: carries, packet: packet{p.entry, true}})
@@ -215,7 +218,7 @@ func (h *host) enters(p packet) {
 func (h *host) takes(p packet) {
 	w := h.world
 	if !h.kernel.isOpen(h.clock.now()) {
-		w.failLocked("%s takes a packet for the address, and its gate is closed", h.name)
+		w.judgeLocked(invRelayedOnce, false).orFail("%s takes a packet for the address, and its gate is closed", h.name)
 	}
 	p.entry.reached = time.Now()
 	if p.relayed {
@@ -229,10 +232,10 @@ func (h *host) passesOn(p packet) {
 	w, r, now := h.world, h.kernel.relay, h.clock.now()
 	to := w.at(r.holder)
 	if p.relayed {
-		w.failLocked("%s passes on a packet that has come through a tunnel", h.name)
+		w.judgeLocked(invRelayedOnce, false).orFail("%s passes on a packet that has come through a tunnel", h.name)
 	}
-	if r.term < r.latest && now < r.latestUntil {
-		w.failLocked("%s passes packets on to the holder of term %d, and has heard of term %d", h.name, r.term, r.latest)
+	if now < r.latestUntil {
+		w.judgeLocked(invRelayNewestTerm, r.term >= r.latest).orFail("%s passes packets on to the holder of term %d, and has heard of term %d", h.name, r.term, r.latest)
 	}
 	if to == nil {
 		return // no host has greeted yet
@@ -240,11 +243,12 @@ func (h *host) passesOn(p packet) {
 	counts := w.detect * 11 / 10 // the clocks drift
 	// A holder greets until its lease ends, also if its gate was armed again, and so closed, before.
 	closed := min(to.kernel.closedFor(to.clock.now()), to.clock.now().Sub(to.kernel.leased))
-	if closed > counts+w.slowest && time.Since(to.disturbed) > counts+w.slowest {
-		w.failLocked("%s passes packets on to %s, whose gate has been closed for %s", h.name, to.name, closed)
+	if closed > 0 {
+		w.judgeLocked(invRelayForgets, closed <= counts+w.slowest).unless(exStalled, time.Since(to.disturbed) <= counts+w.slowest).
+			orFail("%s passes packets on to %s, whose gate has been closed for %s", h.name, to.name, closed)
 	}
-	if silent := time.Since(to.heard[h.ip()]); now < r.proven && min(silent, time.Since(r.since)) > 2*counts+w.slowest {
-		w.failLocked("%s counts as an entrance, and %s has heard nothing from there for %s", h.name, to.name, silent)
+	if silent, limit := time.Since(to.heard[h.ip()]), 2*counts+w.slowest; silent > limit && time.Since(r.since) > limit {
+		w.judgeLocked(invRelayBothWays, now >= r.proven).orFail("%s counts as an entrance, and %s has heard nothing from there for %s", h.name, to.name, silent)
 	}
 }
 
@@ -284,8 +288,8 @@ func (w *world) connects(d *vipd) {
 		return
 	}
 	for _, h := range w.hosts {
-		if r := relays[h]; r != nil && r == h.kernel.relay && h.kernel.armed && h.reached.Before(began) {
-			w.failLocked("nothing that has come in at %s for %s has got to %s, which holds", h.name, bound, d.host.name)
+		if r := relays[h]; r != nil && r == h.kernel.relay && h.kernel.armed {
+			w.judgeLocked(invRelayConnects, !h.reached.Before(began)).orFail("nothing that has come in at %s for %s has got to %s, which holds", h.name, bound, d.host.name)
 		}
 	}
 }

@@ -21,6 +21,7 @@ type restartState struct {
 	previous *vipd  // the session that was replaced, until the next one has begun
 	layout   string // of previous when it ended: the goroutines of a dead process may still reload
 	next     *vipd  // the session that has replaced it
+	judged   bool   // an inspection has seen next carry on
 	served   bool   // previous was a healthy holder, whose service ran
 
 	// In the default group: what becomes of the next restart.
@@ -117,6 +118,7 @@ func (h *host) noteRestart(sessions []*vipd) {
 		if d := sessions[i]; d != nil && d.ready.Load() {
 			s := d.agent.State()
 			part.restarted.at, part.restarted.previous, part.restarted.layout = time.Now(), d, restartLayout(d.settings.Load())
+			part.restarted.judged = false
 			part.restarted.served = d.script.up && s.Lease.Held && s.Told.Fitness == lease.Ready
 		}
 		if part != h {
@@ -137,6 +139,9 @@ func (d *vipd) inherit(settings *config.Config) {
 	}
 	if h.restarted.previous = nil; h.restarted.layout == restartLayout(settings) {
 		d.script, d.bound, d.excluded, h.restarted.next = before.script, before.bound, before.excluded, d
+		if h.tenure.starter == before.process {
+			h.tenure.starter = d.process
+		}
 	}
 }
 
@@ -177,8 +182,9 @@ func (h *host) carriesOn() bool {
 // checkHookAfterRestart checks that a restart runs no hook on the holder. On any host, [world.roleBegins] notices a
 // hook that does not follow from the last one of the previous process. The caller holds w.mu.
 func (w *world) checkHookAfterRestart(d *vipd, e hooks.Event) {
-	if d.host.carriesOn() && !d.script.detached && w.vips == nil && e.State != string(agent.Stop) { // a reload may remove the group
-		w.failLocked("%s: %s runs after a restart, although the host has held throughout", d.host.name, e.State)
+	if d.host.carriesOn() && e.State != string(agent.Stop) { // a reload may remove the group
+		w.judgeLocked(invRestartIsQuiet, false).unless(exHooksDetached, d.script.detached).unless(exRegrouping, w.vips != nil).
+			orFail("%s: %s runs after a restart, although the host has held throughout", d.host.name, e.State)
 	}
 	d.host.restarted.served = false
 }
@@ -186,6 +192,14 @@ func (w *world) checkHookAfterRestart(d *vipd, e hooks.Event) {
 // checkResetAfterRestart checks that a restart keeps the holder's connections. The caller holds w.mu.
 func (w *world) checkResetAfterRestart(h *host) {
 	if h.carriesOn() && h.daemon.agent.State().Restart.InProgress() {
-		w.failLocked("%s resets its connections after a restart", h.name)
+		w.judgeLocked(invRestartIsQuiet, false).orFail("%s resets its connections after a restart", h.name)
+	}
+}
+
+// inspectRestart counts a restart that a holder has come through. The caller holds w.mu.
+func (w *world) inspectRestart(h *host) {
+	if !h.restarted.judged && h.carriesOn() && !h.daemon.agent.State().Restart.InProgress() {
+		h.restarted.judged = true
+		w.upheld(invRestartIsQuiet)
 	}
 }

@@ -30,7 +30,7 @@ func (p platform) Owners(questions int) (owners []vip.Owner, _ error) {
 // checkNoRival is called when a gate opens. The caller holds w.mu.
 func (w *world) checkNoRival(h *host) {
 	if w.rival {
-		w.failLocked("%s opens its gate while another machine serves the VIP", h.name)
+		w.judgeLocked(invNoGateWithRival, false).orFail("%s opens its gate while another machine serves the VIP", h.name)
 	}
 }
 
@@ -59,5 +59,6 @@ func rivalServes(n *nemesis) {
 	n.powerOnAll()
 	time.Sleep(n.times(10) + storedBound(n.profile, n.detect))
 	n.setRival(false)
+	n.upheld(invNoGateWithRival)
 	time.Sleep(10 * time.Second) // vipd waits for the rival's silence
 }

@@ -58,11 +58,10 @@ func routeFails(n *nemesis) {
 // whatever else is wrong there. The caller holds w.mu.
 func (w *world) inspectLastResort(d *vipd) {
 	h, s, now := d.host, d.agent.State(), d.host.clock.now()
-	idle := h.kernel.isOpen(now) && h.kernel.has(now) && h.kernel.faults.route && s.Search.Alone && s.Addresses.BindErr != "" &&
-		s.Hook.Wanted != agent.Master && s.Move.Stage == agent.Staying && !s.Service.Restarting && !s.Orders.Paused && !s.Orders.Stopping
-	if w.lasts(h, &d.idle, idle, 2*time.Second) {
-		w.failLocked("%s has the address and no successor, and does not start the service: %s", h.name, s.Told.Reason)
-	}
+	due := h.kernel.isOpen(now) && h.kernel.has(now) && h.kernel.faults.route && s.Search.Alone && s.Addresses.BindErr != "" &&
+		s.Move.Stage == agent.Staying && !s.Service.Restarting && !s.Orders.Paused && !s.Orders.Stopping
+	w.judgeDuty(invLastResort, h, &d.lastResort, due, s.Hook.Wanted == agent.Master, 2*time.Second).
+		orFail("%s has the address and no successor, and does not start the service: %s", h.name, s.Told.Reason)
 }
 
 // noteRemovals records what a change takes away from the clients of this host although its configuration and its
@@ -94,8 +93,8 @@ func (h *host) noteRemovals(next vip.Config) {
 func (h *host) failsToMove(address string) bool {
 	machine := cmp.Or(h.parent, h)
 	l := machine.layout.Load()
-	return l != nil && !slices.Contains(l.unusedVIPs(), address) && !slices.Contains((*l)[h.settings.Group], address) &&
-		slices.ContainsFunc(machine.parts(), func(part *host) bool { return part.refusesChange.Load() })
+	moves := l != nil && !slices.Contains(l.unusedVIPs(), address) && !slices.Contains((*l)[h.settings.Group], address)
+	return h.world.exempts(exFailedMove, moves && slices.ContainsFunc(machine.parts(), func(part *host) bool { return part.refusesChange.Load() }))
 }
 
 // takeRemovals returns and forgets what [host.noteRemovals] has recorded in all groups.
@@ -113,11 +112,12 @@ func (h *host) takeRemovals() (all []string) {
 func (w *world) inspectNeighbours(d *vipd) {
 	h, now := d.host, d.host.clock.now()
 	serves := len(d.settings.Load().VIP.Addresses) > 0 && h.kernel.isOpen(now) && h.kernel.has(now) && d.script.up && d.agent.State().Answering()
-	silence := h.kernel.silence(d.settings.Load().VIP.Addresses)
-	if w.announced == h && silence < time.Since(d.unannounced) { // all were announced between two inspections
-		d.unannounced = time.Time{}
+	heard := false
+	if serves && w.announced == h {
+		silence := h.kernel.silence(d.settings.Load().VIP.Addresses)
+		if heard = silence <= announceInterval; silence < time.Since(d.announcing.unmet) { // all were announced between two inspections
+			d.announcing.unmet = time.Time{}
+		}
 	}
-	if w.lasts(h, &d.unannounced, serves && (w.announced != h || silence > announceInterval), 2*time.Second) {
-		w.failLocked("%s serves, and the neighbours have not heard of it", h.name)
-	}
+	w.judgeDuty(invAnnounced, h, &d.announcing, serves, heard, 2*time.Second).orFail("%s serves, and the neighbours have not heard of it", h.name)
 }

@@ -14,6 +14,7 @@ import (
 // Result is the outcome of one run.
 type Result struct {
 	Totals   Totals
+	Coverage Coverage
 	Broken   []string // the violated invariants
 	Overlap  bool     // two gates were open at once
 	Timeline string
@@ -41,7 +42,7 @@ func Run(t *testing.T, seed uint64, p Profile) (r Result) {
 		w.mu.Lock()
 		w.totals.Runs, w.totals.Virtual = 1, time.Since(w.began)
 		w.totals.Detects = float64(w.totals.Virtual) / float64(w.detect)
-		r = Result{Totals: w.totals, Broken: w.broken, Overlap: w.overlap, Timeline: w.timeline.String()}
+		r = Result{Totals: w.totals, Coverage: w.tally.coverage(p), Broken: w.broken, Overlap: w.overlap, Timeline: w.timeline.String()}
 		w.mu.Unlock()
 		for _, g := range w.groups {
 			g.mu.Lock()
@@ -86,7 +87,9 @@ func (w *world) play(n *nemesis) {
 		n.renameSingleton()
 	}
 	if w.profile.Varied {
+		w.stageRareCases(newRandom(n.seed, 47))
 		w.awaitBest()
+		w.promoteStandby()
 		w.awaitRelief()
 		if !w.checkFenceReadiness(newRandom(n.seed, 42)) {
 			w.checkReadiness(newRandom(n.seed, 31))
@@ -99,15 +102,8 @@ func (w *world) formCluster() bool {
 	for _, h := range w.hosts {
 		h.boot()
 	}
-	if err := w.initCluster(); err != nil {
-		w.fail("cannot found the cluster: %v", err)
-		return false
-	}
-	if err := w.joinAll(); err != nil {
-		w.fail("not all can join: %v", err)
-		return false
-	}
-	return true
+	err := w.initCluster()
+	return !w.judge(invAllJoin, err == nil).orFail("cannot found the cluster: %v", err) && w.mustJoinAll("at first")
 }
 
 // watch calls inspect three times per detect, until done is closed.
@@ -133,22 +129,24 @@ func storedBound(p Profile, detect time.Duration) time.Duration {
 
 // checkRecovery checks that a host holds soon after the faults have ended.
 func (w *world) checkRecovery() {
-	healed := time.Now()
-	bound := boundDetects*w.detect + boundConstant + w.leastBackoff() + storedBound(w.profile, w.detect)
-	for w.serving(false) == nil {
-		if time.Since(healed) > bound {
-			w.fail("nobody holds %s after the last fault", bound)
-			return
-		}
+	healed, backoff := time.Now(), w.leastBackoff()
+	bound := boundDetects*w.detect + boundConstant + backoff + storedBound(w.profile, w.detect)
+	for w.serving(false) == nil && time.Since(healed) <= bound {
 		time.Sleep(w.detect / 50)
 	}
 	took := time.Since(healed)
+	if w.judge(invRecovers, w.serving(false) != nil || took <= bound).orFail("nobody holds %s after the last fault", bound) {
+		return
+	}
+	w.timeline.add("run", "a host holds %s after the last fault; all were in a back-off for %s", took, backoff)
 	w.mu.Lock()
-	w.totals.Mended++
-	w.totals.Worst = max(w.totals.Worst, float64(took)/float64(w.detect))
+	if w.totals.Mended++; backoff > 0 {
+		w.totals.Backoff.add(Longest{took.Seconds(), w.seed, w.detect})
+	} else {
+		w.totals.Worst.add(Longest{float64(took) / float64(w.detect), w.seed, w.detect})
+	}
 	w.mu.Unlock()
-	if err := w.joinAll(); err != nil {
-		w.fail("not all can join again: %v", err)
+	if !w.mustJoinAll("again") {
 		return
 	}
 	time.Sleep(2 * w.detect)
@@ -177,18 +175,13 @@ func (w *world) settled() {
 		lost := w.ledger.missing(s, 100)
 		w.mu.Unlock()
 		if len(lost) == 0 {
+			w.upheld(invSettles)
 			w.connects(d)
 			return
 		}
 		problem = fmt.Sprintf("the history has lost terms %v", lost)
 	}
-	w.fail("%s", problem)
-}
-
-func (w *world) fail(format string, args ...any) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.failLocked("%s", fmt.Sprintf(format, args...))
+	w.judge(invSettles, false).orFail("%s", problem)
 }
 
 func (w *world) failed() bool {

@@ -85,8 +85,8 @@ func (d *vipd) checkService(ctx context.Context) error {
 func (w *world) checksService(ctx context.Context, d *vipd) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if ctx.Err() == nil && !d.process.dead.Load() && !d.script.up {
-		w.failLocked("%s: the holder check runs, and the service is not started", d.host.name)
+	if ctx.Err() == nil && !d.process.dead.Load() {
+		w.judgeLocked(invCheckNeedsStart, d.script.up).orFail("%s: the holder check runs, and the service is not started", d.host.name)
 	}
 	return d.host.service.answers()
 }
@@ -112,8 +112,8 @@ func (w *world) inspectService(h *host) {
 	if dead <= c.StartPeriod+time.Duration(c.Fall+1)*c.Interval+hookTimeout+w.tolerance() {
 		return
 	}
-	if holding.Service != cluster.ServiceDown || state.Told.Of(cluster.Member{}).Healthy {
-		w.failLocked("%s: the service has been dead for %s, and is reported as %q; the host says: %q", h.name, dead, holding.Service, state.Told.Reason)
+	if w.judgeLocked(invDeadServiceSeen, holding.Service == cluster.ServiceDown && !state.Told.Of(cluster.Member{}).Healthy).
+		orFail("%s: the service has been dead for %s, and is reported as %q; the host says: %q", h.name, dead, holding.Service, state.Told.Reason) {
 		s.checkedSince = time.Now() // report the failure only once
 	}
 }

@@ -20,9 +20,11 @@ import (
 	"time"
 )
 
+const defaultSeeds = 16
+
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seeds     = flag.Uint64("seeds", 16, "how many seeds, unless -hours is given")
+	seeds     = flag.Uint64("seeds", defaultSeeds, "how many seeds, unless -hours is given")
 	hours     = flag.Float64("hours", 0, "simulated hours")
 	detect    = flag.Duration("detect", 0, "the detect time; 0: another for each seed")
 	rule      = flag.String("rule", "", `the profile that looks for what this rule prevents, or "store", "timing", "restore" or "operations"; by default a mix`)
@@ -55,9 +57,31 @@ func TestSimulate(t *testing.T) {
 	cpu := time.Duration(used.Utime.Nano() + used.Stime.Nano())
 	t.Logf("%s; in %s (%s of CPU time: %.0f simulated hours in a minute of it)", r.all, time.Since(began).Round(time.Second), cpu.Round(time.Second),
 		r.all.Virtual.Hours()/cpu.Minutes())
+	t.Log(r.coverage.String())
+	for _, statement := range missingVerdicts(*hours, r.coverage) {
+		t.Errorf("no verdict in %g simulated hours: %s", *hours, statement)
+	}
+	if isDefaultRun() && r.coverage.Verdicts[invBestHolds.statement].Times == 0 {
+		t.Errorf("no verdict in the default seeds: %s", invBestHolds.statement)
+	}
 	if r.all.Runs == 0 || r.all.Faults == 0 || r.all.Openings == 0 {
 		t.Error("nothing has happened")
 	}
+}
+
+func isDefaultRun() bool {
+	return *hours == 0 && *firstSeed == 1 && *seeds == defaultSeeds && *rule == "" && *detect == 0
+}
+
+// longRun is the least number of simulated hours in which each invariant must reach a verdict.
+const longRun = 100
+
+// missingVerdicts returns the invariants that a run of so many hours should have tested, and has not.
+func missingVerdicts(hours float64, c Coverage) []string {
+	if hours < longRun {
+		return nil
+	}
+	return c.Untested()
 }
 
 // runSeeds runs every child-th seed from the first seed on, and reports to stdout.
@@ -88,11 +112,11 @@ func profile(seed uint64) Profile {
 		p = Operations(seed).withCloud()
 	case *rule == "cloud":
 		p = Everything(seed).withCloud()
-	case *rule == "timing", !narrow && seed%16 == 11:
+	case *rule == "timing", *rule == "" && seed%16 == 11:
 		p = Timing(seed)
-	case *rule == "restore", !narrow && seed%16 == 7:
+	case *rule == "restore", *rule == "" && seed%16 == 7:
 		p = Restores(seed)
-	case *rule == "operations", !narrow && seed%8 == 6:
+	case *rule == "operations", *rule == "" && seed%8 == 6:
 		p = Operations(seed)
 	case !narrow:
 		p = Everything(seed)
@@ -133,6 +157,7 @@ type reader struct {
 
 	mu       sync.Mutex
 	all      Totals
+	coverage Coverage
 	enough   bool
 	children []*exec.Cmd
 }
@@ -143,7 +168,6 @@ func (r *reader) start(i, n uint64) {
 		fmt.Sprintf("-seeds=%d", *seeds-min(i, *seeds)), fmt.Sprintf("-hours=%g", *hours), fmt.Sprintf("-detect=%s", *detect), "-rule=" + *rule,
 	}
 	cmd := exec.Command(os.Args[0], args...)
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=800") // little is live, much is garbage
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -192,6 +216,7 @@ func (r *reader) take(one report) {
 		return
 	}
 	r.all.Add(one.Result.Totals)
+	r.coverage.Add(one.Result.Coverage)
 	if len(one.Result.Broken) > 0 {
 		r.Errorf("seed %d: %q\n%s", one.Seed, one.Result.Broken, one.Result.Timeline)
 	}

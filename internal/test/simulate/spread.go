@@ -60,8 +60,9 @@ func (n *nemesis) loseWithSpread(lost *host, survivors []*host) {
 	after := n.holders(n.plan)
 	counts := loads(after, survivors)
 	for name, holder := range after {
-		if before[name] == lost && counts[slices.Index(survivors, holder)] > slices.Min(counts)+1 {
-			n.fail("%s has taken over %s, and the groups are now spread %v", holder.name, holder.in(name).label(), counts)
+		if before[name] == lost {
+			n.judge(invSpread, counts[slices.Index(survivors, holder)] <= slices.Min(counts)+1).
+				orFail("%s has taken over %s, and the groups are now spread %v", holder.name, holder.in(name).label(), counts)
 		}
 	}
 }

@@ -2,8 +2,6 @@ package simulate
 
 import (
 	"maps"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -12,8 +10,6 @@ import (
 
 // TestSteady runs five minutes of each profile, or as many hours as the flag -hours says.
 func TestSteady(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as TestSimulate does
-	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	length := 5 * time.Minute
 	if *hours > 0 {
 		length = time.Duration(*hours * float64(time.Hour))

@@ -18,10 +18,10 @@ import (
 // units are the systemd units of a host in one group. world.mu guards the fields but systemd.
 type units struct {
 	systemd systemdtest.Host
-	harmed  bool                 // a unit has died or was broken, and vipd has not stopped the units since
-	broken  bool                 // a unit fails to start
-	touched time.Time            // when an operator last did something to a unit
-	since   map[string]time.Time // since when a unit has been in the wrong state
+	harmed  bool      // a unit has died or was broken, and vipd has not stopped the units since
+	broken  bool      // a unit fails to start
+	touched time.Time // when an operator last did something to a unit
+	duties  [3]duty   // to keep each of unitNames in the right state
 }
 
 // unitNames returns all units that the file of h may list. A reload adds and removes the last.
@@ -65,12 +65,12 @@ func (c unitCalls) Start(ctx context.Context, unit string) error {
 	w.mu.Lock()
 	w.timeline.add(h.name, "starts %s", unit)
 	w.totals.UnitStarts++
-	if closed := h.kernel.closedFor(h.clock.now()); closed > w.tolerance() && time.Since(h.disturbed) > w.tolerance() {
-		w.failLocked("%s starts %s, and its gate has been closed for %s", h.name, unit, closed)
+	closed := h.kernel.closedFor(h.clock.now())
+	w.judgeLocked(invUnitNeedsLease, closed <= w.tolerance()).unlessStalled(h).orFail("%s starts %s, and its gate has been closed for %s", h.name, unit, closed)
+	if first := h.unitNames()[0]; unit != first {
+		w.judgeLocked(invUnitStartOrder, c.Peek(first).Running()).unless(exUnitsTouched, !h.units.quiet()).orFail("%s starts %s before %s", h.name, unit, first)
 	}
-	if first := h.unitNames()[0]; unit != first && !c.Peek(first).Running() && h.units.quiet() {
-		w.failLocked("%s starts %s before %s", h.name, unit, first)
-	}
+	w.checkRunsOnce(d, unit)
 	w.mu.Unlock()
 	return c.Host.Start(ctx, unit)
 }
@@ -87,13 +87,14 @@ func (c unitCalls) Stop(ctx context.Context, unit string) error {
 	if ran {
 		h.world.timeline.add(h.name, "stops %s", unit)
 	}
-	if ran && unit == names[0] && !c.Peek(names[1]).Stopped() && h.units.quiet() {
-		h.world.failLocked("%s stops %s before %s", h.name, unit, names[1])
+	if ran && unit == names[0] {
+		h.world.judgeLocked(invUnitStopOrder, c.Peek(names[1]).Stopped()).unless(exUnitsTouched, !h.units.quiet()).orFail("%s stops %s before %s", h.name, unit, names[1])
 	}
 	h.world.mu.Unlock()
 	err := c.Host.Stop(ctx, unit)
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
+	h.tenure.stopFailed = h.tenure.stopFailed || err != nil
 	if unit == names[0] && d.agent.State().Hook.Role != agent.Master {
 		h.units.harmed = h.units.broken || h.resources.faulty
 	}
@@ -104,7 +105,10 @@ func (c unitCalls) Stop(ctx context.Context, unit string) error {
 const unitActionTime = 3 * time.Second
 
 // quiet reports whether only vipd has decided the state of the units.
-func (u *units) quiet() bool { return !u.harmed && time.Since(u.touched) > unitActionTime }
+func (u *units) quiet() bool { return !u.harmed && !u.justTouched() }
+
+// justTouched reports whether an operator's action on a unit may be in progress.
+func (u *units) justTouched() bool { return time.Since(u.touched) <= unitActionTime }
 
 // checkUnit runs the check of a unit. It may fail only after a real failure: administration moves nothing.
 func (d *vipd) checkUnit(ctx context.Context, probe health.Own) error {
@@ -112,21 +116,29 @@ func (d *vipd) checkUnit(ctx context.Context, probe health.Own) error {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
 	err := probe.Try(ctx)
-	if err != nil && ctx.Err() == nil && !d.process.dead.Load() && !h.units.harmed {
-		h.world.failLocked("%s: the check of %s fails, and no unit has failed: %v", h.name, probe.What, err)
+	if ctx.Err() == nil && !d.process.dead.Load() && !h.units.harmed {
+		h.world.judgeLocked(invUnitCheckIsTrue, err == nil).orFail("%s: the check of %s fails, and no unit has failed: %v", h.name, probe.What, err)
 	}
 	return err
 }
 
-// unitRuns returns a unit that vipd has left running on h, or "". The caller holds world.mu.
+// unitRuns returns a resource or unit that vipd has left running on h, or "". The caller holds world.mu.
 func (h *host) unitRuns() string {
-	for _, name := range h.unitNames() {
-		if !h.units.systemd.Peek(name).Stopped() && time.Since(h.units.touched) > unitActionTime {
-			return name
-		}
+	if h.units.justTouched() && len(h.resources.agents.Running()) == 0 {
+		return ""
 	}
+	return h.runningItem()
+}
+
+// runningItem returns a resource or unit that runs on h, or "".
+func (h *host) runningItem() string {
 	if ids := h.resources.agents.Running(); len(ids) > 0 {
 		return ids[0]
+	}
+	for _, name := range h.unitNames() {
+		if !h.units.systemd.Peek(name).Stopped() {
+			return name
+		}
 	}
 	return ""
 }
@@ -136,29 +148,21 @@ func (h *host) unitRuns() string {
 func (w *world) inspectUnits(h *host) {
 	d, u := h.daemon, &h.units
 	if !w.profile.Units || d == nil || !d.ready.Load() || !d.settings.Load().RunsService() {
-		u.since = nil
+		clear(u.duties[:])
 		return
 	}
-	state, wrong := d.agent.State(), make(map[string]time.Time)
-	if w.vips != nil && !state.Policy.HolderChecks { // the units wait for a grant, and may be another group's until then
-		u.since = nil
-		return
-	}
+	state := d.agent.State()
 	up := state.Holding(time.Now()).Service == cluster.ServiceUp && state.Service.Checking
 	standby := state.Hook.Role != agent.Master && state.Hook.Role != "" && !state.Hook.Running && state.Warmup.Until.IsZero()
-	for _, name := range h.unitNames() {
+	ungranted := w.vips != nil && !state.Policy.HolderChecks // the units may be another group's until the grant
+	for i, name := range h.unitNames() {
 		listed := slices.ContainsFunc(d.settings.Load().Services, func(s config.Service) bool { return s.Unit == name })
 		s := u.systemd.Peek(name)
-		if !listed || !(up && !s.Running() || standby && !s.Stopped()) {
-			continue
-		}
-		wrong[name] = cmp.Or(u.since[name], time.Now())
-		if lasts := min(time.Since(wrong[name]), time.Since(h.disturbed), time.Since(u.touched)); lasts > unitActionTime+w.tolerance() {
-			w.failLocked("%s is %s, and %s has been %s for %s", h.name, state.Hook.Role, name, s, lasts)
-			delete(wrong, name) // report the failure only once
-		}
+		right := !(up && !s.Running() || standby && !s.Stopped())
+		w.judgeDuty(invUnitsFollowRole, h, &u.duties[i], listed && (up || standby), right, unitActionTime).
+			unless(exRegrouping, ungranted).unless(exUnitsTouched, time.Since(u.touched) <= unitActionTime+w.tolerance()).
+			orFail("%s is %s, and %s stays %s", h.name, state.Hook.Role, name, s)
 	}
-	u.since = wrong
 }
 
 // onUnit returns a fault that does something to a unit of a host, mostly of the holder.
@@ -171,7 +175,7 @@ func onUnit(what string, harms bool, do func(n *nemesis, h *host, unit string)) 
 		unit := pick(n.rng, h.unitNames()[:2])
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		if time.Since(h.units.touched) <= unitActionTime && !harms {
+		if h.units.justTouched() && !harms {
 			return // two commands at once may add up to a failure
 		}
 		n.timeline.add(h.name, "%s %s", unit, what)
@@ -184,7 +188,12 @@ func onUnit(what string, harms bool, do func(n *nemesis, h *host, unit string)) 
 var unitFaults = map[string]func(*nemesis){
 	"unit dies":      onUnit("dies", true, func(_ *nemesis, h *host, unit string) { h.units.systemd.Crash(unit, false) }),
 	"unit restarted": onUnit("is restarted", false, func(_ *nemesis, h *host, unit string) { h.units.systemd.Restart(unit) }),
-	"unit started":   onUnit("is started by hand", false, func(_ *nemesis, h *host, unit string) { h.units.systemd.Queue(unit, true) }),
+	"unit started": onUnit("is started by hand", false, func(_ *nemesis, h *host, unit string) {
+		if !h.units.systemd.Peek(unit).Running() {
+			h.byHand.Store(unit, true)
+		}
+		h.units.systemd.Queue(unit, true)
+	}),
 	"unit crashes": onUnit("crashes, and systemd restarts it", false, func(_ *nemesis, h *host, unit string) {
 		s := h.units.systemd.Peek(unit)
 		if s.Restarts >= 4 || h.mayStartUnits() { // a crash loop or a failed start

@@ -15,6 +15,7 @@ type vipTable struct {
 	mu       sync.Mutex // taken last
 	gates    map[*host]gate
 	services map[*host]startedService
+	groups   map[string]*world // that last started the service of each VIP
 }
 
 // gate is a copy of the gate in one host's kernel, for one group.
@@ -30,7 +31,7 @@ type startedService struct {
 }
 
 func newVIPTable() *vipTable {
-	return &vipTable{gates: make(map[*host]gate), services: make(map[*host]startedService)}
+	return &vipTable{gates: make(map[*host]gate), services: make(map[*host]startedService), groups: make(map[string]*world)}
 }
 
 // gateChanged checks that no VIP is behind two open gates.
@@ -44,11 +45,13 @@ func (t *vipTable) gateChanged(h *host) {
 		delete(t.gates, h)
 		return
 	}
+	if _, was := t.gates[h]; !was && len(h.kernel.gated) > 0 {
+		h.world.upheld(invOneGatePerVIP)
+	}
 	t.gates[h] = gate{h.kernel.deadline, h.kernel.gated}
 	for other, g := range t.gates {
 		if a, both := shared(g.vips, h.kernel.gated); both && other != h && other.clock.now() < g.deadline && !h.world.overlap {
-			h.world.overlap = true
-			h.world.failLocked("two gates are open around %s: %s, and %s", a, h.label(), other.label())
+			h.world.overlap = h.world.judgeLocked(invOneGatePerVIP, false).orFail("two gates are open around %s: %s, and %s", a, h.label(), other.label())
 		}
 	}
 }
@@ -66,10 +69,25 @@ func (t *vipTable) serviceStarts(d *vipd) {
 	if !h.kernel.isOpen(h.clock.now()) {
 		return
 	}
+	invariant := invOldGroupStops
+	if slices.Contains(h.provides(), noAddress) {
+		invariant = invSingletonRunsOnce
+	}
+	moved := false
+	for _, a := range h.provides() {
+		moved = moved || t.groups[a] != nil && t.groups[a] != h.world
+		t.groups[a] = h.world
+	}
 	for other, s := range t.services {
-		if a, both := shared(s.vips, h.provides()); both && other.world != h.world && !s.process.dead.Load() {
-			h.world.failLocked("%s starts the service of %s before %s has stopped it", h.label(), a, other.label())
+		if a, both := shared(s.vips, h.provides()); both && other.world != h.world {
+			moved = false
+			h.world.judgeLocked(invariant, false).unless(exRenamedGroup, s.process.dead.Load()).
+				orFail("%s starts the service of %s before %s has stopped it", h.label(), a, other.label())
+			delete(t.services, other) // judge it only once
 		}
+	}
+	if moved {
+		h.world.upheld(invariant)
 	}
 }
 

@@ -19,11 +19,13 @@ import (
 // world is one run: the hosts, the network between them, and the invariants, which are checked at
 // every change.
 type world struct {
+	seed     uint64
 	profile  Profile
 	detect   time.Duration
 	began    time.Time
 	random   *random // for everything but the schedule of faults
 	timeline *timeline
+	tally    *tally // shared by all groups
 	network  *network
 	store    *storage
 	provider *provider
@@ -41,8 +43,10 @@ type world struct {
 	totals    Totals
 	slowest   time.Duration // the highest latency between two relays
 
-	highestTerm uint64 // see checkTerm
-	rival       bool   // a machine outside the cluster has the VIPs
+	lastBinder  *host            // see checkFenced
+	lastStarter map[string]*host // of each unit and resource
+	highestTerm uint64           // see checkTerm
+	rival       bool             // a machine outside the cluster has the VIPs
 
 	steadiness Steadiness
 
@@ -57,7 +61,7 @@ type world struct {
 const maxLatency = 500 * time.Millisecond
 
 func newWorld(seed uint64, p Profile) *world {
-	w := &world{profile: p, began: time.Now(), random: newRandom(seed, 1), ledger: newLedger()}
+	w := &world{seed: seed, profile: p, began: time.Now(), random: newRandom(seed, 1), ledger: newLedger(), tally: newTally(), lastStarter: make(map[string]*host)}
 	w.timeline = &timeline{began: w.began}
 	w.detect = p.Detect
 	if w.detect == 0 {
@@ -92,13 +96,6 @@ func (w *world) tolerance() time.Duration { return 2*w.longestStall() + 10*time.
 
 func (w *world) longestStall() time.Duration { return w.detect }
 
-// fails records that an invariant was violated. The caller holds w.mu.
-func (w *world) failLocked(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	w.timeline.add("INVARIANT", "%s", text)
-	w.broken = append(w.broken, text)
-}
-
 // checkExit checks why a daemon or one of its groups has ended. Neither may end because it was about to open
 // its gate against the rules. A daemon ends only when it is asked to, when it has left the cluster, for a
 // fault of the disk that has the cluster's log, or as the only voter, which begins a new term that way.
@@ -107,7 +104,7 @@ func (w *world) checkExit(d *vipd, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if errors.Is(err, lease.ErrFault) {
-		w.failLocked("%v", err)
+		w.judgeLocked(invNoUnaskedExit, false).orFail("%v", err)
 	}
 	h := d.host
 	if h.parent != nil {
@@ -116,8 +113,9 @@ func (w *world) checkExit(d *vipd, err error) {
 	}
 	_, rehearsed := errors.AsType[*daemon.RehearsedError](err)
 	asked := rehearsed || errors.Is(err, election.ErrLeft) || errors.Is(err, election.ErrDiverged) && h.restored || d.agent != nil && d.agent.State().Orders.Stopping
-	if err != nil && !asked && !alone && !d.process.dead.Load() && !d.diskFailed.Load() {
-		w.failLocked("%s: the daemon exits unasked: %v", h.name, err)
+	if !d.process.dead.Load() {
+		w.judgeLocked(invNoUnaskedExit, err == nil || asked).unless(exOnlyVoter, alone).unless(exFailedDisk, d.diskFailed.Load()).
+			orFail("%s: the daemon exits unasked: %v", h.name, err)
 	}
 }
 
@@ -135,24 +133,24 @@ func (w *world) checkGates(h *host, opens bool) {
 		w.checkOpen(h)
 		w.checkNoRival(h)
 	}
+	if !opens && !slices.ContainsFunc(w.hosts, func(o *host) bool { return o != h && o.kernel.isOpen(o.clock.now()) }) || w.overlap {
+		return
+	}
 	var open []string
 	for _, other := range w.hosts {
 		if now := other.clock.now(); other.kernel.isOpen(now) {
 			open = append(open, fmt.Sprintf("%s for another %s", other.name, other.kernel.deadline.Sub(now)))
 		}
 	}
-	if len(open) > 1 && !w.overlap {
-		w.overlap = true
-		w.failLocked("two gates are open: %s", strings.Join(open, ", "))
-	}
+	w.overlap = w.judgeLocked(invOneGate, len(open) <= 1).orFail("two gates are open: %s", strings.Join(open, ", "))
 }
 
 // checkBind is called whenever an address is bound or renewed. The caller holds w.mu.
 func (w *world) checkBind(h *host, now lease.Instant) {
 	closed := h.kernel.closedFor(now)
-	if closed > h.grace()+w.tolerance() && time.Since(h.disturbed) > w.tolerance() && time.Since(h.probed) > w.tolerance() {
-		w.failLocked("%s binds the address, and its gate has been closed for %s", h.name, closed)
-	}
+	w.judgeLocked(invBindNeedsLease, closed <= h.grace()+w.tolerance()).unlessStalled(h).unless(exProbing, time.Since(h.probed) <= w.tolerance()).
+		orFail("%s binds the address, and its gate has been closed for %s", h.name, closed)
+	h.kernel.mustUnbind = true
 	if !h.kernel.has(now) {
 		w.timeline.add(h.name, "binds the address")
 	}
@@ -168,18 +166,14 @@ func (w *world) hookBegins(d *vipd, e hooks.Event) {
 	h, s := d.host, &d.script
 	w.timeline.add(h.name, "notify %s begins: %s", e.State, e.Reason)
 	w.totals.Hooks++
-	if s.running != "" {
-		w.failLocked("%s: notify %s begins while %s runs", h.name, e.State, s.running)
-	}
+	w.judgeLocked(invHooksSerial, s.running == "").orFail("%s: notify %s begins while %s runs", h.name, e.State, s.running)
 	s.running = e.State
 	w.checkHookAfterRestart(d, e)
 	switch e.State {
 	case prepare:
 		s.warm = true
 	case fence:
-		if e.OldHolder == h.name {
-			w.failLocked("%s fences itself", h.name)
-		}
+		w.judgeLocked(invNoSelfFence, e.OldHolder != h.name).orFail("%s fences itself", h.name)
 		w.checkFence(h, e)
 	default:
 		w.roleBegins(d, e)
@@ -189,26 +183,27 @@ func (w *world) hookBegins(d *vipd, e hooks.Event) {
 // roleBegins is called when the notify script starts. The caller holds w.mu.
 func (w *world) roleBegins(d *vipd, e hooks.Event) {
 	h, s := d.host, &d.script
+	problem := ""
 	switch {
-	case s.detached:
-	case w.profile.Units && e.Previous == string(agent.Master) && s.last != e.Previous: // the units did not start
 	case e.State == s.last && !s.warm && (e.State != string(agent.Master) || e.Term < s.term):
-		w.failLocked("%s: notify %s comes twice", h.name, e.State)
+		problem = "comes twice"
 	case s.last == string(agent.Stop):
-		w.failLocked("%s: notify %s comes after STOP", h.name, e.State)
+		problem = "comes after STOP"
 	case e.Previous != s.last:
-		w.failLocked("%s: notify %s is told of %q as the state before, it was %q", h.name, e.State, e.Previous, s.last)
+		problem = fmt.Sprintf("is told of %q as the state before, it was %q", e.Previous, s.last)
 	}
+	w.judgeLocked(invHooksFollow, problem == "").unless(exHooksDetached, s.detached).
+		unless(exUnitsFailedFirst, w.profile.Units && e.Previous == string(agent.Master) && s.last != e.Previous).
+		orFail("%s: notify %s %s", h.name, e.State, problem)
 	if e.State == string(agent.Master) {
 		s.term, s.since, s.failedSinceStart = e.Term, time.Now(), false
 		w.checkPrimaryStarts(d)
 		w.vips.serviceStarts(d)
 		w.checkTerm(h, e)
 		closed := h.kernel.closedFor(h.clock.now())
-		probes := e.Previous == e.State && closed > 4*w.detect && closed <= h.grace()+w.tolerance() // a service that grace has kept learns the term first
-		if closed > w.tolerance() && !probes && time.Since(h.disturbed) > w.tolerance() {
-			w.failLocked("%s: notify MASTER, and the gate has been closed for %s", h.name, closed)
-		}
+		probes := e.Previous == e.State && closed > 4*w.detect && closed <= h.grace()+w.tolerance()
+		w.judgeLocked(invMasterNeedsLease, closed <= w.tolerance()).unless(exGraceLearnsTerm, probes).unlessStalled(h).
+			orFail("%s: notify MASTER, and the gate has been closed for %s", h.name, closed)
 	}
 	s.up, s.warm, s.detached = false, false, false
 }
@@ -254,16 +249,19 @@ func (w *world) inspect() {
 			w.inspectCleanup(d)
 			w.inspectLastResort(d)
 			w.inspectNeighbours(d)
+			w.inspectRestart(h)
 		}
-		now := h.clock.now()
-		if !h.kernel.has(now) || h.daemon == nil || time.Since(h.disturbed) <= 2*time.Second+w.tolerance() {
-			continue
-		}
-		closed, unarmed := h.kernel.closedFor(now), h.kernel.unarmedFor(now)
-		if max(closed-h.grace(), unarmed) > 2*time.Second+w.tolerance() {
-			w.failLocked("%s still has the address, and its gate has been closed for %s, away for %s", h.name, closed, unarmed)
-			h.disturbed = time.Now() // report the failure only once
-		}
+		w.inspectAddress(h)
+	}
+}
+
+// inspectAddress checks that a host removes the address soon after its lease has ended. The caller holds w.mu.
+func (w *world) inspectAddress(h *host) {
+	k, now, limit := &h.kernel, h.clock.now(), 2*time.Second+w.tolerance()
+	closed, unarmed := k.closedFor(now), k.unarmedFor(now)
+	if k.mustUnbind && h.daemon != nil && min(max(closed-h.grace(), unarmed), time.Since(h.disturbed)) > limit {
+		k.mustUnbind = false
+		w.judgeLocked(invAddressRemoved, !k.has(now)).orFail("%s still has the address, and its gate has been closed for %s, away for %s", h.name, closed, unarmed)
 	}
 }
 
@@ -295,8 +293,13 @@ func (w *world) checkStatus(d *vipd, s cluster.Status, asked time.Time) {
 		w.timeline.add(d.host.name, "its id is %s", s.ID)
 	}
 	d.id = s.ID
-	for _, problem := range w.ledger.compare(s, asked, d.host.kernel.isOpen(d.host.clock.now())) {
-		w.failLocked("%s: %s", d.host.name, problem)
+	if len(s.History) > 0 {
+		changes := w.ledger.compareHistory(s.History)
+		w.judgeLocked(invHistoryStays, changes == "").orFail("%s: %s", d.host.name, changes)
+	}
+	if s.Lease.Held && d.host.kernel.isOpen(d.host.clock.now()) { // other members may be behind
+		changes := w.ledger.compareMembers(s.Members, asked)
+		w.judgeLocked(invMembersStay, changes == "").orFail("%s: %s", d.host.name, changes)
 	}
 }
 

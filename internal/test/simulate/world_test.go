@@ -16,6 +16,19 @@ import (
 	"github.com/vipd/vipd/hooks"
 )
 
+// fail records that a scenario has gone wrong. The simulator itself fails only through an invariant.
+func (w *world) fail(format string, args ...any) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.failLocked(fmt.Sprintf(format, args...))
+}
+
+// failLocked is [world.fail] for a caller that holds w.mu.
+func (w *world) failLocked(text string) {
+	w.timeline.add("SCENARIO", "%s", text)
+	w.broken = append(w.broken, text)
+}
+
 // All invariants would hold if the world never checked them.
 func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 	tests := map[string]struct {
@@ -130,6 +143,15 @@ func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 			b.host.settings.Node.Priority, b.host.settings.Preempt = 200, true
 			w.awaitBest()
 		}, "vm2 is the best host and preempts, and nobody holds"},
+		"the best host does not hold, on the slowest supported link": {func(w *world, _, b *vipd) {
+			w.network.near.delay, w.network.near.jitter = w.detect/10, 0
+			b.host.settings.Node.Priority, b.host.settings.Preempt = 200, true
+			w.awaitBest()
+		}, "vm2 is the best host and preempts, and nobody holds"},
+		"a needless fencing while an operator changes the groups": {func(w *world, a, b *vipd) {
+			w.vips, b.host.released = newVIPTable(), 3
+			w.hookBegins(a, hooks.Event{State: "FENCE", OldHolder: "vm2", Term: 4})
+		}, "fences vm2, which has stopped its service cleanly"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -141,6 +163,51 @@ func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestPowerCutStopsTheUnitsOfAllGroupsAfterTheDaemonHasDied(t *testing.T) {
+	for name, cut := range map[string]func(h *host){
+		"fenced":       func(h *host) { h.world.fenceHost(h.name) },
+		"retired":      (*host).retire,
+		"off for good": (*host).powerOffForGood,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(1, Profile{Nodes: 2, Detect: time.Second, Groups: true, Units: true})
+				defer w.stop()
+				w.over = true // a fenced host stays off
+				for _, part := range w.hosts[0].parts() {
+					part.units.systemd.Queue(part.unitNames()[0], true)
+				}
+				time.Sleep(time.Second)
+				cut(w.hosts[0])
+				for _, part := range w.hosts[0].parts() {
+					if item := part.runningItem(); item != "" {
+						t.Errorf("%s runs", item)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestSlowDiskExcusesNoExit(t *testing.T) {
+	for name, c := range map[string]struct {
+		faults  diskFaults
+		err     error
+		excused bool
+	}{
+		"slow":    {diskFaults{delay: time.Second}, nil, false},
+		"failing": {diskFaults{fails: 1}, io.ErrShortWrite, true},
+		"hanging": {diskFaults{hang: make(chan struct{})}, nil, true},
+	} {
+		d := newWorld(1, Profile{Nodes: 2, Detect: time.Second}).hosts[0].spawn()
+		d.host.disk.set(c.faults)
+		_ = volume{&handle{disk: d.host.disk}, d}.watch(func() error { return c.err })
+		if d.diskFailed.Load() != c.excused {
+			t.Errorf("a write to a %s disk excuses an exit: %t", name, !c.excused)
+		}
 	}
 }
 

@@ -1,0 +1,161 @@
+package simulate
+
+// exemption is a case in which an invariant may be false, see [judgement.unless].
+type exemption struct {
+	index  int // in exemptions
+	name   string
+	reason string
+	limit  string // the words of docs/limits.md that admit it; empty if it is no limit of the product
+}
+
+// exemptions lists all that [exempt] has returned.
+var exemptions []*exemption
+
+func exempt(e exemption) *exemption {
+	e.index = len(exemptions)
+	exemptions = append(exemptions, &e)
+	return &e
+}
+
+// Known faults of the product. Each exemption goes when its fault is fixed.
+var (
+	exRenamedGroup = exempt(exemption{
+		name:   "renamed group",
+		reason: "The record of whom to fence belongs to a group's name. It is lost when no running daemon has that group.",
+		limit:  "A renamed group does not fence",
+	})
+	exRegrouping = exempt(exemption{
+		name:   "regrouping",
+		reason: "While a group has no VIPs on a host, or waits for their grant, it neither fences nor looks after its units there.",
+		limit:  "While a reload adds, renames or removes a group",
+	})
+)
+
+// Limits of the product's design.
+var (
+	exUnfencedFailover = exempt(exemption{
+		name:   "failover without fencing",
+		reason: "A holder that has lost its lease or its daemon has not handed over. Only fencing would stop its service first.",
+		limit:  "can run on two hosts**",
+	})
+	exStopLast = exempt(exemption{
+		name:   "stop_last",
+		reason: "The key asks for the service to be stopped after the switchover.",
+		limit:  "`stop_last`",
+	})
+	exUrgentStop = exempt(exemption{
+		name:   "third stop signal",
+		reason: "The operator has told the daemon not to wait for its hooks and units.",
+		limit:  "after a third stop signal",
+	})
+	exFailedUnitStop = exempt(exemption{
+		name:   "failed stop of a unit",
+		reason: "Without fencing, the VIPs move when a unit has not stopped within stop_timeout.",
+		limit:  "if a unit does not stop in time",
+	})
+	exUnreportedStop = exempt(exemption{
+		name:   "unreported failed stop",
+		reason: "The next holder can't know of a failed OCF stop on a host that it does not reach.",
+		limit:  "counts as crashed",
+	})
+	exStartedByHand = exempt(exemption{
+		name:   "started by hand",
+		reason: "vipd stops a unit or resource on a standby only after it has seen it run.",
+		limit:  "if somebody starts it on a standby",
+	})
+	exUnrecordedRelease = exempt(exemption{
+		name:   "death after a release",
+		reason: "A host is on record as the holder as soon as it has a new lease, and may die before its gate shows that.",
+		limit:  "Fencing can switch off a host whose service has stopped",
+	})
+	exFailedStopFenced = exempt(exemption{
+		name:   "fenced for a failed stop",
+		reason: "A failed OCF stop is a second reason for fencing, which a release does not clear.",
+		limit:  "an OCF `stop` has failed there",
+	})
+	exFailedHook = exempt(exemption{
+		name:   "failed hook",
+		reason: "After a failed hook the daemon does not trust that its service has stopped, and records no release.",
+		limit:  "if one of its hooks has failed",
+	})
+	exNoQuorum = exempt(exemption{
+		name:   "no quorum",
+		reason: "The standbys that are silent leave the holder without a majority, as one does in a pair.",
+		limit:  "**No quorum, no VIP.**",
+	})
+	exLostDuringMove = exempt(exemption{
+		name:   "member lost while a VIP moves",
+		reason: "The lost member may still serve the VIP in its old group.",
+		limit:  "If a member fails while a VIP moves between groups",
+	})
+	exSwapRefused = exempt(exemption{
+		name:   "two holders swap VIPs",
+		reason: "Each refuses the reload because of the other, so the operator restarts one.",
+		limit:  "Two holders whose groups swap VIPs both refuse the reload",
+	})
+	exFailedMove = exempt(exemption{
+		name:   "failed move of a VIP",
+		reason: "A VIP has to leave its old gate before the kernel can refuse it in the new one.",
+		limit:  "A reload that moves a VIP to another group can interrupt it even if it fails",
+	})
+	exSlowLink = exempt(exemption{
+		name:   "slow link",
+		reason: "The round trip can exceed a fifth of detect, so the best host may answer too late.",
+		limit:  "With round trips above a fifth of `detect`",
+	})
+	exDistantStandby = exempt(exemption{
+		name:   "distant standby in another subnet",
+		reason: "Delays can elect another host than the forecast names. That matters only for one that is eligible and can't serve, so runs with long delays have none.",
+		limit:  "an election can choose a different eligible host",
+	})
+	exFailedDisk = exempt(exemption{
+		name:   "failed disk",
+		reason: "Raft can't go on after a write to its log has failed or hangs. The daemon exits, and systemd restarts it.",
+		limit:  "vipd exits if a write to its Raft log fails or hangs",
+	})
+	exOnlyVoter = exempt(exemption{
+		name:   "only voter",
+		reason: "The only voter begins a new term by exiting.",
+		limit:  "The only voter also exits to begin a new term",
+	})
+)
+
+// Intended behaviour, and what no daemon can avoid.
+var (
+	exStalled = exempt(exemption{
+		name:   "stalled host",
+		reason: "A process that was stopped or delayed, or whose kernel refuses its calls, acts late. The gate does not, and has no such exemption.",
+	})
+	exProbing = exempt(exemption{
+		name:   "bind after a probe",
+		reason: "A bind waits for the probe for other owners, and the lease can end meanwhile. The gate is closed then.",
+	})
+	exGraceLearnsTerm = exempt(exemption{
+		name:   "new term during grace",
+		reason: "A service that grace has kept running learns the new term before the probe lets the gate open.",
+	})
+	exStuckAddress = exempt(exemption{
+		name:   "address can't be removed",
+		reason: "The kernel refuses to remove the address, and the gate or its lifetime silences it.",
+	})
+	exExclusiveCheck = exempt(exemption{
+		name:   "exclusive check in a freeze",
+		reason: "A failing exclusive check overrides a freeze.",
+	})
+	exHooksDetached = exempt(exemption{
+		name:   "hooks removed",
+		reason: "A reload has taken the hooks or the group away, so the last hook does not tell the state of the service.",
+	})
+	exUnitsFailedFirst = exempt(exemption{
+		name:   "units failed to start",
+		reason: "The MASTER hook does not run then, and the next hook is still told that MASTER came before.",
+	})
+	exUnitsTouched = exempt(exemption{
+		name:   "units changed by others",
+		reason: "A unit has died, or an operator has just started or stopped one, so vipd alone has not decided their state.",
+	})
+	exBackoffEnds = exempt(exemption{
+		name:   "back-off ends",
+		reason: "A standby that was in its back-off at the forecast takes over once that has ended.",
+	})
+)

@@ -1,0 +1,60 @@
+package simulate
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/test/ocftest"
+)
+
+func TestResourceOnTwoHostsIsAViolation(t *testing.T) {
+	for name, c := range map[string]struct {
+		fenced, handedOver, violated bool
+	}{
+		"after a switchover":            {false, true, true},
+		"after a failover with fencing": {true, false, true},
+		"after a failover without":      {false, false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(1, Profile{Nodes: 2, Detect: time.Second, Units: true, OCF: true, Fenced: c.fenced})
+				old, next := w.hosts[0], w.hosts[1].spawn()
+				old.tenure.handedOver = c.handedOver
+				old.resources.agents.Set(ocftest.ID(old.resource()), true)
+				old.units.systemd.Queue(old.unitNames()[0], true)
+				time.Sleep(time.Second)
+				for _, item := range []string{old.resource().Name, old.unitNames()[0]} {
+					w.broken = nil
+					if w.checkRunsOnce(next, item); w.failed() != c.violated {
+						t.Errorf("%s: violations: %q", item, w.broken)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestUnitOverlapIsExcusedAfterACrashButNotAfterATransfer(t *testing.T) {
+	monitored(t, Profile{Nodes: 3, Units: true}, defaults, func(t *testing.T, w *world, first *host) {
+		if _, err := w.daemonOf(first).operators.Transfer(t.Context(), control.Transfer{}); err != nil {
+			t.Fatal(err)
+		}
+		second, unit := w.serving(true), first.unitNames()[0]
+		w.mu.Lock()
+		first.units.systemd.Queue(unit, true) // as if vipd had not stopped it
+		w.checkRunsOnce(second, unit)
+		if len(w.broken) != 1 {
+			t.Errorf("after a transfer, the violations are %q", w.broken)
+		}
+		w.broken, second.host.down = nil, true
+		w.mu.Unlock()
+		time.Sleep(unitActionTime)
+		second.kill("is killed", false)
+		time.Sleep(4 * w.detect)
+		if w.tally.uses[exUnfencedFailover.index].Load() == 0 {
+			t.Error("the units of a killed daemon are not seen to run")
+		}
+	})
+}
