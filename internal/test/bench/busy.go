@@ -214,8 +214,10 @@ func (l *busyLab) resetClients(ctx context.Context) error {
 	if err := clients.connect(ctx, l.Client, l.Floating, n); err != nil {
 		return err
 	}
-	if clients.closeReset() > 0 || !l.answers(l.busy) {
-		return errors.New("the VIP moved while the clients connected")
+	if holder, err := l.settle(ctx); err != nil { // the burst of connections may have delayed some probes
+		return err
+	} else if lost := clients.closeReset(); holder != l.busy || lost > 0 {
+		return fmt.Errorf("before the switchover, %s holds and %d clients have been reset", holder, lost)
 	}
 	began, reset, last := time.Now(), 0, time.Duration(0)
 	if err := transfer(ctx, l.arena, l.busy); err != nil {

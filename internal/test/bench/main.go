@@ -28,7 +28,6 @@ func main() {
 type bench struct {
 	only  string
 	scale float64
-	limit time.Duration
 	docs  bool
 	out   string
 
@@ -41,7 +40,6 @@ type bench struct {
 func (b *bench) Flags(f *flag.FlagSet) {
 	f.StringVar(&b.only, "only", "", "measure only these sections, separated by commas: "+strings.Join(sectionNames(), ", "))
 	f.Float64Var(&b.scale, "scale", 1, "multiply the numbers of runs by this factor; below 1 it also shrinks the busy host")
-	f.DurationVar(&b.limit, "limit", 50*time.Minute, "end after this time, with the samples so far")
 	f.BoolVar(&b.docs, "docs", true, "write the results into docs/ and the READMEs; without it, the saved results stay as they are")
 	f.StringVar(&b.out, "out", "dist/bench", "directory for the samples and logs")
 }
@@ -67,13 +65,9 @@ func (b *bench) runs(n int) int { return max(1, int(float64(n)*b.scale+0.5)) }
 
 func (b *bench) scaled(d time.Duration) time.Duration { return time.Duration(float64(d) * b.scale) }
 
-// Do implements [lab.Command]. It exits with 1 if a run failed or two vipd hosts answered at once,
-// but not for a missed target.
+// Do implements [lab.Command]. It exits with 1 for a split brain or a broken run.
 func (b *bench) Do(ctx context.Context, vipd string, stdout, stderr io.Writer) (code int, err error) {
 	b.vipd, b.progress = vipd, stderr
-	end := time.Now().Add(b.limit)
-	ctx, cancel := context.WithDeadline(ctx, end)
-	defer cancel()
 	if err := os.MkdirAll(b.out, 0o755); err != nil {
 		return 1, err
 	}
@@ -87,7 +81,7 @@ func (b *bench) Do(ctx context.Context, vipd string, stdout, stderr io.Writer) (
 		}
 	}
 	for todo := b.chosen(); len(todo) > 0 && ctx.Err() == nil; todo = todo[1:] {
-		r := b.measure(ctx, todo[0], allowance(todo, time.Until(end), b.scale))
+		r := b.measure(ctx, todo[0])
 		r.Commit, all.Sections[todo[0].name] = commit, r
 		if err = all.save(saved); err == nil && b.docs {
 			err = writeDocs(all)
@@ -97,7 +91,7 @@ func (b *bench) Do(ctx context.Context, vipd string, stdout, stderr io.Writer) (
 		}
 	}
 	fmt.Fprint(stdout, page(all))
-	if len(all.problems()) > 0 || all.splitBrains() > 0 {
+	if all.failed() {
 		code = 1
 	}
 	return code, errors.Join(err, ctx.Err())
@@ -112,13 +106,13 @@ func (b *bench) note(format string, args ...any) {
 	fmt.Fprintf(b.progress, "  after %v: %s\n", time.Since(b.began).Round(100*time.Millisecond), fmt.Sprintf(format, args...))
 }
 
-// measure runs a section until it is complete or its time is up.
-func (b *bench) measure(ctx context.Context, s section, limit time.Duration) *record {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+// measure makes all runs of a section, unless it hangs.
+func (b *bench) measure(ctx context.Context, s section) *record {
+	ctx, cancel := context.WithTimeout(ctx, s.hungAfter(b.scale))
 	defer cancel()
 	r := &record{Samples: make(map[string]samples)}
 	b.began = time.Now()
-	fmt.Fprintf(b.progress, "%s %s begins, and may take %v\n", b.began.Format(time.TimeOnly), s.name, limit.Round(time.Second))
+	fmt.Fprintf(b.progress, "%s %s begins; at full scale it takes about %d s\n", b.began.Format(time.TimeOnly), s.name, s.seconds)
 	if err := s.measure(ctx, b, r); err != nil {
 		r.fail(err)
 	}

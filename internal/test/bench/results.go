@@ -133,6 +133,9 @@ func (r *results) vipdOverlaps() (all samples) {
 
 func (r *results) splitBrains() int { return r.vipdOverlaps().positive() }
 
+// failed reports whether a run broke or two vipd hosts answered at once. A missed target is no failure.
+func (r *results) failed() bool { return len(r.problems()) > 0 || r.splitBrains() > 0 }
+
 // samples is a series of measurements. Its statistics are NaN if it has too few.
 type samples []float64
 

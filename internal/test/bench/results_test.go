@@ -79,11 +79,20 @@ func TestFalseFailoversCountHostsThatBeginToAnswer(t *testing.T) {
 	}
 }
 
-func TestAllowanceLeavesLaterSectionsTheirTime(t *testing.T) {
-	todo := []section{{seconds: 100}, {seconds: 200}}
-	for left, want := range map[int]float64{250: 100, 330: 130, 2000: 245} {
-		if got := allowance(todo, time.Duration(left)*time.Second, 1); got.Seconds() != want {
-			t.Errorf("with %d s left the allowance is %v, want %v s", left, got, want)
+func TestBenchFailsOnlyForASplitBrainOrABrokenRun(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*record)
+		failed bool
+	}{
+		"a missed target":            {func(*record) {}, false},
+		"keepalived's split brain":   {func(r *record) { r.add(key(defaultKeepalived().name, crashed, anyOverlap), 1) }, false},
+		"vipd's split brain":         {func(r *record) { r.add(key(plain, crashed, anyOverlap), 1) }, true},
+		"a run that does not settle": {func(r *record) { r.fail(errors.New("no holder")) }, true},
+	} {
+		r := withCrashes(samples{9000})
+		c.change(r.Sections["crash"])
+		if r.failed() != c.failed {
+			t.Errorf("after %s, failed is %v", name, r.failed())
 		}
 	}
 }

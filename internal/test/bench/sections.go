@@ -36,7 +36,7 @@ func sections() []section {
 		{"load", 55, measureLoad},
 		{"groups", 350, inRounds(cell{groupedVipd(tenGroups, 10), crash(), variantRuns, 1})},
 		{"groups32", 450, inRounds(cell{groupedVipd(mostGroups, 32), crash(), variantRuns, 1})},
-		{"crash", 330, inRounds(cell{plainVipd(), crash(), crashRuns, 8})},
+		{"crash", 400, inRounds(cell{plainVipd(), crash(), crashRuns, 8})},
 		{"throughput", 200, measureThroughput},
 		{"pacemaker", 110, inRounds(
 			cell{defaultPacemaker(), crash(), pacemakerRuns, 3}, cell{tunedPacemaker(), crash(), pacemakerRuns, 3})},
@@ -44,13 +44,13 @@ func sections() []section {
 			cell{checked(plainVipd()), deadService(), pacemakerRuns, 2}, cell{checked(defaultKeepalived()), deadService(), pacemakerRuns, 2},
 			cell{checked(defaultPacemaker()), deadService(), pacemakerRuns, 2}, cell{defaultPacemaker(), pacemakerSwitchover(), pacemakerRuns, 2})},
 		{"short", 55, inRounds(short...)},
-		{"relay", 85, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
-		{"witness", 90, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
+		{"relay", 150, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
+		{"witness", 100, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
 		{"switchover", 90, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},
 		{"restart", 150, measureRestarts},
 		{"faults", 30, inRounds(append(each(plainVipd(), 2), cell{plainVipd(), switchover(), cellRuns, 2})...)},
-		{"keepalived", 60, inRounds(append(each(defaultKeepalived(), 3), cell{defaultKeepalived(), crash(), cellRuns, 3})...)},
-		{"keepalived-tuned", 25, inRounds(append(each(tunedKeepalived(), 2), cell{tunedKeepalived(), crash(), cellRuns, 2})...)},
+		{"keepalived", 70, inRounds(append(each(defaultKeepalived(), 3), cell{defaultKeepalived(), crash(), cellRuns, 3})...)},
+		{"keepalived-tuned", 40, inRounds(append(each(tunedKeepalived(), 2), cell{tunedKeepalived(), crash(), cellRuns, 2})...)},
 		{"idle", 55, measureIdle},
 		{"programs", 30, measurePrograms},
 		{"balancer", 100, inRounds(
@@ -67,13 +67,7 @@ func sectionNames() (names []string) {
 	return names
 }
 
-// allowance returns how long the first of the remaining sections may take. It may run late, but not
-// with the time that the later ones are expected to need.
-func allowance(remaining []section, left time.Duration, scale float64) time.Duration {
-	expected := func(s section) time.Duration { return time.Duration(float64(s.seconds)*max(1, scale)) * time.Second }
-	for _, s := range remaining[1:] {
-		left -= expected(s)
-	}
-	own := expected(remaining[0])
-	return min(2*own+settleTimeout, max(own, left))
+// hungAfter returns when a section counts as hung. A slow machine does not get there, since each wait of a run has its own timeout.
+func (s section) hungAfter(scale float64) time.Duration {
+	return time.Duration(5*float64(s.seconds)*max(1, scale))*time.Second + maxFailures*settleTimeout
 }

@@ -14,8 +14,8 @@ import (
 
 // Many short runs, since the machine's speed varies more than the paths differ.
 const (
-	offloadedTime, offloadedAmount = 170 * time.Second, "64M"
-	segmentedTime, segmentedAmount = 15 * time.Second, "2M"
+	offloadedRounds, offloadedAmount = 200, "64M"
+	segmentedRounds, segmentedAmount = 30, "2M"
 )
 
 // The names of the paths.
@@ -66,7 +66,7 @@ func measureThroughput(ctx context.Context, b *bench, r *record) (err error) {
 	}
 	lab.Pause(ctx, 3*time.Second) // until the VIPs have been announced
 	b.note("%d paths are ready", len(p.all))
-	if err := p.measure(ctx, offloaded, offloadedAmount, b.scaled(offloadedTime), r); err != nil {
+	if err := p.measure(ctx, offloaded, offloadedAmount, b.runs(offloadedRounds), r); err != nil {
 		return err
 	}
 	b.note("the rounds %s are over", offloaded)
@@ -75,13 +75,12 @@ func measureThroughput(ctx context.Context, b *bench, r *record) (err error) {
 			return err
 		}
 	}
-	return p.measure(ctx, segmented, segmentedAmount, b.scaled(segmentedTime), r)
+	return p.measure(ctx, segmented, segmentedAmount, b.runs(segmentedRounds), r)
 }
 
-// measure runs as many rounds as fit into a time. It drops a path that fails, so that all samples
-// stay paired.
-func (p *paths) measure(ctx context.Context, mode, amount string, length time.Duration, r *record) error {
-	for began := time.Now(); time.Since(began) < length && len(p.all) > 0; {
+// measure runs rounds over all paths. It drops a path that fails, so that all samples stay paired.
+func (p *paths) measure(ctx context.Context, mode, amount string, rounds int, r *record) error {
+	for range rounds {
 		rand.Shuffle(len(p.all), func(i, j int) { p.all[i], p.all[j] = p.all[j], p.all[i] })
 		var working []path
 		for _, way := range p.all {
