@@ -7,6 +7,11 @@ $(error go is not in PATH nor in /usr/local/go: see https://go.dev/doc/install)
 endif
 export PATH := $(dir $(GO)):$(PATH)
 
+# A reproducible build has no cgo, paths or timestamps. The tests and tools use the same settings, so that they find
+# each package in the build cache; the EC2 SDK alone takes minutes to compile.
+export CGO_ENABLED := 0
+export GOFLAGS := $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false
+
 VERSION := $(shell tools/version)
 
 SOURCE_DATE := $(shell tools/version time)
@@ -21,13 +26,13 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: clouds kernels recipes templates help build install package repository image sbom reproduce demo takeover test race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
+.PHONY: clouds kernels recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
 
-# A reproducible build: no cgo, paths or timestamps. -s -w strips debug information; stack traces are unaffected.
-COMPILE := CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION)'
+# -s -w strips debug information; stack traces are unaffected.
+COMPILE := $(GO) build -ldflags '-s -w -X main.version=$(VERSION)'
 
 # workspace ARCH names the workspace that an architecture needs; see the file.
 workspace = $(if $(filter riscv64 loong64,$(1)),GOWORK=$(CURDIR)/third_party/bolt.work)
@@ -104,14 +109,15 @@ takeover: root deps-keepalived build ## as root: migrate three hosts from keepal
 	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd -takeover
 
 # `go test ./...` runs the unit tests, as any user.
-test: root deps-test ## as root: unit tests, integration tests with real packets, and a check for leftovers
-	@code=0; $(GO) run ./internal/test/remains tools/test || code=$$?; $(call give_back,dist); exit $$code
+test: ## as root: unit tests, integration tests with real packets, and a check for leftovers
+stress: ## as root: most unit tests with the race detector, the comparison with keepalived, attacks and chaos
+race: ## as root: the unit tests, the simulator and the tests in the kernel, all with the race detector
+test stress race: root deps-test build
+	@code=0; $(GO) run ./internal/test/remains tools/test $@ || code=$$?; $(call give_back,dist); exit $$code
 
-race: root deps-test ## as root: the unit tests, the simulator and the tests in the kernel, all with the race detector
-	@code=0; $(GO) run ./internal/test/remains tools/test race || code=$$?; $(call give_back,dist); exit $$code
-
-verify: root deps ## as root: the slow checks, before a release and after a change to the safety code
-	@code=0; tools/verify || code=$$?; $(call give_back,dist); exit $$code
+STAGES ?=
+verify: root deps ## as root: the slow checks, before a release and after a change to the safety code; STAGES='model storage …'
+	@code=0; tools/verify $(STAGES) || code=$$?; $(call give_back,dist); exit $$code
 
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
 HOURS ?= $(if $(SEEDS),0,100)
@@ -136,7 +142,7 @@ FUZZ     ?= .
 fuzz: ## fuzz each parser of external input for 10m, and save failures as test cases; FUZZTIME=… FUZZ=…
 	@tools/fuzz '$(FUZZTIME)' '$(FUZZ)'
 
-bench: root deps-bench build ## as root: measure vipd, keepalived and Pacemaker for about 50 minutes, and update the docs
+bench: root deps-bench build ## as root: measure vipd, keepalived and Pacemaker for about 55 minutes, and update the docs
 	@code=0; $(GO) run ./internal/test/bench -vipd $(CURDIR)/bin/vipd || code=$$?; $(call give_back,dist docs); exit $$code
 
 # SEED determines the faults. Without it, a random seed is chosen and printed.
@@ -157,7 +163,7 @@ attack: root deps-demo build ## as root: run network attacks against a three-hos
 # keeps them in ~/.cache/vipd-releases. FROM selects one release, or names another commit.
 FROM ?=
 upgrade: root deps ## as root: rolling upgrade from each release, with switchovers between versions and a downgrade of one host; FROM=…
-	FROM='$(FROM)' $(GO) test -tags integration,upgrade ./internal/test/lab -count=1 -parallel 8 -timeout 20m -run '^Test(RollingUpgrade|RandomOperations|Downgrade.*)$$' -v
+	FROM='$(FROM)' $(GO) test -tags integration,upgrade ./internal/test/lab -count=1 -parallel 8 -timeout 20m -run '^Test(RollingUpgrade|RandomOperations|Downgrade.*|RestartBetweenReleases.*)$$' -v
 
 operations: MINUTES = 60
 operations: root deps ## as root: random commands, faults, upgrades and downgrades on real daemons; MINUTES=… SEED=…
@@ -209,7 +215,7 @@ check: ## static checks: formatting, vet, lint, API compatibility, vulnerabiliti
 	@echo '== gofumpt'; files=$$($(TOOL) gofumpt -l .); test -z "$$files" || { echo "$$files: not formatted, run: $(TOOL) gofumpt -w ."; exit 1; }
 	@echo '== go vet'; $(GO) vet ./... && $(GO) vet -tags $(TAGS) ./... && $(GO) vet -tags $(TAGS),mutants $(MUTATED)
 	@echo '== golangci-lint'; $(TOOL) golangci-lint run ./... && $(TOOL) golangci-lint run --build-tags mutants $(MUTATED)
-	@echo '== exported API'; tools/apicheck 1167dd2
+	@echo '== exported API'; tools/apicheck b090464
 	@echo '== govulncheck'; tools/vulncheck $(TOOL) govulncheck ./...
 	@echo '== go mod tidy'; $(GO) mod tidy -diff && $(GO) -C tools mod tidy -diff
 	@echo '== rules of the house, units'; $(GO) test -count=1 ./internal/test/rules ./deploy

@@ -22,8 +22,6 @@ const (
 	detect  = "5s"            // the guest is emulated
 	limit   = 2 * time.Minute // for anything that must happen
 	silence = time.Second     // how long a client waits for a connection
-
-	resetAttempts = 8
 )
 
 // cluster is three hosts with vipd and a service, and a client.
@@ -41,21 +39,14 @@ func TestCluster(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, n)
 			first, second, third := c.Hosts[0], c.Hosts[1], c.Hosts[2]
-			c.switchOver(first)
+			c.beginWith(first)
 			c.expectHolder(first, third)
 
-			for attempt := 1; ; attempt++ { // a reset has 200 ms, which an emulated machine may miss
-				idle := c.connect(first)
-				c.switchOver(second)
-				c.expectHolder(second, first)
-				if !n.resets || c.hasEnded(idle, first) {
-					break
-				}
-				if attempt == resetAttempts {
-					t.Fatalf("none of %d switchovers has reset the connection", attempt)
-				}
-				c.switchOver(first)
-				c.expectHolder(first, third)
+			idle := c.connect(first)
+			c.switchOver(second)
+			c.expectHolder(second, first)
+			if n.resets && !c.hasEnded(idle, first) {
+				t.Fatal("the switchover has not reset the connection")
 			}
 
 			c.crash(second)
@@ -138,10 +129,16 @@ func (c *cluster) vipd(h *lab.Host, args ...string) error {
 	return err
 }
 
-// switchOver waits until the host is eligible, and makes it the holder.
+// beginWith waits until the new cluster can make the host its holder.
+func (c *cluster) beginWith(holder *lab.Host) {
+	c.t.Helper()
+	c.eventually(holder.Name+" holds", func() error { return c.vipd(holder, "transfer", holder.Name) })
+}
+
+// switchOver makes the host the holder.
 func (c *cluster) switchOver(to *lab.Host) {
 	c.t.Helper()
-	c.eventually("switchover to "+to.Name, func() error { return c.vipd(to, "transfer", to.Name) })
+	c.must(c.vipd(to, "transfer", to.Name))
 }
 
 // crash ends the holder's daemon as kill -9 does, without a restart. The VIPs get an unlimited

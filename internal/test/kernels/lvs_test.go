@@ -33,7 +33,7 @@ func TestRecipeLVS(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := startDirectors(t, suffix)
 			first, second, third := d.Hosts[0], d.Hosts[1], d.Hosts[2]
-			d.switchOver(first)
+			d.beginWith(first)
 			d.move("switchover", first, func() { d.switchOver(second) })
 			d.move("crash", second, func() {
 				d.must(second.PullCable())
