@@ -36,7 +36,8 @@ func checkCommand(o *options) *cobra.Command {
 		Short:   "Validate the configuration, without a daemon",
 		Long: `Validate the configuration against this host and show the effective settings. All
 errors are listed with their location. As root, it also tests whether the kernel can
-load the gate. Nothing is changed, and only a fence agent is run, for its metadata.
+load the gate. Nothing is changed, and no check or hook is run. Fence agents and OCF
+agents are run for their metadata, and OCF agents also for validate-all.
 
 With FILE arguments, only the files are validated, so they may be for other hosts.
 The FILE - is standard input. The exit code is 2 if a file is invalid.`,

@@ -32,7 +32,7 @@ func resumeCommand(o *options) *cobra.Command {
 		GroupID: groupCluster,
 		Short:   "Return a paused host to service",
 		Long: `Make this host, or the member NODE, eligible to hold the VIP again after vipd pause.
-It also ends a back-off after a failed check with when: holder.`,
+It also ends any back-off, such as after a failed unit, hook or holder check.`,
 		Example: "  vipd resume\n  vipd resume vm2",
 	}, (*control.Client).Resume, "%[1]s may hold the VIP again%[2]s")
 }

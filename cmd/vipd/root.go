@@ -27,8 +27,9 @@ func newRoot() *cobra.Command {
 		Short: "vipd keeps a virtual IP (VIP) on one of several hosts, and never on two",
 		Long: `vipd keeps a virtual IP (VIP) on one of several hosts, and never on two.
 
-The hosts form a cluster. Its leader binds the VIP and starts the service
-through your notify script. If the leader fails, another host takes over.`,
+The hosts form a cluster. Its leader binds the VIP and starts the service,
+as systemd units and OCF agents or through your notify script. If the leader
+fails, another host takes over.`,
 		Version:       versionText(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
