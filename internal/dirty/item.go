@@ -1,0 +1,18 @@
+package dirty
+
+// State is what a host knows about a resource of its own.
+type State int
+
+// The states.
+const (
+	Unknown State = iota // not probed yet
+	Stopped              // verified, with no action in flight
+	MayRun               // it was started or seen running, and is not verified stopped
+)
+
+// Item is the state of one unit or OCF resource on this host.
+type Item struct {
+	State   State
+	Failure string // why its last stop has failed, as a sentence that names it; only with MayRun
+	OCF     bool
+}
