@@ -48,6 +48,9 @@ type Config struct {
 	Checks []health.Check
 	// Services are the units that run on the holder only, in the order in which they start.
 	Services []Service
+	// VIPAfter is the Unit of the item of Services that starts before the VIPs are bound, and stops
+	// after they are removed. If it is empty, the VIPs come before all items.
+	VIPAfter string
 	// Cloud moves the provider's address or route with the VIPs; nil if there is none.
 	Cloud *Cloud
 	// Hooks are the operator's scripts. Hooks.Notifies is false if there are none.

@@ -36,6 +36,7 @@ func readService(r *reader, m mapping, c *Config) {
 	r.services(m.get("services"), c)
 	r.fencing(m.get("fencing"), c)
 	r.hooks(m.get("hooks"), c)
+	r.vipAfter(m, c)
 	r.cloud(m.get("cloud"), c)
 	r.probe(m.get("probe"), c)
 	readDrill(r, m.get("drill"), c)

@@ -131,6 +131,7 @@ func keys() []key {
 		{path: "services[].start_timeout", kind: "a duration", example: "2m"},
 		{path: "services[].stop_timeout", kind: "a duration", example: "2m"},
 		{path: "services[].restart_timeout", kind: "a duration", example: "10s"},
+		{path: "vip_after", kind: "the name of an item of services", example: "nfs-server.service", scope: perGroup, field: shown(func(c *Config) string { return c.VIPAfter })},
 		{path: "checks", kind: "a list", example: "[{name: appsvc, script: /etc/vipd/check.sh}]", scope: perGroup, field: field{settings: checkSettings}},
 		{path: "checks[]", kind: "a mapping", example: "{name: appsvc, script: /etc/vipd/check.sh}"},
 		{path: "checks[].name", kind: "a name", example: "appsvc"},

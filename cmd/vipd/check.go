@@ -296,6 +296,9 @@ func holderRows(c *config.Config) [][]string {
 	}
 	for _, s := range c.Services {
 		rows = append(rows, []string{"service", s.Unit + ": " + config.ServiceText(s)})
+		if s.Unit == c.VIPAfter {
+			rows = append(rows, []string{"vip_after", "the VIP is bound after " + s.Unit + " has started, and removed before it stops"})
+		}
 	}
 	for _, h := range c.Checks {
 		rows = append(rows, []string{"check", h.Name + ": " + config.CheckText(h)})
