@@ -61,6 +61,7 @@ func TestTheSchemaForEditorsRefusesMistakes(t *testing.T) {
 		"word for a switch":  {"node: {address: 10.11.12.4}\nquiet: yes", "at '/quiet'"},
 		"no unit":            {"node: {address: 10.11.12.4}\ndetect: 500", "at '/detect'"},
 		"unknown choice":     {"node: {address: 10.11.12.4}\nall_unhealthy: stay", "at '/all_unhealthy'"},
+		"unknown level":      {"node: {address: 10.11.12.4}\nservices: [{ocf: a:b, check_level: 1}]", "at '/services/0/check_level'"},
 		"no list":            {"node: {address: 10.11.12.4}\nvip: {addresses: 192.0.2.10}", "at '/vip/addresses'"},
 		"relative path":      {"node: {address: 10.11.12.4}\nhooks: {notify: notify.sh}", "at '/hooks/notify'"},
 		"mistake in a check": {"node: {address: 10.11.12.4}\nchecks: [{name: web, http: {uri: x}}]", "at '/checks/0/http'"},
@@ -164,6 +165,8 @@ func scalar(kind, value string) (schema map[string]any, types []string) {
 	case "a whole number":
 		ends := regexp.MustCompile(`(-?\d+) to (-?\d+)`).FindStringSubmatch(value)
 		return map[string]any{"minimum": json.Number(ends[1]), "maximum": json.Number(ends[2]), "pattern": `^[-+]?[0-9]+$`}, []string{"integer", "string"}
+	case "0, 10 or 20":
+		return map[string]any{"enum": []any{0, 10, 20, "0", "10", "20"}}, nil
 	case "a duration":
 		return map[string]any{"pattern": `^([0-9.]+(ns|us|µs|ms|s|m|h))+$`}, []string{"string"}
 	case "an absolute path", "a command":

@@ -127,6 +127,7 @@ func keys() []key {
 		{path: "services[].params", kind: paramsKind, example: "{device: /dev/sdb1, directory: /srv/data, fstype: ext4}"},
 		{path: "services[].interval", kind: "a duration", example: "10s"},
 		{path: "services[].monitor_timeout", kind: "a duration", example: "40s"},
+		{path: "services[].check_level", kind: "0, 10 or 20", example: "10"},
 		{path: "services[].allow_unfenced", kind: "true or false", example: "true"},
 		{path: "services[].start_timeout", kind: "a duration", example: "2m"},
 		{path: "services[].stop_timeout", kind: "a duration", example: "2m"},

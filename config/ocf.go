@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -31,6 +32,7 @@ func (r *reader) resource(m mapping, allowed durationRange) (Service, value) {
 		Start: r.duration(m.get("start_timeout"), 0, allowed), Stop: r.duration(m.get("stop_timeout"), 0, allowed),
 		Monitor: r.duration(m.get("monitor_timeout"), 0, allowed), Interval: r.duration(m.get("interval"), 0, durationRange{100 * time.Millisecond, time.Hour}),
 	}}
+	res.CheckLevel, _ = strconv.Atoi(r.choice(m.get("check_level"), "0", "10", "20")) // each choice is a number
 	res.Provider, res.Type = r.agent(at.agent)
 	res.Params, at.names = r.params(at.params)
 	for _, key := range []string{"unit", "restart_timeout"} {
@@ -143,6 +145,9 @@ func resourceText(res *ocf.Resource) string {
 		if d > 0 {
 			text += fmt.Sprintf(", %s %s", []string{"start_timeout", "stop_timeout", "monitor_timeout", "interval"}[i], FormatDuration(d))
 		}
+	}
+	if res.CheckLevel > 0 {
+		text += ", check_level " + strconv.Itoa(res.CheckLevel)
 	}
 	return text
 }

@@ -25,6 +25,9 @@ func TestOCFItemsAreAcceptedOrRefused(t *testing.T) {
 		"[{ocf: heartbeat:Dummy}]\nsandbox_scripts: true":                                "cannot run in the sandbox",
 		"[{ocf: heartbeat:Dummy, unit: a}]":                                              "does not go with ocf",
 		"[{unit: a, params: {a: b}}]":                                                    "has no effect without ocf",
+		"[{ocf: a:b, check_level: 0}, {ocf: a:c, check_level: '10'}]":                    "",
+		"[{ocf: a:b, check_level: 5}]":                                                   `"5" is not 0, 10 or 20`,
+		"[{unit: a, check_level: 10}]":                                                   "has no effect without ocf",
 		"[{ocf: Dummy}]":                                                                 "write PROVIDER:TYPE",
 		"[{ocf: 'heartbeat:../../x'}]":                                                   "is not the name of an agent",
 		"[{ocf: heartbeat:IPaddr2}]":                                                     "vip.addresses",
@@ -67,5 +70,17 @@ func TestOCFParametersAreInNoMessage(t *testing.T) {
 	all := fmt.Sprint(file, changes, ServiceText(before.Services[0]), before.Redact()("mount -o password=m4rker2"))
 	if err != nil || len(changes) != 1 || changes[0].Key != "services[b].params.x" || strings.Contains(all, "m4rker") {
 		t.Errorf("%v: %s", err, all)
+	}
+}
+
+func TestCheckLevelIsAChangeOfTheSameResource(t *testing.T) {
+	before, _ := withItems(" [{ocf: a:b}]")
+	after, err := withItems(" [{ocf: a:b, check_level: 20}]")
+	if err != nil {
+		t.Fatal(err)
+	}
+	res, changes := after.Services[0].OCF, Difference(before, after)
+	if res.CheckLevel != 20 || !res.Same(before.Services[0].OCF) || len(changes) != 1 || !strings.HasSuffix(changes[0].To, "check_level 20") {
+		t.Errorf("got %+v, and the changes %v", res, changes)
 	}
 }

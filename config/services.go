@@ -65,7 +65,7 @@ func (r *reader) service(item value) (Service, value) {
 	if m.get("ocf").node != nil {
 		return r.resource(m, allowed)
 	}
-	for _, key := range []string{"name", "params", "interval", "monitor_timeout", "allow_unfenced"} {
+	for _, key := range []string{"name", "params", "interval", "monitor_timeout", "check_level", "allow_unfenced"} {
 		r.requires(m.get(key), "ocf")
 	}
 	unit := r.required(m, "unit")

@@ -25,6 +25,19 @@ type Call struct {
 	Action   string
 	Timeout  time.Duration
 	Interval time.Duration // of a recurring monitor; 0 for a probe and the other actions
+	// CheckLevel is the OCF_CHECK_LEVEL of a recurring monitor.
+	CheckLevel int
+}
+
+// environment returns the variables that differ between the calls of an agent.
+func (c Call) environment() []string {
+	env := []string{
+		fmt.Sprint("OCF_RESKEY_CRM_meta_timeout=", c.Timeout.Milliseconds()), fmt.Sprint("OCF_RESKEY_CRM_meta_interval=", c.Interval.Milliseconds()),
+	}
+	if c.CheckLevel > 0 {
+		env = append(env, fmt.Sprint("OCF_CHECK_LEVEL=", c.CheckLevel))
+	}
+	return env
 }
 
 // The exit codes of an agent, and two outcomes without one.

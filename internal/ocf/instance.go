@@ -180,9 +180,9 @@ func (i *Instance) inspect(ctx context.Context) error {
 func (i *Instance) monitor(ctx context.Context, probe bool) Status {
 	r := result{Code: codeNotRun, cause: i.inspect(ctx)}
 	if v := i.view(); r.cause == nil || v.active {
-		c := Call{Action: "monitor", Timeout: v.timing.Monitor, Interval: v.timing.Interval}
+		c := Call{Action: "monitor", Timeout: v.timing.Monitor, Interval: v.timing.Interval, CheckLevel: v.resource.CheckLevel}
 		if probe {
-			c.Interval = 0
+			c.Interval, c.CheckLevel = 0, 0
 		}
 		r, _ = call(ctx, i.set.host, v.resource, c)
 		if !r.running() && r.Code != codeNotRunning && fmt.Sprint(v.status.Err) != fmt.Sprint(r.err()) {

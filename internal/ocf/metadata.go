@@ -83,7 +83,9 @@ func (m Metadata) checkParams(r *Resource) (problems []error) {
 			continue
 		}
 		remedy := strings.TrimSuffix("remove it; the agent's parameters are: "+strings.Join(known, ", "), "; the agent's parameters are: ")
-		if near, ok := hint.Nearest(name, known); ok {
+		if strings.EqualFold(name, "OCF_CHECK_LEVEL") || name == "check_level" {
+			remedy = "remove it from params, and give the item the key check_level: 10 or 20"
+		} else if near, ok := hint.Nearest(name, known); ok {
 			remedy, missing = "did you mean "+near+"?", slices.DeleteFunc(missing, func(m string) bool { return m == near })
 		}
 		problems = append(problems, ParamError{name, hint.New(r.Agent()+" has no parameter "+name, remedy)})
@@ -109,6 +111,11 @@ func (m Metadata) advice(action string) (found advice) {
 func (m Metadata) timing(r *Resource) Timing {
 	monitor := m.advice("monitor")
 	advised := Timing{span(m.advice("start").Timeout), span(m.advice("stop").Timeout), span(monitor.Timeout), span(monitor.Interval)}
+	for _, a := range m.Actions {
+		if r.CheckLevel > 0 && a.Name == "monitor" && a.Depth == strconv.Itoa(r.CheckLevel) { // a deeper check may need longer
+			advised.Monitor = max(advised.Monitor, span(a.Timeout))
+		}
+	}
 	return r.Timing.or(advised).or(Timing{defaultTimeout, defaultTimeout, defaultTimeout, 10 * time.Second})
 }
 

@@ -23,6 +23,8 @@ type Resource struct {
 	Type     string            `json:"type"`
 	Params   map[string]string `json:"params"`
 	Timing   Timing            `json:"timing"`
+	// CheckLevel is the depth of the recurring monitor: 0, 10 or 20.
+	CheckLevel int `json:"check_level,omitzero"`
 }
 
 // Timing holds the timeouts of the actions and the monitor's interval. A zero value means the agent's advice.
@@ -44,7 +46,7 @@ func (r *Resource) Agent() string { return r.Provider + ":" + r.Type }
 // Path returns the agent's program.
 func (r *Resource) Path() string { return Root + "/resource.d/" + r.Provider + "/" + r.Type }
 
-// Same reports whether r and other, which may be nil, differ at most in their timing.
+// Same reports whether r and other, which may be nil, differ at most in their timing and their check level.
 func (r *Resource) Same(other *Resource) bool {
 	if r == nil || other == nil {
 		return r == other

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -45,11 +44,9 @@ func (s System) Run(ctx context.Context, r *Resource, c Call) (code int, output 
 	var out transcript
 	spec := Spec(s.Group, r)
 	err = script.Route{Spec: spec, Dispatcher: s.Dispatcher}.RunAgent(ctx, script.Job{
-		Command: program.Command{Argv: []string{r.Path(), c.Action}, Env: []string{
-			fmt.Sprint("OCF_RESKEY_CRM_meta_timeout=", c.Timeout.Milliseconds()), fmt.Sprint("OCF_RESKEY_CRM_meta_interval=", c.Interval.Milliseconds()),
-		}},
-		Vet:  func() (program.User, error) { return s.Vet(spec.Command) },
-		Read: func(from io.Reader) { _, _ = io.Copy(&out, from) },
+		Command: program.Command{Argv: []string{r.Path(), c.Action}, Env: c.environment()},
+		Vet:     func() (program.User, error) { return s.Vet(spec.Command) },
+		Read:    func(from io.Reader) { _, _ = io.Copy(&out, from) },
 	})
 	if exit, ok := errors.AsType[exited](err); ok {
 		return exit.ExitCode(), out.end(), nil

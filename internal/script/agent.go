@@ -50,7 +50,7 @@ func confined() bool {
 }
 
 // agentVariable matches what a request may add to the environment that the configuration file gives an agent.
-var agentVariable = regexp.MustCompile(`^OCF_RESKEY_CRM_meta_(?:timeout|interval)=[0-9]+$`)
+var agentVariable = regexp.MustCompile(`^(?:OCF_RESKEY_CRM_meta_(?:timeout|interval)=[0-9]+|OCF_CHECK_LEVEL=[12]0)$`)
 
 // checkAction accepts only what the daemon asks of an agent.
 func (s Spec) checkAction(req request) error {

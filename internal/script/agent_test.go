@@ -30,6 +30,8 @@ func TestRunnerGivesAnAgentOnlyTheParametersInTheFile(t *testing.T) {
 	expect(agent, "start", timeout, "/runner start $HOME 5")
 	expect(other, "start", timeout, "")
 	expect(agent, "start", "OCF_RESKEY_dir=/", "")
+	expect(agent, "monitor", "OCF_CHECK_LEVEL=20", "/runner monitor $HOME")
+	expect(agent, "monitor", "OCF_CHECK_LEVEL=30", "")
 	expect(agent, "promote", timeout, "")
 
 	f.change(func() { f.daemon++ })
