@@ -15,7 +15,7 @@ func (g *group) checkService(ctx context.Context, x agent.StartChecks) {
 	var supervising sync.WaitGroup
 	defer supervising.Wait()
 	supervising.Go(func() {
-		if g.units.Supervise(ctx, g.guard.awaitPeers) && g.host.cfg.Terminate != nil {
+		if g.units.Supervise(ctx) && g.host.cfg.Terminate != nil {
 			g.host.cfg.Terminate()
 		}
 	})

@@ -36,6 +36,10 @@ type Status struct {
 	Unusable, Missing bool
 	// Silence is why the monitor could not be run. The other fields are then from before.
 	Silence error
+	// Owed says that the resource was started or seen running, and has not been stopped since.
+	Owed bool
+	// Failure is why its last stop has failed.
+	Failure string
 }
 
 // Instance is a resource on this host. It runs one action at a time.
@@ -89,6 +93,7 @@ func (i *Instance) view() view {
 	i.set.mu.Lock()
 	defer i.set.mu.Unlock()
 	v := view{resource: i.resource, inspected: i.meta != nil, active: i.active, stuck: i.failure != "", confirmed: i.confirmed, status: i.status, next: i.next}
+	v.status.Owed, v.status.Failure = i.active, i.failure
 	if v.timing = (Metadata{}).timing(i.resource); v.inspected {
 		v.timing = i.meta.timing(i.resource)
 	}
@@ -103,8 +108,12 @@ func (i *Instance) Status() Status { return i.view().status }
 
 // StopTime returns how long [Instance.Stop] may take, as far as it is known.
 func (i *Instance) StopTime() time.Duration {
-	t := i.view().timing
-	return t.Stop + 2*t.Monitor
+	v := i.view()
+	total := v.timing.Stop + 2*v.timing.Monitor
+	if v.status.Phase == Starting {
+		total += v.timing.Start + v.timing.Monitor
+	}
+	return total
 }
 
 // Watch monitors the resource until ctx is done, also while it is stopped. It calls report with the status once

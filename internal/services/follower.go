@@ -71,9 +71,10 @@ func (f *Follower) run(ctx context.Context, host Systemd, j judge, answers <-cha
 		differs := f.verdict.Phase != j.Phase || f.verdict.Reason != j.Reason || f.verdict.State != j.State
 		f.verdict = j.Verdict
 		f.mu.Unlock()
-		if markKnown(); differs {
+		if differs {
 			changed()
 		}
+		markKnown()
 	}
 }
 

@@ -2,7 +2,6 @@ package services
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/internal/ocf"
 )
@@ -25,13 +25,19 @@ type Manager struct {
 	log       *zap.Logger
 	turn      chan struct{} // semaphore: held during a series of jobs
 
-	mu      sync.Mutex
-	units   []*unit // in the order of their start
-	removed []*unit // no longer listed, and yet to be stopped
-	standby bool    // the units must not run
-	placed  bool    // Start, Stop or Allow has been called
-	closed  bool
-	next    chan struct{} // closed at the next change
+	mu         sync.Mutex
+	units      []*unit   // in the order of their start
+	removed    []*unit   // no longer listed, and yet to be stopped
+	moved      []Service // to another group
+	restricted bool      // Permit has been called
+	permitted  []string
+	halted     bool  // by StopAfter, until the next start
+	through    *unit // the last that StartThrough has started, until the next series of jobs
+	standby    bool  // the units must not run
+	placed     bool  // Start, Stop or Allow has been called
+	closed     bool
+	next       chan struct{} // closed at the next change
+	work       chan struct{} // see woken
 }
 
 // unit is a listed unit. Manager.mu guards its fields.
@@ -47,6 +53,10 @@ type unit struct {
 	restarting bool          // at the last change of its verdict
 	restarts   bool          // it is among the removed only to be stopped before its next start
 	failures   int           // of the stop, in a row
+	state      dirty.State
+	failure    string // why its last stop has failed
+	confirmed  bool   // see [Manager.Confirm]
+	rested     bool   // it was seen not to run since the confirmation
 }
 
 // Job is a start or a stop of a unit.
@@ -68,7 +78,7 @@ func (j Job) String() string {
 
 // NewManager returns the manager of the units in list. Call [Manager.Run] next.
 func NewManager(host Systemd, resources *ocf.Set, list []Service, log *zap.Logger) *Manager {
-	m := &Manager{host: host, resources: resources, log: log, turn: make(chan struct{}, 1), next: make(chan struct{})}
+	m := &Manager{host: host, resources: resources, log: log, turn: make(chan struct{}, 1), next: make(chan struct{}), work: make(chan struct{})}
 	for _, left := range resources.Resources() {
 		m.removed = append(m.removed, m.newUnit(Of(left)))
 	}
@@ -81,6 +91,7 @@ func NewManager(host Systemd, resources *ocf.Set, list []Service, log *zap.Logge
 func (m *Manager) Set(list, elsewhere []Service) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	defer m.publish()
 	defer m.keepResources()
 	cut := m.firstRedefined(list)
 	before, restarted := slices.Concat(m.removed, m.units[:cut]), m.units[cut:]
@@ -103,15 +114,35 @@ func (m *Manager) Set(list, elsewhere []Service) {
 		moved := slices.ContainsFunc(elsewhere, u.same)
 		if moved {
 			u.unfollow()
+			m.moved = append(m.moved, u.Service)
 		}
 		return moved
 	})
+	m.moved = slices.DeleteFunc(m.moved, func(s Service) bool { return !lists(elsewhere, s.Unit) })
 }
 
 // Wake makes the manager and its observers look at the units again.
 func (m *Manager) Wake() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.wake()
+}
+
+func (m *Manager) wake() {
+	close(m.work)
+	m.work = make(chan struct{})
+	m.publish()
+}
+
+// woken returns a channel that is closed when the manager is to look at the units again.
+func (m *Manager) woken() <-chan struct{} {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.work
+}
+
+// publish tells only the observers of a change. The caller holds m.mu.
+func (m *Manager) publish() {
 	close(m.next)
 	m.next = make(chan struct{})
 }
@@ -123,115 +154,14 @@ func (m *Manager) Changed() <-chan struct{} {
 	return m.next
 }
 
-// Start starts the units in order, or adopts those that run. It ends at the first failure.
-func (m *Manager) Start(ctx context.Context) error {
-	m.Allow()
-	began := time.Now()
-	err := m.inTurn(ctx, func() error { return m.startEach(ctx, every) })
-	if err == nil && m.has(every) {
-		event.UnitsStarted.Debug(m.log, zap.Duration("took", time.Since(began)))
-	}
-	return err
-}
-
-func every(*unit) bool { return true }
-
-// Stop stops the units in reverse order, all of them even if one fails, and keeps them stopped.
-func (m *Manager) Stop(ctx context.Context) error {
-	return m.inTurn(ctx, func() (err error) {
-		m.mu.Lock()
-		units, first, began := slices.Clone(m.units), !m.placed, time.Now()
-		m.placed = true
-		m.mu.Unlock()
-		defer func() {
-			m.mu.Lock()
-			m.standby = ctx.Err() == nil // otherwise a job may still run, which Run would overtake
-			m.mu.Unlock()
-			m.Wake()
-		}()
-		err = m.stopRemoved(ctx)
-		for _, u := range slices.Backward(units) {
-			if first && m.verdictOf(ctx, u).State.Running() {
-				m.logStray(u)
-			}
-			err = errors.Join(err, m.runJob(ctx, u, false))
-		}
-		if err == nil && len(units) > 0 {
-			event.UnitsStopped.Debug(m.log, zap.Duration("took", time.Since(began)))
-		}
-		return err
-	})
-}
-
 // Allow lets others start the units until the next [Manager.Stop].
 func (m *Manager) Allow() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.standby, m.placed = false, true
+	m.standby, m.halted, m.placed = false, false, true
 	for _, u := range m.units {
 		u.stray = time.Time{}
 	}
-}
-
-// Supervise starts the units that a reload adds, and those that a package upgrade has left stopped, until
-// ctx is done. A unit that fails to start then fails its [Manager.Check]. It returns true, and earlier, if
-// the host shuts down and takes a unit with it.
-// Before it starts an OCF resource, it calls await, which may block and forbid that.
-func (m *Manager) Supervise(ctx context.Context, await func(context.Context) error) (shutdown bool) {
-	for ctx.Err() == nil {
-		changed := m.Changed()
-		if m.has(func(u *unit) bool { return u.verdict().Phase == Shutdown }) {
-			return true
-		}
-		if m.has((*unit).isDue) && (!m.has(func(u *unit) bool { return u.isDue() && u.OCF != nil }) || await(ctx) == nil) {
-			_ = m.inTurn(ctx, func() error { return m.startEach(ctx, (*unit).isDue) }) // logged, and the check fails
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
-	return false
-}
-
-// startEach starts the units for which due is true, after those that a reload has removed have made room.
-func (m *Manager) startEach(ctx context.Context, due func(*unit) bool) error {
-	_ = m.stopRemoved(ctx) // it stays a diagnostic, and is no reason to serve nothing
-	m.mu.Lock()
-	units := slices.Clone(m.units)
-	m.mu.Unlock()
-	for _, u := range units {
-		m.mu.Lock()
-		starts, failed := due(u), u.job.Start && u.job.Err != nil && u.verdict().Phase != Up
-		m.mu.Unlock()
-		switch {
-		case starts:
-			if err := m.runJob(ctx, u, true); err != nil {
-				return err
-			}
-		case failed:
-			return nil // the later units need it
-		}
-	}
-	return nil
-}
-
-func (m *Manager) stopRemoved(ctx context.Context) (failures error) {
-	m.mu.Lock()
-	removed := slices.Clone(m.removed)
-	m.mu.Unlock()
-	for _, u := range slices.Backward(removed) {
-		err := m.runJob(ctx, u, false)
-		failures = errors.Join(failures, err)
-		m.mu.Lock()
-		if i := slices.Index(m.removed, u); i >= 0 && err == nil {
-			m.removed = slices.Delete(m.removed, i, i+1)
-			m.keepResources()
-			u.unfollow()
-		}
-		m.mu.Unlock()
-	}
-	return failures
 }
 
 // inTurn calls f once no other series of jobs runs.
@@ -257,14 +187,25 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	before := m.verdictOf(ctx, u).State
 	m.mu.Lock()
 	s := u.Service
+	if err := m.admit(u, start); err != nil || u.confirmed {
+		m.mu.Unlock()
+		return err
+	}
 	u.job = Job{Unit: s.Unit, Start: start, Began: time.Now(), Running: true}
-	u.started = false
+	if u.started = false; u.state == dirty.Stopped {
+		u.state = dirty.Unknown
+	}
+	m.wake()
 	m.mu.Unlock()
 	err := execute(ctx, m.hostOf(u), s, start)
 	m.mu.Lock()
 	u.job.Running, u.job.Took, u.started = false, time.Since(u.job.Began), start && ctx.Err() == nil
+	if u.confirmed {
+		err = nil
+	}
 	if ctx.Err() == nil {
 		u.job.Err = err
+		u.noteResult(start, err)
 	}
 	if u.failures++; err == nil || start {
 		u.failures = 0
@@ -279,6 +220,18 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	m.verdictOf(ctx, u)
 	m.Wake()
 	return err
+}
+
+// admit returns why u must not be started. Otherwise u may run from now on. The caller holds m.mu.
+func (m *Manager) admit(u *unit, start bool) error {
+	switch {
+	case !start:
+	case m.restricted && !slices.Contains(m.permitted, u.Unit):
+		return fmt.Errorf("%s: %w", u.Unit, ErrNotPermitted)
+	default:
+		u.state, u.confirmed = dirty.MayRun, false
+	}
+	return nil
 }
 
 // execute has a job run within its timeout.
@@ -343,6 +296,7 @@ func (m *Manager) follow(ctx context.Context, u *unit) *Follower {
 
 func (m *Manager) noteChange(u *unit) {
 	m.mu.Lock()
+	u.observe()
 	v := u.verdict()
 	restarts := u.started && v.Phase == Restarting && !u.restarting
 	if u.restarting || v.Phase != Up {

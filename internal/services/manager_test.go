@@ -130,7 +130,7 @@ func (f *fixture) hold() (shutdown chan bool) {
 	}
 	f.wantJobs("start a", "start b")
 	shutdown = make(chan bool, 1)
-	go func() { shutdown <- f.m.Supervise(f.Context(), nil) }()
+	go func() { shutdown <- f.m.Supervise(f.Context()) }()
 	return shutdown
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/systemd"
 )
@@ -64,6 +65,11 @@ func (m *Manager) newUnit(s Service) *unit {
 	u := &unit{Service: s}
 	if s.OCF != nil {
 		u.instance = m.resources.Instance(s.OCF)
+		if status := u.instance.Status(); status.Owed {
+			if u.state = dirty.MayRun; status.Failure != "" {
+				u.failure = diag.StopFailed(s.Unit, status.Failure, "").Text
+			}
+		}
 	}
 	return u
 }
@@ -128,7 +134,7 @@ func (m *Manager) retryDelay() time.Duration {
 	return time.Duration(factor) * stopRetryDelay
 }
 
-// StopTime returns how long [Manager.Stop] may take.
+// StopTime returns how long [Manager.Stop] may take, with its wait for a start in flight.
 func (m *Manager) StopTime() (total time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -138,6 +144,9 @@ func (m *Manager) StopTime() (total time.Duration) {
 			own = u.instance.StopTime()
 		}
 		total += cmp.Or(own, u.StopTimeout)
+		if u.instance == nil && u.job.Running && u.job.Start {
+			total += max(0, u.StartTimeout-time.Since(u.job.Began))
+		}
 	}
 	return total
 }

@@ -171,7 +171,7 @@ func TestResourceIsStoppedWithTheParametersOfItsStart(t *testing.T) {
 		r.expect(r.Start(r.Context()), "")
 		r.calls("start a:/1", "start b:/2", "start c:/3")
 		ctx, cancel := context.WithCancel(r.Context())
-		go r.Supervise(ctx, func(context.Context) error { return nil })
+		go r.Supervise(ctx)
 		reload := func(words ...string) { r.Set(disks(words...), nil); r.Wake(); time.Sleep(time.Minute) }
 		reload("a:/1", "b:/2", "c:/3")
 		r.calls()
@@ -234,25 +234,12 @@ func TestResourceThatIsRedefinedRestartsTheLaterItems(t *testing.T) {
 			if records := r.agents.Load(); len(records) != 3 {
 				r.Errorf("%s: the records are %v", reloads, records)
 			}
-			go r.Supervise(r.Context(), func(context.Context) error { return nil })
+			go r.Supervise(r.Context())
 			r.Wake()
 			time.Sleep(time.Second)
 			r.calls(strings.Split(want, ", ")...)
 		})
 	}
-}
-
-func TestResourceStartsOnlyWithPermission(t *testing.T) {
-	withResources(t, disks("a:/1"), func(r *resourceRig) {
-		r.expect(r.Start(r.Context()), "")
-		go r.Supervise(r.Context(), func(context.Context) error { return errors.New("it may run elsewhere") })
-		reload := func(items ...[]Service) { r.Set(slices.Concat(items...), nil); r.Wake(); time.Sleep(time.Second) }
-		if reload(disks("a:/1"), list("web")); r.Reports()[1].State != StateRunning {
-			r.Errorf("a unit needs no permission: %v", r.Reports())
-		}
-		reload(disks("a:/1", "b:/2"))
-		r.calls("start a:/1")
-	})
 }
 
 func TestResourceThatMovesToAnotherGroupIsForgotten(t *testing.T) {

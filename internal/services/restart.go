@@ -1,13 +1,17 @@
 package services
 
+import "github.com/vipd/vipd/internal/dirty"
+
 // Resume makes the manager continue where that of a previous process has ended, without a job. started says
 // whether that has started the units; otherwise it has stopped them. Call it before [Manager.Run].
 func (m *Manager) Resume(started bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	defer m.wake()
 	m.standby, m.placed = !started, true
 	for _, u := range m.units {
 		if u.started = started; started {
+			u.state = dirty.MayRun
 			u.resumed = Up // so that a restart of the unit between the two processes is no failure
 		}
 	}

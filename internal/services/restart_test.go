@@ -38,7 +38,7 @@ func TestResumedHolderKeepsAndChecksItsUnits(t *testing.T) {
 		f.Queue("b", true)
 		time.Sleep(time.Second)
 		f.resume(true, "a", "b")
-		go f.m.Supervise(f.Context(), nil)
+		go f.m.Supervise(f.Context())
 		f.wantJobs()
 		f.Crash("b", false)
 		if failure, _ := f.failure(time.Minute); failure != "failed" {

@@ -19,7 +19,7 @@ const stopRetryDelay = time.Second
 func (m *Manager) Run(ctx context.Context) error {
 	defer m.close()
 	for ctx.Err() == nil {
-		changed := m.Changed()
+		changed := m.woken()
 		var retry <-chan time.Time
 		if m.needsStop(ctx) && m.inTurn(ctx, func() error { return m.stopStrays(ctx) }) != nil {
 			changed, retry = nil, time.After(m.retryDelay())
@@ -46,7 +46,7 @@ func (m *Manager) needsStop(ctx context.Context) bool {
 // isStray reports whether u runs or starts although it must not. The caller holds m.mu.
 func (m *Manager) isStray(u *unit) bool {
 	s := u.verdict().State
-	return m.standby && s.Active != "" && !s.Stopped() && s.Job != "stop"
+	return m.standby && !u.confirmed && s.Active != "" && !s.Stopped() && s.Job != "stop"
 }
 
 // stopStrays stops the units that must not run. It lets a package upgrade finish the start of a unit first,

@@ -132,7 +132,7 @@ func TestRemovedUnitThatDoesNotStopIsRetriedAtASteadyPace(t *testing.T) {
 		f.Slow("b", time.Hour)
 		f.set("a")
 		time.Sleep(time.Second / 2)
-		go f.m.Supervise(f.Context(), nil)
+		go f.m.Supervise(f.Context())
 		time.Sleep(7 * time.Second)
 		f.wantJobs(slices.Repeat([]string{"stop b"}, 5)...)
 	})

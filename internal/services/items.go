@@ -1,0 +1,89 @@
+package services
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+// Items returns the state of each item by name. It does not block. A removed item may run until it is verified
+// stopped. One that has moved to another group is unknown.
+func (m *Manager) Items() map[string]dirty.Item {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all := make(map[string]dirty.Item)
+	for _, s := range m.moved {
+		all[s.Unit] = dirty.Item{OCF: s.OCF != nil}
+	}
+	for _, u := range m.units {
+		all[u.Unit] = dirty.Item{State: u.state, Failure: u.failure, OCF: u.OCF != nil}
+	}
+	for _, u := range m.removed {
+		listed := all[u.Unit]
+		all[u.Unit] = dirty.Item{State: dirty.MayRun, Failure: cmp.Or(u.failure, listed.Failure), OCF: u.OCF != nil || listed.OCF}
+	}
+	return all
+}
+
+// Permit makes the manager start only these items. Before the first call, it starts all.
+func (m *Manager) Permit(names []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.restricted, m.permitted = true, slices.Clone(names)
+	m.wake()
+}
+
+// Confirm takes the operator's word that the items whose stop has failed do not run. They count as stopped until
+// their next start.
+func (m *Manager) Confirm() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.resources.Confirm()
+	for _, u := range slices.Concat(m.units, m.removed) {
+		if u.failure != "" {
+			u.state, u.failure, u.confirmed, u.rested = dirty.Stopped, "", true, u.verdict().State.Stopped()
+		}
+	}
+	m.removed = slices.DeleteFunc(m.removed, func(u *unit) bool {
+		if u.confirmed {
+			u.unfollow()
+		}
+		return u.confirmed
+	})
+	m.keepResources()
+	m.wake()
+}
+
+// observe updates the state of u from its verdict. The caller holds Manager.mu.
+func (u *unit) observe() {
+	v := u.verdict()
+	if u.job.Running || v.State.Active == "" {
+		return
+	}
+	rests := v.State.Stopped()
+	clean := rests && (u.instance == nil || !u.instance.Status().Owed)
+	if u.confirmed && !clean && (rests || !u.rested) { // it has not been started since the confirmation
+		u.rested = rests
+		return
+	}
+	switch u.confirmed = false; {
+	case !clean:
+		u.state = dirty.MayRun
+	case !u.started:
+		u.state, u.failure = dirty.Stopped, ""
+	}
+}
+
+// noteResult updates the state of u after a job. The caller holds Manager.mu.
+func (u *unit) noteResult(start bool, err error) {
+	switch d, _ := diag.Of(err); {
+	case err == nil && start:
+		u.failure = ""
+	case err == nil:
+		u.state, u.failure = dirty.Stopped, ""
+	case !start:
+		u.state, u.failure = dirty.MayRun, d.Text
+	}
+}

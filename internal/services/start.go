@@ -1,0 +1,97 @@
+package services
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/event"
+)
+
+// ErrNotPermitted says that [Manager.Permit] keeps an item from starting.
+var ErrNotPermitted = errors.New("its start is not permitted")
+
+// Start starts the units in order, or adopts those that run. It ends at the first failure. After
+// [Manager.StartThrough], it continues with the next unit.
+func (m *Manager) Start(ctx context.Context) error {
+	m.Allow()
+	began := time.Now()
+	err := m.inTurn(ctx, func() error {
+		m.mu.Lock()
+		done := slices.Clone(m.units[:slices.Index(m.units, m.through)+1])
+		m.through = nil
+		m.mu.Unlock()
+		return m.startEach(ctx, func(u *unit) bool { return !slices.Contains(done, u) || u.isDue() })
+	})
+	if err == nil && m.has(every) {
+		event.UnitsStarted.Debug(m.log, zap.Duration("took", time.Since(began)))
+	}
+	return err
+}
+
+// StartThrough is like [Manager.Start], but ends after the item of that name. Without such an item it starts nothing.
+func (m *Manager) StartThrough(ctx context.Context, name string) error {
+	m.Allow()
+	return m.inTurn(ctx, func() error {
+		err := m.startEach(ctx, func(u *unit) bool { return slices.Index(m.units, u) <= m.place(name) })
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if i := m.place(name); i >= 0 && err == nil {
+			m.through = m.units[i]
+		}
+		return err
+	})
+}
+
+// place returns the index of the listed item of that name, or -1. The caller holds m.mu.
+func (m *Manager) place(name string) int {
+	return slices.IndexFunc(m.units, func(u *unit) bool { return u.Unit == name })
+}
+
+func every(*unit) bool { return true }
+
+// Supervise starts the permitted units that a reload adds, and those that a package upgrade has left stopped, until
+// ctx is done. A unit that fails to start then fails its [Manager.Check]. It returns true, and earlier, if
+// the host shuts down and takes a unit with it.
+func (m *Manager) Supervise(ctx context.Context) (shutdown bool) {
+	due := func(u *unit) bool { return !m.halted && u.isDue() }
+	for ctx.Err() == nil {
+		changed := m.woken()
+		if m.has(func(u *unit) bool { return u.verdict().Phase == Shutdown }) {
+			return true
+		}
+		if m.has(due) {
+			_ = m.inTurn(ctx, func() error { return m.startEach(ctx, due) }) // logged, and the check fails
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	return false
+}
+
+// startEach starts the units for which due is true, after those that a reload has removed have made room.
+func (m *Manager) startEach(ctx context.Context, due func(*unit) bool) error {
+	_ = m.stopRemoved(ctx) // it stays a diagnostic, and is no reason to serve nothing
+	m.mu.Lock()
+	units := slices.Clone(m.units)
+	m.mu.Unlock()
+	for _, u := range units {
+		m.mu.Lock()
+		starts, failed := due(u), u.job.Start && u.job.Err != nil && u.verdict().Phase != Up
+		m.mu.Unlock()
+		switch {
+		case starts:
+			if err := m.runJob(ctx, u, true); err != nil {
+				return err
+			}
+		case failed:
+			return nil // the later units need it
+		}
+	}
+	return nil
+}
