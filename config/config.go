@@ -184,7 +184,8 @@ type places struct {
 	dataDir    value // data_dir
 	socket     value
 
-	resources map[*ocf.Resource]resourcePlaces
+	resources  map[*ocf.Resource]resourcePlaces
+	protection protection
 }
 
 // Load reads and validates file. Any error is an [*Errors] with all of the

@@ -26,6 +26,7 @@ func readPolicy(r *reader, m mapping, c *Config) {
 
 // readService reads the VIPs and the settings of the service behind them.
 func readService(r *reader, m mapping, c *Config) {
+	r.places.protection = protection{unfenced: make(map[string]bool), found: new(hostFindings)}
 	r.relay(m.get("relay"), c)
 	r.topLevel(m, c, perGroup)
 	r.vip(r.mapping(m.get("vip")), c)
@@ -41,6 +42,8 @@ func readService(r *reader, m mapping, c *Config) {
 	r.probe(m.get("probe"), c)
 	readDrill(r, m.get("drill"), c)
 	r.protectResources(c)
+	c.places = r.places // the hazards need them
+	r.refuseHazards(c)
 	drain := m.get("drain_time")
 	switch {
 	case m.get("probe").node == nil:

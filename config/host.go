@@ -1,6 +1,7 @@
 package config
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -14,8 +15,10 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/mount"
 	"github.com/vipd/vipd/internal/route/rtnl"
 	"github.com/vipd/vipd/internal/script"
+	"github.com/vipd/vipd/internal/systemd"
 	"github.com/vipd/vipd/program"
 )
 
@@ -49,6 +52,8 @@ type host struct {
 	addresses    []netip.Addr
 	uid          uint32 // of the user that runs vipd
 	cannotSetIDs bool   // the process lacks the capabilities to change its user
+
+	mountOf func(ctx context.Context, unit string) (mount.Source, error) // nil if nobody is to be asked
 }
 
 func thisHost() (host, error) {
@@ -56,6 +61,7 @@ func thisHost() (host, error) {
 	if err != nil {
 		return h, err
 	}
+	h.mountOf = systemd.Host{}.InspectMount
 	h.links = make(map[string]net.Flags)
 	links, err := rtnl.Links()
 	if err != nil {
@@ -120,6 +126,8 @@ func (c *Config) checkGroupAgainst(h host, files permissionChecker) {
 			files.script(h, c.places.hooks[s.Name], s.Command, c.Hooks.Routes[s.Name], c.places.user, c.Hooks.User.Name)
 		}
 	}
+	c.inspectMounts(h)
+	r.refuseHazards(c)
 	if c.hasCloudScript() {
 		files.script(h, c.places.cloud, c.Cloud.Script.Command, c.Cloud.Script.Route, value{}, "")
 	}

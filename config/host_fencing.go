@@ -89,6 +89,7 @@ func (c *Config) checkFencing(h host, files permissionChecker) {
 			"%s gives no usable metadata: %v", quote(d.Agent), err)
 		return
 	}
+	c.places.protection.found.update(func(f *findings) { f.agent = m })
 	files.checkFenceNames(m, d, at, stored)
 }
 

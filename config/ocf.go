@@ -22,17 +22,19 @@ import (
 type resourcePlaces struct {
 	agent, params value
 	names         map[string]value // of the parameters
-	unfenced      bool             // allow_unfenced
 }
 
 // resource reads an item of services that has the key ocf. It also returns the value of its name.
 func (r *reader) resource(m mapping, allowed durationRange) (Service, value) {
-	at := resourcePlaces{agent: m.get("ocf"), params: m.get("params"), unfenced: r.boolean(m.get("allow_unfenced"), false)}
+	at := resourcePlaces{agent: m.get("ocf"), params: m.get("params")}
 	res := &ocf.Resource{Timing: ocf.Timing{
 		Start: r.duration(m.get("start_timeout"), 0, allowed), Stop: r.duration(m.get("stop_timeout"), 0, allowed),
 		Monitor: r.duration(m.get("monitor_timeout"), 0, allowed), Interval: r.duration(m.get("interval"), 0, durationRange{100 * time.Millisecond, time.Hour}),
 	}}
 	res.CheckLevel, _ = strconv.Atoi(r.choice(m.get("check_level"), "0", "10", "20")) // each choice is a number
+	if m.get("check_level").node != nil {
+		r.places.protection.strict = true
+	}
 	res.Provider, res.Type = r.agent(at.agent)
 	res.Params, at.names = r.params(at.params)
 	for _, key := range []string{"unit", "restart_timeout"} {
@@ -82,7 +84,7 @@ func (r *reader) protectResources(c *Config) {
 		switch at := r.places.resources[res]; {
 		case c.SandboxScripts:
 			r.refuse(at.agent, "set sandbox_scripts: false for this group, or list systemd units instead", "OCF agents cannot run in the sandbox")
-		case !res.IsStorage() || at.unfenced:
+		case !res.IsStorage() || r.places.protection.unfenced[res.Name]:
 		case !c.Fences():
 			r.refuse(at.agent, "configure fencing (docs/fencing.md), or add allow_unfenced: true to this item if no other host can write to its disks",
 				"%s uses storage, which a frozen or cut-off holder would go on writing to, and the group has no fencing", res.Agent())

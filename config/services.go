@@ -57,15 +57,23 @@ func (c *Config) hasCheck(name string) bool {
 }
 
 // service reads a unit's name, or a mapping with its timeouts. It also returns the value of the name.
-func (r *reader) service(item value) (Service, value) {
+func (r *reader) service(item value) (s Service, name value) {
 	if item.node.Kind != yaml.MappingNode {
 		return services.Default(r.serviceUnit(item)), item
 	}
 	m, allowed := r.mapping(item), durationRange{time.Second, 24 * time.Hour}
 	if m.get("ocf").node != nil {
-		return r.resource(m, allowed)
+		s, name = r.resource(m, allowed)
+	} else {
+		s, name = r.unitItem(m, allowed)
 	}
-	for _, key := range []string{"name", "params", "interval", "monitor_timeout", "check_level", "allow_unfenced"} {
+	r.places.protection.unfenced[s.Unit] = r.boolean(m.get("allow_unfenced"), false)
+	return s, name
+}
+
+// unitItem reads a mapping in services that has no key ocf. It also returns the value of the name.
+func (r *reader) unitItem(m mapping, allowed durationRange) (Service, value) {
+	for _, key := range []string{"name", "params", "interval", "monitor_timeout", "check_level"} {
 		r.requires(m.get(key), "ocf")
 	}
 	unit := r.required(m, "unit")
@@ -110,6 +118,9 @@ func (r *reader) serviceUnit(v value) string {
 func serviceSettings(path string, c *Config) (all []setting) {
 	for i, s := range c.Services {
 		all = append(all, setting{key: path + "[" + s.Unit + "]", text: "no. " + strconv.Itoa(i+1) + ", " + ServiceText(s)})
+		if c.places.protection.unfenced[s.Unit] {
+			all = append(all, setting{key: path + "[" + s.Unit + "].allow_unfenced", text: "true"})
+		}
 		if s.OCF != nil {
 			all = append(all, paramSettings(path+"["+s.Unit+"]", s.OCF.Params)...)
 		}

@@ -20,7 +20,7 @@ func (r *reader) vipAfter(m mapping, c *Config) {
 	case c.StopLast:
 		r.refuse(v, "remove stop_last, or remove vip_after if the service may run on two hosts", "cannot be used together with hooks.stop_last")
 	default:
-		c.VIPAfter = r.listedItem(v, name, c.Services)
+		c.VIPAfter, r.places.protection.strict = r.listedItem(v, name, c.Services), true
 	}
 }
 

@@ -8,7 +8,8 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
-// Warnings returns the settings of this group that are valid but defeat failover. Each has a hint.
+// Warnings returns the settings of this group that are valid but defeat failover or leave data unprotected. Each has
+// a hint. Those about mount units and the metadata of a fence agent appear once [Config.CheckHost] has run.
 func (c *Config) Warnings() []error {
 	var warnings []error
 	vips := make(map[netip.Addr]bool, len(c.VIP.Addresses))
@@ -20,7 +21,7 @@ func (c *Config) Warnings() []error {
 			warnings = append(warnings, diag.CheckTargetsVIP(check.Name, target).Err())
 		}
 	}
-	return warnings
+	return append(warnings, c.hazardWarnings()...)
 }
 
 // checkTarget returns the IP address to which a probe connects, or the zero address.

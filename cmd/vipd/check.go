@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -392,7 +393,11 @@ func fencingRows(c *config.Config) [][]string {
 		return nil
 	}
 	hosts := strings.Join(slices.Sorted(maps.Keys(d.Targets)), ", ")
-	return [][]string{{"fencing", fmt.Sprintf("%s for %s; timeout %s%s", d.Agent, hosts, config.FormatDuration(d.Timeout), fenceFailureText(c))}}
+	text := fmt.Sprintf("%s for %s; timeout %s%s", d.Agent, hosts, config.FormatDuration(d.Timeout), fenceFailureText(c))
+	if filepath.Base(d.Agent) == "fence_dummy" {
+		text += "; for tests only: it switches nothing off"
+	}
+	return [][]string{{"fencing", text}}
 }
 
 func fenceFailureText(c *config.Config) string {

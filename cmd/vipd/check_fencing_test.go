@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/vipd/vipd/config"
 )
 
 func TestCheckCountsTheFenceAgentInTheStopTimeout(t *testing.T) {
@@ -12,5 +14,16 @@ func TestCheckCountsTheFenceAgentInTheStopTimeout(t *testing.T) {
 		if v.err != nil || len(v.Warnings) != warnings {
 			t.Errorf("with %s: %+v", timeout, v)
 		}
+	}
+}
+
+func TestCheckSaysWhatFenceDummyIsForWithoutAWarning(t *testing.T) {
+	cfg, err := config.Vet("-", strings.NewReader("node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [10.11.12.20]}\n"+
+		"fencing: {agent: fence_dummy, targets: {vm1: {plug: 1}}}\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text, warnings := configText(cfg), fileWarnings(cfg); !strings.Contains(text, "for tests only") || len(warnings) > 0 {
+		t.Errorf("got %s, and the warnings %v", text, warnings)
 	}
 }

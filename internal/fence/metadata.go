@@ -13,9 +13,12 @@ import (
 
 // Metadata is what an agent says about itself.
 type Metadata struct {
+	Name       string      `xml:"name,attr"`
 	Parameters []Parameter `xml:"parameters>parameter"`
 	Actions    []struct {
-		Name Action `xml:"name,attr"`
+		Name      Action `xml:"name,attr"`
+		Automatic string `xml:"automatic,attr"` // "1" if the action must run when a host starts
+		OnTarget  string `xml:"on_target,attr"` // "1" if it must run on the host concerned
 	} `xml:"actions>action"`
 }
 

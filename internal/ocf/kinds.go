@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/mount"
 )
 
 // The agents that vipd refuses or restricts, by type. Other providers ship copies under the same names.
@@ -22,6 +23,8 @@ const (
 	storageAgents = "AoEtarget EvmsSCC Filesystem ICP LVM LVM-activate LinuxSCSI ManageRAID Raid1 ServeRAID VirtualDomain Xen ZFS crypt " +
 		"gcp-pd-move iSCSILogicalUnit iSCSITarget iscsi mdraid nvmet-namespace nvmet-port nvmet-subsystem oraasm scsi2reservation sfex " +
 		"vdo-vol vmware"
+	// sharingAgents store nothing, or run a server that commonly uses one share from several hosts.
+	sharingAgents = "Delay Dummy MailTo Route apache azure-lb gcp-ilb iface-bridge iface-macvlan iface-vlan nginx portblock pound symlink varnish"
 	// harmlessFilesystems are local to a host, or are made to be mounted by several.
 	harmlessFilesystems = "ceph cifs efs glusterfs lustre nfs nfs4 overlay ramfs smb3 smbfs tmpfs"
 	pgsqlReplication    = "check_wal_receiver master_ip node_list primary_conninfo_opt replication_slot_name repuser restart_on_promote"
@@ -76,6 +79,17 @@ func (r *Resource) IsStorage() bool {
 	}
 	return among(r.Type, storageAgents)
 }
+
+// Mount returns what the resource mounts, and whether it is a file system.
+func (r *Resource) Mount() (mount.Source, bool) {
+	if r.Type != "Filesystem" {
+		return mount.Source{}, false
+	}
+	return mount.Source{What: r.Params["device"], Type: r.Params["fstype"], Options: r.Params["options"]}, true
+}
+
+// ToleratesSharing reports whether two instances of the resource are known to be harmless on one network file system.
+func (r *Resource) ToleratesSharing() bool { return among(r.Type, sharingAgents) }
 
 // pacemakerTool matches one of Pacemaker's tools outside a comment.
 var pacemakerTool = regexp.MustCompile(`(?m)^[^#\n]*\b(crm_(?:attribute|master|mon|node|resource)|attrd_updater|cibadmin)\b`)

@@ -57,7 +57,7 @@ func configuration(_ context.Context, h *Host) ([]Finding, error) {
 	err := h.cfg.CheckHost()
 	problems, ok := errors.AsType[*config.Errors](err)
 	if !ok {
-		return nil, err
+		return h.fileWarnings(), err
 	}
 	var found []Finding
 	for _, p := range problems.Problems {

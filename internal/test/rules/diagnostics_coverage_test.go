@@ -41,6 +41,8 @@ var raisedBy = map[string]string{
 	"TestDispatcherRunsScriptsItselfWhileTheRunnerIsAway":                     "script_runner_unavailable",
 	"TestScriptsWrittenForKeepalivedAreFound":                                 "script_uses_keepalived script_expects_prefix",
 	"TestFenceAgentFaultsShowOnEveryHost":                                     "fence_unavailable",
+	"TestFenceAgentThatIsUnfitIsAWarning":                                     "fence_agent_unfit",
+	"TestUnprotectedDataIsAWarningInAReleasedFile":                            "storage_unfenced",
 	"TestStartEndsAtTheFirstFailure":                                          "unit_start_failed",
 	"TestStopGoesOnAfterATimeout":                                             "unit_stop_failed",
 	"TestUnitStartIsCancelledWithTheLease":                                    "unit_busy",

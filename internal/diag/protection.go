@@ -1,0 +1,52 @@
+package diag
+
+// The codes for configurations that leave data unprotected.
+const (
+	CodeStorageUnfenced Code = "storage_unfenced"
+	CodeFenceAgentUnfit Code = "fence_agent_unfit"
+)
+
+var _ = declare(
+	Entry{Code: CodeStorageUnfenced, Meaning: "an item of `services` can write to [shared storage](configuration.md#unprotected-data) without fencing"},
+	Entry{Code: CodeFenceAgentUnfit, Meaning: "the [fence agent](fencing.md#agents) needs unfencing, or switches nothing off"},
+)
+
+// DeviceUnfenced says that a unit mounts a block device. proceeds says that the group has fencing, and ignores its failure.
+func DeviceUnfenced(unit, device string, proceeds bool) Diagnostic {
+	lack, remedy := unfenced(proceeds)
+	return Diagnostic{
+		CodeStorageUnfenced, Warning, unit, unit + " uses the block device " + device + ", which two hosts could write to at once, and " + lack,
+		remedy + ", or write {unit: " + unit + ", allow_unfenced: true} if no other host can write to that device",
+	}
+}
+
+// WriterUnfenced says that an item starts after share, a network file system.
+func WriterUnfenced(item, share string, proceeds bool) Diagnostic {
+	lack, remedy := unfenced(proceeds)
+	return Diagnostic{
+		CodeStorageUnfenced, Warning, item, item + " starts after the network file system " + share + ", to which two of its instances could write at once, and " + lack,
+		remedy + "; if that is harmless, mount with the option ro, or add allow_unfenced: true to this item or to " + share,
+	}
+}
+
+func unfenced(proceeds bool) (lack, remedy string) {
+	if proceeds {
+		return "a new holder starts it even if fencing fails", "remove fence_failure: proceed"
+	}
+	return "the group has no fencing", "configure fencing (docs/fencing.md)"
+}
+
+const powerAgentHint = "use an agent that switches the host off, such as fence_ipmilan, fence_redfish or that of your hypervisor"
+
+// FenceAgentNeedsUnfencing says that an agent expects the action on.
+func FenceAgentNeedsUnfencing(agent string) Diagnostic {
+	return Diagnostic{
+		CodeFenceAgentUnfit, Warning, agent,
+		agent + " needs unfencing, which vipd never does, so it may protect nothing, and a fenced host stays cut off", powerAgentHint,
+	}
+}
+
+// FenceAgentSwitchesNothingOff says that the success of an agent does not end a host.
+func FenceAgentSwitchesNothingOff(agent string) Diagnostic {
+	return Diagnostic{CodeFenceAgentUnfit, Warning, agent, agent + " switches nothing off, so it cannot keep a hung host from writing", powerAgentHint}
+}
