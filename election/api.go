@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // The peer RPCs. Paths and bodies are the wire format, which must stay
@@ -128,6 +129,7 @@ func (h *localHost) route(r *router) {
 	apiDetectApplied.handle(r, h.timing.answerEarlierLeader)
 	apiRaftDetect.handle(r, h.timing.handleRaftDetect)
 	apiReadiness.handle(r, h.answerReadiness)
+	h.dirty.route(r)
 	apiConnect.handle(r, h.answerConnect)
 	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return h.voter.Status(), nil })
 	apiTryStore.handle(r, func(ctx context.Context, at string) error { return h.handlers.Load().TryStore(ctx, at) })
@@ -161,6 +163,7 @@ func (n *Node) routes() *router {
 	})
 	apiServers.handle(r, n.membership.settledServers)
 	apiUnstopped.handle(r, n.Holders.recordUnstopped)
+	dirtyMembers{n}.route(r)
 	apiReport.handle(r, n.membership.recordReport)
 	apiLead.handle(r, n.answerLead)
 	apiContacts.handle(r, n.answerContacts)
@@ -199,6 +202,8 @@ type Handlers struct {
 	Events *events.Recorder
 	// Verifier answers the other members' tests of failover readiness.
 	Verifier Verifier
+	// Dirty answers the other members' calls about what may run on this host.
+	Dirty dirty.Handler
 }
 
 // handleWith installs h for the peer RPCs and the status, with defaults for nil

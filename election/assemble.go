@@ -89,6 +89,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node 
 		raftGroup: n.raftGroup, identity: h.identity, access: access, peers: n.peers, reporter: n.reporter, due: make(chan struct{}, 1),
 		registrar: &registrar{raftGroup: n.raftGroup, port: h.port, replicator: n.replicator, roster: h.roster, joiner: n.joiner},
 	}
+	h.dirty = &dirtyLog{node: n}
 	h.joiner, h.claims, h.pki = n.joiner, n.claims, n.PKI
 	return n
 }

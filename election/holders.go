@@ -117,8 +117,10 @@ func (h *Holders) Claim(ctx context.Context) (Claim, error) {
 		m := cluster.Member{ID: p.ID, Name: p.Name, Address: p.Address}
 		if p.ID != string(h.self) {
 			c.Unfenced = append(c.Unfenced, m)
-		} else if err := h.Fenced(ctx, m, term); err != nil { // this host takes over its own service, see RequestFencing
-			return Claim{}, err
+		} else if h.releases.revoked.Load() != term { // this host takes over its own service, see RequestFencing
+			if err := h.Fenced(ctx, m, term); err != nil {
+				return Claim{}, err
+			}
 		}
 	}
 	return c, h.holdAgain(ctx, term)

@@ -27,6 +27,7 @@ type localHost struct {
 	pki       *PKI
 	joiner    *joiner
 	claims    *claims
+	dirty     *dirtyLog
 	groups    *groups
 	identity  *ownIdentity
 	port      *link.Port

@@ -80,7 +80,8 @@ func (r *Recovery) createCluster(self datadir.Identity, authority trust.Authorit
 		r.Self.ID = self.ID
 		st.Cluster, st.Detect, st.Members = self.Cluster, self.Detect, []cluster.Member{r.Self}
 		st.Authority, st.Tokens, st.Enrolled = authority, nil, nil
-		st.Groups, st.Claims, st.Timing = self.Begun, nil, self.Timing
+		st.Groups, st.Timing = self.Begun, self.Timing
+		st.Claims = slices.DeleteFunc(slices.Clone(st.Claims), func(c cluster.Claim) bool { return !isDirtyRecord(c) })
 	})
 }
 
@@ -98,7 +99,7 @@ func (r *Recovery) rewriteLog(log *datadir.Store, self string, change func(*clus
 	only := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(self), Address: address}}}
 	_, wire := raft.NewInmemTransport(address)
 	reason := cluster.Intent{Term: term, Reason: "recovered without " + r.names(), Cause: cluster.ByRecovery}
-	return raft.RecoverCluster(r.raftConfig(self), &recoveryMachine{cluster.NewMachine(nil), reason, change}, log, log, log, wire, only)
+	return raft.RecoverCluster(r.raftConfig(self), &recoveryMachine{cluster.NewMachine(nil), reason, r.Others, change}, log, log, log, wire, only)
 }
 
 // recoveryMachine is the state machine of an old log. Its snapshot is the new log's
@@ -106,13 +107,20 @@ func (r *Recovery) rewriteLog(log *datadir.Store, self string, change func(*clus
 type recoveryMachine struct {
 	*cluster.Machine
 	reason cluster.Intent
+	lost   []cluster.Member
 	change func(*cluster.State)
 }
 
-// Snapshot returns the new state.
+// Snapshot returns the new state. The old log may lack the last changes of holder, so each lost host that has the group
+// counts as a holder without a release.
 func (f *recoveryMachine) Snapshot() (raft.FSMSnapshot, error) {
 	st := f.State()
 	st.Removed, st.Witness, st.Leaving = nil, cluster.Witness{}, ""
+	for _, m := range f.lost {
+		if in, _ := st.Member(m.ID); !m.Witness && !in.Witness && m.Address != cluster.StoredAddress {
+			st = st.Apply(cluster.Command{Unstopped: &cluster.Holder{ID: m.ID, Name: m.Name, Address: m.Address}})
+		}
+	}
 	f.change(&st)
 	return st.Apply(cluster.Command{Intent: &f.reason}).Snapshot(), nil
 }

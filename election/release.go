@@ -3,6 +3,7 @@ package election
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"github.com/vipd/vipd/election/cluster"
@@ -22,7 +23,7 @@ var errTermReleased = errors.New("this host has released the VIPs in this term, 
 // whose switchover would otherwise count as a clean release.
 func (h *Holders) holdAgain(ctx context.Context, term uint64) error {
 	released := h.releases.attempted.Load() == term
-	if !released && h.machine.State().Holder != nil {
+	if st := h.machine.State(); !released && (st.Holder != nil || slices.Contains(st.Unfenced, *h.own())) {
 		return nil
 	}
 	if released && len(h.view.Voters()) > 1 {

@@ -1,5 +1,7 @@
 package dirty
 
+import "errors"
+
 // State is what a host knows about a resource of its own.
 type State int
 
@@ -16,3 +18,6 @@ type Item struct {
 	Failure string // why its last stop has failed, as a sentence that names it; only with MayRun
 	OCF     bool
 }
+
+// ErrNotPermitted is the error of a start that has come to an item for which the host has no clearance yet.
+var ErrNotPermitted = errors.New("other hosts have yet to be asked whether it runs there")

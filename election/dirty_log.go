@@ -1,0 +1,136 @@
+package election
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+// The cluster's log stores a [dirty.Record] as a [cluster.Claim] whose ID is no member's. Earlier releases keep such a
+// claim in their logs and snapshots, and never read it, whereas they would drop a field of its own. Claims also have the
+// compare-and-set that records need.
+
+// dirtyPrefix begins the ID of such a claim, and dirtyField is the key of its only entry, the record's JSON.
+const dirtyPrefix, dirtyField = "dirty:", "record"
+
+// keyEndedClean is the key of [dirty.Log].EndedClean on this host's disk.
+const keyEndedClean = "vipd/ended-clean"
+
+//nolint:gochecknoglobals // never changed
+var (
+	apiWriteDirty = endpoint[*dirty.Record, []dirty.Record]{path: "/dirty/write", leader: true, timeout: retryTimeout}
+	apiReserve    = endpoint[reservation, bool]{path: "/dirty/reserve", leader: true, timeout: retryTimeout}
+	apiAskDirty   = endpoint[dirty.Question, dirty.Answer]{path: "/dirty/ask", survivesElection: true}
+)
+
+// reservation announces a fence, see [dirty.Reservations].
+type reservation struct {
+	Host   string        `json:"host"`
+	Group  string        `json:"group"`
+	During time.Duration `json:"during"`
+}
+
+// Dirty returns the record of the dirty hosts, and this node's group for it.
+func (n *Node) Dirty() (dirty.Log, dirty.Members) { return n.host.dirty, dirtyMembers{n} }
+
+// dirtyLog implements [dirty.Log] with the default group's node.
+type dirtyLog struct {
+	node         *Node
+	reservations dirty.Reservations
+}
+
+func isDirtyRecord(c cluster.Claim) bool { return strings.HasPrefix(c.ID, dirtyPrefix) }
+
+func (l *dirtyLog) Self() dirty.Writer {
+	m := l.node.reporter.member
+	return dirty.Writer{ID: m.ID, Name: m.Name, Address: m.Address, Machine: l.node.identity.get().Machine, Version: m.Version}
+}
+
+func (l *dirtyLog) Changed() <-chan struct{} { return l.node.NextChange() }
+
+func (l *dirtyLog) Records() (all []dirty.Record) {
+	for _, c := range l.node.machine.State().Claims {
+		var r dirty.Record
+		if isDirtyRecord(c) && json.Unmarshal([]byte(strings.Join(c.Addresses[dirtyField], "")), &r) == nil {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+func (l *dirtyLog) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
+	all, err := apiWriteDirty.callLeader(ctx, l.node.peers, r)
+	return all, earlier(err)
+}
+
+// earlier translates the error of a call that the other host does not know.
+func earlier(err error) error {
+	if errors.Is(err, errLegacyPeer) {
+		return dirty.ErrEarlierRelease
+	}
+	return err
+}
+
+func (l *dirtyLog) EndedClean() string {
+	process, _ := l.node.store.Get([]byte(keyEndedClean)) // a missing note says nothing
+	return string(process)
+}
+
+func (l *dirtyLog) SetEndedClean(process string) {
+	l.node.background.Go(func() { // the disk may hang
+		if err := l.node.store.Set([]byte(keyEndedClean), []byte(process)); err != nil {
+			l.node.log.Debug("cannot note that the services have stopped", zap.Error(err))
+		}
+	})
+}
+
+func (l *dirtyLog) route(r *router) {
+	apiWriteDirty.handle(r, l.commit)
+	apiReserve.handle(r, func(ctx context.Context, x reservation) (bool, error) {
+		return l.reservations.Reserve(callerOf(ctx).ID, x.Host, x.Group, x.During, l.node.hasQuorumWithout), nil
+	})
+	apiAskDirty.handle(r, func(_ context.Context, q dirty.Question) (dirty.Answer, error) {
+		if h := l.node.handlers.Load().Dirty; h != nil {
+			return h.Answer(q), nil
+		}
+		return dirty.Answer{}, errUnsupported
+	})
+}
+
+// commit runs on the leader. Its response leaves out the clean hosts that are no members, since they never go.
+func (l *dirtyLog) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
+	var err error
+	if r == nil {
+		err = l.node.replicator.barrier(ctx)
+	} else {
+		text, _ := json.Marshal(r) // it has nothing that could fail
+		claim := cluster.Claim{ID: dirtyPrefix + r.Key, Number: r.Number, Addresses: map[string][]string{dirtyField: {string(text)}}}
+		err = l.node.replicator.commit(ctx, cluster.Command{Claim: &claim})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(l.Records(), func(o dirty.Record) bool {
+		return len(o.Runs) == 0 && !l.node.inConfiguration(raft.ServerID(o.ID)) && (r == nil || o.Key != r.Key)
+	}), nil
+}
+
+// hasQuorumWithout reports whether this leader would keep its quorum if those members were switched off.
+func (m *raftGroup) hasQuorumWithout(gone []string) bool {
+	q, lost := m.quorumWithout(""), 0
+	for _, id := range m.view.Voters() {
+		if slices.Contains(gone, string(id)) && m.reachable(id) {
+			lost++
+		}
+	}
+	return lost == 0 || q.reachable-lost >= q.needed
+}

@@ -1,0 +1,182 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+//nolint:gochecknoglobals // never changed
+var (
+	apiFence   = command[dirty.Order]{path: "/dirty/fence", scope: perGroup, timeout: noTimeout, survivesElection: true}
+	apiConfirm = command[none]{path: "/dirty/confirm", scope: perGroup, survivesElection: true}
+	apiAcquit  = command[acquittal]{path: "/dirty/acquit", scope: perGroup, leader: true, timeout: retryTimeout}
+)
+
+// acquittal has the arguments of [dirty.Members].Acquit.
+type acquittal struct {
+	ID   string `json:"id"`
+	Term uint64 `json:"term"`
+}
+
+// dirtyMembers implements [dirty.Members].
+type dirtyMembers struct{ n *Node }
+
+func (d dirtyMembers) Peers() (all []dirty.Peer) {
+	n := d.n
+	for _, s := range n.view.Configuration().Servers {
+		if s.ID != n.self && !lease.IsStored(s.ID) {
+			_, m, _ := n.find(string(s.ID))
+			all = append(all, dirty.Peer{
+				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Version: m.Version, StopFailure: m.StopFailure,
+				Candidate: !m.Witness, Heard: n.reachable(s.ID), Absent: m.Stopped || n.contact(s.ID, n.leader()) > n.detect(),
+			})
+		}
+	}
+	return all
+}
+
+func (d dirtyMembers) Scope() dirty.Scope {
+	n, st := d.n, d.n.machine.State()
+	s := dirty.Scope{Claimed: n.claims.get()[n.group.Name], Hosts: []string{n.name}, Leader: string(n.leader()), Term: n.raft.CurrentTerm(), Detect: n.detect()}
+	for _, prefix := range n.settings.Load().Addresses {
+		address, _, _ := strings.Cut(prefix, "/")
+		s.Bound = append(s.Bound, address)
+	}
+	for _, m := range st.Members {
+		if m.ID != string(n.self) && (len(m.Addresses) > 0 || m.NoAddress) {
+			s.Hosts = append(s.Hosts, m.Name)
+		}
+	}
+	for _, h := range unreleased(st) {
+		if h.ID != s.Leader {
+			s.Unreleased = append(s.Unreleased, dirty.Identity(h))
+		}
+	}
+	return s
+}
+
+// unreleased returns the holders without a release, the last one included.
+func unreleased(st cluster.State) []cluster.Holder {
+	if st.Holder == nil || st.Released >= st.History.Last().Term {
+		return st.Unfenced
+	}
+	return append(slices.Clone(st.Unfenced), *st.Holder)
+}
+
+func (d dirtyMembers) Outage() (lasted, led time.Duration) {
+	n := d.n
+	heard, _ := n.protocol.LastHeard()
+	elected := n.protocol.LedSince()
+	if lasted = elected.Sub(heard) - n.detect() - n.settings.Load().Grace; heard == 0 {
+		lasted = time.Hour // it has only just started
+	}
+	return lasted, n.now().Sub(elected)
+}
+
+func (d dirtyMembers) AwaitState(ctx context.Context) error { return d.n.replicator.awaitState(ctx) }
+
+func (d dirtyMembers) addressOf(id string) string {
+	s, _, _ := d.n.find(id)
+	return string(s.Address)
+}
+
+func (d dirtyMembers) Ask(ctx context.Context, id string, q dirty.Question) (dirty.Answer, error) {
+	a, err := apiAskDirty.call(ctx, d.n.peers, d.addressOf(id), q)
+	return a, earlier(err)
+}
+
+// Reserve asks this group first, whose contacts may differ from those of the cluster's leader.
+func (d dirtyMembers) Reserve(ctx context.Context, id string, during time.Duration) error {
+	if !d.n.hasQuorumWithout([]string{id}) {
+		return dirty.ErrNeeded
+	}
+	switch granted, err := apiReserve.callLeader(ctx, d.n.peers, reservation{id, d.n.group.Name, during}); {
+	case granted, errors.Is(err, errLegacyPeer):
+		return nil
+	case err != nil:
+		return err
+	}
+	return dirty.ErrNeeded
+}
+
+func (d dirtyMembers) FenceFrom(ctx context.Context, id string, o dirty.Order) error {
+	return earlier(apiFence.call(ctx, d.n.peers, d.addressOf(id), o))
+}
+
+func (d dirtyMembers) ConfirmOn(ctx context.Context, id string) error {
+	return earlier(apiConfirm.call(ctx, d.n.peers, d.addressOf(id), none{}))
+}
+
+// Acquit can only have a leader of an earlier release forget the failure.
+func (d dirtyMembers) Acquit(ctx context.Context, id string, term uint64) error {
+	err := apiAcquit.callLeader(ctx, d.n.peers, acquittal{id, term})
+	if !errors.Is(err, errLegacyPeer) {
+		return err
+	}
+	st := d.n.machine.State()
+	if m, _ := st.Member(id); dirty.Untag(m.StopFailure) != "" {
+		if err := d.n.ForgetStopFailure(ctx, m); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(st.Unfenced, func(h cluster.Holder) bool { return h.ID == id }) {
+		return dirty.ErrEarlierRelease
+	}
+	return nil
+}
+
+func (d dirtyMembers) route(r *router) {
+	with := func(f func(dirty.Handler) error) error {
+		if h := d.n.handlers.Load().Dirty; h != nil {
+			return f(h)
+		}
+		return errUnsupported
+	}
+	apiFence.handle(r, func(ctx context.Context, o dirty.Order) error {
+		return with(func(h dirty.Handler) error { return h.FenceHere(ctx, o) })
+	})
+	apiConfirm.handle(r, func(ctx context.Context, _ none) error {
+		return with(func(h dirty.Handler) error { return h.ConfirmHere(ctx) })
+	})
+	apiAcquit.handle(r, d.n.Holders.acquit)
+}
+
+// acquit runs on the leader.
+func (h *Holders) acquit(ctx context.Context, a acquittal) error {
+	if err := h.replicator.awaitState(ctx); err != nil {
+		return err
+	}
+	st := h.machine.State()
+	m, member := st.Member(a.ID)
+	if raft.ServerID(a.ID) == h.self || member && slices.ContainsFunc(st.History, func(c cluster.Change) bool { return c.To == m.Name && c.Term >= a.Term }) {
+		return nil
+	}
+	var commands []cluster.Command
+	last := st.History.Last().Term
+	for i, p := range unreleased(st) {
+		if p.ID == a.ID && i < len(st.Unfenced) {
+			commands = append(commands, cluster.Command{Fenced: &p, Term: last})
+		} else if p.ID == a.ID {
+			commands = append(commands, cluster.Command{Released: true, Term: last})
+		}
+	}
+	if m.StopFailure != "" { // a member that runs reports it again
+		m.StopFailure = ""
+		commands = append(commands, cluster.Command{Member: &m})
+	}
+	for _, c := range commands {
+		if err := h.replicator.commit(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,147 @@
+package dirty
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Config holds what a [Group] needs of its daemon.
+type Config struct {
+	// Fence runs this host's fence hook or agent, within FenceTime.
+	Fence     func(context.Context, Order) error
+	FenceTime func() time.Duration
+	// StopTime returns how long the service may take to stop.
+	StopTime func() time.Duration
+	// Confirm makes the failed stops on this host count as done.
+	Confirm func(context.Context) error
+	// Readiness fetches the report of a member, by group.
+	Readiness func(ctx context.Context, id string) (map[string]Unstopped, error)
+}
+
+// Group is one group's access to the records. Its methods are safe for concurrent use.
+type Group struct {
+	name    string
+	keeper  *Keeper
+	members Members
+	cfg     Config
+
+	mu       sync.Mutex
+	surveyed map[string]proof // by ID: what a fence of that host would prove
+	proofs   []proof          // not recorded yet
+	proved   chan struct{}
+}
+
+// Group adds a group, which [Group.End] must remove before another of that name is added.
+func (k *Keeper) Group(name string, members Members, cfg Config) *Group {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.groups[name] = members
+	return &Group{name: name, keeper: k, members: members, cfg: cfg, proved: make(chan struct{}, 1)}
+}
+
+// Report records what the agent knows about this host. It does not block.
+func (g *Group) Report(r Report) { g.keeper.change(func(o *own) { o.update(g.name, r) }) }
+
+// End says that the agent has ended. What may still run stays on record.
+func (g *Group) End() { g.keeper.change(func(o *own) { o.end(g.name) }) }
+
+// Answer implements [Handler].
+func (g *Group) Answer(q Question) Answer { return g.keeper.answer(q) }
+
+// want returns what this host would start, and the report from which that follows.
+func (g *Group) want() (Run, Report) {
+	var r Report
+	g.keeper.mu.Lock()
+	if p := g.keeper.own.parts[g.name]; p != nil {
+		r = p.Report
+	}
+	g.keeper.mu.Unlock()
+	s := g.members.Scope()
+	return Run{Group: g.name, Service: true, Addresses: s.Bound, Items: r.Listed, Hosts: s.Hosts}, r
+}
+
+// Inherited reports whether the group's service may run on this host from before its agent began.
+func (g *Group) Inherited() bool {
+	g.keeper.mu.Lock()
+	defer g.keeper.mu.Unlock()
+	return slices.ContainsFunc(g.keeper.own.left, func(r Run) bool { return r.Service && r.Group == g.name })
+}
+
+// Suspects reports whether the log has another host as dirty for a resource of the group. It does not block.
+func (g *Group) Suspects() bool {
+	want, _ := g.want()
+	return slices.ContainsFunc(g.suspects(g.keeper.Records(), nil, want, true), func(s *suspect) bool { return len(s.runs) > 0 })
+}
+
+// Failures returns the hosts, this one included, that have failed to stop a resource of the group. It does not block.
+func (g *Group) Failures() (hosts []Host) {
+	concerns, self := g.concerns(), g.keeper.log.Self()
+	for _, r := range append(filter(g.keeper.Records(), func(r Record) bool { return !self.owns(r) }), Record{Writer: self, Runs: g.keeper.ownRuns()}) {
+		if failure := firstFailure(filter(r.Runs, concerns)); failure != "" {
+			hosts = append(hosts, Host{Identity: Identity{r.ID, r.Name, r.Address}, Finding: Failed, Failure: failure})
+		}
+	}
+	return hosts
+}
+
+// concerns returns a test for the runs that an operator sees in this group. The default group has those of the groups
+// that do not run here.
+func (g *Group) concerns() func(Run) bool {
+	want, _ := g.want()
+	g.keeper.mu.Lock()
+	running := slices.Collect(maps.Keys(g.keeper.own.parts))
+	g.keeper.mu.Unlock()
+	return func(r Run) bool {
+		return r.Group == g.name || r.blocks(want) || g.name == "" && !slices.Contains(running, r.Group)
+	}
+}
+
+// The limits of [Group.Flush].
+const (
+	cleanFlush  = time.Second
+	failedFlush = 10 * time.Second
+)
+
+// Flush blocks until the log has this host's last report, for a limited time. After a failed stop it also tells the
+// other hosts, whose copies of the log may lag.
+func (g *Group) Flush(ctx context.Context) {
+	own := func(r Run) bool { return r.Group == g.name }
+	failed, limit := firstFailure(filter(g.keeper.ownRuns(), own)) != "", cleanFlush
+	if failed {
+		limit = failedFlush
+	} else if !slices.ContainsFunc(g.keeper.ownIn(g.keeper.Records()).Runs, own) {
+		return
+	}
+	flushing, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if g.keeper.flush(flushing) != nil || !failed {
+		return
+	}
+	ctx, cancel = context.WithTimeout(ctx, max(time.Second, g.members.Scope().Detect))
+	defer cancel()
+	var telling sync.WaitGroup
+	defer telling.Wait()
+	for _, p := range g.members.Peers() {
+		if p.Candidate && !p.Absent {
+			telling.Go(func() { _, _ = g.members.Ask(ctx, p.ID, Question{Own: g.keeper.ownIn(g.keeper.Records())}) }) // it learns from the log too
+		}
+	}
+}
+
+// Remains blocks until the log has this host's state, and returns what may still run here. It is empty for a clean host.
+func (k *Keeper) Remains(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, failedFlush)
+	defer cancel()
+	if err := k.flush(ctx); err != nil && !errors.Is(err, ErrEarlierRelease) {
+		return "", err
+	}
+	if runs := k.ownRuns(); len(runs) > 0 {
+		return cmp.Or(firstFailure(runs), "its stop is not verified yet"), nil
+	}
+	return "", nil
+}

@@ -1,0 +1,275 @@
+package dirty
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Keeper keeps this host's record in the log in line with what its groups report. Its methods are safe for concurrent
+// use.
+type Keeper struct {
+	log           Log
+	boot, process string
+	turn          chan struct{} // semaphore: held while the own record is written
+	due           chan struct{}
+
+	mu        sync.Mutex
+	own       own
+	groups    map[string]Members
+	seen      []Record // from the leader and from callers; newer than the local copy, or else ignored
+	basis     Record   // the last own record that own reflects
+	read      bool     // the leader has answered this process
+	attempted uint64   // the highest Number that this process has sent
+}
+
+// NewKeeper returns the keeper of a host. boot identifies its present boot, and may be empty.
+func NewKeeper(log Log, boot string) *Keeper {
+	return &Keeper{
+		log: log, boot: boot, process: rand.Text()[:12], turn: make(chan struct{}, 1), due: make(chan struct{}, 1),
+		own: newOwn(), groups: make(map[string]Members),
+	}
+}
+
+const (
+	// scopeInterval is how often a dirty host looks for new hosts of its groups.
+	scopeInterval = 5 * time.Second
+	// retryInterval is the pause after a write has failed.
+	retryInterval = time.Second
+	// maxWrites limits the attempts of one compare-and-set.
+	maxWrites = 5
+)
+
+var errContended = errors.New("the record of what runs on that host keeps changing")
+
+// Run writes each change until ctx is done.
+func (k *Keeper) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		changed := k.log.Changed()
+		var later <-chan time.Time
+		if len(k.ownRuns()) > 0 {
+			later = time.After(scopeInterval)
+		}
+		if k.outdated() {
+			if _, err := k.sync(ctx); err != nil && !errors.Is(err, ErrEarlierRelease) {
+				later = time.After(retryInterval)
+			}
+		}
+		select {
+		case <-changed:
+		case <-k.due:
+		case <-later:
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+// Close is called when all groups have ended. A clean host must say so, or it would be fenced once it is silent. If
+// the cluster does not record that before ctx is done, the next process on this host does.
+func (k *Keeper) Close(ctx context.Context) {
+	if k.flush(ctx) == nil {
+		return
+	}
+	k.mu.Lock()
+	clean := k.attempted > 0 && len(k.own.runs(false)) == 0
+	k.mu.Unlock()
+	if clean {
+		k.log.SetEndedClean(k.process)
+	}
+}
+
+// flush blocks until the log has this host's state, or ctx is done.
+func (k *Keeper) flush(ctx context.Context) error {
+	for k.outdated() {
+		changed := k.log.Changed()
+		_, err := k.sync(ctx)
+		if err == nil || errors.Is(err, ErrEarlierRelease) {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-time.After(retryInterval / 10):
+		case <-ctx.Done():
+			return err
+		}
+	}
+	return nil
+}
+
+// change calls f under the lock, and has the result written.
+func (k *Keeper) change(f func(*own)) {
+	k.mu.Lock()
+	k.rescope()
+	f(&k.own)
+	k.rescope()
+	k.mu.Unlock()
+	select {
+	case k.due <- struct{}{}:
+	default:
+	}
+}
+
+// rescope gives each group its present VIPs and hosts. The caller holds k.mu.
+func (k *Keeper) rescope() {
+	for group, p := range k.own.parts {
+		s := k.groups[group].Scope()
+		p.rescope(s.Claimed, s.Hosts)
+	}
+}
+
+// ownRuns returns what the log must have about this host.
+func (k *Keeper) ownRuns() []Run {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.own.runs(false)
+}
+
+// Records returns the newest records that this host knows. It does not block.
+func (k *Keeper) Records() []Record {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return newest(k.log.Records(), k.seen...)
+}
+
+// newest returns all with each of others that is newer or missing.
+func newest(all []Record, others ...Record) []Record {
+	all = slices.Clone(all)
+	for _, r := range others {
+		if i := slices.IndexFunc(all, func(o Record) bool { return o.Key == r.Key }); i < 0 && r.Key != "" {
+			all = append(all, r)
+		} else if i >= 0 && all[i].Number < r.Number {
+			all[i] = r
+		}
+	}
+	return all
+}
+
+// ownIn returns this host's record in all, or the one that comes before its first.
+func (k *Keeper) ownIn(all []Record) Record {
+	self := k.log.Self()
+	if i := slices.IndexFunc(all, self.owns); i >= 0 {
+		return all[i]
+	}
+	return Record{Key: self.ID}
+}
+
+// outdated reports whether the log may lack something about this host.
+func (k *Keeper) outdated() bool {
+	latest := k.ownIn(k.Records())
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.next(latest) != nil
+}
+
+// next returns the write that must follow the record r, or nil. What this host may start needs a write that no earlier
+// attempt, its own or that of an earlier process, can replace. The caller holds k.mu.
+func (k *Keeper) next(r Record) *Record {
+	if r.Process == k.process {
+		k.follow(r)
+	}
+	runs := k.own.runs(false)
+	if len(runs) > 0 {
+		k.rescope()
+		runs = k.own.runs(false)
+	}
+	if reflect.DeepEqual(runs, r.Runs) && (len(runs) == 0 || r.Process == k.process && k.attempted <= r.Number) {
+		return nil
+	}
+	self := k.log.Self()
+	self.Boot, self.Process = k.boot, k.process
+	return &Record{Key: r.Key, Number: r.Number + 1, Report: r.Number + 1, Writer: self, Runs: runs}
+}
+
+// follow applies a version of the own record that is no earlier than this process: it inherits what an earlier process
+// has left, and accepts the proofs of others. The caller holds k.mu.
+func (k *Keeper) follow(r Record) {
+	before := k.basis
+	if r.Number <= before.Number {
+		return
+	}
+	k.basis = r
+	switch {
+	case r.Report == before.Report:
+		k.own.excuse(func(run Run) bool {
+			same := func(o Run) bool { return o.Group == run.Group && o.Term == run.Term }
+			return slices.ContainsFunc(before.Runs, same) && !slices.ContainsFunc(r.Runs, same)
+		})
+	case r.Process != k.process && r.Process != k.log.EndedClean():
+		k.own.inherit(r.Runs, r.Boot != k.boot && r.Boot != "" && k.boot != "")
+	}
+}
+
+// sync makes one attempt to write this host's state. It returns the records as of that write or later.
+func (k *Keeper) sync(ctx context.Context) ([]Record, error) {
+	select {
+	case k.turn <- struct{}{}:
+		defer func() { <-k.turn }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	all := k.Records()
+	for attempt := range maxWrites {
+		var next *Record
+		k.mu.Lock()
+		if k.read {
+			if next = k.next(k.ownIn(all)); next != nil {
+				k.attempted = max(k.attempted, next.Number)
+			}
+		}
+		k.mu.Unlock()
+		if next == nil && attempt > 0 {
+			return all, nil
+		}
+		var err error
+		if all, err = k.log.Write(ctx, next); err != nil {
+			return nil, err
+		}
+		k.mu.Lock()
+		k.seen, k.read = all, true
+		k.follow(k.ownIn(all))
+		k.mu.Unlock()
+	}
+	return nil, errContended
+}
+
+// clear writes a proof for the runs of a record that proved selects. A proof is void if the host has written since it
+// was read, because the host may have started something after the proof.
+func (k *Keeper) clear(ctx context.Context, read Record, proved func(Run) bool) error {
+	for r, attempt := read, 0; r.Report == read.Report && slices.ContainsFunc(r.Runs, proved); attempt++ {
+		if attempt == maxWrites {
+			return errContended
+		}
+		r.Number, r.Runs = r.Number+1, filter(r.Runs, func(run Run) bool { return !proved(run) })
+		all, err := k.log.Write(ctx, &r)
+		if err != nil {
+			return err
+		}
+		r = Record{}
+		if i := slices.IndexFunc(all, func(o Record) bool { return o.Key == read.Key }); i >= 0 {
+			r = all[i]
+		}
+		k.mu.Lock()
+		k.seen = newest(k.seen, r)
+		k.mu.Unlock()
+	}
+	return nil
+}
+
+// answer says what may run on this host.
+func (k *Keeper) answer(q Question) (a Answer) {
+	k.change(func(o *own) {
+		if k.seen = newest(k.seen, q.Own); k.log.Self().owns(q.Yours) {
+			k.follow(q.Yours)
+		}
+		if q.Held != nil {
+			o.inherit([]Run{{Group: *q.Held, Service: true}}, false)
+		}
+		a = Answer{o.runs(true), o.unprobed()}
+	})
+	return a
+}

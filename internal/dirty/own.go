@@ -1,0 +1,194 @@
+package dirty
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// Report is what a group's agent knows about its own host.
+type Report struct {
+	Term    uint64
+	Service State
+	Failure string          // why the hook that had to stop the service has failed
+	Items   map[string]Item // an item that is no longer in it was verified stopped
+	Listed  []string        // the items that a start would start
+	// Marked says that this host may start the service and the listed items at any moment.
+	Marked bool
+	Serves bool // it has the lease, and is not giving it up
+	// Exclusive says that the log has all that may run. Otherwise it has only failed stops.
+	Exclusive bool
+}
+
+// part is the state of one group on this host.
+type part struct {
+	Report
+	addresses, hosts []string
+	recorded         bool   // what runs is for the log, even if the group is no longer exclusive
+	inherited        string // the failure of a left run that the group has taken over
+	excused          bool   // somebody else has given proof for what runs
+}
+
+// running returns what the agent says may run.
+func (p *part) running(group string) Run {
+	r := Run{Group: group, Term: p.Term, Service: p.Service == MayRun, Addresses: p.addresses, Hosts: p.hosts, Failure: p.Failure}
+	for _, name := range slices.Sorted(maps.Keys(p.Items)) {
+		if item := p.Items[name]; item.State == MayRun {
+			r.Items, r.Failure = append(r.Items, name), cmp.Or(r.Failure, item.Failure)
+		}
+	}
+	r.Failure = cmp.Or(r.Failure, p.inherited)
+	return r
+}
+
+// own is what may run on this host. Only a verified stop, a new boot or somebody else's proof removes anything from it.
+type own struct {
+	parts   map[string]*part
+	left    []Run           // what no agent reports on: of an ended group, a moved item, or an earlier process
+	stopped map[string]bool // the items, and by serviceOf the services, whose earlier runs are over
+}
+
+func newOwn() own { return own{parts: make(map[string]*part), stopped: make(map[string]bool)} }
+
+// serviceOf returns a key that no item has.
+func serviceOf(group string) string { return "/" + group }
+
+// update applies an agent's report.
+func (o *own) update(group string, r Report) {
+	p := o.parts[group]
+	if p == nil {
+		p = new(part)
+		o.parts[group] = p
+	}
+	o.leave(group, r)
+	p.Report = r
+	if idle := p.running(group).empty(); idle || r.Marked || r.Serves && p.excused {
+		p.inherited, p.excused, p.recorded = "", false, p.recorded && !idle
+	}
+	p.recorded = p.recorded || r.Exclusive
+	o.settle()
+}
+
+// leave keeps what may run in a group, and what its next report knows nothing about.
+func (o *own) leave(group string, next Report) {
+	p := o.parts[group]
+	r := p.running(group)
+	r.Left, r.Service = true, r.Service && next.Service == Unknown
+	r.Items = filter(r.Items, func(name string) bool {
+		item, listed := next.Items[name]
+		o.stopped[name] = o.stopped[name] || !listed
+		return listed && item.State == Unknown
+	})
+	if !r.empty() && !p.excused && (p.recorded || r.Failure != "") {
+		o.left = append(o.left, r)
+	}
+}
+
+// end records that a group's agent has ended.
+func (o *own) end(group string) {
+	if p := o.parts[group]; p != nil {
+		unknown := make(map[string]Item)
+		for name := range p.Items {
+			unknown[name] = Item{}
+		}
+		o.leave(group, Report{Items: unknown})
+		delete(o.parts, group)
+		o.settle()
+	}
+}
+
+// settle takes all that an agent knows the state of out of the left runs.
+func (o *own) settle() {
+	for group, p := range o.parts {
+		o.stopped[serviceOf(group)] = o.stopped[serviceOf(group)] || p.Service == Stopped
+		for name, item := range p.Items {
+			o.stopped[name] = o.stopped[name] || item.State == Stopped
+		}
+		for i := range o.left {
+			p.takeOver(group, &o.left[i])
+		}
+	}
+	o.left = filter(o.left, func(r Run) bool { return !r.empty() })
+}
+
+// takeOver removes from a left run what p knows the state of. A group that starts the service at the same VIPs is the
+// old one under a new name.
+func (p *part) takeOver(group string, r *Run) {
+	runs := false
+	if renamed := p.Marked && p.Service == MayRun && overlap(r.Addresses, p.addresses); r.Service && (renamed || r.Group == group && p.Service != Unknown) {
+		r.Service, runs = false, p.Service == MayRun
+	}
+	r.Items = filter(r.Items, func(name string) bool {
+		runs = runs || p.Items[name].State == MayRun
+		return p.Items[name].State == Unknown
+	})
+	if p.recorded = p.recorded || runs; runs && !p.Marked {
+		p.inherited = cmp.Or(p.inherited, r.Failure)
+	}
+}
+
+// inherit adds what an earlier process has left. After a new boot, only the items remain until they are probed.
+func (o *own) inherit(runs []Run, rebooted bool) {
+	for _, r := range runs {
+		key := serviceOf(r.Group)
+		if rebooted {
+			o.stopped[key], r.Failure = true, ""
+		}
+		known := slices.ContainsFunc(o.left, func(l Run) bool { return l.Service && l.Group == r.Group })
+		r.Left, r.Service = true, r.Service && !known && !o.stopped[key]
+		r.Items = filter(r.Items, func(name string) bool { return !o.stopped[name] })
+		o.left = append(o.left, r)
+	}
+	o.settle()
+}
+
+// excuse accepts somebody else's proof for some runs. It does not count for what this host may start.
+func (o *own) excuse(proved func(Run) bool) {
+	for group, p := range o.parts {
+		if r := p.running(group); !r.empty() && !p.Marked && !p.Serves && proved(r) {
+			p.excused = true
+		}
+	}
+	o.left = filter(o.left, func(r Run) bool {
+		gone := proved(r)
+		o.stopped[serviceOf(r.Group)] = o.stopped[serviceOf(r.Group)] || gone && r.Service
+		return !gone
+	})
+}
+
+// runs returns what the log must have. With live, it says which groups serve, and leaves out nothing.
+func (o *own) runs(live bool) (all []Run) {
+	for _, group := range slices.Sorted(maps.Keys(o.parts)) {
+		p := o.parts[group]
+		r := p.running(group)
+		if r.Serves = live && p.Serves; p.Marked {
+			r.Service, r.Items = true, union(r.Items, p.Listed)
+		}
+		if !r.empty() && !p.excused && (live || p.recorded || r.Failure != "") {
+			all = append(all, r)
+		}
+	}
+	return append(all, o.left...)
+}
+
+// unprobed returns the listed items whose state is not known yet.
+func (o *own) unprobed() (all []Run) {
+	for _, group := range slices.Sorted(maps.Keys(o.parts)) {
+		p := o.parts[group]
+		if items := filter(p.Listed, func(name string) bool { return p.Items[name].State == Unknown }); items != nil {
+			all = append(all, Run{Group: group, Items: items, Hosts: p.hosts})
+		}
+	}
+	return all
+}
+
+// rescope applies a group's present VIPs and hosts. A group that is being removed has lost its VIPs already.
+func (p *part) rescope(addresses, hosts []string) {
+	if len(addresses) > 0 {
+		p.addresses = addresses[:min(len(addresses), maxAddresses)]
+	}
+	if p.running("").empty() {
+		p.hosts = nil
+	}
+	p.hosts = union(p.hosts, hosts)
+}

@@ -1,0 +1,126 @@
+package dirty
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// proof is somebody else's proof that a host was clean when its record was read.
+type proof struct {
+	id     string
+	record Record
+	covers func(Run) bool
+	term   uint64 // the group's term at that time
+}
+
+// remember keeps what a fence of each suspect would prove.
+func (g *Group) remember(list []*suspect, want Run) {
+	surveyed, term := make(map[string]proof), g.members.Scope().Term
+	for _, s := range list {
+		surveyed[s.ID] = proof{s.ID, s.record, func(r Run) bool { return r.blocks(want) }, term}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.surveyed = surveyed
+}
+
+// Fenced says that a host of the last survey is fenced. The proof is recorded in the background, with or without the
+// lease.
+func (g *Group) Fenced(id string) {
+	g.mu.Lock()
+	if p, found := g.surveyed[id]; found {
+		g.proofs = append(g.proofs, p)
+	}
+	g.mu.Unlock()
+	select {
+	case g.proved <- struct{}{}:
+	default:
+	}
+}
+
+// Run records the proofs until ctx is done.
+func (g *Group) Run(ctx context.Context) error {
+	for {
+		var retry <-chan time.Time
+		if g.recordProofs(ctx) != nil {
+			retry = time.After(retryInterval / 4)
+		}
+		select {
+		case <-g.proved:
+		case <-retry:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// recordProofs makes one attempt to record the fences so far.
+func (g *Group) recordProofs(ctx context.Context) error {
+	g.mu.Lock()
+	proofs := slices.Clone(g.proofs)
+	g.mu.Unlock()
+	for _, p := range proofs {
+		if err := g.record(ctx, p); err != nil {
+			return fmt.Errorf("record a fence: %w", err)
+		}
+		g.mu.Lock()
+		g.proofs = slices.DeleteFunc(g.proofs, func(o proof) bool { return o.id == p.id && o.term == p.term && o.record.Number == p.record.Number })
+		g.mu.Unlock()
+	}
+	return nil
+}
+
+// record writes a proof to the cluster's log and to the group's. A leader of an earlier release takes none.
+func (g *Group) record(ctx context.Context, p proof) error {
+	for _, err := range []error{g.keeper.clear(ctx, p.record, p.covers), g.members.Acquit(ctx, p.id, p.term)} {
+		if err != nil && !errors.Is(err, ErrEarlierRelease) {
+			return err
+		}
+	}
+	return nil
+}
+
+// ErrNeeded is the error of a fence that would cost the quorum.
+var ErrNeeded = errors.New("the quorum needs its vote")
+
+// ErrWrongDevice is in the error of a fence whose device is known to belong to another machine.
+var ErrWrongDevice = errors.New("its fence device belongs to another machine")
+
+// Fence fences a host, unless the quorum needs it. If this host fails to, it asks the others that have the group.
+func (g *Group) Fence(ctx context.Context, o Order) error {
+	var own error
+	defer func() { // its last acknowledgement counts for a while
+		ctx, cancel := context.WithTimeout(ctx, briefAnswer)
+		defer cancel()
+		_ = g.members.Reserve(ctx, o.Host.ID, g.members.Scope().Detect) // or else the reservation expires
+	}()
+	for _, p := range append([]Peer{{}}, g.members.Peers()...) {
+		if p.ID != "" && (p.ID == o.Host.ID || !p.Candidate || !p.Heard) {
+			continue
+		}
+		limit := g.cfg.FenceTime() + time.Second + 2*g.members.Scope().Detect
+		if err := g.members.Reserve(ctx, o.Host.ID, limit); err != nil {
+			return errors.Join(own, err)
+		}
+		if p.ID == "" {
+			own = g.cfg.Fence(ctx, o)
+			o.Tested = errors.Is(own, ErrWrongDevice)
+		}
+		if own == nil || p.ID != "" && g.fenceFrom(ctx, p.ID, o, limit) == nil {
+			return nil
+		}
+	}
+	return own
+}
+
+func (g *Group) fenceFrom(ctx context.Context, id string, o Order, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return g.members.FenceFrom(ctx, id, o)
+}
+
+// FenceHere implements [Handler].
+func (g *Group) FenceHere(ctx context.Context, o Order) error { return g.cfg.Fence(ctx, o) }

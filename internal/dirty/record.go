@@ -1,0 +1,96 @@
+package dirty
+
+import (
+	"slices"
+
+	"github.com/vipd/vipd/hint"
+)
+
+// Record is what the cluster's log says about one machine. It outlasts groups and membership. Its JSON is stored.
+type Record struct {
+	Key string `json:"key"` // never changes: the member ID with which the host first wrote it
+	// Number counts the writes. The log ignores a write without a higher one, and each writer adds 1 to the Number that it
+	// has read. So every write is a compare-and-set, and a late one has no effect.
+	Number uint64 `json:"number"`
+	Report uint64 `json:"report"` // the Number of the host's own last write; later writes are proofs
+	Writer
+	Runs []Run `json:"runs,omitempty"`
+}
+
+// Writer identifies the daemon that has written a record.
+type Writer struct {
+	ID      string `json:"id"`
+	Name    string `json:"name"`
+	Address string `json:"address"`
+	Machine string `json:"machine,omitempty"`
+	Boot    string `json:"boot,omitempty"`
+	Version string `json:"version"`
+	Process string `json:"process"` // random
+}
+
+// owns reports whether r is about the host of w, which may have joined again under another ID.
+func (w Writer) owns(r Record) bool {
+	return r.ID == w.ID || len(r.Runs) > 0 && r.Address == w.Address && r.Machine == w.Machine
+}
+
+// Run is what may run on a host for one group. It also describes what a holder wants to start.
+type Run struct {
+	Group string `json:"group"`          // "" is the default group
+	Term  uint64 `json:"term,omitempty"` // of the group's last lease on that host
+	// Service stands for what the hooks start. Addresses, some of the group's VIPs, identify it after a rename.
+	Service   bool     `json:"service,omitempty"`
+	Addresses []string `json:"addresses,omitempty"`
+	// Items are the names of units and OCF resources. Hosts are those that have had the group meanwhile.
+	Items   []string `json:"items,omitempty"`
+	Hosts   []string `json:"hosts,omitempty"`
+	Failure string   `json:"failure,omitempty"` // why a stop has failed
+	Left    bool     `json:"left,omitempty"`    // the group no longer looks after it on that host
+	Serves  bool     `json:"serves,omitempty"`  // the host has the group's lease; only in an [Answer]
+}
+
+// maxAddresses limits [Run.Addresses], so that the records of all hosts fit into one call.
+const maxAddresses = 16
+
+func (r Run) empty() bool { return !r.Service && len(r.Items) == 0 }
+
+// blocks reports whether r, on another host, is a resource of want. Groups that have never shared a host may use the
+// same name for different items.
+func (r Run) blocks(want Run) bool {
+	same := r.Group == want.Group
+	if same && !r.Left || r.Service && (same || overlap(r.Addresses, want.Addresses)) {
+		return true
+	}
+	return overlap(r.Items, want.Items) && (same || overlap(r.Hosts, want.Hosts))
+}
+
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
+}
+
+// union returns the strings of both lists, sorted.
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// filter returns a copy of the elements for which keep is true, or nil.
+func filter[T Run | Record | string](all []T, keep func(T) bool) (kept []T) {
+	for _, x := range all {
+		if keep(x) {
+			kept = append(kept, x)
+		}
+	}
+	return kept
+}
+
+// firstFailure returns the first failed stop among runs, or "".
+func firstFailure(runs []Run) string {
+	for _, r := range runs {
+		if r.Failure != "" {
+			return r.Failure
+		}
+	}
+	return ""
+}
+
+// ErrEarlierRelease is the error of a call to a member whose release has no records.
+var ErrEarlierRelease = hint.New("the leader or that host runs an earlier version of vipd", "install the same version on all hosts")

@@ -1,0 +1,39 @@
+package dirty
+
+import (
+	"maps"
+	"sync"
+	"time"
+)
+
+// Reservations are the fences in progress in all groups, on the leader of the cluster. Without one place for them, two
+// groups could each switch off a host that the other counts on. The zero value is empty.
+type Reservations struct {
+	mu    sync.Mutex
+	until map[reservation]time.Time
+}
+
+type reservation struct{ by, host, group string }
+
+// Reserve notes that by is fencing host for a group, unless by is being fenced itself, or hasQuorum is false
+// without all hosts that are being fenced.
+func (r *Reservations) Reserve(by, host, group string, during time.Duration, hasQuorum func(without []string) bool) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.until, func(_ reservation, until time.Time) bool { return time.Now().After(until) })
+	own, gone := reservation{by, host, group}, []string{host}
+	for other := range r.until {
+		if other.host == by {
+			return false
+		}
+		gone = append(gone, other.host)
+	}
+	if !hasQuorum(gone) {
+		return false
+	}
+	if r.until == nil {
+		r.until = make(map[reservation]time.Time)
+	}
+	r.until[own] = time.Now().Add(during)
+	return true
+}

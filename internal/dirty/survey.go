@@ -1,0 +1,230 @@
+package dirty
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Finding is what a survey has found out about a host that may be dirty.
+type Finding int
+
+// The findings. With all but Unverified, the host is dirty.
+const (
+	Silent     Finding = iota // it neither answers nor acknowledges heartbeats, or is no member
+	Returning                 // it is silent, but so were all hosts a short time ago
+	Mute                      // it acknowledges heartbeats, and does not answer
+	Stopping                  // it answers, and has not stopped yet
+	Failed                    // it answers that its stop has failed
+	Serving                   // it runs a resource of this group under the lease of another
+	Earlier                   // it has held, and its release cannot give proof
+	Unverified                // nothing is on record, but it is running and has not probed its resources or not answered
+)
+
+// Host is another host that may be dirty.
+type Host struct {
+	Identity
+	Finding Finding
+	Failure string // its last reported failed stop
+	// Limit is how long a host that is Mute, Stopping or Unverified may take. For one that is Serving it is its head
+	// start, in case it only waits for this host.
+	Limit time.Duration
+}
+
+const (
+	// briefAnswer is the least time for an answer.
+	briefAnswer = 250 * time.Millisecond
+	// muteLimit limits the wait for a host that is running and says nothing.
+	muteLimit = 10 * time.Second
+	// returnLimit limits the wait for a silent host after an outage of the whole cluster.
+	returnLimit = 20 * time.Second
+)
+
+// suspect is a host with the evidence against it.
+type suspect struct {
+	Identity
+	peer       Peer   // zero unless it is a member
+	record     Record // as read
+	runs       []Run  // those of the record that count
+	unreleased bool   // the group's log has it as a holder without a release
+}
+
+// failure returns the failed stop that is on record.
+func (s suspect) failure() string {
+	return cmp.Or(firstFailure(s.runs), Untag(s.peer.StopFailure))
+}
+
+func (s suspect) onRecord() bool { return s.unreleased || len(s.runs) > 0 || s.failure() != "" }
+
+// suspects returns all other hosts that are members or on record. Unless all is set, only failed stops count.
+func (g *Group) suspects(records []Record, unreleased []Identity, want Run, all bool) (list []*suspect) {
+	of := func(id Identity) *suspect {
+		i := slices.IndexFunc(list, func(s *suspect) bool { return s.ID == id.ID })
+		if i < 0 {
+			i, list = len(list), append(list, &suspect{Identity: id})
+		}
+		return list[i]
+	}
+	for _, id := range unreleased {
+		of(id).unreleased = true
+	}
+	for _, p := range g.members.Peers() {
+		of(p.Identity).peer = p
+	}
+	for _, r := range filter(records, func(r Record) bool { return len(r.Runs) > 0 && !g.keeper.log.Self().owns(r) }) {
+		s := of(Identity{r.ID, r.Name, r.Address})
+		current := s.peer.ID == "" || s.peer.Version == r.Version // after a downgrade, nobody keeps the record up to date
+		s.record, s.runs = r, filter(r.Runs, func(run Run) bool { return run.blocks(want) && (all && current || run.Failure != "") })
+	}
+	return list
+}
+
+// Survey writes this host's last report to the log, and returns the other hosts that may be dirty for what it would
+// start. unreleased are the earlier holders without a release in the group's log. Unless the group is exclusive, it
+// makes no call before a stop has failed.
+func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, error) {
+	if err := g.recordProofs(ctx); err != nil {
+		return nil, err
+	}
+	scope := g.members.Scope() // unreleased may be older than those proofs
+	unreleased = slices.DeleteFunc(slices.Clone(unreleased), func(id Identity) bool { return !slices.Contains(scope.Unreleased, id) })
+	want, report := g.want()
+	records, current := g.keeper.Records(), false
+	if report.Exclusive {
+		if err := g.members.AwaitState(ctx); err != nil {
+			return nil, err
+		}
+		switch all, err := g.keeper.sync(ctx); {
+		case err == nil:
+			records, current = all, true
+		case !errors.Is(err, ErrEarlierRelease):
+			return nil, err
+		}
+	}
+	list := slices.DeleteFunc(g.suspects(records, unreleased, want, current), func(s *suspect) bool {
+		return !s.onRecord() && (s.peer.ID == "" || s.peer.Absent || !report.Exclusive || !hasOCF(report.Items))
+	})
+	found := make([]*Host, len(list))
+	var asking sync.WaitGroup
+	for i, s := range list {
+		asking.Go(func() { found[i] = g.examine(ctx, *s, want) })
+	}
+	asking.Wait()
+	g.remember(list, want)
+	var hosts []Host
+	for _, h := range found {
+		if h != nil {
+			hosts = append(hosts, *h)
+		}
+	}
+	return hosts, context.Cause(ctx)
+}
+
+func hasOCF(items map[string]Item) bool {
+	for _, item := range items {
+		if item.OCF {
+			return true
+		}
+	}
+	return false
+}
+
+// examine asks one host. It returns nil if that is clean.
+func (g *Group) examine(ctx context.Context, s suspect, want Run) *Host {
+	scope := g.members.Scope()
+	h := &Host{Identity: s.Identity, Failure: s.failure(), Limit: muteLimit + scope.Detect}
+	if s.peer.ID == "" {
+		return h
+	}
+	answer, earlier, err := g.ask(ctx, s, scope.Detect)
+	if err != nil {
+		return g.unanswered(s, h)
+	}
+	blocks := func(r Run) bool { return r.blocks(want) }
+	runs := filter(answer.Runs, func(r Run) bool { return !r.empty() && blocks(r) })
+	if !earlier {
+		h.Failure = ""
+	} else if slices.ContainsFunc(answer.Runs, func(r Run) bool { return r.Group == g.name }) { // it can't while the group is down there
+		h.Failure = firstFailure(s.runs)
+	}
+	serving := filter(runs, func(r Run) bool { return r.Serves && r.Group != g.name })
+	switch h.Failure = cmp.Or(firstFailure(runs), h.Failure); {
+	case len(serving) > 0:
+		if h.Finding, h.Limit = Serving, 0; serving[0].Group < g.name {
+			h.Limit = briefAnswer
+		}
+	case h.Failure != "":
+		h.Finding = Failed
+	case earlier && s.unreleased:
+		h.Finding = Earlier
+	case len(runs) > 0, s.unreleased && slices.ContainsFunc(answer.Unprobed, blocks):
+		h.Finding, h.Limit = Stopping, h.Limit+g.cfg.StopTime()
+	case slices.ContainsFunc(answer.Unprobed, blocks):
+		h.Finding = Unverified
+	default:
+		if s.unreleased {
+			_ = g.members.Acquit(ctx, s.ID, scope.Term) // otherwise the next holder asks again
+		}
+		return nil
+	}
+	return h
+}
+
+// unanswered completes h for a member that has not answered.
+func (g *Group) unanswered(s suspect, h *Host) *Host {
+	lasted, led := g.members.Outage()
+	switch heard := g.hears(s.ID); {
+	case heard && s.onRecord():
+		h.Finding = Mute
+	case heard:
+		h.Finding = Unverified
+	case !s.onRecord():
+		return nil
+	case led < min(lasted, returnLimit):
+		h.Finding = Returning
+	}
+	return h
+}
+
+func (g *Group) hears(id string) bool {
+	return slices.ContainsFunc(g.members.Peers(), func(p Peer) bool { return p.ID == id && p.Heard })
+}
+
+// ask asks a member until it answers. A new leader gives one that it has not heard yet up to a second.
+func (g *Group) ask(ctx context.Context, s suspect, detect time.Duration) (a Answer, earlier bool, err error) {
+	q, brief := Question{Yours: s.record}, max(briefAnswer, min(detect, time.Second))
+	if s.unreleased {
+		q.Held = &g.name
+	}
+	if s.peer.Absent {
+		brief = briefAnswer
+	}
+	ctx, cancel := context.WithTimeout(ctx, max(time.Second, 2*detect))
+	defer cancel()
+	defer time.AfterFunc(brief, func() {
+		if !g.hears(s.ID) {
+			cancel()
+		}
+	}).Stop()
+	for {
+		if a, err = g.members.Ask(ctx, s.ID, q); errors.Is(err, ErrEarlierRelease) {
+			a, err = g.askEarlier(ctx, s.ID)
+			earlier = true
+		}
+		if err == nil || !sleep(ctx, briefAnswer/2) {
+			return a, earlier, err
+		}
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
