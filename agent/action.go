@@ -6,6 +6,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // Action is a side effect that [Step] requests. Each action that can fail
@@ -86,17 +87,25 @@ type (
 	}
 	// Preempt asks the leader to hand over to this host. Result: [Preempted].
 	Preempt struct{ Reason string }
-	// Claim records this host as the holder and asks the election which previous
-	// holders must be fenced. Result: [Claimed].
+	// SetRun says what may run on this host. With Permit, the listed items may be started.
+	SetRun struct {
+		dirty.Report
+		Permit bool
+	}
+	// ConfirmUnits makes the units whose stop has failed count as stopped.
+	ConfirmUnits struct{}
+	// Proceed lets the units' jobs go on after [ReachedVIP].
+	Proceed struct{}
+	// Claim writes the last [SetRun] to the log, and asks which other hosts are dirty. With fencing it also
+	// records this host as the holder. Result: [Claimed].
 	Claim struct{ Term uint64 }
-	// RunFence runs the fence hook against a previous holder. Result: [Fenced].
+	// RunFence fences a dirty host. Result: [Fenced].
 	RunFence struct {
 		Previous cluster.Member
 		Term     uint64
 		Reason   string
 	}
-	// RecordFenced records that a previous holder is fenced, or is treated as
-	// fenced.
+	// RecordFenced records that a host is fenced, or is treated as fenced. It needs no lease.
 	RecordFenced struct {
 		Previous cluster.Member
 		Term     uint64
@@ -136,6 +145,9 @@ func (AwaitProbes) action()      {}
 func (Wait) action()             {}
 func (HandOver) action()         {}
 func (Preempt) action()          {}
+func (SetRun) action()           {}
+func (ConfirmUnits) action()     {}
+func (Proceed) action()          {}
 func (Claim) action()            {}
 func (RunFence) action()         {}
 func (RecordFenced) action()     {}

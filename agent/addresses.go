@@ -123,7 +123,6 @@ func (d *decision) hold() {
 	case !d.cleared():
 		d.unbind()
 		d.Hook.want(d.roleWithoutLease(), 0)
-		d.advanceFencing()
 	case d.Orders.Stopping:
 		// shutting down: start nothing new
 	case d.Addresses.Complete:
@@ -131,7 +130,10 @@ func (d *decision) hold() {
 			d.markServing()
 		}
 		d.runService()
-	case d.Addresses.BindErr == "" && d.mayBegin():
+	case !d.mayBegin():
+	case d.Policy.VIPLater && !d.hasReachedVIPs():
+		d.Hook.want(Master, d.Lease.Term)
+	case d.Addresses.BindErr == "":
 		d.do(Bind{})
 	}
 }

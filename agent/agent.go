@@ -65,6 +65,8 @@ type Config struct {
 	Kernel   Kernel
 	Hooks    Hooks
 	Units    Units         // optional
+	Place    Place         // required with Policy.VIPLater
+	Record   Record        // required with Policy.Service
 	Validity time.Duration // kernel lifetime of a bound VIP; renewed every second
 	// ValidFor, if set, replaces Validity with a value that may change.
 	ValidFor func() time.Duration
@@ -100,7 +102,8 @@ type Agent struct {
 
 	// Used only by the Run goroutine:
 	cancelFence    context.CancelCauseFunc // cancels the fence hook; nil if none was started
-	fenceTerm      uint64                  // lease term for which the fence hook runs
+	proceed        chan struct{}           // closed by Proceed; of the last hook
+	observed       Observed                // the last one that was processed
 	cancelPrepare  context.CancelCauseFunc // cancels the prepare hook; nil if none was started
 	cancelStart    context.CancelFunc      // cancels the start of the units; nil if no hook was started
 	checks         *holderChecks           // most recently started holder checks; nil if none
@@ -121,6 +124,9 @@ type pendingRequest struct {
 func New(cfg Config) *Agent {
 	if cfg.Units == nil {
 		cfg.Units = noUnits{}
+	}
+	if cfg.Record == nil {
+		cfg.Record = holdersOnly{cfg.Holders, cfg.Log}
 	}
 	a := &Agent{cfg: cfg, events: make(chan Event, 16), done: make(chan struct{}), replies: make(map[int]chan Reply), requestQueue: make(chan pendingRequest), changes: make(chan configChange)}
 	a.suspensions = make(chan suspension)
@@ -186,6 +192,7 @@ func (a *Agent) Run(ctx context.Context) {
 	tick := time.NewTimer(coalesce.Wait(time.Second))
 	defer tick.Stop()
 	a.begin(ctx)
+	a.process(ctx, a.observe(false))
 	for !a.State().Orders.Done {
 		if a.State().Network.overdue(time.Now()) {
 			a.startDriftCheck()
@@ -197,9 +204,11 @@ func (a *Agent) Run(ctx context.Context) {
 		select {
 		case e := <-a.events:
 			a.process(ctx, a.lease()) // the lease may have expired while this process was suspended
+			a.process(ctx, a.observe(false))
 			a.process(ctx, e)
 		case q := <-a.requestQueue:
 			a.replies[q.request] = q.reply
+			a.process(ctx, a.observe(false))
 			a.process(ctx, q.event)
 		case c := <-a.changes:
 			c.reply <- a.reconfigure(ctx, c)
@@ -215,6 +224,7 @@ func (a *Agent) Run(ctx context.Context) {
 			tick.Reset(coalesce.Wait(time.Second))
 			a.cfg.Alive()
 			a.process(ctx, a.lease())
+			a.process(ctx, a.observe(true))
 			a.tick(ctx, tryReceive(drift))
 		case <-ctx.Done():
 			return

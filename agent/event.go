@@ -5,6 +5,7 @@ import (
 
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // Event is an input to [Step].
@@ -62,6 +63,22 @@ type (
 	}
 	// UnitsStopped reports that all units are stopped.
 	UnitsStopped struct{}
+	// ReachedVIP reports that the jobs of a [RunHook] have come to the place of the VIPs, and wait for [Proceed].
+	ReachedVIP struct{}
+	// Observed carries what is known about the service outside the agent.
+	Observed struct {
+		Items     map[string]dirty.Item
+		Inherited bool // the service may run here from before the agent began
+		Suspects  bool // the log has another host as dirty
+	}
+	// StopConfirmed is an operator's word that what has failed to stop on this host does not run.
+	StopConfirmed struct{ Request int }
+	// ServiceRemoved reports that a reload has run the STOP hook and taken the hooks away. Err is empty unless the
+	// service may still run.
+	ServiceRemoved struct {
+		Request int
+		Err     string
+	}
 	// Found is the result of [FindSuccessor]. To is nil if there is no successor.
 	Found struct {
 		Request int
@@ -84,12 +101,15 @@ type (
 		Term uint64
 		election.Claim
 		Err string
+		// Dirty has the evidence on the hosts that may be dirty. One that is only in Unfenced counts as silent.
+		Dirty []dirty.Host
 	}
 	// Fenced is the result of [RunFence].
 	Fenced struct {
-		Term uint64
-		Err  string
-		Void bool // the hook was cancelled
+		Term   uint64
+		Err    string
+		Void   bool // the hook was cancelled
+		Needed bool // it has not run, because the quorum needs that host
 	}
 	// ReleaseRecorded is the result of [RecordRelease].
 	ReleaseRecorded struct {
@@ -132,6 +152,10 @@ func (Bound) event()           {}
 func (Unbound) event()         {}
 func (HookDone) event()        {}
 func (UnitsStopped) event()    {}
+func (ReachedVIP) event()      {}
+func (Observed) event()        {}
+func (StopConfirmed) event()   {}
+func (ServiceRemoved) event()  {}
 func (Found) event()           {}
 func (Prepared) event()        {}
 func (Waited) event()          {}

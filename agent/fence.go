@@ -1,83 +1,140 @@
 package agent
 
 import (
+	"slices"
 	"time"
 
+	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // fenceRetryInterval is the retry interval of a failing fence hook.
 const fenceRetryInterval = 5 * time.Second
 
-// Fencing tracks the fencing of previous holders that did not release cleanly.
-// It applies only if a fence hook is configured.
+// Fencing tracks the fencing of the dirty hosts that get no more time, see [Clearance].
 type Fencing struct {
 	Claiming bool             // a [Claim] is in progress
 	ClaimErr string           // why the last Claim failed
-	Claimed  uint64           // last term for which a Claim succeeded
-	Unfenced []cluster.Member // the holders still to fence in that term
-	Running  bool             // the hook is running for Unfenced[0]
-	Err      string           // why the hook last failed in this term; empty on success
-	Again    time.Time        // when to retry the hook
+	Claimed  uint64           // last term in which a Claim has left no host to wait for
+	Unfenced []cluster.Member // the hosts still to fence in this term
+	Running  bool             // Target is being fenced
+	Err      string           // why that last failed in this term; empty on success
+	Again    time.Time        // when to retry
+
+	Target   cluster.Member           `json:"-"`
+	Findings map[string]dirty.Finding `json:"-"` // for Unfenced, by ID; never changed in place
+	Kept     bool                     `json:"-"` // the VIPs have been cleared, so a later finding does not remove them
 }
 
-// clearErrors clears the errors of the previous term.
-func (f *Fencing) clearErrors() { f.ClaimErr, f.Err = "", "" }
+// endTerm forgets the findings and errors of the previous term.
+func (f *Fencing) endTerm() { f.ClaimErr, f.Err, f.Unfenced, f.Kept = "", "", nil, false }
 
 // extendTo extends the last claim to term, because no other host has held in
 // between.
 func (f *Fencing) extendTo(term uint64) { f.Claimed = term }
 
-// begin enables fencing from the lease after term on.
-func (f *Fencing) begin(term uint64) { f.Claimed, f.Unfenced = term, nil }
+// begin enables fencing. The VIPs may stay bound in term.
+func (f *Fencing) begin(term uint64) { f.Claimed, f.Unfenced, f.Kept = term, nil, false }
 
-// cleared reports whether all previous holders have released or are fenced.
-// Without a fence hook, holding the lease is sufficient.
+func (f *Fencing) claim() { f.Claiming = true }
+
+func (f *Fencing) endClaim() { f.Claiming = false }
+
+func (f *Fencing) noteClaimError(err string) { f.ClaimErr = err }
+
+// cleared reports whether the VIPs may be bound: there is proof for all dirty hosts. Without fencing, holding the lease is
+// sufficient.
 func (s State) cleared() bool {
-	return !s.isReleased() && (!s.Policy.Fence || s.Fencing.Claimed == s.Lease.Term && len(s.Fencing.Unfenced) == 0)
+	f := s.Fencing
+	return !s.isReleased() && (!s.Policy.Fence || f.Claimed == s.Lease.Term && (f.Kept || len(f.Unfenced) == 0))
 }
 
-// advanceFencing advances fencing: it asks which holders must be fenced, then runs the
-// fence hook for each.
-func (d *decision) advanceFencing() {
+// FenceFailure returns why the last fence has failed, with the way out; "" if it has not.
+func (s State) FenceFailure() string {
+	if s.Fencing.Err == "" {
+		return ""
+	}
+	return diag.Unfenceable(s.Fencing.Target.Name, s.Fencing.Err)
+}
+
+// planFencing applies the result of a claim. granted says that no host but those that are due keeps this one from starting.
+func (d *decision) planFencing(due []dirty.Host, granted bool) {
 	f := &d.Fencing
-	switch {
-	case d.Orders.Stopping, !d.mayBegin(), f.Claiming, d.Release.Running:
-	case f.Claimed != d.Lease.Term, d.isReleased():
-		if f.ClaimErr == "" || d.retry {
-			f.Claiming = true
-			d.do(Claim{d.Lease.Term})
+	if f.Kept = d.cleared(); d.Policy.Fence {
+		if d.Release.revoke(d.Lease.Term); granted {
+			f.Claimed = d.Lease.Term
+		} else if !f.Kept {
+			f.Claimed = 0
 		}
-	case !d.scriptRunning() && (f.Err == "" || !d.now.Before(f.Again)):
-		f.Running = true
-		m := f.Unfenced[0]
-		d.do(RunFence{Previous: m, Term: d.Lease.Term, Reason: m.Name + " was the holder and did not release the VIPs cleanly"})
+	}
+	f.Unfenced, f.Findings = nil, make(map[string]dirty.Finding)
+	for _, h := range due {
+		f.Unfenced, f.Findings[h.ID] = append(f.Unfenced, cluster.Member{ID: h.ID, Name: h.Name, Address: h.Address, StopFailure: h.Failure}), h.Finding
+	}
+	if !slices.ContainsFunc(due, func(h dirty.Host) bool { return h.ID == f.Target.ID }) {
+		f.Err = ""
 	}
 }
 
-func (d *decision) noteClaimed(e Claimed) {
-	f := &d.Fencing
-	if f.Claiming = false; e.Term != d.Lease.Term || e.Term == f.Claimed && !d.isReleased() {
-		return
-	}
-	if f.ClaimErr = e.Err; e.Err == "" {
-		f.Claimed, f.Unfenced = e.Term, e.Unfenced
-		d.Release.revoke(e.Term)
+// mayFence reports whether a fence is due, and can begin.
+func (d *decision) mayFence() bool {
+	f := d.Fencing
+	due := d.Policy.Fence && len(f.Unfenced) > 0 && (f.Err == "" || !d.now.Before(f.Again))
+	ready := d.wantsToServe() && d.Move.Stage == Staying && !d.Orders.Stopping && (d.mayBegin() || d.cleared())
+	return due && ready && !f.Claiming && !d.Release.Running && !d.isReleased() && !d.scriptRunning()
+}
+
+// advanceFencing fences the next host. It may have given proof since an earlier claim, so only a new one counts.
+func (d *decision) advanceFencing() {
+	if f := &d.Fencing; d.mayFence() && (d.surveyed || !d.Policy.Service) {
+		f.Running, f.Target = true, f.Unfenced[0]
+		reason := f.Target.Name + " was the holder and did not release the VIPs cleanly"
+		if f.Target.StopFailure != "" {
+			reason = "on " + f.Target.Name + ", " + f.Target.StopFailure
+		}
+		d.do(RunFence{Previous: f.Target, Term: d.Lease.Term, Reason: reason})
 	}
 }
 
-// noteFenced records the result of the fence hook. A run for an earlier term is
-// ignored, because the fenced host may have held again since.
+// mayGoOnFencing reports whether a fence that has begun may run to its end. The end of the lease alone does not cancel
+// it, or its result would be lost. Under another leader, the target may be the holder. A stop must not wait for it.
+func (s State) mayGoOnFencing() bool {
+	stops := s.Hook.Role == Master && s.Hook.Wanted != Master
+	return !stops && (s.Lease.Held || !s.Lease.Superseded && !s.Orders.Stopping)
+}
+
+// noteFenced records the result of a fence. For a later term it is only a record: the next claim reads it.
 func (d *decision) noteFenced(e Fenced) {
 	f := &d.Fencing
+	if !f.Running {
+		return
+	}
 	f.Running = false
-	if e.Void || !d.Lease.Held || e.Term != d.Lease.Term || len(f.Unfenced) == 0 {
+	failed := e.Err != "" && !d.Policy.FenceProceeds
+	if !e.Void && !failed {
+		d.do(RecordFenced{f.Target, e.Term})
+	}
+	if e.Void || e.Term != d.Lease.Term {
 		return
 	}
-	if f.Err = e.Err; e.Err != "" && !d.Policy.FenceProceeds {
-		f.Again = d.now.Add(fenceRetryInterval)
+	if f.Err = e.Err; !failed {
+		f.Unfenced = slices.DeleteFunc(slices.Clone(f.Unfenced), func(m cluster.Member) bool { return m.ID == f.Target.ID && m.Name == f.Target.Name })
+		d.Clearance.hurry()
 		return
 	}
-	d.do(RecordFenced{f.Unfenced[0], d.Lease.Term})
-	f.Unfenced = f.Unfenced[1:]
+	if f.Again = d.now.Add(fenceRetryInterval); e.Needed && !d.cleared() {
+		d.handOverTo(f.Target)
+	}
+}
+
+// ownRequest is the ID of a switchover that nobody waits for.
+const ownRequest = -1
+
+// handOverTo offers the lease to a dirty host that the quorum needs. That host may start, since no other is dirty.
+func (d *decision) handOverTo(m cluster.Member) {
+	d.noteTransfer(TransferAsked{Request{ID: ownRequest, Move: election.Move{
+		Target: m.ID, Hasty: true, Reason: "the service may still run on " + m.Name + ", whose vote the quorum needs",
+	}}})
 }

@@ -29,6 +29,7 @@ type Hook struct {
 	Running   bool          // the hook for Role is running
 	Err       string        // error of the last finished hook; empty on success
 	OfUnits   bool          // Err is that of the [Units], whose jobs count as part of the hook
+	AtVIPs    bool          `json:"-"` // the units' jobs wait for the VIPs to be bound or removed
 	Cancelled bool          // the start of the units was cancelled, so the MASTER hook has not run
 	Took      time.Duration // how long the last finished hook ran
 	Obstacle  string        // why the scripts would fail to start; empty if no cause is known
@@ -66,6 +67,14 @@ func (h Hook) stopFailure() string {
 	return h.failure()
 }
 
+// ownStopFailure is stopFailure without the failures of the units.
+func (h Hook) ownStopFailure() string {
+	if h.OfUnits {
+		return ""
+	}
+	return h.stopFailure()
+}
+
 // failure describes Err.
 func (h Hook) failure() string {
 	if h.OfUnits {
@@ -76,14 +85,27 @@ func (h Hook) failure() string {
 
 // noteUnitsStopped ends the failure of a stop that has only taken too long.
 func (d *decision) noteUnitsStopped() {
-	if h := &d.Hook; h.OfUnits && h.stopFailure() != "" {
-		h.Err, h.OfUnits = "", false
+	if d.Hook.OfUnits {
+		d.Hook.forgetStopFailure()
 	}
 }
 
 // end records the result of the running hook.
 func (h *Hook) end(e HookDone, now time.Time) {
 	h.Running, h.Err, h.OfUnits, h.Cancelled, h.Took = false, e.Err, e.OfUnits, e.Cancelled, now.Sub(h.Since)
+	h.proceed()
+}
+
+// pause records that the units' jobs have reached the place of the VIPs in the list.
+func (h *Hook) pause() { h.AtVIPs = h.Running }
+
+func (h *Hook) proceed() { h.AtVIPs = false }
+
+// forgetStopFailure records that the service does not run although its stop has failed.
+func (h *Hook) forgetStopFailure() {
+	if h.stopFailure() != "" {
+		h.Err, h.OfUnits = "", false
+	}
 }
 
 func (d *decision) noteHook(e HookDone) {
@@ -93,6 +115,8 @@ func (d *decision) noteHook(e HookDone) {
 	}
 	if e.Role == Master {
 		d.noteStart(e.Err != "")
+	} else {
+		d.noteStopResult()
 	}
 	switch {
 	case e.Role != Master || !d.Lease.Held:
@@ -144,13 +168,19 @@ func (s State) roleWithoutLease() Role {
 func (s State) scriptRunning() bool { return s.Hook.Running || s.Warmup.Running || s.Fencing.Running }
 
 // startHook runs the hook for the desired role, unless another script is
-// running or this host is in a grace period. That hook takes over
+// running, this host is in a grace period, or a start has no [Clearance]. That hook takes over
 // responsibility for a warmed-up service.
 func (d *decision) startHook() {
 	if d.scriptRunning() || d.inGrace() || d.Hook.Wanted == "" || d.Hook.settled() || d.Orders.Done {
 		return
 	}
 	h := &d.Hook
+	if h.Wanted == Master {
+		if !d.mayStart() {
+			return
+		}
+		d.Run.start()
+	}
 	h.Previous, h.Role, h.Term, h.Since = h.Role, h.Wanted, h.WantedTerm, d.now
 	h.Running, h.Again = true, false
 	h.Reason = d.reason()

@@ -43,6 +43,7 @@ func (d *decision) noteLease(e LeaseChanged) {
 		}
 	}
 	if e.Term != was.Term {
-		d.Fencing.clearErrors()
+		d.Fencing.endTerm()
+		d.Clearance.endTerm()
 	}
 }

@@ -119,7 +119,10 @@ func logMove(log *zap.Logger, before, after State) {
 
 func logFencing(log *zap.Logger, before, after State, e Event) {
 	if after.Fencing.Running && !before.Fencing.Running {
-		event.Fencing.Warn(log, zap.String("previous", after.Fencing.Unfenced[0].Name), zap.Uint64("term", after.Lease.Term))
+		event.Fencing.Warn(log, zap.String("previous", after.Fencing.Target.Name), zap.Uint64("term", after.Lease.Term))
+	}
+	if c := after.Clearance; c.Long && !before.Clearance.Long {
+		log.Warn("the services wait, because a resource may still run on another host", zap.Strings("members", c.Names()))
 	}
 	switch e := e.(type) {
 	case Claimed:
@@ -127,8 +130,8 @@ func logFencing(log *zap.Logger, before, after State, e Event) {
 			log.Warn("cannot determine which hosts to fence yet; not binding the VIPs", zap.Uint64("term", e.Term), zap.String("error", e.Err))
 		}
 	case Fenced:
-		if e.Term == before.Lease.Term && len(before.Fencing.Unfenced) > 0 {
-			logFenced(log.With(zap.String("previous", before.Fencing.Unfenced[0].Name), zap.Uint64("term", e.Term)), before.Policy, e.Err)
+		if !e.Void {
+			logFenced(log.With(zap.String("previous", before.Fencing.Target.Name), zap.Uint64("term", e.Term)), before.Policy, e.Err)
 		}
 	}
 }

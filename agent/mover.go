@@ -66,6 +66,7 @@ func (a *Agent) prepareSuccessor(ctx context.Context, x Prepare) error {
 // handOver gives up the lease. If the clean release is not recorded, the next
 // holder may fence this host.
 func (a *Agent) handOver(ctx context.Context, x HandOver) error {
+	a.cfg.Record.Flush(ctx)
 	if x.Released != 0 {
 		if err := a.cfg.Holders.Released(x.Released); err != nil {
 			a.cfg.Log.Warn("cannot record the clean release; the next holder may fence this host", zap.String("error", hint.Text(err)))

@@ -28,18 +28,23 @@ func (a *Agent) perform(ctx context.Context, action Action) Event {
 	case Wait:
 		a.background.Go(func() { a.wait(ctx, x) })
 	case Reply:
-		a.replies[x.Request] <- x
-		delete(a.replies, x.Request)
+		if x.Request != ownRequest {
+			a.replies[x.Request] <- x
+			delete(a.replies, x.Request)
+		}
+	case SetRun:
+		a.cfg.Record.Report(x)
+	case ConfirmUnits:
+		a.cfg.Record.ConfirmUnits()
+		return a.observe(false)
+	case Proceed:
+		close(a.proceed)
 	case RecordFenced:
-		a.background.Go(func() { a.recordFenced(ctx, x) })
+		if write := a.cfg.Record.Fenced(x); write != nil {
+			a.background.Go(func() { write(ctx) })
+		}
 	case RunFence:
-		fencing, cancel := context.WithCancelCause(ctx)
-		a.cancelFence, a.fenceTerm = cancel, x.Term
-		a.background.Go(func() {
-			defer cancel(nil)
-			err := a.cfg.Hooks.Fence(fencing, x.Previous, x.Term, x.Reason)
-			a.Report(Fenced{Term: x.Term, Err: hint.Text(err), Void: context.Cause(fencing) != nil})
-		})
+		a.runFence(ctx, x)
 	case RunPrepare:
 		warming, cancel := context.WithCancelCause(ctx)
 		a.cancelPrepare = cancel
@@ -153,8 +158,7 @@ func (a *Agent) performBlocking(ctx context.Context, action Action) Event {
 	panic(fmt.Sprintf("nobody carries out %T", action)) // a new action needs a case above
 }
 
-// stopScripts cancels the fence hook when its lease ends, because the host
-// being fenced may be the holder by now. It cancels the prepare hook once this
+// stopScripts cancels a fence that must not go on. It cancels the prepare hook once this
 // host has the lease, because the MASTER hook then starts the service. It
 // cancels the start of the units once they are not wanted.
 func (a *Agent) stopScripts(s State) {
@@ -162,7 +166,7 @@ func (a *Agent) stopScripts(s State) {
 		a.cancelStart()
 		a.cancelStart = nil
 	}
-	if a.cancelFence != nil && (!s.Lease.Held || s.Lease.Term != a.fenceTerm) {
+	if a.cancelFence != nil && !s.mayGoOnFencing() {
 		a.cancelFence(errLeaseOver)
 		a.cancelFence = nil
 	}

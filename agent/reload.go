@@ -53,5 +53,6 @@ func (a *Agent) reconfigure(ctx context.Context, c configChange) error {
 		return err
 	}
 	a.process(ctx, changed)
+	a.process(ctx, a.observe(false))
 	return nil
 }

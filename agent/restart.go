@@ -38,7 +38,7 @@ func (s State) Busy() string {
 		return "it is stopping"
 	case s.Move.Stage != Staying, s.Search.Request != nil, s.Warmup.Request != 0, !s.Warmup.Until.IsZero(), s.Preemption.Asking:
 		return "a switchover is in progress"
-	case s.Fencing.Running, s.Fencing.Claiming, s.Release.Running:
+	case s.Fencing.Running, s.Fencing.Claiming, s.Release.Running, s.cleared() && len(s.Fencing.Unfenced) > 0:
 		return "it is fencing the previous holder"
 	case s.Hook.Running:
 		return "its " + string(s.Hook.Role) + " hook or its units' jobs are running"
@@ -56,6 +56,7 @@ func (s State) Resumed(until time.Time) State {
 	next := State{
 		Lease: s.Lease, Health: s.Health, Gate: s.Gate, Addresses: s.Addresses, Network: s.Network, Interference: s.Interference, Hook: s.Hook, Service: s.Service,
 		Backoff: s.Backoff, Risks: s.Risks, Fencing: s.Fencing, Release: s.Release, Told: s.Told,
+		Run: Run{Service: s.Run.Service, Failure: s.Run.Failure},
 	}
 	next.Service.endChecks()
 	if s.Lease.Held {

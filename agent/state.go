@@ -8,6 +8,8 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // Policy is the configured behaviour of this host.
@@ -30,6 +32,11 @@ type Policy struct {
 	HolderChecks  bool          // there are checks that run only on the holder, see [Service]
 	Bare          bool          // all VIPs are in named groups, so lease and role changes are not logged
 	Replaces      bool          // with this change the service takes effect here, and an earlier holder may need fencing
+
+	Service   bool   // there is a service, or fencing for one, so a start waits for the dirty hosts; see [Clearance]
+	Exclusive bool   // this host is on record as dirty before it starts; otherwise only a failed stop is recorded
+	Items     string // the names of the units and OCF resources, with a space between two
+	VIPLater  bool   // some of them start before the VIPs are bound, see [Config].Place
 }
 
 // notePolicy applies a new policy. Whatever started under the old one
@@ -39,6 +46,12 @@ func (d *decision) notePolicy(e PolicyChanged) {
 		d.Fencing.begin(0) // ask whom to fence, even under the present lease
 	} else if e.Fence && !d.Policy.Fence {
 		d.Fencing.begin(d.Lease.Term)
+	}
+	if was := d.Policy; e.Replaces || was.Fence != e.Fence || was.Exclusive != e.Exclusive || was.Items != e.Items {
+		d.Clearance.outdate()
+	}
+	if e.Untold {
+		d.Run.doubtStop()
 	}
 	if d.Policy.HolderChecks && !e.HolderChecks {
 		d.clearServiceResults()
@@ -55,6 +68,9 @@ func (d *decision) notePolicy(e PolicyChanged) {
 		d.do(AnnounceAdded{})
 	}
 }
+
+// dropService anticipates the policy of a group without a service.
+func (d *decision) dropService() { d.Policy.Service, d.Policy.Fence = false, false }
 
 // State is the agent's entire decision state. It is a value: [Step] returns a
 // new State. Each part has its own file, and only code in that file assigns to
@@ -78,6 +94,8 @@ type State struct {
 	Move         Move
 	Preemption   Preemption
 	Fencing      Fencing
+	Clearance    Clearance `json:"-"` // a new process asks again
+	Run          Run       `json:"-"` // see [State.WithRun]
 	Release      Release
 	Warmup       Warmup
 	Told         election.Condition // the condition last reported to the election
@@ -99,7 +117,7 @@ func (s State) condition() election.Condition {
 	base := cmp.Or(s.Policy.Priority, cluster.DefaultPriority)
 	return election.Condition{
 		Fitness: fitness, Reason: reason, Preempt: s.Policy.Preempt, Paused: s.Orders.Paused, Excluded: s.onlyExcluded(),
-		Priority: cluster.Priority(base, s.Health.Checks), Base: base, Checks: s.Health.Checks, StopFailure: s.Hook.stopFailure(),
+		Priority: cluster.Priority(base, s.Health.Checks), Base: base, Checks: s.Health.Checks, StopFailure: cmp.Or(dirty.Tagged(s.Run.Items), s.Hook.stopFailure()),
 		ServiceFailed: s.Risks.ServiceFailed, SlowHook: string(s.Risks.SlowHook),
 	}
 }
@@ -136,7 +154,7 @@ func (s State) Holding(now time.Time) cluster.Holding {
 		return cluster.Holding{Term: s.Lease.Term, Failure: s.notServingReason()}
 	}
 	h := cluster.Holding{
-		Held: true, Term: s.Lease.Term, For: now.Sub(s.Addresses.Since), Failure: s.Backoff.Failure, Service: s.serviceState(),
+		Held: true, Term: s.Lease.Term, For: now.Sub(s.Addresses.Since), Failure: cmp.Or(s.Backoff.Failure, s.blockedStart()), Service: s.serviceState(),
 	}
 	if s.Backoff.Failure == "" && !s.isUp() && s.Move.Stage == Staying {
 		h.Starting = max(1, min(h.For, now.Sub(s.Service.Restarted)))
@@ -159,10 +177,16 @@ func (s State) notServingReason() string {
 	switch {
 	case s.obstacle() != "":
 		return s.obstacle()
-	case s.Backoff.Failure != "" || !s.Lease.Held || s.cleared():
+	case s.Backoff.Failure != "" || !s.Lease.Held:
 		return s.Backoff.Failure
+	case s.cleared() && s.Policy.VIPLater:
+		return cmp.Or(s.blockedStart(), "it first starts the services that come before the VIPs")
+	case s.cleared():
+		return ""
 	case s.Fencing.Err != "":
-		return "the previous holder can't be fenced: " + s.Fencing.Err
+		return "the previous holder can't be fenced: " + s.FenceFailure()
+	case len(s.Clearance.Awaited) > 0 && len(s.Fencing.Unfenced) == 0:
+		return diag.Awaits(s.Clearance.Names(), s.Clearance.failure())
 	}
 	return "the previous holder is being fenced"
 }

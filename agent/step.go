@@ -12,8 +12,8 @@ import (
 // It maintains these invariants:
 //   - The VIPs are bound only while the gate is armed, and while the lease is
 //     held or in its [Grace] period.
-//   - With a fence hook, the VIPs are not bound until all previous holders
-//     have released or are fenced.
+//   - The service starts only while no other host is dirty for it, see [Clearance].
+//     With fencing, the VIPs wait for that too.
 //   - In a switchover the service stops before the VIPs are removed, unless
 //     Policy.StopLast is set. After a lost lease the VIPs are removed first.
 //   - Leadership is never transferred while clients may reach a VIP here: it
@@ -24,15 +24,17 @@ func Step(s State, e Event, now time.Time) (State, []Action) {
 	d := decision{State: s, now: now}
 	d.note(e)
 	d.reconcile()
+	d.reportRun()
 	return d.State, d.actions
 }
 
 // decision collects the actions of one step.
 type decision struct {
 	State
-	now     time.Time
-	retry   bool // this step is a tick: failed actions may be retried
-	actions []Action
+	now      time.Time
+	retry    bool // this step is a tick: failed actions may be retried
+	surveyed bool // this step has the result of a [Claim], on which a fence may rest
+	actions  []Action
 }
 
 func (d *decision) do(a Action) { d.actions = append(d.actions, a) }
@@ -62,6 +64,8 @@ func (d *decision) note(e Event) {
 		d.noteHook(e)
 	case UnitsStopped:
 		d.noteUnitsStopped()
+	case ReachedVIP:
+		d.Hook.pause()
 	case Drifted:
 		d.noteDrift(e)
 	case StopAsked:
@@ -98,6 +102,12 @@ func (d *decision) noteAnswer(e Event) {
 		d.notePrepareAsked(e)
 	case PrepareDone:
 		d.notePrepareDone(e)
+	case Observed:
+		d.noteObserved(e)
+	case StopConfirmed:
+		d.noteConfirmed(e)
+	case ServiceRemoved:
+		d.noteRemoved(e)
 	}
 }
 
@@ -107,6 +117,7 @@ func (d *decision) noteTick() {
 	d.Search.resume()
 	d.updateBackoff()
 	d.expireWarmup()
+	d.retryStop()
 	d.rearm()
 	d.renew()
 }
@@ -137,7 +148,10 @@ func (d *decision) reconcile() {
 	}
 	d.preempt()
 	d.superviseService()
+	d.placeVIPs()
+	d.updateClearance()
 	d.startHook()
+	d.advanceFencing()
 	d.warmUp()
 	d.recordRelease()
 }

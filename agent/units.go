@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // Units starts and stops the service's systemd units. They start before the MASTER hook, and stop after
@@ -24,14 +25,17 @@ func (noUnits) Stop(context.Context) error { return nil }
 
 // runHook changes the role of the service in the background, once the holder checks have ended.
 func (a *Agent) runHook(ctx context.Context, x RunHook) {
-	checks, h := a.checks, a.State().Hook
+	checks, s, units := a.checks, a.State(), a.cfg.Units
+	if a.proceed = make(chan struct{}); s.Policy.VIPLater {
+		units = placedUnits{units, a.cfg.Place, a, a.proceed}
+	}
 	starting, cancel := context.WithCancel(ctx)
 	a.cancelStart = cancel
 	a.background.Go(func() {
 		defer cancel()
 		checks.wait()
-		done := a.changeRole(ctx, starting, x)
-		if a.cfg.HookEnded != nil {
+		done := a.changeRole(ctx, starting, x, units)
+		if h := s.Hook; a.cfg.HookEnded != nil {
 			h.end(done, time.Now())
 			a.cfg.HookEnded(h)
 		}
@@ -41,9 +45,9 @@ func (a *Agent) runHook(ctx context.Context, x RunHook) {
 
 // changeRole runs the hook and the units' jobs. The end of starting cancels the start of the units, but
 // never a hook.
-func (a *Agent) changeRole(ctx, starting context.Context, x RunHook) HookDone {
+func (a *Agent) changeRole(ctx, starting context.Context, x RunHook, units Units) HookDone {
 	if x.Role == Master {
-		if err := a.cfg.Units.Start(starting); err != nil && starting.Err() != nil {
+		if err := units.Start(starting); err != nil && (starting.Err() != nil || errors.Is(err, dirty.ErrNotPermitted)) {
 			return HookDone{Role: x.Role, Cancelled: true}
 		} else if err != nil {
 			return HookDone{Role: x.Role, Err: hint.Text(err), OfUnits: true}
@@ -53,7 +57,7 @@ func (a *Agent) changeRole(ctx, starting context.Context, x RunHook) HookDone {
 	if x.Role == Master {
 		return HookDone{Role: x.Role, Err: hint.Text(err)}
 	}
-	unstopped := a.cfg.Units.Stop(ctx)
+	unstopped := units.Stop(ctx)
 	return HookDone{Role: x.Role, Err: hint.Text(errors.Join(err, unstopped)), OfUnits: err == nil && unstopped != nil}
 }
 

@@ -18,12 +18,9 @@ func (g *group) diagnostics(s cluster.Status) []diag.Diagnostic {
 	if d := g.vacancy.owner.Load(); d != nil {
 		all = append(all, *d)
 	}
-	all = append(all, g.guard.diagnostics(s)...)
+	all = append(all, g.dirtyDiagnostics(s, state)...)
 	if g.node.Restored() {
 		all = append(all, diag.Restored(settings.Node.Name))
-	}
-	if state.Fencing.Err != "" {
-		all = append(all, diag.FencingFailed(state.Fencing.Err))
 	}
 	if state.Search.Alone && state.Addresses.Complete {
 		all = append(all, diag.NoSuccessor(settings.Node.Name, state.Told.Reason))

@@ -9,6 +9,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/readiness"
 )
@@ -21,13 +22,24 @@ func (v verifier) Run(ctx context.Context) error {
 	return v.Monitor.Run(ctx)
 }
 
-// vetFenceTarget returns why the group's fence agent must not be called for a previous holder. A hook gets the old
-// address too, and decides itself.
-func (g *group) vetFenceTarget(previous cluster.Member) error {
-	if g.placed.Load().active.Hooks.Agent == nil {
-		return nil
+// vetFenceDevice returns why the group's fence agent must not be called for an order. A hook gets the old address
+// too, and decides itself.
+func (g *group) vetFenceDevice(device *fence.Device, o dirty.Order) error {
+	if err := checkNotReplaced(g.node.Status(), cluster.Member{ID: o.Host.ID, Name: o.Host.Name, Address: o.Host.Address}); err != nil {
+		return err
 	}
-	return checkNotReplaced(g.node.Status(), previous)
+	switch found := g.host.verifier.devices.Found(deviceKey(device, o.Host.ID, o.Host.Name)); {
+	case found == fence.Wrong:
+		return hint.Add(dirty.ErrWrongDevice, "correct its target under fencing on all hosts, and run `vipd reload`")
+	case found != fence.Right && o.Tested:
+		return errors.New("its fence device has not passed a test on this host")
+	}
+	return nil
+}
+
+// deviceKey identifies a member's device for the [fence.Watcher].
+func deviceKey(device *fence.Device, id, name string) string {
+	return id + fence.Call{Device: device, Action: fence.Status, Host: name}.Key()
 }
 
 // checkNotReplaced returns an error if the previous holder's name now belongs to another machine, or to this host.
@@ -35,8 +47,7 @@ func (g *group) vetFenceTarget(previous cluster.Member) error {
 func checkNotReplaced(s cluster.Status, previous cluster.Member) error {
 	for _, m := range s.Members {
 		if m.Name == previous.Name && m.ID != previous.ID && (m.Address != previous.Address || m.ID == s.ID) {
-			return hint.New("another host has taken the name of the previous holder "+previous.Name+", and the fence agent would switch that one off",
-				"make sure that the earlier "+previous.Name+" is off, and set `fence_failure: proceed` under hooks until this host holds")
+			return errors.New("another host has taken the name of the previous holder " + previous.Name + ", and the fence agent would switch that one off")
 		}
 	}
 	return nil
@@ -60,7 +71,7 @@ func (v verifier) fencing(g *group) *readiness.Fencing {
 			f.Missing = append(f.Missing, m.Name)
 		default:
 			test := func(ctx context.Context) error { return g.testFenceDevice(ctx, device, m.Member) }
-			if failure, tested := v.devices.Result(m.ID+call.Key(), test); tested {
+			if failure, tested := v.devices.Result(deviceKey(device, m.ID, m.Name), test); tested {
 				f.Devices[m.Name] = readiness.Link{Failure: cluster.Brief(failure)}
 			}
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/cloud"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/services"
 	units "github.com/vipd/vipd/internal/systemd"
@@ -37,10 +38,11 @@ type group struct {
 	node    *election.Node
 	agent   *agent.Agent
 	kernel  *grantGuard
-	vacancy *vacancyGuard  // inside kernel
-	guard   *resourceGuard // around hooks
+	vacancy *vacancyGuard // inside kernel
 	hooks   *scripts
 	units   *services.Manager
+	agents  *ocf.Set // the OCF resources among units
+	dirty   *dirty.Group
 	cloud   *cloud.Reconciler
 
 	restartable bool // the host outlives the group, so a reload may stop it and start it again
@@ -94,12 +96,12 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	manager := services.NewManager(cfg.Systemd, resources, c.Services, cfg.Log)
 	g := &group{
 		host: h, name: cfg.Group.Name, cfg: cfg, node: node, kernel: k, vacancy: vacancy, claims: claims{node: h.node, group: cfg.Group.Name},
-		hooks: &scripts{runner: cfg.Scripts, units: manager, node: node, host: h}, units: manager, recheck: make(chan struct{}, 1),
+		units: manager, agents: resources, recheck: make(chan struct{}, 1),
 		ending: make(chan struct{}), pausing: make(chan struct{}, 1), inherited: make(chan []cluster.Connection, inheritedLists),
 	}
-	g.hooks.vetTarget = g.vetFenceTarget
-	g.guard = &resourceGuard{scripts: g.hooks, g: g, set: resources, fenced: make(map[string]uint64)}
+	g.hooks = &scripts{g: g}
 	g.placed.Store(placed)
+	g.openDirty()
 	k.granted = func(part *config.Config) error {
 		if reason := g.blocked.Load(); reason != nil {
 			return *reason
@@ -113,12 +115,12 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	}
 	g.agent = agent.New(agent.Config{
 		Policy: policy(c), Paused: node.Paused(), Resume: g.resume(previous),
-		Election: guardedElection{node, g.guard}, Mover: reportingMover{mover, &g.resets}, Holders: grantedHolders{holders, k, vacancy}, Kernel: tolerantKernel{&greetingKernel{Kernel: g.paced(reportingKernel{k, &g.resets}), group: g}, g.tolerance},
-		Hooks: g.guard, Units: g.guard, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
+		Election: node, Mover: reportingMover{mover, &g.resets}, Holders: grantedHolders{holders, g}, Kernel: tolerantKernel{&greetingKernel{Kernel: g.paced(reportingKernel{k, &g.resets}), group: g}, g.tolerance},
+		Hooks: g.hooks, Units: g.hooks, Place: g.hooks, Record: serviceRecord{g}, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 		HookEnded: func(h agent.Hook) { g.drills.NoteHook(h) },
 	})
-	g.guard.report(new(g.agent.State().Told)) // the first report must not hide a stop that has failed before
+	g.keepStopFailure()
 	cfg.Monitor.SetEnvironment(g.checkEnvironment)
 	cfg.Monitor.SetHolding(func() bool { return g.agent.State().Addresses.Complete })
 	cfg.Monitor.SetLinkTolerance(g.tolerance)
@@ -223,6 +225,6 @@ func (g *group) answering() bool {
 func (g *group) elect(ctx context.Context) error {
 	return g.node.Run(ctx, election.Handlers{
 		Move: g.agent.Transfer, Prepare: g.agent.Prepare, Timing: g.probes.Schedule, Inherit: g.inherit, Pause: g.setPaused,
-		Drill: g.drills.Handle, TryStore: g.host.witness.try, Holding: g.holding, Events: g.cfg.Events, Verifier: g.host.verifier,
+		Drill: g.drills.Handle, TryStore: g.host.witness.try, Holding: g.holding, Events: g.cfg.Events, Verifier: g.host.verifier, Dirty: g.dirty,
 	})
 }

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -57,13 +58,16 @@ func (f *groupFailures) diagnostics() []diag.Diagnostic {
 	return all
 }
 
-// stopAfterFailure stops the service of a named group whose agent was cancelled, since the group may not start
-// again for a long time.
-func (g *group) stopAfterFailure(ctx context.Context) {
-	if !g.hooks.mayRun() {
+// endService is called when a named group has ended. If its agent was cancelled, it stops the service, since the group
+// may not start again for a long time.
+func (g *group) endService(ctx context.Context) {
+	if state := g.agent.State(); state.Orders.Done || !state.MayRun() {
+		g.endDirty(false, nil)
 		return
 	}
-	if err := g.hooks.stopService(ctx, g.agent.State().Lease.Term, "the group has failed on this host", hooks.Config{}); err != nil {
+	ofHooks, ofUnits := g.hooks.stopService(ctx, "the group has failed on this host", hooks.Config{})
+	if err := errors.Join(ofHooks, ofUnits); err != nil {
 		g.cfg.Log.Error("the service may still run on this host", zap.Error(err), zap.String("hint", "stop it"))
 	}
+	g.endDirty(true, ofHooks)
 }

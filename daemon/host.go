@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // host owns the groups and everything that they share: the membership, the
@@ -44,6 +45,7 @@ type host struct {
 	mtu        netcheck.MTU
 	witness    witness
 	verifier   verifier
+	dirty      *dirty.Keeper
 	spreader   *spreader.Spreader
 	azure      *evacuate.Evacuator // nil without scheduled events
 }
@@ -96,7 +98,7 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 		cancel()
 		g.agent.Run(ctx)
 		g.alive.Store(0) // an agent that has ended does not hang
-		if err := g.requestFencing(ctx, h.cfg.settings()); err != nil {
+		if err := g.requestFencing(ctx, h.cfg.settings(), g.agent.State().MayRun()); err != nil {
 			g.cfg.Log.Error("the service may still run on this host", zap.Error(err), zap.String("hint", "stop it"))
 		}
 	}
@@ -108,9 +110,7 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 			{"configuration", readyAtStart(func(ctx context.Context) error { return h.catchUp(ctx, g) })},
 			{"dormancy", readyAtStart(func(ctx context.Context) error { return h.stopWhenDormant(ctx, g) })},
 		})
-		if err != nil && !g.agent.State().Orders.Done {
-			g.stopAfterFailure(ctx)
-		}
+		g.endService(ctx)
 		return err
 	}}, nil
 }
@@ -145,7 +145,7 @@ func (h *host) evacuations() (all []*evacuate.Group) {
 // tasks returns the host-wide tasks.
 func (h *host) tasks() []task {
 	tasks := []task{{"witness", readyAtStart(h.witness.watch)}, {"packets", readyAtStart(h.mtu.Run)}, {"configuration file", readyAtStart(h.watchFile)}, {"detect", readyAtStart(h.followDetect)}}
-	tasks = append(tasks, task{"neighbours", readyAtStart(h.resolvePeers)}, task{"spreading", readyAtStart(h.spreader.Run)})
+	tasks = append(tasks, task{"neighbours", readyAtStart(h.resolvePeers)}, task{"spreading", readyAtStart(h.spreader.Run)}, task{"own record", readyAtStart(h.dirty.Run)})
 	tasks = append(tasks, task{"diagnostics", readyAtStart(h.logDiagnostics)}, task{"readiness", readyAtStart(h.verifier.Run)}, task{"restart", readyAtStart(h.awaitResumption)})
 	if h.azure != nil {
 		tasks = append(tasks, task{"metadata service", readyAtStart(h.azure.Poll)}, task{"scheduled events", readyAtStart(h.azure.Follow)})
@@ -171,6 +171,8 @@ func (h *host) runAgents(ctx context.Context, tasks *errgroup.Group) {
 	h.main.agent.Run(ctx)
 	stopNamed()
 	<-released
+	h.main.endDirty(false, nil)
+	h.closeDirty(ctx)
 }
 
 // stop is [Session.Stop] for all groups at once.

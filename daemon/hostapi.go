@@ -72,7 +72,7 @@ func (h *host) Leave(ctx context.Context, l control.Leaving) error {
 		if err := h.handOverAll(ctx); err != nil {
 			return err
 		}
-		return h.checkStoppedHere()
+		return h.checkClean(ctx)
 	}
 	if err := h.node.Leave(ctx, makeWay); err != nil {
 		return withExitCode(err)
@@ -108,9 +108,6 @@ func (h *host) handOverAll(ctx context.Context) error {
 
 // Remove takes a member out of the cluster.
 func (h *host) Remove(ctx context.Context, r control.Removal) error {
-	if err := h.checkStoppedOn(ctx, r.Node); err != nil {
-		return withExitCode(err)
-	}
 	if r.DryRun {
 		return withExitCode(h.node.Removable(ctx, r.Node))
 	}

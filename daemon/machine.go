@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"errors"
+	"os"
+	"strings"
 
 	"github.com/vipd/vipd/hint"
 )
@@ -13,3 +15,9 @@ var ErrNoMachineID = hint.Add(
 		" so a clone of its disk is not refused and may vote twice"),
 	"systemd-machine-id-setup gives it an id; never run a copy of its data directory",
 )
+
+// bootID returns the kernel's ID of this boot, or "".
+func bootID() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return strings.TrimSpace(string(id))
+}

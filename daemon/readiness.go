@@ -69,7 +69,7 @@ func (v verifier) parts() map[string]readiness.Part {
 		if segments := g.observed.segments.Load(); segments != nil {
 			p.Segments = *segments
 		}
-		p.Resources = g.guard.set.Unstopped()
+		p.Resources = g.agents.Unstopped()
 		p.Port, p.Passes = g.observed.port.Result()
 		for _, c := range cfg.Checks {
 			if c.Exclusive {

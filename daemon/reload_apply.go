@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/event"
 
 	"go.uber.org/zap"
@@ -270,10 +271,7 @@ func (c *groupChange) commit(ctx context.Context, file *config.Config) (err erro
 		return nil
 	}
 	if c.now.RunsService() && !c.next.RunsService() && !c.next.HasVIP() {
-		// The default group was removed from the file. It keeps running for the
-		// cluster, but its service must stop.
-		err = c.hooks.stopService(ctx, c.agent.State().Lease.Term, "the group has left the configuration", c.next.Hooks)
-		err = errors.Join(err, c.requestFencing(ctx, file))
+		err = c.removeService(ctx, file)
 	}
 	c.cfg.Settings.Store(c.next)
 	if failed := c.activate(ctx, c.next); c.stops.Load() == 0 {
@@ -293,6 +291,18 @@ func (c *groupChange) commit(ctx context.Context, file *config.Config) (err erro
 		event.ConfigurationChanged.Info(c.cfg.Log, zap.Strings("keys", keys))
 	}
 	return err
+}
+
+// removeService stops the service of a default group that has left the file. The group keeps running for the cluster.
+func (c *groupChange) removeService(ctx context.Context, file *config.Config) error {
+	ran := c.agent.State().Run.Service == dirty.MayRun
+	ofHooks, ofUnits := c.hooks.stopService(ctx, "the group has left the configuration", c.next.Hooks)
+	failure := ""
+	if ran || c.agent.State().Run.Service == dirty.MayRun {
+		failure = hint.Text(ofHooks)
+	}
+	_ = c.agent.RemoveService(ctx, failure) // an agent that has ended has said what may run
+	return errors.Join(ofHooks, ofUnits, c.requestFencing(ctx, file, failure != "" || ofUnits != nil))
 }
 
 // catchUp applies any reload that a group missed while it was starting. It

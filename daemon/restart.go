@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/restart"
 )
 
@@ -163,7 +164,7 @@ func (h *host) checkLayouts(plan restart.Plan) error {
 // mayServe reports whether the group may have VIPs or a running service on this host.
 func (g *group) mayServe() bool {
 	c := g.cfg.settings()
-	return c.HasVIP() && (g.node.Lease().Held || g.agent.State().Addresses.Bound || g.hooks.mayRun())
+	return c.HasVIP() && (g.node.Lease().Held || g.agent.State().Addresses.Bound || g.agent.State().MayRun())
 }
 
 // busy returns why the group cannot be suspended now, or nil.
@@ -266,7 +267,7 @@ func suspend(ctx context.Context, groups []*group) ([]groupRecord, error) {
 			}
 			records[i] = groupRecord{
 				Layout: layout(g.cfg.settings()), Agent: state, Checks: g.cfg.Monitor.Verdict().Checks,
-				Accounted: g.vacancy.isCleared(), HookStarted: g.hooks.started.Load(), UnitsStarted: g.hooks.running.Load(),
+				Accounted: g.vacancy.isCleared(), HookStarted: state.Run.Service == dirty.MayRun, UnitsStarted: state.MayRun(),
 			}
 			return nil
 		})

@@ -34,8 +34,8 @@ type groupRecord struct {
 	Agent        agent.State     `json:"agent"`
 	Checks       []health.Result `json:"checks"`
 	Accounted    bool            `json:"accounted"`     // see [vacancyGuard.cleared]
-	HookStarted  bool            `json:"hook_started"`  // see [scripts.started]
-	UnitsStarted bool            `json:"units_started"` // see [scripts.running]
+	HookStarted  bool            `json:"hook_started"`  // no hook has stopped the service since its start
+	UnitsStarted bool            `json:"units_started"` // the same for the units
 }
 
 func (r record) encode() ([]byte, error) {
@@ -139,15 +139,12 @@ func (g *group) resume(r *groupRecord) *agent.State {
 	if r == nil {
 		return nil
 	}
-	state := r.Agent.Resumed(g.host.inherited.until)
+	state := r.Agent.WithRun(r.HookStarted).Resumed(g.host.inherited.until)
 	g.vacancy.setCleared(r.Accounted && time.Now().Before(g.host.inherited.until))
 	g.cfg.Monitor.Resume(r.Checks)
-	g.node.SetCondition(state.Told)
 	if g.hooks.last = string(state.Hook.Role); state.Hook.Role != "" {
 		g.units.Resume(r.UnitsStarted && state.Hook.Role == agent.Master)
 	}
-	g.hooks.started.Store(r.HookStarted)
-	g.hooks.running.Store(r.UnitsStarted)
 	return &state
 }
 

@@ -37,7 +37,7 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 		log.Warn(ErrNoMachineID.Error(), zap.String("hint", hint.Of(ErrNoMachineID)))
 	}
 	base := Config{
-		Version: version, Started: time.Now(), Log: log, Level: level, JSON: json, Machine: machine, Now: boottime, Alarm: beat.KernelAlarm, LostSize: ping.LostSize,
+		Version: version, Started: time.Now(), Log: log, Level: level, JSON: json, Machine: machine, Boot: bootID(), Now: boottime, Alarm: beat.KernelAlarm, LostSize: ping.LostSize,
 		Dial: link.DialFrom(cfg.Node.Address.Addr()), Wire: trust.TLS{Now: time.Now},
 	}
 	whole := base

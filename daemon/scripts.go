@@ -3,61 +3,50 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/netip"
-	"sync/atomic"
 	"time"
 
 	"github.com/vipd/vipd/agent"
-	"github.com/vipd/vipd/election"
-	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
-	"github.com/vipd/vipd/internal/services"
 )
 
 // scripts runs the operator's scripts and units for the agent.
 type scripts struct {
-	runner    *hooks.Runner
-	units     *services.Manager
-	node      *election.Node
-	host      *host
-	vetTarget func(cluster.Member) error // why the host must not be fenced
-	notifying lease.Mutex                // held during Run and stopService
-	last      string                     // the state of the last notify; guarded by notifying
-	started   atomic.Bool                // no hook has stopped the service since the last MASTER hook began
-	running   atomic.Bool                // the same for the units, since their last start began
+	g         *group
+	notifying lease.Mutex // held during Run and stopService
+	last      string      // the state of the last notify; guarded by notifying, like the next
+	lastErr   error
 }
-
-// mayRun reports whether the service may run on this host.
-func (x *scripts) mayRun() bool { return x.started.Load() || x.running.Load() }
 
 // Start starts the units.
 func (x *scripts) Start(ctx context.Context) error {
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
-	x.running.Store(true)
-	return x.units.Start(ctx)
+	return x.g.units.Start(ctx)
+}
+
+// StartBefore starts the units that come before the VIPs.
+func (x *scripts) StartBefore(ctx context.Context) error {
+	x.notifying.Lock()
+	defer x.notifying.Unlock()
+	return x.g.units.StartThrough(ctx, x.g.placed.Load().active.VIPAfter)
 }
 
 // Stop stops the units.
-func (x *scripts) Stop(ctx context.Context) error {
-	err := x.units.Stop(ctx)
-	if err == nil {
-		x.running.Store(false)
-	}
-	return err
+func (x *scripts) Stop(ctx context.Context) error { return x.g.units.Stop(ctx) }
+
+// StopAfter stops the units that come after the VIPs.
+func (x *scripts) StopAfter(ctx context.Context) error {
+	return x.g.units.StopAfter(ctx, x.g.placed.Load().active.VIPAfter)
 }
 
 // Run runs the notify hook for a change of role.
 func (x *scripts) Run(ctx context.Context, role, previous agent.Role, term uint64, reason string) error {
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
-	return x.notify(ctx, hooks.Event{
-		State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.node.Status().Leader.Name,
-	})
+	return x.notify(ctx, hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason})
 }
 
 // notify runs the notify hooks. The caller holds x.notifying.
@@ -65,60 +54,34 @@ func (x *scripts) notify(ctx context.Context, e hooks.Event) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx) // no script would run, so none knows of this state
 	}
-	x.last = e.State
-	master := e.State == string(agent.Master)
-	if master {
-		x.started.Store(true)
-	}
-	err := x.runner.Notify(ctx, e)
-	if !master && err == nil {
-		x.started.Store(false)
-	}
-	return err
+	x.last, e.Leader = e.State, x.g.node.Status().Leader.Name
+	x.lastErr = x.g.cfg.Scripts.Notify(ctx, e)
+	return x.lastErr
 }
 
 // stopService runs the STOP hooks and stops the units in place of the agent, and then
 // replaces the hooks with next and forgets the units. No start by the agent can come in between.
-func (x *scripts) stopService(ctx context.Context, term uint64, reason string, next hooks.Config) error {
+// It returns why the hooks may have left the service running, and the error of the units.
+func (x *scripts) stopService(ctx context.Context, reason string, next hooks.Config) (ofHooks, ofUnits error) {
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
-	defer x.runner.Set(next)
-	if x.last == string(agent.Stop) {
-		return nil // the daemon is shutting down
+	defer x.g.cfg.Scripts.Set(next)
+	state := x.g.agent.State()
+	if x.last == string(agent.Stop) { // the daemon is shutting down
+		return x.lastErr, nil
 	}
-	err := x.notify(ctx, hooks.Event{
-		State: string(agent.Stop), Previous: x.last, Term: term, Reason: reason, Leader: x.node.Status().Leader.Name,
-	})
-	if err != nil {
-		err = fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)
+	if err := x.notify(ctx, hooks.Event{State: string(agent.Stop), Previous: x.last, Term: state.Lease.Term, Reason: reason}); err != nil {
+		ofHooks = fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)
 	}
-	x.units.Set(nil, nil)
-	return errors.Join(err, x.Stop(ctx))
+	x.g.units.Set(nil, nil)
+	return ofHooks, x.Stop(ctx)
 }
 
 // Prepare runs the prepare script, which warms the service up.
 func (x *scripts) Prepare(ctx context.Context, reason string) error {
-	x.units.Allow()
-	s := x.node.Status()
-	return x.runner.Prepare(ctx, hooks.Event{Term: s.Term, Reason: reason, Leader: s.Leader.Name})
-}
-
-// Fence runs the fence script or agent against a previous holder.
-func (x *scripts) Fence(ctx context.Context, previous cluster.Member, term uint64, reason string) error {
-	if err := x.vetTarget(previous); err != nil {
-		return err
-	}
-	address := previous.Address
-	if a, err := netip.ParseAddrPort(address); err == nil {
-		address = a.Addr().String()
-	}
-	err := x.runner.Fence(ctx, hooks.Event{
-		Term: term, Reason: reason, Leader: x.node.Status().Leader.Name, OldHolder: previous.Name, OldAddress: address,
-	})
-	if err != nil {
-		x.host.verifier.devices.Doubt()
-	}
-	return err
+	x.g.units.Allow()
+	s := x.g.node.Status()
+	return x.g.cfg.Scripts.Prepare(ctx, hooks.Event{Term: s.Term, Reason: reason, Leader: s.Leader.Name})
 }
 
 const scriptCheckInterval = 10 * time.Second

@@ -69,6 +69,7 @@ type Config struct {
 	Events    *events.Recorder // records the events written to Log
 
 	Machine  string // for clone detection, see [datadir.MachineID]; empty if the machine has no ID
+	Boot     string // the ID of this boot; if it is empty, a reboot does not count as a stop
 	Now      func() lease.Instant
 	Alarm    beat.Alarm // see [election.Config]
 	Platform Platform

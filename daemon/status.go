@@ -127,7 +127,7 @@ func (a api) hooksStatus() control.Hooks {
 	if state.Hook.OfUnits {
 		h.LastError = ""
 	}
-	if state.Hook.Running && !a.guard.busy.Load() && !a.units.Busy() {
+	if state.Hook.Running && !state.Hook.AtVIPs && !a.units.Busy() {
 		h.Running = h.LastState
 	}
 	return h
@@ -140,5 +140,5 @@ func (g *group) holding() cluster.Holding {
 	if rivals := g.rivals(); h.Held && h.Failure == "" && len(rivals) > 0 {
 		h.Failure, h.FailureCode = rivals[0].String(), string(rivals[0].Code)
 	}
-	return g.withCloud(g.guard.withWait(h))
+	return g.withCloud(h)
 }

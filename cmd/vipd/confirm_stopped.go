@@ -19,5 +19,5 @@ If it does run, data can be destroyed.
 Run it on that host, or on any member if vipd does not run there. This applies to all
 groups, unless -g names one.`,
 		Example: "  vipd confirm-stopped vm1",
-	}, (*control.Client).ConfirmStopped, "no failed stop on %[1]s keeps the services from starting%[2]s")
+	}, (*control.Client).ConfirmStopped, "%[1]s no longer keeps the services from starting%[2]s")
 }

@@ -2,7 +2,6 @@ package diag
 
 import (
 	"fmt"
-	"strings"
 )
 
 // The codes about the holder and its service. Their subject is the leader or the host concerned, if there is one.
@@ -92,9 +91,9 @@ func AddressConflict(holder, machines string) Diagnostic {
 	}
 }
 
-// FencingFailed says why this host could not fence an earlier holder.
+// FencingFailed says why this host could not fence a dirty one.
 func FencingFailed(why string) Diagnostic {
-	return caused(CodeFencingFailed, "", "the previous holder could not be fenced", why)
+	return caused(CodeFencingFailed, "", "a host on which the service may run could not be fenced", why)
 }
 
 // ServiceDown says that the service has failed on the holder.
@@ -115,11 +114,6 @@ func ServiceStarting(holder string) Diagnostic {
 // ServiceAwaitsHook says that another host cannot start the service before its hook for an earlier state ends.
 func ServiceAwaitsHook(holder, state string) Diagnostic {
 	return Diagnostic{CodeServiceStarting, Warning, holder, "the notify script (" + state + ") of " + holder + " still runs, so the service has not been started yet", ""}
-}
-
-// ServiceAwaitsResources says that the holder cannot start the service before OCF resources on these members have stopped.
-func ServiceAwaitsResources(holder string, members []string) Diagnostic {
-	return Diagnostic{CodeServiceStarting, Warning, holder, holder + " waits to start the service, because a resource may still run on " + strings.Join(members, " and "), ""}
 }
 
 // ServiceNotStopped says how another member failed to stop the service.

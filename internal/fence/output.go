@@ -3,6 +3,7 @@ package fence
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -65,5 +66,7 @@ func SaysOff(err error) bool {
 
 // Contradiction is the error of a device that calls a running host off.
 func Contradiction(host string) error {
-	return errors.New("the agent says that " + host + " is off (exit status 2), but it runs; is the target another machine?")
+	return fmt.Errorf("the agent says that %s is off (exit status 2), but it runs; %w", host, errContradiction)
 }
+
+var errContradiction = errors.New("is the target another machine?") //nolint:staticcheck // it ends a question

@@ -41,6 +41,27 @@ type watched struct {
 	retry    time.Duration
 	tested   bool
 	failure  string
+	found    Identification
+}
+
+// Identification says whether a device belongs to its host.
+type Identification int
+
+// A device stays Wrong while it calls its host off, also once that host is silent.
+const (
+	Untested Identification = iota
+	Right                   // it has called the host on
+	Wrong                   // it has called the running host off, see [Contradiction]
+)
+
+// Found returns what the tests of the device with that key have shown. It does not block.
+func (w *Watcher) Found(key string) Identification {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if d := w.devices[key]; d != nil {
+		return d.found
+	}
+	return Untested
 }
 
 // NewWatcher returns a Watcher, which tests once it runs.
@@ -116,9 +137,13 @@ func (w *Watcher) record(d *watched, err error) {
 	defer w.mu.Unlock()
 	d.retry = min(max(2*d.retry, firstRetry), MaxRetry)
 	wait := d.retry
+	if errors.Is(err, errContradiction) {
+		d.found = Wrong
+	}
 	switch {
+	case errors.Is(err, ErrOff) && d.found == Wrong:
 	case err == nil:
-		wait, d.retry = StatusInterval, 0
+		wait, d.retry, d.found = StatusInterval, 0, Right
 		fallthrough
 	case errors.Is(err, ErrOff):
 		d.failures, d.failure, d.tested = 0, "", true

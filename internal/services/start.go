@@ -2,17 +2,17 @@ package services
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/event"
 )
 
 // ErrNotPermitted says that [Manager.Permit] keeps an item from starting.
-var ErrNotPermitted = errors.New("its start is not permitted")
+var ErrNotPermitted = dirty.ErrNotPermitted
 
 // Start starts the units in order, or adopts those that run. It ends at the first failure. After
 // [Manager.StartThrough], it continues with the next unit.

@@ -1,0 +1,204 @@
+package agent
+
+import (
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+// The pause between two claims is a tenth of the wait so far, within these limits.
+const (
+	shortestPoll = 50 * time.Millisecond
+	longestPoll  = time.Second
+	// longWait is how long a start may wait before operators are told.
+	longWait = time.Second
+)
+
+// Clearance is the rule for the service (model/service.pml): this host starts it only after it has marked itself dirty,
+// has read the other hosts' records after that, and has proof for each that was dirty. This file decides for which hosts
+// it waits; fence.go fences the others.
+type Clearance struct {
+	Marked  bool // this host reports itself as dirty, since it may start at any moment
+	Current bool // the running claim is for the present term, mark and policy
+	Granted bool // the last claim was made with the mark, and left no host to wait for
+	Yields  bool // another group has a resource of this one, and this host leaves it unmarked
+
+	Awaited   []Awaited
+	Began     time.Time // the first claim for this start, or for a dirty standby; zero if there is none
+	Next      time.Time // of the next claim
+	Long      bool      // the wait has lasted for [longWait]
+	Suspected bool      // see [Observed]
+}
+
+// Awaited is a host whose proof this one waits for.
+type Awaited struct {
+	dirty.Host
+	Since time.Time // when its time began
+}
+
+// Names returns the names of the awaited hosts.
+func (c Clearance) Names() (names []string) {
+	for _, h := range c.Awaited {
+		names = append(names, h.Name)
+	}
+	return names
+}
+
+// failure returns the failed stop of the only awaited host, or says that another group has a resource there.
+func (c Clearance) failure() string {
+	for _, h := range c.Awaited {
+		if h.Finding == dirty.Serving {
+			return diag.InAnotherGroup
+		} else if h.Failure != "" {
+			return h.Failure
+		}
+	}
+	return ""
+}
+
+// outdate voids the clearance, and any claim that is running.
+func (c *Clearance) outdate() { c.Current, c.Granted, c.Next = false, false, time.Time{} }
+
+// withdraw gives up the mark. From then on others may take this host for clean, so no earlier claim counts.
+func (c *Clearance) withdraw() { *c = Clearance{Suspected: c.Suspected} }
+
+// endTerm keeps only the mark.
+func (c *Clearance) endTerm() { *c = Clearance{Marked: c.Marked, Suspected: c.Suspected} }
+
+func (c *Clearance) suspect(suspected bool) { c.Suspected = suspected }
+
+// hurry makes the next claim due.
+func (c *Clearance) hurry() { c.Next = time.Time{} }
+
+// mayStart reports whether the service and its items may be started.
+func (s State) mayStart() bool {
+	return !s.Policy.Service || s.Clearance.Granted && len(s.Fencing.Unfenced) == 0
+}
+
+// blockedStart returns why the service of a holder cannot start until an operator acts, or "".
+func (s State) blockedStart() string {
+	switch c := s.Clearance; {
+	case s.hasStarted():
+	case s.Fencing.Err != "" && len(s.Fencing.Unfenced) > 0:
+		return "its services wait for a host that can't be fenced: " + s.FenceFailure()
+	case c.failure() != "":
+		return diag.Awaits(c.Names(), c.failure())
+	}
+	return ""
+}
+
+// wantsToServe reports whether this host has the lease, and is not giving it up.
+func (s State) wantsToServe() bool {
+	return s.mayHold() && !s.Orders.Done && s.Move.Stage < Hooking && (s.Hook.Wanted == Master || !s.Orders.Stopping)
+}
+
+// updateClearance withdraws the mark of a host that will not start, and claims for one that will. With fencing, the
+// holder goes on claiming while the log has another host as dirty.
+func (d *decision) updateClearance() {
+	c, f, p := &d.Clearance, d.Fencing, d.Policy
+	starts := p.Service && d.Hook.Wanted == Master
+	if !d.wantsToServe() || !p.Fence && !starts {
+		c.withdraw()
+		return
+	}
+	open := !c.Granted || len(f.Unfenced) > 0 || p.Fence && c.Suspected
+	needed := p.Fence && (f.Claimed != d.Lease.Term || d.isReleased()) || p.Service && open
+	if !needed {
+		c.Began = time.Time{}
+	}
+	c.Long = !c.Began.IsZero() && d.now.Sub(c.Began) >= longWait && len(c.Awaited) > 0
+	switch {
+	case !needed, f.Claiming, f.Running, d.Release.Running, d.Restart.InProgress():
+	case d.Orders.Stopping, !starts && !d.mayBegin(), !starts && d.Move.Stage != Staying:
+	case f.ClaimErr != "" && !p.Service && !d.retry, d.now.Before(c.Next):
+	default:
+		if c.Marked, c.Current = !c.Yields, true; c.Began.IsZero() {
+			c.Began = d.now
+		}
+		d.Fencing.claim()
+		d.do(Claim{d.Lease.Term})
+	}
+}
+
+// noteClaimed divides the dirty hosts into those to wait for and those to fence.
+func (d *decision) noteClaimed(e Claimed) {
+	c := &d.Clearance
+	current := c.Current && e.Term == d.Lease.Term
+	d.Fencing.endClaim()
+	if c.Current = false; !current {
+		return
+	}
+	c.Next = time.Time{}
+	pause := min(max(d.now.Sub(c.Began)/10, shortestPoll), longestPoll)
+	if d.Fencing.noteClaimError(e.Err); e.Err != "" {
+		d.claimAgainIn(pause)
+		return
+	}
+	due, awaited := d.judge(e)
+	marked := c.Marked
+	c.Awaited, c.Yields = awaited, false
+	for _, h := range awaited {
+		if h.Finding == dirty.Serving {
+			c.Marked, c.Yields, pause = false, true, pause+h.Limit
+		}
+	}
+	c.Granted, d.surveyed = marked && len(awaited) == 0, true
+	d.planFencing(due, c.Granted)
+	if len(due)+len(awaited) > 0 || marked && c.Suspected {
+		d.claimAgainIn(pause)
+	}
+}
+
+func (d *decision) claimAgainIn(pause time.Duration) {
+	if d.Policy.Service {
+		d.Clearance.Next = d.now.Add(pause)
+		d.do(Wait{For: pause}) // the result only wakes the agent
+	}
+}
+
+// judge returns the hosts to fence, and those to wait for.
+func (d *decision) judge(e Claimed) (due []dirty.Host, awaited []Awaited) {
+	hosts := slices.Clone(e.Dirty)
+	for _, m := range e.Unfenced {
+		hosts = append(hosts, dirty.Host{Identity: identityOf(m)})
+	}
+	for _, h := range hosts {
+		since := d.now
+		if i := slices.IndexFunc(d.Clearance.Awaited, func(a Awaited) bool { return a.ID == h.ID && a.Finding != dirty.Serving }); i >= 0 {
+			since = d.Clearance.Awaited[i].Since
+		} else if slices.ContainsFunc(d.Fencing.Unfenced, func(m cluster.Member) bool { return m.ID == h.ID }) && h.Finding == d.Fencing.Findings[h.ID] {
+			since = time.Time{}
+		}
+		switch overdue := d.now.Sub(since) >= h.Limit; {
+		case d.Policy.waitsFor(h, overdue):
+			awaited = append(awaited, Awaited{h, since})
+		case d.Policy.Fence && h.Finding != dirty.Unverified:
+			due = append(due, h)
+		}
+	}
+	return due, awaited
+}
+
+// waitsFor reports whether a host gets more time for its proof. One that does not is fenced. Without fencing it counts
+// as crashed, unless it has reported a failed stop.
+func (p Policy) waitsFor(h dirty.Host, overdue bool) bool {
+	switch h.Finding {
+	case dirty.Serving:
+		return true
+	case dirty.Stopping:
+		return !overdue || !p.Fence
+	case dirty.Mute, dirty.Unverified:
+		return !overdue || !p.Fence && h.Failure != ""
+	case dirty.Returning:
+		return p.Fence || h.Failure != ""
+	default:
+		return !p.Fence && h.Failure != ""
+	}
+}
+
+func identityOf(m cluster.Member) dirty.Identity {
+	return dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}
+}

@@ -1,0 +1,64 @@
+package agent
+
+import (
+	"context"
+)
+
+// Place gives the VIPs a place among the [Units]. Both methods block like those of Units.
+type Place interface {
+	StartBefore(ctx context.Context) error // starts the units that come before the VIPs
+	StopAfter(ctx context.Context) error   // stops the others
+}
+
+// hasReachedVIPs reports whether this term's start has come as far as the VIPs.
+func (s State) hasReachedVIPs() bool {
+	h := s.Hook
+	return h.Role == Master && h.Term == s.Lease.Term && h.AtVIPs || s.hasStarted()
+}
+
+// placeVIPs lets the units' jobs go on once the VIPs are bound for a start, or removed for a stop.
+func (d *decision) placeVIPs() {
+	if !d.Hook.AtVIPs {
+		return
+	}
+	if d.Hook.Role != Master {
+		if d.unbind(); !d.silenced() {
+			return
+		}
+	} else if d.serves() && d.mayStartUnits() {
+		d.markServing()
+	} else {
+		return
+	}
+	d.Hook.proceed()
+	d.do(Proceed{})
+}
+
+// placedUnits are the [Units] of one hook, which wait for the agent at the place of the VIPs.
+type placedUnits struct {
+	Units
+	place   Place
+	agent   *Agent
+	proceed <-chan struct{}
+}
+
+func (u placedUnits) Start(ctx context.Context) error {
+	return u.inTwoParts(ctx, u.place.StartBefore, u.Units.Start)
+}
+
+func (u placedUnits) Stop(ctx context.Context) error {
+	return u.inTwoParts(ctx, u.place.StopAfter, u.Units.Stop)
+}
+
+func (u placedUnits) inTwoParts(ctx context.Context, first, second func(context.Context) error) error {
+	if err := first(ctx); err != nil {
+		return err
+	}
+	u.agent.Report(ReachedVIP{})
+	select {
+	case <-u.proceed:
+		return second(ctx)
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

@@ -1,0 +1,112 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"reflect"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+// Record is the cluster's record of the dirty hosts, and this host's sources for it. Only Survey and Flush may block.
+type Record interface {
+	// Observe returns what is known about this host and, with others, about the rest.
+	Observe(others bool) Observed
+	Report(SetRun)
+	ConfirmUnits()
+	// Survey writes the last report to the log. It returns those of the other hosts, and of the unreleased holders, that
+	// may be dirty.
+	Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error)
+	// Fenced takes the proof for a host of the last survey. If write is not nil, the agent calls it in the background.
+	Fenced(RecordFenced) (write func(context.Context))
+	// Flush waits, for a limited time, until the next holder would know the last report.
+	Flush(ctx context.Context)
+}
+
+// holdersOnly is the [Record] of an agent without one. It knows only the unreleased holders, and takes them for silent.
+type holdersOnly struct {
+	holders Holders
+	log     *zap.Logger
+}
+
+func (holdersOnly) Observe(bool) Observed { return Observed{} }
+func (holdersOnly) Report(SetRun)         {}
+func (holdersOnly) ConfirmUnits()         {}
+func (holdersOnly) Flush(context.Context) {}
+
+func (holdersOnly) Survey(_ context.Context, unreleased []dirty.Identity) (hosts []dirty.Host, _ error) {
+	for _, id := range unreleased {
+		hosts = append(hosts, dirty.Host{Identity: id})
+	}
+	return hosts, nil
+}
+
+func (h holdersOnly) Fenced(x RecordFenced) func(context.Context) {
+	return func(ctx context.Context) {
+		if err := h.holders.Fenced(ctx, x.Previous, x.Term); err != nil { // the next holder fences it again
+			h.log.Warn("cannot record that the previous holder is fenced", zap.String("previous", x.Previous.Name), zap.String("error", hint.Text(err)))
+		}
+	}
+}
+
+// observe returns an [Observed] if anything has changed, or nil. Only a holder that fences looks at the other hosts, once
+// in a tick.
+func (a *Agent) observe(tick bool) Event {
+	s := a.State()
+	e := a.cfg.Record.Observe(tick && s.Policy.Fence && s.Lease.Held)
+	if !tick {
+		e.Suspects = a.observed.Suspects
+	}
+	if reflect.DeepEqual(e, a.observed) && !(tick && e.Inherited) {
+		return nil
+	}
+	a.observed = e
+	return e
+}
+
+// claim asks which hosts are dirty. Lease terms only increase, so if the term is unchanged afterwards, the result is
+// for that term.
+func (a *Agent) claim(ctx context.Context, x Claim) Claimed {
+	var unreleased []dirty.Identity
+	if a.State().Policy.Fence {
+		c, err := a.cfg.Holders.Claim(ctx)
+		if err != nil {
+			return Claimed{Term: x.Term, Err: hint.Text(err)}
+		}
+		for _, m := range c.Unfenced {
+			unreleased = append(unreleased, identityOf(m))
+		}
+	}
+	hosts, err := a.cfg.Record.Survey(ctx, unreleased)
+	if err == nil && a.cfg.Election.Lease().Term != x.Term {
+		err = errors.New("the lease has moved to another term")
+	}
+	return Claimed{Term: x.Term, Dirty: hosts, Err: hint.Text(err)}
+}
+
+// runFence fences in the background. A success counts even if it was cancelled meanwhile.
+func (a *Agent) runFence(ctx context.Context, x RunFence) {
+	fencing, cancel := context.WithCancelCause(ctx)
+	a.cancelFence = cancel
+	a.background.Go(func() {
+		defer cancel(nil)
+		err := a.cfg.Hooks.Fence(fencing, x.Previous, x.Term, x.Reason)
+		a.Report(Fenced{Term: x.Term, Err: hint.Text(err), Void: err != nil && fencing.Err() != nil, Needed: errors.Is(err, dirty.ErrNeeded)})
+	})
+}
+
+// ConfirmStopped takes an operator's word that what has failed to stop on this host does not run.
+func (a *Agent) ConfirmStopped(ctx context.Context) error {
+	request := int(a.requests.Add(1))
+	return a.submit(ctx, request, StopConfirmed{request}).Err
+}
+
+// RemoveService says that a reload has run the STOP hook, and takes the hooks away. failure is empty unless the service
+// may still run. It blocks until the [Record] knows.
+func (a *Agent) RemoveService(ctx context.Context, failure string) error {
+	request := int(a.requests.Add(1))
+	return a.submit(ctx, request, ServiceRemoved{request, failure}).Err
+}

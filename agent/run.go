@@ -1,0 +1,140 @@
+package agent
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+// The pause before a hook that has failed to stop the service runs again doubles from the first to the longest.
+const (
+	firstStopRetry   = 5 * time.Second
+	longestStopRetry = time.Minute
+)
+
+// Run is what may run on this host. The host is dirty from before a start until a stop is verified.
+type Run struct {
+	Service dirty.State           // of what the hooks start
+	Failure string                // why the hook has failed to stop it
+	Items   map[string]dirty.Item // the units and OCF resources
+	Retry   time.Time             // when that hook runs again; zero if it need not
+	Pause   time.Duration         // before the last retry
+	Told    SetRun
+}
+
+// WithRun returns s, which an earlier process has recorded, with what follows from its hook. mayRun says that no hook
+// has stopped the service since its start.
+func (s State) WithRun(mayRun bool) State {
+	switch h := s.Hook; {
+	case mayRun || h.Role == Master:
+		s.Run = Run{Service: dirty.MayRun, Failure: h.ownStopFailure()}
+	case h.Role != "" && h.ownStopFailure() == "":
+		s.Run = Run{Service: dirty.Stopped}
+	}
+	return s
+}
+
+// MayRun reports whether the service or one of its items may run on this host.
+func (s State) MayRun() bool {
+	for _, item := range s.Run.Items {
+		if item.State == dirty.MayRun {
+			return true
+		}
+	}
+	return s.Run.Service == dirty.MayRun
+}
+
+// start records that a start begins.
+func (r *Run) start() { r.set(dirty.MayRun) }
+
+func (r *Run) set(service dirty.State) {
+	r.Service, r.Failure, r.Retry, r.Pause = service, "", time.Time{}, 0
+}
+
+// doubtStop is called when a reload adds the first hook. Without one, no stop has verified anything.
+func (r *Run) doubtStop() {
+	if r.Service == dirty.Stopped {
+		r.Service = dirty.Unknown
+	}
+}
+
+// noteStopResult applies the result of a hook that had to stop the service. Its failure does not make a clean host dirty.
+func (d *decision) noteStopResult() {
+	if failure := d.Hook.ownStopFailure(); failure == "" {
+		d.Run.set(dirty.Stopped)
+	} else if d.Run.Service == dirty.MayRun {
+		d.Run.Failure = failure
+	}
+}
+
+func (d *decision) noteObserved(e Observed) {
+	r := &d.Run
+	if r.Items = e.Items; e.Inherited && d.Policy.Service && r.Service == dirty.Unknown {
+		r.Service, r.Failure = dirty.MayRun, d.Hook.ownStopFailure()
+	}
+	d.Clearance.suspect(e.Suspects)
+}
+
+// retryStop repeats a hook that has failed to stop the service, since other hosts wait for that. The units are retried
+// in the background.
+func (d *decision) retryStop() {
+	switch r := &d.Run; {
+	case r.Failure == "" || !d.Policy.Service || !d.Hook.settled() || d.Orders.Stopping || d.Move.Stage != Staying:
+	case r.Retry.IsZero():
+		r.Pause = min(max(2*r.Pause, firstStopRetry), longestStopRetry)
+		r.Retry = d.now.Add(r.Pause)
+	case !d.now.Before(r.Retry):
+		r.Retry = time.Time{}
+		d.Hook.repeat()
+	}
+}
+
+func (d *decision) noteConfirmed(e StopConfirmed) {
+	if d.Run.Failure != "" {
+		d.Run.set(dirty.Stopped)
+	}
+	d.Hook.forgetStopFailure()
+	d.do(ConfirmUnits{})
+	d.do(Reply{Request: e.Request})
+}
+
+// noteRemoved reports the last stop. From then on no hook knows the service, so none can verify a stop.
+func (d *decision) noteRemoved(e ServiceRemoved) {
+	if d.Run.set(dirty.Stopped); e.Err != "" {
+		d.Run.Service, d.Run.Failure = dirty.MayRun, e.Err
+	}
+	d.Clearance.withdraw()
+	d.reportRun()
+	d.dropService()
+	d.reportRun()
+	d.do(Reply{Request: e.Request})
+}
+
+// reportRun says what may run here, ahead of all other actions but [StopChecks], if that has changed.
+func (d *decision) reportRun() {
+	x := SetRun{Report: dirty.Report{Items: d.Run.Items}}
+	if p := d.Policy; p.Service {
+		x.Term, x.Service, x.Failure, x.Listed = d.Release.Term, d.Run.Service, d.Run.Failure, strings.Fields(p.Items)
+		x.Marked, x.Serves, x.Exclusive, x.Permit = d.Clearance.Marked, d.wantsToServe() || d.inGrace(), p.Exclusive, d.mayStart()
+	}
+	if len(x.Items) == 0 {
+		x.Items = nil
+	}
+	if reflect.DeepEqual(x, d.Run.Told) {
+		return
+	}
+	first := slices.IndexFunc(d.actions, func(a Action) bool {
+		switch a.(type) {
+		case StopChecks, SetRun:
+			return false
+		}
+		return true
+	})
+	if d.Run.Told = x; first < 0 {
+		first = len(d.actions)
+	}
+	d.actions = slices.Insert(d.actions, first, Action(x))
+}

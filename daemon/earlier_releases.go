@@ -1,0 +1,84 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+// A member of a release up to b090464 does not read the record of the dirty hosts. This file tells it of a failed stop
+// in the ways that it knows, and reads its own reports.
+
+// unstoppedRetry is the pause between two attempts, and between two checks of the grants.
+const unstoppedRetry = 50 * time.Millisecond
+
+// recordTimeout limits the wait for the member's record.
+const recordTimeout = 10 * time.Second
+
+// keepStopFailure makes the first report of a new agent repeat the failed stop of an OCF resource.
+func (g *group) keepStopFailure() {
+	c := g.agent.State().Told
+	c.StopFailure = cmp.Or(dirty.Tagged(g.units.Items()), c.StopFailure)
+	g.node.SetCondition(c)
+}
+
+// awaitRecordedFailure waits until this member's record has the failed stop of an OCF resource, if there is one.
+func (g *group) awaitRecordedFailure(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+	defer cancel()
+	for dirty.Tagged(g.units.Items()) != "" && dirty.Untag(g.node.RecordedStopFailure()) == "" && poll.Sleep(ctx, unstoppedRetry/2) {
+	}
+}
+
+// fetchUnstopped asks a member for the OCF resources in its readiness report.
+func (h *host) fetchUnstopped(ctx context.Context, id string) (map[string]dirty.Unstopped, error) {
+	parts, err := h.verifier.Fetch(ctx, id)
+	groups := make(map[string]dirty.Unstopped)
+	for name, part := range parts {
+		groups[name] = part.Resources
+	}
+	return groups, err
+}
+
+// requestFencing enters this host as an unreleased holder in the groups that replace g in file, if g's service may still
+// run. Their logs know nothing of the holders under the old name. The caller has yet to give up g's claim, and a new
+// holder asks whom to fence only once it has the grant.
+func (g *group) requestFencing(ctx context.Context, file *config.Config, mayRun bool) (err error) {
+	if !mayRun {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second+4*file.Detect) // the new group may have to elect
+	defer cancel()
+	for _, part := range file.All() {
+		inherits := len(except(addressStrings(part), *g.claims.own.Load())) < len(part.VIP.Addresses)
+		if inherits && part.Group != g.name && part.Fences() && !g.host.node.Established(part.Group) {
+			err = errors.Join(err, g.host.requestFencingIn(ctx, part.Group))
+		}
+	}
+	return err
+}
+
+// requestFencingIn repeats the request to one group, which may be restarting, until ctx ends.
+func (h *host) requestFencingIn(ctx context.Context, name string) error {
+	for err := errors.New("the group does not run"); ; {
+		groups := h.all()
+		if i := slices.IndexFunc(groups, func(g *group) bool { return g.name == name }); i >= 0 {
+			attempt, cancel := context.WithTimeout(ctx, time.Second)
+			err = groups[i].node.RequestFencing(attempt)
+			cancel()
+		}
+		if err == nil {
+			return nil
+		}
+		if !poll.Sleep(ctx, unstoppedRetry) {
+			return fmt.Errorf("the group that takes over the VIPs may not fence this host: %w", err)
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+// grantedHolders delays the query for hosts to fence, see [group.awaitVIPs].
+type grantedHolders struct {
+	agent.Holders
+	g *group
+}
+
+// Claim implements [agent.Holders].
+func (h grantedHolders) Claim(ctx context.Context) (election.Claim, error) {
+	if err := h.g.awaitVIPs(ctx); err != nil {
+		return election.Claim{}, err
+	}
+	return h.Holders.Claim(ctx)
+}
+
+// awaitVIPs blocks until the VIPs are granted and no other machine serves them. That may be the previous holder, in
+// another group or in the cluster that it has recovered.
+func (g *group) awaitVIPs(ctx context.Context) error {
+	for g.kernel.check() != nil || g.vacancy.await() != nil {
+		if !poll.Sleep(ctx, unstoppedRetry) {
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// Fence implements [agent.Hooks].
+func (x *scripts) Fence(ctx context.Context, m cluster.Member, term uint64, reason string) error {
+	return x.g.dirty.Fence(ctx, dirty.Order{Host: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Term: term, Reason: reason})
+}
+
+// fenceHere runs this host's fence script or agent, for itself or for the group's leader.
+func (g *group) fenceHere(ctx context.Context, o dirty.Order) error {
+	switch c := g.placed.Load().active; {
+	case !c.Fences():
+		return errors.New("this host has no fencing for the group")
+	case o.Host.Address == c.Node.Address.String():
+		return errors.New("this host has taken its address")
+	case c.Hooks.Agent != nil:
+		if err := g.vetFenceDevice(c.Hooks.Agent, o); err != nil {
+			return err
+		}
+	}
+	address := o.Host.Address
+	if a, err := netip.ParseAddrPort(address); err == nil {
+		address = a.Addr().String()
+	}
+	err := g.cfg.Scripts.Fence(ctx, hooks.Event{
+		Term: o.Term, Reason: o.Reason, Leader: g.node.Status().Leader.Name, OldHolder: o.Host.Name, OldAddress: address,
+	})
+	if err != nil {
+		g.host.verifier.devices.Doubt()
+	}
+	return err
+}

@@ -1,0 +1,66 @@
+package diag
+
+import "strings"
+
+// CodeResourceNotStopped is the code of [ResourceNotStopped].
+const CodeResourceNotStopped Code = "resource_not_stopped"
+
+var _ = declare(
+	Entry{Code: CodeResourceNotStopped, Meaning: "a failed stop on a host keeps the other hosts from starting the service"},
+)
+
+// confirmation is the way out of each wait for proof.
+func confirmation(host string) string { return "`vipd confirm-stopped " + host + "`" }
+
+func stopByHand(host string) string {
+	return "stop the service there by hand, or power " + host + " off; if vipd cannot see that, run " + confirmation(host)
+}
+
+// ResourceNotStopped says that a stop has failed on a host.
+func ResourceNotStopped(host, failure string, fences bool) Diagnostic {
+	next := "no other host starts the services"
+	if fences {
+		next = "it is to be fenced"
+	}
+	failure = withHint(Diagnostic{}, failure).Text
+	return Diagnostic{CodeResourceNotStopped, Critical, host, "a resource may still run on " + host + ", so " + next + ": " + failure, stopByHand(host)}
+}
+
+// ResourceKeepsMember refuses to let a dirty host leave the cluster, which it could no longer give proof.
+func ResourceKeepsMember(host, why string) error {
+	d := ResourceNotStopped(host, why, false)
+	d.Text = host + " must stay a member while a resource may still run there: " + withHint(Diagnostic{}, why).Text
+	return d.Err()
+}
+
+// ServiceAwaitsResources says that the holder cannot start the service before these hosts are known to be clean.
+func ServiceAwaitsResources(holder string, hosts []string) Diagnostic {
+	return Diagnostic{
+		CodeServiceStarting, Warning, holder, holder + " waits to start the service, because a resource may still run on " + strings.Join(hosts, " and "),
+		stopByHand(hosts[0]),
+	}
+}
+
+// Awaits completes "the leader does not hold:" or "it holds, but". why may be empty.
+func Awaits(hosts []string, why string) string {
+	text := "its services wait for " + strings.Join(hosts, " and ") + ", where "
+	switch why {
+	case "":
+		why = "a resource may still run"
+	case InAnotherGroup:
+		return text + why + hintStart + "give all hosts the same file, and run `vipd reload` on each)"
+	}
+	return text + withHint(Diagnostic{}, why).Text + hintStart + stopByHand(hosts[0]) + ")"
+}
+
+// InAnotherGroup is the argument of [Awaits] for a host that runs a resource under the lease of another group.
+const InAnotherGroup = "one of them belongs to another group"
+
+// Unfenceable returns why a host could not be fenced, with the way out.
+func Unfenceable(host, why string) string {
+	d := withHint(Diagnostic{}, why)
+	if d.Hint != "" {
+		d.Hint += "; or "
+	}
+	return d.Text + hintStart + d.Hint + "make sure that " + host + " is off or has stopped the service, and run " + confirmation(host) + ")"
+}
