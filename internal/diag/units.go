@@ -71,11 +71,14 @@ func Enabled(unit, by string) Diagnostic {
 
 // StopUnawaited says that the stop of a unit ends before that of its parts or, without parts, of its processes.
 func StopUnawaited(unit string, parts []string) Diagnostic {
-	what, hint := "its processes", "remove KillMode=none from the unit"
-	if len(parts) > 0 {
-		what = strings.Join(parts, ", ")
-		hint = "list " + what + " in services instead"
+	if len(parts) == 0 {
+		return Diagnostic{
+			UnitStopUnawaited, Warning, unit, "the stop of " + unit + " does not end all its processes, and one that remains keeps the next holder from starting it",
+			"set KillMode=mixed in the unit",
+		}
 	}
+	what := strings.Join(parts, ", ")
+	hint := "list " + what + " in services instead"
 	return Diagnostic{UnitStopUnawaited, Warning, unit, "the stop of " + unit + " does not wait for " + what + ", so the service can run on two hosts in a switchover", hint}
 }
 

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/systemd"
 )
 
 // Items returns the state of each item by name. It does not block. A removed item may run until it is verified
@@ -18,13 +20,21 @@ func (m *Manager) Items() map[string]dirty.Item {
 		all[s.Unit] = dirty.Item{OCF: s.OCF != nil}
 	}
 	for _, u := range m.units {
-		all[u.Unit] = dirty.Item{State: u.state, Failure: u.failure, OCF: u.OCF != nil}
+		all[u.Unit] = dirty.Item{State: u.state, Failure: u.failureText(), OCF: u.OCF != nil}
 	}
 	for _, u := range m.removed {
 		listed := all[u.Unit]
-		all[u.Unit] = dirty.Item{State: dirty.MayRun, Failure: cmp.Or(u.failure, listed.Failure), OCF: u.OCF != nil || listed.OCF}
+		all[u.Unit] = dirty.Item{State: dirty.MayRun, Failure: cmp.Or(u.failureText(), listed.Failure), OCF: u.OCF != nil || listed.OCF}
 	}
 	return all
+}
+
+// failureText returns the failure of the last stop as a sentence that names u, or "".
+func (u *unit) failureText() string {
+	if u.failure == "" {
+		return ""
+	}
+	return diag.StopFailed(u.Unit, u.failure, "").Text
 }
 
 // Permit makes the manager start only these items. Before the first call, it starts all.
@@ -43,6 +53,7 @@ func (m *Manager) Confirm() {
 	m.resources.Confirm()
 	for _, u := range slices.Concat(m.units, m.removed) {
 		if u.failure != "" {
+			u.erased = systemd.Remains{}
 			u.state, u.failure, u.confirmed, u.rested = dirty.Stopped, "", true, u.verdict().State.Stopped()
 		}
 	}
@@ -63,7 +74,7 @@ func (u *unit) observe() {
 		return
 	}
 	rests := v.State.Stopped()
-	clean := rests && (u.instance == nil || !u.instance.Status().Owed)
+	clean := rests && u.remains(v.State) == (systemd.Remains{}) && (u.instance == nil || !u.instance.Status().Owed)
 	if u.confirmed && !clean && (rests || !u.rested) { // it has not been started since the confirmation
 		u.rested = rests
 		return
@@ -72,18 +83,26 @@ func (u *unit) observe() {
 	case !clean:
 		u.state = dirty.MayRun
 	case !u.started:
-		u.state, u.failure = dirty.Stopped, ""
+		u.state, u.failure, u.erased = dirty.Stopped, "", systemd.Remains{}
 	}
+}
+
+// remains returns what the last stop of u has left. A failed start does not undo a failed stop.
+func (u *unit) remains(s systemd.State) systemd.Remains {
+	if s.Active == "failed" {
+		return cmp.Or(s.Remains, u.erased)
+	}
+	return s.Remains
 }
 
 // noteResult updates the state of u after a job. The caller holds Manager.mu.
 func (u *unit) noteResult(start bool, err error) {
-	switch d, _ := diag.Of(err); {
+	switch {
 	case err == nil && start:
-		u.failure = ""
+		u.failure, u.erased = "", systemd.Remains{}
 	case err == nil:
 		u.state, u.failure = dirty.Stopped, ""
 	case !start:
-		u.state, u.failure = dirty.MayRun, d.Text
+		u.state, u.failure, u.remedy = dirty.MayRun, err.Error(), hint.Of(err)
 	}
 }

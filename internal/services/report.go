@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // The states of a unit in a [Report].
@@ -55,6 +56,8 @@ func (u *unit) report() Report {
 		r.State, r.Since = StateStarting, u.job.Began
 	case u.job.Running && !u.job.Start && !v.State.Stopped():
 		r.State, r.Since = StateStopping, u.job.Began
+	case u.failure != "" && (v.State.Active == "" || v.State.Stopped()):
+		r.State, r.Reason = StateFailed, u.failure
 	case v.State.Active == "":
 		r.State, r.Reason = StateUnknown, v.Reason
 	case v.Phase == Up:
@@ -86,8 +89,8 @@ func (m *Manager) Diagnostics() (all []diag.Diagnostic) {
 	defer m.mu.Unlock()
 	for _, u := range slices.Concat(m.units, m.removed) {
 		r := u.report()
-		if d, failed := diag.Of(u.job.Err); failed && !u.job.Start && !u.verdict().State.Stopped() {
-			all = append(all, d)
+		if u.failure != "" {
+			all = append(all, diag.StopFailed(u.Unit, u.failure, u.remedy))
 		} else if slices.Contains([]string{StateStarting, StateRestarting, StateStopping}, r.State) && time.Since(r.Since) > slowJob {
 			all = append(all, diag.Busy(u.Unit, r.State))
 		}
@@ -178,7 +181,7 @@ func (m *Manager) Obstacle(ctx context.Context) error {
 func (m *Manager) Stopped() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.removed) == 0 && !slices.ContainsFunc(m.units, func(u *unit) bool { return !u.verdict().State.Stopped() })
+	return len(m.removed) == 0 && !slices.ContainsFunc(m.units, func(u *unit) bool { return u.state != dirty.Stopped })
 }
 
 // Busy reports whether a unit is being started or stopped.

@@ -66,9 +66,7 @@ func (m *Manager) newUnit(s Service) *unit {
 	if s.OCF != nil {
 		u.instance = m.resources.Instance(s.OCF)
 		if status := u.instance.Status(); status.Owed {
-			if u.state = dirty.MayRun; status.Failure != "" {
-				u.failure = diag.StopFailed(s.Unit, status.Failure, "").Text
-			}
+			u.state, u.failure = dirty.MayRun, status.Failure
 		}
 	}
 	return u

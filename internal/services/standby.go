@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/event"
 )
 
@@ -43,10 +44,10 @@ func (m *Manager) needsStop(ctx context.Context) bool {
 	return len(m.removed) > 0 || slices.ContainsFunc(m.units, m.isStray)
 }
 
-// isStray reports whether u runs or starts although it must not. The caller holds m.mu.
+// isStray reports whether u may run although it must not. The caller holds m.mu.
 func (m *Manager) isStray(u *unit) bool {
 	s := u.verdict().State
-	return m.standby && !u.confirmed && s.Active != "" && !s.Stopped() && s.Job != "stop"
+	return m.standby && u.state == dirty.MayRun && s.Active != "" && s.Job != "stop"
 }
 
 // stopStrays stops the units that must not run. It lets a package upgrade finish the start of a unit first,
@@ -59,7 +60,7 @@ func (m *Manager) stopStrays(ctx context.Context) error {
 	for _, u := range slices.Backward(units) {
 		m.verdictOf(ctx, u) // a unit that a reload has just added must not be skipped for lack of a state
 		m.mu.Lock()
-		stray, busy, known := m.isStray(u), u.verdict().State.Job != "", u.failures > 0
+		stray, busy, known := m.isStray(u), u.verdict().State.Job != "", u.failures > 0 || u.verdict().State.Stopped()
 		m.mu.Unlock()
 		if !stray || busy && m.host.Upgrading() { // the end of the job is a change
 			continue

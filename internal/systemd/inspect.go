@@ -16,7 +16,7 @@ type Definition struct {
 	Booted string
 	// Ends says that the unit is never active, because it is a one-shot service without RemainAfterExit=.
 	Ends bool
-	// LeavesProcesses says that the unit has KillMode=none.
+	// LeavesProcesses says that the unit has KillMode=none or KillMode=process.
 	LeavesProcesses bool
 	// Unawaited lists the services that stop with the unit, and for which its stop does not wait.
 	Unawaited []string
@@ -52,7 +52,7 @@ func (r *reader) definition(ctx context.Context, unit string) (d Definition) {
 	d.Booted = r.booted(ctx, read[string](ctx, r, unit, "Unit", "Id"))
 	if strings.HasSuffix(unit, ".service") {
 		d.Ends = read[string](ctx, r, unit, "Service", "Type") == "oneshot" && !read[bool](ctx, r, unit, "Service", "RemainAfterExit")
-		d.LeavesProcesses = read[string](ctx, r, unit, "Service", "KillMode") == "none"
+		d.LeavesProcesses = slices.Contains([]string{"none", "process"}, read[string](ctx, r, unit, "Service", "KillMode"))
 	}
 	awaited := read[[]string](ctx, r, unit, "Unit", "Before") // what starts after a unit stops before it
 	parts := read[[]string](ctx, r, unit, "Unit", "ConsistsOf")

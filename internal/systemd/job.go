@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	sd "github.com/coreos/go-systemd/v22/dbus"
@@ -62,8 +63,8 @@ func (c *conn) resetStartLimit(ctx context.Context, unit string) {
 	c.manager().CallWithContext(ctx, manager+".ResetFailedUnit", 0, unit)
 }
 
-// Stop stops a unit and waits for the job. It fails unless the unit is stopped afterwards. If ctx ends
-// first, the job goes on. Without systemd no unit runs, so that is no error.
+// Stop stops a unit and waits for the job. It fails unless the unit is stopped afterwards, without [Remains]. If ctx
+// ends first, the job goes on. Without systemd no unit runs, so that is no error.
 func (Host) Stop(ctx context.Context, unit string) error {
 	err := retry(ctx, func(c *conn) error {
 		if err := c.subscribe(ctx); err != nil {
@@ -72,10 +73,14 @@ func (Host) Stop(ctx context.Context, unit string) error {
 		for result := ""; ; {
 			s, err := c.state(ctx, unit)
 			switch {
-			case err != nil, s.Stopped():
+			case err != nil, s.Stopped() && s.Remains == Remains{}:
 				return err
+			case s.Stopped() && s.Remains.Command == "" && c.isWindingDown(ctx, unit) && sleep(ctx, 2*reconnectDelay):
+				continue // systemd does not signal the end of these processes
+			case s.Stopped():
+				return refusal{s.Remains.Err(unit)}
 			case result != "" && result != "done" && result != "canceled":
-				return refusal{errors.New("it is " + s.String())}
+				return refusal{notStopped(unit, s)}
 			case result != "" && !sleep(ctx, reconnectDelay): // somebody starts it again
 				return ctx.Err()
 			}
@@ -88,6 +93,14 @@ func (Host) Stop(ctx context.Context, unit string) error {
 		return nil
 	}
 	return explainDenial(unit, err)
+}
+
+// notStopped describes a unit whose stop job has failed.
+func notStopped(unit string, s State) error {
+	if strings.HasSuffix(unit, ".mount") && s.Running() {
+		return hint.New("it is still mounted", "on that host, end the processes that `fuser -vm \"$(systemctl show --value -p Where "+shellWord(unit)+")\"` lists; vipd then unmounts it")
+	}
+	return errors.New("it is " + s.String())
 }
 
 func explainDenial(unit string, err error) error {

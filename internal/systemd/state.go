@@ -13,12 +13,13 @@ import (
 
 // State is the state of a unit, in systemd's words. Of a running unit only Active and Restarts are set.
 type State struct {
-	Active   string // active, reloading, inactive, failed, activating, deactivating, …
-	Sub      string // such as auto-restart
-	Load     string // loaded, not-found, masked, …
-	Job      string // start, stop, restart, …; "" if there is none
-	Result   string // why a service has ended: success, signal, exit-code, …
-	Restarts uint32 // by Restart=, since the last start by a command
+	Active   string  // active, reloading, inactive, failed, activating, deactivating, …
+	Sub      string  // such as auto-restart
+	Load     string  // loaded, not-found, masked, …
+	Job      string  // start, stop, restart, …; "" if there is none
+	Result   string  // why a service has ended: success, signal, exit-code, …
+	Restarts uint32  // by Restart=, since the last start by a command
+	Remains  Remains // of a unit that is Stopped
 }
 
 // Running reports whether the unit is active, as `systemctl is-active` does.
@@ -26,7 +27,7 @@ func (s State) Running() bool {
 	return s.Active == "active" || s.Active == "reloading" || s.Active == "refreshing"
 }
 
-// Stopped reports whether the unit neither runs nor is about to.
+// Stopped reports whether the unit neither runs nor is about to, as systemd sees it. It may have left [Remains].
 func (s State) Stopped() bool {
 	return (s.Active == "inactive" || s.Active == "failed") && s.Job != "start" && s.Job != "restart"
 }
@@ -78,6 +79,9 @@ func (c *conn) state(ctx context.Context, unit string) (s State, err error) {
 	}
 	if service {
 		s.Restarts, err = property[uint32](ctx, c, path, "Service", "NRestarts")
+	}
+	if err == nil && s.Stopped() {
+		s.Remains, err = c.remains(ctx, unit, s)
 	}
 	return s, err
 }

@@ -1,6 +1,10 @@
 package systemdtest
 
-import "time"
+import (
+	"time"
+
+	"github.com/vipd/vipd/internal/systemd"
+)
 
 // Crash kills a running unit. With restart, its Restart= applies.
 func (h *Host) Crash(name string, restart bool) {
@@ -42,6 +46,19 @@ func (h *Host) Reexec(d time.Duration) {
 // Break says whether each start of a unit fails from now on.
 func (h *Host) Break(name string, broken bool) { h.change(func() { h.unit(name).broken = broken }) }
 
+// Leave says what each stop of a unit leaves behind from now on.
+func (h *Host) Leave(name string, r systemd.Remains) { h.change(func() { h.unit(name).leaves = r }) }
+
+// Clean removes what a stop has left and will leave, and does what `systemctl reset-failed` does.
+func (h *Host) Clean(name string) {
+	h.change(func() {
+		u := h.unit(name)
+		if u.leaves = (systemd.Remains{}); u.state.Active == "failed" {
+			h.follow(u, stopped)
+		}
+	})
+}
+
 // Slow adds d to each step of a unit from now on.
 func (h *Host) Slow(name string, d time.Duration) { h.change(func() { h.unit(name).slow = d }) }
 
@@ -59,6 +76,7 @@ func (h *Host) ShutDown() {
 func (h *Host) PowerOff() {
 	h.change(func() {
 		for _, u := range h.units {
+			u.leaves = systemd.Remains{}
 			h.follow(u, stopped)
 		}
 	})

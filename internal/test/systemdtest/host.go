@@ -3,6 +3,7 @@
 package systemdtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -32,6 +33,7 @@ type unit struct {
 	course int // counts the courses of states; a later one replaces an earlier one
 	broken bool
 	slow   time.Duration
+	leaves systemd.Remains // at each stop
 }
 
 func (h *Host) unit(name string) *unit {
@@ -77,6 +79,9 @@ func (h *Host) follow(u *unit, stages ...stage) {
 	s, course := stages[0], u.course
 	if u.state.Active, u.state.Job = s.active, s.job; s.active == "active" && u.broken {
 		u.state.Active = "failed"
+	}
+	if u.state.Remains = (systemd.Remains{}); s == stopped && u.leaves != u.state.Remains {
+		u.state.Active, u.state.Remains = "failed", u.leaves
 	}
 	if len(stages) == 1 {
 		return
@@ -145,7 +150,7 @@ func (h *Host) Stop(ctx context.Context, name string) error {
 	for {
 		h.Queue(name, false)
 		if s, err := h.await(ctx, name, true); err != nil || s.Stopped() {
-			return err
+			return cmp.Or(err, s.Remains.Err(name))
 		}
 	}
 }

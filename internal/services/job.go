@@ -1,0 +1,151 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/event"
+)
+
+// Job is a start or a stop of a unit.
+type Job struct {
+	Unit    string
+	Start   bool
+	Began   time.Time
+	Running bool
+	Took    time.Duration
+	Err     error // made from a [diag.Diagnostic]
+}
+
+func (j Job) String() string {
+	if j.Start {
+		return "start " + j.Unit
+	}
+	return "stop " + j.Unit
+}
+
+// inTurn calls f once no other series of jobs runs.
+func (m *Manager) inTurn(ctx context.Context, f func() error) error {
+	select {
+	case m.turn <- struct{}{}:
+	default:
+		select {
+		case m.turn <- struct{}{}:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	defer func() { <-m.turn }()
+	return f()
+}
+
+// runJob runs one job. The caller has the turn.
+func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	before := m.verdictOf(ctx, u).State
+	m.mu.Lock()
+	s := u.Service
+	if err := m.admit(u, start); err != nil || u.confirmed {
+		m.mu.Unlock()
+		return err
+	}
+	u.job = Job{Unit: s.Unit, Start: start, Began: time.Now(), Running: true}
+	if u.started = false; u.state == dirty.Stopped {
+		u.state = dirty.Unknown
+	}
+	if start {
+		u.erased.Command = u.remains(before).Command
+	}
+	erased := u.erased.Err(s.Unit)
+	m.wake()
+	m.mu.Unlock()
+	err := execute(ctx, m.hostOf(u), s, start)
+	if err == nil && !start && erased != nil && before.Active == "failed" {
+		err = erased
+	}
+	m.mu.Lock()
+	u.job.Running, u.job.Took, u.started = false, time.Since(u.job.Began), start && ctx.Err() == nil
+	if u.confirmed {
+		err = nil
+	}
+	if ctx.Err() == nil {
+		u.noteResult(start, err)
+	}
+	if err = u.job.describe(err); ctx.Err() == nil {
+		u.job.Err = err
+	}
+	if u.failures++; err == nil || start {
+		u.failures = 0
+	}
+	u.unfollow()
+	u.disturbed = time.Now()
+	job, repeated := u.job, u.failures > 1
+	m.mu.Unlock()
+	if ctx.Err() == nil && !repeated {
+		m.logJob(job, before.Running(), before.Stopped())
+	}
+	m.verdictOf(ctx, u)
+	m.Wake()
+	return err
+}
+
+// admit returns why u must not be started. Otherwise u may run from now on. The caller holds m.mu.
+func (m *Manager) admit(u *unit, start bool) error {
+	switch {
+	case !start:
+	case m.restricted && !slices.Contains(m.permitted, u.Unit):
+		return fmt.Errorf("%s: %w", u.Unit, ErrNotPermitted)
+	default:
+		u.state, u.confirmed = dirty.MayRun, false
+	}
+	return nil
+}
+
+// execute has a job run within its timeout.
+func execute(ctx context.Context, host Systemd, s Service, start bool) error {
+	do, timeout, key := host.Stop, s.StopTimeout, "stop_timeout"
+	if start {
+		do, timeout, key = host.Start, s.StartTimeout, "start_timeout"
+	}
+	if s.OCF == nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("its %s of %v has expired", key, timeout))
+		defer cancel()
+	}
+	return do(ctx, s.Unit)
+}
+
+// describe turns the error of j into a diagnostic.
+func (j Job) describe(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case j.Start:
+		return diag.StartFailed(j.Unit, err.Error(), hint.Of(err)).Err()
+	}
+	return diag.StopFailed(j.Unit, err.Error(), hint.Of(err)).Err()
+}
+
+func (m *Manager) logJob(j Job, ran, rested bool) {
+	fields := []zap.Field{zap.String("unit", j.Unit), zap.Duration("took", j.Took)}
+	d, failed := diag.Of(j.Err)
+	switch {
+	case failed:
+		event.UnitFailed.Error(m.log, append(fields, zap.String("code", string(d.Code)), zap.String("error", d.String()))...)
+	case j.Start && ran:
+		m.log.Info("unit adopted", fields[0])
+	case j.Start:
+		event.UnitStarted.Info(m.log, fields...)
+	case !rested:
+		event.UnitStopped.Info(m.log, fields...)
+	}
+}

@@ -1,0 +1,122 @@
+package systemd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/godbus/dbus/v5"
+	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/hint"
+)
+
+// Remains is what speaks against the stop of a unit that systemd calls inactive or failed.
+type Remains struct {
+	Command string // says which stop command has failed, and how
+	Process uint32 // one that is left in the unit's control group
+}
+
+// Err describes the remains of a unit; nil if there are none.
+func (r Remains) Err(unit string) error {
+	switch {
+	case r.Process != 0:
+		return hint.New(fmt.Sprintf("its process %d still runs", r.Process),
+			"on that host, run `systemctl kill --signal=KILL "+shellWord(unit)+"`; if a process survives that, reboot the host")
+	case r.Command != "":
+		return hint.New(r.Command, "on that host, undo by hand what the unit has started, and then run `systemctl reset-failed "+shellWord(unit)+"`")
+	}
+	return nil
+}
+
+// shellWord quotes a unit's name if it has an escape such as \x2d.
+func shellWord(unit string) string {
+	if strings.Contains(unit, `\`) {
+		return "'" + unit + "'"
+	}
+	return unit
+}
+
+// remains examines a unit that is [State.Stopped].
+func (c *conn) remains(ctx context.Context, unit string, s State) (r Remains, err error) {
+	var processes []struct {
+		Group string
+		PID   uint32
+		Line  string
+	}
+	err = c.manager().CallWithContext(ctx, manager+".GetUnitProcesses", 0, unit).Store(&processes)
+	if err != nil && errorName(err) != "NoSuchUnit" { // systemd unloads no unit that has processes
+		return r, err
+	}
+	if len(processes) > 0 {
+		r.Process = processes[0].PID
+	}
+	if kind := path.Ext(unit); s.Active != "failed" || kind != ".service" && kind != ".socket" {
+		return r, nil
+	}
+	run, err := c.lastRun(ctx, unit)
+	r.Command = run.failedStop()
+	return r, err
+}
+
+// values holds the properties of a unit.
+type values map[string]dbus.Variant
+
+// values reads all properties of a unit, in one answer.
+func (c *conn) values(ctx context.Context, unit string) (all values, err error) {
+	err = c.bus.Object(busName, unitPath(unit)).CallWithContext(ctx, properties+".GetAll", 0, "").Store(&all)
+	return all, err
+}
+
+// valueOf returns a property; the zero value if the unit's type lacks it.
+func valueOf[T bool | string | int32 | uint64 | []command](all values, name string) (value T) {
+	if v, has := all[name]; has {
+		_ = v.Store(&value) // the types are part of systemd's stable interface
+	}
+	return value
+}
+
+func (c *conn) lastRun(ctx context.Context, unit string) (lastRun, error) {
+	all, err := c.values(ctx, unit)
+	number := func(name string) uint64 { return valueOf[uint64](all, name) }
+	commands := func(name string) []command { return valueOf[[]command](all, name) }
+	r := lastRun{
+		result: valueOf[string](all, "Result"), timeout: all.stopTimeout(), stopKey: "ExecStop",
+		start:     slices.Concat(commands("ExecStartPre"), commands("ExecStart")),
+		wasActive: number("ActiveEnterTimestampMonotonic") >= number("InactiveExitTimestampMonotonic"),
+	}
+	if path.Ext(unit) == ".socket" {
+		r.stopKey = "ExecStopPre"
+	}
+	r.stop, r.stopPost = commands(r.stopKey), commands("ExecStopPost")
+	code, status := valueOf[int32](all, "ExecMainCode"), valueOf[int32](all, "ExecMainStatus")
+	r.mainFailed = status != 0 && (code == exited || unix.Signal(status) != unix.SIGTERM)
+	if !valueOf[bool](all, "RemainAfterExit") {
+		r.mainEnded = number("ExecMainExitTimestampMonotonic")
+	}
+	if r.mainEnded != 0 && r.mainEnded <= number("ActiveExitTimestampMonotonic") && len(r.stopPost) == 0 {
+		r.mainFailed = true // it has ended by itself
+	}
+	return r, err
+}
+
+// stopTimeout returns the unit's own limit for each step of its stop, in microseconds.
+func (all values) stopTimeout() uint64 {
+	return cmp.Or(valueOf[uint64](all, "TimeoutStopUSec"), valueOf[uint64](all, "TimeoutUSec"))
+}
+
+// isWindingDown reports whether the processes of a stopped unit may still end by themselves. They have the unit's own
+// timeout for that, unless systemd has already waited for them.
+func (c *conn) isWindingDown(ctx context.Context, unit string) bool {
+	all, err := c.values(ctx, unit)
+	var now unix.Timespec
+	if err != nil || valueOf[string](all, "Result") == "timeout" || unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) != nil {
+		return false
+	}
+	elapsed := uint64(now.Nano()/int64(time.Microsecond)) - valueOf[uint64](all, "InactiveEnterTimestampMonotonic") //nolint:gosec // the clock is not negative
+	return elapsed < all.stopTimeout()
+}

@@ -1,0 +1,116 @@
+//go:build integration
+
+package lab
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/test/testkit"
+)
+
+// stopCase is a unit whose stop is verified against a real systemd.
+type stopCase struct {
+	unit, file string
+	before     string // typed after the start
+	failure    string // in the error of each stop; "" if the unit stops
+	remedy     string // typed to end the failure; "" means the command in the hint
+}
+
+func stopCases() []stopCase {
+	const (
+		oneshot = "[Service]\nType=oneshot\nRemainAfterExit=yes\nTimeoutStopSec=300ms\n"
+		deaf    = "[Service]\nTimeoutStopSec=300ms\nExecStart=sh -c 'trap \"\" TERM; exec sleep infinity'\nExecStartPost=sleep 0.2\n"
+		plain   = "[Service]\nExecStart=sleep infinity\n"
+		ended   = "; while systemctl is-active $unit; do sleep 0.05; done; sleep 0.3"
+	)
+	return []stopCase{
+		{unit: "command.service", file: oneshot + "ExecStart=true\nExecStop=false\n", failure: "ExecStop="},
+		{unit: "hanging.service", file: oneshot + "ExecStart=true\nExecStop=sleep infinity\n", failure: "ExecStop="},
+		{unit: "post.service", file: plain + "ExecStopPost=false\n", failure: "ExecStopPost="},
+		{unit: "survivor.service", file: deaf + "SendSIGKILL=no\n", failure: "still runs"},
+		{unit: "child.service", file: "[Service]\nKillMode=process\nTimeoutStopSec=300ms\nExecStart=sh -c 'sleep infinity & wait'\nExecStartPost=sleep 0.2\n", failure: "still runs"},
+		{unit: "mnt.mount", file: "[Unit]\nDefaultDependencies=no\n[Mount]\nWhat=tmpfs\nWhere=/mnt\nType=tmpfs\n",
+			before: "cd /mnt; sleep infinity >/dev/null 2>&1 & echo $! >/run/user.pid", failure: "still mounted", remedy: "kill $(cat /run/user.pid); sleep 0.2"},
+		{unit: "brief.service", file: "[Service]\nKillMode=process\nExecStart=sh -c 'sleep 1 & wait'\nExecStartPost=sleep 0.2\n"},
+		{unit: "java.service", file: "[Service]\nExecStart=sh -c 'trap \"exit 143\" TERM; sleep infinity & wait'\nExecStartPost=sleep 0.2\nExecStop=true\n"},
+		{unit: "killed.service", file: deaf + "ExecStop=true\n"},
+		{unit: "ignored.service", file: oneshot + "ExecStart=true\nExecStop=-false\n"},
+		{unit: "crashed.service", file: plain + "ExecStop=false\n", before: "systemctl kill -s KILL $unit" + ended},
+		{unit: "ended.service", file: plain + "ExecStop=kill $MAINPID\n", before: "systemctl kill $unit" + ended},
+		{unit: "unstarted.service", file: oneshot + "ExecStart=false\nExecStopPost=false\n"},
+	}
+}
+
+// The test boots a system, and runs itself in it.
+func TestSystemdStopIsVerified(t *testing.T) {
+	if os.Getenv("LAB_BOOTED") != "" {
+		for _, c := range stopCases() {
+			t.Run(c.unit, c.verify)
+		}
+		return
+	}
+	files := map[string]string{
+		"etc/systemd/system/lab.target": "[Unit]\nWants=dbus.socket\n",
+		"usr/bin/lab.test":              testkit.Read(t, "/proc/self/exe"),
+		"usr/lib/sysusers.d/vipd.conf":  testkit.Read(t, units+"sysusers.conf"),
+	}
+	for _, c := range stopCases() {
+		files["etc/systemd/system/"+c.unit] = c.file
+	}
+	system, err := newTestLab(t, Config{Hosts: 1}).Hosts[0].Boot(SystemConfig{Root: "/", Unit: "lab.target", Files: files})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := WaitFor(long, func() (bool, error) {
+		r, err := system.Type(t.Context(), "systemctl is-active dbus.socket")
+		return err == nil && r.Code == 0, nil
+	}); err != nil {
+		t.Fatalf("%v\n%s", err, system.Log())
+	}
+	if r, err := system.Type(t.Context(), "LAB_BOOTED=1 lab.test -test.run '^"+t.Name()+"$'"); err != nil || r.Code != 0 {
+		t.Errorf("%v\n%s%s", err, r.Stdout, r.Stderr)
+	}
+}
+
+func (c stopCase) verify(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), long)
+	defer cancel()
+	shell := func(line string) {
+		t.Helper()
+		if out, err := exec.CommandContext(ctx, "sh", "-c", "unit="+c.unit+"; "+line).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", line, err, out)
+		}
+	}
+	var host systemd.Host
+	if err := host.Start(ctx, c.unit); (err != nil) != (c.unit == "unstarted.service") {
+		t.Fatalf("the start: %v", err)
+	}
+	shell(c.before)
+	err := host.Stop(ctx, c.unit)
+	if c.failure != "" {
+		if again := host.Stop(ctx, c.unit); !strings.Contains(fmt.Sprint(err), c.failure) || !strings.Contains(fmt.Sprint(again), c.failure) {
+			t.Fatalf("got %v, and then %v; want %q", err, again, c.failure)
+		}
+	}
+	shell("systemctl daemon-reload") // systemd forgets how the commands have ended
+	if again := host.Stop(ctx, c.unit); (err != nil) != (c.failure != "") || (again != nil) != (c.failure != "") {
+		t.Fatalf("got %v, and after a reload %v", err, again)
+	}
+	if c.remedy != "" {
+		shell(c.remedy)
+	} else if err != nil {
+		shell(strings.Split(hint.Of(err), "`")[1])
+		time.Sleep(200 * time.Millisecond)
+	}
+	if err := host.Stop(ctx, c.unit); err != nil {
+		t.Errorf("after the remedy: %v", err)
+	}
+}
