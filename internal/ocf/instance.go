@@ -50,11 +50,13 @@ type Instance struct {
 	starter *program.Process
 
 	resource  *Resource
-	meta      *Metadata // nil until it has been read and fits the resource
-	active    bool      // it was started or seen running, and has not been stopped since
-	failure   string    // why the last stop has failed, until it is seen stopped or is started
-	confirmed bool      // see [Set.Confirm]
-	excused   bool      // it was never seen running, and its stop has succeeded although its probe fails
+	meta      *Metadata     // nil until it has been read and fits the resource
+	active    bool          // it was started or seen running, and has not been stopped since
+	failure   string        // why the last stop has failed, until it is seen stopped or is started
+	confirmed bool          // see [Set.Confirm]
+	excused   bool          // it was never seen running, and its stop has succeeded although its probe fails
+	starting  time.Duration // see [Record]
+	settles   time.Time     // when that has passed
 	status    Status
 	monitored time.Time
 	interrupt context.CancelFunc // ends the recurring monitor that runs
@@ -85,7 +87,8 @@ type view struct {
 	inspected, active, stuck bool
 	confirmed                bool
 	status                   Status
-	due                      time.Time // of the next monitor
+	due                      time.Time     // of the next monitor
+	unsettled                time.Duration // how long a start may still take effect
 	next                     <-chan struct{}
 }
 
@@ -93,6 +96,7 @@ func (i *Instance) view() view {
 	i.set.mu.Lock()
 	defer i.set.mu.Unlock()
 	v := view{resource: i.resource, inspected: i.meta != nil, active: i.active, stuck: i.failure != "", confirmed: i.confirmed, status: i.status, next: i.next}
+	v.unsettled = max(0, time.Until(i.settles))
 	v.status.Owed, v.status.Failure = i.active, i.failure
 	if v.timing = (Metadata{}).timing(i.resource); v.inspected {
 		v.timing = i.meta.timing(i.resource)
@@ -109,9 +113,9 @@ func (i *Instance) Status() Status { return i.view().status }
 // StopTime returns how long [Instance.Stop] may take, as far as it is known.
 func (i *Instance) StopTime() time.Duration {
 	v := i.view()
-	total := v.timing.Stop + 2*v.timing.Monitor
+	total := v.unsettled + v.timing.Stop + 2*v.timing.Monitor
 	if v.status.Phase == Starting {
-		total += v.timing.Start + v.timing.Monitor
+		total += v.timing.Monitor
 	}
 	return total
 }
@@ -163,12 +167,30 @@ func (i *Instance) inTurn(ctx context.Context, f func() error) error {
 		select {
 		case i.turn <- struct{}{}:
 			defer func() { <-i.turn }()
+			if err := i.awaitKilledStart(ctx); err != nil {
+				return err
+			}
 			return f()
 		case <-time.After(retryInterval / 10): // the monitor had only just got the turn
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// awaitKilledStart waits until the timeout of a start that was killed has passed. The caller has the turn.
+func (i *Instance) awaitKilledStart(ctx context.Context) error {
+	if left := i.view().unsettled; left > 0 {
+		i.set.log.Warn("a start was interrupted and may still take effect, so the next action waits for its timeout",
+			zap.String("unit", i.view().resource.Name), zap.Duration("wait", left))
+		select {
+		case <-time.After(left):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	i.change(func() { i.starting = 0 })
+	return nil
 }
 
 // inspect reads the meta-data, unless it has done so. It returns why the resource must not be started.
@@ -214,6 +236,8 @@ func (i *Instance) note(r result) {
 		s = Status{Phase: Running}
 	case r.Code == codeDegraded:
 		s.Phase = Running
+	case r.Code == codeNotRunning && time.Now().Before(i.settles):
+		s = Status{Phase: Starting}
 	case r.Code == codeNotRunning:
 		s.Phase, i.active, i.failure, i.confirmed, i.excused = Stopped, i.active && i.failure == "", "", false, false
 	case r.promoted():
@@ -261,8 +285,14 @@ func (i *Instance) Start(ctx context.Context) error {
 			return err
 		}
 		before := i.view()
-		i.change(func() { i.active, i.confirmed, i.status = true, false, Status{Phase: Starting} })
+		i.change(func() {
+			i.active, i.confirmed, i.status = true, false, Status{Phase: Starting}
+			i.starting, i.settles = before.timing.Start, time.Now().Add(before.timing.Start)
+		})
 		r, p := i.act(ctx, Call{Action: "start", Timeout: before.timing.Start}, false)
+		if ctx.Err() == nil {
+			i.change(func() { i.starting, i.settles = 0, time.Time{} })
+		}
 		if i.starter = p; r.running() {
 			return i.verifyStart(ctx)
 		}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"go.uber.org/zap"
 )
@@ -13,6 +14,8 @@ import (
 type Record struct {
 	Resource *Resource `json:"resource"`
 	Failure  string    `json:"failure,omitempty"` // why its last stop has failed
+	// Starting is the timeout of a start whose end was not seen. What it has begun may come up for that long.
+	Starting time.Duration `json:"starting,omitempty"`
 }
 
 // Set holds the resources of one group on this host. Its methods, and those of its instances, are safe for
@@ -32,6 +35,7 @@ func NewSet(host Host, log *zap.Logger) *Set {
 	for _, r := range s.saved {
 		i := s.Instance(r.Resource)
 		i.active, i.failure = true, r.Failure
+		i.starting, i.settles = r.Starting, time.Now().Add(r.Starting)
 	}
 	return s
 }
@@ -116,7 +120,7 @@ func (s *Set) save() {
 	var records []Record
 	for _, i := range s.instances {
 		if i.active {
-			records = append(records, Record{i.resource, i.failure})
+			records = append(records, Record{i.resource, i.failure, i.starting})
 		}
 	}
 	if slices.Equal(records, s.saved) {

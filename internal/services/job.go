@@ -33,25 +33,52 @@ func (j Job) String() string {
 
 // inTurn calls f once no other series of jobs runs.
 func (m *Manager) inTurn(ctx context.Context, f func() error) error {
-	select {
-	case m.turn <- struct{}{}:
-	default:
-		select {
-		case m.turn <- struct{}{}:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+	if err := m.takeTurn(ctx); err != nil {
+		return err
 	}
 	defer func() { <-m.turn }()
 	return f()
 }
 
+// detached is like inTurn, but does not wait for f once ctx is done.
+func (m *Manager) detached(ctx context.Context, f func() error) error {
+	if err := m.takeTurn(ctx); err != nil {
+		return err
+	}
+	done := make(chan error, 1)
+	go func() {
+		err := f()
+		<-m.turn
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (m *Manager) takeTurn(ctx context.Context) error {
+	select {
+	case m.turn <- struct{}{}:
+		return nil
+	default:
+	}
+	select {
+	case m.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
 // runJob runs one job. The caller has the turn.
 func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
+	before := m.verdictOf(ctx, u).State
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	before := m.verdictOf(ctx, u).State
 	m.mu.Lock()
 	s := u.Service
 	if err := m.admit(u, start); err != nil || u.confirmed {
@@ -61,6 +88,12 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	u.job = Job{Unit: s.Unit, Start: start, Began: time.Now(), Running: true}
 	if u.started = false; u.state == dirty.Stopped {
 		u.state = dirty.Unknown
+	}
+	if start && !m.closed { // what a killed start has begun could come up after the stop
+		var abort context.CancelFunc
+		ctx, abort = context.WithCancel(context.WithoutCancel(ctx))
+		defer abort()
+		m.abort = abort
 	}
 	if start {
 		u.erased.Command = u.remains(before).Command

@@ -29,10 +29,11 @@ type Manager struct {
 	moved      []Service // to another group
 	restricted bool      // Permit has been called
 	permitted  []string
-	halted     bool  // by StopAfter, until the next start
-	through    *unit // the last that StartThrough has started, until the next series of jobs
-	standby    bool  // the units must not run
-	placed     bool  // Start, Stop or Allow has been called
+	halted     bool               // by StopAfter, until the next start
+	through    *unit              // the last that StartThrough has started, until the next series of jobs
+	standby    bool               // the units must not run
+	placed     bool               // Start, Stop or Allow has been called
+	abort      context.CancelFunc // ends the last start
 	closed     bool
 	next       chan struct{} // closed at the next change
 	work       chan struct{} // see woken
@@ -61,7 +62,7 @@ type unit struct {
 
 // NewManager returns the manager of the units in list. Call [Manager.Run] next.
 func NewManager(host Systemd, resources *ocf.Set, list []Service, log *zap.Logger) *Manager {
-	m := &Manager{host: host, resources: resources, log: log, turn: make(chan struct{}, 1), next: make(chan struct{}), work: make(chan struct{})}
+	m := &Manager{host: host, resources: resources, log: log, turn: make(chan struct{}, 1), next: make(chan struct{}), work: make(chan struct{}), abort: func() {}}
 	for _, left := range resources.Resources() {
 		m.removed = append(m.removed, m.newUnit(Of(left)))
 	}

@@ -16,7 +16,7 @@ import (
 const stopRetryDelay = time.Second
 
 // Run follows the units until ctx is done. It stops those that a reload has removed, and those that run
-// after [Manager.Stop].
+// after [Manager.Stop]. Its end kills a start in flight.
 func (m *Manager) Run(ctx context.Context) error {
 	defer m.close()
 	for ctx.Err() == nil {
@@ -89,6 +89,7 @@ func (m *Manager) close() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.closed = true
+	m.abort()
 	for _, u := range slices.Concat(m.units, m.removed) {
 		u.unfollow()
 	}

@@ -15,11 +15,12 @@ import (
 var ErrNotPermitted = dirty.ErrNotPermitted
 
 // Start starts the units in order, or adopts those that run. It ends at the first failure. After
-// [Manager.StartThrough], it continues with the next unit.
+// [Manager.StartThrough], it continues with the next unit. When ctx is done, it returns and starts no further unit, but
+// the start in flight goes on, and the next stop waits for it.
 func (m *Manager) Start(ctx context.Context) error {
 	m.Allow()
 	began := time.Now()
-	err := m.inTurn(ctx, func() error {
+	err := m.detached(ctx, func() error {
 		m.mu.Lock()
 		done := slices.Clone(m.units[:slices.Index(m.units, m.through)+1])
 		m.through = nil
@@ -35,7 +36,7 @@ func (m *Manager) Start(ctx context.Context) error {
 // StartThrough is like [Manager.Start], but ends after the item of that name. Without such an item it starts nothing.
 func (m *Manager) StartThrough(ctx context.Context, name string) error {
 	m.Allow()
-	return m.inTurn(ctx, func() error {
+	return m.detached(ctx, func() error {
 		err := m.startEach(ctx, func(u *unit) bool { return slices.Index(m.units, u) <= m.place(name) })
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -64,7 +65,7 @@ func (m *Manager) Supervise(ctx context.Context) (shutdown bool) {
 			return true
 		}
 		if m.has(due) {
-			_ = m.inTurn(ctx, func() error { return m.startEach(ctx, due) }) // logged, and the check fails
+			_ = m.detached(ctx, func() error { return m.startEach(ctx, due) }) // logged, and the check fails
 		}
 		select {
 		case <-changed:
