@@ -40,7 +40,7 @@ func (c Call) environment() []string {
 	return env
 }
 
-// The exit codes of an agent, and two outcomes without one.
+// The exit codes of an agent, and three outcomes without one.
 const (
 	codeSuccess          = 0
 	codeInvalid          = 2
@@ -54,6 +54,7 @@ const (
 	codeDegraded         = 190
 	codeDegradedPromoted = 191
 
+	codeKilled  = -1 // by a signal
 	codeTimeout = -2
 	codeNotRun  = -3
 )

@@ -290,7 +290,7 @@ func (i *Instance) Start(ctx context.Context) error {
 			i.starting, i.settles = before.timing.Start, time.Now().Add(before.timing.Start)
 		})
 		r, p := i.act(ctx, Call{Action: "start", Timeout: before.timing.Start}, false)
-		if ctx.Err() == nil {
+		if ctx.Err() == nil && r.Code != codeKilled {
 			i.change(func() { i.starting, i.settles = 0, time.Time{} })
 		}
 		if i.starter = p; r.running() {

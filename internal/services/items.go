@@ -50,20 +50,20 @@ func (m *Manager) Permit(names []string) {
 func (m *Manager) Confirm() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.resources.Confirm()
-	for _, u := range slices.Concat(m.units, m.removed) {
+	var failed []Service // a unit can be both listed and removed
+	for _, u := range m.removed {
 		if u.failure != "" {
-			u.erased = systemd.Remains{}
-			u.state, u.failure, u.confirmed, u.rested = dirty.Stopped, "", true, u.verdict().State.Stopped()
+			failed = append(failed, u.Service)
 		}
 	}
-	m.removed = slices.DeleteFunc(m.removed, func(u *unit) bool {
-		if u.confirmed {
-			u.unfollow()
+	m.resources.Confirm()
+	for _, u := range slices.Concat(m.units, m.removed) {
+		if u.failure != "" || slices.ContainsFunc(failed, u.same) {
+			u.erased = systemd.Remains{}
+			u.state, u.failure, u.confirmed, u.rested = dirty.Stopped, "", true, u.verdict().State.Stopped()
+			m.forget(u)
 		}
-		return u.confirmed
-	})
-	m.keepResources()
+	}
 	m.wake()
 }
 

@@ -121,6 +121,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	}
 	u.unfollow()
 	u.disturbed = time.Now()
+	u.heldUp = false
 	job, repeated := u.job, u.failures > 1
 	m.mu.Unlock()
 	if ctx.Err() == nil && !repeated {
@@ -135,6 +136,8 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 func (m *Manager) admit(u *unit, start bool) error {
 	switch {
 	case !start:
+	case len(m.removed) > 0 || !slices.Contains(m.units, u):
+		return errReloaded
 	case m.restricted && !slices.Contains(m.permitted, u.Unit):
 		return fmt.Errorf("%s: %w", u.Unit, ErrNotPermitted)
 	default:

@@ -25,7 +25,7 @@ type Manager struct {
 
 	mu         sync.Mutex
 	units      []*unit   // in the order of their start
-	removed    []*unit   // no longer listed, and yet to be stopped
+	removed    []*unit   // yet to be stopped, in the order of their start; they may depend on the listed ones
 	moved      []Service // to another group
 	restricted bool      // Permit has been called
 	permitted  []string
@@ -49,8 +49,9 @@ type unit struct {
 	job        Job           // the running or the last one
 	stray      time.Time     // when it was last found running on this standby
 	disturbed  time.Time     // when it was last seen not to be up
+	heldUp     bool          // its stop has had to wait for a failed one
 	restarting bool          // at the last change of its verdict
-	restarts   bool          // it is among the removed only to be stopped before its next start
+	previous   *unit         // listed before it
 	failures   int           // of the stop, in a row
 	state      dirty.State
 	failure    string          // why its last stop has failed
@@ -63,46 +64,8 @@ type unit struct {
 // NewManager returns the manager of the units in list. Call [Manager.Run] next.
 func NewManager(host Systemd, resources *ocf.Set, list []Service, log *zap.Logger) *Manager {
 	m := &Manager{host: host, resources: resources, log: log, turn: make(chan struct{}, 1), next: make(chan struct{}), work: make(chan struct{}), abort: func() {}}
-	for _, left := range resources.Resources() {
-		m.removed = append(m.removed, m.newUnit(Of(left)))
-	}
-	m.Set(list, nil)
+	m.inherit(list)
 	return m
-}
-
-// Set replaces the list. The units that it lacks will be stopped, unless they are in elsewhere, the list
-// of another manager. Set does not block, and has no effect on systemd before [Manager.Wake] or a job.
-func (m *Manager) Set(list, elsewhere []Service) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	defer m.publish()
-	defer m.keepResources()
-	cut := m.firstRedefined(list)
-	before, restarted := slices.Concat(m.removed, m.units[:cut]), m.units[cut:]
-	m.units = nil
-	for _, s := range list {
-		u := m.newUnit(s)
-		if i := slices.IndexFunc(before, func(u *unit) bool { return u.same(s) && !u.restarts }); i >= 0 {
-			u = before[i]
-			before = slices.Delete(before, i, i+1)
-		}
-		if u.Service != s && u.follower != nil {
-			u.follower.setTimeouts(s)
-		}
-		u.Service, m.units = s, append(m.units, u)
-	}
-	for _, u := range restarted {
-		u.restarts = true
-	}
-	m.removed = slices.DeleteFunc(append(before, restarted...), func(u *unit) bool {
-		moved := slices.ContainsFunc(elsewhere, u.same)
-		if moved {
-			u.unfollow()
-			m.moved = append(m.moved, u.Service)
-		}
-		return moved
-	})
-	m.moved = slices.DeleteFunc(m.moved, func(s Service) bool { return !lists(elsewhere, s.Unit) })
 }
 
 // Wake makes the manager and its observers look at the units again.

@@ -230,7 +230,7 @@ func TestStartEndsAtTheFirstFailure(t *testing.T) {
 	})
 }
 
-func TestStopGoesOnAfterATimeout(t *testing.T) {
+func TestStopFailsAfterItsTimeout(t *testing.T) {
 	simulate(t, func(f *fixture) {
 		f.hold()
 		f.Slow("b", 3*time.Minute)
@@ -268,16 +268,6 @@ func TestReloadOnAStandbyStopsRunningUnitsInReverseOrder(t *testing.T) {
 		f.wantJobs("stop b", "stop a")
 		f.set("a", "b", "mount", "slow")
 		f.wantJobs("stop slow", "stop mount")
-	})
-}
-
-func TestReloadTouchesOnlyTheChangedUnits(t *testing.T) {
-	simulate(t, func(f *fixture) {
-		f.hold()
-		f.set("a", "c", "elsewhere", "b")
-		f.wantJobs("start c", "start elsewhere")
-		f.set("b", "d", "a")
-		f.wantJobs("stop c", "start d")
 	})
 }
 

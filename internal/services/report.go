@@ -102,13 +102,16 @@ func (m *Manager) Diagnostics() (all []diag.Diagnostic) {
 	return all
 }
 
-// Check returns why a unit that was started is down, or nil.
+// Check returns why a unit that was started is down, or which failed stop keeps it from starting, or nil.
 func (m *Manager) Check(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, u := range m.units {
 		if v := u.verdict(); u.Unit == name && u.started && v.Phase == Down {
 			return errors.New(v.Reason)
+		}
+		if i := slices.IndexFunc(m.removed, func(old *unit) bool { return old.failure != "" }); i >= 0 && u.Unit == name && !u.started {
+			return errors.New("not started, because " + m.removed[i].failureText())
 		}
 	}
 	return nil
@@ -146,7 +149,7 @@ func (m *Manager) Restarted(ctx context.Context) (last time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, u := range m.units {
-		if !u.started || u.verdict().Phase != Up {
+		if !u.started || u.verdict().Phase != Up || len(m.removed) > 0 && m.removed[len(m.removed)-1].failure == "" {
 			return time.Now()
 		}
 		if u.disturbed.After(last) {

@@ -75,27 +75,17 @@ func (m *Manager) newUnit(s Service) *unit {
 // keepResources makes the set forget the resources that are neither listed nor to be stopped. The caller holds m.mu.
 func (m *Manager) keepResources() {
 	var kept []*ocf.Instance
-	for _, u := range slices.Concat(m.removed, m.units) {
-		if u.instance != nil && !slices.Contains(kept, u.instance) {
+	for _, u := range slices.Concat(m.units, m.removed) {
+		if u.instance != nil && !slices.Contains(kept, u.instance) && !m.isAlsoRemoved(u) {
 			kept = append(kept, u.instance)
 		}
 	}
 	m.resources.Keep(kept)
 }
 
-// firstRedefined returns the index of the first resource on this holder that list has with other parameters or under another
-// name, or the number of units. It must be restarted, and so must the later units, which may use it. The caller holds m.mu.
-func (m *Manager) firstRedefined(list []Service) int {
-	for i, u := range m.units {
-		replaces := func(s Service) bool {
-			isNew := s.OCF != nil && !slices.ContainsFunc(m.units, func(u *unit) bool { return u.same(s) })
-			return isNew && (s.Unit == u.Unit || s.OCF.Agent() == u.OCF.Agent())
-		}
-		if u.OCF != nil && !m.standby && !slices.ContainsFunc(list, u.same) && slices.ContainsFunc(list, replaces) {
-			return i
-		}
-	}
-	return len(m.units)
+// isAlsoRemoved reports whether u is listed, and has to be stopped in its former place first. The caller holds m.mu.
+func (m *Manager) isAlsoRemoved(u *unit) bool {
+	return !slices.Contains(m.removed, u) && slices.ContainsFunc(m.removed, func(old *unit) bool { return old.same(u.Service) })
 }
 
 // obstacle returns why the agent of u cannot run it on this host, or nil. first says that no item starts before u.

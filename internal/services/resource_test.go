@@ -178,7 +178,7 @@ func TestResourceIsStoppedWithTheParametersOfItsStart(t *testing.T) {
 		reload("a:/1", "b:/new", "c:/3")
 		r.calls("stop c:/3", "stop b:/2", "start b:/new", "start c:/3")
 		reload("b:/new", "c:/3")
-		r.calls("stop a:/1")
+		r.calls("stop c:/3", "stop b:/new", "stop a:/1", "start b:/new", "start c:/3")
 		cancel()
 		r.crash()
 		r.boot(disks("c:/other"))
@@ -217,12 +217,12 @@ func TestResourceThatIsRedefinedRestartsTheLaterItems(t *testing.T) {
 		"web a:fs:/2 b:fs:/3 z:ip:/":                         "stop z:/, stop b:/3, stop a:/1, start a:/2, start b:/3, start z:/",
 		"web a:lv:/1 b:fs:/3 z:ip:/":                         "stop z:/, stop b:/3, stop a:/1, start a:/1, start b:/3, start z:/",
 		"web a:fs:/1 c:fs:/3 z:ip:/":                         "stop z:/, stop b:/3, start c:/3, start z:/",
-		"web a:fs:/1 b:fs:/3 c:fs:/4 z:ip:/":                 "start c:/4",
-		"web b:fs:/3 z:ip:/":                                 "stop a:/1",
-		"web a b:fs:/3 z:ip:/":                               "stop a:/1",
-		"web c:lv:/1 b:fs:/3 z:ip:/":                         "stop a:/1, start c:/1",
-		"web:lv:/4 a:fs:/1 b:fs:/3 z:ip:/":                   "start web:/4",
-		"web a:fs:/1 b:fs:/4 z:ip:/; a:fs:/1 b:fs:/4 z:ip:/": "stop z:/, stop b:/3, start b:/4, start z:/",
+		"web a:fs:/1 b:fs:/3 c:fs:/4 z:ip:/":                 "stop z:/, start c:/4, start z:/",
+		"web b:fs:/3 z:ip:/":                                 "stop z:/, stop b:/3, stop a:/1, start b:/3, start z:/",
+		"web a b:fs:/3 z:ip:/":                               "stop z:/, stop b:/3, stop a:/1, start b:/3, start z:/",
+		"web c:lv:/1 b:fs:/3 z:ip:/":                         "stop z:/, stop b:/3, stop a:/1, start c:/1, start b:/3, start z:/",
+		"web:lv:/4 a:fs:/1 b:fs:/3 z:ip:/":                   "stop z:/, stop b:/3, stop a:/1, start web:/4, start a:/1, start b:/3, start z:/",
+		"web a:fs:/1 b:fs:/4 z:ip:/; a:fs:/1 b:fs:/4 z:ip:/": "stop z:/, stop b:/3, stop a:/1, start a:/1, start b:/4, start z:/",
 	} {
 		withResources(t, items("web a:fs:/1 b:fs:/3 z:ip:/"), func(r *resourceRig) {
 			r.expect(r.Start(r.Context()), "")

@@ -1,6 +1,10 @@
 package services
 
-import "github.com/vipd/vipd/internal/dirty"
+import (
+	"slices"
+
+	"github.com/vipd/vipd/internal/dirty"
+)
 
 // Resume makes the manager continue where that of a previous process has ended, without a job. started says
 // whether that has started the units; otherwise it has stopped them. Call it before [Manager.Run].
@@ -10,6 +14,7 @@ func (m *Manager) Resume(started bool) {
 	defer m.wake()
 	m.standby, m.placed = !started, true
 	for _, u := range m.units {
+		started = started && !slices.ContainsFunc(m.removed, func(old *unit) bool { return old.Unit == u.Unit })
 		if u.started = started; started {
 			u.state = dirty.MayRun
 			u.resumed = Up // so that a restart of the unit between the two processes is no failure

@@ -23,6 +23,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		changed := m.woken()
 		var retry <-chan time.Time
 		if m.needsStop(ctx) && m.inTurn(ctx, func() error { return m.stopStrays(ctx) }) != nil {
+			m.noteHoldUp()
 			changed, retry = nil, time.After(m.retryDelay())
 		}
 		select {
@@ -46,24 +47,29 @@ func (m *Manager) needsStop(ctx context.Context) bool {
 
 // isStray reports whether u may run although it must not. The caller holds m.mu.
 func (m *Manager) isStray(u *unit) bool {
-	s := u.verdict().State
-	return m.standby && u.state == dirty.MayRun && s.Active != "" && s.Job != "stop"
+	return m.standby && u.state == dirty.MayRun
 }
 
-// stopStrays stops the units that must not run. It lets a package upgrade finish the start of a unit first,
+// stopStrays stops the units that must not run, up to the first failure. It lets a package upgrade finish the start of a unit first,
 // because the upgrade would fail with that job.
 func (m *Manager) stopStrays(ctx context.Context) error {
-	failure := m.stopRemoved(ctx)
+	if err := m.stopRemoved(ctx); err != nil {
+		return err
+	}
 	m.mu.Lock()
 	units := slices.Clone(m.units)
 	m.mu.Unlock()
 	for _, u := range slices.Backward(units) {
 		m.verdictOf(ctx, u) // a unit that a reload has just added must not be skipped for lack of a state
 		m.mu.Lock()
-		stray, busy, known := m.isStray(u), u.verdict().State.Job != "", u.failures > 0 || u.verdict().State.Stopped()
+		s := u.verdict().State
+		stray, known := m.isStray(u), u.started || u.heldUp || u.failures > 0 || s.Stopped()
 		m.mu.Unlock()
-		if !stray || busy && m.host.Upgrading() { // the end of the job is a change
+		if !stray {
 			continue
+		}
+		if s.Active == "" || s.Job == "stop" || s.Job != "" && m.host.Upgrading() {
+			return nil // the earlier units wait for this one, whose next state is a change
 		}
 		if !known {
 			m.mu.Lock()
@@ -72,10 +78,19 @@ func (m *Manager) stopStrays(ctx context.Context) error {
 			m.logStray(u)
 		}
 		if err := m.runJob(ctx, u, false); err != nil {
-			failure = err
+			return err
 		}
 	}
-	return failure
+	return nil
+}
+
+// noteHoldUp marks the units that a failed stop leaves running, so that they are not reported as started on a standby.
+func (m *Manager) noteHoldUp() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.units {
+		u.heldUp = m.isStray(u)
+	}
 }
 
 func (m *Manager) logStray(u *unit) {

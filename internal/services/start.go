@@ -14,6 +14,9 @@ import (
 // ErrNotPermitted says that [Manager.Permit] keeps an item from starting.
 var ErrNotPermitted = dirty.ErrNotPermitted
 
+// errReloaded says that a reload has come between the choice of a unit and its start.
+var errReloaded = errors.New("the list has changed")
+
 // Start starts the units in order, or adopts those that run. It ends at the first failure. After
 // [Manager.StartThrough], it continues with the next unit. When ctx is done, it returns and starts no further unit, but
 // the start in flight goes on, and the next stop waits for it.
@@ -58,7 +61,7 @@ func every(*unit) bool { return true }
 // ctx is done. A unit that fails to start then fails its [Manager.Check]. It returns true, and earlier, if
 // the host shuts down and takes a unit with it.
 func (m *Manager) Supervise(ctx context.Context) (shutdown bool) {
-	due := func(u *unit) bool { return !m.halted && u.isDue() }
+	due := func(u *unit) bool { return !m.halted && len(m.removed) == 0 && u.isDue() } // Run stops the removed ones
 	for ctx.Err() == nil {
 		changed := m.woken()
 		if m.has(func(u *unit) bool { return u.verdict().Phase == Shutdown }) {
@@ -75,23 +78,33 @@ func (m *Manager) Supervise(ctx context.Context) (shutdown bool) {
 	return false
 }
 
-// startEach starts the units for which due is true, after those that a reload has removed have made room.
+// startEach starts the units for which due is true, after those that a reload has removed have stopped.
 func (m *Manager) startEach(ctx context.Context, due func(*unit) bool) error {
-	_ = m.stopRemoved(ctx) // it stays a diagnostic, and is no reason to serve nothing
+	for tried := make(map[*unit]bool); ; {
+		if err := m.stopRemoved(ctx); err != nil {
+			return err
+		}
+		u := m.nextDue(func(u *unit) bool { return !tried[u] && due(u) })
+		if u == nil {
+			return nil
+		}
+		err := m.runJob(ctx, u, true)
+		if tried[u] = err == nil; err != nil && !errors.Is(err, errReloaded) {
+			return err
+		}
+	}
+}
+
+// nextDue returns the first unit that is due, or nil. A unit after one that has failed to start is not due.
+func (m *Manager) nextDue(due func(*unit) bool) *unit {
 	m.mu.Lock()
-	units := slices.Clone(m.units)
-	m.mu.Unlock()
-	for _, u := range units {
-		m.mu.Lock()
-		starts, failed := due(u), u.job.Start && u.job.Err != nil && u.verdict().Phase != Up
-		m.mu.Unlock()
-		switch {
-		case starts:
-			if err := m.runJob(ctx, u, true); err != nil {
-				return err
-			}
-		case failed:
-			return nil // the later units need it
+	defer m.mu.Unlock()
+	for _, u := range m.units {
+		if due(u) {
+			return u
+		}
+		if u.job.Start && u.job.Err != nil && u.verdict().Phase != Up {
+			break
 		}
 	}
 	return nil

@@ -2,7 +2,6 @@ package services
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -11,7 +10,8 @@ import (
 	"github.com/vipd/vipd/internal/event"
 )
 
-// Stop stops the units in reverse order, all of them even if one fails, and keeps them stopped.
+// Stop stops the units in reverse order, and keeps them stopped. After a failure the earlier units run on, until the
+// failed one has stopped.
 func (m *Manager) Stop(ctx context.Context) error {
 	return m.inTurn(ctx, func() error {
 		began := time.Now()
@@ -43,31 +43,35 @@ func (m *Manager) stopAfter(ctx context.Context, name string) error {
 	units, first := slices.Clone(m.units[m.place(name)+1:]), !m.placed
 	m.placed, m.through = true, nil
 	m.mu.Unlock()
-	err := m.stopRemoved(ctx)
+	if err := m.stopRemoved(ctx); err != nil {
+		return err
+	}
 	for _, u := range slices.Backward(units) {
 		if first && m.verdictOf(ctx, u).State.Running() {
 			m.logStray(u)
 		}
-		err = errors.Join(err, m.runJob(ctx, u, false))
+		if err := m.runJob(ctx, u, false); err != nil {
+			return err
+		}
 	}
-	return err
+	return m.stopRemoved(ctx) // of a reload in the meantime
 }
 
-func (m *Manager) stopRemoved(ctx context.Context) (failures error) {
-	m.mu.Lock()
-	removed := slices.Clone(m.removed)
-	m.mu.Unlock()
-	for _, u := range slices.Backward(removed) {
-		err := m.runJob(ctx, u, false)
-		failures = errors.Join(failures, err)
+// stopRemoved stops the removed units in reverse order, up to the first failure.
+func (m *Manager) stopRemoved(ctx context.Context) error {
+	for {
 		m.mu.Lock()
-		if i := slices.Index(m.removed, u); i >= 0 && err == nil {
-			m.removed = slices.Delete(m.removed, i, i+1)
-			m.keepResources()
-			u.unfollow()
-			m.wake()
+		removed := slices.Clone(m.removed)
+		m.mu.Unlock()
+		if len(removed) == 0 {
+			return nil
 		}
+		u := removed[len(removed)-1]
+		if err := m.runJob(ctx, u, false); err != nil {
+			return err
+		}
+		m.mu.Lock()
+		m.forget(u)
 		m.mu.Unlock()
 	}
-	return failures
 }

@@ -1,0 +1,72 @@
+package services
+
+import (
+	"slices"
+
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+// Set replaces the list. Each item depends on those before it, so all that may run from the first difference on will
+// be stopped, and started again if they are listed. Those in elsewhere, the list of another manager, are dropped without
+// a stop. Set does not block, and has no effect on systemd before [Manager.Wake] or a job.
+func (m *Manager) Set(list, elsewhere []Service) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	before := slices.Concat(slices.DeleteFunc(slices.Clone(m.units), m.isAlsoRemoved), m.removed)
+	m.units = nil
+	var previous *unit
+	for _, s := range list {
+		u := m.newUnit(s)
+		if i := slices.IndexFunc(before, func(u *unit) bool { return u.same(s) && u.canFollow(previous) }); i >= 0 {
+			u = before[i]
+			before = slices.Delete(before, i, i+1)
+		}
+		if u.follower != nil {
+			u.follower.setTimeouts(s)
+		}
+		u.Service, u.previous = s, previous
+		m.units, previous = append(m.units, u), u
+	}
+	m.removed = slices.DeleteFunc(before, func(u *unit) bool {
+		moved := slices.ContainsFunc(elsewhere, u.same)
+		if moved {
+			u.unfollow()
+			m.moved = append(m.moved, u.Service)
+		}
+		return moved
+	})
+	m.moved = slices.DeleteFunc(m.moved, func(s Service) bool { return !lists(elsewhere, s.Unit) })
+	m.keepResources()
+	m.publish()
+}
+
+// canFollow reports whether u can be listed after previous without a stop.
+func (u *unit) canFollow(previous *unit) bool {
+	return u.previous == previous || u.state == dirty.Stopped
+}
+
+// inherit sets the first list. The resources that an earlier daemon has left are stopped, from the first on that is not listed.
+func (m *Manager) inherit(list []Service) {
+	for _, left := range m.resources.Resources() {
+		if s := Of(left); len(m.removed) > 0 || !slices.ContainsFunc(list, s.same) {
+			m.removed = append(m.removed, m.newUnit(s))
+		}
+	}
+	var previous *unit
+	for _, s := range list {
+		u := m.newUnit(s)
+		u.previous = previous
+		m.units, previous = append(m.units, u), u
+	}
+	m.keepResources()
+}
+
+// forget drops a removed unit that has stopped. The caller holds m.mu.
+func (m *Manager) forget(u *unit) {
+	if i := slices.Index(m.removed, u); i >= 0 {
+		m.removed = slices.Delete(m.removed, i, i+1)
+		m.keepResources()
+		u.unfollow()
+		m.wake()
+	}
+}

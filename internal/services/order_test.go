@@ -1,0 +1,130 @@
+package services
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/test/ocftest"
+)
+
+func TestReloadRestartsAllAfterTheFirstDifference(t *testing.T) {
+	for reloads, want := range map[string]string{
+		"a b c":          "start c",
+		"a":              "stop b",
+		"b":              "stop b, stop a, start b",
+		"a c b":          "stop b, start c, start b",
+		"b a":            "stop b, stop a, start b, start a",
+		"a c; d":         "stop b, stop a, start d",
+		"a c; a c b":     "stop b, start c, start b",
+		"b; a b":         "",
+		"a elsewhere; a": "stop b",
+	} {
+		simulate(t, func(f *fixture) {
+			f.hold()
+			synctest.Wait()
+			for words := range strings.SplitSeq(reloads, ";") {
+				f.m.Set(list(strings.Fields(words)...), nil)
+			}
+			f.m.Wake()
+			if failure, _ := f.failure(time.Minute); failure != "" {
+				f.Errorf("%s: the check says %q", reloads, failure)
+			}
+			got := strings.NewReplacer("stop c, ", "", ", stop elsewhere", "").Replace(strings.Join(f.jobs, ", ")) // these never ran
+			if got != want {
+				f.Errorf("%s: %s, want %s", reloads, got, want)
+			}
+		})
+	}
+}
+
+func TestReloadExcusesTheHolderChecksWhileItRestartsUnits(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.hold()
+		f.Slow("b", time.Minute)
+		f.set("a")
+		if time.Sleep(time.Second); time.Since(f.m.Restarted(f.Context())) != 0 {
+			f.Error("the stop of a removed unit explains no failure")
+		}
+	})
+}
+
+func TestReloadRestartsTheItemsAfterAMovedOne(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.hold()
+		f.m.Set(list("b"), list("a"))
+		f.m.Wake()
+		f.wantJobs("stop b", "start b")
+	})
+}
+
+func TestReloadDuringAStartStartsNoRemovedUnit(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.Slow("a", time.Second)
+		time.AfterFunc(time.Second/2, func() { f.set("a", "c") })
+		f.must(f.m.Start(f.Context()))
+		f.wantJobs("start a", "stop b", "start c")
+	})
+}
+
+func TestReloadStartsNothingAfterAFailedStop(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		r.expect(r.Start(r.Context()), "")
+		go r.Supervise(r.Context())
+		r.agents.Break("stop", 1)
+		r.Set(disks("a:/new"), nil)
+		r.expect(r.Start(r.Context()), "a did not stop")
+		time.Sleep(time.Minute)
+		if r.expect(r.Check("a"), "a did not stop"); fmt.Sprint(r.agents.Running()) != "[a:/1]" {
+			r.Errorf("%v run", r.agents.Running())
+		}
+		r.agents.Break("stop", ocftest.None)
+		time.Sleep(time.Minute)
+		if r.expect(r.Check("a"), ""); fmt.Sprint(r.agents.Running()) != "[a:/new]" {
+			r.Errorf("%v run", r.agents.Running())
+		}
+	})
+}
+
+func TestFailedStopLeavesTheEarlierItemsRunning(t *testing.T) {
+	for _, reload := range []string{"a b", "b", "a", "", "b a"} {
+		simulate(t, func(f *fixture) {
+			f.failStop(failedUnmount)
+			f.set(strings.Fields(reload)...)
+			if time.Sleep(time.Minute); f.m.Stop(f.Context()) == nil || !f.Peek("a").Running() || f.m.Items()["a"] != (dirty.Item{State: dirty.MayRun}) {
+				f.Errorf("%q: a is %s: %v", reload, f.Peek("a"), f.m.Items())
+			}
+			f.Clean("b")
+			if time.Sleep(time.Minute); !f.m.Stopped() || f.Peek("a").Running() {
+				f.Errorf("%q: a is %s: %v", reload, f.Peek("a"), f.m.Items())
+			}
+		})
+	}
+}
+
+func TestStandbyStopsAUnitOnlyAfterALaterOneThatIsStopping(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.must(f.m.Start(f.Context()))
+		f.Slow("b", 3*time.Minute)
+		if f.m.Stop(f.Context()) == nil {
+			f.Error("the stop has succeeded")
+		}
+		f.wantJobs("start a", "start b", "stop b")
+		time.Sleep(time.Minute)
+		f.wantJobs("stop a")
+		f.wantCodes()
+	})
+}
+
+func TestNewDaemonStopsTheRecordedItemsInTheOrderOfTheirStart(t *testing.T) {
+	withResources(t, disks("a:/1", "b:/2"), func(r *resourceRig) {
+		r.expect(r.Start(r.Context()), "")
+		r.crash()
+		r.boot(disks("b:/2"))
+		r.expect(r.Stop(r.Context()), "")
+		r.calls("start a:/1", "start b:/2", "stop b:/2", "stop a:/1")
+	})
+}
