@@ -4,11 +4,9 @@ import (
 	"context"
 	"sync"
 	"time"
-
-	"github.com/vipd/vipd/internal/systemd"
 )
 
-// Follower judges one unit from systemd's signals. Its methods are safe for concurrent use.
+// Follower judges one item from its observations. Its methods are safe for concurrent use.
 type Follower struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -22,15 +20,15 @@ type Follower struct {
 // Follow follows a unit until ctx is done or [Follower.Close] is called. It calls changed, which must not
 // block, after each change of the verdict. A unit must be seen running before a restart is tolerated.
 func Follow(ctx context.Context, host Systemd, s Service, changed func()) *Follower {
-	return followFrom(ctx, host, s, Unknown, changed)
+	return followFrom(ctx, host, systemdUnit{s, host}, s, Unknown, changed)
 }
 
-// followFrom is like [Follow] for a unit that was last seen in a phase.
-func followFrom(ctx context.Context, host Systemd, s Service, last Phase, changed func()) *Follower {
+// followFrom is like [Follow] for an item that was last seen in a phase.
+func followFrom(ctx context.Context, host Systemd, item Item, s Service, last Phase, changed func()) *Follower {
 	ctx, cancel := context.WithCancel(ctx)
 	f, answers := &Follower{cancel: cancel, known: make(chan struct{}), service: s}, make(chan answer)
 	f.running.Go(func() {
-		host.Watch(ctx, s.Unit, func(state systemd.State, err error) {
+		item.Watch(ctx, func(state Observation, err error) {
 			select {
 			case answers <- answer{state, err}:
 			case <-ctx.Done():
@@ -42,7 +40,7 @@ func followFrom(ctx context.Context, host Systemd, s Service, last Phase, change
 }
 
 type answer struct {
-	state systemd.State
+	state Observation
 	err   error
 }
 

@@ -68,11 +68,16 @@ func lists(list []Service, unit string) bool {
 func unusable(unit string, s systemd.State, err error) diag.Diagnostic {
 	switch {
 	case err != nil:
-		return diag.Unusable(unit, "cannot be managed: "+err.Error(), cmp.Or(hint.Of(err), "without root, vipd needs the system bus: systemctl status dbus"))
+		return unreachable(unit, err)
 	case s.Load == "not-found":
 		return diag.Unusable(unit, "is "+s.String(), "install it, or correct the name: `systemctl list-unit-files` shows this host's units")
 	case s.Load == "masked":
 		return diag.Unusable(unit, "is masked", "systemctl unmask "+unit+"; `systemctl disable` is enough to keep it out of the boot")
 	}
 	return diag.Unusable(unit, "is "+s.String(), "`systemctl status "+unit+"` says why")
+}
+
+// unreachable describes an item that cannot be observed.
+func unreachable(unit string, err error) diag.Diagnostic {
+	return diag.Unusable(unit, "cannot be managed: "+err.Error(), cmp.Or(hint.Of(err), "without root, vipd needs the system bus: systemctl status dbus"))
 }

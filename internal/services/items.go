@@ -7,7 +7,6 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/systemd"
 )
 
 // Items returns the state of each item by name. It does not block. A removed item may run until it is verified
@@ -59,8 +58,8 @@ func (m *Manager) Confirm() {
 	m.resources.Confirm()
 	for _, u := range slices.Concat(m.units, m.removed) {
 		if u.failure != "" || slices.ContainsFunc(failed, u.same) {
-			u.erased = systemd.Remains{}
-			u.state, u.failure, u.confirmed, u.rested = dirty.Stopped, "", true, u.verdict().State.Stopped()
+			u.erased = failure{}
+			u.state, u.failure, u.confirmed, u.rested = dirty.Stopped, "", true, u.verdict().State.rests()
 			m.forget(u)
 		}
 	}
@@ -70,11 +69,11 @@ func (m *Manager) Confirm() {
 // observe updates the state of u from its verdict. The caller holds Manager.mu.
 func (u *unit) observe() {
 	v := u.verdict()
-	if u.job.Running || v.State.Active == "" {
+	if u.job.Running || v.State.Activity == Unseen {
 		return
 	}
-	rests := v.State.Stopped()
-	clean := rests && u.remains(v.State) == (systemd.Remains{}) && (u.instance == nil || !u.instance.Status().Owed)
+	rests := v.State.rests()
+	clean := rests && !v.State.Unverified && u.failedStop(v.State) == failure{}
 	if u.confirmed && !clean && (rests || !u.rested) { // it has not been started since the confirmation
 		u.rested = rests
 		return
@@ -83,23 +82,23 @@ func (u *unit) observe() {
 	case !clean:
 		u.state = dirty.MayRun
 	case !u.started:
-		u.state, u.failure, u.erased = dirty.Stopped, "", systemd.Remains{}
+		u.state, u.failure, u.erased = dirty.Stopped, "", failure{}
 	}
 }
 
-// remains returns what the last stop of u has left. A failed start does not undo a failed stop.
-func (u *unit) remains(s systemd.State) systemd.Remains {
-	if s.Active == "failed" {
-		return cmp.Or(s.Remains, u.erased)
+// failedStop returns the stop command of u that has failed. A failed start does not undo it.
+func (u *unit) failedStop(o Observation) failure {
+	if o.Failed {
+		return cmp.Or(o.FailedStop, u.erased)
 	}
-	return s.Remains
+	return failure{}
 }
 
 // noteResult updates the state of u after a job. The caller holds Manager.mu.
 func (u *unit) noteResult(start bool, err error) {
 	switch {
 	case err == nil && start:
-		u.failure, u.erased = "", systemd.Remains{}
+		u.failure, u.erased = "", failure{}
 	case err == nil:
 		u.state, u.failure = dirty.Stopped, ""
 	case !start:

@@ -95,15 +95,16 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 		defer abort()
 		m.abort = abort
 	}
+	do := u.item.Stop
 	if start {
-		u.erased.Command = u.remains(before).Command
+		do, u.erased = u.item.Start, u.failedStop(before)
 	}
-	erased := u.erased.Err(s.Unit)
+	erased := u.failedStop(before)
 	m.wake()
 	m.mu.Unlock()
-	err := execute(ctx, m.hostOf(u), s, start)
-	if err == nil && !start && erased != nil && before.Active == "failed" {
-		err = erased
+	err := do(ctx)
+	if err == nil && !start && erased != before.FailedStop {
+		err = hint.New(erased.why, erased.remedy)
 	}
 	m.mu.Lock()
 	u.job.Running, u.job.Took, u.started = false, time.Since(u.job.Began), start && ctx.Err() == nil
@@ -125,7 +126,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	job, repeated := u.job, u.failures > 1
 	m.mu.Unlock()
 	if ctx.Err() == nil && !repeated {
-		m.logJob(job, before.Running(), before.Stopped())
+		m.logJob(job, before.runs(), before.rests())
 	}
 	m.verdictOf(ctx, u)
 	m.Wake()
@@ -144,20 +145,6 @@ func (m *Manager) admit(u *unit, start bool) error {
 		u.state, u.confirmed = dirty.MayRun, false
 	}
 	return nil
-}
-
-// execute has a job run within its timeout.
-func execute(ctx context.Context, host Systemd, s Service, start bool) error {
-	do, timeout, key := host.Stop, s.StopTimeout, "stop_timeout"
-	if start {
-		do, timeout, key = host.Start, s.StartTimeout, "start_timeout"
-	}
-	if s.OCF == nil {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("its %s of %v has expired", key, timeout))
-		defer cancel()
-	}
-	return do(ctx, s.Unit)
 }
 
 // describe turns the error of j into a diagnostic.

@@ -37,7 +37,7 @@ type Verdict struct {
 	Phase  Phase
 	Since  time.Time // when Phase began
 	Reason string    // completes "the unit is"
-	State  systemd.State
+	State  Observation
 	// Silence is why systemd cannot be reached; nil if it can. State is then the last that it reported.
 	Silence error
 }
@@ -57,14 +57,14 @@ type judge struct {
 }
 
 // note records an answer of systemd.
-func (j *judge) note(s systemd.State, err error, now time.Time) {
+func (j *judge) note(s Observation, err error, now time.Time) {
 	if err != nil {
 		if j.Silence = err; j.silent.IsZero() {
 			j.silent = now
 		}
 		return
 	}
-	if j.State.Active != "" && s.Restarts > j.State.Restarts {
+	if j.State.Activity != Unseen && s.Restarts > j.State.Restarts {
 		if now.Sub(j.crash) > crashWindow {
 			j.crashes = 0
 		}
@@ -75,7 +75,7 @@ func (j *judge) note(s systemd.State, err error, now time.Time) {
 
 // isCommanded reports whether the situation matters: the unit ran, and a command may have stopped it.
 func (j *judge) isCommanded() bool {
-	return (j.Phase == Up || j.Phase == Restarting) && !j.State.Running()
+	return (j.Phase == Up || j.Phase == Restarting) && !j.State.runs()
 }
 
 // update updates the verdict. It returns when to call it again if nothing is noted; zero means never.
@@ -94,20 +94,20 @@ func (j *judge) decide(host situation, now time.Time) (Phase, string, time.Time)
 	s, never := j.State, time.Time{}
 	switch {
 	case j.Silence != nil && (now.Sub(j.silent) >= silenceLimit || errors.Is(j.Silence, systemd.ErrAbsent)):
-		j.State = systemd.State{}
+		j.State = Observation{}
 		return Down, "unknown: " + j.Silence.Error(), never
 	case j.Silence != nil:
 		return j.Phase, j.Reason, j.silent.Add(silenceLimit)
 	case j.crashes >= j.allowedCrashes() && now.Sub(j.crash) < crashWindow:
 		return Down, fmt.Sprintf("crashing: systemd has restarted it %s", times(j.crashes)), j.crash.Add(crashWindow)
-	case s.Running():
-		return Up, s.String(), never
+	case s.runs():
+		return Up, s.Text, never
 	case j.Phase == Shutdown, j.isCommanded() && host.shuttingDown:
 		return Shutdown, "stopping with the host", never
-	case j.Phase == Abandoned && s.Stopped():
-		return Abandoned, s.String(), never
+	case j.Phase == Abandoned && s.rests():
+		return Abandoned, s.Text, never
 	case j.Phase != Abandoned && !j.isCommanded():
-		return Down, s.String(), never
+		return Down, s.Text, never
 	}
 	return j.decideOutage(host, now)
 }
@@ -118,27 +118,27 @@ func (j *judge) decideOutage(host situation, now time.Time) (Phase, string, time
 	if j.Phase == Restarting {
 		began = j.Since
 	}
-	j.crashed = j.crashed || s.Job == "" && !s.Stopped()
+	j.crashed = j.crashed || !s.Commanded && !s.rests()
 	limit := j.StopTimeout + j.StartTimeout
 	if j.crashed {
 		limit = j.RestartTimeout
 	}
 	again := began.Add(limit)
-	if s.Stopped() || s.Job == "stop" {
-		switch clean := !j.crashed && s.Active != "failed"; {
+	if s.rests() || s.Stopping {
+		switch clean := !j.crashed && !s.Failed; {
 		case clean && host.upgrading:
 			j.upgraded, again = true, now.Add(upgradeInterval)
-		case clean && j.upgraded && s.Stopped():
-			return Abandoned, s.String(), never
+		case clean && j.upgraded && s.rests():
+			return Abandoned, s.Text, never
 		case !clean || !j.upgraded:
-			return Down, s.String(), never
+			return Down, s.Text, never
 		}
 	}
 	switch {
 	case limit == 0:
-		return Down, s.String(), never
+		return Down, s.Text, never
 	case now.Sub(began) >= limit:
-		return Down, fmt.Sprintf("still %s after %v", s, limit), never
+		return Down, fmt.Sprintf("still %s after %v", s.Text, limit), never
 	case j.upgraded:
 		return Restarting, "stopped for a package upgrade", again
 	}

@@ -25,11 +25,11 @@ func judged(s Service, history string) Verdict {
 		case word == "shutdown":
 			around.shuttingDown = true
 		case word == "silent":
-			j.note(systemd.State{}, errors.New("no answer"), now)
+			j.note(Observation{}, errors.New("no answer"), now)
 		case word == "absent":
-			j.note(systemd.State{}, systemd.ErrAbsent, now)
+			j.note(Observation{}, systemd.ErrAbsent, now)
 		default:
-			j.note(systemd.State{Active: active, Job: job, Restarts: restarts}, nil, now)
+			j.note(observeUnit(s.Unit, systemd.State{Active: active, Job: job, Restarts: restarts}), nil, now)
 		}
 		j.update(around, now)
 	}
@@ -85,7 +85,7 @@ func TestJudgeGivesTheReason(t *testing.T) {
 }
 
 func TestJudgeDoesNotCallAUnitStoppedAfterALongSilence(t *testing.T) {
-	if got := judged(Default("a"), "inactive silent 90s"); got.State.Stopped() {
+	if got := judged(Default("a"), "inactive silent 90s"); got.State.rests() {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -21,10 +21,8 @@ func (m *Manager) Set(list, elsewhere []Service) {
 			u = before[i]
 			before = slices.Delete(before, i, i+1)
 		}
-		if u.follower != nil {
-			u.follower.setTimeouts(s)
-		}
-		u.Service, u.previous = s, previous
+		m.define(u, s)
+		u.previous = previous
 		m.units, previous = append(m.units, u), u
 	}
 	m.removed = slices.DeleteFunc(before, func(u *unit) bool {
@@ -69,4 +67,32 @@ func (m *Manager) forget(u *unit) {
 		u.unfollow()
 		m.wake()
 	}
+}
+
+// newUnit returns the entry for an item.
+func (m *Manager) newUnit(s Service) *unit {
+	u := &unit{}
+	if s.OCF != nil {
+		u.instance = m.resources.Instance(s.OCF)
+		if status := u.instance.Status(); status.Owed {
+			u.state, u.failure = dirty.MayRun, status.Failure
+		}
+	}
+	m.define(u, s)
+	return u
+}
+
+// define applies s, and so its timeouts, to u.
+func (m *Manager) define(u *unit, s Service) {
+	if u.Service, u.item = s, (systemdUnit{s, m.host}); u.instance != nil {
+		u.item = resource{u.instance, s.Unit, s.StopTimeout}
+	}
+	if u.follower != nil {
+		u.follower.setTimeouts(s)
+	}
+}
+
+// isAlsoRemoved reports whether u is listed, and has to be stopped in its former place first. The caller holds m.mu.
+func (m *Manager) isAlsoRemoved(u *unit) bool {
+	return !slices.Contains(m.removed, u) && slices.ContainsFunc(m.removed, func(old *unit) bool { return old.same(u.Service) })
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/internal/ocf"
-	"github.com/vipd/vipd/internal/systemd"
 )
 
 // Manager starts and stops the units of one group, one job at a time. It starts a unit only within
@@ -39,9 +38,10 @@ type Manager struct {
 	work       chan struct{} // see woken
 }
 
-// unit is a listed unit. Manager.mu guards its fields.
+// unit is the entry of an item in the list. Manager.mu guards its fields.
 type unit struct {
 	Service
+	item       Item
 	instance   *ocf.Instance // nil unless it is an OCF resource; never changed
 	follower   *Follower     // replaced after each job, so that it knows no earlier state; nil until Run needs one
 	started    bool          // its start was tried, and no stop since
@@ -54,11 +54,11 @@ type unit struct {
 	previous   *unit         // listed before it
 	failures   int           // of the stop, in a row
 	state      dirty.State
-	failure    string          // why its last stop has failed
-	remedy     string          // the hint for failure
-	erased     systemd.Remains // a failed stop command, which systemd has forgotten at a start
-	confirmed  bool            // see [Manager.Confirm]
-	rested     bool            // it was seen not to run since the confirmation
+	failure    string  // why its last stop has failed
+	remedy     string  // the hint for failure
+	erased     failure // a failed stop command, which systemd has forgotten at a start
+	confirmed  bool    // see [Manager.Confirm]
+	rested     bool    // it was seen not to run since the confirmation
 }
 
 // NewManager returns the manager of the units in list. Call [Manager.Run] next.
@@ -134,7 +134,7 @@ func (m *Manager) verdictOf(ctx context.Context, u *unit) Verdict {
 // follow returns the follower of u, or nil if nobody would close one. The caller holds m.mu.
 func (m *Manager) follow(ctx context.Context, u *unit) *Follower {
 	if u.follower == nil && !m.closed && (slices.Contains(m.units, u) || slices.Contains(m.removed, u)) {
-		u.follower, u.resumed = followFrom(context.WithoutCancel(ctx), m.hostOf(u), u.Service, u.resumed, func() { m.noteChange(u) }), Unknown
+		u.follower, u.resumed = followFrom(context.WithoutCancel(ctx), m.host, u.item, u.Service, u.resumed, func() { m.noteChange(u) }), Unknown
 	}
 	return u.follower
 }

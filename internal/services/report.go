@@ -40,8 +40,8 @@ func (m *Manager) Reports() (all []Report) {
 		if u.OCF != nil {
 			r.Agent = u.OCF.Agent()
 		}
-		if err := u.obstacle(i == 0); err != nil && r.State == StateStopped {
-			r.State, r.Reason = StateFailed, u.verdict().State.Result
+		if o := u.verdict().State; o.obstructs(i == 0) && r.State == StateStopped {
+			r.State, r.Reason = StateFailed, o.Refusal
 		}
 		all = append(all, r)
 	}
@@ -54,21 +54,21 @@ func (u *unit) report() Report {
 	switch {
 	case u.job.Running && u.job.Start && v.Phase != Up:
 		r.State, r.Since = StateStarting, u.job.Began
-	case u.job.Running && !u.job.Start && !v.State.Stopped():
+	case u.job.Running && !u.job.Start && !v.State.rests():
 		r.State, r.Since = StateStopping, u.job.Began
-	case u.failure != "" && (v.State.Active == "" || v.State.Stopped()):
+	case u.failure != "" && (v.State.Activity == Unseen || v.State.rests()):
 		r.State, r.Reason = StateFailed, u.failure
-	case v.State.Active == "":
+	case v.State.Activity == Unseen:
 		r.State, r.Reason = StateUnknown, v.Reason
 	case v.Phase == Up:
 		r.State = StateRunning
-	case v.State.Unusable(), u.started && v.Phase == Down:
+	case v.State.obstructs(true) && u.OCF == nil, u.started && v.Phase == Down:
 		r.State, r.Reason = StateFailed, v.Reason
 	case u.started && v.Phase != Shutdown:
 		r.State, r.Reason = StateRestarting, v.Reason
-	case v.State.Stopped():
+	case v.State.rests():
 		r.State = StateStopped
-	case v.State.Active == "deactivating":
+	case v.State.Activity == Ending:
 		r.State = StateStopping
 	default:
 		r.State = StateStarting
@@ -94,7 +94,9 @@ func (m *Manager) Diagnostics() (all []diag.Diagnostic) {
 		} else if slices.Contains([]string{StateStarting, StateRestarting, StateStopping}, r.State) && time.Since(r.Since) > slowJob {
 			all = append(all, diag.Busy(u.Unit, r.State))
 		}
-		all = append(all, u.degradation()...)
+		if d := u.verdict().State.Warning; d.Code != "" {
+			all = append(all, d)
+		}
 		if !u.stray.IsZero() && time.Since(u.stray) < strayMemory {
 			all = append(all, diag.OnStandby(u.Unit))
 		}
@@ -124,11 +126,9 @@ const exitDelay = 50 * time.Millisecond
 // now if one is not up now, and zero without units. It asks systemd, since a signal may be on its way.
 func (m *Manager) Restarted(ctx context.Context) (last time.Time) {
 	m.mu.Lock()
-	var asked []string // a resource's verdict is all that is known
+	var asked []Item
 	for _, u := range m.units {
-		if u.OCF == nil {
-			asked = append(asked, u.Unit)
-		}
+		asked = append(asked, u.item)
 	}
 	none := len(m.units) == 0
 	m.mu.Unlock()
@@ -141,8 +141,8 @@ func (m *Manager) Restarted(ctx context.Context) (last time.Time) {
 	case <-time.After(exitDelay):
 	case <-ctx.Done():
 	}
-	for _, name := range asked {
-		if s, err := m.host.State(ctx, name); err == nil && !s.Running() {
+	for _, item := range asked {
+		if item.IsOut(ctx) {
 			return time.Now()
 		}
 	}
@@ -167,14 +167,12 @@ func (m *Manager) Obstacle(ctx context.Context) error {
 	for i, u := range units {
 		v := m.verdictOf(ctx, u)
 		m.mu.Lock()
-		name, ofAgent := u.Unit, u.obstacle(i == 0)
+		s := u.Service
 		m.mu.Unlock()
-		if ofAgent != nil {
-			return ofAgent
-		} else if v.Phase == Down && v.State.Unusable() {
-			return unusable(name, v.State, nil).Err()
-		} else if v.Phase == Down && v.State.Active == "" {
-			return unusable(name, v.State, v.Silence).Err()
+		if v.State.obstructs(i == 0) && (s.OCF != nil || v.Phase == Down) { // a unit may be restarting for an upgrade
+			return v.State.Obstacle.Err()
+		} else if v.Phase == Down && v.State.Activity == Unseen {
+			return unreachable(s.Unit, v.Silence).Err()
 		}
 	}
 	return nil

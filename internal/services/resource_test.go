@@ -270,9 +270,8 @@ func TestResourceLogsEachFailedStart(t *testing.T) {
 	})
 }
 
-func TestResourceStateShowsSilenceButNotDegradation(t *testing.T) {
-	silence := errors.New("the runner does not respond")
-	if got, err := stateOf(ocf.Status{Phase: ocf.Running, Err: errors.New("degraded"), Silence: silence}); !got.Running() || got.Result != "" || !errors.Is(err, silence) {
-		t.Errorf("got %+v, %v", got, err)
+func TestResourceThatIsDegradedRuns(t *testing.T) {
+	if got := observeResource("a", ocf.Status{Phase: ocf.Running, Err: errors.New("degraded")}); !got.runs() || got.Text != "active" {
+		t.Errorf("got %+v", got)
 	}
 }

@@ -1,5 +1,5 @@
-// Package services runs the systemd units of a group on its holder, and keeps them stopped elsewhere. It treats
-// OCF resources as units.
+// Package services runs the systemd units and OCF resources of a group on its holder, and keeps them stopped
+// elsewhere.
 package services
 
 import (

@@ -63,12 +63,12 @@ func (m *Manager) stopStrays(ctx context.Context) error {
 		m.verdictOf(ctx, u) // a unit that a reload has just added must not be skipped for lack of a state
 		m.mu.Lock()
 		s := u.verdict().State
-		stray, known := m.isStray(u), u.started || u.heldUp || u.failures > 0 || s.Stopped()
+		stray, known := m.isStray(u), u.started || u.heldUp || u.failures > 0 || s.rests()
 		m.mu.Unlock()
 		if !stray {
 			continue
 		}
-		if s.Active == "" || s.Job == "stop" || s.Job != "" && m.host.Upgrading() {
+		if s.Activity == Unseen || s.Stopping || s.Commanded && m.host.Upgrading() {
 			return nil // the earlier units wait for this one, whose next state is a change
 		}
 		if !known {

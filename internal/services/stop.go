@@ -47,7 +47,7 @@ func (m *Manager) stopAfter(ctx context.Context, name string) error {
 		return err
 	}
 	for _, u := range slices.Backward(units) {
-		if first && m.verdictOf(ctx, u).State.Running() {
+		if first && m.verdictOf(ctx, u).State.runs() {
 			m.logStray(u)
 		}
 		if err := m.runJob(ctx, u, false); err != nil {
@@ -74,4 +74,14 @@ func (m *Manager) stopRemoved(ctx context.Context) error {
 		m.forget(u)
 		m.mu.Unlock()
 	}
+}
+
+// StopTime returns how long [Manager.Stop] may take, with its wait for a start in flight.
+func (m *Manager) StopTime() (total time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range slices.Concat(m.removed, m.units) {
+		total += u.item.StopTime(u.job)
+	}
+	return total
 }

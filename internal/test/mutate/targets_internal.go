@@ -3,7 +3,7 @@ package main
 // internalTargets are the packages that carry out services, fencing, cloud claims, restarts and set-up, and the runner's guards.
 var internalTargets = []target{
 	{
-		dir: "internal/services", wiring: true, plain: true, files: []string{"manager.go", "restart.go", "standby.go", "resource.go", "report.go", "judge.go"},
+		dir: "internal/services", wiring: true, plain: true, files: []string{"manager.go", "list.go", "items.go", "job.go", "start.go", "stop.go", "unit.go", "restart.go", "standby.go", "resource.go", "report.go", "judge.go"},
 		functions: []string{
 			"NewManager", "Set", "Start", "Stop", "Allow", "Supervise", "startEach", "stopRemoved", "runJob", "execute", "isDue", "Resume", "Settled",
 			"Run", "needsStop", "isStray", "stopStrays", "same", "keepResources", "firstRedefined", "obstacle", "Check", "Obstacle", "Stopped", "Busy",

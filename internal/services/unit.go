@@ -1,0 +1,70 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/systemd"
+)
+
+// systemdUnit is the [Item] of a unit.
+type systemdUnit struct {
+	Service
+	host Systemd
+}
+
+func (u systemdUnit) Start(ctx context.Context) error {
+	ctx, cancel := withLimit(ctx, "start_timeout", u.StartTimeout)
+	defer cancel()
+	return u.host.Start(ctx, u.Unit)
+}
+
+func (u systemdUnit) Stop(ctx context.Context) error {
+	ctx, cancel := withLimit(ctx, "stop_timeout", u.StopTimeout)
+	defer cancel()
+	return u.host.Stop(ctx, u.Unit)
+}
+
+func withLimit(ctx context.Context, key string, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("its %s of %v has expired", key, timeout))
+}
+
+func (u systemdUnit) Watch(ctx context.Context, report func(Observation, error)) {
+	u.host.Watch(ctx, u.Unit, func(s systemd.State, err error) { report(observeUnit(u.Unit, s), err) })
+}
+
+func (u systemdUnit) IsOut(ctx context.Context) bool {
+	s, err := u.host.State(ctx, u.Unit)
+	return err == nil && !s.Running()
+}
+
+func (u systemdUnit) StopTime(last Job) time.Duration {
+	if last.Running && last.Start {
+		return u.StopTimeout + max(0, u.StartTimeout-time.Since(last.Began))
+	}
+	return u.StopTimeout
+}
+
+func observeUnit(name string, s systemd.State) Observation {
+	o := Observation{
+		Activity: Unready, Text: s.String(), Failed: s.Active == "failed", Commanded: s.Job != "", Stopping: s.Job == "stop",
+		Restarts: s.Restarts, Unverified: s.Remains != systemd.Remains{},
+	}
+	switch {
+	case s.Running():
+		o.Activity = Running
+	case s.Stopped():
+		o.Activity = Resting
+	case s.Active == "deactivating":
+		o.Activity = Ending
+	}
+	if err := (systemd.Remains{Command: s.Remains.Command}).Err(name); err != nil {
+		o.FailedStop = failure{err.Error(), hint.Of(err)}
+	}
+	if s.Unusable() {
+		o.Obstacle = unusable(name, s, nil)
+	}
+	return o
+}
