@@ -19,22 +19,31 @@ func (m *Manager) Stop(ctx context.Context) error {
 		if err == nil && m.has(every) {
 			event.UnitsStopped.Debug(m.log, zap.Duration("took", time.Since(began)))
 		}
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.standby = ctx.Err() == nil // otherwise a job may still run, which Run would overtake
-		m.wake()
+		m.standBy(ctx)
 		return err
 	})
 }
 
+// standBy leaves it to [Manager.Run] to keep the units stopped, and to retry a failed stop.
+func (m *Manager) standBy(ctx context.Context) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.standby = ctx.Err() == nil // otherwise a job may still run, which Run would overtake
+	m.wake()
+}
+
 // StopAfter stops the items after the one of that name in reverse order; all, if there is none. [Manager.Supervise]
-// then starts nothing. Call [Manager.Stop] or [Manager.Start] next.
+// then starts nothing. Call [Manager.Stop] or [Manager.Start] next. After a failure it is like Stop.
 func (m *Manager) StopAfter(ctx context.Context, name string) error {
 	return m.inTurn(ctx, func() error {
 		m.mu.Lock()
 		m.halted = true
 		m.mu.Unlock()
-		return m.stopAfter(ctx, name)
+		err := m.stopAfter(ctx, name)
+		if err != nil {
+			m.standBy(ctx)
+		}
+		return err
 	})
 }
 
