@@ -10,14 +10,17 @@ func confirmStoppedCommand(o *options) *cobra.Command {
 	return o.memberCommand(&cobra.Command{
 		Use:     "confirm-stopped [NODE]",
 		GroupID: groupCluster,
-		Short:   "Confirm that a resource whose stop has failed does not run",
-		Long: `After an OCF resource has failed to stop on a host, no other host starts the services
-until vipd sees it stopped or fences that host. If vipd can do neither, make sure that the
-resource does not run on this host, or on the member NODE, and confirm it with this command.
-If it does run, data can be destroyed.
+		Short:   "Confirm that the service does not run on a host",
+		Long: `No host starts the service while it may run on another: after a failed stop, or with
+fencing until that host has reported its stop or is fenced. If vipd cannot get that proof,
+give it with this command, for this host or for NODE, which may have been removed.
 
-Run it on that host, or on any member if vipd does not run there. This applies to all
-groups, unless -g names one.`,
+First make sure that the service is stopped there. If vipd on that host is silent, make sure
+that the host is off or that vipd has exited, since one that only hangs can still start the
+service. A wrong confirmation can destroy data.
+
+Run it on any member. It does not affect the holder. This applies to all groups, unless -g
+names one.`,
 		Example: "  vipd confirm-stopped vm1",
 	}, (*control.Client).ConfirmStopped, "%[1]s no longer keeps the services from starting%[2]s")
 }
