@@ -35,6 +35,9 @@ func (d dirtyMembers) Peers() (all []dirty.Peer) {
 	for _, s := range n.view.Configuration().Servers {
 		if s.ID != n.self && !lease.IsStored(s.ID) {
 			_, m, _ := n.find(string(s.ID))
+			if known, ok := n.host.cluster.machine.State().Member(m.ID); ok { // a new group has no record of a silent host
+				m.Name, m.Version = known.Name, known.Version
+			}
 			all = append(all, dirty.Peer{
 				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Version: m.Version, StopFailure: m.StopFailure,
 				Candidate: !m.Witness, Heard: n.reachable(s.ID), Absent: m.Stopped || n.contact(s.ID, n.leader()) > n.detect(),

@@ -2,6 +2,7 @@ package dirty
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 )
@@ -37,7 +38,7 @@ func (p *part) running(group string) Run {
 			r.Items, r.Failure = append(r.Items, name), cmp.Or(r.Failure, item.Failure)
 		}
 	}
-	r.Failure = cmp.Or(r.Failure, p.inherited)
+	r.Failure = fmt.Sprintf("%.*s", maxFailure, cmp.Or(r.Failure, p.inherited))
 	return r
 }
 

@@ -48,8 +48,8 @@ type Run struct {
 	Serves  bool     `json:"serves,omitempty"`  // the host has the group's lease; only in an [Answer]
 }
 
-// maxAddresses limits [Run.Addresses], so that the records of all hosts fit into one call.
-const maxAddresses = 16
+// The limits of a [Run], so that the records of all hosts fit into one call.
+const maxAddresses, maxFailure = 16, 300
 
 func (r Run) empty() bool { return !r.Service && len(r.Items) == 0 }
 

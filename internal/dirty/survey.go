@@ -76,7 +76,7 @@ func (g *Group) suspects(records []Record, unreleased []Identity, want Run, all 
 	}
 	for _, r := range filter(records, func(r Record) bool { return len(r.Runs) > 0 && !g.keeper.log.Self().owns(r) }) {
 		s := of(Identity{r.ID, r.Name, r.Address})
-		current := s.peer.ID == "" || s.peer.Version == r.Version // after a downgrade, nobody keeps the record up to date
+		current := s.peer.Version == "" || s.peer.Version == r.Version // after a downgrade, nobody keeps the record up to date
 		s.record, s.runs = r, filter(r.Runs, func(run Run) bool { return run.blocks(want) && (all && current || run.Failure != "") })
 	}
 	return list

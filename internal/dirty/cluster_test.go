@@ -1,0 +1,299 @@
+package dirty
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+const (
+	detect   = 2 * time.Second
+	stopTime = time.Minute
+)
+
+var errDown = errors.New("no answer")
+
+// site is a cluster of three hosts with one log. Only the goroutine of the test changes how it behaves.
+type site struct {
+	t             *testing.T
+	vm1, vm2, vm3 *machine
+
+	mu         sync.Mutex
+	records    []Record
+	writes     int
+	late       []Record   // writes that have timed out, and may still arrive
+	unreleased []Identity // of each group
+	fences     []string   // "vm2>vm1" for each attempt
+
+	noLeader, earlierLeader, delays bool
+	outage                          time.Duration
+	elected                         time.Time
+	leader                          string
+	needed                          string // the ID of the voter that the quorum needs
+}
+
+// machine is a host with one process of the daemon.
+type machine struct {
+	*site
+	Writer
+	keeper *Keeper
+	groups map[string]*Group
+
+	note, stopFailure            string
+	addresses, hosts             []string
+	silent, mute, removed, lags  bool
+	witness, absent              bool
+	earlier                      map[string]Unstopped // not nil: it runs an earlier release
+	fenceErr                     error
+	confirmations, questionsSent int
+}
+
+func inSite(t *testing.T, test func(s *site)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{t: t, elected: time.Now()}
+		s.vm1, s.vm2, s.vm3 = s.newMachine("vm1"), s.newMachine("vm2"), s.newMachine("vm3")
+		test(s)
+	})
+}
+
+func (s *site) newMachine(name string) *machine {
+	m := &machine{site: s, Writer: Writer{ID: "id-" + name, Name: name, Address: name + ":7600", Machine: name, Version: "2"}}
+	m.addresses, m.hosts = []string{"192.0.2.1"}, []string{"vm1", "vm2", "vm3"}
+	m.start("first")
+	return m
+}
+
+// start begins a new process.
+func (m *machine) start(boot string) {
+	m.keeper, m.groups = NewKeeper(m, boot), make(map[string]*Group)
+}
+
+func (m *machine) identity() Identity { return Identity{m.ID, m.Name, m.Address} }
+
+func (m *machine) in(name string) *Group {
+	if m.groups[name] == nil {
+		m.groups[name] = m.keeper.Group(name, m, Config{
+			FenceTime: func() time.Duration { return time.Minute }, StopTime: func() time.Duration { return stopTime },
+			Confirm: func(context.Context) error { m.confirmations++; return nil },
+			Fence: func(_ context.Context, o Order) error {
+				m.fences = append(m.fences, m.Name+">"+o.Host.Name+map[bool]string{true: " if tested"}[o.Tested])
+				return m.fenceErr
+			},
+			Readiness: func(_ context.Context, id string) (map[string]Unstopped, error) { return m.find(id).earlier, nil },
+		})
+	}
+	return m.groups[name]
+}
+
+func (s *site) find(id string) *machine {
+	all := []*machine{s.vm1, s.vm2, s.vm3}
+	return all[slices.IndexFunc(all, func(m *machine) bool { return m.ID == id })]
+}
+
+// tell reports for a group, and has the report written.
+func (m *machine) tell(group string, r Report) {
+	m.in(group).Report(r)
+	if m.keeper.outdated() {
+		_, _ = m.keeper.sync(m.t.Context()) // the test looks at the effect
+	}
+}
+
+// The reports of an exclusive group with the item disk.
+func clean() Report {
+	return Report{Service: Stopped, Exclusive: true, Listed: []string{"disk"}, Items: map[string]Item{"disk": {State: Stopped}}}
+}
+
+func marked() Report {
+	r := clean()
+	r.Term, r.Marked, r.Serves = 3, true, true
+	return r
+}
+
+func stopping() Report {
+	r := clean()
+	r.Term, r.Service, r.Items["disk"] = 3, MayRun, Item{State: MayRun}
+	return r
+}
+
+func serving() Report {
+	r := stopping()
+	r.Marked, r.Serves = true, true
+	return r
+}
+
+func failed() Report {
+	r := stopping()
+	r.Service, r.Items["disk"] = Stopped, Item{State: MayRun, Failure: "busy"}
+	return r
+}
+
+func unprobed() Report {
+	r := clean()
+	r.Service, r.Items["disk"] = Unknown, Item{}
+	return r
+}
+
+func plain(r Report) Report { r.Exclusive = false; return r }
+
+func withOCF(r Report) Report {
+	item := r.Items["disk"]
+	item.OCF = true
+	r.Items["disk"] = item
+	return r
+}
+
+func hooksOnly(r Report) Report { r.Items, r.Listed = nil, nil; return r }
+
+var findings = [...]string{"silent", "returning", "mute", "stopping", "failed", "serving", "earlier", "unverified"}
+
+// finds checks the result of a survey, such as "vm1 failed: busy".
+func (m *machine) finds(group string, r Report, want string) []Host {
+	m.t.Helper()
+	m.in(group).Report(r)
+	hosts, err := m.in(group).Survey(m.t.Context(), m.Scope().Unreleased)
+	var found []string
+	for _, h := range hosts {
+		found = append(found, strings.TrimSuffix(fmt.Sprintf("%s %s: %s", h.Name, findings[h.Finding], h.Failure), ": "))
+	}
+	if err != nil {
+		found = append(found, err.Error())
+	}
+	if got := strings.Join(found, ", "); got != want {
+		m.t.Errorf("%s finds %q, want %q; the log has %+v", m.Name, got, want, m.records)
+	}
+	return hosts
+}
+
+func (s *site) apply(r Record) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	text, _ := json.Marshal(r)
+	var stored Record
+	_ = json.Unmarshal(text, &stored)
+	s.records = newest(s.records, stored)
+}
+
+func (s *site) deliverLate() {
+	for _, r := range s.late {
+		s.apply(r)
+	}
+	s.late = nil
+}
+
+func (m *machine) Self() Writer             { return m.Writer }
+func (m *machine) Changed() <-chan struct{} { return nil }
+func (m *machine) EndedClean() string       { return m.note }
+func (m *machine) SetEndedClean(p string)   { m.note = p }
+
+func (m *machine) Records() []Record {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.lags {
+		return nil
+	}
+	return slices.Clone(m.records)
+}
+
+func (m *machine) Write(_ context.Context, r *Record) ([]Record, error) {
+	m.mu.Lock()
+	m.writes++
+	noLeader := m.noLeader
+	m.mu.Unlock()
+	switch {
+	case m.earlierLeader:
+		return nil, ErrEarlierRelease
+	case noLeader:
+		return nil, errDown
+	case r != nil && m.delays:
+		m.late = append(m.late, *r)
+		return nil, errDown
+	case r != nil:
+		m.apply(*r)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.records), nil
+}
+
+func (m *machine) Peers() (all []Peer) {
+	for _, o := range []*machine{m.vm1, m.vm2, m.vm3} {
+		if o != m && !o.removed {
+			all = append(all, Peer{o.identity(), o.Version, o.stopFailure, !o.witness, !o.silent, o.absent})
+		}
+	}
+	return all
+}
+
+func (m *machine) Scope() Scope {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return Scope{Claimed: m.addresses, Bound: m.addresses, Hosts: m.hosts, Unreleased: slices.Clone(m.unreleased), Leader: m.leader, Term: 4, Detect: detect}
+}
+
+func (m *machine) Outage() (lasted, led time.Duration) { return m.outage, time.Since(m.elected) }
+func (m *machine) AwaitState(context.Context) error    { return nil }
+
+// reach returns the error of a call to a member.
+func (m *machine) reach(id string) (*machine, error) {
+	switch o := m.find(id); {
+	case o.silent || o.mute:
+		return o, errDown
+	case o.earlier != nil:
+		return o, ErrEarlierRelease
+	default:
+		return o, nil
+	}
+}
+
+func (m *machine) Ask(_ context.Context, id string, q Question) (Answer, error) {
+	m.mu.Lock()
+	m.questionsSent++
+	m.mu.Unlock()
+	o, err := m.reach(id)
+	if err != nil {
+		return Answer{}, err
+	}
+	return (&Group{keeper: o.keeper}).Answer(q), nil
+}
+
+func (m *machine) Reserve(_ context.Context, id string, _ time.Duration) error {
+	if id == m.needed {
+		return ErrNeeded
+	}
+	return nil
+}
+
+func (m *machine) FenceFrom(ctx context.Context, id string, order Order) error {
+	o, err := m.reach(id)
+	if err != nil {
+		return err
+	}
+	return o.in("").FenceHere(ctx, order)
+}
+
+func (m *machine) ConfirmOn(ctx context.Context, id string) error {
+	o, err := m.reach(id)
+	if err != nil {
+		return err
+	}
+	return o.in("").ConfirmHere(ctx)
+}
+
+func (m *machine) Acquit(_ context.Context, id string, _ uint64) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.noLeader {
+		return errDown
+	}
+	m.unreleased = slices.DeleteFunc(m.unreleased, func(o Identity) bool { return o.ID == id })
+	m.find(id).stopFailure = ""
+	return nil
+}

@@ -1,0 +1,206 @@
+package dirty
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestFenceIsRecordedOnceThereIsALeader(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm1.silent, s.unreleased = true, []Identity{s.vm1.identity()}
+		s.vm2.finds("", marked(), "vm1 silent")
+		s.vm2.tell("", clean())
+		s.noLeader = true
+		ctx, cancel := context.WithCancel(s.t.Context())
+		defer cancel()
+		go func() { _ = s.vm2.in("").Run(ctx) }()
+		s.vm2.in("").Fenced(s.vm1.ID)
+		time.Sleep(time.Second + time.Millisecond)
+		s.mu.Lock()
+		s.noLeader = false
+		s.mu.Unlock()
+		time.Sleep(time.Second)
+		s.vm3.finds("", marked(), "")
+	})
+}
+
+func TestFenceCountsInTheNextSurvey(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm1.silent, s.unreleased = true, []Identity{s.vm1.identity()}
+		s.vm2.finds("", marked(), "vm1 silent")
+		s.vm2.in("").Fenced(s.vm1.ID)
+		s.vm2.finds("", marked(), "")
+		writes := s.writes
+		if s.vm2.finds("", marked(), ""); s.writes != writes+1 {
+			t.Errorf("the proof is written again")
+		}
+	})
+}
+
+func TestFenceProvesNothingAboutALaterStart(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm1.silent = true
+		s.vm2.finds("", marked(), "vm1 silent")
+		s.vm1.start("second")
+		s.vm1.tell("", serving())
+		s.vm2.in("").Fenced(s.vm1.ID)
+		s.vm2.finds("", marked(), "vm1 silent")
+	})
+}
+
+func TestFenceProvesOnlyTheResourcesOfItsGroup(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("a", hooksOnly(serving()))
+		s.vm1.tell("b", hooksOnly(serving()))
+		s.vm1.silent, s.vm2.addresses, s.vm3.addresses = true, nil, nil
+		s.vm2.finds("a", hooksOnly(marked()), "vm1 silent")
+		s.vm3.finds("b", hooksOnly(marked()), "vm1 silent")
+		s.vm2.in("a").Fenced(s.vm1.ID)
+		s.vm2.finds("a", hooksOnly(marked()), "")
+		if !s.vm3.in("b").Suspects() {
+			t.Error("the fence hook of one group has cleared another")
+		}
+		s.vm3.in("b").Fenced(s.vm1.ID) // its record is one proof behind
+		s.vm3.finds("b", hooksOnly(marked()), "")
+	})
+}
+
+// A fence hook may cut only the path to the storage.
+func TestHostThatOutlivesItsFenceIsNotFencedAgain(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", failed())
+		s.vm2.finds("", marked(), "vm1 failed: busy")
+		s.vm2.in("").Fenced(s.vm1.ID)
+		s.vm2.finds("", marked(), "")
+		s.vm1.tell("", failed())
+		s.vm2.finds("", withOCF(marked()), "")
+		s.vm1.tell("", clean())
+		s.vm1.tell("", failed())
+		s.vm2.finds("", marked(), "vm1 failed: busy")
+	})
+}
+
+func TestHolderMarksItselfAgainAfterAWrongProof(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm2.finds("", clean(), "vm1 stopping")
+		s.vm2.in("").Fenced(s.vm1.ID)
+		s.vm2.finds("", clean(), "")
+		s.vm1.tell("", serving())
+		s.vm1.inLog("", "vm1 silent")
+	})
+}
+
+func TestFenceFallsBackToOtherMembers(t *testing.T) {
+	errBlind := errors.New("no route to the device")
+	for name, c := range map[string]struct {
+		before func(s *site)
+		calls  string
+		err    error
+	}{
+		"it works":         {func(*site) {}, "vm2>vm1", nil},
+		"another works":    {func(s *site) { s.vm2.fenceErr = errBlind }, "vm2>vm1 vm3>vm1", nil},
+		"none works":       {func(s *site) { s.vm2.fenceErr, s.vm3.fenceErr = errBlind, errDown }, "vm2>vm1 vm3>vm1", errBlind},
+		"a wrong device":   {func(s *site) { s.vm2.fenceErr = ErrWrongDevice }, "vm2>vm1 vm3>vm1 if tested", nil},
+		"only a witness":   {func(s *site) { s.vm2.fenceErr, s.vm3.witness = errBlind, true }, "vm2>vm1", errBlind},
+		"the quorum needs": {func(s *site) { s.needed = s.vm1.ID }, "", ErrNeeded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				c.before(s)
+				err := s.vm2.in("").Fence(s.t.Context(), Order{Host: s.vm1.identity()})
+				if got := strings.Join(s.fences, " "); got != c.calls || !errors.Is(err, c.err) {
+					t.Errorf("got %q, %v; want %q, %v", got, err, c.calls, c.err)
+				}
+			})
+		})
+	}
+}
+
+func TestReservationsCountEachOther(t *testing.T) {
+	inSite(t, func(*site) {
+		var r Reservations
+		spare := func(n int) func([]string) bool {
+			return func(gone []string) bool { return len(union(gone, nil)) <= n }
+		}
+		for i, step := range []struct {
+			by, host string
+			spare    int
+			want     bool
+		}{{"1", "2", 0, false}, {"1", "2", 1, true}, {"3", "2", 1, true}, {"1", "3", 1, false}, {"2", "4", 2, false}, {"1", "4", 2, true}} {
+			if got := r.Reserve(step.by, step.host, "", time.Minute, spare(step.spare)); got != step.want {
+				t.Errorf("step %d: got %t", i, got)
+			}
+		}
+		if time.Sleep(time.Minute + 1); !r.Reserve("2", "3", "", time.Minute, spare(1)) {
+			t.Error("a reservation has not expired")
+		}
+	})
+}
+
+func TestConfirmationClearsEachKindOfEvidence(t *testing.T) {
+	for name, before := range map[string]func(s *site){
+		"a silent holder":     func(s *site) { s.vm1.tell("", serving()); s.vm1.silent = true },
+		"a removed host":      func(s *site) { s.vm1.tell("", serving()); s.vm1.removed = true },
+		"a failed stop":       func(s *site) { s.vm1.tell("", failed()) },
+		"an ended group":      func(s *site) { s.vm1.tell("old", failed()); s.vm1.in("old").End() },
+		"no release":          func(s *site) { s.unreleased, s.vm1.silent = []Identity{s.vm1.identity()}, true },
+		"the member's record": func(s *site) { s.vm1.stopFailure, s.vm1.silent = tag+"busy", true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				before(s)
+				if changed, err := s.vm3.in("").Confirm(s.t.Context(), "vm1"); !changed || err != nil {
+					t.Errorf("got %t, %v", changed, err)
+				}
+				if running := !s.vm1.silent && !s.vm1.removed; (s.vm1.confirmations == 1) != running {
+					t.Errorf("vm1 has got %d confirmations", s.vm1.confirmations)
+				}
+				s.vm1.silent = true
+				s.vm2.finds("", marked(), "")
+			})
+		})
+	}
+}
+
+func TestConfirmationLeavesTheHolderDirty(t *testing.T) {
+	for _, mute := range []bool{false, true} {
+		inSite(t, func(s *site) {
+			s.vm1.tell("", serving())
+			s.leader, s.vm1.mute = s.vm1.ID, mute
+			for _, m := range []*machine{s.vm1, s.vm2} {
+				if _, err := m.in("").Confirm(s.t.Context(), s.vm1.ID); err != nil {
+					t.Error(err)
+				}
+			}
+			s.vm1.inLog("", "vm1 silent")
+		})
+	}
+}
+
+func TestConfirmationFailsWhereItHasNoEffect(t *testing.T) {
+	inSite(t, func(s *site) {
+		g := s.vm2.in("")
+		if _, err := g.Confirm(s.t.Context(), "vm9"); !errors.Is(err, ErrUnknownHost) {
+			t.Errorf("an unknown host: %v", err)
+		}
+		s.vm3.earlier, s.vm3.stopFailure = map[string]Unstopped{"": {"disk": "busy"}}, tag+"busy"
+		if _, err := g.Confirm(s.t.Context(), "vm3"); err == nil || !strings.Contains(err.Error(), "vipd runs on vm3") {
+			t.Errorf("an earlier release that runs: %v", err)
+		}
+		s.vm1.tell("", failed())
+		s.noLeader, s.vm1.silent = true, true
+		if _, err := g.Confirm(s.t.Context(), "vm1"); err == nil {
+			t.Error("it succeeds without a leader")
+		}
+		if changed, err := g.Confirm(s.t.Context(), ""); changed || err != nil || s.vm2.confirmations != 1 {
+			t.Errorf("this host, which is clean: %t, %v", changed, err)
+		}
+	})
+}

@@ -1,0 +1,257 @@
+package dirty
+
+import (
+	"testing"
+	"time"
+)
+
+func TestSurveyJudgesAnotherHost(t *testing.T) {
+	for name, c := range map[string]struct {
+		before func(s *site)
+		want   string
+	}{
+		"it has never run":       {func(s *site) { s.vm1.silent = true }, ""},
+		"it has stopped":         {func(s *site) { s.vm1.tell("", serving()); s.vm1.tell("", clean()); s.vm1.silent = true }, ""},
+		"it may start":           {func(s *site) { s.vm1.tell("", marked()) }, "vm1 stopping"},
+		"it is stopping":         {func(s *site) { s.vm1.tell("", stopping()) }, "vm1 stopping"},
+		"its stop has failed":    {func(s *site) { s.vm1.tell("", failed()) }, "vm1 failed: busy"},
+		"it is silent":           {func(s *site) { s.vm1.tell("", serving()); s.vm1.silent = true }, "vm1 silent"},
+		"it is silent, failed":   {func(s *site) { s.vm1.tell("", failed()); s.vm1.silent = true }, "vm1 silent: busy"},
+		"its version is unknown": {func(s *site) { s.vm1.tell("", serving()); s.vm1.silent, s.vm1.Version = true, "" }, "vm1 silent"},
+		"it only acknowledges":   {func(s *site) { s.vm1.tell("", serving()); s.vm1.mute = true }, "vm1 mute"},
+		"it was removed":         {func(s *site) { s.vm1.tell("", serving()); s.vm1.removed = true }, "vm1 silent"},
+		"all were silent":        {func(s *site) { s.vm1.tell("", serving()); s.vm1.silent, s.outage = true, 5*time.Second }, "vm1 returning"},
+		"its stop is unrecorded": {func(s *site) { s.vm1.tell("", failed()); s.vm1.in("").Report(clean()) }, ""},
+		"it has no release": {func(s *site) {
+			s.unreleased, s.vm1.silent = []Identity{s.vm1.identity()}, true
+		}, "vm1 silent"},
+		"it has no release, and a new process": {func(s *site) {
+			s.unreleased = []Identity{s.vm1.identity()}
+			s.vm1.tell("", hooksOnly(unprobed()))
+		}, "vm1 stopping"},
+		"it has no release, and has not probed": {func(s *site) {
+			r := unprobed()
+			s.unreleased, r.Service = []Identity{s.vm1.identity()}, Stopped
+			s.vm1.tell("", r)
+		}, "vm1 stopping"},
+		"its member record has a failure": {func(s *site) { s.vm1.silent, s.vm1.stopFailure = true, tag+"busy" }, "vm1 silent: busy"},
+		"a hook has failed on a standby":  {func(s *site) { s.vm1.silent, s.vm1.stopFailure = true, "the BACKUP hook failed" }, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				c.before(s)
+				s.vm2.finds("", marked(), c.want)
+			})
+		})
+	}
+}
+
+func TestSurveyPutsTheMarkOnRecord(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm2.finds("", marked(), "")
+		s.vm2.silent = true
+		s.vm3.finds("", marked(), "vm2 silent")
+		s.noLeader = true
+		s.vm1.finds("", marked(), errDown.Error())
+	})
+}
+
+func TestSurveyAcquitsAHolderThatHasStopped(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.unreleased = []Identity{s.vm1.identity()}
+		s.vm1.tell("", clean())
+		s.vm2.finds("", marked(), "")
+		if len(s.unreleased) > 0 {
+			t.Error("the next holder would fence it once it is silent")
+		}
+	})
+}
+
+func TestSilentHostGetsAsLongAsTheOutageLasted(t *testing.T) {
+	for outage, want := range map[time.Duration]time.Duration{5 * time.Second: 5 * time.Second, time.Hour: returnLimit} {
+		inSite(t, func(s *site) {
+			s.vm1.tell("", serving())
+			s.vm1.silent, s.outage = true, outage
+			time.Sleep(want - 1500*time.Millisecond)
+			s.vm2.finds("", marked(), "vm1 returning") // takes a second
+			s.vm2.finds("", marked(), "vm1 silent")
+		})
+	}
+}
+
+func TestSurveyWaitsForAnAnswerByWhatItKnows(t *testing.T) {
+	for want, before := range map[time.Duration]func(*machine){
+		briefAnswer: func(m *machine) { m.silent, m.absent = true, true },
+		time.Second: func(m *machine) { m.silent = true },
+		2 * detect:  func(m *machine) { m.mute = true },
+		0:           func(m *machine) { m.removed = true },
+	} {
+		inSite(t, func(s *site) {
+			s.vm1.tell("", serving())
+			before(s.vm1)
+			began := time.Now()
+			s.vm2.in("").Report(marked())
+			if _, err := s.vm2.in("").Survey(s.t.Context(), nil); err != nil || time.Since(began) != want {
+				t.Errorf("took %v, want %v (%v)", time.Since(began), want, err)
+			}
+		})
+	}
+}
+
+func TestStoppingHostGetsTheTimeOfAStop(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", stopping())
+		if h := s.vm2.finds("", marked(), "vm1 stopping"); h[0].Limit != muteLimit+detect+stopTime {
+			t.Errorf("got %v", h[0].Limit)
+		}
+	})
+}
+
+func TestPlainGroupMakesNoCallUntilAStopFails(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", plain(serving()))
+		s.vm1.in("").Flush(s.t.Context())
+		if s.vm2.finds("", plain(withOCF(marked())), ""); s.writes+s.vm2.questionsSent > 0 {
+			t.Errorf("%d writes and %d questions", s.writes, s.vm2.questionsSent)
+		}
+		s.vm2.lags = true
+		s.vm1.in("").Report(plain(failed()))
+		s.vm1.in("").Flush(s.t.Context())
+		s.vm1.silent = true
+		s.vm2.finds("", plain(marked()), "vm1 silent: busy")
+	})
+}
+
+func TestResourceIsAskedForOnEachRunningHost(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", unprobed())
+		s.vm3.mute = true
+		s.vm2.finds("", marked(), "")
+		s.vm2.finds("", withOCF(marked()), "vm1 unverified, vm3 unverified")
+		s.vm1.in("").Report(stopping())
+		s.vm3.silent = true
+		s.vm2.finds("", withOCF(marked()), "vm1 stopping")
+		s.vm1.absent = true
+		s.vm2.finds("", withOCF(marked()), "")
+	})
+}
+
+func TestResourceIsRecognizedInAnotherGroup(t *testing.T) {
+	other := func(m *machine) { m.addresses = []string{"192.0.2.2"} }
+	for name, c := range map[string]struct {
+		before func(s *site)
+		want   string
+	}{
+		"by its name":     {func(s *site) { s.vm1.tell("old", serving()); other(s.vm2) }, "vm1 serving"},
+		"while it stops":  {func(s *site) { s.vm1.tell("old", stopping()); other(s.vm2) }, "vm1 stopping"},
+		"by its VIP":      {func(s *site) { s.vm1.tell("old", hooksOnly(stopping())); s.vm1.in("old").End() }, "vm1 stopping"},
+		"another service": {func(s *site) { s.vm1.tell("old", hooksOnly(serving())); other(s.vm2) }, ""},
+		"on its own hosts": {func(s *site) {
+			s.vm1.hosts = []string{"vm1"}
+			s.vm1.tell("old", serving())
+			other(s.vm2)
+			s.vm2.hosts = []string{"vm2"}
+		}, ""},
+		"on a host that has had both": {func(s *site) {
+			s.vm1.tell("old", serving())
+			s.vm1.hosts, s.vm2.hosts = []string{"vm1"}, []string{"vm2"}
+			other(s.vm2)
+		}, "vm1 serving"},
+		"by the VIP that it had": {func(s *site) {
+			s.vm1.tell("old", hooksOnly(stopping()))
+			s.vm1.addresses = nil
+			s.vm1.in("old").End()
+		}, "vm1 stopping"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				c.before(s)
+				s.vm2.finds("new", marked(), c.want)
+			})
+		})
+	}
+}
+
+func TestGroupsThatWaitForEachOtherRetryInTurn(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("a", marked())
+		b, a := s.vm2.finds("b", marked(), "vm1 serving"), s.vm1.finds("a", marked(), "vm2 serving")
+		if a[0].Limit >= b[0].Limit {
+			t.Errorf("the pauses are %v and %v", a[0].Limit, b[0].Limit)
+		}
+	})
+}
+
+func TestEarlierReleaseIsJudgedByWhatItReports(t *testing.T) {
+	downgrade := func(m *machine, r Report) { m.tell("", r); m.Version = "1" }
+	for name, c := range map[string]struct {
+		report map[string]Unstopped
+		before func(s *site)
+		want   string
+	}{
+		"clean":              {map[string]Unstopped{"": nil}, func(*site) {}, ""},
+		"no release":         {map[string]Unstopped{"": nil}, func(s *site) { s.unreleased = []Identity{s.vm1.identity()} }, "vm1 earlier"},
+		"stopping":           {map[string]Unstopped{"": {"other": ""}}, func(*site) {}, "vm1 stopping"},
+		"failed":             {map[string]Unstopped{"": {"disk": "busy"}}, func(*site) {}, "vm1 failed: disk did not stop: busy"},
+		"in another group":   {map[string]Unstopped{"db": {"disk": ""}}, func(*site) {}, "vm1 serving"},
+		"failed in another":  {map[string]Unstopped{"db": {"disk": "busy"}}, func(*site) {}, "vm1 failed: disk did not stop: busy"},
+		"repaired":           {map[string]Unstopped{"": nil}, func(s *site) { s.vm1.stopFailure = tag + "busy" }, ""},
+		"its group is down":  {map[string]Unstopped{"db": nil}, func(s *site) { s.vm1.stopFailure = tag + "busy" }, "vm1 failed: busy"},
+		"downgraded, silent": {map[string]Unstopped{}, func(s *site) { downgrade(s.vm1, serving()); s.vm1.silent = true }, ""},
+		"downgraded, failed": {map[string]Unstopped{"": nil}, func(s *site) { downgrade(s.vm1, failed()) }, "vm1 failed: busy"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.vm1.earlier = c.report
+				c.before(s)
+				s.vm2.finds("", withOCF(marked()), c.want)
+			})
+		})
+	}
+}
+
+// Nobody can write a record then, so only a failed stop can be trusted to be still true.
+func TestEarlierLeaderLeavesOnlyFailuresOnRecord(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm3.tell("", failed())
+		s.vm1.silent, s.vm3.silent, s.earlierLeader = true, true, true
+		s.vm2.finds("", marked(), "vm3 silent: busy")
+	})
+}
+
+func TestSuspectsAndFailuresNeedNoCall(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm1.tell("db", hooksOnly(clean()))
+		if g := s.vm1.in(""); g.Suspects() || g.Failures() != nil {
+			t.Error("the holder suspects itself")
+		}
+		s.vm3.addresses = []string{"192.0.2.9"}
+		r := hooksOnly(stopping())
+		r.Failure = "exit status 1"
+		s.vm3.tell("gone", r)
+		if s.vm1.in("").Suspects() || len(s.vm1.in("").Failures()) != 1 || s.vm1.in("db").Failures() != nil {
+			t.Error("a group that does not run here must show in the default group, and block nothing")
+		}
+		s.vm3.tell("gone", hooksOnly(clean()))
+		s.vm3.tell("", failed())
+		for _, m := range []*machine{s.vm1, s.vm3} {
+			if got := m.in("").Failures(); len(got) != 1 || got[0].Name != "vm3" || got[0].Failure != "busy" {
+				t.Errorf("%s has %+v", m.Name, got)
+			}
+		}
+		if !s.vm1.in("").Suspects() {
+			t.Error("the holder does not notice a dirty standby")
+		}
+	})
+}
+
+func TestTaggedHasOnlyFailuresOfResources(t *testing.T) {
+	if got := Tagged(failed().Items) + Tagged(withOCF(stopping()).Items); got != "" {
+		t.Errorf("got %q", got)
+	}
+	if got := Tagged(withOCF(failed()).Items); got != "ocf: busy" || Untag(got) != "busy" {
+		t.Errorf("got %q", got)
+	}
+}
