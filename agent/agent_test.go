@@ -356,20 +356,19 @@ func TestAFenceHookRunsBeforeTheAddressIsBound(t *testing.T) {
 	})
 }
 
-// The host to fence may hold by then.
-func TestAFenceHookEndsWithTheLease(t *testing.T) {
-	inBubbleWith(t, Policy{Fence: true}, func(t *testing.T, h *host) {
-		h.set(func() { h.claim.Unfenced, h.hookTime = []cluster.Member{{ID: "1", Name: "vm1"}}, time.Hour })
-		h.elect(3, true)
-		want(t, h.since(), "hook fence vm1")
-		h.elect(3, false)
-		want(t, h.since(), "hook done")
-		h.set(func() {
-			if h.hookTime = 0; len(h.fenced) != 0 {
-				t.Errorf("%v count as fenced", h.fenced)
-			}
+func TestFenceOutlastsTheLeaseUntilAnotherHostLeads(t *testing.T) {
+	for superseded, recorded := range map[bool]string{false: "vm1", true: ""} {
+		inBubbleWith(t, Policy{Fence: true}, func(t *testing.T, h *host) {
+			h.set(func() { h.claim.Unfenced, h.hookTime = []cluster.Member{{ID: "1", Name: "vm1"}}, time.Minute })
+			h.elect(3, true)
+			want(t, h.since(), "hook fence vm1")
+			h.elect(3, false)
+			want(t, h.since(), "")
+			h.set(func() { h.lease.Superseded, h.hookTime = superseded, 0 })
+			time.Sleep(time.Minute)
+			h.set(func() { want(t, strings.Join(h.fenced, ", "), recorded) })
 		})
-	})
+	}
 }
 
 func TestAHostThatIsPreferredPreempts(t *testing.T) {

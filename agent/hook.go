@@ -198,6 +198,8 @@ func (s State) reason() string {
 		return problem
 	case s.Hook.Role == Master:
 		return "the lease was gained"
+	case s.Run.Failure != "":
+		return "the last stop has failed"
 	case s.Hook.Previous == Master:
 		return "the lease was lost"
 	case s.Hook.Previous == Fault:

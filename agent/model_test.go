@@ -282,7 +282,7 @@ func (h hookModel) run(ctx context.Context, what string) error {
 		time.Sleep(dies)
 	}
 	h.note("hook done")
-	return nil
+	return ctx.Err()
 }
 
 func want(t *testing.T, got, want string) {

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // world is a model of the agent's surroundings: the addresses that are really bound, the hooks that
@@ -33,6 +35,13 @@ type world struct {
 	claimed  uint64    // the last term for which the holders to fence are known
 	released uint64    // the term of a release that no claim has followed
 	unfenced []string  // the holders that are still to fence
+
+	dirty    []string // the hosts that the last claim has found silent, and that are not fenced yet
+	told     SetRun   // what the cluster knows about this host
+	started  bool     // a MASTER hook has begun, and no other hook has succeeded since
+	unbroken bool     // the host has been marked, with one policy, since the running claim began
+	proved   bool     // such a claim has ended, and there is proof for all hosts that it has found but the unfenced ones
+	void     bool     // the running claim is for another term or policy, or for a host that has stood down since
 }
 
 func (w *world) take(e Event) {
@@ -47,6 +56,10 @@ func (w *world) take(e Event) {
 			if answer := w.perform(a); answer != nil {
 				queue = append(queue, answer)
 			}
+		}
+		w.void = w.void || !w.s.Clearance.Current
+		if w.s.Policy.Service && w.started && w.told.Service != dirty.MayRun {
+			w.t.Fatalf("the service may run, and the cluster is told %+v", w.told)
 		}
 	}
 	if w.bound && w.s.Addresses.UnbindErr == "" && !w.mayBind() && !w.mayWait() {
@@ -81,6 +94,9 @@ func (w *world) noteLease(e Event) {
 	}
 	if w.s.Policy.Grace > 0 && w.bound && !l.Superseded && l.Term == w.s.Lease.Term+1 && w.claimed == w.s.Lease.Term && len(w.unfenced) == 0 {
 		w.claimed = l.Term
+	}
+	if l.Term != w.s.Lease.Term {
+		w.unbroken, w.proved, w.dirty = false, false, nil
 	}
 }
 
@@ -131,6 +147,11 @@ func (w *world) perform(a Action) Event {
 			w.t.Fatalf("%T comes twice", a)
 		}
 		w.checking = starts
+	case SetRun:
+		w.told, w.unbroken, w.proved = a, w.unbroken && a.Marked, w.proved && a.Marked
+		if a.Permit {
+			w.checkProof()
+		}
 	case Arm:
 		return GateChecked{}
 	case Exit:
@@ -143,6 +164,13 @@ func (w *world) perform(a Action) Event {
 		w.begin(a)
 	}
 	return nil
+}
+
+// checkProof checks the rule for a start.
+func (w *world) checkProof() {
+	if w.s.Policy.Service && (!w.proved || w.s.Policy.Fence && len(w.dirty) > 0) {
+		w.t.Fatalf("may start without a mark, or without proof for all hosts; not fenced are %q", w.dirty)
+	}
 }
 
 // exposed reports whether an address is bound that could be removed, or that no gate covers.
@@ -193,7 +221,12 @@ func (w *world) begin(a Action) {
 		if w.checking {
 			w.t.Fatalf("hook %s runs into the holder checks", a.Role)
 		}
-		w.running = a.Role
+		if w.running = a.Role; a.Role == Master {
+			w.started = true
+			w.checkProof()
+		}
+	case Claim:
+		w.unbroken, w.void = w.told.Marked, false
 	case FindSuccessor:
 		if w.s.Lease.Frozen && w.s.Lease.Held && !w.s.Orders.Stopping && w.s.Gate.Armed && w.s.Health.Known && !w.s.Policy.Witness && !w.s.Policy.Release && w.s.Search.Request == nil {
 			w.t.Fatal("looks for a successor in a frozen cluster")
@@ -218,8 +251,8 @@ func (w *world) begin(a Action) {
 		w.alone(a)
 	case RunFence:
 		w.alone(a)
-		if !w.s.Lease.Held || len(w.unfenced) == 0 || a.Previous.Name != w.unfenced[0] {
-			w.t.Fatalf("the fence hook runs against %q, to be fenced are %q", a.Previous.Name, w.unfenced)
+		if !w.s.Lease.Held || !slices.Contains(w.dirty, a.Previous.Name) {
+			w.t.Fatalf("the fence hook runs against %q, to be fenced are %q", a.Previous.Name, w.dirty)
 		}
 	}
 	for _, p := range w.pending {
@@ -309,8 +342,11 @@ func (w *world) reload(p Policy) Event {
 	if w.s.Move.Stage >= Unbinding {
 		p.StopLast = w.s.Policy.StopLast // a hand-over keeps the order that it has begun
 	}
-	if p.Fence && !w.s.Policy.Fence {
+	if p.Service = w.s.Policy.Service; p.Fence && !w.s.Policy.Fence {
 		w.claimed, w.unfenced = w.s.Lease.Term, nil
+	}
+	if p.Fence != w.s.Policy.Fence || p.Items != w.s.Policy.Items {
+		w.unbroken, w.proved = false, false
 	}
 	return PolicyChanged{p, rapid.Bool().Draw(w.t, "added"), rapid.Bool().Draw(w.t, "untold")}
 }
@@ -334,14 +370,15 @@ func (w *world) answer(which int) Event {
 	}
 	switch a := a.(type) {
 	case RunHook:
-		w.last, w.running = w.running, ""
+		w.last, w.running, w.started = w.running, "", w.started && (a.Role == Master || err != nil)
 		return HookDone{Role: a.Role, Err: hint.Text(err)}
 	case RunPrepare:
 		return PrepareDone{Request: a.Request, Err: err}
 	case RunFence:
 		void := rapid.IntRange(0, 9).Draw(w.t, "void") == 0
-		if !void && len(w.unfenced) > 0 && w.s.Lease.Held && a.Term == w.s.Lease.Term && (err == nil || w.s.Policy.FenceProceeds) {
-			w.unfenced = w.unfenced[1:]
+		if !void && a.Term == w.s.Lease.Term && (err == nil || w.s.Policy.FenceProceeds) {
+			fenced := func(name string) bool { return name == a.Previous.Name }
+			w.unfenced, w.dirty = slices.DeleteFunc(w.unfenced, fenced), slices.DeleteFunc(w.dirty, fenced)
 		}
 		return Fenced{Term: a.Term, Err: hint.Text(err), Void: void}
 	case FindSuccessor:
@@ -376,10 +413,21 @@ func (w *world) claim(a Claim, err error) Event {
 	}
 	names := []string{"vm1", "vm2"}[rapid.IntRange(0, 2).Draw(w.t, "fenced already"):]
 	for _, name := range names {
-		c.Unfenced = append(c.Unfenced, cluster.Member{Name: name})
+		c.Dirty = append(c.Dirty, dirty.Host{Identity: dirty.Identity{ID: name, Name: name}})
 	}
-	if a.Term == w.s.Lease.Term && (w.s.Fencing.Claimed != a.Term || w.released == a.Term) { // otherwise the claim was made under another policy
-		w.claimed, w.unfenced, w.released = a.Term, names, 0
+	awaits := w.s.Policy.Service && rapid.IntRange(0, 3).Draw(w.t, "awaits") == 0
+	if awaits {
+		finding := rapid.SampledFrom([]dirty.Finding{dirty.Serving, dirty.Stopping}).Draw(w.t, "finding")
+		c.Dirty = append(c.Dirty, dirty.Host{Identity: dirty.Identity{ID: "vm3", Name: "vm3"}, Finding: finding, Limit: 1000 * time.Hour})
+	}
+	if w.void || a.Term != w.s.Lease.Term {
+		return c
+	}
+	cleared := w.claimed == a.Term && len(w.unfenced) == 0 && w.released != a.Term
+	if w.dirty, w.proved = slices.Clone(names), w.unbroken && !awaits; w.s.Policy.Fence && !cleared {
+		if w.claimed, w.unfenced, w.released = 0, names, 0; w.proved || !w.s.Policy.Service {
+			w.claimed = a.Term
+		}
 	}
 	return c
 }
@@ -389,6 +437,7 @@ func drawPolicy(t *rapid.T) Policy {
 	p := Policy{Preempt: some("preempt"), Prepare: some("prepare"), Release: some("release"), Fence: some("fence"), FenceProceeds: some("proceed")}
 	p.Witness, p.WaitForHook = rapid.IntRange(0, 9).Draw(t, "witness") == 0, some("wait for hook")
 	p.AwaitProbes, p.StopLast = some("await probes"), !p.Fence && some("stop last")
+	p.Service, p.Items = !some("no service"), rapid.SampledFrom([]string{"", "", "disk"}).Draw(t, "items")
 	p.HolderChecks = !some("no holder checks")
 	p.Priority = rapid.IntRange(0, 254).Draw(t, "priority")
 	if some("drains") {

@@ -138,6 +138,9 @@ func (s *scenario) parse(t *testing.T, command string) Event {
 		s.now = s.now.Add(d)
 		return Tick{}
 	}
+	if e := s.service(t, word, rest); e != nil {
+		return e
+	}
 	if e := s.others(word, rest, err); e != nil {
 		return e
 	}
@@ -151,7 +154,7 @@ func (s *scenario) policy(t *testing.T, words string) {
 	flags := map[string]*bool{
 		"witness": &p.Witness, "preempt": &p.Preempt, "prepare": &p.Prepare, "release": &p.Release, "fence": &p.Fence, "proceed": &p.FenceProceeds,
 		"wait-for-hook": &p.WaitForHook, "bequeath": &p.Bequeath, "await-probes": &p.AwaitProbes, "stop-last": &p.StopLast, "holder-checks": &p.HolderChecks,
-		"replaces": &p.Replaces,
+		"replaces": &p.Replaces, "service": &p.Service, "exclusive": &p.Exclusive, "vip-later": &p.VIPLater,
 	}
 	durations := map[string]*time.Duration{"grace": &p.Grace, "drain": &p.DrainTime, "preempt-delay": &p.PreemptDelay}
 	for word := range strings.FieldsSeq(words) {
@@ -162,6 +165,8 @@ func (s *scenario) policy(t *testing.T, words string) {
 			*flags[name] = true
 		case durations[name] != nil:
 			*durations[name], err = time.ParseDuration(value)
+		case name == "items":
+			p.Items = strings.ReplaceAll(value, ",", " ")
 		case name == "priority":
 			_, err = fmt.Sscan(value, &p.Priority)
 		default:
@@ -299,6 +304,8 @@ func (s *scenario) take(t *testing.T, e Event) {
 
 func describe(a Action) string {
 	switch a := a.(type) {
+	case SetRun:
+		return describeRun(a)
 	case RunHook:
 		return fmt.Sprintf("hook %s after %q, term %d: %s", a.Role, a.Previous, a.Term, a.Reason)
 	case StartChecks:
