@@ -128,3 +128,55 @@ func TestNewDaemonStopsTheRecordedItemsInTheOrderOfTheirStart(t *testing.T) {
 		r.calls("start a:/1", "start b:/2", "stop b:/2", "stop a:/1")
 	})
 }
+
+func TestFailedStopInAReloadFailsOnlyTheChecksOfWaitingUnits(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.hold()
+		f.Leave("b", failedUnmount)
+		f.set("a")
+		if time.Sleep(time.Minute); time.Since(f.m.Restarted(f.Context())) == 0 {
+			f.Error("the failed stop excuses the other checks")
+		}
+		if f.set("a", "c"); f.m.Check("a") != nil || f.m.Check("c") == nil {
+			f.Errorf("the checks say %v and %v", f.m.Check("a"), f.m.Check("c"))
+		}
+	})
+}
+
+func TestReloadJustBeforeAStartIsObeyed(t *testing.T) {
+	for reload, want := range map[string][]string{"c": {"stop slow", "start c"}, "elsewhere": {"start c"}} {
+		simulate(t, func(f *fixture) {
+			f.standBy()
+			f.must(f.m.Start(f.Context()))
+			f.set()
+			f.wantJobs("start a", "start b", "stop b", "stop a")
+			f.m.Set(list("slow"), nil)
+			time.AfterFunc(time.Millisecond, func() { f.m.Set(list("c"), map[string][]Service{"elsewhere": list("slow")}[reload]) })
+			f.must(f.m.Start(f.Context()))
+			f.wantJobs(want...)
+		})
+	}
+}
+
+func TestReloadDuringAStopIsPartOfIt(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.must(f.m.Start(f.Context()))
+		f.Leave("c", failedUnmount)
+		f.Queue("c", true)
+		time.AfterFunc(time.Millisecond, func() { f.m.Set(list("a", "b", "c"), nil); f.m.Set(list("a", "b"), nil) })
+		if f.m.Stop(f.Context()) == nil {
+			f.Error("the stop has succeeded")
+		}
+	})
+}
+
+func TestReloadKeepsTheRecordsInTheOrderOfTheStart(t *testing.T) {
+	withResources(t, disks("a:/1", "b:/2"), func(r *resourceRig) {
+		r.expect(r.Start(r.Context()), "")
+		synctest.Wait()
+		r.Set(disks("b:/2", "a:/1"), nil)
+		if records := r.agents.Load(); len(records) != 2 || records[0].Resource.Name != "a" {
+			r.Errorf("the records are %v", records)
+		}
+	})
+}

@@ -90,3 +90,100 @@ func TestConfirmedUnitCountsAsStoppedUntilItsNextStart(t *testing.T) {
 		wantStates(f.T, f.m, states{"a": dirty.Stopped})
 	})
 }
+
+func TestConfirmationSurvivesChangesThatAreNoStart(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.must(f.m.Start(f.Context()))
+		f.Slow("b", 3*time.Minute)
+		f.Leave("b", failedUnmount)
+		f.Slow("a", time.Hour)
+		go f.m.Stop(f.Context())
+		time.Sleep(2*time.Minute + time.Second)
+		f.m.Confirm()
+		wantStates(f.T, f.m, states{"a": dirty.MayRun, "b": dirty.Stopped})
+		f.Reexec(time.Second)
+		time.Sleep(time.Minute)
+		wantStates(f.T, f.m, states{"a": dirty.MayRun, "b": dirty.Stopped})
+		f.Queue("b", true)
+		time.Sleep(time.Second)
+		wantStates(f.T, f.m, states{"a": dirty.MayRun, "b": dirty.MayRun})
+	})
+}
+
+func TestConfirmationCoversAUnitInItsOldAndNewPlace(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.failStop(failedUnmount)
+		f.set("b")
+		time.Sleep(time.Minute + time.Second/2)
+		f.m.Confirm()
+		wantStates(f.T, f.m, states{"a": dirty.MayRun, "b": dirty.Stopped})
+		if time.Sleep(time.Minute); !f.m.Stopped() {
+			f.Error(f.m.Items())
+		}
+	})
+}
+
+func TestConfirmationDuringARetryHolds(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.failStop(failedUnmount)
+		f.Reexec(time.Hour)
+		time.Sleep(time.Minute)
+		f.m.Confirm()
+		if time.Sleep(2 * time.Minute); f.m.Items()["b"] != (dirty.Item{State: dirty.Stopped}) {
+			f.Error(f.m.Items())
+		}
+	})
+}
+
+func TestFailedStopIsForgottenAfterItsEnd(t *testing.T) {
+	for name, end := range map[string]func(*fixture){
+		"a reset":        func(f *fixture) { f.Clean("b") },
+		"a confirmation": func(f *fixture) { f.m.Confirm() },
+	} {
+		simulate(t, func(f *fixture) {
+			f.failStop(failedUnmount)
+			if d := f.m.Diagnostics(); len(d) != 1 || !strings.Contains(d[0].Hint, "reset-failed b") {
+				f.Error(d)
+			}
+			f.Leave("b", systemd.Remains{})
+			f.Break("b", true)
+			_ = f.m.Start(f.Context()) // it fails
+			f.wantFailedStop()
+			end(f)
+			time.Sleep(time.Minute)
+			_ = f.m.Start(f.Context())
+			if failure := f.m.Items()["b"].Failure; failure != "" || f.m.Stop(f.Context()) != nil {
+				f.Errorf("after %s: %q, %v", name, failure, f.m.Items())
+			}
+		})
+	}
+}
+
+func TestSuccessfulStartEndsAFailedStop(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.failStop(failedUnmount)
+		if f.must(f.m.Start(f.Context())); f.m.Items()["b"] != (dirty.Item{State: dirty.MayRun}) {
+			f.Error(f.m.Items())
+		}
+	})
+}
+
+func TestNewDaemonBlamesNobodyForWhatAFailedStopHasLeft(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.Leave("b", failedUnmount)
+		f.Queue("a", true)
+		f.Queue("b", true)
+		time.Sleep(time.Second)
+		f.Queue("b", false)
+		time.Sleep(time.Second)
+		f.resume(false, "a", "b")
+		time.Sleep(time.Second / 2)
+		f.wantCodes(diag.UnitStopFailed)
+		f.Clean("b")
+		time.Sleep(2 * time.Second)
+		f.wantCodes()
+		f.Queue("a", true)
+		time.Sleep(time.Second)
+		f.wantCodes(diag.UnitOnStandby)
+	})
+}

@@ -169,7 +169,7 @@ func (m *Manager) Obstacle(ctx context.Context) error {
 		m.mu.Lock()
 		s := u.Service
 		m.mu.Unlock()
-		if v.State.obstructs(i == 0) && (s.OCF != nil || v.Phase == Down) { // a unit may be restarting for an upgrade
+		if v.State.obstructs(i == 0) && v.Phase == Down {
 			return v.State.Obstacle.Err()
 		} else if v.Phase == Down && v.State.Activity == Unseen {
 			return unreachable(s.Unit, v.Silence).Err()

@@ -162,3 +162,24 @@ func TestBusyIsFalseWhileThereIsNothingToStop(t *testing.T) {
 		}
 	})
 }
+
+func TestReportTellsAStopFromAStartByOthers(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.Slow("a", time.Minute)
+		for _, want := range []string{StateStarting, StateStopping} {
+			f.Queue("a", want == StateStarting)
+			if time.Sleep(time.Second); f.m.Reports()[0].State != want {
+				f.Errorf("got %v, want %s", f.m.Reports()[0], want)
+			}
+		}
+	})
+}
+
+func TestReportGivesTheRefusalOfAnAgent(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		r.agents.Break("monitor", 6)
+		if time.Sleep(2 * ocftest.Interval); !strings.Contains(r.Reports()[0].Reason, "exit code 6") {
+			r.Error(r.Reports())
+		}
+	})
+}

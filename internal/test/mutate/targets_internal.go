@@ -5,11 +5,16 @@ var internalTargets = []target{
 	{
 		dir: "internal/services", wiring: true, plain: true, files: []string{"manager.go", "list.go", "items.go", "job.go", "start.go", "stop.go", "unit.go", "restart.go", "standby.go", "resource.go", "report.go", "judge.go"},
 		functions: []string{
-			"NewManager", "Set", "Start", "Stop", "Allow", "Supervise", "startEach", "stopRemoved", "runJob", "execute", "isDue", "Resume", "Settled",
-			"Run", "needsStop", "isStray", "stopStrays", "same", "keepResources", "firstRedefined", "obstacle", "Check", "Obstacle", "Stopped", "Busy",
-			"isCommanded", "decide", "decideOutage", "allowedCrashes", "inTurn", "stateOf", "Of", "StopTime", "retryDelay", "Restarted", "note", "update",
+			"NewManager", "Set", "Start", "Stop", "Allow", "Supervise", "startEach", "stopRemoved", "runJob", "admit", "isDue", "Resume", "Settled",
+			"Run", "needsStop", "isStray", "stopStrays", "same", "keepResources", "canFollow", "inherit", "Check", "Obstacle", "Stopped", "Busy",
+			"isCommanded", "decide", "decideOutage", "allowedCrashes", "inTurn", "observeResource", "Of", "StopTime", "retryDelay", "Restarted", "note", "update",
+			"Items", "Permit", "Confirm", "observe", "failedStop", "noteResult", "StartThrough", "StopAfter", "stopAfter", "nextDue", "forget",
+			"isAlsoRemoved", "takeTurn", "observeUnit",
 		},
-		tests: []string{"manager_test.go", "resource_test.go", "restart_test.go", "standby_test.go", "report_test.go", "judge_test.go"},
+		tests: []string{
+			"manager_test.go", "resource_test.go", "restart_test.go", "standby_test.go", "report_test.go", "judge_test.go",
+			"items_test.go", "remains_test.go", "inflight_test.go", "order_test.go",
+		},
 	},
 	{
 		dir: "internal/fence", wiring: true, plain: true, files: []string{"fence.go", "watcher.go", "output.go", "param.go"},
