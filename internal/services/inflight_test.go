@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/test/ocftest"
 )
 
@@ -81,4 +82,48 @@ func TestFinishedStartOfAResourceDelaysNoStop(t *testing.T) {
 			r.Errorf("stopped after %v", time.Since(began))
 		}
 	})
+}
+
+func TestStartInFlightKeepsAUnitFromCountingAsStopped(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.Queue("stubborn", true)
+		f.set("stubborn", "unreachable")
+		time.Sleep(time.Second)
+		go f.m.Start(f.Context())
+		time.Sleep(time.Second / 4)
+		f.Queue("stubborn", false)
+		time.Sleep(time.Second / 4)
+		wantStates(f.T, f.m, states{"stubborn": dirty.MayRun, "unreachable": dirty.Unknown})
+		time.Sleep(time.Minute)
+	})
+}
+
+func TestStartAfterTheEndOfRunEndsWithItsContext(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		r.agents.Break("start", ocftest.Hangs)
+		r.crash()
+		time.Sleep(time.Second)
+		cancelStart(r.T, r.Manager)
+		if time.Sleep(ocftest.Step); r.Busy() || r.Check("a") != nil || r.Reports()[0].Last.Err != nil {
+			r.Errorf("busy: %t; %v", r.Busy(), r.Reports())
+		}
+	})
+}
+
+func TestCancelledStopIsNoFailedStop(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.must(f.m.Start(f.Context()))
+		f.Slow("b", time.Minute)
+		ctx, cancel := context.WithTimeout(f.Context(), time.Second)
+		defer cancel()
+		if f.m.Stop(ctx) == nil || f.m.Items()["b"] != (dirty.Item{State: dirty.MayRun}) {
+			f.Error(f.m.Items())
+		}
+	})
+}
+
+func TestResourceThatStartsIsNeitherUnseenNorAtRest(t *testing.T) {
+	if got := observeResource("a", ocf.Status{Phase: ocf.Starting}); got.Activity != Unready {
+		t.Errorf("got %+v", got)
+	}
 }

@@ -41,7 +41,7 @@ func (m *Manager) Permit(names []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.restricted, m.permitted = true, slices.Clone(names)
-	m.wake()
+	m.signal()
 }
 
 // Confirm takes the operator's word that the items whose stop has failed do not run. They count as stopped until
@@ -63,7 +63,7 @@ func (m *Manager) Confirm() {
 			m.forget(u)
 		}
 	}
-	m.wake()
+	m.signal()
 }
 
 // observe updates the state of u from its verdict. The caller holds Manager.mu.

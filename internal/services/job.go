@@ -100,7 +100,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 		do, u.erased = u.item.Start, u.failedStop(before)
 	}
 	erased := u.failedStop(before)
-	m.wake()
+	m.signal()
 	m.mu.Unlock()
 	err := do(ctx)
 	if err == nil && !start && erased != before.FailedStop {

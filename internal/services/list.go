@@ -65,7 +65,7 @@ func (m *Manager) forget(u *unit) {
 		m.removed = slices.Delete(m.removed, i, i+1)
 		m.keepResources()
 		u.unfollow()
-		m.wake()
+		m.signal()
 	}
 }
 

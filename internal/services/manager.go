@@ -72,10 +72,10 @@ func NewManager(host Systemd, resources *ocf.Set, list []Service, log *zap.Logge
 func (m *Manager) Wake() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.wake()
+	m.signal()
 }
 
-func (m *Manager) wake() {
+func (m *Manager) signal() {
 	close(m.work)
 	m.work = make(chan struct{})
 	m.publish()

@@ -2,6 +2,7 @@ package services
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -56,12 +57,17 @@ func (f *fixture) State(ctx context.Context, unit string) (systemd.State, error)
 }
 
 func (f *fixture) Start(ctx context.Context, unit string) error {
-	f.note("start " + unit)
+	if f.note("start " + unit); unit == "stubborn" {
+		time.Sleep(time.Second)
+	}
 	return f.Host.Start(ctx, unit)
 }
 
 func (f *fixture) Stop(ctx context.Context, unit string) error {
-	f.note("stop " + unit)
+	if f.note("stop " + unit); unit == "stubborn" {
+		time.Sleep(time.Second)
+		return errors.New("it is active")
+	}
 	return f.Host.Stop(ctx, unit)
 }
 

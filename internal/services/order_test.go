@@ -180,3 +180,25 @@ func TestReloadKeepsTheRecordsInTheOrderOfTheStart(t *testing.T) {
 		}
 	})
 }
+
+func TestReloadJustBeforeAStartHasItsStopsComeFirst(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.set()
+		f.wantJobs("stop b", "stop a")
+		f.m.Set(list("slow", "c"), nil)
+		time.AfterFunc(time.Millisecond, func() { f.m.Set(list("slow"), nil) })
+		f.must(f.m.Start(f.Context()))
+		f.wantJobs("stop c", "start slow")
+	})
+}
+
+func TestNewDaemonRecordsTheItemsInTheOrderOfItsList(t *testing.T) {
+	withResources(t, disks("b:/2"), func(r *resourceRig) {
+		r.expect(r.Start(r.Context()), "")
+		r.crash()
+		r.boot(disks("a:/1", "b:/2"))
+		if r.expect(r.Start(r.Context()), ""); r.agents.Load()[0].Resource.Name != "a" {
+			r.Errorf("the records are %v", r.agents.Load())
+		}
+	})
+}

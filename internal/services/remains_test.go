@@ -125,13 +125,78 @@ func TestConfirmationCoversAUnitInItsOldAndNewPlace(t *testing.T) {
 
 func TestConfirmationDuringARetryHolds(t *testing.T) {
 	simulate(t, func(f *fixture) {
-		f.failStop(failedUnmount)
-		f.Reexec(time.Hour)
-		time.Sleep(time.Minute)
+		f.set("stubborn")
+		f.must(f.m.Start(f.Context()))
+		_ = f.m.Stop(f.Context()) // it fails
+		time.Sleep(time.Second / 2)
 		f.m.Confirm()
-		if time.Sleep(2 * time.Minute); f.m.Items()["b"] != (dirty.Item{State: dirty.Stopped}) {
-			f.Error(f.m.Items())
+		f.wantJobs("stop b", "stop a", "start stubborn", "stop stubborn", "stop stubborn")
+		f.Slow("stubborn", time.Hour)
+		f.Queue("stubborn", false)
+		f.must(f.m.Stop(f.Context()))
+		f.wantJobs()
+		wantStates(f.T, f.m, states{"stubborn": dirty.Stopped})
+	})
+}
+
+func TestConfirmationEndsWithAStartAndNotWithOtherRemains(t *testing.T) {
+	for _, changes := range []bool{false, true} {
+		simulate(t, func(f *fixture) {
+			f.failStop(failedUnmount)
+			time.Sleep(time.Second / 2)
+			if f.m.Confirm(); changes {
+				f.Leave("b", systemd.Remains{Process: 7})
+			}
+			f.wantClean()
+			f.m.Allow()
+			f.Queue("b", true)
+			time.Sleep(time.Second)
+			wantStates(f.T, f.m, states{"a": dirty.Stopped, "b": dirty.MayRun})
+		})
+	}
+}
+
+func TestConfirmationOfAResourceErasesItsRecord(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		r.expect(r.Start(r.Context()), "")
+		r.agents.Break("stop", 1)
+		r.expect(r.Stop(r.Context()), "a did not stop")
+		if time.Sleep(time.Second / 2); diag.Has(r.Diagnostics(), diag.UnitOnStandby) {
+			r.Error(r.Diagnostics())
 		}
+		if r.Confirm(); r.agents.Load() != nil {
+			r.Errorf("the records are %v", r.agents.Load())
+		}
+	})
+}
+
+func TestConfirmationAndTheEndOfARemovedUnitAreSignalled(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.failStop(failedUnmount)
+		time.Sleep(time.Second / 2)
+		changed := f.m.Changed()
+		if f.m.Confirm(); !isClosed(changed) {
+			f.Error("no signal of the confirmation")
+		}
+		f.wantClean()
+		f.m.mu.Lock()
+		defer f.m.mu.Unlock()
+		f.m.units, f.m.removed, changed = f.m.units[:1], f.m.units[1:], f.m.next
+		if f.m.forget(f.m.removed[0]); !isClosed(changed) {
+			f.Error("no signal of the removal")
+		}
+	})
+}
+
+func TestFailedStopIsNotRepeatedWhileSystemdIsAway(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.hold()
+		f.Reexec(time.Hour)
+		if f.m.StopAfter(f.Context(), "") == nil || f.m.Stop(f.Context()) == nil {
+			f.Error("a stop has succeeded")
+		}
+		time.Sleep(time.Minute)
+		f.wantJobs("stop b", "stop b")
 	})
 }
 

@@ -62,7 +62,7 @@ func observeResource(name string, s ocf.Status) Observation {
 func (m *Manager) keepResources() {
 	var kept []*ocf.Instance
 	for _, u := range slices.Concat(m.units, m.removed) {
-		if u.instance != nil && !slices.Contains(kept, u.instance) && !m.isAlsoRemoved(u) {
+		if u.instance != nil && !m.isAlsoRemoved(u) {
 			kept = append(kept, u.instance)
 		}
 	}

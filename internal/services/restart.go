@@ -11,7 +11,7 @@ import (
 func (m *Manager) Resume(started bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	defer m.wake()
+	defer m.signal()
 	m.standby, m.placed = !started, true
 	for _, u := range m.units {
 		started = started && !slices.ContainsFunc(m.removed, func(old *unit) bool { return old.Unit == u.Unit })

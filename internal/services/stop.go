@@ -15,7 +15,7 @@ import (
 func (m *Manager) Stop(ctx context.Context) error {
 	return m.inTurn(ctx, func() error {
 		began := time.Now()
-		err := m.stopAfter(ctx, "")
+		err := m.stopLater(ctx, "")
 		if err == nil && m.has(every) {
 			event.UnitsStopped.Debug(m.log, zap.Duration("took", time.Since(began)))
 		}
@@ -29,7 +29,7 @@ func (m *Manager) standBy(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.standby = ctx.Err() == nil // otherwise a job may still run, which Run would overtake
-	m.wake()
+	m.signal()
 }
 
 // StopAfter stops the items after the one of that name in reverse order; all, if there is none. [Manager.Supervise]
@@ -39,7 +39,7 @@ func (m *Manager) StopAfter(ctx context.Context, name string) error {
 		m.mu.Lock()
 		m.halted = true
 		m.mu.Unlock()
-		err := m.stopAfter(ctx, name)
+		err := m.stopLater(ctx, name)
 		if err != nil {
 			m.standBy(ctx)
 		}
@@ -47,7 +47,7 @@ func (m *Manager) StopAfter(ctx context.Context, name string) error {
 	})
 }
 
-func (m *Manager) stopAfter(ctx context.Context, name string) error {
+func (m *Manager) stopLater(ctx context.Context, name string) error {
 	m.mu.Lock()
 	units, first := slices.Clone(m.units[m.place(name)+1:]), !m.placed
 	m.placed, m.through = true, nil

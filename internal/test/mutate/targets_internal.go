@@ -8,7 +8,7 @@ var internalTargets = []target{
 			"NewManager", "Set", "Start", "Stop", "Allow", "Supervise", "startEach", "stopRemoved", "runJob", "admit", "isDue", "Resume", "Settled",
 			"Run", "needsStop", "isStray", "stopStrays", "same", "keepResources", "canFollow", "inherit", "Check", "Obstacle", "Stopped", "Busy",
 			"isCommanded", "decide", "decideOutage", "allowedCrashes", "inTurn", "observeResource", "Of", "StopTime", "retryDelay", "Restarted", "note", "update",
-			"Items", "Permit", "Confirm", "observe", "failedStop", "noteResult", "StartThrough", "StopAfter", "stopAfter", "nextDue", "forget",
+			"Items", "Permit", "Confirm", "observe", "failedStop", "noteResult", "StartThrough", "StopAfter", "stopLater", "nextDue", "forget",
 			"isAlsoRemoved", "takeTurn", "observeUnit",
 		},
 		tests: []string{

@@ -46,8 +46,15 @@ func (h *Host) Reexec(d time.Duration) {
 // Break says whether each start of a unit fails from now on.
 func (h *Host) Break(name string, broken bool) { h.change(func() { h.unit(name).broken = broken }) }
 
-// Leave says what each stop of a unit leaves behind from now on.
-func (h *Host) Leave(name string, r systemd.Remains) { h.change(func() { h.unit(name).leaves = r }) }
+// Leave says what each stop of a unit leaves behind from now on. It replaces what the last one has left, unless r is zero.
+func (h *Host) Leave(name string, r systemd.Remains) {
+	h.change(func() {
+		u, none := h.unit(name), systemd.Remains{}
+		if u.leaves = r; r != none && u.state.Remains != none {
+			u.state.Remains = r
+		}
+	})
+}
 
 // Clean removes what a stop has left and will leave, and does what `systemctl reset-failed` does.
 func (h *Host) Clean(name string) {
