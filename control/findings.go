@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // findings derives diagnostics from the status alone.
@@ -241,7 +242,7 @@ func (s Status) memberFindings() []Diagnostic {
 		}
 	}
 	for _, m := range s.Cluster.Members {
-		if m.StopFailure != "" && !m.Self { // hookFindings covers this host
+		if m.StopFailure != "" && !m.Self && dirty.Untag(m.StopFailure) == "" { // hookFindings covers this host, and the daemon a resource
 			found = append(found, diag.ServiceNotStopped(m.Name, m.StopFailure))
 		}
 		if m.Paused && !m.Self && !s.Bare() {
