@@ -46,7 +46,7 @@ func (x *scripts) StopAfter(ctx context.Context) error {
 func (x *scripts) Run(ctx context.Context, role, previous agent.Role, term uint64, reason string) error {
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
-	return x.notify(ctx, hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason})
+	return x.notify(ctx, hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.g.node.Status().Leader.Name})
 }
 
 // notify runs the notify hooks. The caller holds x.notifying.
@@ -54,8 +54,7 @@ func (x *scripts) notify(ctx context.Context, e hooks.Event) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx) // no script would run, so none knows of this state
 	}
-	x.last, e.Leader = e.State, x.g.node.Status().Leader.Name
-	x.lastErr = x.g.cfg.Scripts.Notify(ctx, e)
+	x.last, x.lastErr = e.State, x.g.cfg.Scripts.Notify(ctx, e)
 	return x.lastErr
 }
 
@@ -66,11 +65,11 @@ func (x *scripts) stopService(ctx context.Context, reason string, next hooks.Con
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
 	defer x.g.cfg.Scripts.Set(next)
-	state := x.g.agent.State()
 	if x.last == string(agent.Stop) { // the daemon is shutting down
 		return x.lastErr, nil
 	}
-	if err := x.notify(ctx, hooks.Event{State: string(agent.Stop), Previous: x.last, Term: state.Lease.Term, Reason: reason}); err != nil {
+	e := hooks.Event{State: string(agent.Stop), Previous: x.last, Term: x.g.agent.State().Lease.Term, Reason: reason, Leader: x.g.node.Status().Leader.Name}
+	if err := x.notify(ctx, e); err != nil {
 		ofHooks = fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)
 	}
 	x.g.units.Set(nil, nil)

@@ -163,7 +163,7 @@ func (n *Node) routes() *router {
 	})
 	apiServers.handle(r, n.membership.settledServers)
 	apiUnstopped.handle(r, n.Holders.recordUnstopped)
-	dirtyMembers{n}.route(r)
+	n.dirtyMembers().route(r)
 	apiReport.handle(r, n.membership.recordReport)
 	apiLead.handle(r, n.answerLead)
 	apiContacts.handle(r, n.answerContacts)

@@ -89,7 +89,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node 
 		raftGroup: n.raftGroup, identity: h.identity, access: access, peers: n.peers, reporter: n.reporter, due: make(chan struct{}, 1),
 		registrar: &registrar{raftGroup: n.raftGroup, port: h.port, replicator: n.replicator, roster: h.roster, joiner: n.joiner},
 	}
-	h.dirty = &dirtyLog{node: n}
+	h.dirty = &dirtyLog{raftGroup: n.raftGroup, member: n.reporter.member, replicator: n.replicator, background: &n.background}
 	h.joiner, h.claims, h.pki = n.joiner, n.claims, n.PKI
 	return n
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -40,25 +41,28 @@ type reservation struct {
 }
 
 // Dirty returns the record of the dirty hosts, and this node's group for it.
-func (n *Node) Dirty() (dirty.Log, dirty.Members) { return n.host.dirty, dirtyMembers{n} }
+func (n *Node) Dirty() (dirty.Log, dirty.Members) { return n.host.dirty, n.dirtyMembers() }
 
-// dirtyLog implements [dirty.Log] with the default group's node.
+// dirtyLog implements [dirty.Log] with the default group.
 type dirtyLog struct {
-	node         *Node
+	*raftGroup
+	member       cluster.Member
+	replicator   *replicator
+	background   *sync.WaitGroup
 	reservations dirty.Reservations
 }
 
 func isDirtyRecord(c cluster.Claim) bool { return strings.HasPrefix(c.ID, dirtyPrefix) }
 
 func (l *dirtyLog) Self() dirty.Writer {
-	m := l.node.reporter.member
-	return dirty.Writer{ID: m.ID, Name: m.Name, Address: m.Address, Machine: l.node.identity.get().Machine, Version: m.Version}
+	m := l.member
+	return dirty.Writer{ID: m.ID, Name: m.Name, Address: m.Address, Machine: l.host.identity.get().Machine, Version: m.Version}
 }
 
-func (l *dirtyLog) Changed() <-chan struct{} { return l.node.NextChange() }
+func (l *dirtyLog) Changed() <-chan struct{} { return l.changed.wait() }
 
 func (l *dirtyLog) Records() (all []dirty.Record) {
-	for _, c := range l.node.machine.State().Claims {
+	for _, c := range l.machine.State().Claims {
 		var r dirty.Record
 		if isDirtyRecord(c) && json.Unmarshal([]byte(strings.Join(c.Addresses[dirtyField], "")), &r) == nil {
 			all = append(all, r)
@@ -68,7 +72,7 @@ func (l *dirtyLog) Records() (all []dirty.Record) {
 }
 
 func (l *dirtyLog) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
-	all, err := apiWriteDirty.callLeader(ctx, l.node.peers, r)
+	all, err := apiWriteDirty.callLeader(ctx, l.host.peers, r)
 	return all, earlier(err)
 }
 
@@ -81,14 +85,14 @@ func earlier(err error) error {
 }
 
 func (l *dirtyLog) EndedClean() string {
-	process, _ := l.node.store.Get([]byte(keyEndedClean)) // a missing note says nothing
+	process, _ := l.data.Get([]byte(keyEndedClean)) // a missing note says nothing
 	return string(process)
 }
 
 func (l *dirtyLog) SetEndedClean(process string) {
-	l.node.background.Go(func() { // the disk may hang
-		if err := l.node.store.Set([]byte(keyEndedClean), []byte(process)); err != nil {
-			l.node.log.Debug("cannot note that the services have stopped", zap.Error(err))
+	l.background.Go(func() { // the disk may hang
+		if err := l.data.Set([]byte(keyEndedClean), []byte(process)); err != nil {
+			l.log.Debug("cannot note that the services have stopped", zap.Error(err))
 		}
 	})
 }
@@ -96,10 +100,10 @@ func (l *dirtyLog) SetEndedClean(process string) {
 func (l *dirtyLog) route(r *router) {
 	apiWriteDirty.handle(r, l.commit)
 	apiReserve.handle(r, func(ctx context.Context, x reservation) (bool, error) {
-		return l.reservations.Reserve(callerOf(ctx).ID, x.Host, x.Group, x.During, l.node.hasQuorumWithout), nil
+		return l.reservations.Reserve(callerOf(ctx).ID, x.Host, x.Group, x.During, l.hasQuorumWithout), nil
 	})
 	apiAskDirty.handle(r, func(_ context.Context, q dirty.Question) (dirty.Answer, error) {
-		if h := l.node.handlers.Load().Dirty; h != nil {
+		if h := l.host.handlers.Load().Dirty; h != nil {
 			return h.Answer(q), nil
 		}
 		return dirty.Answer{}, errUnsupported
@@ -110,17 +114,17 @@ func (l *dirtyLog) route(r *router) {
 func (l *dirtyLog) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
 	var err error
 	if r == nil {
-		err = l.node.replicator.barrier(ctx)
+		err = l.replicator.barrier(ctx)
 	} else {
 		text, _ := json.Marshal(r) // it has nothing that could fail
 		claim := cluster.Claim{ID: dirtyPrefix + r.Key, Number: r.Number, Addresses: map[string][]string{dirtyField: {string(text)}}}
-		err = l.node.replicator.commit(ctx, cluster.Command{Claim: &claim})
+		err = l.replicator.commit(ctx, cluster.Command{Claim: &claim})
 	}
 	if err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(l.Records(), func(o dirty.Record) bool {
-		return len(o.Runs) == 0 && !l.node.inConfiguration(raft.ServerID(o.ID)) && (r == nil || o.Key != r.Key)
+		return len(o.Runs) == 0 && !l.inConfiguration(raft.ServerID(o.ID)) && (r == nil || o.Key != r.Key)
 	}), nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -28,19 +29,27 @@ type acquittal struct {
 }
 
 // dirtyMembers implements [dirty.Members].
-type dirtyMembers struct{ n *Node }
+type dirtyMembers struct {
+	*raftGroup
+	holders  *Holders
+	peers    *peers
+	handlers *atomic.Pointer[Handlers]
+}
+
+func (n *Node) dirtyMembers() dirtyMembers {
+	return dirtyMembers{n.raftGroup, n.Holders, n.peers, &n.handlers}
+}
 
 func (d dirtyMembers) Peers() (all []dirty.Peer) {
-	n := d.n
-	for _, s := range n.view.Configuration().Servers {
-		if s.ID != n.self && !lease.IsStored(s.ID) {
-			_, m, _ := n.find(string(s.ID))
-			if known, ok := n.host.cluster.machine.State().Member(m.ID); ok { // a new group has no record of a silent host
+	for _, s := range d.view.Configuration().Servers {
+		if s.ID != d.self && !lease.IsStored(s.ID) {
+			_, m, _ := d.find(string(s.ID))
+			if known, ok := d.host.cluster.machine.State().Member(m.ID); ok { // a new group has no record of a silent host
 				m.Name, m.Version = known.Name, known.Version
 			}
 			all = append(all, dirty.Peer{
 				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Version: m.Version, StopFailure: m.StopFailure,
-				Candidate: !m.Witness, Heard: n.reachable(s.ID), Absent: m.Stopped || n.contact(s.ID, n.leader()) > n.detect(),
+				Candidate: !m.Witness, Heard: d.reachable(s.ID), Absent: m.Stopped || d.contact(s.ID, d.leader()) > d.detect(),
 			})
 		}
 	}
@@ -48,14 +57,14 @@ func (d dirtyMembers) Peers() (all []dirty.Peer) {
 }
 
 func (d dirtyMembers) Scope() dirty.Scope {
-	n, st := d.n, d.n.machine.State()
-	s := dirty.Scope{Claimed: n.claims.get()[n.group.Name], Hosts: []string{n.name}, Leader: string(n.leader()), Term: n.raft.CurrentTerm(), Detect: n.detect()}
-	for _, prefix := range n.settings.Load().Addresses {
+	st := d.machine.State()
+	s := dirty.Scope{Claimed: d.host.claims.get()[d.group.Name], Hosts: []string{d.name}, Leader: string(d.leader()), Term: d.raft.CurrentTerm(), Detect: d.detect()}
+	for _, prefix := range d.settings.Load().Addresses {
 		address, _, _ := strings.Cut(prefix, "/")
 		s.Bound = append(s.Bound, address)
 	}
 	for _, m := range st.Members {
-		if m.ID != string(n.self) && (len(m.Addresses) > 0 || m.NoAddress) {
+		if m.ID != string(d.self) && (len(m.Addresses) > 0 || m.NoAddress) {
 			s.Hosts = append(s.Hosts, m.Name)
 		}
 	}
@@ -76,33 +85,34 @@ func unreleased(st cluster.State) []cluster.Holder {
 }
 
 func (d dirtyMembers) Outage() (lasted, led time.Duration) {
-	n := d.n
-	heard, _ := n.protocol.LastHeard()
-	elected := n.protocol.LedSince()
-	if lasted = elected.Sub(heard) - n.detect() - n.settings.Load().Grace; heard == 0 {
+	heard, _ := d.protocol.LastHeard()
+	elected := d.protocol.LedSince()
+	if lasted = elected.Sub(heard) - d.detect() - d.settings.Load().Grace; heard == 0 {
 		lasted = time.Hour // it has only just started
 	}
-	return lasted, n.now().Sub(elected)
+	return lasted, d.now().Sub(elected)
 }
 
-func (d dirtyMembers) AwaitState(ctx context.Context) error { return d.n.replicator.awaitState(ctx) }
+func (d dirtyMembers) AwaitState(ctx context.Context) error {
+	return d.holders.replicator.awaitState(ctx)
+}
 
 func (d dirtyMembers) addressOf(id string) string {
-	s, _, _ := d.n.find(id)
+	s, _, _ := d.find(id)
 	return string(s.Address)
 }
 
 func (d dirtyMembers) Ask(ctx context.Context, id string, q dirty.Question) (dirty.Answer, error) {
-	a, err := apiAskDirty.call(ctx, d.n.peers, d.addressOf(id), q)
+	a, err := apiAskDirty.call(ctx, d.peers, d.addressOf(id), q)
 	return a, earlier(err)
 }
 
 // Reserve asks this group first, whose contacts may differ from those of the cluster's leader.
 func (d dirtyMembers) Reserve(ctx context.Context, id string, during time.Duration) error {
-	if !d.n.hasQuorumWithout([]string{id}) {
+	if !d.hasQuorumWithout([]string{id}) {
 		return dirty.ErrNeeded
 	}
-	switch granted, err := apiReserve.callLeader(ctx, d.n.peers, reservation{id, d.n.group.Name, during}); {
+	switch granted, err := apiReserve.callLeader(ctx, d.peers, reservation{id, d.group.Name, during}); {
 	case granted, errors.Is(err, errLegacyPeer):
 		return nil
 	case err != nil:
@@ -112,22 +122,23 @@ func (d dirtyMembers) Reserve(ctx context.Context, id string, during time.Durati
 }
 
 func (d dirtyMembers) FenceFrom(ctx context.Context, id string, o dirty.Order) error {
-	return earlier(apiFence.call(ctx, d.n.peers, d.addressOf(id), o))
+	return earlier(apiFence.call(ctx, d.peers, d.addressOf(id), o))
 }
 
 func (d dirtyMembers) ConfirmOn(ctx context.Context, id string) error {
-	return earlier(apiConfirm.call(ctx, d.n.peers, d.addressOf(id), none{}))
+	return earlier(apiConfirm.call(ctx, d.peers, d.addressOf(id), none{}))
 }
 
 // Acquit can only have a leader of an earlier release forget the failure.
 func (d dirtyMembers) Acquit(ctx context.Context, id string, term uint64) error {
-	err := apiAcquit.callLeader(ctx, d.n.peers, acquittal{id, term})
+	err := apiAcquit.callLeader(ctx, d.peers, acquittal{id, term})
 	if !errors.Is(err, errLegacyPeer) {
 		return err
 	}
-	st := d.n.machine.State()
+	st := d.machine.State()
 	if m, _ := st.Member(id); dirty.Untag(m.StopFailure) != "" {
-		if err := d.n.ForgetStopFailure(ctx, m); err != nil {
+		m.StopFailure = ""
+		if err := apiReport.callLeader(ctx, d.peers, m); err != nil {
 			return err
 		}
 	}
@@ -139,7 +150,7 @@ func (d dirtyMembers) Acquit(ctx context.Context, id string, term uint64) error 
 
 func (d dirtyMembers) route(r *router) {
 	with := func(f func(dirty.Handler) error) error {
-		if h := d.n.handlers.Load().Dirty; h != nil {
+		if h := d.handlers.Load().Dirty; h != nil {
 			return f(h)
 		}
 		return errUnsupported
@@ -150,7 +161,7 @@ func (d dirtyMembers) route(r *router) {
 	apiConfirm.handle(r, func(ctx context.Context, _ none) error {
 		return with(func(h dirty.Handler) error { return h.ConfirmHere(ctx) })
 	})
-	apiAcquit.handle(r, d.n.Holders.acquit)
+	apiAcquit.handle(r, d.holders.acquit)
 }
 
 // acquit runs on the leader.

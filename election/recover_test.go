@@ -143,8 +143,8 @@ func TestAGroupHasItsHistoryAndItsFencesAfterARecovery(t *testing.T) {
 				again := takePart(last.host)
 				awaitHolderOf(t, "web", []*inGroups{again})
 				claim, err := again.in("web").Holders.Claim(t.Context())
-				if err != nil || len(claim.Unfenced) != 1 || claim.Unfenced[0].Name != lost.cfg.Name {
-					t.Errorf("%s is to be fenced, and not %+v: %v", lost.cfg.Name, claim.Unfenced, err)
+				if err != nil || len(claim.Unfenced) != 2 || claim.Unfenced[0].Name != without[0] || claim.Unfenced[1].Name != without[1] {
+					t.Errorf("%s are to be fenced, and not %+v: %v", without, claim.Unfenced, err)
 				}
 				after := again.in("web").machine.State()
 				if len(after.History) != len(before.History)+1 || after.History[0] != before.History[0] || !strings.HasPrefix(after.History.Last().Reason, "recovered without vm") {

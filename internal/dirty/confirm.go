@@ -26,13 +26,13 @@ func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err erro
 	if known {
 		changed, err = slices.ContainsFunc(g.keeper.ownRuns(), concerns), g.ConfirmHere(ctx)
 	}
-	for _, s := range g.suspects(records, scope.Unreleased, Run{}, false) {
+	for _, s := range g.gather(records, scope.Unreleased, Run{}, false) {
 		if s.Name != who && s.ID != who {
 			continue
 		}
 		covers := func(r Run) bool { return concerns(r) && (r.Group != g.name || r.Left || s.ID != scope.Leader) }
 		if known = true; s.unreleased || Untag(s.peer.StopFailure) != "" || slices.ContainsFunc(s.record.Runs, covers) {
-			changed, err = true, errors.Join(err, g.confirm(ctx, *s, proof{s.ID, s.record, covers, scope.Term}))
+			changed, err = true, errors.Join(err, g.confirmOther(ctx, *s, proof{s.ID, s.record, covers, scope.Term}))
 		}
 	}
 	if !known {
@@ -41,8 +41,8 @@ func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err erro
 	return changed, err
 }
 
-// confirm lets a member that runs accept the confirmation itself, since it knows what it serves.
-func (g *Group) confirm(ctx context.Context, s suspect, p proof) error {
+// confirmOther lets a member that runs accept the confirmation itself, since it knows what it serves.
+func (g *Group) confirmOther(ctx context.Context, s suspect, p proof) error {
 	if s.peer.ID != "" {
 		asking, cancel := context.WithTimeout(ctx, cleanFlush+max(time.Second, g.members.Scope().Detect))
 		defer cancel()

@@ -75,7 +75,7 @@ func (g *Group) Inherited() bool {
 // Suspects reports whether the log has another host as dirty for a resource of the group. It does not block.
 func (g *Group) Suspects() bool {
 	want, _ := g.want()
-	return slices.ContainsFunc(g.suspects(g.keeper.Records(), nil, want, true), func(s *suspect) bool { return len(s.runs) > 0 })
+	return slices.ContainsFunc(g.gather(g.keeper.Records(), nil, want, true), func(s *suspect) bool { return len(s.runs) > 0 })
 }
 
 // Failures returns the hosts, this one included, that have failed to stop a resource of the group. It does not block.

@@ -59,8 +59,8 @@ func (s suspect) failure() string {
 
 func (s suspect) onRecord() bool { return s.unreleased || len(s.runs) > 0 || s.failure() != "" }
 
-// suspects returns all other hosts that are members or on record. Unless all is set, only failed stops count.
-func (g *Group) suspects(records []Record, unreleased []Identity, want Run, all bool) (list []*suspect) {
+// gather returns all other hosts that are members or on record. Unless all is set, only failed stops count.
+func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bool) (list []*suspect) {
 	of := func(id Identity) *suspect {
 		i := slices.IndexFunc(list, func(s *suspect) bool { return s.ID == id.ID })
 		if i < 0 {
@@ -104,7 +104,7 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 			return nil, err
 		}
 	}
-	list := slices.DeleteFunc(g.suspects(records, unreleased, want, current), func(s *suspect) bool {
+	list := slices.DeleteFunc(g.gather(records, unreleased, want, current), func(s *suspect) bool {
 		return !s.onRecord() && (s.peer.ID == "" || s.peer.Absent || !report.Exclusive || !hasOCF(report.Items))
 	})
 	found := make([]*Host, len(list))

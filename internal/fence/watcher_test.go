@@ -100,3 +100,29 @@ func TestWatcherEndsAfterItsTests(t *testing.T) {
 		}
 	})
 }
+
+// A host that hangs no longer contradicts the device, and that is when it is to be fenced.
+func TestWatcherRemembersAWrongDeviceUntilItReportsOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := NewWatcher()
+		go w.Run(t.Context())
+		for i, step := range []struct {
+			result error
+			want   Identification
+			fails  bool
+		}{{ErrOff, Untested, false}, {Contradiction("vm1"), Wrong, true}, {ErrOff, Wrong, true}, {nil, Right, false}, {ErrOff, Right, false}} {
+			var failure string
+			for range 3 {
+				w.Recheck()
+				failure, _ = w.Result("vm1", func(context.Context) error { return step.result })
+				time.Sleep(time.Second)
+			}
+			if got := w.Found("vm1"); got != step.want || (failure != "") != step.fails {
+				t.Errorf("step %d: found %d, failure %q", i, got, failure)
+			}
+		}
+		if w.Found("vm2") != Untested {
+			t.Error("an unknown device counts as tested")
+		}
+	})
+}
