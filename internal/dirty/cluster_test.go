@@ -25,12 +25,13 @@ type site struct {
 	t             *testing.T
 	vm1, vm2, vm3 *machine
 
-	mu         sync.Mutex
-	records    []Record
-	writes     int
-	late       []Record   // writes that have timed out, and may still arrive
-	unreleased []Identity // of each group
-	fences     []string   // "vm2>vm1" for each attempt
+	mu                 sync.Mutex
+	records            []Record
+	writes, acquittals int
+	contends           bool       // another write always comes first
+	late               []Record   // writes that have timed out, and may still arrive
+	unreleased         []Identity // of each group
+	fences             []string   // "vm2>vm1" for each attempt
 
 	noLeader, earlierLeader, delays bool
 	outage                          time.Duration
@@ -46,13 +47,15 @@ type machine struct {
 	keeper *Keeper
 	groups map[string]*Group
 
-	note, stopFailure            string
-	addresses, hosts             []string
-	silent, mute, removed, lags  bool
-	witness, absent              bool
-	earlier                      map[string]Unstopped // not nil: it runs an earlier release
-	fenceErr                     error
-	confirmations, questionsSent int
+	note, stopFailure               string
+	addresses, hosts                []string
+	silent, mute, removed, lags     bool
+	witness, absent                 bool
+	earlier                         map[string]Unstopped // not nil: it runs an earlier release
+	stateErr, confirmErr, acquitErr error
+	reserved                        []time.Duration
+	fenceErr                        error
+	confirmations, questionsSent    int
 }
 
 func inSite(t *testing.T, test func(s *site)) {
@@ -82,7 +85,7 @@ func (m *machine) in(name string) *Group {
 	if m.groups[name] == nil {
 		m.groups[name] = m.keeper.Group(name, m, Config{
 			FenceTime: func() time.Duration { return time.Minute }, StopTime: func() time.Duration { return stopTime },
-			Confirm: func(context.Context) error { m.confirmations++; return nil },
+			Confirm: func(context.Context) error { m.confirmations++; return m.confirmErr },
 			Fence: func(_ context.Context, o Order) error {
 				m.fences = append(m.fences, m.Name+">"+o.Host.Name+map[bool]string{true: " if tested"}[o.Tested])
 				return m.fenceErr
@@ -215,6 +218,10 @@ func (m *machine) Write(_ context.Context, r *Record) ([]Record, error) {
 	case r != nil && m.delays:
 		m.late = append(m.late, *r)
 		return nil, errDown
+	case r != nil && m.contends:
+		m.mu.Lock()
+		m.records[0].Number++
+		m.mu.Unlock()
 	case r != nil:
 		m.apply(*r)
 	}
@@ -239,7 +246,7 @@ func (m *machine) Scope() Scope {
 }
 
 func (m *machine) Outage() (lasted, led time.Duration) { return m.outage, time.Since(m.elected) }
-func (m *machine) AwaitState(context.Context) error    { return nil }
+func (m *machine) AwaitState(context.Context) error    { return m.stateErr }
 
 // reach returns the error of a call to a member.
 func (m *machine) reach(id string) (*machine, error) {
@@ -264,8 +271,8 @@ func (m *machine) Ask(_ context.Context, id string, q Question) (Answer, error) 
 	return (&Group{keeper: o.keeper}).Answer(q), nil
 }
 
-func (m *machine) Reserve(_ context.Context, id string, _ time.Duration) error {
-	if id == m.needed {
+func (m *machine) Reserve(_ context.Context, id string, d time.Duration) error {
+	if m.reserved = append(m.reserved, d); id == m.needed {
 		return ErrNeeded
 	}
 	return nil
@@ -290,8 +297,10 @@ func (m *machine) ConfirmOn(ctx context.Context, id string) error {
 func (m *machine) Acquit(_ context.Context, id string, _ uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.noLeader {
+	if m.acquittals++; m.noLeader {
 		return errDown
+	} else if m.acquitErr != nil {
+		return m.acquitErr
 	}
 	m.unreleased = slices.DeleteFunc(m.unreleased, func(o Identity) bool { return o.ID == id })
 	m.find(id).stopFailure = ""

@@ -17,10 +17,8 @@ var ErrUnknownHost = errors.New("no such host")
 func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err error) {
 	self, scope, concerns := g.keeper.log.Self(), g.members.Scope(), g.concerns()
 	records := g.keeper.Records()
-	if slices.ContainsFunc(records, func(r Record) bool { return len(r.Runs) > 0 }) {
-		if all, err := g.keeper.log.Write(ctx, nil); err == nil { // a failure shows when the proof is written
-			records = all
-		}
+	if all, err := g.keeper.log.Write(ctx, nil); err == nil { // a failure shows when a proof is written
+		records = all
 	}
 	known := who == "" || who == self.Name || who == self.ID
 	if known {

@@ -32,7 +32,7 @@ type Group struct {
 
 	mu       sync.Mutex
 	surveyed map[string]proof // by ID: what a fence of that host would prove
-	proofs   []proof          // not recorded yet
+	proofs   []*proof         // not recorded yet
 	proved   chan struct{}
 }
 

@@ -172,11 +172,10 @@ func (k *Keeper) next(r Record) *Record {
 	if r.Process == k.process {
 		k.follow(r)
 	}
-	runs := k.own.runs(false)
-	if len(runs) > 0 {
+	if len(k.own.runs(false)) > 0 { // spares the other hosts the cost
 		k.rescope()
-		runs = k.own.runs(false)
 	}
+	runs := k.own.runs(false)
 	if reflect.DeepEqual(runs, r.Runs) && (len(runs) == 0 || r.Process == k.process && k.attempted <= r.Number) {
 		return nil
 	}

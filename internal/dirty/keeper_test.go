@@ -3,6 +3,7 @@ package dirty
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"reflect"
 	"testing"
 	"time"
@@ -234,6 +235,136 @@ func TestRemainsSaysWhyAHostIsDirty(t *testing.T) {
 		s.noLeader = true
 		if _, err := s.vm1.keeper.Remains(s.t.Context()); err == nil {
 			t.Error("the host may leave, and the log has it as dirty")
+		}
+	})
+}
+
+func TestKeeperNotesACleanExitOnlyIfTheLogLacksIt(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm1.in("").Report(clean())
+		if s.vm1.keeper.Close(s.t.Context()); s.vm1.note != "" {
+			t.Error("the note costs a write at each exit")
+		}
+		s.vm1.tell("", serving())
+		s.vm1.in("").Report(clean())
+		s.earlierLeader = true
+		began := time.Now()
+		s.vm1.keeper.Close(s.t.Context())
+		note := s.vm1.note
+		s.vm1.start("first")
+		if s.vm1.keeper.Close(s.t.Context()); note == "" || s.vm1.note != note || time.Since(began) > 0 {
+			t.Errorf("the note was %q, and is %q after %v", note, s.vm1.note, time.Since(began))
+		}
+	})
+}
+
+// A new process replays its log, and so passes through records that are no longer true.
+func TestKeeperInheritsNothingFromAnOutdatedRecord(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("old", serving())
+		before := s.records
+		s.vm1.tell("old", clean())
+		now := s.records
+		s.vm1.start("first")
+		s.records = before
+		s.vm1.keeper.outdated()
+		s.records = now
+		s.vm1.finds("", plain(clean()), "")
+		if _, err := s.vm1.keeper.sync(s.t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		s.vm3.tell("old", serving())
+		for _, r := range []Record{before[0], s.records[1]} {
+			if r.Number++; r.Name == "vm3" {
+				r.Number = 9
+			}
+			if a := s.vm1.keeper.answer(Question{Yours: r}); a.Runs != nil {
+				t.Errorf("it has inherited %+v", a.Runs)
+			}
+		}
+	})
+}
+
+func TestKeeperDoesNotInheritFromItself(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", marked())
+		s.vm1.tell("", changed(unprobed(), func(r *Report) { r.Term = 3 }))
+		s.vm1.inLog("", "")
+		s.vm2.tell("", changed(unprobed(), func(r *Report) { r.Marked = true }))
+		s.vm2.tell("", unprobed())
+		s.vm2.inLog("", "")
+	})
+}
+
+func TestRecordOfAnUnknownBootCountsAsOfThisOne(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.start("")
+		s.vm1.tell("", hooksOnly(serving()))
+		s.vm1.start("second")
+		s.vm1.tell("", hooksOnly(unprobed()))
+		s.vm1.inLog("", "vm1 silent")
+	})
+}
+
+func TestHolderWithoutAReleaseInheritsThatGroup(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.unreleased = []Identity{s.vm1.identity()}
+		s.vm2.finds("db", marked(), "vm1 stopping")
+		if !s.vm1.in("db").Inherited() || len(s.vm1.keeper.Records()) != 1 {
+			t.Errorf("it has not inherited the service, or has the records %+v", s.vm1.keeper.Records())
+		}
+	})
+}
+
+func TestKeeperAcceptsAProofOnlyForWhatItCovers(t *testing.T) {
+	inSite(t, func(s *site) {
+		inTerm := func(term uint64) Report { return changed(hooksOnly(stopping()), func(r *Report) { r.Term = term }) }
+		for _, group := range []string{"fenced", "later", "other"} {
+			s.vm1.tell(group, inTerm(3))
+		}
+		s.vm1.in("later").Report(inTerm(5))
+		s.vm1.in("new").Report(inTerm(3))
+		if err := s.vm2.keeper.clear(s.t.Context(), s.records[0], func(r Run) bool { return r.Group != "other" }); err != nil {
+			t.Fatal(err)
+		}
+		s.vm1.tell("", Report{})
+		if got := describe(s.records[0].Runs); got != "later: service, new: service, other: service" {
+			t.Errorf("the log has %q", got)
+		}
+	})
+}
+
+func TestWritesThatKeepLosingFail(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.contends = true
+		all := func(Run) bool { return true }
+		if err := s.vm2.keeper.clear(s.t.Context(), s.records[0], all); !errors.Is(err, errContended) {
+			t.Errorf("a proof: %v", err)
+		}
+		s.vm1.finds("", stopping(), "")
+		s.vm1.finds("", clean(), errContended.Error())
+		s.noLeader = true
+		if err := s.vm2.keeper.clear(s.t.Context(), s.records[0], all); !errors.Is(err, errDown) {
+			t.Errorf("a proof without a leader: %v", err)
+		}
+	})
+}
+
+func TestHostWithALaggingLogKnowsWhatTheLeaderHasSaid(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm3.tell("other", hooksOnly(serving()))
+		s.vm1.addresses, s.vm2.addresses = nil, nil
+		s.vm1.tell("", serving())
+		s.vm1.silent, s.vm2.lags = true, true
+		s.vm2.finds("", marked(), "vm1 silent")
+		if !s.vm2.in("").Suspects() {
+			t.Error("it has forgotten the dirty host")
+		}
+		s.vm2.in("").Fenced(s.vm1.ID)
+		if err := s.vm2.in("").recordProofs(s.t.Context()); err != nil || s.vm2.in("").Suspects() {
+			t.Errorf("it still suspects the fenced host (%v)", err)
 		}
 	})
 }

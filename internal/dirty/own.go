@@ -63,10 +63,10 @@ func (o *own) update(group string, r Report) {
 	}
 	o.leave(group, r)
 	p.Report = r
-	if idle := p.running(group).empty(); idle || r.Marked || r.Serves && p.excused {
+	if idle := p.running(group).empty(); idle || r.Marked {
 		p.inherited, p.excused, p.recorded = "", false, p.recorded && !idle
 	}
-	p.recorded = p.recorded || r.Exclusive
+	p.recorded, p.excused = p.recorded || r.Exclusive, p.excused && !r.Serves
 	o.settle()
 }
 
@@ -80,7 +80,7 @@ func (o *own) leave(group string, next Report) {
 		o.stopped[name] = o.stopped[name] || !listed
 		return listed && item.State == Unknown
 	})
-	if !r.empty() && !p.excused && (p.recorded || r.Failure != "") {
+	if !p.excused && (p.recorded || r.Failure != "") {
 		o.left = append(o.left, r)
 	}
 }
@@ -143,10 +143,10 @@ func (o *own) inherit(runs []Run, rebooted bool) {
 	o.settle()
 }
 
-// excuse accepts somebody else's proof for some runs. It does not count for what this host may start.
+// excuse accepts somebody else's proof for some runs. It does not count for a group whose lease this host has.
 func (o *own) excuse(proved func(Run) bool) {
 	for group, p := range o.parts {
-		if r := p.running(group); !r.empty() && !p.Marked && !p.Serves && proved(r) {
+		if r := p.running(group); !r.empty() && !p.Serves && proved(r) {
 			p.excused = true
 		}
 	}

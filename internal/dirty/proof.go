@@ -32,7 +32,7 @@ func (g *Group) remember(list []*suspect, want Run) {
 func (g *Group) Fenced(id string) {
 	g.mu.Lock()
 	if p, found := g.surveyed[id]; found {
-		g.proofs = append(g.proofs, p)
+		g.proofs = append(g.proofs, &p)
 	}
 	g.mu.Unlock()
 	select {
@@ -63,11 +63,11 @@ func (g *Group) recordProofs(ctx context.Context) error {
 	proofs := slices.Clone(g.proofs)
 	g.mu.Unlock()
 	for _, p := range proofs {
-		if err := g.record(ctx, p); err != nil {
+		if err := g.record(ctx, *p); err != nil {
 			return fmt.Errorf("record a fence: %w", err)
 		}
 		g.mu.Lock()
-		g.proofs = slices.DeleteFunc(g.proofs, func(o proof) bool { return o.id == p.id && o.term == p.term && o.record.Number == p.record.Number })
+		g.proofs = slices.DeleteFunc(g.proofs, func(o *proof) bool { return o == p })
 		g.mu.Unlock()
 	}
 	return nil

@@ -3,6 +3,7 @@ package dirty
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -201,6 +202,66 @@ func TestConfirmationFailsWhereItHasNoEffect(t *testing.T) {
 		}
 		if changed, err := g.Confirm(s.t.Context(), ""); changed || err != nil || s.vm2.confirmations != 1 {
 			t.Errorf("this host, which is clean: %t, %v", changed, err)
+		}
+	})
+}
+
+func TestFenceShortensItsReservationAndAsksNoSilentMember(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm2.fenceErr, s.vm3.silent = errDown, true
+		err := s.vm2.in("").Fence(s.t.Context(), Order{Host: s.vm1.identity()})
+		if want := []time.Duration{time.Minute + time.Second + 2*detect, detect}; err == nil || !slices.Equal(s.vm2.reserved, want) {
+			t.Errorf("it has reserved for %v, want %v (%v)", s.vm2.reserved, want, err)
+		}
+	})
+}
+
+func TestConfirmationCoversWhatTheOperatorSeesInTheGroup(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("db", hooksOnly(stopping()))
+		s.vm1.in("db").End()
+		s.vm1.tell("db", changed(failed(), func(r *Report) { r.Service, r.Items = Unknown, map[string]Item{"log": {State: MayRun}} }))
+		s.vm1.tell("old", failed())
+		s.vm1.tell("web", hooksOnly(stopping()))
+		s.vm1.silent, s.leader, s.vm2.lags, s.vm2.addresses = true, s.vm1.ID, true, nil
+		s.vm2.in("db").Report(clean())
+		if _, err := s.vm2.in("db").Confirm(s.t.Context(), "vm1"); err != nil || describe(s.records[0].Runs) != "db: log, web: service" {
+			t.Errorf("the log has %q (%v)", describe(s.records[0].Runs), err)
+		}
+		if changed, err := s.vm2.in("db").Confirm(s.t.Context(), "vm1"); changed || err != nil {
+			t.Errorf("a second time: %t, %v", changed, err)
+		}
+	})
+}
+
+func TestConfirmationOfThisHostNeedsNoLeader(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", failed())
+		s.noLeader, s.vm1.confirmErr = true, errDown
+		if _, err := s.vm1.in("").Confirm(s.t.Context(), "vm1"); !errors.Is(err, errDown) {
+			t.Errorf("its agent has refused: %v", err)
+		}
+		s.vm1.confirmErr = nil
+		if changed, err := s.vm1.in("").Confirm(s.t.Context(), "vm1"); !changed || err != nil || s.vm1.keeper.ownRuns() != nil {
+			t.Errorf("got %t, %v; it runs %+v", changed, err, s.vm1.keeper.ownRuns())
+		}
+	})
+}
+
+func TestConfirmationOfAnotherHostReportsWhatIsNotRecorded(t *testing.T) {
+	inSite(t, func(s *site) {
+		g := s.vm2.in("")
+		s.vm1.tell("old", serving())
+		if _, err := g.Confirm(s.t.Context(), "vm1"); err != nil || s.records[0].Runs == nil {
+			t.Errorf("a host that serves is clean on record (%v)", err)
+		}
+		s.vm1.silent, s.vm1.earlier, s.delays = true, map[string]Unstopped{"": {"disk": "busy"}}, true
+		if _, err := g.Confirm(s.t.Context(), "vm1"); !errors.Is(err, errDown) {
+			t.Errorf("the cluster's log: %v", err)
+		}
+		s.vm3.earlier, s.vm3.stopFailure, s.vm2.acquitErr = map[string]Unstopped{"": nil}, tag+"busy", errDown
+		if _, err := g.Confirm(s.t.Context(), "vm3"); !errors.Is(err, errDown) {
+			t.Errorf("the group's log: %v", err)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package dirty
 
 import (
+	"context"
 	"testing"
 	"time"
 )
@@ -254,4 +255,43 @@ func TestTaggedHasOnlyFailuresOfResources(t *testing.T) {
 	if got := Tagged(withOCF(failed()).Items); got != "ocf: busy" || Untag(got) != "busy" {
 		t.Errorf("got %q", got)
 	}
+}
+
+func TestSurveyFailsWithoutCurrentKnowledge(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm2.stateErr = errDown
+		s.vm2.finds("", marked(), errDown.Error())
+		s.vm1.tell("", plain(failed()))
+		ctx, cancel := context.WithCancel(s.t.Context())
+		cancel()
+		s.vm3.in("").Report(plain(marked()))
+		if _, err := s.vm3.in("").Survey(ctx, nil); err == nil {
+			t.Error("a cancelled survey counts")
+		}
+		s.vm3.finds("", plain(marked()), "vm1 failed: busy")
+		s.vm3.in("").Fenced(s.vm1.ID)
+		s.vm3.acquitErr = errDown
+		s.vm3.finds("", plain(marked()), "record a fence: "+errDown.Error())
+		s.vm3.acquitErr = ErrEarlierRelease
+		s.vm3.finds("", plain(marked()), "")
+	})
+}
+
+func TestSurveyIgnoresWhatIsNotItsResource(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.addresses = []string{"192.0.2.2"}
+		s.vm1.tell("other", hooksOnly(serving()))
+		s.vm1.tell("more", changed(unprobed(), func(r *Report) { r.Listed = []string{"log"} }))
+		s.vm3.tell("", serving())
+		s.vm3.tell("", clean())
+		s.vm3.removed = true
+		if s.vm2.finds("", withOCF(marked()), ""); s.vm2.questionsSent != 1 || s.acquittals > 0 {
+			t.Errorf("%d questions and %d acquittals", s.vm2.questionsSent, s.acquittals)
+		}
+		s.vm3.Writer.ID, s.vm3.removed = "id-again", false
+		s.vm3.start("first")
+		s.vm3.tell("", serving())
+		s.vm3.removed = true
+		s.vm2.finds("", withOCF(marked()), "vm3 silent")
+	})
 }

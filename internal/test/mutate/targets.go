@@ -60,9 +60,12 @@ var leaseTargets = []target{
 		functions: []string{"guard", "check", "allow", "SetDeadline", "Bind"},
 	},
 	{
-		dir: "agent", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go"},
-		tests:     []string{"fence_test.go", "step_test.go", "lease_test.go", "restart_test.go", "property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go"},
-		functions: []string{"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind"},
+		dir: "agent", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go", "clearance.go", "run.go", "place.go"},
+		tests:     []string{"fence_test.go", "clearance_test.go", "step_test.go", "lease_test.go", "restart_test.go", "property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go"},
+		functions: []string{
+			"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind",
+			"mayStart", "waitsFor", "planFencing", "noteStopResult", "noteObserved", "noteConfirmed", "noteRemoved", "hasReachedVIPs", "placeVIPs",
+		},
 	},
 	{
 		dir: "vip", files: []string{"gate.go", "binder.go"}, tests: []string{"program_test.go", "subnet_test.go", "binder_test.go", "clear_test.go", "drift_test.go", "linklocal_test.go"},

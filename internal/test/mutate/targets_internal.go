@@ -17,6 +17,10 @@ var internalTargets = []target{
 		},
 	},
 	{
+		dir: "internal/dirty", wiring: true, plain: true, files: []string{"record.go", "own.go", "keeper.go", "survey.go", "proof.go", "confirm.go", "reservations.go"},
+		except: []string{"Run", "sleep", "NewKeeper", "change"}, tests: []string{"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go"},
+	},
+	{
 		dir: "internal/fence", wiring: true, plain: true, files: []string{"fence.go", "watcher.go", "output.go", "param.go"},
 		functions: []string{"Check", "Input", "Result", "Recheck", "Doubt", "Run", "record", "SaysOff", "CheckName", "CheckValue", "Identity", "Hider"},
 		tests:     []string{"fence_test.go", "watcher_test.go"},
