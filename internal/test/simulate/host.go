@@ -54,6 +54,7 @@ type host struct {
 	opener    *vipd                    // in a named group: the last session that has opened the disk
 	probed    time.Time                // when the last probe for another owner ended; a bind may have waited for it
 	disturbed time.Time                // until when the host was, or is, stopped, slow or obstructed by its kernel
+	boots     int                      // how often the power was cut
 	down      bool                     // the daemon shall not start
 	retired   bool                     // an operator is replacing the host, so no fault restarts its daemon
 	ids       []string                 // the ids with which this host has joined
@@ -108,6 +109,7 @@ type vipd struct {
 	host      *host
 	process   *process
 	handle    *handle
+	boot      string
 	settings  *atomic.Pointer[config.Config] // of the session
 	record    []byte                         // from the process that this one has replaced
 	left      bool                           // the last session ended because the host left its cluster
@@ -161,7 +163,7 @@ func (h *host) boot() {
 // spawn makes a new process; the caller holds world.mu.
 func (h *host) spawn() *vipd {
 	p := &process{began: time.Now(), random: h.world.random, starved: h.world.profile.Starvation, killed: make(chan struct{})}
-	d := &vipd{host: h, process: p, handle: h.disk.open(p)}
+	d := &vipd{host: h, process: p, handle: h.disk.open(p), boot: fmt.Sprint("boot-", h.boots)}
 	h.kernel.drift = make(chan struct{}, 1)
 	h.daemon = d
 	h.forgetRestart()
@@ -232,6 +234,7 @@ func (h *host) cutPower(how string) {
 
 // losePower clears the state of the kernel. The caller holds world.mu.
 func (h *host) losePower() {
+	h.boots++
 	h.service = service{broken: h.service.broken}
 	h.byHand.Clear()
 	h.units.systemd.PowerOff()
@@ -251,7 +254,7 @@ func (d *vipd) run() error {
 		}
 		return w.network.dial(ctx, d.process, d.host.address, address)
 	}
-	cfg.Store, cfg.Process, cfg.Record = d.openStore, replacement{d}, d.record
+	cfg.Store, cfg.Process, cfg.Record, cfg.Boot = d.openStore, replacement{d}, d.record, d.boot
 	if d.host.group != nil {
 		cfg.Environment = d.environment
 	}
