@@ -69,7 +69,7 @@ func policy(cfg *config.Config) agent.Policy {
 		Prepare: len(cfg.Hooks.Prepare) > 0, PrepareLimit: cfg.Hooks.Timeout + prepareGrace,
 		AwaitProbes: cfg.LongestProbeWait() > 0, StopLast: cfg.StopLast, Bequeath: connectionsFollow(cfg), Fence: cfg.Fences(), FenceProceeds: cfg.FenceProceeds, WaitForHook: cfg.Probe.WaitForHook,
 		HolderChecks: len(cfg.Services) > 0 || cfg.Cloud != nil || slices.ContainsFunc(cfg.Checks, func(c health.Check) bool { return c.Holder }),
-		Service:      cfg.HasVIP() && (cfg.RunsService() || cfg.Fences()), Exclusive: isExclusive(cfg), Items: itemNames(cfg), VIPLater: cfg.VIPAfter != "",
+		Service:      cfg.RunsService() || cfg.HasVIP() && cfg.Fences(), Exclusive: isExclusive(cfg), Items: itemNames(cfg), VIPLater: cfg.VIPAfter != "",
 		Bare: !cfg.HasVIP() && len(cfg.Groups) > 0,
 	}
 }
