@@ -109,7 +109,7 @@ func (d *decision) updateClearance() {
 	if !needed {
 		c.Began = time.Time{}
 	}
-	c.Long = !c.Began.IsZero() && d.now.Sub(c.Began) >= longWait && len(c.Awaited) > 0
+	c.Long = !c.Began.IsZero() && d.now.Sub(c.Began) >= longWait && (len(c.Awaited) > 0 || !c.Granted && d.cleared())
 	switch {
 	case !needed, f.Claiming, f.Running, d.Release.Running, d.Restart.InProgress():
 	case d.Orders.Stopping, !starts && !d.mayBegin(), !starts && d.Move.Stage != Staying:

@@ -121,7 +121,7 @@ func logFencing(log *zap.Logger, before, after State, e Event) {
 	if after.Fencing.Running && !before.Fencing.Running {
 		event.Fencing.Warn(log, zap.String("previous", after.Fencing.Target.Name), zap.Uint64("term", after.Lease.Term))
 	}
-	if c := after.Clearance; c.Long && !before.Clearance.Long {
+	if c := after.Clearance; c.Long && !before.Clearance.Long && len(c.Awaited) > 0 {
 		log.Warn("the services wait, because a resource may still run on another host", zap.Strings("members", c.Names()))
 	}
 	switch e := e.(type) {

@@ -124,8 +124,10 @@ func (r serviceRecord) Flush(ctx context.Context) {
 // dirtyDiagnostics returns the failed stops of all hosts, and this holder's wait once it has lasted a second.
 func (g *group) dirtyDiagnostics(s cluster.Status, state agent.State) (all []diag.Diagnostic) {
 	settings, c := g.cfg.settings(), state.Clearance
-	if c.Long {
+	if c.Long && len(c.Awaited) > 0 {
 		all = append(all, diag.ServiceAwaitsResources(settings.Node.Name, c.Names()))
+	} else if c.Long { // it waits for a commit
+		all = append(all, diag.ServiceStarting(settings.Node.Name))
 	}
 	failed := g.dirty.Failures()
 	for _, m := range s.Members {
