@@ -90,7 +90,7 @@ func holderTruths() map[diag.Code]truth {
 }
 
 func serviceTruths() map[diag.Code]truth {
-	hookFails := toggle(func(h *host) *atomic.Bool { return &h.scripts.notify.fails })
+	startFails := toggle(func(h *host) *atomic.Bool { return &h.scripts.startFails })
 	return map[diag.Code]truth{
 		diag.CodeServiceDown: {
 			ofMember: true, profile: Profile{Monitored: true}, lag: usualLag,
@@ -109,10 +109,10 @@ func serviceTruths() map[diag.Code]truth {
 		}},
 		diag.CodeHolderFailing: {
 			ofMember: true, onHolder: true,
-			cause: func(s *scene, h *host) func() { undo := onAll(hookFails)(s, h); s.switchOver(h); return undo },
+			cause: func(s *scene, h *host) func() { undo := onAll(startFails)(s, h); s.switchOver(h); return undo },
 			holds: func(s *scene, v, h *host) verdict {
 				return judged(v != h && s.informed(v) && holdsVIP(h) && h.daemon.script.failed && h.daemon.script.last == string(agent.Master),
-					holdsVIP(h) && backsOff(h))
+					holdsVIP(h) && (backsOff(h) || awaitsFailedStop(h)))
 			},
 		},
 		diag.CodeHookSlow: {onHolder: true, cause: slowSwitchover, holds: func(_ *scene, v, _ *host) verdict {
@@ -629,4 +629,10 @@ func (s *scene) edit(h *host, change func(*config.Config)) (undo func()) {
 		h.rewrites(withWeightedCheck)
 		h.reloads(s.t)
 	}
+}
+
+
+// awaitsFailedStop reports whether h has not started its service, which another host has failed to stop.
+func awaitsFailedStop(h *host) bool {
+	return !h.daemon.script.up && slices.ContainsFunc(h.otherMachines(), func(o *host) bool { return o.tenure().hasFailed })
 }

@@ -17,20 +17,6 @@ func exempt(e exemption) *exemption {
 	return &e
 }
 
-// Known faults of the product. Each exemption goes when its fault is fixed.
-var (
-	exRenamedGroup = exempt(exemption{
-		name:   "renamed group",
-		reason: "The record of whom to fence belongs to a group's name. It is lost when no running daemon has that group.",
-		limit:  "A renamed group does not fence",
-	})
-	exRegrouping = exempt(exemption{
-		name:   "regrouping",
-		reason: "While a group has no VIPs on a host, or waits for their grant, it neither fences nor looks after its units there.",
-		limit:  "While a reload adds, renames or removes a group",
-	})
-)
-
 // Limits of the product's design.
 var (
 	exUnfencedFailover = exempt(exemption{
@@ -48,35 +34,30 @@ var (
 		reason: "The operator has told the daemon not to wait for its hooks and units.",
 		limit:  "after a third stop signal",
 	})
-	exFailedUnitStop = exempt(exemption{
-		name:   "failed stop of a unit",
-		reason: "Without fencing, the VIPs move when a unit has not stopped within stop_timeout.",
-		limit:  "if a unit does not stop in time",
-	})
 	exUnreportedStop = exempt(exemption{
 		name:   "unreported failed stop",
-		reason: "The next holder can't know of a failed OCF stop on a host that it does not reach.",
+		reason: "Without fencing, the next holder knows of a failed stop only if that has reached its copy of the log.",
 		limit:  "counts as crashed",
+	})
+	exFenceProceeds = exempt(exemption{
+		name:   "fence_failure: proceed",
+		reason: "The key asks for a start although the fence has failed.",
+		limit:  "`fence_failure: proceed`",
 	})
 	exStartedByHand = exempt(exemption{
 		name:   "started by hand",
 		reason: "vipd stops a unit or resource on a standby only after it has seen it run.",
 		limit:  "if somebody starts it on a standby",
 	})
-	exUnrecordedRelease = exempt(exemption{
-		name:   "death after a release",
-		reason: "A host is on record as the holder as soon as it has a new lease, and may die before its gate shows that.",
+	exUnverifiedStop = exempt(exemption{
+		name:   "stop that can't be verified",
+		reason: "A host that may have started is clean only after a successful stop. None follows while its hook fails, or once the group has left its file.",
 		limit:  "Fencing can switch off a host whose service has stopped",
 	})
-	exFailedStopFenced = exempt(exemption{
-		name:   "fenced for a failed stop",
-		reason: "A failed OCF stop is a second reason for fencing, which a release does not clear.",
-		limit:  "an OCF `stop` has failed there",
-	})
-	exFailedHook = exempt(exemption{
-		name:   "failed hook",
-		reason: "After a failed hook the daemon does not trust that its service has stopped, and records no release.",
-		limit:  "if one of its hooks has failed",
+	exFailedStop = exempt(exemption{
+		name:   "no release after a failed stop",
+		reason: "A switchover whose stop has failed records no release, even if a later attempt succeeds. The next holder asks that host.",
+		limit:  "if it does not answer",
 	})
 	exNoQuorum = exempt(exemption{
 		name:   "no quorum",

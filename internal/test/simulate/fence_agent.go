@@ -22,6 +22,7 @@ import (
 type bmc struct {
 	dead   atomic.Bool
 	locked atomic.Bool // it has another password than the files
+	cutOff atomic.Bool // the machine reaches no device
 
 	rotated  atomic.Bool            // the file has the second valid password
 	mistyped atomic.Bool            // the file has a wrong one
@@ -32,6 +33,14 @@ type bmc struct {
 func (b *bmc) heal() {
 	b.dead.Store(false)
 	b.locked.Store(false)
+	b.cutOff.Store(false)
+}
+
+// reachesDevice reports whether the fence device of a machine answers h.
+func (h *host) reachesDevice(of string) bool {
+	own := h.machine()
+	target := own.world.named(of)
+	return !own.scripts.device.cutOff.Load() && (target == nil || !target.scripts.device.dead.Load())
 }
 
 // vacantDevice is the address of a device whose machine is off, and no member.
@@ -114,7 +123,7 @@ func (d *vipd) runAgent(ctx context.Context, e hooks.Event) error {
 		orFail("%s wants %s for %s, and the agent does %s on %s", d.host.name, want, e.OldHolder, params["action"], params["ip"]) {
 		return exitStatus(1)
 	}
-	if b := &target.scripts.device; b.dead.Load() {
+	if b := &target.scripts.device; !d.host.reachesDevice(target.name) {
 		select {
 		case <-time.After(w.random.upTo(2 * time.Second)):
 		case <-ctx.Done():
@@ -125,7 +134,7 @@ func (d *vipd) runAgent(ctx context.Context, e hooks.Event) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if e.State != fence && target.daemon == nil && (target.down || target.retired) {
+	if e.State != fence && target.daemon == nil && (target.down || target.retired || target.fenced || target.attended > 0) {
 		return exitStatus(2)
 	}
 	return nil

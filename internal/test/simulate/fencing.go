@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hooks"
 )
 
@@ -32,18 +33,8 @@ func (w *world) checkServiceAtHandOver(d *vipd) {
 			unless(exHooksDetached, d.script.detached).orFail("%s hands over, and its service runs", h.name)
 	}
 	if d.hasStoppedCleanly() {
-		w.judgeLocked(invReleaseFirst, !h.needsFencing).unless(exUrgentStop, s.Orders.Urgent).unless(exFailedHook, d.script.failedSinceStart).
+		w.judgeLocked(invReleaseFirst, !h.unreleased).unless(exUrgentStop, s.Orders.Urgent).unless(exFailedStop, h.tenure().hasFailed).
 			orFail("%s has stopped its service cleanly, and hands over without saying so: it will be fenced", h.name)
-	}
-}
-
-// forgetFencing allows the cluster to forget whom to fence once no running daemon has the group, see
-// [exRenamedGroup]. The caller holds w.mu.
-func (w *world) forgetFencing() {
-	if w.vips != nil && !slices.ContainsFunc(w.aliveLocked(), func(d *vipd) bool { return !d.agent.State().Policy.Bare }) {
-		for _, h := range w.hosts {
-			h.needsFencing, h.neverFenced = false, h.neverFenced || h.needsFencing
-		}
 	}
 }
 
@@ -51,11 +42,8 @@ func (w *world) forgetFencing() {
 // begins to stop its service. The caller holds w.mu.
 func (w *world) inspectRelease(d *vipd) {
 	h, s := d.host, d.agent.State()
-	if s.Lease.Held {
-		w.forgetFencing()
-	}
 	alone := s.Search.Alone && s.Lease.Leading && s.Health.Excluded != "" && d.hasStoppedCleanly()
-	w.judgeDuty(invReleaseAlone, h, &d.releasing, alone, !h.needsFencing, releaseTime).
+	w.judgeDuty(invReleaseAlone, h, &d.releasing, alone, !h.unreleased, releaseTime).
 		orFail("%s leads and has stopped its service cleanly, and does not say so: it will be fenced", h.name)
 	deposed := d.script.hasStarted() && !s.Lease.Held && !h.kernel.isOpen(h.clock.now())
 	runs := d.script.up && d.script.running == "" && !s.Hook.Running
@@ -63,13 +51,38 @@ func (w *world) inspectRelease(d *vipd) {
 		orFail("%s has no lease, and keeps its service running", h.name)
 }
 
-// checkFence checks that a host whose release is on record is not fenced. The caller holds w.mu.
-func (w *world) checkFence(by *host, e hooks.Event) {
-	if h := w.named(e.OldHolder); h != nil {
-		w.judgeLocked(invNoNeedlessFence, h.released == 0 || h.released >= e.Term).
-			unless(exUnrecordedRelease, h.daemon == nil).unless(exFailedStopFenced, h.resources.failed.Load() != 0).
-			orFail("%s fences %s, which has stopped its service cleanly in term %d", by.name, h.name, h.released)
+// checkFence checks that a member which answers and has stopped everything is not fenced. The decision is a question and
+// a reservation old. A member that fences for the leader has not made it.
+func (d *vipd) checkFence(e hooks.Event) {
+	by, w := d.host, d.host.world
+	h := w.named(e.OldHolder)
+	if h == nil || d.agent == nil || !d.agent.State().Fencing.Running {
+		return
 	}
+	age, members, running := 3*w.detect+3*time.Second, d.node.Status().Members, h.machine().session()
+	needless := running != nil && h.hasAnswered(by, age) && h.hasBeenIdle(age)
+	if needless {
+		id := running.node.Status().ID
+		needless = slices.ContainsFunc(members, func(m cluster.MemberStatus) bool { return m.ID == id })
+	}
+	if !d.process.dead.Load() {
+		w.judge(invNoNeedlessFence, !needless).unless(exUnverifiedStop, slices.ContainsFunc(h.machine().parts(), (*host).hasUnverifiedStop)).
+			orFail("%s fences %s, which answers and has stopped everything", by.name, h.name)
+	}
+}
+
+// hasBeenIdle reports whether nothing of the group of h has run on its machine for so long, under any name.
+func (h *host) hasBeenIdle(long time.Duration) bool {
+	return !slices.ContainsFunc(h.machine().parts(), func(part *host) bool {
+		t := part.tenure()
+		_, same := shared(t.provides, h.tenure().provides)
+		return (part == h || same || part.isOrphan()) && time.Since(t.busy) <= long
+	})
+}
+
+// hasUnverifiedStop reports whether the host may have held, and its daemon has no way to find out that all has stopped.
+func (h *host) hasUnverifiedStop() bool {
+	return h.isOrphan() || h.tenure().doubted && h.scripts.notify.fails.Load()
 }
 
 // checkGroupEnd checks that a group which ends while its daemon runs on has tried to stop its service. The
@@ -79,4 +92,36 @@ func (w *world) checkGroupEnd(d *vipd, err error) {
 		w.judgeLocked(invGroupEndStops, !d.script.up).unless(exUrgentStop, d.agent.State().Orders.Urgent).
 			orFail("%s: the group has ended, and its service runs on: %v", d.host.name, err)
 	}
+}
+
+// fenceHost cuts the power of a host, as a fence hook that asks the hypervisor does. Delayed actions
+// of the host then have no effect. The host starts again a while later, but see [Profile.StaysOff].
+func (w *world) fenceHost(name string) {
+	h := w.named(name)
+	if h == nil {
+		return
+	}
+	w.mu.Lock()
+	h.unreleased = false
+	w.mu.Unlock()
+	if h.parent != nil {
+		h.parent.world.fenceHost(name)
+		return
+	}
+	w.mu.Lock()
+	h.down, h.fenced = true, w.profile.StaysOff
+	w.totals.Fencings++
+	w.mu.Unlock()
+	h.cutPower("is fenced")
+	if off := len(w.fencedHosts()); w.profile.StaysOff {
+		w.judge(invFenceKeepsQuorum, 2*off < len(w.hosts)).orFail("%d of %d hosts are fenced", off, len(w.hosts))
+	}
+	off := w.random.upTo(2 * w.detect)
+	w.running.Go(func() {
+		time.Sleep(off)
+		w.mu.Lock()
+		h.down = false
+		w.mu.Unlock()
+		h.boot()
+	})
 }

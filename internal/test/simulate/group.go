@@ -24,7 +24,7 @@ func (w *world) addGroup(name string) *world {
 	in := &world{
 		profile: w.profile, detect: w.detect, began: w.began, random: w.random, network: w.network, ledger: newLedger(),
 		timeline: &timeline{outer: w.timeline, group: name}, vips: w.vips, provider: w.provider,
-		tally: w.tally, lastStarter: make(map[string]*host),
+		tally: w.tally, census: w.census,
 	}
 	in.profile.Relay, in.profile.Varied = false, false
 	for i, h := range w.hosts {
@@ -149,7 +149,7 @@ func (h *host) wipe() {
 var groupFaults = []string{
 	"slow disk", "failing disk", "hanging disk", "service unwell", "hook fails", "hook slow", "address refused", "unbind refused",
 	"gate removed", "address removed", "transfer", "pause", "freeze", "drill", "service dies", "service does not start",
-	"route fails", "primary changes",
+	"route fails", "primary changes", "hint followed",
 }
 
 // victim returns the nemesis of the group that a fault hits: that of a named group, or n itself.

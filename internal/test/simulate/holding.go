@@ -84,18 +84,8 @@ func (w *world) checkHandOverRate(h *host) {
 
 // Released checks that the host has released everything before the host says so.
 func (o observed) Released(term uint64) error {
-	h, w := o.vipd.host, o.vipd.host.world
-	w.checkRelease(o.vipd)
-	began := time.Now()
-	err := o.Holders.Released(term)
-	if err == nil && o.vipd.node.Status().History.Last().Term == term {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if !o.vipd.process.dead.Load() && !h.needsFencing && h.kernel.opened.Before(began) {
-			h.released = term
-		}
-	}
-	return err
+	o.vipd.host.world.checkRelease(o.vipd)
+	return o.Holders.Released(term)
 }
 
 // checkRelease is called when a holder is about to record that it has released everything: after the
@@ -116,7 +106,7 @@ func (w *world) checkRelease(d *vipd) {
 		w.judgeLocked(invReleaseOfUnits, item == "").unless(exUnitsTouched, h.units.justTouched() && h.unitRuns() == "").
 			orFail("%s says that it has stopped the service, and %s runs", h.name, item)
 	}
-	h.needsFencing, h.neverFenced = false, false
+	h.unreleased = false
 }
 
 // checkProbe checks the answer to a load balancer, now or while a script runs. Load balancers may be
@@ -142,7 +132,7 @@ func (w *world) reactionTime() time.Duration { return w.detect/10 + 10*time.Mill
 
 // checkOpen checks whether the host h may open its gate. The caller holds w.mu.
 func (w *world) checkOpen(h *host) {
-	h.pinned, h.released = nil, 0
+	h.pinned = nil
 	if slices.ContainsFunc(w.hosts, func(o *host) bool { return o.settings.Node.Witness }) {
 		w.judgeLocked(invWitnessIdle, !h.settings.Node.Witness).orFail("%s is a witness, and opens its gate", h.name)
 	}
@@ -170,33 +160,28 @@ type pauseRecord struct {
 	term  uint64 // of the lease that the host had then; 0 if none
 }
 
-// checkFenced checks whether the host h may bind the address, and records that h has bound it. From then
-// on the next host that binds the address must fence h first, unless h releases it cleanly. A delayed
-// goroutine that binds behind a closed gate does not count. The caller holds w.mu.
+// checkFenced checks whether the host h may bind the address. A delayed goroutine that binds behind a closed gate does
+// not count. The caller holds w.mu.
 func (w *world) checkFenced(h *host, now lease.Instant) {
 	if h.settings.Node.Witness {
 		w.judgeLocked(invWitnessIdle, false).orFail("%s is a witness, and binds the address", h.name)
 	}
-	if !h.settings.Fences() {
+	if !h.kernel.has(now) {
+		w.checkPlaceAtBind(h)
+	}
+	if !h.fences() || len(h.kernel.gated) == 0 && w.vips != nil {
 		return
 	}
-	if w.vips != nil && w.exempts(exRegrouping, !h.daemon.agent.State().Policy.Fence) {
-		return
-	}
-	h.needsFencing, h.neverFenced, h.released, h.daemon.bound = true, false, 0, true
-	if !h.kernel.isOpen(now) {
+	h.unreleased, h.daemon.bound = true, true
+	if !h.kernel.isOpen(now) || h.kernel.has(now) {
 		return
 	}
 	for _, other := range w.hosts {
-		if other == h || !other.needsFencing && other != w.lastBinder {
-			continue
-		}
-		if w.judgeLocked(invFencedBeforeBind, !other.needsFencing && !other.neverFenced).unless(exRenamedGroup, other.neverFenced).unlessStalled(h).
-			orFail("%s binds the address, and %s, which had it, has neither let go in order nor been fenced", h.name, other.name) {
-			other.needsFencing = false // report the failure only once
+		if t := other.tenure(); other != h && t.starter != nil {
+			w.judgeLocked(invFencedBeforeBind, !t.service).unless(exFenceProceeds, h.settings.FenceProceeds).
+				orFail("%s binds the address, and %s has neither stopped its service nor been fenced", h.name, other.name)
 		}
 	}
-	w.lastBinder = h
 }
 
 // checkClose is called when a host gives up a lease that would run on. In a frozen cluster the lease

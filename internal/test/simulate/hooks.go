@@ -34,6 +34,7 @@ func (t *hookFault) end() {
 // scripts holds the fault of each script of one host.
 type scripts struct {
 	notify, prepare, fence hookFault
+	startFails             atomic.Bool // only the MASTER hook fails
 	device                 bmc
 }
 
@@ -64,8 +65,6 @@ type script struct {
 	failed  bool      // the last notify failed
 	warm    bool      // prepare has run since the last notify
 
-	failedSinceStart bool // a notify has failed since the last MASTER began
-
 	// The next notify need not follow from the last: the agent has run without hooks, or runs on after STOP.
 	detached bool
 }
@@ -90,6 +89,9 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	stop, orders := e.State == string(agent.Stop), d.agent.State().Orders
 	removed := stop && strings.HasPrefix(e.Reason, "the group has ") // then its probe port is closed
 	h.world.checkProbe(d, e.State, !removed && d.session.Answering())
+	if e.State == fence {
+		d.checkFence(e)
+	}
 	h.world.hookBegins(d, e)
 	if removed || stop && orders.Resume {
 		d.detachHooks()
@@ -109,19 +111,16 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	d.process.pass()
 	h.world.checkProbe(d, e.State, !removed && d.session.Answering())
 	err := context.Cause(ctx)
-	if err == nil && fault.fails.Load() && !ignored {
+	if err == nil && (fault.fails.Load() || e.State == string(agent.Master) && h.scripts.startFails.Load()) && !ignored {
 		err = errors.New("exit status 1")
 	}
 	if err == nil && e.Agent != nil {
 		err = d.runAgent(ctx, e)
+	} else if err == nil && e.State == fence && !h.reachesDevice(e.OldHolder) {
+		err = errors.New("exit status 1")
 	}
 	if err == nil && e.State == fence && !d.process.dead.Load() {
 		h.world.fenceHost(e.OldHolder)
-	}
-	if err == nil && removed && !d.process.dead.Load() {
-		h.world.mu.Lock()
-		h.needsFencing, h.neverFenced = false, false // the service has stopped, whether or not the cluster learns of it
-		h.world.mu.Unlock()
 	}
 	if h.world.hookEnds(d, e, err); err == nil && ignored {
 		return errors.New("exit status 1")
@@ -133,35 +132,6 @@ func (d *vipd) detachHooks() {
 	d.host.world.mu.Lock()
 	defer d.host.world.mu.Unlock()
 	d.script.detached = true
-}
-
-// fenceHost cuts the power of a host, as a fence hook that asks the hypervisor does. Delayed actions
-// of the host then have no effect. The host starts again a while later.
-func (w *world) fenceHost(name string) {
-	h := w.named(name)
-	if h == nil {
-		return
-	}
-	if h.parent != nil {
-		w.mu.Lock()
-		h.needsFencing, h.neverFenced = false, false
-		w.mu.Unlock()
-		h.parent.world.fenceHost(name)
-		return
-	}
-	w.mu.Lock()
-	h.down, h.needsFencing, h.neverFenced = true, false, false
-	w.totals.Fencings++
-	w.mu.Unlock()
-	h.cutPower("is fenced")
-	off := w.random.upTo(2 * w.detect)
-	w.running.Go(func() {
-		time.Sleep(off)
-		w.mu.Lock()
-		h.down = false
-		w.mu.Unlock()
-		h.boot()
-	})
 }
 
 func (w *world) named(name string) *host {

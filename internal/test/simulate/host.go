@@ -54,25 +54,23 @@ type host struct {
 	opener    *vipd                    // in a named group: the last session that has opened the disk
 	probed    time.Time                // when the last probe for another owner ended; a bind may have waited for it
 	disturbed time.Time                // until when the host was, or is, stopped, slow or obstructed by its kernel
-	boots     int                      // how often the power was cut
 	down      bool                     // the daemon shall not start
 	retired   bool                     // an operator is replacing the host, so no fault restarts its daemon
+	fenced    bool                     // it stays off until an operator repairs it, see [Profile.StaysOff]
+	attended  int                      // so many operators keep it off
 	ids       []string                 // the ids with which this host has joined
 	changing  bool                     // an operator is changing the membership of this host
 	restored  bool                     // its disk has been restored from a backup
 	reached   time.Time                // when a client's packet that came in here got to the holder
 	heard     map[netip.Addr]time.Time // when the host got a datagram from each member's tunnel
 
-	tenure       tenure
-	neverFenced  bool   // the host needed fencing, and its group has left all files since
-	needsFencing bool   // the host had the address, and the next holder must fence the host
-	released     uint64 // the term whose release is on record, if the host has not held since
-	restarted    restartState
-	paused       pauseRecord // by an operator
-	resume       bool        // an operator shall resume the host after the round
-	resumes      resumes
-	frozen       time.Time // since when the daemon is known to know that the cluster is frozen
-	pinned       *vipd     // the daemon that must not hand over because the cluster is frozen
+	unreleased bool // the host has bound the address with fencing, and has neither recorded a release nor been fenced
+	restarted  restartState
+	paused     pauseRecord // by an operator
+	resume     bool        // an operator shall resume the host after the round
+	resumes    resumes
+	frozen     time.Time // since when the daemon is known to know that the cluster is frozen
+	pinned     *vipd     // the daemon that must not hand over because the cluster is frozen
 
 	settings      config.Config                        // the configuration of the daemon, without the checks
 	layout        atomic.Pointer[layout]               // the groups in the file; nil: those of settings and group
@@ -89,12 +87,16 @@ type host struct {
 	fillsAtChange atomic.Bool // the disk has no space for the next write of a change of members
 	weightedFails atomic.Bool // the check with a weight fails
 
+	lacksFencing atomic.Bool // the file has no fencing yet, see [Profile.FencesLater]
+
 	offSegment atomic.Bool // a router separates the host from the network of the VIPs
 
 	weightedFailed atomic.Bool // it has failed at some time
 
 	byHand sync.Map // the names of the units and resources that an operator has started since vipd last did
 
+	roaming roaming
+	boots   atomic.Int64 // how often the power was cut
 	scripts scripts
 	azure   daemon.Metadata // nil: the host ignores scheduled events
 
@@ -131,6 +133,7 @@ type vipd struct {
 	// guarded by world.mu
 	known    bool   // id is set
 	id       string // the id of the member, as the member itself says
+	member   bool   // it says that it is in a cluster
 	stopping bool   // the daemon was told to stop, or ends by itself
 	bound    bool   // the daemon has bound the address with a fence hook
 
@@ -153,17 +156,22 @@ func newHost(w *world, i int) *host {
 func (h *host) boot() {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
-	if h.daemon != nil || h.world.over || h.down || h.retired {
+	if !h.mayBoot() {
 		return
 	}
 	d := h.spawn()
 	h.world.running.Go(func() { d.live() })
 }
 
+// mayBoot reports whether a daemon can start now. The caller holds world.mu.
+func (h *host) mayBoot() bool {
+	return h.daemon == nil && !h.world.over && !h.down && !h.retired && !h.fenced && h.attended == 0
+}
+
 // spawn makes a new process; the caller holds world.mu.
 func (h *host) spawn() *vipd {
 	p := &process{began: time.Now(), random: h.world.random, starved: h.world.profile.Starvation, killed: make(chan struct{})}
-	d := &vipd{host: h, process: p, handle: h.disk.open(p), boot: fmt.Sprint("boot-", h.boots)}
+	d := &vipd{host: h, process: p, handle: h.disk.open(p), boot: fmt.Sprint("boot-", h.boots.Load())}
 	h.kernel.drift = make(chan struct{}, 1)
 	h.daemon = d
 	h.forgetRestart()
@@ -184,7 +192,7 @@ func (d *vipd) live() {
 		}
 		w := d.host.world
 		w.mu.Lock()
-		if w.over || d.host.daemon != nil || d.host.down || d.host.retired {
+		if !d.host.mayBoot() {
 			w.mu.Unlock()
 			return
 		}
@@ -234,11 +242,16 @@ func (h *host) cutPower(how string) {
 
 // losePower clears the state of the kernel. The caller holds world.mu.
 func (h *host) losePower() {
-	h.boots++
+	h.boots.Add(1)
 	h.service = service{broken: h.service.broken}
 	h.byHand.Clear()
+	h.units.stuck = false
 	h.units.systemd.PowerOff()
 	h.resources.agents.PowerOff()
+	h.roaming.systemd.PowerOff()
+	h.roaming.agents.PowerOff()
+	h.note((*tenure).endService)
+	h.note((*tenure).forgetFailure)
 	h.kernel.set(h.clock.now(), 0)
 	h.kernel.armed, h.kernel.bound, h.kernel.leased, h.kernel.relay = false, false, 0, nil
 	h.world.vips.gateChanged(h)
@@ -334,6 +347,12 @@ func (h *host) file() *config.Config {
 		c.Hooks.Prepare = []string{"prepare"}
 	} else if h.edited.Load() {
 		c.Hooks.Prepare = nil
+	}
+	if h.machine().lacksFencing.Load() {
+		c.Hooks.Fence = nil
+	}
+	if h.world.profile.VIPAfter && len(c.Services) > 0 {
+		c.VIPAfter = h.unitNames()[0]
 	}
 	h.useAgent(&c)
 	if l := h.layout.Load(); l != nil {

@@ -44,12 +44,14 @@ var (
 	invStuckAddress     = declare("A switchover does not wait for an address that can't be removed", draws("unbind refused"))
 	invFewHandOvers     = declare("Unhealthy hosts do not pass the lead around", draws("service unwell"))
 	invTransferMoves    = declare("An acknowledged transfer has moved the lease", draws("transfer"))
-	invFencedBeforeBind = declare("With fencing, a host binds only after each earlier holder has released or was fenced", mayFence)
+	invFencedBeforeBind = declare("With fencing, a host binds only while the service runs on no other host", mayFence)
 	invReleaseIsTrue    = declare("A host records a release only after it has removed the address and stopped its hooks' service", mayFence)
 	invReleaseOfUnits   = declare("A host records a release only after its units and resources have stopped", mayFence, hasUnits)
 	invReleaseFirst     = declare("A holder that has stopped cleanly records that before it hands over", mayFence)
 	invReleaseAlone     = declare("A leader without a successor records a clean stop", mayFence, draws("primary changes"))
-	invNoNeedlessFence  = declare("A host whose release is on record is not fenced", mayFence)
+	invNoNeedlessFence  = declare("A host that answers and has stopped everything is not fenced", mayFence)
+	invFenceKeepsQuorum = declare("Fencing leaves a majority of the hosts on", staysOff)
+	invTwoOfThreeServe  = declare("Two healthy hosts of three serve each group", staysOff)
 	invNoSelfFence      = declare("No host fences itself", mayFence)
 	invFenceTarget      = declare("A fence agent gets the action and the machine that the daemon means", mayFence, hasAgent)
 )
@@ -60,6 +62,7 @@ var (
 	invHooksFollow      = declare("The notify hook runs once for each change, and is told the state before")
 	invMasterNeedsLease = declare("The MASTER hook begins only under a lease")
 	invTermRises        = declare("The MASTER hook never gets a lower term than before")
+	invServiceRunsOnce  = declare("The MASTER hook does not begin while the service runs on another host")
 	invServiceStops     = declare("A host stops its service when its lease and grace period have ended")
 	invGroupEndStops    = declare("A group that fails stops its service", hasGroups, draws("failing disk"))
 	invExclusiveCheck   = declare("A host does not start the service while its exclusive check fails", draws("primary changes"))
@@ -73,10 +76,11 @@ var (
 // Units and OCF resources.
 var (
 	invResourceRunsOnce = declare("A unit or OCF resource does not start while it runs on another host", hasUnits)
-	invFailedStopBlocks = declare("A resource does not start while its stop has failed on a reachable member", draws("stop fails"))
+	invFailedStopBlocks = declare("Without fencing, nothing starts while it runs on a host that has reported a failed stop", draws("stop fails"))
 	invUnitNeedsLease   = declare("A unit starts only under a lease", hasUnits)
 	invUnitStartOrder   = declare("Units start in order", hasUnits)
 	invUnitStopOrder    = declare("Units stop in reverse order", hasUnits)
+	invVIPInItsPlace    = declare("With vip_after, the address comes after that unit and goes before it", placesVIP)
 	invUnitsFollowRole  = declare("Units run on the holder, and on no standby", hasUnits)
 	invUnitCheckIsTrue  = declare("Only a real failure fails the check of a unit", hasUnits)
 )
@@ -143,6 +147,8 @@ func isOperated(p Profile) bool    { return p.Operated }
 func isNotOperated(p Profile) bool { return !p.Operated }
 func isMonitored(p Profile) bool   { return p.Monitored }
 func mayFence(p Profile) bool      { return p.Fenced || p.Varied }
+func staysOff(p Profile) bool      { return p.StaysOff }
+func placesVIP(p Profile) bool     { return p.VIPAfter }
 func hasAgent(p Profile) bool      { return p.Agent }
 func hasUnits(p Profile) bool      { return p.Units }
 func hasCloud(p Profile) bool      { return p.Cloud }

@@ -313,7 +313,7 @@ func (c calls) Change(next vip.Config, validFor time.Duration) error {
 			k.bound = false // the old addresses are gone, and the new ones are not to be bound yet
 		}
 		k.gated, k.routes = addresses, routed(next)
-		c.host.world.vips.addressesChanged(c.host)
+		c.host.noteAddresses()
 		return nil
 	})
 }

@@ -57,7 +57,7 @@ func (w *world) addOperatedGroups(c *random) {
 // applyTo replaces the groups in c, the file of h.
 func (l layout) applyTo(c *config.Config, h *host) {
 	if c.VIP.Addresses = addresses(l[""]); len(l[""]) == 0 {
-		c.Hooks, c.Checks, c.Services, c.Cloud = hooks.Config{}, nil, nil, nil // the parser allows none without VIPs
+		c.Hooks, c.Checks, c.Services, c.VIPAfter, c.Cloud = hooks.Config{}, nil, nil, "", nil // the parser allows none without VIPs
 	}
 	c.VIP.Routing = routesFor(c.VIP.Addresses)
 	for _, g := range h.groups {
@@ -70,6 +70,10 @@ func (l layout) applyTo(c *config.Config, h *host) {
 			part.VIP.Routing = routesFor(part.VIP.Addresses)
 			c.Groups = append(c.Groups, part)
 		}
+	}
+	if h.world.profile.Roaming {
+		part := c.In(l.roamsTo())
+		part.Services = append(part.Services, h.world.roamingItem())
 	}
 }
 

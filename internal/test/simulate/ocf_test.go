@@ -137,9 +137,6 @@ func TestResourceOfAHostThatIsDownNeedsAConfirmation(t *testing.T) {
 		confirm := func() error {
 			return w.serving(false).operators.(control.StopConfirmer).ConfirmStopped(t.Context(), control.Target{Node: holder.name})
 		}
-		if confirm() == nil {
-			t.Error("another host has accepted the confirmation for one that runs")
-		}
 		w.mu.Lock()
 		holder.down = true
 		w.mu.Unlock()

@@ -92,8 +92,8 @@ var serviceFailures = map[string]struct {
 	set         func(h *host, broken bool)
 }{
 	"holder check":                 {true, (*host).breakService},
-	"MASTER hook":                  {true, func(h *host, broken bool) { h.scripts.notify.fails.Store(broken) }},
-	"MASTER hook, no holder check": {false, func(h *host, broken bool) { h.scripts.notify.fails.Store(broken) }},
+	"MASTER hook":                  {true, func(h *host, broken bool) { h.scripts.startFails.Store(broken) }},
+	"MASTER hook, no holder check": {false, func(h *host, broken bool) { h.scripts.startFails.Store(broken) }},
 }
 
 // afterServiceFailure runs a test after the service of the preferred host has failed at its start, and vm2 has taken over.

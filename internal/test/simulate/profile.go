@@ -25,19 +25,23 @@ type Profile struct {
 	Hesitate int            // one in so many calls is delayed between two steps of the rules; 0: none; see hesitate
 	Weight   map[string]int // how often each kind of fault is drawn, by name
 
-	Monitored  bool        // a check on the holder tests the service, see service.go
-	Units      bool        // each group has the key services, see units.go
-	OCF        bool        // with Units: an OCF item comes first, see ocf.go
-	Exclusive  bool        // each group has an exclusive check, see exclusive.go
-	Cloud      bool        // each group has the key cloud, see cloud.go
-	Fenced     bool        // all groups have a fence hook; otherwise see Varied
-	Agent      bool        // the groups that fence have the key fencing, see fence_agent.go
-	KeepsHook  bool        // but the first host has the hook
-	Restarts   bool        // an operator runs `vipd restart` beside some of the faults, see restart.go
-	Spread     bool        // all hosts have the same priority and the key spread, see spread.go
-	Singleton  bool        // in the end an operator renames a group without an address, see singleton.go
-	Loss       float64     // the share of lost segments on every good link
-	Starvation *Starvation // of every host; nil: none
+	Monitored   bool        // a check on the holder tests the service, see service.go
+	Units       bool        // each group has the key services, see units.go
+	OCF         bool        // with Units: an OCF item comes first, see ocf.go
+	Exclusive   bool        // each group has an exclusive check, see exclusive.go
+	Cloud       bool        // each group has the key cloud, see cloud.go
+	Fenced      bool        // all groups have a fence hook; otherwise see Varied
+	Agent       bool        // the groups that fence have the key fencing, see fence_agent.go
+	KeepsHook   bool        // but the first host has the hook
+	StaysOff    bool        // a fenced host stays off until an operator repairs it, see fence_faults.go
+	FencesLater bool        // with Fenced: a reload adds the fencing after the first round
+	VIPAfter    bool        // with Units: the VIPs come after the first unit, see place.go
+	Roaming     bool        // with Units and Operated: one more item moves between the groups, see roaming.go
+	Restarts    bool        // an operator runs `vipd restart` beside some of the faults, see restart.go
+	Spread      bool        // all hosts have the same priority and the key spread, see spread.go
+	Singleton   bool        // in the end an operator renames a group without an address, see singleton.go
+	Loss        float64     // the share of lost segments on every good link
+	Starvation  *Starvation // of every host; nil: none
 }
 
 // Everything returns a profile with all faults, drawn from seed: three or five hosts, near to each
@@ -70,7 +74,7 @@ func Everything(seed uint64) Profile {
 	if newRandom(seed, 43).in(3) {
 		p = p.withCloud()
 	}
-	p.Weight["route fails"], p.Weight["full disk"] = 2, 1
+	p.Weight["route fails"], p.Weight["full disk"], p.Weight["hint followed"] = 2, 1, 1
 	if p.Exclusive = newRandom(seed, 21).in(2); p.Exclusive {
 		p.Weight["primary changes"] = 4
 	}
@@ -115,7 +119,7 @@ func Operations(seed uint64) Profile {
 			p = p.withResources()
 		}
 	}
-	p.Weight["full disk"], p.Fenced, p.Singleton = 2, newRandom(seed, 21).in(3), newRandom(seed, 22).in(2)
+	p.Weight["full disk"], p.Fenced, p.Singleton = 2, newRandom(seed, 21).in(2), newRandom(seed, 22).in(2)
 	if newRandom(seed, 43).in(2) {
 		p = p.withCloud()
 	}
@@ -125,7 +129,8 @@ func Operations(seed uint64) Profile {
 		maps.Copy(p.Weight, map[string]int{"add witness": 3, "remove witness": 3, "store away": 2, "store slow": 2})
 	}
 	if p.Fenced {
-		p = p.withAgent(seed)
+		p.Roaming = p.Units
+		p = p.withFenceFaults().withAgent(seed)
 	}
 	return p
 }

@@ -100,7 +100,7 @@ func (h *host) restart() {
 
 // repair does what the warnings of the faults ask an operator to do, and reports whether there was anything.
 func (w *world) repair() bool {
-	if w.resumeSessions() || w.forgiveClaims() {
+	if w.resumeSessions() || w.forgiveClaims() || w.confirmOrphans() {
 		return true
 	}
 	for _, h := range w.hosts {
@@ -268,6 +268,7 @@ func (w *world) deployOrRevert(hosts []*host, next layout) bool {
 func (w *world) awaitHolders(l layout) {
 	for began := time.Now(); !w.failed() && w.unserved(l) != ""; time.Sleep(w.detect / 4) {
 		w.resumeSessions() // a dormant group wakes with its old pause
+		w.confirmOrphans()
 		if problem := w.unserved(l); problem != "" && time.Since(began) > w.recoveryTime() {
 			w.judge(invMajorityServes, false).orFail("a healthy majority has %s, and %s", w.plan, problem)
 		}

@@ -90,7 +90,7 @@ func (r replacement) Replace(record func() ([]byte, error)) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.totals.Restarts++
-	if w.over || h.daemon != nil || h.down || h.retired {
+	if !h.mayBoot() {
 		return errReplaced
 	}
 	next, took := h.spawn(), h.restarted.startTime
@@ -139,9 +139,11 @@ func (d *vipd) inherit(settings *config.Config) {
 	}
 	if h.restarted.previous = nil; h.restarted.layout == restartLayout(settings) {
 		d.script, d.bound, d.excluded, h.restarted.next = before.script, before.bound, before.excluded, d
-		if h.tenure.starter == before.process {
-			h.tenure.starter = d.process
-		}
+		h.note(func(t *tenure) {
+			if t.starter == before.process {
+				t.starter = d.process
+			}
+		})
 	}
 }
 
@@ -183,7 +185,7 @@ func (h *host) carriesOn() bool {
 // hook that does not follow from the last one of the previous process. The caller holds w.mu.
 func (w *world) checkHookAfterRestart(d *vipd, e hooks.Event) {
 	if d.host.carriesOn() && e.State != string(agent.Stop) { // a reload may remove the group
-		w.judgeLocked(invRestartIsQuiet, false).unless(exHooksDetached, d.script.detached).unless(exRegrouping, w.vips != nil).
+		w.judgeLocked(invRestartIsQuiet, false).unless(exHooksDetached, d.script.detached).
 			orFail("%s: %s runs after a restart, although the host has held throughout", d.host.name, e.State)
 	}
 	d.host.restarted.served = false

@@ -109,7 +109,7 @@ func TestRestartTooLateFailsOverAndFences(t *testing.T) {
 		if err := holder.session().restart(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(election.RestartTimeout + w.detect/2)
+		time.Sleep(2*election.RestartTimeout + 2*w.detect) // a silent host gets as long as the cluster has had no leader
 		if d := w.serving(false); d == nil || d.host == holder || w.effects().Fencings == 0 {
 			t.Errorf("no other host has taken over and fenced %s", holder.name)
 		}

@@ -16,7 +16,7 @@ func Restores(seed uint64) Profile {
 	case 1:
 		p.Nodes, p.Stored, p.Pair = 2, true, false
 	}
-	p.Groups, p.Relay, p.Rounds = seed/16%2 == 0, true, 2
+	p.Groups, p.Relay, p.Rounds, p.Fenced = seed/16%2 == 0, true, 2, newRandom(seed, 21).in(2)
 	maps.Copy(p.Weight, map[string]int{"restored": 4, "rival": 1})
 	return p
 }

@@ -14,7 +14,6 @@ func (p platform) Owners(questions int) (owners []vip.Owner, _ error) {
 	for ; questions > 0 && len(addresses) > 0 && len(owners) == 0; questions-- {
 		owners, _ = p.Resolve(addresses, nil)
 		w.mu.Lock()
-		p.host.released = 0 // the host has a new lease, so it is on record as the holder again
 		if w.rival {
 			owners = append(owners, vip.Owner{Addr: addresses[0].Prefix.Addr(), Interface: "eth0", MAC: net.HardwareAddr{2, 0, 0, 0, 1, 0}})
 		}

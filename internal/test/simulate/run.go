@@ -66,8 +66,13 @@ func (w *world) play(n *nemesis) {
 	done := make(chan struct{})
 	defer close(done)
 	w.running.Go(func() { w.watch(done) })
-	for range w.profile.Rounds {
-		n.round()
+	for round := range w.profile.Rounds {
+		if w.profile.FencesLater && round == 1 {
+			n.addFencing()
+		}
+		if n.round(); w.profile.StaysOff && !w.failed() {
+			n.checkTwoOfThree()
+		}
 		if w.failed() {
 			return
 		}

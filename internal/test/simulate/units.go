@@ -3,7 +3,9 @@ package simulate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/agent"
@@ -11,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/systemd"
 	"github.com/vipd/vipd/internal/test/ocftest"
 	"github.com/vipd/vipd/internal/test/systemdtest"
 )
@@ -20,6 +23,7 @@ type units struct {
 	systemd systemdtest.Host
 	harmed  bool      // a unit has died or was broken, and vipd has not stopped the units since
 	broken  bool      // a unit fails to start
+	stuck   bool      // the stop of a unit leaves processes behind
 	touched time.Time // when an operator last did something to a unit
 	duties  [3]duty   // to keep each of unitNames in the right state
 }
@@ -67,12 +71,13 @@ func (c unitCalls) Start(ctx context.Context, unit string) error {
 	w.totals.UnitStarts++
 	closed := h.kernel.closedFor(h.clock.now())
 	w.judgeLocked(invUnitNeedsLease, closed <= w.tolerance()).unlessStalled(h).orFail("%s starts %s, and its gate has been closed for %s", h.name, unit, closed)
-	if first := h.unitNames()[0]; unit != first {
+	if first := h.unitNames()[0]; unit != first && !isRoaming(unit) {
 		w.judgeLocked(invUnitStartOrder, c.Peek(first).Running()).unless(exUnitsTouched, !h.units.quiet()).orFail("%s starts %s before %s", h.name, unit, first)
 	}
-	w.checkRunsOnce(d, unit)
+	w.checkPlaceAtJob(h, unit, true)
+	w.checkItemStart(d, unit)
 	w.mu.Unlock()
-	return c.Host.Start(ctx, unit)
+	return h.systemdOf(unit).Start(ctx, unit)
 }
 
 // Stop checks the order of the stops.
@@ -82,21 +87,24 @@ func (c unitCalls) Stop(ctx context.Context, unit string) error {
 	if d.process.dead.Load() {
 		return errDead
 	}
-	names, ran := h.unitNames(), !c.Peek(unit).Stopped()
+	names, ran := h.unitNames(), h.runsItem(unit)
 	h.world.mu.Lock()
 	if ran {
 		h.world.timeline.add(h.name, "stops %s", unit)
+		h.world.checkPlaceAtJob(h, unit, false)
 	}
 	if ran && unit == names[0] {
 		h.world.judgeLocked(invUnitStopOrder, c.Peek(names[1]).Stopped()).unless(exUnitsTouched, !h.units.quiet()).orFail("%s stops %s before %s", h.name, unit, names[1])
 	}
 	h.world.mu.Unlock()
-	err := c.Host.Stop(ctx, unit)
+	err := h.systemdOf(unit).Stop(ctx, unit)
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
-	h.tenure.stopFailed = h.tenure.stopFailed || err != nil
+	if err != nil && !d.process.dead.Load() && !errors.Is(ctx.Err(), context.Canceled) {
+		h.note((*tenure).failStop)
+	}
 	if unit == names[0] && d.agent.State().Hook.Role != agent.Master {
-		h.units.harmed = h.units.broken || h.resources.faulty
+		h.units.harmed = h.units.broken || h.units.stuck || h.resources.faulty
 	}
 	return err
 }
@@ -116,7 +124,8 @@ func (d *vipd) checkUnit(ctx context.Context, probe health.Own) error {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
 	err := probe.Try(ctx)
-	if ctx.Err() == nil && !d.process.dead.Load() && !h.units.harmed {
+	taken := isRoaming(strings.TrimPrefix(probe.What, "unit ")) && h.machine().layout.Load().roamsTo() != h.settings.Group // its next group may stop it first
+	if ctx.Err() == nil && !d.process.dead.Load() && !h.units.harmed && !taken {
 		h.world.judgeLocked(invUnitCheckIsTrue, err == nil).orFail("%s: the check of %s fails, and no unit has failed: %v", h.name, probe.What, err)
 	}
 	return err
@@ -136,7 +145,7 @@ func (h *host) runningItem() string {
 		return ids[0]
 	}
 	for _, name := range h.unitNames() {
-		if !h.units.systemd.Peek(name).Stopped() {
+		if h.runsItem(name) {
 			return name
 		}
 	}
@@ -154,13 +163,15 @@ func (w *world) inspectUnits(h *host) {
 	state := d.agent.State()
 	up := state.Holding(time.Now()).Service == cluster.ServiceUp && state.Service.Checking
 	standby := state.Hook.Role != agent.Master && state.Hook.Role != "" && !state.Hook.Running && state.Warmup.Until.IsZero()
-	ungranted := w.vips != nil && !state.Policy.HolderChecks // the units may be another group's until the grant
+	if slices.ContainsFunc(w.hosts, func(o *host) bool { return o.resources.faulty || o.hasFailedStop() || o.units.stuck }) {
+		u.touched = time.Now() // the units may wait for another item
+	}
 	for i, name := range h.unitNames() {
 		listed := slices.ContainsFunc(d.settings.Load().Services, func(s config.Service) bool { return s.Unit == name })
 		s := u.systemd.Peek(name)
 		right := !(up && !s.Running() || standby && !s.Stopped())
 		w.judgeDuty(invUnitsFollowRole, h, &u.duties[i], listed && (up || standby), right, unitActionTime).
-			unless(exRegrouping, ungranted).unless(exUnitsTouched, time.Since(u.touched) <= unitActionTime+w.tolerance()).
+			unless(exUnitsTouched, time.Since(u.touched) <= unitActionTime+w.tolerance()).
 			orFail("%s is %s, and %s stays %s", h.name, state.Hook.Role, name, s)
 	}
 }
@@ -209,6 +220,15 @@ var unitFaults = map[string]func(*nemesis){
 	"systemd re-executed": onUnit("loses its systemd", false, func(n *nemesis, h *host, _ string) {
 		h.units.systemd.Reexec(n.rng.upTo(time.Second / 2))
 	}),
+	"unit does not stop": onUnit("leaves processes behind", true, func(n *nemesis, h *host, unit string) {
+		h.units.stuck = true
+		h.units.systemd.Leave(unit, systemd.Remains{Process: 4711})
+		n.later(n.commandSpan(), func() {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			h.unstickUnits()
+		})
+	}),
 	"unit does not start": onUnit("does not start", true, func(_ *nemesis, h *host, unit string) {
 		h.units.broken = true
 		h.units.systemd.Break(unit, true)
@@ -222,8 +242,20 @@ func (h *host) mayStartUnits() bool {
 	return d == nil || !d.ready.Load() || !d.agent.State().Service.Checking
 }
 
+// unstickUnits ends the processes that a stop has left or would leave. The caller holds world.mu.
+func (h *host) unstickUnits() {
+	if !h.units.stuck {
+		return
+	}
+	h.units.stuck, h.units.touched = false, time.Now()
+	for _, name := range h.unitNames() {
+		h.units.systemd.Clean(name)
+	}
+}
+
 // repairUnits ends the faults of the units. The caller holds world.mu.
 func (h *host) repairUnits() {
+	h.unstickUnits()
 	h.units.broken, h.resources.faulty = false, false
 	for _, action := range []string{"start", "stop", "monitor"} {
 		h.resources.agents.Break(action, ocftest.None)

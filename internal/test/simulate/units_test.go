@@ -68,12 +68,12 @@ func TestUnitStopFailureEndsWithTheUnit(t *testing.T) {
 		holder.units.systemd.Slow(holder.unitNames()[1], 3*time.Minute)
 		w.daemonOf(holder).pause()
 		time.Sleep(150 * time.Second)
-		warnings := func() string { return strings.Join(w.answering().status(t).Warnings, "; ") }
-		if !strings.Contains(warnings(), "the service may still run on "+holder.name+", where default-app.service did not stop") {
+		warnings := func() string { return strings.Join(w.serving(false).host.status(t).Warnings, "; ") }
+		if w.serving(true) != nil || !strings.Contains(warnings(), "the service may still run on "+holder.name+", where default-app.service did not stop") {
 			t.Errorf("after stop_timeout: %s", warnings())
 		}
 		time.Sleep(time.Minute)
-		if strings.Contains(warnings(), "may still run") {
+		if w.serving(true) == nil || strings.Contains(warnings(), "may still run") {
 			t.Errorf("after the unit has stopped: %s", warnings())
 		}
 	})

@@ -170,7 +170,7 @@ func TestCloudIsNotClaimedBeforeTheAgentKnowsTheTerm(t *testing.T) {
 		r.vm2.session().pause()
 		release := r.hangAgent(&kernel)
 		time.AfterFunc(2*r.detect, r.provider.steal)
-		r.interruptLease(true)
+		r.interruptLease()
 		r.throughout(time.Second, "nobody claims", func() bool { return r.provider.target(outside) == "" })
 		release()
 		r.awaitClaim(outside, r.vm1)

@@ -31,20 +31,26 @@ func TestFailedStopOutlastsTheDaemonUntilItIsConfirmed(t *testing.T) {
 	})
 }
 
-func TestConfirmationOfAStopIsGivenOnTheHostIfItRuns(t *testing.T) {
-	wired(t, pairWithResource, func(r *rig) {
-		r.strand(r.vm2)
-		failed := func() bool { return r.vm2.session().node.RecordedStopFailure() != "" }
-		for node, want := range map[string]string{"vm2": "vipd runs on vm2", r.vm2.session().node.Status().ID: "vipd runs on vm2", "vm9": "vm9"} {
-			if err := r.vm1.confirmStopped(r.t, node); err == nil || !strings.Contains(err.Error(), want) {
-				r.t.Errorf("for %s: got %v, want %q", node, err, want)
-			}
-		}
-		r.must(r.vm2.confirmStopped(r.t, "vm1"))
-		r.throughout(200*time.Millisecond, "the failure stays on record", failed)
-		r.must(r.vm2.confirmStopped(r.t, ""))
-		r.within(2*time.Second, "the record is cleared", func() bool { return !failed() })
-	})
+func TestConfirmationOfAStopReachesAHostThatRuns(t *testing.T) {
+	for name, confirm := range map[string]func(r *rig) error{
+		"on the host": func(r *rig) error { return r.vm2.confirmStopped(r.t, "") },
+		"by name":     func(r *rig) error { return r.vm1.confirmStopped(r.t, "vm2") },
+		"by ID":       func(r *rig) error { return r.vm1.confirmStopped(r.t, r.vm2.ids[0]) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, pairWithResource, func(r *rig) {
+				r.strand(r.vm2)
+				failed := func() bool { return r.vm2.session().node.RecordedStopFailure() != "" }
+				if err := r.vm1.confirmStopped(r.t, "vm9"); err == nil || !strings.Contains(err.Error(), "vm9") {
+					r.t.Errorf("for an unknown host: %v", err)
+				}
+				r.must(r.vm2.confirmStopped(r.t, "vm1"))
+				r.throughout(200*time.Millisecond, "the failure stays on record", failed)
+				r.must(confirm(r))
+				r.within(2*time.Second, "the record is cleared", func() bool { return !failed() })
+			})
+		})
+	}
 }
 
 func TestConfirmationOfAStopFailsWithoutALeader(t *testing.T) {
@@ -64,45 +70,52 @@ func TestConfirmationWithoutAFailedStopDoesNothing(t *testing.T) {
 	})
 }
 
-func TestMemberWithAFailedStopStaysUntilItsResourceHasStopped(t *testing.T) {
-	two := control.Leaving{TwoVoters: true}
-	leave := func(r *rig) error { return r.vm3.session().operators.Leave(r.t.Context(), two) }
-	remove := func(r *rig) error {
-		return r.vm2.session().operators.Remove(r.t.Context(), control.Removal{Node: "vm3", Leaving: two})
-	}
-	strand := func(r *rig) { r.strand(r.vm3) }
-	for name, c := range map[string]struct {
-		before  func(*rig)
-		command func(*rig) error
-	}{
-		"a standby leaves":     {strand, leave},
-		"a standby is removed": {strand, remove},
-		"a standby is removed by its ID": {strand, func(r *rig) error {
-			return r.vm2.session().operators.Remove(r.t.Context(), control.Removal{Node: r.vm3.ids[0], Leaving: two})
-		}},
-		"the holder leaves": {func(r *rig) {
+func TestMemberWithAFailedStopCannotLeaveUntilItsResourceHasStopped(t *testing.T) {
+	for name, before := range map[string]func(*rig){
+		"a standby": func(r *rig) { r.strand(r.vm3) },
+		"the holder": func(r *rig) {
 			r.moveTo(r.vm3)
 			r.awaitService(r.vm3)
 			r.vm3.breakStop(ocftest.Lies)
-		}, leave},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			wired(t, withResource, func(r *rig) {
-				c.before(r)
-				if err := c.command(r); err == nil || !strings.Contains(hint.Text(err), "`vipd confirm-stopped vm3`") {
+				before(r)
+				leave := func() error { return r.vm3.session().operators.Leave(r.t.Context(), control.Leaving{TwoVoters: true}) }
+				if err := leave(); err == nil || !strings.Contains(hint.Text(err), "`vipd confirm-stopped vm3`") {
 					r.t.Fatalf("while the resource runs on vm3: %v", err)
 				}
-				r.within(3*r.detect, "another host holds", func() bool { return r.vm1.session().node.Lease().Held || r.vm2.session().node.Lease().Held })
-				other := r.vm1
-				if other.session().node.Lease().Held {
-					other = r.vm2
-				}
-				r.must(other.session().operators.Remove(r.t.Context(), control.Removal{Node: other.name, DryRun: true}))
 				r.vm3.setResources(false)
 				r.within(10*time.Second, "vipd sees that it has stopped", func() bool { return r.vm3.session().node.RecordedStopFailure() == "" })
 				time.Sleep(r.detect)
-				r.must(c.command(r))
+				r.must(leave())
 			})
 		})
 	}
+}
+
+// remove takes a host out of the cluster, by a command on another.
+func (r *rig) remove(h, by *host) {
+	r.t.Helper()
+	r.mu.Lock()
+	r.ledger.begins(h.ids...)
+	r.mu.Unlock()
+	r.must(by.session().operators.Remove(r.t.Context(), control.Removal{Node: h.name, Leaving: control.Leaving{TwoVoters: true}}))
+}
+
+func TestRemovedHostStaysDirtyUntilItIsConfirmed(t *testing.T) {
+	wired(t, withResource, func(r *rig) {
+		r.strand(r.vm3)
+		r.vm3.abandon()
+		r.remove(r.vm3, r.vm2)
+		r.moveTo(r.vm2)
+		r.throughout(2*time.Second, "the resource runs only where it did not stop", r.runsOnlyOn(r.vm3))
+		if r.vm1.session().hinted() != r.vm3 {
+			r.t.Errorf("vm1 says: %s", r.vm1.warnings(r.t))
+		}
+		r.vm3.retire()
+		r.must(r.vm1.confirmStopped(r.t, "vm3"))
+		r.awaitService(r.vm2)
+	})
 }

@@ -11,21 +11,23 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
+// failFencing makes the fence hooks of all hosts fail, or work again.
+func (w *world) failFencing(fails bool) {
+	for _, h := range w.hosts {
+		h.scripts.fence.fails.Store(fails)
+	}
+}
+
 // replaceHolder lets the holder vm1 crash, and gives its name to the fourth machine before anybody has fenced it.
 func (r *rig) replaceHolder() {
 	r.t.Helper()
-	failFencing := func(fails bool) {
-		for _, h := range r.hosts {
-			h.scripts.fence.fails.Store(fails)
-		}
-	}
-	failFencing(true)
+	r.failFencing(true)
 	r.vm1.retire()
 	r.within(3*r.detect, "a successor tries to fence", func() bool { return len(r.calls(fence)) > 0 })
 	next := r.serving(false)
 	r.replace(r.vm1, next.host)
 	r.must(r.join(r.addHost("vm1"), next))
-	failFencing(false)
+	r.failFencing(false)
 }
 
 // The agent's targets go by name, so it would switch off the replacement.
@@ -38,13 +40,9 @@ func TestFenceAgentIsNotCalledForAReplacement(t *testing.T) {
 		if warnings := next.warnings(r.t); !strings.Contains(warnings, "another host has taken the name of the previous holder vm1") {
 			r.t.Errorf("%s says: %s", next.name, warnings)
 		}
-		r.mu.Lock()
-		r.vm1.needsFencing = false // the operator has made sure that it is off
-		r.mu.Unlock()
-		next.rewrites(func(c *config.Config) { c.FenceProceeds = true })
-		next.reloads(r.t)
+		r.must(next.confirmStopped(r.t, r.vm1.ids[0]))
 		if r.awaitService(next); len(r.calls(fence)) != before {
-			r.t.Error("with fence_failure: proceed the agent is called")
+			r.t.Error("after the confirmation the agent is called")
 		}
 	})
 }
@@ -146,7 +144,7 @@ func TestFenceDeviceThatFailsNeverCountsAsReady(t *testing.T) {
 }
 
 func TestFenceDevicesAreTestedAgainAfterAFailedFencing(t *testing.T) {
-	wired(t, pairWithAgents, func(r *rig) {
+	wired(t, Profile{Nodes: 3, Fenced: true, Agent: true}, func(r *rig) {
 		time.Sleep(2 * r.detect)
 		r.vm1.scripts.device.locked.Store(true)
 		r.vm1.scripts.notify.fails.Store(true)

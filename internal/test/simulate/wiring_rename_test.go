@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// renameWhileStopFails renames the group that vm1 serves, whose STOP hook may fail there, and lets vm2 take over.
+// renameWhileStopFails renames the group that vm1 serves, whose STOP hook may fail there, and lets vm2 take over. The pair
+// needs the vote of vm1, so that fence stays due.
 func renameWhileStopFails(t *testing.T, from, to string, fails bool, test func(r *rig, fenced func() bool)) {
 	t.Helper()
 	wired(t, Profile{Nodes: 2, Pair: true, Fenced: true}, func(r *rig) {
 		r.awaitService(r.vm1.in(from))
 		r.vm1.in(from).scripts.notify.fails.Store(fails)
-		r.vm1.in(to).unhealthy.Store(true)           // or it might take over its own service, which needs no fencing
-		r.vm2.in(to).scripts.fence.fails.Store(true) // or the pair would lose its quorum
+		r.vm1.in(to).unhealthy.Store(true) // or it might take over its own service, which needs no fencing
 		r.must(r.vm2.deploy(layout{to: {inside}}, nil, nil))
 		r.within(6*r.detect, "vm2 leads the new group", func() bool { d := r.vm2.in(to).session(); return d != nil && d.node.Lease().Held })
 		time.Sleep(time.Second) // it would have asked whom to fence by then, if it did not wait for the grant
@@ -29,13 +29,13 @@ func renameWhileStopFails(t *testing.T, from, to string, fails bool, test func(r
 
 func TestRenamedGroupFencesTheHostWhoseStopFailed(t *testing.T) {
 	renameWhileStopFails(t, "web", "www", true, func(r *rig, fenced func() bool) {
-		r.within(15*time.Second, "vm2 tries to fence vm1", fenced)
+		r.within(15*time.Second, "vm2 wants to fence vm1", fenced)
 	})
 }
 
 func TestRenamedDefaultGroupFencesTheHostWhoseStopFailed(t *testing.T) {
 	renameWhileStopFails(t, "", "www", true, func(r *rig, fenced func() bool) {
-		r.within(15*time.Second, "vm2 tries to fence vm1", fenced)
+		r.within(15*time.Second, "vm2 wants to fence vm1", fenced)
 	})
 }
 
@@ -82,4 +82,72 @@ func TestRemovedGroupAsksNoOlderGroupForFencing(t *testing.T) {
 			r.t.Errorf("the reload warns: %s", warnings)
 		}
 	}, twoGroups)
+}
+
+var (
+	beforeRename = layout{"web": {inside}}
+	afterRename  = layout{"www": {inside}}
+)
+
+// awaitAnyService waits until some host serves in the group of h, and then expects so many fencings.
+func (r *rig) awaitAnyService(h *host, fencings int) {
+	r.t.Helper()
+	if r.within(20*time.Second, "a host serves", func() bool { return h.world.serving(true) != nil }); r.fencings() != fencings {
+		r.t.Errorf("%d fencings, want %d", r.fencings(), fencings)
+	}
+}
+
+// The standbys have the new name already, and the holder never reloads.
+func TestRenamedGroupFencesAHolderThatDoesNotReload(t *testing.T) {
+	for name, end := range map[string]func(r *rig){
+		"its stop fails in a restart": func(r *rig) {
+			r.vm1.in("web").scripts.notify.fails.Store(true)
+			r.vm1.in("www").unhealthy.Store(true) // or it might take over its own service
+			r.vm1.layout.Store(&afterRename)
+			r.vm1.session().session.Stop()
+		},
+		"it hangs and is removed": func(r *rig) {
+			r.vm1.abandon()
+			r.within(3*r.detect, "another host leads", func() bool { return r.serving(false) != nil })
+			r.remove(r.vm1, r.vm2)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, Profile{Nodes: 3, Fenced: true}, func(r *rig) {
+				r.awaitService(r.vm1.in("web"))
+				time.Sleep(r.detect)
+				r.must(r.vm3.deploy(afterRename, nil, nil))
+				r.must(r.vm2.deploy(afterRename, nil, nil))
+				time.Sleep(2 * r.detect)
+				end(r)
+				r.awaitAnyService(r.vm2.in("www"), 1)
+			}, laidOut(beforeRename, "www"))
+		})
+	}
+}
+
+// vm1 stops its service while it has no quorum, and then its group gets another name.
+func TestRenamedGroupFencesNoHostWhoseCleanStopWasNotRecorded(t *testing.T) {
+	for name, restarts := range map[string]bool{"by a reload": false, "by a restart": true} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, Profile{Nodes: 3, Fenced: true}, func(r *rig) {
+				r.awaitService(r.vm1.in("web"))
+				r.vm1.in("www").unhealthy.Store(true)
+				for _, h := range []*host{r.vm2, r.vm3} {
+					h.retire()
+					h.layout.Store(&afterRename)
+				}
+				r.within(2*r.detect, "the service stops", func() bool { return !r.vm1.in("web").tenure().service })
+				if r.vm1.layout.Store(&afterRename); restarts {
+					d := r.vm1.session()
+					d.session.Stop()
+					r.within(15*time.Second, "vm1 restarts", func() bool { return r.vm1.session() != d })
+				}
+				r.vm2.reinstate()
+				r.vm3.reinstate()
+				r.within(10*r.detect, "vm1 has the new file", func() bool { return r.vm1.deploy(afterRename, nil, nil) == nil })
+				r.awaitAnyService(r.vm2.in("www"), 0)
+			}, laidOut(beforeRename, "www"))
+		})
+	}
 }

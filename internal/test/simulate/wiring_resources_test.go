@@ -1,16 +1,13 @@
 package simulate
 
 import (
-	"context"
-	"net"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/daemon"
+	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/test/ocftest"
@@ -18,7 +15,6 @@ import (
 
 var (
 	pairWithResource   = Profile{Nodes: 2, Pair: true, Units: true, OCF: true}
-	fencedPair         = Profile{Nodes: 2, Pair: true, Units: true, OCF: true, Fenced: true}
 	withResource       = Profile{Nodes: 3, Units: true, OCF: true}
 	withFencedResource = Profile{Nodes: 3, Units: true, OCF: true, Fenced: true}
 )
@@ -35,7 +31,8 @@ func (r *rig) strand(h *host) {
 	r.t.Helper()
 	h.breakStop(ocftest.Lies)
 	h.setResources(true)
-	r.within(3*time.Second, "the cluster records the failed stop", func() bool { return h.session().node.RecordedStopFailure() != "" })
+	d := h.session()
+	r.within(3*time.Second, "the cluster records the failed stop", func() bool { return d.node.RecordedStopFailure() != "" })
 }
 
 // runsOnlyOn returns the condition that the resource runs on exactly these hosts.
@@ -45,58 +42,59 @@ func (r *rig) runsOnlyOn(hosts ...*host) func() bool {
 	}
 }
 
+// fenceCallsFor returns how often any host has tried to fence for a leader.
+func (r *rig) fenceCallsFor(leader *host) int {
+	return len(r.callsThat(func(e hooks.Event) bool { return e.State == fence && e.Leader == leader.name }))
+}
+
 func TestResourceWaitsWhileFencingFails(t *testing.T) {
 	wired(t, withFencedResource, func(r *rig) {
+		r.failFencing(true)
 		r.strand(r.vm3)
-		r.vm2.scripts.fence.fails.Store(true)
 		r.moveTo(r.vm2)
 		r.throughout(3*time.Second, "the resource runs only where it did not stop", r.runsOnlyOn(r.vm3))
-		if calls := r.calls(fence); len(calls) != 1 || calls[0].OldHolder != "vm3" {
-			r.t.Errorf("want one attempt to fence vm3, and then a pause: %+v", calls)
+		if r.fenceCallsFor(r.vm2) != 2 {
+			r.t.Errorf("want one attempt of vm2 and one of vm1, and then a pause: %+v", r.calls(fence))
 		}
-		r.vm2.scripts.fence.fails.Store(false)
+		r.failFencing(false)
 		r.within(4*time.Second, "the resource moves once fencing works", r.runsOnlyOn(r.vm2))
 	})
 }
 
-func TestFencingCountsForOneTermOnly(t *testing.T) {
+func TestStandbyIsFencedAtOnceAfterEachFailedStop(t *testing.T) {
 	wired(t, withFencedResource, func(r *rig) {
-		for range 2 {
-			r.strand(r.vm3)
-			r.moveTo(r.vm2)
-			r.awaitService(r.vm2)
-			if !r.runsOnlyOn(r.vm2)() {
-				r.t.Fatalf("after %d fencings the resource runs on %v", r.fencings(), resourceRunsOn(r.world))
-			}
-			if r.fencings() == 1 {
-				r.within(3*r.detect, "vm3 returns", func() bool { return r.vm3.session() != nil })
-				r.moveTo(r.vm1)
-				r.awaitService(r.vm1)
-			}
+		for i := range 2 {
+			r.within(3*r.detect, "vm3 runs", func() bool { return r.vm3.session() != nil })
+			time.Sleep(r.detect)
+			r.vm3.breakStop(ocftest.Lies)
+			r.vm3.setResources(true)
+			r.within(4*time.Second, "vm3 is fenced", func() bool { return r.fencings() == i+1 })
+		}
+		if !r.runsOnlyOn(r.vm1)() || len(r.calls("MASTER")) != 1 {
+			r.t.Errorf("the resource runs on %v, after these starts: %+v", resourceRunsOn(r.world), r.calls("MASTER"))
 		}
 	})
 }
 
 func TestResourceStartsDespiteFailedFencingIfTheFileSaysProceed(t *testing.T) {
 	wired(t, withFencedResource, func(r *rig) {
-		r.strand(r.vm3)
-		r.vm2.scripts.fence.fails.Store(true)
+		r.failFencing(true)
+		r.vm1.breakStop(ocftest.Lies)
 		r.moveTo(r.vm2)
-		time.Sleep(time.Second)
-		if calls := r.calls(fence); len(calls) != 1 || !r.runsOnlyOn(r.vm2, r.vm3)() {
-			r.t.Errorf("the resource runs on %v, after these fencings: %+v", resourceRunsOn(r.world), calls)
-		}
-		r.allowUnfenced("vm3")
+		r.within(time.Second, "the resource starts", r.runsOnlyOn(r.vm1, r.vm2))
+		r.throughout(3*time.Second, "vm2 and vm3 have each tried once", func() bool { return len(r.calls(fence)) == 2 })
 	}, proceeds)
 }
 
 func TestFailedStopOfAHostThatIsDownIsFencedOnce(t *testing.T) {
 	wired(t, withFencedResource, func(r *rig) {
+		r.failFencing(true)
 		r.strand(r.vm3)
 		r.vm3.retire()
+		r.failFencing(false)
 		for _, h := range []*host{r.vm2, r.vm1} {
 			r.moveTo(h)
-			if r.awaitService(h); len(r.calls(fence)) != 1 {
+			if r.awaitService(h); r.fencings() != 1 {
 				r.t.Fatalf("%s serves after these fencings: %+v", h.name, r.calls(fence))
 			}
 		}
@@ -107,7 +105,7 @@ func TestFailedStopIsFencedByAHolderWithoutThatResource(t *testing.T) {
 	wired(t, withFencedResource, func(r *rig) {
 		r.vm2.rewrites(func(c *config.Config) { c.Services = c.Services[1:] })
 		r.vm2.reloads(r.t)
-		r.strand(r.vm3)
+		r.vm1.breakStop(ocftest.Lies)
 		r.moveTo(r.vm2)
 		if r.awaitService(r.vm2); r.fencings() != 1 || resourceRunsOn(r.world) != nil {
 			r.t.Errorf("after %d fencings the resource runs on %v", r.fencings(), resourceRunsOn(r.world))
@@ -138,7 +136,7 @@ func TestFailedStopIsAwaitedWithoutFencing(t *testing.T) {
 // wantNoWaitOn checks that the status of h says nothing about a wait for resources.
 func (r *rig) wantNoWaitOn(h *host) {
 	r.t.Helper()
-	for _, code := range []diag.Code{diag.CodeResourceNotStopped, diag.ServiceStarting(h.name).Code, diag.ServiceAwaitsResources(h.name, nil).Code} {
+	for _, code := range []diag.Code{diag.CodeResourceNotStopped, diag.ServiceStarting(h.name).Code} {
 		if d := r.says(h, code); d.Code != "" {
 			r.t.Errorf("%s says %+v", h.name, d)
 		}
@@ -153,7 +151,7 @@ func TestResourceThatIsStillStoppingIsAwaitedAndNotFenced(t *testing.T) {
 		r.moveTo(r.vm2)
 		r.throughout(ocftest.Timeout*3/4, "the resource runs only on vm3", r.runsOnlyOn(r.vm3))
 		s, h := r.vm2.status(r.t), r.holding(r.vm1)
-		if !slices.Contains(s.Diagnostics, diag.ServiceAwaitsResources("vm2", []string{"vm3"})) || s.Hooks.Running != "" || h.Failure != "" {
+		if !slices.Contains(s.Diagnostics, diag.ServiceAwaitsResources("vm2", []string{"vm3"})) || s.Hooks.Running != "" || !strings.Contains(h.Failure, "wait for vm3") {
 			r.t.Errorf("vm2 runs the hook %q, reports %+v, and says %q", s.Hooks.Running, h, s.Warnings)
 		}
 		if len(r.calls(fence)) > 0 {
@@ -183,7 +181,7 @@ func TestResourceWaitsForAnAnswerOfARunningHost(t *testing.T) {
 	wired(t, pairWithResource, func(r *rig) {
 		r.moveWithoutDescriptors(r.vm2)
 		r.throughout(10*time.Second, "the resource waits", r.runsOnlyOn())
-		r.awaitService(r.vm2)
+		r.within(15*time.Second, "vm2 serves", r.vm2.isServing)
 	})
 }
 
@@ -274,27 +272,7 @@ func TestHolderWithoutAServiceWaitsForNoResource(t *testing.T) {
 	}, withoutService("vm2", true))
 }
 
-// The agent has tried to fence the previous holder, and proceeds.
-func TestHolderWhoseStopFailedIsNotFencedTwice(t *testing.T) {
-	wired(t, fencedPair, func(r *rig) {
-		r.vm1.breakStop(ocftest.Lies)
-		r.vm2.scripts.fence.fails.Store(true)
-		r.moveTo(r.vm2)
-		if time.Sleep(time.Second); len(r.calls(fence)) != 1 || !r.vm2.isServing() {
-			r.t.Errorf("the fencings are %+v", r.calls(fence))
-		}
-		r.allowUnfenced("vm1")
-	}, proceeds, withoutService("vm2", false))
-}
-
 func proceeds(h *host) { h.settings.FenceProceeds = true }
-
-// allowUnfenced forgets the violations that `fence_failure: proceed` asks for, with a host that can't be fenced.
-func (r *rig) allowUnfenced(name string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.broken = slices.DeleteFunc(r.broken, func(s string) bool { return strings.Contains(s, name+", which") })
-}
 
 // addResource reloads vm1 with all its services; see [withoutService].
 func (r *rig) addResource() {
@@ -302,17 +280,17 @@ func (r *rig) addResource() {
 	r.vm1.reloads(r.t)
 }
 
+// The switchover cancels the fence, since the stop must not wait for it.
 func TestFencingThatIsCancelledDoesNotCount(t *testing.T) {
-	wired(t, fencedPair, func(r *rig) {
-		r.strand(r.vm2)
-		r.vm1.scripts.fence.hangs.Store(int64(5 * time.Second))
-		for i := range 2 {
-			r.addResource()
-			r.within(time.Second, "vm1 begins to fence", func() bool { return len(r.calls(fence)) == i+1 })
-			withoutService("vm1", false)(r.vm1)
-			r.vm1.reloads(r.t)
+	wired(t, withFencedResource, func(r *rig) {
+		r.vm1.scripts.fence.hangs.Store(int64(8 * time.Second))
+		r.strand(r.vm3)
+		r.within(2*time.Second, "vm1 begins to fence", func() bool { return len(r.calls(fence)) == 1 })
+		r.moveTo(r.vm2)
+		if r.awaitService(r.vm2); r.fenceCallsFor(r.vm2) != 1 || !r.runsOnlyOn(r.vm2)() {
+			r.t.Errorf("the resource runs on %v, after these fencings: %+v", resourceRunsOn(r.world), r.calls(fence))
 		}
-	}, proceeds, withoutService("vm1", false))
+	}, proceeds)
 }
 
 func TestResourceWaitsForACommit(t *testing.T) {
@@ -320,41 +298,37 @@ func TestResourceWaitsForACommit(t *testing.T) {
 		r.vm2.diskFull.Store(true)
 		r.vm1.touchUnits() // the invariants expect a prompt start
 		r.addResource()
-		for _, want := range []bool{false, true} {
-			r.throughout(750*time.Millisecond, "the resource waits", r.runsOnlyOn())
-			if s := r.vm1.status(r.t); slices.Contains(s.Diagnostics, diag.ServiceStarting("vm1")) != want {
-				r.t.Errorf("vm1 says %q", s.Warnings)
-			}
-		}
+		warns := func() bool { return slices.Contains(r.vm1.status(r.t).Diagnostics, diag.ServiceStarting("vm1")) }
+		r.throughout(750*time.Millisecond, "vm1 does not warn yet", func() bool { return !warns() })
+		r.within(2*time.Second, "vm1 warns", warns)
 		r.throughout(10*time.Second, "the resource waits", r.runsOnlyOn())
 	}, withoutService("vm1", false))
 }
 
 func TestFailedStopWaitsForItsRecordForALimitedTime(t *testing.T) {
 	wired(t, pairWithResource, func(r *rig) {
-		d := r.vm1.session()
 		r.vm1.breakStop(ocftest.Lies)
 		r.vm2.retire()
-		r.within(2*r.detect, "the stop fails", r.vm1.hasFailedStop)
-		if time.Sleep(time.Second); !d.agent.State().Hook.Running || r.vm1.status(r.t).Hooks.Running != "" {
-			r.t.Errorf("the stop has ended, or counts as a hook: %+v", d.agent.State().Hook)
-		}
-		r.within(10*time.Second, "the wait ends", func() bool { return !d.agent.State().Hook.Running })
+		r.vm1.shutDown()
+		r.throughout(r.detect+time.Second, "vm1 waits", func() bool { return r.daemonOf(r.vm1) != nil })
+		r.within(30*time.Second, "vm1 has exited", func() bool { return r.daemonOf(r.vm1) == nil })
 	})
 }
 
-// vm3 answers, but has nothing to say about web.
+// vm3 answers for web although that group has ended there.
 func TestFailedStopInAGroupThatHasFailedIsAwaitedOrFenced(t *testing.T) {
 	for name, p := range map[string]Profile{"without fencing": withResource, "with fencing": withFencedResource} {
 		t.Run(name, func(t *testing.T) {
 			wired(t, p, func(r *rig) {
 				next, failed := r.vm2.group, r.vm3.group
 				r.awaitService(r.vm1.group)
+				r.group.failFencing(true)
 				r.strand(failed)
 				failed.disk.set(diskFaults{fails: 1})
 				r.moveTo(next)
 				r.within(2*r.detect, "the group fails", func() bool { return failed.session() == nil })
-				r.throughout(2*time.Second, "the resource runs once", func() bool { return len(resourceRunsOn(r.group)) < 2 })
+				r.group.failFencing(false)
+				r.throughout(6*time.Second, "the resource runs once", func() bool { return len(resourceRunsOn(r.group)) < 2 })
 				if next.isServing() != p.Fenced {
 					r.t.Errorf("after %d fencings, the resource runs on %v", r.fencings(), resourceRunsOn(r.group))
 				}
@@ -363,41 +337,15 @@ func TestFailedStopInAGroupThatHasFailedIsAwaitedOrFenced(t *testing.T) {
 	}
 }
 
-// vm1 has failed to fence once. Its next question is held up until its lease has ended. Its agent hangs, and so cancels
-// nothing.
-func TestFailedStopIsFencedOnlyUnderTheLeaseOfTheQuestion(t *testing.T) {
-	for name, regains := range map[string]bool{"no lease": false, "a later lease": true} {
-		t.Run(name, func(t *testing.T) {
-			var kernel snag
-			var deaf atomic.Bool
-			p := fencedPair
-			p.Detect = time.Second / 2
-			wired(t, p, func(r *rig) {
-				r.vm2.session().pause()
-				r.strand(r.vm2)
-				r.vm1.scripts.fence.fails.Store(true)
-				r.addResource()
-				r.within(time.Second, "the first attempt", func() bool { return len(r.calls(fence)) == 1 })
-				next := time.Now().Add(5 * time.Second)
-				r.hangAgent(&kernel)
-				deaf.Store(true)
-				time.Sleep(time.Until(next) + time.Second) // the question then has 5 s
-				deaf.Store(false)
-				r.interruptLease(regains)
-				if time.Sleep(time.Until(next) + 6*time.Second); len(r.calls(fence)) != 1 {
-					r.t.Errorf("the fencings are %+v", r.calls(fence))
-				}
-			}, withoutService("vm1", false), kernel.inKernelOfVM1, rewiring(func(d *vipd, cfg *daemon.Config) {
-				dial := cfg.Dial
-				cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-					if d.host.name == "vm1" && deaf.Load() {
-						time.Sleep(10 * time.Second)
-					}
-					return dial(ctx, address)
-				}
-			}))
-		})
-	}
+func TestFailedFenceIsRepeatedOnlyUnderALease(t *testing.T) {
+	wired(t, withFencedResource, func(r *rig) {
+		r.failFencing(true)
+		r.strand(r.vm3)
+		r.within(2*time.Second, "vm1 and vm2 have tried", func() bool { return len(r.calls(fence)) == 2 })
+		r.vm2.retire()
+		r.isolate(r.vm3.session())
+		r.throughout(7*time.Second, "nobody tries again", func() bool { return len(r.calls(fence)) == 2 })
+	})
 }
 
 func TestResourceOfASingleHostWaitsForNobody(t *testing.T) {

@@ -245,9 +245,9 @@ func TestRemovedDefaultGroupStartsNothingDuringTheReload(t *testing.T) {
 	wired(t, Profile{Nodes: 1, Units: true, Fenced: true}, func(r *rig) {
 		r.vm1.group.diskFull.Store(true)
 		r.vm1.touchUnits()
-		r.vm1.units.systemd.Slow(r.vm1.unitNames()[1], time.Minute)
+		r.vm1.units.systemd.Slow(r.vm1.unitNames()[0], time.Minute)
 		r.running.Go(func() { _ = r.vm1.deploy(layout{"www": {outside}}, nil, nil) }) // the STOP hook shows that it has begun
-		rests := func() bool { return r.vm1.units.systemd.Peek(r.vm1.unitNames()[0]).Stopped() }
+		rests := func() bool { return r.vm1.units.systemd.Peek(r.vm1.unitNames()[1]).Stopped() }
 		r.within(2*time.Second, "the other unit stops", rests)
 		r.throughout(time.Second, "it stays stopped", rests)
 		r.letGo()

@@ -239,16 +239,23 @@ func (r *rig) failGroup(h *host) {
 	r.within(2*r.detect, "the group fails", func() bool { return h.session() == nil })
 }
 
-// interruptLease switches vm2 off until vm1 has lost its lease in a pair. vm1 may then regain one, in a later term.
-func (r *rig) interruptLease(regains bool) {
+// interruptLease switches vm2 off until vm1 has lost its lease in a pair. vm1 then regains one, in a later term.
+func (r *rig) interruptLease() {
 	r.t.Helper()
 	node := r.vm1.session().node
 	term := node.Lease().Term
 	r.vm2.retire()
-	if time.Sleep(3 * r.detect); regains {
-		r.vm2.reinstate()
-		r.within(4*r.detect, "vm1 has a lease again", func() bool { l := node.Lease(); return l.Held && l.Term > term })
-	}
+	time.Sleep(3 * r.detect)
+	r.vm2.reinstate()
+	r.within(4*r.detect, "vm1 has a lease again", func() bool { l := node.Lease(); return l.Held && l.Term > term })
+}
+
+// abandon ends the daemon of h for good, and leaves its service running.
+func (h *host) abandon() {
+	h.world.mu.Lock()
+	h.down = true
+	h.world.mu.Unlock()
+	h.world.daemonOf(h).kill("is killed for good", false)
 }
 
 // holding returns the leader's report, as h gets it.

@@ -25,7 +25,8 @@ type world struct {
 	began    time.Time
 	random   *random // for everything but the schedule of faults
 	timeline *timeline
-	tally    *tally // shared by all groups
+	tally    *tally  // shared by all groups
+	census   *census // shared by all groups
 	network  *network
 	store    *storage
 	provider *provider
@@ -43,10 +44,8 @@ type world struct {
 	totals    Totals
 	slowest   time.Duration // the highest latency between two relays
 
-	lastBinder  *host            // see checkFenced
-	lastStarter map[string]*host // of each unit and resource
-	highestTerm uint64           // see checkTerm
-	rival       bool             // a machine outside the cluster has the VIPs
+	highestTerm uint64 // see checkTerm
+	rival       bool   // a machine outside the cluster has the VIPs
 
 	steadiness Steadiness
 
@@ -61,7 +60,7 @@ type world struct {
 const maxLatency = 500 * time.Millisecond
 
 func newWorld(seed uint64, p Profile) *world {
-	w := &world{seed: seed, profile: p, began: time.Now(), random: newRandom(seed, 1), ledger: newLedger(), tally: newTally(), lastStarter: make(map[string]*host)}
+	w := &world{seed: seed, profile: p, began: time.Now(), random: newRandom(seed, 1), ledger: newLedger(), tally: newTally(), census: newCensus()}
 	w.timeline = &timeline{began: w.began}
 	w.detect = p.Detect
 	if w.detect == 0 {
@@ -77,7 +76,9 @@ func newWorld(seed uint64, p Profile) *world {
 	for i := range p.Nodes {
 		w.hosts = append(w.hosts, newHost(w, i))
 		w.hosts[i].kernel.noExpiry = seed%2 == 0
+		w.hosts[i].lacksFencing.Store(p.FencesLater)
 	}
+	w.census.unfenced = p.FencesLater
 	if p.Varied {
 		w.vary(newRandom(seed, 4))
 	}
@@ -127,6 +128,8 @@ func (w *world) checkGates(h *host, opens bool) {
 		w.timeline.add(h.name, "gate opens for %s", h.kernel.deadline.Sub(h.clock.now()))
 		w.totals.Openings++
 		h.kernel.opened = time.Now()
+		h.note((*tenure).hold)
+		h.noteAddresses()
 		if h.daemon != nil && h.settings.Grace > 0 && h.kernel.has(h.clock.now()) && h.daemon.script.up {
 			w.totals.Regained++
 		}
@@ -174,7 +177,6 @@ func (w *world) hookBegins(d *vipd, e hooks.Event) {
 		s.warm = true
 	case fence:
 		w.judgeLocked(invNoSelfFence, e.OldHolder != h.name).orFail("%s fences itself", h.name)
-		w.checkFence(h, e)
 	default:
 		w.roleBegins(d, e)
 	}
@@ -185,7 +187,7 @@ func (w *world) roleBegins(d *vipd, e hooks.Event) {
 	h, s := d.host, &d.script
 	problem := ""
 	switch {
-	case e.State == s.last && !s.warm && (e.State != string(agent.Master) || e.Term < s.term):
+	case e.State == s.last && !s.warm && (e.State != string(agent.Master) && !s.failed || e.State == string(agent.Master) && e.Term < s.term):
 		problem = "comes twice"
 	case s.last == string(agent.Stop):
 		problem = "comes after STOP"
@@ -196,9 +198,9 @@ func (w *world) roleBegins(d *vipd, e hooks.Event) {
 		unless(exUnitsFailedFirst, w.profile.Units && e.Previous == string(agent.Master) && s.last != e.Previous).
 		orFail("%s: notify %s %s", h.name, e.State, problem)
 	if e.State == string(agent.Master) {
-		s.term, s.since, s.failedSinceStart = e.Term, time.Now(), false
+		s.term, s.since = e.Term, time.Now()
 		w.checkPrimaryStarts(d)
-		w.vips.serviceStarts(d)
+		w.checkServiceStart(d)
 		w.checkTerm(h, e)
 		closed := h.kernel.closedFor(h.clock.now())
 		probes := e.Previous == e.State && closed > 4*w.detect && closed <= h.grace()+w.tolerance()
@@ -216,9 +218,8 @@ func (w *world) hookEnds(d *vipd, e hooks.Event, err error) {
 	}
 	if d.script.running = ""; e.State != prepare && e.State != fence {
 		d.script.last, d.script.up, d.script.failed = e.State, err == nil && e.State == string(agent.Master), err != nil
-		d.script.failedSinceStart = d.script.failedSinceStart || err != nil
 		if e.State != string(agent.Master) {
-			w.vips.serviceStopped(d.host)
+			d.noteStopHook(err)
 		}
 		if err == nil {
 			d.host.notified(agent.Role(e.State))
@@ -236,13 +237,20 @@ func (w *world) inspect() {
 		g.inspect()
 	}
 	w.pollStatus()
+	isDefault := w.hosts[0].parent == nil
+	if isDefault {
+		w.inspectReports()
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if isDefault {
+		w.inspectContacts()
+	}
 	for _, h := range w.hosts {
 		h.enters(packet{entry: h})
 		w.trackPinned(h)
 		w.inspectService(h)
-		w.inspectResources(h)
+		w.inspectTenure(h)
 		w.inspectUnits(h)
 		if d := h.daemon; d != nil && d.ready.Load() {
 			w.inspectRelease(d)
@@ -292,7 +300,7 @@ func (w *world) checkStatus(d *vipd, s cluster.Status, asked time.Time) {
 		d.known = true
 		w.timeline.add(d.host.name, "its id is %s", s.ID)
 	}
-	d.id = s.ID
+	d.id, d.member = s.ID, s.Member
 	if len(s.History) > 0 {
 		changes := w.ledger.compareHistory(s.History)
 		w.judgeLocked(invHistoryStays, changes == "").orFail("%s: %s", d.host.name, changes)
@@ -342,7 +350,7 @@ func (w *world) serving(service bool) *vipd {
 	ds := w.aliveLocked()
 	i := slices.IndexFunc(ds, func(d *vipd) bool {
 		now := d.host.clock.now()
-		return d.host.kernel.isOpen(now) && (!service || d.host.kernel.has(now) && d.script.up && d.script.running == "")
+		return d.host.kernel.isOpen(now) && (!service || d.host.kernel.has(now) && d.script.up && (d.script.running == "" || d.script.running == fence))
 	})
 	if i < 0 {
 		return nil

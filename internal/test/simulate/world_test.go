@@ -94,12 +94,13 @@ func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 		"a fault of the protocol": {func(w *world, _, _ *vipd) {
 			w.checkExit(&vipd{host: w.hosts[0], process: new(process)}, fmt.Errorf("run: %w", lease.ErrFault))
 		}, "opened against the rules"},
-		"a crash is not fenced": {func(_ *world, a, b *vipd) {
+		"a crash is not fenced": {func(w *world, a, b *vipd) {
 			bindUnderLease(a)
+			w.hookBegins(a, hooks.Event{State: "MASTER"})
 			a.kill("is killed", false)
 			time.Sleep(time.Minute)
 			bindUnderLease(b)
-		}, "has neither let go in order nor been fenced"},
+		}, "has neither stopped its service nor been fenced"},
 		"a hand-over is not in order": {func(w *world, a, b *vipd) {
 			bindUnderLease(a)
 			w.hookBegins(a, hooks.Event{State: "MASTER"})
@@ -107,7 +108,7 @@ func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 			w.checkHandOver(a)
 			time.Sleep(time.Minute)
 			bindUnderLease(b)
-		}, "has neither let go in order nor been fenced"},
+		}, "has neither stopped its service nor been fenced"},
 		"what was not let go is called so": {func(w *world, a, _ *vipd) {
 			w.hookBegins(a, hooks.Event{State: "MASTER"})
 			w.checkRelease(a)
@@ -148,10 +149,20 @@ func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 			b.host.settings.Node.Priority, b.host.settings.Preempt = 200, true
 			w.awaitBest()
 		}, "vm2 is the best host and preempts, and nobody holds"},
-		"a needless fencing while an operator changes the groups": {func(w *world, a, b *vipd) {
-			w.vips, b.host.released = newVIPTable(), 3
-			w.hookBegins(a, hooks.Event{State: "FENCE", OldHolder: "vm2", Term: 4})
-		}, "fences vm2, which has stopped its service cleanly"},
+		"a service on two hosts": {func(w *world, a, b *vipd) {
+			b.host.settings.Hooks.Fence = []string{"fence"}
+			w.hookBegins(a, hooks.Event{State: "MASTER"})
+			w.hookBegins(b, hooks.Event{State: "MASTER"})
+		}, "vm2 starts the service, which runs on vm1"},
+		"a fence that costs the quorum": {func(w *world, a, _ *vipd) {
+			w.profile.StaysOff = true
+			w.fenceHost(a.host.name)
+			w.running.Wait()
+		}, "1 of 2 hosts are fenced"},
+		"the address before its unit": {func(w *world, a, _ *vipd) {
+			w.profile.VIPAfter = true
+			bindUnderLease(a)
+		}, "binds the address before default-data.service runs"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -229,7 +240,10 @@ func TestWhoeverLetGoInOrderOrWasGatedNeedsNoFencing(t *testing.T) {
 			_ = calls{d.host, d.process}.Unbind()
 			w.checkRelease(d)
 		},
-		"fenced": func(w *world, d *vipd) { w.fenceHost(d.host.name) },
+		"fenced": func(w *world, d *vipd) {
+			w.hookBegins(d, hooks.Event{State: "MASTER"})
+			w.fenceHost(d.host.name)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -21,13 +21,13 @@ func TestResourceOnTwoHostsIsAViolation(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(1, Profile{Nodes: 2, Detect: time.Second, Units: true, OCF: true, Fenced: c.fenced})
 				old, next := w.hosts[0], w.hosts[1].spawn()
-				old.tenure.handedOver = c.handedOver
+				old.note(func(t *tenure) { t.handedOver = c.handedOver })
 				old.resources.agents.Set(ocftest.ID(old.resource()), true)
 				old.units.systemd.Queue(old.unitNames()[0], true)
 				time.Sleep(time.Second)
 				for _, item := range []string{old.resource().Name, old.unitNames()[0]} {
 					w.broken = nil
-					if w.checkRunsOnce(next, item); w.failed() != c.violated {
+					if w.checkItemStart(next, item); w.failed() != c.violated {
 						t.Errorf("%s: violations: %q", item, w.broken)
 					}
 				}
@@ -44,7 +44,7 @@ func TestUnitOverlapIsExcusedAfterACrashButNotAfterATransfer(t *testing.T) {
 		second, unit := w.serving(true), first.unitNames()[0]
 		w.mu.Lock()
 		first.units.systemd.Queue(unit, true) // as if vipd had not stopped it
-		w.checkRunsOnce(second, unit)
+		w.checkItemStart(second, unit)
 		if len(w.broken) != 1 {
 			t.Errorf("after a transfer, the violations are %q", w.broken)
 		}

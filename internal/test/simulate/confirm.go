@@ -1,0 +1,105 @@
+package simulate
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/vipd/vipd/control"
+)
+
+// An operator who follows the hints that name `vipd confirm-stopped`, and never confirms what is not true.
+
+var confirmHint = regexp.MustCompile("`vipd confirm-stopped ([^` ]+)`")
+
+// hinted returns the machine that a warning in the status of d asks to confirm; nil if there is none.
+func (d *vipd) hinted() *host {
+	w := d.host.machine().world
+	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
+	defer cancel()
+	s, _ := d.operators.Status(ctx) // without a status there is no hint
+	if match := confirmHint.FindStringSubmatch(strings.Join(s.Complete().Warnings, "\n")); match != nil {
+		return w.named(match[1])
+	}
+	return nil
+}
+
+// followHint reads the status of some member. If that asks for it, the operator makes a host clean and confirms that.
+func followHint(n *nemesis) {
+	if d := n.anyAlive(); d != nil {
+		n.running.Go(func() {
+			if m := d.hinted(); m != nil {
+				d.confirmOff(m)
+			}
+		})
+	}
+}
+
+// confirmOff switches a machine off, confirms that on d, and switches it on again.
+func (d *vipd) confirmOff(m *host) {
+	w := m.world
+	w.mu.Lock()
+	m.attended++
+	w.mu.Unlock()
+	m.cutPower("is switched off by an operator")
+	d.confirm(m)
+	w.mu.Lock()
+	m.attended--
+	w.mu.Unlock()
+	m.boot()
+}
+
+func (d *vipd) confirm(m *host) {
+	ctx, cancel := context.WithTimeout(context.Background(), m.world.commandTimeout())
+	defer cancel()
+	if confirmer, ok := d.operators.(control.StopConfirmer); ok && !d.process.dead.Load() {
+		d.host.world.timeline.add(d.host.name, "operator: confirm-stopped %s: %s", m.name, orDone(confirmer.ConfirmStopped(ctx, control.Target{Node: m.name})))
+	}
+}
+
+// confirmOrphans follows the hints about machines with a group that has left their files before its service had
+// stopped. No daemon looks after that any more, so only an operator can give proof. It reports whether there was one.
+func (w *world) confirmOrphans() bool {
+	for _, m := range w.hosts {
+		if !slices.ContainsFunc(m.parts(), (*host).isOrphan) {
+			continue
+		}
+		for _, asked := range w.hosts {
+			for _, part := range asked.parts() {
+				if d := part.session(); d != nil && d.hinted() == m {
+					m.stopOrphans()
+					d.confirm(m)
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// isOrphan reports whether the group of h has left the file, and has not been seen to stop.
+func (h *host) isOrphan() bool {
+	l := h.machine().layout.Load()
+	return l != nil && !l.has(h.settings.Group) && h.tenure().unstopped
+}
+
+func (h *host) stopOrphans() {
+	for _, part := range h.parts() {
+		if part.isOrphan() {
+			part.stopByHand()
+		}
+	}
+}
+
+// stopByHand ends the service and the items of one group on a host.
+func (h *host) stopByHand() {
+	h.world.timeline.add(h.name, "operator: stops the service by hand")
+	h.world.mu.Lock()
+	h.units.touched, h.units.harmed, h.service = time.Now(), true, service{broken: h.service.broken}
+	h.world.mu.Unlock()
+	h.units.systemd.PowerOff()
+	h.setResources(false)
+	h.note((*tenure).endService)
+}
