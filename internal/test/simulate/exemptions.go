@@ -22,7 +22,7 @@ var (
 	exUnfencedFailover = exempt(exemption{
 		name:   "failover without fencing",
 		reason: "A holder that has lost its lease or its daemon has not handed over. Only fencing would stop its service first.",
-		limit:  "can run on two hosts**",
+		limit:  "the service can run on two hosts**",
 	})
 	exStopLast = exempt(exemption{
 		name:   "stop_last",
