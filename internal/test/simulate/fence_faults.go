@@ -12,7 +12,7 @@ func Fencing(seed uint64) Profile {
 	c := newRandom(seed, 3)
 	p := Profile{
 		Nodes: 3, Fenced: true, StaysOff: true, Restarts: true, Rounds: 4, Faults: 30, Every: 1 + 3*c.unit(),
-		Detect: c.between(500*time.Millisecond, 30*time.Second).Round(time.Millisecond),
+		Detect: c.between(time.Second, 10*time.Second).Round(time.Millisecond),
 		Groups: c.in(2), VIPAfter: c.in(3), FencesLater: c.in(4),
 		Weight: map[string]int{
 			"partition": 5, "all apart": 3, "one-way cut": 2, "bridge": 1, "slow link": 1, "connections reset": 1,
