@@ -115,12 +115,25 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	asking.Wait()
 	g.remember(list, want)
 	var hosts []Host
-	for _, h := range found {
+	for _, h := range append(found, g.examineSelf(want)) {
 		if h != nil {
 			hosts = append(hosts, *h)
 		}
 	}
 	return hosts, context.Cause(ctx)
+}
+
+// examineSelf returns this host while another of its groups has yet to stop an item of want. That stop would hit an
+// item which this group has adopted.
+func (g *Group) examineSelf(want Run) *Host {
+	g.keeper.mu.Lock()
+	runs := g.keeper.own.runs(true)
+	g.keeper.mu.Unlock()
+	if !slices.ContainsFunc(runs, func(r Run) bool { return r.Group != g.name && !r.Left && overlap(r.Items, want.Items) }) {
+		return nil
+	}
+	self := g.keeper.log.Self()
+	return &Host{Identity: Identity{self.ID, self.Name, self.Address}, Finding: Serving}
 }
 
 func hasOCF(items map[string]Item) bool {
