@@ -92,6 +92,14 @@ func (d *decision) retryStop() {
 	}
 }
 
+// retriedFailure returns the failure of the last stop while a hook tries again, or "".
+func (s State) retriedFailure() string {
+	if !s.Hook.Running {
+		return ""
+	}
+	return s.Run.Failure
+}
+
 func (d *decision) noteConfirmed(e StopConfirmed) {
 	if d.Run.Failure != "" {
 		d.Run.set(dirty.Stopped)
