@@ -95,10 +95,10 @@ func (s *storage) bootHost(i int, root string, files map[string]string) error {
 func (s *storage) watchMounts(ctx context.Context) {
 	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
 		if hosts := s.disk.Mounted(); len(hosts) > 1 {
+			s.twice.Store(&hosts) // first, or the cuts would look like a handover
 			for _, h := range hosts {
 				_ = s.disk.CutPower(s.system(h), mountPoint) // the lab's end does it otherwise
 			}
-			s.twice.Store(&hosts)
 			return
 		}
 	}
