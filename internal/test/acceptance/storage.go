@@ -25,6 +25,10 @@ var storageSteps = []struct {
 	{"freeze the daemon", (*storage).freezeDaemon, nil},
 	{"partition the holder", (*storage).partition, nil},
 	{"cut the holder's power", (*storage).cutPower, nil},
+	{"restart the switch", (*storage).restartSwitch, nil},
+	{"the same with one host off", (*storage).restartSwitchOfTwo, nil},
+	{"cut the site's power", (*storage).cutSitePower, nil},
+	{"lose the holder and its BMC", (*storage).loseHolderAndBMC, nil},
 	{"control: asynchronous commits", (*storage).cutPowerUnsynced, errRowsLost},
 	{"control: no fencing", (*storage).freezeUnfenced, errMountedTwice},
 }
@@ -170,7 +174,7 @@ func (s *storage) moves(ctx context.Context, fenced int, trouble func(holder *la
 		return errors.Join(err, fmt.Errorf("%d hosts were fenced, want %d; %s runs: %t", after-before, fenced, holder.Host, holder.Running()))
 	}
 	if !holder.Running() {
-		err = errors.Join(s.bmcs[holder].SetPower(true), s.powerOn(ctx, holder))
+		err = s.powerUp(ctx, holder)
 	}
 	if err == nil {
 		_, err = s.settle(ctx)

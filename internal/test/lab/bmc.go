@@ -15,6 +15,7 @@ import (
 // user is vipd.
 type BMC struct {
 	Address netip.Addr
+	Machine *Host
 	dir     string
 	cut     func() error
 
@@ -62,7 +63,7 @@ func (h *Host) StartBMC(address netip.Addr, password string, cut func() error) (
 	if _, err := machine.StartService(Service{Name: "ipmi_sim", Start: []string{"ipmi_sim", "-n", "-c", lan, "-f", commands, "-s", machine.Dir}}); err != nil {
 		return nil, err
 	}
-	b := &BMC{Address: address, dir: machine.Dir, cut: cut}
+	b := &BMC{Address: address, Machine: machine, dir: machine.Dir, cut: cut}
 	ctx, stop := context.WithCancel(context.Background())
 	var serving sync.WaitGroup
 	serving.Go(func() { b.serve(ctx) })
