@@ -131,7 +131,6 @@ func (d *decision) noteClaimed(e Claimed) {
 	if c.Current = false; !current {
 		return
 	}
-	c.Next = time.Time{}
 	pause := min(max(d.now.Sub(c.Began)/10, shortestPoll), longestPoll)
 	if d.Fencing.noteClaimError(e.Err); e.Err != "" {
 		d.claimAgainIn(pause)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/dirty"
 )
 
@@ -31,6 +32,8 @@ func (s *scenario) service(t *testing.T, word, rest string) Event {
 		return e
 	case "needed":
 		return Fenced{Term: s.fencing, Err: dirty.ErrNeeded.Error(), Needed: true}
+	case "cancelled":
+		return Fenced{Term: s.fencing, Err: "cancelled", Void: true}
 	case "confirm":
 		return StopConfirmed{}
 	case "removed":
@@ -77,5 +80,14 @@ func TestRunFollowsFromTheRecordOfARestart(t *testing.T) {
 		if got.Run.Service != c.want.Service || got.Run.Failure != c.want.Failure || got.MayRun() != (c.want.Service == dirty.MayRun) {
 			t.Errorf("case %d: got %+v", i, got.Run)
 		}
+	}
+}
+
+// A new machine may have taken the name of a host that is still on record.
+func TestFenceOfOneHostProvesNothingAboutItsNamesake(t *testing.T) {
+	old, other := cluster.Member{ID: "1", Name: "vm1"}, cluster.Member{ID: "2", Name: "vm1"}
+	s := State{Lease: Lease{Term: 7}, Fencing: Fencing{Unfenced: []cluster.Member{old, other}, Target: old, Running: true}}
+	if after, _ := Step(s, Fenced{Term: 7}, time.Now()); len(after.Fencing.Unfenced) != 1 {
+		t.Errorf("still to fence are %+v", after.Fencing.Unfenced)
 	}
 }

@@ -117,7 +117,6 @@ func (d *decision) noteRemoved(e ServiceRemoved) {
 	d.Clearance.withdraw()
 	d.reportRun()
 	d.dropService()
-	d.reportRun()
 	d.do(Reply{Request: e.Request})
 }
 

@@ -248,9 +248,10 @@ func (k *Keeper) clear(ctx context.Context, read Record, proved func(Run) bool) 
 		if err != nil {
 			return err
 		}
-		r = Record{}
-		if i := slices.IndexFunc(all, func(o Record) bool { return o.Key == read.Key }); i >= 0 {
-			r = all[i]
+		for _, now := range all {
+			if now.Key == read.Key {
+				r = now
+			}
 		}
 		k.mu.Lock()
 		k.seen = newest(k.seen, r)

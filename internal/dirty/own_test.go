@@ -59,6 +59,8 @@ func TestOwnRunsFollowWhatTheHostKnows(t *testing.T) {
 		want  string
 	}{
 		"a mark":                      {[]ownStep{says("a", marked())}, "a: service disk"},
+		"a hook that fails later":     {[]ownStep{says("a", stopping()), says("a", changed(stopping(), func(r *Report) { r.Failure = "exit 1" })), says("a", stopping())}, "a: service disk"},
+		"a failure that is inherited": {[]ownStep{inherits(false, whole), says("a", stopping()), says("a", stopping())}, "a: service disk (busy)"},
 		"a plain group":               {[]ownStep{says("a", plain(serving()))}, ""},
 		"a moved item":                {[]ownStep{says("a", serving()), says("a", moved)}, "a: service, left a: disk"},
 		"an ended group":              {[]ownStep{says("a", serving()), ends("a"), ends("b")}, "left a: service disk"},
@@ -111,5 +113,32 @@ func TestOwnAnswerHasWhatTheLogLeavesOut(t *testing.T) {
 	}
 	if got := o.unprobed(); describe(got) != "b: disk" || strings.Join(got[0].Hosts, " ") != "vm2" {
 		t.Errorf("it has not probed %+v", got)
+	}
+}
+
+func TestRunBlocksOnlyItsOwnResources(t *testing.T) {
+	want := Run{Group: "a", Service: true, Addresses: []string{"192.0.2.1"}, Items: []string{"disk"}, Hosts: []string{"vm1"}}
+	for i, c := range []struct {
+		Run
+		blocks bool
+	}{
+		{Run{Group: "a", Items: []string{"other"}}, true},
+		{Run{Group: "a", Items: []string{"other"}, Left: true}, false},
+		{Run{Group: "a", Items: []string{"disk"}, Left: true}, true},
+		{Run{Group: "b", Items: []string{"other"}, Addresses: want.Addresses}, false},
+	} {
+		if c.Run.blocks(want) != c.blocks {
+			t.Errorf("case %d: want %t", i, c.blocks)
+		}
+	}
+	if got := firstFailure([]Run{{}, {Failure: "busy"}}); got != "busy" {
+		t.Errorf("the failure is %q", got)
+	}
+}
+
+func TestWriterOwnsOnlyTheDirtyRecordOfItsMachineAndAddress(t *testing.T) {
+	self, runs := Writer{ID: "new", Address: "a:1"}, []Run{{Service: true}}
+	if self.owns(Record{Writer: Writer{ID: "old", Address: "a:1"}}) || self.owns(Record{Writer: Writer{ID: "old", Address: "b:1"}, Runs: runs}) {
+		t.Error("it owns a clean record of an earlier ID, or that of another host without a machine ID")
 	}
 }

@@ -134,7 +134,7 @@ func TestReservationsCountEachOther(t *testing.T) {
 			by, host string
 			spare    int
 			want     bool
-		}{{"1", "2", 0, false}, {"1", "2", 1, true}, {"3", "2", 1, true}, {"1", "3", 1, false}, {"2", "4", 2, false}, {"1", "4", 2, true}} {
+		}{{"1", "2", 0, false}, {"1", "2", 1, true}, {"3", "2", 1, true}, {"1", "3", 1, false}, {"2", "4", 2, false}, {"1", "4", 2, true}, {"1", "5", 2, false}} {
 			if got := r.Reserve(step.by, step.host, "", time.Minute, spare(step.spare)); got != step.want {
 				t.Errorf("step %d: got %t", i, got)
 			}
@@ -262,6 +262,21 @@ func TestConfirmationOfAnotherHostReportsWhatIsNotRecorded(t *testing.T) {
 		s.vm3.earlier, s.vm3.stopFailure, s.vm2.acquitErr = map[string]Unstopped{"": nil}, tag+"busy", errDown
 		if _, err := g.Confirm(s.t.Context(), "vm3"); !errors.Is(err, errDown) {
 			t.Errorf("the group's log: %v", err)
+		}
+	})
+}
+
+func TestEachFenceIsRecorded(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.unreleased = []Identity{s.vm1.identity(), s.vm3.identity()}
+		s.vm1.silent, s.vm3.silent = true, true
+		s.vm2.finds("", marked(), "vm1 silent, vm3 silent")
+		g := s.vm2.in("")
+		for _, id := range []string{s.vm1.ID, "not surveyed", s.vm3.ID} {
+			g.Fenced(id)
+		}
+		if err := g.recordProofs(s.t.Context()); err != nil || s.acquittals != 2 || len(s.unreleased) > 0 {
+			t.Errorf("%d acquittals have left %v (%v)", s.acquittals, s.unreleased, err)
 		}
 	})
 }

@@ -288,10 +288,8 @@ func TestSurveyIgnoresWhatIsNotItsResource(t *testing.T) {
 		if s.vm2.finds("", withOCF(marked()), ""); s.vm2.questionsSent != 1 || s.acquittals > 0 {
 			t.Errorf("%d questions and %d acquittals", s.vm2.questionsSent, s.acquittals)
 		}
-		s.vm3.Writer.ID, s.vm3.removed = "id-again", false
-		s.vm3.start("first")
-		s.vm3.tell("", serving())
-		s.vm3.removed = true
-		s.vm2.finds("", withOCF(marked()), "vm3 silent")
+		s.vm3.addresses = s.vm1.addresses
+		s.vm3.tell("other", hooksOnly(serving()))
+		s.vm2.finds("", withOCF(marked()), "")
 	})
 }
