@@ -168,9 +168,9 @@ func TestServicesStayThroughAdministration(t *testing.T) {
 
 	s.run(s.vm1, "systemctl start extra && sed -i 's/^services: .data,/& extra,/' /etc/vipd/vipd.yaml && vipd reload")
 	s.eventually(s.vm1, "grep 'unit adopted.*extra' /out/log")
-	s.traces(s.vm1, "start extra")
+	s.traces(s.vm1, "start extra", "stop app", "start app") // app now depends on it
 	s.run(s.vm1, "sed -i 's/ extra,//' /etc/vipd/vipd.yaml && vipd reload")
-	s.traces(s.vm1, "stop extra")
+	s.traces(s.vm1, "stop app", "stop extra", "start app")
 
 	if drill := s.run(s.vm1, "vipd drill transfer --yes"); !strings.Contains(drill, "stop data.service") || !strings.Contains(drill, "start app.service") {
 		s.fatal("the drill does not show the units:\n%s", drill)
