@@ -108,7 +108,7 @@ type (
 	Fenced struct {
 		Term   uint64
 		Err    string
-		Void   bool // the hook was cancelled
+		Void   bool // the hook was cancelled, or other proof has come
 		Needed bool // it has not run, because the quorum needs that host
 	}
 	// ReleaseRecorded is the result of [RecordRelease].

@@ -94,7 +94,8 @@ func (a *Agent) runFence(ctx context.Context, x RunFence) {
 	a.background.Go(func() {
 		defer cancel(nil)
 		err := a.cfg.Hooks.Fence(fencing, x.Previous, x.Term, x.Reason)
-		a.Report(Fenced{Term: x.Term, Err: hint.Text(err), Void: err != nil && fencing.Err() != nil, Needed: errors.Is(err, dirty.ErrNeeded)})
+		void := err != nil && fencing.Err() != nil || errors.Is(err, dirty.ErrProved)
+		a.Report(Fenced{Term: x.Term, Err: hint.Text(err), Void: void, Needed: errors.Is(err, dirty.ErrNeeded)})
 	})
 }
 

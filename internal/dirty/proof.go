@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -89,16 +90,49 @@ var ErrNeeded = errors.New("the quorum needs its vote")
 // ErrWrongDevice is in the error of a fence whose device is known to belong to another machine.
 var ErrWrongDevice = errors.New("its fence device belongs to another machine")
 
-// Fence fences a host, unless the quorum needs it. If this host fails to, it asks the others that have the group.
+// ErrProved is the error of a fence that was given up, because other proof has reached the log.
+var ErrProved = errors.New("the host is no longer dirty")
+
+// Fence fences a host, unless the quorum needs it. If this host fails to, it asks the others that have the group. It
+// gives up once there is other proof: a dead device would hold the service up, and could hit the repaired host.
 func (g *Group) Fence(ctx context.Context, o Order) error {
-	var own error
 	defer func() { // its last acknowledgement counts for a while
 		ctx, cancel := context.WithTimeout(ctx, briefAnswer)
 		defer cancel()
 		_ = g.members.Reserve(ctx, o.Host.ID, g.members.Scope().Detect) // or else the reservation expires
 	}()
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	fencing, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if g.onRecord(o.Host.ID) {
+		watching.Go(func() {
+			for sleep(fencing, briefAnswer) {
+				if !g.onRecord(o.Host.ID) {
+					cancel(ErrProved)
+				}
+			}
+		})
+	}
+	err := g.fenceByAny(fencing, o)
+	if err != nil && errors.Is(context.Cause(fencing), ErrProved) {
+		return ErrProved
+	}
+	return err
+}
+
+// onRecord reports whether this host's copies of the logs have anything against a host. It does not block.
+func (g *Group) onRecord(id string) bool {
+	want, _ := g.want()
+	suspects := g.suspects(g.keeper.Records(), g.members.Scope().Unreleased, want, true)
+	return slices.ContainsFunc(suspects, func(s *suspect) bool { return s.ID == id && s.onRecord() })
+}
+
+// fenceByAny tries this host, and then each of the others.
+func (g *Group) fenceByAny(ctx context.Context, o Order) error {
+	var own error
 	for _, p := range append([]Peer{{}}, g.members.Peers()...) {
-		if p.ID != "" && (p.ID == o.Host.ID || !p.Candidate || !p.Heard) {
+		if p.ID != "" && (p.ID == o.Host.ID || !p.Candidate || !p.Heard || ctx.Err() != nil) {
 			continue
 		}
 		limit := g.cfg.FenceTime() + time.Second + 2*g.members.Scope().Detect
