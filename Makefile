@@ -163,7 +163,7 @@ attack: root deps-demo build ## as root: run network attacks against a three-hos
 # keeps them in ~/.cache/vipd-releases. FROM selects one release, or names another commit.
 FROM ?=
 upgrade: root deps ## as root: rolling upgrade from each release, with switchovers between versions and a downgrade of one host; FROM=…
-	FROM='$(FROM)' $(GO) test -tags integration,upgrade ./internal/test/lab -count=1 -parallel 8 -timeout 20m -run '^Test(RollingUpgrade|RandomOperations|Downgrade.*|RestartBetweenReleases.*)$$' -v
+	FROM='$(FROM)' $(GO) test -tags integration,upgrade ./internal/test/lab -count=1 -parallel 5 -timeout 20m -run '^Test(RollingUpgrade|RandomOperations|Downgrade.*|RestartBetweenReleases.*)$$'
 
 operations: MINUTES = 60
 operations: root deps ## as root: random commands, faults, upgrades and downgrades on real daemons; MINUTES=… SEED=…

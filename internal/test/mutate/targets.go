@@ -61,7 +61,7 @@ var leaseTargets = []target{
 	},
 	{
 		dir: "agent", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go", "clearance.go", "run.go", "place.go"},
-		tests:     []string{"fence_test.go", "clearance_test.go", "step_test.go", "lease_test.go", "restart_test.go", "property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go"},
+		tests: []string{"fence_test.go", "clearance_test.go", "step_test.go", "lease_test.go", "restart_test.go", "property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go"},
 		functions: []string{
 			"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind",
 			"mayStart", "waitsFor", "planFencing", "noteStopResult", "noteObserved", "noteConfirmed", "noteRemoved", "hasReachedVIPs", "placeVIPs",

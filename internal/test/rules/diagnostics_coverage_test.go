@@ -44,7 +44,7 @@ var raisedBy = map[string]string{
 	"TestFenceAgentThatIsUnfitIsAWarning":                                     "fence_agent_unfit",
 	"TestUnprotectedDataIsAWarningInAReleasedFile":                            "storage_unfenced",
 	"TestStartEndsAtTheFirstFailure":                                          "unit_start_failed",
-	"TestStopFailsAfterItsTimeout":                                             "unit_stop_failed",
+	"TestStopFailsAfterItsTimeout":                                            "unit_stop_failed",
 	"TestUnitStartIsCancelledWithTheLease":                                    "unit_busy",
 	"TestServicesAreExaminedByCheck":                                          "unit_unusable unit_enabled unit_stop_unawaited unit_before_vipd",
 	"TestOCFItemsAreExaminedByCheck":                                          "resource_invalid",
