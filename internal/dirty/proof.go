@@ -124,7 +124,7 @@ func (g *Group) Fence(ctx context.Context, o Order) error {
 // onRecord reports whether this host's copies of the logs have anything against a host. It does not block.
 func (g *Group) onRecord(id string) bool {
 	want, _ := g.want()
-	suspects := g.suspects(g.keeper.Records(), g.members.Scope().Unreleased, want, true)
+	suspects := g.gather(g.keeper.Records(), g.members.Scope().Unreleased, want, true)
 	return slices.ContainsFunc(suspects, func(s *suspect) bool { return s.ID == id && s.onRecord() })
 }
 
