@@ -26,7 +26,7 @@ type part struct {
 	Report
 	addresses, hosts []string
 	recorded         bool   // what runs is for the log, even if the group is no longer exclusive
-	inherited        string // the failure of a left run that the group has taken over
+	inherited        string // the failure of an earlier report, or of a left run that the group has taken over
 	excused          bool   // somebody else has given proof for what runs
 }
 
@@ -62,6 +62,9 @@ func (o *own) update(group string, r Report) {
 		o.parts[group] = p
 	}
 	o.leave(group, r)
+	if !p.recorded { // only the failure keeps the run on record, and the earlier items stop after the failed one
+		p.inherited = p.running(group).Failure
+	}
 	p.Report = r
 	if idle := p.running(group).empty(); idle || r.Marked {
 		p.inherited, p.excused, p.recorded = "", false, p.recorded && !idle

@@ -9,6 +9,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/systemd"
 )
 
 // The tests in this file are about what counts as proof that a host is clean.
@@ -242,6 +243,22 @@ func TestFailedStopHookBlocksTheServiceUntilARetrySucceeds(t *testing.T) {
 			r.t.Error("the VIP waits too")
 		}
 		r.vm1.scripts.notify.fails.Store(false)
+		r.awaitService(r.vm2)
+	})
+}
+
+// The earlier unit begins its stop only once the failed one has ended.
+func TestFailedStopOfAUnitBlocksUntilAllUnitsHaveStopped(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Pair: true, Units: true}, func(r *rig) {
+		data, app := r.vm1.unitNames()[0], r.vm1.unitNames()[1]
+		r.vm1.touchUnits()
+		r.vm1.units.systemd.Slow(data, 2*time.Second)
+		r.vm1.units.systemd.Leave(app, systemd.Remains{Process: 4711})
+		r.moveTo(r.vm2)
+		r.throughout(time.Second, "nobody serves", r.nobodyServes)
+		r.vm1.units.systemd.Clean(app)
+		r.within(time.Second, "the earlier unit begins to stop", func() bool { return !r.vm1.units.systemd.Peek(data).Running() })
+		r.throughout(time.Second, "the successor waits", r.vm2.unitsRest)
 		r.awaitService(r.vm2)
 	})
 }
