@@ -114,6 +114,13 @@ func (d *decision) retryService() {
 	}
 }
 
+// restartWithoutVIPs removes the VIPs before a reload stops an item that they depend on. The next start binds them at
+// their place.
+func (d *decision) restartWithoutVIPs() {
+	d.Service.Restarting, d.Service.Restarted = true, d.now
+	d.unbind()
+}
+
 // runService starts the service. For a restart it runs the FAULT hook first,
 // because the MASTER hook alone does not fix a hung service.
 func (d *decision) runService() {

@@ -63,7 +63,9 @@ func (d *decision) notePolicy(e PolicyChanged) {
 	if e.Untold && d.Hook.Role != "" {
 		d.Hook.repeat()
 	}
-	if e.Added && d.serves() {
+	if e.Displaced && d.serves() && d.Move.Stage == Staying {
+		d.restartWithoutVIPs()
+	} else if e.Added && d.serves() {
 		d.Addresses.markAdded(d.now)
 		d.do(AnnounceAdded{})
 	}

@@ -120,7 +120,8 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		p.Replaces = before.idle() && !after.idle()
 		return agent.PolicyChanged{
 			Policy: p, Added: len(next.VIP.Without(now.VIP).Addresses) > 0,
-			Untold: !now.Hooks.Notifies() && next.Hooks.Notifies() || !now.RunsService() && next.RunsService(),
+			Untold:    !now.Hooks.Notifies() && next.Hooks.Notifies() || !now.RunsService() && next.RunsService(),
+			Displaced: displacesVIPs(now, next),
 		}, nil
 	})
 	if err != nil {
@@ -132,6 +133,14 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		g.agent.Report(agent.Bindable{Err: hint.Text(g.kernel.Bindable())})
 	}
 	return nil
+}
+
+// displacesVIPs reports whether next changes the items that come before the VIPs, up to the one that vip_after names.
+func displacesVIPs(now, next *config.Config) bool {
+	n := 1 + slices.IndexFunc(next.Services, func(s config.Service) bool { return s.Unit == next.VIPAfter })
+	return !slices.EqualFunc(now.Services[:min(n, len(now.Services))], next.Services[:n], func(a, b config.Service) bool {
+		return a.Unit == b.Unit && a.OCF.Same(b.OCF)
+	})
 }
 
 // changeKernel moves the VIPs between the two gates and the interfaces. On

@@ -262,3 +262,12 @@ func TestFailedStopOfAUnitBlocksUntilAllUnitsHaveStopped(t *testing.T) {
 		r.awaitService(r.vm2)
 	})
 }
+
+func TestReloadStopsNoItemBeforeTheVIPWhileThatIsBound(t *testing.T) {
+	wired(t, Profile{Nodes: 1, Units: true, OCF: true, VIPAfter: true}, func(r *rig) {
+		r.vm1.edited.Store(true)
+		r.vm1.reloads(r.t)
+		r.within(2*time.Second, "the new resource runs", func() bool { return slices.Equal(r.vm1.resources.agents.Running(), []string{"default-disk:/new"}) })
+		r.within(2*time.Second, "all runs again", func() bool { return r.vm1.isServing() && r.vm1.unitsRun() })
+	})
+}
