@@ -348,7 +348,7 @@ func (w *world) reload(p Policy) Event {
 	if p.Fence != w.s.Policy.Fence || p.Items != w.s.Policy.Items {
 		w.unbroken, w.proved = false, false
 	}
-	return PolicyChanged{p, rapid.Bool().Draw(w.t, "added"), rapid.Bool().Draw(w.t, "untold")}
+	return PolicyChanged{p, rapid.Bool().Draw(w.t, "added"), rapid.Bool().Draw(w.t, "untold"), p.VIPLater && rapid.Bool().Draw(w.t, "displaced")}
 }
 
 func (w *world) lease(e LeaseChanged) Event {

@@ -81,7 +81,7 @@ func (s *scenario) parse(t *testing.T, command string) Event {
 		was := s.state.Policy
 		s.state.Policy = Policy{}
 		s.policy(t, rest)
-		e := PolicyChanged{s.state.Policy, word == "reload-added", word == "reload-untold"}
+		e := PolicyChanged{s.state.Policy, word == "reload-added", word == "reload-untold", false}
 		s.state.Policy = was
 		return e
 	case "bind-fails":
