@@ -94,7 +94,7 @@ func (d *decision) retryStop() {
 
 // retriedFailure returns the failure of the last stop while a hook tries again, or "".
 func (s State) retriedFailure() string {
-	if !s.Hook.Running {
+	if !s.Hook.Running || !s.Policy.Service {
 		return ""
 	}
 	return s.Run.Failure
