@@ -27,7 +27,7 @@ var (
 	seeds     = flag.Uint64("seeds", defaultSeeds, "how many seeds, unless -hours is given")
 	hours     = flag.Float64("hours", 0, "simulated hours")
 	detect    = flag.Duration("detect", 0, "the detect time; 0: another for each seed")
-	rule      = flag.String("rule", "", `the profile that looks for what this rule prevents, or "store", "timing", "restore", "fencing" or "operations"; by default a mix`)
+	rule      = flag.String("rule", "", `the profile that looks for what this rule prevents, or "store", "timing", "restore", "fencing", "regrouping" or "operations"; by default a mix`)
 	child     = flag.Uint64("child", 0, "used by the test itself: it is one of so many processes")
 )
 
@@ -118,6 +118,8 @@ func profile(seed uint64) Profile {
 		p = Restores(seed)
 	case *rule == "fencing", *rule == "" && seed%8 == 2:
 		p = Fencing(seed)
+	case *rule == "regrouping":
+		p = regrouping(seed)
 	case *rule == "operations", *rule == "" && seed%8 == 6:
 		p = Operations(seed)
 	case !narrow:
@@ -127,6 +129,15 @@ func profile(seed uint64) Profile {
 		p.Detect = *detect
 	}
 	return p
+}
+
+// regrouping returns one of the profiles of [Operations] that have three hosts, fencing and items.
+func regrouping(seed uint64) Profile {
+	for ; ; seed += 1 << 32 {
+		if p := Operations(seed); p.Roaming && !p.Stored {
+			return p
+		}
+	}
 }
 
 var mutexWaiter = regexp.MustCompile(`(?s)goroutine [^\n]*\[sync\.(RW)?Mutex.*?\n\n`)
