@@ -51,9 +51,9 @@ func (s State) cleared() bool {
 	return !s.isReleased() && (!s.Policy.Fence || f.Claimed == s.Lease.Term && (f.Kept || len(f.Unfenced) == 0))
 }
 
-// FenceFailure returns why the last fence has failed, with the way out; "" if it has not.
+// FenceFailure returns why the last fence has failed, with the way out; "" if it has not, or the lease has ended.
 func (s State) FenceFailure() string {
-	if s.Fencing.Err == "" {
+	if s.Fencing.Err == "" || !s.Lease.Held {
 		return ""
 	}
 	return diag.Unfenceable(s.Fencing.Target.Name, s.Fencing.Err)

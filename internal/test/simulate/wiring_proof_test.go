@@ -155,6 +155,9 @@ func TestVoterThatTheQuorumNeedsIsNotFenced(t *testing.T) {
 				if r.awaitAnyService(r.vm1, 0); r.vm1.isServing() != healthy {
 					r.t.Error("the wrong host serves")
 				}
+				if got := r.says(r.vm2, diag.CodeFencingFailed); got.Code != "" {
+					r.t.Errorf("in the end vm2 says %+v", got)
+				}
 			})
 		})
 	}
