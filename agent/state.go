@@ -189,6 +189,8 @@ func (s State) notServingReason() string {
 		return "the previous holder can't be fenced: " + s.FenceFailure()
 	case len(s.Clearance.Awaited) > 0 && len(s.Fencing.Unfenced) == 0:
 		return diag.Awaits(s.Clearance.Names(), s.Clearance.failure())
+	case s.Fencing.Running:
+		return diag.BeingFenced(s.Fencing.Target.Name)
 	}
 	return "the previous holder is being fenced"
 }

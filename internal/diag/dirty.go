@@ -56,11 +56,20 @@ func Awaits(hosts []string, why string) string {
 // InAnotherGroup is the argument of [Awaits] for a host that runs a resource under the lease of another group.
 const InAnotherGroup = "one of them belongs to another group"
 
+// BeingFenced completes "the leader does not hold:" while a fence runs, which takes long with a dead device.
+func BeingFenced(host string) string {
+	return "the previous holder is being fenced" + hintStart + "if its fence device is dead, " + confirmOff(host) + ")"
+}
+
+func confirmOff(host string) string {
+	return "make sure that " + host + " is off or has stopped the service, and run " + confirmation(host)
+}
+
 // Unfenceable returns why a host could not be fenced, with the way out.
 func Unfenceable(host, why string) string {
 	d := withHint(Diagnostic{}, why)
 	if d.Hint != "" {
 		d.Hint += "; or "
 	}
-	return d.Text + hintStart + d.Hint + "make sure that " + host + " is off or has stopped the service, and run " + confirmation(host) + ")"
+	return d.Text + hintStart + d.Hint + confirmOff(host) + ")"
 }
