@@ -1,9 +1,8 @@
 # /etc/vipd/vipd.yaml for PostgreSQL on a shared disk; see docs/recipes.md. Write each host's own address for 10.11.12.4,
 # the disk's name in /dev/disk/by-id for /dev/disk/by-id/shared, and the names and BMCs of your hosts under targets.
 #
-# USE THIS ONLY WITH DATA THAT YOU CAN LOSE. vipd does not yet protect a shared disk: it can mount the disk on two hosts,
-# and switch healthy hosts off. See "Shared storage" in docs/fencing.md. In production, use the Patroni recipe, or
-# Pacemaker with fencing.
+# The disk is only as safe as the fencing, which has not run against real devices. Test a failover on your hardware before
+# you trust it with data, and read "Shared storage" in docs/fencing.md.
 #
 # On each host, where the user postgres must have the same UID:
 #   apt install postgresql resource-agents psmisc fence-agents ipmitool
@@ -25,7 +24,7 @@ node:
 vip:
   interface: eth0
   addresses: [10.11.12.20]
-# A holder that is unreachable for this long can be switched off, even if only the network has failed.
+# A holder that the others cannot reach for this long is switched off, even if only its network has failed.
 detect: 2s
 services:
   - name: data
