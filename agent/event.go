@@ -27,10 +27,9 @@ type (
 	// PolicyChanged carries the new policy after a reload. Added means that there
 	// are new VIPs, which are bound if the others are. Untold means that the
 	// reload added the first notify hook, so no hook has seen the current role.
-	// Displaced means that it changed an item that comes before the VIPs.
 	PolicyChanged struct {
 		Policy
-		Added, Untold, Displaced bool
+		Added, Untold bool
 	}
 	// PauseChanged reports that an operator paused or resumed this host.
 	PauseChanged struct{ Paused bool }

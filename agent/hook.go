@@ -200,6 +200,8 @@ func (s State) reason() string {
 		return "the lease was gained"
 	case s.Run.Failure != "":
 		return "the last stop has failed"
+	case s.Service.Restarting:
+		return "the service restarts"
 	case s.Hook.Previous == Master:
 		return "the lease was lost"
 	case s.Hook.Previous == Fault:

@@ -348,7 +348,8 @@ func (w *world) reload(p Policy) Event {
 	if p.Fence != w.s.Policy.Fence || p.Items != w.s.Policy.Items {
 		w.unbroken, w.proved = false, false
 	}
-	return PolicyChanged{p, rapid.Bool().Draw(w.t, "added"), rapid.Bool().Draw(w.t, "untold"), p.VIPLater && rapid.Bool().Draw(w.t, "displaced")}
+	p.Displaced = p.VIPLater && rapid.Bool().Draw(w.t, "displaced")
+	return PolicyChanged{p, rapid.Bool().Draw(w.t, "added"), rapid.Bool().Draw(w.t, "untold")}
 }
 
 func (w *world) lease(e LeaseChanged) Event {

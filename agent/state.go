@@ -32,6 +32,7 @@ type Policy struct {
 	HolderChecks  bool          // there are checks that run only on the holder, see [Service]
 	Bare          bool          // all VIPs are in named groups, so lease and role changes are not logged
 	Replaces      bool          // with this change the service takes effect here, and an earlier holder may need fencing
+	Displaced     bool          // this change alters an item that comes before the VIPs
 
 	Service   bool   // there is a service, or fencing for one, so a start waits for the dirty hosts; see [Clearance]
 	Exclusive bool   // this host is on record as dirty before it starts; otherwise only a failed stop is recorded

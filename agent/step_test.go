@@ -81,7 +81,7 @@ func (s *scenario) parse(t *testing.T, command string) Event {
 		was := s.state.Policy
 		s.state.Policy = Policy{}
 		s.policy(t, rest)
-		e := PolicyChanged{s.state.Policy, word == "reload-added", word == "reload-untold", false}
+		e := PolicyChanged{s.state.Policy, word == "reload-added", word == "reload-untold"}
 		s.state.Policy = was
 		return e
 	case "bind-fails":
@@ -154,7 +154,7 @@ func (s *scenario) policy(t *testing.T, words string) {
 	flags := map[string]*bool{
 		"witness": &p.Witness, "preempt": &p.Preempt, "prepare": &p.Prepare, "release": &p.Release, "fence": &p.Fence, "proceed": &p.FenceProceeds,
 		"wait-for-hook": &p.WaitForHook, "bequeath": &p.Bequeath, "await-probes": &p.AwaitProbes, "stop-last": &p.StopLast, "holder-checks": &p.HolderChecks,
-		"replaces": &p.Replaces, "service": &p.Service, "exclusive": &p.Exclusive, "vip-later": &p.VIPLater,
+		"replaces": &p.Replaces, "displaced": &p.Displaced, "service": &p.Service, "exclusive": &p.Exclusive, "vip-later": &p.VIPLater,
 	}
 	durations := map[string]*time.Duration{"grace": &p.Grace, "drain": &p.DrainTime, "preempt-delay": &p.PreemptDelay}
 	for word := range strings.FieldsSeq(words) {

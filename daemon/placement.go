@@ -117,11 +117,10 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		g.units.Set(next.Services, unitsOfOthers(g.host.cfg.settings(), g.name))
 		g.setCloud(next)
 		p := policy(next)
-		p.Replaces = before.idle() && !after.idle()
+		p.Replaces, p.Displaced = before.idle() && !after.idle(), displacesVIPs(now, next)
 		return agent.PolicyChanged{
 			Policy: p, Added: len(next.VIP.Without(now.VIP).Addresses) > 0,
-			Untold:    !now.Hooks.Notifies() && next.Hooks.Notifies() || !now.RunsService() && next.RunsService(),
-			Displaced: displacesVIPs(now, next),
+			Untold: !now.Hooks.Notifies() && next.Hooks.Notifies() || !now.RunsService() && next.RunsService(),
 		}, nil
 	})
 	if err != nil {

@@ -14,14 +14,14 @@ var daemonTargets = []target{
 		dir: "daemon", wiring: true, plain: true, testedIn: "internal/test/simulate",
 		files: []string{"checks.go", "cloud.go", "fence_devices.go", "group_failures.go", "dirty.go", "earlier_releases.go", "fence.go", "restart.go", "resume.go", "scripts.go", "units.go"},
 		tests: []string{
-			"wiring_cloud_test.go", "wiring_confirm_test.go", "wiring_fencing_test.go", "wiring_rename_test.go", "wiring_resources_test.go",
+			"wiring_cloud_test.go", "wiring_confirm_test.go", "wiring_fencing_test.go", "wiring_proof_test.go", "wiring_rename_test.go", "wiring_resources_test.go",
 			"wiring_restart_test.go", "wiring_restart_refusal_test.go", "wiring_restart_wait_test.go", "wiring_services_test.go",
 		},
 		except: []string{
 			// The target above has these.
 			"checkNotReplaced", "withRestartKeys", "load", "take", "notify", "unitsOfOthers",
 			// These only report.
-			"add", "remove", "diagnostics", "withWait", "withCloud", "cloudDiagnostics", "probeClouds", "cloudFigures", "unitsStatus", "isUnitCheck",
+			"add", "remove", "diagnostics", "dirtyDiagnostics", "withCloud", "cloudDiagnostics", "probeClouds", "cloudFigures", "unitsStatus", "isUnitCheck",
 			"fencing", "testFenceDevice", "missingTargets", "Restarted", "hasRecordedTerm", "restartRefusal",
 			// These say when, not whether.
 			"busy", "awaitRenewal", "awaitResumption", "encode", "extendStopTimeout",
