@@ -123,17 +123,18 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	return hosts, context.Cause(ctx)
 }
 
-// examineSelf returns this host while another of its groups has yet to stop an item of want. That stop would hit an
-// item which this group has adopted.
+// examineSelf returns this host while another of its groups still has an item of want. That group would stop the item
+// under this one.
 func (g *Group) examineSelf(want Run) *Host {
-	g.keeper.mu.Lock()
-	runs := g.keeper.own.runs(true)
-	g.keeper.mu.Unlock()
-	if !slices.ContainsFunc(runs, func(r Run) bool { return r.Group != g.name && !r.Left && overlap(r.Items, want.Items) }) {
-		return nil
-	}
 	self := g.keeper.log.Self()
-	return &Host{Identity: Identity{self.ID, self.Name, self.Address}, Finding: Serving}
+	g.keeper.mu.Lock()
+	defer g.keeper.mu.Unlock()
+	for group, p := range g.keeper.own.parts {
+		if group != g.name && (overlap(p.Listed, want.Items) || overlap(p.running(group).Items, want.Items)) {
+			return &Host{Identity: Identity{self.ID, self.Name, self.Address}, Finding: Serving}
+		}
+	}
+	return nil
 }
 
 func hasOCF(items map[string]Item) bool {

@@ -54,15 +54,23 @@ func TestItemThatMovesToANewGroupStopsFirst(t *testing.T) {
 	}
 }
 
-func TestItemOfARemovedGroupStartsOnTheSameHostOnlyAfterItsStop(t *testing.T) {
-	wired(t, Profile{Nodes: 1, Units: true, Roaming: true}, func(r *rig) {
-		r.awaitService(r.vm1.group)
-		r.vm1.group.scripts.notify.hangs.Store(int64(time.Second))
-		r.must(r.vm1.deploy(layout{"": {outside, inside}}, nil, nil))
-		r.within(3*time.Second, "web stops", r.vm1.group.unitsRest)
-		r.within(2*time.Second, "the item runs", func() bool { return r.vm1.runsItem(roamingUnit) })
-		r.throughout(time.Second, "the default group serves", r.vm1.isServing)
-	}, laidOut(layout{"": {inside}, "web": {outside}}))
+func TestItemOfARemovedGroupStartsOnTheSameHostOnlyAfterItsEnd(t *testing.T) {
+	for name, holds := range map[string]bool{"it holds": true, "it stands by": false} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, Profile{Nodes: 1, Units: true, Roaming: true}, func(r *rig) {
+				web := r.vm1.group
+				r.awaitService(web)
+				if web.unhealthy.Store(!holds); !holds {
+					r.within(3*time.Second, "web lets go", web.unitsRest)
+				}
+				web.scripts.notify.hangs.Store(int64(time.Second))
+				r.must(r.vm1.deploy(layout{"": {outside, inside}}, nil, nil))
+				r.within(3*time.Second, "web stops", web.unitsRest)
+				r.within(3*time.Second, "the item runs", func() bool { return r.vm1.runsItem(roamingUnit) })
+				r.throughout(time.Second, "the default group serves", r.vm1.isServing)
+			}, laidOut(layout{"": {inside}, "web": {outside}}), func(h *host) { releasesUnwell(h.group) })
+		})
+	}
 }
 
 // vm3 has missed the switchover, so its log has vm1 as the holder.
