@@ -11,7 +11,10 @@
 // In the profile [Operations] an operator adds, renames and removes groups, moves VIPs between them, adds and
 // removes the witness and replaces hosts, all during faults. In the profile [Timing] an operator changes detect,
 // downgrades hosts and recovers from a lost majority. In the profile [Restores] an operator restores hosts from
-// backups, and another machine serves the VIPs during an outage.
+// backups, and another machine serves the VIPs during an outage. In the profile [Fencing] a fenced host stays off
+// until an operator repairs it.
+//
+// The rule for the service is judged from a census of what really runs on each host, in all groups (census.go).
 //
 // The simulation can delay a whole process, or one goroutine of a process. A goroutine can be
 // delayed wherever it sends, receives, reads the clock, writes to the disk, stores to the gate or
