@@ -55,6 +55,7 @@ type machine struct {
 	stateErr, confirmErr, acquitErr error
 	reserved                        []time.Duration
 	fenceErr                        error
+	fenceTakes                      time.Duration // unless it is cancelled
 	confirmations, questionsSent    int
 }
 
@@ -86,8 +87,9 @@ func (m *machine) in(name string) *Group {
 		m.groups[name] = m.keeper.Group(name, m, Config{
 			FenceTime: func() time.Duration { return time.Minute }, StopTime: func() time.Duration { return stopTime },
 			Confirm: func(context.Context) error { m.confirmations++; return m.confirmErr },
-			Fence: func(_ context.Context, o Order) error {
+			Fence: func(ctx context.Context, o Order) error {
 				m.fences = append(m.fences, m.Name+">"+o.Host.Name+map[bool]string{true: " if tested"}[o.Tested])
+				sleep(ctx, m.fenceTakes)
 				return m.fenceErr
 			},
 			Readiness: func(_ context.Context, id string) (map[string]Unstopped, error) { return m.find(id).earlier, nil },

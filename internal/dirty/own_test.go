@@ -62,6 +62,7 @@ func TestOwnRunsFollowWhatTheHostKnows(t *testing.T) {
 		"a hook that fails later":     {[]ownStep{says("a", stopping()), says("a", changed(stopping(), func(r *Report) { r.Failure = "exit 1" })), says("a", stopping())}, "a: service disk"},
 		"a failure that is inherited": {[]ownStep{inherits(false, whole), says("a", stopping()), says("a", stopping())}, "a: service disk (busy)"},
 		"a plain group":               {[]ownStep{says("a", plain(serving()))}, ""},
+		"its stop after a failure":    {[]ownStep{says("a", plain(failed())), says("a", plain(stopping()))}, "a: service disk (busy)"},
 		"a moved item":                {[]ownStep{says("a", serving()), says("a", moved)}, "a: service, left a: disk"},
 		"an ended group":              {[]ownStep{says("a", serving()), ends("a"), ends("b")}, "left a: service disk"},
 		"an ended plain group":        {[]ownStep{says("a", plain(serving())), ends("a")}, ""},

@@ -124,6 +124,46 @@ func TestFenceFallsBackToOtherMembers(t *testing.T) {
 	}
 }
 
+func TestFenceEndsOnceThereIsOtherProof(t *testing.T) {
+	const slow = time.Hour
+	stops := func(m func(*site) *machine) func(*site) {
+		return func(s *site) { m(s).tell("", clean()) }
+	}
+	vm1, vm3 := func(s *site) *machine { return s.vm1 }, func(s *site) *machine { return s.vm3 }
+	for name, c := range map[string]struct {
+		recorded  bool
+		meanwhile func(*site)
+		device    error
+		calls     string
+		err       error
+		early     bool
+	}{
+		"the host stops":           {true, stops(vm1), errDown, "vm2>vm1", ErrProved, true},
+		"the fence works too":      {true, stops(vm1), nil, "vm2>vm1", nil, true},
+		"another host stops":       {true, stops(vm3), errDown, "vm2>vm1 vm3>vm1", errDown, false},
+		"this copy has no record":  {false, stops(vm3), errDown, "vm2>vm1 vm3>vm1", errDown, false},
+		"it works without a proof": {true, func(*site) {}, nil, "vm2>vm1", nil, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				if s.vm3.tell("", stopping()); c.recorded {
+					s.vm1.tell("", stopping())
+				}
+				s.vm2.tell("", marked())
+				s.vm2.fenceTakes, s.vm2.fenceErr, s.vm3.fenceErr = slow, c.device, errDown
+				began, done := time.Now(), make(chan error)
+				go func() { done <- s.vm2.in("").Fence(s.t.Context(), Order{Host: s.vm1.identity()}) }()
+				time.Sleep(time.Minute + time.Millisecond)
+				c.meanwhile(s)
+				err := <-done
+				if got := strings.Join(s.fences, " "); got != c.calls || !errors.Is(err, c.err) || time.Since(began) < slow != c.early {
+					t.Errorf("got %q and %v after %v", got, err, time.Since(began))
+				}
+			})
+		})
+	}
+}
+
 func TestReservationsCountEachOther(t *testing.T) {
 	inSite(t, func(*site) {
 		var r Reservations

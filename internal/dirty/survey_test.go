@@ -57,6 +57,22 @@ func TestSurveyPutsTheMarkOnRecord(t *testing.T) {
 	})
 }
 
+func TestSurveyWaitsForAnotherGroupOfThisHost(t *testing.T) {
+	unlisted := stopping()
+	unlisted.Listed = nil
+	for name, old := range map[string]Report{"it lists the item": clean(), "it still runs the item": unlisted} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.vm2.tell("old", old)
+				s.vm2.finds("", marked(), "vm2 serving")
+				s.vm2.tell("old", clean())
+				s.vm2.in("old").End()
+				s.vm2.finds("", marked(), "")
+			})
+		})
+	}
+}
+
 func TestSurveyAcquitsAHolderThatHasStopped(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.unreleased = []Identity{s.vm1.identity()}

@@ -57,6 +57,17 @@ func TestFailedStopOfAUnitLastsUntilItsCauseIsGone(t *testing.T) {
 	}
 }
 
+func TestFailedStopBeforeThePlaceOfTheVIPsIsRetried(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.must(f.m.Start(f.Context()))
+		if f.Leave("b", failedUnmount); f.m.StopAfter(f.Context(), "a") == nil {
+			f.Fatal("the stop has succeeded")
+		}
+		f.Clean("b")
+		f.wantClean()
+	})
+}
+
 func TestFailedStopOfAUnitEndsOnlyWithASuccessfulStart(t *testing.T) {
 	simulate(t, func(f *fixture) {
 		f.failStop(failedUnmount)
