@@ -7,10 +7,10 @@ import (
 )
 
 func TestVIPAfterIsTheFullNameOfAnItem(t *testing.T) {
-	const items = " [srv.mount, nfs-server, php8.2-fpm, {ocf: a:b, name: data}, {ocf: a:exportfs}, data.service]\nvip_after: "
+	const items = " [srv.mount, nfs-server, php8.2-fpm, {ocf: a:b, name: data}, {ocf: a:share}, data.service]\nvip_after: "
 	for name, want := range map[string]string{
 		"nfs-server": "nfs-server.service", "nfs-server.service": "nfs-server.service", "srv.mount": "srv.mount",
-		"php8.2-fpm": "php8.2-fpm.service", "exportfs": "exportfs", "data": "data", "data.service": "data.service",
+		"php8.2-fpm": "php8.2-fpm.service", "share": "share", "data": "data", "data.service": "data.service",
 	} {
 		if c, err := withItems(items + name); err != nil || c.VIPAfter != want {
 			t.Errorf("%s: want %s, got %v, %v", name, want, c, err)

@@ -115,7 +115,7 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	asking.Wait()
 	g.remember(list, want)
 	var hosts []Host
-	for _, h := range append(found, g.examineSelf(want)) {
+	for _, h := range slices.Concat(found, []*Host{g.examineSelf(want)}) {
 		if h != nil {
 			hosts = append(hosts, *h)
 		}

@@ -69,4 +69,4 @@ func Contradiction(host string) error {
 	return fmt.Errorf("the agent says that %s is off (exit status 2), but it runs; %w", host, errContradiction)
 }
 
-var errContradiction = errors.New("is the target another machine?") //nolint:staticcheck // it ends a question
+var errContradiction = errors.New("is the target another machine?")

@@ -631,7 +631,6 @@ func (s *scene) edit(h *host, change func(*config.Config)) (undo func()) {
 	}
 }
 
-
 // awaitsFailedStop reports whether h has not started its service, which another host has failed to stop.
 func awaitsFailedStop(h *host) bool {
 	return !h.daemon.script.up && slices.ContainsFunc(h.otherMachines(), func(o *host) bool { return o.tenure().hasFailed })
