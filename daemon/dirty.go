@@ -46,14 +46,8 @@ func (g *group) openDirty() {
 	g.units.Permit(nil)
 	g.dirty = g.host.dirty.Group(g.name, members, dirty.Config{
 		Fence: g.fenceHere, Readiness: g.host.fetchUnstopped,
-		Confirm: func(ctx context.Context) error { return g.agent.ConfirmStopped(ctx) },
-		FenceTime: func() time.Duration {
-			hooks := g.placed.Load().active.Hooks
-			if hooks.Agent != nil {
-				return hooks.Agent.Timeout
-			}
-			return hooks.Timeout
-		},
+		Confirm:   func(ctx context.Context) error { return g.agent.ConfirmStopped(ctx) },
+		FenceTime: func() time.Duration { return fenceTimeout(g.placed.Load().active) },
 		StopTime: func() time.Duration { // a running hook, and then that of the state and notify
 			c := g.placed.Load().active
 			return c.Grace + 3*c.Hooks.Timeout + g.units.StopTime()
@@ -63,14 +57,18 @@ func (g *group) openDirty() {
 
 // endDirty is called when the group's agent has ended. stopped says that the STOP hooks have run since, with the result err.
 func (g *group) endDirty(stopped bool, err error) {
-	last := g.agent.State().Run.Told
-	if last.Marked, last.Serves, last.Permit = false, false, false; stopped && last.Service == dirty.MayRun {
+	serviceRecord{g}.Report(agent.SetRun{Report: finalReport(g.agent.State().Run.Told.Report, stopped, err)})
+	g.dirty.End()
+}
+
+// finalReport adds the result of those STOP hooks to the agent's last report.
+func finalReport(last dirty.Report, stopped bool, err error) dirty.Report {
+	if last.Marked, last.Serves = false, false; stopped && last.Service == dirty.MayRun {
 		if last.Failure = hint.Text(err); err == nil {
 			last.Service = dirty.Stopped
 		}
 	}
-	serviceRecord{g}.Report(last)
-	g.dirty.End()
+	return last
 }
 
 // closeDirty tells the cluster that this host is clean, once all groups have ended. They may have handed over the

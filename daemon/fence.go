@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"time"
 
 	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
@@ -43,14 +45,32 @@ func (x *scripts) Fence(ctx context.Context, m cluster.Member, term uint64, reas
 	return x.g.dirty.Fence(ctx, dirty.Order{Host: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Term: term, Reason: reason})
 }
 
-// fenceHere runs this host's fence script or agent, for itself or for the group's leader.
-func (g *group) fenceHere(ctx context.Context, o dirty.Order) error {
-	switch c := g.placed.Load().active; {
+// fenceTimeout returns how long one call of the fence script or agent may take.
+func fenceTimeout(c *config.Config) time.Duration {
+	if c.Hooks.Agent != nil {
+		return c.Hooks.Agent.Timeout
+	}
+	return c.Hooks.Timeout
+}
+
+// checkCanFence returns an error if a fence by this host would succeed without being proof.
+func checkCanFence(c *config.Config, target dirty.Identity) error {
+	switch {
 	case !c.Fences():
 		return errors.New("this host has no fencing for the group")
-	case o.Host.Address == c.Node.Address.String():
+	case target.Address == c.Node.Address.String():
 		return errors.New("this host has taken its address")
-	case c.Hooks.Agent != nil:
+	}
+	return nil
+}
+
+// fenceHere runs this host's fence script or agent, for itself or for the group's leader.
+func (g *group) fenceHere(ctx context.Context, o dirty.Order) error {
+	c := g.placed.Load().active
+	if err := checkCanFence(c, o.Host); err != nil {
+		return err
+	}
+	if c.Hooks.Agent != nil {
 		if err := g.vetFenceDevice(c.Hooks.Agent, o); err != nil {
 			return err
 		}

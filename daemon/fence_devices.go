@@ -25,10 +25,15 @@ func (v verifier) Run(ctx context.Context) error {
 // vetFenceDevice returns why the group's fence agent must not be called for an order. A hook gets the old address
 // too, and decides itself.
 func (g *group) vetFenceDevice(device *fence.Device, o dirty.Order) error {
-	if err := checkNotReplaced(g.node.Status(), cluster.Member{ID: o.Host.ID, Name: o.Host.Name, Address: o.Host.Address}); err != nil {
+	if err := checkNotReplaced(g.node.Status(), o.Host); err != nil {
 		return err
 	}
-	switch found := g.host.verifier.devices.Found(deviceKey(device, o.Host.ID, o.Host.Name)); {
+	return checkIdentified(g.host.verifier.devices.Found(deviceKey(device, o.Host.ID, o.Host.Name)), o)
+}
+
+// checkIdentified returns an error if the tests of a device rule it out for an order.
+func checkIdentified(found fence.Identification, o dirty.Order) error {
+	switch {
 	case found == fence.Wrong:
 		return hint.Add(dirty.ErrWrongDevice, "correct its target under fencing on all hosts, and run `vipd reload`")
 	case found != fence.Right && o.Tested:
@@ -39,12 +44,12 @@ func (g *group) vetFenceDevice(device *fence.Device, o dirty.Order) error {
 
 // deviceKey identifies a member's device for the [fence.Watcher].
 func deviceKey(device *fence.Device, id, name string) string {
-	return id + fence.Call{Device: device, Action: fence.Status, Host: name}.Key()
+	return id + fence.Call{Device: device, Host: name}.Key()
 }
 
 // checkNotReplaced returns an error if the previous holder's name now belongs to another machine, or to this host.
 // Targets go by name, so the agent would switch a healthy host off and leave the previous holder running.
-func checkNotReplaced(s cluster.Status, previous cluster.Member) error {
+func checkNotReplaced(s cluster.Status, previous dirty.Identity) error {
 	for _, m := range s.Members {
 		if m.Name == previous.Name && m.ID != previous.ID && (m.Address != previous.Address || m.ID == s.ID) {
 			return errors.New("another host has taken the name of the previous holder " + previous.Name + ", and the fence agent would switch that one off")

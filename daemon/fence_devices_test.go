@@ -1,9 +1,14 @@
 package daemon
 
 import (
+	"net/netip"
 	"testing"
+	"time"
 
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/fence"
 )
 
 func TestReplacementIsAnotherMachineWithTheSameName(t *testing.T) {
@@ -20,8 +25,52 @@ func TestReplacementIsAnotherMachineWithTheSameName(t *testing.T) {
 		"this host has its name and place": {cluster.Member{ID: "self", Name: "vm1", Address: previous.Address}, true},
 	} {
 		s := cluster.Status{ID: "self", Members: []cluster.MemberStatus{{Member: test.member}}}
-		if err := checkNotReplaced(s, previous); (err != nil) != test.refused {
+		if err := checkNotReplaced(s, dirty.Identity{ID: previous.ID, Name: previous.Name, Address: previous.Address}); (err != nil) != test.refused {
 			t.Errorf("%s: %v, want refused: %t", name, err, test.refused)
 		}
+	}
+}
+
+func TestDeviceThatTheLeaderKnowsAsWrongNeedsAPassedTest(t *testing.T) {
+	for found, want := range map[fence.Identification][2]bool{fence.Untested: {true, false}, fence.Right: {true, true}, fence.Wrong: {false, false}} {
+		got := [2]bool{checkIdentified(found, dirty.Order{}) == nil, checkIdentified(found, dirty.Order{Tested: true}) == nil}
+		if got != want {
+			t.Errorf("identification %d permits %v, want %v", found, got, want)
+		}
+	}
+}
+
+func TestDeviceKeyChangesWithTheMemberAndItsTarget(t *testing.T) {
+	key := func(id, file string) string {
+		return deviceKey(&fence.Device{Targets: map[string]fence.Settings{"vm1": {File: file}}}, id, "vm1")
+	}
+	if first := key("a", "/one"); first == key("b", "/one") || first == key("a", "/two") {
+		t.Errorf("another device has the key %s", first)
+	}
+}
+
+func TestFenceNeedsFencingAndAnotherAddress(t *testing.T) {
+	c := new(config.Config)
+	c.Node.Address = netip.MustParseAddrPort("192.0.2.1:7600")
+	other := dirty.Identity{Address: "192.0.2.2:7600"}
+	if checkCanFence(c, other) == nil {
+		t.Error("a host without fencing fences")
+	}
+	c.Hooks.Fence = []string{"fence"}
+	if err := checkCanFence(c, other); err != nil {
+		t.Error(err)
+	}
+	if checkCanFence(c, dirty.Identity{Address: "192.0.2.1:7600"}) == nil {
+		t.Error("a host fences its own address")
+	}
+}
+
+func TestFenceTimeoutIsThatOfTheAgentOrTheHooks(t *testing.T) {
+	c := new(config.Config)
+	c.Hooks.Timeout = time.Second
+	ofHooks := fenceTimeout(c)
+	c.Hooks.Agent = &fence.Device{Timeout: time.Minute}
+	if ofAgent := fenceTimeout(c); ofHooks != time.Second || ofAgent != time.Minute {
+		t.Errorf("got %s and %s", ofHooks, ofAgent)
 	}
 }

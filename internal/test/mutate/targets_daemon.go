@@ -4,10 +4,11 @@ package main
 var daemonTargets = []target{
 	{
 		dir: "daemon", wiring: true, plain: true,
-		files: []string{"fence_devices.go", "rename_noaddress.go", "restart.go", "restart_plan.go", "resume.go", "scripts.go", "units.go"},
-		tests: []string{"fence_devices_test.go", "inheritance_test.go", "rename_noaddress_test.go", "restart_plan_test.go", "scripts_test.go", "units_test.go"},
+		files: []string{"dirty.go", "fence.go", "fence_devices.go", "rename_noaddress.go", "restart.go", "restart_plan.go", "resume.go", "scripts.go", "units.go"},
+		tests: []string{"dirty_test.go", "fence_devices_test.go", "inheritance_test.go", "rename_noaddress_test.go", "restart_plan_test.go", "scripts_test.go", "units_test.go"},
 		functions: []string{
 			"checkNotReplaced", "refuseUnlinkedRename", "servicesOnlyIn", "withRestartKeys", "RestartPlan", "layout", "load", "take", "notify", "unitsOfOthers",
+			"isExclusive", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
 		},
 	},
 	{
@@ -20,6 +21,9 @@ var daemonTargets = []target{
 		except: []string{
 			// The target above has these.
 			"checkNotReplaced", "withRestartKeys", "load", "take", "notify", "unitsOfOthers",
+			"isExclusive", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
+			// This needs a member of an earlier release.
+			"fetchUnstopped",
 			// These only report.
 			"add", "remove", "diagnostics", "dirtyDiagnostics", "withCloud", "cloudDiagnostics", "probeClouds", "cloudFigures", "unitsStatus", "isUnitCheck",
 			"fencing", "testFenceDevice", "missingTargets", "Restarted", "hasRecordedTerm", "restartRefusal",

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
@@ -280,5 +281,54 @@ func TestReloadStopsNoItemBeforeTheVIPWhileThatIsBound(t *testing.T) {
 		r.vm1.reloads(r.t)
 		r.within(2*time.Second, "the new resource runs", func() bool { return slices.Equal(r.vm1.resources.agents.Running(), []string{"default-disk:/new"}) })
 		r.within(2*time.Second, "all runs again", func() bool { return r.vm1.isServing() && r.vm1.unitsRun() })
+	})
+}
+
+func TestVIPIsNotBoundIfAnEarlierItemFails(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Pair: true, Units: true, VIPAfter: true}, func(r *rig) {
+		r.vm2.touchUnits()
+		r.vm2.units.systemd.Break(r.vm2.unitNames()[0], true)
+		r.moveTo(r.vm2)
+		d := r.vm2.session()
+		if r.awaitService(r.vm1); !d.agent.State().Addresses.Since.IsZero() {
+			r.t.Error("vm2 has announced the VIP")
+		}
+	})
+}
+
+func TestStopOfAGroupThatHasFailedIsProof(t *testing.T) {
+	wired(t, fencedThree, func(r *rig) {
+		web := r.vm1.group
+		r.awaitService(web)
+		r.failGroup(web)
+		r.awaitAnyService(web, 0)
+	}, twoGroups)
+}
+
+// The failed group has no agent any more that could stop the item.
+func TestItemOfAGroupThatHasFailedMovesToAnother(t *testing.T) {
+	wired(t, Profile{Nodes: 1, Units: true, Roaming: true}, func(r *rig) {
+		web := r.vm1.group
+		r.awaitService(web)
+		r.failGroup(web)
+		r.vm1.rewrites(func(c *config.Config) {
+			last := len(c.Groups[0].Services) - 1
+			c.Services, c.Groups[0].Services = slices.Concat(c.Services, c.Groups[0].Services[last:]), c.Groups[0].Services[:last]
+		})
+		r.vm1.reloads(r.t)
+		r.within(3*time.Second, "the item runs", func() bool { return r.vm1.runsItem(roamingUnit) })
+	}, laidOut(layout{"": {inside}, "web": {outside}}))
+}
+
+func TestRestartedStandbyFinishesAFailedStop(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Pair: true, Units: true}, func(r *rig) {
+		app := r.vm1.unitNames()[1]
+		r.vm1.touchUnits()
+		r.vm1.units.systemd.Leave(app, systemd.Remains{Process: 4711})
+		r.moveTo(r.vm2)
+		r.throughout(time.Second, "nobody serves", r.nobodyServes)
+		r.restart(r.vm1)
+		r.vm1.units.systemd.Clean(app)
+		r.awaitService(r.vm2)
 	})
 }
