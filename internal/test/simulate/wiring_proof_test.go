@@ -106,7 +106,7 @@ func TestFenceDeviceThatIsKnownToBeWrongIsNotCalled(t *testing.T) {
 	}, func(h *host) { h.scripts.device.vacant.Store(new("vm1")) })
 }
 
-// vm1 is unwell after its boot, so vm2 leads, and needs its vote.
+// vm1 is unhealthy after its boot, so vm2 leads, and needs its vote.
 func TestHolderThatHasRebootedIsNotFenced(t *testing.T) {
 	wired(t, fencedThree, func(r *rig) {
 		r.vm3.retire()
