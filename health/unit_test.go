@@ -20,6 +20,13 @@ type systemBus struct {
 	mute  bool                                  // the bus accepts connections and never answers
 }
 
+// unitProcess is an element of the answer to GetUnitProcesses.
+type unitProcess struct {
+	Group string
+	PID   uint32
+	Line  string
+}
+
 // listen makes s the system bus until the test ends.
 func (s systemBus) listen(t *testing.T) {
 	t.Helper()
@@ -105,6 +112,10 @@ func (s systemBus) answer(call *dbus.Message) *dbus.Message {
 		name := call.Body[0].([]string)[0]
 		path := dbus.ObjectPath("/org/freedesktop/systemd1/unit/" + sd.PathBusEscape(name))
 		answer.Body = []any{[]sd.UnitStatus{{Name: name, LoadState: s.units[path]["LoadState"], ActiveState: s.units[path]["ActiveState"], Path: path, JobPath: "/"}}}
+	case "GetUnitProcesses":
+		answer.Body = []any{[]unitProcess{}}
+	case "GetAll":
+		answer.Body = []any{map[string]dbus.Variant{}}
 	case "Get":
 		path := call.Headers[dbus.FieldPath].Value().(dbus.ObjectPath)
 		text, known := s.units[path][call.Body[1].(string)]
