@@ -117,11 +117,14 @@ func logMove(log *zap.Logger, before, after State) {
 	}
 }
 
+// awaitsLong reports whether a wait that has lasted is for another host.
+func (c Clearance) awaitsLong() bool { return c.Long && len(c.Awaited) > 0 }
+
 func logFencing(log *zap.Logger, before, after State, e Event) {
 	if after.Fencing.Running && !before.Fencing.Running {
 		event.Fencing.Warn(log, zap.String("previous", after.Fencing.Target.Name), zap.Uint64("term", after.Lease.Term))
 	}
-	if c := after.Clearance; c.Long && !before.Clearance.Long && len(c.Awaited) > 0 {
+	if c := after.Clearance; c.awaitsLong() && !before.Clearance.awaitsLong() {
 		log.Warn("the services wait, because a resource may still run on another host", zap.Strings("members", c.Names()))
 	}
 	switch e := e.(type) {
