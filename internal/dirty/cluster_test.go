@@ -233,6 +233,8 @@ func (m *machine) Write(_ context.Context, r *Record) ([]Record, error) {
 }
 
 func (m *machine) Peers() (all []Peer) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	for _, o := range []*machine{m.vm1, m.vm2, m.vm3} {
 		if o != m && !o.removed {
 			all = append(all, Peer{o.identity(), o.Version, o.stopFailure, !o.witness, !o.silent, o.absent})

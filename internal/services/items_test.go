@@ -46,9 +46,11 @@ func TestItemsFollowTheLifeOfAUnit(t *testing.T) {
 			f.Helper()
 			synctest.Wait()
 			wantStates(f.T, f.m, s)
-			if !maps.Equal(observed, f.m.Items()) {
-				f.Errorf("an observer knows %v, not %v", observed, f.m.Items())
-			}
+			f.change(func() {
+				if !maps.Equal(observed, f.m.Items()) {
+					f.Errorf("an observer knows %v, not %v", observed, f.m.Items())
+				}
+			})
 		}
 		want(states{"a": dirty.Stopped, "b": dirty.Stopped})
 		f.Slow("a", time.Second)
