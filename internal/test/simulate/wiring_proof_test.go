@@ -237,6 +237,20 @@ func TestLeaderThatReachesNoDeviceAsksAnotherMember(t *testing.T) {
 	})
 }
 
+// Without a script to run, its attempt would succeed.
+func TestMemberWithoutFencingGivesNoProof(t *testing.T) {
+	wired(t, fencedThree, func(r *rig) {
+		r.vm3.rewrites(func(c *config.Config) { c.Hooks.Fence = nil })
+		r.vm3.reloads(r.t)
+		r.vm3.unhealthy.Store(true)
+		r.failFencing(true)
+		time.Sleep(r.detect)
+		r.vm1.abandon()
+		r.within(3*r.detect, "vm2 has tried", func() bool { return len(r.calls(fence)) > 0 })
+		r.throughout(time.Second, "nobody serves", r.nobodyServes)
+	})
+}
+
 func TestVIPHasItsPlaceAmongTheUnits(t *testing.T) {
 	wired(t, Profile{Nodes: 2, Pair: true, Units: true, VIPAfter: true}, func(r *rig) {
 		r.moveTo(r.vm2)
