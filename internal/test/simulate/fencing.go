@@ -76,7 +76,7 @@ func (h *host) hasBeenIdle(long time.Duration) bool {
 	return !slices.ContainsFunc(h.machine().parts(), func(part *host) bool {
 		t := part.tenure()
 		_, same := shared(t.provides, h.tenure().provides)
-		return (part == h || same || part.isOrphan()) && time.Since(t.busy) <= long
+		return (part == h || same || part.isOrphan()) && (time.Since(t.busy) <= long || part.runningItem() != "") // it may have begun since the last inspection
 	})
 }
 
