@@ -13,9 +13,10 @@
  *
  * The log is atomic. Numbers are not stored, so there is no bound on writes, crashes
  * or fences. A compare-and-set succeeds only if the record has not changed since its
- * writer read it, so a change voids all writes in flight. Likewise, a host's own write
- * changes Report, and so voids a proof that is not in the log yet. An operator only
- * confirms a host that is off.
+ * writer read it, so a change voids all writes in flight. A write of another boot than
+ * the one in the record voids a proof that is not in the log yet. The code clears less:
+ * only what ran under the terms that were read. An operator only confirms a host that
+ * is off.
  *
  * -DCALM adds partitions, failed stops and the decision to fence. At some point the
  * faults end, and one host has the lease, or with -DGROUPS two have one each. Properties:
@@ -65,12 +66,13 @@ typedef Host {
 	unsigned needs : 3;	/* the hosts for which it lacks proof */
 	/* in the cluster's log */
 	unsigned dirty : 1;
+	unsigned ofThisBoot : 1;
 	/* its writes that timed out, and would still be accepted */
 	unsigned lateDirty : 1;
 	unsigned lateClean : 1;
 	/* the fence of this host, by any member */
 	unsigned fence : 2;
-	unsigned sameReport : 1;	/* Report is the one read before the fence began */
+	unsigned sameBoot : 1;	/* the record is of the boot that was read before the fence began */
 	/* only for mutants */
 	unsigned heard : 3;	/* the hosts that have answered "clean" */
 	unsigned orphan : 1;	/* the start in flight is that of an earlier process */
@@ -167,16 +169,18 @@ inline record(j, value) {
 
 inline report(j, value) {
 	record(j, value);
-#ifndef WITHOUT_SAME_REPORT	/* a proof counts whatever the host has written since */
-	h[j].sameReport = 0
+#ifndef WITHOUT_PROOF_OF_ONE_BOOT	/* a proof counts whatever the host has written since */
+	h[j].sameBoot = h[j].sameBoot && h[j].ofThisBoot;
 #endif
+	h[j].ofThisBoot = 1
 }
 
 inline withdraw(j) { h[j].step = IDLE; h[j].needs = 0 }
 
 inline powerOff(j) {
 	withdraw(j);
-	h[j].off = 1; h[j].runs = 0; h[j].starting = 0; h[j].stuck = 0; h[j].mayRun = 0; h[j].heard = 0; h[j].orphan = 0
+	h[j].off = 1; h[j].runs = 0; h[j].starting = 0; h[j].stuck = 0; h[j].mayRun = 0; h[j].heard = 0; h[j].orphan = 0;
+	h[j].ofThisBoot = 0
 }
 
 inline restart(j) {
@@ -192,7 +196,7 @@ inline restart(j) {
 }
 
 inline endFence(j) {
-	h[j].fence = NONE; h[j].sameReport = 0
+	h[j].fence = NONE; h[j].sameBoot = 0
 }
 
 /* The ways in which host i gets proof for host j. */
@@ -296,12 +300,12 @@ end:	do
 	/* Writes that time out. */
 	:: d_step { FAULTY && SLOW(i) && STARTER(i) && ANSWERS(i) && h[i].step == IDLE -> h[i].lateDirty = 1; printf("| %c's mark times out\n", NAME(i)) }
 	:: d_step { FAULTY && SLOW(i) && ANSWERS(i) && WRITES_CLEAN(i) && h[i].dirty -> h[i].lateClean = 1; printf("| %c's \"clean\" times out\n", NAME(i)) }
-	:: d_step { h[i].lateDirty && QUORUM -> h[i].lateDirty = 0; report(i, 1); printf("| %c's late mark arrives\n", NAME(i)) }
-	:: d_step { h[i].lateClean && QUORUM -> h[i].lateClean = 0; report(i, 0); printf("| %c's late \"clean\" arrives\n", NAME(i)) }
+	:: d_step { h[i].lateDirty && QUORUM -> h[i].lateDirty = 0; record(i, 1); printf("| %c's late mark arrives\n", NAME(i)) }
+	:: d_step { h[i].lateClean && QUORUM -> h[i].lateClean = 0; record(i, 0); printf("| %c's late \"clean\" arrives\n", NAME(i)) }
 
 	/* What the others do about this host. */
 	:: d_step { h[i].fence == NONE && MAY_FENCE(i) ->
-		h[i].fence = PERMITTED; h[i].sameReport = 1; printf("| a fence of %c begins\n", NAME(i));
+		h[i].fence = PERMITTED; h[i].sameBoot = 1; printf("| a fence of %c begins\n", NAME(i));
 #ifdef CALM
 		ATTEMPT; assert(!ANSWERS(i) || h[i].runs || h[i].starting)
 #endif
@@ -318,14 +322,14 @@ end:	do
 #if defined(WITHOUT_CONFIRMATION)	/* an operator has no way to give proof */
 #elif !defined(CALM) || defined(DEAD)
 	:: d_step { h[i].fence == NONE && h[i].dirty && CONFIRMABLE(i) ->
-		h[i].fence = PROVED; h[i].sameReport = 1; printf("| an operator confirms that %c has stopped\n", NAME(i)) }
+		h[i].fence = PROVED; h[i].sameBoot = 1; printf("| an operator confirms that %c has stopped\n", NAME(i)) }
 #endif
 #ifdef DEAD
 	:: d_step { calm && !h[i].off && h[i].dirty && SUSPECT(i) && SPARE(i) -> powerOff(i); printf("| an operator switches %c off\n", NAME(i)) }
 #endif
 	:: d_step { h[i].fence == PROVED && QUORUM ->
 		if
-		:: h[i].sameReport -> record(i, 0); printf("| the log has the proof for %c\n", NAME(i))
+		:: h[i].sameBoot -> record(i, 0); printf("| the log has the proof for %c\n", NAME(i))
 		:: else -> printf("| the proof for %c is outdated\n", NAME(i))
 		fi;
 		endFence(i) }
@@ -370,8 +374,8 @@ inline lose(j) {
 #else
 	record(j, 1);
 #endif
-#ifdef WITHOUT_VOID_BY_RECOVERY	/* a kept proof outlives the recovery, and the old log has its Report */
-	h[j].sameReport = (h[j].fence != NONE)
+#ifdef WITHOUT_VOID_BY_RECOVERY	/* a kept proof outlives the recovery, and the old log has its boot */
+	h[j].sameBoot = (h[j].fence != NONE)
 #else
 	endFence(j)
 #endif
@@ -383,7 +387,7 @@ active proctype recover() {
 #endif
 
 #ifdef CALM
-#define LAST_FENCE(j)	(h[j].fence == PROVED && h[j].sameReport && !h[j].lateDirty && HEALTHY(NEXT(j)) && HEALTHY(PREVIOUS(j)))
+#define LAST_FENCE(j)	(h[j].fence == PROVED && h[j].sameBoot && !h[j].lateDirty && HEALTHY(NEXT(j)) && HEALTHY(PREVIOUS(j)))
 
 active proctype ending() {
 	if

@@ -195,8 +195,7 @@ func (k *Keeper) follow(r Record) {
 	switch {
 	case r.Report == before.Report:
 		k.own.excuse(func(run Run) bool {
-			same := func(o Run) bool { return o.Group == run.Group && o.Term == run.Term }
-			return slices.ContainsFunc(before.Runs, same) && !slices.ContainsFunc(r.Runs, same)
+			return slices.ContainsFunc(before.Runs, run.sameTenure) && !slices.ContainsFunc(r.Runs, run.sameTenure)
 		})
 	case r.Process != k.process && r.Process != k.log.EndedClean():
 		k.own.inherit(r.Runs, r.Boot != k.boot && r.Boot != "" && k.boot != "")
@@ -236,10 +235,12 @@ func (k *Keeper) sync(ctx context.Context) ([]Record, error) {
 	return nil, errContended
 }
 
-// clear writes a proof for the runs of a record that proved selects. A proof is void if the host has written since it
-// was read, because the host may have started something after the proof.
-func (k *Keeper) clear(ctx context.Context, read Record, proved func(Run) bool) error {
-	for r, attempt := read, 0; r.Report == read.Report && slices.ContainsFunc(r.Runs, proved); attempt++ {
+// clear writes a proof for the runs of a record that covers selects. What the host has written since under another boot
+// or another term stays, because it may have started that after the proof.
+func (k *Keeper) clear(ctx context.Context, read Record, covers func(Run) bool) error {
+	covered := filter(read.Runs, covers)
+	proved := func(r Run) bool { return covers(r) && slices.ContainsFunc(covered, r.sameTenure) }
+	for r, attempt := read, 0; r.sameBoot(read.Writer) && slices.ContainsFunc(r.Runs, proved); attempt++ {
 		if attempt == maxWrites {
 			return errContended
 		}

@@ -55,6 +55,35 @@ func TestFenceProvesNothingAboutALaterStart(t *testing.T) {
 	})
 }
 
+// The host may write between the survey and its fence, for instance because it wins the election of another group.
+func TestFenceCoversWhatItsBootWritesMeanwhile(t *testing.T) {
+	laterTerm := changed(serving(), func(r *Report) { r.Term++ })
+	for name, test := range map[string]struct {
+		boot      string
+		meanwhile func(*machine)
+		want      string
+	}{
+		"another group":                      {"first", func(m *machine) { m.tell("web", hooksOnly(marked())) }, ""},
+		"a failed stop":                      {"first", func(m *machine) { m.tell("", failed()) }, ""},
+		"a failed stop, without a boot ID":   {"", func(m *machine) { m.tell("", failed()) }, ""},
+		"a new process":                      {"first", func(m *machine) { m.start("first"); m.tell("", failed()) }, ""},
+		"a new process, without a boot ID":   {"", func(m *machine) { m.start(""); m.tell("", serving()) }, "vm1 silent"},
+		"a later lease, after a storage cut": {"first", func(m *machine) { m.tell("", laterTerm) }, "vm1 silent"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.vm1.start(test.boot)
+				s.vm1.tell("", serving())
+				s.vm1.silent, s.vm1.addresses = true, []string{"192.0.2.2"}
+				s.vm2.finds("", marked(), "vm1 silent")
+				test.meanwhile(s.vm1)
+				s.vm2.in("").Fenced(s.vm1.ID)
+				s.vm2.finds("", marked(), test.want)
+			})
+		})
+	}
+}
+
 func TestFenceProvesOnlyTheResourcesOfItsGroup(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.vm1.tell("a", hooksOnly(serving()))

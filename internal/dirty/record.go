@@ -33,6 +33,11 @@ func (w Writer) owns(r Record) bool {
 	return r.ID == w.ID || len(r.Runs) > 0 && r.Address == w.Address && r.Machine == w.Machine
 }
 
+// sameBoot reports whether the host is known not to have booted between two writers.
+func (w Writer) sameBoot(o Writer) bool {
+	return w.Process == o.Process || w.Boot != "" && w.Boot == o.Boot
+}
+
 // Run is what may run on a host for one group. It also describes what a holder wants to start.
 type Run struct {
 	Group string `json:"group"`          // "" is the default group
@@ -52,6 +57,9 @@ type Run struct {
 const maxAddresses, maxFailure = 16, 300
 
 func (r Run) empty() bool { return !r.Service && len(r.Items) == 0 }
+
+// sameTenure reports whether two runs of a host began under the same lease.
+func (r Run) sameTenure(o Run) bool { return r.Group == o.Group && r.Term == o.Term }
 
 // blocks reports whether r, on another host, is a resource of want. Groups that have never shared a host may use the
 // same name for different items.
