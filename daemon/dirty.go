@@ -142,8 +142,12 @@ func (g *group) dirtyDiagnostics(s cluster.Status, state agent.State) (all []dia
 	return all
 }
 
-// checkClean returns an error if this host must not leave: it could give no proof afterwards.
+// checkClean returns an error if this host must not leave: it could give no proof afterwards. One that was
+// removed can give none before it has left and joined again.
 func (h *host) checkClean(ctx context.Context) error {
+	if s := h.node.Status(); s.Removed || !s.Member {
+		return nil
+	}
 	why, err := h.dirty.Remains(ctx)
 	if why != "" {
 		return diag.ResourceKeepsMember(h.cfg.settings().Node.Name, why)

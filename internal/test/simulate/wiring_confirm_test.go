@@ -119,3 +119,22 @@ func TestRemovedHostStaysDirtyUntilItIsConfirmed(t *testing.T) {
 		r.awaitService(r.vm2)
 	})
 }
+
+// A removed host can't write its record. It must leave before it can join again, and give proof.
+func TestRemovedHostLeavesAlthoughTheLogHasItAsDirty(t *testing.T) {
+	for name, stops := range map[string]bool{"it has stopped": true, "its stop fails": false} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, withResource, func(r *rig) {
+				r.strand(r.vm3)
+				r.remove(r.vm3, r.vm2)
+				r.vm3.setResources(!stops)
+				time.Sleep(15 * time.Second)
+				began := time.Now()
+				r.must(r.vm3.session().operators.Leave(r.t.Context(), control.Leaving{TwoVoters: true}))
+				if took := time.Since(began); took > 2*r.detect {
+					r.t.Errorf("it has taken %s", took)
+				}
+			})
+		})
+	}
+}
