@@ -112,6 +112,9 @@ func (l *dirtyLog) route(r *router) {
 
 // commit runs on the leader. Its response leaves out the clean hosts that are no members, since they never go.
 func (l *dirtyLog) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
+	if l.hasLostQuorum() {
+		return nil, cluster.ErrNoLeader
+	}
 	var err error
 	if r == nil {
 		err = l.replicator.barrier(ctx)
@@ -126,6 +129,20 @@ func (l *dirtyLog) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record,
 	return slices.DeleteFunc(l.Records(), func(o dirty.Record) bool {
 		return len(o.Runs) == 0 && !l.inConfiguration(raft.ServerID(o.ID)) && (r == nil || o.Key != r.Key)
 	}), nil
+}
+
+// hasLostQuorum reports whether this leader has lost its lease for lack of answers. Raft steps down only later, and an
+// entry in between would win this host the next election, whatever the priorities.
+func (m *raftGroup) hasLostQuorum() bool {
+	voters := m.view.Voters()
+	silent := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool {
+		return id == m.self || m.now().Sub(m.protocol.LastAcked(id)) < m.protocol.Length()
+	})
+	if 2*len(silent) < len(voters) {
+		return false
+	}
+	_, until := m.protocol.Current() // a lease through a store outlasts its last answer by more
+	return until == 0
 }
 
 // hasQuorumWithout reports whether this leader would keep its quorum if those members were switched off.

@@ -172,6 +172,24 @@ func TestVoterThatTheQuorumNeedsIsNotFenced(t *testing.T) {
 	}
 }
 
+// The holder stops its service while it still leads. An entry about that would make its log the longest.
+func TestCleanStopWithoutAQuorumDoesNotDecideTheNextElection(t *testing.T) {
+	wired(t, fencedThree, func(r *rig) {
+		r.vm3.retire()
+		time.Sleep(2 * r.detect)
+		r.isolate(r.vm1.session())
+		time.Sleep(3 * r.detect)
+		r.network.heal()
+		if r.awaitAnyService(r.vm1, 0); !r.vm2.isServing() {
+			r.t.Error("the host with the lower priority serves")
+		}
+	}, func(h *host) {
+		if h.settings.Preempt = false; h.name == "vm2" {
+			h.settings.Node.Priority = 250
+		}
+	})
+}
+
 // The successor loses its quorum during the fence. No device works afterwards.
 func TestFenceOutlastsTheLease(t *testing.T) {
 	wired(t, fencedThree, func(r *rig) {
