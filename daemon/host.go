@@ -19,6 +19,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/services"
 )
 
 // host owns the groups and everything that they share: the membership, the
@@ -46,6 +47,7 @@ type host struct {
 	witness    witness
 	verifier   verifier
 	dirty      *dirty.Keeper
+	items      services.Owners
 	spreader   *spreader.Spreader
 	azure      *evacuate.Evacuator // nil without scheduled events
 }

@@ -23,7 +23,7 @@ type placement struct {
 	want      *config.Config // what the group is configured to have
 	active    *config.Config // what its gate, agent and hooks have
 	withheld  []vip.Address
-	postponed bool // the group's first hooks wait for a grant: another group may still run the service
+	postponed bool // the group's first hooks wait for another group on this host, which may still run the service
 }
 
 // idle reports whether the hooks that the group has on other hosts are not in effect here.
@@ -57,11 +57,18 @@ func (g *group) place(want *config.Config) *placement {
 	case len(missing) < len(want.VIP.Addresses) && (len(before.withheld) > 0 || needed && safe && g.canWithhold()):
 		active.VIP, active.Hooks.Addresses = without(want, missing).VIP, except(want.Hooks.Addresses, missing)
 		p.active, p.withheld = &active, want.VIP.Without(active.VIP).Addresses
-	case want.RunsService() && !before.active.RunsService():
+	case want.RunsService() && !before.active.RunsService() && g.sharesClaim(missing):
 		active.Hooks, active.Services = before.active.Hooks, before.active.Services
 		p.active, p.postponed = &active, true
 	}
 	return p
+}
+
+// sharesClaim reports whether another group on this host claims one of the addresses.
+func (g *group) sharesClaim(addresses []string) bool {
+	return slices.ContainsFunc(g.host.all(), func(o *group) bool {
+		return o != g && len(except(addresses, *o.claims.own.Load())) < len(addresses)
+	})
 }
 
 // isEstablished reports whether the group has had all its addresses granted on this host, even before a restart.

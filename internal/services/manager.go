@@ -19,6 +19,7 @@ import (
 type Manager struct {
 	host      Systemd
 	resources *ocf.Set
+	owners    *Owners
 	log       *zap.Logger
 	turn      chan struct{} // semaphore: held during a series of jobs
 
@@ -49,7 +50,7 @@ type unit struct {
 	job        Job           // the running or the last one
 	stray      time.Time     // when it was last found running on this standby
 	disturbed  time.Time     // when it was last seen not to be up
-	heldUp     bool          // its stop has had to wait for a failed one
+	heldUp     bool          // its stop has had to wait for a failed one, or for another manager
 	restarting bool          // at the last change of its verdict
 	previous   *unit         // listed before it
 	failures   int           // of the stop, in a row
@@ -63,7 +64,7 @@ type unit struct {
 
 // NewManager returns the manager of the units in list. Call [Manager.Run] next.
 func NewManager(host Systemd, resources *ocf.Set, list []Service, log *zap.Logger) *Manager {
-	m := &Manager{host: host, resources: resources, log: log, turn: make(chan struct{}, 1), next: make(chan struct{}), work: make(chan struct{}), abort: func() {}}
+	m := &Manager{host: host, resources: resources, owners: new(Owners), log: log, turn: make(chan struct{}, 1), next: make(chan struct{}), work: make(chan struct{}), abort: func() {}}
 	m.inherit(list)
 	return m
 }

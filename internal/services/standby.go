@@ -20,7 +20,7 @@ const stopRetryDelay = time.Second
 func (m *Manager) Run(ctx context.Context) error {
 	defer m.close()
 	for ctx.Err() == nil {
-		changed := m.woken()
+		changed, freed := m.woken(), m.owners.next()
 		var retry <-chan time.Time
 		if m.needsStop(ctx) && m.inTurn(ctx, func() error { return m.stopStrays(ctx) }) != nil {
 			m.noteHoldUp()
@@ -28,6 +28,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		}
 		select {
 		case <-changed:
+		case <-freed:
 		case <-retry:
 		case <-ctx.Done():
 		}
@@ -39,6 +40,7 @@ func (m *Manager) Run(ctx context.Context) error {
 func (m *Manager) needsStop(ctx context.Context) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.own()
 	for _, u := range m.units {
 		m.follow(ctx, u)
 	}
@@ -47,7 +49,7 @@ func (m *Manager) needsStop(ctx context.Context) bool {
 
 // isStray reports whether u may run although it must not. The caller holds m.mu.
 func (m *Manager) isStray(u *unit) bool {
-	return m.standby && u.state == dirty.MayRun
+	return m.standby && u.state == dirty.MayRun && !m.awaitsOwner(u)
 }
 
 // stopStrays stops the units that must not run, up to the first failure. It lets a package upgrade finish the start of a unit first,
@@ -104,6 +106,7 @@ func (m *Manager) close() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.closed = true
+	m.own()
 	m.abort()
 	for _, u := range slices.Concat(m.units, m.removed) {
 		u.unfollow()

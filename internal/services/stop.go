@@ -56,6 +56,9 @@ func (m *Manager) stopLater(ctx context.Context, name string) error {
 		return err
 	}
 	for _, u := range slices.Backward(units) {
+		if m.has(func(listed *unit) bool { return listed == u && m.awaitsOwner(u) }) {
+			continue // Run stops it later, if its owner does not
+		}
 		if first && m.verdictOf(ctx, u).State.runs() {
 			m.logStray(u)
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/vipd/vipd/agent"
@@ -124,8 +123,7 @@ func (d *vipd) checkUnit(ctx context.Context, probe health.Own) error {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
 	err := probe.Try(ctx)
-	taken := isRoaming(strings.TrimPrefix(probe.What, "unit ")) && h.machine().layout.Load().roamsTo() != h.settings.Group // its next group may stop it first
-	if ctx.Err() == nil && !d.process.dead.Load() && !h.units.harmed && !taken {
+	if ctx.Err() == nil && !d.process.dead.Load() && !h.units.harmed {
 		h.world.judgeLocked(invUnitCheckIsTrue, err == nil).orFail("%s: the check of %s fails, and no unit has failed: %v", h.name, probe.What, err)
 	}
 	return err

@@ -151,3 +151,38 @@ func TestRenamedGroupFencesNoHostWhoseCleanStopWasNotRecorded(t *testing.T) {
 		})
 	}
 }
+
+// The hook may have to stop what uses the item.
+func TestRenamedGroupLeavesAnItemAloneUntilTheOldHookHasRun(t *testing.T) {
+	for name, ocf := range map[string]bool{roamingUnit: false, roamingResource: true} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, Profile{Nodes: 1, Units: true, OCF: ocf, Roaming: true}, func(r *rig) {
+				web := r.vm1.in("web")
+				r.awaitService(web)
+				web.scripts.notify.hangs.Store(int64(3 * time.Second))
+				r.running.Go(func() { _ = r.vm1.deploy(afterRename, nil, nil) }) // the test looks at the effect
+				r.throughout(3*time.Second, "the item runs", func() bool { return r.vm1.runsItem(name) })
+				r.within(15*time.Second, "www serves", r.vm1.in("www").isServing)
+			}, laidOut(beforeRename, "www"))
+		})
+	}
+}
+
+// The daemon has died as the holder, and started with a file without the default group. vm2 disputes the VIP.
+func TestDefaultGroupThatReturnsStopsItsUnitsWithoutAGrant(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Units: true}, func(r *rig) {
+		d, renamed := r.vm1.session(), layout{"www": {outside}}
+		r.vm1.layout.Store(&renamed)
+		d.kill("is killed", false)
+		r.vm1.boot()
+		r.must(r.vm2.deploy(renamed, nil, nil))
+		r.must(r.vm3.deploy(renamed, nil, nil))
+		r.vm1.in("www").unhealthy.Store(true)
+		r.within(30*time.Second, "vm1 stands by", func() bool { return r.vm1.in("www").session() != nil && r.vm2.in("www").world.serving(true) != nil })
+		if r.vm1.unitsRest() {
+			r.t.Fatal("the units have not been left")
+		}
+		r.must(r.vm1.deploy(layout{"": {outside}}, nil, nil))
+		r.within(3*time.Second, "the units stop", r.vm1.unitsRest)
+	}, laidOut(layout{"": {outside}}, "www"))
+}
