@@ -94,6 +94,11 @@ var (
 		reason: "Raft can't go on after a write to its log has failed or hangs. The daemon exits, and systemd restarts it.",
 		limit:  "vipd exits if a write to its Raft log fails or hangs",
 	})
+	exStuckAtLeave = exempt(exemption{
+		name:   "leave that can't remove the address",
+		reason: "The process exits in place of its next session, so that a new one clears the kernel.",
+		limit:  "if the kernel refuses to remove a VIP at `vipd leave`",
+	})
 	exOnlyVoter = exempt(exemption{
 		name:   "only voter",
 		reason: "The only voter begins a new term by exiting.",

@@ -117,6 +117,7 @@ type vipd struct {
 	left      bool                           // the last session ended because the host left its cluster
 	rehearsed []cluster.DrillStep            // of the stop drill that ended the previous process
 	ended     atomic.Bool                    // the daemon has ended by itself
+	leaving   atomic.Bool                    // `vipd leave` runs, or has succeeded
 	ready     atomic.Bool                    // the fields below are set
 	session   *daemon.Session
 	node      *election.Node // of the session

@@ -99,7 +99,10 @@ func (d *vipd) leave(ctx context.Context) error {
 	if d.node.Status().Cluster == "" {
 		return cluster.ErrNotMember
 	}
-	return d.operators.Leave(ctx, control.Leaving{TwoVoters: true})
+	d.leaving.Store(true)
+	err := d.operators.Leave(ctx, control.Leaving{TwoVoters: true})
+	d.leaving.Store(err == nil)
+	return err
 }
 
 // remove takes a host out of the cluster by a command on another.

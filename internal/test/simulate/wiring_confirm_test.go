@@ -138,3 +138,20 @@ func TestRemovedHostLeavesAlthoughTheLogHasItAsDirty(t *testing.T) {
 		})
 	}
 }
+
+func TestLeaveThatCannotRemoveTheVIPEndsInANewProcess(t *testing.T) {
+	wired(t, Profile{Nodes: 3}, func(r *rig) {
+		refuse := func(refuses bool) {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.vm3.kernel.faults.unbind = refuses
+			r.ledger.begins(r.vm3.ids...)
+		}
+		d := r.vm3.session()
+		refuse(true)
+		r.must(d.leave(r.t.Context()))
+		r.within(r.detect, "the process ends", d.process.dead.Load)
+		refuse(false)
+		r.must(r.joinAll())
+	})
+}

@@ -116,6 +116,7 @@ func (w *world) checkExit(d *vipd, err error) {
 	asked := rehearsed || errors.Is(err, election.ErrLeft) || errors.Is(err, election.ErrDiverged) && h.restored || d.agent != nil && d.agent.State().Orders.Stopping
 	if !d.process.dead.Load() {
 		w.judgeLocked(invNoUnaskedExit, err == nil || asked).unless(exOnlyVoter, alone).unless(exFailedDisk, d.diskFailed.Load()).
+			unless(exStuckAtLeave, d.leaving.Load() && errors.Is(err, errKernel)).
 			orFail("%s: the daemon exits unasked: %v", h.name, err)
 	}
 }
