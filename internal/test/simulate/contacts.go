@@ -81,6 +81,9 @@ func (d *vipd) mustKnowFailedStop(o *host) bool {
 	if at, known := t.reported[d.process]; known && !at.After(opened) {
 		return true
 	}
+	if t.urgent { // the hook is cancelled only after the switchover
+		return false
+	}
 	return !t.failed.IsZero() && !t.failed.After(opened) && t.failed.Sub(w.census.troubled) > 3*w.detect
 }
 
