@@ -23,7 +23,7 @@ func (r *Release) noteLease(l Lease) {
 // hasStopped reports whether the service was stopped cleanly and clients cannot reach the VIPs here.
 func (s State) hasStopped() bool {
 	h := s.Hook
-	return h.settled() && h.Role != "" && h.Role != Master && h.Err == "" && s.silenced()
+	return h.settled() && h.Role != "" && h.Role != Master && h.Err == "" && !s.Run.Left && s.silenced()
 }
 
 // owesRelease reports whether the next holder would fence this host for its last lease. It may have ended.

@@ -20,6 +20,7 @@ type Run struct {
 	Service dirty.State           // of what the hooks start
 	Failure string                // why the hook has failed to stop it
 	Items   map[string]dirty.Item // the units and OCF resources
+	Left    bool                  // the record has a service of the group that no hook here knows
 	Retry   time.Time             // when that hook runs again; zero if it need not
 	Pause   time.Duration         // before the last retry
 	Told    SetRun
@@ -75,6 +76,7 @@ func (d *decision) noteObserved(e Observed) {
 	if r.Items = e.Items; e.Inherited && d.Policy.Service && r.Service == dirty.Unknown {
 		r.Service, r.Failure = dirty.MayRun, d.Hook.ownStopFailure()
 	}
+	r.Left = e.Inherited && !d.Policy.Service
 	d.Clearance.suspect(e.Suspects)
 }
 

@@ -186,3 +186,15 @@ func TestDefaultGroupThatReturnsStopsItsUnitsWithoutAGrant(t *testing.T) {
 		r.within(3*time.Second, "the units stop", r.vm1.unitsRest)
 	}, laidOut(layout{"": {outside}}, "www"))
 }
+
+// An earlier release knows only the group's record of holders. The simulator fails on a release that is not true.
+func TestRemovedGroupRecordsNoReleaseAfterAFailedStop(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Fenced: true}, func(r *rig) {
+		r.vm1.scripts.notify.fails.Store(true)
+		r.must(r.vm1.deploy(layout{"web": {inside}}, nil, nil))
+		d := r.vm1.session()
+		d.session.Stop()
+		r.within(20*time.Second, "vm1 ends", d.process.dead.Load)
+		r.awaitAnyService(r.vm2, 1)
+	}, twoGroups)
+}
