@@ -23,7 +23,7 @@ type placement struct {
 	want      *config.Config // what the group is configured to have
 	active    *config.Config // what its gate, agent and hooks have
 	withheld  []vip.Address
-	postponed bool // the group's first hooks wait for another group on this host, which may still run the service
+	postponed bool // the group's first hooks wait for a grant, see [group.mayDisturb]
 }
 
 // idle reports whether the hooks that the group has on other hosts are not in effect here.
@@ -57,16 +57,17 @@ func (g *group) place(want *config.Config) *placement {
 	case len(missing) < len(want.VIP.Addresses) && (len(before.withheld) > 0 || needed && safe && g.canWithhold()):
 		active.VIP, active.Hooks.Addresses = without(want, missing).VIP, except(want.Hooks.Addresses, missing)
 		p.active, p.withheld = &active, want.VIP.Without(active.VIP).Addresses
-	case want.RunsService() && !before.active.RunsService() && g.sharesClaim(missing):
+	case want.RunsService() && !before.active.RunsService() && g.mayDisturb(missing):
 		active.Hooks, active.Services = before.active.Hooks, before.active.Services
 		p.active, p.postponed = &active, true
 	}
 	return p
 }
 
-// sharesClaim reports whether another group on this host claims one of the addresses.
-func (g *group) sharesClaim(addresses []string) bool {
-	return slices.ContainsFunc(g.host.all(), func(o *group) bool {
+// mayDisturb reports whether the group's first hooks could act on the service of another group that still has the
+// addresses. A holder would start it. A standby would stop it, which matters only if that group is on this host.
+func (g *group) mayDisturb(addresses []string) bool {
+	return g.node.Lease().Held || g.agent.State().Hook.Role == agent.Master || slices.ContainsFunc(g.host.all(), func(o *group) bool {
 		return o != g && len(except(addresses, *o.claims.own.Load())) < len(addresses)
 	})
 }

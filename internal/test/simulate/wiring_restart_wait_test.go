@@ -159,9 +159,10 @@ func TestRestartWaitsForAReloadUntilItsCommandEnds(t *testing.T) {
 
 func TestRestartWaitsForTheGrantOfANewGroup(t *testing.T) {
 	wired(t, Profile{Nodes: 2, Pair: true}, func(r *rig) {
-		r.must(r.vm2.deploy(layout{"": {inside}}, nil, nil))
+		r.must(r.vm2.session().operators.Pause(r.t.Context(), control.Target{})) // so vm1 keeps the lease, under which the hooks wait
+		r.must(r.vm1.deploy(layout{"": {inside}}, nil, nil))
 		time.Sleep(time.Second)
-		r.isBusy(r.vm2, "another member has one of its VIPs in another group")
+		r.isBusy(r.vm1, "another member has one of its VIPs in another group")
 	}, laidOut(layout{"web": {inside}}))
 }
 
