@@ -28,6 +28,15 @@ the configuration.`,
 				return err
 			}
 			cfg, hostProblems, err := loadMember(o.config)
+			if err != nil && process == nil && isRetried(c.Context(), o.config) {
+				err = awaitHost(c.Context(), func() (err error) {
+					cfg, hostProblems, err = loadMember(o.config)
+					return err
+				}, func(why error) { c.PrintErrf("vipd: waiting until this is fixed:\n%v\n", why) })
+				if c.Context().Err() != nil {
+					return nil
+				}
+			}
 			if err != nil {
 				return final(err)
 			}
