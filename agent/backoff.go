@@ -74,6 +74,9 @@ func (b *Backoff) expire(now time.Time) {
 func (d *decision) forgetFailures() {
 	d.Backoff.expire(d.now)
 	d.Risks.forgetFailure()
+	if d.Lease.Frozen && d.Service.Failure != "" && !d.Service.Drill && d.Move.Stage == Staying { // no timer would retry it
+		d.restartService()
+	}
 }
 
 // updateBackoff ends an expired backoff, and resets the failure count once the

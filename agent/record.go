@@ -60,7 +60,7 @@ func (a *Agent) observe(tick bool) Event {
 	if !tick {
 		e.Suspects = a.observed.Suspects
 	}
-	if reflect.DeepEqual(e, a.observed) && !(tick && e.Inherited) {
+	if reflect.DeepEqual(e, a.observed) && !(tick && (e.Inherited || e.Recovered)) {
 		return nil
 	}
 	a.observed = e

@@ -77,6 +77,9 @@ func (d *decision) noteObserved(e Observed) {
 		r.Service, r.Failure = dirty.MayRun, d.Hook.ownStopFailure()
 	}
 	r.Left = e.Inherited && !d.Policy.Service
+	if h := d.Hook; e.Recovered && h.Role == Master && h.OfUnits && d.serves() && d.Move.Stage == Staying {
+		d.Hook.repeat() // adopts it, and starts the rest
+	}
 	d.Clearance.suspect(e.Suspects)
 }
 

@@ -110,14 +110,16 @@ func (d *decision) retryService() {
 	case d.Lease.Frozen, d.Orders.Paused:
 		d.Backoff.prolong(d.now)
 	case d.Search.Alone && d.Move.Stage == Staying && !d.Orders.Stopping:
-		s.Restarting, s.Restarted = true, d.now
+		d.restartService()
 	}
 }
+
+func (d *decision) restartService() { d.Service.Restarting, d.Service.Restarted = true, d.now }
 
 // restartWithoutVIPs removes the VIPs before a reload stops an item that they depend on. The next start binds them at
 // their place.
 func (d *decision) restartWithoutVIPs() {
-	d.Service.Restarting, d.Service.Restarted = true, d.now
+	d.restartService()
 	d.unbind()
 }
 

@@ -25,7 +25,7 @@ func (g *group) diagnostics(s cluster.Status) []diag.Diagnostic {
 	if state.Search.Alone && state.Addresses.Complete {
 		all = append(all, diag.NoSuccessor(settings.Node.Name, state.Told.Reason))
 	}
-	all = slices.Concat(all, g.cloudDiagnostics(s), s.Diagnostics, g.relay.Diagnostics(s), g.units.Diagnostics(), state.Interference.Diagnostics(time.Now()))
+	all = slices.Concat(all, g.cloudDiagnostics(s), s.Diagnostics, g.relay.Diagnostics(s), g.unitDiagnostics(), state.Interference.Diagnostics(time.Now()))
 	if state.Addresses.UnbindErr != "" {
 		all = append(all, diag.VIPsNotRemoved(state.Addresses.UnbindErr))
 	}

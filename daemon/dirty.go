@@ -83,7 +83,9 @@ func (h *host) closeDirty(ctx context.Context) {
 type serviceRecord struct{ g *group }
 
 func (r serviceRecord) Observe(others bool) agent.Observed {
-	return agent.Observed{Items: r.g.units.Items(), Inherited: r.g.dirty.Inherited(), Suspects: others && r.g.dirty.Suspects()}
+	return agent.Observed{
+		Items: r.g.units.Items(), Recovered: r.g.units.Recovered(), Inherited: r.g.dirty.Inherited(), Suspects: others && r.g.dirty.Suspects(),
+	}
 }
 
 // Report reads the items after it has withdrawn a permit, since a start may have begun after the agent's last look.

@@ -41,6 +41,7 @@ type group struct {
 	vacancy *vacancyGuard // inside kernel
 	hooks   *scripts
 	units   *services.Manager
+	audit   services.Audit
 	agents  *ocf.Set // the OCF resources among units
 	dirty   *dirty.Group
 	cloud   *cloud.Reconciler
@@ -135,7 +136,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 func (g *group) addFeatures() {
 	cfg := &g.cfg
 	g.drills = drill.New(drill.Config{
-		Node: g.node, Agent: g.agent, Monitor: cfg.Monitor, Units: g.units, Settings: cfg.settings, Forecast: forecastDrill, Previous: cfg.Rehearsed, Ending: g.ending, Log: cfg.Log,
+		Node: g.node, Agent: g.agent, Monitor: cfg.Monitor, Units: g.units, Settings: cfg.settings, Target: g.drillTarget, Forecast: forecastDrill, Previous: cfg.Rehearsed, Ending: g.ending, Log: cfg.Log,
 		CarriesGroups: func() bool { return g == g.host.main && len(g.host.activeGroups()) > 0 },
 	})
 	g.probes = lbprobe.Timer{Node: g.node, Probers: cfg.Probers, Settings: cfg.settings, State: g.agent.State, Answering: g.answering, Log: cfg.Log}

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,6 +70,7 @@ func (v verifier) parts() map[string]readiness.Part {
 		if segments := g.observed.segments.Load(); segments != nil {
 			p.Segments = *segments
 		}
+		p.Items, p.Warnings = strings.Fields(itemNames(cfg)), g.unitDiagnostics()
 		p.Resources = g.agents.Unstopped()
 		p.Port, p.Passes = g.observed.port.Result()
 		for _, c := range cfg.Checks {

@@ -97,7 +97,7 @@ func (h *host) reloadWith(ctx context.Context, next *config.Config, changes []co
 	if !dryRun || len(changes) == 0 {
 		h.pending.Store(nil)
 	}
-	answer.Warnings = append(answer.Warnings, diag.Lines(slices.Concat(h.detectDiagnostics(), h.missingTargets(next)))...)
+	answer.Warnings = append(answer.Warnings, diag.Lines(slices.Concat(h.detectDiagnostics(), h.missingTargets(next), h.unitWarnings(ctx, next)))...)
 	for _, d := range h.previewDisputes(next) {
 		answer.Warnings = append(answer.Warnings, hint.Text(d))
 	}

@@ -35,6 +35,7 @@ func (g *group) tasks() []task {
 		{"inherited", readyAtStart(g.runTickles)},
 		{"scripts", readyAtStart(g.watchScripts)},
 		{"units", readyAtStart(g.units.Run)},
+		{"unit audit", readyAtStart(g.auditUnits)},
 		{"proofs", readyAtStart(g.dirty.Run)},
 		{"cloud", readyAtStart(g.cloud.Run)},
 		{"drills", readyAtStart(g.drills.Run)},

@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/systemd"
 )
 
 // withUnitChecks returns checks, after a holder check for each unit of c.
@@ -62,12 +63,20 @@ func (h *host) extendStopTimeout() {
 	}
 }
 
+// listedUnits returns the items of all groups.
+func listedUnits(file *config.Config) (all []config.Service) {
+	for _, part := range file.All() {
+		all = append(all, part.Services...)
+	}
+	return all
+}
+
 // checkUnits returns, with their places in the file, the units of c that cannot run on this host.
 func checkUnits(ctx context.Context, c *config.Config) error {
 	all := config.Errors{Problems: c.CheckResources(ctx)}
 	for _, part := range c.All() {
-		for i := range part.Services {
-			if _, err := services.Inspect(ctx, part.Services, i); err != nil {
+		for i, item := range part.Services {
+			if _, err := services.Inspect(ctx, systemd.Host{}, item, listedUnits(c)); err != nil {
 				if placed, ok := errors.AsType[*config.Errors](part.ServiceProblem(i, err)); ok {
 					all.Problems = append(all.Problems, placed.Problems...)
 				}

@@ -136,7 +136,7 @@ func (s systemBus) answer(call *dbus.Message) *dbus.Message {
 
 func TestAUnitIsActive(t *testing.T) {
 	unit := func(active, load string) map[string]string {
-		return map[string]string{"ActiveState": active, "LoadState": load, "Result": "success", "NRestarts": ""}
+		return map[string]string{"ActiveState": active, "LoadState": load, "Result": "success", "NRestarts": "", "ConsistsOf": ""}
 	}
 	const folder = "/org/freedesktop/systemd1/unit/"
 	systemBus{units: map[dbus.ObjectPath]map[string]string{

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/cmd/vipd/doctor"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
@@ -222,6 +223,14 @@ func (d setupDaemon) Check(ctx context.Context, text string) error {
 		return withoutPlace(err)
 	}
 	return d.check(ctx, cfg)
+}
+
+func (d setupDaemon) Warnings(ctx context.Context) []diag.Diagnostic {
+	cfg, err := config.Load(d.defaults.File)
+	if err != nil {
+		return nil // the start says why
+	}
+	return doctor.UnitWarnings(ctx, cfg)
 }
 
 func (d setupDaemon) Enter(ctx context.Context) error { return d.enter(ctx, d.client) }

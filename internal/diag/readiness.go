@@ -31,7 +31,7 @@ var _ = declare(
 	Entry{Code: CodeServicePortBlocked, Meaning: "a standby's firewall blocks the port of `drill.probe`"},
 	Entry{Code: CodeDataDirUnwritable, Meaning: "a test write to a member's `data_dir` fails"},
 	Entry{Code: CodeOutOfDescriptors, Meaning: "a member has too few file descriptors for a failover"},
-	Entry{Code: CodeSettingMissing, Meaning: "a standby lacks the holder's fencing, relay or service"},
+	Entry{Code: CodeSettingMissing, Meaning: "a standby lacks the holder's fencing or relay, or lists other services"},
 	Entry{Code: CodeExclusiveViolated, Meaning: "an exclusive check passes on several hosts"},
 	Entry{Code: CodeFailoverNoQuorum, Meaning: "too few voters would remain without the holder"},
 	Entry{Code: CodeFailoverNoStandby, Meaning: "a standby would not take over, or there is none"},
@@ -98,6 +98,13 @@ func SettingMissing(member, holder string, keys []string) Diagnostic {
 		Text: fmt.Sprintf("the configuration of %s lacks %s, which the holder %s has", member, strings.Join(keys, " and "), holder),
 		Hint: "configure all hosts alike, and run `vipd reload` where you changed the file",
 	}
+}
+
+// ServicesDiffer says that a member lists more items than the holder, or has them in another order.
+func ServicesDiffer(member, holder, own, held string) Diagnostic {
+	d := SettingMissing(member, holder, nil)
+	d.Text = fmt.Sprintf("%s has the services %s, and the holder %s has %s", member, own, holder, held)
+	return d
 }
 
 // ExclusiveViolated says that a check which should pass on one host passes on several.

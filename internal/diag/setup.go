@@ -40,8 +40,8 @@ var _ = declare(
 	Entry{Code: CodeSetupAddressAmbiguous, Meaning: "not exactly one address suits as `node.address`"},
 	Entry{Code: CodeSetupPortInUse, Meaning: "the peer port is taken"},
 	Entry{Code: CodeSetupUnitUnusable, Meaning: "a unit is missing or masked"},
-	Entry{Code: CodeSetupUnitUmbrella, Meaning: "a unit only groups others"},
-	Entry{Code: CodeSetupUnitHasStarter, Meaning: "another unit can start the service"},
+	Entry{Code: CodeSetupUnitUmbrella, Meaning: "only in earlier versions: a unit only groups others"},
+	Entry{Code: CodeSetupUnitHasStarter, Meaning: "only in earlier versions: another unit can start the service"},
 	Entry{Code: CodeSetupFirewall, Meaning: "the firewall blocks vipd's ports"},
 	Entry{Code: CodeSetupFileEdited, Meaning: "the configuration file was edited"},
 	Entry{Code: CodeSetupAlreadyMember, Meaning: "the host is already a member"},
@@ -123,18 +123,6 @@ func SetupUnitUnusable(unit, state string) Diagnostic {
 		return setupProblem(CodeSetupUnitUnusable, unit, unit+" is masked", "run `systemctl unmask "+unit+"`")
 	}
 	return setupProblem(CodeSetupUnitUnusable, unit, "systemd cannot run "+unit+": "+state, "see `systemctl status "+unit+"`")
-}
-
-// SetupUnitUmbrella says that a unit only groups others.
-func SetupUnitUmbrella(unit string, parts []string) Diagnostic {
-	return setupProblem(CodeSetupUnitUmbrella, unit, unit+" only groups other units: it does not wait for them to stop, and stays active if they fail",
-		"name those instead: --service "+strings.Join(parts, " --service "))
-}
-
-// SetupUnitHasStarter says that another unit can start a service on a standby.
-func SetupUnitHasStarter(unit, starter string) Diagnostic {
-	return setupProblem(CodeSetupUnitHasStarter, unit, starter+" can start "+unit+" on a standby, where vipd will stop it again",
-		"remove that dependency, or disable "+starter)
 }
 
 // SetupFirewall says that an active firewall has no rule for some of vipd's ports.

@@ -2,6 +2,7 @@ package diag
 
 import (
 	"cmp"
+	"net/netip"
 	"strings"
 )
 
@@ -15,6 +16,10 @@ const (
 	UnitEnabled       Code = "unit_enabled"
 	UnitStopUnawaited Code = "unit_stop_unawaited"
 	UnitBeforeVipd    Code = "unit_before_vipd"
+	UnitUnsuitable    Code = "unit_unsuitable"
+	UnitAlias         Code = "unit_alias"
+	UnitEmptied       Code = "unit_without_processes"
+	UnitNotOnVIP      Code = "unit_not_on_vip"
 )
 
 var _ = declare(
@@ -22,10 +27,14 @@ var _ = declare(
 	Entry{Code: UnitStartFailed, Meaning: "a unit did not start"},
 	Entry{Code: UnitStopFailed, Meaning: "a unit did not stop, and still runs"},
 	Entry{Code: UnitBusy, Meaning: "a unit has been starting, restarting or stopping for more than a second"},
-	Entry{Code: UnitOnStandby, Meaning: "a unit was started on this standby within the last minute"},
+	Entry{Code: UnitOnStandby, Meaning: "a unit was started on a standby within the last minute"},
 	Entry{Code: UnitEnabled, Meaning: "a unit starts at boot"},
-	Entry{Code: UnitStopUnawaited, Meaning: "a unit's stop does not wait for its parts or processes"},
+	Entry{Code: UnitStopUnawaited, Meaning: "a unit's stop leaves other units or processes running"},
 	Entry{Code: UnitBeforeVipd, Meaning: "vipd is ordered after a unit that a hook stops"},
+	Entry{Code: UnitUnsuitable, Meaning: "a unit ends by itself, refuses commands or is listed under two names"},
+	Entry{Code: UnitAlias, Meaning: "a unit is listed by an alias"},
+	Entry{Code: UnitEmptied, Meaning: "a unit is active, and its processes have ended"},
+	Entry{Code: UnitNotOnVIP, Meaning: "the units listen only on other addresses than the VIPs"},
 )
 
 // Unusable says that vipd cannot run a unit; why completes a sentence about it.
@@ -51,14 +60,34 @@ func Busy(unit, doing string) Diagnostic {
 // OnStandby says that vipd has found a unit running on a standby.
 func OnStandby(unit string) Diagnostic {
 	return Diagnostic{
-		UnitOnStandby, Warning, unit, unit + " was started on this standby, and vipd stops it",
+		UnitOnStandby, Warning, unit, unit + " was started on a standby, and vipd stops it",
 		"it runs on the holder only; `vipd check` says whether the boot or a socket starts it",
 	}
 }
 
-// Enabled says that the boot starts a unit, through the unit by.
-func Enabled(unit, by string) Diagnostic {
+// Unsuitable says that systemd can run a unit, and vipd cannot manage it.
+func Unsuitable(unit, why, hint string) Diagnostic {
+	return Diagnostic{UnitUnsuitable, Warning, unit, unit + " " + why, hint}
+}
+
+// Alias says that a unit is listed by another name than its own.
+func Alias(unit, id string) Diagnostic {
+	return Diagnostic{
+		UnitAlias, Warning, unit, unit + " is another name for " + id + ", and goes away when that is disabled",
+		"write " + id + " in services on all hosts, and run `vipd reload`",
+	}
+}
+
+// Enabled says that the boot starts a unit, through the unit by. A trigger would go on starting it until it is stopped.
+func Enabled(unit, by string, trigger bool) Diagnostic {
 	d := Diagnostic{UnitEnabled, Warning, unit, unit + " is enabled at boot", "systemctl disable " + by}
+	switch {
+	case by == unit:
+	case trigger:
+		d.Hint = "systemctl disable --now " + by + "; if " + unit + " needs it, list it before that in services"
+	default:
+		d.Hint += "; if it should follow the VIP too, list it in services"
+	}
 	if by != unit {
 		d.Text += " through " + by
 	}
@@ -69,17 +98,49 @@ func Enabled(unit, by string) Diagnostic {
 	return d
 }
 
-// StopUnawaited says that the stop of a unit ends before that of its parts or, without parts, of its processes.
-func StopUnawaited(unit string, parts []string) Diagnostic {
-	if len(parts) == 0 {
-		return Diagnostic{
-			UnitStopUnawaited, Warning, unit, "the stop of " + unit + " does not end all its processes, and one that remains keeps the next holder from starting it",
-			"set KillMode=mixed in the unit",
-		}
+// LeavesProcesses says that the stop of a unit does not end all its processes.
+func LeavesProcesses(unit string) Diagnostic {
+	return Diagnostic{
+		UnitStopUnawaited, Warning, unit, "the stop of " + unit + " does not end all its processes, and one that remains keeps the next holder from starting it",
+		"set KillMode=mixed with `systemctl edit " + unit + "`",
 	}
+}
+
+// StopUnawaited says that the stop of a unit ends before that of its parts.
+func StopUnawaited(unit string, parts []string) Diagnostic {
 	what := strings.Join(parts, ", ")
-	hint := "list " + what + " in services instead"
-	return Diagnostic{UnitStopUnawaited, Warning, unit, "the stop of " + unit + " does not wait for " + what + ", so the service can run on two hosts in a switchover", hint}
+	return Diagnostic{
+		UnitStopUnawaited, Warning, unit, "the stop of " + unit + " does not wait for " + what + ", which can run on two hosts in a switchover",
+		"list " + what + " in services too",
+	}
+}
+
+// NotStoppedWith says that a target starts units that it does not stop.
+func NotStoppedWith(target string, units []string) Diagnostic {
+	what := strings.Join(units, ", ")
+	return Diagnostic{
+		UnitStopUnawaited, Warning, target, target + " starts " + what + " and does not stop it, so that runs on after a switchover",
+		"list " + what + " in services too, or give it PartOf=" + target,
+	}
+}
+
+// Emptied says that the daemon of an active unit has ended.
+func Emptied(unit string) Diagnostic {
+	return Diagnostic{
+		UnitEmptied, Warning, unit, "the processes of " + unit + " have ended, and it stays active",
+		"`systemctl restart " + unit + "` starts them again; for a failover in this case, give it Type=forking and RemainAfterExit=no",
+	}
+}
+
+// NotOnVIP says that the units listen only at other addresses than the VIPs. unit is the last of them.
+func NotOnVIP(unit string, vip netip.Addr, at []string) Diagnostic {
+	if len(at) > 3 {
+		at = append(at[:3:3], "…")
+	}
+	return Diagnostic{
+		UnitNotOnVIP, Warning, unit, "clients cannot connect to " + vip.String() + ": the service listens only on " + strings.Join(at, ", "),
+		"make it listen on all addresses, on every host; if something else answers on the VIP, set drill.probe to that port",
+	}
 }
 
 // BeforeVipd says that vipd's own unit is ordered after one that its hooks probably stop.

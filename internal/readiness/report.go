@@ -66,6 +66,9 @@ type Part struct {
 	Probed      Evidence  `json:"probed,omitempty"`    // a load balancer probes this host
 	Fencing     *Fencing  `json:"fencing,omitempty"`   // nil without a fence agent
 
+	Items []string `json:"items,omitempty"` // the names in the key services, in order
+	// Warnings are about those items on this host.
+	Warnings []diag.Diagnostic `json:"warnings,omitempty"`
 	// Resources has the OCF resources that may run here, by name, with the failure of their stop or "".
 	Resources map[string]string `json:"resources,omitempty"`
 

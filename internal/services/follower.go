@@ -20,7 +20,7 @@ type Follower struct {
 // Follow follows a unit until ctx is done or [Follower.Close] is called. It calls changed, which must not
 // block, after each change of the verdict. A unit must be seen running before a restart is tolerated.
 func Follow(ctx context.Context, host Systemd, s Service, changed func()) *Follower {
-	return followFrom(ctx, host, systemdUnit{s, host}, s, Unknown, changed)
+	return followFrom(ctx, host, systemdUnit{Service: s, host: host}, s, Unknown, changed)
 }
 
 // followFrom is like [Follow] for an item that was last seen in a phase.

@@ -15,26 +15,41 @@ import (
 // inspectTimeout limits the wait for systemd's answers about one unit.
 const inspectTimeout = 10 * time.Second
 
-// Inspect examines the unit list[i] on this host. It returns the warnings about it, or an error if vipd
-// cannot run it.
-func Inspect(ctx context.Context, list []Service, i int) ([]diag.Diagnostic, error) {
-	name := list[i].Unit
-	if list[i].OCF != nil { // see [ocf.Inspect]
+// Inspect examines an item on this host, among the listed ones of all groups. It returns the warnings about it, or an
+// error if vipd cannot run it. Every command and the daemon judge a unit with it.
+func Inspect(ctx context.Context, host Systemd, item Service, listed []Service) ([]diag.Diagnostic, error) {
+	name := item.Unit
+	if item.OCF != nil { // see [ocf.Inspect]
 		return nil, nil
 	}
-	d, err := inspect(ctx, name)
+	d, err := inspect(ctx, host, name)
 	switch {
 	case err != nil, d.State.Unusable():
 		return nil, unusable(name, d.State, err).Err()
 	case d.Ends:
-		return nil, diag.Unusable(name, "ends after its start, so it would count as failed", "add RemainAfterExit=yes to the unit, or run the command from hooks.master").Err()
+		return nil, diag.Unsuitable(name, "ends after its start, so it would count as failed", "add RemainAfterExit=yes to the unit, or run the command from hooks.master").Err()
+	case !d.Manual:
+		return nil, diag.Unsuitable(name, "may not be started or stopped by a command", "set RefuseManualStart=no and RefuseManualStop=no in the unit, or list the one that starts it").Err()
+	case d.ID != name && lists(listed, d.ID):
+		return nil, diag.Unsuitable(name, "is another name for "+d.ID+", which is listed too", "remove one of them").Err()
+	case d.ID != name: // the advice to disable it would remove that name
+		return []diag.Diagnostic{diag.Alias(name, d.ID)}, nil
 	}
 	var warnings []diag.Diagnostic
-	if d.Booted != "" {
-		warnings = append(warnings, diag.Enabled(name, d.Booted))
+	unlisted := func(units []string) []string {
+		return slices.DeleteFunc(units, func(unit string) bool { return lists(listed, unit) })
 	}
-	if parts := slices.DeleteFunc(d.Unawaited, func(part string) bool { return lists(list, part) }); len(parts) > 0 || d.LeavesProcesses {
+	if d.Booted != "" && (d.Booted == name || !lists(listed, d.Booted)) {
+		warnings = append(warnings, diag.Enabled(name, d.Booted, systemd.IsTrigger(d.Booted)))
+	}
+	if loose := unlisted(d.Loose); len(loose) > 0 {
+		warnings = append(warnings, diag.NotStoppedWith(name, loose))
+	}
+	if parts := unlisted(d.Unawaited); len(parts) > 0 {
 		warnings = append(warnings, diag.StopUnawaited(name, parts))
+	}
+	if d.LeavesProcesses != "" {
+		warnings = append(warnings, diag.LeavesProcesses(d.LeavesProcesses))
 	}
 	return warnings, nil
 }
@@ -42,22 +57,22 @@ func Inspect(ctx context.Context, list []Service, i int) ([]diag.Diagnostic, err
 // InspectOrder warns of the services that own, vipd's unit, is ordered after, and that neither the boot
 // nor list starts. So a hook does, and would wait for vipd when it stops them. It is silent where it cannot tell.
 func InspectOrder(ctx context.Context, own string, list []Service) (warnings []diag.Diagnostic) {
-	d, _ := inspect(ctx, own)
+	d, _ := inspect(ctx, systemd.Host{}, own)
 	for _, name := range d.After {
 		if !strings.HasSuffix(name, ".service") || strings.HasPrefix(name, "vipd") || lists(list, name) {
 			continue
 		}
-		if before, err := inspect(ctx, name); err == nil && before.Disabled && before.Booted == "" {
+		if before, err := inspect(ctx, systemd.Host{}, name); err == nil && before.Disabled && before.Booted == "" {
 			warnings = append(warnings, diag.BeforeVipd(name, own))
 		}
 	}
 	return warnings
 }
 
-func inspect(ctx context.Context, unit string) (systemd.Definition, error) {
+func inspect(ctx context.Context, host Systemd, unit string) (systemd.Definition, error) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
-	return systemd.Host{}.Inspect(ctx, unit)
+	return host.Inspect(ctx, unit)
 }
 
 func lists(list []Service, unit string) bool {

@@ -84,12 +84,24 @@ func (m *Manager) newUnit(s Service) *unit {
 
 // define applies s, and so its timeouts, to u.
 func (m *Manager) define(u *unit, s Service) {
-	if u.Service, u.item = s, (systemdUnit{s, m.host}); u.instance != nil {
+	if u.Service, u.item = s, (systemdUnit{s, m.host, func() []string { return m.staying(u) }}); u.instance != nil {
 		u.item = resource{u.instance, s.Unit, s.StopTimeout}
 	}
 	if u.follower != nil {
 		u.follower.setTimeouts(s)
 	}
+}
+
+// staying returns the units that go on running while a reload stops u.
+func (m *Manager) staying(u *unit) (names []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, other := range m.units {
+		if other.started && slices.Contains(m.removed, u) {
+			names = append(names, other.Unit)
+		}
+	}
+	return names
 }
 
 // isAlsoRemoved reports whether u is listed, and has to be stopped in its former place first. The caller holds m.mu.

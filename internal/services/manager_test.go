@@ -28,7 +28,8 @@ type fixture struct {
 	mu   sync.Mutex
 	jobs []string
 
-	unsignalled string // a unit that has failed, of which only State knows
+	spared      []string // by the last stop
+	unsignalled string   // a unit that has failed, of which only State knows
 }
 
 func (f *fixture) must(err error) {
@@ -63,7 +64,8 @@ func (f *fixture) Start(ctx context.Context, unit string) error {
 	return f.Host.Start(ctx, unit)
 }
 
-func (f *fixture) Stop(ctx context.Context, unit string) error {
+func (f *fixture) Stop(ctx context.Context, unit string, spare ...string) error {
+	f.change(func() { f.spared = spare })
 	if f.note("stop " + unit); unit == "stubborn" {
 		time.Sleep(time.Second)
 		return errors.New("it is active")

@@ -185,5 +185,10 @@ func (m *Manager) Stopped() bool {
 	return len(m.removed) == 0 && !slices.ContainsFunc(m.units, func(u *unit) bool { return u.state != dirty.Stopped })
 }
 
+// Recovered reports whether an item runs whose last start has failed.
+func (m *Manager) Recovered() bool {
+	return m.has(func(u *unit) bool { return u.job.Start && u.job.Err != nil && u.verdict().Phase == Up })
+}
+
 // Busy reports whether a unit is being started or stopped.
 func (m *Manager) Busy() bool { return len(m.turn) > 0 }

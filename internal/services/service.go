@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/sockets"
 	"github.com/vipd/vipd/internal/systemd"
 )
 
@@ -33,7 +34,9 @@ type Systemd interface {
 	State(ctx context.Context, unit string) (systemd.State, error)
 	Watch(ctx context.Context, unit string, report func(systemd.State, error))
 	Start(ctx context.Context, unit string) error
-	Stop(ctx context.Context, unit string) error
+	Stop(ctx context.Context, unit string, spare ...string) error
+	Inspect(ctx context.Context, unit string) (systemd.Definition, error)
+	Listeners(ctx context.Context, unit string) (found []sockets.Listener, known bool, err error)
 	ShuttingDown(ctx context.Context) bool
 	Upgrading() bool
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/systemd"
 )
 
@@ -13,6 +14,8 @@ import (
 type systemdUnit struct {
 	Service
 	host Systemd
+	// spare returns the units that its stop must leave alone, although they are its triggers or members.
+	spare func() []string
 }
 
 func (u systemdUnit) Start(ctx context.Context) error {
@@ -24,7 +27,7 @@ func (u systemdUnit) Start(ctx context.Context) error {
 func (u systemdUnit) Stop(ctx context.Context) error {
 	ctx, cancel := withLimit(ctx, "stop_timeout", u.StopTimeout)
 	defer cancel()
-	return u.host.Stop(ctx, u.Unit)
+	return u.host.Stop(ctx, u.Unit, u.spare()...)
 }
 
 func withLimit(ctx context.Context, key string, timeout time.Duration) (context.Context, context.CancelFunc) {
@@ -62,6 +65,9 @@ func observeUnit(name string, s systemd.State) Observation {
 	}
 	if err := (systemd.Remains{Command: s.Remains.Command}).Err(name); err != nil {
 		o.FailedStop = failure{err.Error(), hint.Of(err)}
+	}
+	if s.Emptied {
+		o.Warning = diag.Emptied(name)
 	}
 	if s.Unusable() {
 		o.Obstacle = unusable(name, s, nil)

@@ -26,7 +26,7 @@ type Host struct {
 	Network route.Network
 	Run     Runner
 	Daemon  Daemon
-	Warn    func(diag.Diagnostic) // called before the first change
+	Warn    func(diag.Diagnostic)
 }
 
 // Daemon is vipd on the host, whether it runs or not.
@@ -35,6 +35,8 @@ type Daemon interface {
 	Cluster(ctx context.Context) (string, error)
 	// Check returns why the host could not enter the cluster with this configuration. It changes nothing.
 	Check(ctx context.Context, text string) error
+	// Warnings returns what is unwise about the units of the file that was written.
+	Warnings(ctx context.Context) []diag.Diagnostic
 	// Settle waits until the daemon, which has just started, is ready for Enter.
 	Settle(ctx context.Context) error
 	// Enter makes the running daemon bootstrap or join. It may be repeated on a member.
@@ -107,13 +109,18 @@ func (s *setup) prepare(ctx context.Context, r Request) (err error) {
 		if err != nil {
 			return err
 		}
-		s.services, s.plan.services = append(s.services, u), append(s.plan.services, u.name()) // disabling a unit removes its aliases
+		s.services = append(s.services, u)
 	}
-	umbrellas, warnings, err := s.Run.starters(ctx, s.services)
-	if err != nil {
+	if s.services, err = s.Run.withTriggers(ctx, s.services); err != nil {
 		return err
 	}
-	s.umbrellas, s.text = umbrellas, s.plan.text(r.Flags())
+	for _, u := range s.services {
+		s.plan.services = append(s.plan.services, u.name()) // disabling a unit removes its aliases
+	}
+	if s.umbrellas, err = s.Run.umbrellas(ctx, s.services); err != nil {
+		return err
+	}
+	s.text = s.plan.text(r.Flags())
 	if err := s.Daemon.Check(ctx, s.text); err != nil {
 		return err
 	}
@@ -121,10 +128,7 @@ func (s *setup) prepare(ctx context.Context, r Request) (err error) {
 		if s.Peer.IsValid() && f.blocksPeers(s.plan) { // the cluster would admit a member that it cannot reach
 			return f.diagnostic().Err()
 		}
-		warnings = append(warnings, f.diagnostic())
-	}
-	for _, d := range warnings {
-		s.Warn(d)
+		s.Warn(f.diagnostic())
 	}
 	return nil
 }
@@ -224,6 +228,9 @@ func (s *setup) takeOverServices(ctx context.Context) error {
 		if len(done) > 0 {
 			s.changes = append(s.changes, strings.Join(done, " and ")+" "+u.name()+": vipd runs it on the holder")
 		}
+	}
+	for _, d := range s.Daemon.Warnings(ctx) {
+		s.Warn(d)
 	}
 	return nil
 }

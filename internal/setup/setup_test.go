@@ -122,6 +122,14 @@ func (m *machine) Check(context.Context, string) error     { return m.call("Chec
 func (m *machine) Settle(context.Context) error            { return m.change() }
 func (m *machine) Leave(context.Context) error             { return errors.Join(m.call("Leave"), m.leave) }
 
+// Warnings reports an enabled umbrella, as the daemon's check does.
+func (m *machine) Warnings(context.Context) (all []diag.Diagnostic) {
+	if slices.Contains(m.calls, "stop db@main.service") && m.units["db.service"].enabled() {
+		all = append(all, diag.Enabled("db@main.service", "db.service", false))
+	}
+	return all
+}
+
 func (m *machine) Release() error { m.gate = false; return m.call("Release") }
 
 func (m *machine) Enter(ctx context.Context) error {
@@ -210,7 +218,7 @@ func TestSetupKeepsAnEditedFile(t *testing.T) {
 func TestSetupRefusesUnsuitableUnits(t *testing.T) {
 	m := newMachine(t)
 	for name, want := range map[string]diag.Code{
-		"missing.service": diag.CodeSetupUnitUnusable, "masked.service": diag.CodeSetupUnitUnusable, "db.service": diag.CodeSetupUnitUmbrella,
+		"missing.service": diag.CodeSetupUnitUnusable, "masked.service": diag.CodeSetupUnitUnusable,
 		"ngin*": diag.CodeSetupBadFlag, "db@.service": diag.CodeSetupBadFlag, "": diag.CodeSetupBadFlag,
 	} {
 		m.refuses(t, serving("nginx.service", name), want)

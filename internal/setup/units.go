@@ -41,7 +41,7 @@ type unit map[string]string
 
 func (run Runner) unit(ctx context.Context, name string) (unit, error) {
 	out, err := run(ctx, "systemctl", "show", "--property",
-		"Id,LoadState,ActiveState,UnitFileState,FragmentPath,CanStart,CanStop,Type,ExecStop,ConsistsOf,PartOf,Wants,WantedBy,RequiredBy,TriggeredBy", "--", name)
+		"Id,LoadState,ActiveState,UnitFileState,FragmentPath,Type,ConsistsOf,PartOf,Wants,TriggeredBy", "--", name)
 	u := make(unit)
 	for line := range strings.Lines(out) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
@@ -75,7 +75,7 @@ func (u unit) list(properties ...string) (names []string) {
 // unitName matches what systemd.unit(5) allows, except templates. systemctl would expand a pattern.
 var unitName = regexp.MustCompile(`^[\w:.\\-]+(@[\w:\\-][\w:.\\@-]*)?$`)
 
-// service returns a unit that vipd can start and stop.
+// service returns a unit that systemd can load. [Daemon.Check] judges whether vipd can manage it.
 func (run Runner) service(ctx context.Context, name string) (unit, error) {
 	if !unitName.MatchString(name) {
 		return nil, invalid(diag.SetupBadFlag("--service", name, "name one unit, such as nginx or postgresql@15-main; repeat the flag for more"))
@@ -86,37 +86,48 @@ func (run Runner) service(ctx context.Context, name string) (unit, error) {
 		return nil, err
 	case u["LoadState"] != "loaded":
 		return nil, invalid(diag.SetupUnitUnusable(u.name(), u["LoadState"]))
-	case u["CanStart"] != "yes" || u["CanStop"] != "yes":
-		return nil, invalid(diag.SetupUnitUnusable(u.name(), "not to be started and stopped manually"))
-	case u["Type"] == "oneshot" && u["ExecStop"] == "" && u["ConsistsOf"] != "":
-		return nil, invalid(diag.SetupUnitUmbrella(u.name(), u.list("ConsistsOf")))
 	}
 	return u, nil
 }
 
-// starters finds the other units that would start the services at boot or on demand. An enabled umbrella
-// with no other parts, such as postgresql.service for the only instance, can be disabled along with them.
-func (run Runner) starters(ctx context.Context, services []unit) (umbrellas []unit, warnings []diag.Diagnostic, err error) {
-	foreign := func(name string) bool {
-		return !slices.ContainsFunc(slices.Concat(services, umbrellas), func(u unit) bool { return u.name() == name })
-	}
+// withTriggers returns the services, each after the enabled sockets, timers and paths that start it. Those must follow
+// the VIP too, or they would start it on a standby.
+func (run Runner) withTriggers(ctx context.Context, services []unit) (all []unit, err error) {
 	for _, service := range services {
-		for _, name := range service.list("WantedBy", "RequiredBy", "TriggeredBy") {
-			if !foreign(name) || strings.HasSuffix(name, ".target") && service.enabled() { // disabling removes that link
-				continue
+		for _, name := range service.list("TriggeredBy") {
+			trigger, err := run.unit(ctx, name)
+			if err != nil {
+				return nil, err
 			}
-			starter, err := run.unit(ctx, name)
-			switch {
-			case err != nil:
-				return nil, nil, err
-			case starter.enabled() && slices.Contains(service.list("PartOf"), name) && starter["Type"] == "oneshot" && !slices.ContainsFunc(starter.list("ConsistsOf"), foreign):
-				umbrellas = append(umbrellas, starter)
-			case starter.enabled() || starter.running() && starter["UnitFileState"] != "disabled":
-				warnings = append(warnings, diag.SetupUnitHasStarter(service.name(), name))
+			if trigger.enabled() && !has(slices.Concat(services, all), name) {
+				all = append(all, trigger)
+			}
+		}
+		all = append(all, service)
+	}
+	return all, nil
+}
+
+func has(units []unit, name string) bool {
+	return slices.ContainsFunc(units, func(u unit) bool { return u.name() == name })
+}
+
+// umbrellas finds the enabled one-shot units that have no other parts than the services, such as postgresql.service
+// for the only instance. They can be disabled along with them.
+func (run Runner) umbrellas(ctx context.Context, services []unit) (found []unit, err error) {
+	foreign := func(name string) bool { return !has(slices.Concat(services, found), name) }
+	for _, service := range services {
+		for _, name := range service.list("PartOf") {
+			whole, err := run.unit(ctx, name)
+			if err != nil {
+				return nil, err
+			}
+			if foreign(name) && whole.enabled() && whole["Type"] == "oneshot" && !slices.ContainsFunc(whole.list("ConsistsOf"), foreign) {
+				found = append(found, whole)
 			}
 		}
 	}
-	return umbrellas, warnings, nil
+	return found, nil
 }
 
 // linkTarget returns the file that a unit outside systemd's directories is linked to, or "". systemctl

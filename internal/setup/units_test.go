@@ -2,8 +2,10 @@ package setup
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -18,51 +20,55 @@ func TestSysVServiceIsEnabledIfSystemctlSaysSo(t *testing.T) {
 	}
 }
 
-func TestServiceMustBeOneThatVipdCanStartAndStop(t *testing.T) {
-	m := newMachine(t)
-	for _, test := range []struct {
-		properties unit
-		usable     bool
+func TestUmbrellaIsDisabledOnlyIfItIsNothingElse(t *testing.T) {
+	const name = "other.service"
+	oneshot := unit{"Type": "oneshot"}
+	for about, test := range map[string]struct {
+		whole  unit
+		listed bool // it is a service too
+		want   int
 	}{
-		{unit{"CanStart": "no"}, false},
-		{unit{"CanStop": "no"}, false},
-		{unit{"Type": "oneshot"}, true},
-		{unit{"Type": "simple", "ConsistsOf": "part.service"}, true},
-		{unit{"Type": "oneshot", "ConsistsOf": "part.service", "ExecStop": "/bin/true"}, true},
+		"an umbrella":                    {newUnit(name, "active", "enabled", oneshot), false, 1},
+		"a disabled umbrella":            {newUnit(name, "active", "disabled", oneshot), false, 0},
+		"a daemon of which it is a part": {newUnit(name, "active", "enabled", nil), false, 0},
+		"another of vipd's services":     {newUnit(name, "active", "enabled", oneshot), true, 0},
 	} {
-		m.units["app.service"] = newUnit("app.service", "active", "enabled", test.properties)
-		if _, err := m.Run.service(t.Context(), "app.service"); (err == nil) != test.usable {
-			t.Errorf("%v: %v", test.properties, err)
+		m, services := newMachine(t), []unit{newUnit("app.service", "active", "enabled", unit{"PartOf": name})}
+		if m.units[name] = test.whole; test.listed {
+			services = append(services, test.whole)
+		}
+		if umbrellas, err := m.Run.umbrellas(t.Context(), services); len(umbrellas) != test.want || err != nil {
+			t.Errorf("%s: %v, %v", about, umbrellas, err)
 		}
 	}
 }
 
-func TestStartersAreDisabledOnlyIfTheyAreUmbrellas(t *testing.T) {
-	const name, target = "other.service", "other.target"
-	oneshot, part := unit{"Type": "oneshot"}, unit{"PartOf": name}
-	for about, test := range map[string]struct {
-		starter             unit
-		file                string // the state of the service's unit file
-		service             unit
-		listed              bool // the starter is a service too
-		umbrellas, warnings int
+func TestSetupListsAnEnabledTriggerBeforeItsService(t *testing.T) {
+	for name, test := range map[string]struct {
+		file     string
+		services []string
+		want     string
 	}{
-		"an umbrella":                    {newUnit(name, "active", "enabled", oneshot), "enabled", part, false, 1, 0},
-		"a disabled umbrella":            {newUnit(name, "active", "disabled", oneshot), "enabled", part, false, 0, 0},
-		"a oneshot that only wants it":   {newUnit(name, "inactive", "enabled", oneshot), "enabled", nil, false, 0, 1},
-		"a daemon of which it is a part": {newUnit(name, "active", "enabled", nil), "enabled", part, false, 0, 1},
-		"another of vipd's services":     {newUnit(name, "active", "enabled", nil), "enabled", nil, true, 0, 0},
-		"an idle static unit":            {newUnit(name, "inactive", "static", nil), "enabled", nil, false, 0, 0},
-		"a target that it is enabled in": {newUnit(target, "active", "static", nil), "enabled", nil, false, 0, 0},
-		"a target that names it":         {newUnit(target, "active", "static", nil), "static", nil, false, 0, 1},
+		"enabled":  {"enabled", []string{"nginx.service"}, "[nginx.socket, nginx.service]"},
+		"listed":   {"enabled", []string{"nginx.socket", "nginx.service"}, "[nginx.socket, nginx.service]"},
+		"disabled": {"disabled", []string{"nginx.service"}, "[nginx.service]"},
 	} {
-		m, services := newMachine(t), []unit{newUnit("app.service", "active", test.file, test.service)}
-		m.units[test.starter.name()], services[0]["WantedBy"] = test.starter, test.starter.name()
-		if test.listed {
-			services = append(services, test.starter)
+		m := newMachine(t)
+		m.units["nginx.service"]["TriggeredBy"], m.units["nginx.socket"] = "nginx.socket", newUnit("nginx.socket", "active", test.file, nil)
+		m.setUp(t, serving(test.services...))
+		f, err := readFile(m.File)
+		if socket := m.units["nginx.socket"]; err != nil || !strings.Contains(f.content, test.want) || socket.enabled() || socket.running() != (name == "disabled") {
+			t.Errorf("%s: %v, %v\n%s", name, socket, err, f.content)
 		}
-		if umbrellas, warnings, err := m.Run.starters(t.Context(), services); len(umbrellas) != test.umbrellas || len(warnings) != test.warnings || err != nil {
-			t.Errorf("%s: %v, %v, %v", about, umbrellas, warnings, err)
+	}
+}
+
+func TestSetupFailsIfARelatedUnitCannotBeRead(t *testing.T) {
+	for _, relation := range []string{"TriggeredBy", "PartOf"} {
+		m := newMachine(t)
+		m.units["nginx.service"][relation], m.failing = "other.service", "show other.service"
+		if _, err := Run(t.Context(), serving("nginx.service"), m.Host); !errors.Is(err, errFailing) {
+			t.Errorf("%s: %v", relation, err)
 		}
 	}
 }

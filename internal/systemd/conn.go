@@ -9,7 +9,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -41,6 +43,7 @@ type conn struct {
 	bus     *dbus.Conn
 	direct  bool // to systemd itself, which sends it all signals
 	signals chan *dbus.Signal
+	units   []string // whose signals it gets
 }
 
 // connect prefers systemd's own socket, which only root may use. It works until the end of a
@@ -92,23 +95,42 @@ func (c *conn) close() { _ = c.bus.Close() } // nothing is buffered
 
 func (c *conn) manager() dbus.BusObject { return c.bus.Object(busName, managerPath) }
 
-// subscribe makes c.signals receive the manager's signals, and those of the given objects.
-func (c *conn) subscribe(ctx context.Context, objects ...dbus.ObjectPath) error {
+// subscribe makes c.signals receive the manager's signals.
+func (c *conn) subscribe(ctx context.Context) error {
 	c.signals = make(chan *dbus.Signal, 16)
 	c.bus.Signal(c.signals)
 	if c.direct {
 		return nil
 	}
-	rules := [][]dbus.MatchOption{{dbus.WithMatchMember("NameOwnerChanged"), dbus.WithMatchArg(0, busName)}}
-	for _, path := range append(objects, managerPath) {
-		rules = append(rules, []dbus.MatchOption{dbus.WithMatchSender(busName), dbus.WithMatchObjectPath(path)})
-	}
-	for _, rule := range rules {
+	for _, rule := range [][]dbus.MatchOption{{dbus.WithMatchMember("NameOwnerChanged"), dbus.WithMatchArg(0, busName)}, signalsOf(managerPath)} {
 		if err := c.bus.AddMatchSignalContext(ctx, rule...); err != nil {
 			return err
 		}
 	}
 	return c.manager().CallWithContext(ctx, manager+".Subscribe", 0).Err
+}
+
+func signalsOf(object dbus.ObjectPath) []dbus.MatchOption {
+	return []dbus.MatchOption{dbus.WithMatchSender(busName), dbus.WithMatchObjectPath(object)}
+}
+
+// follow makes c.signals receive the signals of exactly these units too. It reports whether one is new.
+func (c *conn) follow(ctx context.Context, units map[string]State) (added bool, err error) {
+	if c.direct {
+		return false, nil
+	}
+	for _, id := range c.units {
+		if _, stays := units[id]; !stays {
+			err = errors.Join(err, c.bus.RemoveMatchSignalContext(ctx, signalsOf(unitPath(id))...))
+		}
+	}
+	for id := range units {
+		if !slices.Contains(c.units, id) {
+			added, err = true, errors.Join(err, c.bus.AddMatchSignalContext(ctx, signalsOf(unitPath(id))...))
+		}
+	}
+	c.units = slices.Collect(maps.Keys(units))
+	return added, err
 }
 
 var errGone = errors.New("systemd has closed the connection")
@@ -119,7 +141,7 @@ func isGone(s *dbus.Signal, open bool) bool {
 }
 
 // property reads one property of an object.
-func property[T bool | string | uint32 | []string](ctx context.Context, c *conn, path dbus.ObjectPath, iface, name string) (value T, err error) {
+func property[T bool | string | uint32 | uint64 | []string](ctx context.Context, c *conn, path dbus.ObjectPath, iface, name string) (value T, err error) {
 	var v dbus.Variant
 	if err := c.bus.Object(busName, path).CallWithContext(ctx, properties+".Get", 0, busName+"."+iface, name).Store(&v); err != nil {
 		return value, err

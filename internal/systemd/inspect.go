@@ -9,17 +9,23 @@ import (
 
 // Definition is what the files of a unit and of its neighbours say about it.
 type Definition struct {
-	State State
+	State State // without its members
+	// ID is the unit's own name, of which another may be an alias.
+	ID string
+	// Manual says that a command may start and stop the unit.
+	Manual bool
 	// Disabled says that the unit could be enabled, and is not.
 	Disabled bool
-	// Booted is the unit through which the boot starts this one, usually itself; "" if the boot does not.
+	// Booted is the unit through which the boot starts this one or a member, usually itself; "" if the boot does not.
 	Booted string
 	// Ends says that the unit is never active, because it is a one-shot service without RemainAfterExit=.
 	Ends bool
-	// LeavesProcesses says that the unit has KillMode=none or KillMode=process.
-	LeavesProcesses bool
+	// LeavesProcesses is the unit or member that has KillMode=none or KillMode=process; "" if none has.
+	LeavesProcesses string
 	// Unawaited lists the services that stop with the unit, and for which its stop does not wait.
 	Unawaited []string
+	// Loose lists the services that a target starts, and that do not stop with it.
+	Loose []string
 	// After lists the units that it is ordered after.
 	After []string
 }
@@ -40,31 +46,41 @@ type reader struct {
 	err error
 }
 
-func read[T bool | string | []string](ctx context.Context, r *reader, unit, iface, name string) T {
+func read[T bool | string | uint64 | []string](ctx context.Context, r *reader, unit, iface, name string) T {
 	value, err := property[T](ctx, r.conn, unitPath(unit), iface, name)
 	r.err = cmp.Or(r.err, err)
 	return value
 }
 
 func (r *reader) definition(ctx context.Context, unit string) (d Definition) {
-	d.State, r.err = r.state(ctx, unit)
+	d.State, r.err = r.ownState(ctx, unit)
+	d.ID, d.Ends = read[string](ctx, r, unit, "Unit", "Id"), r.ends(ctx, unit)
+	d.Manual = read[bool](ctx, r, unit, "Unit", "CanStart") && read[bool](ctx, r, unit, "Unit", "CanStop")
 	d.After, d.Disabled = read[[]string](ctx, r, unit, "Unit", "After"), read[string](ctx, r, unit, "Unit", "UnitFileState") == "disabled"
-	d.Booted = r.booted(ctx, read[string](ctx, r, unit, "Unit", "Id"))
-	if strings.HasSuffix(unit, ".service") {
-		d.Ends = read[string](ctx, r, unit, "Service", "Type") == "oneshot" && !read[bool](ctx, r, unit, "Service", "RemainAfterExit")
-		d.LeavesProcesses = slices.Contains([]string{"none", "process"}, read[string](ctx, r, unit, "Service", "KillMode"))
-	}
-	awaited := read[[]string](ctx, r, unit, "Unit", "Before") // what starts after a unit stops before it
-	parts := read[[]string](ctx, r, unit, "Unit", "ConsistsOf")
-	if strings.HasSuffix(unit, ".target") {
-		parts = append(parts, read[[]string](ctx, r, unit, "Unit", "Wants")...)
-	}
-	for _, part := range slices.Compact(slices.Sorted(slices.Values(parts))) {
-		if strings.HasSuffix(part, ".service") && !slices.Contains(awaited, part) {
-			d.Unawaited = append(d.Unawaited, part)
+	members := r.members(ctx, unit)
+	for _, name := range append([]string{d.ID}, members...) {
+		d.Booted = cmp.Or(d.Booted, r.booted(ctx, name))
+		if strings.HasSuffix(name, ".service") && slices.Contains([]string{"none", "process"}, read[string](ctx, r, name, "Service", "KillMode")) {
+			d.LeavesProcesses = cmp.Or(d.LeavesProcesses, name)
 		}
 	}
+	parts := read[[]string](ctx, r, unit, "Unit", "ConsistsOf")
+	awaited := slices.Concat(members, read[[]string](ctx, r, unit, "Unit", "Before")) // what starts after a unit stops before it
+	d.Unawaited = servicesIn(parts, awaited)
+	if strings.HasSuffix(unit, ".target") {
+		stopped := slices.Concat(parts, read[[]string](ctx, r, unit, "Unit", "BoundBy"), read[[]string](ctx, r, unit, "Unit", "RequiredBy"))
+		d.Loose = slices.DeleteFunc(servicesIn(r.started(ctx, unit), parts), func(name string) bool {
+			return r.ends(ctx, name) || slices.Contains(stopped, name) && slices.Contains(awaited, name)
+		})
+	}
 	return d
+}
+
+// servicesIn returns the services among units that are not in except, sorted.
+func servicesIn(units, except []string) []string {
+	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(units))), func(name string) bool {
+		return !strings.HasSuffix(name, ".service") || slices.Contains(except, name)
+	})
 }
 
 // booted returns the enabled unit that starts unit at boot, directly or through others, or "".

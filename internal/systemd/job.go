@@ -1,9 +1,11 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,8 +15,8 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Start starts a unit and waits for the job. It fails unless the unit runs afterwards. If ctx ends
-// first, the job goes on.
+// Start starts a unit and waits for the job, and for those of its parts. It fails unless the unit runs afterwards. If ctx
+// ends first, the job goes on.
 func (Host) Start(ctx context.Context, unit string) error {
 	return explainDenial(unit, retry(ctx, func(c *conn) error {
 		if err := c.subscribe(ctx); err != nil {
@@ -25,15 +27,28 @@ func (Host) Start(ctx context.Context, unit string) error {
 			return err
 		}
 		if before.Active == "failed" {
-			c.resetStartLimit(ctx, unit)
+			c.resetStartLimit(ctx, cmp.Or(before.Part, unit))
+		}
+		if !before.Running() {
+			c.restoreSockets(ctx, unit)
 		}
 		after, err := c.start(ctx, unit)
 		if after.Result == "start-limit-hit" {
-			c.resetStartLimit(ctx, unit)
+			c.resetStartLimit(ctx, cmp.Or(after.Part, unit))
 			_, err = c.start(ctx, unit)
 		}
 		return err
 	}))
+}
+
+// restoreSockets starts the enabled sockets of a unit, which its stop has stopped. The unit may work without them.
+func (c *conn) restoreSockets(ctx context.Context, unit string) {
+	r := &reader{conn: c}
+	for _, name := range read[[]string](ctx, r, unit, "Unit", "TriggeredBy") {
+		if strings.HasSuffix(name, ".socket") && read[string](ctx, r, name, "Unit", "UnitFileState") == "enabled" {
+			_, _ = c.runJob(ctx, "StartUnit", name)
+		}
+	}
 }
 
 func (c *conn) start(ctx context.Context, unit string) (State, error) {
@@ -42,16 +57,21 @@ func (c *conn) start(ctx context.Context, unit string) (State, error) {
 		return State{}, err
 	}
 	s, err := c.state(ctx, unit)
+	for err == nil && s.Part != "" && s.Job != "" && sleep(ctx, reconnectDelay) { // a part may be ordered after its unit
+		s, err = c.state(ctx, unit)
+	}
 	switch {
 	case err != nil, s.Running():
 		return s, err
+	case ctx.Err() != nil:
+		return s, ctx.Err()
 	case s.Job == "start" || s.Job == "restart":
 		if result == "done" || result == "canceled" { // somebody restarts it: wait for that job too
 			return c.start(ctx, unit)
 		}
 	case result == "dependency":
 		return s, refusal{errors.New("a unit that it requires has failed")}
-	case result == "done" && s.Result == "success":
+	case result == "done" && s.Result == "success" && s.Part == "":
 		return s, refusal{errors.New("it has ended at once, or one of its conditions does not hold")}
 	}
 	return s, refusal{errors.New("it is " + s.String())}
@@ -63,36 +83,62 @@ func (c *conn) resetStartLimit(ctx context.Context, unit string) {
 	c.manager().CallWithContext(ctx, manager+".ResetFailedUnit", 0, unit)
 }
 
-// Stop stops a unit and waits for the job. It fails unless the unit is stopped afterwards, without [Remains]. If ctx
-// ends first, the job goes on. Without systemd no unit runs, so that is no error.
-func (Host) Stop(ctx context.Context, unit string) error {
+// Stop stops a unit with its members, and first its triggers, which would start it again. It leaves the units in spare
+// alone. It fails unless all are stopped afterwards, without [Remains]. If ctx ends first, the job goes on. Without
+// systemd no unit runs, so that is no error.
+func (Host) Stop(ctx context.Context, unit string, spare ...string) error {
 	err := retry(ctx, func(c *conn) error {
 		if err := c.subscribe(ctx); err != nil {
 			return err
 		}
-		for result := ""; ; {
-			s, err := c.state(ctx, unit)
-			switch {
-			case err != nil, s.Stopped() && s.Remains == Remains{}:
-				return err
-			case s.Stopped() && s.Remains.Command == "" && c.isWindingDown(ctx, unit) && sleep(ctx, 2*reconnectDelay):
-				continue // systemd does not signal the end of these processes
-			case s.Stopped():
-				return refusal{s.Remains.Err(unit)}
-			case result != "" && result != "done" && result != "canceled":
-				return refusal{notStopped(unit, s)}
-			case result != "" && !sleep(ctx, reconnectDelay): // somebody starts it again
-				return ctx.Err()
-			}
-			if result, err = c.runJob(ctx, "StopUnit", unit); err != nil {
-				return err
-			}
-		}
+		return c.stopWhole(ctx, unit, spare)
 	})
 	if errors.Is(err, ErrAbsent) {
 		return nil
 	}
-	return explainDenial(unit, err)
+	return err
+}
+
+func (c *conn) stopWhole(ctx context.Context, unit string, spare []string) error {
+	r, spare := &reader{conn: c}, append(slices.Clone(spare), unit)
+	spared := func(name string) bool { return slices.Contains(spare, name) }
+	for _, name := range slices.DeleteFunc(read[[]string](ctx, r, unit, "Unit", "TriggeredBy"), spared) {
+		_ = c.stop(ctx, name) // the unit's own stop is what counts
+	}
+	if err := c.stop(ctx, unit); err != nil {
+		return explainDenial(unit, err)
+	}
+	for _, name := range slices.DeleteFunc(r.members(ctx, unit), spared) {
+		if err := c.stopWhole(ctx, name, spare); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return r.err
+}
+
+// stop stops a unit without its members.
+func (c *conn) stop(ctx context.Context, unit string) error {
+	for result := ""; ; {
+		s, err := c.ownState(ctx, unit)
+		switch {
+		case err != nil, s.Stopped() && s.Remains == Remains{}:
+			return err
+		case s.Stopped() && s.Remains.Command == "" && c.isWindingDown(ctx, unit) && sleep(ctx, 2*reconnectDelay):
+			continue // systemd does not signal the end of these processes
+		case s.Stopped():
+			return refusal{s.Remains.Err(unit)}
+		case result != "" && result != "done" && result != "canceled":
+			return refusal{notStopped(unit, s)}
+		case result != "" && !sleep(ctx, reconnectDelay): // somebody starts it again
+			return ctx.Err()
+		}
+		result, err = c.runJob(ctx, "StopUnit", unit)
+		if isDenial(err) && s.Job == "stop" { // as for a part, which stops with its unit
+			result = "done"
+		} else if err != nil {
+			return err
+		}
+	}
 }
 
 // notStopped describes a unit whose stop job has failed.
@@ -103,8 +149,12 @@ func notStopped(unit string, s State) error {
 	return errors.New("it is " + s.String())
 }
 
+func isDenial(err error) bool {
+	return errorName(err) == "AccessDenied" || errorName(err) == "InteractiveAuthorizationRequired"
+}
+
 func explainDenial(unit string, err error) error {
-	if name := errorName(err); name == "AccessDenied" || name == "InteractiveAuthorizationRequired" {
+	if isDenial(err) {
 		return hint.Explain(err, "systemd does not allow it to vipd's user", "install examples/50-vipd.rules, and list "+unit+" in it")
 	}
 	return err

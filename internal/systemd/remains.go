@@ -19,11 +19,18 @@ import (
 type Remains struct {
 	Command string // says which stop command has failed, and how
 	Process uint32 // one that is left in the unit's control group
+	Active  bool   // Unit has not stopped
+	Unit    string // the member that the other fields are about; "" for the unit itself
 }
 
 // Err describes the remains of a unit; nil if there are none.
 func (r Remains) Err(unit string) error {
-	switch {
+	switch member := r.Unit; {
+	case r.Active:
+		return hint.New(member+" still runs", "on that host, run `systemctl stop "+shellWord(member)+"`")
+	case member != "":
+		r.Unit = ""
+		return fmt.Errorf("%s: %w", member, r.Err(member))
 	case r.Process != 0:
 		return hint.New(fmt.Sprintf("its process %d still runs", r.Process),
 			"on that host, run `systemctl kill --signal=KILL "+shellWord(unit)+"`; if a process survives that, reboot the host")
@@ -41,8 +48,8 @@ func shellWord(unit string) string {
 	return unit
 }
 
-// remains examines a unit that is [State.Stopped].
-func (c *conn) remains(ctx context.Context, unit string, s State) (r Remains, err error) {
+// processes returns those in the control group of a unit.
+func (c *conn) processes(ctx context.Context, unit string) (pids []uint32, err error) {
 	var processes []struct {
 		Group string
 		PID   uint32
@@ -50,10 +57,22 @@ func (c *conn) remains(ctx context.Context, unit string, s State) (r Remains, er
 	}
 	err = c.manager().CallWithContext(ctx, manager+".GetUnitProcesses", 0, unit).Store(&processes)
 	if err != nil && errorName(err) != "NoSuchUnit" { // systemd unloads no unit that has processes
+		return nil, err
+	}
+	for _, p := range processes {
+		pids = append(pids, p.PID)
+	}
+	return pids, nil
+}
+
+// remains examines a unit that is [State.Stopped].
+func (c *conn) remains(ctx context.Context, unit string, s State) (r Remains, err error) {
+	pids, err := c.processes(ctx, unit)
+	if err != nil {
 		return r, err
 	}
-	if len(processes) > 0 {
-		r.Process = processes[0].PID
+	if len(pids) > 0 {
+		r.Process = pids[0]
 	}
 	if kind := path.Ext(unit); s.Active != "failed" || kind != ".service" && kind != ".socket" {
 		return r, nil

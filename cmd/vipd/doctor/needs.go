@@ -180,8 +180,11 @@ func (h *Host) socketsOf(units []string) (targets []string) {
 }
 
 // processesOf returns the process IDs in the control group of a unit. An instance of a template has a slice of its own.
-func (h *Host) processesOf(unit string) []string {
-	const slice = "sys/fs/cgroup/system.slice/"
+func (h *Host) processesOf(unit string) (pids []string) {
 	template, _, _ := strings.Cut(unit, "@")
-	return strings.Fields(h.read(slice+unit+"/cgroup.procs") + h.read(slice+"system-"+strings.ReplaceAll(template, "-", `\x2d`)+".slice/"+unit+"/cgroup.procs"))
+	for _, slice := range []string{"sys/fs/cgroup/system.slice/", "sys/fs/cgroup/systemd/system.slice/"} { // cgroup v2 and v1
+		own := slice + "system-" + strings.ReplaceAll(template, "-", `\x2d`) + ".slice/"
+		pids = append(pids, strings.Fields(h.read(slice+unit+"/cgroup.procs")+h.read(own+unit+"/cgroup.procs"))...)
+	}
+	return pids
 }

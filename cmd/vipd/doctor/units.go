@@ -8,6 +8,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/ocf"
 	unit "github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/systemd"
 )
 
 // UnitWarnings returns what is unwise about the units that vipd or its hooks start on this host.
@@ -16,8 +17,10 @@ func UnitWarnings(ctx context.Context, cfg *config.Config) (all []diag.Diagnosti
 	hooks := false
 	for _, part := range cfg.All() {
 		listed, hooks = append(listed, part.Services...), hooks || part.Hooks.Notifies()
+	}
+	for _, part := range cfg.All() {
 		for i := range part.Services {
-			warnings, _ := unit.Inspect(ctx, part.Services, i) // daemon.Try reports the error
+			warnings, _ := unit.Inspect(ctx, systemd.Host{}, part.Services[i], listed) // daemon.Try reports the error
 			if r := part.Services[i].OCF; r != nil && os.Geteuid() == 0 {
 				warnings = ocf.Validate(ctx, cfg.AgentHost(part.Group), r, i == 0)
 			}

@@ -44,6 +44,7 @@ type Config struct {
 	Monitor  *health.Monitor
 	Units    *services.Manager
 	Settings func() *config.Config
+	Target   func() string // what the members probe, as in drill.probe; "" if that is not known
 	// Forecast predicts the outcome of a drill, or says why it is refused.
 	Forecast func(s cluster.Status, kind, to string) (agent.Forecast, error)
 	// CarriesGroups reports whether other groups would stop with this one. Then a stop drill runs the STOP hook

@@ -36,7 +36,7 @@ func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.Dril
 		r.drilling.Store(false)
 		return election.DrillAnswer{}, fmt.Errorf("record the drill: %w", err)
 	}
-	return election.DrillAnswer{Drill: d, Target: r.Settings().DrillProbe}, r.background(func(ctx context.Context) {
+	return election.DrillAnswer{Drill: d, Target: r.Target()}, r.background(func(ctx context.Context) {
 		defer r.drilling.Store(false)
 		if !poll.Sleep(ctx, watchBefore) {
 			return

@@ -192,7 +192,7 @@ func (v view) warnings() (all []diag.Diagnostic) {
 			all = slices.Concat(all, v.blockedLinks(m), v.problems(m, readiness.NoVote, readiness.NoHold), v.failures(m), v.missingSettings(m))
 		}
 	}
-	return slices.Concat(all, v.severalPrimaries(), v.unfenceable())
+	return slices.Concat(all, v.itemWarnings(), v.severalPrimaries(), v.unfenceable())
 }
 
 func (v view) runs(id string) bool {

@@ -3,6 +3,7 @@ package failover
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
@@ -72,10 +73,34 @@ func (v view) missingSettings(m cluster.MemberStatus) []diag.Diagnostic {
 			missing = append(missing, cluster.Brief(key))
 		}
 	}
-	if len(missing) == 0 {
-		return nil
+	held, listed := v.part(v.Leader).Items, own.Items
+	compared := len(held) > 0 && len(listed) > 0 // an earlier release reports none
+	for _, item := range held {
+		if compared && !slices.Contains(listed, item) {
+			missing = append(missing, cluster.Brief(item)+" in services")
+		}
 	}
-	return []diag.Diagnostic{diag.SettingMissing(m.Name, v.Leader.Name, missing)}
+	switch {
+	case len(missing) > 0:
+		return []diag.Diagnostic{diag.SettingMissing(m.Name, v.Leader.Name, missing)}
+	case compared && !slices.Equal(held, listed):
+		return []diag.Diagnostic{diag.ServicesDiffer(m.Name, v.Leader.Name, cluster.Brief(strings.Join(listed, ", ")), cluster.Brief(strings.Join(held, ", ")))}
+	}
+	return nil
+}
+
+// itemWarnings returns what the other hosts say about their items. A failed stop is known from the log.
+func (v view) itemWarnings() (all []diag.Diagnostic) {
+	for _, m := range v.Members {
+		for _, d := range v.part(m.Member).Warnings {
+			if m.ID != v.ID && v.runs(m.ID) && d.Code != diag.UnitStopFailed {
+				d.Severity, d.Subject = diag.Warning, cluster.Brief(d.Subject)
+				d.Text, d.Hint = "on "+m.Name+", "+cluster.Brief(d.Text), cluster.Brief(d.Hint)
+				all = append(all, d)
+			}
+		}
+	}
+	return all
 }
 
 // severalPrimaries reports the holder's exclusive checks that pass on other hosts too.

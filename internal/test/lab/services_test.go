@@ -231,14 +231,16 @@ func TestServicesAreExaminedByCheck(t *testing.T) {
 	h, system := l.Hosts[0], "etc/systemd/system/"
 	s := &unitSite{T: t, Lab: l}
 	s.vm1 = bootSystemd(t, h, vipdOf(t), map[string]string{
-		system + "lab.target":     "[Unit]\nWants=dbus.socket\n",
-		system + "web.service":    tracedUnit("[Install]\nWantedBy=multi-user.target\n"),
-		system + "hooked.service": tracedUnit("[Install]\nWantedBy=multi-user.target\n"),
-		system + "once.service":   "[Service]\nType=oneshot\nExecStart=true\n",
-		system + "db.service":     "[Unit]\nWants=db@main.service\n[Service]\nType=oneshot\nExecStart=true\nRemainAfterExit=yes\n",
-		system + "db@.service":    tracedUnit("[Unit]\nPartOf=db.service\nBefore=db.service\n"),
-		system + "masked.service": "",
-		dropIns + "ordering.conf": "[Unit]\nAfter=hooked.service\n",
+		system + "lab.target":       "[Unit]\nWants=dbus.socket\n",
+		system + "web.service":      tracedUnit("[Install]\nWantedBy=multi-user.target\nAlias=www.service\n"),
+		system + "shop.target":      "[Unit]\nWants=db.service\n",
+		system + "stubborn.service": tracedUnit("[Unit]\nRefuseManualStop=yes\n"),
+		system + "hooked.service":   tracedUnit("[Install]\nWantedBy=multi-user.target\n"),
+		system + "once.service":     "[Service]\nType=oneshot\nExecStart=true\n",
+		system + "db.service":       "[Unit]\nWants=db@main.service\n[Service]\nType=oneshot\nExecStart=true\nRemainAfterExit=yes\n",
+		system + "db@.service":      tracedUnit("[Unit]\nPartOf=db.service\nBefore=db.service\n"),
+		system + "masked.service":   "",
+		dropIns + "ordering.conf":   "[Unit]\nAfter=hooked.service\n",
 	})
 	s.vm2 = s.vm1
 	s.eventually(s.vm1, "systemctl enable web")
@@ -249,7 +251,11 @@ func TestServicesAreExaminedByCheck(t *testing.T) {
 		"[masked]":                              {"masked.service is masked"},
 		"[once]":                                {"RemainAfterExit=yes"},
 		"[web]":                                 {"web.service is enabled at boot", "systemctl disable web.service"},
-		"[db]":                                  {"the stop of db.service does not wait for db@main.service"},
+		"[db]":                                  nil,
+		"[shop.target]":                         {"shop.target starts db.service and does not stop it"},
+		"[www]":                                 {"write web.service in services"},
+		"[www, web]":                            {"which is listed too"},
+		"[stubborn]":                            {"RefuseManualStop=no"},
 		"[db@main]\nhooks: {notify: /bin/true}": {"vipd.service is ordered after hooked.service"},
 	} {
 		file := fmt.Sprintf("node: {address: %s}\nvip: {interface: eth0, addresses: [%s]}\nservices: %s\n", h.Address, l.Floating, services)

@@ -59,13 +59,23 @@ func TestSystemdStopIsVerified(t *testing.T) {
 		}
 		return
 	}
+	unitFiles := make(map[string]string)
+	for _, c := range stopCases() {
+		unitFiles[c.unit] = c.file
+	}
+	runBooted(t, unitFiles, "")
+}
+
+// runBooted runs the test in a system that has these units, once with each of the environments.
+func runBooted(t *testing.T, unitFiles map[string]string, environments ...string) {
+	t.Helper()
 	files := map[string]string{
 		"etc/systemd/system/lab.target": "[Unit]\nWants=dbus.socket\n",
 		"usr/bin/lab.test":              testkit.Read(t, "/proc/self/exe"),
 		"usr/lib/sysusers.d/vipd.conf":  testkit.Read(t, units+"sysusers.conf"),
 	}
-	for _, c := range stopCases() {
-		files["etc/systemd/system/"+c.unit] = c.file
+	for name, text := range unitFiles {
+		files["etc/systemd/system/"+name] = text
 	}
 	system, err := newTestLab(t, Config{Hosts: 1}).Hosts[0].Boot(SystemConfig{Root: "/", Unit: "lab.target", Files: files})
 	if err != nil {
@@ -77,8 +87,10 @@ func TestSystemdStopIsVerified(t *testing.T) {
 	}); err != nil {
 		t.Fatalf("%v\n%s", err, system.Log())
 	}
-	if r, err := system.Type(t.Context(), "LAB_BOOTED=1 lab.test -test.run '^"+t.Name()+"$'"); err != nil || r.Code != 0 {
-		t.Errorf("%v\n%s%s", err, r.Stdout, r.Stderr)
+	for _, environment := range environments {
+		if r, err := system.Type(t.Context(), environment+" LAB_BOOTED=1 lab.test -test.parallel 8 -test.run '^"+t.Name()+"$'"); err != nil || r.Code != 0 {
+			t.Errorf("%s: %v\n%s%s", environment, err, r.Stdout, r.Stderr)
+		}
 	}
 }
 

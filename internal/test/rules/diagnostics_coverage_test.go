@@ -53,8 +53,10 @@ var raisedBy = map[string]string{
 	"TestCloudOutageMovesNothing":                                             "cloud_unconfirmed cloud_unreachable",
 	"TestCloudHostThatCannotClaimHandsOver":                                   "cloud_no_access",
 	"TestDerive":                                                              "setup_bad_flag setup_vip_not_floating setup_vip_off_link setup_interface_ambiguous setup_address_ambiguous setup_peer_unreachable",
-	"TestSetupRefusesUnsuitableUnits":                                         "setup_unit_unusable setup_unit_umbrella",
-	"TestSetupDisablesAnUmbrellaWithoutOtherParts":                            "setup_unit_has_starter",
+	"TestSetupRefusesUnsuitableUnits":                                         "setup_unit_unusable",
+	"TestInspectSaysWhatToListOrAdd":                                          "unit_unsuitable unit_alias",
+	"TestAuditWarnsIfNoPortIsOnAVIP":                                          "unit_not_on_vip",
+	"TestUnitThatLosesItsDaemonIsAWarning":                                    "unit_without_processes",
 	"TestSetupNamesTheCommandThatOpensTheFirewall":                            "setup_firewall",
 	"TestSetupIsRefusedWhileAnotherRuns":                                      "setup_busy",
 	"TestSetupRefusesAPeerPortInUse":                                          "setup_port_in_use",
@@ -66,8 +68,11 @@ var raisedBy = map[string]string{
 // needSystemd are refusals of a setup that need root and a booted host. `make acceptance` provokes them.
 var needSystemd = []string{"setup_unsupported", "setup_vip_in_use"}
 
+// retired are the released codes that nothing raises any more.
+var retired = []string{"setup_unit_umbrella", "setup_unit_has_starter"}
+
 func TestEveryCodeIsRaisedByATest(t *testing.T) {
-	tests, covered := testNames(t), slices.Clone(needSystemd)
+	tests, covered := testNames(t), slices.Concat(needSystemd, retired)
 	for test, codes := range raisedBy {
 		if covered = append(covered, strings.Fields(codes)...); !tests[test] {
 			t.Errorf("%s: there is no %s", codes, test)

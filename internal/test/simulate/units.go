@@ -80,7 +80,7 @@ func (c unitCalls) Start(ctx context.Context, unit string) error {
 }
 
 // Stop checks the order of the stops.
-func (c unitCalls) Stop(ctx context.Context, unit string) error {
+func (c unitCalls) Stop(ctx context.Context, unit string, _ ...string) error {
 	d, h := c.vipd, c.vipd.host
 	d.process.pass()
 	if d.process.dead.Load() {

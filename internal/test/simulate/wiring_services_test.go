@@ -12,6 +12,8 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/systemd"
 	"github.com/vipd/vipd/internal/test/ocftest"
 )
 
@@ -286,5 +288,51 @@ func TestShutdownOfTheHostNeedsNoWayToEndTheDaemon(t *testing.T) {
 		r.vm1.touchUnits()
 		r.vm1.units.systemd.ShutDown()
 		r.throughout(time.Second, "the daemon runs", func() bool { return r.vm1.session() != nil })
+	})
+}
+
+func TestHolderAdoptsAUnitThatIsRepairedByHand(t *testing.T) {
+	wired(t, alone, func(r *rig) {
+		first, host := r.vm1.unitNames()[0], &r.vm1.units.systemd
+		r.mu.Lock()
+		r.vm1.units.harmed, r.vm1.units.broken = true, true
+		r.mu.Unlock()
+		host.Break(first, true)
+		host.Crash(first, false)
+		r.within(time.Minute, "a start fails", func() bool { return r.vm1.session().agent.State().Hook.OfUnits })
+		host.Break(first, false)
+		host.Queue(first, true)
+		r.within(3*time.Second, "vm1 serves without a back-off", func() bool {
+			return r.vm1.isServing() && r.vm1.session().agent.State().Backoff.Failure == ""
+		})
+	})
+}
+
+func TestResumeRestartsADeadServiceInAFrozenCluster(t *testing.T) {
+	wired(t, alone, func(r *rig) {
+		d, app := r.vm1.session(), r.vm1.unitNames()[1]
+		r.must(d.operators.Freeze(r.t.Context()))
+		r.mu.Lock()
+		r.vm1.units.harmed = true
+		r.mu.Unlock()
+		r.vm1.units.systemd.Crash(app, false)
+		r.throughout(3*time.Second, "it stays dead", func() bool { return !r.vm1.runsItem(app) })
+		r.must(d.operators.Resume(r.t.Context(), control.Target{}))
+		r.within(3*time.Second, "it runs", func() bool { return r.vm1.runsItem(app) })
+	})
+}
+
+func TestUnitWarningsReachEveryHost(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Units: true}, func(r *rig) {
+		r.vm3.units.systemd.Define(r.vm3.unitNames()[0], func(d *systemd.Definition) { d.Booted = d.ID })
+		r.vm1.units.systemd.Listen(r.vm1.unitNames()[1], "127.0.0.1:5432")
+		for _, h := range r.hosts {
+			r.within(time.Minute, h.name+" warns", func() bool {
+				return r.says(h, diag.UnitEnabled).Code != "" && r.says(h, diag.UnitNotOnVIP).Code != ""
+			})
+		}
+		if got, err := r.vm3.session().operators.Reload(r.t.Context(), control.Reload{}); err != nil || !strings.Contains(strings.Join(got.Warnings, ""), "enabled at boot") {
+			r.t.Errorf("the reload says %+v, %v", got, err)
+		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/vipd/vipd/internal/sockets"
 	"github.com/vipd/vipd/internal/systemd"
 )
 
@@ -34,6 +35,9 @@ type unit struct {
 	broken bool
 	slow   time.Duration
 	leaves systemd.Remains // at each stop
+
+	define    func(*systemd.Definition)
+	listeners []sockets.Listener // while it runs
 }
 
 func (h *Host) unit(name string) *unit {
@@ -146,7 +150,7 @@ func (h *Host) Start(ctx context.Context, name string) error {
 }
 
 // Stop stops a unit and waits until it is stopped.
-func (h *Host) Stop(ctx context.Context, name string) error {
+func (h *Host) Stop(ctx context.Context, name string, _ ...string) error {
 	for {
 		h.Queue(name, false)
 		if s, err := h.await(ctx, name, true); err != nil || s.Stopped() {

@@ -1,0 +1,122 @@
+package services
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/sockets"
+)
+
+const (
+	// auditInterval is the time between two looks at the units' files and sockets.
+	auditInterval = 30 * time.Second
+	// recheckInterval replaces it while there is a warning, and while a service that has just started has no port.
+	recheckInterval = 2 * time.Second
+)
+
+// Audit finds what the state of a group's units does not show: mistakes in their files, and on which ports they serve.
+// The zero value is ready for use, and its methods are safe for concurrent use.
+type Audit struct {
+	mu       sync.Mutex
+	warnings []diag.Diagnostic
+	ports    []uint16
+}
+
+// Subject is what an [Audit] examines.
+type Subject struct {
+	Items  []Service    // of the group
+	Listed []Service    // of all groups
+	VIPs   []netip.Addr // at which clients should reach the items now; none on a standby
+}
+
+func (s Subject) equal(o Subject) bool {
+	return slices.EqualFunc(s.Listed, o.Listed, Service.same) && slices.EqualFunc(s.Items, o.Items, Service.same) && slices.Equal(s.VIPs, o.VIPs)
+}
+
+// Diagnostics returns the last findings.
+func (a *Audit) Diagnostics() []diag.Diagnostic {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.warnings
+}
+
+// Ports returns the TCP ports on which the units accept clients at the first VIP, sorted.
+func (a *Audit) Ports() []uint16 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.ports
+}
+
+// Run examines the subject at intervals, and whenever it changes, until ctx is done.
+func (a *Audit) Run(ctx context.Context, host Systemd, subject func() Subject) {
+	var last Subject
+	var changed, due time.Time
+	for ctx.Err() == nil {
+		if s := subject(); !s.equal(last) {
+			last, changed, due = s, time.Now(), time.Time{}
+		}
+		if !time.Now().Before(due) {
+			warnings, ports := examine(ctx, host, last)
+			a.mu.Lock()
+			a.warnings, a.ports = warnings, ports
+			a.mu.Unlock()
+			due = time.Now().Add(auditInterval)
+			if len(warnings) > 0 || len(last.VIPs) > 0 && len(ports) == 0 && time.Since(changed) < auditInterval {
+				due = time.Now().Add(recheckInterval)
+			}
+		}
+		select {
+		case <-time.After(coalesce.Wait(time.Second)):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func examine(ctx context.Context, host Systemd, s Subject) (warnings []diag.Diagnostic, ports []uint16) {
+	for _, item := range s.Items {
+		found, err := Inspect(ctx, host, item, s.Listed)
+		if d, _ := diag.Of(err); d.Code == diag.UnitUnsuitable { // the others keep this host from holding, which says so
+			found = append(found, d)
+		}
+		warnings = append(warnings, found...)
+	}
+	if len(s.VIPs) == 0 {
+		return warnings, nil
+	}
+	listeners, known := listenersOf(ctx, host, s.Items)
+	reached := false
+	for _, l := range listeners {
+		if reached = reached || slices.ContainsFunc(s.VIPs, l.Accepts); !l.UDP && l.Accepts(s.VIPs[0]) {
+			ports = append(ports, l.At.Port())
+		}
+	}
+	if known && len(listeners) > 0 && !reached {
+		var at []string
+		for _, l := range listeners {
+			at = append(at, l.String())
+		}
+		warnings = append(warnings, diag.NotOnVIP(s.Items[len(s.Items)-1].Unit, s.VIPs[0], slices.Compact(slices.Sorted(slices.Values(at)))))
+	}
+	return warnings, slices.Compact(slices.Sorted(slices.Values(ports)))
+}
+
+// listenersOf returns the sockets of the items, and whether those are all. What an OCF agent starts has no unit.
+func listenersOf(ctx context.Context, host Systemd, items []Service) (all []sockets.Listener, known bool) {
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
+	known = true
+	for _, item := range items {
+		if item.OCF != nil {
+			known = known && item.OCF.Type == "Filesystem"
+			continue
+		}
+		found, complete, err := host.Listeners(ctx, item.Unit)
+		all, known = append(all, found...), known && complete && err == nil
+	}
+	return all, known
+}

@@ -1,0 +1,83 @@
+// Package sockets lists the sockets on which this host listens (sock_diag(7)). That needs no privilege. The functions of
+// package netlink would list every connection too, and lack the control group.
+package sockets
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net/netip"
+
+	"github.com/vishvananda/netlink/nl"
+	"golang.org/x/sys/unix"
+)
+
+// Listener is a listening TCP socket, or a UDP socket that is not connected.
+type Listener struct {
+	At     netip.AddrPort
+	UDP    bool
+	V6Only bool
+	User   uint32
+	Group  uint64 // the ID of the control group that has created it; 0 if the kernel does not say
+}
+
+// Accepts reports whether clients reach l at ip.
+func (l Listener) Accepts(ip netip.Addr) bool {
+	own := l.At.Addr().Unmap().WithZone("")
+	return own == ip.WithZone("") || own.IsUnspecified() && (own.Is4() == ip.Is4() || own.Is6() && !l.V6Only)
+}
+
+func (l Listener) String() string {
+	if l.UDP {
+		return l.At.String() + " (UDP)"
+	}
+	return l.At.String()
+}
+
+// Listeners returns those of the calling thread's network namespace.
+func Listeners() (all []Listener, err error) {
+	for protocol, state := range map[uint8]int{unix.IPPROTO_TCP: unix.BPF_TCP_LISTEN, unix.IPPROTO_UDP: unix.BPF_TCP_CLOSE} {
+		for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
+			request := make([]byte, requestSize)
+			request[0], request[1] = family, protocol
+			binary.NativeEndian.PutUint32(request[4:], 1<<state)
+			r := nl.NewNetlinkRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP)
+			r.AddRawData(request)
+			messages, err := r.Execute(unix.NETLINK_SOCK_DIAG, nl.SOCK_DIAG_BY_FAMILY)
+			if err != nil && !errors.Is(err, nl.ErrDumpInterrupted) {
+				return nil, fmt.Errorf("list the sockets of protocol %d: %w", protocol, err)
+			}
+			for _, m := range messages {
+				if len(m) >= messageSize {
+					all = append(all, parse(m, protocol == unix.IPPROTO_UDP))
+				}
+			}
+		}
+	}
+	return all, nil
+}
+
+// The layout of struct inet_diag_req_v2 and struct inet_diag_msg, and two attributes (linux/inet_diag.h).
+const (
+	requestSize, messageSize        = 56, 72
+	portAt, addressAt, userAt       = 4, 8, 64
+	v6OnlyAttribute, groupAttribute = 11, 21
+)
+
+func parse(m []byte, udp bool) Listener {
+	ip := netip.AddrFrom16([16]byte(m[addressAt:]))
+	if m[0] == unix.AF_INET {
+		ip = netip.AddrFrom4([4]byte(m[addressAt:]))
+	}
+	l := Listener{At: netip.AddrPortFrom(ip, binary.BigEndian.Uint16(m[portAt:])), UDP: udp, User: binary.NativeEndian.Uint32(m[userAt:])}
+	attributes, _ := nl.ParseRouteAttr(m[messageSize:]) // both are optional
+	for _, a := range attributes {
+		switch {
+		case a.Attr.Type == v6OnlyAttribute && len(a.Value) > 0:
+			l.V6Only = a.Value[0] != 0
+		case a.Attr.Type == groupAttribute && len(a.Value) >= 8:
+			l.Group = binary.NativeEndian.Uint64(a.Value)
+		}
+	}
+	return l
+}

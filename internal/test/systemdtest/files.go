@@ -1,0 +1,45 @@
+package systemdtest
+
+import (
+	"context"
+	"net/netip"
+
+	"github.com/vipd/vipd/internal/sockets"
+	"github.com/vipd/vipd/internal/systemd"
+)
+
+// Define changes what the files of a unit say; nil makes it an ordinary one again.
+func (h *Host) Define(name string, define func(*systemd.Definition)) {
+	h.change(func() { h.unit(name).define = define })
+}
+
+// Inspect returns the definition of a unit.
+func (h *Host) Inspect(_ context.Context, name string) (systemd.Definition, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	u := h.unit(name)
+	d := systemd.Definition{State: u.state, ID: name, Manual: true}
+	if u.define != nil {
+		u.define(&d)
+	}
+	return d, nil
+}
+
+// Listen sets the TCP addresses on which a unit listens while it runs.
+func (h *Host) Listen(name string, addresses ...string) {
+	var all []sockets.Listener
+	for _, at := range addresses {
+		all = append(all, sockets.Listener{At: netip.MustParseAddrPort(at)})
+	}
+	h.change(func() { h.unit(name).listeners = all })
+}
+
+// Listeners returns the sockets of a unit.
+func (h *Host) Listeners(_ context.Context, name string) (found []sockets.Listener, known bool, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if u := h.unit(name); u.state.Running() {
+		found = u.listeners
+	}
+	return found, true, nil
+}
