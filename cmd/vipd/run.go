@@ -28,7 +28,7 @@ the configuration.`,
 				return err
 			}
 			cfg, hostProblems, err := loadMember(o.config)
-			if err != nil && process == nil && isRetried(c.Context(), o.config) {
+			if err != nil && process.Record() == nil && isRetried(c.Context(), o.config) {
 				err = awaitHost(c.Context(), func() (err error) {
 					cfg, hostProblems, err = loadMember(o.config)
 					return err
