@@ -200,7 +200,11 @@ func Load(file string) (*Config, error) {
 	if err != nil {
 		hostname = "" // rejected later, unless the file sets node.name
 	}
-	return parse(file, data, hostname)
+	c, err := parse(file, data, hostname)
+	if err == nil {
+		c.loadParamsFiles()
+	}
+	return c, err
 }
 
 // Vet is like Load, for a file that may be for another host, whose name is

@@ -123,12 +123,19 @@ func (r *reader) fenceSettings(entries []fenceEntry, file value) (s fence.Settin
 	}
 	slices.SortFunc(at.params, func(a, b value) int { return cmp.Compare(a.path, b.path) })
 	slices.SortFunc(s.Params, func(a, b fence.Param) int { return cmp.Compare(a.Name, b.Name) })
-	if at.file = file; file.node != nil {
-		if s.File = filepath.Clean(file.node.Value); badPath(file.node.Value) != "" {
-			r.refuse(file, "write, for example, params_file: /etc/vipd/fence.key", "is not the absolute path of a file")
-		}
-	}
+	at.file, s.File = file, r.paramsPath(file)
 	return s, at
+}
+
+// paramsPath reads a key params_file. No message repeats its value, which may be a secret by mistake.
+func (r *reader) paramsPath(v value) string {
+	if v.node == nil {
+		return ""
+	}
+	if badPath(v.node.Value) != "" {
+		r.refuse(v, "write, for example, params_file: /etc/vipd/fence.key", "is not the absolute path of a file")
+	}
+	return filepath.Clean(v.node.Value)
 }
 
 // fenceEntry is an entry of a mapping whose keys the operator chooses.

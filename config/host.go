@@ -126,6 +126,8 @@ func (c *Config) checkGroupAgainst(h host, files permissionChecker) {
 			files.script(h, c.places.hooks[s.Name], s.Command, c.Hooks.Routes[s.Name], c.places.user, c.Hooks.User.Name)
 		}
 	}
+	c.checkParamsFiles(files)
+	c.inspectSecrets()
 	c.inspectMounts(h)
 	r.refuseHazards(c)
 	if c.hasCloudScript() {

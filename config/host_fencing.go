@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/vipd/vipd/hint"
@@ -134,10 +133,7 @@ func (c permissionChecker) paramsFiles(d *fence.Device, at fencingPlaces) map[st
 }
 
 func (c permissionChecker) paramsFile(v value, path string) []fence.Param {
-	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
-		c.checkSecretAccess(v, path, info.Sys().(*syscall.Stat_t))
-		c.file(v, path)
-	}
+	c.private(v, path)
 	params, err := fence.ReadFile(path)
 	if reported := errors.Is(err, os.ErrPermission) && len(c.problems) > 0; err != nil && !reported {
 		c.refuse(v, hint.Of(err), "%v", err)

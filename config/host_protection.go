@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/mount"
 	"github.com/vipd/vipd/internal/systemd"
@@ -21,8 +22,9 @@ type hostFindings struct {
 }
 
 type findings struct {
-	mounts map[string]mount.Source // by unit; replaced, never changed
-	agent  fence.Metadata
+	mounts  map[string]mount.Source // by unit; replaced, never changed
+	agent   fence.Metadata
+	secrets []diag.Diagnostic
 }
 
 func (f *hostFindings) get() findings {

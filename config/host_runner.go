@@ -41,6 +41,11 @@ func ScriptSource(file string) script.Source {
 			if err != nil {
 				return nil, hint.New(file+" has mistakes", "`"+Command("vipd check", file)+"` shows them")
 			}
+			for _, path := range c.paramsFiles() { // they reach an agent that runs as root
+				if err := checkProtected(path, readOnly); err != nil {
+					return nil, err
+				}
+			}
 			c.route(nil)
 			return specs(c.All()...), nil
 		},

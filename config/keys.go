@@ -125,6 +125,7 @@ func keys() []key {
 		{path: "services[].ocf", kind: "the name of an agent", example: "heartbeat:Dummy"},
 		{path: "services[].name", kind: "a name", example: "data"},
 		{path: "services[].params", kind: paramsKind, example: "{device: /dev/sdb1, directory: /srv/data, fstype: ext4}"},
+		{path: "services[].params_file", kind: "an absolute path", example: "/etc/vipd/mysql.key"},
 		{path: "services[].interval", kind: "a duration", example: "10s"},
 		{path: "services[].monitor_timeout", kind: "a duration", example: "40s"},
 		{path: "services[].check_level", kind: "0, 10 or 20", example: "10"},

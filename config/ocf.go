@@ -20,13 +20,16 @@ import (
 
 // resourcePlaces are the places of an OCF item.
 type resourcePlaces struct {
-	agent, params value
-	names         map[string]value // of the parameters
+	agent, params, file value
+	names               map[string]value // of the parameters
+	path                string           // in params_file
+	unread              error            // why that could not be loaded
 }
 
 // resource reads an item of services that has the key ocf. It also returns the value of its name.
 func (r *reader) resource(m mapping, allowed durationRange) (Service, value) {
-	at := resourcePlaces{agent: m.get("ocf"), params: m.get("params")}
+	at := resourcePlaces{agent: m.get("ocf"), params: m.get("params"), file: m.get(paramsFile)}
+	at.path = r.paramsPath(at.file)
 	res := &ocf.Resource{Timing: ocf.Timing{
 		Start: r.duration(m.get("start_timeout"), 0, allowed), Stop: r.duration(m.get("stop_timeout"), 0, allowed),
 		Monitor: r.duration(m.get("monitor_timeout"), 0, allowed), Interval: r.duration(m.get("interval"), 0, durationRange{100 * time.Millisecond, time.Hour}),
@@ -131,7 +134,7 @@ func (c *Config) CheckResources(ctx context.Context) []Problem {
 			for _, err := range problems {
 				at := part.places.resources[res]
 				if param, ok := errors.AsType[ocf.ParamError](err); ok {
-					at.agent = cmp.Or(at.names[param.Name], at.params)
+					at.agent = cmp.Or(at.names[param.Name], at.params, at.file)
 				}
 				r.refuse(at.agent, hint.Of(err), "%v", err)
 			}

@@ -73,6 +73,20 @@ func maskParams(lines []string) []string {
 	return masked
 }
 
+// credentialName matches a name that suggests a secret, up to its value.
+var credentialName = regexp.MustCompile(`(?i)(pass|pwd|secret|token|cred|(?:auth|api|access)[_-]?key)([\w-]*)["']?\s*[:=]\s*`)
+
+// maskCredential masks the rest of a text from the first value on that may be a secret. That does not depend on where
+// the text stands, which may be the mistake.
+func maskCredential(text string) string {
+	for _, m := range credentialName.FindAllStringSubmatchIndex(text, -1) {
+		if rest := text[m[1]:]; !strings.HasSuffix(text[m[4]:m[5]], "_file") && strings.Trim(rest, "*"+hidden) != "" {
+			return text[:m[1]] + strings.Repeat("*", len([]rune(rest)))
+		}
+	}
+	return text
+}
+
 func indentation(line string) int { return len(line) - len(strings.TrimLeft(line, " \t")) }
 
 // maskValues masks the values in a text of parameters: in all of it, or from each { to its }.

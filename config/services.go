@@ -73,7 +73,7 @@ func (r *reader) service(item value) (s Service, name value) {
 
 // unitItem reads a mapping in services that has no key ocf. It also returns the value of the name.
 func (r *reader) unitItem(m mapping, allowed durationRange) (Service, value) {
-	for _, key := range []string{"name", "params", "interval", "monitor_timeout", "check_level"} {
+	for _, key := range []string{"name", "params", paramsFile, "interval", "monitor_timeout", "check_level"} {
 		r.requires(m.get(key), "ocf")
 	}
 	unit := r.required(m, "unit")

@@ -27,7 +27,8 @@ func newSource(name string, data []byte) source {
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	s := source{name: name, lines: strings.Split(strings.TrimSuffix(text, "\n"), "\n")}
 	s.shown = maskFencing(maskParams(s.lines))
-	for _, line := range s.lines {
+	for i, line := range s.lines {
+		s.shown[i] = maskCredential(s.shown[i])
 		s.ends = append(s.ends, utf8.RuneCountInString(line)+1)
 	}
 	return s
@@ -98,6 +99,7 @@ func visible(r rune) rune {
 // quote quotes, escapes and truncates text from the file for use in a message.
 func quote(text string) string {
 	const longest = 60
+	text = maskCredential(text)
 	if runes := []rune(text); len(runes) > longest {
 		text = string(runes[:longest]) + "…"
 	}

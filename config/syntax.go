@@ -80,6 +80,9 @@ func (p parser) syntax(err error) {
 }
 
 func syntaxMessage(e *yaml.LoadError) string {
+	if strings.HasPrefix(e.Message, "unknown anchor") { // its name may be a password
+		return "unknown anchor"
+	}
 	if e.ContextMsg == "" || strings.Contains(e.ContextMsg, "next token") {
 		return e.Message
 	}
@@ -123,7 +126,7 @@ func syntaxHint(message string, before, on rune) string {
 // rejectTags rejects tags, with which a value could differ from what a reader sees.
 func (p parser) rejectTags(n *yaml.Node) {
 	if n.Style&yaml.TaggedStyle != 0 && n.Tag != mergeTag {
-		p.refuseAt(place(n), "leave the tag out; text that begins with ! goes in quotes", "tags (%s) are not supported", n.Tag)
+		p.refuseAt(place(n), "leave the tag out; text that begins with ! goes in quotes", "tags are not supported") // it may be a password
 	}
 	for _, child := range n.Content {
 		p.rejectTags(child)

@@ -9,7 +9,7 @@ import (
 )
 
 // Warnings returns the settings of this group that are valid but defeat failover or leave data unprotected. Each has
-// a hint. Those about mount units and the metadata of a fence agent appear once [Config.CheckHost] has run.
+// a hint. Those about mount units, secrets and the metadata of a fence agent appear once [Config.CheckHost] has run.
 func (c *Config) Warnings() []error {
 	var warnings []error
 	vips := make(map[netip.Addr]bool, len(c.VIP.Addresses))
@@ -20,6 +20,9 @@ func (c *Config) Warnings() []error {
 		if target := checkTarget(check.Probe); !check.Holder && vips[target] {
 			warnings = append(warnings, diag.CheckTargetsVIP(check.Name, target).Err())
 		}
+	}
+	for _, d := range c.places.protection.found.get().secrets {
+		warnings = append(warnings, d.Err())
 	}
 	return append(warnings, c.hazardWarnings()...)
 }

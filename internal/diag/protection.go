@@ -1,14 +1,20 @@
 package diag
 
+import "fmt"
+
 // The codes for configurations that leave data unprotected.
 const (
 	CodeStorageUnfenced Code = "storage_unfenced"
 	CodeFenceAgentUnfit Code = "fence_agent_unfit"
+	CodeSecretReadable  Code = "secret_readable"
+	CodeParamInDoubt    Code = "param_in_doubt"
 )
 
 var _ = declare(
 	Entry{Code: CodeStorageUnfenced, Meaning: "an item of `services` can write to [shared storage](configuration.md#unprotected-data) without fencing"},
 	Entry{Code: CodeFenceAgentUnfit, Meaning: "the [fence agent](fencing.md#agents) needs unfencing, or switches nothing off"},
+	Entry{Code: CodeSecretReadable, Meaning: "the configuration has a password, and all users can read it"},
+	Entry{Code: CodeParamInDoubt, Meaning: "a value in a `params_file` has single quotes, a leading space or a comment"},
 )
 
 // DeviceUnfenced says that a unit mounts a block device. proceeds says that the group has fencing, and ignores its failure.
@@ -49,4 +55,20 @@ func FenceAgentNeedsUnfencing(agent string) Diagnostic {
 // FenceAgentSwitchesNothingOff says that the success of an agent does not end a host.
 func FenceAgentSwitchesNothingOff(agent string) Diagnostic {
 	return Diagnostic{CodeFenceAgentUnfit, Warning, agent, agent + " switches nothing off, so it cannot keep a hung host from writing", powerAgentHint}
+}
+
+// SecretReadable says that all users can read a configuration file with a password.
+func SecretReadable(file string) Diagnostic {
+	return Diagnostic{
+		CodeSecretReadable, Warning, file, file + " has a password of an agent, and all users can read it",
+		"move the password to a params_file with mode 0600, or run `chmod o-r " + file + "`; then run `vipd reload`",
+	}
+}
+
+// ParamInDoubt says that a value in a params_file includes something that its author may not have meant.
+func ParamInDoubt(file string, line int, what string) Diagnostic {
+	return Diagnostic{
+		CodeParamInDoubt, Warning, file, fmt.Sprintf("in line %d of %s, the value would include %s", line, file, what),
+		"remove that, or put the value in double quotes if it belongs there",
+	}
 }

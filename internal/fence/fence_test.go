@@ -164,7 +164,7 @@ func TestHiderHidesWholeValuesOfAllButPublicParameters(t *testing.T) {
 }
 
 func TestReadFileRefusesAFileThatItWouldCutShort(t *testing.T) {
-	if params, err := ReadFile(device(t, strings.Repeat("#\n", maxFile/2)+"plug=2").Common.File); err == nil {
+	if params, err := ReadFile(device(t, strings.Repeat("#\n", 16<<10/2)+"plug=2").Common.File); err == nil {
 		t.Errorf("got %v", params)
 	}
 }

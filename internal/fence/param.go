@@ -2,18 +2,15 @@ package fence
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/paramfile"
 )
 
 // Param is a parameter of an agent.
@@ -92,44 +89,15 @@ func Identity(params []Param) string {
 	return strings.Join(parts, "\n")
 }
 
-// maxFile is the maximum size of a parameter file, in bytes.
-const maxFile = 16 << 10
-
 // ReadFile returns the parameters in a file of name=value lines; none if path is empty.
 func ReadFile(path string) (params []Param, err error) {
-	if path == "" {
-		return nil, nil
-	}
-	text, err := readRegular(path)
-	if err != nil {
-		return nil, hint.Add(err, "write name=value lines there, in a file that only vipd's user can read")
-	}
-	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
-			continue
-		}
-		name, value, assigns := strings.Cut(line, "=")
-		p := Param{Name: name, Value: value, Line: i + 1}
-		if !assigns || !nameForm.MatchString(name) {
-			return nil, hint.New(fmt.Sprintf("line %d of %q is not name=value", p.Line, path), "write, for example, password=SECRET, without spaces around =")
-		}
-		if err := cmp.Or(CheckName(name), p.CheckValue()); err != nil {
+	entries, err := paramfile.Read(path)
+	for _, e := range entries {
+		p := Param{Name: e.Name, Value: e.Value, Line: e.Line}
+		if err := cmp.Or(CheckName(p.Name), p.CheckValue()); err != nil {
 			return nil, fmt.Errorf("line %d of %q %w", p.Line, path, err)
 		}
 		params = append(params, p)
 	}
-	return params, nil
-}
-
-func readRegular(path string) (string, error) {
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a FIFO would block
-	if err != nil {
-		return "", fmt.Errorf("%q cannot be read: %w", path, errors.Unwrap(err))
-	}
-	defer file.Close()
-	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() > maxFile {
-		return "", fmt.Errorf("%q is not a file of at most %d bytes", path, maxFile)
-	}
-	text, err := io.ReadAll(io.LimitReader(file, maxFile))
-	return string(text), err
+	return params, err
 }

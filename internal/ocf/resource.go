@@ -23,6 +23,8 @@ type Resource struct {
 	Type     string            `json:"type"`
 	Params   map[string]string `json:"params"`
 	Timing   Timing            `json:"timing"`
+	// Stored names the parameters that come from params_file, whose values are all secret.
+	Stored []string `json:"stored,omitempty"`
 	// CheckLevel is the depth of the recurring monitor: 0, 10 or 20.
 	CheckLevel int `json:"check_level,omitzero"`
 }
@@ -81,7 +83,7 @@ var (
 // Secrets returns the values of the parameters, and their parts, whose names suggest a secret; the longest first.
 func (r *Resource) Secrets() (found []string) {
 	for name, value := range r.Params {
-		if secretName.MatchString(name) {
+		if secretName.MatchString(name) || slices.Contains(r.Stored, name) {
 			found = append(append(found, value), strings.Split(value, "\n")...)
 		}
 		for _, match := range secretPart.FindAllStringSubmatch(value, -1) {

@@ -54,6 +54,7 @@ var raisedBy = map[string]string{
 	"TestCloudHostThatCannotClaimHandsOver":                                   "cloud_no_access",
 	"TestDerive":                                                              "setup_bad_flag setup_vip_not_floating setup_vip_off_link setup_interface_ambiguous setup_address_ambiguous setup_peer_unreachable",
 	"TestSetupRefusesUnsuitableUnits":                                         "setup_unit_unusable",
+	"TestSecretsInTheWrongFormAreWarnings":                                    "secret_readable param_in_doubt",
 	"TestInspectSaysWhatToListOrAdd":                                          "unit_unsuitable unit_alias",
 	"TestAuditWarnsIfNoPortIsOnAVIP":                                          "unit_not_on_vip",
 	"TestUnitThatLosesItsDaemonIsAWarning":                                    "unit_without_processes",
