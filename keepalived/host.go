@@ -173,7 +173,7 @@ func chooseAddresses(hosts []*host) error {
 	sources := make(map[string]int) // on how many hosts an instance has a source address
 	for _, h := range hosts {
 		for _, in := range h.instances {
-			if in.source().value() != "" {
+			if in.sourceIP() != "" {
 				sources[in.id]++
 			}
 		}
@@ -187,7 +187,7 @@ func chooseAddresses(hosts []*host) error {
 		origin := "--address"
 		for _, in := range h.instances {
 			if source := in.source(); h.address == "" && (common == "" || in.id == common) {
-				h.address, h.origin, origin = source.value(), source, source.where()
+				h.address, h.origin, origin = in.sourceIP(), source, source.where()
 			}
 		}
 		if h.address == "" {
@@ -200,7 +200,7 @@ func chooseAddresses(hosts []*host) error {
 		}
 		users[h.address] = h
 		for _, in := range h.instances {
-			if source := in.source(); source.value() == h.address {
+			if source := in.source(); in.sourceIP() == h.address {
 				source.taken("node.address")
 			} else {
 				source.dropped("vipd talks to its peers from one address, %s", h.address)

@@ -131,6 +131,15 @@ func (in *instance) source() *statement {
 	return in.last("mcast_src_ip")
 }
 
+// sourceIP returns that address.
+func (in *instance) sourceIP() string { return withoutLength(in.source().value()) }
+
+// withoutLength removes a prefix length from the address of a host, where keepalived ignores it.
+func withoutLength(address string) string {
+	ip, _, _ := strings.Cut(address, "/")
+	return ip
+}
+
 // link returns the interface for a dev in the instance. vipd creates no virtual interfaces, so their
 // names stand for the instance's interface, which is also the default.
 func (in *instance) link(dev string) string {

@@ -150,10 +150,10 @@ func (c *conversion) isOtherMember(h *host, address string) bool {
 		return err == nil && other == ip
 	}
 	has := func(other *host) bool {
-		return is(other.address) || slices.ContainsFunc(other.instances, func(in *instance) bool { return is(in.source().value()) })
+		return is(other.address) || slices.ContainsFunc(other.instances, func(in *instance) bool { return is(in.sourceIP()) })
 	}
 	isPeer := slices.ContainsFunc(h.instances, func(in *instance) bool {
-		return slices.ContainsFunc(in.items("unicast_peer"), func(peer *statement) bool { return is(peer.keyword()) })
+		return slices.ContainsFunc(in.items("unicast_peer"), func(peer *statement) bool { return is(withoutLength(peer.keyword())) })
 	})
 	return err == nil && !has(h) && (isPeer || slices.ContainsFunc(c.hosts, has))
 }

@@ -81,3 +81,15 @@ func TestADirectorThatIsADirectRealServerIsMarked(t *testing.T) {
 		}
 	}
 }
+
+func TestPrefixLengthOfAHostIsIgnored(t *testing.T) {
+	var hosts []Host
+	for own, peer := range map[string]string{"10.0.0.1": "10.0.0.2", "10.0.0.2": "10.0.0.1"} {
+		text := instanceText("A", 100, "unicast_src_ip "+own+"/24", "unicast_peer {", peer+"/24", "}")
+		hosts = append(hosts, Host{Input{"vm" + own[7:] + ".conf", []byte(text)}, ""})
+	}
+	r, err := Import(hosts, Options{})
+	if err != nil || strings.Contains(r.Files[0].Text, "/24") || strings.Contains(fmt.Sprint(r.Lines), "not an IP address") {
+		t.Errorf("got %+v, %v", r, err)
+	}
+}

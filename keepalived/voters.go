@@ -28,7 +28,7 @@ func voters(hosts []*host, witness string) []string {
 		found[h.address] = true
 		add(h.address, h.name)
 		for _, in := range h.instances {
-			add(in.source().value(), h.name)
+			add(in.sourceIP(), h.name)
 		}
 	}
 	for _, h := range hosts {
@@ -36,9 +36,9 @@ func voters(hosts []*host, witness string) []string {
 			for _, list := range in.all("unicast_peer") {
 				list.changed("the members are set by `vipd join` or cluster.expect")
 			}
-			peers, source := in.items("unicast_peer"), in.source().value()
+			peers, source := in.items("unicast_peer"), in.sourceIP()
 			for _, line := range peers {
-				ip, err := netip.ParseAddr(line.keyword())
+				ip, err := netip.ParseAddr(withoutLength(line.keyword()))
 				switch {
 				case err != nil:
 					line.dropped("it is not an IP address")

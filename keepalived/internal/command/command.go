@@ -66,7 +66,7 @@ var (
 	// onlyInShell matches a first word that is not the name of a program.
 	onlyInShell = regexp.MustCompile(`^(?:if|for|while|until|case|exit|exec|eval|cd|source|export|set|command|type|[.:!<]|\[\[|[-({$` + "`" + `].*|[^/]*=.*)$`)
 	// shellSyntax matches an argument whose author probably expected a shell.
-	shellSyntax = regexp.MustCompile("^(?:&&?|\\|\\|?|;|[12&]?>.*|<.*|\\$[({A-Za-z].*|`.*)$|;$")
+	shellSyntax = regexp.MustCompile("^(?:&&?|\\|\\|?|;|[12&]?>.*|<.*|\\$[({A-Za-z].*|`.*)$|(?:;|\\||&&)$|^(?:\\||&&|-.*\\|)")
 	shells      = regexp.MustCompile(`^(?:ba|da|z|k)?sh$`)
 )
 

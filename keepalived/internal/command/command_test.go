@@ -84,3 +84,13 @@ func TestAShellNeverInterpretsTheArguments(t *testing.T) {
 		t.Errorf("negated: got %s, %v, want %s and a failure", got, err, own)
 	}
 }
+
+func TestShellSyntaxIsFoundAtTheEdgeOfAWord(t *testing.T) {
+	for line, want := range map[string]string{
+		"ss -ltn| grep :80": "-ltn|", "ss -ltn |grep :80": "|grep", "ss -ltn|grep :80": "-ltn|grep", "test -e /a&& true": "/a&&", "pgrep nginx|apache2": "",
+	} {
+		if got := mustParse(t, `script "/usr/bin/`+line+`"`).ShellSyntax(); got != want {
+			t.Errorf("%s: got %q", line, got)
+		}
+	}
+}
