@@ -36,9 +36,10 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 	}
 	flag := c.Flags().String("token", "", "the `TOKEN`, or - to read it from standard input")
 	request := setupFlags(c)
+	c.Flags().BoolVar(&request.Witness, "witness", false, "set this host up as a witness, which only votes; overrides --vip and its related flags")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		join := o.join
-		if len(request.VIPs) > 0 {
+		if request.SetsUp() {
 			join = func(c *cobra.Command, peer, flag string) (control.Joined, error) {
 				return o.setUpAndJoin(c, *request, peer, flag)
 			}
@@ -152,7 +153,8 @@ func joinedText(j control.Joined) string {
 	}
 	text := control.Plain(fmt.Sprintf("%s cluster %s: members %s; %s", what, j.Cluster, strings.Join(j.Members, ", "), leader))
 	if j.Waiting {
-		text += "\nthis host gets its vote when a third host joins, or with `vipd witness add`: with two that vote, the loss of either would stop the service"
+		text += "\nthis host gets its vote when a third host joins, or with `vipd witness add`: with two that vote, the loss of either would stop the service" +
+			"\nthe third may be any small machine: add --witness to the join command there"
 	}
 	return text
 }

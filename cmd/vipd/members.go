@@ -24,6 +24,7 @@ func leaveCommand(o *options) *cobra.Command {
 			if err := retryWithTwoVoters(func(l control.Leaving) error { return daemon.Leave(ctx, l) }); err != nil {
 				return err
 			}
+			defer o.sayHowToGiveBack(c)
 			return o.show(c, done{}, "this host is in no cluster now")
 		}),
 	}

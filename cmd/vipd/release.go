@@ -38,6 +38,7 @@ another host holds it. Refused while the daemon runs: stop it, or use vipd trans
 				return err
 			}
 			c.PrintErrln("vipd: no gate is left: this host answers for the VIP if another program configures it")
+			o.sayHowToGiveBack(c)
 			if o.format == formatJSON {
 				return o.show(c, append([]netip.Addr{}, removed...), "")
 			}

@@ -20,6 +20,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/internal/setup"
@@ -41,14 +42,16 @@ func setupFlags(c *cobra.Command) *setup.Request {
 	c.Flags().StringVar(&r.Interface, "interface", "", "the `NAME` of the VIP's interface, if the routing table does not tell")
 	c.Flags().StringVar(&r.Address, "address", "", "this host's own `IP`[:PORT], or only :PORT, if the routing table does not tell")
 	c.Flags().BoolVar(&r.LoadBalancer, "load-balancer", false, "the VIP belongs to a load balancer: use lo, the relay and a probe on port 761")
+	c.Flags().StringVar(&r.Store, "witness-url", "", "keep the third vote of two hosts in the store at `URL`; credentials go in /etc/vipd/witness.key")
+	c.Flags().Var((*durationFlag)(&r.Detect), "detect", "fail over after `DURATION` without contact; the same on all hosts")
 	c.Long += setupHelp
 	c.PreRunE = func(c *cobra.Command, _ []string) error {
-		for _, name := range []string{"vip", "service", "interface", "address", "load-balancer"} {
-			if c.Flags().Changed(name) && len(r.VIPs) == 0 {
+		for _, name := range []string{"vip", "service", "interface", "address", "load-balancer", "witness-url", "detect"} {
+			if c.Flags().Changed(name) && !r.SetsUp() {
 				return control.UsageError("add the VIP, as in --vip 10.11.12.20", "--%s sets this host up, which needs a VIP", name)
 			}
 		}
-		if len(r.VIPs) > 0 && c.Flags().Changed("socket") {
+		if r.SetsUp() && c.Flags().Changed("socket") {
 			return control.UsageError("select an instance with --config /etc/vipd/NAME.yaml", "--socket cannot be combined with --vip")
 		}
 		return nil
@@ -71,10 +74,47 @@ func (o *options) flagsForNewHost(ctx context.Context, client *control.Client) s
 		return ""
 	}
 	cfg, err := config.Load(o.config)
-	if s, failed := client.Status(ctx); err != nil || failed != nil || s.Cluster.Detect.Duration() != cfg.Detect {
-		return "" // vipd detect has overridden the file
+	s, failed := client.Status(ctx)
+	switch {
+	case err != nil, failed != nil, cfg.Node.Witness:
+		return ""
+	case s.Cluster.Detect.Duration() != cfg.Detect: // vipd detect has overridden the file
+		return setup.WithDetect(flags, s.Cluster.Detect.Duration())
 	}
 	return flags
+}
+
+// unitsOf returns the systemd units that a configuration lists, as arguments for systemctl.
+func unitsOf(cfg *config.Config) string {
+	var words []string
+	for _, part := range cfg.All() {
+		for _, s := range part.Services {
+			if s.OCF == nil {
+				words = append(words, hint.Quote(s.Unit))
+			}
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// stepsForNewHost says how to prepare a host that no flags can set up like this one.
+func (o *options) stepsForNewHost() string {
+	cfg, err := config.Load(o.config)
+	if err != nil || cfg.Node.Witness {
+		return "a new host first needs a member's configuration with its own node.address, and vipd must run there"
+	}
+	start := "systemctl enable --now " + config.Unit(cfg.Name)
+	if units := unitsOf(cfg); units != "" {
+		start = "systemctl disable --now " + units + "; " + start
+	}
+	return "a new host first needs a copy of " + filepath.Base(cfg.File) + " and of the files that it names, with its own node settings; then run `" + start + "` there"
+}
+
+// sayHowToGiveBack names the command that makes the boot start the services again.
+func (o *options) sayHowToGiveBack(c *cobra.Command) {
+	if cfg, err := config.Load(o.config); err == nil && o.socket == "" && unitsOf(cfg) != "" {
+		c.PrintErrf("to run the service here without vipd, uninstall vipd and run `systemctl enable --now %s`\n", unitsOf(cfg))
+	}
 }
 
 // entry is how a host enters a cluster.
@@ -230,7 +270,13 @@ func (d setupDaemon) Warnings(ctx context.Context) []diag.Diagnostic {
 	if err != nil {
 		return nil // the start says why
 	}
-	return doctor.UnitWarnings(ctx, cfg)
+	all := doctor.UnitWarnings(ctx, cfg)
+	if cfg.Witness.URL != "" {
+		for _, f := range doctor.TryStore(ctx, cfg.Witness, cfg.Detect, doctor.OpenAndTry) {
+			all = append(all, diag.Diagnostic{Text: control.Because(f.What, f.Why), Hint: f.Remedy})
+		}
+	}
+	return all
 }
 
 func (d setupDaemon) Enter(ctx context.Context) error { return d.enter(ctx, d.client) }

@@ -13,6 +13,9 @@ func TestSetupFlagsThatCannotWorkAreRefused(t *testing.T) {
 	elsewhere := " --config " + t.TempDir() + "/vipd.yaml"
 	for line, want := range map[string]string{
 		"init --service nginx":                     "needs a VIP",
+		"init --witness-url s3://votes":            "needs a VIP",
+		"join 10.11.12.4 --detect 2s":              "needs a VIP",
+		"join 10.11.12.4 --witness --detect 2s":    "no unit reads that file",
 		"init --vip=":                              "needs a VIP",
 		"join 10.11.12.4 --load-balancer":          "needs a VIP",
 		"init --vip 10.11.12.20 --socket /x":       "--socket cannot be combined",

@@ -32,7 +32,7 @@ func tokenCreateCommand(o *options) *cobra.Command {
 		Long: `Create a join token and print it on standard output. The join command goes to standard
 error. The token cannot be shown again: if it is lost, create another. Run it on any
 member. If this host was set up with --vip and its configuration is unedited, the join
-command sets the new host up in the same way.`,
+command sets the new host up in the same way. Otherwise it says what that host needs.`,
 		Example: "  vipd token create\n  TOKEN=$(vipd token create --ttl 10m --uses 2)",
 		Args:    noArguments,
 	}
@@ -44,8 +44,12 @@ command sets the new host up in the same way.`,
 		if err != nil {
 			return err
 		}
-		made.JoinCommand = withSetupFlags(made.JoinCommand, o.flagsForNewHost(ctx, daemon))
+		flags := o.flagsForNewHost(ctx, daemon)
+		made.JoinCommand = withSetupFlags(made.JoinCommand, flags)
 		c.PrintErrf("token %s is valid for %s; run there:\n  %s\n", made.ID, useText(made.TokenUse), made.JoinCommand)
+		if flags == "" {
+			c.PrintErrln(o.stepsForNewHost())
+		}
 		return o.show(c, made, made.Text)
 	})
 	return o.withDaemonFlags(c)

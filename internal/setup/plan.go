@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/route"
@@ -21,6 +22,9 @@ type plan struct {
 	vips         []vip
 	services     []string
 	loadBalancer bool
+	witness      bool
+	store, key   string // witness.url and witness.credentials_file
+	detect       time.Duration
 }
 
 type vip struct {
@@ -33,7 +37,7 @@ func derive(r Request, peer netip.AddrPort, n route.Network) (p plan, err error)
 	if r.LoadBalancer && r.Interface != "" {
 		return p, invalid(diag.SetupBadFlag("--interface", r.Interface, "omit it: behind a load balancer the VIP is on lo, and --address selects the network of the peers"))
 	}
-	p.loadBalancer = r.LoadBalancer
+	p.loadBalancer, p.witness, p.store, p.detect = r.LoadBalancer, r.Witness, r.Store, r.Detect
 	for _, text := range r.VIPs {
 		v, err := placeVIP(text, r, peer.Addr(), n)
 		if err != nil {

@@ -2,8 +2,11 @@ package setup
 
 import (
 	"net/netip"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/diag"
@@ -108,5 +111,36 @@ func checkText(t *testing.T, p plan) {
 	}
 	if again := read.text("--vip"); again != text {
 		t.Errorf("the daemon reads\n%sas\n%s", text, again)
+	}
+}
+
+func TestSetupWritesAWitnessHostOrAStore(t *testing.T) {
+	full := Request{VIPs: []string{"10.11.12.20"}, Services: []string{"nginx.service"}, Store: "s3://votes?region=eu", Detect: 2 * time.Second}
+	for _, witness := range []bool{false, true} {
+		for _, hasKey := range []bool{false, true} {
+			m, r := newMachine(t), full
+			m.Peer, r.Witness = netip.MustParseAddrPort("10.11.12.5:7600"), witness
+			if hasKey {
+				if err := os.WriteFile(filepath.Join(filepath.Dir(m.File), "witness.key"), nil, 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			m.setUp(t, r)
+			c, err := config.Vet(m.File, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			holds := !witness
+			if c.Node.Witness != witness || c.Detect != r.Detect || (c.Witness.URL == r.Store) != holds || (c.Witness.CredentialsFile != "") != (holds && hasKey) ||
+				m.units["nginx.service"].enabled() != witness || !strings.HasSuffix(FlagsOf(m.File), " --detect 2s") {
+				t.Errorf("witness %v, key %v: %+v", witness, hasKey, c)
+			}
+		}
+	}
+}
+
+func TestFlagsTakeTheDetectOfTheCluster(t *testing.T) {
+	if got := WithDetect(Request{VIPs: []string{"10.11.12.20"}, Detect: time.Second}.Flags(), 2*time.Second); got != "--vip 10.11.12.20 --detect 2s" {
+		t.Errorf("got %s", got)
 	}
 }

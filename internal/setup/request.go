@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
@@ -16,6 +17,20 @@ type Request struct {
 	Interface    string   // of the VIPs; "" derives it
 	Address      string   // IP, IP:PORT or :PORT of this host; "" derives it
 	LoadBalancer bool
+	Witness      bool          // the host only votes, and ignores the fields about VIPs, services and the store
+	Store        string        // the URL for a witness in an object store
+	Detect       time.Duration // 0 is the default
+}
+
+// SetsUp reports whether there is anything to set up.
+func (r Request) SetsUp() bool { return r.Witness || len(r.VIPs) > 0 }
+
+// effective returns r without the fields that do not apply.
+func (r Request) effective() Request {
+	if r.Witness {
+		return Request{Witness: true, Address: r.Address, Detect: r.Detect}
+	}
+	return r
 }
 
 // Flags returns the flags that are the same on all hosts, quoted for a shell.
@@ -33,7 +48,22 @@ func (r Request) Flags() string {
 	if r.LoadBalancer {
 		words = append(words, "--load-balancer")
 	}
-	return strings.Join(words, " ")
+	if r.Witness {
+		words = append(words, "--witness")
+	}
+	if r.Store != "" {
+		words = append(words, "--witness-url", hint.Quote(r.Store))
+	}
+	return WithDetect(strings.Join(words, " "), r.Detect)
+}
+
+// WithDetect returns the result of [Request.Flags] with another detect; 0 is the default.
+func WithDetect(flags string, detect time.Duration) string {
+	const flag = " --detect "
+	if flags, _, _ = strings.Cut(flags, flag); detect > 0 {
+		flags += flag + detect.String()
+	}
+	return flags
 }
 
 // parseVIP reads IP or IP/LENGTH.

@@ -35,7 +35,7 @@ type Daemon interface {
 	Cluster(ctx context.Context) (string, error)
 	// Check returns why the host could not enter the cluster with this configuration. It changes nothing.
 	Check(ctx context.Context, text string) error
-	// Warnings returns what is unwise about the units of the file that was written.
+	// Warnings returns what is unwise about the file that was written, or missing for it.
 	Warnings(ctx context.Context) []diag.Diagnostic
 	// Settle waits until the daemon, which has just started, is ready for Enter.
 	Settle(ctx context.Context) error
@@ -52,7 +52,7 @@ type Daemon interface {
 // only makes sure that vipd runs, and enters again.
 func Run(ctx context.Context, r Request, h Host) (changes []string, err error) {
 	s := &setup{Host: h}
-	if err = s.prepare(ctx, r); err == nil {
+	if err = s.prepare(ctx, r.effective()); err == nil {
 		err = s.apply(ctx)
 	}
 	if err == nil {
@@ -104,6 +104,7 @@ func (s *setup) prepare(ctx context.Context, r Request) (err error) {
 	if s.plan, err = derive(r, s.Peer, s.Network); err != nil {
 		return err
 	}
+	s.plan.key = s.storeKey()
 	for _, name := range r.Services {
 		u, err := s.Run.service(ctx, name)
 		if err != nil {
@@ -131,6 +132,15 @@ func (s *setup) prepare(ctx context.Context, r Request) (err error) {
 		s.Warn(f.diagnostic())
 	}
 	return nil
+}
+
+// storeKey returns the credentials for the store if they are in the usual place, or else "".
+func (s *setup) storeKey() string {
+	key := filepath.Join(filepath.Dir(s.File), "witness.key")
+	if _, err := os.Stat(key); err != nil || s.plan.store == "" {
+		return ""
+	}
+	return key
 }
 
 // repeats reports whether the present file was generated from the same request.

@@ -24,7 +24,27 @@ func (p plan) text(flags string) string {
 	if p.node.Port() == peerPort {
 		node = p.node.Addr().String()
 	}
-	lines := []string{flagsPrefix + flags, "node:", addressPrefix + scalar(node), "vip:"}
+	lines := []string{flagsPrefix + flags, "node:", addressPrefix + scalar(node)}
+	if p.witness {
+		lines = append(lines, "  witness: true")
+	} else {
+		lines = append(lines, p.holderLines()...)
+	}
+	if p.detect > 0 {
+		lines = append(lines, "detect: "+p.detect.String())
+	}
+	if p.store != "" {
+		lines = append(lines, "witness:", "  url: "+scalar(p.store))
+	}
+	if p.key != "" {
+		lines = append(lines, "  credentials_file: "+scalar(p.key))
+	}
+	return withChecksum(strings.Join(lines, "\n") + "\n")
+}
+
+// holderLines returns the keys for the VIPs and the services.
+func (p plan) holderLines() []string {
+	lines := []string{"vip:"}
 	var addresses []string
 	common := !slices.ContainsFunc(p.vips, func(v vip) bool { return v.link != p.vips[0].link || v.prefix.Addr().IsLinkLocalUnicast() })
 	for _, v := range p.vips {
@@ -48,7 +68,7 @@ func (p plan) text(flags string) string {
 		}
 		lines = append(lines, "services: ["+strings.Join(units, ", ")+"]")
 	}
-	return withChecksum(strings.Join(lines, "\n") + "\n")
+	return lines
 }
 
 func (v vip) address() string {
@@ -88,6 +108,12 @@ func (p plan) String() string {
 	parts := []string{"node " + p.node.String()}
 	for _, v := range p.vips {
 		parts = append(parts, "VIP "+v.address()+" on "+v.link)
+	}
+	if p.witness {
+		parts = append(parts, "a witness")
+	}
+	if p.store != "" {
+		parts = append(parts, "a witness in "+p.store)
 	}
 	if p.loadBalancer {
 		parts = append(parts, fmt.Sprintf("relay, HTTP probe on port %d", probePort))
