@@ -39,9 +39,9 @@ func TestTheElectionKnowsWhetherThisHostHolds(t *testing.T) {
 		h.elect(3, true)
 		wantTenure(cluster.Tenure{Held: true, Term: 3})
 		time.Sleep(time.Second)
-		wantTenure(cluster.Tenure{Held: true, Term: 3, Started: true})
+		wantTenure(cluster.Tenure{Held: true, Term: 3, Started: true, Up: true})
 		h.agent.Report(HealthChanged{Reason: "appsvc fails"}) // and no other host is there
-		wantTenure(cluster.Tenure{Held: true, Term: 3, Started: true})
+		wantTenure(cluster.Tenure{Held: true, Term: 3, Started: true, Up: true})
 		h.elect(3, false)
 		wantTenure(cluster.Tenure{Why: "appsvc fails"})
 	})

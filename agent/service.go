@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
@@ -58,6 +59,25 @@ func (s State) serviceState() cluster.ServiceState {
 	return ""
 }
 
+// serviceFailure returns why the service does not run on this holder, or "". A drill is no failure.
+func (s State) serviceFailure() string {
+	if s.Hook.Role == Master && !s.Hook.Running && s.Hook.Err != "" {
+		return s.Hook.failure()
+	}
+	if s.Service.Drill {
+		return ""
+	}
+	return s.Service.Failure
+}
+
+// describeFailure words the result of a holder check. That of an item is its state.
+func (p Policy) describeFailure(result string) string {
+	if name, state, _ := strings.Cut(result, ": "); slices.Contains(strings.Fields(p.Items), name) {
+		return name + " is " + state
+	}
+	return "the service check failed: " + result
+}
+
 // endChecks records that the holder checks have ended with their process. Their results stay.
 func (s *Service) endChecks() { s.Checking = false }
 
@@ -84,7 +104,7 @@ func (d *decision) noteService(v ServiceVerdict) {
 		if text := []rune(v.Failure); len(text) > maxFailureLength {
 			v.Failure = string(text[:maxFailureLength]) + "…"
 		}
-		s.Up, s.Failure, s.Drill = false, "the service check failed: "+v.Failure, v.Drill
+		s.Up, s.Failure, s.Drill = false, d.Policy.describeFailure(v.Failure), v.Drill
 		d.failService(s.Failure, !v.Drill && !s.Counted)
 		s.Failed, s.Counted = s.Failed || !v.Drill, s.Counted || !v.Drill
 	}

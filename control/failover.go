@@ -4,7 +4,11 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
+	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // The values of [Failover.State].
@@ -34,12 +38,20 @@ func (f Failover) Text() string {
 	if f.State == FailoverReady {
 		return "ready, " + f.Successor + " would take over"
 	}
-	var reasons []string
+	var causes, reasons []string
 	for _, d := range f.Reasons {
-		reasons = append(reasons, d.Text)
+		text := retryTime.ReplaceAllString(diag.WithoutHints(d.Text), "") // the warnings have both
+		cause := strings.TrimPrefix(text, d.Subject+": ")
+		if i := slices.Index(causes, cause); i >= 0 && cause != text {
+			reasons[i] = strings.TrimSuffix(reasons[i], ": "+cause) + ", " + text
+		} else {
+			causes, reasons = append(causes, cause), append(reasons, text)
+		}
 	}
 	return Because(f.Word(), strings.Join(reasons, "; "))
 }
+
+var retryTime = regexp.MustCompile(`; may try again at [\d:]+`)
 
 func failoverReady(s Scrape) []sample {
 	if s.Failover == nil || s.Failover.State == FailoverUnknown {

@@ -42,7 +42,7 @@ func TestFindings(t *testing.T) {
 		}, nil},
 		"unhealthy, as the daemon warns already": {func(s *Status) {
 			s.Diagnostics, s.Cluster.Members[0].Healthy = []Diagnostic{diag.NoSuccessor("vm1", "web fails")}, false
-		}, []string{"this host should hand over, but no other healthy member is reachable: web fails [no_successor]"}},
+		}, []string{"this host keeps the VIPs, because no other member can take over: web fails [no_successor]"}},
 		"the leader is heard, and does not answer": {func(s *Status) { s.unanswered(0) }, []string{"vm2 was just heard as the leader, but did not say in time whether it holds the VIPs (hint: try again, or ask on vm2; `vipd doctor` measures packet loss) [holder_unknown]"}},
 		"the leader is no longer heard": {func(s *Status) { s.unanswered(time.Second) }, []string{
 			"nobody is known to hold the VIPs: vm2 leads, and does not say whether it holds [no_holder]",

@@ -15,8 +15,9 @@ const AvailabilityWindow = 30 * 24 * time.Hour
 type History struct {
 	Time         time.Time    `json:"time"` // when this response was made
 	Availability Availability `json:"availability"`
-	Changes      []Change     `json:"changes"` // newest first
-	Days         []Day        `json:"days"`    // daily totals for old, busy days whose changes were discarded; newest first
+	Changes      []Change     `json:"changes"`           // newest first
+	Days         []Day        `json:"days"`              // daily totals for old, busy days whose changes were discarded; newest first
+	Outages      []Outage     `json:"outages,omitempty"` // newest first
 }
 
 // Availability is the share of a time window in which some member held the
@@ -28,7 +29,41 @@ type Availability struct {
 	// Until is the end: now, or when this host last knew of a holder.
 	Until time.Time `json:"until"`
 	Ratio float64   `json:"ratio"` // from 0 to 1
+	// ServiceDown is the total time of the outages, and of the stops and starts at the listed changes of holder.
+	ServiceDown    Millis `json:"service_down_ms,omitempty"`
+	ServiceLongest Millis `json:"service_longest_ms,omitempty"` // its longest stretch
 	Sum
+}
+
+// Outage is a period from a failure of the service until it was up again on some holder.
+type Outage struct {
+	Time   time.Time `json:"time"`
+	Lasted Millis    `json:"lasted_ms"`
+	Open   bool      `json:"open"` // it has not ended yet
+	Host   string    `json:"host"` // on which the service failed first
+	Reason string    `json:"reason"`
+}
+
+// Covers reports whether the service was down at t.
+func (o Outage) Covers(t time.Time) bool {
+	return !t.Before(o.Time) && t.Sub(o.Time) <= o.Lasted.Duration()
+}
+
+// Text says how long the outage has lasted.
+func (o Outage) Text() string {
+	if o.Open {
+		return Span(o.Lasted.Duration()) + " so far"
+	}
+	return Span(o.Lasted.Duration())
+}
+
+// ServiceText describes the service's downtime in one line.
+func (a Availability) ServiceText() string {
+	text := "the service was down for " + Span(a.ServiceDown.Duration())
+	if a.ServiceLongest < a.ServiceDown {
+		text += " in total, longest " + Span(a.ServiceLongest.Duration())
+	}
+	return text
 }
 
 // Day holds the totals of one day.

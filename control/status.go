@@ -49,6 +49,8 @@ type Status struct {
 	// Availability covers the last 30 days; nil if this host knows of no holder
 	// so far.
 	Availability *Availability `json:"availability"`
+	// Outages lists the failures of the service in that time, the newest first.
+	Outages []Outage `json:"outages,omitempty"`
 	// Warnings are the Diagnostics, each as one line.
 	Warnings []string `json:"warnings"`
 	// Diagnostics say what needs an operator's attention, the critical ones first. The server adds those that

@@ -21,6 +21,7 @@ func (a api) History(ctx context.Context, window time.Duration) (control.History
 	}
 	r := a.node.Holders.Review(since)
 	h := control.History{Time: time.Now(), Availability: availability(s, r), Changes: history(r.Changes)}
+	h.Outages = a.outages(r, &h.Availability)
 	a.redactor().changes(h.Changes)
 	for _, d := range slices.Backward(r.Days) {
 		h.Days = append(h.Days, day(d))

@@ -36,7 +36,9 @@ func (g *group) reportsHost() bool { return g == g.host.main }
 func (a api) describe(s cluster.Status) control.Status {
 	status := a.describeNow(s)
 	if status.History = history(s.History); len(status.History) > 0 {
-		status.Availability = new(availability(s, a.node.Holders.Review(status.Time.Add(-control.AvailabilityWindow))))
+		r := a.node.Holders.Review(status.Time.Add(-control.AvailabilityWindow))
+		status.Availability = new(availability(s, r))
+		status.Outages = a.outages(r, status.Availability)
 	}
 	a.redactor().changes(status.History)
 	return status

@@ -51,7 +51,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 	n.Witness = &Witness{raftGroup: n.raftGroup, replicator: n.replicator, peers: n.peers, store: n.store}
 	n.membership.witness = n.Witness
 	n.downtimeTracker = &downtimeTracker{
-		raftGroup: n.raftGroup, reporter: n.reporter, peers: n.peers, disk: cfg.Disk, started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
+		raftGroup: n.raftGroup, reporter: n.reporter, replicator: n.replicator, peers: n.peers, disk: cfg.Disk, started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
 	}
 	n.handleWith(Handlers{})
 	n.inherit(cfg.Resume)

@@ -16,12 +16,8 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
-// The cluster's log stores a [dirty.Record] as a [cluster.Claim] whose ID is no member's. Earlier releases keep such a
-// claim in their logs and snapshots, and never read it, whereas they would drop a field of its own. Claims also have the
-// compare-and-set that records need.
-
-// dirtyPrefix begins the ID of such a claim, and dirtyField is the key of its only entry, the record's JSON.
-const dirtyPrefix, dirtyField = "dirty:", "record"
+// dirtyPrefix begins the ID under which the cluster's log stores a [dirty.Record], see [recordCommand].
+const dirtyPrefix = "dirty:"
 
 // keyEndedClean is the key of [dirty.Log].EndedClean on this host's disk.
 const keyEndedClean = "vipd/ended-clean"
@@ -52,8 +48,6 @@ type dirtyLog struct {
 	reservations dirty.Reservations
 }
 
-func isDirtyRecord(c cluster.Claim) bool { return strings.HasPrefix(c.ID, dirtyPrefix) }
-
 func (l *dirtyLog) Self() dirty.Writer {
 	m := l.member
 	return dirty.Writer{ID: m.ID, Name: m.Name, Address: m.Address, Machine: l.host.identity.get().Machine, Version: m.Version}
@@ -64,7 +58,7 @@ func (l *dirtyLog) Changed() <-chan struct{} { return l.changed.wait() }
 func (l *dirtyLog) Records() (all []dirty.Record) {
 	for _, c := range l.machine.State().Claims {
 		var r dirty.Record
-		if isDirtyRecord(c) && json.Unmarshal([]byte(strings.Join(c.Addresses[dirtyField], "")), &r) == nil {
+		if strings.HasPrefix(c.ID, dirtyPrefix) && json.Unmarshal(recordText(c), &r) == nil {
 			all = append(all, r)
 		}
 	}
@@ -120,8 +114,7 @@ func (l *dirtyLog) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record,
 		err = l.replicator.barrier(ctx)
 	} else {
 		text, _ := json.Marshal(r) // it has nothing that could fail
-		claim := cluster.Claim{ID: dirtyPrefix + r.Key, Number: r.Number, Addresses: map[string][]string{dirtyField: {string(text)}}}
-		err = l.replicator.commit(ctx, cluster.Command{Claim: &claim})
+		err = l.replicator.commit(ctx, recordCommand(dirtyPrefix+r.Key, r.Number, text))
 	}
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/outage"
 )
 
 // downtimeTracker measures how long the VIPs had no holder and reports that to
@@ -27,17 +28,21 @@ import (
 // clock.
 type downtimeTracker struct {
 	*raftGroup
-	reporter *reporter // knows why this host lost its lease
-	peers    *peers
-	disk     datadir.Disk
-	started  lease.Instant // when the daemon started
-	stamped  time.Time     // the last timestamp on disk before that; zero if there is none
-	due      chan struct{} // signalled when there may be something to measure or report
+	reporter   *reporter // knows why this host lost its lease
+	replicator *replicator
+	peers      *peers
+	disk       datadir.Disk
+	started    lease.Instant // when the daemon started
+	stamped    time.Time     // the last timestamp on disk before that; zero if there is none
+	due        chan struct{} // signalled when there may be something to measure or report
 
 	mu      lease.Mutex // guards the fields below
 	tenures []tenure    // the last ten, the newest last
 	why     string      // why this host does not hold; empty if unknown
 	unsent  []cluster.Measurement
+
+	sighted   outage.Sighting   // the last
+	sightings []outage.Sighting // not in the log yet
 }
 
 // tenure is an uninterrupted period in which this host held the VIPs.
@@ -69,6 +74,7 @@ func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 		w.why = cmp.Or(t.Why, w.why)
 	} else {
 		w.hold(t, now)
+		w.sight(t)
 	}
 	signal(w.due)
 }
@@ -118,6 +124,7 @@ func (w *downtimeTracker) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		w.recordSightings(ctx) // first, since a holder whose service has failed is about to hand over
 		w.measureBefore(ctx)
 		w.measureAfter(ctx)
 		w.flush(ctx)

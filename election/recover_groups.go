@@ -81,7 +81,7 @@ func (r *Recovery) createCluster(self datadir.Identity, authority trust.Authorit
 		st.Cluster, st.Detect, st.Members = self.Cluster, self.Detect, []cluster.Member{r.Self}
 		st.Authority, st.Tokens, st.Enrolled = authority, nil, nil
 		st.Groups, st.Timing = self.Begun, self.Timing
-		st.Claims = slices.DeleteFunc(slices.Clone(st.Claims), func(c cluster.Claim) bool { return !isDirtyRecord(c) })
+		st.Claims = slices.DeleteFunc(slices.Clone(st.Claims), func(c cluster.Claim) bool { return !isRecord(c) })
 	})
 }
 

@@ -18,11 +18,11 @@ func overview(s control.Status, log []events.Event) view {
 	mood, warnings := verdict(s)
 	unheld, unknown, down := s.Unheld(), s.Unknown(), s.Down()
 	parts := s.Parts()
-	s.History, s.Availability = nil, nil
+	s.History, s.Availability, s.Outages = nil, nil, nil
 	s.Groups = nil
 	v := newView(s, log, explain.Story{})
 	v.Host = slices.DeleteFunc(v.Host, func(e entry) bool { return e.Name != "certificate" && e.Name != "version" }) // the others concern a group
-	v.Title, v.Since, v.Mood, v.Warnings = "Every VIP group has a holder", "", mood, warnings
+	v.Title, v.Since, v.Holds, v.Mood, v.Warnings = "Every VIP group has a holder", "", "", mood, warnings
 	switch {
 	case len(unheld) > 0:
 		v.Title = "No known holder of " + control.Plain(strings.Join(unheld, ", "))

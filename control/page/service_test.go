@@ -3,6 +3,7 @@ package page
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/explain"
@@ -31,6 +32,22 @@ func TestThePageShowsHolderChecksAndTheBackoff(t *testing.T) {
 	for _, s := range []control.Status{s, grouped} {
 		if v := newView(s, nil, explain.Story{}); v.Mood != "bad" {
 			t.Errorf("%q is shown as %s", v.Title, v.Mood)
+		}
+	}
+}
+
+func TestPageLeadsWithTheServiceAndShowsItsOutages(t *testing.T) {
+	s := well()
+	s.Holder.Service = control.ServiceUp
+	if text, _ := get(t, s.Complete()); !strings.Contains(text, "<h1>The service is up on vm1</h1>") || strings.Contains(text, "service down") {
+		t.Errorf("while it is up:\n%s", text)
+	}
+	s.Holder.Service = control.ServiceDown
+	s.Outages = []control.Outage{{Time: s.Time.Add(-time.Minute), Lasted: control.Millis(time.Minute), Open: true, Host: "vm2", Reason: "nginx.service is failed (signal)"}}
+	text, _ := get(t, s.Complete())
+	for _, want := range []string{"<h1>The service is down</h1>", `<li class="bad">THE SERVICE IS DOWN`, `<svg class="bad"><rect`, "still down", "nginx.service is failed (signal)"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the page lacks %q", want)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 // lane shows when a member held.
 type lane struct {
 	Name string
+	Mood string // bad for the service's outages
 	Bars []bar
 }
 
@@ -20,7 +21,10 @@ type bar struct {
 	Tip        string
 }
 
-// timeline returns who held when, starting at the oldest listed change, and
+// thinnest keeps a short outage visible, in percent.
+const thinnest = 0.3
+
+// timeline returns who held when and when the service had failed, starting at the oldest listed change, and
 // that start time. It advances once a minute.
 func timeline(s control.Status) (lanes []lane, began string) {
 	if len(s.History) == 0 {
@@ -49,6 +53,21 @@ func timeline(s control.Status) (lanes []lane, began string) {
 			})
 		}
 		until = c.Time
+	}
+	failures := lane{Name: "service down", Mood: "bad"}
+	for _, o := range s.Outages {
+		from, to := min(length, end.Sub(o.Time)), end.Sub(o.Time)-o.Lasted.Duration() // before the end
+		if o.Open {
+			to = 0
+		}
+		if to < length {
+			failures.Bars = append(failures.Bars, bar{
+				At: 100 - percent(from), Length: max(thinnest, percent(from-to)), Tip: "down from " + control.Clock(o.Time, s.Time) + " on: " + control.Plain(o.Reason),
+			})
+		}
+	}
+	if len(failures.Bars) > 0 {
+		lanes = slices.Insert(lanes, 0, failures)
 	}
 	return lanes, control.Clock(end.Add(-length), s.Time)
 }

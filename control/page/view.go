@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/explain"
 	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // view is the template's data. Apart from the timeline it contains no running
@@ -19,7 +20,8 @@ type view struct {
 	Title    string
 	Mood     string // CSS class: good, warn or bad
 	Since    string
-	Warnings []string
+	Holds    string // who holds, if the title is about the service
+	Warnings []warning
 	Groups   []group // empty on the page of one group
 	Part     bool    // this is the page of one of several groups
 	Members  []member
@@ -27,7 +29,9 @@ type view struct {
 	Lanes    []lane
 	Began    string // when the timeline begins
 	Changes  []change
-	Held     string        // the availability
+	Held     string // the availability
+	Down     string // the service's downtime, if it has failed
+	Outages  []outage
 	Story    explain.Story // of the last change
 	Host     []entry
 	Events   []eventRow
@@ -39,6 +43,10 @@ type member struct {
 	Facts                    string
 	Why                      string
 }
+
+type warning struct{ Text, Mood string }
+
+type outage struct{ When, Host, Lasted, Reason string }
 
 type change struct{ When, From, To, Gap, Reason string }
 
@@ -65,6 +73,9 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 	} else if s.HolderUnknown() {
 		v.Title = "The holder of " + addresses(s) + " is unknown"
 	}
+	if title := serviceTitle(s); title != "" {
+		v.Title, v.Holds = title, v.Title
+	}
 	v.Mood, v.Warnings = verdict(s)
 	for _, m := range s.Cluster.Members {
 		v.Members = append(v.Members, newMember(s, m))
@@ -82,6 +93,7 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 	if s.Availability != nil && s.Holder != nil {
 		v.Held = s.Availability.Text(s.Time)
 	}
+	v.addOutages(s)
 	v.Story = explain.Story{Headline: plainAll(story.Headline), Advice: plainAll(story.Advice)}
 	for _, row := range story.Noticed {
 		v.Story.Noticed = append(v.Story.Noticed, plainAll(row))
@@ -93,10 +105,39 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 	return v
 }
 
+// serviceTitle says whether the service is up; "" if vipd does not watch one.
+func serviceTitle(s control.Status) string {
+	if s.Holder == nil {
+		return ""
+	}
+	on := " on " + control.Plain(s.Holder.Name)
+	return map[string]string{
+		control.ServiceUp: "The service is up" + on, control.ServiceStarting: "The service is starting" + on, control.ServiceDown: "The service is down",
+	}[s.Holder.Service]
+}
+
+// addOutages adds the failures of the service. It leaves out the running time of one that lasts.
+func (v *view) addOutages(s control.Status) {
+	for _, o := range s.Outages[:min(len(s.Outages), shownChanges)] {
+		shown := outage{control.Clock(o.Time, s.Time), name(o.Host), o.Text(), control.Plain(diag.WithoutHints(o.Reason))}
+		if o.Open {
+			shown.Lasted = "still down"
+		}
+		v.Outages = append(v.Outages, shown)
+	}
+	if len(s.Outages) > 0 && !s.Outages[0].Open && s.Availability != nil {
+		v.Down = s.Availability.ServiceText()
+	}
+}
+
 // verdict returns the mood of the page, and its warnings with their codes.
-func verdict(s control.Status) (mood string, warnings []string) {
+func verdict(s control.Status) (mood string, warnings []warning) {
 	for _, d := range s.AllDiagnostics() {
-		warnings = append(warnings, control.Plain(d.Labelled()))
+		w := warning{control.Plain(d.Labelled()), "warn"}
+		if d.Severity == diag.Critical {
+			w.Mood = "bad"
+		}
+		warnings = append(warnings, w)
 	}
 	switch {
 	case s.Critical():

@@ -14,6 +14,9 @@ type Tenure struct {
 	Term    uint64
 	Started bool // the notify script has started the service
 	Why     string
+	// Up says that the service runs and passes its checks, and Failure why it has failed. Both are zero while it starts.
+	Up      bool
+	Failure string
 }
 
 // Accuracy is the precision of a downtime measurement. It is empty if there is

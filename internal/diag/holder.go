@@ -80,7 +80,7 @@ func HolderFailing(holder, failure string) Diagnostic {
 
 // NoSuccessor says why this host, self, would hand over if it could.
 func NoSuccessor(self, why string) Diagnostic {
-	return caused(CodeNoSuccessor, self, "this host should hand over, but no other healthy member is reachable", why)
+	return caused(CodeNoSuccessor, self, "this host keeps the VIPs, because no other member can take over", why)
 }
 
 // AddressConflict names the other machines that answer for the holder's VIPs.

@@ -36,3 +36,15 @@ func TestLastRunBlamesOnlyAStopCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorLineIsTheLastThatSaysSo(t *testing.T) {
+	for log, want := range map[string]string{
+		"": "",
+		"[emerg] unknown directive \"lisen\"\nconfiguration file test failed\n": "[emerg] unknown directive \"lisen\"",
+		"starting\nno such file\n": "no such file",
+	} {
+		if got := errorLine(log); got != want {
+			t.Errorf("%q: got %q", log, got)
+		}
+	}
+}

@@ -74,6 +74,9 @@ func (c *conn) start(ctx context.Context, unit string) (State, error) {
 	case result == "done" && s.Result == "success" && s.Part == "":
 		return s, refusal{errors.New("it has ended at once, or one of its conditions does not hold")}
 	}
+	if words := c.lastWords(ctx, cmp.Or(s.Part, unit)); words != "" && s.Active == "failed" {
+		return s, refusal{errors.New(words)}
+	}
 	return s, refusal{errors.New("it is " + s.String())}
 }
 

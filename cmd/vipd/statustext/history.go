@@ -2,19 +2,25 @@ package statustext
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // History returns what `vipd history` prints for h, in lines of the width that style has. Times are in
 // zone.
 func History(h control.History, zone *time.Location, style terminal.Style) string {
 	p := &printer{now: h.Time.In(zone), style: style, width: style.LineWidth()}
+	if len(h.Outages) > 0 {
+		p.wrap("", h.Availability.ServiceText())
+	}
 	p.wrap("", h.Availability.Text(p.now)+"; "+summed(h.Availability.Sum))
-	p.changes(h.Changes)
+	p.outages(h.Outages)
+	p.changes(h.Changes, h.Outages)
 	if len(h.Days) > 0 {
 		p.add("")
 		p.addColoured(p.style.Bold, "OLDER DAYS (TOTALS ONLY)")
@@ -32,14 +38,32 @@ func (p *printer) wrap(indent, text string) {
 	}
 }
 
+// outages lists the failures of the service, each with its reason below it.
+func (p *printer) outages(outages []control.Outage) {
+	if len(outages) == 0 {
+		return
+	}
+	rows := [][]string{{"WHEN", "FAILED ON", "SERVICE DOWN"}}
+	for _, o := range outages {
+		rows = append(rows, []string{o.Time.In(p.now.Location()).Format(time.DateTime), terminal.Name(o.Host), o.Text()})
+	}
+	lines := terminal.Table(rows)
+	p.add("")
+	p.addColoured(p.style.Bold, lines[0])
+	for i, o := range outages {
+		p.add(lines[i+1])
+		p.wrap("  ", diag.WithoutHints(o.Reason))
+	}
+}
+
 // changes lists the changes of holder, each with its reason below it.
-func (p *printer) changes(changes []control.Change) {
+func (p *printer) changes(changes []control.Change, outages []control.Outage) {
 	if len(changes) == 0 {
 		return
 	}
 	rows := [][]string{{"WHEN", "HOLDER", "NO HOLDER", "SERVICE DOWN"}}
 	for _, c := range changes {
-		rows = append(rows, []string{c.Time.In(p.now.Location()).Format(time.DateTime), moved(c), c.Gap(), serviceDowntime(c)})
+		rows = append(rows, []string{c.Time.In(p.now.Location()).Format(time.DateTime), moved(c), c.Gap(), serviceDowntime(c, outages)})
 	}
 	const others = 50 // the width of the other columns
 	lines := terminal.Table(rows, p.width, p.width-others)
@@ -63,7 +87,10 @@ func moved(c control.Change) string {
 
 // serviceDowntime formats the service's downtime, from the start of the hook that stopped
 // it to the end of the hook that started it.
-func serviceDowntime(c control.Change) string {
+func serviceDowntime(c control.Change, outages []control.Outage) string {
+	if c.Started == 0 && slices.ContainsFunc(outages, func(o control.Outage) bool { return o.Covers(c.Time) }) {
+		return "did not start"
+	}
 	if c.Started == 0 || c.From == "" {
 		return ""
 	}

@@ -336,3 +336,30 @@ func TestUnitWarningsReachEveryHost(t *testing.T) {
 		}
 	})
 }
+
+func TestHistoryHasAnOutageAcrossMoves(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Units: true}, func(r *rig) {
+		app := r.vm1.unitNames()[1]
+		breakAll := func(broken bool) {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			for _, h := range r.hosts {
+				h.units.harmed, h.units.broken = true, broken
+				h.units.systemd.Break(app, broken)
+			}
+		}
+		breakAll(true)
+		r.vm1.units.systemd.Crash(app, false)
+		time.Sleep(25 * time.Second)
+		if got := r.vm2.status(r.t).Outages; len(got) != 1 || !got[0].Open || got[0].Host != "vm1" || !strings.HasPrefix(got[0].Reason, app+" is failed") {
+			r.t.Errorf("during the outage: %+v", got)
+		}
+		breakAll(false)
+		r.within(15*time.Second, "a host serves", func() bool { return !r.nobodyServes() })
+		time.Sleep(2 * time.Second)
+		h, err := r.vm3.session().operators.History(r.t.Context(), 0)
+		if r.must(err); len(h.Outages) != 1 || h.Outages[0].Open || len(h.Changes) < 3 || h.Availability.ServiceLongest.Duration() < 25*time.Second {
+			r.t.Errorf("afterwards: %+v", h)
+		}
+	})
+}

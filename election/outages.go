@@ -1,0 +1,79 @@
+package election
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/outage"
+)
+
+// outagesID is the ID of the record with a group's outages. Only the leader writes it.
+const outagesID = "service:outages"
+
+// Outages returns the periods in which the group's service had failed, oldest first. It does not block.
+func (h *Holders) Outages() []outage.Outage {
+	list, _ := outagesIn(h.machine.State())
+	return list
+}
+
+func outagesIn(s cluster.State) (list []outage.Outage, number uint64) {
+	c, _ := s.ClaimOf(outagesID)
+	_ = json.Unmarshal(recordText(c), &list) // without a record there are none
+	return list, c.Number
+}
+
+// sight queues what a holder knows about its service, if that is new. The caller must hold w.mu.
+func (w *downtimeTracker) sight(t cluster.Tenure) {
+	s := outage.Sighting{Outage: outage.Outage{Began: time.Now(), Host: w.name, Reason: cluster.Brief(t.Failure), Term: t.Term}, Up: t.Up}
+	if !t.Up && t.Failure == "" || s.Up == w.sighted.Up && s.Term == w.sighted.Term {
+		return
+	}
+	w.sighted, w.sightings = s, append(w.sightings[max(0, len(w.sightings)+1-maxKept):], s)
+}
+
+// recordSightings writes the sightings of the term in which this host leads, and drops the others.
+func (w *downtimeTracker) recordSightings(ctx context.Context) {
+	for {
+		w.mu.Lock()
+		queue := slices.Clone(w.sightings)
+		w.mu.Unlock()
+		if len(queue) == 0 {
+			return
+		}
+		if err := w.recordSighting(ctx, queue[0]); err != nil {
+			w.log.Debug("the state of the service is not in the history yet", zap.Error(err))
+			return
+		}
+		w.mu.Lock()
+		w.sightings = slices.DeleteFunc(w.sightings, func(s outage.Sighting) bool { return s == queue[0] })
+		w.mu.Unlock()
+	}
+}
+
+func (w *downtimeTracker) recordSighting(ctx context.Context, s outage.Sighting) error {
+	if w.leader() != w.self || w.raft.CurrentTerm() != s.Term {
+		return nil
+	}
+	if err := w.replicator.awaitState(ctx); err != nil {
+		return err
+	}
+	state := w.machine.State()
+	var starts []outage.Start
+	for _, c := range state.History {
+		if c.Started > 0 {
+			starts = append(starts, outage.Start{Term: c.Term, Time: c.Time.Add(c.Started)})
+		}
+	}
+	list, number := outagesIn(state)
+	list, changed := outage.With(list, s, starts)
+	if !changed {
+		return nil
+	}
+	text, _ := json.Marshal(list) // it has nothing that could fail
+	return w.replicator.commit(ctx, recordCommand(outagesID, number+1, text))
+}

@@ -1,0 +1,74 @@
+package outage
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+	"time"
+)
+
+func at(second int64) time.Time { return time.Unix(second, 0).UTC() }
+
+func down(term uint64, second int64) Sighting {
+	return Sighting{Outage: Outage{Began: at(second), Term: term}}
+}
+
+func up(term uint64, second int64) Sighting {
+	return Sighting{Outage: Outage{Began: at(second), Term: term}, Up: true}
+}
+
+func TestOutageLastsUntilSomeHolderHasTheServiceUp(t *testing.T) {
+	for name, test := range map[string]struct {
+		sightings []Sighting
+		starts    []Start
+		want      string
+		writes    int
+	}{
+		"no failure":         {[]Sighting{up(1, 1), up(2, 2)}, nil, "", 0},
+		"without a move":     {[]Sighting{down(1, 1), down(1, 2), up(1, 5), up(1, 6)}, nil, "1-5 ", 2},
+		"across moves":       {[]Sighting{down(1, 1), down(2, 2), down(3, 3), up(3, 45)}, []Start{{2, at(2)}, {3, at(44)}}, "1-45 ", 4},
+		"two":                {[]Sighting{down(1, 1), up(2, 2), down(2, 7), up(2, 9)}, nil, "1-2 7-9 ", 4},
+		"an earlier release": {[]Sighting{down(1, 1), up(3, 900)}, []Start{{1, at(0)}, {2, at(3)}}, "1-3 ", 2},
+		"a slow clock":       {[]Sighting{down(1, 10), up(2, 4)}, nil, "10-10 ", 2},
+	} {
+		var list []Outage
+		got, writes := "", 0
+		for _, s := range test.sightings {
+			var changed bool
+			if list, changed = With(list, s, test.starts); changed {
+				writes++
+			}
+		}
+		for _, o := range list {
+			got += fmt.Sprintf("%d-%d ", o.Began.Unix(), o.Ended.Unix())
+		}
+		if got != test.want || writes != test.writes {
+			t.Errorf("%s: %q in %d writes", name, got, writes)
+		}
+	}
+}
+
+func TestListKeepsTheNewestOutages(t *testing.T) {
+	var list []Outage
+	for i := range int64(2 * maxKept) {
+		list, _ = With(list, down(1, 2*i), nil)
+		list, _ = With(list, up(1, 2*i+1), nil)
+	}
+	if len(list) != maxKept || list[0].Began != at(2*maxKept) {
+		t.Errorf("%d outages from %v on", len(list), list[0].Began)
+	}
+}
+
+func TestOutageKeepsItsStoredForm(t *testing.T) {
+	const want = `{"began":"1970-01-01T00:00:01Z","ended":"1970-01-01T00:00:02Z","host":"vm1","reason":"why","term":3}`
+	if got, _ := json.Marshal(Outage{at(1), at(2), "vm1", "why", 3}); string(got) != want {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestTotalCountsOverlapsOnce(t *testing.T) {
+	periods := []Period{{at(30), at(32)}, {at(0), at(12)}, {at(11), at(20)}, {at(13), at(14)}, {at(1), at(2)}}
+	if total, longest := Total(periods, at(10)); total != 12*time.Second || longest != 10*time.Second {
+		t.Errorf("%v in total, longest %v", total, longest)
+	}
+}
