@@ -216,6 +216,7 @@ func (a *Agent) Run(ctx context.Context) {
 			a.staySuspended(ctx, s)
 		case <-a.cfg.Lease:
 			a.process(ctx, a.lease())
+			a.process(ctx, a.observe(false))
 		case <-drift:
 			a.startDriftCheck()
 		case v := <-a.driftDone:

@@ -70,6 +70,7 @@ type (
 		Items     map[string]dirty.Item
 		Inherited bool // the service may run here from before the agent began
 		Suspects  bool // the log has another host as dirty
+		Halted    bool // an operator keeps the service stopped on all hosts, or has taken it over on this one
 		Recovered bool // an item whose start has failed runs now
 	}
 	// StopConfirmed is an operator's word that what has failed to stop on this host does not run.

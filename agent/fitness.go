@@ -9,6 +9,7 @@ import (
 
 const (
 	reasonPaused       = "paused by an operator"
+	reasonHalted       = "an operator has stopped the service"
 	reasonAllUnhealthy = "all hosts are unhealthy, and all_unhealthy is release"
 )
 
@@ -31,6 +32,8 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 		return lease.Unable, "the gate is not armed: " + s.Gate.Err
 	case s.Orders.Paused && !s.Lease.Held:
 		return lease.Unable, reasonPaused
+	case s.Orders.Halted:
+		return lease.Unable, cmp.Or(problem, reasonHalted)
 	case !s.Health.Known:
 		return lease.Unable, "not every check has run yet"
 	case s.Health.Excluded != "":
@@ -63,10 +66,10 @@ func (s State) unhealthyReason() string {
 	return s.Backoff.Failure + "; may try again at " + s.Backoff.Until.Format(time.TimeOnly)
 }
 
-// onlyExcluded reports whether nothing but an exclusive check keeps this host from holding. That is the
-// normal state of a standby host.
+// onlyExcluded reports whether nothing but an exclusive check or a halt keeps this host from holding. That is
+// the normal state of a standby host.
 func (s State) onlyExcluded() bool {
-	return s.Health.Excluded != "" && s.Gate.Armed && s.unhealthyReason() == ""
+	return (s.Health.Excluded != "" || s.Orders.Halted) && s.Gate.Armed && s.unhealthyReason() == ""
 }
 
 // released reports whether this host gives up the VIPs because no host is

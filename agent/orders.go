@@ -3,6 +3,7 @@ package agent
 // Orders is the pause and shutdown state that an operator or systemd requested.
 type Orders struct {
 	Paused   bool // this host should not hold
+	Halted   bool `json:"-"` // this host may not hold, see [Observed]
 	Stopping bool
 	Hasty    bool // skip the successor's warm-up and the drain time
 	Urgent   bool // also do not wait for hooks
@@ -10,8 +11,17 @@ type Orders struct {
 	Done     bool // the agent has stopped
 }
 
-// reset forgets all requests but the pause.
-func (o *Orders) reset(paused bool) { *o = Orders{Paused: paused} }
+// reset forgets all requests but the pause and the halt.
+func (o *Orders) reset(paused bool) { *o = Orders{Paused: paused, Halted: o.Halted} }
+
+// noteHalt also ends the back-off, since the operator may have repaired the service meanwhile.
+func (d *decision) noteHalt(halted bool) {
+	if d.Orders.Halted != halted {
+		d.Orders.Halted = halted
+		d.Search.restart()
+		d.Backoff.expire(d.now)
+	}
+}
 
 func (d *decision) notePause(e PauseChanged) {
 	if d.Orders.Paused != e.Paused {

@@ -46,7 +46,7 @@ func (s Status) abandoned() bool {
 func (s Status) Unheld() []string {
 	var names []string
 	for _, part := range s.Parts() {
-		if part.Holder == nil && !part.HolderUnknown() {
+		if part.Holder == nil && !part.HolderUnknown() && !part.Stopped() {
 			names = append(names, part.GroupName())
 		}
 	}

@@ -80,9 +80,11 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 	routeRestart(mux, g, d)
 	mux.Handle("POST /v1/pause", commandWithoutResult(g, d.Pause))
 	mux.Handle("POST /v1/resume", commandWithoutResult(g, d.Resume))
-	for name, do := range map[string]func(context.Context) error{
-		"freeze": d.Freeze, "thaw": d.Thaw, "rotate": d.Rotate, "witness/remove": d.RemoveWitness,
-	} {
+	orders := map[string]func(context.Context) error{"freeze": d.Freeze, "thaw": d.Thaw, "rotate": d.Rotate, "witness/remove": d.RemoveWitness}
+	if m, ok := d.(Maintainer); ok {
+		orders["service/stop"], orders["service/start"], orders["service/unmanage"] = m.StopService, m.StartService, m.UnmanageService
+	}
+	for name, do := range orders {
 		mux.Handle("POST /v1/"+name, commandWithoutResult(g, func(ctx context.Context, _ noArguments) error { return do(ctx) }))
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {

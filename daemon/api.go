@@ -64,6 +64,11 @@ func (a api) setMemberPaused(ctx context.Context, t control.Target, paused bool)
 func (g *group) setPaused(_ context.Context, paused bool) error {
 	g.pausing <- struct{}{}
 	defer func() { <-g.pausing }()
+	if !paused || !g.node.Paused() { // an earlier release may have ended the last pause
+		if err := g.manage(); err != nil {
+			return err
+		}
+	}
 	if err := g.node.SetPaused(paused); err != nil {
 		return err
 	}

@@ -48,11 +48,14 @@ func (g *group) openDirty() {
 		Fence: g.fenceHere, Readiness: g.host.fetchUnstopped,
 		Confirm:   func(ctx context.Context) error { return g.agent.ConfirmStopped(ctx) },
 		FenceTime: func() time.Duration { return fenceTimeout(g.placed.Load().active) },
-		StopTime: func() time.Duration { // a running hook, and then that of the state and notify
-			c := g.placed.Load().active
-			return c.Grace + 3*c.Hooks.Timeout + g.units.StopTime()
-		},
+		StopTime:  g.stopTime,
 	})
+}
+
+// stopTime returns how long the service may take to stop: a running hook, that of the state, notify, and the items.
+func (g *group) stopTime() time.Duration {
+	c := g.placed.Load().active
+	return c.Grace + 3*c.Hooks.Timeout + g.units.StopTime()
 }
 
 // endDirty is called when the group's agent has ended. stopped says that the STOP hooks have run since, with the result err.
@@ -85,6 +88,7 @@ type serviceRecord struct{ g *group }
 func (r serviceRecord) Observe(others bool) agent.Observed {
 	return agent.Observed{
 		Items: r.g.units.Items(), Recovered: r.g.units.Recovered(), Inherited: r.g.dirty.Inherited(), Suspects: others && r.g.dirty.Suspects(),
+		Halted: r.g.node.Maintenance().Halt() != nil || r.g.units.Unmanaged(),
 	}
 }
 
@@ -103,6 +107,9 @@ func (r serviceRecord) ConfirmUnits() { r.g.units.Confirm() }
 
 // Survey first waits for the VIPs if the service starts before them.
 func (r serviceRecord) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error) {
+	if r.g.node.Maintenance().Halted() || r.g.units.Unmanaged() { // the agent learns of it in a moment
+		return nil, errHalted
+	}
 	if r.g.placed.Load().active.VIPAfter != "" {
 		if err := r.g.awaitVIPs(ctx); err != nil {
 			return nil, err

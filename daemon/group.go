@@ -96,6 +96,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	resources := ocf.NewSet(cfg.Agents, cfg.Log)
 	manager := services.NewManager(cfg.Systemd, resources, c.Services, cfg.Log)
 	manager.Share(&h.items)
+	manager.Unmanage(node.Paused() && node.Maintenance().Unmanaged())
 	g := &group{
 		host: h, name: cfg.Group.Name, cfg: cfg, node: node, kernel: k, vacancy: vacancy, claims: claims{node: h.node, group: cfg.Group.Name},
 		units: manager, agents: resources, recheck: make(chan struct{}, 1),

@@ -52,6 +52,9 @@ func (a api) describeNow(s cluster.Status) control.Status {
 		Lease: leaseStatus(s), Gate: a.gateStatus(now), VIP: a.vipStatus(), Probe: a.probeStatus(), Hooks: a.hooksStatus(), Trust: control.Trust(a.node.PKI.Trust()),
 	}
 	status.Cluster.Forming, status.Cluster.Claimant = a.node.Formation(), a.node.TakenForMember()
+	if halt := a.node.Maintenance().Halt(); halt != nil {
+		status.Cluster.ServiceStopped = &control.Frozen{By: halt.By, Time: halt.Time}
+	}
 	status.Cluster.DetectChanged = a.node.Timing().Number > 0
 	showWitness(&status.Cluster, a.node.Witness.Status(), status.Time)
 	for _, c := range a.cfg.Monitor.Verdict().Checks {

@@ -168,6 +168,7 @@ func (n *Node) routes() *router {
 	apiLead.handle(r, n.answerLead)
 	apiContacts.handle(r, n.answerContacts)
 	apiEvents.handle(r, func(_ context.Context, q eventsQuery) (eventsResponse, error) { return n.localEvents(q), nil })
+	apiHalt.handle(r, n.Maintenance().commitHalt)
 	apiMeasured.handle(r, n.Holders.recordMeasured)
 	apiLastHeld.handle(r, n.downtimeTracker.answerLastHeld)
 	return r

@@ -46,7 +46,7 @@ fails, another host takes over.`,
 	root.SetHelpCommand(helpCommand())
 	return group(root,
 		initCommand(o), joinCommand(o), leaveCommand(o), removeCommand(o), tokenCommand(o), rotateCommand(o), witnessCommand(o), detectCommand(o),
-		transferCommand(o), spreadCommand(o), drillCommand(o), pauseCommand(o), resumeCommand(o), freezeCommand(o), thawCommand(o), confirmStoppedCommand(o),
+		transferCommand(o), spreadCommand(o), drillCommand(o), pauseCommand(o), resumeCommand(o), freezeCommand(o), thawCommand(o), serviceCommand(o), confirmStoppedCommand(o),
 		leaderCommand(o), statusCommand(o), historyCommand(o), explainCommand(o), eventsCommand(o), reportCommand(o), doctorCommand(o), simulateCommand(o),
 		runCommand(o), scriptRunnerCommand(o), reloadCommand(o), restartCommand(o), restartPlanCommand(o), logLevelCommand(o), checkCommand(o), importCommand(o), closeCommand(o), releaseCommand(o), recoverCommand(o), versionCommand(o), completionCommand(),
 	)

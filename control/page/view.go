@@ -108,7 +108,7 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 // serviceTitle says whether the service is up; "" if vipd does not watch one.
 func serviceTitle(s control.Status) string {
 	if s.Holder == nil {
-		return ""
+		return map[bool]string{true: "The service is stopped by an operator"}[s.Stopped()]
 	}
 	on := " on " + control.Plain(s.Holder.Name)
 	return map[string]string{

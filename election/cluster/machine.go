@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 )
@@ -14,7 +15,11 @@ type Machine struct {
 	mu      sync.RWMutex
 	state   State
 	changed func() // called after each change of the state; may be nil
+	applied atomic.Uint64
 }
+
+// Applied returns the index of a log entry up to which the state is current.
+func (m *Machine) Applied() uint64 { return m.applied.Load() }
 
 // NewMachine returns a machine with an empty state. The machine calls changed after each change of
 // the state. changed must not block and may be nil.
@@ -39,6 +44,7 @@ func (m *Machine) set(s State) {
 // Apply applies one committed command and returns nil or an error. It skips a
 // command that does not parse, which must come from a newer version.
 func (m *Machine) Apply(entry *raft.Log) any {
+	defer m.applied.Store(entry.Index)
 	var c Command
 	if err := json.Unmarshal(entry.Data, &c); err != nil {
 		return fmt.Errorf("entry %d: %w", entry.Index, err)

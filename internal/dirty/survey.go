@@ -123,6 +123,32 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	return hosts, context.Cause(ctx)
 }
 
+// Running returns the hosts, this one included, on which a resource of the group may run. Unlike [Group.Survey] it needs
+// no lease, and asks every member that has the group.
+func (g *Group) Running(ctx context.Context) (hosts []Host, err error) {
+	records, err := g.keeper.log.Write(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	want, _ := g.want()
+	self := g.keeper.log.Self()
+	if runs := filter(g.keeper.answer(Question{}).Runs, func(r Run) bool { return r.blocks(want) }); len(runs) > 0 {
+		h := Host{Identity: Identity{self.ID, self.Name, self.Address}, Finding: Stopping, Failure: firstFailure(runs)}
+		if hosts = append(hosts, h); h.Failure != "" {
+			hosts[0].Finding = Failed
+		}
+	}
+	for _, s := range g.gather(records, nil, want, true) {
+		if !s.onRecord() && !s.peer.Candidate {
+			continue
+		}
+		if h := g.examine(ctx, *s, want); h != nil {
+			hosts = append(hosts, *h)
+		}
+	}
+	return hosts, context.Cause(ctx)
+}
+
 // examineSelf returns this host while another of its groups still has an item of want. That group would stop the item
 // under this one.
 func (g *Group) examineSelf(want Run) *Host {

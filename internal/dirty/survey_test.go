@@ -2,6 +2,7 @@ package dirty
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 )
@@ -307,5 +308,37 @@ func TestSurveyIgnoresWhatIsNotItsResource(t *testing.T) {
 		s.vm3.addresses = s.vm1.addresses
 		s.vm3.tell("other", hooksOnly(serving()))
 		s.vm2.finds("", withOCF(marked()), "")
+	})
+}
+
+func TestRunningNamesEachHostThatMayRunTheService(t *testing.T) {
+	inSite(t, func(s *site) {
+		running := func(want string) {
+			s.t.Helper()
+			hosts, err := s.vm2.in("").Running(s.t.Context())
+			got := ""
+			for _, h := range hosts {
+				got += fmt.Sprint(h.Name, map[Finding]string{Stopping: " stopping ", Failed: " failed ", Silent: " silent "}[h.Finding], h.Failure)
+			}
+			if got != want || err != nil {
+				s.t.Errorf("got %q, %v; want %q", got, err, want)
+			}
+		}
+		s.vm2.tell("", clean())
+		running("")
+		s.vm1.tell("", plain(stopping()))
+		s.vm2.tell("", stopping())
+		running("vm2 stopping vm1 stopping ")
+		s.vm1.witness = true
+		s.vm2.tell("", failed())
+		running("vm2 failed busy")
+		s.vm2.tell("", clean())
+		s.vm3.tell("", serving())
+		s.vm3.silent, s.vm3.witness = true, true
+		running("vm3 silent ")
+		s.noLeader = true
+		if _, err := s.vm2.in("").Running(s.t.Context()); err == nil {
+			s.t.Error("it answers without the log")
+		}
 	})
 }

@@ -32,6 +32,7 @@ type Manager struct {
 	halted     bool               // by StopAfter, until the next start
 	through    *unit              // the last that StartThrough has started, until the next series of jobs
 	standby    bool               // the units must not run
+	unmanaged  bool               // see [Manager.Unmanage]
 	placed     bool               // Start, Stop or Allow has been called
 	abort      context.CancelFunc // ends the last start
 	closed     bool
@@ -110,6 +111,22 @@ func (m *Manager) Allow() {
 	for _, u := range m.units {
 		u.stray = time.Time{}
 	}
+}
+
+// Unmanage says whether an operator has taken over the listed items on this standby. Then the manager stops none of
+// them, and still reports those that run.
+func (m *Manager) Unmanage(unmanaged bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.unmanaged = unmanaged
+	m.signal()
+}
+
+// Unmanaged returns the last argument of [Manager.Unmanage].
+func (m *Manager) Unmanaged() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.unmanaged
 }
 
 // has reports whether f is true for a listed unit.

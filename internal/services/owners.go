@@ -72,9 +72,9 @@ func (m *Manager) own() {
 	m.owners.keep(m, names)
 }
 
-// awaitsOwner reports whether another manager still has u. The caller holds m.mu.
+// awaitsOwner reports whether another manager still has u, or an operator. The caller holds m.mu.
 func (m *Manager) awaitsOwner(u *unit) bool {
-	awaits := m.owners.excludes(m, u.Unit)
+	awaits := m.unmanaged && !u.started || m.owners.excludes(m, u.Unit)
 	u.heldUp = u.heldUp || awaits
 	return awaits
 }

@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/test/ocftest"
 	"github.com/vipd/vipd/internal/test/systemdtest"
@@ -62,5 +63,19 @@ func TestMovedUnitStopsOnceItsFirstManagerHasEnded(t *testing.T) {
 	moveUnit(t, func(f *fixture, endFirst func(), _ *Manager) {
 		endFirst()
 		f.wantJobs("stop a")
+	})
+}
+
+func TestUnmanagedStandbyStopsOnlyWhatItHasStarted(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.must(f.m.StartThrough(f.Context(), "a"))
+		f.m.Unmanage(true)
+		f.Queue("b", true)
+		f.must(f.m.Stop(f.Context()))
+		f.wantJobs("start a", "stop a")
+		f.wantCodes(diag.CodeServiceUnmanaged)
+		f.m.Unmanage(false)
+		f.wantJobs("stop b")
+		f.wantCodes()
 	})
 }

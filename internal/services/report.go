@@ -87,6 +87,9 @@ const (
 func (m *Manager) Diagnostics() (all []diag.Diagnostic) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.unmanaged {
+		all = append(all, diag.ServiceUnmanaged())
+	}
 	for _, u := range slices.Concat(m.units, m.removed) {
 		r := u.report()
 		if u.failure != "" {

@@ -55,6 +55,8 @@ var raisedBy = map[string]string{
 	"TestDerive":                                                              "setup_bad_flag setup_vip_not_floating setup_vip_off_link setup_interface_ambiguous setup_address_ambiguous setup_peer_unreachable",
 	"TestSetupRefusesUnsuitableUnits":                                         "setup_unit_unusable",
 	"TestSecretsInTheWrongFormAreWarnings":                                    "secret_readable param_in_doubt",
+	"TestStoppedServiceStaysStoppedThroughAPowerCut":                          "service_stopped",
+	"TestUnmanagedHostKeepsWhatAnOperatorStarts":                              "service_unmanaged",
 	"TestInspectSaysWhatToListOrAdd":                                          "unit_unsuitable unit_alias",
 	"TestAuditWarnsIfNoPortIsOnAVIP":                                          "unit_not_on_vip",
 	"TestUnitThatLosesItsDaemonIsAWarning":                                    "unit_without_processes",

@@ -86,7 +86,7 @@ func (d *vipd) resume() bool {
 		if part == d.host || d.settings.Load().In(part.settings.Group).Node.Witness {
 			covered = append(covered, part)
 			part.world.mu.Lock()
-			part.resumes.begun, part.paused = part.resumes.begun+1, pauseRecord{}
+			part.resumes.begun, part.paused, part.units.leftAlone = part.resumes.begun+1, pauseRecord{}, time.Time{}
 			part.world.mu.Unlock()
 		}
 	}
@@ -94,7 +94,13 @@ func (d *vipd) resume() bool {
 	for _, part := range covered {
 		part.world.count(&part.resumes.ended)
 	}
-	return err == nil && !d.process.dead.Load()
+	resumed := err == nil && !d.process.dead.Load()
+	d.host.world.mu.Lock()
+	defer d.host.world.mu.Unlock()
+	if u := &d.host.units; resumed && u.unmanaged && !d.node.Paused() {
+		u.unmanaged, u.touched = false, time.Now()
+	}
+	return resumed
 }
 
 // resumeAll undoes all pauses of a round, also on a host that has recorded the pause and whose daemon

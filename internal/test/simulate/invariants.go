@@ -63,6 +63,7 @@ var (
 	invMasterNeedsLease = declare("The MASTER hook begins only under a lease")
 	invTermRises        = declare("The MASTER hook never gets a lower term than before")
 	invServiceRunsOnce  = declare("The MASTER hook does not begin while the service runs on another host")
+	invStoppedStays     = declare("No host starts a service that an operator has stopped", draws("service stopped"))
 	invServiceStops     = declare("A host stops its service when its lease and grace period have ended")
 	invGroupEndStops    = declare("A group that fails stops its service", hasGroups, draws("failing disk"))
 	invExclusiveCheck   = declare("A host does not start the service while its exclusive check fails", draws("primary changes"))
@@ -77,6 +78,7 @@ var (
 var (
 	invResourceRunsOnce = declare("A unit or OCF resource does not start while it runs on another host", hasUnits)
 	invFailedStopBlocks = declare("Without fencing, nothing starts while it runs on a host that has reported a failed stop", draws("stop fails"))
+	invUnmanagedStays   = declare("No unit is stopped on an unmanaged host", hasUnits, draws("host unmanaged"))
 	invUnitNeedsLease   = declare("A unit starts only under a lease", hasUnits)
 	invUnitStartOrder   = declare("Units start in order", hasUnits)
 	invUnitStopOrder    = declare("Units stop in reverse order", hasUnits)

@@ -173,6 +173,7 @@ func (w *world) joinAll() error {
 	for end := time.Now().Add(20*w.detect + 10*time.Minute); time.Now().Before(end); time.Sleep(w.detect / 4) {
 		holder := w.serving(false)
 		if holder == nil {
+			w.startEverywhere()
 			continue
 		}
 		w.thaw(holder)

@@ -58,6 +58,8 @@ var faults = map[string]func(*nemesis){
 	"leave":                     (*nemesis).leave,
 	"remove":                    (*nemesis).remove,
 	"pause":                     (*nemesis).pause,
+	"service stopped":           (*nemesis).stopEverywhere,
+	"host unmanaged":            (*nemesis).unmanage,
 	"freeze":                    (*nemesis).freeze,
 	"drill":                     (*nemesis).drill,
 	"restart":                   restartDaemon,

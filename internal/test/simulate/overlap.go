@@ -8,6 +8,7 @@ import "slices"
 // checkItemStart is called when vipd starts a unit or OCF resource.
 func (w *world) checkItemStart(d *vipd, name string) {
 	h := d.host
+	w.checkNotHalted(h)
 	last := w.census.replaceStarter(name, h)
 	for _, o := range h.otherMachines() {
 		if runs := o.runsItem(name) && (!isRoaming(name) || o.parent == nil); runs || o == last {
@@ -22,6 +23,7 @@ func (w *world) checkItemStart(d *vipd, name string) {
 // closed gate the hook comes late, and the VIPs may have changed since.
 func (w *world) checkServiceStart(d *vipd) {
 	h, vips := d.host, d.host.provides()
+	w.checkNotHalted(h)
 	var last []*host
 	for _, a := range vips {
 		last = append(last, w.census.replaceStarter(a, h))

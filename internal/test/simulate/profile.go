@@ -75,6 +75,7 @@ func Everything(seed uint64) Profile {
 		p = p.withCloud()
 	}
 	p.Weight["route fails"], p.Weight["full disk"], p.Weight["hint followed"] = 2, 1, 1
+	p.Weight["service stopped"], p.Weight["host unmanaged"] = 1, 1
 	if p.Exclusive = newRandom(seed, 21).in(2); p.Exclusive {
 		p.Weight["primary changes"] = 4
 	}

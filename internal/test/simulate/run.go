@@ -137,7 +137,9 @@ func (w *world) checkRecovery() {
 	healed, backoff := time.Now(), w.leastBackoff()
 	bound := boundDetects*w.detect + boundConstant + backoff + storedBound(w.profile, w.detect)
 	for w.serving(false) == nil && time.Since(healed) <= bound {
-		time.Sleep(w.detect / 50)
+		if time.Sleep(w.detect / 50); w.startEverywhere() {
+			healed = time.Now()
+		}
 	}
 	took := time.Since(healed)
 	if w.judge(invRecovers, w.serving(false) != nil || took <= bound).orFail("nobody holds %s after the last fault", bound) {
@@ -165,7 +167,7 @@ func (w *world) settled() {
 		d := w.serving(true)
 		if d == nil {
 			problem = "nobody serves"
-			if w.awaitsRetry() {
+			if w.startEverywhere() || w.awaitsRetry() {
 				end = time.Now().Add(time.Minute + 8*w.detect)
 			}
 			continue

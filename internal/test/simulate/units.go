@@ -19,12 +19,14 @@ import (
 
 // units are the systemd units of a host in one group. world.mu guards the fields but systemd.
 type units struct {
-	systemd systemdtest.Host
-	harmed  bool      // a unit has died or was broken, and vipd has not stopped the units since
-	broken  bool      // a unit fails to start
-	stuck   bool      // the stop of a unit leaves processes behind
-	touched time.Time // when an operator last did something to a unit
-	duties  [3]duty   // to keep each of unitNames in the right state
+	systemd   systemdtest.Host
+	harmed    bool      // a unit has died or was broken, and vipd has not stopped the units since
+	broken    bool      // a unit fails to start
+	stuck     bool      // the stop of a unit leaves processes behind
+	touched   time.Time // when an operator last did something to a unit
+	unmanaged bool      // `vipd service unmanage` has been given, and no resume has succeeded since
+	leftAlone time.Time // when it has succeeded; zero once a resume has begun
+	duties    [3]duty   // to keep each of unitNames in the right state
 }
 
 // unitNames returns all units that the file of h may list. A reload adds and removes the last.
@@ -90,6 +92,9 @@ func (c unitCalls) Stop(ctx context.Context, unit string, _ ...string) error {
 	h.world.mu.Lock()
 	if ran {
 		h.world.timeline.add(h.name, "stops %s", unit)
+		if h.units.unmanaged && unit != names[2] { // a reload may remove that one
+			h.world.judgeLocked(invUnmanagedStays, h.units.leftAlone.IsZero()).orFail("%s stops %s, which is unmanaged", h.name, unit)
+		}
 		h.world.checkPlaceAtJob(h, unit, false)
 	}
 	if ran && unit == names[0] {
@@ -160,7 +165,7 @@ func (w *world) inspectUnits(h *host) {
 	}
 	state := d.agent.State()
 	up := state.Holding(time.Now()).Service == cluster.ServiceUp && state.Service.Checking
-	standby := state.Hook.Role != agent.Master && state.Hook.Role != "" && !state.Hook.Running && state.Warmup.Until.IsZero()
+	standby := !u.unmanaged && state.Hook.Role != agent.Master && state.Hook.Role != "" && !state.Hook.Running && state.Warmup.Until.IsZero()
 	if slices.ContainsFunc(w.hosts, func(o *host) bool { return o.resources.faulty || o.hasFailedStop() || o.units.stuck }) {
 		u.touched = time.Now() // the units may wait for another item
 	}

@@ -35,8 +35,9 @@ type world struct {
 
 	mu        sync.Mutex // no goroutine waits while it holds mu
 	over      bool
-	broken    []string    // the invariants that were violated
-	overlap   bool        // two gates were open at once
+	broken    []string // the invariants that were violated
+	overlap   bool     // two gates were open at once
+	halt      halt
 	thawing   bool        // the lease may move again, although the cluster was frozen in this round
 	handOvers []time.Time // when hosts handed over by their own decision, within the last second
 	announced *host       // the host whose announcement the neighbours have heard last

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/vipd/vipd/control"
+)
+
+func serviceCommand(o *options) *cobra.Command {
+	return group(&cobra.Command{
+		Use:     "service",
+		GroupID: groupCluster,
+		Short:   "Stop the service everywhere, or work on it by hand",
+		Long: `Stop the service on all hosts, or make vipd leave it alone on one. Both last across
+reboots, and apply to all groups, unless -g names one.`,
+	}, o.clusterCommand(&cobra.Command{
+		Use:   "stop",
+		Short: "Keep the service stopped on all hosts",
+		Long: `Stop the service and remove the VIP, and let no host take over until vipd service start.
+The command succeeds once no host is known to run the service. Run it on any member.`,
+	}, (*control.Client).StopService, "the service of %[1]s is stopped on all hosts; vipd service start%[2]s ends it"), o.clusterCommand(&cobra.Command{
+		Use:   "start",
+		Short: "Let the service run again",
+		Long:  `Let a host take the VIP and start the service after vipd service stop. Run it on any member.`,
+	}, (*control.Client).StartService, "the service of %[1]s may run again%[2].0s"), o.clusterCommand(&cobra.Command{
+		Use:   "unmanage",
+		Short: "Leave the service alone on this host",
+		Long: `Pause this host and wait until the service has stopped here. From then on, vipd does not
+stop what you start here, until vipd resume.
+
+If the group has fencing, a holder fences a host on which one of its items runs. So run
+vipd service stop first, unless you will start nothing.`,
+	}, (*control.Client).UnmanageService, "this host is paused, and vipd leaves the service of %[1]s alone here; vipd resume%[2]s ends it"))
+}

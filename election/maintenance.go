@@ -1,0 +1,106 @@
+package election
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hint"
+)
+
+const (
+	// haltID is the ID of the record that keeps a group's service stopped. Its JSON is a [cluster.Freeze], or null.
+	haltID = "service:stopped"
+	// keyUnmanaged is on this host's disk. It counts only while the host is paused.
+	keyUnmanaged = "vipd/unmanaged"
+)
+
+//nolint:gochecknoglobals // never changed
+var apiHalt = command[*cluster.Freeze]{path: "/halt", scope: perGroup, leader: true}
+
+// Maintenance holds what an operator has decided about a group's service.
+type Maintenance struct {
+	*raftGroup
+	replicator *replicator
+	peers      *peers
+}
+
+// Maintenance returns that of this node's group.
+func (n *Node) Maintenance() Maintenance { return Maintenance{n.raftGroup, n.replicator, n.peers} }
+
+// Halt returns who has stopped the service and when, or nil, as far as this host has applied the log. It does not block.
+func (m Maintenance) Halt() *cluster.Freeze {
+	c, _ := m.machine.State().ClaimOf(haltID)
+	return haltIn(c)
+}
+
+func haltIn(c cluster.Claim) (halt *cluster.Freeze) {
+	if c.Number > 0 {
+		_ = json.Unmarshal(recordText(c), &halt) // commitHalt has written it
+	}
+	return halt
+}
+
+// Halted is for a new leader, which is sure to have the order in its log, but may not have applied it yet. It needs no
+// commit, so the service also starts while the disks are full.
+func (m Maintenance) Halted() bool {
+	for index, applied := m.raft.LastIndex(), m.machine.Applied(); index > applied; index-- {
+		var entry raft.Log
+		var c cluster.Command
+		if m.data.GetLog(index, &entry) != nil { // the rest is in a snapshot, which is applied
+			break
+		}
+		if bytes.Contains(entry.Data, []byte(haltID)) && json.Unmarshal(entry.Data, &c) == nil && c.Claim != nil && c.Claim.ID == haltID {
+			return haltIn(*c.Claim) != nil
+		}
+	}
+	return m.Halt() != nil
+}
+
+// SetHalted asks the leader to keep the service stopped on all hosts, or to end that.
+func (m Maintenance) SetHalted(ctx context.Context, halted bool) error {
+	if !halted {
+		return apiHalt.callLeader(ctx, m.peers, nil)
+	}
+	for _, o := range m.host.cluster.machine.State().Members {
+		if own := m.host.dirty.member.Version; o.Version != own && o.Address != cluster.StoredAddress {
+			return hint.New(o.Name+" runs another version of vipd, and might start the service", "install the same version on all hosts")
+		}
+	}
+	return apiHalt.callLeader(ctx, m.peers, &cluster.Freeze{By: m.name, Time: time.Now()})
+}
+
+// commitHalt runs on the leader.
+func (m Maintenance) commitHalt(ctx context.Context, halt *cluster.Freeze) error {
+	if err := m.replicator.barrier(ctx); err != nil {
+		return err
+	}
+	c, _ := m.machine.State().ClaimOf(haltID)
+	if (haltIn(c) != nil) == (halt != nil) {
+		return nil
+	}
+	text, _ := json.Marshal(halt) // it has nothing that could fail
+	return m.replicator.commit(ctx, recordCommand(haltID, c.Number+1, text))
+}
+
+// Unmanaged returns what SetUnmanaged has last stored.
+func (m Maintenance) Unmanaged() bool {
+	value, _ := m.data.Get([]byte(keyUnmanaged)) // a missing key says no
+	return string(value) == "yes"
+}
+
+// SetUnmanaged stores whether vipd leaves the service alone on this host.
+func (m Maintenance) SetUnmanaged(unmanaged bool) error {
+	if m.Unmanaged() == unmanaged {
+		return nil
+	}
+	if err := m.data.Set([]byte(keyUnmanaged), []byte(map[bool]string{true: "yes", false: "no"}[unmanaged])); err != nil {
+		return fmt.Errorf("record whether the service is managed: %w", err)
+	}
+	return nil
+}
