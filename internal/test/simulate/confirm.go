@@ -102,4 +102,5 @@ func (h *host) stopByHand() {
 	h.units.systemd.PowerOff()
 	h.setResources(false)
 	h.note((*tenure).endService)
+	h.stopRoaming()
 }

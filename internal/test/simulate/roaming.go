@@ -44,6 +44,21 @@ func (h *host) agentsOf(name string) *ocftest.Host {
 	return &h.resources.agents
 }
 
+// stopRoaming ends the item by hand, if the group of h has started it.
+func (h *host) stopRoaming() {
+	c, item := h.world.census, &h.machine().roaming
+	c.mu.Lock()
+	started := c.starters[roamingUnit] == h || c.starters[roamingResource] == h
+	c.mu.Unlock()
+	if !started {
+		return
+	}
+	item.systemd.PowerOff()
+	for _, id := range item.agents.Running() {
+		item.agents.Set(id, false)
+	}
+}
+
 // roamingItem returns the item as the files list it.
 func (w *world) roamingItem() config.Service {
 	if !w.profile.OCF {
