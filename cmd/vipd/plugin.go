@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/view"
 )
 
 // severity is the exit code of a Nagios-compatible plugin (Monitoring Plugins
@@ -21,10 +22,9 @@ import (
 type severity int
 
 const (
-	severityOK severity = iota
-	severityWarning
-	severityCritical
-	severityUnknown
+	severityOK       = severity(view.OK)
+	severityCritical = severity(view.Critical)
+	severityUnknown  = severity(view.Unknown)
 )
 
 func (s severity) String() string { return [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}[s] }
@@ -47,14 +47,8 @@ func (o *options) plugin(c *cobra.Command) error {
 		return conclude(c, severityUnknown, err.Error())
 	case err != nil:
 		return conclude(c, severityCritical, err.Error())
-	case s.Critical():
-		return conclude(c, severityCritical, statustext.Line(s), performance(s)...)
-	case len(s.Unknown()) > 0:
-		return conclude(c, severityUnknown, statustext.Line(s), performance(s)...)
-	case len(s.AllWarnings()) > 0:
-		return conclude(c, severityWarning, statustext.Line(s), performance(s)...)
 	}
-	return conclude(c, severityOK, statustext.Line(s), performance(s)...)
+	return conclude(c, severity(view.VerdictOf(s)), statustext.Line(s), performance(s)...)
 }
 
 // asPlugin turns an error that ended `vipd status --check` before it could conclude, such as a wrong argument, into

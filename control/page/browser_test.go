@@ -40,7 +40,7 @@ func TestThePageFollowsTheStatusInABrowser(t *testing.T) {
 		if console != "" {
 			t.Errorf("console: %s", console)
 		}
-		if document = shown; strings.Contains(document, "<h1>No known holder of 42.159.241.126</h1>") {
+		if document = shown; strings.Contains(document, "<h1>This host knows of no holder of 42.159.241.126</h1>") {
 			return
 		}
 	}

@@ -2,47 +2,38 @@ package page
 
 import (
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/explain"
 	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/view"
 )
 
 // group is a line of the overview.
-type group struct{ Name, Link, Addresses, Holder, Since, Mood string }
+type group struct {
+	Name, Link, Addresses, Holder, Since string
+	Mood                                 view.Mood
+}
 
 // overview returns what the page shows of several groups. Each group has a page of its own.
-func overview(s control.Status, log []events.Event) view {
-	mood, warnings := verdict(s)
-	unheld, unknown, down := s.Unheld(), s.Unknown(), s.Down()
-	parts := s.Parts()
-	s.History, s.Availability, s.Outages = nil, nil, nil
-	s.Groups = nil
-	v := newView(s, log, explain.Story{})
-	v.Host = slices.DeleteFunc(v.Host, func(e entry) bool { return e.Name != "certificate" && e.Name != "version" }) // the others concern a group
-	v.Title, v.Since, v.Holds, v.Mood, v.Warnings = "Every VIP group has a holder", "", "", mood, warnings
-	switch {
-	case len(unheld) > 0:
-		v.Title = "No known holder of " + control.Plain(strings.Join(unheld, ", "))
-	case len(down) > 0:
-		v.Title = "The service of " + control.Plain(strings.Join(down, ", ")) + " is down"
-	case len(unknown) > 0:
-		v.Title = "The holder of " + control.Plain(strings.Join(unknown, ", ")) + " is unknown"
+func overview(s control.Status, log []events.Event) layout {
+	shared := s
+	shared.History, shared.Availability, shared.Outages, shared.Groups = nil, nil, nil, nil
+	v := newLayout(shared, log, explain.Story{})
+	v.Title, v.Since, v.Holds, v.Host = "Every VIP group has a holder", "", "", plainRows(still(s).Daemon())
+	if clauses := still(s).Unserved(); len(clauses) > 0 {
+		v.Title = sentence(strings.Join(clauses, "; "))
 	}
+	v.judge(s)
 	holds := make(map[string][]string)
-	for _, part := range parts {
+	for _, part := range s.Parts() {
 		name := control.Plain(part.GroupName())
-		g := group{Name: name, Link: "ui?group=" + url.QueryEscape(part.GroupName()), Addresses: addresses(part), Holder: "nobody", Mood: "bad"}
+		words := still(part)
+		holder, mood := words.Holder()
+		g := group{Name: name, Link: "ui?group=" + url.QueryEscape(part.GroupName()), Addresses: control.Plain(words.Addresses()), Holder: control.Plain(holder), Mood: mood}
 		if h := part.Holder; h != nil {
-			g.Holder, g.Since, g.Mood = control.Plain(h.Name), control.Clock(h.Since, s.Time), ""
-			if h.Service == control.ServiceDown {
-				g.Mood = "bad"
-			}
-			holds[g.Holder] = append(holds[g.Holder], name)
-		} else if part.HolderUnknown() {
-			g.Holder, g.Mood = "unknown", "warn"
+			g.Since, holds[g.Holder] = control.Clock(h.Since, s.Time), append(holds[g.Holder], name)
 		}
 		v.Groups = append(v.Groups, g)
 	}

@@ -180,9 +180,9 @@ func (p *Page) currentSnapshot(ctx context.Context) (seen, error) {
 		return p.cached, nil
 	}
 	status, running := p.host.Status(context.WithoutCancel(ctx)) // the result is shared with other requests
-	v := view{Title: "vipd is starting"}
+	v := layout{Title: "vipd is starting"}
 	if running {
-		v = newView(status, p.host.Events(), p.explains.of(status))
+		v = newLayout(status, p.host.Events(), p.explains.of(status))
 	}
 	v.Part = p.part
 	verdict, err := p.render("verdict", v)

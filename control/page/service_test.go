@@ -30,7 +30,7 @@ func TestThePageShowsHolderChecksAndTheBackoff(t *testing.T) {
 	s.Group = "web"
 	grouped.Groups = []control.Status{s}
 	for _, s := range []control.Status{s, grouped} {
-		if v := newView(s, nil, explain.Story{}); v.Mood != "bad" {
+		if v := newLayout(s, nil, explain.Story{}); v.Mood != "bad" {
 			t.Errorf("%q is shown as %s", v.Title, v.Mood)
 		}
 	}

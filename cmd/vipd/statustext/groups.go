@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/view"
 )
 
 // groups writes the status of several groups: who holds which, and the members. -g shows one group.
@@ -15,13 +16,14 @@ func (p *printer) groups() {
 	p.groupsHeadline()
 	rows := [][]string{{"GROUP", "ADDRESS", "HOLDER", "SINCE", "THIS HOST"}}
 	for _, part := range p.s.Parts() {
-		own := printer{s: part}
-		row := []string{control.Plain(part.GroupName()), own.addresses(), "NOBODY", "", part.Node.State}
+		own := view.View{Status: part, Now: p.now}
+		holder, _ := own.Holder()
+		row := []string{control.Plain(part.GroupName()), own.Addresses(), control.Plain(holder), "", part.Node.State}
 		if part.Node.Witness {
 			row[4] = "only votes"
 		}
 		if h := part.Holder; h != nil {
-			row[2], row[3] = control.Plain(h.Name), terminal.Since(h.Since, p.now)
+			row[3] = own.Since(h.Since)
 		}
 		rows = append(rows, row)
 	}
@@ -41,7 +43,7 @@ func (p *printer) groups() {
 // groupsHeadline says whether each group has a holder, and what is wrong.
 func (p *printer) groupsHeadline() {
 	parts := p.s.Parts()
-	p.verdict(cmp.Or(strings.Join(p.withoutHolder(), "; "), terminal.Plural(len(parts), "group")+" of addresses, and each has a holder"))
+	p.verdict(cmp.Or(strings.Join(p.view().Unserved(), "; "), terminal.Plural(len(parts), "group")+" of addresses, and each has a holder"))
 	for _, part := range parts {
 		p.appointment(part)
 	}
@@ -91,16 +93,5 @@ func (p *printer) groupsLine() string {
 			parts = append(parts, fmt.Sprintf("%s holds %s", m.Name, strings.Join(names, ", ")))
 		}
 	}
-	return strings.Join(append(parts, p.withoutHolder()...), "; ")
-}
-
-// withoutHolder names the groups that have no holder, and those whose holder is unknown.
-func (p *printer) withoutHolder() (clauses []string) {
-	if unheld := p.s.Unheld(); len(unheld) > 0 {
-		clauses = append(clauses, "this host knows of no holder of "+strings.Join(unheld, ", "))
-	}
-	if unknown := p.s.Unknown(); len(unknown) > 0 {
-		clauses = append(clauses, "the holder of "+strings.Join(unknown, ", ")+" is unknown")
-	}
-	return clauses
+	return strings.Join(append(parts, p.view().Unserved()...), "; ")
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/view"
 )
 
 // handOvers is how many recent changes of holder are shown. -o json prints all.
@@ -30,14 +31,14 @@ type printer struct {
 // Line returns the status as one line: who holds, and what is wrong.
 func Line(s control.Status) string {
 	p := &printer{s: s}
-	who, warnings := p.holding(), s.AllWarnings()
+	who, warnings := p.view().Holding(), s.AllWarnings()
 	if s.Grouped() {
 		who = p.groupsLine()
 	}
-	if len(warnings) == 0 {
+	if view.VerdictOf(s) == view.OK {
 		return control.Plain(who + "; all is well")
 	}
-	return control.Plain(who + "; " + strings.Join(warnings, "; "))
+	return control.Plain(strings.Join(append([]string{who}, warnings...), "; "))
 }
 
 // Text returns what `vipd status` prints for s, in lines of the width that style has. Times are in
@@ -57,6 +58,8 @@ func Text(s control.Status, zone *time.Location, style terminal.Style) string {
 	return strings.Join(p.lines, "\n")
 }
 
+func (p *printer) view() view.View { return view.View{Status: p.s, Now: p.now} }
+
 // add appends lines, sanitized for a terminal and truncated to the width.
 func (p *printer) add(lines ...string) {
 	for _, line := range lines {
@@ -75,7 +78,7 @@ func (p *printer) headline() {
 	if h := p.s.Holder; h != nil {
 		since = " since " + terminal.Since(h.Since, p.now)
 	}
-	p.verdict(p.holding() + since)
+	p.verdict(p.view().Holding() + since)
 	p.appointment(p.s)
 }
 
@@ -98,56 +101,20 @@ func (p *printer) appointment(s control.Status) {
 
 // verdict adds a text in the colour of the status, and the warnings below it.
 func (p *printer) verdict(text string) {
-	colour, mood, warnings := p.style.Green, "all is well", p.s.AllDiagnostics()
-	if n := len(warnings); n > 0 {
-		colour, mood = p.style.Yellow, terminal.Plural(n, "warning")
+	verdict, warnings := view.VerdictOf(p.s), p.s.AllDiagnostics()
+	colour := map[view.Mood]func(string) string{view.Good: p.style.Green, view.Warn: p.style.Yellow, view.Bad: p.style.Red}[verdict.Mood()]
+	if verdict == view.OK {
+		text += "; all is well"
+	} else if len(warnings) > 0 {
+		text += "; " + terminal.Plural(len(warnings), "warning")
 	}
-	if p.s.Critical() {
-		colour = p.style.Red
-	}
-	for _, line := range terminal.Wrap(text+"; "+mood, p.width, "  ") {
+	for _, line := range terminal.Wrap(text, p.width, "  ") {
 		p.addColoured(colour, line)
 	}
 	for _, warning := range warnings {
 		for _, line := range terminal.Wrap("! "+warning.Labelled(), p.width-2, "  ") {
 			p.add("  " + line)
 		}
-	}
-}
-
-func (p *printer) holding() string {
-	what := p.addresses()
-	switch h := p.s.Holder; {
-	case p.s.Cluster.ID == "":
-		return terminal.Fit(p.s.Node.Name, terminal.NameWidth) + " is in no cluster and does not hold " + what
-	case p.s.Cluster.Removed:
-		return terminal.Fit(p.s.Node.Name, terminal.NameWidth) + " was removed from its cluster and does not hold " + what
-	case p.s.HolderUnknown():
-		return "the holder of " + what + " is unknown"
-	case h == nil:
-		return "this host knows of no holder of " + what
-	default:
-		who := terminal.Fit(h.Name, terminal.NameWidth)
-		if h.Name == p.s.Node.Name {
-			who += " (this host)"
-		}
-		return who + " holds " + what
-	}
-}
-
-// addresses returns the VIP or, if there are several, the first and the number
-// of the others.
-func (p *printer) addresses() string {
-	switch list := p.s.Addresses(); len(list) {
-	case 0:
-		if p.s.NoAddress() {
-			return "the lease"
-		}
-		return "the address"
-	case 1:
-		return control.Address(list[0])
-	default:
-		return fmt.Sprintf("%s and %d more", control.Address(list[0]), len(list)-1)
 	}
 }
 

@@ -119,10 +119,11 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
-		reason: "a shared package in internal may not import agent, config, control, daemon, election or cmd: they use it",
+		reason: "a shared package in internal may not import agent, config, control, daemon, election or cmd: they use it; only internal/view imports control, whose status it words",
 		forbids: func(importer, imported string) bool {
 			own, ours := topLevel(imported)
-			return ours && within(importer, "internal") && within(own, "agent", "config", "control", "daemon", "election", "cmd")
+			return ours && within(importer, "internal") && within(own, "agent", "config", "control", "daemon", "election", "cmd") &&
+				(importer != "internal/view" || own != "control")
 		},
 		testsFree: true,
 	},

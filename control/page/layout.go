@@ -12,13 +12,14 @@ import (
 	"github.com/vipd/vipd/control/explain"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/view"
 )
 
-// view is the template's data. Apart from the timeline it contains no running
+// layout is the template's data. Apart from the timeline it contains no running
 // time, so the page changes only when something has happened.
-type view struct {
+type layout struct {
 	Title    string
-	Mood     string // CSS class: good, warn or bad
+	Mood     view.Mood
 	Since    string
 	Holds    string // who holds, if the title is about the service
 	Warnings []warning
@@ -33,7 +34,7 @@ type view struct {
 	Down     string // the service's downtime, if it has failed
 	Outages  []outage
 	Story    explain.Story // of the last change
-	Host     []entry
+	Host     []view.Row
 	Events   []eventRow
 	Zone     string
 }
@@ -53,9 +54,6 @@ type change struct{ When, From, To, Gap, Reason string }
 // eventRow is an event of the responding host.
 type eventRow struct{ When, Text, Details, Mood string }
 
-// entry is a fact about the responding host.
-type entry struct{ Name, Text, Mood string }
-
 // How much the page lists. `vipd history` and `vipd events` have the rest.
 const (
 	shownChanges = 10
@@ -63,20 +61,19 @@ const (
 	longDetails  = 300 // characters of an event
 )
 
-func newView(s control.Status, log []events.Event, story explain.Story) view {
+func newLayout(s control.Status, log []events.Event, story explain.Story) layout {
 	if s.Grouped() {
 		return overview(s, log)
 	}
-	v := view{Title: "No known holder of " + addresses(s), Zone: zone(s)}
+	words := still(s)
+	v := layout{Title: sentence(words.Holding()), Zone: zone(s)}
 	if h := s.Holder; h != nil {
-		v.Title, v.Since = control.Plain(h.Name)+" holds "+addresses(s), control.Clock(h.Since, s.Time)
-	} else if s.HolderUnknown() {
-		v.Title = "The holder of " + addresses(s) + " is unknown"
+		v.Since = words.Since(h.Since)
 	}
-	if title := serviceTitle(s); title != "" {
-		v.Title, v.Holds = title, v.Title
+	if service := words.Service(); service != "" {
+		v.Title, v.Holds = sentence(service), v.Title
 	}
-	v.Mood, v.Warnings = verdict(s)
+	v.judge(s)
 	for _, m := range s.Cluster.Members {
 		v.Members = append(v.Members, newMember(s, m))
 	}
@@ -98,26 +95,16 @@ func newView(s control.Status, log []events.Event, story explain.Story) view {
 	for _, row := range story.Noticed {
 		v.Story.Noticed = append(v.Story.Noticed, plainAll(row))
 	}
-	v.Host = host(s)
+	state := control.Because(s.Node.State+" since "+words.Since(s.Node.Since), s.Unrepeated(s.Node.Reason))
+	v.Host = plainRows(slices.Concat([]view.Row{{Name: "state", Text: state}}, words.Host(), words.Daemon()))
 	for _, e := range slices.Backward(log[max(0, len(log)-shownEvents):]) {
 		v.Events = append(v.Events, newEventRow(e, s.Time))
 	}
 	return v
 }
 
-// serviceTitle says whether the service is up; "" if vipd does not watch one.
-func serviceTitle(s control.Status) string {
-	if s.Holder == nil {
-		return map[bool]string{true: "The service is stopped by an operator"}[s.Stopped()]
-	}
-	on := " on " + control.Plain(s.Holder.Name)
-	return map[string]string{
-		control.ServiceUp: "The service is up" + on, control.ServiceStarting: "The service is starting" + on, control.ServiceDown: "The service is down",
-	}[s.Holder.Service]
-}
-
 // addOutages adds the failures of the service. It leaves out the running time of one that lasts.
-func (v *view) addOutages(s control.Status) {
+func (v *layout) addOutages(s control.Status) {
 	for _, o := range s.Outages[:min(len(s.Outages), shownChanges)] {
 		shown := outage{control.Clock(o.Time, s.Time), name(o.Host), o.Text(), control.Plain(diag.WithoutHints(o.Reason))}
 		if o.Open {
@@ -125,27 +112,23 @@ func (v *view) addOutages(s control.Status) {
 		}
 		v.Outages = append(v.Outages, shown)
 	}
-	if len(s.Outages) > 0 && !s.Outages[0].Open && s.Availability != nil {
+	if len(s.Outages) > 0 && s.Outages[0].Open {
+		v.Down = "the service is down now"
+	} else if len(s.Outages) > 0 && s.Availability != nil {
 		v.Down = s.Availability.ServiceText()
 	}
 }
 
-// verdict returns the mood of the page, and its warnings with their codes.
-func verdict(s control.Status) (mood string, warnings []warning) {
+// judge sets the mood of the page, and its warnings with their codes.
+func (v *layout) judge(s control.Status) {
+	v.Mood, v.Warnings = view.VerdictOf(s).Mood(), nil
 	for _, d := range s.AllDiagnostics() {
 		w := warning{control.Plain(d.Labelled()), "warn"}
 		if d.Severity == diag.Critical {
 			w.Mood = "bad"
 		}
-		warnings = append(warnings, w)
+		v.Warnings = append(v.Warnings, w)
 	}
-	switch {
-	case s.Critical():
-		return "bad", warnings
-	case len(warnings) > 0:
-		return "warn", warnings
-	}
-	return "good", nil
 }
 
 func newEventRow(e events.Event, now time.Time) eventRow {
@@ -195,84 +178,21 @@ func newMember(s control.Status, m control.Member) member {
 	return shown
 }
 
-// host returns the facts about the responding host.
-func host(s control.Status) []entry {
-	n, gate := s.Node, entry{"gate", "closed", ""}
-	switch {
-	case !s.Gate.Armed:
-		gate.Text, gate.Mood = control.Because("NOT ARMED", control.Plain(s.Gate.Error)), "bad"
-	case s.VIP.NoAddress:
-		gate.Text = "none, since the group has no VIP"
-	case s.Gate.Open:
-		gate.Text = "open"
+func still(s control.Status) view.View { return view.View{Status: s, Now: s.Time, Still: true} }
+
+// sentence makes a heading of a clause. A host's name at its start keeps its case.
+func sentence(clause string) string {
+	if strings.HasPrefix(clause, "the ") || strings.HasPrefix(clause, "this host ") {
+		clause = "T" + clause[1:]
 	}
-	entries := []entry{{"state", control.Because(n.State+" since "+control.Clock(n.Since, s.Time), control.Plain(s.Unrepeated(n.Reason))), ""}}
-	if !n.Witness {
-		entries = append(entries, gate)
-	}
-	for _, r := range s.VIP.Routes {
-		entries = append(entries, entry{"route", control.Plain(r.String()), ""})
-	}
-	for _, r := range s.VIP.Rules {
-		entries = append(entries, entry{"rule", control.Plain(r.String()), ""})
-	}
-	if n.Backoff != nil {
-		entries = append(entries, entry{"back-off", control.Plain(n.Backoff.Text(s.Time)), "warn"})
-	}
-	for _, u := range s.Services {
-		e := entry{"service " + control.Plain(u.Name), control.Plain(u.Text(s.Time)), ""}
-		if u.Running() {
-			e.Mood = "good"
-		} else if u.Failed() {
-			e.Mood = "bad"
-		}
-		entries = append(entries, e)
-	}
-	for _, c := range s.Checks {
-		e := entry{"check " + control.Plain(c.Name), "healthy since " + control.Clock(c.Since, s.Time), "good"}
-		switch {
-		case c.State == control.CheckStandby:
-			e.Text, e.Mood = "runs on the holder only", ""
-		case c.State == control.CheckStarting:
-			e.Text, e.Mood = control.Because("waiting for the service to start", control.Plain(c.Reason)), "warn"
-		case !c.Known:
-			e.Text, e.Mood = "has not run yet", ""
-		case c.Exclusive && !c.Healthy:
-			e.Text, e.Mood = control.Because("exclusive, and does not pass here", control.Plain(c.Reason)), ""
-		case !c.Healthy:
-			e.Text, e.Mood = control.Because("unhealthy since "+control.Clock(c.Since, s.Time), control.Plain(s.CheckReason(c))), "bad"
-		}
-		entries = append(entries, e)
-	}
-	if h := s.Hooks; h.Configured && !h.Last.IsZero() {
-		e := entry{"notify script", fmt.Sprintf("%s at %s, took %s", h.LastState, control.Clock(h.Last, s.Time), control.Span(h.LastTook.Duration())), ""}
-		switch {
-		case h.Running != "":
-			e.Text = fmt.Sprintf("%s running since %s", h.Running, control.Clock(h.Last, s.Time))
-		case h.LastError != "":
-			e.Text, e.Mood = control.Because(fmt.Sprintf("%s at %s failed", h.LastState, control.Clock(h.Last, s.Time)), control.Plain(h.LastError)), "bad"
-		}
-		entries = append(entries, e)
-	}
-	if !s.Trust.Ends.IsZero() {
-		entries = append(entries, entry{"certificate", "until " + s.Trust.Ends.In(s.Time.Location()).Format(time.DateOnly), ""})
-	}
-	return append(entries, entry{"version", control.Plain(n.Version), ""})
+	return control.Plain(clause)
 }
 
-func addresses(s control.Status) string {
-	list := s.Addresses()
-	if len(list) == 0 && s.NoAddress() {
-		return "the lease"
+func plainRows(rows []view.Row) []view.Row {
+	for i := range rows {
+		rows[i].Text = control.Plain(rows[i].Text)
 	}
-	if len(list) == 0 {
-		return "the VIP"
-	}
-	var short []string
-	for _, a := range list {
-		short = append(short, control.Plain(control.Address(a)))
-	}
-	return strings.Join(short, ", ")
+	return rows
 }
 
 func zone(s control.Status) string { return control.Plain(s.Node.Name) + ", " + s.Time.Format("MST") }
