@@ -41,6 +41,7 @@ type Observation struct {
 	// Commanded says that its supervisor has a job for it, and Stopping that this job is a stop.
 	Commanded, Stopping bool
 	Restarts            uint32 // by its supervisor, since the last start by a command
+	Words               string // its last error line before the last of them
 	// Unverified says that it rests, and is not verified stopped. FailedStop is the stop command that has failed, if any.
 	Unverified bool
 	FailedStop failure

@@ -3,6 +3,7 @@ package services
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/internal/systemd"
@@ -51,6 +52,7 @@ type judge struct {
 	Verdict
 	silent   time.Time // since when systemd cannot be reached; zero if it can
 	crashed  bool      // the present outage began without a command
+	aborted  bool      // it has failed only because a stop command has interrupted it, as in its ExecStartPost=
 	upgraded bool      // a package upgrade was seen in the present outage
 	crashes  int       // in a row
 	crash    time.Time // when the last was counted
@@ -69,6 +71,10 @@ func (j *judge) note(s Observation, err error, now time.Time) {
 			j.crashes = 0
 		}
 		j.crashes, j.crash, j.crashed = j.crashes+int(s.Restarts-j.State.Restarts), now, true
+	}
+	j.aborted = s.Failed && !s.Unverified && (j.State.Stopping || j.aborted)
+	if s.Restarts < j.State.Restarts { // somebody has started it anew
+		j.crashes = 0
 	}
 	j.State, j.silent, j.Silence = s, time.Time{}, nil
 }
@@ -99,7 +105,7 @@ func (j *judge) decide(host situation, now time.Time) (Phase, string, time.Time)
 	case j.Silence != nil:
 		return j.Phase, j.Reason, j.silent.Add(silenceLimit)
 	case j.crashes >= j.allowedCrashes() && now.Sub(j.crash) < crashWindow:
-		return Down, fmt.Sprintf("crashing: systemd has restarted it %s", times(j.crashes)), j.crash.Add(crashWindow)
+		return Down, strings.TrimSuffix(fmt.Sprintf("crashing: systemd has restarted it %s: %s", times(j.crashes), s.Words), ": "), j.crash.Add(crashWindow)
 	case s.runs():
 		return Up, s.Text, never
 	case j.Phase == Shutdown, j.isCommanded() && host.shuttingDown:
@@ -125,7 +131,7 @@ func (j *judge) decideOutage(host situation, now time.Time) (Phase, string, time
 	}
 	again := began.Add(limit)
 	if s.rests() || s.Stopping {
-		switch clean := !j.crashed && !s.Failed; {
+		switch clean := !j.crashed && (!s.Failed || j.aborted); {
 		case clean && host.upgrading:
 			j.upgraded, again = true, now.Add(upgradeInterval)
 		case clean && j.upgraded && s.rests():

@@ -20,6 +20,9 @@ func judged(s Service, history string) Verdict {
 		case word == "crash":
 			restarts++
 			continue
+		case word == "command":
+			restarts = 0
+			continue
 		case word == "upgrade" || word == "upgraded":
 			around.upgrading = word == "upgrade"
 		case word == "shutdown":
@@ -40,28 +43,33 @@ func TestJudgeTellsWhatBecomesOfAUnit(t *testing.T) {
 	const abandoned = "active upgrade inactive upgraded "
 	loop := "active " + strings.Repeat("crash active ", maxCrashes)
 	for history, want := range map[string]Phase{
-		"activating/start":                                 Down,
-		"inactive shutdown":                                Down,
-		"active absent":                                    Down,
-		"active silent 89s":                                Up,
-		"active silent 1m silent 30s":                      Down,
-		"active silent 1m active silent 1m":                Up,
-		"crash crash crash crash crash active":             Up,
-		loop + "59s":                                       Down,
-		loop + "1m":                                        Up,
-		"active activating activating/start 10s":           Down,
-		"active crash activating/start 10s":                Down,
-		"active activating active activating/start 10s":    Restarting,
-		"active activating upgrade inactive":               Down,
-		"active upgrade failed":                            Down,
-		"active upgrade inactive failed":                   Down,
-		"active upgrade inactive upgraded":                 Abandoned,
-		"active upgrade deactivating/stop upgraded":        Restarting,
-		"active upgrade deactivating/stop upgraded failed": Down,
-		"active upgrade inactive active upgraded inactive": Down,
-		abandoned + "1h":                                   Abandoned,
-		abandoned + "activating/start":                     Restarting,
-		abandoned + "activating/start active":              Up,
+		"activating/start":                                                  Down,
+		"inactive shutdown":                                                 Down,
+		"active absent":                                                     Down,
+		"active silent 89s":                                                 Up,
+		"active silent 1m silent 30s":                                       Down,
+		"active silent 1m active silent 1m":                                 Up,
+		"crash crash crash crash crash active":                              Up,
+		loop + "59s":                                                        Down,
+		loop + "failed command active":                                      Up,
+		loop + "1m":                                                         Up,
+		"active activating activating/start 10s":                            Down,
+		"active crash activating/start 10s":                                 Down,
+		"active activating active activating/start 10s":                     Restarting,
+		"active activating upgrade inactive":                                Down,
+		"active upgrade failed":                                             Down,
+		"active upgrade inactive failed":                                    Down,
+		"active upgrade inactive upgraded":                                  Abandoned,
+		"active upgrade deactivating/stop upgraded":                         Restarting,
+		"active upgrade deactivating/stop upgraded failed":                  Abandoned,
+		"active upgrade inactive activating/start deactivating/stop failed": Restarting,
+		"active upgrade deactivating/stop inactive activating/start failed": Down,
+		"active upgrade deactivating/stop inactive failed":                  Down,
+		"active deactivating/stop failed":                                   Down,
+		"active upgrade inactive active upgraded inactive":                  Down,
+		abandoned + "1h":                                                    Abandoned,
+		abandoned + "activating/start":                                      Restarting,
+		abandoned + "activating/start active":                               Up,
 	} {
 		if got := judged(Default("a"), history); got.Phase != want {
 			t.Errorf("%s: phase %d (%s), want %d", history, got.Phase, got.Reason, want)

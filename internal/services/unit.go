@@ -53,7 +53,7 @@ func (u systemdUnit) StopTime(last Job) time.Duration {
 func observeUnit(name string, s systemd.State) Observation {
 	o := Observation{
 		Activity: Unready, Text: s.String(), Failed: s.Active == "failed", Commanded: s.Job != "", Stopping: s.Job == "stop",
-		Restarts: s.Restarts, Unverified: s.Remains != systemd.Remains{},
+		Restarts: s.Restarts, Words: s.Words, Unverified: s.Remains != systemd.Remains{},
 	}
 	switch {
 	case s.Running():

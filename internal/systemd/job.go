@@ -52,6 +52,7 @@ func (c *conn) restoreSockets(ctx context.Context, unit string) {
 }
 
 func (c *conn) start(ctx context.Context, unit string) (State, error) {
+	began := time.Now()
 	result, err := c.runJob(ctx, "StartUnit", unit)
 	if err != nil {
 		return State{}, err
@@ -74,10 +75,7 @@ func (c *conn) start(ctx context.Context, unit string) (State, error) {
 	case result == "done" && s.Result == "success" && s.Part == "":
 		return s, refusal{errors.New("it has ended at once, or one of its conditions does not hold")}
 	}
-	if words := c.lastWords(ctx, cmp.Or(s.Part, unit)); words != "" && s.Active == "failed" {
-		return s, refusal{errors.New(words)}
-	}
-	return s, refusal{errors.New("it is " + s.String())}
+	return s, refusal{errors.New(cmp.Or(lastWords(ctx, cmp.Or(s.Part, unit), began), "it is "+s.String()))}
 }
 
 // resetStartLimit makes systemd forget earlier starts, which would count against StartLimitBurst=. If it

@@ -2,7 +2,7 @@ package systemd
 
 import (
 	"context"
-	"encoding/hex"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,34 +14,42 @@ import (
 const (
 	// journalTimeout limits how long a failover waits for the words of a unit.
 	journalTimeout = 500 * time.Millisecond
+	// wordsAge is how long before the failure of a unit a line may have been logged to explain it.
+	wordsAge = 2 * time.Second
 	// maxWords is in characters.
 	maxWords = 140
 )
 
-// lastWords returns the last error line that the processes of a unit have logged in its last run, or "". It asks
+// lastWords returns the last error line that the processes of a unit have logged since a time, or "". It asks
 // journalctl, since the journal's library needs cgo.
-func (c *conn) lastWords(ctx context.Context, unit string) string {
+func lastWords(ctx context.Context, unit string, since time.Time) string {
 	ctx, cancel := context.WithTimeout(ctx, journalTimeout)
 	defer cancel()
-	id, err := property[[]byte](ctx, c, unitPath(unit), "Unit", "InvocationID")
-	if err != nil || len(id) == 0 {
-		return ""
-	}
 	var log strings.Builder
-	p, err := program.Start(program.Command{Argv: []string{"/bin/journalctl", "--quiet", "--output=cat", "--lines=20", "_SYSTEMD_INVOCATION_ID=" + hex.EncodeToString(id)}}, &log)
+	from := fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1000)
+	p, err := program.Start(program.Command{Argv: []string{"/bin/journalctl", "--quiet", "--output=cat", "--lines=40", from, "_SYSTEMD_UNIT=" + unit}}, &log)
 	if err != nil || p.Wait(ctx, journalTimeout) != nil {
 		return ""
 	}
 	return errorLine(log.String())
 }
 
-var errorWord = regexp.MustCompile(`(?i)\b(emerg|alert|crit|critical|fatal|error|panic)\b`)
+var (
+	errorWord   = regexp.MustCompile(`(?i)\b(emerg|alert|crit|critical|fatal|error|panic)\b`)
+	warningWord = regexp.MustCompile(`(?i)\b(warn|warning|notice|note)\b`)
+	placeInFile = regexp.MustCompile(`/[\w.-]+:\d+\b|\bline \d+`)
+)
 
-// errorLine returns the last line that says it is an error, or else the last line.
+// errorLine returns the last line that blames a line of a file, or else the last that says it is an error, or else the
+// last of all.
 func errorLine(log string) string {
 	lines := strings.Split(strings.TrimSpace(log), "\n")
 	slices.Reverse(lines)
-	line := []rune(strings.TrimSpace(lines[max(0, slices.IndexFunc(lines, errorWord.MatchString))]))
+	i := slices.IndexFunc(lines, func(line string) bool { return placeInFile.MatchString(line) && !warningWord.MatchString(line) })
+	if i < 0 {
+		i = max(0, slices.IndexFunc(lines, errorWord.MatchString))
+	}
+	line := []rune(strings.TrimSpace(lines[i]))
 	if len(line) > maxWords {
 		return string(line[:maxWords]) + "…"
 	}

@@ -112,6 +112,10 @@ func (c *conn) lastRun(ctx context.Context, unit string) (lastRun, error) {
 		r.stopKey = "ExecStopPre"
 	}
 	r.stop, r.stopPost = commands(r.stopKey), commands("ExecStopPost")
+	if valueOf[string](all, "Type") == "forking" && !valueOf[bool](all, "GuessMainPID") && valueOf[string](all, "PIDFile") == "" &&
+		!valueOf[bool](all, "RemainAfterExit") && len(r.stop) == 1 {
+		r.stop = nil // without a main process, as in Postfix, nothing tells its failure after a crash from a failed stop
+	}
 	code, status := valueOf[int32](all, "ExecMainCode"), valueOf[int32](all, "ExecMainStatus")
 	r.mainFailed = status != 0 && (code == exited || unix.Signal(status) != unix.SIGTERM)
 	if !valueOf[bool](all, "RemainAfterExit") {

@@ -9,7 +9,7 @@ import (
 	"github.com/godbus/dbus/v5"
 )
 
-// State is the state of a unit, in systemd's words. Of a running unit only Active, Restarts and Emptied are set.
+// State is the state of a unit, in systemd's words. Of a running unit only Active, Restarts, Words and Emptied are set.
 type State struct {
 	Active   string  // active, reloading, inactive, failed, activating, deactivating, …
 	Sub      string  // such as auto-restart
@@ -19,6 +19,7 @@ type State struct {
 	Restarts uint32  // by Restart=, since the last start by a command
 	Remains  Remains // of a unit that is Stopped
 	Part     string  // the unit is active, and the other fields are those of this part, which does not run
+	Words    string  // the last error line before the service failed by its exit code, or was restarted by Restart=; only [Host.Watch] sets it
 	Emptied  bool    // it is active, and its daemon has ended; only [Host.Watch] can tell
 }
 
@@ -31,6 +32,8 @@ func (s State) Running() bool {
 func (s State) Stopped() bool {
 	return (s.Active == "inactive" || s.Active == "failed") && s.Job != "start" && s.Job != "restart"
 }
+
+func (s State) exited() bool { return s.Active == "failed" && s.Result == "exit-code" }
 
 // Unusable reports whether systemd cannot start the unit from its files.
 func (s State) Unusable() bool { return s.Load != "" && s.Load != "loaded" }
@@ -47,6 +50,8 @@ func (s State) String() string {
 		return "masked"
 	case s.Unusable():
 		return "not loadable (" + s.Load + ")"
+	case s.exited() && s.Words != "":
+		return s.Active + ": " + s.Words
 	case s.Result != "" && s.Result != "success":
 		return s.Active + " (" + s.Result + ")"
 	}

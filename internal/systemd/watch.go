@@ -52,6 +52,11 @@ func (c *conn) watch(ctx context.Context, unit string, processes *vitality, repo
 		} else if added { // a signal may have been missed
 			continue
 		}
+		if exited := s.exited(); last != (State{}) && (exited && !last.exited() || s.Restarts > last.Restarts) {
+			s.Words = lastWords(ctx, cmp.Or(s.Part, id), time.Now().Add(-wordsAge))
+		} else if exited || s.Restarts > 0 {
+			s.Words = last.Words
+		}
 		if s != last {
 			last = s
 			report(s)

@@ -29,6 +29,7 @@ func stopCases() []stopCase {
 		oneshot = "[Service]\nType=oneshot\nRemainAfterExit=yes\nTimeoutStopSec=300ms\n"
 		deaf    = "[Service]\nTimeoutStopSec=300ms\nExecStart=sh -c 'trap \"\" TERM; exec sleep infinity'\nExecStartPost=sleep 0.2\n"
 		plain   = "[Service]\nExecStart=sleep infinity\n"
+		forking = "[Service]\nType=forking\nGuessMainPID=no\nExecStart=sh -c 'sleep infinity &'\n"
 		ended   = "; while systemctl is-active $unit; do sleep 0.05; done; sleep 0.3"
 	)
 	return []stopCase{
@@ -47,6 +48,8 @@ func stopCases() []stopCase {
 		{unit: "ignored.service", file: oneshot + "ExecStart=true\nExecStop=-false\n"},
 		{unit: "crashed.service", file: plain + "ExecStop=false\n", before: "systemctl kill -s KILL $unit" + ended},
 		{unit: "ended.service", file: plain + "ExecStop=kill $MAINPID\n", before: "systemctl kill $unit" + ended},
+		{unit: "postfix.service", file: forking + "ExecStop=false\n", before: "systemctl kill -s KILL $unit" + ended},
+		{unit: "disk.service", file: forking + "ExecStop=true\nExecStop=false\n", failure: "ExecStop="},
 		{unit: "unstarted.service", file: oneshot + "ExecStart=false\nExecStopPost=false\n"},
 	}
 }
