@@ -85,7 +85,11 @@ func (m *Monitor) Run(ctx context.Context) error {
 	for {
 		s := m.cfg.Status()
 		for id, l := range m.due(s, m.cfg.Parts()) {
-			running.Go(func() { m.exchange(ctx, s, id, l) })
+			running.Go(func() {
+				for again := true; again; {
+					again = m.exchange(ctx, s, id, l)
+				}
+			})
 		}
 		if !sleep(ctx, max(time.Second, s.Detect)) {
 			return nil
@@ -176,13 +180,14 @@ func size(r readiness.Report) int {
 	return len(encoded)
 }
 
-// exchange tests one link.
-func (m *Monitor) exchange(ctx context.Context, s cluster.Status, id string, l *link) {
+// exchange tests one link. It returns true if an unconfirmed failure has taken so long that the next attempt is due.
+func (m *Monitor) exchange(ctx context.Context, s cluster.Status, id string, l *link) (again bool) {
+	began := time.Now()
 	limited, cancel := context.WithTimeout(ctx, max(readiness.Timeout, s.Detect))
 	answer, err := m.cfg.Exchange(limited, id, m.message())
 	cancel()
 	if ctx.Err() != nil {
-		return
+		return false
 	}
 	if err != nil {
 		s = m.cfg.Ask(ctx)
@@ -192,15 +197,17 @@ func (m *Monitor) exchange(ctx context.Context, s cluster.Status, id string, l *
 	l.busy = false
 	if err != nil {
 		l.fail(s, id, err)
-		return
+		l.busy = l.failures > 0 && l.failures < confirmations && time.Since(began) >= max(retryInterval, s.Detect)
+		return l.busy
 	}
 	l.result, l.failures, l.down, l.due = new(readiness.Link), 0, false, time.Now().Add(interval(s))
 	if answer == nil {
 		delete(m.direct, id)
 		delete(m.relayed, id)
-		return
+	} else {
+		m.receive(id, *answer)
 	}
-	m.receive(id, *answer)
+	return false
 }
 
 // fail records a failed attempt. That says something about the link only while the cluster works and the peer runs.

@@ -44,6 +44,25 @@ func TestMonitorReportsOnlyALastingFailureOfALink(t *testing.T) {
 	})
 }
 
+func TestMonitorDoesNotPauseBetweenAttemptsThatTimeOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene().Status
+		m := NewMonitor(Config{
+			Status: func() cluster.Status { return s }, Ask: func(context.Context) cluster.Status { return s },
+			Parts: func() map[string]readiness.Part { return nil },
+			Exchange: func(ctx context.Context, _ string, _ readiness.Message) (*readiness.Message, error) {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			},
+		})
+		go func() { _ = m.Run(t.Context()) }()
+		time.Sleep(confirmations*readiness.Timeout + time.Millisecond)
+		if k := m.Knowledge("vm1"); k.Reports["vm1"].Links["vm2"].Failure == "" {
+			t.Errorf("a port that drops all packets is not reported: %+v", k)
+		}
+	})
+}
+
 func TestMonitorKeepsAMessageWithManyGroupsWithinTheLimit(t *testing.T) {
 	parts := make(map[string]readiness.Part)
 	for i := range 200 {
