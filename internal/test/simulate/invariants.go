@@ -70,6 +70,7 @@ var (
 	invLastResort       = declare("The last resort starts the service even without its routes", draws("route fails"))
 	invCheckNeedsStart  = declare("A holder check runs only while the service is started", isMonitored)
 	invDeadServiceSeen  = declare("A holder reports a dead service in time", draws("service does not start"))
+	invVerdictIsTrue    = declare("No host says that all is well while the service is down or runs twice", isNotOperated)
 	invRestartIsQuiet   = declare("`vipd restart` runs no hook and resets no connection on a healthy holder", restarts)
 	invNoUnaskedExit    = declare("No daemon exits unasked, or because it was about to break a rule", draws("stopped in good order"))
 )

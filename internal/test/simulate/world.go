@@ -38,6 +38,7 @@ type world struct {
 	broken    []string // the invariants that were violated
 	overlap   bool     // two gates were open at once
 	halt      halt
+	harm      harm
 	thawing   bool        // the lease may move again, although the cluster was frozen in this round
 	handOvers []time.Time // when hosts handed over by their own decision, within the last second
 	announced *host       // the host whose announcement the neighbours have heard last
@@ -248,6 +249,7 @@ func (w *world) inspect() {
 	if isDefault {
 		w.inspectContacts()
 	}
+	w.inspectVerdicts()
 	for _, h := range w.hosts {
 		h.enters(packet{entry: h})
 		w.trackPinned(h)
