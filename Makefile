@@ -26,7 +26,7 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: clouds kernels recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
+.PHONY: services clouds kernels recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
@@ -192,6 +192,10 @@ acceptance: root deps-acceptance package ## as root: install, use, upgrade and p
 
 storage: root deps-acceptance deps-ipmi package ## as root: PostgreSQL on a shared disk with fencing, on three booted hosts, through switchovers and failures
 	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -storage -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
+
+SERVICES ?= .
+services: root deps-acceptance package ## as root: ten services of Debian on three booted hosts, through failures and maintenance; SERVICES=regexp
+	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -services '$(SERVICES)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
 # Not part of "make test": it installs servers from npm, conda-forge and the Go module proxy.
 stores: ## test the object store clients against third-party servers in a temporary directory; needs npm and micromamba

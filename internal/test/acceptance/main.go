@@ -27,6 +27,11 @@ func program(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	cache := f.String("cache", filepath.Join(home, "vipd-acceptance"), "the directory in which the Debian of the hosts is kept")
 	ansible := f.String("ansible", "", "the absolute path of a conda environment with ansible-core, to use instead of Debian's")
 	shared := f.Bool("storage", false, "test the recipe for a shared disk instead")
+	var services *regexp.Regexp
+	f.Func("services", "test the services of Debian whose names match this `regexp` instead", func(pattern string) (err error) {
+		services, err = regexp.Compile(pattern)
+		return err
+	})
 	chosen := steps
 	f.Func("steps", "run only the steps whose titles match this `regexp`; a step may need earlier ones", func(pattern string) error {
 		titles, err := regexp.Compile(pattern)
@@ -39,9 +44,12 @@ func program(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return 2 // f has said why
 	}
 	var err error
-	if *shared {
+	switch {
+	case *shared:
 		err = acceptStorage(ctx, *first, *cache, stdout, stderr)
-	} else {
+	case services != nil:
+		err = acceptServices(ctx, services, *first, *cache, stdout, stderr)
+	default:
 		err = accept(ctx, chosen, *first, *cache, *ansible, stdout, stderr)
 	}
 	if err != nil {

@@ -143,14 +143,13 @@ func (s *site) oneCommand(ctx context.Context) error {
 func (s *site) database(ctx context.Context) (err error) {
 	const (
 		initDB   = "vipd init --config /etc/vipd/db.yaml --vip 10.11.12.30 --load-balancer"
-		complete = initDB + " --service postgresql@15-main --address :7601"
+		complete = initDB + " --service postgresql --address :7601"
 		remove   = "systemctl disable --now vipd@db && systemctl stop vipd-close@db && vipd release --config /etc/vipd/db.yaml && rm -r /etc/vipd/db.yaml /var/lib/vipd/db"
 	)
 	first, second := s.hosts[2], s.hosts[1]
 	err = perform(ctx, []action{
 		{second, "apt install postgresql && firewall-cmd --add-port=7601/tcp", ""},
 		{first, "apt install postgresql ufw && systemctl stop firewalld && ufw allow 7600/tcp && ufw allow 80/tcp && ufw --force enable", ""},
-		{first, initDB + " --service postgresql", "--service postgresql@15-main"},
 		{first, initDB, "--address :7601"},
 	})
 	if err != nil {

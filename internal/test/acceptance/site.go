@@ -24,6 +24,7 @@ type site struct {
 	prober   *lab.Prober
 	tutorial manual
 	readme   manual
+	logs     string // further arguments of journalctl, for the report of a failure
 	remark   string // what the present step has measured, for the report
 
 	otherAnsible string // a directory of this machine with bin/ansible-playbook; "" for Debian's
@@ -215,7 +216,7 @@ func (s *site) switchOn(ctx context.Context) {
 // journals writes what the hosts have logged, for a person who looks for the cause of a failure.
 func (s *site) journals(w io.Writer) {
 	for _, host := range s.hosts {
-		r, err := host.Type(context.Background(), "systemctl --failed --no-legend; journalctl --no-pager --lines 60 -u 'vipd*' -u apache2 -u nginx")
+		r, err := host.Type(context.Background(), "systemctl --failed --no-legend; journalctl --no-pager --lines 60 -u 'vipd*' -u apache2 -u nginx"+s.logs)
 		fmt.Fprintf(w, "\n== %s: %v\n%s%s\n", host.Host, err, r.Stdout, host.Log())
 	}
 }
