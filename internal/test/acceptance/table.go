@@ -39,7 +39,7 @@ echo 'create user if not exists lab;' >/etc/mysql/lab.sql`,
 	{name: "smbd", blames: "smb.conf", debs: "samba", unit: "smbd", client: "timeout 5 smbclient -N -L //VIP | grep IPC", file: "/etc/samba/smb.conf", mistake: "[lisen"},
 	{name: "postfix", blames: "lisen", debs: "postfix", unit: "postfix@-", client: "curl -sS -m 3 -X NOOP smtp://VIP/", file: "/etc/postfix/main.cf", mistake: "lisen"},
 	{
-		name: "memcached", blames: "lisen", debs: "memcached", unit: "memcached", file: "/etc/memcached.conf", mistake: "--lisen",
+		name: "memcached", blames: "Illegal argument", debs: "memcached", unit: "memcached", file: "/etc/memcached.conf", mistake: "--lisen",
 		prepare: "sed -i '/^-l /d' /etc/memcached.conf", client: "timeout 2 memcstat --servers VIP | grep uptime",
 	},
 }
