@@ -70,9 +70,9 @@ func TestStaleConnectionsDoNotDelayAFailover(t *testing.T) {
 	})
 }
 
-// outage makes the dials of all hosts fail until an instant. Before that is set, the standbys cannot connect to each
+// failingDials makes the dials of all hosts fail until an instant. Before that is set, the standbys cannot connect to each
 // other, so a failover has to dial.
-func outage(until *atomic.Int64) func(*host) {
+func failingDials(until *atomic.Int64) func(*host) {
 	var first *host
 	return func(h *host) {
 		if first == nil {
@@ -92,7 +92,7 @@ func outage(until *atomic.Int64) func(*host) {
 func TestAFailedDialDoesNotCostAnElectionTimeout(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		var until atomic.Int64
-		w, hosts := form(t, 3, half, outage(&until))
+		w, hosts := form(t, 3, half, failingDials(&until))
 		until.Store(time.Now().Add(half * 11 / 10).UnixNano())
 		if _, took := failover(t, w, hosts); took > half*14/10 {
 			t.Errorf("the failover took %s", took)
@@ -109,7 +109,7 @@ func TestOnlyASlowFailoverLogsItsSlowStage(t *testing.T) {
 		bubble(t, func(t *testing.T) {
 			var until atomic.Int64
 			core, logs := observer.New(zap.WarnLevel)
-			w, hosts := form(t, 3, half, outage(&until), func(h *host) { h.cfg.Log = zap.New(core) })
+			w, hosts := form(t, 3, half, failingDials(&until), func(h *host) { h.cfg.Log = zap.New(core) })
 			until.Store(time.Now().Add(c.unreachable).UnixNano())
 			next, _ := failover(t, w, hosts)
 			time.Sleep(c.binding)
