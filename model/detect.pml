@@ -18,9 +18,9 @@
  * numbers that other hosts have passed, so that they ignore them. Hosts therefore
  * confirm the whole step, not its number.
  *
- * With CARRY, heartbeats and vote requests carry the sender's bound; earlier releases
- * do without. With RESTORE, which needs that, host 2 may restart from a backup that
- * predates the change.
+ * With CARRY, heartbeats, vote requests and votes carry the sender's bound; earlier
+ * releases do without. With RESTORE, which needs that, the host of that number may restart
+ * from a backup that predates the change: 1 is the candidate, and 2 its voter.
  *
  * Property: at most one gate is open.
  */
@@ -42,7 +42,7 @@ byte promise[3], promised[3], quarantine[3];
 bit later[3];		/* the host is in the term of host 1 */
 bit leads[2];
 byte restarts;
-byte uptime;		/* of host 2, up to LONG */
+byte uptime[3];		/* up to LONG */
 bit ignores[3];		/* the host has seen a higher number than those of the steps */
 
 #ifdef WITHOUT_PREPARE_ORDER
@@ -72,9 +72,16 @@ bit ignores[3];		/* the host has seen a higher number than those of the steps */
 #endif
 
 #if defined(CARRY) && !defined(WITHOUT_VOTE_BOUND)
-#define outwaited	(uptime >= bound(1))
+#define voterWaited(i)	(uptime[i] >= bound(1))
 #else
-#define outwaited	true
+#define voterWaited(i)	true
+#endif
+
+/* The candidate's own vote must outwait its forgotten promises too. */
+#if defined(CARRY) && !defined(WITHOUT_ANSWER_BOUND)
+#define candidateWaited(i)	(uptime[1] >= bound(i))
+#else
+#define candidateWaited(i)	true
 #endif
 
 #ifdef WITHOUT_SETTLING
@@ -102,7 +109,7 @@ inline extend(l, i) {
 }
 
 inline elect(i) {
-	!leads[1] && free(1) && free(i) && outwaited ->
+	!leads[1] && free(1) && free(i) && voterWaited(i) && candidateWaited(i) ->
 	leads[1] = 1; later[1] = 1; later[i] = 1;
 	printf("| 1 is elected with the vote of %d\n", i)
 }
@@ -119,7 +126,7 @@ inline apply(i) {
 inline restart(i) {
 	restarts < 2 ->
 	restarts++; applied[i] = stored[i];
-	promise[i] = 0; promised[i] = NOBODY; quarantine[i] = bound(i);
+	promise[i] = 0; promised[i] = NOBODY; quarantine[i] = bound(i); uptime[i] = 0;
 	printf("| %d restarts\n", i)
 }
 
@@ -134,7 +141,7 @@ active proctype cluster() {
 		:: skip
 		:: ignores[1] = 1; ignores[2] = 1; printf("| 0 has forgotten the earlier changes\n")
 		fi;
-		uptime = LONG;
+		uptime[1] = LONG; uptime[2] = LONG;
 		printf("| from %d to %d\n", from, to);
 		leads[0] = 1;
 		for (k : 0 .. 5) { age[k] = LONG };
@@ -152,9 +159,9 @@ active proctype cluster() {
 	:: d_step { apply(1) }
 	:: d_step { apply(2) }
 	:: d_step { restart(1); leads[1] = 0 }
-	:: d_step { restart(2); uptime = 0 }
+	:: d_step { restart(2) }
 #ifdef RESTORE
-	:: d_step { restarts < 2 -> stored[2] = 0; printf("| 2 is restored\n"); restart(2); uptime = 0 }
+	:: d_step { restarts < 2 -> stored[RESTORE] = 0; printf("| %d is restored\n", RESTORE); restart(RESTORE); leads[1] = (RESTORE == 1 -> 0 : leads[1]) }
 #endif
 	:: d_step { step == 0 -> step = 1; printf("| prepare\n") }
 	:: d_step { step == 1 && prepared && waited == 0 -> waited = 1 }
@@ -163,8 +170,8 @@ active proctype cluster() {
 	:: d_step {
 		for (k : 0 .. 2) { down(promise[k]); down(quarantine[k]) };
 		for (k : 0 .. 5) { age[k] = (age[k] < LONG -> age[k] + 1 : LONG) };
+		for (k : 1 .. 2) { uptime[k] = (uptime[k] < LONG -> uptime[k] + 1 : LONG) };
 		k = 0; down(gate[0]); down(gate[1]);
-		uptime = (uptime < LONG -> uptime + 1 : LONG);
 		waited = (waited > 0 && waited <= LONG -> waited + 1 : waited);
 		printf("| tick\n")
 	}
