@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 )
 
@@ -132,9 +133,6 @@ func TestAHostWithAnOutdatedDetectKeepsTheLeadersPromises(t *testing.T) {
 			if hosts[2].setBack(cluster.Timing{Detect: half}); after > 0 {
 				time.Sleep(after)
 			}
-			// vm2 must be the first candidate. Nothing would tell vm3 the bound before it votes for itself (docs/limits.md).
-			hosts[2].node.protocol.SetRaftDetect(5 * time.Second)
-			hosts[2].node.applyTimeouts()
 			w.isolate(leader, true)
 			await(t, "another host holds", func() bool { return holder(hosts[1:]) != nil })
 			if hosts[0].gate.open(testNow()) {
@@ -142,4 +140,54 @@ func TestAHostWithAnOutdatedDetectKeepsTheLeadersPromises(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The holder's lease rests on vm3 alone. vm3 is restored, hears nobody, and is the only candidate.
+func TestCandidateWithAnOutdatedDetectWaitsOutItsForgottenPromise(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, hosts := form(t, 3, half)
+		defer haltAll(t, hosts)
+		setDetect(t, hosts[0], 5*time.Second, hosts)
+		leader, voter := hosts[0].cfg.Address.String(), hosts[1].cfg.Address.String()
+		w.part(leader, voter, true)
+		time.Sleep(6 * time.Second)
+		hosts[0].node.SetCondition(Condition{Fitness: lease.Ready, Reason: "an entry that vm2 lacks, so that it cannot win"})
+		time.Sleep(time.Second)
+		w.isolate(leader, true)
+		hosts[2].setBack(cluster.Timing{Detect: half})
+		await(t, "vm3 holds", func() bool { return hosts[2].node.Lease().Held })
+		if hosts[0].gate.open(testNow()) {
+			t.Error("two gates are open")
+		}
+	})
+}
+
+func TestCandidateWithAnOutdatedDetectLearnsTheBoundFromTheWitness(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := new(shared)
+		prepare := func(h *host) { h.cfg.Store = s.open }
+		w, hosts := form(t, 1, half, prepare)
+		second := newHost(t, w, 2, half)
+		prepare(second)
+		second.start()
+		hosts = append(hosts, second)
+		defer haltAll(t, hosts)
+		if _, err := second.join(hosts[0]); err != nil {
+			t.Fatal(err)
+		}
+		if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
+			t.Fatal(err)
+		}
+		setDetect(t, hosts[0], 20*time.Second, hosts)
+		w.isolate(hosts[0].cfg.Address.String(), true)
+		second.setBack(cluster.Timing{Detect: half})
+		for range 1200 {
+			if time.Sleep(100 * time.Millisecond); second.gate.open(testNow()) && hosts[0].gate.open(testNow()) {
+				t.Fatal("two gates are open")
+			}
+		}
+		if holder(hosts) == nil {
+			t.Error("nobody holds")
+		}
+	})
 }

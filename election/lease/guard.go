@@ -101,6 +101,7 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 		if err := g.protocol.vote(c.Term, candidate, c.LeadershipTransfer); err != nil {
 			return nil, fmt.Errorf("withdrawn: %w", err)
 		}
+		v.Peers = EncodeBound(g.protocol.Bound())
 		event.Voted.Debug(g.log, zap.String("member", string(candidate)), zap.Uint64("term", c.Term))
 	}
 	return response, err
@@ -228,7 +229,10 @@ func (g *Guard) vote(id raft.ServerID, target raft.ServerAddress, args *raft.Req
 		resp = raft.RequestVoteResponse{}
 		err = g.wire.RequestVote(id, target, &own, &resp)
 	}
-	return resp, checkResponse(id, args.Term, resp.RPCHeader, resp.Term, err)
+	if err = checkResponse(id, args.Term, resp.RPCHeader, resp.Term, err); err == nil && resp.Granted {
+		err = g.protocol.mayCount(resp.Peers, args.LeadershipTransfer)
+	}
+	return resp, err
 }
 
 // checkResponse validates a response. It must come from the member that was asked

@@ -22,12 +22,13 @@ type scriptedWire struct {
 	takeOver             *raft.TimeoutNowRequest
 	shortcut             func(raft.RPC) // for heartbeats
 	bound                time.Duration  // in the last call
-	votes                []error        // the error of each call for votes
+	votersBound          []byte
+	votes                []error // the error of each call for votes
 }
 
 func (w *scriptedWire) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
 	err, w.votes, w.bound = w.votes[0], w.votes[1:], decodeBound(args.Candidate)
-	*resp = raft.RequestVoteResponse{RPCHeader: raft.RPCHeader{ID: []byte(id)}, Term: args.Term, Granted: err == nil}
+	*resp = raft.RequestVoteResponse{RPCHeader: raft.RPCHeader{ID: []byte(id)}, Term: args.Term, Granted: err == nil, Peers: w.votersBound}
 	return err
 }
 
@@ -415,6 +416,20 @@ func TestAQuarantineCoversTheBoundThatTheCandidateSends(t *testing.T) {
 	}
 }
 
+func TestCandidateCountsNoVoteUntilItsUptimeCoversTheVotersBound(t *testing.T) {
+	for _, c := range []struct {
+		beyond           time.Duration // the uptime
+		transfer, counts bool
+	}{{0, false, true}, {1, false, false}, {1, true, true}} {
+		g := newGuarded(t, succeed)
+		g.wire.votes, g.wire.votersBound = []error{nil}, EncodeBound(g.protocol.now().Sub(g.quarantine)+g.Bound()+c.beyond)
+		g.obeyed = 7
+		if _, err := g.Guard.vote("a", "10.0.0.1:7600", &raft.RequestVoteRequest{Term: 8, LeadershipTransfer: c.transfer}); (err == nil) != c.counts {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
 func TestCallsCarryTheSendersBound(t *testing.T) {
 	g := newGuarded(t, succeed)
 	g.SetDetect(g.Detect(), 3000)
@@ -425,5 +440,9 @@ func TestCallsCarryTheSendersBound(t *testing.T) {
 	g.wire.votes, g.wire.bound = []error{nil}, 0
 	if _, err := g.Guard.vote("a", "10.0.0.1:7600", &raft.RequestVoteRequest{Term: 8}); err != nil || g.wire.bound != 3000 {
 		t.Errorf("RequestVote carries %s: %v", g.wire.bound, err)
+	}
+	vote, err := g.ask(&raft.RequestVoteRequest{RPCHeader: from("c", "10.0.0.3:7600"), Term: 9})
+	if err != nil || decodeBound(vote.(*raft.RequestVoteResponse).Peers) != 3000 {
+		t.Errorf("the vote is %+v: %v", vote, err)
 	}
 }

@@ -344,8 +344,8 @@ func (p *Protocol) checkVote(term uint64, candidate raft.ServerID, transfer bool
 	if p.restored && candidate != p.sponsor {
 		return errRestored
 	}
-	if now < p.forgotten && !transfer { // an abdication has ended the lease that those promises supported
-		return ErrQuarantine
+	if err := p.checkForgotten(transfer, now); err != nil {
+		return err
 	}
 	if !p.boundToOther(candidate, now) {
 		return nil

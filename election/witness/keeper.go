@@ -90,9 +90,11 @@ func (k *keeper) lead(term uint64) time.Duration {
 		k.enterNormalMode("the other hosts answer: the lease depends on them again")
 	case degraded && k.promptSince == 0 && now.Sub(k.renewed) >= k.renewal(), now.Sub(k.renewed) >= writeInterval:
 		k.renewed = now
-		k.running.Go(func() { k.renew(term) })
+		k.running.Go(func() { _ = k.renew(term) }) // the next one is due in time
 	case !degraded && k.last().promisedTo(k.Self): // withdrawing the promise has failed
 		k.inBackground(false, k.withdraw)
+	case k.lacksBound(term):
+		k.inBackground(false, func() error { return k.renew(term) })
 	default:
 		k.check(checkInterval)
 	}
@@ -100,6 +102,12 @@ func (k *keeper) lead(term uint64) time.Duration {
 		return detect / 8
 	}
 	return max(heard.Add(detect*3/8).Sub(k.Now()), detect/40)
+}
+
+// lacksBound reports whether the object, which this host has written in term, has another bound than this host.
+func (k *keeper) lacksBound(term uint64) bool {
+	o := k.last().object
+	return o != nil && o.Term == term && o.Bound != k.Protocol.Bound()
 }
 
 // degrade enters degraded mode, in which the lease also depends on the witness.
@@ -129,12 +137,13 @@ func (k *keeper) withdraw() error {
 // write is retried until the next renewal is due. Each retry is a separate
 // write, based on a fresh read and counted from its own send time (Rule "stored
 // promise").
-func (k *keeper) renew(term uint64) {
+func (k *keeper) renew(term uint64) error {
 	for began := k.Now(); ; {
 		leads := false
 		w, err := k.change(0, func(o *object) bool {
 			if leads = o.Term <= term && k.Raft.Term() == term; leads {
 				o.adoptTerm(term)
+				o.Bound = k.Protocol.Bound()
 			}
 			return leads
 		})
@@ -142,7 +151,7 @@ func (k *keeper) renew(term uint64) {
 			k.creditWrite(term, w)
 		}
 		if err == nil || errors.Is(err, errStopped) || k.Protocol.Stored.Degraded() == 0 || k.Now().Sub(began) >= k.renewal() {
-			return
+			return err
 		}
 	}
 }

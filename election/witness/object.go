@@ -2,6 +2,7 @@ package witness
 
 import (
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -18,6 +19,9 @@ type object struct {
 	Promised raft.ServerID `json:"Promised"` // the member that the vote is promised to; empty if none
 	Snapshot snapshot      `json:"Snapshot"` // the log before Entries
 	Entries  []raft.Log    `json:"-"`        // see [stored]
+
+	// Bound is that of the last leader, for a host with an outdated detect. Earlier releases drop it.
+	Bound time.Duration `json:"Bound,omitempty"`
 }
 
 // snapshot is the replicated state as of a log entry.

@@ -87,7 +87,9 @@ func New(c Config) *Voter {
 
 // promise returns how long the object must be observed unchanged for a promise
 // to expire: 0.95 T'.
-func (v *Voter) promise() time.Duration { return lease.StoredPromise(v.Protocol.Bound()) }
+func (v *Voter) promise(o *object) time.Duration {
+	return lease.StoredPromise(max(v.Protocol.Bound(), o.Bound))
+}
 
 // renewal returns the interval between a degraded leader's writes: T'/5.
 func (v *Voter) renewal() time.Duration { return lease.StoredDetect(v.Protocol.Detect()) / 5 }
@@ -136,6 +138,7 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 		}
 		o.adoptTerm(args.Term)
 		o.append(args.Entries)
+		o.Bound = v.Protocol.Bound()
 		resp.LastLog, _ = o.last()
 		o.compact(min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries))))
 		return true
@@ -193,7 +196,7 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 	resp = raft.RequestVoteResponse{RPCHeader: v.header(), Term: args.Term}
 	for began := v.Now(); ; {
 		w, err := v.change(v.renewal()/10, func(o *object) bool {
-			resp.Term = max(args.Term, o.Term)
+			resp.Term, resp.Peers = max(args.Term, o.Term), lease.EncodeBound(o.Bound)
 			resp.Granted = o.Term < args.Term || o.Term == args.Term && (o.Vote == "" || o.Vote == v.Self)
 			resp.Granted = resp.Granted && v.Raft.Term() == args.Term && v.mayTakeVote(o) && !o.ahead(args.LastLogIndex, args.LastLogTerm)
 			if !resp.Granted || o.Term == args.Term && o.Vote == v.Self {
@@ -226,7 +229,7 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 // sent.
 func (v *Voter) mayTakeVote(o *object) bool {
 	s := v.last()
-	unchanged := s.since != 0 && v.Now().Sub(s.since) >= v.promise()
+	unchanged := s.since != 0 && v.Now().Sub(s.since) >= v.promise(o)
 	return o.hasMember(v.Self) && (o.Promised == "" || o.Promised == v.Self || unchanged || leftOut(ruleObservation))
 }
 

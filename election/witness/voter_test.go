@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -231,4 +232,37 @@ func TestALostObjectHasNoVote(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestStoredVoteWaitsForTheLeadersBoundOnAHostWithAnOutdatedDetect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b, _, _ := newHosts(t)
+		a.Protocol.SetDetect(time.Minute, time.Minute)
+		time.Sleep(2 * time.Minute) // b does not answer a
+		for end := time.Now().Add(3 * time.Minute); time.Now().Before(end); { // a renews less often than b's own T'
+			if b.getsVote(t, 2) {
+				t.Fatal("b gets the vote that is promised to a")
+			}
+		}
+	})
+}
+
+func TestLeaderWritesAChangedBoundOnceWithoutAnEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b, _, writes := newHosts(t)
+		answer := func(d time.Duration) {
+			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(detect / 10) {
+				a.Protocol.Acknowledged(1, "b", now())
+			}
+		}
+		answer(time.Minute)
+		before := writes.Load()
+		a.Protocol.SetDetect(detect, 5*detect)
+		answer(time.Minute)
+		b.term.Store(2)
+		resp, err := b.RequestVote(&raft.RequestVoteRequest{Term: 2, LastLogIndex: 9, LastLogTerm: 1, LeadershipTransfer: true})
+		if n := writes.Load() - before; err != nil || !slices.Equal(resp.Peers, lease.EncodeBound(5*detect)) || n != 2 {
+			t.Errorf("%d writes with the vote, which is %+v, %v", n, resp, err)
+		}
+	})
 }
