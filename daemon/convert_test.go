@@ -28,7 +28,7 @@ func TestNoConversionForgetsAField(t *testing.T) {
 		made    any
 		without []string // fields that have another source
 	}{
-		{clusterStatus(status), []string{"Cluster.Members[0].Store", "Cluster.DetectChanged", "Cluster.Witness", "Cluster.Forming", "Cluster.Removed", "Cluster.Claimant"}},
+		{clusterStatus(status), []string{"Cluster.Members[0].Store", "Cluster.ServiceStopped", "Cluster.DetectChanged", "Cluster.Witness", "Cluster.Forming", "Cluster.Removed", "Cluster.Claimant"}},
 		{witnessStatus(stored, time.Now()), nil},
 		{holder(status), nil},
 		{leaseStatus(status), nil},

@@ -163,14 +163,14 @@ var variable = regexp.MustCompile(`vipdw?1\.\S+|\b[0-9a-f]{7,}\b(-dirty)?|\bdev\
 var (
 	wrapped  = regexp.MustCompile(`(.{85,})\n +`)
 	repeated = regexp.MustCompile(`·[ ·]*`)
-	// explain gives the precision of the clocks only if it is poor.
-	precision = regexp.MustCompile(`(?m)^ *The order of events on different hosts.*\n`)
+	// explain gives the precision of the clocks only if it is poor, and the units' start time only if it is long.
+	ifSlow = regexp.MustCompile(`(?m)^ *(The order of events on different hosts|The units took).*\n`)
 )
 
 // general returns the lines of an output in order of the alphabet, without what differs each time: two hosts
 // may notice the same in either order.
 func general(output string) (lines []string) {
-	output = precision.ReplaceAllString(wrapped.ReplaceAllString(output, "$1 "), "")
+	output = ifSlow.ReplaceAllString(wrapped.ReplaceAllString(output, "$1 "), "")
 	output = strings.ReplaceAll(output, "no route to host", "i/o timeout") // once the ARP entry of a dead host has expired
 	for line := range strings.Lines(output) {
 		line = repeated.ReplaceAllString(variable.ReplaceAllString(strings.TrimRight(line, " \n"), "·$5"), "· ")

@@ -162,7 +162,7 @@ func behind(prefix, text string) string {
 
 // Scripts may put -o json behind any command that has a result.
 func TestEveryCommandWithAResultHasItAsJSON(t *testing.T) {
-	silent := []string{"run", "runner", "successor", "close", "help", "completion", "token", "witness", "serve", "bash", "zsh", "fish", "powershell"}
+	silent := []string{"run", "runner", "successor", "close", "help", "completion", "token", "witness", "service", "serve", "bash", "zsh", "fish", "powershell"}
 	var look func(*cobra.Command)
 	look = func(c *cobra.Command) {
 		for _, c := range c.Commands() {

@@ -16,7 +16,7 @@ var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 // standby returns the status of vm2, after change, while vm1 holds.
 func standby(change func(*control.Status)) control.Status {
 	s := control.Status{
-		Time: noon, Node: control.Node{Name: "vm2", State: control.StateBackup}, Gate: control.Gate{Armed: true},
+		Instance: "vipd", Time: noon, Node: control.Node{Name: "vm2", State: control.StateBackup}, Gate: control.Gate{Armed: true},
 		VIP: control.VIP{Addresses: []string{"10.0.0.9/32"}}, Holder: &control.Holder{Name: "vm1", Since: noon, Service: control.ServiceUp},
 		Cluster: control.Cluster{ID: "c", Detect: second, Quorum: control.Quorum{Needed: 2, Reachable: new(3)}},
 	}
