@@ -55,7 +55,7 @@ func read[T bool | string | uint64 | []string](ctx context.Context, r *reader, u
 func (r *reader) definition(ctx context.Context, unit string) (d Definition) {
 	d.State, r.err = r.ownState(ctx, unit)
 	d.ID, d.Ends = read[string](ctx, r, unit, "Unit", "Id"), r.ends(ctx, unit)
-	d.Manual = read[bool](ctx, r, unit, "Unit", "CanStart") && read[bool](ctx, r, unit, "Unit", "CanStop")
+	d.Manual = !read[bool](ctx, r, unit, "Unit", "RefuseManualStart") && !read[bool](ctx, r, unit, "Unit", "RefuseManualStop")
 	d.After, d.Disabled = read[[]string](ctx, r, unit, "Unit", "After"), read[string](ctx, r, unit, "Unit", "UnitFileState") == "disabled"
 	members := r.members(ctx, unit)
 	for _, name := range append([]string{d.ID}, members...) {

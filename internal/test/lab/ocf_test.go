@@ -55,7 +55,9 @@ hooks: {fence: [/bin/sh, -c, 'echo fence $VIPD_OLD_HOLDER >>/out/trace']}
 func TestOCFStopThatDoesNothingKeepsTheSuccessorWaiting(t *testing.T) {
 	t.Parallel()
 	const text, secret = `$(touch /run/ran) %n ${HOME} "'`, "m4rker"
-	s := newSiteWith(t, fmt.Sprintf("services: [{ocf: 'test:liar', params: {text: %q, password: %s}}]\n", text, secret), map[string]string{agentFile: testAgent})
+	s := newSiteWith(t, fmt.Sprintf("services: [{ocf: 'test:liar', params: {text: %q, password: %s}}]\n", text, secret), map[string]string{
+		agentFile: testAgent, dropIns + "private.conf": "[Service]\nExecStartPre=+chmod 600 /etc/vipd/vipd.yaml\n",
+	})
 	if got := s.run(s.vm1, "cat /run/liar; ! test -e /run/ran"); got != text {
 		t.Errorf("the agent got %q, want %q", got, text)
 	}

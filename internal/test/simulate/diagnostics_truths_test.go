@@ -133,7 +133,10 @@ func serviceTruths() map[diag.Code]truth {
 				h.units.touched = time.Now()
 				h.units.systemd.Queue(h.unitNames()[0], true)
 			})),
-			holds: local(diag.UnitOnStandby),
+			holds: func(s *scene, v, _ *host) verdict { // all hosts report it
+				anywhere := slices.ContainsFunc(s.hosts, func(h *host) bool { return s.marked(diag.UnitOnStandby, h) })
+				return judged(anywhere, false)
+			},
 		},
 	}
 }
