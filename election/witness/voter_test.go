@@ -238,7 +238,7 @@ func TestStoredVoteWaitsForTheLeadersBoundOnAHostWithAnOutdatedDetect(t *testing
 	synctest.Test(t, func(t *testing.T) {
 		a, b, _, _ := newHosts(t)
 		a.Protocol.SetDetect(time.Minute, time.Minute)
-		time.Sleep(2 * time.Minute) // b does not answer a
+		time.Sleep(2 * time.Minute)                                           // b does not answer a
 		for end := time.Now().Add(3 * time.Minute); time.Now().Before(end); { // a renews less often than b's own T'
 			if b.getsVote(t, 2) {
 				t.Fatal("b gets the vote that is promised to a")
