@@ -12,7 +12,7 @@ import (
 
 const password = "Tr0ub4dor"
 
-const minimalFile = "node: {name: vm1, address: 10.11.12.4}\nvip: {interface: eth0, addresses: [10.11.12.20]}\n"
+const plainHost = "node: {name: vm1, address: 10.11.12.4}\nvip: {interface: eth0, addresses: [10.11.12.20]}\n"
 
 func TestMessagesRepeatNoPasswordOfABrokenFile(t *testing.T) {
 	for _, text := range []string{
@@ -29,7 +29,7 @@ func TestMessagesRepeatNoPasswordOfABrokenFile(t *testing.T) {
 		"secret: %s\n",
 		"checks: [{name: db, script: mysqladmin --password=%s ping, intervall: 1s}]\n",
 	} {
-		if _, err := parse("/etc/vipd/vipd.yaml", fmt.Appendf(nil, minimalFile+text, password), hostname); err == nil || strings.Contains(err.Error(), password) {
+		if _, err := parse("/etc/vipd/vipd.yaml", fmt.Appendf(nil, plainHost+text, password), hostname); err == nil || strings.Contains(err.Error(), password) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
@@ -43,7 +43,7 @@ func withSecrets(t *testing.T, keys, content string, fileMode, keysMode os.FileM
 	for path, f := range map[string]struct {
 		text string
 		mode os.FileMode
-	}{file: {minimalFile + strings.ReplaceAll(keys, "KEYS", stored), fileMode}, stored: {content, keysMode}} {
+	}{file: {plainHost + strings.ReplaceAll(keys, "KEYS", stored), fileMode}, stored: {content, keysMode}} {
 		if err := os.WriteFile(path, []byte(f.text), f.mode); err != nil || os.Chmod(path, f.mode) != nil {
 			t.Fatal(err)
 		}
