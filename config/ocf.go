@@ -23,7 +23,7 @@ type resourcePlaces struct {
 	agent, params, file value
 	names               map[string]value // of the parameters
 	path                string           // in params_file
-	unread              error            // why that could not be loaded
+	unread, remedy      string           // why that could not be loaded
 }
 
 // resource reads an item of services that has the key ocf. It also returns the value of its name.

@@ -22,7 +22,9 @@ func (c *Config) loadParamsFiles() {
 	for _, part := range c.All() {
 		for _, res := range part.resources() {
 			if at := part.places.resources[res]; at.path != "" {
-				at.unread = addStoredParams(res, at.path)
+				if err := addStoredParams(res, at.path); err != nil {
+					at.unread, at.remedy = err.Error(), hint.Of(err)
+				}
 				part.places.resources[res] = at
 			}
 		}
@@ -77,8 +79,8 @@ func (c *Config) checkParamsFiles(files permissionChecker) {
 		if at.path != "" {
 			files.bounded(at.file, at.path, func(own permissionChecker) { own.private(at.file, at.path) })
 		}
-		if at.unread != nil {
-			files.refuse(at.file, hint.Of(at.unread)+"; then run `vipd reload`", "%v", at.unread)
+		if at.unread != "" {
+			files.refuse(at.file, at.remedy+"; then run `vipd reload`", "%v", at.unread)
 		}
 	}
 }
