@@ -44,7 +44,7 @@ var leaseTargets = []target{
 			"checkVote", "boundToOther", "Abdicate", "close", "HasAbdicated", "silent", "maySend", "stepAsideIfHung", "acceptTimeoutNow", "checkMayTakeOver", "SetFitness", "Current",
 			"handleAppend", "handleVote", "eligible", "handleTimeoutNow", "checkResponse", "append", "TimeoutNow",
 			"handleSerially", "Hear", "tryFastAck", "recordResponse", "Speak", "Answered", "Configuration", "decodeBound", "learnBound", "SetRestored",
-			"Suspend", "ResumeProtocol", "carried",
+			"mayCount", "coverBound", "checkForgotten", "Suspend", "ResumeProtocol", "carried",
 		},
 	},
 	{
