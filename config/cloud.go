@@ -53,6 +53,7 @@ func (r *reader) aws(m mapping, c *Config) *aws {
 	}
 	switch {
 	case m.broken || len(r.problems) > before:
+	case a.ElasticIP != "" && r.refusesElasticIP(m.get("elastic_ip"), a, c):
 	case c.NoAddress && (len(a.RouteTables) > 0 || a.SecondaryIPs()):
 		r.refuse(m.value, "list the addresses in vip, or use only elastic_ip", "has nothing to move with addresses: none")
 	case a.SecondaryIPs():
@@ -63,6 +64,31 @@ func (r *reader) aws(m mapping, c *Config) *aws {
 		}
 	}
 	return a
+}
+
+// elasticIP is a group's Elastic IP, and the interface to whose primary private IP it goes.
+type elasticIP struct{ path, id, target string }
+
+// refusesElasticIP refuses the Elastic IP of c if it and that of an earlier group would displace each other. A private IP
+// can have only one, and any failover can put two groups on one host.
+func (r *reader) refusesElasticIP(v value, a *aws, c *Config) bool {
+	own := elasticIP{v.path, a.ElasticIP, a.NetworkInterface}
+	if own.target == "" && len(c.VIP.Addresses) > 0 {
+		own.target = c.VIP.Addresses[0].Interface
+	}
+	for _, other := range r.elastic {
+		if other.id == own.id {
+			r.refuse(v, "give each group its own Elastic IP", "%s is also in %s", own.id, other.path)
+			return true
+		}
+		if other.target == own.target || other.target == "" || own.target == "" {
+			r.refuse(v, "associate each Elastic IP with a VIP and write aws: {}, or give each group its own network_interface",
+				"would displace %s whenever one host holds both groups", other.path)
+			return true
+		}
+	}
+	r.elastic = append(r.elastic, own)
+	return false
 }
 
 // routeTables reads the IDs of the route tables.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -32,6 +33,27 @@ func TestCloudIsValidated(t *testing.T) {
 		}
 		if !strings.Contains(got, test.want) {
 			t.Errorf("%s: got %s, want %s", test.cloud, got, test.want)
+		}
+	}
+}
+
+func TestElasticIPsThatWouldDisplaceEachOtherAreRefused(t *testing.T) {
+	const file = `node: {address: 10.0.0.4}
+groups:
+  a: {vip: {interface: eth0, addresses: [10.0.0.8]}, cloud: {aws: {elastic_ip: eipalloc-1}}}
+  b: {vip: %s, cloud: {aws: %s}}
+`
+	const eth0, eth1 = "{interface: eth0, addresses: [10.0.0.9]}", "{interface: eth1, addresses: [10.0.1.9]}"
+	for _, test := range []struct{ vip, aws, want string }{
+		{eth0, "{elastic_ip: eipalloc-2}", "would displace groups.a.cloud.aws.elastic_ip"},
+		{"{addresses: none}", "{elastic_ip: eipalloc-2}", "would displace"},
+		{eth1, "{elastic_ip: eipalloc-1}", "is also in groups.a"},
+		{eth1, "{elastic_ip: eipalloc-2}", "<nil>"},
+		{eth0, "{elastic_ip: eipalloc-2, network_interface: eni-2}", "<nil>"},
+		{eth0, "{}", "<nil>"},
+	} {
+		if _, err := parse("vipd.yaml", fmt.Appendf(nil, file, test.vip, test.aws), "vm1"); !strings.Contains(fmt.Sprint(err), test.want) {
+			t.Errorf("%s %s: got %v, want %s", test.vip, test.aws, err, test.want)
 		}
 	}
 }

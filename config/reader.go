@@ -23,6 +23,7 @@ type reader struct {
 	taken    taken
 	routes   []located[route.Route] // of all groups so far
 	rules    []located[route.Rule]
+	elastic  []elasticIP
 
 	described *descriptions // shared by the fence agents of all groups
 }
