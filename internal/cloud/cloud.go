@@ -77,6 +77,12 @@ type Driver interface {
 	Verify(ctx context.Context) error
 }
 
+// BlindDriver is a [Driver] that can claim although the provider refuses or throttles its reads.
+type BlindDriver interface {
+	// Claims returns the writes that are harmless if the provider points at this host already.
+	Claims() []Write
+}
+
 // Write is one request that changes something at the provider.
 type Write func(ctx context.Context) error
 

@@ -202,12 +202,14 @@ func (r *Reconciler) reconcile(ctx context.Context, ro role) {
 			}
 		}
 	}
+	readable := false
 	r.update(ctx, ro, func() {
 		r.counts.Claims++
 		r.tenure.claimed(failure)
 		r.note(failure)
+		readable = r.tenure.readErr == nil
 	})
-	if failure == nil {
+	if failure == nil && readable {
 		r.read(ctx, ro)
 	}
 }
@@ -221,12 +223,17 @@ func (r *Reconciler) read(ctx context.Context, ro role) (writes []Write, due boo
 		case err != nil:
 			t.unanswered(err)
 			r.note(err)
+			if blind, can := driver.(BlindDriver); can && t.mayClaimBlindly(err) {
+				writes = blind.Claims()
+				due = len(writes) > 0
+			}
 		case len(writes) == 0:
 			if t.found(); !was {
 				r.cfg.Log.Info("the cloud provider confirms that the address points at this host")
 			}
 			r.note(nil)
 		default:
+			t.servesSome = r.target.AWS != nil && r.target.AWS.SecondaryIPs() && len(writes) < len(r.target.Addresses)
 			if due = t.missed(); was {
 				r.counts.Thefts++
 				event.CloudAddressStolen.Warn(r.cfg.Log, zap.Uint64("term", ro.term))

@@ -3,6 +3,7 @@ package cloud
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -23,6 +24,7 @@ type fake struct {
 	ignores           bool  // accepts writes without applying them
 	secondErr         error // of the write for the second address
 	others            bool
+	blind             bool          // it can claim without a read
 	lag               time.Duration // of a look at the view
 	onRead            func(context.Context)
 	onWrite           func(context.Context)
@@ -42,6 +44,13 @@ func (f *fake) Read(ctx context.Context) (writes []Write, err error) {
 		}
 	}
 	return writes, f.readErr
+}
+
+func (f *fake) Claims() (writes []Write) {
+	if f.blind { // set before the reconciler holds
+		writes = append(writes, func(ctx context.Context) error { return f.write(ctx, 0) })
+	}
+	return writes
 }
 
 func (f *fake) write(ctx context.Context, i int) error {
@@ -174,13 +183,14 @@ func TestReconcilerHandsOverOnlyIfThisHostCannotClaim(t *testing.T) {
 		handsOver bool
 		calls     int // at most, in ten minutes
 	}{
-		"refused":         {func(f *fake) { f.writeErr = ErrRefused }, true, 32},
-		"reads refused":   {func(f *fake) { f.readErr = ErrRefused }, true, 25},
-		"never confirmed": {func(f *fake) { f.ignores = true }, true, 350},
-		"isolated":        {func(f *fake) { f.readErr, f.others = unanswered, true }, true, 25},
-		"outage":          {func(f *fake) { f.readErr = unanswered }, false, 25},
-		"throttled reads": {func(f *fake) { f.readErr, f.others = ErrThrottled, true }, false, 15},
-		"throttled claim": {func(f *fake) { f.writeErr, f.others = ErrThrottled, true }, false, 32},
+		"refused":           {func(f *fake) { f.writeErr, f.others = ErrRefused, true }, true, 32},
+		"reads refused":     {func(f *fake) { f.readErr, f.others = ErrRefused, true }, true, 25},
+		"all hosts refused": {func(f *fake) { f.readErr = ErrRefused }, false, 25},
+		"never confirmed":   {func(f *fake) { f.ignores = true }, true, 350},
+		"isolated":          {func(f *fake) { f.readErr, f.others = unanswered, true }, true, 25},
+		"outage":            {func(f *fake) { f.readErr = unanswered }, false, 25},
+		"throttled reads":   {func(f *fake) { f.readErr, f.others = ErrThrottled, true }, false, 15},
+		"throttled claim":   {func(f *fake) { f.writeErr, f.others = ErrThrottled, true }, false, 32},
 	} {
 		t.Run(name, func(t *testing.T) {
 			reconciling(t, func(t *testing.T, f *fake) {
@@ -198,6 +208,45 @@ func TestReconcilerHandsOverOnlyIfThisHostCannotClaim(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReconcilerKeepsASecondaryIPThatItServesWhenAnotherIsRefused(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.Set(&Target{Settings: Settings{AWS: new(AWS), Interval: 30 * time.Second, Timeout: 2 * time.Minute}, Addresses: make([]netip.Addr, 2)})
+		f.after(10*time.Minute, func() { f.hold(); f.secondErr, f.others = ErrRefused, true })
+		f.expect(t, Pending, false)
+		f.after(10*time.Minute, func() { f.here[0], f.writeErr = false, ErrRefused })
+		f.expect(t, Pending, true)
+	})
+}
+
+func TestReconcilerClaimsOnceWhileTheProviderRejectsOnlyItsReads(t *testing.T) {
+	for readErr, want := range map[error]int{ErrThrottled: 1, ErrRefused: 1, errSilent: 0} {
+		reconciling(t, func(t *testing.T, f *fake) {
+			if reads, writes := f.after(time.Second, func() { f.hold(); f.blind, f.readErr, f.others = true, readErr, true }); writes != want || reads != 1 {
+				t.Errorf("%v: %d reads and %d writes at once", readErr, reads, writes)
+			}
+			if _, writes := f.after(10*time.Minute, func() {}); writes != 0 {
+				t.Errorf("%v: %d more writes", readErr, writes)
+			}
+			f.expect(t, Pending, want == 0)
+			f.after(2*MaxPause, func() { f.readErr = nil })
+			f.expect(t, Confirmed, false)
+			if _, writes := f.after(10*time.Minute, func() { f.readErr = readErr }); writes != 0 {
+				t.Errorf("%v: %d writes of a confirmed holder", readErr, writes)
+			}
+		})
+	}
+}
+
+func TestReconcilerRepeatsARefusedClaimWithoutAReadSlowly(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(0, func() { f.blind = true })
+		f.Set(&Target{Settings: Settings{Interval: time.Second, Timeout: time.Minute}})
+		if _, writes := f.after(10*time.Minute, func() { f.hold(); f.readErr, f.writeErr = ErrRefused, ErrRefused }); writes < 10 || writes > 16 {
+			t.Errorf("%d writes", writes)
+		}
+	})
 }
 
 func TestReconcilerIsIdleOutsideAClusterAndWithoutATarget(t *testing.T) {
@@ -228,7 +277,7 @@ func TestReconcilerKeepsItsResultsOnlyForTheSameTarget(t *testing.T) {
 
 func TestReconcilerForgetsTheRefusalsOfAnEarlierTerm(t *testing.T) {
 	reconciling(t, func(t *testing.T, f *fake) {
-		f.after(time.Minute, func() { f.hold(); f.writeErr, f.secondErr = ErrRefused, errSilent })
+		f.after(time.Minute, func() { f.hold(); f.writeErr, f.secondErr, f.others = ErrRefused, errSilent, true })
 		f.expect(t, Pending, true)
 		f.after(0, func() { f.view.Term, f.view.Leased = f.view.Term+1, false })
 		if state, err := f.State(get(f, &f.view).Term); state != Pending || err != nil || f.Check() != nil {

@@ -40,6 +40,9 @@ type tenure struct {
 	repaired  time.Time
 	stolen    bool
 
+	servesSome bool // the last read has found some secondary IPs here, and no standby can verify that it would get more
+	blind      bool // a claim was accepted while the reads failed, and none has succeeded since
+
 	readErr, claimErr error
 	failures          int       // failed reads in a row
 	failing           time.Time // since when no claim could be delivered
@@ -68,7 +71,7 @@ func (t *tenure) missed() bool {
 	if t.readErr, t.failures = nil, 0; t.claimErr == nil {
 		t.failing, t.refusals = time.Time{}, 0
 	}
-	t.stolen, t.confirmed, t.answered = t.stolen || t.confirmed, false, true
+	t.stolen, t.confirmed, t.answered, t.blind = t.stolen || t.confirmed, false, true, false
 	return time.Since(t.lastClaim) >= t.claimPause()
 }
 
@@ -90,6 +93,13 @@ func (t *tenure) unanswered(err error) {
 	}
 }
 
+// mayClaimBlindly reports whether a claim is due although a read has failed with err. Providers limit and authorize reads
+// and writes separately. A holder that has read in its term knows more than such a claim could change.
+func (t *tenure) mayClaimBlindly(err error) bool {
+	answers := errors.Is(err, ErrThrottled) || errors.Is(err, ErrRefused)
+	return answers && !t.answered && !t.blind && time.Since(t.lastClaim) >= t.claimPause()
+}
+
 // claimed records the result of a claim.
 func (t *tenure) claimed(err error) {
 	t.claims, t.lastClaim, t.claimErr = t.claims+1, time.Now(), err
@@ -97,7 +107,7 @@ func (t *tenure) claimed(err error) {
 		t.fail(err)
 		return
 	}
-	t.accepted, t.failing, t.refusals = cmp.Or(t.accepted, time.Now()), time.Time{}, 0
+	t.accepted, t.failing, t.refusals, t.blind = cmp.Or(t.accepted, time.Now()), time.Time{}, 0, t.readErr != nil
 }
 
 func (t *tenure) fail(err error) {
@@ -154,16 +164,16 @@ func (t *tenure) state() (State, error) {
 	return Confirmed, nil
 }
 
-// verdict returns why the holder should hand over, or nil. An outage of the API is no reason, so a lack of answers
-// counts only if others get them. Their last verification may be older than the outage, and needs time to fail.
+// verdict returns why the holder should hand over, or nil. A fault that all hosts share is no reason, so a refusal or
+// a lack of answers counts only if a standby has verified its own access. Its last verification may be older than the outage, and needs time to fail.
 func (t *tenure) verdict(s Settings, othersReach bool) error {
 	isolated := isolatedTime
 	if t.answered {
 		isolated += s.Interval + s.readTimeout()
 	}
 	switch err := cmp.Or(t.readErr, t.claimErr); {
-	case t.confirmed:
-	case t.refusals >= maxRefusals:
+	case t.confirmed, t.servesSome, t.blind:
+	case othersReach && t.refusals >= maxRefusals:
 		return err
 	case othersReach && !t.failing.IsZero() && time.Since(t.failing) >= isolated:
 		return fmt.Errorf("only other hosts reach the provider: %w", err)

@@ -137,14 +137,14 @@ func (d *driver) associate(ctx context.Context, dryRun *bool) error {
 	return d.explain("AssociateAddress", err)
 }
 
-// readSecondaryIPs returns one write for the VIPs that this host's interface lacks. A reassignment is asynchronous,
-// and the API reference says to confirm it in the metadata service.
-func (d *driver) readSecondaryIPs(ctx context.Context) ([]cloud.Write, error) {
+// readSecondaryIPs returns a write for each VIP that this host's interface lacks, since one request for all would fail
+// with any of them. A reassignment is asynchronous, and the API reference says to confirm it in the metadata service.
+func (d *driver) readSecondaryIPs(ctx context.Context) (writes []cloud.Write, err error) {
 	eni, err := d.networkInterface(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var local, missing []string
+	var local []string
 	if d.mac != "" {
 		text, _ := d.metadata(ctx, "network/interfaces/macs/"+d.mac+"/local-ipv4s") // without it, the API's word counts
 		local = strings.Fields(text)
@@ -154,18 +154,35 @@ func (d *driver) readSecondaryIPs(ctx context.Context) ([]cloud.Write, error) {
 			return aws.ToString(a.PrivateIpAddress) == vip.String()
 		})
 		if !assigned || len(local) > 0 && !slices.Contains(local, vip.String()) {
-			missing = append(missing, vip.String())
+			writes = append(writes, func(ctx context.Context) error { return d.assign(ctx, vip) })
 		}
 	}
-	if len(missing) == 0 {
-		return nil, nil
+	return writes, nil
+}
+
+func (d *driver) assign(ctx context.Context, vip netip.Addr) error {
+	_, err := d.client.assignPrivateIPAddresses(ctx, &ec2.AssignPrivateIpAddressesInput{
+		NetworkInterfaceId: &d.eni, PrivateIpAddresses: []string{vip.String()}, AllowReassignment: new(true),
+	})
+	return d.explain("AssignPrivateIpAddresses for "+vip.String(), err)
+}
+
+// Claims implements [cloud.BlindDriver]. It leaves out the Elastic IP, since AWS may charge for a repeated association.
+func (d *driver) Claims() (writes []cloud.Write) {
+	if d.session == nil { // the read has failed before this host's interface was known
+		return nil
 	}
-	return []cloud.Write{func(ctx context.Context) error {
-		_, err := d.client.assignPrivateIPAddresses(ctx, &ec2.AssignPrivateIpAddressesInput{
-			NetworkInterfaceId: &d.eni, PrivateIpAddresses: missing, AllowReassignment: new(true),
-		})
-		return d.explain("AssignPrivateIpAddresses", err)
-	}}, nil
+	for _, vip := range d.vips {
+		if d.SecondaryIPs() {
+			writes = append(writes, func(ctx context.Context) error { return d.assign(ctx, vip) })
+		}
+		for _, id := range d.RouteTables {
+			writes = append(writes, func(ctx context.Context) error {
+				return d.replaceRoute(ctx, id, netip.PrefixFrom(vip, vip.BitLen()), nil)
+			})
+		}
+	}
+	return writes
 }
 
 func (d *driver) networkInterface(ctx context.Context) (types.NetworkInterface, error) {

@@ -109,12 +109,33 @@ func TestSecondaryIPsAreReassignedAndConfirmedInTheMetadata(t *testing.T) {
 	const assign = "Action=AssignPrivateIpAddresses&AllowReassignment=true&NetworkInterfaceId=eni-1&PrivateIpAddress.1="
 	const local = "network/interfaces/macs/02:00/local-ipv4s"
 	d, a := open(t, cloud.AWS{}, map[string]string{"DescribeNetworkInterfaces": interfaceWith("10.0.1.4"), local: "10.0.1.4"}, "10.0.1.100", "10.0.1.101")
-	err := claim(t, d, a, assign+"10.0.1.100&PrivateIpAddress.2=10.0.1.101")
+	err := claim(t, d, a, assign+"10.0.1.100", assign+"10.0.1.101")
 	a.answers["DescribeNetworkInterfaces"], a.answers[local] = interfaceWith("10.0.1.4", "10.0.1.100", "10.0.1.101"), "10.0.1.4\n10.0.1.100"
 	err = errors.Join(err, claim(t, d, a, assign+"10.0.1.101"))
 	a.answers[local] += "\n10.0.1.101"
 	if err = errors.Join(err, claim(t, d, a), d.Verify(t.Context())); err != nil || len(a.writes) > 0 {
 		t.Errorf("%v; a standby has sent %q", err, a.writes)
+	}
+}
+
+func TestClaimsWithoutAReadLeaveOutTheElasticIP(t *testing.T) {
+	const throttled = "503 RequestLimitExceeded"
+	for want, settings := range map[string]cloud.AWS{
+		"[Action=AssignPrivateIpAddresses&AllowReassignment=true&NetworkInterfaceId=eni-1&PrivateIpAddress.1=10.9.0.1&Version=2016-11-15]": {},
+		"[Action=ReplaceRoute&DestinationCidrBlock=10.9.0.1%2F32&NetworkInterfaceId=eni-1&RouteTableId=rtb-1&Version=2016-11-15]":          {RouteTables: []string{"rtb-1"}, ElasticIP: "eipalloc-1"},
+	} {
+		d, a := open(t, settings, map[string]string{"DescribeNetworkInterfaces": throttled, "DescribeRouteTables": throttled}, "10.9.0.1")
+		blind := d.(cloud.BlindDriver)
+		if writes := blind.Claims(); len(writes) > 0 {
+			t.Errorf("%d writes before the interface is known", len(writes))
+		}
+		_, err := d.Read(t.Context())
+		for _, write := range blind.Claims() {
+			err = errors.Join(err, write(t.Context()))
+		}
+		if got := fmt.Sprint(a.writes); got != want || !errors.Is(err, cloud.ErrThrottled) {
+			t.Errorf("got %s, %v; want %s", got, err, want)
+		}
 	}
 }
 
