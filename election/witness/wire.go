@@ -69,16 +69,17 @@ func (w Wire) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raf
 	return err
 }
 
-// RequestPreVote implements [raft.WithPreVote].
+// RequestPreVote implements [raft.WithPreVote]. A store that this host cannot use counts as a rejection, which the
+// candidate repeats at once: a process that has just started may not have opened it yet.
 func (w Wire) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if !lease.IsStored(id) {
 		return w.Network.RequestPreVote(id, target, args, resp)
 	}
-	v, err := w.voter(id)
-	if err == nil {
+	*resp = raft.RequestPreVoteResponse{RPCHeader: raft.RPCHeader{ID: []byte(id)}, Term: args.Term}
+	if v, err := w.voter(id); err == nil {
 		*resp = v.RequestPreVote(args)
 	}
-	return err
+	return nil
 }
 
 // TimeoutNow implements [raft.Transport]. The witness never takes over.
