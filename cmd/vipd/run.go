@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"sync"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -24,6 +25,10 @@ the configuration.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			process, unusable := restart.Receive()
+			caught := sync.OnceValue(catchSignals)
+			if process.Record() != nil { // a SIGHUP may announce an edit that the load below misses
+				caught()
+			}
 			if err := disableCoreDumps(); err != nil {
 				return err
 			}
@@ -40,6 +45,7 @@ the configuration.`,
 			if err != nil {
 				return final(err)
 			}
+			process.Shield = caught().shield
 			level := zap.NewAtomicLevelAt(cfg.Log.Level)
 			json := new(atomic.Bool)
 			json.Store(cfg.Log.JSON)
@@ -50,7 +56,7 @@ the configuration.`,
 			}
 			logHostProblems(hostProblems, log)
 			addHostProblemChecks(cfg, hostProblems)
-			return final(daemon.Run(handleSignals(restart.With(withAWS(c.Context()), process), log, reloadOnHangup(cfg, log), lines.Last), cfg, programVersion(), log, level, json))
+			return final(daemon.Run(caught().handle(restart.With(withAWS(c.Context()), process), log, reloadOnHangup(cfg, log), lines.Last), cfg, programVersion(), log, level, json))
 		},
 	}
 }

@@ -23,14 +23,28 @@ func nonFatalSignals() []os.Signal {
 	}
 }
 
-// handleSignals installs the daemon's signal handling. The signals of [nonFatalSignals]
-// no longer terminate it, which would cost the lease. SIGHUP calls reload.
+// signals holds those that the daemon has not handled yet.
+type signals chan os.Signal
+
+// catchSignals keeps the signals of [nonFatalSignals] from terminating the daemon, which would cost the lease.
+func catchSignals() signals {
+	incoming := make(signals, 16)
+	signal.Notify(incoming, nonFatalSignals()...)
+	return incoming
+}
+
+// shield ignores the same signals. Unlike a handler, that lasts across execve(2).
+func (incoming signals) shield() (undo func()) {
+	signal.Ignore(nonFatalSignals()...)
+	return func() { signal.Notify(incoming, nonFatalSignals()...) }
+}
+
+// handle handles the signals so far, and all later ones. SIGHUP calls reload.
 // SIGQUIT passes the stacks of all goroutines to quit, and then cancels the
 // returned context. Child processes keep the default handling.
-func handleSignals(ctx context.Context, log *zap.Logger, reload func(context.Context), quit func(stacks []byte)) context.Context {
+func (incoming signals) handle(ctx context.Context, log *zap.Logger, reload func(context.Context), quit func(stacks []byte)) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
-	incoming := make(chan os.Signal, 16)
-	signal.Notify(incoming, append(nonFatalSignals(), syscall.SIGQUIT)...)
+	signal.Notify(incoming, syscall.SIGQUIT)
 	hangups := make(chan struct{}, 1) // signals during a reload cause one more
 	go func() {
 		for range hangups {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -27,8 +28,11 @@ func TestMain(m *testing.M) {
 	}
 	p, err := Receive()
 	if record := p.Record(); record != nil {
+		_ = unix.Kill(os.Getpid(), unix.SIGHUP) // the shield must keep it alive
+		time.Sleep(10 * time.Millisecond)
 		fmt.Fprintf(p.File("output"), "%s %v", record, err)
 	} else if err == nil {
+		p.Shield = func() func() { signal.Ignore(unix.SIGHUP); return func() {} }
 		err = p.Exec([]byte(`{"term":7}`), map[string]int{"output": 1})
 	}
 	if err != nil {

@@ -39,6 +39,10 @@ type manifest struct {
 
 // Process is the running daemon's process. A nil Process has inherited nothing.
 type Process struct {
+	// Shield, if it is set, makes the process ignore the signals that would end its successor before that has installed its
+	// handlers. It returns how to undo that.
+	Shield func() (undo func())
+
 	path      string                 // of the binary, as it was started: a symbolic link may lead elsewhere after an upgrade
 	inspected map[string]os.FileInfo // the binary and the file of the last plan, by path
 
@@ -215,6 +219,9 @@ func (p *Process) Exec(record []byte, files map[string]int) error {
 	}
 	if err != nil {
 		return fmt.Errorf("write the record: %w", err)
+	}
+	if p.Shield != nil {
+		defer p.Shield()()
 	}
 	err = syscall.Exec(p.path, os.Args, append(os.Environ(), manifestVariable+"="+strconv.Itoa(fd))) //nolint:gosec // the daemon's own binary
 	return fmt.Errorf("execute %s: %w", p.path, err)
