@@ -39,6 +39,9 @@ func Rehearse(s cluster.Status, kind, target string) (Forecast, error) {
 	if err == nil && (f.After == "" || f.After == f.Before) {
 		err = hint.New("no other host would take over: "+f.Why, "see `vipd status`")
 	}
+	if err == nil {
+		err = s.CheckVoluntary(f.After)
+	}
 	f.Planned = kind != cluster.DrillCrash
 	return f, err
 }

@@ -62,6 +62,8 @@ func (f Suppose) Forecast(s cluster.Status) (Forecast, error) {
 // describeRisk returns a clause that says why m ranks lower than its priority suggests, or "".
 func describeRisk(m cluster.Member) string {
 	switch {
+	case m.NoService != "":
+		return ", but " + m.NoService
 	case m.SlowHook != "":
 		return ", but its " + m.SlowHook + " hook is still running"
 	case m.ServiceFailed:
@@ -82,7 +84,7 @@ func Successor(s cluster.Status, target string) (string, error) {
 	case s.Frozen != nil:
 		return "", errFrozen
 	case target == "" && f.Planned:
-		return f.After, nil
+		return f.After, s.CheckVoluntary(f.After)
 	case target == "":
 		return "", election.ErrNoSuccessor
 	}
@@ -93,7 +95,7 @@ func Successor(s cluster.Status, target string) (string, error) {
 	if what, advice := m.Obstacle(s.Detect); what != "" {
 		return "", election.NoSuccessor(m.Name, what, advice)
 	}
-	return m.Name, nil
+	return m.Name, s.CheckVoluntary(m.Name)
 }
 
 // after returns s with the scenario applied: every host has reported its new
@@ -197,7 +199,7 @@ func stateOf(m cluster.MemberStatus, s cluster.Status) State {
 // predictHolder predicts the next holder.
 func predictHolder(s cluster.Status) (name, why string, planned bool) {
 	voters, left := 0, []cluster.MemberStatus(nil)
-	for _, m := range s.Members {
+	for _, m := range s.Ranked() {
 		if !m.Voter {
 			continue
 		}
@@ -208,7 +210,6 @@ func predictHolder(s cluster.Status) (name, why string, planned bool) {
 	if len(left) < s.Needed || len(left) == 0 {
 		return "", fmt.Sprintf("%d of %d voters would be left, and %d are needed", len(left), voters, s.Needed), false
 	}
-	slices.SortFunc(left, func(a, b cluster.MemberStatus) int { return s.Leader.CompareSuccessors(a.Member, b.Member) })
 	i := slices.IndexFunc(left, func(m cluster.MemberStatus) bool { return m.ID == s.Leader.ID })
 	if i < 0 {
 		return predictFailover(left[0].Member)

@@ -173,6 +173,9 @@ type Member struct {
 	// SlowHook is the state for which the member's notify hook has been running for over a second, if the service
 	// cannot start before that hook ends. The member ranks below idle ones and does not preempt.
 	SlowHook string `json:"slow_hook,omitempty"`
+	// NoService says why clients would not be served if the member took over. It ranks below all other healthy members, and
+	// takes over only from a holder that fails, stops or is paused.
+	NoService string `json:"no_service,omitempty"`
 }
 
 // MemberCheck is a health check of a member, as that member last reported.

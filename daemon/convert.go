@@ -54,6 +54,7 @@ func memberStatus(m cluster.MemberStatus, s cluster.Status) control.Member {
 		Priority: m.EffectivePriority(), Base: m.Base, Preempt: m.Preempt, HoldDown: m.HoldDown, Why: m.Why,
 		Witness: m.Witness, Paused: m.Paused, Stopped: m.Stopped && m.Contact > s.Detect, Addresses: m.Addresses,
 		StopFailure: m.StopFailure, NoAddress: m.NoAddress, Excluded: m.Excluded, ServiceFailed: m.ServiceFailed, SlowHook: m.SlowHook,
+		NoService: m.NoService,
 	}
 	for _, check := range m.Checks {
 		member.Checks = append(member.Checks, control.MemberCheck{Name: check.Name, Healthy: check.Healthy, Weight: check.Weight, Reason: check.Reason, When: when(check.Holder)})

@@ -55,6 +55,9 @@ func (g *group) runScheduledTransfer(ctx context.Context) error {
 		case missed:
 			g.cfg.Log.Warn("skipping a scheduled switchover that is long overdue", zap.Time("at", appointment.At))
 		case appointment.Node != g.cfg.settings().Node.Name:
+			if err = g.node.Status().CheckVoluntary(appointment.Node); err != nil {
+				break
+			}
 			_, err = g.agent.Transfer(ctx, election.Move{
 				Target: appointment.Node, Reason: "asked for by " + appointment.By + ", for this time", Cause: cluster.ByOperator, Hasty: appointment.Hasty,
 			})

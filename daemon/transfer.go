@@ -37,6 +37,9 @@ func (a api) Transfer(ctx context.Context, t control.Transfer) (control.Moved, e
 		to, err := agent.Successor(s, t.Node)
 		return control.Moved{From: s.Leader.Name, To: to, Term: s.Term}, withExitCode(err)
 	}
+	if err := s.CheckVoluntary(t.Node); err != nil {
+		return control.Moved{}, withExitCode(err)
+	}
 	moved, err := a.node.Mover.Move(ctx, election.Move{Target: t.Node, Reason: "asked for by " + a.requester(ctx), Cause: cluster.ByOperator, Hasty: t.Hasty})
 	if err != nil {
 		return control.Moved{}, withExitCode(err)

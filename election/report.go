@@ -57,6 +57,7 @@ type reporter struct {
 	mu        sync.Mutex
 	condition Condition
 	reach     cluster.Reach
+	noService string
 	successor string // see SetSpread, like coldStart
 	coldStart bool
 	cloud     *cluster.Cloud // nil until SetCloud or [reporter.restoreCloud] is called
@@ -98,6 +99,16 @@ func (r *reporter) SetReach(reach cluster.Reach) {
 	r.reach = reach
 	r.mu.Unlock()
 	if changed {
+		signal(r.due)
+	}
+}
+
+// SetNoService tells the cluster why clients would not be served if this host took over; see [cluster.Member].
+func (r *reporter) SetNoService(why string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if why = cluster.Brief(why); why != r.noService {
+		r.noService = why
 		signal(r.due)
 	}
 }
@@ -149,7 +160,7 @@ func (r *reporter) reported() cluster.Member {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m, s := r.condition.Of(r.member), r.settings.Load()
-	m.Addresses, m.Grace, m.Reach = s.Addresses, s.Grace, r.reach
+	m.Addresses, m.Grace, m.Reach, m.NoService = s.Addresses, s.Grace, r.reach, r.noService
 	m.NoAddress, m.Successor, m.ColdStart = s.NoAddress, r.successor, r.coldStart
 	if r.cloud != nil {
 		m.Cloud = *r.cloud

@@ -105,26 +105,14 @@ func (s *Status) whyNoSwitchover(alone string) string {
 	return "it is about to hand over"
 }
 
-// best returns the best member, other than the leader, that has no obstacle.
-func (s *Status) best() (Member, bool) {
-	var members []Member
-	for _, m := range s.Members {
-		if what, _ := m.Obstacle(s.Detect); what == "" && m.ID != s.Leader.ID {
-			members = append(members, m.Member)
-		}
-	}
-	if len(members) == 0 {
-		return Member{}, false
-	}
-	return slices.MinFunc(members, Compare), true
-}
-
 // explainOther says why a healthy, eligible member is not the holder.
 func (s *Status) explainOther(m MemberStatus) string {
 	own, others := m.EffectivePriority(), s.Leader.EffectivePriority()
 	switch {
 	case s.Leader.ID == "":
 		return "there is no leader now"
+	case m.NoService != "":
+		return "the last choice, and does not preempt: " + m.NoService
 	case m.Cloud.Interrupts:
 		return "ready, and the last choice: its cloud is about to interrupt it"
 	case m.SlowHook != "":

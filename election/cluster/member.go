@@ -63,6 +63,10 @@ type Member struct {
 	// would have to wait for; empty if there is none.
 	SlowHook string `json:"slow_hook,omitempty"`
 
+	// NoService says why clients would not be served if the member took over, although it is healthy; empty if it knows of
+	// no reason.
+	NoService string `json:"no_service,omitempty"`
+
 	// Successor is the ID of the member that this holder prefers among equal candidates, to spread the groups.
 	Successor string `json:"successor,omitempty"`
 	// ColdStart says that this leader was elected after all hosts were down, and that the groups are not spread yet.

@@ -49,6 +49,7 @@ func TestCompareRanksRisksBetweenHealthAndPriority(t *testing.T) {
 		{Name: "failed", Healthy: true, Priority: 20, ServiceFailed: true},
 		{Name: "stuck", Healthy: true, Priority: 30, SlowHook: "BACKUP"},
 		{Name: "interrupted", Healthy: true, Priority: 40, Cloud: Cloud{Interrupts: true}},
+		{Name: "no access", Healthy: true, Priority: 45, NoService: "it cannot reach the provider"},
 		{Name: "unhealthy", Able: true, Priority: 50},
 	}
 	got := slices.Clone(want)

@@ -198,7 +198,7 @@ func (m *Evacuator) status(ctx context.Context, read []azure.Event) cluster.Stat
 // as a holder.
 func (m *Evacuator) view(last response, s cluster.Status) azure.View {
 	v := azure.View{Now: time.Now(), Read: last.events, Needed: s.Needed, Frozen: s.Frozen != nil}
-	slices.SortFunc(s.Members, func(a, b cluster.MemberStatus) int { return cluster.Compare(a.Member, b.Member) })
+	s.Members = s.Ranked()
 	var holders []string
 	for _, g := range m.cfg.Groups()[1:] { // AzureHost covers the default group
 		if leader := g.Node.Status().Leader; !leader.Witness { // a witness leads where no member can hold
@@ -219,7 +219,7 @@ func (m *Evacuator) view(last response, s cluster.Status) azure.View {
 // viewOf narrows v to one group, to decide whether that group hands over.
 func (m *Evacuator) viewOf(part *Group, v azure.View) azure.View {
 	s := part.Node.Status()
-	slices.SortFunc(s.Members, func(a, b cluster.MemberStatus) int { return cluster.Compare(a.Member, b.Member) })
+	s.Members = s.Ranked()
 	hosts := v.Hosts
 	v.Hosts, v.Frozen, v.HandedOver = nil, s.Frozen != nil, part.occasions
 	for _, member := range s.Members {

@@ -42,13 +42,12 @@ func Assess(s cluster.Status, group string, k Knowledge) Verdict {
 		return Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified("", "no holder is known")}}
 	}
 	v := view{Status: s, Knowledge: k, group: group}
-	for _, m := range s.Members {
+	for _, m := range s.Ranked() {
 		// Only the leader has contact with all hosts, and it does not call a store that it does not need.
 		if stored(m) || m.ID == holder.ID || !m.Stopped && m.Contact <= s.Detect && (m.Contact >= 0 || !slices.Contains(k.Down, m.ID)) {
 			v.running = append(v.running, m)
 		}
 	}
-	slices.SortFunc(v.running, func(a, b cluster.MemberStatus) int { return cluster.Compare(a.Member, b.Member) })
 	verdict := v.judge()
 	if self, outdated := v.outdated(); outdated && !slices.ContainsFunc(verdict.Reasons, func(d diag.Diagnostic) bool { return d.Subject == self }) {
 		verdict = Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified(self, self+" cannot store the state of the other members")}}

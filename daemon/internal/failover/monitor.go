@@ -27,7 +27,7 @@ const (
 	confirmations = 3
 )
 
-// Config holds the dependencies of a [Monitor]. All fields but Probes are required.
+// Config holds the dependencies of a [Monitor]. Probes may be empty, and Found is then not needed.
 type Config struct {
 	Status func() cluster.Status                // of the default group
 	Ask    func(context.Context) cluster.Status // Status, with the leader's contacts
@@ -35,12 +35,15 @@ type Config struct {
 	Exchange func(ctx context.Context, id string, m readiness.Message) (*readiness.Message, error)
 	Parts    func() map[string]readiness.Part // must not block
 	Probes   []readiness.Probe
+	Found    func([]readiness.Problem) // gets the problems of all probes after each run of one; must not block
 }
 
 // Monitor verifies this host's part in a failover, and collects the reports of the other hosts. Its methods are safe
 // for concurrent use.
 type Monitor struct {
 	cfg Config
+
+	telling sync.Mutex // orders the calls of Found
 
 	mu       sync.Mutex // never held during a call to cfg
 	links    map[string]*link
