@@ -105,3 +105,19 @@ func TestDriftDuringABriefNetworkFaultWaitsForItsEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestRecoveredUnitIsAdoptedOnlyByAHolderThatHasStartedIt(t *testing.T) {
+	for _, c := range []struct {
+		role          Role
+		bound, adopts bool
+	}{{Master, true, true}, {Master, false, false}, {Backup, true, false}} {
+		hook := Hook{Role: c.role, Wanted: c.role, Term: 2, WantedTerm: 2, OfUnits: true}
+		d := &decision{State: State{
+			Lease: Lease{Held: true, Leading: true, Term: 2}, Gate: Gate{Armed: true}, Health: Health{Known: true, Healthy: true},
+			Addresses: Addresses{Bound: c.bound, Complete: c.bound}, Hook: hook,
+		}}
+		if d.noteObserved(Observed{Recovered: true}); (d.Hook != hook) != c.adopts {
+			t.Errorf("%+v: the hook is %+v", c, d.Hook)
+		}
+	}
+}

@@ -68,8 +68,11 @@ func TestCloudOutageMovesNothing(t *testing.T) {
 		if s := holder.status(t); w.answering() != holder || diag.AnyCritical(s.Diagnostics) {
 			t.Errorf("during the outage: %q", s.Warnings)
 		}
-		if _, err := transferTo(t, standbys[0]); err == nil || !strings.Contains(err.Error(), "has not confirmed") {
+		if _, err := transferTo(t, standbys[0]); err == nil || !strings.Contains(err.Error(), "would not serve") || w.answering() != holder {
 			t.Errorf("a transfer: %v", err)
+		}
+		if err := holder.session().operators.Pause(t.Context(), control.Target{}); err != nil { // as the hint says
+			t.Error(err)
 		}
 		time.Sleep(3 * time.Minute)
 		allReport(t, w, diag.CloudUnconfirmed, true)

@@ -1,12 +1,14 @@
 package simulate
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/health"
 	reconciler "github.com/vipd/vipd/internal/cloud"
@@ -103,15 +105,40 @@ func TestCloudIsNotClaimedBeforeThePreviousHolderIsFenced(t *testing.T) {
 	}, quickProvider)
 }
 
-func TestCloudRefusalFailsTheHolderAtOnce(t *testing.T) {
-	wired(t, Profile{Nodes: 1, Cloud: true}, func(r *rig) {
-		r.within(9*time.Second, "the service counts as failed", func() bool {
-			return strings.Contains(r.vm1.session().agent.State().Service.Failure, "cloud claim")
-		})
+func TestCloudRefusalOfTheHolderAloneMovesTheVIPAtOnce(t *testing.T) {
+	wired(t, pairInCloud, func(r *rig) {
+		r.within(9*time.Second, "the address points at vm2", func() bool { return r.provider.target(outside) == "vm2" })
+	}, quickProvider, func(h *host) { h.world.provider.set(callsRefused, h.world.hosts[0]) })
+}
+
+func TestCloudRefusalOfAllHostsMovesNothing(t *testing.T) {
+	wired(t, pairInCloud, func(r *rig) {
+		r.throughout(25*time.Second, "vm1 serves", r.vm1.isServing)
 		if h := r.holding(r.vm1); h.Cloud != reconciler.Pending || h.CloudError == "" {
 			r.t.Errorf("vm1 reports %+v", h)
 		}
 	}, quickProvider, func(h *host) { h.world.provider.set(callsRefused, h) })
+}
+
+func TestCloudThatAStandbyCannotReachRefusesATransferToIt(t *testing.T) {
+	wired(t, pairInCloud, func(r *rig) {
+		r.awaitClaim(outside, r.vm1)
+		r.throughout(20*time.Second, "vm1 serves", r.vm1.isServing)
+		for _, order := range []control.Transfer{{}, {Node: "vm2"}, {Node: "vm2", DryRun: true}} {
+			if _, err := r.vm1.session().operators.Transfer(r.t.Context(), order); !strings.Contains(fmt.Sprint(err), "vm2 would not serve") {
+				r.t.Errorf("%+v: %v", order, err)
+			}
+		}
+		if _, err := r.vm1.session().operators.Transfer(r.t.Context(), control.Transfer{At: time.Now().Add(2 * time.Second)}); err != nil {
+			r.t.Errorf("a schedule: %v", err)
+		}
+		r.throughout(5*time.Second, "vm1 serves", r.vm1.isServing)
+		r.provider.set("", r.vm2)
+		r.throughout(40*time.Second, "vm1 serves", r.vm1.isServing)
+		if _, err := r.vm1.session().operators.Transfer(r.t.Context(), control.Transfer{}); err != nil {
+			r.t.Errorf("once it has access: %v", err)
+		}
+	}, quickProvider, func(h *host) { h.world.provider.set(callsFail, h.world.hosts[1]) })
 }
 
 func TestCloudThatOnlyAStandbyReachesMovesTheVIP(t *testing.T) {
