@@ -217,6 +217,19 @@ func TestReconcilerKeepsASecondaryIPThatItServesWhenAnotherIsRefused(t *testing.
 		f.expect(t, Pending, false)
 		f.after(10*time.Minute, func() { f.here[0], f.writeErr = false, ErrRefused })
 		f.expect(t, Pending, true)
+		f.Set(&Target{Settings: Settings{AWS: &AWS{ElasticIP: "e"}, Interval: 30 * time.Second, Timeout: 2 * time.Minute}, Addresses: make([]netip.Addr, 2)})
+		f.after(10*time.Minute, func() { f.writeErr = nil })
+		f.expect(t, Pending, true) // a standby's dry run has shown that it would do better
+	})
+}
+
+func TestReconcilerWaitsForAReadIfItsDriverCannotClaimWithoutOne(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.cfg.Open = func(Target) Driver { return struct{ Driver }{f} }
+		f.Set(&Target{Settings: Settings{Interval: time.Minute}})
+		if _, writes := f.after(time.Minute, func() { f.hold(); f.blind, f.readErr = true, ErrThrottled }); writes != 0 {
+			t.Errorf("%d writes", writes)
+		}
 	})
 }
 

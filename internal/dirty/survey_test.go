@@ -336,6 +336,13 @@ func TestRunningNamesEachHostThatMayRunTheService(t *testing.T) {
 		s.vm3.tell("", serving())
 		s.vm3.silent, s.vm3.witness = true, true
 		running("vm3 silent ")
+		s.vm2.tell("other", Report{Service: Stopped, Items: map[string]Item{"other": {State: MayRun}}})
+		running("vm3 silent ")
+		cancelled, cancel := context.WithCancel(s.t.Context())
+		cancel()
+		if _, err := s.vm2.in("").Running(cancelled); err == nil {
+			s.t.Error("it answers although it could not ask")
+		}
 		s.noLeader = true
 		if _, err := s.vm2.in("").Running(s.t.Context()); err == nil {
 			s.t.Error("it answers without the log")

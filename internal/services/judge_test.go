@@ -65,6 +65,7 @@ func TestJudgeTellsWhatBecomesOfAUnit(t *testing.T) {
 		"active upgrade inactive activating/start deactivating/stop failed": Restarting,
 		"active upgrade deactivating/stop inactive activating/start failed": Down,
 		"active upgrade deactivating/stop inactive failed":                  Down,
+		"active upgrade deactivating/stop failed failed":                    Restarting,
 		"active deactivating/stop failed":                                   Down,
 		"active upgrade inactive active upgraded inactive":                  Down,
 		abandoned + "1h":                                                    Abandoned,
@@ -89,6 +90,34 @@ func TestJudgeGivesTheReason(t *testing.T) {
 		if got := judged(strict, history); got.Reason != want {
 			t.Errorf("%s: %q, want %q", history, got.Reason, want)
 		}
+	}
+}
+
+func TestJudgeQuotesTheErrorOfACrashingUnit(t *testing.T) {
+	j := judge{Service: Default("a")}
+	for _, s := range []systemd.State{{Active: "active"}, {Active: "active", Restarts: maxCrashes, Words: "no such option"}} {
+		j.note(observeUnit("a", s), nil, time.Now())
+		j.update(situation{}, time.Now())
+	}
+	if !strings.HasSuffix(j.Reason, "5 times: no such option") {
+		t.Error(j.Reason)
+	}
+}
+
+func TestJudgeExcusesNoStopOfAnUpgradeThatLeavesProcesses(t *testing.T) {
+	j := judge{Service: Default("a")}
+	for _, s := range []systemd.State{{Active: "active"}, {Active: "deactivating", Job: "stop"}, {Active: "failed", Remains: systemd.Remains{Process: 7}}} {
+		j.note(observeUnit("a", s), nil, time.Now())
+		j.update(situation{upgrading: true}, time.Now())
+	}
+	if j.Phase != Down {
+		t.Errorf("got %+v", j.Verdict)
+	}
+}
+
+func TestUnitWithoutItsDaemonIsAWarning(t *testing.T) {
+	if o := observeUnit("a", systemd.State{Active: "active", Emptied: true}); !o.runs() || o.Warning.Subject != "a" {
+		t.Errorf("got %+v", o)
 	}
 }
 

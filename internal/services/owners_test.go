@@ -79,3 +79,24 @@ func TestUnmanagedStandbyStopsOnlyWhatItHasStarted(t *testing.T) {
 		f.wantCodes()
 	})
 }
+
+func TestMovedUnitDoesNotKeepItsNewManagerFromStoppingOthers(t *testing.T) {
+	moveUnit(t, func(f *fixture, _ func(), second *Manager) {
+		second.Set(list("c", "a"), nil)
+		synctest.Wait()
+		f.must(second.StartThrough(f.Context(), "c"))
+		f.must(second.Stop(f.Context()))
+		f.wantJobs("start c", "stop c")
+	})
+}
+
+func TestOwnersKeepAnItemUntilItsOwnManagerGivesItUp(t *testing.T) {
+	var o Owners
+	first, second := new(Manager), new(Manager)
+	o.keep(first, []string{"a", "b"})
+	o.keep(first, []string{"a"}) // nobody waits
+	freed := o.next()
+	if o.keep(second, []string{"b"}); !o.excludes(second, "a") || !o.excludes(first, "b") || isClosed(freed) {
+		t.Errorf("the owners are %v", o.of)
+	}
+}

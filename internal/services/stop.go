@@ -79,8 +79,10 @@ func (m *Manager) stopRemoved(ctx context.Context) error {
 			return nil
 		}
 		u := removed[len(removed)-1]
-		if err := m.runJob(ctx, u, false); err != nil {
-			return err
+		if !m.owners.excludes(m, u.Unit) { // otherwise the group that it was to come from still has it
+			if err := m.runJob(ctx, u, false); err != nil {
+				return err
+			}
 		}
 		m.mu.Lock()
 		m.forget(u)

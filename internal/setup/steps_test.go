@@ -55,6 +55,21 @@ func TestSetupDoesAndReportsOnlyWhatIsNeeded(t *testing.T) {
 	}
 }
 
+func TestSetupNamesTheKeyOfAStoreOnlyIfBothExist(t *testing.T) {
+	for _, c := range []struct{ store, key bool }{{true, true}, {true, false}, {false, true}} {
+		m, r := newMachine(t), serving()
+		if c.store {
+			r.Store = "s3://bucket?region=eu-west-1"
+		}
+		if c.key {
+			create(t, filepath.Join(filepath.Dir(m.File), "witness.key"))
+		}
+		if m.setUp(t, r); strings.Contains(testkit.Read(t, m.File), "witness.key") != (c.store && c.key) {
+			t.Errorf("%+v: %s", c, testkit.Read(t, m.File))
+		}
+	}
+}
+
 func TestSetupRepeatedStartsOnlyAStoppedVipd(t *testing.T) {
 	m := newMachine(t)
 	m.setUp(t, serving())

@@ -90,18 +90,18 @@ func TestCloudHostThatCannotClaimHandsOver(t *testing.T) {
 		t.Run(string(fault), func(t *testing.T) {
 			inCloud(t, Profile{Nodes: 3}, func(t *testing.T, w *world, holder *host, standbys []*host) {
 				w.provider.set(fault, standbys...)
-				time.Sleep(time.Minute)
-				if allReport(t, w, diag.CloudNoAccess, true); holder.status(t).Failover.State != control.FailoverNotReady {
-					t.Errorf("readiness: %+v", holder.status(t).Failover)
-				}
-				if _, err := transferTo(t, standbys[0]); err == nil {
-					t.Error("the transfer has succeeded")
+				if _, err := transferTo(t, standbys[0]); err == nil || strings.Contains(err.Error(), "would not serve") {
+					t.Errorf("a transfer before the standbys have noticed: %v", err)
 				}
 				for end := time.Now().Add(3 * time.Minute); w.answering() != holder && time.Now().Before(end); {
 					time.Sleep(time.Second)
 				}
 				if w.answering() != holder || w.provider.target(cloudVIP) != holder.name {
 					t.Error("the VIP has not returned")
+				}
+				time.Sleep(2 * time.Minute)
+				if allReport(t, w, diag.CloudNoAccess, true); holder.status(t).Failover.State != control.FailoverNotReady {
+					t.Errorf("readiness: %+v", holder.status(t).Failover)
 				}
 			})
 		})

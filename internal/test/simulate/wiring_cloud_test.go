@@ -71,6 +71,9 @@ func TestCloudIsLeftAloneOnceItsKeyIsRemoved(t *testing.T) {
 	var monitor *health.Monitor
 	wired(t, Profile{Nodes: 1, Cloud: true}, func(r *rig) {
 		r.awaitClaim(outside, r.vm1)
+		if checks := monitor.Checks(); len(checks) != 2 || !checks[0].Holder {
+			r.t.Errorf("with the key, the checks are %+v", checks)
+		}
 		r.vm1.edited.Store(true)
 		r.vm1.reloads(r.t)
 		r.provider.steal()

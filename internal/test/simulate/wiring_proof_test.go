@@ -179,14 +179,11 @@ func TestCleanStopWithoutAQuorumDoesNotDecideTheNextElection(t *testing.T) {
 		time.Sleep(2 * r.detect)
 		r.isolate(r.vm1.session())
 		time.Sleep(3 * r.detect)
+		if own, other := r.vm1.disk.contents().high, r.vm2.disk.contents().high; own != other || !r.vm1.unitsRest() {
+			r.t.Errorf("the logs end at %d and %d; the service has stopped: %t", own, other, r.vm1.unitsRest())
+		}
 		r.network.heal()
-		if r.awaitAnyService(r.vm1, 0); !r.vm2.isServing() {
-			r.t.Error("the host with the lower priority serves")
-		}
-	}, func(h *host) {
-		if h.settings.Preempt = false; h.name == "vm2" {
-			h.settings.Node.Priority = 250
-		}
+		r.awaitAnyService(r.vm1, 0)
 	})
 }
 

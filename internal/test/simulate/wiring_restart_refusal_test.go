@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/restart"
 )
 
@@ -104,6 +105,9 @@ func TestRestartWithAnotherLayoutIsRefusedAfterAFailedStop(t *testing.T) {
 		r.vm1.scripts.notify.fails.Store(true)
 		r.moveTo(r.vm2)
 		r.restart(r.vm1)
+		if run := r.vm1.session().agent.State().Run; run.Service != dirty.MayRun || run.Failure == "" {
+			r.t.Errorf("the restart has forgotten the failed stop: %+v", run)
+		}
 		b.plan = otherLayouts
 		r.refusesRestart(r.vm1, "would not have the same VIPs")
 	}, b.install)
