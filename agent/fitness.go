@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 const (
 	reasonPaused       = "paused by an operator"
-	reasonHalted       = "an operator has stopped the service"
 	reasonAllUnhealthy = "all hosts are unhealthy, and all_unhealthy is release"
 )
 
@@ -33,7 +33,7 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 	case s.Orders.Paused && !s.Lease.Held:
 		return lease.Unable, reasonPaused
 	case s.Orders.Halted:
-		return lease.Unable, cmp.Or(problem, reasonHalted)
+		return lease.Unable, cmp.Or(problem, diag.HaltReason)
 	case !s.Health.Known:
 		return lease.Unable, "not every check has run yet"
 	case s.Health.Excluded != "":

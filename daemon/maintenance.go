@@ -10,13 +10,14 @@ import (
 
 	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
 )
 
 // stopPoll is the pause between two looks at a service that is being stopped.
 const stopPoll = 100 * time.Millisecond
 
-var errHalted = errors.New("an operator has stopped the service")
+var errHalted = errors.New(diag.HaltReason)
 
 // StopService implements [control.Maintainer].
 func (a api) StopService(ctx context.Context) error {

@@ -21,7 +21,7 @@ func FuzzTexts(f *testing.F) {
 		}
 		var joined control.Joined
 		if json.Unmarshal(answer, &joined) == nil {
-			testkit.Printable(t, joinedText(joined))
+			testkit.Printable(t, joinedText(joined, ""))
 		}
 		var moved control.Moved
 		if json.Unmarshal(answer, &moved) == nil {

@@ -48,7 +48,7 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 		if err != nil {
 			return err
 		}
-		return o.show(c, joined, joinedText(joined))
+		return o.show(c, joined, joinedText(joined, request.Store))
 	}
 	return o.withDaemonFlags(c)
 }
@@ -142,7 +142,8 @@ func readToken(stdin io.Reader) (string, error) {
 
 func withoutSpace(text string) string { return strings.Join(strings.Fields(text), "") }
 
-func joinedText(j control.Joined) string {
+// joinedText reports a join. store is the URL of a witness that the command has configured, or "".
+func joinedText(j control.Joined, store string) string {
 	what := "joined"
 	if j.Already {
 		what = "already a member of"
@@ -152,7 +153,9 @@ func joinedText(j control.Joined) string {
 		leader = "leader " + j.Leader
 	}
 	text := control.Plain(fmt.Sprintf("%s cluster %s: members %s; %s", what, j.Cluster, strings.Join(j.Members, ", "), leader))
-	if j.Waiting {
+	if j.Waiting && store != "" {
+		text += "\nthis host gets its vote once the leader has added the witness in " + store + "; `vipd status` warns until then"
+	} else if j.Waiting {
 		text += "\nthis host gets its vote when a third host joins, or with `vipd witness add`: with two that vote, the loss of either would stop the service" +
 			"\nthe third may be any small machine: add --witness to the join command there"
 	}

@@ -22,7 +22,7 @@ The command succeeds once no host is known to run the service. Run it on any mem
 		Use:   "start",
 		Short: "Let the service run again",
 		Long:  `Let a host take the VIP and start the service after vipd service stop. Run it on any member.`,
-	}, (*control.Client).StartService, "the service of %[1]s may run again%[2].0s"), o.clusterCommand(&cobra.Command{
+	}, (*control.Client).StartService, "the service of %[1]s may run again; vipd status%[2]s shows where it starts"), o.clusterCommand(&cobra.Command{
 		Use:   "unmanage",
 		Short: "Leave the service alone on this host",
 		Long: `Pause this host and wait until the service has stopped here. From then on, vipd does not

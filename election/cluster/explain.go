@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Explain sets each member's Why, the reason that it holds or does not. It also
@@ -40,6 +42,8 @@ func (m MemberStatus) Obstacle(detect time.Duration) (what, hint string) {
 		return "a witness, which votes and never holds", "add the VIPs to its configuration if it should hold them"
 	case m.Paused:
 		return "paused by an operator", "run `vipd resume " + m.Name + "`"
+	case m.Excluded && m.Reason == diag.HaltReason:
+		return m.Reason, "run `vipd service start`"
 	case m.Excluded:
 		return m.Reason, "switch the service over with its own tools, and the VIP follows"
 	case !m.Able:

@@ -13,6 +13,9 @@ var _ = declare(
 	Entry{Code: CodeServiceUnmanaged, Meaning: "`vipd service unmanage` is in effect on a host"},
 )
 
+// HaltReason is why no member holds after `vipd service stop`. Members send it to each other.
+const HaltReason = "an operator has stopped the service"
+
 // ServiceStopped says that an operator keeps the service stopped.
 func ServiceStopped(by string, at time.Time) Diagnostic {
 	return Diagnostic{

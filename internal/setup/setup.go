@@ -104,7 +104,10 @@ func (s *setup) prepare(ctx context.Context, r Request) (err error) {
 	if s.plan, err = derive(r, s.Peer, s.Network); err != nil {
 		return err
 	}
-	s.plan.key = s.storeKey()
+	if s.plan.key = s.storeKey(); s.plan.key == "" && strings.HasPrefix(s.plan.store, "vipd://") { // other stores accept a cloud identity
+		return diag.SetupUnsupported("a token for "+s.plan.store,
+			"run `vipd witness token create` on the machine of the store, and put its token line into "+s.keyFile()+" here, with mode 0600").Err()
+	}
 	for _, name := range r.Services {
 		u, err := s.Run.service(ctx, name)
 		if err != nil {
@@ -136,12 +139,13 @@ func (s *setup) prepare(ctx context.Context, r Request) (err error) {
 
 // storeKey returns the credentials for the store if they are in the usual place, or else "".
 func (s *setup) storeKey() string {
-	key := filepath.Join(filepath.Dir(s.File), "witness.key")
-	if _, err := os.Stat(key); err != nil || s.plan.store == "" {
+	if _, err := os.Stat(s.keyFile()); err != nil || s.plan.store == "" {
 		return ""
 	}
-	return key
+	return s.keyFile()
 }
+
+func (s *setup) keyFile() string { return filepath.Join(filepath.Dir(s.File), "witness.key") }
 
 // repeats reports whether the present file was generated from the same request.
 func (s *setup) repeats(r Request) bool {

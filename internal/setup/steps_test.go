@@ -70,6 +70,14 @@ func TestSetupNamesTheKeyOfAStoreOnlyIfBothExist(t *testing.T) {
 	}
 }
 
+func TestSetupWithAWitnessServerNeedsItsToken(t *testing.T) {
+	m, r := newMachine(t), serving()
+	r.Store = "vipd://10.11.12.6/shop"
+	m.refuses(t, r, diag.CodeSetupUnsupported)
+	create(t, filepath.Join(filepath.Dir(m.File), "witness.key"))
+	m.setUp(t, r)
+}
+
 func TestSetupRepeatedStartsOnlyAStoppedVipd(t *testing.T) {
 	m := newMachine(t)
 	m.setUp(t, serving())
