@@ -79,12 +79,13 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	vacancy := newVacancyGuard(cfg.Kernel)
 	k := &grantGuard{Kernel: vacancy, parts: []*config.Config{c}}
 	placed := &placement{want: c, active: c}
+	opened := h.limitInheritance(&cfg, previous)
 	node, err := openNode(election.Config{
 		Name: c.Node.Name, Address: c.Node.Address, Version: cfg.Version, Detect: c.Detect, Witness: c.Node.Witness, Settings: h.membership(placed),
 		Disk: cfg.Disk, Machine: cfg.Machine, Listener: cfg.Listener, Dial: cfg.Dial, Wire: cfg.Wire, Left: cfg.Left,
 		Gate: k, Now: cfg.Now, Alarm: cfg.Alarm, Log: cfg.Log, Store: cfg.Store, Resume: previous.election(),
 	})
-	if err != nil {
+	if opened(); err != nil {
 		return nil, err
 	}
 	if cfg.Systemd == nil {

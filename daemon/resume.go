@@ -107,6 +107,24 @@ func (h *host) prepareKernel(cfg *Config) *groupRecord {
 	return nil
 }
 
+// limitInheritance removes the VIPs of the previous process if the disk keeps the group from opening until the wait for the
+// lease is over. Call the result once it has opened: the agent then does that.
+func (h *host) limitInheritance(cfg *Config, r *groupRecord) (opened func()) {
+	if r == nil {
+		return func() {}
+	}
+	removed := make(chan struct{})
+	late := time.AfterFunc(max(time.Until(h.inherited.until), time.Second), func() {
+		defer close(removed)
+		cfg.Log.Error("the data directory does not open in time; removing the VIPs", zap.Error(cfg.Kernel.Unbind()))
+	})
+	return func() {
+		if !late.Stop() {
+			<-removed
+		}
+	}
+}
+
 // uncheckedTimeout is how long the gates may go unchecked after a restart.
 const uncheckedTimeout = time.Second
 

@@ -98,6 +98,9 @@ func (h *host) stopByHand() {
 	h.world.timeline.add(h.name, "operator: stops the service by hand")
 	h.world.mu.Lock()
 	h.units.touched, h.units.harmed, h.service = time.Now(), true, service{broken: h.service.broken}
+	if d := h.daemon; d != nil {
+		d.script.byHand = time.Now()
+	}
 	h.world.mu.Unlock()
 	h.units.systemd.PowerOff()
 	h.setResources(false)

@@ -98,8 +98,8 @@ func (w *world) checkRelease(d *vipd) {
 		return
 	}
 	h := d.host
-	bound := h.kernel.has(h.clock.now())
-	w.judgeLocked(invReleaseIsTrue, !bound && d.script.down()).unless(exStuckAddress, bound && !d.keepsAddress() && d.script.down()).
+	bound, down := h.kernel.has(h.clock.now()), d.script.down() || d.script.byHand.After(d.script.since)
+	w.judgeLocked(invReleaseIsTrue, !bound && down).unless(exStuckAddress, bound && !d.keepsAddress() && down).
 		orFail("%s says that it has let go, and has not", h.name)
 	if w.profile.Units {
 		item := h.runningItem()

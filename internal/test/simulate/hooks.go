@@ -61,6 +61,7 @@ type script struct {
 	last    string    // the last role that notify was told and that has ended, well or badly
 	term    uint64    // of the last MASTER
 	since   time.Time // when the last MASTER began
+	byHand  time.Time // when an operator last stopped the service
 	up      bool      // the last notify was MASTER and succeeded
 	failed  bool      // the last notify failed
 	warm    bool      // prepare has run since the last notify

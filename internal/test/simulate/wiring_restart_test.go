@@ -201,6 +201,23 @@ func TestRestartWithoutTheGateStartsAsAfterACrash(t *testing.T) {
 	}, rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Platform = refusingGate{cfg.Platform} }))
 }
 
+func TestRestartOnADiskThatHangsRemovesTheVIPWhenItsWaitEnds(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Pair: true, Detect: time.Second}, func(r *rig) {
+		bound := func() bool {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			return r.vm1.kernel.has(r.vm1.clock.now())
+		}
+		r.slowStart(r.vm1, 10*time.Millisecond)
+		r.must(r.vm1.session().restart(r.t.Context()))
+		r.vm1.disk.set(diskFaults{hang: make(chan struct{})})
+		r.throughout(election.RestartTimeout+r.detect, "the VIP is bound", bound)
+		r.within(3*r.detect/2, "the VIP is removed", func() bool { return !bound() })
+		r.vm1.disk.set(diskFaults{})
+		r.awaitService(r.vm2)
+	}, func(h *host) { h.kernel.noExpiry = true })
+}
+
 func TestRestartKeepsAllGroups(t *testing.T) {
 	wired(t, alone, func(r *rig) {
 		r.awaitService(r.vm1.in("web"))
