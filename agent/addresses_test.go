@@ -121,3 +121,13 @@ func TestRecoveredUnitIsAdoptedOnlyByAHolderThatHasStartedIt(t *testing.T) {
 		}
 	}
 }
+
+// Another group's service may have had the new VIP, and the earlier claim did not ask about that.
+func TestAddedVIPVoidsTheClearance(t *testing.T) {
+	for _, added := range []bool{false, true} {
+		d := &decision{State: State{Policy: Policy{Service: true}, Clearance: Clearance{Marked: true, Granted: true}}}
+		if d.notePolicy(PolicyChanged{Policy: d.Policy, Added: added}); d.mayStart() == added {
+			t.Errorf("added %t: %+v", added, d.Clearance)
+		}
+	}
+}

@@ -48,7 +48,7 @@ func (d *decision) notePolicy(e PolicyChanged) {
 	} else if e.Fence && !d.Policy.Fence {
 		d.Fencing.begin(d.Lease.Term)
 	}
-	if was := d.Policy; e.Replaces || was.Fence != e.Fence || was.Exclusive != e.Exclusive || was.Items != e.Items {
+	if was := d.Policy; e.Replaces || e.Added || was.Fence != e.Fence || was.Exclusive != e.Exclusive || was.Items != e.Items {
 		d.Clearance.outdate()
 	}
 	if e.Untold {

@@ -120,6 +120,7 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		}
 		g.kernel.guard(next)
 		g.placed.Store(after)
+		g.node.Set(g.host.membership(after)) // before the agent asks again whose service has had the VIPs
 		g.cfg.Events.Redact(want.Redact()) // before the first call of a new script
 		g.cfg.Scripts.Set(next.Hooks)
 		g.units.Set(next.Services, unitsOfOthers(g.host.cfg.settings(), g.name))
@@ -135,7 +136,6 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		return err
 	}
 	g.units.Wake() // only now, since the new policy may have ended the supervision
-	g.node.Set(g.host.membership(after))
 	if blocked && g.kernel.check() == nil {
 		g.agent.Report(agent.Bindable{Err: hint.Text(g.kernel.Bindable())})
 	}
