@@ -154,11 +154,13 @@ func (w *world) inspectTenure(h *host) {
 	unverified := h.resources.faulty || h.hasFailedStop() || h.units.justTouched() || h.units.stuck || d != nil && d.script.running != "" && d.script.running != fence
 	looksAfter := d != nil && d.ready.Load() && d.settings.Load().HasVIP() && d.script.last != "" && d.script.down()
 	roams := h.runsItem(roamingUnit) || h.runsItem(roamingResource)
+	marked := d != nil && d.ready.Load() && d.agent.State().Clearance.Marked // if it is killed now, nobody knows whether it has started
 	h.note(func(t *tenure) {
 		if !t.service && !items {
 			t.forgetFailure()
 			t.unstopped = t.unstopped && !looksAfter
 		}
+		t.unstopped = t.unstopped || marked
 		if t.service || items || roams || unverified || h.kernel.isOpen(h.clock.now()) {
 			t.busy = time.Now()
 		}

@@ -72,6 +72,8 @@ func (c agentCalls) Save(records []ocf.Record) error {
 	before, err := h.hasFailedStop(), c.Host.Save(records)
 	if !before && h.hasFailedStop() {
 		h.note((*tenure).failStop)
+	} else if before { // the failure may be from before the last start, which has failed too
+		h.note(func(t *tenure) { t.hasFailed = true })
 	}
 	return err
 }
