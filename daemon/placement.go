@@ -121,7 +121,7 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		g.kernel.guard(next)
 		g.placed.Store(after)
 		g.node.Set(g.host.membership(after)) // before the agent asks again whose service has had the VIPs
-		g.cfg.Events.Redact(want.Redact()) // before the first call of a new script
+		g.cfg.Events.Redact(want.Redact())   // before the first call of a new script
 		g.cfg.Scripts.Set(next.Hooks)
 		g.units.Set(next.Services, unitsOfOthers(g.host.cfg.settings(), g.name))
 		g.setCloud(next)
