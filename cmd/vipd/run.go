@@ -26,14 +26,14 @@ the configuration.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			process, unusable := restart.Receive()
 			caught := sync.OnceValue(catchSignals)
-			if process.Record() != nil { // a SIGHUP may announce an edit that the load below misses
+			if process.HasRecord() { // a SIGHUP may announce an edit that the load below misses
 				caught()
 			}
 			if err := disableCoreDumps(); err != nil {
 				return err
 			}
 			cfg, hostProblems, err := loadMember(o.config)
-			if err != nil && process.Record() == nil && isRetried(c.Context(), o.config) {
+			if err != nil && !process.HasRecord() && isRetried(c.Context(), o.config) {
 				err = awaitHost(c.Context(), func() (err error) {
 					cfg, hostProblems, err = loadMember(o.config)
 					return err

@@ -27,7 +27,8 @@ func TestMain(m *testing.M) {
 		return
 	}
 	p, err := Receive()
-	if record := p.Record(); record != nil {
+	if p.HasRecord() {
+		record := p.Record()
 		_ = unix.Kill(os.Getpid(), unix.SIGHUP) // the shield must keep it alive
 		time.Sleep(10 * time.Millisecond)
 		fmt.Fprintf(p.File("output"), "%s %v", record, err)

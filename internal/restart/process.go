@@ -111,6 +111,13 @@ func ownPath() string {
 	return resolved
 }
 
+// HasRecord reports whether [Process.Record] would return one.
+func (p *Process) HasRecord() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.inherited.Record != nil
+}
+
 // Record returns the inherited record, once; otherwise nil.
 func (p *Process) Record() []byte {
 	if p == nil {

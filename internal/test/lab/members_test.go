@@ -125,7 +125,7 @@ func TestSystemdUnitsAreFollowedWithTheirMembers(t *testing.T) {
 	t.Run("wrapper", func(t *testing.T) {
 		f := follow(t, "wrapper.service")
 		f.job(true)
-		time.Sleep(7 * time.Second) // until its process counts as a daemon
+		time.Sleep(15 * time.Second) // its process counts as a daemon 5 s after the watch, which may be slow, has first seen it
 		f.becomes("running", func(s systemd.State) bool { return s.Running() && !s.Emptied })
 		f.shell("systemctl kill wrapper")
 		f.becomes("emptied", func(s systemd.State) bool { return s.Emptied })
