@@ -85,7 +85,9 @@ func TestMovedUnitDoesNotKeepItsNewManagerFromStoppingOthers(t *testing.T) {
 		second.Set(list("c", "a"), nil)
 		synctest.Wait()
 		f.must(second.StartThrough(f.Context(), "c"))
-		f.must(second.Stop(f.Context()))
+		if f.must(second.Stop(f.Context())); !f.Peek("c").Stopped() {
+			f.Error("the stop has returned, and c runs")
+		}
 		f.wantJobs("start c", "stop c")
 	})
 }
