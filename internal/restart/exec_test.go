@@ -33,7 +33,11 @@ func TestMain(m *testing.M) {
 		time.Sleep(10 * time.Millisecond)
 		fmt.Fprintf(p.File("output"), "%s %v", record, err)
 	} else if err == nil {
-		p.Shield = func() func() { signal.Ignore(unix.SIGHUP); return func() {} }
+		p.Shield = func() func() {
+			fmt.Print("shielded ") // the tests may have been started with SIGHUP ignored
+			signal.Ignore(unix.SIGHUP)
+			return func() {}
+		}
 		err = p.Exec([]byte(`{"term":7}`), map[string]int{"output": 1})
 	}
 	if err != nil {
@@ -44,7 +48,7 @@ func TestMain(m *testing.M) {
 func TestExecPassesTheRecordAndTheFilesOn(t *testing.T) {
 	daemon := exec.Command("/proc/self/exe")
 	daemon.Env = append(os.Environ(), roleVariable+"=daemon")
-	if out, err := daemon.CombinedOutput(); string(out) != `{"term":7} <nil>` || err != nil {
+	if out, err := daemon.CombinedOutput(); string(out) != `shielded {"term":7} <nil>` || err != nil {
 		t.Errorf("got %q, %v", out, err)
 	}
 }
