@@ -2,6 +2,7 @@ package health
 
 import (
 	"testing"
+	"time"
 
 	"github.com/godbus/dbus/v5"
 )
@@ -16,5 +17,12 @@ func TestAHostThatIsBeingShutDownIsKnown(t *testing.T) {
 	t.Setenv("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/nonexistent/bus")
 	if IsShuttingDown(t.Context()) {
 		t.Error("a host without systemd counts as shutting down")
+	}
+}
+
+func TestIsShuttingDownWaitsForABusySystemd(t *testing.T) {
+	systemBus{units: map[dbus.ObjectPath]map[string]string{"/org/freedesktop/systemd1": {"SystemState": "stopping"}}, delay: 1200 * time.Millisecond}.listen(t)
+	if !IsShuttingDown(t.Context()) {
+		t.Error("a late answer counts as no shutdown")
 	}
 }

@@ -49,7 +49,7 @@ func (u Unit) follow(ctx context.Context) (probe Own, end func()) {
 }
 
 // IsShuttingDown reports whether systemd is shutting down or rebooting this
-// host. It returns false if systemd does not respond within a second.
+// host. It returns false if systemd does not respond within 10 seconds.
 func IsShuttingDown(ctx context.Context) bool { return systemd.Host{}.ShuttingDown(ctx) }
 
 // following returns the runner for a series of runs, which is r unless it checks a unit. Call end after the last.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	sd "github.com/coreos/go-systemd/v22/dbus"
 	"github.com/godbus/dbus/v5"
@@ -17,6 +18,7 @@ import (
 // systemBus is a working model of a system bus on which systemd answers for its units.
 type systemBus struct {
 	units map[dbus.ObjectPath]map[string]string // properties by path
+	delay time.Duration                         // of the first answer
 	mute  bool                                  // the bus accepts connections and never answers
 }
 
@@ -61,7 +63,7 @@ func (s systemBus) serve(conn net.Conn) {
 		io.Copy(io.Discard, in)
 		return
 	}
-	if !authenticate(in, conn) {
+	if time.Sleep(s.delay); !authenticate(in, conn) {
 		return
 	}
 	for {

@@ -28,8 +28,9 @@ type fixture struct {
 	mu   sync.Mutex
 	jobs []string
 
-	spared      []string // by the last stop
-	unsignalled string   // a unit that has failed, of which only State knows
+	spared      []string      // by the last stop
+	unsignalled string        // a unit that has failed, of which only State knows
+	busy        time.Duration // how long State takes to say so
 }
 
 func (f *fixture) must(err error) {
@@ -48,7 +49,12 @@ func (f *fixture) change(edit func()) {
 func (f *fixture) State(ctx context.Context, unit string) (systemd.State, error) {
 	var failed bool
 	if f.change(func() { failed = unit == f.unsignalled }); failed {
-		return systemd.State{Active: "failed"}, nil
+		select {
+		case <-time.After(f.busy):
+			return systemd.State{Active: "failed"}, nil
+		case <-ctx.Done():
+			return systemd.State{}, context.Cause(ctx)
+		}
 	}
 	s, err := f.Host.State(ctx, unit)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/systemd"
 )
 
 // The states of a unit in a [Report].
@@ -138,7 +139,7 @@ func (m *Manager) Restarted(ctx context.Context) (last time.Time) {
 	if none {
 		return last
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, systemd.BusyTimeout)
 	defer cancel()
 	select {
 	case <-time.After(exitDelay):

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/systemd"
 	"github.com/vipd/vipd/internal/test/ocftest"
 	"github.com/vipd/vipd/internal/test/systemdtest"
 )
@@ -78,10 +79,12 @@ func TestRestartedTellsWhenAUnitWasLastNotUp(t *testing.T) {
 		time.Sleep(time.Minute)
 		expect("after a restart", time.Minute+exitDelay-2*systemdtest.Step)
 		f.Reexec(time.Minute)
-		expect("while systemd is away", time.Minute+exitDelay-2*systemdtest.Step+time.Second)
+		expect("while systemd is away", time.Minute+exitDelay-2*systemdtest.Step+systemd.BusyTimeout)
 		time.Sleep(time.Minute)
 		f.change(func() { f.unsignalled = "b" })
 		expect("before systemd's signal", 0)
+		f.busy = 5 * time.Second
+		expect("while systemd is busy", 0)
 		f.set()
 		if began, last := time.Now(), f.m.Restarted(f.Context()); !last.IsZero() || time.Since(began) > 0 {
 			f.Errorf("without units: %v, after %v", last, time.Since(began))

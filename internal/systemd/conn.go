@@ -32,6 +32,10 @@ const (
 	reconnectDelay = 50 * time.Millisecond
 )
 
+// BusyTimeout is how long to wait for an answer that would excuse a failure. systemd takes seconds to answer while it
+// reloads, or stops all units of a loaded host.
+const BusyTimeout = 10 * time.Second
+
 // ErrAbsent says that systemd does not manage this host, or cannot be reached from this container.
 var ErrAbsent = hint.New("this host does not run systemd", "without systemd, start and stop the service with hooks.notify")
 

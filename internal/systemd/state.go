@@ -3,7 +3,6 @@ package systemd
 import (
 	"context"
 	"strings"
-	"time"
 
 	sd "github.com/coreos/go-systemd/v22/dbus"
 	"github.com/godbus/dbus/v5"
@@ -104,9 +103,9 @@ func (Host) State(ctx context.Context, unit string) (s State, err error) {
 }
 
 // ShuttingDown reports whether systemd is shutting down or rebooting this host. It returns false if
-// systemd does not respond within a second.
+// systemd does not respond within [BusyTimeout].
 func (Host) ShuttingDown(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, BusyTimeout)
 	defer cancel()
 	var state string
 	err := attempt(ctx, func(c *conn) (err error) {
