@@ -23,7 +23,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		changed, freed := m.woken(), m.owners.next()
 		var retry <-chan time.Time
 		if m.needsStop(ctx) && m.inTurn(ctx, func() error { return m.stopStrays(ctx) }) != nil {
-			m.noteHoldUp()
+			m.noteHoldUp(ctx)
 			changed, retry = nil, time.After(m.retryDelay())
 		}
 		select {
@@ -87,11 +87,15 @@ func (m *Manager) stopStrays(ctx context.Context) error {
 }
 
 // noteHoldUp marks the units that a failed stop leaves running, so that they are not reported as started on a standby.
-func (m *Manager) noteHoldUp() {
+func (m *Manager) noteHoldUp(ctx context.Context) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, u := range m.units {
+	units := slices.Clone(m.units)
+	m.mu.Unlock()
+	for _, u := range units {
+		m.verdictOf(ctx, u) // a new daemon may not have seen it yet
+		m.mu.Lock()
 		u.heldUp = m.isStray(u)
+		m.mu.Unlock()
 	}
 }
 
