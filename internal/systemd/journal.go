@@ -20,6 +20,18 @@ const (
 	maxWords = 140
 )
 
+// wordsBefore returns the line that explains why a unit has just failed, or was restarted. A unit that has failed
+// right after its start is not blamed for the lines of its previous run.
+func (c *conn) wordsBefore(ctx context.Context, unit string, failed bool) string {
+	since := time.Now().Add(-wordsAge)
+	if micros, err := property[uint64](ctx, c, unitPath(unit), "Unit", "InactiveExitTimestamp"); err == nil && failed {
+		if started := time.UnixMicro(int64(micros)); started.After(since) { //nolint:gosec // a time of day
+			since = started
+		}
+	}
+	return lastWords(ctx, unit, since)
+}
+
 // lastWords returns the last error line that the processes of a unit have logged since a time, or "". It asks
 // journalctl, since the journal's library needs cgo.
 func lastWords(ctx context.Context, unit string, since time.Time) string {

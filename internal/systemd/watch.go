@@ -53,7 +53,7 @@ func (c *conn) watch(ctx context.Context, unit string, processes *vitality, repo
 			continue
 		}
 		if exited := s.exited(); last != (State{}) && (exited && !last.exited() || s.Restarts > last.Restarts) {
-			s.Words = lastWords(ctx, cmp.Or(s.Part, id), time.Now().Add(-wordsAge))
+			s.Words = c.wordsBefore(ctx, cmp.Or(s.Part, id), exited && s.Restarts == 0)
 		} else if exited || s.Restarts > 0 {
 			s.Words = last.Words
 		}

@@ -36,7 +36,10 @@ echo 'create user if not exists lab;' >/etc/mysql/lab.sql`,
 		prepare: `printf 'bind *\nprotected-mode no\n' >>/etc/redis/redis.conf`, client: "timeout 2 redis-cli -h VIP ping | grep PONG",
 	},
 	{name: "named", blames: "lisen", debs: "bind9", unit: "named", client: "dig +short +time=1 +tries=1 @VIP localhost | grep 127.0.0.1", file: "/etc/bind/named.conf.local", mistake: "lisen 81;"},
-	{name: "smbd", blames: "smb.conf", debs: "samba", unit: "smbd", client: "timeout 5 smbclient -N -L //VIP | grep IPC", file: "/etc/samba/smb.conf", mistake: "[lisen"},
+	{ // It logs the error to a file of its own. The journal has only the sessions of its previous run, which must not be quoted.
+		name: "smbd", blames: "smbd.service is failed (exit-code)", debs: "samba", unit: "smbd", file: "/etc/samba/smb.conf", mistake: "[lisen",
+		client: "timeout 5 smbclient -N -L //VIP | grep IPC",
+	},
 	{name: "postfix", blames: "lisen", debs: "postfix", unit: "postfix@-", client: "curl -sS -m 3 -X NOOP smtp://VIP/", file: "/etc/postfix/main.cf", mistake: "lisen"},
 	{
 		name: "memcached", blames: "Illegal argument", debs: "memcached", unit: "memcached", file: "/etc/memcached.conf", mistake: "--lisen",
