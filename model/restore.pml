@@ -10,14 +10,16 @@
  *
  * Host 2 may be restored to the initial state. With ALONE, it was the only voter then, and
  * so may begin a log of its own. With TWO, host 1 may be restored as well, to a later state.
+ * With REPLACED, host 0 has joined after both backups, so the restored logs do not list it.
  *
  * Left out is what cannot be detected: marks reach all peers at once, and no two backups
- * are equally old. Elections and commits are atomic, and a leader that has lost its quorum
+ * are equally old; timelines.pml covers that. Elections and commits are atomic, and a leader that has lost its quorum
  * steps down before a restore is complete. lease.pml covers the timing.
  *
  * Properties: a leader has a higher term than all earlier ones, and every entry that is
  * left on any disk. No entry is appended to a log that has diverged. A host that has met
- * a peer is not a second holder.
+ * a peer is not a second holder. Once the restored hosts have asked all voters, the best
+ * log can be elected.
  */
 
 #define NOBODY	3
@@ -42,6 +44,15 @@ byte saved_term, saved_entries;	/* the backup of host 1 */
 #define votes_for(i, c)	true
 #else
 #define votes_for(i, c)	(!restored[i] || sponsor[i] == c)
+#endif
+
+/* Raft votes only for a member of its own configuration. */
+#if !defined(REPLACED)
+#define lists(i, c)	true
+#elif defined(WITHOUT_UNLISTED_SPONSOR)
+#define lists(i, c)	(c != 0 || !restored[i] && !outdated[i])
+#else
+#define lists(i, c)	(c != 0 || !restored[i] && !outdated[i] || sponsor[i] == c)
 #endif
 
 #define member(i)	(i != 2 || !alone)
@@ -79,7 +90,7 @@ inline elect(c, v) {
 	elections < TERMS ->
 	connect(c, v);
 	if
-	:: member(c) && member(v) && votes_for(c, c) && votes_for(v, c) && entries[c] >= entries[v] ->
+	:: member(c) && member(v) && votes_for(c, c) && votes_for(v, c) && lists(v, c) && entries[c] >= entries[v] ->
 		elections++; leader = c;
 		term[c] = max(term[c], term[v]) + 1; term[v] = term[c];
 		printf("| %d leads in term %d with the vote of %d\n", c, term[c], v);
@@ -167,6 +178,7 @@ active proctype cluster() {
 	:: d_step { saved && outdated[2] && !used[1] -> restore(1, saved_term, saved_entries) }
 	:: d_step { survey(1, 2, 0) }
 	:: d_step { survey(2, 1, 0) }
+	:: d_step { restored[1] && restored[2] && sponsor[1] == 0 -> assert(votes_for(1, 0) && lists(1, 0)) }
 #endif
 	od
 }
