@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/lineage"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/internal/dirty"
 )
@@ -75,6 +76,8 @@ var (
 	apiDrilled = command[cluster.Drill]{path: "/drilled", scope: perGroup, leader: true}
 
 	apiServers = endpoint[none, []raft.Server]{path: "/servers", scope: perGroup, leader: true}
+
+	apiLog = endpoint[none, lineage.Log]{path: "/log", scope: perGroup, leader: true}
 
 	apiUnstopped = command[cluster.Holder]{path: "/unstopped", scope: perGroup, leader: true}
 
@@ -162,6 +165,7 @@ func (n *Node) routes() *router {
 		return n.replicator.commit(ctx, cluster.Command{Drill: &d})
 	})
 	apiServers.handle(r, n.membership.settledServers)
+	apiLog.handle(r, n.answerLog)
 	apiUnstopped.handle(r, n.Holders.recordUnstopped)
 	n.dirtyMembers().route(r)
 	apiReport.handle(r, n.membership.recordReport)

@@ -30,10 +30,10 @@ func (n *Node) catchUp(ctx context.Context) {
 			n.log.Info("the restored data directory has caught up")
 		}
 		var retry <-chan time.Time
-		if was = restored; restored && !state.Diverged && (!state.All || n.raftGroup == n.host.cluster) {
+		if was = restored; restored && !state.discards() && (!state.All || n.raftGroup == n.host.cluster) {
 			switch alone := state.Shared && slices.Equal(n.view.Voters(), []raft.ServerID{n.self}); {
 			case alone && n.raft.State() == raft.Leader: // elected under a configuration that the cluster has left behind
-				n.host.marks.noteDiverged()
+				n.host.marks.noteDiverged(n.host.cluster)
 			case alone:
 			case n.hasCaughtUp(ctx, way):
 				n.host.marks.noteCaughtUp(n, state)
@@ -74,31 +74,26 @@ func (n *Node) hasCaughtUp(ctx context.Context, way wayBack) bool {
 	})
 }
 
-// chooseSponsor prepares an election if the voters that were not restored are too few for one. That needs
-// the state of all voters, since any of them may have what this member has lost.
+// chooseSponsor prepares an election if the voters that were not restored are too few for one. That needs the state
+// of all voters, since any of them may have what this member has lost. The best log says who the voters are.
 func (n *Node) chooseSponsor(ctx context.Context, way *wayBack) {
-	own := n.summarize()
-	if !slices.Contains(own.Voters, n.self) || slices.ContainsFunc(own.Voters, lease.IsStored) {
+	logs, complete := n.surveyLogs(ctx)
+	sponsor := bestLog(logs)
+	voters, term, intact := logs[sponsor].Voters, uint64(0), 0
+	if !complete || !slices.Contains(voters, n.self) {
 		return
 	}
-	best, sponsor, term, intact := own, n.self, own.Term, 0
-	for _, s := range n.view.Configuration().Servers {
-		if s.ID == n.self || s.Suffrage != raft.Voter {
-			continue
-		}
-		report, err := n.host.marks.exchange(ctx, s)
-		log := report.Logs[n.group.ID]
-		if err != nil || !slices.Equal(log.Voters, own.Voters) {
+	for _, id := range voters {
+		log, answered := logs[id]
+		if !answered && !lease.IsStored(id) { // a witness in a store counts as intact
 			return
 		}
-		if term = max(term, log.Term); !log.Restored {
+		if !log.Restored {
 			intact++
 		}
-		if cmp.Or(cmp.Compare(log.LastTerm, best.LastTerm), cmp.Compare(log.LastIndex, best.LastIndex), cmp.Compare(sponsor, s.ID)) > 0 {
-			best, sponsor = log, s.ID
-		}
+		term = max(term, log.Term)
 	}
-	if intact > len(own.Voters)/2 {
+	if intact > len(voters)/2 {
 		return
 	}
 	if way.term == 0 {
@@ -109,4 +104,40 @@ func (n *Node) chooseSponsor(ctx context.Context, way *wayBack) {
 	}
 	way.sponsor = sponsor
 	n.protocol.SetRestored(true, sponsor)
+}
+
+// surveyLogs asks the voters that this member expects, and those that they expect. It is complete if all have answered that a
+// restored member expects.
+func (n *Node) surveyLogs(ctx context.Context) (logs map[raft.ServerID]logSummary, complete bool) {
+	own := n.summarize()
+	logs, asked := map[raft.ServerID]logSummary{n.self: own}, map[raft.ServerID]bool{n.self: true}
+	for due := slices.Clone(own.Expected); len(due) > 0; due = due[1:] {
+		s := due[0]
+		if asked[s.ID] || lease.IsStored(s.ID) {
+			continue
+		}
+		asked[s.ID] = true
+		if report, err := n.host.marks.exchange(ctx, s); err == nil {
+			if log, runs := report.Logs[n.group.ID]; runs {
+				logs[s.ID], due = log, append(due, log.Expected...)
+			}
+		}
+	}
+	for _, log := range logs {
+		if log.Restored && slices.ContainsFunc(log.Expected, func(s raft.Server) bool { _, has := logs[s.ID]; return !has && !lease.IsStored(s.ID) }) {
+			return logs, false
+		}
+	}
+	return logs, true
+}
+
+// bestLog returns the member with the newest log among those that may stand for election, or "".
+func bestLog(logs map[raft.ServerID]logSummary) (best raft.ServerID) {
+	for id, log := range logs {
+		newer := cmp.Or(cmp.Compare(log.LastTerm, logs[best].LastTerm), cmp.Compare(log.LastIndex, logs[best].LastIndex), cmp.Compare(best, id)) > 0
+		if newer && slices.Contains(log.Voters, id) {
+			best = id
+		}
+	}
+	return best
 }

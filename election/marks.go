@@ -162,7 +162,7 @@ func (m *marks) save(renew bool) error {
 	select {
 	case <-m.diverged:
 	default:
-		if next.Restore.Diverged {
+		if next.Restore.discards() {
 			close(m.diverged)
 		}
 	}

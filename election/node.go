@@ -128,7 +128,7 @@ func Open(cfg Config) (*Node, error) {
 		err = st.SetIdentity(id)
 	}
 	stored := loadMarks(st)
-	if err == nil && stored.Restore.Diverged {
+	if err == nil && stored.Restore.discards() {
 		err = discardLogs(st, &id, &stored)
 	}
 	if err != nil {
@@ -165,7 +165,7 @@ func (n *Node) start() error {
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
-		entries := yieldingLog{changeGuard{n.store, n.view}, n.raftGroup}
+		entries := yieldingLog{overwriteGuard{changeGuard{n.store, n.view}, n.raftGroup}, n.raftGroup}
 		r, err = raft.NewRaft(n.raftConfig(), n.machine, &lease.Journal{LogStore: entries, Guard: n.guard}, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
 		return err
 	})
@@ -228,6 +228,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.downtimeTracker.stamp(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
 	n.background.Go(func() { n.catchUp(ctx) })
+	n.background.Go(func() { n.compareLogs(ctx) })
 	routes := n.routes()
 	n.role.run(ctx, g, &n.background, routes)
 	g.Go(func() error { return serve(ctx, n.peers.port.Members(), routes.certified) })

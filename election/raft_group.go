@@ -44,7 +44,9 @@ type raftGroup struct {
 	settings     atomic.Pointer[Settings]
 	changed      broadcast // sent when the replicated state, raft's state, the leader or the lease changes
 	resumed      resumption
-	admitted     sync.Map // raft.ServerID → lease.Instant: when this leader admitted the member
+	compared     atomic.Uint64 // the last term in which this log was found to agree with the leader's
+	overwritten  atomic.Bool   // see [overwriteGuard]
+	admitted     sync.Map      // raft.ServerID → lease.Instant: when this leader admitted the member
 }
 
 // detect returns this host's current T.

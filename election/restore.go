@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/lineage"
 	"github.com/vipd/vipd/internal/diag"
@@ -23,18 +24,22 @@ const ruleRestore = "restore"
 
 // restoreState says which logs have not caught up after a restore.
 type restoreState struct {
-	All      bool     `json:"all,omitempty"`      // the cluster's log, which lists the groups, has not
-	Groups   []string `json:"groups,omitempty"`   // by ID; replaced, never modified
-	Shared   bool     `json:"shared,omitempty"`   // a peer has listed other voters than this host
-	Diverged bool     `json:"diverged,omitempty"` // see [ErrDiverged]
-	Count    int      `json:"-"`                  // restores noticed since the start
+	All      bool          `json:"all,omitempty"`      // the cluster's log, which lists the groups, has not
+	Groups   []string      `json:"groups,omitempty"`   // by ID; replaced, never modified
+	Shared   bool          `json:"shared,omitempty"`   // a peer has listed other voters than this host
+	Diverged bool          `json:"diverged,omitempty"` // all logs must be discarded, see [ErrDiverged]
+	Discard  []string      `json:"discard,omitempty"`  // the groups whose logs must be, by ID
+	Voters   []raft.Server `json:"voters,omitempty"`   // of the cluster, according to the peer that has revealed the restore
+	Count    int           `json:"-"`                  // restores noticed since the start
 }
 
 func (r restoreState) pending() bool { return r.All || len(r.Groups) > 0 }
 
-// ErrDiverged is returned by [Node.Run] on a host that was restored from a backup with other voters. Those
-// may have elected it, and Raft cannot tell its entries from the cluster's. The next [Open] discards its logs.
-var ErrDiverged = errors.New("the data directory predates a change of the voters; this host discards its logs and gets them from the leader")
+func (r restoreState) discards() bool { return r.Diverged || len(r.Discard) > 0 }
+
+// ErrDiverged is returned by [Node.Run] on a host whose log contradicts the leader's, see divergence.go, or that was
+// restored from a backup with other voters, which may have elected it. The next [Open] discards the log.
+var ErrDiverged = errors.New("after a restore from a backup, this host's log differs from the cluster's; it discards its log and gets the leader's")
 
 // logSummary describes one log of a host.
 type logSummary struct {
@@ -43,12 +48,23 @@ type logSummary struct {
 	LastIndex uint64          `json:"last_index"`
 	Voters    []raft.ServerID `json:"voters"` // sorted
 	Restored  bool            `json:"restored,omitempty"`
+	Expected  []raft.Server   `json:"expected,omitempty"` // the voters as far as the host knows; its log may be too old. Earlier releases send none
 }
 
 func (m *raftGroup) summarize() logSummary {
 	s := logSummary{Term: m.raft.CurrentTerm(), Voters: slices.Sorted(slices.Values(m.view.Voters())), Restored: m.Restored()}
 	s.LastIndex, s.LastTerm = m.view.LastEntry()
+	s.Expected = m.expectedVoters()
 	return s
+}
+
+func (m *raftGroup) expectedVoters() []raft.Server {
+	if told := m.host.marks.restoreState().Voters; m.Restored() && m != m.host.cluster {
+		return m.host.cluster.expectedVoters()
+	} else if m.Restored() && len(told) > 0 {
+		return told
+	}
+	return slices.DeleteFunc(slices.Clone(m.view.Configuration().Servers), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
 }
 
 func (h *localHost) summarizeLogs() map[string]logSummary {
@@ -82,9 +98,16 @@ func (m *marks) noteRestored(theirs markReport) {
 	}
 	news := m.lost == lineage.Mark{}
 	shared := slices.ContainsFunc(theirs.Logs[""].Voters, func(id raft.ServerID) bool { return id != m.host.cluster.self })
-	m.lost, m.restore = theirs.Yours, restoreState{All: true, Shared: shared, Diverged: m.restore.Diverged || diverged, Count: m.restore.Count + 1}
+	m.lost, m.restore = theirs.Yours, restoreState{
+		All: true, Shared: shared, Diverged: m.restore.Diverged || diverged, Discard: m.restore.Discard, Voters: theirs.Logs[""].Expected, Count: m.restore.Count + 1,
+	}
 	m.mu.Unlock()
-	for _, g := range m.host.logs() {
+	m.withdraw(m.host.logs(), news)
+}
+
+// withdraw takes this host out of the elections of some groups.
+func (m *marks) withdraw(groups []*raftGroup, news bool) {
+	for _, g := range groups {
 		g.protocol.SetRestored(true, "")
 		if g.raft.State() == raft.Leader && len(g.view.Voters()) > 1 { // nobody could replace the only voter
 			g.protocol.Abdicate(g.raft.CurrentTerm())
@@ -104,12 +127,22 @@ func (m *raftGroup) mayHaveDiverged(peer logSummary) bool {
 	return len(own) > 0 && len(peer.Voters) > 0 && !slices.Equal(own, peer.Voters) && !slices.Equal(peer.Voters, []raft.ServerID{m.self})
 }
 
-// noteDiverged makes this host discard its logs.
-func (m *marks) noteDiverged() {
+// noteDiverged makes this host discard a log. The cluster's lists the groups, so their logs go with it.
+func (m *marks) noteDiverged(g *raftGroup) {
+	voters, groups, news := m.host.cluster.expectedVoters(), []*raftGroup{g}, !g.Restored()
+	if g == m.host.cluster {
+		groups = m.host.logs()
+	}
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.restore.Diverged, m.unsaved = true, true
-	signal(m.due)
+	r := &m.restore
+	if g == m.host.cluster {
+		r.All, r.Diverged, r.Voters = true, true, voters
+	} else {
+		r.Groups, r.Discard = append(slices.Clone(r.Groups), g.group.ID), append(slices.Clone(r.Discard), g.group.ID)
+	}
+	r.Shared, r.Count, m.unsaved = true, r.Count+1, true
+	m.mu.Unlock()
+	m.withdraw(groups, news)
 }
 
 // noteCaughtUp records that a log has caught up, unless another restore was noticed after the state before.
@@ -127,7 +160,7 @@ func (m *marks) noteCaughtUp(n *Node, before restoreState) {
 		}
 	}
 	m.mu.Lock()
-	if now := m.restore; now.Count == before.Count && !now.Diverged && slices.Equal(now.Groups, before.Groups) {
+	if now := m.restore; now.Count == before.Count && !now.discards() && slices.Equal(now.Groups, before.Groups) {
 		m.restore, m.unsaved = restoreState{Groups: groups, Shared: now.Shared && len(groups) > 0, Count: now.Count}, true
 	}
 	m.mu.Unlock()
@@ -145,14 +178,19 @@ func (m *marks) awaitDivergence(ctx context.Context) error {
 	}
 }
 
-// discardLogs empties the cluster's log, and makes this host begin those of the groups again. Rule "one log"
+// discardLogs empties the cluster's log if that has diverged, and makes this host begin those of the groups again. Rule "one log"
 // forbids that only because of the lost votes, which Rule "restore" covers. The term goes too: one
 // that this host has reached on its own would depose the holder.
 func discardLogs(st *datadir.Store, id *datadir.Identity, stored *storedMarks) error {
-	id.Begun, id.Granted, id.Established = nil, nil, nil
-	if err := errors.Join(st.DiscardLog(), st.SetUint64([]byte(keyTerm), 0), st.SetIdentity(*id)); err != nil {
+	var err error
+	id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.Group) bool { return slices.Contains(stored.Restore.Discard, g.ID) })
+	if stored.Restore.Diverged {
+		id.Begun, id.Granted, id.Established = nil, nil, nil
+		err = errors.Join(st.DiscardLog(), st.SetUint64([]byte(keyTerm), 0))
+	}
+	if err := errors.Join(err, st.SetIdentity(*id)); err != nil {
 		return fmt.Errorf("discard the restored log: %w", err)
 	}
-	stored.Restore.Diverged = false
+	stored.Restore.Diverged, stored.Restore.Discard = false, nil
 	return saveMarks(st, *stored)
 }

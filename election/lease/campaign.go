@@ -192,6 +192,9 @@ func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any
 	if !ok || g.protocol.awaitsRestart(candidate) {
 		return refused, nil
 	}
+	if g.protocol.sponsors(candidate) { // Raft would look for it in its configuration
+		return &raft.RequestPreVoteResponse{RPCHeader: g.header(), Term: max(c.Term, refused.Term), Granted: c.Term >= refused.Term}, nil
+	}
 	response, err := g.pass(call, c)
 	if v, is := response.(*raft.RequestPreVoteResponse); err == nil && is && v.Granted {
 		// With a slow disk, this member's own vote requests may not have left yet.

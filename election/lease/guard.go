@@ -95,6 +95,9 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 	if leftOut(rulePromise) {
 		asked.LeadershipTransfer = true
 	}
+	if g.protocol.sponsors(candidate) {
+		asked.ID = nil // or Raft looks for it in its configuration
+	}
 	response, err := g.pass(call, &asked)
 	hesitate()
 	if v, is := response.(*raft.RequestVoteResponse); err == nil && is && v.Granted {
@@ -110,6 +113,7 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 // eligible returns the candidate and whether the rules allow voting for it
 // (Rule "votes"). The local configuration must list both the candidate, with
 // its address, and this member; an unlisted member is new or was removed.
+// A restored member goes by its sponsor's configuration instead (Rule "restore").
 //
 // This member may vote even if its configuration lists it as a non-voter.
 // Candidates only ask voters, so the entry that promotes it exists and has just
@@ -118,11 +122,9 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 func (g *Guard) eligible(h raft.RPCHeader, term uint64, transfer bool) (candidate raft.ServerID, ok bool) {
 	candidate = raft.ServerID(h.ID)
 	members := g.raft.Configuration().Servers
-	known := h.ProtocolVersion == raft.ProtocolVersionMax && candidate != "" &&
-		slices.ContainsFunc(members, func(s raft.Server) bool {
-			return s.ID == candidate && s.Address == g.wire.DecodePeer(h.Addr)
-		}) &&
+	listed := slices.ContainsFunc(members, func(s raft.Server) bool { return s.ID == candidate && s.Address == g.wire.DecodePeer(h.Addr) }) &&
 		slices.ContainsFunc(members, func(s raft.Server) bool { return s.ID == g.protocol.self })
+	known := h.ProtocolVersion == raft.ProtocolVersionMax && candidate != "" && (listed || g.protocol.sponsors(candidate))
 	return candidate, known && g.protocol.mayVote(term, candidate, transfer) == nil
 }
 

@@ -253,6 +253,33 @@ func TestVotesGoOnlyToWhomTheConfigurationKnows(t *testing.T) {
 	}
 }
 
+func TestRestoredMemberVotesForASponsorThatItsConfigurationLacks(t *testing.T) {
+	g := newGuarded(t, func(command any) any { // as Raft, which knows a, b and c
+		if v, is := command.(*raft.RequestVoteRequest); is {
+			return &raft.RequestVoteResponse{Term: v.Term, Granted: len(v.ID) == 0}
+		}
+		return &raft.RequestPreVoteResponse{Term: 7}
+	})
+	expect := func(id string, term uint64, want raft.RequestPreVoteResponse) {
+		t.Helper()
+		answer, err := g.ask(&raft.RequestPreVoteRequest{RPCHeader: from(id, "10.0.0.9:7600"), Term: term})
+		if got := answer.(*raft.RequestPreVoteResponse); err != nil || got.Granted != want.Granted || got.Term != want.Term {
+			t.Errorf("%s in term %d: got %+v, %v", id, term, got, err)
+		}
+	}
+	g.SetRestored(false, "x")
+	expect("x", 8, raft.RequestPreVoteResponse{Term: 7})
+	g.SetRestored(true, "x")
+	expect("y", 8, raft.RequestPreVoteResponse{Term: 7})
+	expect("x", 6, raft.RequestPreVoteResponse{Term: 7})
+	expect("x", 7, raft.RequestPreVoteResponse{Term: 7, Granted: true})
+	expect("x", 8, raft.RequestPreVoteResponse{Term: 8, Granted: true})
+	vote, err := g.ask(&raft.RequestVoteRequest{RPCHeader: from("x", "10.0.0.9:7600"), Term: 8})
+	if err != nil || !vote.(*raft.RequestVoteResponse).Granted {
+		t.Errorf("got %+v, %v", vote, err)
+	}
+}
+
 func TestOnlySuccessInTheSameTermExtendsTheLease(t *testing.T) {
 	for _, c := range []struct {
 		name string

@@ -22,6 +22,13 @@ func (p *Protocol) SetRestored(restored bool, sponsor raft.ServerID) {
 	}
 }
 
+// sponsors reports whether this restored member supports candidate. Its own log may be too old to list either of them.
+func (p *Protocol) sponsors(candidate raft.ServerID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.restored && candidate == p.sponsor
+}
+
 // SkipTo makes Raft a follower without a leader in term, unless it is in a later one. The caller must have
 // closed the gate. Raft has no such call, but enters the term of any heartbeat.
 func (g *Guard) SkipTo(term uint64) error {

@@ -3,13 +3,13 @@ package diag
 // DataRestored is about the member that reports it.
 const DataRestored Code = "data_restored"
 
-var _ = declare(Entry{Code: DataRestored, Meaning: "this host was [restored from a backup](#a-restored-host), and neither votes nor holds until it has caught up"})
+var _ = declare(Entry{Code: DataRestored, Meaning: "this host was [restored from a backup](#a-restored-host), or its log contradicts that of a restored leader; it neither votes nor holds until it has caught up"})
 
 // Restored says that a peer knows a later state of this host's data directory.
 func Restored(member string) Diagnostic {
 	return Diagnostic{
 		DataRestored, Warning, member,
-		"the data directory of this host was restored from a backup, so it neither votes nor holds until it has caught up",
+		"after a restore from a backup, this host's log is not the cluster's, so it neither votes nor holds until it has caught up",
 		"start vipd on all other members; if one is lost for good and no leader is elected, see `vipd recover --help`",
 	}
 }

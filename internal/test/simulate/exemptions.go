@@ -99,6 +99,11 @@ var (
 		reason: "The process exits in place of its next session, so that a new one clears the kernel.",
 		limit:  "if the kernel refuses to remove a VIP at `vipd leave`",
 	})
+	exRolledBack = exempt(exemption{
+		name:   "undetected restore",
+		reason: "Hosts that are restored to the same moment can elect a leader before they meet one that knows better.",
+		limit:  "were restored to the same moment",
+	})
 	exOnlyVoter = exempt(exemption{
 		name:   "only voter",
 		reason: "The only voter begins a new term by exiting.",

@@ -60,7 +60,6 @@ type host struct {
 	attended  int                      // so many operators keep it off
 	ids       []string                 // the ids with which this host has joined
 	changing  bool                     // an operator is changing the membership of this host
-	restored  bool                     // its disk has been restored from a backup
 	reached   time.Time                // when a client's packet that came in here got to the holder
 	heard     map[netip.Addr]time.Time // when the host got a datagram from each member's tunnel
 

@@ -104,6 +104,7 @@ var (
 var (
 	invMembersStay   = declare("Acknowledged joins and removals stay in effect")
 	invHistoryStays  = declare("The history never changes")
+	invSameState     = declare("After the last fault, members at the same index have the same state", draws("restored"))
 	invAllJoin       = declare("Without faults, the cluster can be founded and every host can join")
 	invRecovers      = declare("After the last fault and any back-off, a member holds within 8 × detect + 5 s", isNotOperated)
 	invSettles       = declare("After the last fault, a member serves and knows the whole history", isNotOperated)

@@ -18,7 +18,7 @@ func (w *world) checkTerm(h *host, e hooks.Event) {
 	if !h.kernel.isOpen(h.clock.now()) {
 		return
 	}
-	w.judgeLocked(invTermRises, e.Term >= w.highestTerm).unlessStalled(h).
+	w.judgeLocked(invTermRises, e.Term >= w.highestTerm).unlessStalled(h).unless(exRolledBack, w.rolledBack).
 		orFail("%s: notify MASTER gets term %d, after term %d", h.name, e.Term, w.highestTerm)
 	if !h.isStalled() {
 		w.highestTerm = e.Term

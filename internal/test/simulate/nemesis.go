@@ -91,6 +91,7 @@ var faults = map[string]func(*nemesis){
 	"detect too short":          detectTooShort,
 	"downgraded":                downgrade,
 	"restored":                  restoreHosts,
+	"rolled back":               rollBack,
 	"rival":                     rivalServes,
 	"recover":                   loseMajority,
 	"add group":                 reconfigure(layout.addGroup),

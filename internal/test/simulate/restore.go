@@ -17,7 +17,7 @@ func Restores(seed uint64) Profile {
 		p.Nodes, p.Stored, p.Pair = 2, true, false
 	}
 	p.Groups, p.Relay, p.Rounds, p.Fenced = seed/16%2 == 0, true, 2, newRandom(seed, 21).in(2)
-	maps.Copy(p.Weight, map[string]int{"restored": 4, "rival": 1})
+	maps.Copy(p.Weight, map[string]int{"restored": 4, "rolled back": 3, "rival": 1})
 	return p
 }
 
@@ -49,7 +49,7 @@ func (h *host) restore(b backup) {
 	}
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
-	h.restored = true
+	h.world.restored = true
 }
 
 // knowsBetter reports whether a host with the disks b can tell that old is not a host's latest state.

@@ -28,3 +28,16 @@ func TestMutantsOfRestores(t *testing.T) {
 	}
 	t.Fatal("no seed breaks an invariant")
 }
+
+// TestMutantsOfOneHistory expects members to end with different states if they do not compare their logs.
+func TestMutantsOfOneHistory(t *testing.T) {
+	defer func() { lease.LeaveOut = "" }()
+	lease.LeaveOut = "one history"
+	for seed := uint64(1); seed < maxSeeds/10; seed++ {
+		if broken := strings.Join(runSeed(t, seed, Restores(seed)).Broken, "\n"); strings.Contains(broken, "and the holder") {
+			t.Logf("seed %d", seed)
+			return
+		}
+	}
+	t.Fatal("no seed breaks an invariant")
+}

@@ -1,6 +1,8 @@
 package simulate
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -128,12 +130,158 @@ func TestRestoredClusterHoldsAgainWithAHigherTerm(t *testing.T) {
 	})
 }
 
+// mustCommand runs a command of the holder.
+func mustCommand(t *testing.T, run func(context.Context) error) {
+	t.Helper()
+	if err := run(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+func (n *nemesis) joinAndSettle() {
+	n.mustJoinAll("in the test")
+	time.Sleep(15 * time.Second)
+}
+
+// withRollback runs f on a cluster that has only its founder, and then compares the members' states.
+func withRollback(t *testing.T, p Profile, f func(*testing.T, *nemesis)) {
+	setRandom(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		p.Detect = time.Second
+		n := newNemesis(newWorld(1, p), 1)
+		n.rng = newRandom(1, 1)
+		n.powerOnAll()
+		if err := n.initCluster(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		n.forget()
+		f(t, n)
+		time.Sleep(20 * time.Second)
+		n.agrees()
+		n.stop()
+		if n.failed() || t.Failed() {
+			t.Errorf("%q\n%s", n.broken, n.timeline)
+		}
+		time.Sleep(2 * time.Minute)
+	})
+}
+
+func TestRestoredMajorityThatHasRunAloneAgreesWithTheThirdHost(t *testing.T) {
+	for later := range 3 { // whose log is the longer one
+		withRollback(t, Profile{Nodes: 3, Groups: true}, func(t *testing.T, n *nemesis) {
+			n.joinAndSettle()
+			backups := []backup{n.hosts[0].backUp(), n.hosts[1].backUp()}
+			n.powerOff(n.hosts[0])
+			time.Sleep(5 * time.Second)
+			mustCommand(t, n.serving(true).node.Freeze)
+			time.Sleep(3 * time.Second)
+			for _, h := range n.hosts {
+				n.powerOff(h)
+			}
+			for i, b := range backups {
+				n.hosts[i].restore(b)
+				n.powerOn(n.hosts[i])
+			}
+			time.Sleep(20 * time.Second)
+			for range 4 * later {
+				mustCommand(t, n.serving(true).node.Freeze)
+				n.thaw(n.serving(true))
+			}
+			n.powerOnAll()
+		})
+	}
+}
+
+func TestRestoredOnlyVoterAgreesWithItsNonVoter(t *testing.T) {
+	withRollback(t, Profile{Nodes: 3, Groups: true}, func(t *testing.T, n *nemesis) {
+		holder := n.serving(true)
+		if err := n.join(n.hosts[1], holder); err != nil {
+			t.Error(err)
+		}
+		time.Sleep(5 * time.Second)
+		old := holder.host.backUp()
+		for range 8 {
+			mustCommand(t, holder.node.Freeze)
+			n.thaw(holder)
+		}
+		mustCommand(t, holder.node.Freeze)
+		time.Sleep(3 * time.Second)
+		n.powerOff(holder.host)
+		holder.host.restore(old)
+		n.powerOnAll()
+		time.Sleep(20 * time.Second)
+		n.mustJoinAll("after the restore")
+	})
+}
+
+func TestRestoredMajorityElectsAVoterThatItsBackupsDoNotList(t *testing.T) {
+	withRollback(t, Profile{Nodes: 3, Groups: true}, func(t *testing.T, n *nemesis) {
+		n.joinAndSettle()
+		backups, replaced := []backup{n.hosts[0].backUp(), n.hosts[1].backUp()}, n.hosts[2]
+		n.powerOff(replaced)
+		replaced.wipe()
+		n.powerOnAll()
+		time.Sleep(5 * time.Second)
+		n.joinAndSettle()
+		n.switchOver(t, n.hosts[1])
+		for i, b := range backups {
+			n.powerOff(n.hosts[i])
+			n.hosts[i].restore(b)
+		}
+		time.Sleep(5 * time.Second)
+		n.powerOnAll()
+	})
+}
+
+func TestRestoredPairGetsTheLaterLogOfItsWitness(t *testing.T) {
+	withRollback(t, Profile{Nodes: 2, Stored: true, Groups: true}, func(t *testing.T, n *nemesis) {
+		n.joinAndSettle()
+		vm1, vm2 := n.hosts[0], n.hosts[1]
+		old := vm1.backUp()
+		n.switchOver(t, vm2)
+		n.switchOver(t, vm1)
+		n.powerOff(vm2)
+		time.Sleep(30 * time.Second)
+		n.powerOff(vm1)
+		n.powerOn(vm1) // a term of which only the witness will know
+		time.Sleep(time.Minute)
+		mustCommand(t, n.serving(true).node.Freeze)
+		n.powerOff(vm1)
+		vm1.restore(old)
+		n.powerOnAll()
+		if time.Sleep(time.Minute); vm1.session().node.Frozen() == nil {
+			t.Error("the freeze is lost")
+		}
+	})
+}
+
 func TestRivalKeepsTheVIPUntilItIsGone(t *testing.T) {
 	for seed := range uint64(4) {
 		withCluster(t, func(_ *testing.T, n *nemesis) {
 			n.rng = newRandom(seed, 1)
 			rivalServes(n)
 			n.checkRecovery()
+		})
+	}
+}
+
+func TestRollbacksEndInOneState(t *testing.T) {
+	for seed := range uint64(12) {
+		p := Profile{Nodes: 3, Groups: seed/4%2 == 0, Fenced: seed/8%2 == 1}
+		switch seed % 4 {
+		case 0:
+			p.Nodes, p.Pair = 2, true
+		case 1:
+			p.Nodes, p.Stored = 2, true
+		}
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			withRollback(t, p, func(_ *testing.T, n *nemesis) {
+				n.joinAndSettle()
+				n.rng, n.healed = newRandom(seed, 1), make(chan struct{})
+				rollBack(n)
+				close(n.healed)
+			})
 		})
 	}
 }

@@ -156,7 +156,9 @@ func (w *world) checkRecovery() {
 	if !w.mustJoinAll("again") {
 		return
 	}
-	time.Sleep(2 * w.detect)
+	if time.Sleep(2 * w.detect); invSameState.applies(w.profile) {
+		w.agrees()
+	}
 	w.settled()
 }
 

@@ -47,6 +47,8 @@ type world struct {
 	slowest   time.Duration // the highest latency between two relays
 
 	highestTerm uint64 // see checkTerm
+	restored    bool   // a host has been restored from a backup
+	rolledBack  bool   // see [world.forget]
 	rival       bool   // a machine outside the cluster has the VIPs
 
 	steadiness Steadiness
@@ -115,7 +117,7 @@ func (w *world) checkExit(d *vipd, err error) {
 		return
 	}
 	_, rehearsed := errors.AsType[*daemon.RehearsedError](err)
-	asked := rehearsed || errors.Is(err, election.ErrLeft) || errors.Is(err, election.ErrDiverged) && h.restored || d.agent != nil && d.agent.State().Orders.Stopping
+	asked := rehearsed || errors.Is(err, election.ErrLeft) || errors.Is(err, election.ErrDiverged) && w.restored || d.agent != nil && d.agent.State().Orders.Stopping
 	if !d.process.dead.Load() {
 		w.judgeLocked(invNoUnaskedExit, err == nil || asked).unless(exOnlyVoter, alone).unless(exFailedDisk, d.diskFailed.Load()).
 			unless(exStuckAtLeave, d.leaving.Load() && errors.Is(err, errKernel)).
@@ -307,7 +309,7 @@ func (w *world) checkStatus(d *vipd, s cluster.Status, asked time.Time) {
 	d.id, d.member = s.ID, s.Member
 	if len(s.History) > 0 {
 		changes := w.ledger.compareHistory(s.History)
-		w.judgeLocked(invHistoryStays, changes == "").orFail("%s: %s", d.host.name, changes)
+		w.judgeLocked(invHistoryStays, changes == "").unless(exRolledBack, w.rolledBack).orFail("%s: %s", d.host.name, changes)
 	}
 	if s.Lease.Held && d.host.kernel.isOpen(d.host.clock.now()) { // other members may be behind
 		changes := w.ledger.compareMembers(s.Members, asked)

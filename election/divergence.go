@@ -1,0 +1,111 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/lineage"
+)
+
+// After a restore, detected or not, two members can have different entries with the same index and term, and a leader
+// can replace entries that a follower has applied. Raft notices neither. So each follower compares its log with that of
+// each new leader, and discards its own if they have diverged (Rule "one history", model/timelines.pml).
+
+// ruleOneHistory is the name of a rule, see mutants.go.
+const ruleOneHistory = "one history"
+
+const (
+	// compareDelay keeps the comparison out of the way of a failover.
+	compareDelay = time.Second
+	// maxCompared limits the entries of one comparison. A log rarely has a fifth of that.
+	maxCompared = 1000
+)
+
+// overwriteGuard notes that Raft replaces entries which this member has applied.
+type overwriteGuard struct {
+	raft.LogStore
+	group *raftGroup
+}
+
+// DeleteRange deletes the oldest entries after a snapshot, or the newest after a conflict.
+func (g overwriteGuard) DeleteRange(from, to uint64) error {
+	if m := g.group; from <= m.machine.Applied() && to == m.view.LastIndex() {
+		if snapshot, _ := m.view.Snapshot(); to > snapshot {
+			m.overwritten.Store(true)
+			m.changed.send()
+		}
+	}
+	return g.LogStore.DeleteRange(from, to)
+}
+
+// compareLogs runs on every host until ctx is done.
+func (n *Node) compareLogs(ctx context.Context) {
+	for !leftOut(ruleOneHistory) {
+		changed := n.changed.wait()
+		if n.leader() == "" || n.compared.Load() == n.raft.CurrentTerm() && !n.overwritten.Load() {
+			select {
+			case <-changed:
+				continue
+			case <-ctx.Done():
+				return
+			}
+		}
+		if !sleep(ctx, coalesce.Wait(compareDelay)) {
+			return
+		}
+		if n.hasDiverged(ctx) {
+			n.host.marks.noteDiverged(n.raftGroup)
+			return
+		}
+	}
+}
+
+// hasDiverged compares this member's log with the leader's. It returns false if it cannot tell yet.
+func (n *Node) hasDiverged(ctx context.Context) bool {
+	own, snapshot := n.describeLog()
+	if !n.leading() {
+		leader, err := apiLog.callLeader(ctx, n.peers, none{})
+		switch {
+		case errors.Is(err, errLegacyPeer):
+		case err != nil, leader.Term != own.Term, n.raft.CurrentTerm() != own.Term:
+			return false
+		case own.Contradicts(leader, snapshot):
+			return true
+		}
+	}
+	n.compared.Store(own.Term)
+	return n.overwritten.Load()
+}
+
+// answerLog runs on the leader. A named group's waits until it knows that it keeps its own logs: if it discarded them
+// with the cluster's log, and its followers theirs, nobody would have the group's.
+func (n *Node) answerLog(context.Context, none) (lineage.Log, error) {
+	if c := n.host.cluster; n.raftGroup != c && (c.compared.Load() != c.raft.CurrentTerm() || c.Restored()) {
+		return lineage.Log{}, cluster.ErrNoLeader
+	}
+	l, _ := n.describeLog()
+	if !n.view.Leading(l.Term) || n.overwritten.Load() {
+		return lineage.Log{}, cluster.ErrNoLeader
+	}
+	return l, nil
+}
+
+// describeLog leaves out the entries that a snapshot from the leader has made obsolete.
+func (m *raftGroup) describeLog() (l lineage.Log, snapshot lineage.Position) {
+	l.Term, l.Last = m.raft.CurrentTerm(), m.view.LastIndex()
+	snapshot.Index, snapshot.Term = m.view.Snapshot() // afterwards, so that it covers all obsolete entries
+	l.Last = max(l.Last, snapshot.Index)
+	var e raft.Log
+	for index := l.Last; len(l.Entries) < maxCompared && m.data.GetLog(index, &e) == nil && (index != snapshot.Index || e.Term == snapshot.Term); index-- {
+		l.Entries = append(l.Entries, lineage.Entry{Term: e.Term, Sum: crc32.Update(uint32(e.Type), crc32.IEEETable, e.Data)})
+	}
+	slices.Reverse(l.Entries)
+	return l, snapshot
+}

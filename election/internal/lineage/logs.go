@@ -1,0 +1,45 @@
+package lineage
+
+// Entry identifies a log entry by more than Raft does.
+type Entry struct {
+	Term uint64 `json:"t"`
+	Sum  uint32 `json:"s"` // of its type and content
+}
+
+// Log is the part of a log that a member has not compacted.
+type Log struct {
+	Term    uint64  `json:"term"`    // the member's current term
+	Last    uint64  `json:"last"`    // the index of the last entry, in the log or the snapshot
+	Entries []Entry `json:"entries"` // consecutive, and ending at Last
+}
+
+// Position is the index and term of an entry.
+type Position struct{ Index, Term uint64 }
+
+func (l Log) at(index uint64) (Entry, bool) {
+	if index > l.Last || l.Last-index >= uint64(len(l.Entries)) {
+		return Entry{}, false
+	}
+	return l.Entries[uint64(len(l.Entries))-1-(l.Last-index)], true
+}
+
+// Contradicts reports whether a follower's log and its snapshot cannot stem from the same history as the log of its
+// leader, which was read after them. Without a restore that never happens (model/timelines.pml).
+func (l Log) Contradicts(leader Log, snapshot Position) bool {
+	if e, has := leader.at(snapshot.Index); has && e.Term != snapshot.Term || snapshot.Index > leader.Last {
+		return true // a leader has all committed entries
+	}
+	if e, has := l.at(l.Last); has && e.Term == leader.Term && l.Last > leader.Last {
+		return true // and all of its own term
+	}
+	for index, matched := min(l.Last, leader.Last), false; ; index-- {
+		own, inOwn := l.at(index)
+		theirs, inTheirs := leader.at(index)
+		if !inOwn || !inTheirs {
+			return false
+		}
+		if matched = matched || own.Term == theirs.Term; matched && own != theirs {
+			return true // logs are equal up to the last index at which they have the same term
+		}
+	}
+}
