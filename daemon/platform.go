@@ -6,6 +6,9 @@ import (
 	"net/netip"
 	"time"
 
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/route"
@@ -51,6 +54,15 @@ func (k *kernel) Routes() route.Status                   { return k.routes.Statu
 func (*kernel) StaticRoutes() ([]string, error)          { return route.Static() }
 func (*kernel) InSubnet(a vip.Address) bool              { return vip.InSubnet(a) }
 func (*kernel) Neighbours(link string) ([]string, error) { return vip.Neighbours(link) }
+
+// Owners logs when the probe cannot tell.
+func (k *kernel) Owners(questions int) ([]vip.Owner, error) {
+	owners, proxied, err := k.Probe(questions)
+	if len(proxied) > 0 && len(owners) == 0 {
+		k.log.Warn("the network itself answers for the VIP, so vipd cannot tell whether another machine has it", zap.String("replies", netcheck.OwnersText(proxied)))
+	}
+	return owners, err
+}
 
 func (*kernel) OwnersOf(some []vip.Address) ([]vip.Owner, error) {
 	return vip.NewBinder(vip.Config{Addresses: some, Announce: true}).Owners(1)

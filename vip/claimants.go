@@ -37,7 +37,7 @@ func WatchClaimants(ctx context.Context, ip netip.Addr) (seen Claimants, err err
 	}
 	defer q.conn.Close()
 	for shared := 0; ctx.Err() == nil; {
-		if err := q.send(); err != nil {
+		if err := q.send(nil); err != nil {
 			return seen, fmt.Errorf("ask who has %s on %s: %w", ip, q.link, err)
 		}
 		var now []string

@@ -48,44 +48,52 @@ const probeTimeout = 100 * time.Millisecond
 // cfg.NoDuplicateCheck, and skips the same interfaces, as well as those that are missing or down. It
 // needs CAP_NET_RAW.
 func (b *Binder) Owners(questions int) ([]Owner, error) {
+	owners, _, err := b.Probe(questions)
+	return owners, err
+}
+
+// Probe is like [Binder.Owners], and also returns the replies that come from the network instead of a host. They do
+// not tell whether another host has the address.
+func (b *Binder) Probe(questions int) (owners, proxied []Owner, err error) {
 	if cfg := b.Config(); !cfg.Announce || cfg.NoDuplicateCheck {
-		return nil, nil
+		return nil, nil, nil
 	}
-	own, err := hardwareAddresses()
+	ignored, err := hardwareAddresses()
 	if err != nil {
-		return nil, fmt.Errorf("ask who has the VIPs: %w", explainNetlink(err))
+		return nil, nil, fmt.Errorf("ask who has the VIPs: %w", explainNetlink(err))
 	}
 	asked, err := openProbers(b.Config().Addresses)
 	defer closeAll(asked)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	var found []Owner
-	for range questions {
+	for ; questions > 0 && len(owners) == 0; questions-- {
 		deadline := time.Now().Add(probeTimeout)
 		for _, q := range asked {
-			if err := q.send(); err != nil {
-				return nil, fmt.Errorf("ask who has the VIPs on %s: %w", q.link, err)
+			if err := q.send(nil); err != nil {
+				return nil, nil, fmt.Errorf("ask who has the VIPs on %s: %w", q.link, err)
 			}
 		}
-		for _, q := range asked {
-			found = append(found, q.collectReplies(own, deadline)...)
+		replies := make([][]Owner, len(asked))
+		for i, q := range asked {
+			replies[i] = q.collectReplies(ignored, deadline)
 		}
-		if len(found) == 0 {
-			continue
-		}
-		for _, q := range asked {
-			proxies, err := q.proxies(own)
+		for i, q := range asked {
+			hosts, err := q.fromHosts(replies[i], ignored)
 			if err != nil {
-				return nil, fmt.Errorf("ask who has the addresses on %s: %w", q.link, err)
+				return nil, nil, fmt.Errorf("ask who has the addresses on %s: %w", q.link, err)
 			}
-			own = append(own, proxies...)
-		}
-		if found = slices.DeleteFunc(found, func(o Owner) bool { return slices.Contains(own, string(o.MAC)) }); len(found) > 0 {
-			return found, nil
+			owners = append(owners, hosts...)
+			for _, o := range slices.DeleteFunc(replies[i], func(o Owner) bool { return o.isAmong(hosts) }) {
+				proxied, ignored = append(proxied, o), append(ignored, string(o.MAC))
+			}
 		}
 	}
-	return nil, nil
+	return owners, proxied, nil
+}
+
+func (o Owner) isAmong(all []Owner) bool {
+	return slices.ContainsFunc(all, func(p Owner) bool { return p.Addr == o.Addr && slices.Equal(p.MAC, o.MAC) })
 }
 
 // openProbers opens a probe for each segment of the addresses. The caller must close
@@ -154,9 +162,13 @@ func replyFilter(is6 bool) []bpf.Instruction {
 	}
 }
 
-func (q *prober) send() error {
+// send asks for each address: all hosts, or only the one with mac.
+func (q *prober) send(mac net.HardwareAddr) error {
 	for _, ip := range q.addrs {
 		to, payload := q.whoHas(ip)
+		if mac != nil {
+			to = mac
+		}
 		if _, err := q.conn.WriteTo(payload, &packet.Addr{HardwareAddr: to}); err != nil {
 			return fmt.Errorf("%s: %w", ip, err)
 		}
@@ -180,7 +192,7 @@ func (q *prober) collectReplies(own []string, deadline time.Time) (found []Owner
 			slices.SortFunc(found, func(a, b Owner) int { return cmp.Or(a.Addr.Compare(b.Addr), slices.Compare(a.MAC, b.MAC)) })
 			return found
 		}
-		if len(found) < maxReplies && !slices.ContainsFunc(found, func(o Owner) bool { return o.Addr == host.Addr && slices.Equal(o.MAC, host.MAC) }) {
+		if len(found) < maxReplies && !host.isAmong(found) {
 			found = append(found, host)
 		}
 	}

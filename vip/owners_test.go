@@ -99,3 +99,33 @@ func TestOwnersIgnoresADeviceThatAnswersForTheWholeSubnet(t *testing.T) {
 		t.Errorf("owners %q, though the check is off", got)
 	}
 }
+
+// TestOwnersIgnoresASwitchThatAnswersFromWhatItHasLearned has a switch that knows the MAC of a member with a closed gate.
+func TestOwnersIgnoresASwitchThatAnswersFromWhatItHasLearned(t *testing.T) {
+	a, b, fabric := newHost(t), newHost(t), newHost(t)
+	cableAs(a, "eth0", fabric, "a")
+	cableAs(b, "eth0", fabric, "b")
+	a.address("eth0", addrA+"/24")
+	b.address("eth0", addrB+"/24")
+	cfg := testConfig(float4)
+	var mac net.HardwareAddr
+	b.in(func() { mac = b.link("eth0").Attrs().HardwareAddr })
+	fabric.in(func() {
+		must(t, netlink.LinkAdd(&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0"}}))
+		bridge, port := fabric.link("br0"), fabric.link("b")
+		must(t, netlink.LinkSetUp(bridge))
+		must(t, netlink.LinkSetMaster(fabric.link("a"), bridge))
+		must(t, netlink.LinkSetMaster(port, bridge))
+		must(t, netlink.LinkSetBrProxyArpWiFi(port, true))
+		must(t, netlink.NeighAdd(&netlink.Neigh{LinkIndex: bridge.Attrs().Index, State: netlink.NUD_PERMANENT, IP: net.ParseIP(float4), HardwareAddr: mac}))
+		must(t, netlink.NeighSet(&netlink.Neigh{LinkIndex: port.Attrs().Index, Family: unix.AF_BRIDGE, State: netlink.NUD_NOARP, Flags: netlink.NTF_MASTER, HardwareAddr: mac}))
+	})
+	b.bind(cfg)
+	b.arm(cfg)
+	a.in(func() {
+		owners, proxied, err := NewBinder(cfg).Probe(Questions)
+		if err != nil || len(owners) > 0 || len(proxied) != 1 || !slices.Equal(proxied[0].MAC, mac) {
+			t.Errorf("owners %v, proxied %v, %v", owners, proxied, err)
+		}
+	})
+}

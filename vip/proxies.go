@@ -1,6 +1,7 @@
 package vip
 
 import (
+	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -10,21 +11,64 @@ import (
 
 // Many clouds and some routers answer ARP for every address. Such a reply says nothing about the VIP, so a
 // prober also asks for a few other addresses of the subnet, and ignores whoever claims all of those that nobody else claims.
+//
+// A switch with ARP suppression answers only for the addresses that it has learned, in the name of a host whose gate may be
+// closed. So a host must also answer a request to its own MAC address, and must not answer one to another.
 
 const controlCount = 6
+
+// fromHosts returns the replies that a host has sent itself.
+func (q *prober) fromHosts(replies []Owner, own []string) ([]Owner, error) {
+	if len(replies) == 0 {
+		return nil, nil
+	}
+	proxies, err := q.proxies(own)
+	if err != nil {
+		return nil, err
+	}
+	replies = slices.DeleteFunc(slices.Clone(replies), func(o Owner) bool { return slices.Contains(proxies, string(o.MAC)) })
+	hosts, err := q.repeated(replies, own, func(o Owner) net.HardwareAddr { return o.MAC })
+	// One such reply proves nothing, since with IPv6 it may be an announcement, or the reply to another host's probe.
+	intercepted := hosts
+	for i := 0; i < Questions && err == nil; i++ {
+		intercepted, err = q.repeated(intercepted, own, func(Owner) net.HardwareAddr { return net.HardwareAddr("\x02vipd\x00") })
+	}
+	return slices.DeleteFunc(hosts, func(o Owner) bool { return o.isAmong(intercepted) }), err
+}
+
+// repeated returns the replies that come again if the request goes to one MAC address.
+func (q *prober) repeated(replies []Owner, own []string, to func(Owner) net.HardwareAddr) ([]Owner, error) {
+	if len(replies) == 0 {
+		return nil, nil
+	}
+	for range Questions { // with a lost reply, an owner would pass for a proxy
+		for _, o := range replies {
+			if err := q.about([]netip.Addr{o.Addr}).send(to(o)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	again := q.collectReplies(own, time.Now().Add(probeTimeout))
+	return slices.DeleteFunc(slices.Clone(replies), func(o Owner) bool { return !o.isAmong(again) }), nil
+}
+
+// about returns a prober for other addresses on the same socket.
+func (q *prober) about(addrs []netip.Addr) *prober {
+	s := *q.segment
+	s.addrs = addrs
+	return &prober{&s, q.conn}
+}
 
 // proxies returns the MAC addresses that answer for each control address that no other host answers for.
 func (q *prober) proxies(own []string) (macs []string, err error) {
 	subnet, local := q.subnet()
-	s := *q.segment
-	s.addrs = controlAddresses(subnet, slices.Concat(q.addrs, local))
-	control := &prober{&s, q.conn}
+	control := q.about(controlAddresses(subnet, slices.Concat(q.addrs, local)))
 	for range Questions { // with a lost reply, a proxy would pass for an owner
-		if err := control.send(); err != nil {
+		if err := control.send(nil); err != nil {
 			return nil, err
 		}
 	}
-	return claimAll(control.collectReplies(own, time.Now().Add(probeTimeout)), s.addrs), nil
+	return claimAll(control.collectReplies(own, time.Now().Add(probeTimeout)), control.addrs), nil
 }
 
 // claimAll returns the MAC addresses that claim most controls, if no control is left unclaimed.

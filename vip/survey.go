@@ -108,7 +108,7 @@ func Resolve(some []Address, enough func([]Owner) bool) ([]Owner, error) {
 	}
 	var found []Owner
 	for _, q := range asked {
-		if err := q.send(); err != nil {
+		if err := q.send(nil); err != nil {
 			return nil, fmt.Errorf("ask who has the VIPs on %s: %w", q.link, err)
 		}
 	}
