@@ -17,6 +17,8 @@ func (g *group) diagnostics(s cluster.Status) []diag.Diagnostic {
 	}
 	if d := g.vacancy.owner.Load(); d != nil {
 		all = append(all, *d)
+	} else {
+		all = append(all, g.taken.Load().diagnostics()...)
 	}
 	all = append(all, g.dirtyDiagnostics(s, state)...)
 	if g.node.Restored() {

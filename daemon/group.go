@@ -38,7 +38,8 @@ type group struct {
 	node    *election.Node
 	agent   *agent.Agent
 	kernel  *grantGuard
-	vacancy *vacancyGuard // inside kernel
+	vacancy *vacancyGuard         // inside kernel
+	taken   atomic.Pointer[taken] // nil if no VIP is
 	hooks   *scripts
 	units   *services.Manager
 	audit   services.Audit

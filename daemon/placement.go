@@ -23,14 +23,17 @@ type placement struct {
 	want      *config.Config // what the group is configured to have
 	active    *config.Config // what its gate, agent and hooks have
 	withheld  []vip.Address
-	postponed bool // the group's first hooks wait for a grant, see [group.mayDisturb]
+	taken     []vip.Address // those of withheld that are granted, and that another machine has
+	postponed bool          // the group's first hooks wait for a grant, see [group.mayDisturb]
 }
 
 // idle reports whether the hooks that the group has on other hosts are not in effect here.
 func (p *placement) idle() bool { return p.postponed || !p.active.HasVIP() }
 
-// place returns the placement of want under the current grants.
-func (g *group) place(want *config.Config) *placement {
+// place returns the placement of want under the current grants, and beside other machines.
+func (g *group) place(want *config.Config) *placement { return g.withoutTaken(g.placeGranted(want)) }
+
+func (g *group) placeGranted(want *config.Config) *placement {
 	before, p := g.placed.Load(), &placement{want: want, active: want}
 	established := g.isEstablished()
 	if before.postponed && want.RunsService() && g.blocked.Load() != nil { // a reload has only taken the disputed VIPs out

@@ -184,6 +184,8 @@ func (g *group) busy() error {
 		reason = "it is regaining its lease"
 	case g.restartsFor(g.host.cfg.settings().In(g.name)), g.outdated():
 		reason = "a reload is not applied yet"
+	case len(placed.taken) > 0:
+		reason = "another machine has one of its VIPs"
 	case len(placed.withheld) > 0, placed.postponed:
 		reason = "another member has one of its VIPs in another group"
 	default:

@@ -19,7 +19,7 @@ func (c *Config) settings() *config.Config { return c.Settings.Load() }
 func (h *host) membership(p *placement) election.Settings {
 	cfg := p.active
 	return election.Settings{
-		Addresses: prefixStrings(cfg.VIP), Pair: cfg.AllowTwoVoters, Grace: cfg.Grace, Fences: cfg.Fences(), Forms: h.formation(cfg),
+		Addresses: prefixStrings(vip.Config{Addresses: slices.Concat(cfg.VIP.Addresses, p.taken)}), Pair: cfg.AllowTwoVoters, Grace: cfg.Grace, Fences: cfg.Fences(), Forms: h.formation(cfg),
 		Groups: groupNames(cfg), NoAddress: cfg.NoAddress, Idle: p.idle(),
 	}
 }

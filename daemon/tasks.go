@@ -28,6 +28,7 @@ func (g *group) tasks() []task {
 		{"checks", g.runChecks},
 		{"rivals", readyAtStart(g.conflicts.Run)},
 		{"vacancy", readyAtStart(g.watchVacancy)},
+		{"taken VIPs", readyAtStart(g.watchTaken)},
 		{"announcements", readyAtStart(g.runAnnouncer)},
 		{"end-to-end check", readyAtStart(g.runEndToEnd)},
 		{"service port", readyAtStart(g.watchServicePort)},

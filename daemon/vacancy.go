@@ -22,6 +22,7 @@ import (
 type vacancyGuard struct {
 	Kernel
 	wanted chan struct{}                   // signalled when a lease waits for the probe
+	left   chan struct{}                   // signalled when the group leaves some VIPs to another machine, see [taken]
 	owner  atomic.Pointer[diag.Diagnostic] // the last probe has found one; else nil
 
 	mu       lease.Mutex
@@ -40,7 +41,7 @@ const (
 )
 
 func newVacancyGuard(k Kernel) *vacancyGuard {
-	return &vacancyGuard{Kernel: k, wanted: make(chan struct{}, 1), verdict: make(chan struct{})}
+	return &vacancyGuard{Kernel: k, wanted: make(chan struct{}, 1), left: make(chan struct{}, 1), verdict: make(chan struct{})}
 }
 
 // SetDeadline moves the deadline of the gate, see [lease.Gate].
@@ -205,6 +206,7 @@ func (g *group) probeOwners(v *vacancy) (cleared bool) {
 	case len(owners) > 0:
 		v.answered = time.Now()
 		g.noteOwners(owners)
+		g.leaveTo(owners)
 	case k.owner.Load() == nil:
 		*v, cleared = vacancy{}, true
 	case time.Since(v.answered) > ownerSilence:

@@ -3,8 +3,11 @@
 package lab
 
 import (
+	"errors"
 	"strings"
 	"testing"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // TestOthersWithTheAddressAreNamed puts the address on another host, as a forgotten keepalived or
@@ -59,4 +62,40 @@ func TestOthersWithTheAddressAreNamed(t *testing.T) {
 		}
 	}
 	says("SOMETHING ELSE ON THIS HOST CHANGES THE VIPS", true)
+}
+
+func TestVIPOfAnotherMachineIsWithheldAlone(t *testing.T) {
+	t.Parallel()
+	l := newTestLab(t, Config{Hosts: 2})
+	vm1, rival, taken := l.Hosts[0], l.Hosts[1], FurtherAddress(0).String()
+	d, err := vm1.StartVipd(VipdConfig{Binary: vipdOf(t), Detect: detect, Further: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect := func(bound, warned bool) {
+		t.Helper()
+		var addresses string
+		var status Result
+		if WaitFor(long, func() (_ bool, err error) {
+			if addresses, err = vm1.Run(t.Context(), "ip", "-o", "address"); err == nil {
+				status, err = vm1.Vipd(t.Context(), "status", "-o", "json")
+			}
+			return strings.Contains(addresses, l.Floating.String()+"/") && strings.Contains(addresses, taken+"/") == bound &&
+				strings.Contains(status.Stdout, string(diag.VIPServedElsewhere)) == warned, err
+		}) != nil {
+			t.Fatalf("want %s bound %t, and a warning %t:\n%s\n%s", taken, bound, warned, addresses, d.Log())
+		}
+	}
+	if _, err := vm1.orders(t.Context(), "init"); err != nil {
+		t.Fatal(err)
+	}
+	expect(true, false)
+	if err := errors.Join(d.Stop(), rival.IP("addr add "+taken+"/32 dev eth0"), d.Restart()); err != nil {
+		t.Fatal(err)
+	}
+	expect(false, true)
+	if err := rival.IP("addr del " + taken + "/32 dev eth0"); err != nil {
+		t.Fatal(err)
+	}
+	expect(true, false)
 }

@@ -14,8 +14,10 @@ func (p platform) Owners(questions int) (owners []vip.Owner, _ error) {
 	for ; questions > 0 && len(addresses) > 0 && len(owners) == 0; questions-- {
 		owners, _ = p.Resolve(addresses, nil)
 		w.mu.Lock()
-		if w.rival {
-			owners = append(owners, vip.Owner{Addr: addresses[0].Prefix.Addr(), Interface: "eth0", MAC: net.HardwareAddr{2, 0, 0, 0, 1, 0}})
+		for _, a := range addresses {
+			if w.rival {
+				owners = append(owners, vip.Owner{Addr: a.Prefix.Addr(), Interface: "eth0", MAC: net.HardwareAddr{2, 0, 0, 0, 1, 0}})
+			}
 		}
 		w.mu.Unlock()
 		time.Sleep(100 * time.Millisecond)

@@ -1,0 +1,97 @@
+package daemon
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/vip"
+)
+
+// If the probe finds another machine with only some of a group's VIPs, those are withheld, see [placement]. The
+// [vacancyGuard] then asks only for the others.
+
+// taken is the VIPs that a group leaves to other machines.
+type taken struct {
+	owners []vip.Owner
+	since  time.Time // when all last answered
+}
+
+func (t *taken) addresses() (all []string) {
+	if t != nil {
+		for _, o := range t.owners {
+			all = append(all, o.Addr.String())
+		}
+	}
+	return all
+}
+
+func (t *taken) diagnostics() []diag.Diagnostic {
+	if t == nil {
+		return nil
+	}
+	return []diag.Diagnostic{diag.ServedElsewhere(netcheck.OwnersText(t.owners))}
+}
+
+// leaveTo withholds the VIPs of owners, unless no other VIP would be left.
+func (g *group) leaveTo(owners []vip.Owner) {
+	next := &taken{owners: owners, since: time.Now()}
+	if was := g.taken.Load(); was != nil {
+		next.owners = append(slices.DeleteFunc(slices.Clone(was.owners), func(o vip.Owner) bool { return slices.Contains(next.addresses(), o.Addr.String()) }), owners...)
+	}
+	if len(except(addressStrings(g.placed.Load().active), next.addresses())) > 0 && g.canWithhold() {
+		g.taken.Store(next)
+		g.wake()
+		select {
+		case g.vacancy.left <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// withoutTaken returns p with the taken VIPs withheld too.
+func (g *group) withoutTaken(p *placement) *placement {
+	gone, all := g.taken.Load().addresses(), addressStrings(p.active)
+	if left := len(except(all, gone)); left == 0 || left == len(all) {
+		return p
+	}
+	active := *p.active
+	active.VIP, active.Hooks.Addresses = without(p.active, gone).VIP, except(active.Hooks.Addresses, gone)
+	p.active, p.withheld, p.taken = &active, p.want.VIP.Without(active.VIP).Addresses, p.active.VIP.Without(active.VIP).Addresses
+	return p
+}
+
+// watchTaken gives the taken VIPs back to the group once their owners have fallen silent. If another MAC address
+// answers instead, that is the holder's.
+func (g *group) watchTaken(ctx context.Context) error {
+	for {
+		if g.taken.Load() == nil {
+			select {
+			case <-g.vacancy.left:
+			case <-ctx.Done():
+			}
+		}
+		if !poll.Sleep(ctx, time.Second) {
+			return nil
+		}
+		was := g.taken.Load()
+		if was == nil {
+			continue
+		}
+		found, _ := g.cfg.Platform.OwnersOf(g.placed.Load().taken) // a host that cannot ask must not keep a VIP down
+		still := slices.DeleteFunc(slices.Clone(was.owners), func(o vip.Owner) bool {
+			return !slices.ContainsFunc(found, func(f vip.Owner) bool { return f.String() == o.String() })
+		})
+		switch {
+		case len(still) < len(was.owners) && time.Since(was.since) <= ownerSilence:
+		case len(still) == 0:
+			g.taken.CompareAndSwap(was, nil)
+		default:
+			g.taken.CompareAndSwap(was, &taken{still, time.Now()})
+		}
+		g.wake()
+	}
+}
