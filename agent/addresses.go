@@ -153,7 +153,7 @@ func (d *decision) mayBegin() bool {
 }
 
 // isLastResort reports whether this host should hold although it is unhealthy, because no other host will.
-func (s State) isLastResort() bool { return (s.Search.Alone || s.Lease.Frozen) && !s.Orders.Paused }
+func (s State) isLastResort() bool { return (s.Search.Alone || s.Lease.Frozen) && !s.released() }
 
 // release removes the VIPs and stops the service. During shutdown it then exits.
 func (d *decision) release() {

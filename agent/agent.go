@@ -256,7 +256,10 @@ func (a *Agent) shutdown(cancel context.CancelCauseFunc) {
 
 func (a *Agent) lease() Event {
 	l, e := a.cfg.Election.Lease(), a.cfg.Election
-	return LeaseChanged{Held: l.Held, Ending: l.Ending, Leading: e.Leading(), Term: l.Term, Chosen: l.Chosen, Frozen: e.Frozen() != nil, Preferred: e.Preferred(), Superseded: l.Superseded}
+	return LeaseChanged{
+		Held: l.Held, Ending: l.Ending, Leading: e.Leading(), Term: l.Term, Chosen: l.Chosen, Frozen: e.Frozen() != nil, Preferred: e.Preferred(),
+		Superseded: l.Superseded, Replaced: l.Replaced,
+	}
 }
 
 // process passes e to [Step], performs the resulting actions, and processes their

@@ -30,7 +30,7 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 		return lease.Unable, "a witness"
 	case !s.Gate.Armed:
 		return lease.Unable, "the gate is not armed: " + s.Gate.Err
-	case s.Orders.Paused && !s.Lease.Held:
+	case s.Orders.Paused && !s.Lease.Held && !s.Orders.Unrelieved:
 		return lease.Unable, reasonPaused
 	case s.Orders.Halted:
 		return lease.Unable, cmp.Or(problem, diag.HaltReason)
@@ -38,6 +38,8 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 		return lease.Unable, "not every check has run yet"
 	case s.Health.Excluded != "":
 		return lease.Unable, cmp.Or(problem, "an exclusive check does not pass here: "+s.Health.Excluded)
+	case s.Orders.Paused && !s.Lease.Held && s.Search.Alone && !s.released():
+		return lease.LastResort, reasonPaused
 	case s.Orders.Paused:
 		return lease.Unwell, reasonPaused
 	case s.Health.Healthy && problem == "":

@@ -11,6 +11,7 @@ type Lease struct {
 	Preferred string // why this host should replace the holder; empty if it should not
 
 	Superseded bool // another member has been leader since this host held the lease
+	Replaced   bool `json:"-"` // and another has had the lease
 }
 
 // isPinned reports whether a freeze keeps the lease on this host for as long as
@@ -27,6 +28,7 @@ func (d *decision) noteLease(e LeaseChanged) {
 	was := d.Lease
 	d.Lease = Lease(e)
 	d.Release.noteLease(d.Lease)
+	d.updateRelief()
 	if e.Leading != was.Leading || e.Term != was.Term || e.Chosen != was.Chosen {
 		d.Search.restart()
 		if e.Leading && e.Chosen && (!d.Health.Healthy || d.Backoff.Failure != "") {

@@ -2,13 +2,14 @@ package agent
 
 // Orders is the pause and shutdown state that an operator or systemd requested.
 type Orders struct {
-	Paused   bool // this host should not hold
-	Halted   bool `json:"-"` // this host may not hold, see [Observed]
-	Stopping bool
-	Hasty    bool // skip the successor's warm-up and the drain time
-	Urgent   bool // also do not wait for hooks
-	Resume   bool // the stop is a drill: after the switchover the agent continues as a standby
-	Done     bool // the agent has stopped
+	Paused     bool // this host should not hold
+	Unrelieved bool `json:"-"` // it has had the lease while paused, and no other host has since
+	Halted     bool `json:"-"` // this host may not hold, see [Observed]
+	Stopping   bool
+	Hasty      bool // skip the successor's warm-up and the drain time
+	Urgent     bool // also do not wait for hooks
+	Resume     bool // the stop is a drill: after the switchover the agent continues as a standby
+	Done       bool // the agent has stopped
 }
 
 // reset forgets all requests but the pause and the halt.
@@ -28,9 +29,17 @@ func (d *decision) notePause(e PauseChanged) {
 		d.Search.restart()
 	}
 	d.Orders.Paused = e.Paused
+	d.updateRelief()
 	if !e.Paused { // resuming means that maintenance on this host is finished
 		d.forgetFailures()
 	}
+}
+
+// updateRelief keeps a paused holder eligible until another host has the lease. Its successor may be paused too before
+// that, and then nobody would hold.
+func (d *decision) updateRelief() {
+	o := &d.Orders
+	o.Unrelieved = o.Paused && (d.Lease.Held || o.Unrelieved && !d.Lease.Replaced)
 }
 
 func (d *decision) noteStop(e StopAsked) {

@@ -133,7 +133,7 @@ func (w *world) perform(a Action) Event {
 		if a.Fitness == lease.Ready && (!w.s.Gate.Armed || !w.s.Health.Healthy || !w.s.Health.Known || w.s.Orders.Paused || w.s.Policy.Witness) {
 			w.t.Fatal("stands although it is not fit")
 		}
-		if a.Fitness == lease.LastResort && (w.s.Policy.Release || w.s.Orders.Paused || !w.s.Lease.Leading) {
+		if o := w.s.Orders; a.Fitness == lease.LastResort && (w.s.Policy.Release && (!o.Paused || !w.s.Health.Healthy) || o.Paused && !o.Unrelieved || !w.s.Lease.Leading) {
 			w.t.Fatal("stands as the last resort although it is not")
 		}
 	case Reply:

@@ -119,7 +119,7 @@ func (s *scenario) parse(t *testing.T, command string) Event {
 		return PauseChanged{Paused: true}
 	case "resume":
 		return PauseChanged{}
-	case "lease", "ending", "lost", "expired", "superseded", "chosen", "freeze", "thaw", "preferred":
+	case "lease", "ending", "lost", "expired", "superseded", "replaced", "chosen", "freeze", "thaw", "preferred":
 		return s.lease(word, rest)
 	case "hook-done":
 		return HookDone{Role: s.state.Hook.Role, Err: failure}
@@ -186,7 +186,7 @@ func (s *scenario) lease(word, rest string) Event {
 	case "ending":
 		e.Ending = true
 	case "lease":
-		e.Held, e.Leading, e.Superseded = true, true, false
+		e.Held, e.Leading, e.Superseded, e.Replaced = true, true, false, false
 		_, _ = fmt.Sscan(rest, &e.Term)
 	case "lost":
 		e.Held, e.Leading = false, false
@@ -198,6 +198,8 @@ func (s *scenario) lease(word, rest string) Event {
 		_, _ = fmt.Sscan(rest, &e.Term)
 	case "superseded":
 		e.Held, e.Leading, e.Superseded = false, false, true
+	case "replaced":
+		e.Replaced = true
 	case "freeze":
 		e.Frozen = true
 	case "thaw":

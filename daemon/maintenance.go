@@ -49,7 +49,7 @@ func (a api) UnmanageService(ctx context.Context) error {
 	}
 	for end := time.Now().Add(a.cfg.settings().DrainTime + a.stopTime()); ; {
 		s := a.agent.State()
-		idle := !s.Lease.Held || s.Orders.Halted
+		idle := !s.Lease.Held && !s.Orders.Unrelieved || s.Orders.Halted
 		if s.Orders.Paused && idle && !s.Hook.Running && s.Hook.Role == s.Hook.Wanted && (!s.MayRun() || a.units.Unmanaged()) {
 			return a.unmanage()
 		}

@@ -37,7 +37,10 @@ func (n *Node) Lease() cluster.Lease {
 	term, until := n.protocol.Current()
 	left := max(0, until.Sub(n.now()))
 	ending := left > 0 && left <= n.nearEnd()
-	return cluster.Lease{Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.Mover.chosen(), Superseded: n.protocol.Superseded()}
+	return cluster.Lease{
+		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.Mover.chosen(), Superseded: n.protocol.Superseded(),
+		Replaced: left == 0 && n.machine.State().History.Last().Term > term,
+	}
 }
 
 // Changed returns a channel that is signalled when the lease is acquired, is

@@ -202,4 +202,6 @@ type Lease struct {
 	// Superseded means that this member has acknowledged another leader since it
 	// had the lease.
 	Superseded bool
+	// Replaced means that the history has a later holder than that of Term.
+	Replaced bool
 }

@@ -72,8 +72,8 @@ func (d *vipd) pause() bool {
 	defer w.mu.Unlock()
 	if h.resumes.begun == before.ended && h.daemon == d {
 		h.paused = pauseRecord{by: h.disk.contents(), since: time.Now()}
-		if l := d.agent.State().Lease; l.Held {
-			h.paused.term = l.Term
+		if s := d.agent.State(); s.Lease.Held || s.Orders.Unrelieved {
+			h.paused.holder = d
 		}
 	}
 	return true

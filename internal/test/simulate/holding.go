@@ -139,11 +139,19 @@ func (w *world) checkOpen(h *host) {
 	if h.clock.now() < h.kernel.leased {
 		return // under the lease that the host has already
 	}
-	if h.paused.term != 0 && h.daemon.agent.State().Lease.Held && h.daemon.agent.State().Lease.Term == h.paused.term {
-		return // the same, but the gate has waited for a grant
-	}
 	if slices.ContainsFunc(w.hosts, (*host).isPaused) {
-		w.judgeLocked(invPausedIdle, !h.isPaused()).unlessStalled(h).orFail("%s begins a lease, and has been paused for %s", h.name, time.Since(h.paused.since))
+		w.judgeLocked(invPausedIdle, !h.isPaused() || h.paused.holder == h.daemon).unlessStalled(h).
+			orFail("%s begins a lease, and has been paused for %s", h.name, time.Since(h.paused.since))
+	}
+	h.paused.holder = h.daemon
+}
+
+// notePausedHolder follows whether d is the last holder that it knows of. The caller holds w.mu.
+func (d *vipd) notePausedHolder(s cluster.Status) {
+	if p := &d.host.paused; s.Lease.Held {
+		p.holder = d
+	} else if s.History.Last().Term > s.Lease.Term && !d.host.kernel.isOpen(d.host.clock.now()) {
+		p.holder = nil
 	}
 }
 
@@ -155,9 +163,9 @@ func (h *host) isPaused() bool {
 
 // pauseRecord says that a host was told not to hold, and has recorded the pause on a disk.
 type pauseRecord struct {
-	by    *data // the disk that has recorded it; nil: the host was not paused
-	since time.Time
-	term  uint64 // of the lease that the host had then; 0 if none
+	by     *data // the disk that has recorded it; nil: the host was not paused
+	since  time.Time
+	holder *vipd // has had the lease since, and knows of no later holder; else nil
 }
 
 // checkFenced checks whether the host h may bind the address. A delayed goroutine that binds behind a closed gate does

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -134,15 +135,20 @@ func (w *world) failOverWith(faults ...*latentFault) (said []control.Failover) {
 	}
 	said, waiting := w.askReadiness()
 	holder.host.powerOffForGood()
-	served := false
+	served, first := false, ""
 	for end := time.Now().Add(w.recoveryTime() + holder.host.settings.Grace); !served && time.Now().Before(end); time.Sleep(w.detect / 4) {
 		d := w.serving(true)
 		served = d != nil && !slices.Contains(spoiled, d.host)
+		if d := w.serving(false); d != nil {
+			first = cmp.Or(first, d.host.name)
+		}
 	}
 	for _, f := range said {
 		const failure = "a host said %q; then the holder failed, and a healthy successor served: %t"
 		if f.State == control.FailoverReady {
 			w.judge(invReadyIsTrue, served).orFail(failure, f.Text(), served)
+			w.judge(invSuccessorIsTrue, first == f.Successor).unless(exSlowLink, !w.isNear()).unless(exBackoffEnds, waiting).
+				orFail("a host said %q; then the holder failed, and %s took over", f.Text(), first)
 		}
 		if f.State == control.FailoverNotReady {
 			w.judge(invNotReadyIsTrue, !served).unless(exBackoffEnds, waiting).orFail(failure, f.Text(), served)

@@ -307,6 +307,7 @@ func (w *world) checkStatus(d *vipd, s cluster.Status, asked time.Time) {
 		w.timeline.add(d.host.name, "its id is %s", s.ID)
 	}
 	d.id, d.member = s.ID, s.Member
+	d.notePausedHolder(s)
 	if len(s.History) > 0 {
 		changes := w.ledger.compareHistory(s.History)
 		w.judgeLocked(invHistoryStays, changes == "").unless(exRolledBack, w.rolledBack).orFail("%s: %s", d.host.name, changes)
