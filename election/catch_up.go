@@ -112,7 +112,7 @@ func (n *Node) surveyLogs(ctx context.Context) (logs map[raft.ServerID]logSummar
 	own := n.summarize()
 	logs, asked := map[raft.ServerID]logSummary{n.self: own}, map[raft.ServerID]bool{n.self: true}
 	for due := slices.Clone(own.Expected); len(due) > 0; due = due[1:] {
-		s := due[0]
+		s := raft.Server{ID: raft.ServerID(due[0].ID), Address: raft.ServerAddress(due[0].Address)}
 		if asked[s.ID] || lease.IsStored(s.ID) {
 			continue
 		}
@@ -124,8 +124,10 @@ func (n *Node) surveyLogs(ctx context.Context) (logs map[raft.ServerID]logSummar
 		}
 	}
 	for _, log := range logs {
-		if log.Restored && slices.ContainsFunc(log.Expected, func(s raft.Server) bool { _, has := logs[s.ID]; return !has && !lease.IsStored(s.ID) }) {
-			return logs, false
+		for _, v := range log.Expected {
+			if _, has := logs[raft.ServerID(v.ID)]; log.Restored && !has && !lease.IsStored(raft.ServerID(v.ID)) {
+				return logs, false
+			}
 		}
 	}
 	return logs, true

@@ -24,13 +24,18 @@ const ruleRestore = "restore"
 
 // restoreState says which logs have not caught up after a restore.
 type restoreState struct {
-	All      bool          `json:"all,omitempty"`      // the cluster's log, which lists the groups, has not
-	Groups   []string      `json:"groups,omitempty"`   // by ID; replaced, never modified
-	Shared   bool          `json:"shared,omitempty"`   // a peer has listed other voters than this host
-	Diverged bool          `json:"diverged,omitempty"` // all logs must be discarded, see [ErrDiverged]
-	Discard  []string      `json:"discard,omitempty"`  // the groups whose logs must be, by ID
-	Voters   []raft.Server `json:"voters,omitempty"`   // of the cluster, according to the peer that has revealed the restore
-	Count    int           `json:"-"`                  // restores noticed since the start
+	All      bool           `json:"all,omitempty"`      // the cluster's log, which lists the groups, has not
+	Groups   []string       `json:"groups,omitempty"`   // by ID; replaced, never modified
+	Shared   bool           `json:"shared,omitempty"`   // a peer has listed other voters than this host
+	Diverged bool           `json:"diverged,omitempty"` // all logs must be discarded, see [ErrDiverged]
+	Discard  []string       `json:"discard,omitempty"`  // the groups whose logs must be, by ID
+	Voters   []voterAddress `json:"voters,omitempty"`   // of the cluster, according to the peer that has revealed the restore
+	Count    int            `json:"-"`                  // restores noticed since the start
+}
+
+type voterAddress struct {
+	ID      string `json:"id"`
+	Address string `json:"address"`
 }
 
 func (r restoreState) pending() bool { return r.All || len(r.Groups) > 0 }
@@ -48,7 +53,7 @@ type logSummary struct {
 	LastIndex uint64          `json:"last_index"`
 	Voters    []raft.ServerID `json:"voters"` // sorted
 	Restored  bool            `json:"restored,omitempty"`
-	Expected  []raft.Server   `json:"expected,omitempty"` // the voters as far as the host knows; its log may be too old. Earlier releases send none
+	Expected  []voterAddress  `json:"expected,omitempty"` // the voters as far as the host knows; its log may be too old. Earlier releases send none
 }
 
 func (m *raftGroup) summarize() logSummary {
@@ -58,13 +63,18 @@ func (m *raftGroup) summarize() logSummary {
 	return s
 }
 
-func (m *raftGroup) expectedVoters() []raft.Server {
+func (m *raftGroup) expectedVoters() (voters []voterAddress) {
 	if told := m.host.marks.restoreState().Voters; m.Restored() && m != m.host.cluster {
 		return m.host.cluster.expectedVoters()
 	} else if m.Restored() && len(told) > 0 {
 		return told
 	}
-	return slices.DeleteFunc(slices.Clone(m.view.Configuration().Servers), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
+	for _, s := range m.view.Configuration().Servers {
+		if s.Suffrage == raft.Voter {
+			voters = append(voters, voterAddress{string(s.ID), string(s.Address)})
+		}
+	}
+	return voters
 }
 
 func (h *localHost) summarizeLogs() map[string]logSummary {
