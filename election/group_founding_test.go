@@ -103,6 +103,21 @@ func TestAGroupAddedWhileTheStoreIsDownGetsTheWitnessLater(t *testing.T) {
 	})
 }
 
+func TestGroupGetsTheWitnessAlthoughTheStoreNeverAnswersAWrite(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s, _, hosts := formWitnessed(t)
+		s.hangs.Store(true)
+		for _, h := range hosts {
+			defer h.stopAll()
+			h.configure("db")
+		}
+		awaitHolderOf(t, "db", hosts)
+		time.Sleep(3 * time.Second)
+		s.hangs.Store(false)
+		await(t, "three vote", func() bool { return hosts[0].voters("db") == 3 })
+	})
+}
+
 func TestNoGroupIsFoundedThatCouldNotElect(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s, _, hosts := formWitnessed(t)

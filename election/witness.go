@@ -189,6 +189,8 @@ func (w *Witness) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout) // no other change of members goes on meanwhile
+	defer cancel()
 	if err := witness.Create(ctx, r, raft.ServerID(now.ID), now.Key); !errors.Is(err, store.ErrConflict) {
 		return err
 	}

@@ -21,12 +21,13 @@ import (
 type shared struct {
 	objects sync.Map
 	lacks   atomic.Bool // the objects of the groups can't be written
+	hangs   atomic.Bool // a write to one of them is never answered
 }
 
 func (s *shared) open(url string) (store.Register, error) {
 	r, _ := s.objects.LoadOrStore(url, new(storetest.Memory))
 	if strings.Count(path.Base(url), "-") > 1 {
-		return ofGroup{r.(store.Register), &s.lacks}, nil
+		return ofGroup{r.(store.Register), &s.lacks, &s.hangs}, nil
 	}
 	return r.(store.Register), nil
 }
@@ -34,10 +35,14 @@ func (s *shared) open(url string) (store.Register, error) {
 // ofGroup is the object of a group.
 type ofGroup struct {
 	store.Register
-	lacks *atomic.Bool
+	lacks, hangs *atomic.Bool
 }
 
 func (o ofGroup) Swap(ctx context.Context, is store.Version, content []byte) (store.Version, error) {
+	if o.hangs.Load() {
+		<-ctx.Done()
+		return "", ctx.Err()
+	}
 	if o.lacks.Load() {
 		return "", errors.New("the store does not answer")
 	}
