@@ -81,7 +81,10 @@ func (g *group) watchTaken(ctx context.Context) error {
 		if was == nil {
 			continue
 		}
-		found, _ := g.cfg.Platform.OwnersOf(g.placed.Load().taken) // a host that cannot ask must not keep a VIP down
+		var found []vip.Owner
+		if p := g.placed.Load(); p.want.VIP.Announce && !p.want.VIP.NoDuplicateCheck {
+			found, _ = g.cfg.Platform.OwnersOf(p.taken) // a host that cannot ask must not keep a VIP down
+		}
 		still := slices.DeleteFunc(slices.Clone(was.owners), func(o vip.Owner) bool {
 			return !slices.ContainsFunc(found, func(f vip.Owner) bool { return f.String() == o.String() })
 		})
