@@ -1,13 +1,9 @@
 package simulate
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
 )
@@ -113,23 +109,7 @@ func (d *vipd) replicatedState() string {
 	d.handle.mu.Lock()
 	disk := d.host.disk.contents().clone()
 	d.handle.mu.Unlock()
-	machine, applied := cluster.NewMachine(nil), uint64(0)
-	if last := len(disk.snapshots) - 1; last >= 0 {
-		applied = disk.snapshots[last].meta.Index
-		if err := machine.Restore(io.NopCloser(bytes.NewReader(disk.snapshots[last].body))); err != nil {
-			return err.Error()
-		}
-	}
-	for ; applied < disk.high; applied++ {
-		if entry := disk.logs[applied+1]; entry.Type == raft.LogCommand {
-			machine.Apply(&entry)
-		}
-	}
-	text, _ := json.Marshal(struct { // these types have no values that fail
-		Index   uint64
-		Frozen  *cluster.Freeze
-		History cluster.History
-		Stored  cluster.State
-	}{applied, s.Frozen, s.History, machine.State()})
-	return string(text)
+	stored := disk.replay(disk.high, func(command []byte) []byte { return command })
+	shown, _ := json.Marshal(cluster.State{Frozen: s.Frozen, History: s.History}) // it has no values that fail
+	return fmt.Sprintf("%s in its status, and at index %d %s", shown, stored.meta.Index, stored.body)
 }
