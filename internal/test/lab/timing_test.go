@@ -10,9 +10,9 @@ import (
 )
 
 // A planned move waits for the probes of the balancer. So the balancer sends to the new holder as soon
-// as that host holds, and not an interval later.
+// as that host holds, and not an interval later. vipd allows for delays of a twentieth of the interval, which other labs
+// on the same cores exceed, so this one runs alone.
 func TestTheBalancerFollowsAPlannedMoveAtOnce(t *testing.T) {
-	t.Parallel()
 	const interval = 2 * time.Second
 	binary := vipdOf(t)
 	s := &session{Lab: newTestLab(t, Config{}), daemons: map[*Host]*Daemon{}}
