@@ -68,11 +68,13 @@ func (d *data) replay(index uint64, read func([]byte) []byte) (s savedSnapshot) 
 	for m := &s.meta; m.Index < min(index, d.high); {
 		entry := d.logs[m.Index+1]
 		m.Version, m.ID, m.Index, m.Term = raft.SnapshotVersionMax, fmt.Sprint("replayed-", m.Index+1), m.Index+1, entry.Term
-		if entry.Type == raft.LogConfiguration {
+		switch entry.Type {
+		case raft.LogConfiguration:
 			m.Configuration, m.ConfigurationIndex = raft.DecodeConfiguration(entry.Data), m.Index
-		} else if entry.Type == raft.LogCommand {
+		case raft.LogCommand:
 			entry.Data = read(entry.Data)
 			machine.Apply(&entry)
+		default:
 		}
 	}
 	s.body, _ = json.Marshal(machine.State()) // it has no values that fail
