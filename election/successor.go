@@ -109,21 +109,23 @@ func (v *Mover) awaitBest(ctx context.Context, least lease.Fitness) {
 	if _, until := v.protocol.Current(); until == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(v.detect(), successorTimeout)/4)
+	timeout := min(v.detect(), successorTimeout) / 4
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for v.bestLags(least) {
+	for v.bestLags(least, v.now().Sub(v.protocol.LedSince()) < timeout) {
 		if !sleep(ctx, 2*time.Millisecond) {
 			return
 		}
 	}
 }
 
-// bestLags reports whether only its log keeps the best member from taking over.
-func (v *Mover) bestLags(least lease.Fitness) bool {
+// bestLags reports whether only its log keeps the best member from taking over. A leader that is new may not have had
+// its first answer yet.
+func (v *Mover) bestLags(least lease.Fitness, newLeader bool) bool {
 	me, ids := v.reporter.reported(), v.candidates()
 	slices.SortStableFunc(ids, v.successorOrder(v.self))
 	for _, id := range ids {
-		if s, m, ok := v.find(string(id)); ok && Suffices(m.Beside(me), least) && s.Suffrage == raft.Voter && v.reachable(id) {
+		if s, m, ok := v.find(string(id)); ok && Suffices(m.Beside(me), least) && s.Suffrage == raft.Voter && (newLeader || v.reachable(id)) {
 			return !v.canSucceed(s)
 		}
 	}
