@@ -55,49 +55,51 @@ func (c *campaign) delay() time.Duration {
 	return time.Duration(rank)*max(c.detect()/50, preVoteInterval(c.detect())) + c.Handicap()
 }
 
-// awaitsBetterCandidate reports whether candidate must wait for a better one that may not have
-// detected the leader failure yet. If this member is the best candidate, it is
-// about to detect the failure and the wait is short. Otherwise it cannot know
-// the state of the better ones, and waits for each of them for the maximum skew
-// in detection between two members.
-func (c *campaign) awaitsBetterCandidate(candidate raft.ServerID) bool {
-	order := c.Order()
-	rank := slices.Index(order, candidate)
-	if rank <= 0 {
-		return false
-	}
-	grace := c.detect() / 5
-	if order[0] == c.self {
-		grace = max(c.detect()/25, 2*preVoteInterval(c.detect()))
-	}
-	grace += time.Duration(rank-1) * c.detect() / 5
-	heard, _ := c.heard()
-	return heard != 0 && c.now() < heard.Add(c.detect()+grace)
-}
-
-// awaitsOldLeader reports whether candidate must wait for the previous leader. After a
-// quorum loss the members reconnect one by one. The previous leader has kept
-// its VIPs and service and should win, so other candidates get no pre-vote for
-// T after the first request. If only the leader failed, the first request
-// arrives soon after and nobody waits.
-func (c *campaign) awaitsOldLeader(candidate raft.ServerID) bool {
-	now, grace := c.now(), c.Grace()
-	since, lost := c.lost()
+// noteRequest records an incoming pre-vote request, and returns when the present series of requests began.
+func (c *campaign) noteRequest() (first Instant) {
+	now := c.now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now.Sub(c.lastRequest) > c.detect()/2 {
+	if c.lastRequest == 0 || now.Sub(c.lastRequest) > c.detect()/2 {
 		c.firstRequest = now
 	}
 	c.lastRequest = now
-	silence := c.firstRequest.Sub(since)
-	return candidate != lost && silence > 2*c.detect() && silence < c.detect()+grace && now.Sub(c.firstRequest) < c.detect()
+	return c.firstRequest
+}
+
+// awaitsBetterCandidate reports whether candidate must wait for the better ones. Each gets T/5, which covers the skew
+// in detection between two members, or a round trip. It counts from the first request, because the better one's is
+// as slow as that. The best candidate does not claim that time if it is unlikely to win: it is unhealthy, or
+// candidate has a longer log and so refuses it.
+func (c *campaign) awaitsBetterCandidate(candidate raft.ServerID, longerLog bool, first Instant) bool {
+	order, detect := c.Order(), c.detect()
+	rank := slices.Index(order, candidate)
+	heard, _ := c.heard()
+	if rank <= 0 || heard == 0 {
+		return false
+	}
+	until := min(max(first, heard.Add(detect)), heard.Add(2*detect)).Add(detect / 5)
+	if order[0] == c.self && (longerLog || c.Handicap() > 0) {
+		until = heard.Add(detect + max(detect/25, 2*preVoteInterval(detect)))
+	}
+	return c.now() < until.Add(time.Duration(rank-1)*detect/5)
+}
+
+// awaitsOldLeader reports whether candidate must wait for the previous leader. After a quorum loss the members
+// reconnect one by one. The previous leader has kept its VIPs and service and should win, so other candidates get no
+// pre-vote for 3 T after the first request: its next campaign begins within 2 T, and may need new connections. If
+// only the leader failed, the first request arrives soon after T, and nobody waits.
+func (c *campaign) awaitsOldLeader(candidate raft.ServerID, first Instant) bool {
+	since, lost := c.lost()
+	silence, detect := first.Sub(since), c.detect()
+	return candidate != lost && silence > detect*3/2 && silence < detect+c.Grace() && c.now().Sub(first) < 3*detect
 }
 
 // grant records a pre-vote granted to candidate, which should then request votes
 // immediately. It returns false if this member or a better candidate may be
 // about to request votes.
-func (c *campaign) grant(candidate raft.ServerID) bool {
-	if c.awaitsBetterCandidate(candidate) || c.awaitsOldLeader(candidate) {
+func (c *campaign) grant(candidate raft.ServerID, longerLog bool) bool {
+	if first := c.noteRequest(); c.awaitsBetterCandidate(candidate, longerLog, first) || c.awaitsOldLeader(candidate, first) {
 		return false
 	}
 	c.mu.Lock()
@@ -165,8 +167,9 @@ func preferredIn(resp *raft.RequestPreVoteResponse) raft.ServerID {
 	return ""
 }
 
+// isRecent reports whether at is no longer ago than the longest supported round trip.
 func (c *campaign) isRecent(at Instant) bool {
-	return at != 0 && c.now().Sub(at) <= min(c.detect()/5, 100*time.Millisecond)
+	return at != 0 && c.now().Sub(at) <= c.detect()/5
 }
 
 // sleep blocks for d, or fails when done is closed.
@@ -198,7 +201,7 @@ func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any
 	response, err := g.pass(call, c)
 	if v, is := response.(*raft.RequestPreVoteResponse); err == nil && is && v.Granted {
 		// With a slow disk, this member's own vote requests may not have left yet.
-		if g.standsIn(c.Term) && g.campaign.tookWithin(g.protocol.Detect()) || !g.campaign.grant(candidate) {
+		if g.standsIn(c.Term) && g.campaign.tookWithin(g.protocol.Detect()) || !g.campaign.grant(candidate, c.LastLogIndex > g.raft.LastIndex()) {
 			return refused, nil
 		}
 		v.Addr = []byte(preferencePrefix + g.campaign.better(candidate))

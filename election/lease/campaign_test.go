@@ -39,7 +39,7 @@ func TestTheBetterMemberStandsFirst(t *testing.T) {
 func TestOfTwoThatGaveEachOtherAPreVoteTheBetterGoesFirst(t *testing.T) {
 	clock := Instant(1)
 	all := campaigns(&clock, "a", "b")
-	if !all["a"].grant("b") || !all["b"].grant("a") {
+	if !all["a"].grant("b", false) || !all["b"].grant("a", false) {
 		t.Fatal("a pre-vote was kept back, though nobody stands yet")
 	}
 	if !all["a"].takeFrom("b", "") {
@@ -56,7 +56,7 @@ func TestWhoGavePreVoteHoldsItsOwnBackForAMoment(t *testing.T) {
 	if b.recentlyGranted() {
 		t.Error("b holds back, though it has given nothing")
 	}
-	b.grant("a")
+	b.grant("a", false)
 	if !b.recentlyGranted() {
 		t.Error("b has just given a pre-vote, and asks for votes itself")
 	}
@@ -71,10 +71,10 @@ func TestWhoIsAboutToAskForVotesGivesNoPreVote(t *testing.T) {
 	if !a.takeFrom("b", "") {
 		t.Fatal("a may not stand")
 	}
-	if a.grant("b") {
+	if a.grant("b", false) {
 		t.Error("a has a pre-vote, and gives b one as well")
 	}
-	if clock = clock.Add(half); !a.grant("b") {
+	if clock = clock.Add(half); !a.grant("b", false) {
 		t.Error("a gives no pre-vote any more")
 	}
 }
@@ -87,22 +87,25 @@ func TestAWorseMemberWaitsForTheBestToNotice(t *testing.T) {
 	for _, one := range all {
 		one.heard = func() (Instant, raft.ServerID) { return lost, "z" }
 	}
-	if all["a"].grant("b") || all["b"].grant("c") {
+	if all["a"].grant("b", false) || all["b"].grant("c", false) || all["c"].grant("b", false) {
 		t.Error("a worse member has got a pre-vote before the best one could notice")
 	}
-	if !all["b"].grant("a") {
+	if !all["b"].grant("a", false) {
 		t.Error("the best one is given none")
 	}
-	if clock = lost.Add(half + half/20); !all["a"].grant("b") {
-		t.Error("the best one has had its chance, and still gives none")
+	if clock = lost.Add(half + half/20); all["a"].grant("b", false) {
+		t.Error("the best one gives a pre-vote while its own request may be on its way")
 	}
-	if all["b"].grant("c") {
+	if !all["a"].grant("b", true) {
+		t.Error("the best one cannot win with its log, and still gives none")
+	}
+	if all["b"].grant("c", false) {
 		t.Error("b can't know yet that a does not stand")
 	}
-	if clock = lost.Add(half + half/5); all["b"].grant("c") || !all["c"].grant("b") {
+	if clock = lost.Add(half + half/5); all["b"].grant("c", false) || !all["c"].grant("b", false) {
 		t.Error("a does not stand, and b is not next")
 	}
-	if clock = lost.Add(half + 2*half/5); !all["b"].grant("c") {
+	if clock = lost.Add(half + 2*half/5); !all["b"].grant("c", false) {
 		t.Error("c is given none though nobody better stands")
 	}
 }
@@ -128,16 +131,16 @@ func TestOthersWaitForALostLeaderThatKeepsAddressesAndService(t *testing.T) {
 			b := campaigns(&clock, "b", "c")["b"]
 			b.Grace = func() time.Duration { return test.grace }
 			b.lost = func() (Instant, raft.ServerID) { return lost, "a" }
-			if b.awaitsOldLeader("a") {
+			if !b.grant("a", false) {
 				t.Error("the lost leader waits for itself")
 			}
-			for range 9 { // c asks again and again
-				if b.awaitsOldLeader("c") != test.waits {
+			for range 27 { // c asks again and again
+				if b.grant("c", false) == test.waits {
 					t.Errorf("after %s: waits %t", clock.Sub(lost), !test.waits)
 				}
 				clock = clock.Add(half / 9)
 			}
-			if clock = clock.Add(half / 9); b.awaitsOldLeader("c") {
+			if clock = clock.Add(half / 9); !b.grant("c", false) {
 				t.Error("the others wait for too long")
 			}
 		})
@@ -152,7 +155,7 @@ func TestOneOfTwoCandidatesYieldsEvenIfTheirRankingsDiffer(t *testing.T) {
 	}{{ab, ab, "a"}, {ba, ba, "b"}, {ab, ba, "a"}, {ba, ab, "a"}} {
 		clock := Instant(1)
 		a, b := campaigns(&clock, c.ofA...)["a"], campaigns(&clock, c.ofB...)["b"]
-		if !a.grant("b") || !b.grant("a") {
+		if !a.grant("b", false) || !b.grant("a", false) {
 			t.Fatal("a pre-vote was refused")
 		}
 		if byA, byB := a.takeFrom("b", b.better("a")), b.takeFrom("a", a.better("b")); byA != (c.want == "a") || byB != (c.want == "b") {

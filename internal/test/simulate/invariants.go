@@ -122,6 +122,7 @@ var (
 	invNoPreemptIfDead  = declare("No host takes the VIP from a working holder to a service that is known to be dead", isVaried)
 	invLatentFaultStays = declare("A fault of a standby does not move the VIP", isVaried)
 	invReadyIsTrue      = declare("If a host says that a failover would work, a healthy successor serves", isVaried)
+	invSuccessorIsTrue  = declare("The successor that a host names is the one that takes over", isVaried)
 	invNotReadyIsTrue   = declare("If a host says that a failover would not work, no healthy successor serves", isVaried)
 	invNotReadyWarns    = declare("A host that says that a failover would not work has a warning", isVaried)
 	invFenceReadiness   = declare("No host says that a failover would work while nobody can fence the holder", isVaried, hasAgent)

@@ -134,21 +134,37 @@ func (w *world) failOverWith(faults ...*latentFault) (said []control.Failover) {
 	}
 	said, waiting := w.askReadiness()
 	holder.host.powerOffForGood()
-	served := false
+	served, lost := false, time.Now()
 	for end := time.Now().Add(w.recoveryTime() + holder.host.settings.Grace); !served && time.Now().Before(end); time.Sleep(w.detect / 4) {
 		d := w.serving(true)
 		served = d != nil && !slices.Contains(spoiled, d.host)
 	}
+	first := w.firstOpenSince(lost)
 	for _, f := range said {
 		const failure = "a host said %q; then the holder failed, and a healthy successor served: %t"
 		if f.State == control.FailoverReady {
 			w.judge(invReadyIsTrue, served).orFail(failure, f.Text(), served)
+			w.judge(invSuccessorIsTrue, first == f.Successor).unless(exSlowLink, !w.isNear()).unless(exBackoffEnds, waiting).
+				orFail("a host said %q; then the holder failed, and %s took over", f.Text(), first)
 		}
 		if f.State == control.FailoverNotReady {
 			w.judge(invNotReadyIsTrue, !served).unless(exBackoffEnds, waiting).orFail(failure, f.Text(), served)
 		}
 	}
 	return said
+}
+
+// firstOpenSince names the host whose gate has opened first after a time; "" if none has.
+func (w *world) firstOpenSince(since time.Time) (name string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var first time.Time
+	for _, h := range w.hosts {
+		if at := h.kernel.opened; at.After(since) && (name == "" || at.Before(first)) {
+			name, first = h.name, at
+		}
+	}
+	return name
 }
 
 // askReadiness returns what each running host says. waiting reports a back-off, which ends by itself.
