@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/run"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
@@ -55,17 +55,10 @@ func (d *descriptions) of(device *fence.Device, route script.Route) (fence.Metad
 func describeAgent(device *fence.Device, route script.Route) (fence.Metadata, error) {
 	ctx, cancel := context.WithTimeoutCause(context.Background(), metadataTimeout, fmt.Errorf("it is still running after %v", metadataTimeout))
 	defer cancel()
-	output := make(chan string, 1)
-	job := script.Job{
-		Command: program.Command{Argv: []string{device.Agent}}, Fence: &fence.Call{Device: device, Action: fence.Describe},
-		Read: func(r io.Reader) { text, _ := io.ReadAll(r); output <- string(text) },
-	}
-	err := program.Call(func(ctx context.Context) error { return route.Run(ctx, metadataTimeout, job) }).Wait(ctx, time.Second)
-	var text string
-	select {
-	case text = <-output:
-	case <-ctx.Done():
-	}
+	out := run.Tail{Limit: 1 << 20}
+	job := script.Job{Command: program.Command{Argv: []string{device.Agent}}, Fence: &fence.Call{Device: device, Action: fence.Describe}, Read: out.Consume}
+	err := new(run.Runner).Run(ctx, "", func(ctx context.Context) error { return route.Run(ctx, metadataTimeout, job) })
+	text := out.End()
 	if err != nil {
 		return fence.Metadata{}, fmt.Errorf("%w: %s", err, quote(text[strings.LastIndexByte(text, '\n')+1:]))
 	}

@@ -20,7 +20,7 @@ const cloudCheck = "cloud claim"
 
 func (g *group) newReconciler() *cloud.Reconciler {
 	return cloud.New(cloud.Config{
-		Open: g.cfg.Platform.Cloud, View: g.cloudView, Changed: g.node.NextChange, Log: g.cfg.Log,
+		Open: g.cfg.Platform.Cloud, View: g.cloudView, Changed: g.node.NextChange, Bound: g.tenures.Next, Log: g.cfg.Log,
 		Redact: func(text string) string { return g.redactor()(text) },
 		OthersReach: func(term uint64) bool {
 			return g.anyStandby(g.node.Status(), func(p readiness.Part) bool { return p.CloudTerm == term })
@@ -29,11 +29,10 @@ func (g *group) newReconciler() *cloud.Reconciler {
 }
 
 func (g *group) cloudView() cloud.View {
-	s, h := g.node.Status(), g.agent.State().Holding(time.Now())
+	s := g.node.Status()
 	v := cloud.View{Term: s.Term, Member: s.Member && !s.Removed, Reachable: s.Reachable}
-	granted := h.Held && g.kernel.check() == nil // a reload may have added a VIP that another group still has
-	if l := g.node.Lease(); l.Held {             // read last, since a write may follow
-		v.Term, v.Leased, v.Serving = l.Term, true, granted && h.Term == l.Term
+	if t := g.tenure(); t.stage >= leased {
+		v.Term, v.Serving = t.term, t.stage >= bound
 	}
 	return v
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Once `vipd detect` has changed detect, the cluster's value replaces that of the file in the daemon's settings.
@@ -41,7 +41,7 @@ func (h *host) followDetect(ctx context.Context) error {
 		if t := h.node.Timing(); t.Number > 0 && t.Longer() != h.cfg.settings().Detect {
 			if err := h.applyDetect(ctx, t.Longer()); err != nil && ctx.Err() == nil {
 				h.cfg.Log.Warn("cannot apply the cluster's detect to the VIPs yet", zap.Error(err))
-				poll.Sleep(ctx, 5*time.Second)
+				wait.Sleep(ctx, 5*time.Second)
 			}
 			continue
 		}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 const diagnosticsInterval = 2 * time.Second
@@ -20,7 +20,7 @@ const diagnosticsInterval = 2 * time.Second
 // host, so only the leader logs the state of its service and its contact with the members.
 func (h *host) logDiagnostics(ctx context.Context) error {
 	var before []groupDiagnostic
-	for poll.Sleep(ctx, coalesce.Wait(diagnosticsInterval)) && h.stops.Load() == 0 {
+	for wait.Sleep(ctx, coalesce.Wait(diagnosticsInterval)) && h.stops.Load() == 0 {
 		var all []control.Status
 		for _, g := range h.all() {
 			all = append(all, g.api().describeNow(g.node.Status()))

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // A member of a release up to b090464 does not read the record of the dirty hosts. This file tells it of a failed stop
@@ -33,7 +33,7 @@ func (g *group) keepStopFailure() {
 func (g *group) awaitRecordedFailure(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
 	defer cancel()
-	for dirty.Tagged(g.units.Items()) != "" && dirty.Untag(g.node.RecordedStopFailure()) == "" && poll.Sleep(ctx, unstoppedRetry/2) {
+	for dirty.Tagged(g.units.Items()) != "" && dirty.Untag(g.node.RecordedStopFailure()) == "" && wait.Sleep(ctx, unstoppedRetry/2) {
 	}
 }
 
@@ -77,7 +77,7 @@ func (h *host) requestFencingIn(ctx context.Context, name string) error {
 		if err == nil {
 			return nil
 		}
-		if !poll.Sleep(ctx, unstoppedRetry) {
+		if !wait.Sleep(ctx, unstoppedRetry) {
 			return fmt.Errorf("the group that takes over the VIPs may not fence this host: %w", err)
 		}
 	}

@@ -9,14 +9,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/poll"
-
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/restart"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // endpoint is a TCP listener for unauthenticated clients that outlives the
@@ -113,7 +112,7 @@ func (e *endpoint) serve(ctx context.Context) {
 			}
 			e.listener.Store(nil)
 		}
-		if !poll.Sleep(ctx, listenRetry) {
+		if !wait.Sleep(ctx, listenRetry) {
 			return
 		}
 		_ = e.listen(ctx) // the first error was already reported

@@ -9,11 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/poll"
-
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // eventsFile is the file in data_dir that holds the daemon's events up to the
@@ -42,7 +41,7 @@ func startEventFile(ctx context.Context, recorder *events.Recorder, file string,
 	go func() {
 		defer close(ended)
 		for e := range recorder.Follow(following, kept) {
-			if e.Number > kept && isIncident(e) && poll.Sleep(following, persistDelay) {
+			if e.Number > kept && isIncident(e) && wait.Sleep(following, persistDelay) {
 				write()
 			}
 		}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hooks"
@@ -27,17 +26,6 @@ func (h grantedHolders) Claim(ctx context.Context) (election.Claim, error) {
 		return election.Claim{}, err
 	}
 	return h.Holders.Claim(ctx)
-}
-
-// awaitVIPs blocks until the VIPs are granted and no other machine serves them. That may be the previous holder, in
-// another group or in the cluster that it has recovered.
-func (g *group) awaitVIPs(ctx context.Context) error {
-	for g.kernel.check() != nil || g.vacancy.await() != nil {
-		if !poll.Sleep(ctx, unstoppedRetry) {
-			return context.Cause(ctx)
-		}
-	}
-	return nil
 }
 
 // Fence implements [agent.Hooks].

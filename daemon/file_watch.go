@@ -6,15 +6,15 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // watchFile checks every minute whether the configuration file differs from the
 // running configuration. Otherwise an unapplied change would go unnoticed until
 // the next restart, when a mistake in it would stop vipd from starting.
 func (h *host) watchFile(ctx context.Context) error {
-	for poll.Sleep(ctx, coalesce.Wait(time.Minute)) {
+	for wait.Sleep(ctx, coalesce.Wait(time.Minute)) {
 		settings := h.cfg.settings()
 		if pending := pendingChanges(settings, h.readFile); settings == h.cfg.settings() {
 			h.pending.Store(pending)

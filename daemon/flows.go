@@ -7,9 +7,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -26,7 +26,7 @@ func (k *kernel) RelayUsage() vip.RelayUsage {
 func (k *kernel) sweepFlows(ctx context.Context) {
 	const look, rest = 5 * time.Second, time.Minute
 	var last time.Time
-	for left := 0; k.Config().Relay != nil && poll.Sleep(ctx, coalesce.Wait(look)); {
+	for left := 0; k.Config().Relay != nil && wait.Sleep(ctx, coalesce.Wait(look)); {
 		g, u := k.gate.Load(), k.RelayUsage()
 		if g == nil || g.Relay() == nil || u.Connections < u.Limit/2 || u.Connections < left+u.Limit/8 && time.Since(last) < rest {
 			continue

@@ -8,34 +8,26 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/hint"
 )
 
-// grantGuard wraps a [Kernel] to enforce address grants. It never binds a VIP
-// that another group may have, on this or another host. It never opens a gate
-// for such a VIP either, because some hosts have the address configured outside
-// vipd.
-type grantGuard struct {
-	Kernel
+// grants checks that no other group, on this or another host, may have a VIP that the group's gate covers. Such a VIP
+// is never bound. Its gate does not open either, because some hosts have the address configured outside vipd.
+type grants struct {
 	granted func(*config.Config) error
+	allow   func(granted bool) // see [permit.Permit.SetGranted]
 	first   firstGrant
 
 	checking lease.Mutex      // serializes grant checks, so that a stale result cannot overwrite a newer one
 	parts    []*config.Config // the configurations whose VIPs the gate may cover; never empty
-
-	mu         lease.Mutex // never held for long
-	allGranted bool        // all those VIPs are granted
-	deadline   int64       // the requested deadline; passed on only while the VIPs are granted
 }
 
-// guard sets the configurations whose VIPs the gate may cover. While the gate
+// cover sets the configurations whose VIPs the gate may cover. While the gate
 // is being changed, pass both the old and the new one.
-func (k *grantGuard) guard(parts ...*config.Config) {
+func (k *grants) cover(parts ...*config.Config) {
 	k.checking.Lock()
 	k.parts = parts
 	k.checking.Unlock()
@@ -44,7 +36,7 @@ func (k *grantGuard) guard(parts ...*config.Config) {
 
 // check returns nil if all VIPs are granted, and allows or closes the gate
 // accordingly. Call it whenever the grants may have changed.
-func (k *grantGuard) check() error {
+func (k *grants) check() error {
 	k.checking.Lock()
 	defer k.checking.Unlock()
 	var err error
@@ -55,48 +47,25 @@ func (k *grantGuard) check() error {
 	return err
 }
 
-// allow restores the gate's deadline, or closes the gate.
-func (k *grantGuard) allow(free bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if free == k.allGranted {
-		return
-	}
-	if k.allGranted = free; free {
-		k.Kernel.SetDeadline(k.deadline)
-	} else {
-		k.Kernel.SetDeadline(0)
-	}
-}
-
-// SetDeadline moves the deadline of the gate, see [lease.Gate].
-func (k *grantGuard) SetDeadline(boottime int64) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.deadline = boottime; k.allGranted || boottime == 0 {
-		k.Kernel.SetDeadline(boottime)
-	}
-}
-
-// Bind binds the VIPs if they are granted.
-func (k *grantGuard) Bind(validFor time.Duration) error {
+// await is check, after the wait for a first grant.
+func (k *grants) await() error {
 	if k.first.isExpected() {
 		k.first.await()
 	}
-	if err := k.check(); err != nil {
+	err := k.check()
+	if err != nil {
 		k.first.missed.Store(true)
-		return err
 	}
-	return k.Kernel.Bind(validFor)
+	return err
 }
 
-// Bindable returns why Bind would fail, or nil.
-func (k *grantGuard) Bindable() error {
+// obstacle returns why await would fail, or nil.
+func (k *grants) obstacle() error {
 	expected := k.first.isExpected() // read first: the grant may arrive in between
-	if err := k.check(); err != nil && !expected {
+	if err := k.check(); !expected {
 		return err
 	}
-	return k.Kernel.Bindable()
+	return nil
 }
 
 // firstGrant handles the wait for the first grant after a join, or after an
@@ -132,7 +101,7 @@ type claims struct {
 func (g *group) claim(addresses []string) {
 	own := slices.Compact(slices.Sorted(slices.Values(addresses)))
 	g.claims.own.Store(&own)
-	_ = g.kernel.check()
+	_ = g.grants.check()
 	g.host.node.Claim(g.name, own)
 }
 
@@ -177,9 +146,9 @@ func (h *host) previewDisputes(file *config.Config) []cluster.Dispute {
 func (g *group) watchGrants(ctx context.Context) error {
 	for refused := false; ; {
 		changed := g.host.node.NextChange()
-		err := g.kernel.check()
+		err := g.grants.check()
 		if refused && err == nil {
-			g.agent.Report(agent.Bindable{Err: hint.Text(g.kernel.Bindable())})
+			g.reportBindable()
 		}
 		refused = err != nil
 		select {

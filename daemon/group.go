@@ -20,6 +20,7 @@ import (
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/permit"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/cloud"
@@ -27,6 +28,7 @@ import (
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/services"
 	units "github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // group is a set of VIPs that move together, with its Raft log, lease, gate, agent, checks, hooks and
@@ -37,8 +39,10 @@ type group struct {
 	cfg     Config
 	node    *election.Node
 	agent   *agent.Agent
-	kernel  *grantGuard
-	vacancy *vacancyGuard         // inside kernel
+	permit  *permit.Permit
+	grants  *grants
+	vacancy *vacancy
+	tenures *wait.Broadcast       // see [group.tenure]
 	taken   atomic.Pointer[taken] // nil if no VIP is
 	hooks   *scripts
 	units   *services.Manager
@@ -52,7 +56,7 @@ type group struct {
 	claims  claims
 	placed  atomic.Pointer[placement] // changed only under host.reloads
 	blocked atomic.Pointer[error]     // see transaction.keepBlocked
-	recheck chan struct{}             // see [group.wake]
+	recheck wait.Signal               // makes followGrants check the placement
 
 	ending  chan struct{} // closed when the tasks are cancelled
 	stops   atomic.Int32  // number of stop requests
@@ -77,14 +81,16 @@ type group struct {
 func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.Node, error)) (*group, error) {
 	previous := h.prepareKernel(&cfg)
 	c := cfg.settings()
-	vacancy := newVacancyGuard(cfg.Kernel)
-	k := &grantGuard{Kernel: vacancy, parts: []*config.Config{c}}
+	tenures := new(wait.Broadcast)
+	v := &vacancy{verdicts: tenures, wanted: wait.NewSignal(), left: wait.NewSignal()}
+	v.permit = permit.New(cfg.Kernel, v.wanted.Send, tenures.Send)
+	k := &grants{allow: v.permit.SetGranted, parts: []*config.Config{c}}
 	placed := &placement{want: c, active: c}
 	opened := h.limitInheritance(&cfg, previous)
 	node, err := openNode(election.Config{
 		Name: c.Node.Name, Address: c.Node.Address, Version: cfg.Version, Detect: c.Detect, Witness: c.Node.Witness, Settings: h.membership(placed),
 		Disk: cfg.Disk, Machine: cfg.Machine, Listener: cfg.Listener, Dial: cfg.Dial, Wire: cfg.Wire, Left: cfg.Left,
-		Gate: k, Now: cfg.Now, Alarm: cfg.Alarm, Log: cfg.Log, Store: cfg.Store, Resume: previous.election(),
+		Gate: v.permit, Now: cfg.Now, Alarm: cfg.Alarm, Log: cfg.Log, Store: cfg.Store, Resume: previous.election(),
 	})
 	if opened(); err != nil {
 		return nil, err
@@ -100,8 +106,8 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	manager.Share(&h.items)
 	manager.Unmanage(node.Paused() && node.Maintenance().Unmanaged())
 	g := &group{
-		host: h, name: cfg.Group.Name, cfg: cfg, node: node, kernel: k, vacancy: vacancy, claims: claims{node: h.node, group: cfg.Group.Name},
-		units: manager, agents: resources, recheck: make(chan struct{}, 1),
+		host: h, name: cfg.Group.Name, cfg: cfg, node: node, permit: v.permit, grants: k, vacancy: v, tenures: tenures, claims: claims{node: h.node, group: cfg.Group.Name},
+		units: manager, agents: resources, recheck: wait.NewSignal(),
 		ending: make(chan struct{}), pausing: make(chan struct{}, 1), inherited: make(chan []cluster.Connection, inheritedLists),
 	}
 	g.hooks = &scripts{g: g}
@@ -120,7 +126,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	}
 	g.agent = agent.New(agent.Config{
 		Policy: policy(c), Paused: node.Paused(), Resume: g.resume(previous),
-		Election: node, Mover: reportingMover{mover, &g.resets}, Holders: grantedHolders{holders, g}, Kernel: tolerantKernel{&greetingKernel{Kernel: g.paced(reportingKernel{k, &g.resets}), group: g}, g.tolerance},
+		Election: agentElection{node, tenures}, Mover: reportingMover{mover, &g.resets}, Holders: grantedHolders{holders, g}, Kernel: &agentKernel{Kernel: cfg.Kernel, g: g},
 		Hooks: g.hooks, Units: g.hooks, Place: g.hooks, Record: serviceRecord{g}, ValidFor: func() time.Duration { return addressLifetime(g.cfg.settings().Detect) },
 		AwaitProbes: g.probes.AwaitProbes, CheckService: g.checkService, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
 		HookEnded: func(h agent.Hook) { g.drills.NoteHook(h) },
@@ -131,7 +137,9 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	cfg.Monitor.SetLinkTolerance(g.tolerance)
 	cfg.Monitor.SetRestarts(manager.Restarted)
 	cfg.Monitor.Set(g.withUnitChecks(c, g.withCloudCheck(c, cfg.Monitor.Checks())))
-	g.addFeatures()
+	if g.addFeatures(); previous != nil {
+		g.cloud.Resume(previous.Cloud)
+	}
 	return g, nil
 }
 
@@ -142,11 +150,11 @@ func (g *group) addFeatures() {
 		Node: g.node, Agent: g.agent, Monitor: cfg.Monitor, Units: g.units, Settings: cfg.settings, Target: g.drillTarget, Forecast: forecastDrill, Previous: cfg.Rehearsed, Ending: g.ending, Log: cfg.Log,
 		CarriesGroups: func() bool { return g == g.host.main && len(g.host.activeGroups()) > 0 },
 	})
-	g.probes = lbprobe.Timer{Node: g.node, Probers: cfg.Probers, Settings: cfg.settings, State: g.agent.State, Answering: g.answering, Log: cfg.Log}
-	g.relay = relay.Keeper{Node: g.node, Host: g.host.node, GroupID: cfg.Group.ID, Settings: cfg.settings, Tunnel: func() relay.Tunnel { return cfg.Kernel.Relay() }, MayServe: g.vacancy.isCleared, Log: cfg.Log}
+	g.probes = lbprobe.Timer{Node: g.node, Probers: cfg.Probers, Settings: cfg.settings, State: g.agent.State, Answering: g.has(answering), Log: cfg.Log}
+	g.relay = relay.Keeper{Node: g.node, Host: g.host.node, GroupID: cfg.Group.ID, Settings: cfg.settings, Tunnel: func() relay.Tunnel { return cfg.Kernel.Relay() }, MayServe: g.permit.Vacant, Log: cfg.Log}
 	g.sender, g.cloud = g.newSender(), g.newReconciler()
 	g.setCloud(cfg.settings())
-	g.conflicts = netcheck.Conflicts{Holds: func() bool { return g.node.Lease().Held && g.kernel.check() == nil && g.vacancy.owner.Load() == nil }, Owners: g.probeRivals, Log: cfg.Log}
+	g.conflicts = netcheck.Conflicts{Holds: g.has(permitted), Owners: g.probeRivals, Log: cfg.Log}
 	g.evacuation = evacuate.Group{Node: g.node, Transfer: g.agent.Transfer, Drained: g.drained, Settings: cfg.settings, Log: cfg.Log}
 }
 
@@ -209,21 +217,6 @@ func (g *group) releaseKernel(member bool) error {
 	g.cfg.Log.Info("the gate blocks the VIPs on this host while vipd is stopped",
 		zap.String("hint", `to use them here without vipd: "Uninstalling" in docs/install.md`))
 	return g.cfg.Kernel.Close()
-}
-
-// answering reports whether load balancers should send traffic to this host. It
-// reads the lease directly, since the agent may lag.
-func (g *group) answering() bool {
-	select {
-	case <-g.ending:
-		return false
-	default:
-	}
-	g.kernel.mu.Lock()
-	granted := g.kernel.allGranted // the agent learns of a missing grant only when it renews the addresses
-	g.kernel.mu.Unlock()
-	state, lease := g.agent.State(), g.node.Lease()
-	return granted && g.vacancy.isCleared() && state.Answering() && lease.Held && lease.Term == state.Lease.Term
 }
 
 // elect runs the group's election.

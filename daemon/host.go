@@ -64,7 +64,7 @@ func openHost(cfg Config) (*Session, error) {
 		_ = cfg.Listener.Close() // the election may have closed it already
 		return nil, err
 	}
-	g.kernel.first.pending, g.kernel.first.await = h.node.AwaitsFirstGrant, g.awaitFirstGrant
+	g.grants.first.pending, g.grants.first.await = h.node.AwaitsFirstGrant, g.awaitFirstGrant
 	h.fileDetect.Store(int64(cfg.settings().Detect))
 	h.main, h.groups = g, []*group{g}
 	for _, part := range cfg.settings().Groups { // before they run, so that a restart keeps their grants

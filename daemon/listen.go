@@ -9,10 +9,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/poll"
-
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // listen opens the peer port on node.address. It retries for up to 5 s, because
@@ -25,7 +24,7 @@ func listen(ctx context.Context, address netip.AddrPort) (net.Listener, error) {
 		if !errors.Is(err, syscall.EADDRNOTAVAIL) || time.Since(began) > timeout {
 			return listener, err
 		}
-		if !poll.Sleep(ctx, pause) {
+		if !wait.Sleep(ctx, pause) {
 			return nil, err
 		}
 	}

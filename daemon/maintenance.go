@@ -8,10 +8,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // stopPoll is the pause between two looks at a service that is being stopped.
@@ -30,7 +30,7 @@ func (a api) StopService(ctx context.Context) error {
 		if err != nil || len(hosts) == 0 {
 			return withExitCode(err)
 		}
-		if h := hosts[0]; h.Finding != dirty.Stopping || time.Now().After(end) || !poll.Sleep(ctx, stopPoll) {
+		if h := hosts[0]; h.Finding != dirty.Stopping || time.Now().After(end) || !wait.Sleep(ctx, stopPoll) {
 			why := strings.TrimSuffix(", where "+h.Failure, ", where ")
 			return hint.New("no host starts the service now, but it may still run on "+h.Name+why, "see `vipd status`, and repeat this command")
 		}
@@ -54,7 +54,7 @@ func (a api) UnmanageService(ctx context.Context) error {
 			return a.unmanage()
 		}
 		stays := s.Orders.Paused && !idle && (s.Search.Alone || s.Lease.Frozen)
-		if stays || time.Now().After(end) || !poll.Sleep(ctx, stopPoll) {
+		if stays || time.Now().After(end) || !wait.Sleep(ctx, stopPoll) {
 			return hint.New("this host is paused, but the service has not stopped here, so vipd still manages it",
 				"see `vipd status`; if no other host can take over, run `vipd service stop` first")
 		}

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // runNamedGroups runs each named group of the cluster as soon as this host knows of it, until ctx ends
@@ -59,7 +59,7 @@ func (h *host) runNamedGroup(ctx context.Context, g cluster.Group) {
 		if time.Since(began) > time.Minute {
 			pause = firstGroupRetry
 		}
-		if poll.Sleep(ctx, pause) { // the group's gate is closed, and it misses reloads
+		if wait.Sleep(ctx, pause) { // the group's gate is closed, and it misses reloads
 			h.node.Claim(g.Name, addressStrings(h.cfg.settings().In(g.Name)))
 		}
 		pause = min(2*pause, longestGroupRetry)

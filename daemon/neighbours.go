@@ -22,29 +22,8 @@ func (g *group) newSender() *pace.Sender {
 	return g.queues.NewSender(pace.Config{
 		VIPs: g.cfg.Platform.Config, Send: g.cfg.Platform.SendAnnouncements, Log: g.cfg.Log,
 		Term:  func() uint64 { return g.node.Lease().Term },
-		Holds: func() bool { return g.node.Lease().Held && g.agent.State().Addresses.Complete },
+		Holds: g.has(bound),
 	})
-}
-
-// paced returns k with the agent's announcements going through the queue.
-func (g *group) paced(k Kernel) Kernel {
-	if _, bare := g.cfg.Platform.(bareKernel); bare {
-		return k
-	}
-	return pacedKernel{k, g}
-}
-
-type pacedKernel struct {
-	Kernel
-	group *group
-}
-
-func (k pacedKernel) Announce() error {
-	return k.group.sender.Announce(k.group.cfg.Platform.Config().Addresses)
-}
-
-func (k pacedKernel) AnnounceAdded() error {
-	return k.group.sender.Announce(k.group.cfg.Platform.Added())
 }
 
 // probeRivals probes once for each VIP that this host holds.

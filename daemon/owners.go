@@ -40,7 +40,7 @@ func (h *host) checkNoOtherOwner() error {
 	for _, part := range h.cfg.settings().Groups {
 		named = append(named, part.VIP)
 	}
-	own, ownErr := h.main.kernel.Owners(vip.Questions)
+	own, ownErr := h.main.cfg.Kernel.Owners(vip.Questions)
 	others, err := h.owners(named)
 	if err := errors.Join(ownErr, err); err != nil {
 		h.cfg.Log.Warn("cannot check for duplicate addresses", zap.Error(err))

@@ -114,14 +114,14 @@ func (g *group) canWithhold() bool {
 func (g *group) activate(ctx context.Context, want *config.Config) error {
 	before, after := g.placed.Load(), g.place(want)
 	now, next := before.active, after.active
-	blocked := g.kernel.check() != nil
+	blocked := g.grants.check() != nil
 	err := g.agent.Adopt(ctx, func(validFor time.Duration) (agent.PolicyChanged, error) {
-		g.kernel.guard(now, next)
+		g.grants.cover(now, next)
 		if err := g.changeKernel(before, after, validFor); err != nil {
-			g.kernel.guard(now)
+			g.grants.cover(now)
 			return agent.PolicyChanged{}, err
 		}
-		g.kernel.guard(next)
+		g.grants.cover(next)
 		g.placed.Store(after)
 		g.node.Set(g.host.membership(after)) // before the agent asks again whose service has had the VIPs
 		g.cfg.Events.Redact(want.Redact())   // before the first call of a new script
@@ -139,8 +139,8 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		return err
 	}
 	g.units.Wake() // only now, since the new policy may have ended the supervision
-	if blocked && g.kernel.check() == nil {
-		g.agent.Report(agent.Bindable{Err: hint.Text(g.kernel.Bindable())})
+	if blocked && g.grants.check() == nil {
+		g.reportBindable()
 	}
 	return nil
 }
@@ -199,14 +199,6 @@ func (g *group) reconcile(ctx context.Context) error {
 	return g.activate(ctx, g.cfg.settings())
 }
 
-// wake makes followGrants check the placement.
-func (g *group) wake() {
-	select {
-	case g.recheck <- struct{}{}:
-	default:
-	}
-}
-
 // followGrants keeps the placement in line with the grants until ctx ends.
 func (g *group) followGrants(ctx context.Context) error {
 	for failure := ""; ; {
@@ -232,11 +224,4 @@ func (g *group) followGrants(ctx context.Context) error {
 			return nil
 		}
 	}
-}
-
-// serves reports whether the group's VIPs are bound on this host under its
-// lease. A leader may hold the lease without them, if there are none or they
-// are not granted.
-func (g *group) serves() bool {
-	return g.node.Lease().Held && g.placed.Load().active.HasVIP() && g.agent.State().Addresses.Complete
 }

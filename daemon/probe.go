@@ -7,14 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/poll"
-
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // probe serves load balancer health probes. While its port is in use, this host
@@ -65,7 +64,7 @@ func (g *group) role(ctx context.Context) control.Role {
 	for began := time.Now(); ; {
 		now := g.roleNow()
 		awaited := g.relaysAsStandby() || g.agent.State().Restart.InProgress()
-		if now != control.RoleStandby || !awaited || time.Since(began) >= holderWait || !poll.Sleep(ctx, holderWait/100) {
+		if now != control.RoleStandby || !awaited || time.Since(began) >= holderWait || !wait.Sleep(ctx, holderWait/100) {
 			g.drain.Note(g.cfg.Probers.Last(), now.Passes())
 			return now
 		}
@@ -75,7 +74,7 @@ func (g *group) role(ctx context.Context) control.Role {
 func (g *group) roleNow() control.Role {
 	_, relays := g.relay.Target()
 	switch entrance := g.relaysAsStandby(); {
-	case entrance && g.node.Lease().Held, !entrance && g.answering():
+	case entrance && g.node.Lease().Held, !entrance && g.tenure().stage == answering:
 		return control.RoleHolder
 	case entrance && relays && g.drains():
 		return control.RoleDraining

@@ -38,21 +38,16 @@ func newVerifier(h *host) verifier {
 	v := verifier{host: h, devices: fence.NewWatcher()}
 	probes := append(h.cfg.Platform.Probes(h.cfg.settings()), readiness.Probe{Run: v.probeGroups}, readiness.Probe{Run: v.probeClouds})
 	v.Monitor = failover.NewMonitor(failover.Config{
-		Status: h.node.Status, Ask: h.node.Ask, Exchange: h.node.ExchangeReadiness, Parts: v.parts, Probes: probes, Found: v.rank,
+		Status: h.node.Status, Ask: h.node.Ask, Exchange: h.node.ExchangeReadiness, Parts: v.parts, Probes: probes, Changed: v.rank,
 	})
 	return v
 }
 
 // rank tells each group if this host knows that it could not serve it.
-func (v verifier) rank(problems []readiness.Problem) {
+func (v verifier) rank() {
+	k := v.host.verifier.Knowledge(v.host.node.Status().ID)
 	for _, g := range v.host.all() {
-		why := ""
-		for _, p := range problems {
-			if p.Effect == readiness.NoService && (len(p.Groups) == 0 || slices.Contains(p.Groups, g.name)) {
-				why = p.Text
-			}
-		}
-		g.node.SetNoService(why)
+		g.node.SetNoService(failover.NoService(g.node.Status(), g.name, k))
 	}
 }
 

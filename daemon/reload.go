@@ -12,9 +12,9 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -196,7 +196,7 @@ const claimDelay = time.Second
 // afterClaims repeats a check that depends on the claims of other members until it passes, for claimDelay at most.
 func afterClaims(ctx context.Context, check func() error) error {
 	for deadline := time.Now().Add(claimDelay); ; {
-		if err := check(); err == nil || time.Now().After(deadline) || !poll.Sleep(ctx, claimDelay/20) {
+		if err := check(); err == nil || time.Now().After(deadline) || !wait.Sleep(ctx, claimDelay/20) {
 			return err
 		}
 	}

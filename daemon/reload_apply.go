@@ -8,16 +8,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/event"
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -137,7 +136,7 @@ func (t *transaction) move(ctx context.Context) error {
 // their end. Such a group would otherwise start its service as soon as prepare takes the disputed VIPs out.
 func (t *transaction) keepBlocked() {
 	for _, c := range t.changes {
-		if err := c.kernel.check(); err != nil && c.blocked.CompareAndSwap(nil, &err) {
+		if err := c.grants.check(); err != nil && c.blocked.CompareAndSwap(nil, &err) {
 			t.undo = append(t.undo, func(context.Context) error { c.unblock(); return nil })
 		}
 	}
@@ -145,8 +144,8 @@ func (t *transaction) keepBlocked() {
 
 // unblock ends the effect of keepBlocked.
 func (g *group) unblock() {
-	if g.blocked.Swap(nil) != nil && g.kernel.check() == nil {
-		g.agent.Report(agent.Bindable{Err: hint.Text(g.kernel.Bindable())})
+	if g.blocked.Swap(nil) != nil && g.grants.check() == nil {
+		g.reportBindable()
 	}
 }
 
@@ -221,7 +220,7 @@ func (t *transaction) rollback(ctx context.Context) error {
 		return nil
 	}
 	for _, c := range t.changes {
-		c.wake()
+		c.recheck.Send()
 	}
 	return fmt.Errorf("%w: %s", errRollback, hint.Text(failures))
 }
@@ -252,7 +251,7 @@ func (t *transaction) commit(ctx context.Context) (warnings []string) {
 			_ = t.host.node.AwaitGrant(ctx, c.name, addressStrings(c.next)) // else the status shows the dispute
 		}
 		_ = c.reconcile(ctx) // followGrants retries, and logs the error
-		c.wake()
+		c.recheck.Send()
 	}
 	return warnings
 }
@@ -323,7 +322,7 @@ func (h *host) catchUp(ctx context.Context, g *group) error {
 		if !logged {
 			g.cfg.Log.Warn("the current configuration is not applied to the group yet", zap.Error(err), zap.String("hint", hint.Of(err)))
 		}
-		if !poll.Sleep(ctx, time.Second) {
+		if !wait.Sleep(ctx, time.Second) {
 			return nil
 		}
 	}

@@ -13,11 +13,11 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/restart"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file has the old process's part of `vipd restart`; resume.go has the new one's. The old process shuts nothing
@@ -69,7 +69,7 @@ func (h *host) Restart(ctx context.Context, order control.Restart) (control.Rest
 	h.cfg.Log.Info("restarting", zap.String("version", plan.Version))
 	for began := time.Now(); ; {
 		err := h.replace(ctx, plan, outcome)
-		if _, busy := errors.AsType[busyError](err); busy && h.stops.Load() == 0 && time.Since(began) < idleTimeout && poll.Sleep(ctx, 50*time.Millisecond) {
+		if _, busy := errors.AsType[busyError](err); busy && h.stops.Load() == 0 && time.Since(began) < idleTimeout && wait.Sleep(ctx, 50*time.Millisecond) {
 			continue
 		} else if busy {
 			err = hint.Add(err, "see `vipd status`, and run the command again")
@@ -269,7 +269,7 @@ func suspend(ctx context.Context, groups []*group) ([]groupRecord, error) {
 			}
 			records[i] = groupRecord{
 				Layout: layout(g.cfg.settings()), Agent: state, Checks: g.cfg.Monitor.Verdict().Checks,
-				Accounted: g.vacancy.isCleared(), HookStarted: state.Run.Service == dirty.MayRun, UnitsStarted: state.MayRun(),
+				Accounted: g.permit.Vacant(), Cloud: g.cloud.Confirmation(), HookStarted: state.Run.Service == dirty.MayRun, UnitsStarted: state.MayRun(),
 			}
 			return nil
 		})
@@ -282,7 +282,7 @@ func suspend(ctx context.Context, groups []*group) ([]groupRecord, error) {
 func awaitRenewal(ctx context.Context, n *election.Node) {
 	detect := n.Detect()
 	enough := min(detect*72/100, time.Second)
-	for began := time.Now(); n.Lease().Left < enough && time.Since(began) < min(detect/5, suspendTimeout/4) && poll.Sleep(ctx, detect/250); {
+	for began := time.Now(); n.Lease().Left < enough && time.Since(began) < min(detect/5, suspendTimeout/4) && wait.Sleep(ctx, detect/250); {
 	}
 }
 

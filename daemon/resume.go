@@ -12,11 +12,12 @@ import (
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/cloud"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // record is what a process passes on to the one that replaces it, which may be of a later release; see
@@ -33,9 +34,11 @@ type groupRecord struct {
 	Election     election.Record `json:"election"`
 	Agent        agent.State     `json:"agent"`
 	Checks       []health.Result `json:"checks"`
-	Accounted    bool            `json:"accounted"`     // see [vacancyGuard.cleared]
+	Accounted    bool            `json:"accounted"`     // see [permit.Permit.SetVacant]
 	HookStarted  bool            `json:"hook_started"`  // no hook has stopped the service since its start
 	UnitsStarted bool            `json:"units_started"` // the same for the units
+
+	Cloud cloud.Confirmation `json:"cloud,omitzero"`
 }
 
 func (r record) encode() ([]byte, error) {
@@ -139,7 +142,7 @@ func (h *host) awaitResumption(ctx context.Context) error {
 		groups := h.all()
 		return len(groups) >= len(in.Groups) && !slices.ContainsFunc(groups, func(g *group) bool { return g.node.Resuming() })
 	}
-	for began := time.Now(); !resumed() && time.Since(began) < uncheckedTimeout && poll.Sleep(ctx, uncheckedTimeout/100); {
+	for began := time.Now(); !resumed() && time.Since(began) < uncheckedTimeout && wait.Sleep(ctx, uncheckedTimeout/100); {
 	}
 	return nil
 }
@@ -158,7 +161,7 @@ func (g *group) resume(r *groupRecord) *agent.State {
 		return nil
 	}
 	state := r.Agent.WithRun(r.HookStarted).Resumed(g.host.inherited.until)
-	g.vacancy.setCleared(r.Accounted && time.Now().Before(g.host.inherited.until))
+	g.permit.SetVacant(r.Accounted && time.Now().Before(g.host.inherited.until))
 	g.cfg.Monitor.Resume(r.Checks)
 	if g.hooks.last = string(state.Hook.Role); state.Hook.Role != "" {
 		g.units.Resume(r.UnitsStarted && state.Hook.Role == agent.Master)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/poll"
-
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
@@ -13,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // scheduleTransfer schedules a switchover. The target's health is not checked, since it
@@ -40,7 +39,7 @@ func (a api) scheduleTransfer(ctx context.Context, t control.Transfer, s cluster
 // leader when it is due. The schedule is cleared first, so that it runs at most
 // once.
 func (g *group) runScheduledTransfer(ctx context.Context) error {
-	for poll.Sleep(ctx, coalesce.Wait(time.Second)) {
+	for wait.Sleep(ctx, coalesce.Wait(time.Second)) {
 		if !g.node.Leading() {
 			continue
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // keepScriptRunner keeps the script runner running and informed until stop is called, even after ctx is done: the
@@ -14,7 +14,7 @@ import (
 func keepScriptRunner(ctx context.Context, settings *atomic.Pointer[config.Config]) (stop func()) {
 	ctx, stop = context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
-		for poll.Sleep(ctx, coalesce.Wait(scriptCheckInterval)) {
+		for wait.Sleep(ctx, coalesce.Wait(scriptCheckInterval)) {
 			if cfg := settings.Load(); cfg != nil {
 				cfg.RegisterScripts(ctx)
 			}

@@ -154,7 +154,7 @@ func (s *Session) Stop() { s.stop() }
 
 // Answering reports whether load balancers should send traffic to this host. It
 // reads the lease directly, since the agent may lag.
-func (s *Session) Answering() bool { return s.group.answering() }
+func (s *Session) Answering() bool { return s.group.tenure().stage == answering }
 
 // Scrape returns this host's metrics. It contacts no other host and does not
 // block.

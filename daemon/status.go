@@ -99,7 +99,7 @@ func (a api) gateStatus(now lease.Instant) control.Gate {
 
 func (a api) vipStatus() control.VIP {
 	here, cfg := a.agent.State().Addresses, a.cfg.settings().VIP
-	v := control.VIP{Addresses: prefixStrings(cfg), Bound: here.Complete || here.UnbindErr != "", Answering: a.answering()}
+	v := control.VIP{Addresses: prefixStrings(cfg), Bound: here.Complete || here.UnbindErr != "", Answering: a.tenure().stage == answering}
 	routing := a.routing()
 	v.Routes, v.Rules, v.NoAddress = routeStates(routing.Routes), routeStates(routing.Rules), a.cfg.settings().NoAddress
 	if holder, known := a.relay.Target(); known {

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/daemon/internal/netcheck"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
 // If the probe finds another machine with only some of a group's VIPs, those are withheld, see [placement]. The
-// [vacancyGuard] then asks only for the others.
+// [vacancy] then asks only for the others.
 
 // taken is the VIPs that a group leaves to other machines.
 type taken struct {
@@ -44,11 +44,8 @@ func (g *group) leaveTo(owners []vip.Owner) {
 	}
 	if len(except(addressStrings(g.placed.Load().active), next.addresses())) > 0 && g.canWithhold() {
 		g.taken.Store(next)
-		g.wake()
-		select {
-		case g.vacancy.left <- struct{}{}:
-		default:
-		}
+		g.recheck.Send()
+		g.vacancy.left.Send()
 	}
 }
 
@@ -74,7 +71,7 @@ func (g *group) watchTaken(ctx context.Context) error {
 			case <-ctx.Done():
 			}
 		}
-		if !poll.Sleep(ctx, time.Second) {
+		if !wait.Sleep(ctx, time.Second) {
 			return nil
 		}
 		was := g.taken.Load()
@@ -95,6 +92,6 @@ func (g *group) watchTaken(ctx context.Context) error {
 		default:
 			g.taken.CompareAndSwap(was, &taken{still, time.Now()})
 		}
-		g.wake()
+		g.recheck.Send()
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/poll"
-
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 func TestTheDaemonIsReadyWhenAllTasksAreOrTakeTooLong(t *testing.T) {
@@ -30,7 +30,7 @@ func TestTheDaemonIsReadyWhenAllTasksAreOrTakeTooLong(t *testing.T) {
 				var tasks []task
 				for _, takes := range test.takes {
 					tasks = append(tasks, task{takes.String(), func(ctx context.Context, ready func()) error {
-						if poll.Sleep(ctx, takes) {
+						if wait.Sleep(ctx, takes) {
 							ready()
 						}
 						<-ctx.Done()

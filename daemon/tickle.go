@@ -10,7 +10,6 @@ import (
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/daemon/internal/netcheck"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/vip"
@@ -71,23 +70,10 @@ func (k *kernel) reset(b *vip.Binder, obsolete func() bool) error {
 	return errors.Join(err, translated)
 }
 
-// reportingKernel and reportingMover record the agent's failures to reset connections, for the status.
-type (
-	reportingKernel struct {
-		Kernel
-		resets *netcheck.Resets
-	}
-	reportingMover struct {
-		agent.Mover
-		resets *netcheck.Resets
-	}
-)
-
-func (k reportingKernel) ResetConnections() error { return k.resets.Note(k.Kernel.ResetConnections()) }
-
-func (k reportingKernel) Connections() ([]cluster.Connection, error) {
-	found, err := k.Kernel.Connections()
-	return found, k.resets.Note(err)
+// reportingMover records the agent's failures to pass connections on, for the status.
+type reportingMover struct {
+	agent.Mover
+	resets *netcheck.Resets
 }
 
 func (m reportingMover) Bequeath(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
@@ -187,13 +173,7 @@ func (g *group) dropInherited(ctx context.Context) {
 // awaitService waits until the notify script has started the service, and reports false if that
 // takes longer than the script may take.
 func (g *group) awaitService(ctx context.Context) bool {
-	for end := time.Now().Add(g.cfg.settings().Hooks.Timeout + time.Second); time.Now().Before(end); {
-		if h := g.agent.State().Holding(time.Now()); h.Held && h.Starting == 0 {
-			return true
-		}
-		if !poll.Sleep(ctx, servicePollInterval) {
-			return false
-		}
-	}
-	return false
+	ctx, cancel := context.WithTimeout(ctx, g.cfg.settings().Hooks.Timeout+time.Second)
+	defer cancel()
+	return g.awaitTenure(ctx, func() bool { return g.tenure().stage >= bound && g.agent.State().Holding(time.Now()).Starting == 0 })
 }

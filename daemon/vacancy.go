@@ -7,28 +7,25 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/daemon/internal/permit"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
-// vacancyGuard wraps a [Kernel] so that this host does not take VIPs that another machine serves. A lease only
-// excludes the other members. So unless this host has recently seen its cluster serve the VIPs, the gate stays closed
-// until a probe has found no other owner. An ordinary failover does not wait for that.
-type vacancyGuard struct {
-	Kernel
-	wanted chan struct{}                   // signalled when a lease waits for the probe
-	left   chan struct{}                   // signalled when the group leaves some VIPs to another machine, see [taken]
-	owner  atomic.Pointer[diag.Diagnostic] // the last probe has found one; else nil
-
-	mu       lease.Mutex
-	cleared  bool          // the cluster accounts for the VIPs
-	deadline int64         // the requested deadline; passed on only while cleared
-	verdict  chan struct{} // closed after the next probe
+// vacancy keeps this host from taking VIPs that another machine serves. A lease only excludes the other members. So
+// unless this host has recently seen its cluster serve the VIPs, the gate stays closed until a probe has found no
+// other owner. An ordinary failover does not wait for that.
+type vacancy struct {
+	permit   *permit.Permit
+	verdicts *wait.Broadcast                 // is sent after each probe
+	wanted   wait.Signal                     // a lease waits for the probe
+	left     wait.Signal                     // the group leaves some VIPs to another machine, see [taken]
+	owner    atomic.Pointer[diag.Diagnostic] // the last probe has found one; else nil
 }
 
 const (
@@ -40,64 +37,19 @@ const (
 	verdictTimeout = 2 * time.Second
 )
 
-func newVacancyGuard(k Kernel) *vacancyGuard {
-	return &vacancyGuard{Kernel: k, wanted: make(chan struct{}, 1), left: make(chan struct{}, 1), verdict: make(chan struct{})}
-}
-
-// SetDeadline moves the deadline of the gate, see [lease.Gate].
-func (k *vacancyGuard) SetDeadline(boottime int64) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.deadline = boottime; k.cleared || boottime == 0 {
-		k.Kernel.SetDeadline(boottime)
-		return
-	}
-	k.ask()
-}
-
-func (k *vacancyGuard) ask() {
-	select {
-	case k.wanted <- struct{}{}:
-	default:
-	}
-}
-
-// setCleared passes the deadline on, or holds the following ones back.
-func (k *vacancyGuard) setCleared(cleared bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if cleared && !k.cleared && k.deadline != 0 {
-		k.Kernel.SetDeadline(k.deadline)
-	}
-	k.cleared = cleared
-	close(k.verdict)
-	k.verdict = make(chan struct{})
-}
-
-func (k *vacancyGuard) state() (cleared bool, verdict <-chan struct{}) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.cleared, k.verdict
-}
-
-func (k *vacancyGuard) isCleared() bool {
-	cleared, _ := k.state()
-	return cleared
-}
-
 var errNotProbed = hint.New("the check for other machines with the VIPs has not finished", "vipd retries")
 
 // await returns nil if this host may take the VIPs, after a probe if necessary.
-func (k *vacancyGuard) await() error {
+func (k *vacancy) await() error {
 	for timeout := time.After(verdictTimeout); ; {
-		cleared, verdict := k.state()
-		if cleared {
+		verdict := k.verdicts.Next()
+		if k.permit.Vacant() {
 			return nil
 		}
 		if d := k.owner.Load(); d != nil {
 			return d.Err()
 		}
-		k.ask()
+		k.wanted.Send()
 		select {
 		case <-verdict:
 		case <-timeout:
@@ -106,32 +58,16 @@ func (k *vacancyGuard) await() error {
 	}
 }
 
-// Bind binds the VIPs unless another machine has them.
-func (k *vacancyGuard) Bind(validFor time.Duration) error {
-	if err := k.await(); err != nil {
-		return err
-	}
-	return k.Kernel.Bind(validFor)
-}
-
-// Bindable returns why Bind would fail, or nil.
-func (k *vacancyGuard) Bindable() error {
-	if d := k.owner.Load(); d != nil {
-		return d.Err()
-	}
-	return k.Kernel.Bindable()
-}
-
-// vacancy is the state of [group.watchVacancy].
-type vacancy struct {
+// sightings is the state of [group.watchVacancy].
+type sightings struct {
 	since    time.Time // since when the group has no holder; zero if it may have one
 	answered time.Time // when another owner last answered
 }
 
-// watchVacancy keeps the guard informed, and probes for it.
+// watchVacancy keeps the permit informed, and probes for it.
 func (g *group) watchVacancy(ctx context.Context) error {
 	k := g.vacancy
-	var v vacancy
+	var v sightings
 	for wanted, unconfirmed := false, 0; ; {
 		changed, s := g.node.NextChange(), g.node.Status()
 		limit := vacancyLimit(s)
@@ -140,26 +76,26 @@ func (g *group) watchVacancy(ctx context.Context) error {
 		} else if v.since.IsZero() {
 			v.since = time.Now()
 		}
-		cleared := k.isCleared()
-		wait := time.Hour
+		cleared := g.permit.Vacant()
+		pause := time.Hour
 		switch {
 		case cleared && v.since.IsZero():
 		case cleared && time.Since(v.since) < limit:
-			wait = limit - time.Since(v.since)
+			pause = limit - time.Since(v.since)
 		case cleared:
-			k.setCleared(false)
+			g.permit.SetVacant(false)
 		case g.host.vouches(g.name) || g.servedByPeer(ctx, s):
 			g.noteOwners(nil)
-			k.setCleared(true)
-			v, unconfirmed = vacancy{}, 0
+			g.permit.SetVacant(true)
+			v, unconfirmed = sightings{}, 0
 			continue
 		case wanted || k.owner.Load() != nil:
 			if g.probeOwners(&v) {
 				continue
 			}
-			wait = time.Second
+			pause = time.Second
 		case v.since.IsZero(): // the leader is about to bind the VIPs
-			wait = min(50*time.Millisecond<<min(unconfirmed, 10), 2*time.Second)
+			pause = min(50*time.Millisecond<<min(unconfirmed, 10), 2*time.Second)
 			unconfirmed++
 		}
 		asked := k.wanted
@@ -170,7 +106,7 @@ func (g *group) watchVacancy(ctx context.Context) error {
 		case <-asked:
 			wanted = true
 		case <-changed:
-		case <-time.After(wait):
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return nil
 		}
@@ -196,9 +132,9 @@ func (g *group) servedByPeer(ctx context.Context, s cluster.Status) bool {
 
 // probeOwners probes once, and reports whether that has cleared this host. After another owner has fallen
 // silent, the next lease probes again.
-func (g *group) probeOwners(v *vacancy) (cleared bool) {
+func (g *group) probeOwners(v *sightings) (cleared bool) {
 	k := g.vacancy
-	owners, err := k.Owners(vip.Questions)
+	owners, err := g.cfg.Kernel.Owners(vip.Questions)
 	if err != nil { // a host that cannot ask must not keep the service down
 		g.cfg.Log.Warn("cannot check for duplicate addresses", zap.Error(err))
 	}
@@ -208,11 +144,11 @@ func (g *group) probeOwners(v *vacancy) (cleared bool) {
 		g.noteOwners(owners)
 		g.leaveTo(owners)
 	case k.owner.Load() == nil:
-		*v, cleared = vacancy{}, true
+		*v, cleared = sightings{}, true
 	case time.Since(v.answered) > ownerSilence:
 		g.noteOwners(nil)
 	}
-	k.setCleared(cleared)
+	g.permit.SetVacant(cleared)
 	return cleared
 }
 
@@ -225,7 +161,7 @@ func (g *group) noteOwners(owners []vip.Owner) {
 	if was := g.vacancy.owner.Swap(now); was == now || was != nil && now != nil && *was == *now {
 		return
 	}
-	g.agent.Report(agent.Bindable{Err: hint.Text(g.kernel.Bindable())})
+	g.reportBindable()
 }
 
 // vouches reports, once for each group, whether `vipd init` has just checked for other owners or was told not to.

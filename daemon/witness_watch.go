@@ -9,12 +9,12 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/store"
 )
 
@@ -64,7 +64,7 @@ func (w *witness) try(ctx context.Context, at string) error {
 // store costs hundreds of requests, so retries back off, up to a minute.
 func (w *witness) watch(ctx context.Context) error {
 	var next, asked time.Time
-	for wait := time.Second; poll.Sleep(ctx, coalesce.Wait(time.Second)); {
+	for delay := time.Second; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
 		now, at := w.node.Witness.Status(), w.cfg.settings().Witness.URL
 		if time.Since(asked) > witnessCheckInterval {
 			w.peerWarning.Store(w.checkPeers(ctx, now))
@@ -73,10 +73,10 @@ func (w *witness) watch(ctx context.Context) error {
 		switch {
 		case at == "" || !w.isMissing():
 			w.refused.Store(nil)
-			wait = time.Second
+			delay = time.Second
 		case time.Now().After(next):
 			w.addConfigured(ctx, at)
-			next, wait = time.Now().Add(wait), min(2*wait, time.Minute)
+			next, delay = time.Now().Add(delay), min(2*delay, time.Minute)
 		}
 	}
 	return nil
@@ -131,7 +131,7 @@ type witnessLog struct {
 
 func (w witnessLog) watch(ctx context.Context) error {
 	var before cluster.WitnessStatus
-	for promised := ""; poll.Sleep(ctx, coalesce.Wait(time.Second)); {
+	for promised := ""; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
 		now := w.node.Witness.Status()
 		if now.Lost && !now.Voter { // a group's leader creates the object just before making it a voter
 			continue

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-
-	"github.com/vipd/vipd/program"
 )
 
 func TestLinkCheckIgnoresABriefLossOfCarrier(t *testing.T) {
@@ -19,13 +17,11 @@ func TestLinkCheckIgnoresABriefLossOfCarrier(t *testing.T) {
 		var down, failed atomic.Bool
 		m := NewMonitor([]Check{{Name: "uplink", Probe: Link{"eth1"}, Interval: 100 * time.Millisecond, Timeout: time.Second, Fall: 1, Rise: 1}}, zap.NewNop())
 		m.SetLinkTolerance(func() time.Duration { return time.Second })
-		m.start = func(Check, io.Writer) (*program.Process, error) {
-			return program.Call(func(context.Context) error {
-				if down.Load() {
-					return errors.New("no carrier")
-				}
-				return nil
-			}), nil
+		m.try = func(context.Context, Check, io.Writer) error {
+			if down.Load() {
+				return errors.New("no carrier")
+			}
+			return nil
 		}
 		go func() {
 			_ = m.Run(t.Context(), func(v Verdict) { failed.Store(failed.Load() || v.Known && !v.Healthy && v.OnlyLinks) })

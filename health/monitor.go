@@ -14,13 +14,12 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/event"
-	"github.com/vipd/vipd/program"
 )
 
 // Monitor runs checks and combines their results.
 type Monitor struct {
 	log            *zap.Logger
-	start          starter
+	try            attempt
 	env            func() []string                 // see SetEnvironment; may be nil
 	restarted      func(context.Context) time.Time // see SetRestarts; may be nil
 	holding        func() bool                     // see SetHolding; may be nil
@@ -64,7 +63,7 @@ type outcome struct {
 // NewMonitor returns a Monitor of checks. The checks start with Run.
 func NewMonitor(checks []Check, log *zap.Logger) *Monitor {
 	m := &Monitor{log: log, changed: make(chan struct{}, 1)}
-	m.start = m.startProbe
+	m.try = m.runProbe
 	results := make([]Result, len(checks))
 	for i, c := range checks {
 		results[i] = Result{Name: c.Name, Weight: c.Weight, Exclusive: c.Exclusive, Holder: c.Holder, Standby: c.Holder, Healthy: c.Holder}
@@ -131,21 +130,19 @@ func (m *Monitor) presumesHealthy(c Check) bool {
 	return c.Weight < 0
 }
 
-// startProbe starts one run of a check.
-func (m *Monitor) startProbe(c Check, out io.Writer) (*program.Process, error) {
+// runProbe makes one run of a check.
+func (m *Monitor) runProbe(ctx context.Context, c Check, out io.Writer) error {
 	if script, ok := c.Probe.(Script); ok && m.env != nil {
-		return script.startWith(append(m.env(), "VIPD_CHECK="+c.Name), c.Timeout, out), nil
+		return script.runWith(ctx, append(m.env(), "VIPD_CHECK="+c.Name), c.Timeout, out)
 	}
-	return start(c, out)
+	return try(ctx, c, out)
 }
 
 // RunInstead makes the Monitor call f instead of starting probes, for
 // simulations. Checks then need no Probe. f must return promptly once ctx is
 // done. Call RunInstead before Run.
 func (m *Monitor) RunInstead(f func(ctx context.Context, c Check) error) {
-	m.start = func(c Check, _ io.Writer) (*program.Process, error) {
-		return program.Call(func(ctx context.Context) error { return f(ctx, c) }), nil
-	}
+	m.try = func(ctx context.Context, c Check, _ io.Writer) error { return f(ctx, c) }
 }
 
 // Verdict returns the current verdict. It does not block.
@@ -193,7 +190,7 @@ func (m *Monitor) applyChecks(ctx context.Context) (begin []func(chan<- outcome)
 	m.appliedSession = h
 	m.states = make([]*checkState, 0, len(checks))
 	for _, c := range checks {
-		w := &checkState{result: Result{Name: c.Name, Holder: c.Holder}, runner: runner{check: c, start: m.start}, ended: make(chan struct{})}
+		w := &checkState{result: Result{Name: c.Name, Holder: c.Holder}, runner: runner{check: c, try: m.try}, ended: make(chan struct{})}
 		if c.Holder {
 			w.session = h
 		}
@@ -243,7 +240,7 @@ func (m *Monitor) runLoop(ctx context.Context, w, old *checkState, outcomes chan
 	defer w.end()
 	if old != nil {
 		<-old.ended
-		w.runner.last = old.runner.last
+		w.runner.runs = old.runner.runs
 	}
 	r, end := w.runner.following(ctx)
 	defer end()

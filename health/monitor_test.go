@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/run"
 )
 
 // behaviour is how a script behaves.
@@ -40,20 +40,18 @@ func newScripts(behave map[string]behaviour) *scripts {
 	return &scripts{behave: behave, running: map[string]int{}, starts: map[string][]time.Duration{}, began: time.Now()}
 }
 
-func (s *scripts) start(c Check, out io.Writer) (*program.Process, error) {
+func (s *scripts) run(ctx context.Context, c Check, out io.Writer) error {
 	if c.Probe == nil {
-		return nil, errors.New("no such file")
+		return errors.New("no such file")
 	}
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.starts[c.Name] = append(s.starts[c.Name], time.Since(s.began))
 	s.running[c.Name]++
 	s.most = max(s.most, s.running[c.Name])
 	b := s.behave[c.Name]
-	return program.Call(func(ctx context.Context) error {
-		_, _ = io.WriteString(out, c.Name+" was here")
-		return s.live(ctx, c.Name, b)
-	}), nil
+	s.mu.Unlock()
+	_, _ = io.WriteString(out, c.Name+" was here")
+	return s.live(ctx, c.Name, b)
 }
 
 // live is the life of a process.
@@ -102,7 +100,7 @@ func (s *scripts) report(v Verdict) {
 func (s *scripts) monitor(t *testing.T, checks ...Check) *Monitor {
 	t.Helper()
 	m := NewMonitor(checks, zap.NewNop())
-	m.start = s.start
+	m.try = s.run
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- m.Run(ctx, s.report) }()
@@ -249,21 +247,21 @@ func TestAHangingCheckCountsAsFailedAtItsTimeout(t *testing.T) {
 
 func TestACheckThatCannotBeKilledFailsOnAndIsNotStartedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScripts(map[string]behaviour{"web": {takes: 3500 * time.Millisecond, deaf: true}})
+		s := newScripts(map[string]behaviour{"web": {takes: 4500 * time.Millisecond, deaf: true}})
 		m := s.monitor(t, check("web"))
-		v := s.after(500*time.Millisecond + killGrace)[1]
+		v := s.after(500*time.Millisecond + run.KillGrace)[1]
 		if v.Healthy || v.Reason != "web: still running after 500ms, killed, but it hangs in the kernel" {
 			t.Errorf("after the timeout: %+v", v)
 		}
 		s.set("web", behaviour{})
 		s.after(2500 * time.Millisecond)
-		if r := m.Verdict().Checks[0]; r.Failures != 4 || r.Reason != "a process of an earlier run hangs in the kernel and can't be killed" {
+		if r := m.Verdict().Checks[0]; r.Failures != 4 || r.Reason != "an earlier run hangs in the kernel and can't be killed" {
 			t.Errorf("while it hangs: %+v", r)
 		}
 		if v := s.after(2 * time.Second)[2]; !v.Healthy {
 			t.Errorf("after it has gone: %+v", v)
 		}
-		if diff := cmp.Diff([]time.Duration{0, 4 * time.Second, 5 * time.Second}, s.starts["web"]); diff != "" {
+		if diff := cmp.Diff([]time.Duration{0, 5 * time.Second, 6 * time.Second}, s.starts["web"]); diff != "" {
 			t.Errorf("starts (-want +got):\n%s", diff)
 		}
 	})
@@ -304,7 +302,7 @@ func TestRunReturnsWhenItsChecksAreGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripts(map[string]behaviour{"web": {takes: time.Hour, dies: 50 * time.Millisecond}})
 		m := NewMonitor([]Check{check("web")}, zap.NewNop())
-		m.start = s.start
+		m.try = s.run
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		if err := m.Run(ctx, s.report); err != nil {
@@ -321,7 +319,7 @@ func TestACheckThatIsKilledBecauseRunEndsIsNotJudged(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newScripts(map[string]behaviour{"slow": {takes: 400 * time.Millisecond, fails: true}})
 			m := NewMonitor([]Check{check("quick"), check("slow")}, zap.NewNop())
-			m.start = s.start
+			m.try = s.run
 			ctx, cancel := context.WithCancel(t.Context())
 			report := func(v Verdict) {
 				if v.Checks[0].Known {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"io"
 	"strings"
-
-	"github.com/vipd/vipd/program"
 )
 
 // Probe is the test that a check runs: a Script, HTTP, TCP, Unit, Process,
@@ -13,9 +11,8 @@ import (
 type Probe interface {
 	// String describes the probe in a few words.
 	String() string
-	// start starts a run with its output going to out. It does not wait for the
-	// result.
-	start(out io.Writer) (*program.Process, error)
+	// run makes one run, with its output going to out.
+	run(ctx context.Context, out io.Writer) error
 }
 
 // Own is a custom probe that the caller implements.
@@ -29,15 +26,15 @@ type Own struct {
 	Changed func() <-chan struct{}
 }
 
-func (h HTTP) start(io.Writer) (*program.Process, error)    { return program.Call(h.try), nil }
-func (t TCP) start(io.Writer) (*program.Process, error)     { return program.Call(t.try), nil }
-func (u Unit) start(io.Writer) (*program.Process, error)    { return program.Call(u.try), nil }
-func (p Process) start(io.Writer) (*program.Process, error) { return program.Call(p.try), nil }
-func (p PIDFile) start(io.Writer) (*program.Process, error) { return program.Call(p.try), nil }
-func (l Link) start(io.Writer) (*program.Process, error)    { return program.Call(l.try), nil }
-func (f File) start(io.Writer) (*program.Process, error)    { return program.Call(f.try), nil }
+func (h HTTP) run(ctx context.Context, _ io.Writer) error    { return h.try(ctx) }
+func (t TCP) run(ctx context.Context, _ io.Writer) error     { return t.try(ctx) }
+func (u Unit) run(ctx context.Context, _ io.Writer) error    { return u.try(ctx) }
+func (p Process) run(ctx context.Context, _ io.Writer) error { return p.try(ctx) }
+func (p PIDFile) run(ctx context.Context, _ io.Writer) error { return p.try(ctx) }
+func (l Link) run(ctx context.Context, _ io.Writer) error    { return l.try(ctx) }
+func (f File) run(ctx context.Context, _ io.Writer) error    { return f.try(ctx) }
 
-func (o Own) start(io.Writer) (*program.Process, error) { return program.Call(o.Try), nil }
+func (o Own) run(ctx context.Context, _ io.Writer) error { return o.Try(ctx) }
 
 func (s Script) String() string  { return strings.Join(s.Command, " ") }
 func (h HTTP) String() string    { return "GET " + h.redact(h.URL) }

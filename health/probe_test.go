@@ -18,7 +18,7 @@ import (
 // wants runs a probe once and compares the reason of the failure; empty if the probe must succeed.
 func wants(t *testing.T, p Probe, want string) {
 	t.Helper()
-	r := runner{check: Check{Probe: p, Timeout: time.Minute}, start: start}
+	r := runner{check: Check{Probe: p, Timeout: time.Minute}, try: try}
 	_, err := r.run(t.Context())
 	if got := reason(err); got != want {
 		t.Errorf("%s:\ngot  %q\nwant %q", p, got, want)
@@ -28,7 +28,7 @@ func wants(t *testing.T, p Probe, want string) {
 // late runs a probe that is never answered.
 func late(t *testing.T, p Probe, want string) {
 	t.Helper()
-	r := runner{check: Check{Probe: p, Timeout: 100 * time.Millisecond}, start: start}
+	r := runner{check: Check{Probe: p, Timeout: 100 * time.Millisecond}, try: try}
 	if _, err := r.run(t.Context()); !strings.HasPrefix(reason(err), want) {
 		t.Errorf("%s:\ngot  %q\nwant %q …", p, reason(err), want)
 	}

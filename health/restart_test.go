@@ -32,7 +32,7 @@ func TestResumeKeepsVerdictAndFall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripts(map[string]behaviour{"web": {fails: true}, "new": {takes: 400 * time.Millisecond}})
 		m := NewMonitor([]Check{check("web"), check("new")}, zap.NewNop())
-		m.start = s.start
+		m.try = s.run
 		m.Resume([]Result{{Name: "web", Known: true, Healthy: true}})
 		var unhealthy atomic.Bool
 		go func() {

@@ -2,46 +2,34 @@ package health
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"time"
 
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/run"
 )
 
-// killGrace is how long a run waits for a killed script and the end of its output.
-const killGrace = 400 * time.Millisecond
+// attempt makes one run of a check, with its output going to out.
+type attempt func(ctx context.Context, c Check, out io.Writer) error
 
-// starter starts one run of a check, with its output going to out.
-type starter func(c Check, out io.Writer) (*program.Process, error)
-
-func start(c Check, out io.Writer) (*program.Process, error) { return c.Probe.start(out) }
+func try(ctx context.Context, c Check, out io.Writer) error { return c.Probe.run(ctx, out) }
 
 // runner runs one check repeatedly.
 type runner struct {
 	check Check
-	start starter
-	last  *program.Process // of the previous run
+	try   attempt
+	runs  *run.Runner // nil before the first run
 }
 
-// run runs the check once and returns the tail of its output, and an error if
-// it failed.
-//
-// It takes at most the timeout plus killGrace. While any part of an earlier
-// run hangs, no new one is started, so that hung processes do not pile up.
+// run runs the check once and returns the tail of its output, and an error if it failed.
 func (r *runner) run(ctx context.Context) (output string, err error) {
-	if r.last != nil && !r.last.Gone() {
-		return "", errors.New("a process of an earlier run hangs in the kernel and can't be killed")
-	}
-	out := &tail{}
-	if r.last, err = r.start(r.check, out); err != nil {
-		return "", err
-	}
 	ctx, cancel := context.WithTimeoutCause(ctx, r.check.Timeout, r.check.timeoutErr())
 	defer cancel()
-	err = r.last.Wait(ctx, killGrace)
-	return out.String(), err
+	if r.runs == nil {
+		r.runs = new(run.Runner)
+	}
+	check, out := r.check, run.Tail{Limit: run.BriefOutput}
+	err = r.runs.Run(ctx, "", func(ctx context.Context) error { return r.try(ctx, check, &out) })
+	return out.End(), err
 }
 
 // timeoutError is the error of a run that timed out.

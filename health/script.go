@@ -29,18 +29,16 @@ type Script struct {
 	Route script.Route
 }
 
-func (s Script) start(out io.Writer) (*program.Process, error) { return s.startWith(nil, 0, out), nil }
+func (s Script) run(ctx context.Context, out io.Writer) error { return s.runWith(ctx, nil, 0, out) }
 
-// startWith starts a run. A process that the script leaves running may write to out after its end.
-func (s Script) startWith(env []string, timeout time.Duration, out io.Writer) *program.Process {
-	return program.Call(func(ctx context.Context) error {
-		err := s.Route.Run(ctx, timeout, script.Job{
-			Command: program.Command{Argv: s.Command, Env: env, User: s.User}, Vet: s.Vet,
-			Read: func(output io.Reader) { _, _ = io.Copy(out, output) },
-		})
-		if _, early := errors.AsType[script.StartError](err); early {
-			return fmt.Errorf("run %s: %w", s.Command[0], err)
-		}
-		return err
+// runWith makes one run. A process that the script leaves running may write to out after its end.
+func (s Script) runWith(ctx context.Context, env []string, timeout time.Duration, out io.Writer) error {
+	err := s.Route.Run(ctx, timeout, script.Job{
+		Command: program.Command{Argv: s.Command, Env: env, User: s.User}, Vet: s.Vet,
+		Read: func(output io.Reader) { _, _ = io.Copy(out, output) },
 	})
+	if _, early := errors.AsType[script.StartError](err); early {
+		return fmt.Errorf("run %s: %w", s.Command[0], err)
+	}
+	return err
 }

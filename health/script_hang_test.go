@@ -19,7 +19,7 @@ func TestTimeoutCoversThePermissionCheck(t *testing.T) {
 		<-share
 		return program.User{}, nil
 	}}
-	r := runner{check: Check{Probe: probe, Timeout: 10 * time.Millisecond}, start: start}
+	r := runner{check: Check{Probe: probe, Timeout: 10 * time.Millisecond}, try: try}
 	_, err := r.run(t.Context())
 	if _, late := errors.AsType[timeoutError](err); !late {
 		t.Errorf("got %v, want a timeout", err)
@@ -28,7 +28,7 @@ func TestTimeoutCoversThePermissionCheck(t *testing.T) {
 		t.Errorf("the next run: %v, after %d permission checks", err, calls.Load())
 	}
 	close(share)
-	testkit.Eventually(t, "the first run has ended", r.last.Gone)
+	testkit.Eventually(t, "the first run has ended", func() bool { return !r.runs.Hangs("") })
 	if testkit.Exists(dir + "/ran") {
 		t.Error("the script was started after its timeout")
 	}
@@ -37,19 +37,19 @@ func TestTimeoutCoversThePermissionCheck(t *testing.T) {
 func TestTimeoutCoversTheStart(t *testing.T) {
 	file := testkit.Script(t, "#!/bin/sh\n")
 	release := testkit.Stall(t, file)
-	r := runner{check: Check{Probe: Script{Command: []string{file}}, Timeout: 10 * time.Millisecond}, start: start}
+	r := runner{check: Check{Probe: Script{Command: []string{file}}, Timeout: 10 * time.Millisecond}, try: try}
 	_, err := r.run(t.Context())
 	if _, late := errors.AsType[timeoutError](err); !late {
 		t.Errorf("got %v, want a timeout", err)
 	}
 	release()
-	testkit.Eventually(t, "the run has ended", r.last.Gone)
+	testkit.Eventually(t, "the run has ended", func() bool { return !r.runs.Hangs("") })
 }
 
 func TestServiceStartedByACheckSurvivesItsOutput(t *testing.T) {
 	dir := t.TempDir()
 	file := testkit.Script(t, "#!/bin/sh\ncd "+dir+"\n(until [ -e go ]; do sleep 0.02; done; head -c 3000000 /dev/zero; echo $? >new; mv new status) &\n")
-	r := runner{check: Check{Probe: Script{Command: []string{file}}, Timeout: time.Hour}, start: start}
+	r := runner{check: Check{Probe: Script{Command: []string{file}}, Timeout: time.Hour}, try: try}
 	if _, err := r.run(t.Context()); err != nil {
 		t.Fatal(err)
 	}

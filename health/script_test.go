@@ -4,13 +4,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
-	"unicode/utf8"
 
+	"github.com/vipd/vipd/internal/run"
 	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/program"
 )
@@ -23,13 +22,13 @@ func TestScriptsAreJudgedByTheirExitStatus(t *testing.T) {
 		"without interpreter":     {"echo fine\n", "", "fine"},
 		"missing interpreter":     {"#!/nonexistent/bash\n", "no such file", ""},
 		"clean environment":       {"#!/bin/sh\necho $LANG $HOME $SECRET\n", "", "C.UTF-8 /root"},
-		"much output":             {"#!/bin/sh\nhead -c 200000 /dev/zero | tr '\\0' x\necho end\n", "", strings.Repeat("x", tailLimit-4) + "end"},
+		"much output":             {"#!/bin/sh\nhead -c 200000 /dev/zero | tr '\\0' x\necho end\n", "", strings.Repeat("x", run.BriefOutput-4) + "end"},
 		"a child fails unnoticed": {"#!/bin/sh\nfalse\ntrue\n", "", ""},
 	}
 	t.Setenv("SECRET", "of the daemon")
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			r := runner{check: Check{Probe: Script{Command: []string{testkit.Script(t, test.script)}}, Timeout: time.Minute}, start: start}
+			r := runner{check: Check{Probe: Script{Command: []string{testkit.Script(t, test.script)}}, Timeout: time.Minute}, try: try}
 			output, err := r.run(t.Context())
 			for tries := 0; output != test.output && tries < 10; tries++ { // a busy machine may read the rest of the output too late
 				output, err = r.run(t.Context())
@@ -46,7 +45,7 @@ func TestScriptsAreJudgedByTheirExitStatus(t *testing.T) {
 
 func TestAChildThatKeepsTheOutputIsNotWaitedFor(t *testing.T) {
 	pid := filepath.Join(t.TempDir(), "pid")
-	r := runner{check: Check{Probe: Script{Command: []string{testkit.Script(t, "#!/bin/sh\nsleep 1000 & echo $! >"+pid+"\n")}}, Timeout: time.Hour}, start: start}
+	r := runner{check: Check{Probe: Script{Command: []string{testkit.Script(t, "#!/bin/sh\nsleep 1000 & echo $! >"+pid+"\n")}}, Timeout: time.Hour}, try: try}
 	if _, err := r.run(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -62,7 +61,7 @@ func TestAScriptThatCannotBeStartedFails(t *testing.T) {
 		"run /bin/true: the user httpd has not been resolved":          {Command: []string{"/bin/true"}, User: program.User{Name: "httpd"}},
 		"run /bin/true: the user that Vet names has not been resolved": {Command: []string{"/bin/true"}, Vet: func() (program.User, error) { return program.User{Name: "that Vet names"}, nil }},
 	} {
-		r := runner{check: Check{Probe: probe, Timeout: time.Minute}, start: start}
+		r := runner{check: Check{Probe: probe, Timeout: time.Minute}, try: try}
 		if _, err := r.run(t.Context()); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
@@ -96,7 +95,7 @@ func timesOut(t *testing.T, text string) (output string) {
 	begun := filepath.Join(t.TempDir(), "begun")
 	file := testkit.Script(t, strings.ReplaceAll(text, "BEGUN", begun))
 	for timeout := 300 * time.Millisecond; ; timeout *= 2 {
-		r := runner{check: Check{Probe: Script{Command: []string{file}}, Timeout: timeout}, start: start}
+		r := runner{check: Check{Probe: Script{Command: []string{file}}, Timeout: timeout}, try: try}
 		output, err := r.run(t.Context())
 		if err == nil || err.Error() != "still running after "+timeout.String()+", killed" { // the reason is not "hangs in the kernel"
 			t.Errorf("got %v", err)
@@ -115,24 +114,4 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	}
 	os.Exit(m.Run())
-}
-
-func FuzzTail(f *testing.F) {
-	f.Add([]byte("one\n"), []byte("two"))
-	f.Add(make([]byte, tailLimit+1), []byte("\xff\n"))
-	f.Fuzz(func(t *testing.T, one, two []byte) {
-		out := &tail{}
-		for _, p := range [][]byte{one, two} {
-			if n, err := out.Write(p); n != len(p) || err != nil {
-				t.Fatal(n, err)
-			}
-		}
-		all := slices.Concat(one, two)
-		if want := string(all[max(0, len(all)-tailLimit):]); string(out.kept) != want {
-			t.Errorf("kept %q, want %q", out.kept, want)
-		}
-		if !utf8.ValidString(out.String()) {
-			t.Errorf("%q is not UTF-8", out.String())
-		}
-	})
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/run"
 )
 
 func holderCheck(name string, startPeriod time.Duration) Check {
@@ -104,11 +106,11 @@ func TestAHungHolderCheckFailsAndDoesNotHoldUpTheStop(t *testing.T) {
 		stop = hold(t, m, 2, true)
 		s.wantService(t, 100*time.Millisecond, ServiceVerdict{ID: 2, Up: true})
 		began := time.Now()
-		if stop(); time.Since(began) != killGrace {
+		if stop(); time.Since(began) != run.KillGrace {
 			t.Errorf("the stop waits %s for a process that can't be killed", time.Since(began))
 		}
 		defer hold(t, m, 3, true)()
-		s.wantService(t, 5*time.Second, ServiceVerdict{ID: 3, Failure: "web: a process of an earlier run hangs in the kernel and can't be killed"})
+		s.wantService(t, 5*time.Second, ServiceVerdict{ID: 3, Failure: "web: an earlier run hangs in the kernel and can't be killed"})
 		s.set("web", behaviour{})
 		s.after(2 * time.Minute) // until the process has ended
 	})
@@ -140,7 +142,7 @@ func TestADrillOfAHolderCheckEndsWithTheSwitchover(t *testing.T) {
 func TestAScriptGetsTheVariablesOfTheDaemon(t *testing.T) {
 	m := NewMonitor(nil, zap.NewNop())
 	m.SetEnvironment(func() []string { return []string{"VIPD_STATE=MASTER"} })
-	r := runner{start: m.start, check: Check{
+	r := runner{try: m.try, check: Check{
 		Name: "web", Timeout: time.Minute, Probe: Script{Command: []string{"/bin/sh", "-c", `printf "$VIPD_STATE $VIPD_CHECK"`}},
 	}}
 	if output, err := r.run(t.Context()); output != "MASTER web" || err != nil {

@@ -58,7 +58,7 @@ func (r *runner) following(ctx context.Context) (_ *runner, end func()) {
 	if !isUnit || ctx.Err() != nil {
 		return r, func() {}
 	}
-	follows := runner{check: r.check, start: r.start}
+	follows := runner{check: r.check, try: r.try}
 	follows.check.Probe, end = u.follow(ctx)
 	return &follows, end
 }

@@ -170,7 +170,7 @@ func TestAUnitIsNotWaitedForWhenTheBusIsSilent(t *testing.T) {
 
 func TestAUnitIsNotActiveWithoutSystemd(t *testing.T) {
 	t.Setenv("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/nonexistent/bus")
-	r := runner{check: check("unit"), start: start}
+	r := runner{check: check("unit"), try: try}
 	r.check.Probe = Unit{"no-such-unit-anywhere.service"}
 	// If systemd runs on this host, a probe of root reaches that systemd.
 	if _, err := r.run(t.Context()); err == nil {

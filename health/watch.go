@@ -6,6 +6,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"github.com/vipd/vipd/internal/run"
 )
 
 const (
@@ -50,11 +52,7 @@ var errNoAnswer = errors.New("no answer in time")
 func once(ctx context.Context, p Probe) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, watchTimeout, errNoAnswer)
 	defer cancel()
-	run, err := p.start(io.Discard)
-	if err != nil {
-		return err
-	}
-	return run.Wait(ctx, killGrace)
+	return new(run.Runner).Run(ctx, "", func(ctx context.Context) error { return p.run(ctx, io.Discard) })
 }
 
 // probeResult is the result of one probe.

@@ -15,12 +15,10 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/run"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
-
-// killGrace is how long a call waits for a killed script.
-const killGrace = time.Second
 
 // timeoutError is the error of a call that exceeded Config.Timeout.
 type timeoutError time.Duration
@@ -38,7 +36,7 @@ type Runner struct {
 	call          func(ctx context.Context, s Script, e Event) error
 	checkRunnable func(s Script) error // checks that the script can be started
 	files         script.Guard
-	hung          map[string]*program.Process // killed runs that have not ended, by script and state; guarded by mu
+	runs          run.Runner
 
 	tallies tallies
 }
@@ -46,7 +44,7 @@ type Runner struct {
 // NewRunner returns a Runner that calls the scripts of cfg and writes the output of the scripts to
 // log.
 func NewRunner(cfg Config, log *zap.Logger) *Runner {
-	r := &Runner{cfg: cfg, log: log, running: make(chan struct{}, 1), hung: make(map[string]*program.Process)}
+	r := &Runner{cfg: cfg, log: log, running: make(chan struct{}, 1)}
 	r.call, r.checkRunnable = r.execute, r.inspect
 	return r
 }
@@ -201,13 +199,12 @@ func (r *Runner) explain(argv []string, err error) error {
 	go func() { explained <- program.Explain(argv, err) }()
 	select {
 	case err = <-explained:
-	case <-time.After(killGrace):
+	case <-time.After(run.KillGrace):
 	}
 	return err
 }
 
-// execute runs a script once. While an earlier run for the same state hangs it starts none, so that hung processes
-// do not pile up; a hung MASTER hook does not keep the STOP hook from running.
+// execute runs a script once.
 func (r *Runner) execute(ctx context.Context, s Script, e Event) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
@@ -227,19 +224,7 @@ func (r *Runner) execute(ctx context.Context, s Script, e Event) error {
 			log = zap.NewNop()
 		}
 	}
-	r.mu.Lock()
-	hung := r.hung[key]
-	r.mu.Unlock()
-	if hung != nil && !hung.Gone() {
-		return errors.New("an earlier run hangs in the kernel and can't be killed")
-	}
-	p := program.Call(func(ctx context.Context) error { return route.Run(ctx, cfg.TimeoutOf(s), job) }) //nolint:contextcheck // Wait cancels it
-	err := p.Wait(ctx, killGrace)
-	if !p.Gone() {
-		r.mu.Lock()
-		r.hung[key] = p
-		r.mu.Unlock()
-	}
+	err := r.runs.Run(ctx, key, func(ctx context.Context) error { return route.Run(ctx, cfg.TimeoutOf(s), job) })
 	select {
 	case last := <-lastLine:
 		if err != nil && last != "" {

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/children"
 )
 
 // OutputGrace is how long vipd waits for the end of a program's output after the program's exit: a
@@ -111,12 +113,17 @@ func (c Command) start(out io.Writer) (*Process, error) {
 		// (prctl(2)), so keep this thread until the child has exited.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		err := cmd.Start()
-		started <- err
-		if err != nil {
+		reaped, err := children.Start(func() (c children.Child, err error) {
+			if err = cmd.Start(); err == nil {
+				c.PID = cmd.Process.Pid
+			}
+			return c, err
+		})
+		if started <- err; err != nil {
 			return
 		}
 		defer close(p.exited)
+		defer reaped()
 		if err := cmd.Wait(); !errors.Is(err, exec.ErrWaitDelay) {
 			p.err = err
 		}

@@ -37,6 +37,9 @@ type campaign struct {
 	acceptedAt   Instant       // when this member last accepted a peer's pre-vote
 	lastRequest  Instant       // time of the last incoming pre-vote request
 	firstRequest Instant       // time of the first such request after a quiet period
+	began        Instant       // when this member last began a campaign
+	beganWithout raft.ServerID // the leader that it had lost then
+	interrupted  Instant       // the last time of contact with a leader that came just after such a campaign
 }
 
 func newCampaign(p *Protocol, r Ranking) *campaign {
@@ -53,6 +56,26 @@ func preVoteInterval(detect time.Duration) time.Duration {
 func (c *campaign) delay() time.Duration {
 	rank := max(0, slices.Index(c.Order(), c.self))
 	return time.Duration(rank)*max(c.detect()/50, preVoteInterval(c.detect())) + c.Handicap()
+}
+
+// begin records that this member campaigns.
+func (c *campaign) begin() {
+	since, lost := c.lost()
+	c.wasInterrupted(since, lost) // before its evidence is replaced
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.began, c.beganWithout = c.now(), lost
+}
+
+// wasInterrupted reports whether the last contact with a leader, at that time, only interrupted this member's campaigns.
+// The end of a partition delivers heartbeats that were sent at its beginning.
+func (c *campaign) wasInterrupted(at Instant, leader raft.ServerID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.beganWithout == leader && c.began <= at && at.Sub(c.began) <= 2*c.detect() {
+		c.interrupted = at
+	}
+	return at != 0 && c.interrupted == at
 }
 
 // noteRequest records an incoming pre-vote request, and returns when the present series of requests began.
@@ -92,7 +115,8 @@ func (c *campaign) awaitsBetterCandidate(candidate raft.ServerID, longerLog bool
 func (c *campaign) awaitsOldLeader(candidate raft.ServerID, first Instant) bool {
 	since, lost := c.lost()
 	silence, detect := first.Sub(since), c.detect()
-	return candidate != lost && silence > detect*3/2 && silence < detect+c.Grace() && c.now().Sub(first) < 3*detect
+	quorumLost := silence > detect*3/2 || c.wasInterrupted(since, lost)
+	return candidate != lost && quorumLost && c.Grace() > 0 && silence < detect+c.Grace() && c.now().Sub(first) < 3*detect
 }
 
 // grant records a pre-vote granted to candidate, which should then request votes
@@ -220,6 +244,7 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 		g.stages.detected(since, start)
 	}
 	var failure error
+	g.campaign.begin()
 	wait := g.campaign.delay()
 	if p.resumesLease() {
 		wait = 0

@@ -163,3 +163,19 @@ func TestOneOfTwoCandidatesYieldsEvenIfTheirRankingsDiffer(t *testing.T) {
 		}
 	}
 }
+
+func TestLateHeartbeatDoesNotHideALossOfQuorum(t *testing.T) {
+	for contact, waits := range map[time.Duration]bool{half: true, 3 * half: false} { // how long after the campaign it ends
+		since := Instant(time.Hour)
+		clock := since.Add(half)
+		b := campaigns(&clock, "b", "c")["b"]
+		b.Grace = func() time.Duration { return time.Minute }
+		b.lost = func() (Instant, raft.ServerID) { return since, "a" }
+		b.begin()
+		since = clock.Add(contact)
+		clock = since.Add(half)
+		if b.begin(); b.grant("c", false) == waits {
+			t.Errorf("contact for %s: waits %t", contact, !waits)
+		}
+	}
+}

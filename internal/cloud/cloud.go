@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/run"
 )
 
 // Settings is the key cloud of a group. It has either a script or AWS.
@@ -106,10 +107,11 @@ func WithAWS(ctx context.Context, open Opener) context.Context {
 // Drivers returns an Opener for scripts, and for AWS if ctx comes from [WithAWS].
 func Drivers(ctx context.Context) Opener {
 	aws, linked := ctx.Value(awsKey{}).(Opener)
+	runs := new(run.Runner)
 	return func(t Target) Driver {
 		switch {
 		case t.AWS == nil:
-			return scriptDriver{t}
+			return scriptDriver{t, runs}
 		case linked:
 			return aws(t)
 		}

@@ -3,7 +3,6 @@ package cloud
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"time"
 
@@ -18,8 +17,7 @@ import (
 type View struct {
 	Term      uint64 // of the election
 	Member    bool   // this host is in a cluster
-	Leased    bool   // it has the lease for Term
-	Serving   bool   // and has fenced and bound the VIPs
+	Serving   bool   // it has the lease for Term, and has fenced and bound the VIPs
 	Reachable int    // how many voters the leader reaches
 }
 
@@ -28,6 +26,7 @@ type Config struct {
 	Open    Opener
 	View    func() View
 	Changed func() <-chan struct{} // closed when the lease or the leader may have changed
+	Bound   func() <-chan struct{} // closed when Serving may have changed
 	// OthersReach reports whether a standby has verified its access to the provider in that term.
 	OthersReach func(term uint64) bool
 	Redact      func(string) string
@@ -95,7 +94,7 @@ func (r *Reconciler) role(v View) role {
 	if r.target == nil || !v.Member {
 		return role{}
 	}
-	return role{r.identity, v.Term, v.Leased && v.Serving, r.target.Interval}
+	return role{r.identity, v.Term, v.Serving, r.target.Interval}
 }
 
 // Run reconciles while this host holds, and verifies while it does not, until ctx is done.
@@ -132,9 +131,8 @@ func (r *Reconciler) current() (Driver, bool) {
 
 // watch returns when the role has changed. Meanwhile it signals each member that returns, whose calls may be late.
 func (r *Reconciler) watch(ctx context.Context, ro role, returned chan<- struct{}) {
-	binding := 5 * time.Millisecond // nothing signals that the VIPs are bound
 	for before := r.cfg.View(); ; {
-		changed, v := r.cfg.Changed(), r.cfg.View()
+		changed, bound, v := r.cfg.Changed(), r.cfg.Bound(), r.cfg.View()
 		if r.role(v) != ro {
 			return
 		}
@@ -144,14 +142,12 @@ func (r *Reconciler) watch(ctx context.Context, ro role, returned chan<- struct{
 			default:
 			}
 		}
-		wait := coalesce.Wait(time.Second)
-		if before = v; v.Leased && !v.Serving && binding < time.Second {
-			wait, binding = binding, binding*3/2
-		}
+		before = v
 		select {
 		case <-changed:
+		case <-bound:
 		case <-r.wake:
-		case <-time.After(wait):
+		case <-time.After(coalesce.Wait(time.Second)): // nothing signals that a member returns
 		case <-ctx.Done():
 			return
 		}
@@ -161,8 +157,8 @@ func (r *Reconciler) watch(ctx context.Context, ro role, returned chan<- struct{
 // hold keeps the provider pointing at this host.
 func (r *Reconciler) hold(ctx context.Context, ro role, returned <-chan struct{}) {
 	r.update(ctx, ro, func() {
-		if r.tenure.term != ro.term { // nobody else can have held within one term
-			r.tenure = tenure{term: ro.term}
+		if r.tenure.term != ro.term {
+			r.tenure = r.tenure.in(ro.term)
 		}
 		r.tenure.alert = time.Now()
 	})
@@ -286,7 +282,7 @@ func (r *Reconciler) note(err error) {
 	}
 	fields := []zap.Field{zap.String("error", r.cfg.Redact(err.Error()))}
 	if s, ok := errors.AsType[scriptError](err); ok {
-		fields = append(fields, zap.String("output", r.cfg.Redact(strings.TrimSpace(strings.ToValidUTF8(s.output, "?")))))
+		fields = append(fields, zap.String("output", r.cfg.Redact(s.output)))
 	}
 	r.cfg.Log.Warn("a call to the cloud provider failed", fields...)
 }
@@ -296,13 +292,35 @@ func (r *Reconciler) note(err error) {
 func (r *Reconciler) State(term uint64) (State, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case r.target == nil:
+	if r.target == nil {
 		return "", nil
-	case r.tenure.term != term:
-		return Pending, nil
 	}
-	return r.tenure.state()
+	return new(r.tenure.in(term)).state()
+}
+
+// Confirmation says that the provider pointed at this host in a term. It is part of the record of `vipd restart`.
+type Confirmation struct {
+	Term   uint64 `json:"term"`
+	Target string `json:"target"` // what was confirmed
+}
+
+// Confirmation returns what a new process needs for [Reconciler.Resume]; the zero value if nothing is confirmed.
+func (r *Reconciler) Confirmation() Confirmation {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.tenure.confirmed {
+		return Confirmation{}
+	}
+	return Confirmation{r.tenure.term, r.identity}
+}
+
+// Resume takes over the confirmation of the previous process. Call it after Set and before Run.
+func (r *Reconciler) Resume(c Confirmation) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c.Target != "" && c.Target == r.identity {
+		r.tenure = tenure{term: c.Term, confirmed: true}
+	}
 }
 
 // Check returns why this holder should hand over, or nil.

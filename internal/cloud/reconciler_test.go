@@ -94,7 +94,7 @@ func (f *fake) after(d time.Duration, change func()) (reads, writes int) {
 	return get(f, &f.reads), get(f, &f.writes)
 }
 
-func (f *fake) hold() { f.view.Term, f.view.Leased, f.view.Serving = f.view.Term+1, true, true }
+func (f *fake) hold() { f.view.Term, f.view.Serving = f.view.Term+1, true }
 
 func (f *fake) expect(t *testing.T, want State, handsOver bool) {
 	t.Helper()
@@ -107,7 +107,8 @@ func reconciling(t *testing.T, test func(t *testing.T, f *fake)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fake{view: View{Member: true}, changed: make(chan struct{})}
 		f.Reconciler = New(Config{
-			Open: func(Target) Driver { return f }, View: func() View { time.Sleep(get(f, &f.lag)); return get(f, &f.view) }, Changed: func() <-chan struct{} { return get(f, &f.changed) },
+			Open: func(Target) Driver { return f }, View: func() View { time.Sleep(get(f, &f.lag)); return get(f, &f.view) }, Changed: func() <-chan struct{} { return nil },
+			Bound:       func() <-chan struct{} { return get(f, &f.changed) },
 			OthersReach: func(uint64) bool { return get(f, &f.others) }, Redact: func(s string) string { return s }, Log: zap.NewNop(),
 		})
 		f.Set(&Target{Settings: Settings{Interval: 30 * time.Second, Timeout: 2 * time.Minute}})
@@ -121,10 +122,10 @@ func TestReconcilerWritesOnlyWhileItServes(t *testing.T) {
 		if reads, writes := f.after(5*time.Minute, func() {}); reads != 10 || writes != 0 || !f.Access().Known {
 			t.Errorf("a standby: %d reads, %d writes", reads, writes)
 		}
-		if _, writes := f.after(time.Minute, func() { f.view.Leased = true }); writes != 0 {
+		if _, writes := f.after(time.Minute, func() { f.view.Term++ }); writes != 0 {
 			t.Errorf("%d writes before the VIPs are bound", writes)
 		}
-		f.onWrite = func(context.Context) { f.mu.Lock(); f.view.Leased = false; f.mu.Unlock() } // without a signal
+		f.onWrite = func(context.Context) { f.mu.Lock(); f.view.Serving = false; f.mu.Unlock() } // without a signal
 		if _, writes := f.after(time.Minute, f.hold); writes != 1 {
 			t.Errorf("%d writes, and the lease ended during the first", writes)
 		}
@@ -134,7 +135,7 @@ func TestReconcilerWritesOnlyWhileItServes(t *testing.T) {
 func TestReconcilerCancelsAWriteWithTheLease(t *testing.T) {
 	reconciling(t, func(t *testing.T, f *fake) {
 		f.after(time.Second, func() { f.hold(); f.onWrite = func(ctx context.Context) { <-ctx.Done() } })
-		if _, ended := f.after(0, func() { f.view.Leased = false }); ended != 1 {
+		if _, ended := f.after(0, func() { f.view.Serving = false }); ended != 1 {
 			t.Errorf("%d writes have ended", ended)
 		}
 	})
@@ -159,10 +160,10 @@ func TestReconcilerReadsFastAfterAMoveAndAReturn(t *testing.T) {
 func TestReconcilerConfirmsEachTermAndTarget(t *testing.T) {
 	reconciling(t, func(t *testing.T, f *fake) {
 		f.after(time.Second, f.hold)
-		f.after(time.Second, func() { f.view.Leased, f.readErr = false, errors.New("no answer") })
-		f.after(time.Second, func() { f.view.Leased = true })
+		f.after(time.Second, func() { f.view.Serving, f.readErr = false, errors.New("no answer") })
+		f.after(time.Second, func() { f.view.Serving = true })
 		f.expect(t, Unknown, false)
-		f.after(time.Second, f.hold)
+		f.after(time.Second, func() { f.hold(); f.hold() }) // another host may have held in between
 		f.expect(t, Pending, false)
 		f.after(time.Minute, func() { f.readErr = nil })
 		f.expect(t, Confirmed, false)
@@ -292,7 +293,7 @@ func TestReconcilerForgetsTheRefusalsOfAnEarlierTerm(t *testing.T) {
 	reconciling(t, func(t *testing.T, f *fake) {
 		f.after(time.Minute, func() { f.hold(); f.writeErr, f.secondErr, f.others = ErrRefused, errSilent, true })
 		f.expect(t, Pending, true)
-		f.after(0, func() { f.view.Term, f.view.Leased = f.view.Term+1, false })
+		f.after(0, func() { f.view.Term, f.view.Serving = f.view.Term+1, false })
 		if state, err := f.State(get(f, &f.view).Term); state != Pending || err != nil || f.Check() != nil {
 			t.Errorf("state %s (%v), check %v", state, err, f.Check())
 		}
@@ -305,8 +306,8 @@ func TestReconcilerIgnoresACancelledCallAndDoesNotOverlapIt(t *testing.T) {
 			f.hold()
 			f.readErr, f.onRead = errSilent, func(ctx context.Context) { <-ctx.Done(); time.Sleep(time.Second) }
 		})
-		f.after(0, func() { f.view.Leased, f.onRead = false, nil })
-		if reads, _ := f.after(time.Second/2, func() { f.view.Leased = true }); reads > 0 {
+		f.after(0, func() { f.view.Serving, f.onRead = false, nil })
+		if reads, _ := f.after(time.Second/2, func() { f.view.Serving = true }); reads > 0 {
 			t.Errorf("%d reads beside the cancelled one", reads)
 		}
 		if reads, _ := f.after(time.Second, func() {}); reads != 2 || f.Counts().Failures != 1 {
@@ -337,8 +338,8 @@ func TestReconcilerDoesNotWatchTheGroupWithoutATarget(t *testing.T) {
 func TestReconcilerWritesNothingAfterItsRoleWasInterrupted(t *testing.T) {
 	reconciling(t, func(t *testing.T, f *fake) {
 		f.after(time.Second, func() { f.hold(); f.onWrite = func(ctx context.Context) { <-ctx.Done(); time.Sleep(time.Second) } })
-		f.after(0, func() { f.view.Leased, f.readErr, f.onWrite = false, errSilent, nil })
-		if _, writes := f.after(time.Minute, func() { f.view.Leased = true }); writes != 1 {
+		f.after(0, func() { f.view.Serving, f.readErr, f.onWrite = false, errSilent, nil })
+		if _, writes := f.after(time.Minute, func() { f.view.Serving = true }); writes != 1 {
 			t.Errorf("%d writes, want only the cancelled one", writes)
 		}
 	})
@@ -347,8 +348,8 @@ func TestReconcilerWritesNothingAfterItsRoleWasInterrupted(t *testing.T) {
 func TestReconcilerReadsFastAfterAGapInItsLease(t *testing.T) {
 	reconciling(t, func(t *testing.T, f *fake) {
 		f.after(5*time.Minute, f.hold)
-		f.after(0, func() { f.view.Leased = false })
-		if reads, _ := f.after(5*time.Second, func() { f.view.Leased = true }); reads != 3 {
+		f.after(0, func() { f.view.Serving = false })
+		if reads, _ := f.after(5*time.Second, func() { f.view.Serving = true }); reads != 3 {
 			t.Errorf("%d reads", reads)
 		}
 	})
@@ -369,4 +370,30 @@ func TestReconcilerCountsAndRetriesFailedCalls(t *testing.T) {
 			t.Errorf("got %+v", got)
 		}
 	})
+}
+
+func TestConfirmationLastsUntilAnotherHostMayHaveHeld(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(time.Minute, f.hold)
+		f.after(time.Minute, func() { f.hold(); f.readErr, f.others = ErrRefused, true })
+		f.expect(t, Unknown, false)
+		f.after(time.Minute, func() { f.hold(); f.hold() })
+		f.expect(t, Pending, true)
+	})
+}
+
+func TestConfirmationIsResumedOnlyForTheSameTarget(t *testing.T) {
+	for iface, want := range map[string]State{"": Unknown, "eth1": Pending} {
+		var kept Confirmation
+		reconciling(t, func(_ *testing.T, f *fake) {
+			f.after(time.Minute, f.hold)
+			kept = f.Confirmation()
+		})
+		reconciling(t, func(t *testing.T, f *fake) {
+			f.Set(&Target{Settings: Settings{Interval: 30 * time.Second, Timeout: 2 * time.Minute}, Interface: iface})
+			f.Resume(kept)
+			f.after(time.Minute, func() { f.hold(); f.hold(); f.readErr, f.others = ErrRefused, true })
+			f.expect(t, want, want == Pending)
+		})
+	}
 }

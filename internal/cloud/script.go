@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/run"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
@@ -20,16 +18,16 @@ const (
 	exitThrottled = 75 // EX_TEMPFAIL in sysexits.h
 )
 
-// outputLimit is how many bytes of output are kept for the log.
-const outputLimit = 1024
-
 // readTimeout limits a run of status. A longer timeout raises it, for clients that start slowly.
 func (s Settings) readTimeout() time.Duration {
 	return min(s.Timeout, max(30*time.Second, s.Timeout/4))
 }
 
 // scriptDriver runs the operator's script with the argument status or claim.
-type scriptDriver struct{ Target }
+type scriptDriver struct {
+	Target
+	runs *run.Runner
+}
 
 func (d scriptDriver) Read(ctx context.Context) ([]Write, error) {
 	exit, err := d.run(ctx, "status", d.readTimeout())
@@ -57,12 +55,12 @@ func (d scriptDriver) claim(ctx context.Context) error {
 func (d scriptDriver) run(ctx context.Context, verb string, timeout time.Duration) (int, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no result after %s", timeout))
 	defer cancel()
-	s, out := d.Script, new(tail)
+	s, out := d.Script, &run.Tail{Limit: run.BriefOutput}
 	job := script.Job{
 		Command: program.Command{Argv: append(s.Command[:len(s.Command):len(s.Command)], verb), Env: d.Env()}, Vet: s.Vet,
-		Read: func(r io.Reader) { _, _ = io.Copy(out, r) },
+		Read: out.Consume,
 	}
-	err := program.Call(func(ctx context.Context) error { return s.Route.Run(ctx, timeout, job) }).Wait(ctx, time.Second) //nolint:contextcheck // Wait passes the end of ctx on
+	err := d.runs.Run(ctx, d.identity()+verb, func(ctx context.Context) error { return s.Route.Run(ctx, timeout, job) })
 	if err == nil {
 		return 0, nil
 	}
@@ -73,7 +71,7 @@ func (d scriptDriver) run(ctx context.Context, verb string, timeout time.Duratio
 	}](err); ran {
 		status, err = exit.ExitCode(), hint.Add(err, "vipd's log on that host has the script's output")
 	}
-	if err = (scriptError{fmt.Errorf("cloud.script %s: %w", verb, err), out.String()}); status == exitThrottled {
+	if err = (scriptError{fmt.Errorf("cloud.script %s: %w", verb, err), out.End()}); status == exitThrottled {
 		err = fmt.Errorf("%w: %w", ErrThrottled, err)
 	}
 	return status, err
@@ -86,19 +84,3 @@ type scriptError struct {
 }
 
 func (e scriptError) Unwrap() error { return e.error }
-
-// tail keeps the end of what one goroutine writes. Others may read it.
-type tail struct{ kept atomic.Pointer[string] }
-
-func (t *tail) Write(p []byte) (int, error) {
-	text := t.String() + string(p)
-	t.kept.Store(new(strings.Clone(text[max(0, len(text)-outputLimit):])))
-	return len(p), nil
-}
-
-func (t *tail) String() string {
-	if kept := t.kept.Load(); kept != nil {
-		return *kept
-	}
-	return ""
-}

@@ -53,6 +53,15 @@ type tenure struct {
 	accepted  time.Time // of the first claim that awaits its confirmation
 }
 
+// in returns what holds in a term in which this host serves. A term has one leader, so no other host can have claimed
+// the address if that is the same term or the next one.
+func (t *tenure) in(term uint64) tenure {
+	if term == t.term {
+		return *t
+	}
+	return tenure{term: term, confirmed: t.confirmed && term == t.term+1}
+}
+
 // found records that the provider points at this host.
 func (t *tenure) found() {
 	if t.stolen {

@@ -28,10 +28,10 @@ var _ = declare(
 	Entry{Code: CodeVIPUnreachable, Meaning: "a standby cannot reach the held VIP; critical if none can"},
 	Entry{Code: CodePeerLinkBlocked, Meaning: "a member cannot open new connections to another"},
 	Entry{Code: CodeMemberOffSegment, Meaning: "a member is not in the VIP's subnet or VLAN"},
-	Entry{Code: CodeServicePortBlocked, Meaning: "a standby's firewall blocks the port of `drill.probe`"},
+	Entry{Code: CodeServicePortBlocked, Meaning: "a host's firewall blocks the port of `drill.probe`"},
 	Entry{Code: CodeDataDirUnwritable, Meaning: "a test write to a member's `data_dir` fails"},
 	Entry{Code: CodeOutOfDescriptors, Meaning: "a member has too few file descriptors for a failover"},
-	Entry{Code: CodeSettingMissing, Meaning: "a standby lacks the holder's fencing or relay, or lists other services"},
+	Entry{Code: CodeSettingMissing, Meaning: "a host lacks another's fencing or relay, or lists other services"},
 	Entry{Code: CodeExclusiveViolated, Meaning: "an exclusive check passes on several hosts"},
 	Entry{Code: CodeFailoverNoQuorum, Meaning: "too few voters would remain without the holder"},
 	Entry{Code: CodeFailoverNoStandby, Meaning: "a standby would not take over, or there is none"},
@@ -64,11 +64,11 @@ func MemberOffSegment(member, vip, link, other string) Diagnostic {
 	}
 }
 
-// ServicePortBlocked says that connections to the service's port reach the holder, and not a standby.
-func ServicePortBlocked(member, holder string, port uint16) Diagnostic {
+// ServicePortBlocked says that connections to the service's port reach another host, and not member.
+func ServicePortBlocked(member, other string, port uint16) Diagnostic {
 	return Diagnostic{
 		Code: CodeServicePortBlocked, Severity: Warning, Subject: member,
-		Text: fmt.Sprintf("a firewall blocks the service's port %d on %s, and not on the holder %s", port, member, holder),
+		Text: fmt.Sprintf("a firewall blocks the service's port %d on %s, and not on %s", port, member, other),
 		Hint: "open the port there; `vipd doctor` on that host prints the command",
 	}
 }
@@ -91,11 +91,11 @@ func OutOfDescriptors(member string) Diagnostic {
 	}
 }
 
-// SettingMissing says that a member lacks keys which the holder has, and which all hosts need alike.
-func SettingMissing(member, holder string, keys []string) Diagnostic {
+// SettingMissing says that a member lacks keys which another has, and which all hosts need alike.
+func SettingMissing(member, other string, keys []string) Diagnostic {
 	return Diagnostic{
 		Code: CodeSettingMissing, Severity: Warning, Subject: member,
-		Text: fmt.Sprintf("the configuration of %s lacks %s, which the holder %s has", member, strings.Join(keys, " and "), holder),
+		Text: fmt.Sprintf("the configuration of %s lacks %s, which %s has", member, strings.Join(keys, " and "), other),
 		Hint: "configure all hosts alike, and run `vipd reload` where you changed the file",
 	}
 }

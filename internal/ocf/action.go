@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/run"
 )
 
 // Host runs the agents of one group, and stores its records until the host boots again; see [System].
@@ -71,15 +71,12 @@ type result struct {
 	cause  error // for codeNotRun
 }
 
-// killGrace is how long a killed agent may take to end.
-const killGrace = time.Second
-
-// call runs an action within its timeout. The process outlives the call if it hangs in the kernel.
-func call(ctx context.Context, host Host, r *Resource, c Call) (result, *program.Process) {
+// call runs an action within its timeout. One that is refused, since an earlier one hangs, has timed out too.
+func call(ctx context.Context, runs *run.Runner, host Host, r *Resource, c Call) result {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	done := make(chan result, 1)
-	p := program.Call(func(ctx context.Context) error { //nolint:contextcheck // Wait passes the end of ctx on
+	_ = runs.Run(ctx, c.Action, func(ctx context.Context) error { // the result says more
 		code, output, err := host.Run(ctx, r, c)
 		if ctx.Err() != nil {
 			code = codeTimeout
@@ -89,12 +86,11 @@ func call(ctx context.Context, host Host, r *Resource, c Call) (result, *program
 		done <- result{Call: c, Code: code, Output: r.redact(output), raw: output, cause: err}
 		return nil
 	})
-	_ = p.Wait(ctx, killGrace) // the result says more
 	select {
 	case res := <-done:
-		return res, p
+		return res
 	default:
-		return result{Call: c, Code: codeTimeout}, p
+		return result{Call: c, Code: codeTimeout}
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/run"
 )
 
 // Phase is what is known about a resource.
@@ -45,9 +45,8 @@ type Status struct {
 // Instance is a resource on this host. It runs one action at a time.
 type Instance struct {
 	set  *Set
-	turn chan struct{} // semaphore: held during a series of actions; guards starter
-	// starter is the last start, which may hang in the kernel after it was killed, and take effect later.
-	starter *program.Process
+	turn chan struct{} // semaphore: held during a series of actions
+	runs run.Runner
 
 	resource  *Resource
 	meta      *Metadata     // nil until it has been read and fits the resource
@@ -215,7 +214,7 @@ func (i *Instance) monitor(ctx context.Context, probe bool) Status {
 		if probe {
 			c.Interval, c.CheckLevel = 0, 0
 		}
-		r, _ = call(ctx, i.set.host, v.resource, c)
+		r = call(ctx, &i.runs, i.set.host, v.resource, c)
 		if !r.running() && r.Code != codeNotRunning && fmt.Sprint(v.status.Err) != fmt.Sprint(r.err()) {
 			i.logOutput(r)
 		}
@@ -230,7 +229,7 @@ func (i *Instance) monitor(ctx context.Context, probe bool) Status {
 func (i *Instance) note(r result) {
 	s := Status{Phase: Failed, Err: r.err()}
 	switch i.monitored = time.Now(); {
-	case i.starter != nil && !i.starter.Gone():
+	case i.runs.Hangs("start"): // it may still take effect
 		s.Err = errors.New("its start hangs in the kernel")
 	case r.Code == codeSuccess:
 		s = Status{Phase: Running}
@@ -256,16 +255,16 @@ func (i *Instance) note(r result) {
 }
 
 // act runs the start or the stop action. It waits for the script runner if the resource may run.
-func (i *Instance) act(ctx context.Context, c Call, insist bool) (result, *program.Process) {
+func (i *Instance) act(ctx context.Context, c Call, insist bool) result {
 	for began := time.Now(); ; {
-		r, p := call(ctx, i.set.host, i.view().resource, c)
+		r := call(ctx, &i.runs, i.set.host, i.view().resource, c)
 		if i.logOutput(r); r.Code != codeNotRun || !insist || time.Since(began) >= c.Timeout {
-			return r, p
+			return r
 		}
 		select {
 		case <-time.After(retryInterval):
 		case <-ctx.Done():
-			return r, p
+			return r
 		}
 	}
 }
@@ -289,11 +288,11 @@ func (i *Instance) Start(ctx context.Context) error {
 			i.active, i.confirmed, i.status = true, false, Status{Phase: Starting}
 			i.starting, i.settles = before.timing.Start, time.Now().Add(before.timing.Start)
 		})
-		r, p := i.act(ctx, Call{Action: "start", Timeout: before.timing.Start}, false)
+		r := i.act(ctx, Call{Action: "start", Timeout: before.timing.Start}, false)
 		if ctx.Err() == nil && r.Code != codeKilled {
 			i.change(func() { i.starting, i.settles = 0, time.Time{} })
 		}
-		if i.starter = p; r.running() {
+		if r.running() {
 			return i.verifyStart(ctx)
 		}
 		s := Status{Phase: Failed, Err: r.err()}
@@ -343,7 +342,7 @@ func (i *Instance) Stop(ctx context.Context) error {
 
 func (i *Instance) stopAndVerify(ctx context.Context) error {
 	_ = i.inspect(ctx) // for the timeouts; a resource that may run is stopped whatever the meta-data says
-	if r, _ := i.act(ctx, Call{Action: "stop", Timeout: i.view().timing.Stop}, true); r.Code != codeSuccess {
+	if r := i.act(ctx, Call{Action: "stop", Timeout: i.view().timing.Stop}, true); r.Code != codeSuccess {
 		return r.err()
 	}
 	i.change(func() { i.excused = !i.active })

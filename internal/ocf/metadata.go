@@ -12,6 +12,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/run"
 )
 
 // defaultTimeout is Pacemaker's, for an action without advice.
@@ -51,7 +52,7 @@ func (e ParamError) Unwrap() error { return e.error }
 // parameter are of the type [ParamError].
 func Inspect(ctx context.Context, host Host, r *Resource) (Metadata, []error) {
 	var m Metadata
-	result, _ := call(ctx, host, r, Call{Action: "meta-data", Timeout: defaultTimeout})
+	result := call(ctx, new(run.Runner), host, r, Call{Action: "meta-data", Timeout: defaultTimeout})
 	if result.Code != codeSuccess {
 		return m, []error{result.err()}
 	}
@@ -136,7 +137,7 @@ func Validate(ctx context.Context, host Host, r *Resource, first bool) []diag.Di
 	if len(problems) > 0 || m.advice("validate-all").Name == "" {
 		return nil
 	}
-	result, _ := call(ctx, host, r, Call{Action: "validate-all", Timeout: max(span(m.advice("validate-all").Timeout), defaultTimeout)})
+	result := call(ctx, new(run.Runner), host, r, Call{Action: "validate-all", Timeout: max(span(m.advice("validate-all").Timeout), defaultTimeout)})
 	if result.Code == codeSuccess || result.Code == codeUnimplemented || !first && result.Code != codeNotConfigured {
 		return nil // an earlier item may provide what is missing
 	}

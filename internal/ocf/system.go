@@ -4,13 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sync"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/run"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
@@ -41,17 +40,17 @@ func (s System) Run(ctx context.Context, r *Resource, c Call) (code int, output 
 	} else if os.Mkdir(stateDirectory, 0o755) == nil { //nolint:gosec // the mode of the agents' own package
 		_ = os.Chmod(stateDirectory, fs.ModeSticky|0o755) // an agent that needs it reports the rest
 	}
-	var out transcript
+	out := run.Tail{Limit: 256 << 10} // enough for the metadata
 	spec := Spec(s.Group, r)
 	err = script.Route{Spec: spec, Dispatcher: s.Dispatcher}.RunAgent(ctx, script.Job{
 		Command: program.Command{Argv: []string{r.Path(), c.Action}, Env: c.environment()},
 		Vet:     func() (program.User, error) { return s.Vet(spec.Command) },
-		Read:    func(from io.Reader) { _, _ = io.Copy(&out, from) },
+		Read:    out.Consume,
 	})
 	if exit, ok := errors.AsType[exited](err); ok {
-		return exit.ExitCode(), out.end(), nil
+		return exit.ExitCode(), out.End(), nil
 	}
-	return 0, out.end(), err
+	return 0, out.End(), err
 }
 
 type exited interface {
@@ -77,32 +76,6 @@ func checkAgent(r *Resource) error {
 		remedy = "did you mean " + near + "?"
 	}
 	return hint.New("the agent "+r.Agent()+" is not installed", remedy)
-}
-
-// transcript keeps the end of an agent's output. A server that the agent has started may write on for ever.
-type transcript struct {
-	mu    sync.Mutex
-	text  []byte
-	ended bool
-}
-
-// Write never fails.
-func (t *transcript) Write(p []byte) (int, error) {
-	const limit = 256 << 10
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if !t.ended {
-		t.text = append(t.text, p...)
-		t.text = t.text[max(0, len(t.text)-limit):]
-	}
-	return len(p), nil
-}
-
-func (t *transcript) end() (text string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	text, t.text, t.ended = string(t.text), nil, true
-	return text
 }
 
 // stored is the content of [System.File].

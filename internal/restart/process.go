@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/children"
 	"github.com/vipd/vipd/program"
 )
 
@@ -35,6 +36,8 @@ type manifest struct {
 	Format int             `json:"format"`
 	Files  map[string]int  `json:"files"`
 	Record json.RawMessage `json:"record"`
+
+	Children []children.Child `json:"children,omitempty"`
 }
 
 // Process is the running daemon's process. A nil Process has inherited nothing.
@@ -71,6 +74,7 @@ func Receive() (*Process, error) {
 		p.CloseRest()
 		return p, fmt.Errorf("the record is for process %d and has format %d", m.PID, m.Format)
 	}
+	children.Inherit(m.Children)
 	return p, nil
 }
 
@@ -200,9 +204,11 @@ func (p *Process) Exec(record []byte, files map[string]int) error {
 			return hint.New(path+" was changed during the restart", "run the command again")
 		}
 	}
+	running, thaw := children.Freeze()
+	defer thaw()
 	syscall.ForkLock.Lock() // no script may inherit the descriptors
 	defer syscall.ForkLock.Unlock()
-	m := manifest{PID: os.Getpid(), Format: Format, Files: make(map[string]int), Record: record}
+	m := manifest{PID: os.Getpid(), Format: Format, Files: make(map[string]int), Record: record, Children: running}
 	defer func() {
 		for _, fd := range m.Files {
 			_ = unix.Close(fd) // a duplicate

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/vipd/vipd/internal/children"
 	"github.com/vipd/vipd/program"
 )
 
@@ -79,13 +80,21 @@ func drainAfterExit(pipe *os.File, ended <-chan struct{}) {
 	if err != nil {
 		return
 	}
-	shell, err := os.StartProcess("/bin/sh", []string{"sh", "-c", "exec >/dev/null 2>&1; read -r _; exec cat <&3", "vipd-drain"}, &os.ProcAttr{
-		Dir: "/", Env: []string{"PATH=/usr/bin:/bin"}, Files: []*os.File{watched, nil, nil, output}, Sys: &syscall.SysProcAttr{Setsid: true},
+	var shell *os.Process
+	reaped, err := children.Start(func() (children.Child, error) {
+		shell, err = os.StartProcess("/bin/sh", []string{"sh", "-c", "exec >/dev/null 2>&1; read -r _; exec cat <&3", "vipd-drain"}, &os.ProcAttr{
+			Dir: "/", Env: []string{"PATH=/usr/bin:/bin"}, Files: []*os.File{watched, nil, nil, output}, Sys: &syscall.SysProcAttr{Setsid: true},
+		})
+		if err != nil {
+			return children.Child{}, err
+		}
+		return children.Child{PID: shell.Pid, Outlives: true}, nil
 	})
 	_ = watched.Close()
 	<-ended
 	_ = alive.Close()
 	if err == nil {
 		_, _ = shell.Wait()
+		reaped()
 	}
 }

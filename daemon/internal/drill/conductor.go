@@ -21,12 +21,12 @@ import (
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 const (
@@ -176,7 +176,7 @@ func (r *Runner) follow(ctx context.Context, begun election.DrillAnswer, back bo
 	}
 	began := time.Now()
 	d.To, d.Failure = r.awaitMove(ctx, d)
-	poll.Sleep(ctx, watchAfter)
+	wait.Sleep(ctx, watchAfter)
 	for _, id := range watchers {
 		report, err := r.queryReport(ctx, id, d)
 		if err == nil && report.View != nil && report.View.Host != d.To {
@@ -263,7 +263,7 @@ func (r *Runner) awaitMove(ctx context.Context, d cluster.Drill) (to, failure st
 		case st.Holding.Starting == 0, st.Holding.Failure != "":
 			return m.Name, st.Holding.Failure
 		}
-		if !poll.Sleep(ctx, pollInterval) {
+		if !wait.Sleep(ctx, pollInterval) {
 			return "", "no other member has taken over in time"
 		}
 	}
@@ -282,7 +282,7 @@ func (r *Runner) awaitReturn(ctx context.Context, d cluster.Drill) election.Dril
 		asking, end := context.WithTimeout(ctx, time.Second)
 		report, err := r.queryReport(asking, d.From, d)
 		end()
-		if err == nil || !poll.Sleep(ctx, pollInterval) {
+		if err == nil || !wait.Sleep(ctx, pollInterval) {
 			return report
 		}
 	}
@@ -298,7 +298,7 @@ func (r *Runner) awaitHealthy(ctx context.Context, limit time.Duration) bool {
 		if _, holds := st.Holder(); holds && agent.Whole(st) == nil {
 			return true
 		}
-		if !poll.Sleep(ctx, pollInterval) {
+		if !wait.Sleep(ctx, pollInterval) {
 			return false
 		}
 	}
@@ -314,7 +314,7 @@ func (r *Runner) moveBack(ctx context.Context, d cluster.Drill) string {
 		if err == nil {
 			return d.From + " holds again"
 		}
-		if m, holds := r.Node.Ask(ctx).Holder(); !holds || m.Name != d.To || !poll.Sleep(ctx, pollInterval) {
+		if m, holds := r.Node.Ask(ctx).Holder(); !holds || m.Name != d.To || !wait.Sleep(ctx, pollInterval) {
 			return "the VIPs have not moved back: " + hint.Text(err)
 		}
 	}

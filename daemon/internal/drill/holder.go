@@ -10,10 +10,10 @@ import (
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // begin runs on the holder. It rechecks that the drill is allowed, records its
@@ -38,7 +38,7 @@ func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.Dril
 	}
 	return election.DrillAnswer{Drill: d, Target: r.Target()}, r.background(func(ctx context.Context) {
 		defer r.drilling.Store(false)
-		if !poll.Sleep(ctx, watchBefore) {
+		if !wait.Sleep(ctx, watchBefore) {
 			return
 		}
 		r.Log.Info("a drill", zap.String("kind", d.Kind), zap.Uint64("term", d.Term))
@@ -48,7 +48,7 @@ func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.Dril
 			r.record(ctx, d)
 			return
 		}
-		for late := time.Now().Add(control.DrillLimit); time.Now().Before(late) && poll.Sleep(ctx, pollInterval); {
+		for late := time.Now().Add(control.DrillLimit); time.Now().Before(late) && wait.Sleep(ctx, pollInterval); {
 			if l := r.Node.Lease(); !l.Held || l.Term != d.Term {
 				return
 			}

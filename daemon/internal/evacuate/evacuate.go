@@ -12,11 +12,11 @@ import (
 
 	"github.com/vipd/vipd/azure"
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Metadata is a client of Azure's instance metadata service; see
@@ -98,7 +98,7 @@ func (m *Evacuator) Poll(ctx context.Context) error {
 		if err == nil || time.Since(next.at) > firstAnswerTimeout {
 			m.noteOutage(next.at, err)
 		}
-		if !poll.Sleep(ctx, time.Second) {
+		if !wait.Sleep(ctx, time.Second) {
 			return nil
 		}
 	}
@@ -156,7 +156,7 @@ func (m *Evacuator) Diagnostics() []diag.Diagnostic {
 // Follow acts on the events once a second, until ctx is done. It blocks during
 // a switchover.
 func (m *Evacuator) Follow(ctx context.Context) error {
-	for poll.Sleep(ctx, time.Second) {
+	for wait.Sleep(ctx, time.Second) {
 		last := *m.last.Load()
 		if time.Since(last.at) > answerLifetime {
 			last.events = nil

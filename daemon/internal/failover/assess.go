@@ -41,19 +41,36 @@ func Assess(s cluster.Status, group string, k Knowledge) Verdict {
 	if !led || !holder.Able || s.Holding != nil && !s.Holding.Held {
 		return Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified("", "no holder is known")}}
 	}
-	v := view{Status: s, Knowledge: k, group: group}
-	for _, m := range s.Ranked() {
-		// Only the leader has contact with all hosts, and it does not call a store that it does not need.
-		if stored(m) || m.ID == holder.ID || !m.Stopped && m.Contact <= s.Detect && (m.Contact >= 0 || !slices.Contains(k.Down, m.ID)) {
-			v.running = append(v.running, m)
-		}
-	}
+	v := newView(s, group, k)
 	verdict := v.judge()
 	if self, outdated := v.outdated(); outdated && !slices.ContainsFunc(verdict.Reasons, func(d diag.Diagnostic) bool { return d.Subject == self }) {
 		verdict = Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified(self, self+" cannot store the state of the other members")}}
 	}
 	verdict.Reasons, verdict.Warnings = diag.Sorted(verdict.Reasons), v.warnings()
 	return verdict
+}
+
+// NoService returns why clients would not be served if this host held the group; empty if no reason is known.
+func NoService(s cluster.Status, group string, k Knowledge) string {
+	self := cluster.MemberStatus{Member: cluster.Member{ID: s.ID}}
+	if i := slices.IndexFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == s.ID }); i >= 0 {
+		self = s.Members[i]
+	}
+	if found := newView(s, group, k).failures(self); len(found) > 0 {
+		return found[0].Text
+	}
+	return ""
+}
+
+func newView(s cluster.Status, group string, k Knowledge) view {
+	v := view{Status: s, Knowledge: k, group: group}
+	for _, m := range s.Ranked() {
+		// Only the leader has contact with all hosts, and it does not call a store that it does not need.
+		if stored(m) || m.ID == s.Leader.ID || !m.Stopped && m.Contact <= s.Detect && (m.Contact >= 0 || !slices.Contains(k.Down, m.ID)) {
+			v.running = append(v.running, m)
+		}
+	}
+	return v
 }
 
 func stored(m cluster.MemberStatus) bool { return m.Address == cluster.StoredAddress }

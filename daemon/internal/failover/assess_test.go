@@ -91,17 +91,19 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 			s.segments(segment{InSubnet: true}, segment{InSubnet: true, Shared: no, Proxied: true}, segment{InSubnet: true, Shared: yes})
 		}, Ready, "vm2", ""},
 
-		"the port is closed on vm2": {func(s *scene) { s.passes(yes, no) }, NotReady, "vm2", diag.CodeServicePortBlocked},
-		"it is open only to others": {func(s *scene) { s.passes(no, no) }, Ready, "vm2", ""},
-		"only the holder fences":    {func(s *scene) { s.set("vm1", readiness.Part{Settings: []string{"hooks.fence"}}) }, Unknown, "vm2", diag.CodeSettingMissing},
-		"the same services":         {func(s *scene) { s.lists("a b", "a b") }, Ready, "vm2", ""},
-		"a service is missing":      {func(s *scene) { s.lists("a b", "a") }, Unknown, "vm2", diag.CodeSettingMissing},
-		"one more service":          {func(s *scene) { s.lists("a", "a b") }, Unknown, "vm2", diag.CodeSettingMissing},
-		"another order":             {func(s *scene) { s.lists("a b", "b a") }, Unknown, "vm2", diag.CodeSettingMissing},
-		"an earlier release's list": {func(s *scene) { s.lists("a b", "") }, Ready, "vm2", ""},
-		"a unit on a standby":       {func(s *scene) { s.warns("vm3", diag.OnStandby("a")) }, Ready, "vm2", diag.UnitOnStandby},
-		"this host's own warning":   {func(s *scene) { s.warns("vm1", diag.Busy("a", "restarting")) }, Ready, "vm2", ""},
-		"a failed stop":             {func(s *scene) { s.warns("vm3", diag.StopFailed("a", "busy", "")) }, Ready, "vm2", ""},
+		"the port is closed on vm2":        {func(s *scene) { s.passes(yes, no) }, NotReady, "vm2", diag.CodeServicePortBlocked},
+		"it is open only to others":        {func(s *scene) { s.passes(no, no) }, Ready, "vm2", ""},
+		"the port is closed on the holder": {func(s *scene) { s.passes(no, yes) }, Ready, "vm2", diag.CodeServicePortBlocked},
+		"only a standby fences":            {func(s *scene) { s.set("vm3", readiness.Part{Settings: []string{"hooks.fence"}}) }, Ready, "vm2", diag.CodeSettingMissing},
+		"only the holder fences":           {func(s *scene) { s.set("vm1", readiness.Part{Settings: []string{"hooks.fence"}}) }, Unknown, "vm2", diag.CodeSettingMissing},
+		"the same services":                {func(s *scene) { s.lists("a b", "a b") }, Ready, "vm2", ""},
+		"a service is missing":             {func(s *scene) { s.lists("a b", "a") }, Unknown, "vm2", diag.CodeSettingMissing},
+		"one more service":                 {func(s *scene) { s.lists("a", "a b") }, Unknown, "vm2", diag.CodeSettingMissing},
+		"another order":                    {func(s *scene) { s.lists("a b", "b a") }, Unknown, "vm2", diag.CodeSettingMissing},
+		"an earlier release's list":        {func(s *scene) { s.lists("a b", "") }, Ready, "vm2", ""},
+		"a unit on a standby":              {func(s *scene) { s.warns("vm3", diag.OnStandby("a")) }, Ready, "vm2", diag.UnitOnStandby},
+		"this host's own warning":          {func(s *scene) { s.warns("vm1", diag.Busy("a", "restarting")) }, Ready, "vm2", ""},
+		"a failed stop":                    {func(s *scene) { s.warns("vm3", diag.StopFailed("a", "busy", "")) }, Ready, "vm2", ""},
 		"hooks in place of services": {func(s *scene) {
 			s.set("vm1", readiness.Part{Settings: []string{readiness.ServicesKey}})
 			s.set("vm2", readiness.Part{Notifies: true})
@@ -127,6 +129,25 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 		warns := slices.ContainsFunc(v.Warnings, func(d diag.Diagnostic) bool { return d.Code == c.warning })
 		if v.State != c.state || v.Successor != c.successor || (v.State == Ready) != (len(v.Reasons) == 0) || !warns && (c.warning != "" || len(v.Warnings) > 0) {
 			t.Errorf("%s: got %+v, want %s, %q and the warning %q", name, v, c.state, c.successor, c.warning)
+		}
+	}
+}
+
+func TestNoServiceNamesEveryKnownReasonOfThisHost(t *testing.T) {
+	const yes, no = readiness.Yes, readiness.No
+	for want, change := range map[string]func(*scene){
+		"":            func(s *scene) { s.problem("vm3", readiness.NoService) },
+		"descriptors": func(s *scene) { s.problem("vm2", readiness.NoService) },
+		"firewall":    func(s *scene) { s.passes(yes, no) },
+		"eth0": func(s *scene) {
+			s.segments(readiness.Segment{VIP: "v", InSubnet: true}, readiness.Segment{VIP: "v", Interface: "eth0", Shared: no})
+		},
+	} {
+		s := newScene()
+		s.ID = "vm2"
+		change(s)
+		if got := NoService(s.Status, "", s.Knowledge); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("got %q, want %q in it", got, want)
 		}
 	}
 }

@@ -42,7 +42,21 @@ func (v view) offSegment(m cluster.MemberStatus) []diag.Diagnostic {
 	return nil
 }
 
-// blockedPort reports a standby to whose service port no host gets through, while all get through to the holder's.
+// model returns the host with which m is compared, and its name in a sentence: the holder or, for the holder itself,
+// the first standby that passes test.
+func (v view) model(m cluster.MemberStatus, test func(cluster.Member) bool) (_ cluster.Member, name string, found bool) {
+	if m.ID != v.Leader.ID {
+		return v.Leader, "the holder " + v.Leader.Name, test(v.Leader)
+	}
+	for _, standby := range v.Members {
+		if standby.ID != m.ID && !standby.Witness && v.runs(standby.ID) && test(standby.Member) {
+			return standby.Member, "the standby " + standby.Name, true
+		}
+	}
+	return cluster.Member{}, "", false
+}
+
+// blockedPort reports a host to whose service port no host gets through, while all get through to another's.
 func (v view) blockedPort(m cluster.MemberStatus) []diag.Diagnostic {
 	port := v.part(v.Leader).Port
 	unanimous := func(id string, want readiness.Evidence) (seen bool) {
@@ -55,25 +69,34 @@ func (v view) blockedPort(m cluster.MemberStatus) []diag.Diagnostic {
 		}
 		return seen
 	}
-	if port == 0 || !unanimous(m.ID, readiness.No) || !unanimous(v.Leader.ID, readiness.Yes) {
+	_, open, found := v.model(m, func(other cluster.Member) bool { return unanimous(other.ID, readiness.Yes) })
+	if port == 0 || !found || !unanimous(m.ID, readiness.No) {
 		return nil
 	}
-	return []diag.Diagnostic{diag.ServicePortBlocked(m.Name, v.Leader.Name, port)}
+	return []diag.Diagnostic{diag.ServicePortBlocked(m.Name, open, port)}
 }
 
-// missingSettings reports a standby that would take over without something that the holder is configured to do.
-func (v view) missingSettings(m cluster.MemberStatus) []diag.Diagnostic {
+// missingKeys returns the keys that other has, and without which m would not do the same.
+func (v view) missingKeys(m, other cluster.Member) (missing []string) {
 	own, reported := v.Reports[m.ID].Groups[v.group]
-	var missing []string
-	for _, key := range v.part(v.Leader).Settings {
-		if reported && !m.Witness && !slices.Contains(own.Settings, key) && (key != readiness.ServicesKey || !own.Notifies) {
-			if key == readiness.FenceKey && v.part(v.Leader).Fencing != nil {
-				key = "fencing"
-			}
+	for _, key := range v.part(other).Settings {
+		switch {
+		case !reported, m.Witness, slices.Contains(own.Settings, key), key == readiness.ServicesKey && own.Notifies:
+		case key == readiness.CloudKey && m.ID == v.Leader.ID: // that is critical, and has its own diagnostic
+		case key == readiness.FenceKey && v.part(other).Fencing != nil:
+			missing = append(missing, "fencing")
+		default:
 			missing = append(missing, cluster.Brief(key))
 		}
 	}
-	held, listed := v.part(v.Leader).Items, own.Items
+	return missing
+}
+
+// missingSettings reports a host that holds, or would take over, without something that another is configured to do.
+func (v view) missingSettings(m cluster.MemberStatus) []diag.Diagnostic {
+	other, name, _ := v.model(m, func(other cluster.Member) bool { return len(v.missingKeys(m.Member, other)) > 0 })
+	missing := v.missingKeys(m.Member, other)
+	held, listed := v.part(v.Leader).Items, v.part(m.Member).Items
 	compared := len(held) > 0 && len(listed) > 0 // an earlier release reports none
 	for _, item := range held {
 		if compared && !slices.Contains(listed, item) {
@@ -82,7 +105,7 @@ func (v view) missingSettings(m cluster.MemberStatus) []diag.Diagnostic {
 	}
 	switch {
 	case len(missing) > 0:
-		return []diag.Diagnostic{diag.SettingMissing(m.Name, v.Leader.Name, missing)}
+		return []diag.Diagnostic{diag.SettingMissing(m.Name, name, missing)}
 	case compared && !slices.Equal(held, listed):
 		return []diag.Diagnostic{diag.ServicesDiffer(m.Name, v.Leader.Name, cluster.Brief(strings.Join(listed, ", ")), cluster.Brief(strings.Join(held, ", ")))}
 	}

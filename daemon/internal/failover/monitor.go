@@ -27,7 +27,7 @@ const (
 	confirmations = 3
 )
 
-// Config holds the dependencies of a [Monitor]. Probes may be empty, and Found is then not needed.
+// Config holds the dependencies of a [Monitor]. Probes may be empty.
 type Config struct {
 	Status func() cluster.Status                // of the default group
 	Ask    func(context.Context) cluster.Status // Status, with the leader's contacts
@@ -35,15 +35,13 @@ type Config struct {
 	Exchange func(ctx context.Context, id string, m readiness.Message) (*readiness.Message, error)
 	Parts    func() map[string]readiness.Part // must not block
 	Probes   []readiness.Probe
-	Found    func([]readiness.Problem) // gets the problems of all probes after each run of one; must not block
+	Changed  func() // is called when [Monitor.Knowledge] has changed, and at intervals; must not block
 }
 
 // Monitor verifies this host's part in a failover, and collects the reports of the other hosts. Its methods are safe
 // for concurrent use.
 type Monitor struct {
 	cfg Config
-
-	telling sync.Mutex // orders the calls of Found
 
 	mu       sync.Mutex // never held during a call to cfg
 	links    map[string]*link
@@ -85,7 +83,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	for i := range m.cfg.Probes {
 		running.Go(func() { m.runProbe(ctx, i) })
 	}
-	for {
+	for told, due := 0, time.Now(); ; {
 		s := m.cfg.Status()
 		for id, l := range m.due(s, m.cfg.Parts()) {
 			running.Go(func() {
@@ -93,6 +91,13 @@ func (m *Monitor) Run(ctx context.Context) error {
 					again = m.exchange(ctx, s, id, l)
 				}
 			})
+		}
+		m.mu.Lock()
+		version := m.version
+		m.mu.Unlock()
+		if version != told || !time.Now().Before(due) { // a relayed report or a new holder has no version
+			told, due = version, time.Now().Add(interval(s))
+			m.cfg.Changed()
 		}
 		if !sleep(ctx, max(time.Second, s.Detect)) {
 			return nil

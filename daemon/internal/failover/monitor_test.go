@@ -19,7 +19,8 @@ func TestMonitorReportsOnlyALastingFailureOfALink(t *testing.T) {
 		var failures atomic.Int32
 		s := newScene().Status
 		m := NewMonitor(Config{
-			Status: func() cluster.Status { return s }, Ask: func(context.Context) cluster.Status { return s },
+			Changed: func() {},
+			Status:  func() cluster.Status { return s }, Ask: func(context.Context) cluster.Status { return s },
 			Parts: func() map[string]readiness.Part { return nil },
 			Exchange: func(_ context.Context, id string, _ readiness.Message) (*readiness.Message, error) {
 				if id == "vm2" && failures.Add(-1) >= 0 {
@@ -48,7 +49,8 @@ func TestMonitorDoesNotPauseBetweenAttemptsThatTimeOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScene().Status
 		m := NewMonitor(Config{
-			Status: func() cluster.Status { return s }, Ask: func(context.Context) cluster.Status { return s },
+			Changed: func() {},
+			Status:  func() cluster.Status { return s }, Ask: func(context.Context) cluster.Status { return s },
 			Parts: func() map[string]readiness.Part { return nil },
 			Exchange: func(ctx context.Context, _ string, _ readiness.Message) (*readiness.Message, error) {
 				<-ctx.Done()

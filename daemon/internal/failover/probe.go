@@ -2,7 +2,6 @@ package failover
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/vipd/vipd/internal/readiness"
@@ -12,13 +11,9 @@ import (
 func (m *Monitor) runProbe(ctx context.Context, i int) {
 	p := m.cfg.Probes[i]
 	set := func(problems []readiness.Problem) {
-		m.telling.Lock()
-		defer m.telling.Unlock()
 		m.mu.Lock()
+		defer m.mu.Unlock()
 		m.problems[i] = problems
-		all := slices.Concat(m.problems...)
-		m.mu.Unlock()
-		m.cfg.Found(all)
 	}
 	for suspect := false; ; {
 		done := make(chan []readiness.Problem, 1)

@@ -13,11 +13,11 @@ import (
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Timer times the switchovers of one group. All exported fields are required.
@@ -78,8 +78,8 @@ func handoverDelay(holder election.Rhythm, since time.Duration, successes int, l
 	if no > yes+interval/2 {
 		yes += interval
 	}
-	if wait := max(no, yes) + interval/jitterDivisor; wait <= longest {
-		return wait
+	if delay := max(no, yes) + interval/jitterDivisor; delay <= longest {
+		return delay
 	}
 	return 0
 }
@@ -112,17 +112,17 @@ func (m *Timer) AwaitProbes(ctx context.Context, successor cluster.Member) {
 	if interval == 0 {
 		return
 	}
-	wait, err := m.Node.Mover.Timing(ctx, successor, election.Rhythm{Address: address, Interval: interval, Next: next})
+	delay, err := m.Node.Mover.Timing(ctx, successor, election.Rhythm{Address: address, Interval: interval, Next: next})
 	if err != nil {
 		m.Log.Warn("the load balancer may notice this move late", zap.String("error", hint.Text(err)))
 		return
 	}
-	if wait <= 0 {
+	if delay <= 0 {
 		return
 	}
-	m.Log.Info("the move waits until the load balancer has probed both hosts", zap.Duration("for", wait.Round(time.Millisecond)))
-	m.timing.Store(&timing{at: time.Now().Add(wait), interval: interval})
-	poll.Sleep(ctx, wait)
+	m.Log.Info("the move waits until the load balancer has probed both hosts", zap.Duration("for", delay.Round(time.Millisecond)))
+	m.timing.Store(&timing{at: time.Now().Add(delay), interval: interval})
+	wait.Sleep(ctx, delay)
 }
 
 // Schedule answers a holder that is about to hand over to this host, see [election.Handlers].
@@ -132,20 +132,20 @@ func (m *Timer) Schedule(holder election.Rhythm) time.Duration {
 	if i < 0 {
 		return 0
 	}
-	wait := handoverDelay(holder, time.Since(probers[i].Last), cfg.Probe.Threshold, cfg.LongestProbeWait())
-	if wait > 0 {
+	delay := handoverDelay(holder, time.Since(probers[i].Last), cfg.Probe.Threshold, cfg.LongestProbeWait())
+	if delay > 0 {
 		m.timing.Store(&timing{
-			at: time.Now().Add(wait), interval: holder.Interval, successes: cfg.Probe.Threshold, term: m.Node.Status().Term,
+			at: time.Now().Add(delay), interval: holder.Interval, successes: cfg.Probe.Threshold, term: m.Node.Status().Term,
 		})
 	}
-	return wait
+	return delay
 }
 
 // DelayAnswer delays a probe response around the switchover time, until this
 // host starts or stops serving.
 func (m *Timer) DelayAnswer(ctx context.Context) {
 	t, answered := m.last(), m.Answering()
-	for t.delays(time.Now()) && m.Answering() == answered && poll.Sleep(ctx, pollInterval) {
+	for t.delays(time.Now()) && m.Answering() == answered && wait.Sleep(ctx, pollInterval) {
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -60,7 +60,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		changed := a.Changed()
 		s := a.Status()
-		wait := coalesce.Wait(time.Second)
+		delay := coalesce.Wait(time.Second)
 		switch cfg := a.Wire.Config(); {
 		case !cfg.Announce || len(cfg.Addresses) == 0:
 		case holds(s):
@@ -70,11 +70,11 @@ func (a *Announcer) Run(ctx context.Context) error {
 			a.serve(ctx, cfg, s, &plan)
 			continue
 		case s.Lease.Held: // about to bind
-			wait = step(s)
+			delay = step(s)
 		}
 		select {
 		case <-changed:
-		case <-time.After(wait):
+		case <-time.After(delay):
 		case <-ctx.Done():
 		}
 	}
@@ -125,13 +125,13 @@ func (a *Announcer) serve(ctx context.Context, cfg vip.Config, first cluster.Sta
 		if err := plan.send(a.Sender, now); err != nil && holds(a.Status()) {
 			a.Log.Warn("cannot announce the VIPs", zap.String("error", hint.Text(err)))
 		}
-		wait := coalesce.Wait(time.Second)
+		delay := coalesce.Wait(time.Second)
 		if len(plan.pending) > 0 || len(silent) > 0 || s.Holding.For < 2*s.Detect {
-			wait = step(s)
+			delay = step(s)
 		}
 		select {
 		case event = <-events:
-		case <-time.After(wait):
+		case <-time.After(delay):
 			event = ""
 		case <-ctx.Done():
 		}
@@ -150,7 +150,7 @@ func (a *Announcer) watch(ctx context.Context, events chan<- string, pause time.
 		} else if ctx.Err() == nil {
 			a.Log.Debug("cannot watch for reasons to announce the VIPs", zap.Error(err))
 		}
-		if !poll.Sleep(ctx, pause) {
+		if !wait.Sleep(ctx, pause) {
 			return
 		}
 	}

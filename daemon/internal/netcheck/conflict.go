@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -58,7 +59,7 @@ func (c *Conflicts) Run(ctx context.Context) error {
 		if asked < 2 || len(before) > 0 {
 			pause = fastInterval
 		}
-		if !poll.Sleep(ctx, coalesce.Wait(pause)) {
+		if !wait.Sleep(ctx, coalesce.Wait(pause)) {
 			return nil
 		}
 		if !c.Holds() { // a host may still hold the addresses for another group

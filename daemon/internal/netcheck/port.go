@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 
 	"github.com/vipd/vipd/coalesce"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // ServicePort finds out to which hosts a connection to the service's port gets through. The service need not run
@@ -38,7 +38,7 @@ func (p *ServicePort) Result() (uint16, map[string]readiness.Evidence) {
 
 // Run tests at intervals until ctx ends.
 func (p *ServicePort) Run(ctx context.Context, cfg PortConfig) {
-	for poll.Sleep(ctx, coalesce.Wait(readiness.Interval)) {
+	for wait.Sleep(ctx, coalesce.Wait(readiness.Interval)) {
 		port := readiness.Target(cfg.Service()).Port()
 		if port == 0 {
 			p.last.Store(nil)

@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/oldtext"
 	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -75,7 +76,7 @@ const (
 func (r *Reach) Run(ctx context.Context) error {
 	r.shared, r.absent = make(map[vip.Address]bool), make(map[vip.Address]absence)
 	for {
-		if !poll.Sleep(ctx, r.round(ctx)) {
+		if !wait.Sleep(ctx, r.round(ctx)) {
 			return nil
 		}
 	}

@@ -2,22 +2,10 @@
 package poll
 
 import (
-	"context"
 	"sync/atomic"
-	"time"
 
 	"go.uber.org/zap"
 )
-
-// Sleep waits for d, and reports false if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
 
 // Result is the last result of a loop as text, for other goroutines to read. The zero value is empty.
 type Result struct{ text atomic.Value }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/poll"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 const (
@@ -111,7 +111,7 @@ func (d *Drain) Done() bool {
 func (d *Drain) Await(ctx context.Context, draining func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, slowestProbe+propagation)
 	defer cancel()
-	for last := time.Now(); !d.Done() && time.Since(last) < holderGap && poll.Sleep(ctx, 20*time.Millisecond); {
+	for last := time.Now(); !d.Done() && time.Since(last) < holderGap && wait.Sleep(ctx, 20*time.Millisecond); {
 		if draining() {
 			last = time.Now()
 		}

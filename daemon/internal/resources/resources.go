@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/coalesce"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 const (
@@ -33,7 +33,7 @@ type Monitor struct {
 
 // Run samples until ctx ends. dataDir is the daemon's data directory.
 func (m *Monitor) Run(ctx context.Context, dataDir string) {
-	for ok := true; ok; ok = poll.Sleep(ctx, coalesce.Wait(interval)) {
+	for ok := true; ok; ok = wait.Sleep(ctx, coalesce.Wait(interval)) {
 		warnings := sample(dataDir).warnings(dataDir)
 		m.warnings.Store(&warnings)
 	}

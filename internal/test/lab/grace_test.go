@@ -46,39 +46,33 @@ func TestADownloadGoesOnAfterAShortLossOfQuorum(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// Grace ends if another member wins an election first, as it may when the old leader's connections recover late.
-	for range 3 {
-		term := heldTerm(t, holder)
-		conn, calls := download(t, holder), len(notified(t, holder))
-		load(t, conn, 200*time.Millisecond)
-		heal, err := l.Impair(Paths(l.Hosts, l.Hosts), Impairment{Loss: 100})
-		if err != nil {
-			t.Fatal(err)
-		}
-		load(t, conn, 2*time.Second)
-		if err := WaitFor(long/2, says("lost the lease, waiting")); err != nil { // half of the grace
-			t.Errorf("the status does not say that the host waits: %v", err)
-		}
-		if err := heal(); err != nil {
-			t.Fatal(err)
-		}
-		if next := heldTerm(t, holder); next > term+1 {
-			t.Logf("the holder of term %d is back only in term %d", term, next)
-			continue
-		}
-		_ = conn.SetReadDeadline(time.Now().Add(long))
-		if _, err := conn.Read(make([]byte, 1)); err != nil {
-			t.Errorf("the download does not go on: %v", err)
-		}
-		if later := notified(t, holder)[calls:]; len(later) > 0 {
-			t.Errorf("the notify script was called: %v", later)
-		}
-		if t.Failed() {
-			t.Log(d.Log())
-		}
-		return
+	term := heldTerm(t, holder)
+	conn, calls := download(t, holder), len(notified(t, holder))
+	load(t, conn, 200*time.Millisecond)
+	heal, err := l.Impair(Paths(l.Hosts, l.Hosts), Impairment{Loss: 100})
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Errorf("the holder has won none of three elections:\n%s", d.Log())
+	load(t, conn, 2*time.Second)
+	if err := WaitFor(long/2, says("lost the lease, waiting")); err != nil { // half of the grace
+		t.Errorf("the status does not say that the host waits: %v", err)
+	}
+	if err := heal(); err != nil {
+		t.Fatal(err)
+	}
+	if next := heldTerm(t, holder); next != term+1 {
+		t.Errorf("the holder of term %d is back in term %d", term, next)
+	}
+	_ = conn.SetReadDeadline(time.Now().Add(long))
+	if _, err := conn.Read(make([]byte, 1)); err != nil {
+		t.Errorf("the download does not go on: %v", err)
+	}
+	if later := notified(t, holder)[calls:]; len(later) > 0 {
+		t.Errorf("the notify script was called: %v", later)
+	}
+	if t.Failed() {
+		t.Log(d.Log())
+	}
 }
 
 // heldTerm waits until h holds and has started the service, and returns the term.

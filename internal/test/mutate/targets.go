@@ -56,9 +56,10 @@ var leaseTargets = []target{
 		functions: []string{"Equal", "withClaim", "Disputes"},
 	},
 	{
-		dir: "daemon", plain: true, files: []string{"grants.go"}, tests: []string{"grants_test.go", "firstgrant_test.go"},
-		functions: []string{"guard", "check", "allow", "SetDeadline", "Bind"},
+		dir: "daemon", plain: true, files: []string{"grants.go"}, tests: []string{"grants_test.go"},
+		functions: []string{"cover", "check", "await", "obstacle"},
 	},
+	{dir: "daemon/internal/permit", wiring: true, plain: true, files: []string{"permit.go"}, tests: []string{"permit_test.go"}},
 	{
 		dir: "agent", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go", "clearance.go", "run.go", "place.go"},
 		tests: []string{"fence_test.go", "clearance_test.go", "step_test.go", "lease_test.go", "restart_test.go", "property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go"},

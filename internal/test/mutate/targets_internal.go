@@ -27,7 +27,7 @@ var internalTargets = []target{
 	},
 	{
 		dir: "internal/cloud", wiring: true, plain: true, files: []string{"reconciler.go", "tenure.go", "script.go", "cloud.go"},
-		except: []string{"New", "note", "watch", "pause", "retryPause", "backoff", "run", "Write", "String", "Unwrap"},
+		except: []string{"New", "note", "watch", "pause", "retryPause", "backoff", "run", "Unwrap"},
 		tests:  []string{"reconciler_test.go", "tenure_test.go", "script_test.go", "cloud_test.go"},
 	},
 	{

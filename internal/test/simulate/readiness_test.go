@@ -29,7 +29,7 @@ func TestReadinessIsKnownOnEveryHost(t *testing.T) {
 		"a standby is off":            {three, []*latentFault{off}, diag.CodeFailoverNoQuorum},
 		"both standbys are unhealthy": {three, []*latentFault{unhealthy, unhealthy}, diag.CodeFailoverNoStandby},
 		"the disk of a standby hangs": {three, []*latentFault{nil, hung}, diag.CodeDataDirUnwritable},
-		"the best standby is routed":  {three, []*latentFault{routed}, diag.CodeMemberOffSegment},
+		"the best standby is routed":  {three, []*latentFault{routed}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

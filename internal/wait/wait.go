@@ -1,0 +1,58 @@
+// Package wait has the ways in which vipd's goroutines wait: for a time, for a signal, or for a change.
+package wait
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// Sleep waits for d, and reports false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Signal wakes one goroutine, now or when it next waits. Signals that nobody has received yet count as one.
+type Signal chan struct{}
+
+// NewSignal returns a signal that has not been sent.
+func NewSignal() Signal { return make(Signal, 1) }
+
+// Send never blocks.
+func (s Signal) Send() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// Broadcast wakes all goroutines that wait for a change. The zero value is ready for use.
+type Broadcast struct {
+	mu   sync.Mutex
+	next chan struct{} // nil if no goroutine waits
+}
+
+// Next returns a channel that the next Send closes. Call it before reading the state that may change.
+func (b *Broadcast) Next() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.next == nil {
+		b.next = make(chan struct{})
+	}
+	return b.next
+}
+
+// Send wakes all waiters. It never blocks.
+func (b *Broadcast) Send() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.next != nil {
+		close(b.next)
+		b.next = nil
+	}
+}

@@ -1,0 +1,41 @@
+package wait
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestSleepEndsWithItsTimeOrItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		began := time.Now()
+		if first, second := Sleep(ctx, 2*time.Second), Sleep(ctx, 2*time.Second); !first || second || time.Since(began) != 3*time.Second {
+			t.Errorf("got %t and %t after %s", first, second, time.Since(began))
+		}
+	})
+}
+
+func TestSignalKeepsOneSend(t *testing.T) {
+	s := NewSignal()
+	s.Send()
+	if s.Send(); len(s) != 1 {
+		t.Errorf("%d signals wait", len(s))
+	}
+}
+
+func TestBroadcastWakesOnlyThoseWhoWaitedBefore(t *testing.T) {
+	var b Broadcast
+	b.Send()
+	first, second := b.Next(), b.Next()
+	b.Send()
+	<-first
+	<-second
+	select {
+	case <-b.Next():
+		t.Error("a later waiter is woken")
+	default:
+	}
+}
