@@ -59,6 +59,11 @@ func (c Clearance) failure() string {
 	return ""
 }
 
+// AwaitsWatchdogs reports whether this host waits for others, and for no longer than their watchdogs take.
+func (c Clearance) AwaitsWatchdogs() bool {
+	return len(c.Awaited) > 0 && !slices.ContainsFunc(c.Awaited, func(h Awaited) bool { return h.Finding != dirty.Resetting })
+}
+
 // outdate voids the clearance, and any claim that is running.
 func (c *Clearance) outdate() { c.Current, c.Granted, c.Next = false, false, time.Time{} }
 
@@ -142,6 +147,8 @@ func (d *decision) noteClaimed(e Claimed) {
 	for _, h := range awaited {
 		if h.Finding == dirty.Serving {
 			c.Marked, c.Yields, pause = false, true, pause+h.Limit
+		} else if h.Finding == dirty.Resetting {
+			pause = min(pause, max(h.Limit, shortestPoll))
 		}
 	}
 	c.Granted, d.surveyed = marked && len(awaited) == 0, true
@@ -185,7 +192,7 @@ func (d *decision) judge(e Claimed) (due []dirty.Host, awaited []Awaited) {
 // as crashed, unless it has reported a failed stop.
 func (p Policy) waitsFor(h dirty.Host, overdue bool) bool {
 	switch h.Finding {
-	case dirty.Serving:
+	case dirty.Serving, dirty.Resetting:
 		return true
 	case dirty.Stopping:
 		return !overdue || !p.Fence

@@ -188,6 +188,8 @@ func (s State) notServingReason() string {
 		return ""
 	case s.Fencing.Err != "":
 		return "the previous holder can't be fenced: " + s.FenceFailure()
+	case s.Clearance.AwaitsWatchdogs() && len(s.Fencing.Unfenced) == 0:
+		return diag.AwaitsWatchdogs(s.Clearance.Names())
 	case len(s.Clearance.Awaited) > 0 && len(s.Fencing.Unfenced) == 0:
 		return diag.Awaits(s.Clearance.Names(), s.Clearance.failure())
 	case s.Fencing.Running:

@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/script"
+	"github.com/vipd/vipd/internal/watchdog"
 	"github.com/vipd/vipd/trust"
 	"github.com/vipd/vipd/vip"
 )
@@ -53,6 +54,8 @@ type Config struct {
 	VIPAfter string
 	// Cloud moves the provider's address or route with the VIPs; nil if there is none.
 	Cloud *Cloud
+	// Watchdog resets this host if it loses the lease and does not stop the service in time; zero if there is none.
+	Watchdog watchdog.Settings
 	// Hooks are the operator's scripts. Hooks.Notifies is false if there are none.
 	Hooks hooks.Config
 	// StopLast makes a switchover stop the service only after removing the VIPs,

@@ -22,12 +22,16 @@ const (
 	paramsFile          = "params_file"
 )
 
-// Fences reports whether a new holder of the group fences a previous holder that did not release cleanly.
-func (c *Config) Fences() bool { return len(c.Hooks.Fence) > 0 || c.Hooks.Agent != nil }
+// Fences reports whether a new holder of the group needs proof that a previous holder has stopped the service.
+func (c *Config) Fences() bool {
+	return len(c.Hooks.Fence) > 0 || c.Hooks.Agent != nil || c.Watchdog.Device != ""
+}
 
 // fencingPlaces records the positions of what CheckHost examines in the key fencing.
 type fencingPlaces struct {
 	agent, targets value
+	watchdog       value
+	daemon         string                                                    // the socket of the daemon, in a named group
 	settings       map[string]settingsPlaces                                 // by target; "" for the common ones
 	describe       func(*fence.Device, script.Route) (fence.Metadata, error) // a function, so that no comparison reads its cache
 }
@@ -37,10 +41,15 @@ type settingsPlaces struct {
 	params       []value // of the names
 }
 
-// fencing reads the fence agent and its parameters.
+// fencing reads the watchdog, and the fence agent with its parameters.
 func (r *reader) fencing(v value, c *Config) {
 	m := r.mapping(v)
 	if v.node == nil || m.broken {
+		return
+	}
+	defer r.watchdog(m, c)
+	if m.get("agent").node == nil && m.get("watchdog").node != nil {
+		r.refuseWithoutAgent(m)
 		return
 	}
 	if r.described == nil {

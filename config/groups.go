@@ -72,6 +72,7 @@ func (r groups) group(v value, name string) *Config {
 	c.Node.Priority = r.number(m.get("priority"), c.Node.Priority, intRange{minPriority, maxPriority})
 	readPolicy(r.reader, m, c)
 	readService(r.reader, m, c)
+	r.places.fencing.daemon = r.top.Socket
 	if relay := c.VIP.Relay; relay != nil {
 		relay.Valid, relay.Memory, relay.Owner = c.Detect, c.Socket+".relay", r.top.VIP.Instance
 	}

@@ -67,12 +67,14 @@ func (r *reader) hooksAndFencing(m mapping, c *Config) {
 	key := "fence"
 	switch fence := m.get("fence"); {
 	case fence.node == nil && c.Hooks.Agent == nil:
-		r.requires(m.get("fence_failure"), "fencing or fence")
-		return
+		r.requires(m.get("fence_failure"), "fence or a fence agent")
+		if key = "fencing"; !c.Fences() {
+			return
+		}
 	case fence.node == nil:
 		key = "fencing"
 	case c.Hooks.Agent != nil:
-		r.refuse(value{path: fence.path, at: fence.key}, "keep one of them", "cannot be used together with fencing")
+		r.refuse(value{path: fence.path, at: fence.key}, "keep one of them", "cannot be used together with a fence agent")
 	}
 	if c.StopLast {
 		r.refuse(m.get("stop_last"), "remove stop_last, or remove "+key+" if the hosts share no storage",

@@ -30,6 +30,7 @@ import (
 //   - Only trusted users can write to the socket's directory.
 //   - The checks' CA files contain certificates.
 //   - The parameters of a fence agent fit its metadata, and their files are private.
+//   - The watchdog can be armed and disarmed.
 //
 // On a named group's Config, it checks only that group's own settings.
 //
@@ -126,6 +127,7 @@ func (c *Config) checkGroupAgainst(h host, files permissionChecker) {
 			files.script(h, c.places.hooks[s.Name], s.Command, c.Hooks.Routes[s.Name], c.places.user, c.Hooks.User.Name)
 		}
 	}
+	c.checkWatchdog(r)
 	c.checkParamsFiles(files)
 	c.inspectSecrets()
 	c.inspectMounts(h)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/watchdog"
 )
 
 // key describes one key that a file may contain. The accepted keys, the hints, the parsing of plain values,
@@ -216,6 +217,8 @@ func keys() []key {
 			field: shown(func(c *Config) string { return FormatDuration(cmp.Or(c.Hooks.Timeout, defaultHookTimeout)) }),
 		},
 		{path: "fencing", kind: "a mapping", example: "{agent: fence_ipmilan, targets: {vm1: {ip: 10.0.9.1}}}", scope: perGroup},
+		{path: "fencing.watchdog", kind: "the path of a device", example: "/dev/watchdog", field: watchdogField(func(s watchdog.Settings) string { return s.Device })},
+		{path: "fencing.watchdog_timeout", kind: "a duration", example: "10s", field: watchdogField(func(s watchdog.Settings) string { return FormatDuration(s.Timeout) })},
 		{path: "fencing.agent", kind: "the name of an agent", example: "fence_ipmilan", field: fencingText(func(d *fence.Device) string { return d.Agent })},
 		{path: "fencing.params", kind: paramsKind, example: "{username: vipd}", field: fencingField(fenceParamSettings)},
 		{

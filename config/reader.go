@@ -8,6 +8,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/vipd/vipd/internal/route"
+	"github.com/vipd/vipd/internal/watchdog"
 )
 
 // reader walks a file's YAML tree and collects all problems. After a problem
@@ -15,15 +16,16 @@ import (
 // values are valid only if there are no problems.
 type reader struct {
 	source
-	problems []Problem
-	added    map[Problem]bool // by addOnce
-	prevents Prevents         // copied to each new problem
-	group    string           // copied to each new problem
-	places   places
-	taken    taken
-	routes   []located[route.Route] // of all groups so far
-	rules    []located[route.Rule]
-	elastic  []elasticIP
+	problems  []Problem
+	added     map[Problem]bool // by addOnce
+	prevents  Prevents         // copied to each new problem
+	group     string           // copied to each new problem
+	places    places
+	taken     taken
+	routes    []located[route.Route] // of all groups so far
+	rules     []located[route.Rule]
+	elastic   []elasticIP
+	watchdogs watchdog.Settings // of the first group that has one
 
 	described *descriptions // shared by the fence agents of all groups
 }

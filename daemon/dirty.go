@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/watchdog"
 )
 
 // This file connects a group's agent, which decides about the service, with the record of the dirty hosts.
@@ -41,15 +42,38 @@ func itemNames(c *config.Config) string {
 func (g *group) openDirty() {
 	log, members := g.node.Dirty()
 	if g.host.dirty == nil {
-		g.host.dirty = dirty.NewKeeper(log, g.cfg.Boot)
+		if g.cfg.Watchdog == nil {
+			g.cfg.Watchdog = &watchdog.System{Instance: g.cfg.settings().Socket}
+		}
+		g.host.dirty = dirty.NewKeeper(log, g.cfg.Boot, g.cfg.Watchdog, g.cfg.Log)
 	}
 	g.units.Permit(nil)
 	g.dirty = g.host.dirty.Group(g.name, members, dirty.Config{
 		Fence: g.fenceHere, Readiness: g.host.fetchUnstopped,
 		Confirm:   func(ctx context.Context) error { return g.agent.ConfirmStopped(ctx) },
 		FenceTime: func() time.Duration { return fenceTimeout(g.placed.Load().active) },
-		StopTime:  g.stopTime,
+		CanFence:  func() bool { return hasFenceDevice(g.placed.Load().active) },
+		StopTime:  g.stopTime, Watchdog: g.watchdog, Lease: g.leaseTerm,
+		Expired: func(host string) {
+			g.cfg.Log.Warn("the watchdog of the previous holder has expired, so it counts as fenced", zap.String("previous", host))
+		},
 	})
+}
+
+// watchdog returns the settings that are in effect.
+func (g *group) watchdog() watchdog.Settings {
+	if p := g.placed.Load(); p.active.HasVIP() {
+		return p.active.Watchdog
+	}
+	return watchdog.Settings{}
+}
+
+// leaseTerm returns the term of this host's lease, or 0.
+func (g *group) leaseTerm() uint64 {
+	if l := g.node.Lease(); l.Held {
+		return l.Term
+	}
+	return 0
 }
 
 // stopTime returns how long the service may take to stop: a running hook, that of the state, notify, and the items.
@@ -131,7 +155,9 @@ func (r serviceRecord) Flush(ctx context.Context) {
 // dirtyDiagnostics returns the failed stops of all hosts, and this holder's wait once it has lasted a second.
 func (g *group) dirtyDiagnostics(s cluster.Status, state agent.State) (all []diag.Diagnostic) {
 	settings, c := g.cfg.settings(), state.Clearance
-	if c.Long && len(c.Awaited) > 0 {
+	if c.Long && c.AwaitsWatchdogs() {
+		all = append(all, diag.ServiceAwaitsWatchdogs(settings.Node.Name, c.Names()))
+	} else if c.Long && len(c.Awaited) > 0 {
 		all = append(all, diag.ServiceAwaitsResources(settings.Node.Name, c.Names()))
 	} else if c.Long { // it waits for a commit
 		all = append(all, diag.ServiceStarting(settings.Node.Name))

@@ -25,6 +25,9 @@ func (h grantedHolders) Claim(ctx context.Context) (election.Claim, error) {
 	if err := h.g.awaitVIPs(ctx); err != nil {
 		return election.Claim{}, err
 	}
+	if err := h.g.dirty.Mark(ctx); err != nil {
+		return election.Claim{}, err
+	}
 	return h.Holders.Claim(ctx)
 }
 
@@ -32,6 +35,9 @@ func (h grantedHolders) Claim(ctx context.Context) (election.Claim, error) {
 func (x *scripts) Fence(ctx context.Context, m cluster.Member, term uint64, reason string) error {
 	return x.g.dirty.Fence(ctx, dirty.Order{Host: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Term: term, Reason: reason})
 }
+
+// hasFenceDevice reports whether this host can switch another one off.
+func hasFenceDevice(c *config.Config) bool { return len(c.Hooks.Fence) > 0 || c.Hooks.Agent != nil }
 
 // fenceTimeout returns how long one call of the fence script or agent may take.
 func fenceTimeout(c *config.Config) time.Duration {
@@ -44,6 +50,8 @@ func fenceTimeout(c *config.Config) time.Duration {
 // checkCanFence returns an error if a fence by this host would succeed without being proof.
 func checkCanFence(c *config.Config, target dirty.Identity) error {
 	switch {
+	case !hasFenceDevice(c) && c.Fences():
+		return errors.New("no watchdog is on record for it, and this host has no fence agent")
 	case !c.Fences():
 		return errors.New("this host has no fencing for the group")
 	case target.Address == c.Node.Address.String():

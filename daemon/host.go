@@ -78,7 +78,10 @@ func openHost(cfg Config) (*Session, error) {
 	} else {
 		h.node.SetCloud(cluster.Cloud{})
 	}
-	h.session = &Session{group: g, stop: h.stop, run: func(ctx context.Context) error { return g.run(ctx, h.runAgents, h.tasks()) }}
+	h.session = &Session{group: g, stop: h.stop, run: func(ctx context.Context) error {
+		defer h.dirty.CloseWatchdog()
+		return g.run(ctx, h.runAgents, h.tasks())
+	}}
 	return h.session, nil
 }
 
@@ -149,6 +152,7 @@ func (h *host) tasks() []task {
 	tasks := []task{{"witness", readyAtStart(h.witness.watch)}, {"packets", readyAtStart(h.mtu.Run)}, {"configuration file", readyAtStart(h.watchFile)}, {"detect", readyAtStart(h.followDetect)}}
 	tasks = append(tasks, task{"neighbours", readyAtStart(h.resolvePeers)}, task{"spreading", readyAtStart(h.spreader.Run)}, task{"own record", readyAtStart(h.dirty.Run)})
 	tasks = append(tasks, task{"diagnostics", readyAtStart(h.logDiagnostics)}, task{"readiness", readyAtStart(h.verifier.Run)}, task{"restart", readyAtStart(h.awaitResumption)})
+	tasks = append(tasks, task{"watchdog", readyAtStart(h.dirty.RunWatchdog)})
 	if h.azure != nil {
 		tasks = append(tasks, task{"metadata service", readyAtStart(h.azure.Poll)}, task{"scheduled events", readyAtStart(h.azure.Follow)})
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/restart"
+	"github.com/vipd/vipd/internal/watchdog"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -25,6 +26,7 @@ type linuxProcess struct {
 	*restart.Process // nil if the daemon cannot restart
 	file             string
 	clouds           cloud.Opener
+	watchdog         *watchdog.System
 
 	mu     sync.Mutex // held while the process is replaced
 	groups []*linux
@@ -60,6 +62,9 @@ func (p *linuxProcess) Flush(ctx context.Context) (undo func()) {
 	return func() { each(func(l *linux) { l.startEvents(ctx) }) }
 }
 
+// watchdogFile names the device among the descriptors. If it were closed, the kernel would log an alarm.
+const watchdogFile = "watchdog"
+
 // requestTimeout is how long a restart waits for the probes and scrapes that are being answered.
 const requestTimeout = 20 * time.Millisecond
 
@@ -67,6 +72,9 @@ func (p *linuxProcess) Replace(record func() ([]byte, error)) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	files := make(map[string]int)
+	if open := p.watchdog.File(); open != nil {
+		addDescriptor(files, watchdogFile, open)
+	}
 	var public []*pausableListener
 	for _, l := range p.groups {
 		maps.Copy(files, l.descriptors())

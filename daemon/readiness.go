@@ -107,8 +107,11 @@ func storeLink(w cluster.WitnessStatus) *readiness.Link {
 
 // sharedSettings names the keys of cfg without which a successor would not do what this host does.
 func sharedSettings(cfg *config.Config) (keys []string) {
-	if cfg.Fences() {
+	if hasFenceDevice(cfg) {
 		keys = append(keys, readiness.FenceKey)
+	}
+	if cfg.Watchdog.Device != "" {
+		keys = append(keys, readiness.WatchdogKey)
 	}
 	if cfg.VIP.Relay != nil {
 		keys = append(keys, "relay")

@@ -182,7 +182,7 @@ func (g *group) busy() error {
 		reason = "a unit is starting or stopping"
 	case g.node.Lease().Held && g.node.Resuming():
 		reason = "it is regaining its lease"
-	case g.restartsFor(g.host.cfg.settings().In(g.name)), g.outdated():
+	case g.restartsFor(g.host.cfg.settings().In(g.name)), g.outdated(), g.host.dirty.Releasing():
 		reason = "a reload is not applied yet"
 	case len(placed.taken) > 0:
 		reason = "another machine has one of its VIPs"

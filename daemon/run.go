@@ -23,6 +23,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/restart"
+	"github.com/vipd/vipd/internal/watchdog"
 	"github.com/vipd/vipd/ping"
 	"github.com/vipd/vipd/trust"
 )
@@ -56,7 +57,8 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	defer keepScriptRunner(ctx, whole.Settings)()
 	whole.Store = (&stores{file: func() string { return whole.Settings.Load().Witness.CredentialsFile }}).object
 	process := &linuxProcess{Process: restart.From(ctx), file: cfg.File, clouds: cloud.Drivers(ctx)}
-	if process.Process != nil {
+	process.watchdog = &watchdog.System{Instance: cfg.Socket, Inherited: func() *os.File { return process.File(watchdogFile) }}
+	if whole.Watchdog = process.watchdog; process.Process != nil {
 		whole.Process = process
 		defer time.AfterFunc(election.RestartTimeout+2*cfg.Detect, process.CloseRest).Stop() // of groups that no longer run
 	}

@@ -85,16 +85,23 @@ func (x *scripts) Prepare(ctx context.Context, reason string) error {
 
 const scriptCheckInterval = 10 * time.Second
 
-// watchScripts reports to the agent whether the scripts and the units can be started: every 10 s, and
+// watchScripts reports to the agent whether the scripts, the watchdog and the units can be started: every 10 s, and
 // when a unit changes. The check of the scripts may hang on disk I/O; when ctx is done, a hung check is
 // abandoned.
 func (g *group) watchScripts(ctx context.Context) error {
 	var ofScripts error
 	seen, due := make(chan error, 1), time.After(0)
+	var failed <-chan struct{}
 	for changed := g.units.Changed(); ; {
 		select {
 		case <-due:
-			go func() { seen <- g.cfg.Scripts.Runnable() }()
+			due, failed = nil, g.dirty.NextObstacle()
+			go func() { seen <- cmp.Or(g.cfg.Scripts.Runnable(), g.dirty.Obstacle()) }()
+			continue
+		case <-failed:
+			if failed = nil; due != nil {
+				due = time.After(0)
+			}
 			continue
 		case ofScripts = <-seen:
 			due = time.After(scriptCheckInterval)

@@ -25,6 +25,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/watchdog"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/trust"
 	"github.com/vipd/vipd/vip"
@@ -83,6 +84,7 @@ type Config struct {
 	Scripts  *hooks.Runner
 	Systemd  services.Systemd // runs the units of services; nil means the systemd of this host
 	Agents   ocf.Host         // runs the OCF agents of services; nil means on this host
+	Watchdog watchdog.Host    // nil means that of this host; a named group does not use it
 	Azure    Metadata         // nil: scheduled events are ignored
 	Probers  *control.Probers // the clients of the health probe
 

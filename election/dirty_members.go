@@ -49,11 +49,20 @@ func (d dirtyMembers) Peers() (all []dirty.Peer) {
 			}
 			all = append(all, dirty.Peer{
 				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Version: m.Version, StopFailure: m.StopFailure,
-				Candidate: !m.Witness, Heard: d.reachable(s.ID), Absent: m.Stopped || d.contact(s.ID, d.leader()) > d.detect(),
+				Held: lastTermOf(d.machine.State().History, m.Name), Candidate: !m.Witness, Heard: d.reachable(s.ID), Absent: m.Stopped || d.contact(s.ID, d.leader()) > d.detect(),
 			})
 		}
 	}
 	return all
+}
+
+func lastTermOf(history cluster.History, name string) uint64 {
+	for _, c := range slices.Backward(history) {
+		if c.To == name {
+			return c.Term
+		}
+	}
+	return 0
 }
 
 func (d dirtyMembers) Scope() dirty.Scope {

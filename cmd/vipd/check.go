@@ -26,6 +26,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/watchdog"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/vip"
 )
@@ -106,6 +107,9 @@ func fileWarnings(cfg *config.Config) (warnings []error) {
 		if d := longestStop(group); d > unitStopTimeout {
 			warnings = append(warnings, hint.New(fmt.Sprintf("%s: a planned stop may take %s, and vipd.service allows %s", cfg.File, config.FormatDuration(d), config.FormatDuration(unitStopTimeout)),
 				"give the unit a longer TimeoutStopSec"))
+		}
+		if err := doctor.ShortWatchdog(group); err != nil {
+			warnings = append(warnings, err)
 		}
 		if port := group.Probe.Listen.Port(); port >= unprivileged {
 			warnings = append(warnings, hint.New(fmt.Sprintf("%s: while vipd is stopped, any user of the host can answer load balancers on port %d", cfg.File, port),
@@ -386,18 +390,23 @@ func hookRows(c *config.Config) [][]string {
 	return rows
 }
 
-// fencingRows describes the fence agent, without its parameters.
+// fencingRows describes the watchdog and the fence agent, without its parameters.
 func fencingRows(c *config.Config) [][]string {
+	var rows [][]string
+	if w := c.Watchdog; w.Device != "" {
+		rows = append(rows, []string{"watchdog", fmt.Sprintf("%s resets this host %s after a lost lease unless the service has stopped; a successor waits %s",
+			w.Device, config.FormatDuration(w.Timeout), config.FormatDuration(watchdog.Wait(w.Timeout).Round(time.Second)))})
+	}
 	d := c.Hooks.Agent
 	if d == nil {
-		return nil
+		return rows
 	}
 	hosts := strings.Join(slices.Sorted(maps.Keys(d.Targets)), ", ")
 	text := fmt.Sprintf("%s for %s; timeout %s%s", d.Agent, hosts, config.FormatDuration(d.Timeout), fenceFailureText(c))
 	if filepath.Base(d.Agent) == "fence_dummy" {
 		text += "; for tests only: it switches nothing off"
 	}
-	return [][]string{{"fencing", text}}
+	return append(rows, []string{"fencing", text})
 }
 
 func fenceFailureText(c *config.Config) string {

@@ -53,6 +53,20 @@ func Awaits(hosts []string, why string) string {
 	return text + withHint(Diagnostic{}, why).Text + hintStart + stopByHand(hosts[0]) + ")"
 }
 
+// AwaitsWatchdogs completes "the leader does not hold:" while it waits for hosts to stop or be reset.
+func AwaitsWatchdogs(hosts []string) string {
+	return "it waits for the watchdog of " + strings.Join(hosts, " and ") + hintStart + watchdogHint + ")"
+}
+
+const watchdogHint = "the service starts by itself, after a little more than twice that host's watchdog_timeout"
+
+// ServiceAwaitsWatchdogs is [ServiceAwaitsResources] for a wait that ends by itself.
+func ServiceAwaitsWatchdogs(holder string, hosts []string) Diagnostic {
+	d := ServiceAwaitsResources(holder, hosts)
+	d.Hint = watchdogHint
+	return d
+}
+
 // InAnotherGroup is the argument of [Awaits] for a host that runs a resource under the lease of another group.
 const InAnotherGroup = "one of them belongs to another group"
 

@@ -58,6 +58,7 @@ type Peer struct {
 	Identity
 	Version     string
 	StopFailure string // from its member record
+	Held        uint64 // the last term in which it has held the group; 0 if the history has none
 	Candidate   bool   // it has the group in its file
 	Heard       bool   // it has acknowledged a heartbeat of this leader within detect
 	Absent      bool   // it has shut down, or has been silent for longer than detect

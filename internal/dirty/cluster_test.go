@@ -11,6 +11,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/test/watchdogtest"
+	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/internal/watchdog"
 )
 
 const (
@@ -57,6 +63,13 @@ type machine struct {
 	fenceErr                        error
 	fenceTakes                      time.Duration // unless it is cancelled
 	confirmations, questionsSent    int
+
+	dog      watchdogtest.Kernel
+	process  *watchdogtest.Process
+	watchdog watchdog.Settings
+	leases   map[string]uint64
+	held     uint64
+	noDevice bool
 }
 
 func inSite(t *testing.T, test func(s *site)) {
@@ -77,7 +90,11 @@ func (s *site) newMachine(name string) *machine {
 
 // start begins a new process.
 func (m *machine) start(boot string) {
-	m.keeper, m.groups = NewKeeper(m, boot), make(map[string]*Group)
+	if m.process != nil {
+		m.process.Kill()
+	}
+	m.process = m.dog.Start()
+	m.keeper, m.groups = NewKeeper(m, boot, m.process, zap.NewNop()), make(map[string]*Group)
 }
 
 func (m *machine) identity() Identity { return Identity{m.ID, m.Name, m.Address} }
@@ -86,10 +103,13 @@ func (m *machine) in(name string) *Group {
 	if m.groups[name] == nil {
 		m.groups[name] = m.keeper.Group(name, m, Config{
 			FenceTime: func() time.Duration { return time.Minute }, StopTime: func() time.Duration { return stopTime },
+			CanFence: func() bool { return !m.noDevice }, Watchdog: func() (s watchdog.Settings) { m.with(func() { s = m.watchdog }); return s },
+			Lease:   func() (term uint64) { m.with(func() { term = m.leases[name] }); return term },
+			Expired: func(string) {},
 			Confirm: func(context.Context) error { m.confirmations++; return m.confirmErr },
 			Fence: func(ctx context.Context, o Order) error {
 				m.fences = append(m.fences, m.Name+">"+o.Host.Name+map[bool]string{true: " if tested"}[o.Tested])
-				sleep(ctx, m.fenceTakes)
+				wait.Sleep(ctx, m.fenceTakes)
 				return m.fenceErr
 			},
 			Readiness: func(_ context.Context, id string) (map[string]Unstopped, error) { return m.find(id).earlier, nil },
@@ -157,7 +177,7 @@ func withOCF(r Report) Report {
 
 func hooksOnly(r Report) Report { r.Items, r.Listed = nil, nil; return r }
 
-var findings = [...]string{"silent", "returning", "mute", "stopping", "failed", "serving", "earlier", "unverified"}
+var findings = [...]string{"silent", "returning", "mute", "stopping", "failed", "serving", "earlier", "unverified", "resetting"}
 
 // finds checks the result of a survey, such as "vm1 failed: busy".
 func (m *machine) finds(group string, r Report, want string) []Host {
@@ -237,7 +257,7 @@ func (m *machine) Peers() (all []Peer) {
 	defer m.mu.Unlock()
 	for _, o := range []*machine{m.vm1, m.vm2, m.vm3} {
 		if o != m && !o.removed {
-			all = append(all, Peer{o.identity(), o.Version, o.stopFailure, !o.witness, !o.silent, o.absent})
+			all = append(all, Peer{o.identity(), o.Version, o.stopFailure, o.held, !o.witness, !o.silent, o.absent})
 		}
 	}
 	return all

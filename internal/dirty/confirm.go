@@ -30,7 +30,7 @@ func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err erro
 		}
 		covers := func(r Run) bool { return concerns(r) && (r.Group != g.name || r.Left || s.ID != scope.Leader) }
 		if known = true; s.unreleased || Untag(s.peer.StopFailure) != "" || slices.ContainsFunc(s.record.Runs, covers) {
-			changed, err = true, errors.Join(err, g.confirmOther(ctx, *s, proof{s.ID, s.record, covers, scope.Term}))
+			changed, err = true, errors.Join(err, g.confirmOther(ctx, *s, proof{id: s.ID, record: s.record, covers: covers, term: scope.Term}))
 		}
 	}
 	if !known {
@@ -53,7 +53,7 @@ func (g *Group) confirmOther(ctx context.Context, s suspect, p proof) error {
 			}
 		}
 	}
-	if err := g.keeper.clear(ctx, p.record, p.covers); err != nil {
+	if err := g.keeper.clear(ctx, p); err != nil {
 		return err
 	}
 	return g.members.Acquit(ctx, p.id, p.term)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 func TestFenceIsGivenUpAfterAConfirmation(t *testing.T) {
@@ -14,7 +16,7 @@ func TestFenceIsGivenUpAfterAConfirmation(t *testing.T) {
 		s.vm2.finds("", marked(), "vm1 silent")
 		g, result := s.vm2.in(""), make(chan error, 1)
 		g.cfg.Fence = func(ctx context.Context, _ Order) error { // a dead device
-			sleep(ctx, time.Minute)
+			wait.Sleep(ctx, time.Minute)
 			return errDown
 		}
 		go func() { result <- g.Fence(s.t.Context(), Order{Host: s.vm1.identity()}) }()

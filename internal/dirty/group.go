@@ -8,6 +8,10 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/internal/watchdog"
 )
 
 // Config holds what a [Group] needs of its daemon.
@@ -15,6 +19,13 @@ type Config struct {
 	// Fence runs this host's fence hook or agent, within FenceTime.
 	Fence     func(context.Context, Order) error
 	FenceTime func() time.Duration
+	// CanFence reports whether this host has such a hook or agent.
+	CanFence func() bool
+	// Watchdog returns the group's watchdog, and Lease the term of its lease on this host, or 0. Neither may block.
+	Watchdog func() watchdog.Settings
+	Lease    func() uint64
+	// Expired is told of each host whose watchdog has been waited out.
+	Expired func(host string)
 	// StopTime returns how long the service may take to stop.
 	StopTime func() time.Duration
 	// Confirm makes the failed stops on this host count as done.
@@ -31,21 +42,51 @@ type Group struct {
 	cfg     Config
 
 	mu       sync.Mutex
-	surveyed map[string]proof // by ID: what a fence of that host would prove
-	proofs   []*proof         // not recorded yet
-	proved   chan struct{}
+	surveyed map[string]proof  // by ID: what a fence of that host would prove
+	proofs   []*proof          // not recorded yet
+	expiries map[string]expiry // by ID
+	proved   wait.Signal
 }
 
 // Group adds a group, which [Group.End] must remove before another of that name is added.
 func (k *Keeper) Group(name string, members Members, cfg Config) *Group {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.groups[name] = members
-	return &Group{name: name, keeper: k, members: members, cfg: cfg, proved: make(chan struct{}, 1)}
+	k.groups[name] = &Group{name: name, keeper: k, members: members, cfg: cfg, proved: wait.NewSignal()}
+	return k.groups[name]
 }
 
 // Report records what the agent knows about this host. It does not block.
 func (g *Group) Report(r Report) { g.keeper.change(func(o *own) { o.update(g.name, r) }) }
+
+// Mark returns once the log has the last report of a group with a watchdog. It precedes the entry that makes this host the
+// holder, since a successor has no proof for a holder without a record.
+func (g *Group) Mark(ctx context.Context) error {
+	if g.cfg.Watchdog().Device == "" {
+		return nil
+	}
+	if _, err := g.mark(ctx); !errors.Is(err, ErrEarlierRelease) {
+		return err
+	}
+	return nil
+}
+
+// errOldPromise keeps a host from starting under a record that says something else about its watchdog.
+var errOldPromise = hint.New("the cluster's leader runs an earlier version of vipd, and cannot record this host's watchdog", "install the same version on all hosts")
+
+// mark arms the watchdog, if the group has one, and writes the last report to the log.
+func (g *Group) mark(ctx context.Context) ([]Record, error) {
+	if err := g.guard(); err != nil {
+		return nil, err
+	}
+	all, err := g.keeper.sync(ctx)
+	if errors.Is(err, ErrEarlierRelease) && g.keeper.outdated() {
+		if term, watched := g.keeper.ownIn(g.keeper.Records()).Tenures[g.name]; watched && term == g.cfg.Lease() {
+			return nil, errOldPromise
+		}
+	}
+	return all, err
+}
 
 // End says that the agent has ended. What may still run stays on record.
 func (g *Group) End() { g.keeper.change(func(o *own) { o.end(g.name) }) }

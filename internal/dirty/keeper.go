@@ -4,10 +4,16 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"maps"
 	"reflect"
 	"slices"
 	"sync"
 	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/internal/watchdog"
 )
 
 // Keeper keeps this host's record in the log in line with what its groups report. Its methods are safe for concurrent
@@ -16,11 +22,13 @@ type Keeper struct {
 	log           Log
 	boot, process string
 	turn          chan struct{} // semaphore: held while the own record is written
-	due           chan struct{}
+	due           wait.Signal
+	guard         *guard
+	obstacles     wait.Broadcast // see [Group.Obstacle]
 
 	mu        sync.Mutex
 	own       own
-	groups    map[string]Members
+	groups    map[string]*Group
 	seen      []Record // from the leader and from callers; newer than the local copy, or else ignored
 	basis     Record   // the last own record that own reflects
 	read      bool     // the leader has answered this process
@@ -28,11 +36,13 @@ type Keeper struct {
 }
 
 // NewKeeper returns the keeper of a host. boot identifies its present boot, and may be empty.
-func NewKeeper(log Log, boot string) *Keeper {
-	return &Keeper{
-		log: log, boot: boot, process: rand.Text()[:12], turn: make(chan struct{}, 1), due: make(chan struct{}, 1),
-		own: newOwn(), groups: make(map[string]Members),
+func NewKeeper(log Log, boot string, dog watchdog.Host, messages *zap.Logger) *Keeper {
+	k := &Keeper{
+		log: log, boot: boot, process: rand.Text()[:12], turn: make(chan struct{}, 1), due: wait.NewSignal(),
+		own: newOwn(), groups: make(map[string]*Group),
 	}
+	k.useWatchdog(dog, messages)
+	return k
 }
 
 const (
@@ -59,6 +69,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 				later = time.After(retryInterval)
 			}
 		}
+		k.endReleases()
 		select {
 		case <-changed:
 		case <-k.due:
@@ -108,16 +119,14 @@ func (k *Keeper) change(f func(*own)) {
 	f(&k.own)
 	k.rescope()
 	k.mu.Unlock()
-	select {
-	case k.due <- struct{}{}:
-	default:
-	}
+	k.due.Send()
+	k.guard.due.Send()
 }
 
 // rescope gives each group its present VIPs and hosts. The caller holds k.mu.
 func (k *Keeper) rescope() {
 	for group, p := range k.own.parts {
-		s := k.groups[group].Scope()
+		s := k.groups[group].members.Scope()
 		p.rescope(s.Claimed, s.Hosts)
 	}
 }
@@ -176,12 +185,13 @@ func (k *Keeper) next(r Record) *Record {
 		k.rescope()
 	}
 	runs := k.own.runs(false)
-	if reflect.DeepEqual(runs, r.Runs) && (len(runs) == 0 || r.Process == k.process && k.attempted <= r.Number) {
+	k.own.noteTenures(runs)
+	if reflect.DeepEqual(runs, r.Runs) && maps.Equal(k.own.tenures, r.Tenures) && (len(runs) == 0 || r.Process == k.process && k.attempted <= r.Number) {
 		return nil
 	}
 	self := k.log.Self()
 	self.Boot, self.Process = k.boot, k.process
-	return &Record{Key: r.Key, Number: r.Number + 1, Report: r.Number + 1, Writer: self, Runs: runs}
+	return &Record{Key: r.Key, Number: r.Number + 1, Report: r.Number + 1, Writer: self, Runs: runs, Tenures: k.own.tenures}
 }
 
 // follow applies a version of the own record that is no earlier than this process: it inherits what an earlier process
@@ -198,8 +208,17 @@ func (k *Keeper) follow(r Record) {
 			return slices.ContainsFunc(before.Runs, run.sameTenure) && !slices.ContainsFunc(r.Runs, run.sameTenure)
 		})
 	case r.Process != k.process && r.Process != k.log.EndedClean():
-		k.own.inherit(r.Runs, r.Boot != k.boot && r.Boot != "" && k.boot != "")
+		k.own.inherit(unguarded(r.Runs), r.Boot != k.boot && r.Boot != "" && k.boot != "")
 	}
+}
+
+// unguarded returns runs without their timeouts. Only this host's note says what its watchdog is armed for.
+func unguarded(runs []Run) []Run {
+	runs = slices.Clone(runs)
+	for i := range runs {
+		runs[i].Watchdog = 0
+	}
+	return runs
 }
 
 // sync makes one attempt to write this host's state. It returns the records as of that write or later.
@@ -235,12 +254,13 @@ func (k *Keeper) sync(ctx context.Context) ([]Record, error) {
 	return nil, errContended
 }
 
-// clear writes a proof for the runs of a record that covers selects. What the host has written since under another boot
-// or another term stays, because it may have started that after the proof.
-func (k *Keeper) clear(ctx context.Context, read Record, covers func(Run) bool) error {
+// clear writes a proof. What the host has written since under another boot or another term stays, because it may have
+// started that after the proof.
+func (k *Keeper) clear(ctx context.Context, p proof) error {
+	read, covers := p.record, p.covers
 	covered := filter(read.Runs, covers)
 	proved := func(r Run) bool { return covers(r) && slices.ContainsFunc(covered, r.sameTenure) }
-	for r, attempt := read, 0; r.sameBoot(read.Writer) && slices.ContainsFunc(r.Runs, proved); attempt++ {
+	for r, attempt := read, 0; r.sameBoot(read.Writer) && (!p.exact || r.Report == read.Report) && slices.ContainsFunc(r.Runs, proved); attempt++ {
 		if attempt == maxWrites {
 			return errContended
 		}

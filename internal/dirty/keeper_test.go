@@ -20,8 +20,8 @@ func (m *machine) inLog(group, want string) {
 
 func TestRecordKeepsItsStoredForm(t *testing.T) {
 	const stored = `{"key":"k","number":3,"report":2,"id":"i","name":"vm1","address":"a:1","machine":"m","boot":"b","version":"v","process":"p",` +
-		`"runs":[{"group":"db","term":7,"service":true,"addresses":["192.0.2.1"],"items":["disk"],"hosts":["vm1"],"failure":"busy","left":true}]}`
-	want := Record{"k", 3, 2, Writer{"i", "vm1", "a:1", "m", "b", "v", "p"}, []Run{{"db", 7, true, []string{"192.0.2.1"}, []string{"disk"}, []string{"vm1"}, "busy", true, false}}}
+		`"runs":[{"group":"db","term":7,"service":true,"addresses":["192.0.2.1"],"items":["disk"],"hosts":["vm1"],"failure":"busy","left":true,"watchdog":5}],"tenures":{"db":7}}`
+	want := Record{"k", 3, 2, Writer{"i", "vm1", "a:1", "m", "b", "v", "p"}, []Run{{"db", 7, true, []string{"192.0.2.1"}, []string{"disk"}, []string{"vm1"}, "busy", true, false, 5}}, map[string]uint64{"db": 7}}
 	var got Record
 	if err := json.Unmarshal([]byte(stored), &got); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
@@ -325,7 +325,7 @@ func TestKeeperAcceptsAProofOnlyForWhatItCovers(t *testing.T) {
 		}
 		s.vm1.in("later").Report(inTerm(5))
 		s.vm1.in("new").Report(inTerm(3))
-		if err := s.vm2.keeper.clear(s.t.Context(), s.records[0], func(r Run) bool { return r.Group != "other" }); err != nil {
+		if err := s.vm2.keeper.clear(s.t.Context(), proof{record: s.records[0], covers: func(r Run) bool { return r.Group != "other" }}); err != nil {
 			t.Fatal(err)
 		}
 		s.vm1.tell("", Report{})
@@ -340,13 +340,13 @@ func TestWritesThatKeepLosingFail(t *testing.T) {
 		s.vm1.tell("", serving())
 		s.contends = true
 		all := func(Run) bool { return true }
-		if err := s.vm2.keeper.clear(s.t.Context(), s.records[0], all); !errors.Is(err, errContended) {
+		if err := s.vm2.keeper.clear(s.t.Context(), proof{record: s.records[0], covers: all}); !errors.Is(err, errContended) {
 			t.Errorf("a proof: %v", err)
 		}
 		s.vm1.finds("", stopping(), "")
 		s.vm1.finds("", clean(), errContended.Error())
 		s.noLeader = true
-		if err := s.vm2.keeper.clear(s.t.Context(), s.records[0], all); !errors.Is(err, errDown) {
+		if err := s.vm2.keeper.clear(s.t.Context(), proof{record: s.records[0], covers: all}); !errors.Is(err, errDown) {
 			t.Errorf("a proof without a leader: %v", err)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 )
 
 // Report is what a group's agent knows about its own host.
@@ -28,11 +29,13 @@ type part struct {
 	recorded         bool   // what runs is for the log, even if the group is no longer exclusive
 	inherited        string // the failure of an earlier report, or of a left run that the group has taken over
 	excused          bool   // somebody else has given proof for what runs
+
+	watchdog time.Duration // see [Run]
 }
 
 // running returns what the agent says may run.
 func (p *part) running(group string) Run {
-	r := Run{Group: group, Term: p.Term, Service: p.Service == MayRun, Addresses: p.addresses, Hosts: p.hosts, Failure: p.Failure}
+	r := Run{Group: group, Term: p.Term, Service: p.Service == MayRun, Addresses: p.addresses, Hosts: p.hosts, Failure: p.Failure, Watchdog: p.watchdog}
 	for _, name := range slices.Sorted(maps.Keys(p.Items)) {
 		if item := p.Items[name]; item.State == MayRun {
 			r.Items, r.Failure = append(r.Items, name), cmp.Or(r.Failure, item.Failure)
@@ -42,11 +45,30 @@ func (p *part) running(group string) Run {
 	return r
 }
 
+// claimed is running, and all that a marked host may start.
+func (p *part) claimed(group string) Run {
+	r := p.running(group)
+	if p.Marked {
+		r.Service, r.Items = true, union(r.Items, p.Listed)
+	}
+	return r
+}
+
+// needsGuard reports whether a watchdog must be armed for the group. A standby that finds a resource running gets the time
+// to stop it.
+func (p *part) needsGuard(group string) bool {
+	r := p.running(group)
+	return p.Marked || !r.empty() && r.Failure != "" && !p.excused
+}
+
 // own is what may run on this host. Only a verified stop, a new boot or somebody else's proof removes anything from it.
 type own struct {
 	parts   map[string]*part
 	left    []Run           // what no agent reports on: of an ended group, a moved item, or an earlier process
 	stopped map[string]bool // the items, and by serviceOf the services, whose earlier runs are over
+
+	releasing map[string]bool   // the groups whose guards the log must lose
+	tenures   map[string]uint64 // see [Record]; never changed in place
 }
 
 func newOwn() own { return own{parts: make(map[string]*part), stopped: make(map[string]bool)} }
@@ -70,6 +92,9 @@ func (o *own) update(group string, r Report) {
 		p.inherited, p.excused, p.recorded = "", false, p.recorded && !idle
 	}
 	p.recorded, p.excused = p.recorded || r.Exclusive, p.excused && !r.Serves
+	if p.claimed(group).empty() {
+		p.watchdog = 0
+	}
 	o.settle()
 }
 
@@ -116,8 +141,12 @@ func (o *own) settle() {
 }
 
 // takeOver removes from a left run what p knows the state of. A group that starts the service at the same VIPs is the
-// old one under a new name.
+// old one under a new name. A guarded run stays with its own group, by whose lease a successor judges it.
 func (p *part) takeOver(group string, r *Run) {
+	if r.Watchdog > 0 && r.Group != group {
+		r.Items = filter(r.Items, func(name string) bool { return p.Items[name].State != Stopped })
+		return
+	}
 	runs := false
 	if renamed := p.Marked && p.Service == MayRun && overlap(r.Addresses, p.addresses); r.Service && (renamed || r.Group == group && p.Service != Unknown) {
 		r.Service, runs = false, p.Service == MayRun
@@ -126,6 +155,9 @@ func (p *part) takeOver(group string, r *Run) {
 		runs = runs || p.Items[name].State == MayRun
 		return p.Items[name].State == Unknown
 	})
+	if runs {
+		p.watchdog = max(p.watchdog, r.Watchdog)
+	}
 	if p.recorded = p.recorded || runs; runs && !p.Marked {
 		p.inherited = cmp.Or(p.inherited, r.Failure)
 	}
@@ -140,7 +172,9 @@ func (o *own) inherit(runs []Run, rebooted bool) {
 		}
 		known := slices.ContainsFunc(o.left, func(l Run) bool { return l.Service && l.Group == r.Group })
 		r.Left, r.Service = true, r.Service && !known && !o.stopped[key]
-		r.Items = filter(r.Items, func(name string) bool { return !o.stopped[name] })
+		r.Items = filter(r.Items, func(name string) bool {
+			return !o.stopped[name] && !slices.ContainsFunc(o.left, func(l Run) bool { return l.Group == r.Group && slices.Contains(l.Items, name) })
+		})
 		o.left = append(o.left, r)
 	}
 	o.settle()
@@ -161,18 +195,64 @@ func (o *own) excuse(proved func(Run) bool) {
 }
 
 // runs returns what the log must have. With live, it says which groups serve, and leaves out nothing.
-func (o *own) runs(live bool) (all []Run) {
+func (o *own) runs(live bool) []Run {
+	all := o.all(live)
+	for i, r := range all {
+		if o.releasing[r.Group] {
+			all[i].Watchdog = 0
+		}
+	}
+	return all
+}
+
+func (o *own) all(live bool) (all []Run) {
 	for _, group := range slices.Sorted(maps.Keys(o.parts)) {
 		p := o.parts[group]
-		r := p.running(group)
-		if r.Serves = live && p.Serves; p.Marked {
-			r.Service, r.Items = true, union(r.Items, p.Listed)
-		}
-		if !r.empty() && !p.excused && (live || p.recorded || r.Failure != "") {
+		r := p.claimed(group)
+		if r.Serves = live && p.Serves; !r.empty() && !p.excused && (live || p.recorded || r.Failure != "") {
 			all = append(all, r)
 		}
 	}
 	return append(all, o.left...)
+}
+
+// guarded returns the runs for which the watchdog must stay armed.
+func (o *own) guarded() []Run {
+	return filter(o.all(false), func(r Run) bool { return r.Watchdog > 0 })
+}
+
+// liftReleased ends the guards that are being released.
+func (o *own) liftReleased() {
+	for group := range o.releasing {
+		if p := o.parts[group]; p != nil {
+			p.watchdog = 0
+		}
+	}
+	for i, r := range o.left {
+		if o.releasing[r.Group] {
+			o.left[i].Watchdog = 0
+		}
+	}
+	o.releasing = nil
+}
+
+// noteTenures remembers the terms of the guarded runs.
+func (o *own) noteTenures(runs []Run) {
+	for _, r := range runs {
+		if term, known := o.tenures[r.Group]; r.Watchdog > 0 && (!known || r.Term != 0 && r.Term != term) {
+			next := map[string]uint64{}
+			maps.Copy(next, o.tenures)
+			next[r.Group], o.tenures = r.Term, next
+		}
+	}
+}
+
+// forgetTenure is called for a group without a watchdog, whose starts need not be on record.
+func (o *own) forgetTenure(group string) {
+	if _, known := o.tenures[group]; known {
+		o.tenures = maps.Clone(o.tenures)
+		delete(o.tenures, group)
+	}
 }
 
 // unprobed returns the listed items whose state is not known yet.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // proof is somebody else's proof that a host was clean when its record was read.
@@ -15,13 +17,14 @@ type proof struct {
 	record Record
 	covers func(Run) bool
 	term   uint64 // the group's term at that time
+	exact  bool   // it is void if the host has written since
 }
 
 // remember keeps what a fence of each suspect would prove.
 func (g *Group) remember(list []*suspect, want Run) {
 	surveyed, term := make(map[string]proof), g.members.Scope().Term
 	for _, s := range list {
-		surveyed[s.ID] = proof{s.ID, s.record, func(r Run) bool { return r.blocks(want) }, term}
+		surveyed[s.ID] = proof{id: s.ID, record: s.record, covers: func(r Run) bool { return r.blocks(want) }, term: term}
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -36,10 +39,7 @@ func (g *Group) Fenced(id string) {
 		g.proofs = append(g.proofs, &p)
 	}
 	g.mu.Unlock()
-	select {
-	case g.proved <- struct{}{}:
-	default:
-	}
+	g.proved.Send()
 }
 
 // Run records the proofs until ctx is done.
@@ -76,7 +76,7 @@ func (g *Group) recordProofs(ctx context.Context) error {
 
 // record writes a proof to the cluster's log and to the group's. A leader of an earlier release takes none.
 func (g *Group) record(ctx context.Context, p proof) error {
-	for _, err := range []error{g.keeper.clear(ctx, p.record, p.covers), g.members.Acquit(ctx, p.id, p.term)} {
+	for _, err := range []error{g.keeper.clear(ctx, p), g.members.Acquit(ctx, p.id, p.term)} {
 		if err != nil && !errors.Is(err, ErrEarlierRelease) {
 			return err
 		}
@@ -107,8 +107,8 @@ func (g *Group) Fence(ctx context.Context, o Order) error {
 	defer cancel(nil)
 	if g.onRecord(o.Host.ID) {
 		watching.Go(func() {
-			for sleep(fencing, briefAnswer) {
-				if !g.onRecord(o.Host.ID) {
+			for wait.Sleep(fencing, briefAnswer) {
+				if g.expire(); !g.onRecord(o.Host.ID) {
 					cancel(ErrProved)
 				}
 			}

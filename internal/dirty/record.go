@@ -2,6 +2,7 @@ package dirty
 
 import (
 	"slices"
+	"time"
 
 	"github.com/vipd/vipd/hint"
 )
@@ -15,6 +16,8 @@ type Record struct {
 	Report uint64 `json:"report"` // the Number of the host's own last write; later writes are proofs
 	Writer
 	Runs []Run `json:"runs,omitempty"`
+	// Tenures has, by group, the last term in which the host has guarded a run with its watchdog.
+	Tenures map[string]uint64 `json:"tenures,omitempty"`
 }
 
 // Writer identifies the daemon that has written a record.
@@ -51,6 +54,8 @@ type Run struct {
 	Failure string   `json:"failure,omitempty"` // why a stop has failed
 	Left    bool     `json:"left,omitempty"`    // the group no longer looks after it on that host
 	Serves  bool     `json:"serves,omitempty"`  // the host has the group's lease; only in an [Answer]
+	// Watchdog is the driver's timeout if the run is guarded, see guard.go.
+	Watchdog time.Duration `json:"watchdog,omitempty"`
 }
 
 // The limits of a [Run], so that the records of all hosts fit into one call.

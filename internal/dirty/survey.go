@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Finding is what a survey has found out about a host that may be dirty.
@@ -22,6 +24,7 @@ const (
 	Serving                   // it runs a resource of this group under the lease of another
 	Earlier                   // it has held, and its release cannot give proof
 	Unverified                // nothing is on record, but it is running and has not probed its resources or not answered
+	Resetting                 // it has a watchdog, and this host has no other way to fence it
 )
 
 // Host is another host that may be dirty.
@@ -30,7 +33,7 @@ type Host struct {
 	Finding Finding
 	Failure string // its last reported failed stop
 	// Limit is how long a host that is Mute, Stopping or Unverified may take. For one that is Serving it is its head
-	// start, in case it only waits for this host.
+	// start, in case it only waits for this host. For one that is Resetting it is the rest of the wait.
 	Limit time.Duration
 }
 
@@ -74,7 +77,10 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 	for _, p := range g.members.Peers() {
 		of(p.Identity).peer = p
 	}
-	for _, r := range filter(records, func(r Record) bool { return len(r.Runs) > 0 && !g.keeper.log.Self().owns(r) }) {
+	for _, r := range filter(records, func(r Record) bool {
+		watched := len(r.Tenures) > 0 && slices.ContainsFunc(unreleased, func(id Identity) bool { return id.ID == r.ID })
+		return (len(r.Runs) > 0 || watched) && !g.keeper.log.Self().owns(r)
+	}) {
 		s := of(Identity{r.ID, r.Name, r.Address})
 		current := s.peer.Version == "" || s.peer.Version == r.Version // after a downgrade, nobody keeps the record up to date
 		s.record, s.runs = r, filter(r.Runs, func(run Run) bool { return run.blocks(want) && (all && current || run.Failure != "") })
@@ -86,6 +92,7 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 // start. unreleased are the earlier holders without a release in the group's log. Unless the group is exclusive, it
 // makes no call before a stop has failed.
 func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, error) {
+	g.expire()
 	if err := g.recordProofs(ctx); err != nil {
 		return nil, err
 	}
@@ -97,14 +104,18 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 		if err := g.members.AwaitState(ctx); err != nil {
 			return nil, err
 		}
-		switch all, err := g.keeper.sync(ctx); {
+		switch all, err := g.mark(ctx); {
 		case err == nil:
 			records, current = all, true
 		case !errors.Is(err, ErrEarlierRelease):
 			return nil, err
 		}
 	}
-	list := slices.DeleteFunc(g.gather(records, unreleased, want, current), func(s *suspect) bool {
+	list := g.gather(records, unreleased, want, current)
+	if current {
+		g.watch(ctx, list, want)
+	}
+	list = slices.DeleteFunc(list, func(s *suspect) bool {
 		return !s.onRecord() && (s.peer.ID == "" || s.peer.Absent || !report.Exclusive || !hasOCF(report.Items))
 	})
 	found := make([]*Host, len(list))
@@ -117,6 +128,7 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	var hosts []Host
 	for _, h := range slices.Concat(found, []*Host{g.examineSelf(want)}) {
 		if h != nil {
+			g.awaitReset(h)
 			hosts = append(hosts, *h)
 		}
 	}
@@ -254,17 +266,8 @@ func (g *Group) ask(ctx context.Context, s suspect, detect time.Duration) (a Ans
 			a, err = g.askEarlier(ctx, s.ID)
 			earlier = true
 		}
-		if err == nil || !sleep(ctx, briefAnswer/2) {
+		if err == nil || !wait.Sleep(ctx, briefAnswer/2) {
 			return a, earlier, err
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -83,6 +83,7 @@ const (
 	ServicesKey = "services"
 	CloudKey    = "cloud"
 	FenceKey    = "hooks.fence" // also stands for the key fencing, which does the same
+	WatchdogKey = "fencing.watchdog"
 )
 
 // Fencing says which other hosts a fence agent could switch off.

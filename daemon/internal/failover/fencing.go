@@ -5,6 +5,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/readiness"
 )
 
 // cannotFence has a diagnostic for each reason why the fence agents of some members would fail against target: they
@@ -34,7 +35,7 @@ func (v view) cannotFence(target cluster.MemberStatus, members ...cluster.Member
 // The device of another host is needed only if that one takes over first.
 func (v view) fencing(m cluster.MemberStatus) (failures, doubts []diag.Diagnostic) {
 	f := v.part(m.Member).Fencing
-	if f == nil {
+	if f == nil || slices.Contains(v.part(v.Leader).Settings, readiness.WatchdogKey) { // then the agent only saves time
 		return nil, nil
 	}
 	for _, target := range v.Members {

@@ -109,13 +109,21 @@ func (w *world) fenceHost(name string) {
 		return
 	}
 	w.mu.Lock()
-	h.down, h.fenced = true, w.profile.StaysOff
+	h.fenced = w.profile.StaysOff
 	w.totals.Fencings++
 	w.mu.Unlock()
-	h.cutPower("is fenced")
+	w.powerCycle(h, "is fenced")
 	if off := len(w.fencedHosts()); w.profile.StaysOff {
 		w.judge(invFenceKeepsQuorum, 2*off < len(w.hosts)).orFail("%d of %d hosts are fenced", off, len(w.hosts))
 	}
+}
+
+// powerCycle switches a machine off, and on again a while later.
+func (w *world) powerCycle(h *host, how string) {
+	w.mu.Lock()
+	h.down = true
+	w.mu.Unlock()
+	h.cutPower(how)
 	off := w.random.upTo(2 * w.detect)
 	w.running.Go(func() {
 		time.Sleep(off)

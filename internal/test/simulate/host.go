@@ -24,6 +24,7 @@ import (
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/test/watchdogtest"
 	"github.com/vipd/vipd/trust/trusttest"
 	"github.com/vipd/vipd/vip"
 )
@@ -94,6 +95,7 @@ type host struct {
 
 	byHand sync.Map // the names of the units and resources that an operator has started since vipd last did
 
+	dog     dog
 	roaming roaming
 	boots   atomic.Int64 // how often the power was cut
 	scripts scripts
@@ -110,6 +112,7 @@ type vipd struct {
 	host      *host
 	process   *process
 	handle    *handle
+	dog       *watchdogtest.Process
 	boot      string
 	settings  *atomic.Pointer[config.Config] // of the session
 	record    []byte                         // from the process that this one has replaced
@@ -144,12 +147,14 @@ type vipd struct {
 
 func newHost(w *world, i int) *host {
 	name, address := fmt.Sprintf("vm%d", i+1), fmt.Sprintf("10.11.12.%d:7600", 4+i)
-	return &host{
+	h := &host{
 		world: w, name: name, address: address,
 		clock: clock{w.began, lease.Instant(w.random.upTo(1000 * time.Hour)), 1 + drift*(2*w.random.unit()-1)},
 		disk:  &disk{random: w.random, data: newData()}, log: w.timeline.logger(name), settings: w.settings(name, address),
 		heard: make(map[netip.Addr]time.Time), shell: make(chan struct{}, 1),
 	}
+	h.addWatchdog()
+	return h
 }
 
 // boot starts the daemon, and restarts it whenever it ends by itself, until the daemon is killed.
@@ -172,6 +177,8 @@ func (h *host) mayBoot() bool {
 func (h *host) spawn() *vipd {
 	p := &process{began: time.Now(), random: h.world.random, starved: h.world.profile.Starvation, killed: make(chan struct{})}
 	d := &vipd{host: h, process: p, handle: h.disk.open(p), boot: fmt.Sprint("boot-", h.boots.Load())}
+	d.dog = h.dog.Start()
+	d.dog.Before = p.pass
 	h.kernel.drift = make(chan struct{}, 1)
 	h.daemon = d
 	h.forgetRestart()
@@ -217,6 +224,7 @@ func (d *vipd) kill(how string, power bool) bool {
 	w.timeline.add(h.name, "%s", how)
 	w.network.dropConnections(h.address, d.process, power)
 	d.handle.crash()
+	d.dog.Kill()
 	if power {
 		h.losePower()
 	}
@@ -245,6 +253,7 @@ func (h *host) losePower() {
 	h.boots.Add(1)
 	h.service = service{broken: h.service.broken}
 	h.byHand.Clear()
+	h.dog.PowerOff()
 	h.units.stuck = false
 	h.units.systemd.PowerOff()
 	h.resources.agents.PowerOff()
@@ -268,7 +277,7 @@ func (d *vipd) run() error {
 		return w.network.dial(ctx, d.process, d.host.address, address)
 	}
 	cfg.Store, cfg.Process, cfg.Record, cfg.Boot = d.openStore, replacement{d}, d.record, d.boot
-	if d.host.group != nil {
+	if cfg.Watchdog = d.dog; d.host.group != nil {
 		cfg.Environment = d.environment
 	}
 	if d.host.rewire != nil {
@@ -355,6 +364,7 @@ func (h *host) file() *config.Config {
 		c.VIPAfter = h.unitNames()[0]
 	}
 	h.useAgent(&c)
+	h.useWatchdog(&c)
 	if l := h.layout.Load(); l != nil {
 		l.applyTo(&c, h)
 	} else if h.group != nil && !h.group.settings.Node.Witness {

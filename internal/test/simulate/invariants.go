@@ -53,6 +53,8 @@ var (
 	invFenceKeepsQuorum = declare("Fencing leaves a majority of the hosts on", staysOff)
 	invTwoOfThreeServe  = declare("Two healthy hosts of three serve each group", staysOff)
 	invNoSelfFence      = declare("No host fences itself", mayFence)
+	invArmedFirst       = declare("With a watchdog, a host starts nothing before it has armed that", hasWatchdog)
+	invNoNeedlessReset  = declare("No watchdog resets a host that has its leases, or has stopped everything", hasWatchdog)
 	invFenceTarget      = declare("A fence agent gets the action and the machine that the daemon means", mayFence, hasAgent)
 )
 
@@ -154,6 +156,7 @@ func isMonitored(p Profile) bool   { return p.Monitored }
 func mayFence(p Profile) bool      { return p.Fenced || p.Varied }
 func staysOff(p Profile) bool      { return p.StaysOff }
 func placesVIP(p Profile) bool     { return p.VIPAfter }
+func hasWatchdog(p Profile) bool   { return p.Watchdog }
 func hasAgent(p Profile) bool      { return p.Agent }
 func hasUnits(p Profile) bool      { return p.Units }
 func hasCloud(p Profile) bool      { return p.Cloud }

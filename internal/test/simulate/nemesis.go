@@ -74,6 +74,9 @@ var faults = map[string]func(*nemesis){
 	"fence devices unreachable": cutOffFromDevices,
 	"host dies with its device": dieWithDevice,
 	"fenced host repaired":      (*nemesis).repairFenced,
+	"watchdog timeout changed":  changeWatchdog,
+	"watchdog unusable":         spoilWatchdog,
+	"frozen and killed":         freezeAndKill,
 	"hint followed":             followHint,
 	"strangers":                 (*nemesis).inject,
 	"store away":                storeAway,
@@ -176,6 +179,7 @@ func (h *host) heal() {
 	h.unhealthy.Store(false)
 	h.weightedFails.Store(false)
 	h.scripts.heal()
+	h.dog.SetFault(nil)
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
 	h.kernel.faults = kernelFaults{}

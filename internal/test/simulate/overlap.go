@@ -9,6 +9,7 @@ import "slices"
 func (w *world) checkItemStart(d *vipd, name string) {
 	h := d.host
 	w.checkNotHalted(h)
+	w.checkArmed(h)
 	last := w.census.replaceStarter(name, h)
 	for _, o := range h.otherMachines() {
 		if runs := o.runsItem(name) && (!isRoaming(name) || o.parent == nil); runs || o == last {
@@ -24,6 +25,7 @@ func (w *world) checkItemStart(d *vipd, name string) {
 func (w *world) checkServiceStart(d *vipd) {
 	h, vips := d.host, d.host.provides()
 	w.checkNotHalted(h)
+	w.checkArmed(h)
 	var last []*host
 	for _, a := range vips {
 		last = append(last, w.census.replaceStarter(a, h))

@@ -25,23 +25,25 @@ type Profile struct {
 	Hesitate int            // one in so many calls is delayed between two steps of the rules; 0: none; see hesitate
 	Weight   map[string]int // how often each kind of fault is drawn, by name
 
-	Monitored   bool        // a check on the holder tests the service, see service.go
-	Units       bool        // each group has the key services, see units.go
-	OCF         bool        // with Units: an OCF item comes first, see ocf.go
-	Exclusive   bool        // each group has an exclusive check, see exclusive.go
-	Cloud       bool        // each group has the key cloud, see cloud.go
-	Fenced      bool        // all groups have a fence hook; otherwise see Varied
-	Agent       bool        // the groups that fence have the key fencing, see fence_agent.go
-	KeepsHook   bool        // but the first host has the hook
-	StaysOff    bool        // a fenced host stays off until an operator repairs it, see fence_faults.go
-	FencesLater bool        // with Fenced: a reload adds the fencing after the first round
-	VIPAfter    bool        // with Units: the VIPs come after the first unit, see place.go
-	Roaming     bool        // with Units and Operated: one more item moves between the groups, see roaming.go
-	Restarts    bool        // an operator runs `vipd restart` beside some of the faults, see restart.go
-	Spread      bool        // all hosts have the same priority and the key spread, see spread.go
-	Singleton   bool        // in the end an operator renames a group without an address, see singleton.go
-	Loss        float64     // the share of lost segments on every good link
-	Starvation  *Starvation // of every host; nil: none
+	Monitored    bool        // a check on the holder tests the service, see service.go
+	Units        bool        // each group has the key services, see units.go
+	OCF          bool        // with Units: an OCF item comes first, see ocf.go
+	Exclusive    bool        // each group has an exclusive check, see exclusive.go
+	Cloud        bool        // each group has the key cloud, see cloud.go
+	Fenced       bool        // all groups have a fence hook; otherwise see Varied
+	Agent        bool        // the groups that fence have the key fencing, see fence_agent.go
+	KeepsHook    bool        // but the first host has the hook
+	Watchdog     bool        // with Fenced: each group has the key fencing.watchdog, see watchdog.go
+	OnlyWatchdog bool        // and no other fencing
+	StaysOff     bool        // a fenced host stays off until an operator repairs it, see fence_faults.go
+	FencesLater  bool        // with Fenced: a reload adds the fencing after the first round
+	VIPAfter     bool        // with Units: the VIPs come after the first unit, see place.go
+	Roaming      bool        // with Units and Operated: one more item moves between the groups, see roaming.go
+	Restarts     bool        // an operator runs `vipd restart` beside some of the faults, see restart.go
+	Spread       bool        // all hosts have the same priority and the key spread, see spread.go
+	Singleton    bool        // in the end an operator renames a group without an address, see singleton.go
+	Loss         float64     // the share of lost segments on every good link
+	Starvation   *Starvation // of every host; nil: none
 }
 
 // Everything returns a profile with all faults, drawn from seed: three or five hosts, near to each
@@ -150,6 +152,7 @@ type Totals struct {
 	UnitStarts int
 	Claims     int     // writes to the cloud provider
 	Fencings   int     // by the fence hook
+	Resets     int     // by a watchdog
 	Pauses     int     // pauses that a daemon has accepted
 	Freezes    int     // acknowledged freezes
 	Drills     int     // drills that have begun
@@ -198,6 +201,7 @@ func (t *Totals) Add(o Totals) {
 	t.UnitStarts += o.UnitStarts
 	t.Claims += o.Claims
 	t.Fencings += o.Fencings
+	t.Resets += o.Resets
 	t.Pauses += o.Pauses
 	t.Freezes += o.Freezes
 	t.Drills += o.Drills
@@ -214,7 +218,7 @@ func (t *Totals) Add(o Totals) {
 
 // String returns the totals in one line.
 func (t Totals) String() string {
-	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d starts of units, %d cloud claims, %d fencings, %d pauses, %d freezes, %d drills, %d restarts, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times%s, or within %.0f s where all hosts were in a back-off%s",
-		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.UnitStarts, t.Claims, t.Fencings, t.Pauses, t.Freezes, t.Drills, t.Restarts, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended,
+	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d starts of units, %d cloud claims, %d fencings, %d resets by a watchdog, %d pauses, %d freezes, %d drills, %d restarts, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times%s, or within %.0f s where all hosts were in a back-off%s",
+		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.UnitStarts, t.Claims, t.Fencings, t.Resets, t.Pauses, t.Freezes, t.Drills, t.Restarts, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended,
 		t.Worst.Time, t.Worst.source(), t.Backoff.Time, t.Backoff.source())
 }

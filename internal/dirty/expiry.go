@@ -1,0 +1,83 @@
+package dirty
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/internal/watchdog"
+)
+
+// This file has the successor's part of the proof by watchdog; see guard.go.
+
+// expiry is the wait for the watchdog of a host. It holds for one version of that host's record, and one term.
+type expiry struct {
+	proof
+	due time.Time
+}
+
+// recordedInTenure reports whether a member has written its record under its watchdog, and has not held since. It may have
+// started without one in a later term: after a downgrade, or while the cluster's leader ran an earlier release.
+func (s suspect) recordedInTenure(group string) bool {
+	term, watched := s.record.Tenures[group]
+	return s.peer.ID != "" && watched && (!s.unreleased || s.peer.Held != 0 && term >= s.peer.Held)
+}
+
+// timeout returns the timeout of the watchdog that ends all runs of s without the lease of a group; 0 if there is none.
+func (s suspect) timeout(group string) (longest time.Duration) {
+	for _, r := range s.runs {
+		if r.Watchdog == 0 || r.Group != group || !s.recordedInTenure(group) {
+			return 0
+		}
+		longest = max(longest, r.Watchdog)
+	}
+	return longest
+}
+
+// watch begins or continues the wait for each suspect with a watchdog. The list must come from the leader's log. A holder
+// that has recorded its stop and not its release is acquitted, since no watchdog runs there any more.
+func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
+	term, expiries := g.cfg.Lease(), make(map[string]expiry)
+	for _, s := range list {
+		if s.unreleased && len(s.runs) == 0 && s.recordedInTenure(g.name) && g.members.Acquit(ctx, s.ID, term) == nil {
+			s.unreleased, s.peer.StopFailure = false, ""
+		} else if timeout := s.timeout(g.name); timeout > 0 && term != 0 {
+			covers := func(r Run) bool { return r.blocks(want) }
+			expiries[s.ID] = expiry{proof{id: s.ID, record: s.record, covers: covers, term: term, exact: true}, time.Now().Add(watchdog.Wait(timeout))}
+		}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for id, e := range expiries {
+		if begun := g.expiries[id]; begun.term == e.term && begun.record.Key == e.record.Key && begun.record.Report == e.record.Report {
+			expiries[id] = begun
+		}
+	}
+	g.expiries = expiries
+}
+
+// expire turns the waits that are over into proofs. No other host can have had the lease within one term.
+func (g *Group) expire() {
+	now := time.Now()
+	term := g.cfg.Lease() // read after the time
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for id, e := range g.expiries {
+		if e.term == term && !now.Before(e.due) && !slices.ContainsFunc(g.proofs, func(p *proof) bool { return p.id == id }) {
+			g.proofs = append(g.proofs, &e.proof)
+			delete(g.expiries, id)
+			g.proved.Send()
+			g.cfg.Expired(e.record.Name)
+		}
+	}
+}
+
+// awaitReset changes the finding for a host that only its watchdog can fence.
+func (g *Group) awaitReset(h *Host) {
+	g.mu.Lock()
+	e, watched := g.expiries[h.ID]
+	g.mu.Unlock()
+	if watched && h.Finding != Serving && !g.cfg.CanFence() {
+		h.Finding, h.Failure, h.Limit = Resetting, "", time.Until(e.due)
+	}
+}

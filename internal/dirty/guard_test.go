@@ -1,0 +1,262 @@
+package dirty
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/vipd/vipd/internal/watchdog"
+)
+
+const dogTimeout = 10 * time.Second
+
+func (s *site) with(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+// run runs the keeper's goroutines until stop is called or the test ends.
+func (m *machine) run() (stop func()) {
+	ctx, cancel := context.WithCancel(m.t.Context())
+	go m.keeper.Run(ctx)
+	go m.keeper.RunWatchdog(ctx)
+	return func() { cancel(); synctest.Wait() }
+}
+
+func (m *machine) lease(group string, term uint64) { m.with(func() { m.leases[group] = term }) }
+
+func (m *machine) reload(timeout time.Duration) {
+	m.with(func() {
+		if m.watchdog = (watchdog.Settings{}); timeout > 0 {
+			m.watchdog = watchdog.Settings{Device: "/dev/watchdog", Timeout: timeout}
+		}
+	})
+	m.keeper.change(func(*own) {})
+	synctest.Wait()
+}
+
+// withWatchdogs lets vm1 serve the default group in term 3, on hosts that have no other fencing.
+func withWatchdogs(t *testing.T, test func(s *site, freeze func())) {
+	t.Helper()
+	inSite(t, func(s *site) {
+		for _, m := range []*machine{s.vm1, s.vm2} {
+			m.noDevice, m.leases = true, make(map[string]uint64)
+			m.reload(dogTimeout)
+		}
+		s.vm1.dog.Step, s.vm1.held = 4*time.Second, 3
+		s.vm1.lease("", 3)
+		s.vm1.finds("", marked(), "")
+		s.vm1.tell("", serving())
+		s.unreleased = []Identity{s.vm1.identity()}
+		test(s, s.vm1.run())
+	})
+}
+
+// rounded is what the driver of vm1 makes of dogTimeout.
+const rounded = 12 * time.Second
+
+func (m *machine) after(d, wantTimeout time.Duration, wantResets int) {
+	m.t.Helper()
+	time.Sleep(d)
+	synctest.Wait()
+	if timeout, resets := m.dog.State(); timeout != wantTimeout || resets != wantResets {
+		m.t.Errorf("%s: the timeout is %s after %d resets, want %s after %d", m.Name, timeout, resets, wantTimeout, wantResets)
+	}
+}
+
+// takeOver gives vm2 the lease of a silent vm1.
+func (s *site) takeOver() {
+	s.vm1.lease("", 0)
+	s.with(func() { s.vm1.silent = true })
+	s.vm2.lease("", 4)
+}
+
+func TestWatchdogIsFedOnlyUnderEveryLease(t *testing.T) {
+	withWatchdogs(t, func(s *site, _ func()) {
+		s.unreleased = nil
+		s.vm1.lease("db", 3)
+		s.vm1.finds("db", hooksOnly(marked()), "")
+		s.vm1.after(time.Minute, rounded, 0)
+		s.vm1.lease("db", 0)
+		s.vm1.after(rounded-2*time.Second, rounded, 0)
+		s.vm1.tell("db", hooksOnly(clean()))
+		s.vm1.after(time.Minute, rounded, 0)
+		s.vm1.lease("", 0)
+		s.vm1.tell("", stopping())
+		s.vm1.after(rounded, 0, 1)
+	})
+}
+
+func TestWatchdogIsDisarmedByAVerifiedStop(t *testing.T) {
+	withWatchdogs(t, func(s *site, _ func()) {
+		s.vm1.lease("", 0)
+		s.with(func() { s.noLeader = true })
+		s.vm1.tell("", clean())
+		s.vm1.after(0, 0, 0)
+	})
+}
+
+func TestSuccessorWaitsOutTheRecordedTimeout(t *testing.T) {
+	withWatchdogs(t, func(s *site, _ func()) {
+		s.vm2.reload(2 * time.Second)
+		s.takeOver()
+		began := time.Now()
+		s.vm2.finds("", marked(), "vm1 resetting")
+		time.Sleep(time.Until(began.Add(watchdog.Wait(rounded) - time.Millisecond)))
+		s.vm2.finds("", marked(), "vm1 resetting")
+		s.vm2.finds("", marked(), "")
+	})
+}
+
+func TestSuccessorWaitsAnew(t *testing.T) {
+	for name, change := range map[string]func(*site){
+		"in another term":    func(s *site) { s.vm2.lease("", 6) },
+		"for another record": func(s *site) { s.vm1.tell("", failed()) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withWatchdogs(t, func(s *site, freeze func()) {
+				s.takeOver()
+				freeze()
+				s.vm2.finds("", marked(), "vm1 resetting")
+				time.Sleep(watchdog.Wait(rounded))
+				change(s)
+				s.vm2.finds("", marked(), "vm1 resetting")
+			})
+		})
+	}
+}
+
+func TestSuccessorHasNoProofByWatchdog(t *testing.T) {
+	for name, change := range map[string]func(*site){
+		"for a later tenure":         func(s *site) { s.vm1.held = 4 },
+		"for a tenure it cannot see": func(s *site) { s.vm1.held = 0 },
+		"for a host that is removed": func(s *site) { s.vm1.removed = true },
+		"for a released guard":       func(s *site) { s.vm1.reload(0) },
+		"for another group's run":    func(s *site) { s.vm1.lease("db", 3); s.vm1.tell("db", marked()); synctest.Wait() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withWatchdogs(t, func(s *site, freeze func()) {
+				change(s)
+				freeze()
+				s.takeOver()
+				s.vm2.finds("", marked(), "vm1 silent")
+				time.Sleep(time.Hour)
+				s.vm2.finds("", marked(), "vm1 silent")
+			})
+		})
+	}
+}
+
+func TestHolderThatRecordedItsStopNeedsNoWatchdog(t *testing.T) {
+	withWatchdogs(t, func(s *site, _ func()) {
+		s.vm1.tell("", clean())
+		s.takeOver()
+		s.vm2.finds("", marked(), "")
+	})
+}
+
+func TestWatchdogEndsTheWaitForADeadFenceDevice(t *testing.T) {
+	withWatchdogs(t, func(s *site, _ func()) {
+		s.takeOver()
+		s.vm2.noDevice, s.vm2.fenceTakes, s.vm2.fenceErr = false, time.Hour, errDown
+		go s.vm2.in("").Run(s.t.Context())
+		began := time.Now()
+		s.vm2.finds("", marked(), "vm1 silent")
+		err := s.vm2.in("").Fence(s.t.Context(), Order{Host: s.vm1.identity()})
+		if late := time.Since(began) - watchdog.Wait(rounded); !errors.Is(err, ErrProved) || late < 0 || late > time.Second {
+			s.t.Errorf("got %v, %s after the wait", err, late)
+		}
+	})
+}
+
+func TestReloadChangesTheWatchdogOnlyAfterTheLog(t *testing.T) {
+	for timeout, want := range map[time.Duration]time.Duration{0: 0, time.Minute: time.Minute, 2 * time.Second: 4 * time.Second} {
+		withWatchdogs(t, func(s *site, _ func()) {
+			s.with(func() { s.noLeader = true })
+			s.vm1.reload(timeout)
+			if s.vm1.after(time.Minute, rounded, 0); !s.vm1.keeper.Releasing() {
+				s.t.Error("the release is over")
+			}
+			s.with(func() { s.noLeader = false })
+			s.vm1.after(2*time.Minute, want, 0)
+			if got := s.vm1.Records()[0].Runs[0].Watchdog; got != want || s.vm1.keeper.Releasing() {
+				s.t.Errorf("the log has the timeout %s, want %s", got, want)
+			}
+		})
+	}
+}
+
+func TestNewProcessPreventsTheResetOnlyByAStop(t *testing.T) {
+	for name, c := range map[string]struct {
+		report Report
+		resets int
+	}{"it stops": {clean(), 0}, "the stop fails": {failed(), 1}, "it does not get that far": {unprobed(), 1}} {
+		t.Run(name, func(t *testing.T) {
+			withWatchdogs(t, func(s *site, freeze func()) {
+				s.vm1.lease("", 0)
+				s.with(func() { s.noLeader = true })
+				for range rounded / time.Second { // only the first crash may feed
+					freeze()
+					s.vm1.start("first")
+					freeze = s.vm1.run()
+					s.vm1.tell("", c.report)
+					time.Sleep(time.Second)
+				}
+				s.vm1.after(0, 0, c.resets)
+			})
+		})
+	}
+}
+
+func TestLateFeedUsesUpTheFeedOfACrash(t *testing.T) {
+	withWatchdogs(t, func(s *site, freeze func()) {
+		freeze()
+		s.vm1.process.Before = func() { time.Sleep(rounded / 2) }
+		s.vm1.keeper.tend()
+		time.Sleep(rounded - time.Second)
+		s.vm1.process.Kill()
+		s.vm1.after(time.Second, 0, 1)
+	})
+}
+
+func TestStandbyArmsOnlyAfterAFailedStop(t *testing.T) {
+	withWatchdogs(t, func(s *site, _ func()) {
+		s.vm2.run()
+		s.vm2.tell("", stopping())
+		s.vm2.after(time.Minute, 0, 0)
+		s.vm2.tell("", failed())
+		s.vm2.after(0, dogTimeout, 0)
+		s.vm2.after(dogTimeout, 0, 1)
+	})
+}
+
+func TestHostThatCannotArmStartsNothing(t *testing.T) {
+	withWatchdogs(t, func(s *site, _ func()) {
+		s.takeOver()
+		g := s.vm2.in("")
+		failed := g.NextObstacle()
+		s.vm2.dog.SetFault(errDown)
+		s.vm2.finds("", marked(), errDown.Error())
+		<-failed
+		if s.vm2.dog.SetFault(nil); !errors.Is(g.Obstacle(), errDown) {
+			s.t.Error("the host is eligible at once")
+		}
+		if time.Sleep(armRetry); g.Obstacle() != nil {
+			s.t.Errorf("the obstacle stays: %v", g.Obstacle())
+		}
+	})
+}
+
+func TestHostStartsNothingUnderARecordThatItCannotCorrect(t *testing.T) {
+	withWatchdogs(t, func(s *site, freeze func()) {
+		s.vm1.tell("", clean())
+		freeze()
+		s.earlierLeader, s.unreleased = true, nil
+		s.vm1.finds("", marked(), errOldPromise.Error())
+		s.vm1.lease("", 5)
+		s.vm1.finds("", marked(), "")
+	})
+}

@@ -1,0 +1,100 @@
+package watchdog
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/hint"
+)
+
+// Opening a watchdog starts it, and one with nowayout can never be stopped. So all is read from sysfs.
+
+// Check implements [Host].
+func (s *System) Check(device string) error {
+	name, err := s.name(device)
+	if err != nil {
+		return err
+	}
+	attribute := func(key string) string {
+		text, _ := os.ReadFile(s.Root + "/sys/class/watchdog/" + name + "/" + key) // a kernel may lack it
+		return strings.TrimSpace(string(text))
+	}
+	options, unknown := strconv.ParseUint(attribute("options"), 0, 32)
+	switch owner := readNote(s.notePath(name)).Instance; {
+	case attribute("nowayout") == "":
+		return hint.New("the kernel does not say whether the watchdog "+device+" can be stopped", "use a kernel with CONFIG_WATCHDOG_SYSFS")
+	case attribute("nowayout") != "0":
+		return hint.New("the watchdog "+device+" has nowayout, so every stop of the service would reset this host",
+			"load its module with nowayout=0, as in `modprobe -r softdog && modprobe softdog nowayout=0`, and correct /etc/modprobe.d")
+	case unknown == nil && options&unix.WDIOF_MAGICCLOSE == 0:
+		return stopsAtClose(device)
+	case owner == s.Instance:
+		return nil
+	case owner != "":
+		return otherInstance(device, owner)
+	case attribute("state") == "active":
+		return s.inUse(device)
+	case attribute("identity") == softdogIdentity && s.softdogOnlyLogs(name):
+		return hint.New("softdog was loaded with soft_noboot, so the watchdog "+device+" would not reset this host",
+			"remove that option from /etc/modprobe.d and the kernel's command line, and run `modprobe -r softdog && modprobe softdog`")
+	}
+	if err := unix.Access(s.Root+device, unix.W_OK); err != nil {
+		return denied(device, err)
+	}
+	return nil
+}
+
+// The numbers of /dev/watchdog, which is a second name for the first watchdog.
+const miscMajor, miscMinor = 10, 130
+
+// name returns the kernel's name for a device, such as watchdog0.
+func (s *System) name(device string) (string, error) {
+	var node unix.Stat_t
+	if err := unix.Stat(s.Root+device, &node); errors.Is(err, fs.ErrNotExist) {
+		return "", hint.New("the watchdog "+device+" does not exist",
+			"give the machine a watchdog, or run `modprobe softdog` and add softdog to a file in /etc/modules-load.d")
+	} else if err != nil {
+		return "", denied(device, err)
+	}
+	major, minor := unix.Major(node.Rdev), unix.Minor(node.Rdev)
+	target, _ := os.Readlink(fmt.Sprintf("%s/sys/dev/char/%d:%d", s.Root, major, minor))
+	switch isDevice := node.Mode&unix.S_IFMT == unix.S_IFCHR; {
+	case isDevice && major == miscMajor && minor == miscMinor:
+		return "watchdog0", nil
+	case isDevice && filepath.Base(filepath.Dir(target)) == "watchdog":
+		return filepath.Base(target), nil
+	}
+	return "", hint.New(device+" is not a watchdog", "`ls /dev/watchdog*` lists them")
+}
+
+func denied(device string, err error) error {
+	return hint.Add(fmt.Errorf("vipd cannot use the watchdog %s: %w", device, err),
+		"vipd's user needs write access to it; if its driver was loaded after vipd had started, name /dev/watchdog or restart vipd with systemctl")
+}
+
+func stopsAtClose(device string) error {
+	return hint.New("the watchdog "+device+" stops when vipd crashes", "use one with the magic close feature, such as softdog")
+}
+
+func otherInstance(device, socket string) error {
+	return hint.New("the instance of vipd at "+socket+" has armed the watchdog "+device, "give each instance its own watchdog, or make the services groups of one instance")
+}
+
+// inUse explains a watchdog that another program has started. Only root outside the sandbox sees systemd's files.
+func (s *System) inUse(device string) error {
+	const remedy = "set RuntimeWatchdogSec=0 in /etc/systemd/system.conf and its drop-ins, and run `systemctl daemon-reexec`"
+	files, _ := filepath.Glob(s.Root + "/proc/1/fd/*") // the pattern is valid
+	for _, f := range files {
+		if target, _ := os.Readlink(f); strings.HasPrefix(target, "/dev/watchdog") {
+			return hint.New("systemd uses the watchdog "+device, remedy)
+		}
+	}
+	return hint.New("another program uses the watchdog "+device, "stop that program, such as sbd, Patroni or watchdog; if it is systemd, "+remedy)
+}

@@ -1,0 +1,163 @@
+package watchdog
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/hint"
+)
+
+// System is the real [Host].
+type System struct {
+	Instance string // the path of its control socket
+	Root     string // is put before /dev, /run, /sys and the like; only tests set it
+	// Inherited returns the device that the previous process has passed on, once; otherwise nil. It may be nil.
+	Inherited func() *os.File
+
+	open atomic.Pointer[os.File]
+}
+
+// The notes of all instances are in one directory, under the names of their devices.
+const (
+	noteDirectory = "/run/vipd"
+	noteSuffix    = ".armed"
+)
+
+type storedNote struct {
+	Note
+	Instance string `json:"instance"`
+}
+
+func (s *System) notePath(name string) string {
+	return s.Root + noteDirectory + "/" + name + noteSuffix
+}
+
+func readNote(path string) (n storedNote) {
+	text, _ := os.ReadFile(path)
+	_ = json.Unmarshal(text, &n) // a note is replaced as a whole, so it is missing or intact
+	return n
+}
+
+// own returns this instance's note and its path, which is empty if there is none.
+func (s *System) own() (Note, string) {
+	paths, _ := filepath.Glob(s.notePath("*")) // the pattern is valid
+	for _, path := range paths {
+		if n := readNote(path); n.Instance == s.Instance {
+			return n.Note, path
+		}
+	}
+	return Note{}, ""
+}
+
+// Load implements [Host].
+func (s *System) Load() Note {
+	n, _ := s.own()
+	return n
+}
+
+// Save implements [Host].
+func (s *System) Save(n Note) error {
+	_, path := s.own()
+	place := os.Rename
+	if path == "" {
+		name, err := s.name(n.Device)
+		if err != nil {
+			return err
+		}
+		path, place = s.notePath(name), os.Link // which fails if another instance was quicker
+	}
+	text, _ := json.Marshal(storedNote{n, s.Instance}) // it has nothing that could fail
+	draft := fmt.Sprint(path, ".", os.Getpid())
+	defer os.Remove(draft)
+	err := os.MkdirAll(filepath.Dir(path), 0o755) //nolint:gosec // the mode of the unit's RuntimeDirectory=
+	if err == nil {
+		err = os.WriteFile(draft, text, 0o644) //nolint:gosec // `vipd check` reads it as any user
+	}
+	if err == nil {
+		err = place(draft, path)
+	}
+	if errors.Is(err, fs.ErrExist) {
+		return otherInstance(n.Device, readNote(path).Instance)
+	} else if err != nil {
+		return hint.Add(fmt.Errorf("note that the watchdog is armed: %w", err), "vipd must be able to write to "+noteDirectory)
+	}
+	return nil
+}
+
+// Remove implements [Host].
+func (s *System) Remove() error {
+	if _, path := s.own(); path != "" {
+		return os.Remove(path)
+	}
+	return nil
+}
+
+// Open implements [Host].
+func (s *System) Open(device string) (File, error) {
+	var f *os.File
+	if s.Inherited != nil {
+		f = s.Inherited()
+	}
+	if f == nil {
+		var err error
+		if f, err = os.OpenFile(s.Root+device, os.O_WRONLY, 0); errors.Is(err, unix.EBUSY) {
+			return nil, s.inUse(device)
+		} else if err != nil {
+			return nil, denied(device, err)
+		}
+	}
+	s.open.Store(f)
+	return file{f, device}, nil
+}
+
+// File returns the device that was opened last, for `vipd restart`. It may be closed by now, or nil.
+func (s *System) File() *os.File { return s.open.Load() }
+
+// file speaks the protocol of the kernel's Documentation/watchdog/watchdog-api.rst.
+type file struct {
+	*os.File
+	device string
+}
+
+func (f file) ioctl(request uintptr, argument unsafe.Pointer) error {
+	raw, err := f.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var errno unix.Errno
+	if err := raw.Control(func(fd uintptr) { _, _, errno = unix.Syscall(unix.SYS_IOCTL, fd, request, uintptr(argument)) }); err != nil || errno == 0 {
+		return err
+	}
+	return errno
+}
+
+func (f file) SetTimeout(timeout time.Duration) (time.Duration, error) {
+	var info unix.WatchdogInfo
+	if err := f.ioctl(unix.WDIOC_GETSUPPORT, unsafe.Pointer(&info)); err != nil || info.Options&unix.WDIOF_MAGICCLOSE == 0 { //nolint:gosec // the type of the request
+		return 0, stopsAtClose(f.device)
+	}
+	seconds := int32(timeout / time.Second)                                                          //nolint:gosec // the file limits it
+	if err := f.ioctl(unix.WDIOC_SETTIMEOUT, unsafe.Pointer(&seconds)); err != nil || seconds <= 0 { //nolint:gosec // the type of the request
+		return 0, hint.New(fmt.Sprintf("the watchdog %s refuses a timeout of %v", f.device, timeout), "change fencing.watchdog_timeout, or use another watchdog")
+	}
+	return time.Duration(seconds) * time.Second, nil
+}
+
+func (f file) Feed() error {
+	_, err := f.Write([]byte{0})
+	return err
+}
+
+func (f file) Disarm() error {
+	_, err := f.WriteString("V")
+	return errors.Join(err, f.Close())
+}

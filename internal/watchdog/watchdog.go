@@ -1,0 +1,158 @@
+// Package watchdog drives the kernel's watchdog, which resets the host unless it is fed in time. Package dirty decides
+// when it is armed and fed; model/watchdog.pml has the rule.
+//
+// It uses no library: the interface is three ioctls, and what matters is when the device is opened and closed.
+package watchdog
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Settings is a group's watchdog; the zero value if it has none.
+type Settings struct {
+	Device  string        `json:"device"`
+	Timeout time.Duration `json:"timeout"` // whole seconds
+}
+
+// lateFeed is the longest time from the look at the leases to a feed that leaves the device open.
+const lateFeed = 500 * time.Millisecond
+
+// Wait returns after how long a host that has lost its lease has stopped or is reset. The timeout counts twice, since
+// the kernel feeds the watchdog once more when a frozen daemon is killed. Clocks may differ by a tenth.
+func Wait(timeout time.Duration) time.Duration { return (2*timeout + lateFeed) * 11 / 10 }
+
+// Note says that an instance of vipd has armed a device. It outlives the process, and not the boot.
+type Note struct {
+	Settings
+	Actual time.Duration   `json:"actual"` // the driver's timeout; 0 until the device is armed
+	Runs   json.RawMessage `json:"runs"`   // what may run, for the next process
+}
+
+// Host is the operating system as one instance of vipd sees it; see [System].
+type Host interface {
+	// Check returns why the device is of no use to this instance, or nil. It does not open it.
+	Check(device string) error
+	// Open starts the watchdog, unless it is running.
+	Open(device string) (File, error)
+	// Load returns the note of this instance, or the zero value.
+	Load() Note
+	// Save fails if another instance has a note for the device.
+	Save(Note) error
+	Remove() error
+}
+
+// File is an open device.
+type File interface {
+	// SetTimeout also feeds. It returns the timeout that the driver has made of it.
+	SetTimeout(time.Duration) (time.Duration, error)
+	Feed() error
+	// Disarm stops the watchdog and closes the file.
+	Disarm() error
+	// Close feeds the watchdog, and leaves it running.
+	Close() error
+}
+
+// Timer is the watchdog of one instance. It is not safe for concurrent use.
+type Timer struct {
+	host Host
+	note Note
+	file File // nil while the device is closed
+}
+
+// New continues from the note of an earlier process. It does not open the device: the death of each process that has
+// it open feeds it, so a series of crashes would never end in a reset.
+func New(host Host) *Timer { return &Timer{host: host, note: host.Load()} }
+
+// Note returns the present state; the zero value while the watchdog is disarmed.
+func (t *Timer) Note() Note { return t.note }
+
+// Arm starts the watchdog. After an error call Disarm.
+func (t *Timer) Arm(s Settings) error {
+	if err := t.host.Check(s.Device); err != nil {
+		return err
+	}
+	if err := t.save(Note{Settings: s}); err != nil {
+		return err
+	}
+	if err := t.open(); err != nil {
+		t.note = Note{}
+		return errors.Join(err, t.host.Remove())
+	}
+	actual, err := t.file.SetTimeout(s.Timeout)
+	if err != nil {
+		return err
+	}
+	return t.save(Note{Settings: s, Actual: actual})
+}
+
+// Keep stores what may run.
+func (t *Timer) Keep(runs json.RawMessage) error {
+	if string(runs) == string(t.note.Runs) {
+		return nil
+	}
+	next := t.note
+	next.Runs = runs
+	return t.save(next)
+}
+
+func (t *Timer) save(n Note) error {
+	if err := t.host.Save(n); err != nil {
+		return err
+	}
+	t.note = n
+	return nil
+}
+
+func (t *Timer) open() (err error) {
+	if t.file == nil {
+		t.file, err = t.host.Open(t.note.Device)
+	}
+	return err
+}
+
+// Feed feeds the watchdog if leased says so, and returns that answer. After a feed that a stall has delayed it closes
+// the device, which uses up the kernel's extra feed at once.
+func (t *Timer) Feed(leased func() bool) (bool, error) {
+	began := time.Now()
+	if !leased() {
+		return false, nil
+	}
+	if err := t.open(); err != nil {
+		return true, err
+	}
+	err := t.file.Feed()
+	if time.Since(began) > lateFeed {
+		t.Close()
+	}
+	return true, err
+}
+
+// Disarm stops the watchdog, if this instance has started it.
+func (t *Timer) Disarm() error {
+	if t.note.Device == "" {
+		return nil
+	}
+	err := t.open()
+	if err == nil {
+		err, t.file = t.file.Disarm(), nil
+	}
+	if err == nil {
+		err = t.host.Remove()
+	}
+	if err != nil {
+		return fmt.Errorf("disarm the watchdog: %w", err)
+	}
+	t.note = Note{}
+	return nil
+}
+
+// Close leaves an armed watchdog running.
+func (t *Timer) Close() {
+	if t.file != nil {
+		_ = t.file.Close() // the kernel reports nothing
+		t.file = nil
+	}
+}
