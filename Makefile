@@ -26,7 +26,7 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: services clouds kernels recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
+.PHONY: services clouds kernels watchdogs recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
@@ -183,6 +183,9 @@ fixtures: root deps ## as root: record the data that the release FROM=… stores
 KERNELS ?= 5.10 6.1 6.12
 kernels: root deps-kernels ## as root: gate, relay and failover on Debian's kernels under QEMU; KERNELS='5.10 6.1 6.12' RUN=…
 	$(GO) run ./internal/test/remains tools/kernels $(KERNELS)
+
+watchdogs: root deps-kernels ## as root: fencing by softdog and i6300esb, on two guests with a shared disk under QEMU; RUN=…
+	$(GO) run ./internal/test/remains tools/watchdogs 6.1
 
 # Not part of "make test": it takes minutes, and builds a Debian root file system in ~/.cache/vipd-acceptance the first time.
 # ANSIBLE names a conda environment with another ansible-core than Debian's, such as those that "make templates" leaves.

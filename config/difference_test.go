@@ -25,6 +25,7 @@ func TestEveryKeyChangesAtRunTimeOrSaysWhatToDo(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Hooks.Agent = &fence.Device{Targets: map[string]fence.Settings{"vm1": {}}} // the file has hooks.fence in its place
+	c.Watchdog.Device = "/dev/watchdog"
 	var listed []string
 	for _, s := range c.settings() {
 		listed = append(listed, regexp.MustCompile(`\[.*\]`).ReplaceAllString(s.key, "[]"))

@@ -32,7 +32,7 @@ func TestFencingRefusesMistakesAndShowsNoSecret(t *testing.T) {
 	for text, want := range map[string]string{
 		params("method: onoff"):                                         "",
 		params("") + "\nhooks: {fence_failure: proceed}":                "",
-		params("") + "\nhooks: {notify: /n, fence: /f}":                 "hooks.fence: cannot be used together with fencing",
+		params("") + "\nhooks: {notify: /n, fence: /f}":                 "hooks.fence: cannot be used together with a fence agent",
 		params("") + "\nhooks: {notify: /n, stop_last: true}":           "fencing is for services that must not",
 		params("") + "\nhooks: {notify: /n, ignore_failure: true}":      "after which fencing must run",
 		params("password: m4rker, Action: on"):                          "3:54: fencing.params.Action: would choose the action",

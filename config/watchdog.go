@@ -59,7 +59,7 @@ func (c *Config) checkWatchdog(r *reader) {
 
 func watchdogField(text func(watchdog.Settings) string) field {
 	return field{settings: func(path string, c *Config) []setting {
-		if c.Watchdog.Device == "" {
+		if c.Watchdog == (watchdog.Settings{}) {
 			return nil
 		}
 		return []setting{{key: path, text: text(c.Watchdog)}}

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -22,7 +23,7 @@ func TestUnconfinedTakesEveryRestrictionBack(t *testing.T) {
 	if !ok || !end {
 		t.Fatal("vipd.service has no restrictions where this test looks for them")
 	}
-	if diff := cmp.Diff(keys(restrictions), keys(strings.TrimPrefix(settings(testkit.Read(t, "examples/unconfined.conf")), "[Service]\n"))); diff != "" {
+	if diff := cmp.Diff(slices.Compact(keys(restrictions)), keys(strings.TrimPrefix(settings(testkit.Read(t, "examples/unconfined.conf")), "[Service]\n"))); diff != "" {
 		t.Errorf("unconfined.conf (-in the unit +taken back):\n%s", diff)
 	}
 }

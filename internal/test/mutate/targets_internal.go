@@ -17,8 +17,12 @@ var internalTargets = []target{
 		},
 	},
 	{
-		dir: "internal/dirty", wiring: true, plain: true, files: []string{"record.go", "own.go", "keeper.go", "survey.go", "proof.go", "confirm.go", "reservations.go"},
-		except: []string{"Run", "sleep", "NewKeeper", "change"}, tests: []string{"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go"},
+		dir: "internal/dirty", wiring: true, plain: true, files: []string{"record.go", "own.go", "keeper.go", "survey.go", "proof.go", "confirm.go", "reservations.go", "expiry.go"},
+		except: []string{"Run", "NewKeeper", "change"}, tests: []string{"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go", "guard_test.go"},
+	},
+	{
+		dir: "internal/dirty", wiring: true, plain: true, files: []string{"guard.go"}, tests: []string{"guard_test.go"},
+		functions: []string{"useWatchdog", "reviewGuards", "endReleases"},
 	},
 	{
 		dir: "internal/fence", wiring: true, plain: true, files: []string{"fence.go", "watcher.go", "output.go", "param.go"},
