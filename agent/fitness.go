@@ -52,6 +52,14 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 	return lease.Unwell, problem
 }
 
+// stopsUnderLease reports whether a holder that may not hold any more keeps its lease until the service has stopped. No
+// other host waits for the lease then, and without it a watchdog would cut the stop short.
+func (s State) stopsUnderLease() bool {
+	stops := s.Hook.Role == Master || s.Hook.Running && s.MayRun()
+	unwanted := (s.Orders.Halted || s.released()) && s.Health.Excluded == ""
+	return s.Policy.Fence && s.Lease.Held && s.Gate.Armed && !s.Orders.Done && unwanted && stops
+}
+
 // unhealthyReason returns why this host is unhealthy, or "". A failing check takes
 // precedence over an obstacle, and an obstacle over a backoff.
 func (s State) unhealthyReason() string {

@@ -117,6 +117,9 @@ func (d *decision) reportCondition() {
 // cluster.
 func (s State) condition() election.Condition {
 	fitness, reason := s.fitnessAndReason()
+	if s.stopsUnderLease() {
+		fitness = lease.Unwell
+	}
 	base := cmp.Or(s.Policy.Priority, cluster.DefaultPriority)
 	return election.Condition{
 		Fitness: fitness, Reason: reason, Preempt: s.Policy.Preempt, Paused: s.Orders.Paused, Excluded: s.onlyExcluded(),

@@ -128,6 +128,7 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 		g.cfg.Scripts.Set(next.Hooks)
 		g.units.Set(next.Services, unitsOfOthers(g.host.cfg.settings(), g.name))
 		g.setCloud(next)
+		g.dirty.Reconfigured()
 		p := policy(next)
 		p.Replaces, p.Displaced = before.idle() && !after.idle(), displacesVIPs(now, next)
 		return agent.PolicyChanged{

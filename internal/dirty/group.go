@@ -59,6 +59,9 @@ func (k *Keeper) Group(name string, members Members, cfg Config) *Group {
 // Report records what the agent knows about this host. It does not block.
 func (g *Group) Report(r Report) { g.keeper.change(func(o *own) { o.update(g.name, r) }) }
 
+// Reconfigured says that [Config].Watchdog may have changed. It does not block.
+func (g *Group) Reconfigured() { g.keeper.guard.due.Send() }
+
 // Mark returns once the log has the last report of a group with a watchdog. It precedes the entry that makes this host the
 // holder, since a successor has no proof for a holder without a record.
 func (g *Group) Mark(ctx context.Context) error {

@@ -200,7 +200,7 @@ func (k *Keeper) arm(s watchdog.Settings) error {
 func (k *Keeper) reviewGuards(armed watchdog.Settings) (needed []string, settings watchdog.Settings, idle bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	guarded, releasing := k.own.guarded(), make(map[string]bool)
+	guarded, releasing, tenures := k.own.guarded(), make(map[string]bool), len(k.own.tenures)
 	for _, group := range slices.Sorted(maps.Keys(k.own.parts)) {
 		p, wanted := k.own.parts[group], k.groups[group].cfg.Watchdog()
 		if wanted != armed && slices.ContainsFunc(guarded, func(r Run) bool { return r.Group == group }) {
@@ -212,7 +212,7 @@ func (k *Keeper) reviewGuards(armed watchdog.Settings) (needed []string, setting
 			needed, settings = append(needed, group), wanted
 		}
 	}
-	if !maps.Equal(releasing, k.own.releasing) {
+	if !maps.Equal(releasing, k.own.releasing) || len(k.own.tenures) != tenures {
 		k.own.releasing = releasing
 		k.due.Send()
 	}

@@ -34,7 +34,7 @@ func (m *machine) reload(timeout time.Duration) {
 			m.watchdog = watchdog.Settings{Device: "/dev/watchdog", Timeout: timeout}
 		}
 	})
-	m.keeper.change(func(*own) {})
+	m.in("").Reconfigured()
 	synctest.Wait()
 }
 
