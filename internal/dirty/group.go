@@ -68,7 +68,7 @@ func (g *Group) Mark(ctx context.Context) error {
 	if g.cfg.Watchdog().Device == "" {
 		return nil
 	}
-	if _, err := g.mark(ctx); !errors.Is(err, ErrEarlierRelease) {
+	if _, err := g.publish(ctx); !errors.Is(err, ErrEarlierRelease) {
 		return err
 	}
 	return nil
@@ -77,8 +77,8 @@ func (g *Group) Mark(ctx context.Context) error {
 // errOldPromise keeps a host from starting under a record that says something else about its watchdog.
 var errOldPromise = hint.New("the cluster's leader runs an earlier version of vipd, and cannot record this host's watchdog", "install the same version on all hosts")
 
-// mark arms the watchdog, if the group has one, and writes the last report to the log.
-func (g *Group) mark(ctx context.Context) ([]Record, error) {
+// publish arms the watchdog, if the group has one, and writes the last report to the log.
+func (g *Group) publish(ctx context.Context) ([]Record, error) {
 	if err := g.guard(); err != nil {
 		return nil, err
 	}

@@ -104,7 +104,7 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 		if err := g.members.AwaitState(ctx); err != nil {
 			return nil, err
 		}
-		switch all, err := g.mark(ctx); {
+		switch all, err := g.publish(ctx); {
 		case err == nil:
 			records, current = all, true
 		case !errors.Is(err, ErrEarlierRelease):

@@ -49,9 +49,9 @@ func (k *Kernel) State() (timeout time.Duration, resets int) {
 }
 
 // PowerOff stops the watchdog, and loses the note.
-func (k *Kernel) PowerOff() { k.locked(k.powerOff) }
+func (k *Kernel) PowerOff() { k.locked(k.clear) }
 
-func (k *Kernel) powerOff() {
+func (k *Kernel) clear() {
 	if k.stop(); k.open != nil {
 		k.open.dead = true
 	}
@@ -83,7 +83,7 @@ func (k *Kernel) feed() {
 		k.locked(func() {
 			if expired = k.timer == timer; expired {
 				k.resets++
-				k.powerOff()
+				k.clear()
 			}
 		})
 		if expired && k.Reset != nil {
