@@ -53,19 +53,12 @@ func (g *group) openDirty() {
 		Confirm:   func(ctx context.Context) error { return g.agent.ConfirmStopped(ctx) },
 		FenceTime: func() time.Duration { return fenceTimeout(g.placed.Load().active) },
 		CanFence:  func() bool { return hasFenceDevice(g.placed.Load().active) },
-		StopTime:  g.stopTime, Watchdog: g.watchdog, Lease: g.leaseTerm,
+		StopTime:  g.stopTime,
+		Watchdog:  func() watchdog.Settings { return g.placed.Load().active.Watchdog }, Lease: g.leaseTerm,
 		Expired: func(host string) {
 			g.cfg.Log.Warn("the watchdog of the previous holder has expired, so it counts as fenced", zap.String("previous", host))
 		},
 	})
-}
-
-// watchdog returns the settings that are in effect.
-func (g *group) watchdog() watchdog.Settings {
-	if p := g.placed.Load(); p.active.HasVIP() {
-		return p.active.Watchdog
-	}
-	return watchdog.Settings{}
 }
 
 // leaseTerm returns the term of this host's lease, or 0.

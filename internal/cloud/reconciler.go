@@ -157,9 +157,7 @@ func (r *Reconciler) watch(ctx context.Context, ro role, returned chan<- struct{
 // hold keeps the provider pointing at this host.
 func (r *Reconciler) hold(ctx context.Context, ro role, returned <-chan struct{}) {
 	r.update(ctx, ro, func() {
-		if r.tenure.term != ro.term {
-			r.tenure = r.tenure.in(ro.term)
-		}
+		r.tenure = r.tenure.in(ro.term)
 		r.tenure.alert = time.Now()
 	})
 	for {
@@ -318,7 +316,7 @@ func (r *Reconciler) Confirmation() Confirmation {
 func (r *Reconciler) Resume(c Confirmation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c.Target != "" && c.Target == r.identity {
+	if c.Target == r.identity {
 		r.tenure = tenure{term: c.Term, confirmed: true}
 	}
 }

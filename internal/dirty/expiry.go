@@ -2,7 +2,6 @@ package dirty
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/vipd/vipd/internal/watchdog"
@@ -40,7 +39,7 @@ func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
 	term, expiries := g.cfg.Lease(), make(map[string]expiry)
 	for _, s := range list {
 		if s.unreleased && len(s.runs) == 0 && s.recordedInTenure(g.name) && g.members.Acquit(ctx, s.ID, term) == nil {
-			s.unreleased, s.peer.StopFailure = false, ""
+			s.unreleased = false
 		} else if timeout := s.timeout(g.name); timeout > 0 && term != 0 {
 			covers := func(r Run) bool { return r.blocks(want) }
 			expiries[s.ID] = expiry{proof{id: s.ID, record: s.record, covers: covers, term: term, exact: true}, time.Now().Add(watchdog.Wait(timeout))}
@@ -49,7 +48,7 @@ func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for id, e := range expiries {
-		if begun := g.expiries[id]; begun.term == e.term && begun.record.Key == e.record.Key && begun.record.Report == e.record.Report {
+		if begun := g.expiries[id]; begun.term == e.term && begun.record.Report == e.record.Report {
 			expiries[id] = begun
 		}
 	}
@@ -63,7 +62,7 @@ func (g *Group) expire() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for id, e := range g.expiries {
-		if e.term == term && !now.Before(e.due) && !slices.ContainsFunc(g.proofs, func(p *proof) bool { return p.id == id }) {
+		if e.term == term && !now.Before(e.due) {
 			g.proofs = append(g.proofs, &e.proof)
 			delete(g.expiries, id)
 			g.proved.Send()

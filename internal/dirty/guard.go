@@ -207,7 +207,7 @@ func (k *Keeper) reviewGuards(armed watchdog.Settings) (needed []string, setting
 			releasing[group] = true
 		}
 		if wanted.Device == "" {
-			k.own.forgetTenure(group)
+			delete(k.own.tenures, group) // its starts need not be on record any more
 		} else if p.watchdog == 0 && p.needsGuard(group) && (needed == nil || wanted == settings) {
 			needed, settings = append(needed, group), wanted
 		}

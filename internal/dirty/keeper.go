@@ -191,7 +191,7 @@ func (k *Keeper) next(r Record) *Record {
 	}
 	self := k.log.Self()
 	self.Boot, self.Process = k.boot, k.process
-	return &Record{Key: r.Key, Number: r.Number + 1, Report: r.Number + 1, Writer: self, Runs: runs, Tenures: k.own.tenures}
+	return &Record{Key: r.Key, Number: r.Number + 1, Report: r.Number + 1, Writer: self, Runs: runs, Tenures: maps.Clone(k.own.tenures)}
 }
 
 // follow applies a version of the own record that is no earlier than this process: it inherits what an earlier process

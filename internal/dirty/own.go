@@ -68,10 +68,12 @@ type own struct {
 	stopped map[string]bool // the items, and by serviceOf the services, whose earlier runs are over
 
 	releasing map[string]bool   // the groups whose guards the log must lose
-	tenures   map[string]uint64 // see [Record]; never changed in place
+	tenures   map[string]uint64 // see [Record]
 }
 
-func newOwn() own { return own{parts: make(map[string]*part), stopped: make(map[string]bool)} }
+func newOwn() own {
+	return own{parts: make(map[string]*part), stopped: make(map[string]bool), tenures: make(map[string]uint64)}
+}
 
 // serviceOf returns a key that no item has.
 func serviceOf(group string) string { return "/" + group }
@@ -239,19 +241,9 @@ func (o *own) liftReleased() {
 // noteTenures remembers the terms of the guarded runs.
 func (o *own) noteTenures(runs []Run) {
 	for _, r := range runs {
-		if term, known := o.tenures[r.Group]; r.Watchdog > 0 && (!known || r.Term != 0 && r.Term != term) {
-			next := map[string]uint64{}
-			maps.Copy(next, o.tenures)
-			next[r.Group], o.tenures = r.Term, next
+		if r.Watchdog > 0 {
+			o.tenures[r.Group] = cmp.Or(r.Term, o.tenures[r.Group]) // a new process has had no lease yet
 		}
-	}
-}
-
-// forgetTenure is called for a group without a watchdog, whose starts need not be on record.
-func (o *own) forgetTenure(group string) {
-	if _, known := o.tenures[group]; known {
-		o.tenures = maps.Clone(o.tenures)
-		delete(o.tenures, group)
 	}
 }
 
