@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,8 +54,12 @@ func TestFenceNeedsFencingAndAnotherAddress(t *testing.T) {
 	c := new(config.Config)
 	c.Node.Address = netip.MustParseAddrPort("192.0.2.1:7600")
 	other := dirty.Identity{Address: "192.0.2.2:7600"}
-	if checkCanFence(c, other) == nil {
-		t.Error("a host without fencing fences")
+	if err := checkCanFence(c, other); err == nil || !strings.Contains(err.Error(), "has no fencing") {
+		t.Errorf("without fencing: %v", err)
+	}
+	c.Watchdog.Device = "/dev/watchdog"
+	if err := checkCanFence(c, other); err == nil || !strings.Contains(err.Error(), "no watchdog is on record") {
+		t.Errorf("with only a watchdog: %v", err)
 	}
 	c.Hooks.Fence = []string{"fence"}
 	if err := checkCanFence(c, other); err != nil {

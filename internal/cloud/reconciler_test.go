@@ -386,7 +386,10 @@ func TestConfirmationIsResumedOnlyForTheSameTarget(t *testing.T) {
 	for iface, want := range map[string]State{"": Unknown, "eth1": Pending} {
 		var kept Confirmation
 		reconciling(t, func(_ *testing.T, f *fake) {
-			f.after(time.Minute, f.hold)
+			if f.after(time.Minute, func() { f.hold(); f.readErr = errSilent }); f.Confirmation() != (Confirmation{}) {
+				t.Error("a confirmation that the provider has not given")
+			}
+			f.after(time.Minute, func() { f.readErr = nil })
 			kept = f.Confirmation()
 		})
 		reconciling(t, func(t *testing.T, f *fake) {

@@ -70,6 +70,7 @@ type machine struct {
 	leases   map[string]uint64
 	held     uint64
 	noDevice bool
+	expired  []string
 }
 
 func inSite(t *testing.T, test func(s *site)) {
@@ -105,7 +106,7 @@ func (m *machine) in(name string) *Group {
 			FenceTime: func() time.Duration { return time.Minute }, StopTime: func() time.Duration { return stopTime },
 			CanFence: func() bool { return !m.noDevice }, Watchdog: func() (s watchdog.Settings) { m.with(func() { s = m.watchdog }); return s },
 			Lease:   func() (term uint64) { m.with(func() { term = m.leases[name] }); return term },
-			Expired: func(string) {},
+			Expired: func(host string) { m.expired = append(m.expired, host) },
 			Confirm: func(context.Context) error { m.confirmations++; return m.confirmErr },
 			Fence: func(ctx context.Context, o Order) error {
 				m.fences = append(m.fences, m.Name+">"+o.Host.Name+map[bool]string{true: " if tested"}[o.Tested])
@@ -318,9 +319,12 @@ func (m *machine) ConfirmOn(ctx context.Context, id string) error {
 	return o.in("").ConfirmHere(ctx)
 }
 
-func (m *machine) Acquit(_ context.Context, id string, _ uint64) error {
+func (m *machine) Acquit(_ context.Context, id string, term uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if term == 0 {
+		m.t.Error("an acquittal without a term has no effect")
+	}
 	if m.acquittals++; m.noLeader {
 		return errDown
 	} else if m.acquitErr != nil {

@@ -3,6 +3,7 @@ package dirty
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -108,6 +109,9 @@ func TestSuccessorWaitsOutTheRecordedTimeout(t *testing.T) {
 		time.Sleep(time.Until(began.Add(watchdog.Wait(rounded) - time.Millisecond)))
 		s.vm2.finds("", marked(), "vm1 resetting")
 		s.vm2.finds("", marked(), "")
+		if s.vm2.finds("", marked(), ""); !slices.Equal(s.vm2.expired, []string{"vm1"}) {
+			s.t.Errorf("it has logged the expiry of %q", s.vm2.expired)
+		}
 	})
 }
 
@@ -116,32 +120,39 @@ func TestSuccessorWaitsAnew(t *testing.T) {
 		"in another term":    func(s *site) { s.vm2.lease("", 6) },
 		"for another record": func(s *site) { s.vm1.tell("", failed()) },
 	} {
-		t.Run(name, func(t *testing.T) {
+		for _, when := range []time.Duration{rounded, 0} { // before the end of the wait
 			withWatchdogs(t, func(s *site, freeze func()) {
 				s.takeOver()
 				freeze()
 				s.vm2.finds("", marked(), "vm1 resetting")
-				time.Sleep(watchdog.Wait(rounded))
+				time.Sleep(watchdog.Wait(rounded) - when)
 				change(s)
 				s.vm2.finds("", marked(), "vm1 resetting")
+				if h := s.vm2.finds("", marked(), "vm1 resetting"); len(h) == 1 && h[0].Limit < 2*rounded {
+					s.t.Errorf("%s: the wait goes on for %s", name, h[0].Limit)
+				}
 			})
-		})
+		}
 	}
 }
 
 func TestSuccessorHasNoProofByWatchdog(t *testing.T) {
 	for name, change := range map[string]func(*site){
-		"for a later tenure":         func(s *site) { s.vm1.held = 4 },
-		"for a tenure it cannot see": func(s *site) { s.vm1.held = 0 },
-		"for a host that is removed": func(s *site) { s.vm1.removed = true },
-		"for a released guard":       func(s *site) { s.vm1.reload(0) },
-		"for another group's run":    func(s *site) { s.vm1.lease("db", 3); s.vm1.tell("db", marked()); synctest.Wait() },
+		"for a later tenure":            func(s *site) { s.vm1.held = 4 },
+		"for a tenure it cannot see":    func(s *site) { s.vm1.held = 0 },
+		"for a host that is removed":    func(s *site) { s.vm1.removed, s.unreleased = true, nil },
+		"without a lease":               func(s *site) { s.vm2.leases = nil },
+		"for a run without a guard":     func(s *site) { s.records[0].Runs = append(s.records[0].Runs, Run{Service: true}) },
+		"for a record without a tenure": func(s *site) { s.records[0].Tenures, s.unreleased = nil, nil },
+		"for a released guard":          func(s *site) { s.vm1.reload(0) },
+		"for another group's run":       func(s *site) { s.vm1.lease("db", 3); s.vm1.tell("db", marked()); synctest.Wait() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withWatchdogs(t, func(s *site, freeze func()) {
+				s.vm2.lease("", 4)
 				change(s)
 				freeze()
-				s.takeOver()
+				s.with(func() { s.vm1.silent = true })
 				s.vm2.finds("", marked(), "vm1 silent")
 				time.Sleep(time.Hour)
 				s.vm2.finds("", marked(), "vm1 silent")
@@ -154,7 +165,118 @@ func TestHolderThatRecordedItsStopNeedsNoWatchdog(t *testing.T) {
 	withWatchdogs(t, func(s *site, _ func()) {
 		s.vm1.tell("", clean())
 		s.takeOver()
+		s.vm2.acquitErr = errDown
+		s.vm2.finds("", marked(), "vm1 silent")
+		s.vm2.acquitErr = nil
 		s.vm2.finds("", marked(), "")
+		before := s.acquittals
+		if s.vm2.finds("", marked(), ""); s.acquittals != before {
+			s.t.Error("it is acquitted again")
+		}
+	})
+}
+
+func TestProofByWatchdogCoversOneGroup(t *testing.T) {
+	withWatchdogs(t, func(s *site, freeze func()) {
+		freeze()
+		s.records[0].Runs = append(s.records[0].Runs, Run{Group: "db", Service: true, Watchdog: rounded})
+		s.takeOver()
+		s.vm2.finds("", marked(), "vm1 resetting")
+		time.Sleep(watchdog.Wait(rounded))
+		s.vm2.in("").expire()
+		s.vm2.finds("", marked(), "")
+		if runs := s.records[0].Runs; len(runs) != 1 || runs[0].Group != "db" || len(s.vm2.expired) != 1 {
+			s.t.Errorf("the log has %+v after the expiry of %q", runs, s.vm2.expired)
+		}
+	})
+}
+
+func TestWatchdogIsArmedForNoIdleOrConfirmedHost(t *testing.T) {
+	idle, confirmed := part{Report: Report{Failure: "busy"}}, part{Report: failed(), excused: true}
+	if idle.needsGuard("") || confirmed.needsGuard("") {
+		t.Errorf("idle: %t; confirmed: %t", idle.needsGuard(""), confirmed.needsGuard(""))
+	}
+}
+
+func TestWatchdogGuardsTwoGroupsThatStartTogether(t *testing.T) {
+	withWatchdogs(t, func(s *site, _ func()) {
+		s.unreleased = nil
+		s.vm1.tell("", clean())
+		s.vm2.in("").Report(marked())
+		s.vm2.finds("db", hooksOnly(marked()), "")
+	})
+}
+
+func TestRecordLosesTheTenureWithTheKey(t *testing.T) {
+	withWatchdogs(t, func(s *site, _ func()) {
+		s.vm1.tell("", clean())
+		synctest.Wait()
+		if s.vm1.reload(0); len(s.vm1.Records()[0].Tenures) > 0 {
+			s.t.Errorf("the log has %+v", s.vm1.Records())
+		}
+	})
+}
+
+// A new process has a run twice, from the note and from the log, and knows no term.
+func TestRecordOfANewProcessStaysGuarded(t *testing.T) {
+	for _, report := range []Report{unprobed(), failed()} {
+		withWatchdogs(t, func(s *site, freeze func()) {
+			freeze()
+			s.vm1.start("first")
+			report.Term = 0
+			s.vm1.tell("", report)
+			s.takeOver()
+			s.vm2.finds("", marked(), "vm1 resetting")
+		})
+	}
+}
+
+func TestRebootEndsAGuard(t *testing.T) {
+	withWatchdogs(t, func(s *site, freeze func()) {
+		freeze()
+		s.vm1.dog.PowerOff()
+		s.vm1.start("second")
+		s.vm1.tell("", unprobed())
+		if r := s.vm1.Records()[0]; len(r.Runs) != 1 || r.Runs[0].Watchdog != 0 || len(r.Tenures) > 0 {
+			s.t.Errorf("the log has %+v", r)
+		}
+	})
+}
+
+func TestGuardedItemStaysWithItsGroupUntilItHasStopped(t *testing.T) {
+	for _, c := range []struct {
+		report Report
+		resets int
+	}{{stopping(), 1}, {clean(), 0}} {
+		withWatchdogs(t, func(s *site, _ func()) {
+			r := stopping()
+			r.Service = Stopped
+			s.vm1.tell("", r)
+			s.vm1.lease("", 0)
+			s.vm1.in("").End()
+			s.vm1.lease("db", 3)
+			s.vm1.tell("db", c.report)
+			s.vm1.after(rounded, 0, c.resets)
+		})
+	}
+}
+
+func TestReleaseCoversWhatAGroupHasLeftAndNothingElse(t *testing.T) {
+	o := newOwn()
+	o.inherit([]Run{{Group: "a", Items: []string{"disk"}, Watchdog: 1}, {Group: "a", Items: []string{"web"}, Watchdog: 1}, {Group: "b", Items: []string{"disk"}, Watchdog: 1}}, false)
+	o.releasing = map[string]bool{"a": true}
+	if o.liftReleased(); len(o.left) != 3 || len(o.guarded()) != 1 || o.guarded()[0].Group != "b" || len(o.releasing) > 0 {
+		t.Errorf("got %+v", o)
+	}
+}
+
+func TestWatchdogKeepsItsTimeoutWhileAnyRunIsGuarded(t *testing.T) {
+	withWatchdogs(t, func(s *site, freeze func()) {
+		freeze()
+		s.vm1.reload(time.Minute)
+		s.vm1.lease("db", 3)
+		s.vm1.finds("db", hooksOnly(marked()), errRearming.Error())
+		s.vm1.after(0, rounded, 0)
 	})
 }
 
@@ -229,6 +351,10 @@ func TestStandbyArmsOnlyAfterAFailedStop(t *testing.T) {
 		s.vm2.after(time.Minute, 0, 0)
 		s.vm2.tell("", failed())
 		s.vm2.after(0, dogTimeout, 0)
+		s.takeOver()
+		s.vm2.lease("", 0)
+		s.vm3.noDevice, s.vm3.leases, s.unreleased = true, map[string]uint64{"": 4}, nil
+		s.vm3.finds("", marked(), "vm1 resetting, vm2 resetting")
 		s.vm2.after(dogTimeout, 0, 1)
 	})
 }

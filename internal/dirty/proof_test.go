@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -346,6 +347,20 @@ func TestEachFenceIsRecorded(t *testing.T) {
 		}
 		if err := g.recordProofs(s.t.Context()); err != nil || s.acquittals != 2 || len(s.unreleased) > 0 {
 			t.Errorf("%d acquittals have left %v (%v)", s.acquittals, s.unreleased, err)
+		}
+	})
+}
+
+func TestFenceIsRecordedAtOnce(t *testing.T) {
+	inSite(t, func(s *site) {
+		go func() { _ = s.vm2.in("").Run(s.t.Context()) }()
+		synctest.Wait()
+		s.vm1.tell("", serving())
+		s.vm1.silent = true
+		s.vm2.finds("", marked(), "vm1 silent")
+		s.vm2.in("").Fenced(s.vm1.ID)
+		if synctest.Wait(); len(s.vm2.Records()[0].Runs) > 0 {
+			s.t.Errorf("the log has %+v", s.vm2.Records())
 		}
 	})
 }

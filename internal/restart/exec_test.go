@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/program"
 )
 
 // roleVariable makes the test binary a daemon that restarts once.
@@ -28,9 +29,15 @@ func TestMain(m *testing.M) {
 	}
 	p, err := Receive()
 	if p.HasRecord() {
-		record := p.Record()
+		record, began := p.Record(), time.Now()
 		_ = unix.Kill(os.Getpid(), unix.SIGHUP) // the shield must keep it alive
 		time.Sleep(10 * time.Millisecond)
+		for !errors.Is(unix.Waitid(unix.P_ALL, 0, new(unix.Siginfo), unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil), unix.ECHILD) {
+			if time.Sleep(time.Millisecond); time.Since(began) > time.Minute {
+				fmt.Print("a child is left ")
+				break
+			}
+		}
 		fmt.Fprintf(p.File("output"), "%s %v", record, err)
 	} else if err == nil {
 		p.Shield = func() func() {
@@ -38,6 +45,7 @@ func TestMain(m *testing.M) {
 			signal.Ignore(unix.SIGHUP)
 			return func() {}
 		}
+		_, _ = program.Start(program.Command{Argv: []string{"/bin/sleep", "100"}}, nil)
 		err = p.Exec([]byte(`{"term":7}`), map[string]int{"output": 1})
 	}
 	if err != nil {
@@ -163,6 +171,11 @@ func TestReceiveGivesEachDescriptorOutOnceAndClosesTheRest(t *testing.T) {
 }
 
 func TestExecRefusesARecordThatItCannotWrite(t *testing.T) {
+	defer func() { // programs can start again
+		if _, err := program.Output(t.Context(), "/bin/true"); err != nil {
+			t.Error(err)
+		}
+	}()
 	if err := (&Process{path: "/nonexistent"}).Exec([]byte("{"), nil); !strings.Contains(fmt.Sprint(err), "write the record") {
 		t.Errorf("got %v", err)
 	}

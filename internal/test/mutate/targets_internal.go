@@ -31,7 +31,7 @@ var internalTargets = []target{
 	},
 	{
 		dir: "internal/cloud", wiring: true, plain: true, files: []string{"reconciler.go", "tenure.go", "script.go", "cloud.go"},
-		except: []string{"New", "note", "watch", "pause", "retryPause", "backoff", "run", "Unwrap"},
+		except: []string{"New", "note", "watch", "pause", "retryPause", "backoff", "run", "String", "Unwrap"},
 		tests:  []string{"reconciler_test.go", "tenure_test.go", "script_test.go", "cloud_test.go"},
 	},
 	{

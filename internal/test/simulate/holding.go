@@ -203,7 +203,7 @@ func (w *world) checkClose(h *host) {
 		return // only the default group knows that the daemon was told to stop
 	}
 	w.judgeLocked(invFrozenStays, false).unlessStalled(h).unless(exExclusiveCheck, d.agent != nil && d.agent.State().Health.Excluded != "").
-		orFail("%s gives up its lease, and the cluster is frozen", h.name)
+		unless(exRolledBack, w.rolledBack).orFail("%s gives up its lease, and the cluster is frozen", h.name)
 }
 
 // trackPinned records which host must keep its lease because the cluster is frozen. That is a host that

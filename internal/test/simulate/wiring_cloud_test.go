@@ -235,3 +235,22 @@ func TestCloudAccessOfAHostThatIsGoneMovesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestCloudConfirmationSurvivesARestart(t *testing.T) {
+	silent := false
+	wired(t, Profile{Nodes: 1, Cloud: true}, func(r *rig) {
+		r.within(8*time.Second, "the holder reports the confirmation", func() bool { return r.holding(r.vm1).Cloud == reconciler.Confirmed })
+		silent = true
+		r.restart(r.vm1)
+		r.within(3*time.Second, "the new process knows of it", func() bool { return r.holding(r.vm1).Cloud == reconciler.Unknown })
+	}, quickProvider, rewiring(func(_ *vipd, cfg *daemon.Config) {
+		if silent {
+			cfg.Platform = noProvider{cfg.Platform}
+		}
+	}))
+}
+
+// noProvider is a platform on which each call to the provider fails.
+type noProvider struct{ daemon.Platform }
+
+func (noProvider) Cloud(reconciler.Target) reconciler.Driver { return reconciler.Missing{} }

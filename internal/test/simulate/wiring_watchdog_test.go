@@ -126,3 +126,20 @@ func TestWatchdogFollowsAReloadOnTheHolder(t *testing.T) {
 		}
 	})
 }
+
+func TestWatchdogResetsAHolderThatIsCutOffAndDoesNotStop(t *testing.T) {
+	wired(t, watchedThree, func(r *rig) {
+		r.vm1.scripts.notify.hangs.Store(int64(hookTimeout))
+		r.isolate(r.vm1.session())
+		r.within(r.detect+briefWatchdog, "vm1 is reset", func() bool { _, resets := r.vm1.dog.State(); return resets == 1 })
+	}, withBriefWatchdog)
+}
+
+func TestWatchdogIsNotAwaitedIfTheAgentWorks(t *testing.T) {
+	p := watchedThree
+	p.OnlyWatchdog, p.Agent = false, true
+	wired(t, p, func(r *rig) {
+		r.vm1.retire()
+		r.within(r.detect+briefWatchdog, "a successor serves", func() bool { return !r.nobodyServes() })
+	}, withBriefWatchdog)
+}
