@@ -145,10 +145,12 @@ func (d *decision) noteClaimed(e Claimed) {
 	marked := c.Marked
 	c.Awaited, c.Yields = awaited, false
 	for _, h := range awaited {
-		if h.Finding == dirty.Serving {
+		switch h.Finding {
+		case dirty.Serving:
 			c.Marked, c.Yields, pause = false, true, pause+h.Limit
-		} else if h.Finding == dirty.Resetting {
+		case dirty.Resetting:
 			pause = min(pause, max(h.Limit, shortestPoll))
+		default:
 		}
 	}
 	c.Granted, d.surveyed = marked && len(awaited) == 0, true

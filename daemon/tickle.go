@@ -122,8 +122,6 @@ func (g *group) noteLateClients(err error) {
 }
 
 const (
-	// servicePollInterval is the polling interval while waiting for the service to start.
-	servicePollInterval = 2 * time.Millisecond
 	// tickleRepeat is when the tickles are sent again, since a burst may lose some, or precede the announcement of
 	// their VIP. Linux answers one per connection in 500 ms.
 	tickleRepeat = time.Second

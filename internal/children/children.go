@@ -19,6 +19,7 @@ type Child struct {
 	Outlives bool `json:"outlives,omitempty"`
 }
 
+//nolint:gochecknoglobals // the children belong to the process
 var (
 	starting sync.RWMutex // read-locked from before a fork until the child is listed
 

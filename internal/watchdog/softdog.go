@@ -28,6 +28,8 @@ var softdogs sync.Map //nolint:gochecknoglobals // a cache of facts about the ke
 
 // softdogOnlyLogs reports whether softdog runs with soft_noboot. The daemon's sandbox hides the kernel's log, but not the
 // journal. If both have lost the line, the settings for the module count.
+//
+//nolint:contextcheck,nolintlint // silences the callers: CheckHost has no context, so this has a timeout
 func (s *System) softdogOnlyLogs(name string) bool {
 	var dir unix.Stat_t
 	_ = unix.Stat(s.Root+"/sys/class/watchdog/"+name, &dir) // it has just been read

@@ -153,7 +153,7 @@ func (p *Process) Remove() error { return p.Save(watchdog.Note{}) }
 // SetTimeout implements [watchdog.File].
 func (p *Process) SetTimeout(timeout time.Duration) (time.Duration, error) {
 	if p.Step > 0 {
-		timeout = (timeout + p.Step - 1) / p.Step * p.Step
+		timeout = (timeout + p.Step - 1).Truncate(p.Step)
 	}
 	return timeout, p.call(func() error { p.timeout = timeout; p.feed(); return nil })
 }
