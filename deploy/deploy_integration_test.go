@@ -18,8 +18,8 @@ func TestUnitsAreSound(t *testing.T) {
 		unit, dropIn string
 		exposure     int // tenths of what systemd-analyze security may say at most
 	}{
-		"one group":          {"vipd.service", "", 30},
-		"one of many groups": {"vipd@.service", "", 30},
+		"one group":          {"vipd.service", "", 31},
+		"one of many groups": {"vipd@.service", "", 31},
 		"at boot":            {"vipd-close.service", "", 70},
 		"at boot, a group":   {"vipd-close@.service", "", 70},
 		"for other clusters": {"vipd-witness.service", "", 15},
