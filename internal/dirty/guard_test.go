@@ -243,6 +243,34 @@ func TestRebootEndsAGuard(t *testing.T) {
 	})
 }
 
+func TestRebootClearsAGuardedItemThatHasLeftTheFile(t *testing.T) {
+	for _, c := range []struct {
+		boot, group string
+		left        bool
+	}{{"second", "", false}, {"first", "", true}, {"second", "db", true}} {
+		withWatchdogs(t, func(s *site, freeze func()) {
+			if freeze(); c.boot != "first" {
+				s.vm1.dog.PowerOff()
+			}
+			s.vm1.start(c.boot)
+			s.vm1.tell(c.group, hooksOnly(clean()))
+			if r := s.vm1.Records()[0]; (len(r.Runs) > 0) != c.left {
+				s.t.Errorf("%+v: the log has %+v", c, r)
+			}
+		})
+	}
+}
+
+func TestRebootKeepsAnUnguardedItemThatHasLeftTheFile(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm1.start("second")
+		if s.vm1.tell("", hooksOnly(clean())); len(s.records[0].Runs) == 0 {
+			s.t.Error("the log has lost it")
+		}
+	})
+}
+
 func TestGuardedItemStaysWithItsGroupUntilItHasStopped(t *testing.T) {
 	for _, c := range []struct {
 		report Report

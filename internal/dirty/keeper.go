@@ -208,7 +208,11 @@ func (k *Keeper) follow(r Record) {
 			return slices.ContainsFunc(before.Runs, run.sameTenure) && !slices.ContainsFunc(r.Runs, run.sameTenure)
 		})
 	case r.Process != k.process && r.Process != k.log.EndedClean():
-		k.own.inherit(unguarded(r.Runs), r.Boot != k.boot && r.Boot != "" && k.boot != "")
+		rebooted := r.Boot != k.boot && r.Boot != "" && k.boot != ""
+		if rebooted {
+			k.own.lapse(r.Runs)
+		}
+		k.own.inherit(unguarded(r.Runs), rebooted)
 	}
 }
 

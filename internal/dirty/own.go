@@ -67,12 +67,13 @@ type own struct {
 	left    []Run           // what no agent reports on: of an ended group, a moved item, or an earlier process
 	stopped map[string]bool // the items, and by serviceOf the services, whose earlier runs are over
 
+	lapsed    map[string]bool   // the items that were guarded under an earlier boot
 	releasing map[string]bool   // the groups whose guards the log must lose
 	tenures   map[string]uint64 // see [Record]
 }
 
 func newOwn() own {
-	return own{parts: make(map[string]*part), stopped: make(map[string]bool), tenures: make(map[string]uint64)}
+	return own{parts: make(map[string]*part), stopped: make(map[string]bool), lapsed: make(map[string]bool), tenures: make(map[string]uint64)}
 }
 
 // serviceOf returns a key that no item has.
@@ -137,6 +138,9 @@ func (o *own) settle() {
 		}
 		for i := range o.left {
 			p.takeOver(group, &o.left[i])
+			if r := &o.left[i]; r.Group == group { // nothing will probe an item that has left the file
+				r.Items = filter(r.Items, func(name string) bool { return !o.lapsed[name] || slices.Contains(p.Listed, name) })
+			}
 		}
 	}
 	o.left = filter(o.left, func(r Run) bool { return !r.empty() })
@@ -162,6 +166,15 @@ func (p *part) takeOver(group string, r *Run) {
 	}
 	if p.recorded = p.recorded || runs; runs && !p.Marked {
 		p.inherited = cmp.Or(p.inherited, r.Failure)
+	}
+}
+
+// lapse records that the host has booted since it had these runs. For the guarded ones that proves as much as a reset.
+func (o *own) lapse(runs []Run) {
+	for _, r := range runs {
+		for _, name := range r.Items {
+			o.lapsed[name] = r.Watchdog > 0
+		}
 	}
 }
 
