@@ -80,7 +80,7 @@ var (
 // Units and OCF resources.
 var (
 	invResourceRunsOnce = declare("A unit or OCF resource does not start while it runs on another host", hasUnits)
-	invFailedStopBlocks = declare("Without fencing, nothing starts while it runs on a host that has reported a failed stop", draws("stop fails"))
+	invFailedStopBlocks = declare("Without fencing, nothing starts while it runs on a host that has reported a failed stop", draws("stop fails"), mayNotFence)
 	invUnmanagedStays   = declare("No unit is stopped on an unmanaged host", hasUnits, draws("host unmanaged"))
 	invUnitNeedsLease   = declare("A unit starts only under a lease", hasUnits)
 	invUnitStartOrder   = declare("Units start in order", hasUnits)
@@ -154,6 +154,7 @@ func isOperated(p Profile) bool    { return p.Operated }
 func isNotOperated(p Profile) bool { return !p.Operated }
 func isMonitored(p Profile) bool   { return p.Monitored }
 func mayFence(p Profile) bool      { return p.Fenced || p.Varied }
+func mayNotFence(p Profile) bool   { return !p.Fenced }
 func staysOff(p Profile) bool      { return p.StaysOff }
 func placesVIP(p Profile) bool     { return p.VIPAfter }
 func hasWatchdog(p Profile) bool   { return p.Watchdog }
