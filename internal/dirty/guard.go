@@ -177,7 +177,7 @@ func (k *Keeper) placeGuards() error {
 	return nil
 }
 
-// arm starts the watchdog anew. After a failure this host is ineligible for a while. The caller has the turn.
+// arm restarts the watchdog. After a failure this host is ineligible for a while. The caller has the turn.
 func (k *Keeper) arm(s watchdog.Settings) error {
 	err := k.guard.timer.Disarm()
 	if err == nil {
