@@ -166,7 +166,8 @@ func (b *Beat) send() bool {
 
 // Line implements [lease.Beat]. If there is no connection to the member, it
 // dials one second after the first call and then at most once a second: a new
-// leader has more urgent work than TLS handshakes.
+// leader has more urgent work than TLS handshakes. With several groups it dials at once, since
+// their separate heartbeats would cost more.
 func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -181,7 +182,7 @@ func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 		return b.conns[i].number
 	}
 	now, d := time.Now(), b.dials[member]
-	if now.Sub(d.asked) > max(time.Second, b.detect()) {
+	if now.Sub(d.asked) > max(time.Second, b.detect()) && len(b.groups) == 1 {
 		d.since = now // this host has just become the leader, or lost the connection
 	}
 	d.asked = now

@@ -79,12 +79,18 @@ func (l *peerConn) send(groups []group, now lease.Instant) bool {
 
 // miss handles a tick at which the previous batch is still unanswered.
 func (l *peerConn) miss() {
-	l.late.Store(true)
 	if l.missed++; l.missed == l.maxMissed {
 		_ = l.conn.Close() // the member may be reachable on a new connection
 	}
-	l.repeat()
+	if l.missed > 1 || len(l.batch) <= smallBatch {
+		l.late.Store(true)
+		l.repeat()
+	}
 }
+
+// smallBatch is the most heartbeats that are repeated after one interval; more get two. A batch of many groups is more
+// often late because a host is busy, and one RPC for each would make that worse.
+const smallBatch = 5
 
 // urgent reports whether the batch in flight is overdue, and the lease that it should extend is about to end.
 func (l *peerConn) urgent() bool { return l.inFlight.Load() && (l.missed == 2 || l.missed == 3) }

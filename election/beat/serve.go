@@ -21,42 +21,114 @@ func (b *Beat) Serve(conn net.Conn, by string) {
 	if err != nil {
 		return
 	}
-	leader := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(by), Addr: slices.Clone(address)}
-	call := &raft.AppendEntriesRequest{RPCHeader: leader}
-	for out := []byte(nil); ; {
+	r := responder{beat: b, waiting: make(map[string]chan struct{})}
+	r.call.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(by), Addr: slices.Clone(address)}
+	defer r.finish()
+	for {
 		heartbeats, err := in.read(conn)
-		if err != nil {
+		if err != nil || r.respond(heartbeats) != nil {
 			return
 		}
-		for out = beginFrame(out); len(heartbeats) > 0; {
-			var group []byte
-			if group, call.Term, heartbeats, err = nextHeartbeat(heartbeats); err != nil {
-				return
-			}
-			if string(group) == boundName {
-				call.Leader = lease.EncodeBound(time.Duration(call.Term)) //nolint:gosec // the guard limits it
-			}
-			answer, err := b.hear(group, call)
-			if err != nil {
-				call = &raft.AppendEntriesRequest{RPCHeader: leader, Leader: call.Leader}
-			}
-			out = appendAnswer(out, answer, err)
-		}
-		if _, err := conn.Write(endFrame(out)); err != nil {
+		if _, err := conn.Write(endFrame(r.out)); err != nil {
 			return
 		}
 	}
 }
 
-// hear passes a heartbeat to the guard of its group.
-func (b *Beat) hear(name []byte, call *raft.AppendEntriesRequest) (lease.Answer, error) {
-	b.mu.Lock()
-	groups := b.groups
-	b.mu.Unlock()
-	for _, g := range groups {
-		if g.name == string(name) && !g.isMute() {
-			return g.guard.Hear(call)
+// promptGuard is a [Guard] that can acknowledge most heartbeats without blocking, see [lease.Guard.HearNow].
+type promptGuard interface {
+	HearNow(call *raft.AppendEntriesRequest) bool
+}
+
+// responder answers the batches on one connection. A group that is busy with an election or a write must not cost
+// the others their leases. So each such group answers on its own goroutine, and the batch does not wait long for it.
+type responder struct {
+	beat    *Beat
+	call    raft.AppendEntriesRequest
+	out     []byte
+	slow    []*slowAnswer            // of the present batch
+	waiting map[string]chan struct{} // by group: closed when its last Hear has returned
+}
+
+// slowAnswer is the result of a call of Hear.
+type slowAnswer struct {
+	at     int // its place in the frame
+	done   chan struct{}
+	answer lease.Answer
+	err    error
+}
+
+// respond makes out the response to a batch.
+func (r *responder) respond(heartbeats []byte) (err error) {
+	r.beat.mu.Lock()
+	groups := r.beat.groups
+	r.beat.mu.Unlock()
+	for r.out, r.slow = beginFrame(r.out), r.slow[:0]; len(heartbeats) > 0; {
+		var name []byte
+		if name, r.call.Term, heartbeats, err = nextHeartbeat(heartbeats); err != nil {
+			return err
+		}
+		if string(name) == boundName {
+			r.call.Leader = lease.EncodeBound(time.Duration(r.call.Term)) //nolint:gosec // the guard limits it
+		}
+		if i := slices.IndexFunc(groups, func(g group) bool { return g.name == string(name) }); i >= 0 && !groups[i].isMute() && r.hear(groups[i]) {
+			r.out = appendAnswer(r.out, lease.Answer{Term: r.call.Term, Success: true}, nil)
+		} else {
+			r.out = appendAnswer(r.out, lease.Answer{}, errNoAnswer)
 		}
 	}
-	return lease.Answer{}, errNoAnswer
+	r.awaitSlow()
+	return nil
+}
+
+// hear reports whether a group has acknowledged the present heartbeat at once. Otherwise it passes the heartbeat
+// on, unless the group is still busy with an earlier one.
+func (r *responder) hear(g group) bool {
+	if prompt, ok := g.guard.(promptGuard); ok && prompt.HearNow(&r.call) {
+		return true
+	}
+	if last := r.waiting[g.name]; last != nil && !isClosed(last) {
+		return false
+	}
+	s, call := &slowAnswer{at: len(r.out), done: make(chan struct{})}, r.call
+	r.slow, r.waiting[g.name] = append(r.slow, s), s.done
+	go func() {
+		defer close(s.done)
+		s.answer, s.err = g.guard.Hear(&call)
+	}()
+	return false
+}
+
+// awaitSlow fills in the answers that come within half an interval. The leader repeats the other heartbeats as RPCs.
+func (r *responder) awaitSlow() {
+	if len(r.slow) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.beat.ctx, r.beat.interval()/2)
+	defer cancel()
+	for _, s := range r.slow {
+		select {
+		case <-s.done:
+		case <-ctx.Done():
+		}
+		if isClosed(s.done) {
+			appendAnswer(r.out[:s.at], s.answer, s.err) // in place
+		}
+	}
+}
+
+// finish waits until no guard is being called.
+func (r *responder) finish() {
+	for _, done := range r.waiting {
+		<-done
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
 }

@@ -277,8 +277,7 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 }
 
 // preVote sends one pre-vote request. It is hedged unless it goes to an object
-// store, which is always slow. The second attempt comes late: the first may be
-// waiting for a handshake, and on a busy host another one would slow it down.
+// store, which is always slow.
 func (g *Guard) preVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest) (raft.RequestPreVoteResponse, error) {
 	call := func() (resp raft.RequestPreVoteResponse, err error) {
 		err = g.wire.RequestPreVote(id, target, args, &resp)
@@ -287,7 +286,7 @@ func (g *Guard) preVote(id raft.ServerID, target raft.ServerAddress, args *raft.
 	if IsStored(id) {
 		return call()
 	}
-	return hedgedAfter(&g.hedge, 4*g.hedge.after(), call)
+	return hedgedLate(&g.hedge, call)
 }
 
 // RequestVote sends a hedged vote request. For up to T it retries a quick error,
@@ -299,7 +298,7 @@ func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *r
 	g.stages.stood(args.Term, args.LeadershipTransfer)
 	for failures := 0; ; failures++ {
 		sent := p.now()
-		*resp, err = hedged(&g.hedge, func() (raft.RequestVoteResponse, error) { return g.vote(id, target, args) })
+		*resp, err = hedgedLate(&g.hedge, func() (raft.RequestVoteResponse, error) { return g.vote(id, target, args) })
 		if err == nil && resp.Granted {
 			g.stages.voted(args.Term, p.now())
 		}

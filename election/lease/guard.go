@@ -23,17 +23,24 @@ func (g *Guard) handleSerially(call raft.RPC) (any, error) {
 	return g.handle(call)
 }
 
-// tryFastAck tries to acknowledge a heartbeat without involving Raft, which wakes
-// two goroutines per response, and reports whether it did. Every third
-// heartbeat still goes to Raft. This fast path is serialized (Rule "serial")
-// and makes a promise (Rule "promise") like any other acknowledgement.
-func (g *Guard) tryFastAck(c *raft.AppendEntriesRequest) bool {
-	g.serial.Lock()
+// HearNow acknowledges a batched heartbeat without waiting for Raft or for another RPC, and reports whether it did.
+// Otherwise the caller must use [Guard.Hear]. The acknowledgement is serialized (Rule "serial") and makes a
+// promise (Rule "promise") like any other. Raft gets every third heartbeat afterwards, so that it does not campaign.
+func (g *Guard) HearNow(c *raft.AppendEntriesRequest) bool {
+	if !g.serial.tryLock() {
+		return false
+	}
 	defer g.serial.Unlock()
 	p := g.protocol
 	p.learnBound(c.Leader)
-	return g.lastAck.term == c.Term && p.now().Sub(g.lastAck.at) < p.Detect()*2/5 && g.raft.Term() == c.Term &&
-		!g.raft.Campaigning(c.Term+1) && p.promise(c.Term, p.internID(c.ID)) == nil
+	age := p.now().Sub(g.lastAck.at)
+	if g.lastAck.term != c.Term || age >= p.Length() || g.raft.Term() != c.Term || g.raft.Campaigning(c.Term+1) || p.promise(c.Term, p.internID(c.ID)) != nil {
+		return false
+	}
+	if age >= p.Detect()*2/5 {
+		g.remindRaft(*c)
+	}
+	return true
 }
 
 // handle dispatches one RPC. Each RPC type that a rule depends on has its own

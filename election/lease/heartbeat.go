@@ -37,7 +37,7 @@ type Answer struct {
 // connection must have authenticated the leader. Hear blocks if Raft has to
 // respond. After an error, Raft may still be reading the request.
 func (g *Guard) Hear(call *raft.AppendEntriesRequest) (Answer, error) {
-	if g.tryFastAck(call) {
+	if g.HearNow(call) {
 		return Answer{Term: call.Term, Success: true}, nil
 	}
 	response, err := hearing(g, raft.RPC{Command: call})
@@ -45,6 +45,14 @@ func (g *Guard) Hear(call *raft.AppendEntriesRequest) (Answer, error) {
 		return Answer{Term: a.Term, Success: a.Success}, err
 	}
 	return Answer{}, cmp.Or(err, errClosed)
+}
+
+// remindRaft queues a heartbeat that has been answered, for [Guard.serve].
+func (g *Guard) remindRaft(call raft.AppendEntriesRequest) {
+	select {
+	case g.reminders <- call:
+	default: // one is waiting already
+	}
 }
 
 // isHeartbeat reports whether c is a pure heartbeat, with no entries and no log

@@ -34,7 +34,12 @@ func hedged[R any](h *hedge, call func() (R, error)) (R, error) {
 	return hedgedAfter(h, h.after(), call)
 }
 
-// hedgedAfter is [hedged] with another delay before the second attempt.
+// hedgedLate is [hedged] for a request that no lease waits for, and that may be slow for good reasons. The second attempt
+// may need a handshake, which would slow a busy host down further.
+func hedgedLate[R any](h *hedge, call func() (R, error)) (R, error) {
+	return hedgedAfter(h, 4*h.after(), call)
+}
+
 func hedgedAfter[R any](h *hedge, delay time.Duration, call func() (R, error)) (R, error) {
 	ended := make(chan attempt[R], 2) // buffered, so that an abandoned attempt never blocks
 	try := func() {

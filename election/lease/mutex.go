@@ -17,5 +17,16 @@ func (m *Mutex) Lock() {
 	m.token <- struct{}{}
 }
 
+// tryLock acquires the mutex if it is free.
+func (m *Mutex) tryLock() bool {
+	m.made.Do(func() { m.token = make(chan struct{}, 1) })
+	select {
+	case m.token <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
 // Unlock unlocks the mutex.
 func (m *Mutex) Unlock() { <-m.token }

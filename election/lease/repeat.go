@@ -26,7 +26,7 @@ func (pc *pacer) appendOrSkip(
 	if pc.isUpToDate(id, says) {
 		return raft.AppendEntriesResponse{Term: args.Term, Success: true}, nil
 	}
-	resp, err := hedged(pc.hedge, call)
+	resp, err := hedgedLate(pc.hedge, call)
 	if err == nil && resp.Success && resp.Term == args.Term {
 		pc.noteAcked(id, says)
 	}

@@ -50,8 +50,9 @@ type Guard struct {
 	progress  sync.Map              // raft.ServerID → uint64: the peer's match index
 	snapshots sync.Map              // raft.ServerID → [snapshotProgress]
 	calls     chan raft.RPC
-	ending    chan struct{} // closed by End
-	done      chan struct{} // closed by Close
+	reminders chan raft.AppendEntriesRequest // see [Guard.HearNow]
+	ending    chan struct{}                  // closed by End
+	done      chan struct{}                  // closed by Close
 	once      sync.Once
 	workers   sync.WaitGroup
 }
@@ -71,6 +72,7 @@ func NewGuard(w wire, p *Protocol, own replica, ranking Ranking, beat Beat, log 
 	g := &Guard{
 		wire: w, protocol: p, raft: own, campaign: newCampaign(p, ranking), hedge: hedgeFor(p.Detect), log: log,
 		responses: make(chan raft.RPCResponse, 1), calls: make(chan raft.RPC), ending: make(chan struct{}), done: make(chan struct{}),
+		reminders: make(chan raft.AppendEntriesRequest, 1),
 	}
 	g.pacer = &pacer{
 		detect: p.Detect, now: p.now, maySend: p.maySend, raft: own, beat: beat, hedge: &g.hedge, ending: g.ending, done: g.done, wakeRaft: make(chan struct{}, 1),
@@ -146,6 +148,8 @@ func (g *Guard) serve() {
 		select {
 		case call := <-g.wire.Consumer():
 			answer(g, call)
+		case call := <-g.reminders:
+			_, _ = hearing(g, raft.RPC{Command: &call}) // like a duplicate whose response is lost
 		case <-g.done:
 			return
 		}
