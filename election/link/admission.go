@@ -16,7 +16,7 @@ const (
 	maxUnauthenticatedHandshakes = 64  // concurrent handshakes, all non-members together
 	unauthenticatedRate          = 50  // connections per second, all non-members together
 	hostRate                     = 25  // connections per second, each non-member
-	maxMemberHandshakes          = 32  // concurrent handshakes, each member
+	maxMemberHandshakes          = 128 // concurrent handshakes, each member; the calls of all its groups may wait for their turn
 	memberRate                   = 200 // connections per second, each member; members retry aggressively
 )
 

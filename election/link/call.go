@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -20,11 +21,23 @@ type Dialer func(ctx context.Context, address string) (net.Conn, error)
 // Connect dials address, authenticates the server and waits for its welcome
 // message. It returns when ctx is done at the latest.
 func (l *Lane) Connect(ctx context.Context, address, protocol string, keys trust.Keys) (net.Conn, error) {
-	return l.dial(ctx, l.cfg.Dial, address, protocol, keys)
+	conn, err := l.dial(ctx, l.cfg.Dial, address)
+	if err != nil {
+		return nil, err
+	}
+	if protocol != trust.Beats { // of which there is one
+		end, err := l.calls.acquire(ctx, address)
+		if err != nil {
+			_ = conn.Close()
+			return nil, err
+		}
+		defer end()
+	}
+	return l.secure(ctx, conn, address, protocol, keys)
 }
 
-// dial is Connect with another way to establish the TCP connection.
-func (l *Lane) dial(ctx context.Context, connect Dialer, address, protocol string, keys trust.Keys) (net.Conn, error) {
+// dial establishes a TCP connection.
+func (l *Lane) dial(ctx context.Context, connect Dialer, address string) (*trackedConn, error) {
 	if l.mute.active() {
 		return nil, errMute
 	}
@@ -32,40 +45,19 @@ func (l *Lane) dial(ctx context.Context, connect Dialer, address, protocol strin
 	if err != nil {
 		return nil, err
 	}
-	conn := l.track(asRawConn(plain), func() {})
+	return l.track(asRawConn(plain), func() {}), nil
+}
+
+// secure is handshake, and closes conn if that fails.
+func (l *Lane) secure(ctx context.Context, conn *trackedConn, address, protocol string, keys trust.Keys) (net.Conn, error) {
 	secure, err := l.handshake(ctx, conn, address, protocol, keys)
 	if err != nil {
 		_ = conn.Close()
-		return nil, err
 	}
-	return secure, nil
-}
-
-// maxHandshakes limits the concurrent outgoing handshakes to one member,
-// across all groups. When many groups hold elections on a busy host, more would
-// only slow each other down until all time out and are retried. The limit is
-// per member, because a stalled member completes none.
-const maxHandshakes = 4
-
-// acquireHandshakeSlot waits for a free handshake slot for address. The caller must call
-// end after the handshake.
-func (p *Port) acquireHandshakeSlot(ctx context.Context, address string) (end func(), err error) {
-	kept, _ := p.handshakeSlots.LoadOrStore(address, make(chan struct{}, maxHandshakes))
-	turns := kept.(chan struct{}) //nolint:forcetypeassert // nothing else is stored
-	select {
-	case turns <- struct{}{}:
-		return func() { <-turns }, nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
+	return secure, err
 }
 
 func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protocol string, keys trust.Keys) (net.Conn, error) {
-	end, err := l.acquireHandshakeSlot(ctx, address)
-	if err != nil {
-		return nil, err
-	}
-	defer end()
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	secure, peer, err := l.cfg.Wire.Client(ctx, conn, trust.InGroup(protocol, l.group), keys)
@@ -101,15 +93,21 @@ func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protoc
 		return nil, net.ErrClosed
 	}
 	_ = conn.SetDeadline(time.Time{})
+	l.returns.watch(address, w.Process, conn)
 	l.sightings.recordOutgoing(address, nil)
 	return &authenticatedConn{secure, peer}, nil
 }
 
-// ConnectBeats opens a connection for batched heartbeats. It fails immediately
-// if the member's version does not support [trust.Beats], or if no Raft
-// connection has shown that yet.
+// ConnectBeats opens a connection for batched heartbeats. It first waits until a Raft
+// connection has shown whether the member's version supports [trust.Beats].
 func (l *Lane) ConnectBeats(ctx context.Context, address string) (net.Conn, error) {
-	if speaks, _ := l.supportsBeats.Load(address); speaks != true {
+	speaks, known := l.supportsBeats.Load(address)
+	for ; !known; speaks, known = l.supportsBeats.Load(address) {
+		if !wait.Sleep(ctx, 5*time.Millisecond) {
+			return nil, context.Cause(ctx)
+		}
+	}
+	if speaks != true {
 		return nil, errors.New("the member does not support batched heartbeats")
 	}
 	return l.Connect(ctx, address, trust.Beats, l.cfg.Keys())

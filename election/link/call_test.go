@@ -9,7 +9,7 @@ func TestAMemberGetsFewHandshakesAtATime(t *testing.T) {
 	var p Port
 	begin := func(ctx context.Context, address string) func() {
 		t.Helper()
-		end, err := p.acquireHandshakeSlot(ctx, address)
+		end, err := p.calls.acquire(ctx, address)
 		if (err != nil) != (ctx.Err() != nil) {
 			t.Errorf("a handshake with %s: %v", address, err)
 		}

@@ -90,10 +90,23 @@ func (r raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.
 		case <-ctx.Done():
 		}
 	}()
+	// The turn includes the SYN. Otherwise each group would dial a dead member, and a live one would get more idle
+	// connections than it admits. A turn that came later would leave no time for the handshake.
+	queued, leave := context.WithTimeout(ctx, timeout/2)
+	defer leave()
+	end, err := r.lane.rafts.acquire(queued, string(address))
+	if err != nil {
+		return nil, err
+	}
+	defer end()
 	connect := func(ctx context.Context, address string) (net.Conn, error) {
 		ctx, stop := context.WithTimeout(ctx, timeout/4)
 		defer stop()
 		return r.lane.redial(ctx, address, timeout)
 	}
-	return r.lane.dial(ctx, connect, string(address), trust.Raft, r.lane.cfg.Keys())
+	conn, err := r.lane.dial(ctx, connect, string(address))
+	if err != nil {
+		return nil, err
+	}
+	return r.lane.secure(ctx, conn, string(address), trust.Raft, r.lane.cfg.Keys())
 }

@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"net"
 	"net/netip"
@@ -45,19 +46,21 @@ type Port struct {
 	refusing  refusals // rejections of clients by this host
 	refusedBy refusals // rejections of this host by others
 	sightings foreignHosts
+	process   string // see [welcome]
+	returns   returns
 
 	beats           *queue
 	unauthenticated *queue
 	serving         sync.WaitGroup
 
-	mu             sync.Mutex
-	lanes          map[string]*Lane        // by group
-	open           map[net.Conn]trust.Peer // nil after Close; the Peer is zero until the handshake completes
-	refused        *RefusedError           // the last rejection of this host by a member
-	refusedAt      time.Time
-	supportsBeats  sync.Map // address → bool: the member supports batched heartbeats
-	redialers      sync.Map // address → *redialer
-	handshakeSlots sync.Map // address → chan struct{}: semaphore for outgoing handshakes, see acquireHandshakeSlot
+	mu            sync.Mutex
+	lanes         map[string]*Lane        // by group
+	open          map[net.Conn]trust.Peer // nil after Close; the Peer is zero until the handshake completes
+	refused       *RefusedError           // the last rejection of this host by a member
+	refusedAt     time.Time
+	supportsBeats sync.Map // address → bool: the member supports batched heartbeats
+	redialers     sync.Map // address → *redialer
+	rafts, calls  turns    // for Raft connections, and for others
 }
 
 // New returns a port that accepts no connections until [Port.Open]. The caller
@@ -65,6 +68,7 @@ type Port struct {
 func New(c Config) *Port {
 	return &Port{
 		cfg: c, admission: newAdmission(c.IsMember), open: make(map[net.Conn]trust.Peer), lanes: make(map[string]*Lane),
+		process: rand.Text(), returns: returns{processes: make(map[string]process)},
 		unauthenticated: newQueue(c.Listener.Addr()), beats: newQueue(c.Listener.Addr()),
 	}
 }
@@ -119,7 +123,7 @@ func (p *Port) serveConn(caller *unauthenticated, conn *trackedConn) {
 		return
 	}
 	lane := p.laneOf(peer)
-	w := welcome{Away: lane == nil, Beats: true}
+	w := welcome{Away: lane == nil, Beats: true, Process: p.process}
 	if p.cfg.Greet != nil {
 		w.Greeting = p.cfg.Greet(peer)
 	}
@@ -269,7 +273,7 @@ type trackedConn struct {
 	net.Conn
 	port    *Port
 	lane    *Lane       // nil until the peer is authenticated
-	release func()      // releases the connection's admission slot
+	release func()      // releases the connection's admission slot, or ends [returns.watch]
 	broken  atomic.Bool // data was discarded, see [Lane.Mute]
 }
 

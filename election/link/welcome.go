@@ -19,6 +19,7 @@ type welcome struct {
 	Away    bool   `json:"away,omitempty"`    // the server is not running the client's group
 	Beats   bool   `json:"beats,omitempty"`   // the server supports [trust.Beats]
 
+	Process  string `json:"process,omitempty"`  // differs after each start of the server
 	Greeting string `json:"greeting,omitempty"` // see [Config.Greet]
 }
 
