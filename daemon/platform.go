@@ -51,6 +51,7 @@ type Platform interface {
 }
 
 func (k *kernel) Routes() route.Status                   { return k.routes.Status() }
+func (k *kernel) Stations() ([]vip.Station, error)       { return k.RecallStations(k.changes) }
 func (*kernel) StaticRoutes() ([]string, error)          { return route.Static() }
 func (*kernel) InSubnet(a vip.Address) bool              { return vip.InSubnet(a) }
 func (*kernel) Neighbours(link string) ([]string, error) { return vip.Neighbours(link) }

@@ -22,9 +22,10 @@ import (
 // decides whether a VIP is bound, whatever the Binder did before.
 type Binder struct {
 	cfg       atomic.Pointer[Config]
-	renewal   atomic.Pointer[renewal] // the last one; nil before the first
-	announced atomic.Uint64           // see Announced
-	dumps     *dumps                  // connection dumps, which several Binders may share
+	renewal   atomic.Pointer[renewal]    // the last one; nil before the first
+	stations  atomic.Pointer[stationsAt] // see RecallStations
+	announced atomic.Uint64              // see Announced
+	dumps     *dumps                     // connection dumps, which several Binders may share
 }
 
 // NewBinder returns a Binder for cfg.Addresses. It does not touch the kernel.

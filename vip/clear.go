@@ -28,6 +28,7 @@ func Clear(cfg Config) ([]netip.Addr, error) {
 	if err != nil {
 		return nil, fmt.Errorf("clear: %w", err)
 	}
+	unpin(cfg.Instance)
 	if err := errors.Join(clearRelay(cfg.Instance), cfg.Relay.forget(), removeGate(earlier)); err != nil {
 		return removed, fmt.Errorf("clear: %w", err)
 	}

@@ -38,10 +38,6 @@ var ErrNotInherited = errors.New("no gate was inherited")
 // only maps it: the first Check or Change replaces the programs, which can take longer than a lease. Like Change, it
 // does not test them, so call [Try] first.
 func Adopt(cfg Config, take func(name string) int, log *zap.Logger) (*Gate, error) {
-	tcx, err := hasTCX()
-	if err != nil {
-		return nil, err
-	}
 	table, err := inheritedMap(take(filePage))
 	if err != nil {
 		return nil, err
@@ -51,7 +47,7 @@ func Adopt(cfg Config, take func(name string) int, log *zap.Logger) (*Gate, erro
 		return nil, err
 	}
 	g := &Gate{
-		cfg: cfg, log: log, table: table, page: page, tcx: tcx, adopted: true,
+		cfg: cfg, log: log, table: table, page: page, adopted: true,
 		gated: make(map[int]bool), order: make(map[int]programOrder), zones: []uint64{0}, // unlike any real zones
 	}
 	if cfg.Relay != nil {
@@ -111,6 +107,10 @@ func (g *Gate) adoptRelay(take func(name string) int) (err error) {
 
 // replaceAdopted replaces the programs of the previous process, without a gap.
 func (g *Gate) replaceAdopted() error {
+	var err error
+	if g.tcx, err = hasTCX(); err != nil { // not in Adopt, since it waits while any program changes an interface
+		return fmt.Errorf("take over the gate: %w", err)
+	}
 	pairs, err := loadPairs(g.cfg, g.table.FD())
 	if err != nil {
 		closePairs(pairs)

@@ -123,3 +123,24 @@ func Resolve(some []Address, enough func([]Owner) bool) ([]Owner, error) {
 	}
 	return found, nil
 }
+
+// stationsAt is a result of [Binder.Stations].
+type stationsAt struct {
+	stations    []Station
+	cfg         *Config
+	changeCount uint64
+	made        time.Time
+}
+
+// RecallStations is like Stations, for a caller that runs Watch and asks every second. Like [Binder.Renew], it looks up
+// the interfaces only after a change, or after 20 s. The caller must not modify the result.
+func (b *Binder) RecallStations(changes *Changes) (_ []Station, err error) {
+	next := stationsAt{cfg: b.cfg.Load(), changeCount: changes.count.Load(), made: time.Now()}
+	if last := b.stations.Load(); last != nil && last.cfg == next.cfg && last.changeCount == next.changeCount && next.made.Sub(last.made) < fullCheckInterval {
+		return last.stations, nil
+	}
+	if next.stations, err = b.Stations(); err == nil {
+		b.stations.Store(&next)
+	}
+	return next.stations, err
+}

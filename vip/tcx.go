@@ -68,6 +68,8 @@ func (g *Gate) replace(earlier []*netlink.BpfFilter) error {
 	if err := g.refuseShared(); err != nil {
 		return err
 	}
+	defer g.pin()
+	g.swap(earlier)
 	problems := []error{g.Check()}
 	for index := range g.gated {
 		if err := detachAll(index, earlier); err != nil && exists(linkAt(index)) {
@@ -84,6 +86,34 @@ func (g *Gate) replace(earlier []*netlink.BpfFilter) error {
 		}
 	}
 	return errors.Join(problems...)
+}
+
+// swap atomically puts the gate's programs in the place of the earlier ones that it can open; see pin.go. Where that
+// fails, the caller attaches and detaches.
+func (g *Gate) swap(earlier []*netlink.BpfFilter) {
+	open := make(map[ebpf.ProgramID]*ebpf.Program)
+	for _, filter := range earlier {
+		if id := programOf(filter); isLabel(filter) && open[id] == nil {
+			if open[id] = openProgram(g.cfg.Instance, id); open[id] != nil {
+				defer open[id].Close()
+			}
+		}
+	}
+	if len(open) == 0 || g.ensureLabels() != nil { // a program without its label could never be removed
+		return
+	}
+	g.updateZones()
+	links, _ := rtnl.Links()
+	for _, link := range links {
+		index := link.Attrs().Index
+		for d, attached := range programOrderOf(index) {
+			if at := slices.IndexFunc(attached, func(p bpflink.AttachedProgram) bool { return open[p.ID] != nil }); at >= 0 {
+				_ = bpflink.RawAttachProgram(bpflink.RawAttachProgramOptions{
+					Target: index, Program: g.pairs[0].programs[d], Attach: tcxHook(direction(d)), Anchor: bpflink.ReplaceProgram(open[attached[at].ID]),
+				})
+			}
+		}
+	}
 }
 
 // refuseShared returns an error if another vipd on this host gates one of this
@@ -166,7 +196,7 @@ func (g *Gate) verifyTCX(index int) error {
 			return fmt.Errorf("the %s program was removed", d)
 		}
 		for _, before := range found.Programs[:at] {
-			if !g.isVipdProgram(before.ID) {
+			if !g.isVipdProgram(before.ID) && isAttached(index, d, before.ID) { // another group may just have replaced it, and removed its label
 				if err := g.moveToFront(index, d, found.Programs[at].ID, before.ID); err != nil {
 					return err
 				}
@@ -176,6 +206,11 @@ func (g *Gate) verifyTCX(index int) error {
 	}
 	g.order[index] = order
 	return nil
+}
+
+func isAttached(index int, d direction, id ebpf.ProgramID) bool {
+	found, err := programsOn(index, d)
+	return err != nil || slices.ContainsFunc(found.Programs, func(p bpflink.AttachedProgram) bool { return p.ID == id })
 }
 
 // moveToFront moves the gate back to the front: it attaches the other copy of the
