@@ -221,6 +221,7 @@ func (p *Process) Exec(record []byte, files map[string]int) error {
 		}
 		m.Files[name] = inheritable
 	}
+	addPacketSockets(m.Files)
 	fd, err := unix.MemfdCreate("vipd-restart", unix.MFD_ALLOW_SEALING)
 	if err != nil {
 		return fmt.Errorf("create the record: %w", err)
