@@ -44,7 +44,7 @@ const (
 )
 
 // Spreader is one host's part. As a holder it names successors. As a standby it takes its share of the groups that
-// are new to it, or of all groups if it preempts.
+// are new to it or have just failed over, or of all groups if it preempts.
 type Spreader struct {
 	groups func() []Local // the default group first
 	log    *zap.Logger
@@ -54,6 +54,9 @@ type Spreader struct {
 	mu    sync.Mutex
 	known map[string]bool // the groups that had spread at the last look
 	fresh map[string]bool // the groups of which this host has yet to get its share
+
+	holders   map[string]holders // by group
+	displaced map[string]bool    // the groups that have failed over, and may have missed their successors
 
 	coldUntil time.Time // after that, this host no longer reports a cold start
 	uneven    time.Time // since when a move to this host is due; zero if none is
@@ -67,6 +70,7 @@ type Spreader struct {
 // cluster. A member that starts is a host that returns, and takes nothing.
 func New(groups func() []Local, configured []string, member bool, log *zap.Logger) *Spreader {
 	s := &Spreader{groups: groups, log: log, due: make(chan struct{}, 1), began: time.Now(), known: map[string]bool{}, fresh: map[string]bool{}}
+	s.holders, s.displaced = make(map[string]holders), make(map[string]bool)
 	s.coldUntil = s.began.Add(startupTime)
 	for _, name := range configured {
 		s.known[name] = member
@@ -122,6 +126,9 @@ func (s *Spreader) look(ctx context.Context) bool {
 		return active
 	}
 	s.publish(views)
+	if s.noteFailovers(views) {
+		return active
+	}
 	if m, due := s.nextMove(views); due {
 		i := slices.IndexFunc(views, func(v view) bool { return v.Name == m.Group })
 		if err := views[i].Take(ctx, m.Reason()); err != nil && ctx.Err() == nil {
@@ -140,6 +147,31 @@ func (s *Spreader) noteNew(groups []Local) {
 		s.fresh[g.Name] = g.Spread && (s.fresh[g.Name] || !s.known[g.Name])
 		s.known[g.Name] = g.Spread
 	}
+}
+
+// noteFailovers marks the groups whose last holder has become unreachable, and reports whether another is about to
+// follow. A host that returns has not seen that holder, or was it.
+func (s *Spreader) noteFailovers(views []view) (pending bool) {
+	for _, v := range views {
+		h, leader := s.holders[v.Name], v.status.Leader.ID
+		if leader == "" || !v.Spread {
+			continue
+		}
+		if leader != h.now { // a new leader counts a member as reachable for detect
+			h = holders{now: leader, before: h.now, until: time.Now().Add(2*v.status.Detect + time.Second)}
+		}
+		if h.before != "" && time.Now().Before(h.until) && !v.reachable(h.before) {
+			s.displaced[v.Name], h.before = true, ""
+		}
+		s.holders[v.Name], pending = h, pending || !v.reachable(leader)
+	}
+	return pending && len(s.displaced) > 0
+}
+
+// holders has the IDs of a group's last two leaders.
+type holders struct {
+	now, before string
+	until       time.Time // when before stops to matter
 }
 
 // observe returns a view of each group, or none while the cluster has no leader. Only a leader knows which hosts are
@@ -222,7 +254,7 @@ func (s *Spreader) nextMove(views []view) (spread.Move, bool) {
 			continue
 		}
 		g := v.group()
-		if !s.fresh[v.Name] && (flapped || !v.self().Preempt) {
+		if !s.fresh[v.Name] && !s.displaced[v.Name] && (flapped || !v.self().Preempt) {
 			g.Equals = slices.DeleteFunc(g.Equals, func(name string) bool { return name == me })
 		}
 		groups = append(groups, g)
@@ -230,6 +262,7 @@ func (s *Spreader) nextMove(views []view) (spread.Move, bool) {
 	plan := spread.Plan(groups)
 	at := slices.IndexFunc(plan, func(m spread.Move) bool { return m.To == me })
 	if at < 0 {
+		clear(s.displaced)
 		s.noteEven(views, now)
 		return spread.Move{}, false
 	}
@@ -238,7 +271,7 @@ func (s *Spreader) nextMove(views []view) (spread.Move, bool) {
 	}
 	v := views[slices.IndexFunc(views, func(v view) bool { return v.Name == plan[at].Group })]
 	joining := now.Sub(s.uneven) < startupTime && slices.ContainsFunc(views, func(v view) bool { return v.awaitsVoter(views[0]) })
-	return plan[at], !joining && !now.Before(s.notBefore) && (s.fresh[v.Name] || now.Sub(s.uneven) >= v.PreemptDelay)
+	return plan[at], !joining && !now.Before(s.notBefore) && (s.fresh[v.Name] || s.displaced[v.Name] || now.Sub(s.uneven) >= v.PreemptDelay)
 }
 
 // noteEven records that this host has its share of the groups in which it is healthy. While members or votes are still
