@@ -39,8 +39,8 @@ func (g *group) diagnostics(s cluster.Status) []diag.Diagnostic {
 	}
 	if g.reportsHost() {
 		all = append(all, g.host.diagnostics()...)
-	} else if len(g.host.node.Disputes()) == 0 { // otherwise an operator is in the middle of changing the groups
-		all = append(all, singleHost(s)...)
+	} else if single := singleHost(s); single != nil && len(g.host.node.Disputes()) == 0 { // otherwise an operator is in the middle of changing the groups
+		all = append(all, single...)
 	}
 	if replaced("/proc/self/exe") {
 		all = append(all, diag.RestartPending())

@@ -31,7 +31,7 @@ type host struct {
 	main    *group         // the default group; the host lives as long as it does
 	session *Session       // the [Config.Cluster] of the named groups
 
-	mu     sync.Mutex
+	mu     sync.RWMutex
 	groups []*group // sorted by name, so the default group is first
 
 	stopping   chan struct{} // closed by the first stop request
@@ -135,8 +135,8 @@ func (h *host) removeGroup(g *group) {
 
 // all returns the running groups: the default group, and then the others by name.
 func (h *host) all() []*group {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	h.mu.RLock()
+	defer h.mu.RUnlock()
 	return slices.Clone(h.groups)
 }
 

@@ -39,7 +39,7 @@ func (g *group) runAnnouncer(ctx context.Context) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	sending.Go(func() { g.sender.Run(ctx) })
-	return (&netcheck.Announcer{Wire: g.cfg.Platform, Sender: g.sender, Status: g.node.Status, Changed: g.node.NextChange, Log: g.cfg.Log}).Run(ctx)
+	return (&netcheck.Announcer{Wire: g.cfg.Platform, Sender: g.sender, Status: g.node.Outline, Changed: g.node.NextChange, Log: g.cfg.Log}).Run(ctx)
 }
 
 // resolvePeers keeps a brief loss of carrier from silencing the members for longer.
@@ -69,7 +69,7 @@ func (g *group) runEndToEnd(ctx context.Context) error {
 			}
 			return nil, ""
 		},
-		Status: g.node.Status, Ask: g.node.Ask, Report: g.node.SetReach, Log: g.cfg.Log,
+		Status: g.node.Outline, Ask: g.node.Ask, Report: g.node.SetReach, Log: g.cfg.Log,
 		Segments: func(s []readiness.Segment) { g.observed.segments.Store(&s) },
 		Network: netcheck.Network{
 			Stations: k.Stations, InSubnet: k.InSubnet, Neighbours: k.Neighbours, Resolve: k.Resolve, Once: k.ProbeOnce,

@@ -38,7 +38,7 @@ func newVerifier(h *host) verifier {
 	v := verifier{host: h, devices: fence.NewWatcher()}
 	probes := append(h.cfg.Platform.Probes(h.cfg.settings()), readiness.Probe{Run: v.probeGroups}, readiness.Probe{Run: v.probeClouds})
 	v.Monitor = failover.NewMonitor(failover.Config{
-		Status: h.node.Status, Ask: h.node.Ask, Exchange: h.node.ExchangeReadiness, Parts: v.parts, Probes: probes, Changed: v.rank,
+		Status: h.node.Outline, Ask: h.node.Ask, Exchange: h.node.ExchangeReadiness, Parts: v.parts, Probes: probes, Changed: v.rank,
 	})
 	return v
 }

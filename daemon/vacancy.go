@@ -69,7 +69,7 @@ func (g *group) watchVacancy(ctx context.Context) error {
 	k := g.vacancy
 	var v sightings
 	for wanted, unconfirmed := false, 0; ; {
-		changed, s := g.node.NextChange(), g.node.Status()
+		changed, s := g.node.NextChange(), g.node.Outline()
 		limit := vacancyLimit(s)
 		if vacant := !s.Lease.Held && (s.Leading || !s.Leader.Able); !vacant {
 			v.since = time.Time{}

@@ -62,7 +62,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 // port does not accept connections yet, because the node must read its log to
 // know which hosts to admit.
 func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node {
-	h := &localHost{identity: &ownIdentity{id: id}, groups: new(groups), openStore: cfg.Store}
+	h := &localHost{identity: &ownIdentity{id: id}, groups: new(groups), openStore: cfg.Store, firstCommits: make(chan struct{}, maxFirstCommits)}
 	h.timing = newTiming(h, cfg.Detect)
 	h.marks = newMarks(h, stored)
 	n := h.assemble(cfg)

@@ -37,7 +37,7 @@ type claims struct {
 	peers      *peers
 	unclaimed  bool // this host had never made a claim when it started
 
-	mu       sync.Mutex
+	mu       sync.RWMutex        // every group reads after each change of the cluster, and before it binds
 	own      map[string][]string // by group name
 	asked    map[string][]string // [claims.own] as last sent to the cluster; nil before that
 	disputes []cluster.Dispute   // conflicts affecting [claims.own]; nil until the cluster responds
@@ -103,8 +103,8 @@ func (c *claims) next() cluster.Claim {
 // Otherwise it returns a [cluster.Dispute], or an error saying that the cluster
 // has not responded yet.
 func (c *claims) Granted(group string, addresses []string) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.mu.RLock()
+	defer c.mu.RUnlock()
 	last, granted, _ := c.loadStored()
 	lacking := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool {
 		return containsSorted(granted[group], a) && (c.asked == nil || containsSorted(c.asked[group], a))
@@ -140,8 +140,8 @@ func (c *claims) AwaitGrant(ctx context.Context, group string, addresses []strin
 // after a join, and on the first start after an upgrade from a version without
 // groups. It does not replace [claims.Granted].
 func (c *claims) AwaitsFirstGrant() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.mu.RLock()
+	defer c.mu.RUnlock()
 	return c.unclaimed && len(c.identity.get().Granted) == 0 && len(c.disputes) == 0
 }
 

@@ -9,6 +9,9 @@ import (
 // Establish records that a group has had all its addresses granted on this host. The record survives a
 // restart, and ends when the group claims no address. Establish does not wait for the disk.
 func (c *claims) Establish(group string) {
+	if c.Established(group) {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !slices.Contains(c.established, group) && len(c.own[group]) > 0 && len(c.identity.get().Granted[group]) > 0 {
@@ -19,8 +22,8 @@ func (c *claims) Establish(group string) {
 
 // Established reports what [claims.Establish] has recorded.
 func (c *claims) Established(group string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.mu.RLock()
+	defer c.mu.RUnlock()
 	return slices.Contains(c.established, group)
 }
 

@@ -32,14 +32,14 @@ import (
 
 // groups tracks the named groups that are running on this host.
 type groups struct {
-	mu   sync.Mutex
+	mu   sync.RWMutex
 	open []*raftGroup
 	left []*datadir.Store // closed logs to delete after this host has left the cluster
 }
 
 func (g *groups) all() []*raftGroup {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g.mu.RLock()
+	defer g.mu.RUnlock()
 	return slices.Clone(g.open)
 }
 

@@ -6,8 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/cluster"
@@ -40,6 +41,8 @@ type localHost struct {
 
 	removed atomic.Int64 // the [lease.Instant] of the last call of noteRemoved; 0 if none
 	leaving atomic.Bool  // see [joiner.Leave]
+
+	firstCommits chan struct{} // semaphore, see [raftGroup.afterElections]
 }
 
 func (h *localHost) load() { h.pki.access.removedAtStart = h.identity.store.Removed() }

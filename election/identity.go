@@ -16,13 +16,13 @@ type ownIdentity struct {
 	store   *datadir.Store
 	writeMu lease.Mutex
 
-	mu sync.Mutex // guards id
+	mu sync.RWMutex // guards id
 	id datadir.Identity
 }
 
 func (o *ownIdentity) get() datadir.Identity {
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	o.mu.RLock()
+	defer o.mu.RUnlock()
 	return o.id
 }
 

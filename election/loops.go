@@ -3,13 +3,11 @@ package election
 import (
 	"context"
 	"errors"
-	"math/rand"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/event"
 )
 
@@ -73,10 +71,12 @@ func (n *Node) watchLease(ctx context.Context) {
 			recorded = lease.Term
 			term := lease.Term
 			n.background.Go(func() {
-				if err := n.Holders.record(ctx, term); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
-					n.log.Warn("the change of holder is not in the history", zap.Uint64("term", term), zap.Error(err))
-				}
 				_ = n.membership.inheritFreeze(ctx) // before anybody preempts; syncMembersLoop retries
+				n.afterElections(ctx, func() {
+					if err := n.Holders.record(ctx, term); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
+						n.log.Warn("the change of holder is not in the history", zap.Uint64("term", term), zap.Error(err))
+					}
+				})
 			})
 		}
 		wait := lease.Left - n.nearEnd()
@@ -99,26 +99,6 @@ func (n *Node) watchLease(ctx context.Context) {
 			return
 		}
 		timer.Stop()
-	}
-}
-
-// keepConnected keeps a connection to every other member open until ctx is
-// done. Votes after a leader failure then need no handshakes, which are
-// expensive with many groups. The interval is randomized to spread the groups
-// out.
-func (n *Node) keepConnected(ctx context.Context) {
-	another := func() time.Duration { return 5*time.Second + time.Duration(rand.Int63n(int64(10*time.Second))) } //nolint:gosec // no secret
-	first := another()
-	if n.resumed.record == nil { // after `vipd restart`, the leases come first
-		first /= 10
-	}
-	for wait := first; sleep(ctx, wait); wait = another() {
-		for _, s := range n.view.Configuration().Servers {
-			if s.ID != n.self && !lease.IsStored(s.ID) {
-				n.calls.Warm(s.Address)
-				n.host.beat.Warm(s.ID, s.Address) //nolint:contextcheck // the connection belongs to the beat
-			}
-		}
 	}
 }
 

@@ -106,11 +106,20 @@ func (n *Node) resume(ctx context.Context) {
 	}
 	if r.Leading {
 		n.protocol.StandAlone(n.raft, n.log)
+		for _, s := range n.view.Configuration().Servers { // or each group would need a second connection for its first heartbeat
+			if s.ID != n.self && !lease.IsStored(s.ID) {
+				n.host.beat.Warm(s.ID, s.Address) //nolint:contextcheck // the connection belongs to the beat
+			}
+		}
 	}
 	n.changed.until(ctx, func() bool {
 		return !n.isMember() || n.leading() || n.leader() != "" && n.raft.AppliedIndex() >= r.Applied
 	})
-	if !n.leading() || n.replicator.barrier(ctx) != nil {
+	applied := false
+	if n.leading() {
+		n.afterElections(ctx, func() { applied = n.replicator.barrier(ctx) == nil })
+	}
+	if !applied {
 		sleep(ctx, applyDelay)
 	}
 	n.resumed.replaying.Store(false)

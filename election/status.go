@@ -20,16 +20,29 @@ import (
 
 // Status returns this host's local view of the cluster. It does not block.
 func (n *Node) Status() cluster.Status {
+	st, s := n.machine.State(), n.Outline()
+	s.History = slices.Clone(st.History)
+	if s.Diagnostics = n.diagnose(s, st); len(s.Diagnostics) > 0 {
+		s.Trouble = diag.Lines(s.Diagnostics)
+	}
+	s.Explain(time.Now())
+	return s
+}
+
+// Outline is Status without the history, the diagnostics and the explanations, for callers that look often.
+func (n *Node) Outline() cluster.Status {
 	st := n.machine.State()
 	leader := n.leader()
 	s := cluster.Status{
 		ID: string(n.self), Cluster: n.identity.get().Cluster, Member: n.isMember(), Removed: n.host.isRemoved(), Term: n.raft.CurrentTerm(), Lease: n.Lease(),
-		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect(), Reachable: -1, History: slices.Clone(st.History), Unheld: n.unheld(), Frozen: st.Frozen, Appointment: st.Appointment,
+		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect(), Reachable: -1, Unheld: n.unheld(), Frozen: st.Frozen, Appointment: st.Appointment,
 	}
 	// For a moment, a new leader has only the acknowledgements of an earlier term.
 	heard, _ := n.protocol.LastHeard()
 	elected := s.Leading && !s.Lease.Held && n.protocol.LedSince() < heard
-	for _, server := range n.view.Configuration().Servers {
+	servers := n.view.Configuration().Servers
+	s.Members = slices.Grow(s.Members, len(servers))
+	for _, server := range servers {
 		_, m, _ := n.find(string(server.ID))
 		if server.ID == n.self { // the local record is newer than the replicated one
 			m = n.reported()
@@ -48,16 +61,12 @@ func (n *Node) Status() cluster.Status {
 		}
 	}
 	slices.SortFunc(s.Members, func(a, b cluster.MemberStatus) int { return cluster.CompareNames(a.Name, b.Name) })
-	if s.Diagnostics = n.diagnose(s, st); len(s.Diagnostics) > 0 {
-		s.Trouble = diag.Lines(s.Diagnostics)
-	}
 	q := n.quorumWithout("")
 	s.Needed = q.needed
 	if s.Leading {
 		h := n.ownHolding()
 		s.Reachable, s.Holding = q.reachable, &h
 	}
-	s.Explain(time.Now())
 	return s
 }
 

@@ -1,11 +1,14 @@
 package election
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
+
+// Groups fail over together, and share the CPU and the disk. So what a winner writes yields to the other elections.
 
 // yieldingLog delays a new leader's first entry while other groups on this host are still electing a leader after the
 // same failure. Their votes need the disks, and this group has its lease already. Everything else that a new leader
@@ -16,17 +19,44 @@ type yieldingLog struct {
 }
 
 // electionPoll is how often a delayed entry checks on the other groups.
-const electionPoll = 5 * time.Millisecond
+const electionPoll = 20 * time.Millisecond
 
 // StoreLogs writes entries to the log. It waits for at most T/2, and half a second.
 func (l yieldingLog) StoreLogs(logs []*raft.Log) error {
 	if m := l.group; len(logs) == 1 && logs[0].Type == raft.LogNoop && m.view.Leading(logs[0].Term) && !m.settings.Load().Fences && m.hasJustLostLeader() {
 		end := m.now().Add(min(m.detect()/2, 500*time.Millisecond))
-		for m.now() < end && slices.ContainsFunc(m.host.logs(), func(other *raftGroup) bool { return other != m && other.isElecting() }) {
-			time.Sleep(electionPoll)
+		for m.now() < end && m.othersElect() {
+			time.Sleep(min(electionPoll, m.detect()/25))
 		}
 	}
 	return l.LogStore.StoreLogs(logs)
+}
+
+// maxFirstCommits is how many groups on a host may be in [raftGroup.afterElections] at once. More would delay the heartbeats.
+const maxFirstCommits = 2
+
+// afterElections calls commit when the other groups have had the time to bind their VIPs, and this one has a turn. It
+// waits for at most 3 T, and 1.5 s.
+func (m *raftGroup) afterElections(ctx context.Context, commit func()) {
+	step := min(m.detect()/5, 100*time.Millisecond)
+	ctx, cancel := context.WithTimeout(ctx, 15*step)
+	defer cancel()
+	for electing := m.othersElect(); electing; sleep(ctx, step) {
+		electing = m.othersElect() && ctx.Err() == nil
+	}
+	select {
+	case m.host.firstCommits <- struct{}{}:
+		defer func() { <-m.host.firstCommits }()
+	case <-ctx.Done():
+	}
+	commit()
+}
+
+// othersElect asks the candidates first. Each question takes the lock of a lease, and many groups ask at once.
+func (m *raftGroup) othersElect() bool {
+	others := slices.DeleteFunc(m.host.logs(), func(other *raftGroup) bool { return other == m })
+	return slices.ContainsFunc(others, func(o *raftGroup) bool { return o.raft.State() == raft.Candidate && o.isElecting() }) ||
+		slices.ContainsFunc(others, (*raftGroup).isElecting)
 }
 
 // hasJustLostLeader reports whether the last contact with another leader is as old as it is during a failover.
@@ -37,8 +67,11 @@ func (m *raftGroup) hasJustLostLeader() bool {
 }
 
 // isElecting reports whether a failover has begun, and this member has neither acknowledged a new leader nor been
-// acknowledged as one.
+// acknowledged as one. So does a leader after `vipd restart`, while its inherited lease lasts.
 func (m *raftGroup) isElecting() bool {
+	if r := m.resumed.record; r != nil && m.now() < r.Lease.Until {
+		return m.protocol.LedSince() == 0
+	}
 	heard, _ := m.protocol.LastHeard()
 	return m.hasJustLostLeader() && m.protocol.LedSince() < heard
 }

@@ -9,9 +9,11 @@ import (
 // Ranked returns all members in the order in which an election prefers them as successors of the leader. Whoever names a
 // successor filters this list, and does not sort it.
 func (s Status) Ranked() []MemberStatus {
-	return slices.SortedStableFunc(slices.Values(s.Members), func(a, b MemberStatus) int {
+	ranked := slices.Clone(s.Members)
+	slices.SortStableFunc(ranked, func(a, b MemberStatus) int {
 		return s.Leader.CompareSuccessors(a.Beside(s.Leader), b.Beside(s.Leader))
 	})
+	return ranked
 }
 
 // best returns the best member, other than the leader, that has no obstacle.

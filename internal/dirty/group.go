@@ -57,7 +57,7 @@ func (k *Keeper) Group(name string, members Members, cfg Config) *Group {
 }
 
 // Report records what the agent knows about this host. It does not block.
-func (g *Group) Report(r Report) { g.keeper.change(func(o *own) { o.update(g.name, r) }) }
+func (g *Group) Report(r Report) { g.keeper.change(func(o *own) { o.update(g.name, r) }, g.name) }
 
 // Reconfigured says that [Config].Watchdog may have changed. It does not block.
 func (g *Group) Reconfigured() { g.keeper.guard.due.Send() }

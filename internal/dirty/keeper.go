@@ -113,21 +113,23 @@ func (k *Keeper) flush(ctx context.Context) error {
 }
 
 // change calls f under the lock, and has the result written.
-func (k *Keeper) change(f func(*own)) {
+func (k *Keeper) change(f func(*own), only ...string) {
 	k.mu.Lock()
-	k.rescope()
+	k.rescope(only...)
 	f(&k.own)
-	k.rescope()
+	k.rescope(only...)
 	k.mu.Unlock()
 	k.due.Send()
 	k.guard.due.Send()
 }
 
-// rescope gives each group its present VIPs and hosts. The caller holds k.mu.
-func (k *Keeper) rescope() {
+// rescope gives each group, or only some, its present VIPs and hosts. The caller holds k.mu.
+func (k *Keeper) rescope(only ...string) {
 	for group, p := range k.own.parts {
-		s := k.groups[group].members.Scope()
-		p.rescope(s.Claimed, s.Hosts)
+		if len(only) == 0 || slices.Contains(only, group) {
+			s := k.groups[group].members.Scope()
+			p.rescope(s.Claimed, s.Hosts)
+		}
 	}
 }
 
