@@ -81,7 +81,12 @@ func (t *tenure) forgetFailure() { t.failed, t.reported = time.Time{}, nil }
 
 func (t *tenure) failStop() { t.failed, t.hasFailed = cmp.Or(t.failed, time.Now()), true }
 
-func (t *tenure) endService() { t.service, t.doubted = false, false }
+func (t *tenure) endService() {
+	if t.service {
+		t.busy = time.Now()
+	}
+	t.service, t.doubted = false, false
+}
 
 // hold records that the gate opens. The holder may start again, and says so in place of any failure.
 func (t *tenure) hold() {
