@@ -74,9 +74,10 @@ type Gate struct {
 	order map[int]programOrder // the program order that verifyTCX last approved on each
 	relay *Relay               // nil if none is configured
 
-	adopted       bool      // the programs are still those of the previous process, see [Adopt]
-	lastFullCheck time.Time // time of the last full check
-	zones         []uint64  // copy of the page's zones
+	adopted       bool                 // the programs are still those of the previous process, see [Adopt]
+	hasTCX        func() (bool, error) // sets tcx when they are replaced
+	lastFullCheck time.Time            // time of the last full check
+	zones         []uint64             // copy of the page's zones
 
 	others      map[ebpf.ProgramID]bool // known programs of other vipd instances
 	warnedOrder bool                    // the warning about a program in front of the gate was logged
@@ -88,8 +89,8 @@ type Gate struct {
 //
 // It first runs the programs on synthetic packets in the kernel, and then
 // attaches them. An earlier run of the same cfg.Instance may have left
-// programs, open or closed. They are removed only after the new ones are
-// attached, so an interface is never ungated. Before that, Arm unbinds the VIPs
+// programs, open or closed. They are replaced atomically, or removed after the new
+// ones are attached, so an interface is never ungated. Before that, Arm unbinds the VIPs
 // that the old programs gate and cfg lacks. If it cannot, it fails and the old
 // programs stay.
 //

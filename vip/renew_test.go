@@ -51,3 +51,22 @@ func TestARenewalBringsBackWhatWasRemoved(t *testing.T) {
 		a.in(func() { must(t, b.Unbind()) })
 	}
 }
+
+func TestStationsAreLookedUpOnlyAfterAChange(t *testing.T) {
+	a, _ := neighbours(t)
+	b, changes := NewBinder(testConfig(float4)), NewChanges()
+	carrier := func() (has bool) {
+		a.in(func() {
+			stations, err := b.RecallStations(changes)
+			must(t, err)
+			has = stations[0].Carrier
+		})
+		return has
+	}
+	before := carrier()
+	a.in(func() { must(t, netlink.LinkSetDown(a.link("eth0"))) })
+	unnoticed := carrier()
+	if changes.Doubt(); !before || !unnoticed || carrier() {
+		t.Errorf("carrier at first %v, before the change is known %v, and afterwards %v", before, unnoticed, carrier())
+	}
+}

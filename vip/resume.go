@@ -47,7 +47,7 @@ func Adopt(cfg Config, take func(name string) int, log *zap.Logger) (*Gate, erro
 		return nil, err
 	}
 	g := &Gate{
-		cfg: cfg, log: log, table: table, page: page, adopted: true,
+		cfg: cfg, log: log, table: table, page: page, adopted: true, hasTCX: hasTCX,
 		gated: make(map[int]bool), order: make(map[int]programOrder), zones: []uint64{0}, // unlike any real zones
 	}
 	if cfg.Relay != nil {
@@ -108,7 +108,7 @@ func (g *Gate) adoptRelay(take func(name string) int) (err error) {
 // replaceAdopted replaces the programs of the previous process, without a gap.
 func (g *Gate) replaceAdopted() error {
 	var err error
-	if g.tcx, err = hasTCX(); err != nil { // not in Adopt, since it waits while any program changes an interface
+	if g.tcx, err = g.hasTCX(); err != nil { // not in Adopt, since it waits while any program changes an interface
 		return fmt.Errorf("take over the gate: %w", err)
 	}
 	pairs, err := loadPairs(g.cfg, g.table.FD())

@@ -30,7 +30,7 @@ func TestAdoptControlsOldAndNewPrograms(t *testing.T) {
 			must(t, err)
 		})
 		defer g.Close()
-		g.tcx = old.tcx
+		g.hasTCX = func() (bool, error) { return old.tcx, nil }
 		wire := newTap(b, a, "eth0")
 		for _, programs := range []string{"old", "new"} {
 			for _, deadline := range []int64{0, open} {

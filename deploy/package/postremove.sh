@@ -5,6 +5,7 @@ set -e
 case "$1" in
 purge)
 	rm -rf /var/lib/vipd /etc/vipd /run/vipd /var/lib/vipd-witness /var/lib/private/vipd-witness
+	rm -rf /sys/fs/bpf/vipd || :
 	if getent passwd vipd >/dev/null; then userdel vipd; fi
 	if getent group vipd >/dev/null; then groupdel vipd; fi
 	;;
