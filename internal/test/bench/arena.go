@@ -77,18 +77,18 @@ func (a *arena) build(ctx context.Context, vipd string) (err error) {
 	return a.form(ctx)
 }
 
-// form forms the cluster. With many groups a join can give up before the host has all its votes,
-// which it then gets by itself. So its error counts only if they don't come.
+// form forms the cluster.
 func (a *arena) form(ctx context.Context) error {
 	if err := command(ctx, a.Hosts[0], "init"); err != nil {
 		return err
 	}
-	var joins error
 	for _, h := range a.Hosts[1:] {
-		joins = errors.Join(joins, h.Join(ctx, a.Hosts[0]))
+		if err := h.Join(ctx, a.Hosts[0]); err != nil {
+			return errors.Join(err, errors.New(string(a.logs())))
+		}
 	}
 	if err := poll(ctx, "all hosts vote in all groups", func() bool { return a.allVote(ctx) }); err != nil {
-		return errors.Join(err, joins, errors.New(string(a.logs())))
+		return errors.Join(err, errors.New(string(a.logs())))
 	}
 	return nil
 }
