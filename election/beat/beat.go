@@ -182,7 +182,7 @@ func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 		return b.conns[i].number
 	}
 	now, d := time.Now(), b.dials[member]
-	if now.Sub(d.asked) > max(time.Second, b.detect()) && len(b.groups) == 1 {
+	if now.Sub(d.asked) > max(time.Second, b.detect()) && len(b.groups) < 2 {
 		d.since = now // this host has just become the leader, or lost the connection
 	}
 	d.asked = now

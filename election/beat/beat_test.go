@@ -130,6 +130,7 @@ func (p *pair) connect(t *testing.T) {
 	if p.a.Line("b", "10.0.0.2:7600") == 0 {
 		t.Error("no beat reaches b")
 	}
+	synctest.Wait()
 }
 
 func TestTheHeartbeatsOfAllGroupsTravelTogether(t *testing.T) {
@@ -137,13 +138,14 @@ func TestTheHeartbeatsOfAllGroupsTravelTogether(t *testing.T) {
 		p := newPair()
 		defer p.close()
 		leads, follows, alone := &scripted{term: 7}, &scripted{}, &scripted{term: 9}
-		p.a.Join("", leads, never)
-		p.a.Join("web", follows, never) // b leads this group
-		p.a.Join("mail", alone, never)
 		hears := &scripted{}
 		p.b.Join("web", &scripted{}, never)
 		p.b.Join("", hears, never) // in another order, and without the third group
 		p.connect(t)
+		p.a.Join("", leads, never)
+		p.a.Join("web", follows, never) // b leads this group
+		p.a.Join("mail", alone, never)
+		p.a.Line("b", "10.0.0.2:7600")
 		pause(10*150*time.Millisecond - time.Millisecond)
 		if want := slices.Repeat([]lease.Answer{{Term: 7, Success: true}}, 10); !slices.Equal(leads.answered, want) {
 			t.Errorf("answers %v", leads.answered)
@@ -302,10 +304,11 @@ func TestHeartbeatsCarryTheLeadersBound(t *testing.T) {
 		p := newPair()
 		defer p.close()
 		leader, follower := &scripted{term: 7, bound: detect}, &scripted{}
+		p.connect(t)
 		p.a.Join("unknown there", &scripted{term: 3, bound: detect}, never)
 		p.a.Join("web", leader, never)
 		p.b.Join("web", follower, never)
-		p.connect(t)
+		p.a.Line("b", "10.0.0.2:7600")
 		for _, bound := range []time.Duration{detect, 3 * detect} {
 			leader.mu.Lock()
 			leader.bound = bound

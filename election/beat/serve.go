@@ -46,7 +46,8 @@ type responder struct {
 	beat    *Beat
 	call    raft.AppendEntriesRequest
 	out     []byte
-	slow    []*slowAnswer            // of the present batch
+	groups  int                      // that have got a heartbeat of the present batch
+	slow    []*slowAnswer            // of that batch
 	waiting map[string]chan struct{} // by group: closed when its last Hear has returned
 }
 
@@ -63,7 +64,7 @@ func (r *responder) respond(heartbeats []byte) (err error) {
 	r.beat.mu.Lock()
 	groups := r.beat.groups
 	r.beat.mu.Unlock()
-	for r.out, r.slow = beginFrame(r.out), r.slow[:0]; len(heartbeats) > 0; {
+	for r.out, r.groups, r.slow = beginFrame(r.out), 0, r.slow[:0]; len(heartbeats) > 0; {
 		var name []byte
 		if name, r.call.Term, heartbeats, err = nextHeartbeat(heartbeats); err != nil {
 			return err
@@ -84,6 +85,7 @@ func (r *responder) respond(heartbeats []byte) (err error) {
 // hear reports whether a group has acknowledged the present heartbeat at once. Otherwise it passes the heartbeat
 // on, unless the group is still busy with an earlier one.
 func (r *responder) hear(g group) bool {
+	r.groups++
 	if prompt, ok := g.guard.(promptGuard); ok && prompt.HearNow(&r.call) {
 		return true
 	}
@@ -99,13 +101,17 @@ func (r *responder) hear(g group) bool {
 	return false
 }
 
-// awaitSlow fills in the answers that come within half an interval. The leader repeats the other heartbeats as RPCs.
+// awaitSlow fills in the answers that come within half an interval, or the only one.
+// The leader repeats the other heartbeats as RPCs.
 func (r *responder) awaitSlow() {
 	if len(r.slow) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.beat.ctx, r.beat.interval()/2)
+	ctx, cancel := context.WithCancel(r.beat.ctx)
 	defer cancel()
+	if r.groups > 1 {
+		defer time.AfterFunc(r.beat.interval()/2, cancel).Stop()
+	}
 	for _, s := range r.slow {
 		select {
 		case <-s.done:

@@ -105,8 +105,13 @@ func newGuarded(t *testing.T, answer func(command any) any) *guarded {
 	g.hedge.after = func() time.Duration { return time.Hour } // these tests make each call once
 	t.Cleanup(func() { _ = g.Guard.Close() })
 	go func() {
-		for call := range g.Consumer() {
-			call.Respond(answer(call.Command), nil)
+		for {
+			select {
+			case call := <-g.Consumer():
+				call.Respond(answer(call.Command), nil)
+			case <-g.done:
+				return
+			}
 		}
 	}()
 	return g

@@ -325,7 +325,7 @@ func newEar(t *testing.T) *ear {
 	return h
 }
 
-// hears sends a heartbeat. It reports whether raft has answered, and not this member in place of raft.
+// hears sends a heartbeat. It reports whether raft has got it.
 func (h *ear) hears() bool {
 	h.t.Helper()
 	before := h.asked
@@ -335,35 +335,67 @@ func (h *ear) hears() bool {
 	if want := h.clock + 950; h.promised.to != "a" || h.promised.until != want {
 		h.t.Errorf("promised %+v, want until %d", h.promised, want)
 	}
+	synctest.Wait() // for a reminder
 	return h.asked > before
 }
 
 func TestRaftHearsEachThirdHeartbeat(t *testing.T) {
-	h := newEar(t)
-	for i := range 9 {
-		if got, want := h.hears(), i%3 == 0; got != want {
-			t.Errorf("heartbeat %d: raft hears it: %v, want %v", i, got, want)
+	synctest.Test(t, func(t *testing.T) {
+		h := newEar(t)
+		for i := range 9 {
+			if got, want := h.hears(), i%3 == 0; got != want {
+				t.Errorf("heartbeat %d: raft hears it: %v, want %v", i, got, want)
+			}
+			h.clock += 150
 		}
-		h.clock += 150
-	}
+		for after, want := range map[Instant]bool{399: false, 400: true} {
+			h.Guard.lastAck.at = h.clock - after
+			if got := h.hears(); got != want {
+				t.Errorf("after %d: raft hears it: %v", after, got)
+			}
+		}
+	})
+}
+
+func TestAcknowledgementDoesNotWaitForRaft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, free := new(ear), make(chan struct{}, 1)
+		h.guarded = newGuarded(t, func(command any) any { <-free; h.asked++; return succeed(command) })
+		free <- struct{}{}
+		h.hears()
+		h.clock += 749
+		call := &raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7}
+		if !h.HearNow(call) || h.promised.until != h.clock+950 {
+			t.Errorf("no acknowledgement; promised %+v", h.promised)
+		}
+		if synctest.Wait(); h.HearNow(call) {
+			t.Error("an acknowledgement has overtaken the RPC that Raft is handling")
+		}
+		free <- struct{}{}
+		if synctest.Wait(); h.asked != 2 || !h.HearNow(call) {
+			t.Errorf("Raft has got %d heartbeats, or the next is not acknowledged", h.asked)
+		}
+	})
 }
 
 func TestRaftAnswersTheNextHeartbeatItself(t *testing.T) {
 	tests := map[string]func(h *ear){
-		"after 0.4 T":                       func(h *ear) { h.clock += 400 },
+		"after 0.75 T":                      func(h *ear) { h.clock += 750 },
 		"when raft stands":                  func(h *ear) { h.guarded.raft.stands = true },
 		"in a later term":                   func(h *ear) { h.guarded.raft.term = 8 },
 		"if raft has not heard this leader": func(h *ear) { h.Guard.lastAck.term = 6 },
 	}
 	for when, happens := range tests {
 		t.Run(when, func(t *testing.T) {
-			h := newEar(t)
-			if !h.hears() || h.hears() {
-				t.Fatal("raft should answer the first heartbeat, and not the second")
-			}
-			if happens(h); !h.hears() {
-				t.Error("raft does not answer")
-			}
+			synctest.Test(t, func(t *testing.T) {
+				h := newEar(t)
+				if !h.hears() || h.hears() {
+					t.Fatal("raft should answer the first heartbeat, and not the second")
+				}
+				if happens(h); h.HearNow(&raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7}) || !h.hears() {
+					t.Error("raft does not answer")
+				}
+			})
 		})
 	}
 }
@@ -377,11 +409,11 @@ func TestNobodyAnswersInPlaceOfRaftAgainstTheRules(t *testing.T) {
 	for what, happens := range tests {
 		t.Run(what, func(t *testing.T) {
 			h := newEar(t)
-			h.hears()
+			_, _ = h.Hear(&raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7})
 			h.clock += 950
 			h.want(happens(h), nil)
 			h.Guard.lastAck.at = h.clock // raft has just answered: only the rules are in the way
-			if h.tryFastAck(&raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7}) {
+			if h.HearNow(&raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7}) {
 				t.Error("a heartbeat of the earlier term is answered")
 			}
 		})

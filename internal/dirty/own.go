@@ -223,9 +223,6 @@ func (o *own) runs(live bool) []Run {
 func (o *own) all(live bool) (all []Run) {
 	for _, group := range slices.Sorted(maps.Keys(o.parts)) {
 		p := o.parts[group]
-		if !live && !p.recorded && len(p.Items) == 0 && p.Failure == "" && p.inherited == "" {
-			continue // saves time with many groups
-		}
 		r := p.claimed(group)
 		if r.Serves = live && p.Serves; !r.empty() && !p.excused && (live || p.recorded || r.Failure != "") {
 			all = append(all, r)

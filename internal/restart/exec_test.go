@@ -38,12 +38,20 @@ func TestMain(m *testing.M) {
 				break
 			}
 		}
+		for name := range p.inherited.Files {
+			if strings.HasPrefix(name, "packet ") {
+				fmt.Print("packet ")
+			}
+		}
 		fmt.Fprintf(p.File("output"), "%s %v", record, err)
 	} else if err == nil {
 		p.Shield = func() func() {
 			fmt.Print("shielded ") // the tests may have been started with SIGHUP ignored
 			signal.Ignore(unix.SIGHUP)
 			return func() {}
+		}
+		if os.Getenv(roleVariable) == "holder" {
+			_, _ = unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0) // receives nothing
 		}
 		_, _ = program.Start(program.Command{Argv: []string{"/bin/sleep", "100"}}, nil)
 		err = p.Exec([]byte(`{"term":7}`), map[string]int{"output": 1})

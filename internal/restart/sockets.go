@@ -11,13 +11,15 @@ import (
 // them. The kernel takes two RCU grace periods to close one, and would do that during execve(2), while the leases run out.
 func addPacketSockets(files map[string]int) {
 	open, _ := os.ReadDir("/proc/self/fd")
+	var found []int // before any duplicate can get a listed number
 	for _, entry := range open {
-		fd, err := strconv.Atoi(entry.Name())
-		if err != nil || !isPacketSocket(fd) {
-			continue
+		if fd, err := strconv.Atoi(entry.Name()); err == nil && isPacketSocket(fd) {
+			found = append(found, fd)
 		}
+	}
+	for _, fd := range found {
 		if duplicate, err := unix.Dup(fd); err == nil && isPacketSocket(duplicate) {
-			files["packet "+entry.Name()] = duplicate
+			files["packet "+strconv.Itoa(fd)] = duplicate
 		} else if err == nil { // the number was reused meanwhile
 			_ = unix.Close(duplicate)
 		}

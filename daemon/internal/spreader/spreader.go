@@ -126,17 +126,23 @@ func (s *Spreader) look(ctx context.Context) bool {
 		return active
 	}
 	s.publish(views)
-	if s.noteFailovers(views) {
-		return active
-	}
-	if m, due := s.nextMove(views); due {
-		i := slices.IndexFunc(views, func(v view) bool { return v.Name == m.Group })
-		if err := views[i].Take(ctx, m.Reason()); err != nil && ctx.Err() == nil {
-			s.notBefore = time.Now().Add(retryInterval)
-			s.log.Info("the groups stay uneven for now", zap.String("group", m.Group), zap.Error(err))
-		}
+	if pending := s.noteFailovers(views); !pending || len(s.displaced) == 0 {
+		s.takeShare(ctx, views)
 	}
 	return active
+}
+
+// takeShare makes the switchover to this host that is due, if one is.
+func (s *Spreader) takeShare(ctx context.Context, views []view) {
+	m, due := s.nextMove(views)
+	if !due {
+		return
+	}
+	i := slices.IndexFunc(views, func(v view) bool { return v.Name == m.Group })
+	if err := views[i].Take(ctx, m.Reason()); err != nil && ctx.Err() == nil {
+		s.notBefore = time.Now().Add(retryInterval)
+		s.log.Info("the groups stay uneven for now", zap.String("group", m.Group), zap.Error(err))
+	}
 }
 
 // noteNew marks the groups that have got spread since the last look.
@@ -154,7 +160,7 @@ func (s *Spreader) noteNew(groups []Local) {
 func (s *Spreader) noteFailovers(views []view) (pending bool) {
 	for _, v := range views {
 		h, leader := s.holders[v.Name], v.status.Leader.ID
-		if leader == "" || !v.Spread {
+		if leader == "" {
 			continue
 		}
 		if leader != h.now { // a new leader counts a member as reachable for detect
@@ -165,7 +171,7 @@ func (s *Spreader) noteFailovers(views []view) (pending bool) {
 		}
 		s.holders[v.Name], pending = h, pending || !v.reachable(leader)
 	}
-	return pending && len(s.displaced) > 0
+	return pending
 }
 
 // holders has the IDs of a group's last two leaders.

@@ -35,5 +35,5 @@ var daemonTargets = []target{
 			"checkUnits", "watchScripts",
 		},
 	},
-	{dir: "daemon/internal/spreader", wiring: true, plain: true, files: []string{"spreader.go", "view.go"}, tests: []string{"spreader_test.go", "view_test.go"}},
+	{dir: "daemon/internal/spreader", wiring: true, plain: true, files: []string{"spreader.go", "view.go"}, tests: []string{"spreader_test.go", "failover_test.go", "view_test.go"}},
 }

@@ -36,7 +36,7 @@ var internalTargets = []target{
 	},
 	{
 		dir: "internal/restart", wiring: true, system: true, plain: true, files: []string{"process.go"},
-		functions: []string{"Receive", "readManifest", "Record", "Descriptor", "File", "CloseRest", "Inspect", "Exec"}, tests: []string{"process_test.go", "exec_test.go"},
+		functions: []string{"Receive", "readManifest", "Record", "Descriptor", "File", "CloseRest", "Inspect", "Exec"}, tests: []string{"process_test.go", "exec_test.go", "sockets_test.go"},
 	},
 	{
 		dir: "internal/setup", wiring: true, plain: true, files: []string{"file.go", "setup.go", "units.go"},

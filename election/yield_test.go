@@ -58,3 +58,33 @@ func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 		}
 	})
 }
+
+func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, hosts := formGroups(t, 3, "web")
+		for _, h := range hosts {
+			h.in("web").Set(Settings{})
+		}
+		old := awaitHolderOf(t, "web", hosts)
+		time.Sleep(time.Minute)
+		others := slices.DeleteFunc(slices.Clone(hosts), func(h *inGroups) bool { return h == old })
+		for _, h := range others {
+			h.drive.slow(30 * time.Millisecond) // only the default group's disk
+		}
+		w.isolate(old.cfg.Address.String(), true)
+		web := awaitHolderOf(t, "web", others).in("web")
+		recorded := func() bool { return web.machine.State().History.Last().Term == web.Lease().Term }
+		for holder([]*host{others[0].host, others[1].host}) == nil {
+			time.Sleep(time.Millisecond)
+		}
+		if time.Sleep(half / 10); recorded() {
+			t.Error("the holder of web was recorded while the default group would bind its VIPs")
+		}
+		if time.Sleep(half / 2); !recorded() {
+			t.Error("the holder of web is not recorded")
+		}
+		for _, h := range hosts {
+			h.stopAll()
+		}
+	})
+}
