@@ -100,13 +100,14 @@ func (g *Group) Answer(q Question) Answer { return g.keeper.answer(q) }
 // want returns what this host would start, and the report from which that follows.
 func (g *Group) want() (Run, Report) {
 	var r Report
+	var hosts []string
 	g.keeper.mu.Lock()
 	if p := g.keeper.own.parts[g.name]; p != nil {
-		r = p.Report
+		r, hosts = p.Report, p.hosts
 	}
 	g.keeper.mu.Unlock()
 	s := g.members.Scope()
-	return Run{Group: g.name, Service: true, Addresses: s.Bound, Items: r.Listed, Hosts: s.Hosts}, r
+	return Run{Group: g.name, Service: true, Addresses: s.Bound, Items: r.Listed, Hosts: union(hosts, s.Hosts)}, r
 }
 
 // Inherited reports whether the group's service may run on this host from before its agent began.

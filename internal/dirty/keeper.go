@@ -46,7 +46,7 @@ func NewKeeper(log Log, boot string, dog watchdog.Host, messages *zap.Logger) *K
 }
 
 const (
-	// scopeInterval is how often a dirty host looks for new hosts of its groups.
+	// scopeInterval is how often a host looks for new hosts of its groups.
 	scopeInterval = 5 * time.Second
 	// retryInterval is the pause after a write has failed.
 	retryInterval = time.Second
@@ -58,12 +58,11 @@ var errContended = errors.New("the record of what runs on that host keeps changi
 
 // Run writes each change until ctx is done.
 func (k *Keeper) Run(ctx context.Context) error {
+	scope := time.NewTicker(scopeInterval)
+	defer scope.Stop()
 	for ctx.Err() == nil {
 		changed := k.log.Changed()
 		var later <-chan time.Time
-		if len(k.ownRuns()) > 0 {
-			later = time.After(scopeInterval)
-		}
 		if k.outdated() {
 			if _, err := k.sync(ctx); err != nil && !errors.Is(err, ErrEarlierRelease) {
 				later = time.After(retryInterval)
@@ -73,6 +72,10 @@ func (k *Keeper) Run(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-k.due:
+		case <-scope.C:
+			k.mu.Lock()
+			k.rescope()
+			k.mu.Unlock()
 		case <-later:
 		case <-ctx.Done():
 		}

@@ -26,9 +26,10 @@ type Report struct {
 type part struct {
 	Report
 	addresses, hosts []string
-	recorded         bool   // what runs is for the log, even if the group is no longer exclusive
-	inherited        string // the failure of an earlier report, or of a left run that the group has taken over
-	excused          bool   // somebody else has given proof for what runs
+	seen             map[string]time.Time // when each of hosts last had the group
+	recorded         bool                 // what runs is for the log, even if the group is no longer exclusive
+	inherited        string               // the failure of an earlier report, or of a left run that the group has taken over
+	excused          bool                 // somebody else has given proof for what runs
 
 	watchdog time.Duration // see [Run]
 }
@@ -83,7 +84,7 @@ func serviceOf(group string) string { return "/" + group }
 func (o *own) update(group string, r Report) {
 	p := o.parts[group]
 	if p == nil {
-		p = new(part)
+		p = &part{seen: make(map[string]time.Time)}
 		o.parts[group] = p
 	}
 	o.leave(group, r)
@@ -271,13 +272,20 @@ func (o *own) unprobed() (all []Run) {
 	return all
 }
 
+// rolloutTime is how long a host that has left a group still counts for a run that begins. It may have moved an item to
+// another group, and this host's file may not say so yet.
+const rolloutTime = time.Hour
+
 // rescope applies a group's present VIPs and hosts. A group that is being removed has lost its VIPs already.
 func (p *part) rescope(addresses, hosts []string) {
 	if len(addresses) > 0 {
 		p.addresses = addresses[:min(len(addresses), maxAddresses)]
 	}
 	if p.running("").empty() {
-		p.hosts = nil
+		maps.DeleteFunc(p.seen, func(_ string, at time.Time) bool { return time.Since(at) >= rolloutTime })
 	}
-	p.hosts = union(p.hosts, hosts)
+	for _, name := range hosts {
+		p.seen[name] = time.Now()
+	}
+	p.hosts = slices.Sorted(maps.Keys(p.seen))
 }

@@ -107,7 +107,6 @@ func TestOwnAnswerHasWhatTheLogLeavesOut(t *testing.T) {
 	o := newOwn()
 	says("a", plain(hooksOnly(serving())))(&o)
 	says("b", unprobed())(&o)
-	o.parts["b"].rescope(nil, []string{"vm1"})
 	o.parts["b"].rescope(nil, []string{"vm2"})
 	if got := describe(o.runs(true)); got != "a: service" {
 		t.Errorf("it runs %q", got)

@@ -48,7 +48,8 @@ type Run struct {
 	// Service stands for what the hooks start. Addresses, some of the group's VIPs, identify it after a rename.
 	Service   bool     `json:"service,omitempty"`
 	Addresses []string `json:"addresses,omitempty"`
-	// Items are the names of units and OCF resources. Hosts are those that have had the group meanwhile.
+	// Items are the names of units and OCF resources. Hosts are those that have had the group meanwhile, or within
+	// [rolloutTime] before.
 	Items   []string `json:"items,omitempty"`
 	Hosts   []string `json:"hosts,omitempty"`
 	Failure string   `json:"failure,omitempty"` // why a stop has failed

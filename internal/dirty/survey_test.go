@@ -349,3 +349,42 @@ func TestRunningNamesEachHostThatMayRunTheService(t *testing.T) {
 		}
 	})
 }
+
+// vm2 has moved the disk from www to web and left www. vm1 still has its old file.
+func TestItemIsRecognizedAfterItsGroupsHaveCeasedToShareAHost(t *testing.T) {
+	for since, want := range map[time.Duration]bool{0: true, rolloutTime - time.Minute: true, rolloutTime: false} {
+		for _, first := range []string{"www", "web"} {
+			inSite(t, func(s *site) {
+				s.vm1.hosts, s.vm2.hosts = []string{"vm1", "vm2"}, []string{"vm2"}
+				s.vm1.tell("www", clean())
+				s.vm1.hosts = []string{"vm1"}
+				time.Sleep(since)
+				holder, second, group := s.vm1, s.vm2, "web"
+				if first == "web" {
+					holder, second, group = s.vm2, s.vm1, "www"
+				}
+				holder.tell(first, serving())
+				second.tell(group, marked())
+				if hosts, err := second.in(group).Survey(s.t.Context(), nil); err != nil || (len(hosts) == 1) != want {
+					t.Errorf("%s starts first, after %s: the other finds %+v, %v", first, since, hosts, err)
+				}
+			})
+		}
+	}
+}
+
+func TestStandbyRemembersTheHostsOfItsGroup(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.hosts = []string{"vm1"}
+		s.vm1.tell("www", clean())
+		go s.vm1.keeper.Run(s.t.Context())
+		for _, hosts := range [][]string{{"vm1", "vm2"}, {"vm1"}} {
+			time.Sleep(time.Second)
+			s.vm1.with(func() { s.vm1.hosts = hosts })
+			time.Sleep(2 * scopeInterval)
+		}
+		if want, _ := s.vm1.in("www").want(); len(want.Hosts) != 2 {
+			t.Errorf("the hosts are %v", want.Hosts)
+		}
+	})
+}
