@@ -356,6 +356,7 @@ func TestItemIsRecognizedAfterItsGroupsHaveCeasedToShareAHost(t *testing.T) {
 		for _, first := range []string{"www", "web"} {
 			inSite(t, func(s *site) {
 				s.vm1.hosts, s.vm2.hosts = []string{"vm1", "vm2"}, []string{"vm2"}
+				s.vm2.addresses = []string{"192.0.2.2"}
 				s.vm1.tell("www", clean())
 				s.vm1.hosts = []string{"vm1"}
 				time.Sleep(since)
