@@ -41,6 +41,7 @@ type Reconciler struct {
 	mu       sync.Mutex
 	target   *Target // nil without the key cloud
 	identity string
+	changes  int // of identity, which may return to an earlier value before Run looks
 	driver   Driver
 	tenure   tenure
 	access   Access
@@ -72,7 +73,7 @@ func (r *Reconciler) Set(t *Target) {
 		identity, r.driver = t.identity(), r.cfg.Open(*t)
 	}
 	if identity != r.identity {
-		r.identity, r.tenure, r.access = identity, tenure{}, Access{}
+		r.identity, r.changes, r.tenure, r.access = identity, r.changes+1, tenure{}, Access{}
 	}
 	select {
 	case r.wake <- struct{}{}:
@@ -82,7 +83,7 @@ func (r *Reconciler) Set(t *Target) {
 
 // role is what the reconciler works on. When it changes, all calls are cancelled.
 type role struct {
-	identity string // empty: there is nothing to do
+	target   int // see Reconciler.changes; 0: there is nothing to do
 	term     uint64
 	holder   bool
 	interval time.Duration
@@ -94,7 +95,7 @@ func (r *Reconciler) role(v View) role {
 	if r.target == nil || !v.Member {
 		return role{}
 	}
-	return role{r.identity, v.Term, v.Serving, r.target.Interval}
+	return role{r.changes, v.Term, v.Serving, r.target.Interval}
 }
 
 // Run reconciles while this host holds, and verifies while it does not, until ctx is done.
@@ -113,7 +114,7 @@ func (r *Reconciler) Run(ctx context.Context) error {
 		var work sync.WaitGroup
 		if ro.holder {
 			work.Go(func() { r.hold(working, ro, returned) })
-		} else if ro.identity != "" {
+		} else if ro.target != 0 {
 			work.Go(func() { r.verify(working, ro) })
 		}
 		r.watch(ctx, ro, returned)
@@ -262,7 +263,7 @@ func (r *Reconciler) verify(ctx context.Context, ro role) {
 func (r *Reconciler) update(ctx context.Context, ro role, f func()) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	current := ctx.Err() == nil && r.identity == ro.identity
+	current := ctx.Err() == nil && r.changes == ro.target
 	if current {
 		f()
 	}

@@ -400,3 +400,17 @@ func TestConfirmationIsResumedOnlyForTheSameTarget(t *testing.T) {
 		})
 	}
 }
+
+func TestHolderIsConfirmedAfterAReloadWasUndoneAtOnce(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(time.Minute, func() { f.view.Term, f.view.Serving = 7, true })
+		first := *f.target
+		other := first
+		other.Addresses = []netip.Addr{netip.MustParseAddr("192.0.2.1")}
+		f.after(time.Second, func() { f.lag = 2 * time.Second }) // so that it sees neither change before both are made
+		f.Set(&other)
+		f.Set(&first)
+		f.after(time.Minute, func() { f.lag = 0 })
+		f.expect(t, Confirmed, false)
+	})
+}
