@@ -389,3 +389,14 @@ func TestStandbyRemembersTheHostsOfItsGroup(t *testing.T) {
 		}
 	})
 }
+
+func TestRunKeepsTheHostsOfItsBeginning(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("www", serving())
+		s.vm1.hosts = []string{"vm1"}
+		time.Sleep(2 * rolloutTime)
+		if s.vm1.tell("www", serving()); len(s.vm1.keeper.ownRuns()[0].Hosts) != 3 {
+			t.Errorf("it runs %+v", s.vm1.keeper.ownRuns())
+		}
+	})
+}
