@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/spreader"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/services"
@@ -37,6 +38,7 @@ type host struct {
 	stopping   chan struct{} // closed by the first stop request
 	stops      atomic.Int32
 	restarting atomic.Bool // a call of Restart is in progress
+	starts     lease.Mutex // held by an attempt to restart, so that no group begins that it does not know
 	inherited  inheritance
 	reloads    reloads
 	pending    atomic.Pointer[diag.Diagnostic] // about unapplied changes in the file; nil if there are none
@@ -121,6 +123,8 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 }
 
 func (h *host) addGroup(g *group) {
+	h.starts.Lock()
+	defer h.starts.Unlock()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.groups = append(h.groups, g)

@@ -205,6 +205,8 @@ func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.R
 		return err
 	}
 	defer end()
+	h.starts.Lock()
+	defer h.starts.Unlock()
 	groups := h.all()
 	if err := firstError(groups, (*group).busy); err != nil {
 		return err

@@ -244,3 +244,29 @@ func TestRestartFollowsARenewalOfTheLeaseIfThereIsOne(t *testing.T) {
 		}
 	}, b.install)
 }
+
+// The restart would kill the group's first hook, and know nothing of its service.
+func TestGroupDoesNotBeginDuringARestart(t *testing.T) {
+	var b binary
+	wired(t, Profile{Nodes: 1, Groups: true}, func(r *rig) {
+		h := r.vm1
+		r.within(time.Minute, "the group serves", func() bool { return r.group.serving(true) != nil })
+		h.session().kill("is killed", false)
+		h.group.disk.set(diskFaults{delay: 10 * time.Second})
+		h.boot()
+		r.within(time.Second, "the default group runs", func() bool { return h.session() != nil })
+		begun := func() bool {
+			d := h.group.world.daemonOf(h.group)
+			return d != nil && d.ready.Load() && d.agent.State().Hook.Role != ""
+		}
+		b.flushed = func() {
+			h.group.disk.set(diskFaults{})
+			if time.Sleep(30 * time.Second); begun() {
+				r.t.Error("the group has begun")
+			}
+		}
+		b.exec = func() error { return errors.New("exec format error") }
+		r.refusesRestart(h, "exec format error")
+		r.within(5*time.Second, "the group begins after the restart has failed", begun)
+	}, b.install, func(h *host) { h.world.group.allMayHold() })
+}
