@@ -116,6 +116,9 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 	now, next := before.active, after.active
 	blocked := g.grants.check() != nil
 	err := g.agent.Adopt(ctx, func(validFor time.Duration) (agent.PolicyChanged, error) {
+		if s := g.agent.State(); s.Addresses.Bound && s.Move.Stage != agent.Staying && displacesVIPs(now, next) {
+			return agent.PolicyChanged{}, errDisplacedInMove
+		}
 		g.grants.cover(now, next)
 		if err := g.changeKernel(before, after, validFor); err != nil {
 			g.grants.cover(now)
@@ -145,6 +148,9 @@ func (g *group) activate(ctx context.Context, want *config.Config) error {
 	}
 	return nil
 }
+
+// errDisplacedInMove keeps the changed items from stopping at once. A switchover removes the VIPs only at their old place.
+var errDisplacedInMove = hint.New("an item before the VIPs cannot change during a switchover", "vipd applies the change when that has ended")
 
 // displacesVIPs reports whether next changes the items that come before the VIPs, up to the one that vip_after names.
 func displacesVIPs(now, next *config.Config) bool {

@@ -313,6 +313,21 @@ func TestReloadStopsNoItemBeforeTheVIPWhileThatIsBound(t *testing.T) {
 	})
 }
 
+func TestReloadOfAnItemBeforeTheVIPWaitsForASwitchover(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Pair: true, Units: true, OCF: true, VIPAfter: true}, func(r *rig) {
+		d := r.vm1.session()
+		r.vm1.units.systemd.Slow(r.vm1.unitNames()[1], time.Second)
+		r.running.Go(func() { _, _ = d.operators.Transfer(r.t.Context(), control.Transfer{Node: "vm2"}) })
+		r.within(time.Second, "the stop begins", func() bool { return d.agent.State().Hook.Running })
+		r.vm1.edited.Store(true)
+		if got, err := d.operators.Reload(r.t.Context(), control.Reload{}); err != nil || !strings.Contains(strings.Join(got.Warnings, " "), "switchover") {
+			r.t.Errorf("got %+v, %v", got, err)
+		}
+		r.awaitService(r.vm2)
+		r.within(2*time.Second, "the change is applied", func() bool { return strings.Contains(d.agent.State().Policy.Items, r.vm1.unitNames()[2]) })
+	})
+}
+
 func TestVIPIsNotBoundIfAnEarlierItemFails(t *testing.T) {
 	wired(t, Profile{Nodes: 2, Pair: true, Units: true, VIPAfter: true}, func(r *rig) {
 		r.vm2.touchUnits()
