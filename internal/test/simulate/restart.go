@@ -177,8 +177,8 @@ func (h *host) carriesOn() bool {
 	}
 	s := d.agent.State()
 	unbroken := h.kernel.isOpen(h.clock.now()) && h.kernel.opened.Before(h.restarted.at) && s.Lease.Held && !s.Lease.Ending
-	return unbroken && s.Move.Stage == agent.Staying && s.Told.Fitness == lease.Ready && !s.Orders.Stopping && !s.Service.Restarting &&
-		time.Since(h.disturbed) > h.world.tolerance() && time.Since(h.restarted.at) < election.RestartTimeout
+	return unbroken && s.Move.Stage == agent.Staying && s.Told.Fitness == lease.Ready && !s.Orders.Stopping &&
+		s.Service.Restarted.Before(h.restarted.at) && time.Since(h.disturbed) > h.world.tolerance() && time.Since(h.restarted.at) < election.RestartTimeout
 }
 
 // checkHookAfterRestart checks that a restart runs no hook on the holder. On any host, [world.roleBegins] notices a
