@@ -119,13 +119,18 @@ func (c *conn) stopWhole(ctx context.Context, unit string, spare []string) error
 
 // stop stops a unit without its members.
 func (c *conn) stop(ctx context.Context, unit string) error {
-	for result := ""; ; {
+	for result, overdue := "", false; ; {
 		s, err := c.ownState(ctx, unit)
 		switch {
 		case err != nil, s.Stopped() && s.Remains == Remains{}:
 			return err
-		case s.Stopped() && s.Remains.Command == "" && c.isWindingDown(ctx, unit) && sleep(ctx, 2*reconnectDelay):
-			continue // systemd does not signal the end of these processes
+		case s.Stopped() && s.Remains.Command == "" && !overdue:
+			// systemd does not signal the end of these processes. It forgets the time of the stop with the last one, so
+			// only a state that is read after the wait counts.
+			if overdue = !c.isWindingDown(ctx, unit); overdue || sleep(ctx, 2*reconnectDelay) {
+				continue
+			}
+			fallthrough
 		case s.Stopped():
 			return refusal{s.Remains.Err(unit)}
 		case result != "" && result != "done" && result != "canceled":

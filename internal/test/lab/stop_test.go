@@ -3,10 +3,15 @@
 package lab
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -67,6 +72,59 @@ func TestSystemdStopIsVerified(t *testing.T) {
 		unitFiles[c.unit] = c.file
 	}
 	runBooted(t, unitFiles, "")
+}
+
+// systemd unloads a stopped unit with its last process, and forgets when it has stopped.
+func TestSystemdStopSucceedsIfTheLastProcessEndsBetweenTwoQueries(t *testing.T) {
+	const unit = "brief.service"
+	if os.Getenv("LAB_BOOTED") == "" {
+		cases := stopCases()
+		runBooted(t, map[string]string{unit: cases[slices.IndexFunc(cases, func(c stopCase) bool { return c.unit == unit })].file}, "")
+		return
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), long)
+	defer cancel()
+	delayCalls(t, "GetAll", 1500*time.Millisecond)
+	var host systemd.Host
+	if err := host.Start(ctx, unit); err != nil {
+		t.Fatal(err)
+	}
+	if err := host.Stop(ctx, unit); err != nil {
+		t.Error(err)
+	}
+}
+
+// delayCalls delays the calls of one method on the system bus.
+func delayCalls(t *testing.T, method string, delay time.Duration) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "bus")
+	listener, err := net.Listen("unix", file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	t.Setenv("DBUS_SYSTEM_BUS_ADDRESS", "unix:path="+file)
+	forward := func(client net.Conn) {
+		defer client.Close()
+		bus, err := net.Dial("unix", "/run/dbus/system_bus_socket")
+		if err != nil {
+			return
+		}
+		defer bus.Close()
+		go io.Copy(client, bus)
+		for buffer := make([]byte, 4096); err == nil; {
+			var n int
+			if n, err = client.Read(buffer); bytes.Contains(buffer[:n], []byte(method)) {
+				time.Sleep(delay)
+			}
+			bus.Write(buffer[:n])
+		}
+	}
+	go func() {
+		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
+			go forward(client)
+		}
+	}()
 }
 
 // runBooted runs the test in a system that has these units, once with each of the environments.
