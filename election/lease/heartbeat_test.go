@@ -332,10 +332,10 @@ func (h *ear) hears() bool {
 	if a, err := h.Hear(&raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7}); err != nil || !a.Success || a.Term != 7 {
 		h.t.Fatalf("got %+v, %v", a, err)
 	}
+	synctest.Wait() // for a reminder, which promises too
 	if want := h.clock + 950; h.promised.to != "a" || h.promised.until != want {
 		h.t.Errorf("promised %+v, want until %d", h.promised, want)
 	}
-	synctest.Wait() // for a reminder
 	return h.asked > before
 }
 
