@@ -174,14 +174,15 @@ func (h *host) isServing() bool {
 	return d != nil && d.host == h
 }
 
-// moveTo begins a switchover, and returns once h has the lease.
+// moveTo begins a switchover, and returns once h has gained the lease. A host that fails may have given it up again by then.
 func (r *rig) moveTo(h *host) {
 	r.t.Helper()
 	d := h.session()
+	last := d.agent.State().Lease.Term
 	r.running.Go(func() {
 		_, _ = d.operators.Transfer(r.t.Context(), control.Transfer{Node: h.name, Hasty: true}) // it fails if the service waits
 	})
-	r.within(4*r.detect, h.name+" has the lease", func() bool { return d.node.Lease().Held })
+	r.within(4*r.detect, h.name+" gains the lease", func() bool { return d.node.Lease().Held || d.agent.State().Lease.Term > last })
 }
 
 // says returns the diagnostic with a code in the status of h, or the zero value.
