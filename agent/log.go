@@ -26,7 +26,11 @@ func (a *Agent) logChanges(before, after State, e Event) {
 	}
 	logProblems(log, before, after)
 	if after.Service.Restarting && !before.Service.Restarting {
-		log.Warn("restarting the service: no other host can take over", zap.String("reason", after.Backoff.Failure))
+		if p, ok := e.(PolicyChanged); ok && p.Displaced {
+			log.Info("restarting the service: a reload has changed an item that comes before the VIPs")
+		} else {
+			log.Warn("restarting the service: no other host can take over", zap.String("reason", after.Backoff.Failure))
+		}
 	}
 	logMove(log, before, after)
 	logFencing(log, before, after, e)

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"strings"
 	"testing"
 
 	"go.uber.org/zap"
@@ -21,5 +22,14 @@ func TestWaitForAHostIsLoggedOnceWhicheverComesFirst(t *testing.T) {
 		if logs.Len() != 1 {
 			t.Errorf("%s first: %d warnings", name, logs.Len())
 		}
+	}
+}
+
+func TestLogNamesTheReloadThatRestartsTheService(t *testing.T) {
+	core, logs := observer.New(zap.InfoLevel)
+	a := Agent{cfg: Config{Log: zap.New(core)}}
+	a.logChanges(State{}, State{Service: Service{Restarting: true}}, PolicyChanged{Policy: Policy{Displaced: true}})
+	if all := logs.All(); len(all) != 1 || !strings.Contains(all[0].Message, "reload") {
+		t.Errorf("got %+v", all)
 	}
 }
