@@ -92,3 +92,31 @@ func TestALeaderThatCouldHoldWaitsForTheWordOfASuccessor(t *testing.T) {
 		haltAll(t, hosts)
 	})
 }
+
+// The search ends in the middle of a call. That is no silence of a member which has refused all earlier calls.
+func TestSuccessorIsNotAMemberThatHasJustRefused(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		var slow atomic.Bool
+		_, hosts := form(t, 3, half, func(h *host) {
+			dial := h.cfg.Dial
+			h.cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+				if slow.Load() {
+					time.Sleep(half / 5)
+				}
+				return dial(ctx, address)
+			}
+		})
+		for _, h := range hosts[1:] {
+			h.node.protocol.SetFitness(lease.Unable) // and its record still says that it is healthy
+		}
+		hosts[0].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "just started"})
+		await(t, "the lease ends", func() bool { return !hosts[0].node.Lease().Held })
+		hosts[0].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "paused"})
+		slow.Store(true)
+		if m, err := hosts[0].node.Mover.Successor(t.Context(), "", lease.Ready); err == nil {
+			t.Errorf("it hands over to %s", m.Name)
+		}
+		slow.Store(false)
+		haltAll(t, hosts)
+	})
+}

@@ -58,14 +58,19 @@ func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 		v.awaitBest(ctx, least)
 	}
 	settle, late := began.Add(v.detect()/4), began.Add(successorTimeout)
+	var earlier error
 	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 40*time.Millisecond) {
 		m, err := v.successorNow(ctx, target, lease.Ready)
 		if err != nil && least == lease.Unwell && (target != "" || !v.hasHealthy() || v.now() >= settle) {
 			m, err = v.successorNow(ctx, target, lease.Unwell)
 		}
+		if ctx.Err() != nil && earlier != nil {
+			return cluster.Member{}, earlier // the attempt was cut short, and [Mover.ready] may take that for consent
+		}
 		if err == nil || v.now() >= late || !sleep(ctx, wait) {
 			return m, err
 		}
+		earlier = err
 	}
 }
 
