@@ -120,3 +120,18 @@ func TestSuccessorIsNotAMemberThatHasJustRefused(t *testing.T) {
 		haltAll(t, hosts)
 	})
 }
+
+// The other members apply the order later than the leader, and would refuse the switchover only when it is too late.
+func TestSuccessorIsNobodyWhileTheServiceIsStopped(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, half)
+		leader := hosts[0].node
+		if err := leader.Maintenance().SetHalted(t.Context(), true); err != nil {
+			t.Fatal(err)
+		}
+		if m, err := leader.Mover.Successor(t.Context(), "", lease.Unwell); err == nil {
+			t.Errorf("it hands over to %s", m.Name)
+		}
+		haltAll(t, hosts)
+	})
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 const (
@@ -218,6 +219,9 @@ func (v *Mover) namedSuccessor(ctx context.Context, name string, least lease.Fit
 // two unhealthy members with stale records of each other would pass the
 // leadership back and forth.
 func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness) (cluster.Member, error) {
+	if (Maintenance{raftGroup: v.raftGroup}).Halt() != nil { // m may not have applied that yet
+		return m, NoSuccessor(m.Name, diag.HaltReason, "run `vipd service start`")
+	}
 	timeout := max(v.detect()/4, v.callTime(raft.ServerID(m.ID)))
 	if _, until := v.protocol.Current(); until == 0 && v.reporter.reported().Able {
 		timeout = v.detect()
