@@ -194,7 +194,7 @@ func (s *site) show(ctx context.Context, b block, args []string) error {
 }
 
 // query matches the commands that change nothing.
-var query = regexp.MustCompile(`^(curl|vipd (status|leader|history|explain|events|simulate|doctor|witness status))\b`)
+var query = regexp.MustCompile(`^(curl|mountpoint|systemctl is-active|vipd (status|leader|history|explain|events|simulate|doctor|witness status))\b`)
 
 // expect runs a command and compares its output. A query is repeated until the cluster has settled; any
 // other command runs once.

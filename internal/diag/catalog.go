@@ -10,7 +10,7 @@ import (
 //
 //	var _ = declare(Entry{…}, …)
 //
-// and `go test ./internal/test/rules -update` writes the table in docs/troubleshooting.md.
+// and `go test ./internal/test/rules -update` writes the table in docs/codes.md.
 type Entry struct {
 	Code    Code
 	Meaning string // for the manual: a short clause of Markdown without a full stop

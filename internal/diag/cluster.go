@@ -30,7 +30,7 @@ const (
 var _ = declare(
 	Entry{Code: CodeNoCluster, Meaning: "this host is in no cluster"},
 	Entry{Code: CodeBootstrapping, Meaning: "this host waits for others of `cluster.expect`"},
-	Entry{Code: CodeDataLost, Meaning: "a member came back with an [empty disk](#a-lost-host)"},
+	Entry{Code: CodeDataLost, Meaning: "a member came back with an [empty disk](hosts.md#replace-a-host)"},
 	Entry{Code: CodeRemoved, Meaning: "this host was removed from its cluster"},
 	Entry{Code: CodeNotMember, Meaning: "this host's join was interrupted, or it was removed"},
 	Entry{Code: CodeRefused, Meaning: "another host rejects this one: a second `vipd init`, an old member after `vipd recover`, or a wrong clock"},

@@ -21,8 +21,8 @@ const (
 )
 
 var _ = declare(
-	Entry{Code: CodeNoQuorum, Meaning: "the leader reaches [too few voters](#quorum-loss)"},
-	Entry{Code: CodeNoLeader, Meaning: "this host knows no leader: [quorum loss](#quorum-loss), a partition or an election"},
+	Entry{Code: CodeNoQuorum, Meaning: "the leader reaches [too few voters](restore.md#quorum-loss)"},
+	Entry{Code: CodeNoLeader, Meaning: "this host knows no leader: [quorum loss](restore.md#quorum-loss), a partition or an election"},
 	Entry{Code: CodeNoHolder, Meaning: "the leader does not hold the VIPs", HidesSubject: []Code{CodeHostFault, CodeMemberUnhealthy}},
 	Entry{Code: CodeHolderUnknown, Meaning: "the leader was just heard, but did not answer a query, as with packet loss"},
 	Entry{Code: CodeHolderFailing, Meaning: "the holder's hook, unit or holder check failed", HidesSubject: []Code{CodeMemberUnhealthy}},

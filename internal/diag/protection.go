@@ -11,7 +11,7 @@ const (
 )
 
 var _ = declare(
-	Entry{Code: CodeStorageUnfenced, Meaning: "an item of `services` can write to [shared storage](configuration.md#unprotected-data) without fencing"},
+	Entry{Code: CodeStorageUnfenced, Meaning: "an item of `services` can write to [shared storage](storage.md#unprotected-data) without fencing"},
 	Entry{Code: CodeFenceAgentUnfit, Meaning: "the [fence agent](fencing.md#agents) needs unfencing, or switches nothing off"},
 	Entry{Code: CodeSecretReadable, Meaning: "the configuration has a password, and all users can read it"},
 	Entry{Code: CodeParamInDoubt, Meaning: "a value in a `params_file` has single quotes, a leading space or a comment"},

@@ -2,7 +2,7 @@
 # the disk's name in /dev/disk/by-id for /dev/disk/by-id/shared, and the names and BMCs of your hosts under targets.
 #
 # The disk is only as safe as the fencing, which has not run against real devices. Test a failover on your hardware before
-# you trust it with data, and read "Shared storage" in docs/fencing.md.
+# you trust it with data, and read docs/storage.md.
 #
 # On each host, where the user postgres must have the same UID:
 #   apt install postgresql resource-agents psmisc fence-agents ipmitool

@@ -32,7 +32,7 @@ func newDowngradeSite(t *testing.T, keys string) *unitSite {
 	})
 }
 
-// downgrade follows docs/operations.md.
+// downgrade follows docs/upgrade.md.
 func (s *unitSite) downgrade(on *System) {
 	s.Helper()
 	s.run(on, removeKeys+" && systemctl stop vipd && vipd release && install /opt/previous /usr/bin/vipd && rm -f /run/claimed && systemctl start vipd")

@@ -145,7 +145,7 @@ func (o *operator) stillRuns(h *Host) {
 	}
 }
 
-// install replaces the program of a host as docs/operations.md says.
+// install replaces the program of a host as docs/upgrade.md says.
 func (o *operator) install(h *Host, e edition) {
 	o.stillRuns(h)
 	o.must(o.daemons[h].Stop())

@@ -73,7 +73,7 @@ func TestHidingHasNoCycles(t *testing.T) {
 
 // After a merge conflict in the table, take either side and run this test with -update.
 func TestManualListsEveryCode(t *testing.T) {
-	const page, head = "../../../docs/troubleshooting.md", "| code | meaning |\n|---|---|\n"
+	const page, head = "../../../docs/codes.md", "| code | meaning |\n|---|---|\n"
 	before, rest, found := strings.Cut(testkit.Read(t, page), head)
 	if !found {
 		t.Fatalf("%s has no table of codes", page)
