@@ -33,8 +33,16 @@ type Maintenance struct {
 // Maintenance returns that of this node's group.
 func (n *Node) Maintenance() Maintenance { return Maintenance{n.raftGroup, n.replicator, n.peers} }
 
-// Halt returns who has stopped the service and when, or nil, as far as this host has applied the log. It does not block.
+// Halt returns who has stopped the service and when, or nil, as far as this host has applied the log. An order that a later
+// entry ends does not count, so the replay after a restart stops nothing. It does not block.
 func (m Maintenance) Halt() *cluster.Freeze {
+	if m.appliedHalt() == nil || !m.Halted() {
+		return nil
+	}
+	return m.appliedHalt()
+}
+
+func (m Maintenance) appliedHalt() *cluster.Freeze {
 	c, _ := m.machine.State().ClaimOf(haltID)
 	return haltIn(c)
 }
@@ -59,7 +67,7 @@ func (m Maintenance) Halted() bool {
 			return haltIn(*c.Claim) != nil
 		}
 	}
-	return m.Halt() != nil
+	return m.appliedHalt() != nil
 }
 
 // SetHalted asks the leader to keep the service stopped on all hosts, or to end that.
