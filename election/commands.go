@@ -106,8 +106,14 @@ func (r *membership) inheritFreeze(ctx context.Context) error {
 // not frozen.
 func (n *Node) Frozen() *cluster.Freeze { return n.machine.State().Frozen }
 
-// Appointment returns the scheduled switchover, as far as this host knows.
-func (n *Node) Appointment() cluster.Appointment { return n.machine.State().Appointment }
+// Appointment returns the scheduled switchover, as far as this host knows. A new leader first waits for a commit: while it
+// replays its log, it may see one that is over or cancelled.
+func (n *Node) Appointment() cluster.Appointment {
+	if scheduled := !n.machine.State().Appointment.At.IsZero(); scheduled && n.leading() && n.replicator.awaitState(context.Background()) != nil {
+		return cluster.Appointment{}
+	}
+	return n.machine.State().Appointment
+}
 
 // Appoint asks the leader to replace the scheduled switchover; the zero value
 // cancels it. The daemon on whichever member leads at that time carries it out.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -35,6 +36,27 @@ func TestHaltThatALaterEntryEndsDoesNotCountInAReplay(t *testing.T) {
 			if halted := replay.Halt() != nil; halted != want {
 				t.Errorf("stopped: %t, want %t", halted, want)
 			}
+		}
+		haltAll(t, hosts)
+	})
+}
+
+func TestAppointmentThatWasCancelledDoesNotReturnInAReplay(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 1, half)
+		h := hosts[0]
+		planned := cluster.Appointment{At: time.Now(), Node: "vm2"}
+		if err := h.node.Appoint(t.Context(), planned); err != nil || h.node.Appointment().Node != "vm2" {
+			t.Fatalf("got %+v, %v", h.node.Appointment(), err)
+		}
+		if err := errors.Join(h.node.raft.Snapshot().Error(), h.node.Appoint(t.Context(), cluster.Appointment{}), h.halt()); err != nil {
+			t.Fatal(err)
+		}
+		h.drive.slow(20 * time.Millisecond)
+		h.start()
+		await(t, "it leads", h.node.Leading)
+		if a := h.node.Appointment(); !a.At.IsZero() {
+			t.Errorf("the leader would carry out %+v", a)
 		}
 		haltAll(t, hosts)
 	})
