@@ -43,7 +43,7 @@ func (g *group) runScheduledTransfer(ctx context.Context) error {
 		if !g.node.Leading() {
 			continue
 		}
-		appointment := g.node.Appointment()
+		appointment := g.node.Appointment() //nolint:contextcheck // its signature is released API, and its wait has a timeout
 		due, missed := appointment.Due(time.Now())
 		if !due {
 			continue
