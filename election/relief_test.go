@@ -135,3 +135,18 @@ func TestSuccessorIsNobodyWhileTheServiceIsStopped(t *testing.T) {
 		haltAll(t, hosts)
 	})
 }
+
+// A restored member votes only for the best log. If that is its own, a successor would not be elected.
+func TestSuccessorIsNobodyUntilARestoredLeaderHasCaughtUp(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, half)
+		leader := hosts[0].node
+		leader.host.marks.mu.Lock()
+		leader.host.marks.restore.All = true
+		leader.host.marks.mu.Unlock()
+		if m, err := leader.Mover.Successor(t.Context(), "", lease.Unwell); err == nil {
+			t.Errorf("it hands over to %s", m.Name)
+		}
+		haltAll(t, hosts)
+	})
+}

@@ -154,6 +154,9 @@ func (v *Mover) successorNow(ctx context.Context, target string, least lease.Fit
 	if !v.leading() {
 		return cluster.Member{}, cluster.ErrNoLeader
 	}
+	if v.Restored() { // it might not vote for the successor, and it catches up only while it leads
+		return cluster.Member{}, hint.New("the leader was restored from a backup and has not caught up", "try again in a few seconds")
+	}
 	if target != "" {
 		return v.namedSuccessor(ctx, target, least)
 	}
