@@ -91,3 +91,16 @@ func TestFenceOfOneHostProvesNothingAboutItsNamesake(t *testing.T) {
 		t.Errorf("still to fence are %+v", after.Fencing.Unfenced)
 	}
 }
+
+// A reload can add to a service that is up.
+func TestHolderTellsItsPeersOfALongWaitForProof(t *testing.T) {
+	now := time.Now()
+	s := State{Lease: Lease{Held: true}, Hook: Hook{Role: Master}, Addresses: Addresses{Complete: true}, Gate: Gate{Armed: true}}
+	s.Health.Known, s.Health.Healthy = true, true
+	for long, want := range map[bool]time.Duration{false: 0, true: time.Minute} {
+		s.Clearance = Clearance{Began: now.Add(-time.Minute), Long: long}
+		if h := s.Holding(now); !h.Held || h.Starting != want {
+			t.Errorf("long: %t; got %+v", long, h)
+		}
+	}
+}

@@ -164,6 +164,8 @@ func (s State) Holding(now time.Time) cluster.Holding {
 	}
 	if s.Backoff.Failure == "" && !s.isUp() && s.Move.Stage == Staying {
 		h.Starting = max(1, min(h.For, now.Sub(s.Service.Restarted)))
+	} else if s.Clearance.Long { // for what a reload has added
+		h.Starting = now.Sub(s.Clearance.Began)
 	}
 	return h
 }

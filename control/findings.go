@@ -144,7 +144,7 @@ func (h Holder) findings(leader *Member) []Diagnostic {
 		return []Diagnostic{d}
 	case h.Starting > slowHook && leader != nil && leader.SlowHook != "":
 		return []Diagnostic{diag.ServiceAwaitsHook(h.Name, leader.SlowHook)}
-	case h.Starting > slowHook && h.Service == "":
+	case h.Starting > slowHook && (h.Service == "" || h.Service == ServiceUp):
 		return []Diagnostic{diag.ServiceStarting(h.Name)}
 	}
 	return nil
