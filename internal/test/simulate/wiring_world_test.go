@@ -178,11 +178,11 @@ func (h *host) isServing() bool {
 func (r *rig) moveTo(h *host) {
 	r.t.Helper()
 	d := h.session()
-	last := d.agent.State().Lease.Term
+	last := d.agent.State().Release.Term // unlike the lease's term, it does not rise with an election alone
 	r.running.Go(func() {
 		_, _ = d.operators.Transfer(r.t.Context(), control.Transfer{Node: h.name, Hasty: true}) // it fails if the service waits
 	})
-	r.within(4*r.detect, h.name+" gains the lease", func() bool { return d.node.Lease().Held || d.agent.State().Lease.Term > last })
+	r.within(4*r.detect, h.name+" gains the lease", func() bool { return d.node.Lease().Held || d.agent.State().Release.Term > last })
 }
 
 // says returns the diagnostic with a code in the status of h, or the zero value.
