@@ -100,3 +100,36 @@ func TestWhoIsOffWhileTheLogGoesOnHoldsNobodyUp(t *testing.T) {
 		}
 	})
 }
+
+// A snapshot can arrive after later entries: its call has timed out and was repeated, or it is the leader's last attempt
+// to reach a removed member whose address this one now has.
+func TestSnapshotThatArrivesLateUndoesNothing(t *testing.T) {
+	for name, late := range map[string]uint64{"the same again": 9, "an older one": 7, "one that the log covers": 10} {
+		t.Run(name, func(t *testing.T) {
+			f, a := newFollower(t), from("a", "10.0.0.1:7600")
+			snapshot := func(index uint64) {
+				content := []byte(`{"cluster":"c"}`)
+				f.hears(bytes.NewReader(snapshotCall(t, raft.InstallSnapshotRequest{
+					RPCHeader: a, SnapshotVersion: 1, Term: 4, LastLogIndex: index, LastLogTerm: 4,
+					Configuration: raft.EncodeConfiguration(trio()), ConfigurationIndex: 1, Size: int64(len(content)),
+				}, content)))
+			}
+			four := trio()
+			four.Servers = append(four.Servers, raft.Server{ID: "d", Address: "10.0.0.4:7600"})
+			snapshot(9)
+			f.gets(raft.AppendEntriesRequest{RPCHeader: a, Term: 4, PrevLogEntry: 9, PrevLogTerm: 4, LeaderCommitIndex: 11, Entries: []*raft.Log{
+				entry(10, 4), {Index: 11, Term: 4, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(four)},
+			}})
+			snapshot(late)
+			if got := f.raft.GetConfiguration().Configuration().Servers; len(got) != 4 {
+				t.Errorf("the members are %v, want the four of entry 11", got)
+			}
+			if got := f.raft.AppliedIndex(); got != 11 {
+				t.Errorf("entries up to %d are applied, want 11", got)
+			}
+			if err := f.raft.Shutdown().Error(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}

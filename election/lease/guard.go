@@ -58,6 +58,8 @@ func (g *Guard) handle(call raft.RPC) (any, error) {
 		return g.handlePreVote(call, c)
 	case *raft.TimeoutNowRequest:
 		return g.handleTimeoutNow(call, c)
+	case *raft.InstallSnapshotRequest:
+		return g.handleSnapshot(call, c)
 	default:
 		return g.pass(call, call.Command)
 	}

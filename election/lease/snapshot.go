@@ -48,9 +48,24 @@ func (g *Guard) appendAfterSnapshot(call raft.RPC, c *raft.AppendEntriesRequest,
 }
 
 // errNotStored replaces Raft's answer to entries that it could not write, as on a full disk. The leader would take
-// that for a mismatch and go back in the log each time, until it sends a snapshot that may be older than this
-// member's. Raft would install it, and then miss the entries in between.
+// that for a mismatch and go back in the log each time, until it has only a snapshot to send, which may be older
+// than this member's.
 var errNotStored = errors.New("this member cannot store the entries")
+
+// handleSnapshot passes a snapshot to Raft unless this member is already past it. Raft would install that one too, and
+// keep its list of members although the log has a later one. Such a snapshot comes from a call that timed out, or from
+// the leader's last attempt to reach a removed member that had this address.
+func (g *Guard) handleSnapshot(call raft.RPC, c *raft.InstallSnapshotRequest) (any, error) {
+	view, ok := g.raft.(*View) // replica is part of the released API, and cannot get another method
+	if !ok || !view.isPast(c.LastLogIndex, c.LastLogTerm) {
+		return g.pass(call, c)
+	}
+	if _, err := io.Copy(io.Discard, call.Reader); err != nil {
+		return nil, err
+	}
+	term := g.raft.Term()
+	return &raft.InstallSnapshotResponse{RPCHeader: g.header(), Term: term, Success: term == c.Term}, nil
+}
 
 const (
 	snapshotBackoff    = 100 * time.Millisecond // initial backoff before a snapshot is resent; doubles each time

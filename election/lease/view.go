@@ -145,6 +145,14 @@ func (v *View) LastEntry() (index, term uint64) {
 	return index, term
 }
 
+// isPast reports whether this member has a later snapshot than the entry, or the entry and a later one.
+func (v *View) isPast(index, term uint64) bool {
+	snapshot, snapshotTerm := v.Snapshot()
+	var e raft.Log
+	has := snapshot == index && snapshotTerm == term || v.log.GetLog(index, &e) == nil && e.Term == term
+	return snapshot > index || has && v.LastIndex() > index
+}
+
 // Forget deletes the log entries up to index, which the snapshot must cover. It
 // blocks on a disk write.
 func (v *View) Forget(index uint64) error {
