@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,10 +20,8 @@ func TestATransferForLaterIsCarriedOutByWhoeverHoldsThen(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		holder := w.serving(true)
-		target := w.hosts[2]
-		if holder.host == target {
-			target = w.hosts[1]
-		}
+		said, _ := w.askReadiness()
+		target := w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h != holder.host && h.name != said[0].Successor })]
 		order := func(x control.Transfer) {
 			if _, err := w.serving(true).operators.Transfer(t.Context(), x); err != nil {
 				t.Fatal(err)
@@ -31,7 +30,9 @@ func TestATransferForLaterIsCarriedOutByWhoeverHoldsThen(t *testing.T) {
 		order(control.Transfer{Node: holder.host.name, At: time.Now().Add(30 * time.Second)}) // the next command replaces this one
 		at := time.Now().Add(10 * time.Minute)
 		order(control.Transfer{Node: target.name, At: at})
+		time.Sleep(time.Second) // a successor that lacks the last entry loses the election
 		holder.kill("is killed", true)
+		time.Sleep(10 * time.Second)
 		holder.host.boot()
 		time.Sleep(time.Until(at.Add(-2 * time.Second)))
 		if w.serving(true).host == target {
