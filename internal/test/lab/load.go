@@ -79,11 +79,11 @@ func (l *Lab) StartLoad(perSecond int) *Load {
 // ask runs one client.
 func (c *Load) ask() {
 	r := Request{At: time.Now()}
-	conn, from, err := c.client.call(c.address)
+	conn, from, err := c.client.call(c.address, connectWithin)
 	if err != nil {
 		r.Retried = true
 		time.Sleep(time.Until(r.At.Add(connectWithin)))
-		conn, from, err = c.client.call(c.address)
+		conn, from, err = c.client.call(c.address, connectWithin)
 	}
 	if err == nil {
 		r.Page, err = ask(conn, bufio.NewReader(conn), "Connection: close\r\n")
@@ -95,10 +95,10 @@ func (c *Load) ask() {
 	c.requests = append(c.requests, r)
 }
 
-// call connects to a TCP address within 30 ms. It returns the own address and port of the
+// call connects to a TCP address. It returns the own address and port of the
 // connection also if nobody answered.
-func (h *Host) call(address string) (conn net.Conn, from netip.AddrPort, err error) {
-	dialer := &net.Dialer{Timeout: connectWithin, Control: func(_, _ string, socket syscall.RawConn) error {
+func (h *Host) call(address string, timeout time.Duration) (conn net.Conn, from netip.AddrPort, err error) {
+	dialer := &net.Dialer{Timeout: timeout, Control: func(_, _ string, socket syscall.RawConn) error {
 		var bound error
 		err := socket.Control(func(fd uintptr) { from, bound = bind(int(fd), h.Address) })
 		return errors.Join(err, bound)

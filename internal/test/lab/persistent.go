@@ -37,6 +37,7 @@ type PersistentLoad struct {
 
 const (
 	persistentPause = 100 * time.Millisecond // between two requests of a client
+	lostAfter       = 700 * time.Millisecond // before TCP repeats a SYN, and long enough not to count a slow lab
 	connectPause    = 10 * time.Millisecond  // between two attempts to connect
 )
 
@@ -55,7 +56,7 @@ func (l *Lab) StartPersistentLoad(clients int) *PersistentLoad {
 func (p *PersistentLoad) live(ctx context.Context) {
 	served := func(int) {} // notes that the client is served again after its last break
 	for retries := 0; ctx.Err() == nil; {
-		conn, from, err := p.client.call(p.address)
+		conn, from, err := p.client.call(p.address, lostAfter)
 		if err != nil {
 			retries++
 			Pause(ctx, connectPause)
