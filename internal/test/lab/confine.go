@@ -1,8 +1,12 @@
 package lab
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+
+	"golang.org/x/sys/unix"
 )
 
 // unitCapabilities is the CapabilityBoundingSet of deploy/vipd.service, as setpriv(1) writes it.
@@ -12,6 +16,17 @@ const unitCapabilities = "-all,+net_admin,+net_raw,+bpf,+net_bind_service"
 // privileges, as systemd does. The program keeps the process ID.
 func confined(capabilities string, args ...string) []string {
 	return append([]string{"setpriv", "--no-new-privs", "--bounding-set", capabilities, "--"}, args...)
+}
+
+// withPins returns a command line that runs a program with the host's own /sys/fs/bpf/vipd. The program keeps the process ID.
+func (h *Host) withPins(args []string) ([]string, error) {
+	own := filepath.Join(h.Dir, "bpf")
+	if os.Mkdir(own, 0o700) == nil { // the reaper unmounts it
+		if err := errors.Join(unix.Mount("vipdlab", own, "bpf", 0, ""), os.Mkdir(filepath.Join(own, "vipd"), 0o700)); err != nil {
+			return nil, fmt.Errorf("mount a BPF file system on %s: %w", h.Name, err)
+		}
+	}
+	return append([]string{"unshare", "--mount", "sh", "-c", `mount --bind "$0" /sys/fs/bpf && exec "$@"`, own}, args...), nil
 }
 
 // httpdManager starts httpd on request. Hooks inherit vipd's capabilities, with which httpd can't

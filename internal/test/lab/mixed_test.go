@@ -125,7 +125,7 @@ func (m *mixed) serveWitness(t *testing.T, e edition) string {
 func (m *mixed) start(t *testing.T, h *Host, e edition) {
 	t.Helper()
 	cfg := m.configs[h]
-	cfg.FullRoot, m.runs[h] = e.fullRoot, e
+	cfg.FullRoot, cfg.Pins, m.runs[h] = e.fullRoot, true, e
 	m.starts(t, h, func() (*Daemon, error) { return h.StartVipd(cfg) })
 }
 

@@ -27,6 +27,7 @@ type VipdConfig struct {
 	More         string        // more lines of the file, for settings without a field here
 	RestartDelay time.Duration // 0 means 1 s, as in deploy/vipd.service
 	Environment  []string      // as "GOMAXPROCS=1"
+	Pins         bool          // the gate can pin its programs, as under the units
 	FullRoot     bool          // all capabilities instead of the unit's, for releases that need them on some kernels
 }
 
@@ -77,6 +78,11 @@ func (h *Host) serve(cfg VipdConfig, text string) (*Daemon, error) {
 	start := h.vipdArgs("run")
 	if !cfg.FullRoot {
 		start = confined(unitCapabilities, start...)
+	}
+	if cfg.Pins {
+		if start, err = h.withPins(start); err != nil {
+			return nil, err
+		}
 	}
 	return h.StartService(Service{
 		Name: "vipd", Notify: true, Restart: true, RestartDelay: cfg.RestartDelay,
