@@ -93,7 +93,7 @@ func (f failover) split(detect time.Duration, led, now Instant) []stage {
 }
 
 // LogSlowFailover is called when this member has bound the VIPs in term. If
-// that ends a failover of more than 1.5 T, it logs the duration of each stage.
+// that ends a failover of more than 1.3 T, it logs the duration of each stage.
 func (g *Guard) LogSlowFailover(term uint64) {
 	var f failover
 	g.stages.update(func(last *failover) {
@@ -102,7 +102,7 @@ func (g *Guard) LogSlowFailover(term uint64) {
 		}
 	})
 	now, detect := g.protocol.now(), g.protocol.Detect()
-	if f.heard == 0 || now.Sub(f.heard) <= detect*3/2 {
+	if f.heard == 0 || now.Sub(f.heard) <= detect*13/10 {
 		return
 	}
 	all := f.split(detect, g.protocol.LedSince(), now)

@@ -179,7 +179,7 @@ func (a *arena) gather(ctx context.Context) (most *lab.Host, err error) {
 			if command(ctx, h, "leader", "-g", groupName(a.system.groups-1)) != nil {
 				return false
 			}
-			if lacks := a.groupsNotOn(ctx, h); most == nil || len(lacks) < len(missing) {
+			if lacks := a.groupsNotOn(ctx, h); most == nil || len(lacks) < len(missing) && a.system.interfaces == 0 {
 				most, missing = h, lacks
 			}
 		}

@@ -16,6 +16,7 @@ func blocks(r *results) []block {
 	return []block{
 		{"targets", origin(r) + "\n" + targetTable(r) + problemList(r)},
 		{"failover", failoverTable(r)},
+		{"tail", tailTable(r)},
 		{"detection", detectionTables(r)},
 		{"busy", busyTable(r)},
 		{"restart", restartTable(r)},

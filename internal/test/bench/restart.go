@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -18,7 +19,7 @@ const (
 	moved  = "moved"  // 1 if another host has answered, or the command has failed
 )
 
-// restartCells lists what is restarted, and how often. Only the first has a target.
+// restartCells lists what is restarted, and how often. The first and the last have a target.
 func restartCells() []cell {
 	serving := func(s system, runs int) cell {
 		if s.groups == 0 {
@@ -26,20 +27,26 @@ func restartCells() []cell {
 		}
 		return cell{system: s, runs: runs}
 	}
-	return []cell{
-		serving(plainVipd(), variantRuns), serving(relayVipd(), cellRuns), serving(witnessVipd(), cellRuns), serving(groupedVipd(tenGroups, 10), cellRuns),
-	}
+	linked := groupedVipd(withLinks, 10)
+	linked.interfaces = 100
+	return []cell{serving(plainVipd(), variantRuns), serving(relayVipd(), cellRuns), serving(witnessVipd(), cellRuns), serving(linked, variantRuns)}
 }
 
 // measureRestarts restarts the holder's daemon again and again, in one lab at a time.
 func measureRestarts(ctx context.Context, b *bench, r *record) error {
+	installed := filepath.Join(b.out, "vipd")
+	if err := install(ctx, b.vipd, installed); err != nil {
+		return err
+	}
+	defer os.Remove(installed)
+	upgrade := func() error { return install(ctx, b.vipd, installed) }
 	for _, c := range restartCells() {
-		a, err := openArena(ctx, c.system, b.vipd)
+		a, err := openArena(ctx, c.system, installed)
 		if err != nil {
 			r.fail(err)
 			continue
 		}
-		if err = restartRepeatedly(ctx, a, b.runs(c.runs), r); err != nil {
+		if err = restartRepeatedly(ctx, a, b.runs(c.runs), upgrade, r); err != nil {
 			err = fmt.Errorf("%s: %w", c.system.name, err)
 		}
 		err = errors.Join(err, os.WriteFile(filepath.Join(b.out, "restart "+c.system.name+".log"), a.logs(), 0o644), a.Close())
@@ -53,7 +60,13 @@ func measureRestarts(ctx context.Context, b *bench, r *record) error {
 	return nil
 }
 
-func restartRepeatedly(ctx context.Context, a *arena, runs int, r *record) error {
+// install replaces a file with a new copy, as a package does.
+func install(ctx context.Context, from, to string) error {
+	return exec.CommandContext(ctx, "install", "-m", "0755", from, to).Run()
+}
+
+// restartRepeatedly calls upgrade before every second restart.
+func restartRepeatedly(ctx context.Context, a *arena, runs int, upgrade func() error, r *record) error {
 	if err := a.startProbers(); err != nil {
 		return err
 	}
@@ -67,7 +80,12 @@ func restartRepeatedly(ctx context.Context, a *arena, runs int, r *record) error
 		defer clients.Stop()
 		breaks = func() int { return len(clients.Breaks()) }
 	}
-	for range runs {
+	for i := range runs {
+		if i%2 == 1 {
+			if err := upgrade(); err != nil {
+				return err
+			}
+		}
 		lost := breaks()
 		seen, failure := restartOnce(ctx, a, holder)
 		if ctx.Err() != nil {

@@ -31,6 +31,7 @@ type record struct {
 	Samples  map[string]samples `json:"samples"` // by key
 	Commit   string             `json:"commit"`
 	Problems []string           `json:"problems"`
+	Slow     []slowFailover     `json:"slow"`
 }
 
 // key names a series of samples.

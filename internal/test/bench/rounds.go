@@ -28,6 +28,7 @@ type lane struct {
 	cell
 	bench  *bench
 	record *record
+	disk   *diskWatch
 	left   int // runs
 	index  int // among the section's lanes
 
@@ -41,11 +42,15 @@ type lane struct {
 // then all are repaired. So no lab starts processes or hosts while another one is being measured.
 func inRounds(cells ...cell) func(context.Context, *bench, *record) error {
 	return func(ctx context.Context, b *bench, r *record) error {
+		disk, err := watchDisk(ctx)
+		if err != nil {
+			return err
+		}
 		var lanes []*lane
 		for _, c := range cells {
 			runs := b.runs(c.runs)
 			for i := range min(c.labs, runs) {
-				lanes = append(lanes, &lane{cell: c, bench: b, record: r, index: len(lanes), left: (runs + c.labs - 1 - i) / c.labs})
+				lanes = append(lanes, &lane{cell: c, bench: b, record: r, disk: disk, index: len(lanes), left: (runs + c.labs - 1 - i) / c.labs})
 			}
 		}
 		sideBySide(ctx, lanes, (*lane).prepare)
@@ -56,7 +61,7 @@ func inRounds(cells ...cell) func(context.Context, *bench, *record) error {
 		}
 		b.note("the rounds are over")
 		sideBySide(ctx, lanes, func(l *lane, _ context.Context) error { return l.close() })
-		return ctx.Err()
+		return errors.Join(disk.stop(), ctx.Err())
 	}
 }
 
@@ -119,12 +124,16 @@ func (l *lane) run(ctx context.Context) error {
 	}
 	l.faulted = time.Now()
 	seen, err := l.fault.observe(ctx, l.arena, l.holder, l.fault.cause)
+	ended := time.Now()
 	if err != nil {
 		return err
 	}
 	l.left--
 	l.record.observed(seen, l.system.name, l.fault.name)
 	slow := seen[outage] > slowest*ms(l.system.detection()) && l.fault.name != serviceDied
+	if l.system.isVipd() && slow && l.fault.name == crashed {
+		l.record.noteSlow(l.explain(seen[outage], ended))
+	}
 	if l.system.isVipd() && (slow || seen[overlap] > 0 || seen[retries] > 0) {
 		l.saveLogs(fmt.Sprintf("%.0fms", seen[outage]))
 	}

@@ -47,7 +47,7 @@ func sections() []section {
 		{"relay", 150, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
 		{"witness", 100, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
 		{"switchover", 90, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},
-		{"restart", 150, measureRestarts},
+		{"restart", 280, measureRestarts},
 		{"faults", 30, inRounds(append(each(plainVipd(), 2), cell{plainVipd(), switchover(), cellRuns, 2})...)},
 		{"keepalived", 70, inRounds(append(each(defaultKeepalived(), 3), cell{defaultKeepalived(), crash(), cellRuns, 3})...)},
 		{"keepalived-tuned", 40, inRounds(append(each(tunedKeepalived(), 2), cell{tunedKeepalived(), crash(), cellRuns, 2})...)},

@@ -24,6 +24,7 @@ const (
 	plain       = "vipd"
 	relayed     = "vipd, relay"
 	tenGroups   = "vipd, 10 groups"
+	withLinks   = "vipd, 10 groups, 100 interfaces"
 	mostGroups  = "vipd, 32 groups"
 	witnessed   = "vipd, 2 hosts and a store witness"
 	keepDefault = "keepalived, defaults"
@@ -61,6 +62,7 @@ type system struct {
 	advert     time.Duration // 0 is keepalived's default
 
 	groups, addresses int
+	interfaces        int // further veth interfaces on the first host, which then holds all groups
 	relay, witness    bool
 	votesOnly         bool // the last host is a witness
 
@@ -141,6 +143,11 @@ func balanced(s system) system {
 // start starts the service and the daemon on the host with the given index.
 func (a *arena) start(ctx context.Context, index int, vipd string) (_ *lab.Daemon, err error) {
 	s, h := a.system, a.Hosts[index]
+	for i := 0; index == 0 && i < s.interfaces/2; i++ {
+		if err := h.IP(fmt.Sprintf("link add a%[1]d up type veth peer name b%[1]d", i)); err != nil {
+			return nil, err
+		}
+	}
 	var notify, check string
 	switch s.service {
 	case onHolder:
@@ -167,7 +174,7 @@ func (a *arena) start(ctx context.Context, index int, vipd string) (_ *lab.Daemo
 }
 
 func (s system) startVipd(h *lab.Host, cfg lab.VipdConfig, check string) (_ *lab.Daemon, err error) {
-	cfg.Detect, cfg.Groups, cfg.Further = s.detection(), s.groups, max(0, s.addresses-1)
+	cfg.Detect, cfg.Groups, cfg.Further, cfg.Pins = s.detection(), s.groups, max(0, s.addresses-1), true
 	if s.witness {
 		if cfg.More, err = h.UseStore(); err != nil {
 			return nil, err

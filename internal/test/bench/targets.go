@@ -75,6 +75,7 @@ func targets(r *results) []target {
 		atMost("switchover with relay: slowest client, ms", r.of(relayed, underClients, away), variantRuns, samples.max, 150, 0),
 		atMost("switchover with relay: median outage, ms", r.of(relayed, underClients, outage), variantRuns, samples.median, 10, 0),
 		atLeast("restarts without a lost probe, %", r.of(plain, restarted, outage), variantRuns, unnoticed, 95, 0),
+		atLeast("restarts without a lost probe, %: "+withLinks, r.of(withLinks, restarted, outage), variantRuns, unnoticed, 95, 0),
 		atMost("connections broken by restarts", r.of(plain, restarted, broken), variantRuns, samples.sum, 0, 0),
 	}, busyTargets(r), throughputTargets(r), []target{
 		atMost("idle CPU, % of a core", r.of(plain, idleCPU), cellRuns, samples.mean, 1, 2),
