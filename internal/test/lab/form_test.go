@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -68,6 +69,9 @@ func (s *session) imaged(t *testing.T, h *Host, binary string) VipdConfig {
 	return VipdConfig{Binary: binary, Detect: detect, More: more, RestartDelay: 100 * time.Millisecond}
 }
 
+// shownLogs has the paths of the logs that [started] has dealt with. All daemons of a host append to one file.
+var shownLogs sync.Map
+
 // started returns the daemon that start has started on h, and shows its log if the test fails.
 func started(t *testing.T, h *Host, start func() (*Daemon, error)) *Daemon {
 	t.Helper()
@@ -76,7 +80,7 @@ func started(t *testing.T, h *Host, start func() (*Daemon, error)) *Daemon {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if t.Failed() {
+		if _, shown := shownLogs.LoadOrStore(d.LogFile(), true); t.Failed() && !shown {
 			t.Logf("log of vipd on %s:\n%s", h, d.Log())
 		}
 	})
