@@ -40,7 +40,7 @@ func (h *host) runNamedGroups(ctx context.Context) {
 // restarts whenever a reload adds it to this host's file or removes it, and pauses while it is dormant.
 // After a failure it starts again, and the other groups are not affected.
 func (h *host) runNamedGroup(ctx context.Context, g cluster.Group) {
-	for pause := firstGroupRetry; ctx.Err() == nil; {
+	for failures := 0; ctx.Err() == nil; {
 		if h.dormant(g) {
 			h.failures.remove(g.Name)
 		}
@@ -57,12 +57,12 @@ func (h *host) runNamedGroup(ctx context.Context, g cluster.Group) {
 		}
 		h.failures.add(g.Name, err, h.cfg.Log)
 		if time.Since(began) > time.Minute {
-			pause = firstGroupRetry
+			failures = 0
 		}
-		if wait.Sleep(ctx, pause) { // the group's gate is closed, and it misses reloads
+		if wait.Sleep(ctx, wait.Backoff(failures, firstGroupRetry, longestGroupRetry)) { // the group's gate is closed, and it misses reloads
 			h.node.Claim(g.Name, addressStrings(h.cfg.settings().In(g.Name)))
 		}
-		pause = min(2*pause, longestGroupRetry)
+		failures++
 	}
 }
 

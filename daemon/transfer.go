@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // settleTimeout is how long a transfer waits for its outcome. The notify script of the new holder may
@@ -100,7 +101,7 @@ type handOver struct {
 // something has failed. After [settleTimeout], which the wait for the provider extends, it returns the outcome so far.
 func (h handOver) awaitOutcome(ctx context.Context, ask func(context.Context) cluster.Status) (control.Moved, error) {
 	late, handedOver := time.After(settleTimeout), time.Now()
-	for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
+	for n := 0; ; n++ {
 		s := ask(ctx)
 		if h.isOver(s) {
 			return h.outcome(s)
@@ -109,7 +110,7 @@ func (h handOver) awaitOutcome(ctx context.Context, ask func(context.Context) cl
 			late = time.After(settleTimeout)
 		}
 		select {
-		case <-time.After(wait):
+		case <-time.After(wait.Backoff(n, time.Millisecond, 100*time.Millisecond)):
 		case <-late:
 			return h.outcome(s)
 		case <-ctx.Done():

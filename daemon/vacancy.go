@@ -95,7 +95,7 @@ func (g *group) watchVacancy(ctx context.Context) error {
 			}
 			pause = time.Second
 		case v.since.IsZero(): // the leader is about to bind the VIPs
-			pause = min(50*time.Millisecond<<min(unconfirmed, 10), 2*time.Second)
+			pause = wait.Backoff(unconfirmed, 50*time.Millisecond, 2*time.Second)
 			unconfirmed++
 		}
 		asked := k.wanted

@@ -64,7 +64,7 @@ func (w *witness) try(ctx context.Context, at string) error {
 // store costs hundreds of requests, so retries back off, up to a minute.
 func (w *witness) watch(ctx context.Context) error {
 	var next, asked time.Time
-	for delay := time.Second; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
+	for attempts := 0; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
 		now, at := w.node.Witness.Status(), w.cfg.settings().Witness.URL
 		if time.Since(asked) > witnessCheckInterval {
 			w.peerWarning.Store(w.checkPeers(ctx, now))
@@ -73,10 +73,11 @@ func (w *witness) watch(ctx context.Context) error {
 		switch {
 		case at == "" || !w.isMissing():
 			w.refused.Store(nil)
-			delay = time.Second
+			attempts = 0
 		case time.Now().After(next):
 			w.addConfigured(ctx, at)
-			next, delay = time.Now().Add(delay), min(2*delay, time.Minute)
+			next = time.Now().Add(wait.Backoff(attempts, time.Second, time.Minute))
+			attempts++
 		}
 	}
 	return nil

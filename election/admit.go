@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // The methods in this file run on the leader and add members.
@@ -116,7 +117,7 @@ func (r *roster) replace(ctx context.Context, m cluster.Member) error {
 // that long. A host with a wiped disk may return so quickly that its old
 // identity still counts as reachable.
 func (r *roster) isAlive(ctx context.Context, id raft.ServerID) bool {
-	return r.reachable(id) && sleep(ctx, r.detect()) && r.reachable(id)
+	return r.reachable(id) && wait.Sleep(ctx, r.detect()) && r.reachable(id)
 }
 
 // awaitCaughtUp waits until a member is reachable and has all currently

@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -102,7 +103,7 @@ func (b *bootstrap) readSecret(forms *Formation) error {
 func (b *bootstrap) run(ctx context.Context) {
 	for {
 		b.setWaitReason(b.attempt(ctx))
-		if !sleep(ctx, coalesce.Wait(bootstrapInterval)) {
+		if !wait.Sleep(ctx, coalesce.Wait(bootstrapInterval)) {
 			return
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // claims keeps each VIP in a single group (Rule "one group"). Each group has
@@ -171,7 +172,7 @@ func containsSorted(sorted []string, address string) bool {
 // ctx is done. It first waits T, because addresses from before the restart may
 // still be behind an open gate. It may block on a hung disk.
 func (c *claims) syncLoop(ctx context.Context) {
-	if !sleep(ctx, c.protocol.Bound()) {
+	if !wait.Sleep(ctx, c.protocol.Bound()) {
 		return
 	}
 	for ctx.Err() == nil {

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 const disputed = "192.0.2.10"
@@ -144,7 +146,7 @@ func TestAnAddressIsInOneGroupWhateverHappens(t *testing.T) {
 						t.Error(err)
 					}
 					delete(p.bound, h)
-					sleep(t.Context(), time.Duration(dice.Int64N(int64(3*time.Second))))
+					wait.Sleep(t.Context(), time.Duration(dice.Int64N(int64(3*time.Second))))
 					h.start()
 				}
 				if to := []string{"", "web", nowhere}[dice.IntN(3)]; (to != p.file[h] || halts) && h != p.hosts[2] {

@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // A change of detect takes two entries of the cluster's log (Rule "detect", model/detect.pml). After the first, hosts use
@@ -104,7 +105,7 @@ func (r *roster) completeDetectChanges(ctx context.Context) {
 		}
 		if err := r.completeDetectChange(ctx, step); err != nil {
 			r.log.Debug("the change of detect is not complete yet", zap.Error(err))
-			sleep(ctx, r.detect())
+			wait.Sleep(ctx, r.detect())
 		}
 	}
 }
@@ -117,7 +118,7 @@ func (r *roster) completeDetectChange(ctx context.Context, step cluster.Timing) 
 	if r.machine.State().Witness.ID != "" {
 		settling = lease.StoredDetect(settling)
 	}
-	if !sleep(ctx, settling) {
+	if !wait.Sleep(ctx, settling) {
 		return context.Cause(ctx)
 	}
 	return r.change(ctx, func() error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // A detect near the round-trip time leaves the cluster without a lease, and a shorter one without the leader that a change
@@ -41,7 +42,7 @@ func (r *roster) checkLowering(ctx context.Context, old, detect time.Duration) e
 		if err := r.replicator.barrier(ctx); err != nil { // heartbeats may be seconds apart
 			return err
 		}
-		if !sleep(ctx, min(r.detect()/4, time.Second)) {
+		if !wait.Sleep(ctx, min(r.detect()/4, time.Second)) {
 			return context.Cause(ctx)
 		}
 		latest := r.protocol.Figures().RoundTrips
@@ -79,7 +80,7 @@ func (t *timing) askForLongerTimeouts(ctx context.Context, limit time.Duration) 
 				_ = apiRaftDetect.call(ctx, t.host.peers, address, raftDetect) // a majority is enough
 			})
 		}
-		if !sleep(ctx, time.Second) {
+		if !wait.Sleep(ctx, time.Second) {
 			return
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // A downgrade can erase the steps of a change of detect from a host's identity and snapshots, and a snapshot passes the
@@ -82,7 +83,7 @@ var errDetectLags = errors.New("has not applied the last change of detect yet")
 func (r *roster) awaitApplied(ctx context.Context, step cluster.Timing) error {
 	for began := r.now(); ; {
 		err := r.appliedEverywhere(ctx, step)
-		if !errors.Is(err, errDetectLags) || r.now().Sub(began) > commitTimeout+2*r.detect() || !sleep(ctx, r.detect()/2) {
+		if !errors.Is(err, errDetectLags) || r.now().Sub(began) > commitTimeout+2*r.detect() || !wait.Sleep(ctx, r.detect()/2) {
 			return err
 		}
 	}

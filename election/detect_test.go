@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -18,7 +19,7 @@ func watchHolder(t *testing.T, n *Node) (end func()) {
 	done, term := make(chan struct{}), n.Lease().Term
 	go func() {
 		defer close(done)
-		for sleep(ctx, time.Millisecond) {
+		for wait.Sleep(ctx, time.Millisecond) {
 			if l := n.Lease(); !l.Held || l.Term != term {
 				t.Errorf("the lease of group %q has ended at detect %s", n.group.Name, n.Detect())
 				return

@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/lineage"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // After a restore, detected or not, two members can have different entries with the same index and term, and a leader
@@ -57,7 +58,7 @@ func (n *Node) compareLogs(ctx context.Context) {
 				return
 			}
 		}
-		if !sleep(ctx, coalesce.Wait(compareDelay)) {
+		if !wait.Sleep(ctx, coalesce.Wait(compareDelay)) {
 			return
 		}
 		if n.hasDiverged(ctx) {

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/outage"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // downtimeTracker measures how long the VIPs had no holder and reports that to
@@ -252,7 +253,7 @@ const stampInterval = time.Minute
 // done. It is the only evidence left after all hosts were down.
 func (w *downtimeTracker) stamp(ctx context.Context) {
 	for running := true; running; {
-		running = sleep(ctx, stampInterval)
+		running = wait.Sleep(ctx, stampInterval)
 		if len(w.machine.State().History) == 0 || w.unheld() > w.detect() {
 			continue
 		}
@@ -331,7 +332,7 @@ func (w *downtimeTracker) finalReport(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, min(w.detect(), briefTimeout))
 	defer cancel()
 	for w.leader() != w.self && w.leader() != "" && !(w.measureAfter(ctx) && w.flush(ctx)) {
-		if !sleep(ctx, 5*time.Millisecond) {
+		if !wait.Sleep(ctx, 5*time.Millisecond) {
 			return
 		}
 	}

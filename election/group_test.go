@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // inGroups is a host that takes part in all groups of its cluster, as the daemon does.
@@ -34,7 +35,7 @@ func takePart(h *host) *inGroups {
 	g := &inGroups{host: h, nodes: make(map[string]*Node), gates: make(map[string]*memoryGate), end: cancel}
 	node := h.node
 	g.ended.Go(func() {
-		for sleep(ctx, time.Millisecond) {
+		for wait.Sleep(ctx, time.Millisecond) {
 			for _, group := range node.Groups() {
 				if g.in(group.Name) == nil {
 					g.open(ctx, node, group)

@@ -13,18 +13,6 @@ import (
 
 // The methods in this file run on every host.
 
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // nearEnd returns how long before expiry a lease counts as ending. That is
 // enough to reset all connections, yet less than a lease ever has left while
 // peers respond: 0.2 T at 5 % packet loss (TestSteady).

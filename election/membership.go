@@ -10,6 +10,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // membership changes the members and voters of one log, one step at a time. Its methods run on the leader.
@@ -68,7 +69,7 @@ func (r *membership) step(ctx context.Context, f func() raft.IndexFuture) error 
 // awaitStepInterval waits until T after this member's last step, and at least for the moment
 // that Raft needs after Attend. It fails if ctx is done.
 func (r *membership) awaitStepInterval(ctx context.Context) error {
-	sleep(ctx, max(r.last.Add(r.protocol.Bound()).Sub(r.now()), time.Millisecond))
+	wait.Sleep(ctx, max(r.last.Add(r.protocol.Bound()).Sub(r.now()), time.Millisecond))
 	return context.Cause(ctx) // do not start a step that nobody waits for
 }
 

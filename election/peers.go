@@ -6,6 +6,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/link"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -70,7 +71,7 @@ func (p *peers) retryWithoutLeader(ctx context.Context, f func() error) error {
 	for {
 		err := f()
 		_, away := errors.AsType[*leaderUnreachableError](err)
-		if !away && !errors.Is(err, cluster.ErrNoLeader) || !sleep(trying, p.detect()/5) {
+		if !away && !errors.Is(err, cluster.ErrNoLeader) || !wait.Sleep(trying, p.detect()/5) {
 			return err
 		}
 	}

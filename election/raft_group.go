@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/transport"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // raftGroup is this host's instance of one Raft group, shared by all components
@@ -241,7 +242,7 @@ func (m *raftGroup) watch(ctx context.Context) {
 // too long.
 func (m *raftGroup) sleepDetectingStall(ctx context.Context, d time.Duration) bool {
 	began := m.now()
-	goesOn := sleep(ctx, d)
+	goesOn := wait.Sleep(ctx, d)
 	if late := m.now().Sub(began) - d; late > m.detect()/2 {
 		event.Stalled.Debug(m.log, zap.Duration("for", late))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // The methods in this file run on the leader, which removes members.
@@ -74,7 +75,7 @@ func (r *roster) awaitContact(ctx context.Context, who string) {
 	ctx, cancel := context.WithTimeout(ctx, min(r.detect(), briefTimeout))
 	defer cancel()
 	for s, _, ok := r.find(who); ok && r.leading(); {
-		if rest := r.quorumWithout(s.ID); rest.reachable >= rest.needed || !sleep(ctx, 10*time.Millisecond) {
+		if rest := r.quorumWithout(s.ID); rest.reachable >= rest.needed || !wait.Sleep(ctx, 10*time.Millisecond) {
 			return
 		}
 	}
@@ -153,7 +154,7 @@ func (r *membership) drop(ctx context.Context, id raft.ServerID) error {
 func (r *membership) confirmReachable(ctx context.Context, id raft.ServerID) bool {
 	began := r.now()
 	for r.protocol.LastAcked(id) < began {
-		if r.now().Sub(began) > r.detect() || !sleep(ctx, r.detect()/50) {
+		if r.now().Sub(began) > r.detect() || !wait.Sleep(ctx, r.detect()/50) {
 			return false
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // The methods in this file run on every host.
@@ -120,7 +121,7 @@ func (n *Node) resume(ctx context.Context) {
 		n.afterElections(ctx, func() { applied = n.replicator.barrier(ctx) == nil })
 	}
 	if !applied {
-		sleep(ctx, applyDelay)
+		wait.Sleep(ctx, applyDelay)
 	}
 	n.resumed.replaying.Store(false)
 	signal(n.watched)

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 const (
@@ -60,7 +61,7 @@ func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 	}
 	settle, late := began.Add(v.detect()/4), began.Add(successorTimeout)
 	var earlier error
-	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 40*time.Millisecond) {
+	for n := 0; ; n++ {
 		m, err := v.successorNow(ctx, target, lease.Ready)
 		if err != nil && least == lease.Unwell && (target != "" || !v.hasHealthy() || v.now() >= settle) {
 			m, err = v.successorNow(ctx, target, lease.Unwell)
@@ -68,7 +69,7 @@ func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 		if ctx.Err() != nil && earlier != nil {
 			return cluster.Member{}, earlier // the attempt was cut short, and [Mover.ready] may take that for consent
 		}
-		if err == nil || v.now() >= late || !sleep(ctx, wait) {
+		if err == nil || v.now() >= late || !wait.Sleep(ctx, wait.Backoff(n, 5*time.Millisecond, 40*time.Millisecond)) {
 			return m, err
 		}
 		earlier = err
@@ -119,7 +120,7 @@ func (v *Mover) awaitBest(ctx context.Context, least lease.Fitness) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for v.bestLags(least, v.now().Sub(v.protocol.LedSince()) < timeout) {
-		if !sleep(ctx, 2*time.Millisecond) {
+		if !wait.Sleep(ctx, 2*time.Millisecond) {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // ruleDetectOrder is the name of a rule, see mutants.go.
@@ -75,7 +76,7 @@ func (t *timing) follow(ctx context.Context) {
 			n.log.Debug("the change of detect is not stored yet", zap.Error(err))
 		}
 		t.approach()
-		sleep(ctx, n.detect())
+		wait.Sleep(ctx, n.detect())
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // The methods in this file run on the leader, and promote and demote voters.
@@ -101,7 +102,7 @@ func (r *membership) waiting(index uint64) []raft.ServerID {
 // keepPromoting retries pending promotions while this host is the leader. It
 // runs on every member.
 func (r *roster) keepPromoting(ctx context.Context) {
-	for sleep(ctx, coalesce.Wait(time.Second)) {
+	for wait.Sleep(ctx, coalesce.Wait(time.Second)) {
 		if !r.leading() || len(r.waiting(0)) == 0 && r.redundantWitness("") == "" {
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // eagerRounds is how often the connections are checked again soon after a start, since a peer may not run the group yet.
@@ -18,11 +19,11 @@ const eagerRounds = 5
 // no handshakes, which would take most of the time of many groups. Each wait is randomized to spread the groups out.
 func (n *Node) keepConnected(ctx context.Context) {
 	between := func(least, most time.Duration) time.Duration { return least + rand.N(most-least) } //nolint:gosec // no secret
-	wait := between(time.Second/2, 3*time.Second/2)
+	pause := between(time.Second/2, 3*time.Second/2)
 	if n.resumed.record != nil { // after `vipd restart`, the leases come first
-		wait += time.Second
+		pause += time.Second
 	}
-	for again := eagerRounds; sleep(ctx, wait); {
+	for again := eagerRounds; wait.Sleep(ctx, pause); {
 		returned, servers := n.host.port.NextReturn(), n.view.Configuration().Servers
 		for _, s := range servers {
 			if s.ID != n.self && !lease.IsStored(s.ID) {
@@ -37,7 +38,7 @@ func (n *Node) keepConnected(ctx context.Context) {
 		if n.awaitNewPeer(ctx, limit, servers, returned) {
 			again = eagerRounds
 		}
-		wait = between(time.Second/10, time.Second/2)
+		pause = between(time.Second/10, time.Second/2)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Groups fail over together, and share the CPU and the disk. So what a winner writes yields to the other elections.
@@ -41,7 +43,7 @@ func (m *raftGroup) afterElections(ctx context.Context, commit func()) {
 	step := min(m.detect()/5, 100*time.Millisecond)
 	ctx, cancel := context.WithTimeout(ctx, 15*step)
 	defer cancel()
-	for electing := m.othersElect(); electing; sleep(ctx, step) {
+	for electing := m.othersElect(); electing; wait.Sleep(ctx, step) {
 		electing = m.othersElect() && ctx.Err() == nil
 	}
 	select {

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // termGrace is the time between SIGTERM and SIGKILL. su and sudo need it to pass the signal on to their
@@ -23,8 +25,8 @@ func killGroup(pgid int) {
 		}
 	}
 	_ = syscall.Kill(-pgid, syscall.SIGKILL)
-	for pause := time.Millisecond; groupRuns(pgid); pause = min(2*pause, time.Second) {
-		time.Sleep(pause)
+	for n := 0; groupRuns(pgid); n++ {
+		time.Sleep(wait.Backoff(n, time.Millisecond, time.Second))
 	}
 }
 

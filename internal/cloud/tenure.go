@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // State says whether the provider points at the holder. The values are part of the peer protocol and the status.
@@ -158,7 +160,7 @@ func backoff(n int, limit time.Duration) time.Duration {
 	if n <= 0 {
 		return 0
 	}
-	return min(time.Second<<min(n, 10), limit)
+	return wait.Backoff(min(n, 10), time.Second, limit)
 }
 
 func (t *tenure) state() (State, error) {

@@ -19,6 +19,7 @@ import (
 	"github.com/godbus/dbus/v5"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 const (
@@ -85,8 +86,8 @@ func (c *conn) greet(ctx context.Context) error {
 	if !c.direct {
 		return c.bus.Hello()
 	}
-	for wait := time.Millisecond; ; wait = min(2*wait, time.Second) {
-		briefly, cancel := context.WithTimeout(ctx, wait)
+	for n := 0; ; n++ {
+		briefly, cancel := context.WithTimeout(ctx, wait.Backoff(n, time.Millisecond, time.Second))
 		err := c.manager().CallWithContext(briefly, "org.freedesktop.DBus.Peer.Ping", 0).Err
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
@@ -197,17 +198,8 @@ func retry(ctx context.Context, f func(*conn) error) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if !sleep(ctx, reconnectDelay) {
+		if !wait.Sleep(ctx, reconnectDelay) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

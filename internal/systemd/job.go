@@ -13,6 +13,7 @@ import (
 	"github.com/godbus/dbus/v5"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Start starts a unit and waits for the job, and for those of its parts. It fails unless the unit runs afterwards. If ctx
@@ -58,7 +59,7 @@ func (c *conn) start(ctx context.Context, unit string) (State, error) {
 		return State{}, err
 	}
 	s, err := c.state(ctx, unit)
-	for err == nil && s.Part != "" && s.Job != "" && sleep(ctx, reconnectDelay) { // a part may be ordered after its unit
+	for err == nil && s.Part != "" && s.Job != "" && wait.Sleep(ctx, reconnectDelay) { // a part may be ordered after its unit
 		s, err = c.state(ctx, unit)
 	}
 	switch {
@@ -127,7 +128,7 @@ func (c *conn) stop(ctx context.Context, unit string) error {
 		case s.Stopped() && s.Remains.Command == "" && !overdue:
 			// systemd does not signal the end of these processes. It forgets the time of the stop with the last one, so
 			// only a state that is read after the wait counts.
-			if overdue = !c.isWindingDown(ctx, unit); overdue || sleep(ctx, 2*reconnectDelay) {
+			if overdue = !c.isWindingDown(ctx, unit); overdue || wait.Sleep(ctx, 2*reconnectDelay) {
 				continue
 			}
 			fallthrough
@@ -135,7 +136,7 @@ func (c *conn) stop(ctx context.Context, unit string) error {
 			return refusal{s.Remains.Err(unit)}
 		case result != "" && result != "done" && result != "canceled":
 			return refusal{notStopped(unit, s)}
-		case result != "" && !sleep(ctx, reconnectDelay): // somebody starts it again
+		case result != "" && !wait.Sleep(ctx, reconnectDelay): // somebody starts it again
 			return ctx.Err()
 		}
 		result, err = c.runJob(ctx, "StopUnit", unit)

@@ -9,6 +9,8 @@ import (
 
 	sd "github.com/coreos/go-systemd/v22/dbus"
 	"github.com/godbus/dbus/v5"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Watch calls report with the state of a unit, at once and after each change, until ctx is done. While
@@ -18,10 +20,10 @@ import (
 // "failed" just before an automatic restart.
 func (Host) Watch(ctx context.Context, unit string, report func(State, error)) {
 	var processes vitality
-	for delay := reconnectDelay; ; delay = min(2*delay, time.Second) {
+	for failures := 0; ; failures++ {
 		err := attempt(ctx, func(c *conn) error {
 			return c.watch(ctx, unit, &processes, func(s State) {
-				delay = reconnectDelay
+				failures = 0
 				report(s, nil)
 			})
 		})
@@ -29,7 +31,7 @@ func (Host) Watch(ctx context.Context, unit string, report func(State, error)) {
 			return
 		}
 		report(State{}, err)
-		if !sleep(ctx, delay) {
+		if !wait.Sleep(ctx, wait.Backoff(failures, reconnectDelay, time.Second)) {
 			return
 		}
 	}

@@ -17,6 +17,14 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
+// Backoff returns the wait after n earlier attempts: first, doubled n times, but at most limit.
+func Backoff(n int, first, limit time.Duration) time.Duration {
+	for ; n > 0 && first < limit; n-- {
+		first *= 2
+	}
+	return min(first, limit)
+}
+
 // Signal wakes one goroutine, now or when it next waits. Signals that nobody has received yet count as one.
 type Signal chan struct{}
 

@@ -39,3 +39,11 @@ func TestBroadcastWakesOnlyThoseWhoWaitedBefore(t *testing.T) {
 	default:
 	}
 }
+
+func TestBackoffDoublesUpToItsLimit(t *testing.T) {
+	for n, want := range map[int]time.Duration{0: time.Second, 1: 2 * time.Second, 5: 32 * time.Second, 6: time.Minute, 1 << 30: time.Minute} {
+		if got := Backoff(n, time.Second, time.Minute); got != want {
+			t.Errorf("after %d attempts it waits %v, want %v", n, got, want)
+		}
+	}
+}

@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 const (
@@ -99,18 +100,9 @@ func (m *Monitor) Run(ctx context.Context) error {
 			told, due = version, time.Now().Add(interval(s))
 			m.cfg.Changed()
 		}
-		if !sleep(ctx, max(time.Second, s.Detect)) {
+		if !wait.Sleep(ctx, coalesce.Wait(max(time.Second, s.Detect))) {
 			return nil
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(coalesce.Wait(d)):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // runProbe runs the probe with that index until ctx ends.
@@ -32,11 +34,11 @@ func (m *Monitor) runProbe(ctx context.Context, i int) {
 		if suspect || len(found) == 0 {
 			set(found)
 		}
-		wait := max(p.Every, readiness.Interval)
+		pause := max(p.Every, readiness.Interval)
 		if suspect = len(found) > 0; suspect {
-			wait /= 5
+			pause /= 5
 		}
-		if !sleep(ctx, wait) {
+		if !wait.Sleep(ctx, coalesce.Wait(pause)) {
 			return
 		}
 	}
