@@ -74,7 +74,10 @@ func (d *decision) noteStopResult() {
 func (d *decision) noteObserved(e Observed) {
 	r := &d.Run
 	if r.Items = e.Items; e.Inherited && d.Policy.Service && r.Service == dirty.Unknown {
-		r.Service, r.Failure = dirty.MayRun, d.Hook.ownStopFailure()
+		if r.Service, r.Failure = dirty.MayRun, d.Hook.ownStopFailure(); r.Failure != "" && !d.Orders.Stopping {
+			r.Failure = "" // that hook may have failed long ago, when nobody waited for it
+			d.Hook.repeat()
+		}
 	}
 	r.Left = e.Inherited && !d.Policy.Service
 	if h := d.Hook; e.Recovered && h.Role == Master && h.OfUnits && d.serves() && d.Move.Stage == Staying {
