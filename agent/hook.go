@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // Role is this host's state as passed to the hooks, using keepalived's names.
@@ -206,6 +207,10 @@ func (s State) reason() string {
 		return "the lease was lost"
 	case s.Hook.Previous == Fault:
 		return "healthy again"
+	case s.Hook.Role == Stop:
+		return "stopping"
+	case s.Hook.Previous == Backup && s.Run.Service == dirty.MayRun:
+		return "the stop of the service is not verified yet"
 	case s.Hook.Previous == Backup:
 		return "the switchover to this host did not happen"
 	}
