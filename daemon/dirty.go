@@ -46,6 +46,7 @@ func (g *group) openDirty() {
 			g.cfg.Watchdog = &watchdog.System{Instance: g.cfg.settings().Socket}
 		}
 		g.host.dirty = dirty.NewKeeper(log, g.cfg.Boot, g.cfg.Watchdog, g.cfg.Log)
+		g.host.dirty.NoteCleanEnd(g.host.inherited.Clean)
 	}
 	g.units.Permit(nil)
 	g.dirty = g.host.dirty.Group(g.name, members, dirty.Config{

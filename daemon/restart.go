@@ -242,7 +242,7 @@ func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.R
 		if h.stops.Load() > 0 {
 			return nil, errors.New("it is stopping")
 		}
-		r := record{Outcome: outcome, Made: h.cfg.Now(), Detect: h.node.Detect(), Groups: make(map[string]*groupRecord)}
+		r := record{Outcome: outcome, Made: h.cfg.Now(), Detect: h.node.Detect(), Groups: make(map[string]*groupRecord), Clean: h.dirty.CleanProcess()}
 		for i, g := range groups {
 			election, resume := g.node.Suspend()
 			records[i].Election, r.Groups[g.name], undo = election, &records[i], append(undo, resume)

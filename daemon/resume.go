@@ -27,6 +27,8 @@ type record struct {
 	Made    lease.Instant           `json:"made"`
 	Detect  time.Duration           `json:"detect"` // in force, which the file may not say
 	Groups  map[string]*groupRecord `json:"groups"` // by name
+
+	Clean string `json:"clean,omitempty"` // see [dirty.Keeper.CleanProcess]; without a quorum, the log cannot say so
 }
 
 type groupRecord struct {

@@ -1,6 +1,7 @@
 package dirty
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -33,6 +34,8 @@ type Keeper struct {
 	basis     Record   // the last own record that own reflects
 	read      bool     // the leader has answered this process
 	attempted uint64   // the highest Number that this process has sent
+
+	endedClean string // the log's note may not be on the disk yet
 }
 
 // NewKeeper returns the keeper of a host. boot identifies its present boot, and may be empty.
@@ -86,15 +89,31 @@ func (k *Keeper) Run(ctx context.Context) error {
 // Close is called when all groups have ended. A clean host must say so, or it would be fenced once it is silent. If
 // the cluster does not record that before ctx is done, the next process on this host does.
 func (k *Keeper) Close(ctx context.Context) {
-	if k.flush(ctx) == nil {
+	if k.flush(ctx) != nil {
+		k.NoteCleanEnd(k.CleanProcess())
+	}
+}
+
+// CleanProcess returns this process's name in the record if it has written one and nothing may run here, or else "".
+// That holds for the process's end only if no agent acts any more.
+func (k *Keeper) CleanProcess() string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.attempted == 0 || len(k.own.runs(false)) > 0 {
+		return ""
+	}
+	return k.process
+}
+
+// NoteCleanEnd takes the last result of [Keeper.CleanProcess] of a process on this host. Nothing is inherited from its record.
+func (k *Keeper) NoteCleanEnd(process string) {
+	if process == "" {
 		return
 	}
 	k.mu.Lock()
-	clean := k.attempted > 0 && len(k.own.runs(false)) == 0
+	k.endedClean = process
 	k.mu.Unlock()
-	if clean {
-		k.log.SetEndedClean(k.process)
-	}
+	k.log.SetEndedClean(process)
 }
 
 // flush blocks until the log has this host's state, or ctx is done.
@@ -212,7 +231,7 @@ func (k *Keeper) follow(r Record) {
 		k.own.excuse(func(run Run) bool {
 			return slices.ContainsFunc(before.Runs, run.sameTenure) && !slices.ContainsFunc(r.Runs, run.sameTenure)
 		})
-	case r.Process != k.process && r.Process != k.log.EndedClean():
+	case r.Process != k.process && r.Process != cmp.Or(k.endedClean, k.log.EndedClean()):
 		rebooted := r.Boot != k.boot && r.Boot != "" && k.boot != ""
 		if rebooted {
 			k.own.lapse(r.Runs)

@@ -184,6 +184,25 @@ func TestCleanExitWithoutAQuorumIsRecordedByTheNextProcess(t *testing.T) {
 	}
 }
 
+func TestCleanStopWithoutAQuorumSurvivesARestartBeforeItsNoteIsStored(t *testing.T) {
+	for want, last := range map[string]Report{"": clean(), "vm1 silent": stopping()} {
+		inSite(t, func(s *site) {
+			s.vm1.tell("old", serving())
+			s.noLeader = true
+			s.vm1.tell("old", last)
+			process := s.vm1.keeper.CleanProcess()
+			s.vm1.start("first")
+			s.vm1.note = "earlier"
+			if s.vm1.keeper.NoteCleanEnd(process); (s.vm1.note == "earlier") != (want != "") {
+				s.t.Errorf("the note is %q", s.vm1.note)
+			}
+			s.vm1.note, s.noLeader = "", false
+			s.vm1.tell("new", unprobed())
+			s.vm1.inLog("new", want)
+		})
+	}
+}
+
 func TestKeeperWritesOnceThereIsALeader(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.noLeader, s.vm1.hosts = true, []string{"vm1"}

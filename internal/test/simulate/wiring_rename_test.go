@@ -128,7 +128,16 @@ func TestRenamedGroupFencesAHolderThatDoesNotReload(t *testing.T) {
 
 // vm1 stops its service while it has no quorum, and then its group gets another name.
 func TestRenamedGroupFencesNoHostWhoseCleanStopWasNotRecorded(t *testing.T) {
-	for name, restarts := range map[string]bool{"by a reload": false, "by a restart": true} {
+	for name, restart := range map[string]func(*rig, *vipd){
+		"by a reload":  nil,
+		"by a restart": func(_ *rig, d *vipd) { d.session.Stop() },
+		"by vipd restart": func(r *rig, _ *vipd) {
+			r.vm1.layout.Store(&beforeRename)
+			r.restartTaking(r.t, r.vm1, 0)
+			r.vm1.layout.Store(&afterRename)
+			r.vm1.restart()
+		},
+	} {
 		t.Run(name, func(t *testing.T) {
 			wired(t, Profile{Nodes: 3, Fenced: true}, func(r *rig) {
 				r.awaitService(r.vm1.in("web"))
@@ -138,9 +147,9 @@ func TestRenamedGroupFencesNoHostWhoseCleanStopWasNotRecorded(t *testing.T) {
 					h.layout.Store(&afterRename)
 				}
 				r.within(2*r.detect, "the service stops", func() bool { return !r.vm1.in("web").tenure().service })
-				if r.vm1.layout.Store(&afterRename); restarts {
+				if r.vm1.layout.Store(&afterRename); restart != nil {
 					d := r.vm1.session()
-					d.session.Stop()
+					restart(r, d)
 					r.within(15*time.Second, "vm1 restarts", func() bool { return r.vm1.session() != d })
 				}
 				r.vm2.reinstate()
