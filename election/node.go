@@ -204,7 +204,7 @@ func (n *Node) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = n.self
 	n.protocol.Timers(c)
-	c.SnapshotThreshold, c.TrailingLogs = 128, 64
+	c.SnapshotThreshold, c.TrailingLogs = snapshotThreshold, trailingEntries
 	c.ShutdownOnRemove = false
 	c.NoLegacyTelemetry = true
 	c.Logger = raftlog.New(n.log)
@@ -228,6 +228,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.downtimeTracker.stamp(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
 	n.background.Go(func() { n.catchUp(ctx) })
+	n.background.Go(func() { n.compactAtStart(ctx) })
 	n.background.Go(func() { n.compareLogs(ctx) })
 	routes := n.routes()
 	n.role.run(ctx, g, &n.background, routes)

@@ -1,0 +1,36 @@
+package election
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// Raft takes a snapshot when the log has snapshotThreshold entries more than the last one covers, and then keeps
+// trailingEntries for members that lag.
+const (
+	snapshotThreshold = 128
+	trailingEntries   = 64
+)
+
+// compactAtStart takes the snapshot that is due when the node starts. Raft itself looks at the log only after it has run for
+// two to four minutes. The log of a daemon that restarts more often would grow without limit, and each start reads all of it.
+func (n *Node) compactAtStart(ctx context.Context) {
+	covered, _ := n.view.Snapshot()
+	due := covered + snapshotThreshold
+	if n.view.LastIndex() < due || !n.changed.until(ctx, func() bool { return n.raft.AppliedIndex() >= due }) {
+		return
+	}
+	if !wait.Sleep(ctx, max(n.detect(), applyDelay)) { // the leases of all groups come first
+		return
+	}
+	n.afterElections(ctx, func() {
+		if err := n.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrRaftShutdown) {
+			n.log.Debug("the log is not shortened yet", zap.Error(err))
+		}
+	})
+}

@@ -1,0 +1,32 @@
+package election
+
+import (
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/election/lease"
+)
+
+func TestLogStaysShortOnAHostThatRestartsEveryFewSeconds(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, half)
+		const rounds, perRound = 8, 50
+		h := hosts[2]
+		for range rounds {
+			for i := range perRound {
+				hosts[0].node.SetCondition(Condition{Fitness: lease.Ready, Priority: 101 + i})
+				time.Sleep(50 * time.Millisecond)
+			}
+			if err := h.halt(); err != nil {
+				t.Fatal(err)
+			}
+			h.start()
+		}
+		time.Sleep(3 * time.Second)
+		first, _ := h.node.store.FirstIndex()
+		if last := h.node.view.LastIndex(); last < rounds*perRound || last-first > snapshotThreshold+trailingEntries+perRound {
+			t.Errorf("the log has the entries %d to %d", first, last)
+		}
+		haltAll(t, hosts)
+	})
+}
