@@ -25,7 +25,7 @@ the configuration.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			process, unusable := restart.Receive()
-			tuneRuntime(process.HasRecord())
+			tuneRuntime(c.Context(), process.HasRecord())
 			caught := sync.OnceValue(catchSignals)
 			if process.HasRecord() { // a SIGHUP may announce an edit that the load below misses
 				caught()

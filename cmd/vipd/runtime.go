@@ -1,10 +1,11 @@
 package main
 
 import (
+	"context"
 	"os"
 	"runtime"
-	"runtime/debug"
-	"time"
+
+	"github.com/vipd/vipd/internal/collector"
 )
 
 // minProcessors is the least number of goroutines that may run at once. Starting a script and the first moments of a write
@@ -13,12 +14,12 @@ const minProcessors = 4
 
 // tuneRuntime prepares Go's runtime for the daemon. After `vipd restart` the inherited leases are running out, and
 // collecting garbage while the heap is still growing would take an eighth of the time that is left.
-func tuneRuntime(restarted bool) {
+func tuneRuntime(ctx context.Context, restarted bool) {
 	if os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) < minProcessors {
 		runtime.GOMAXPROCS(minProcessors)
 	}
 	if restarted {
-		percent := debug.SetGCPercent(-1)
-		time.AfterFunc(time.Second/2, func() { debug.SetGCPercent(percent) })
+		collector.Postpone()
 	}
+	go collector.Run(ctx)
 }

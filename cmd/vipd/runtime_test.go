@@ -3,8 +3,8 @@ package main
 import (
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -13,7 +13,7 @@ func TestDaemonGetsEnoughProcessorsUnlessTheyAreSet(t *testing.T) {
 	for variable, want := range map[string]int{"": minProcessors, "1": 1} {
 		t.Setenv("GOMAXPROCS", variable)
 		runtime.GOMAXPROCS(1)
-		if tuneRuntime(false); runtime.GOMAXPROCS(0) != want {
+		if tuneRuntime(t.Context(), false); runtime.GOMAXPROCS(0) != want {
 			t.Errorf("GOMAXPROCS=%s: %d processors, want %d", variable, runtime.GOMAXPROCS(0), want)
 		}
 	}
@@ -22,12 +22,17 @@ func TestDaemonGetsEnoughProcessorsUnlessTheyAreSet(t *testing.T) {
 func TestGarbageCollectionResumesAfterARestart(t *testing.T) {
 	t.Setenv("GOMAXPROCS", "2")
 	defer debug.SetGCPercent(debug.SetGCPercent(150))
-	synctest.Test(t, func(t *testing.T) {
-		tuneRuntime(true)
-		during := debug.SetGCPercent(-1)
-		time.Sleep(time.Second)
-		if after := debug.SetGCPercent(150); during != -1 || after != 150 {
-			t.Errorf("GOGC is %d during the restart, and %d afterwards", during, after)
+	percent := func() uint64 {
+		sample := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		metrics.Read(sample)
+		return sample[0].Value.Uint64()
+	}
+	tuneRuntime(t.Context(), true)
+	for _, configured := range []bool{false, true} {
+		for end := time.Now().Add(time.Minute); (percent() == 150) != configured; time.Sleep(time.Millisecond) {
+			if time.Now().After(end) {
+				t.Fatalf("GOGC stays at %d", percent())
+			}
 		}
-	})
+	}
 }
