@@ -86,7 +86,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node 
 	n.peers.port = h.port.Lane("", access.expects)
 	h.beat = beat.New(beat.Config{Detect: n.detect(), Address: cfg.Address.String(), Now: cfg.Now, Dial: n.peers.connectBeats, Alarm: cfg.Alarm})
 	n.PKI = &PKI{
-		raftGroup: n.raftGroup, identity: h.identity, access: access, peers: n.peers, reporter: n.reporter, due: make(chan struct{}, 1),
+		raftGroup: n.raftGroup, identity: h.identity, access: access, peers: n.peers, reporter: n.reporter, due: make(chan struct{}, 1), groupDue: make(chan struct{}, 1),
 		registrar: &registrar{raftGroup: n.raftGroup, port: h.port, replicator: n.replicator, roster: h.roster, joiner: n.joiner},
 	}
 	h.dirty = &dirtyLog{raftGroup: n.raftGroup, member: n.reporter.member, replicator: n.replicator, background: &n.background}

@@ -45,7 +45,11 @@ func (n *Node) watchLease(ctx context.Context) {
 			signal(n.watched)
 			n.Holders.sinceChange() // records when the change was seen
 			n.Holders.logChange()
-			signal(n.PKI.due)
+			if n.raftGroup == n.host.cluster {
+				signal(n.PKI.due)
+			} else {
+				signal(n.PKI.groupDue)
+			}
 			signal(n.downtimeTracker.due)
 		}
 		lease := n.Lease()

@@ -29,6 +29,7 @@ type PKI struct {
 	peers     *peers
 	reporter  *reporter
 	due       chan struct{} // signalled when the replicated state may have changed
+	groupDue  chan struct{} // signalled when a named group has changed, which concerns no certificate
 }
 
 const (
@@ -40,11 +41,15 @@ const (
 // that are no longer trusted. On the leader, it also completes pending removals
 // and CA rotations.
 func (p *PKI) maintain(ctx context.Context) {
-	for {
-		if err := p.renew(); err != nil {
-			p.log.Warn("the certificate of this host can't be renewed", zap.Error(err))
+	periodic := time.NewTicker(trustInterval)
+	defer periodic.Stop()
+	for all := true; ; {
+		if all {
+			if err := p.renew(); err != nil {
+				p.log.Warn("the certificate of this host can't be renewed", zap.Error(err))
+			}
+			p.peers.port.Drop(p.stillTrusted)
 		}
-		p.peers.port.Drop(p.stillTrusted)
 		if p.leading() {
 			if err := p.registrar.complete(ctx); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
 				p.log.Warn("a removal or the replacement of the CA can't be completed", zap.Error(err))
@@ -52,7 +57,11 @@ func (p *PKI) maintain(ctx context.Context) {
 		}
 		select {
 		case <-p.due:
-		case <-time.After(trustInterval):
+			all = true
+		case <-p.groupDue:
+			all = false
+		case <-periodic.C:
+			all = true
 		case <-ctx.Done():
 			return
 		}
