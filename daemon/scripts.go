@@ -22,6 +22,7 @@ type scripts struct {
 
 // Start starts the units.
 func (x *scripts) Start(ctx context.Context) error {
+	x.g.node.YieldToOtherGroups(ctx)
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
 	return x.g.units.Start(ctx)
@@ -44,9 +45,12 @@ func (x *scripts) StopAfter(ctx context.Context) error {
 
 // Run runs the notify hook for a change of role.
 func (x *scripts) Run(ctx context.Context, role, previous agent.Role, term uint64, reason string) error {
+	if role == agent.Master {
+		x.g.node.YieldToOtherGroups(ctx)
+	}
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
-	return x.notify(ctx, hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.g.node.Status().Leader.Name})
+	return x.notify(ctx, hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.g.node.Outline().Leader.Name})
 }
 
 // notify runs the notify hooks. The caller holds x.notifying.
@@ -68,7 +72,7 @@ func (x *scripts) stopService(ctx context.Context, reason string, next hooks.Con
 	if x.last == string(agent.Stop) { // the daemon is shutting down
 		return x.lastErr, nil
 	}
-	e := hooks.Event{State: string(agent.Stop), Previous: x.last, Term: x.g.agent.State().Lease.Term, Reason: reason, Leader: x.g.node.Status().Leader.Name}
+	e := hooks.Event{State: string(agent.Stop), Previous: x.last, Term: x.g.agent.State().Lease.Term, Reason: reason, Leader: x.g.node.Outline().Leader.Name}
 	if err := x.notify(ctx, e); err != nil {
 		ofHooks = fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)
 	}
@@ -79,7 +83,7 @@ func (x *scripts) stopService(ctx context.Context, reason string, next hooks.Con
 // Prepare runs the prepare script, which warms the service up.
 func (x *scripts) Prepare(ctx context.Context, reason string) error {
 	x.g.units.Allow()
-	s := x.g.node.Status()
+	s := x.g.node.Outline()
 	return x.g.cfg.Scripts.Prepare(ctx, hooks.Event{Term: s.Term, Reason: reason, Leader: s.Leader.Name})
 }
 

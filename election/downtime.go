@@ -74,6 +74,7 @@ func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 	if !t.Held {
 		w.why = cmp.Or(t.Why, w.why)
 	} else {
+		w.boundIn.Store(t.Term)
 		w.hold(t, now)
 		w.sight(t)
 	}

@@ -46,6 +46,7 @@ type raftGroup struct {
 	changed      broadcast // sent when the replicated state, raft's state, the leader or the lease changes
 	resumed      resumption
 	compared     atomic.Uint64 // the last term in which this log was found to agree with the leader's
+	boundIn      atomic.Uint64 // the last term in which this host has held the VIPs
 	overwritten  atomic.Bool   // see [overwriteGuard]
 	admitted     sync.Map      // raft.ServerID → lease.Instant: when this leader admitted the member
 }

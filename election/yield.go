@@ -10,28 +10,43 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// Groups fail over together, and share the CPU and the disk. So what a winner writes yields to the other elections.
+// Groups fail over together, and share the CPU and the disk. So what a winner writes and starts yields to the others.
 
-// yieldingLog delays a new leader's first entry while other groups on this host are still electing a leader after the
-// same failure. Their votes need the disks, and this group has its lease already. Everything else that a new leader
-// writes queues behind that entry. A group with fencing does not wait, since it needs a commit to bind its VIPs.
+// yieldingLog delays a new leader's first entry while other groups on this host are still electing a leader or binding
+// their VIPs after the same failure. They need the disks and the CPU, and this group has its lease already. Everything
+// else that a new leader writes queues behind that entry. A group with fencing does not wait, since it needs a commit to
+// bind its VIPs.
 type yieldingLog struct {
 	raft.LogStore
 	group *raftGroup
 }
 
-// electionPoll is how often a delayed entry checks on the other groups.
+// electionPoll is how often a group that yields checks on the other groups.
 const electionPoll = 20 * time.Millisecond
 
 // StoreLogs writes entries to the log. It waits for at most T/2, and half a second.
 func (l yieldingLog) StoreLogs(logs []*raft.Log) error {
-	if m := l.group; len(logs) == 1 && logs[0].Type == raft.LogNoop && m.view.Leading(logs[0].Term) && !m.settings.Load().Fences && m.hasJustLostLeader() {
-		end := m.now().Add(min(m.detect()/2, 500*time.Millisecond))
-		for m.now() < end && m.othersElect() {
-			time.Sleep(min(electionPoll, m.detect()/25))
-		}
+	if m := l.group; len(logs) == 1 && logs[0].Type == raft.LogNoop && m.view.Leading(logs[0].Term) && !m.settings.Load().Fences {
+		m.yield(context.Background(), min(m.detect()/2, 500*time.Millisecond))
 	}
 	return l.LogStore.StoreLogs(logs)
+}
+
+// YieldToOtherGroups blocks while other groups on this host are electing a leader or binding their VIPs after the same failure
+// as this one, for at most T/5 and 100 ms. Call it before starting a service, which would compete with them for the CPU.
+func (n *Node) YieldToOtherGroups(ctx context.Context) {
+	n.yield(ctx, min(n.detect()/5, 100*time.Millisecond))
+}
+
+func (m *raftGroup) yield(ctx context.Context, limit time.Duration) {
+	if !m.hasJustLostLeader() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for ctx.Err() == nil && m.othersFailOver() {
+		wait.Sleep(ctx, min(electionPoll, m.detect()/25))
+	}
 }
 
 // maxFirstCommits is how many groups on a host may be in [raftGroup.afterElections] at once. More would delay the heartbeats.
@@ -43,8 +58,8 @@ func (m *raftGroup) afterElections(ctx context.Context, commit func()) {
 	step := min(m.detect()/5, 100*time.Millisecond)
 	ctx, cancel := context.WithTimeout(ctx, 15*step)
 	defer cancel()
-	for electing := m.othersElect(); electing; wait.Sleep(ctx, step) {
-		electing = m.othersElect() && ctx.Err() == nil
+	for m.othersFailOver() && ctx.Err() == nil {
+		wait.Sleep(ctx, step)
 	}
 	select {
 	case m.host.firstCommits <- struct{}{}:
@@ -54,11 +69,16 @@ func (m *raftGroup) afterElections(ctx context.Context, commit func()) {
 	commit()
 }
 
-// othersElect asks the candidates first. Each question takes the lock of a lease, and many groups ask at once.
-func (m *raftGroup) othersElect() bool {
+// othersFailOver asks the candidates first. Each question takes the lock of a lease, and many groups ask at once.
+func (m *raftGroup) othersFailOver() bool {
 	others := slices.DeleteFunc(m.host.logs(), func(other *raftGroup) bool { return other == m })
 	return slices.ContainsFunc(others, func(o *raftGroup) bool { return o.raft.State() == raft.Candidate && o.isElecting() }) ||
-		slices.ContainsFunc(others, (*raftGroup).isElecting)
+		slices.ContainsFunc(others, (*raftGroup).isBinding) || slices.ContainsFunc(others, (*raftGroup).isElecting)
+}
+
+// isBinding reports whether this member has won a failover and can bind its VIPs at once, but has not done so yet.
+func (m *raftGroup) isBinding() bool {
+	return m.raft.State() == raft.Leader && m.boundIn.Load() != m.raft.CurrentTerm() && !m.settings.Load().Fences && m.hasJustLostLeader()
 }
 
 // hasJustLostLeader reports whether the last contact with another leader is as old as it is during a failover.

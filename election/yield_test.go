@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/election/cluster"
 )
 
 func TestLeaseBeginsBeforeTheFirstEntryIsWritten(t *testing.T) {
@@ -82,6 +84,63 @@ func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 		}
 		if time.Sleep(half / 2); !recorded() {
 			t.Error("the holder of web is not recorded")
+		}
+		for _, h := range hosts {
+			h.stopAll()
+		}
+	})
+}
+
+func TestFirstEntryWaitsUntilOtherGroupsHaveBoundTheirVIPs(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, hosts := formGroups(t, 3, "web")
+		for _, h := range hosts {
+			h.node.Set(Settings{Groups: []string{"web"}})
+			h.in("web").Set(Settings{})
+		}
+		old := awaitHolderOf(t, "web", hosts)
+		time.Sleep(time.Minute)
+		others := slices.DeleteFunc(slices.Clone(hosts), func(h *inGroups) bool { return h == old })
+		last := old.in("web").raft.LastIndex()
+		w.isolate(old.cfg.Address.String(), true)
+		next := awaitHolderOf(t, "web", others)
+		await(t, "the same host has the default group's lease", func() bool { return next.node.Lease().Held })
+		if time.Sleep(half / 5); next.in("web").raft.LastIndex() != last {
+			t.Error("web has written to its log before the default group has bound its VIPs")
+		}
+		next.node.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
+		if time.Sleep(half / 10); next.in("web").raft.CommitIndex() <= last {
+			t.Error("web still waits after that")
+		}
+		for _, h := range hosts {
+			h.stopAll()
+		}
+	})
+}
+
+func TestServiceWaitsBrieflyForTheVIPsOfOtherGroups(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, hosts := formGroups(t, 3, "web")
+		for _, h := range hosts {
+			h.node.Set(Settings{Groups: []string{"web"}})
+		}
+		waits := func(n *Node) time.Duration {
+			began := time.Now()
+			n.YieldToOtherGroups(t.Context())
+			return time.Since(began)
+		}
+		old := awaitHolderOf(t, "web", hosts)
+		if time.Sleep(time.Minute); waits(old.in("web")) != 0 {
+			t.Error("web waits without a failover")
+		}
+		w.isolate(old.cfg.Address.String(), true)
+		next := awaitHolderOf(t, "web", slices.DeleteFunc(slices.Clone(hosts), func(h *inGroups) bool { return h == old }))
+		if d := waits(next.in("web")); d != half/5 {
+			t.Errorf("web has waited %s for a group that binds nothing, want %s", d, half/5)
+		}
+		next.node.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
+		if d := waits(next.in("web")); d != 0 {
+			t.Errorf("web has waited %s after the other group has bound its VIPs", d)
 		}
 		for _, h := range hosts {
 			h.stopAll()
