@@ -127,7 +127,7 @@ func (h *localHost) route(r *router) {
 	apiSetDetect.handle(r, h.roster.changeDetect)
 	apiDetect.handle(r, func(ctx context.Context, _ none) (cluster.Timing, error) { return h.roster.settledTiming(ctx) })
 	apiDetectStep.handle(r, func(context.Context, none) (hostTiming, error) {
-		return hostTiming{Latest: h.timing.latest(), Applied: *h.timing.applied.Load()}, nil
+		return hostTiming{Latest: h.latestTiming(), Applied: *h.timing.applied.Load()}, nil
 	})
 	apiDetectApplied.handle(r, h.timing.answerEarlierLeader)
 	apiRaftDetect.handle(r, h.timing.handleRaftDetect)

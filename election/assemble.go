@@ -17,7 +17,7 @@ import (
 func (h *localHost) assemble(cfg Config) *Node {
 	identity := h.identity
 	detect, bound := h.timing.detect, h.timing.bound
-	n := &Node{watched: make(chan struct{}, 1), identity: identity}
+	n := &Node{host: h, watched: make(chan struct{}, 1), identity: identity}
 	n.store = datadir.NewStore(cfg.Disk, bound, cfg.Log, func(hangs bool) { // called inside a write
 		n.protocol.SetHanging(hangs)
 		signal(n.watched)
@@ -26,7 +26,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 	id := identity.get().ID
 	self, view := raft.ServerID(id), lease.NewView(n.store)
 	n.raftGroup = &raftGroup{
-		host: h, self: self, name: cfg.Name, address: cfg.Address, data: n.store, now: cfg.Now, log: cfg.Log,
+		local: h.hostState, self: self, name: cfg.Name, address: cfg.Address, data: n.store, now: cfg.Now, log: cfg.Log,
 		namesAtStart: sync.OnceValue(n.store.Names),
 		machine:      cluster.NewMachine(func() { n.applied.send(); n.changed.send() }),
 		view:         view, protocol: newProtocol(cfg, self, bound, view),
@@ -48,7 +48,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 	}
 	n.Mover = &Mover{raftGroup: n.raftGroup, replicator: n.replicator, reporter: n.reporter, peers: n.peers}
 	n.Holders = &Holders{raftGroup: n.raftGroup, replicator: n.replicator}
-	n.Witness = &Witness{raftGroup: n.raftGroup, replicator: n.replicator, peers: n.peers, store: n.store}
+	n.Witness = &Witness{raftGroup: n.raftGroup, replicator: n.replicator, peers: n.peers, store: n.store, openStore: h.openStore}
 	n.membership.witness = n.Witness
 	n.downtimeTracker = &downtimeTracker{
 		raftGroup: n.raftGroup, reporter: n.reporter, replicator: n.replicator, peers: n.peers, disk: cfg.Disk, started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
@@ -62,9 +62,10 @@ func (h *localHost) assemble(cfg Config) *Node {
 // port does not accept connections yet, because the node must read its log to
 // know which hosts to admit.
 func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node {
-	h := &localHost{identity: &ownIdentity{id: id}, groups: new(groups), openStore: cfg.Store, firstCommits: make(chan struct{}, maxFirstCommits)}
+	h := &localHost{hostState: &hostState{identity: &ownIdentity{id: id}, groups: new(groups), firstCommits: make(chan struct{}, maxFirstCommits)}, openStore: cfg.Store}
 	h.timing = newTiming(h, cfg.Detect)
 	h.marks = newMarks(h, stored)
+	h.restore = h.marks.restoreState
 	n := h.assemble(cfg)
 	n.role = h
 	h.cluster, h.peers, h.voter, h.handlers = n.raftGroup, n.peers, n.Witness, &n.handlers
@@ -77,6 +78,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node 
 		claims: n.claims, left: left, forget: sync.OnceFunc(func() { close(left) }),
 	}
 	h.bootstrap = &bootstrap{raftGroup: n.raftGroup, identity: h.identity, peers: n.peers, joiner: n.joiner}
+	n.peers.ofHost, n.peers.secret = n.peers, h.bootstrap.secretKeys
 	access := &access{raftGroup: n.raftGroup}
 	h.port = link.New(link.Config{
 		Listener: cfg.Listener, Dial: cfg.Dial, Wire: cfg.Wire, Keys: n.peers.keys,
@@ -89,7 +91,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node 
 		raftGroup: n.raftGroup, identity: h.identity, access: access, peers: n.peers, reporter: n.reporter, due: make(chan struct{}, 1), groupDue: make(chan struct{}, 1),
 		registrar: &registrar{raftGroup: n.raftGroup, port: h.port, replicator: n.replicator, roster: h.roster, joiner: n.joiner},
 	}
-	h.dirty = &dirtyLog{raftGroup: n.raftGroup, member: n.reporter.member, replicator: n.replicator, background: &n.background}
+	h.dirty = &dirtyLog{raftGroup: n.raftGroup, member: n.reporter.member, replicator: n.replicator, peers: n.peers, handlers: h.handlers, background: &n.background}
 	h.joiner, h.claims, h.pki = n.joiner, n.claims, n.PKI
 	return n
 }
@@ -97,7 +99,8 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node 
 // newNamedGroup creates the node of a named group.
 func (h *localHost) newNamedGroup(g cluster.Group, cfg Config) *Node {
 	n := h.assemble(cfg)
-	n.group, n.role = g, &namedGroup{membership: n.membership, cluster: h.cluster, store: n.store}
+	n.group, n.role = g, &namedGroup{membership: n.membership, cluster: h.cluster, ofCluster: h.witness, store: n.store}
+	n.peers.ofHost, n.peers.secret = h.peers, h.peers.secret
 	n.joiner, n.claims, n.PKI = h.joiner, h.claims, h.pki
 	n.peers.port = h.port.Lane(g.ID, (&access{raftGroup: n.raftGroup}).expects)
 	return n

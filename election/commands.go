@@ -85,7 +85,7 @@ func (r *membership) commitFreeze(ctx context.Context, f *cluster.Freeze) error 
 
 // missedFreezes returns [cluster.Group.MissedFreezes] for the group of this node.
 func (r *membership) missedFreezes() uint64 {
-	g, _ := r.host.cluster.machine.State().Group(r.group.Name)
+	g, _ := r.local.cluster.machine.State().Group(r.group.Name)
 	return g.MissedFreezes
 }
 
@@ -99,7 +99,7 @@ func (r *membership) inheritFreeze(ctx context.Context) error {
 	if err := r.replicator.barrier(ctx); err != nil || !missed() { // a new leader may not have applied its log
 		return err
 	}
-	return r.commitFreeze(ctx, r.host.cluster.machine.State().Frozen)
+	return r.commitFreeze(ctx, r.local.cluster.machine.State().Frozen)
 }
 
 // Frozen returns the freeze as far as this host knows, or nil if the cluster is

@@ -41,7 +41,7 @@ func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
 	}
 	var step cluster.Timing
 	if !h.cluster.changed.until(ctx, func() bool {
-		step = h.timing.latest()
+		step = h.latestTiming()
 		return step.Number >= first.Number && step.Next == 0 && step == *h.timing.applied.Load()
 	}) {
 		return hint.New(fmt.Sprintf("the change to %s is not complete yet", detect), "it continues as soon as all hosts run; `vipd status` warns until it is complete")
@@ -56,7 +56,7 @@ func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
 // the roster, it runs on the leader.
 func (r *roster) settledTiming(ctx context.Context) (cluster.Timing, error) {
 	err := r.replicator.barrier(ctx)
-	return r.host.timing.latest(), err
+	return r.local.latestTiming(), err
 }
 
 // changeDetect begins or cancels a change.
@@ -95,7 +95,7 @@ const minDetect, maxDetect = 50 * time.Millisecond, time.Minute
 func (r *roster) completeDetectChanges(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := r.changed.wait()
-		step := r.host.timing.latest()
+		step := r.local.latestTiming()
 		if step.Next == 0 || !r.leading() {
 			select {
 			case <-changed:
@@ -159,7 +159,7 @@ func allowsEnrolment(now cluster.Timing, detect time.Duration) error {
 // checkDetectCurrent returns an error if a joining host got its certificate before the last change of detect: the host
 // would keep promises of the old length.
 func (r *roster) checkDetectCurrent(m cluster.Member) error {
-	switch now := r.host.timing.latest(); {
+	switch now := r.local.latestTiming(); {
 	case now.Number == 0, r.inConfiguration(raft.ServerID(m.ID)):
 		return nil
 	case now.Next != 0:

@@ -120,7 +120,7 @@ func (t *timing) keepLongerTimeouts(ctx context.Context) {
 		case raftDetect = <-t.raftDetect:
 			expired = time.After(longerTimeoutsLast)
 		case <-expired:
-			if step := t.latest(); step.Next != 0 || step != *t.applied.Load() {
+			if step := t.host.latestTiming(); step.Next != 0 || step != *t.applied.Load() {
 				expired = time.After(longerTimeoutsLast)
 				continue
 			}

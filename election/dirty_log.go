@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -44,13 +45,15 @@ type dirtyLog struct {
 	*raftGroup
 	member       cluster.Member
 	replicator   *replicator
+	peers        *peers
+	handlers     *atomic.Pointer[Handlers]
 	background   *sync.WaitGroup
 	reservations dirty.Reservations
 }
 
 func (l *dirtyLog) Self() dirty.Writer {
 	m := l.member
-	return dirty.Writer{ID: m.ID, Name: m.Name, Address: m.Address, Machine: l.host.identity.get().Machine, Version: m.Version}
+	return dirty.Writer{ID: m.ID, Name: m.Name, Address: m.Address, Machine: l.local.identity.get().Machine, Version: m.Version}
 }
 
 func (l *dirtyLog) Changed() <-chan struct{} { return l.changed.wait() }
@@ -66,7 +69,7 @@ func (l *dirtyLog) Records() (all []dirty.Record) {
 }
 
 func (l *dirtyLog) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
-	all, err := apiWriteDirty.callLeader(ctx, l.host.peers, r)
+	all, err := apiWriteDirty.callLeader(ctx, l.peers, r)
 	return all, earlier(err)
 }
 
@@ -97,7 +100,7 @@ func (l *dirtyLog) route(r *router) {
 		return l.reservations.Reserve(callerOf(ctx).ID, x.Host, x.Group, x.During, l.hasQuorumWithout), nil
 	})
 	apiAskDirty.handle(r, func(_ context.Context, q dirty.Question) (dirty.Answer, error) {
-		if h := l.host.handlers.Load().Dirty; h != nil {
+		if h := l.handlers.Load().Dirty; h != nil {
 			return h.Answer(q), nil
 		}
 		return dirty.Answer{}, errUnsupported

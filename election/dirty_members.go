@@ -33,18 +33,19 @@ type dirtyMembers struct {
 	*raftGroup
 	holders  *Holders
 	peers    *peers
+	claims   *claims
 	handlers *atomic.Pointer[Handlers]
 }
 
 func (n *Node) dirtyMembers() dirtyMembers {
-	return dirtyMembers{n.raftGroup, n.Holders, n.peers, &n.handlers}
+	return dirtyMembers{n.raftGroup, n.Holders, n.peers, n.claims, &n.handlers}
 }
 
 func (d dirtyMembers) Peers() (all []dirty.Peer) {
 	for _, s := range d.view.Configuration().Servers {
 		if s.ID != d.self && !lease.IsStored(s.ID) {
 			_, m, _ := d.find(string(s.ID))
-			if known, ok := d.host.cluster.machine.State().Member(m.ID); ok { // a new group has no record of a silent host
+			if known, ok := d.local.cluster.machine.State().Member(m.ID); ok { // a new group has no record of a silent host
 				m.Name, m.Version = known.Name, known.Version
 			}
 			all = append(all, dirty.Peer{
@@ -67,7 +68,7 @@ func lastTermOf(history cluster.History, name string) uint64 {
 
 func (d dirtyMembers) Scope() dirty.Scope {
 	st := d.machine.State()
-	s := dirty.Scope{Claimed: d.host.claims.get()[d.group.Name], Hosts: []string{d.name}, Leader: string(d.leader()), Term: d.raft.CurrentTerm(), Detect: d.detect()}
+	s := dirty.Scope{Claimed: d.claims.get()[d.group.Name], Hosts: []string{d.name}, Leader: string(d.leader()), Term: d.raft.CurrentTerm(), Detect: d.detect()}
 	for _, prefix := range d.settings.Load().Addresses {
 		address, _, _ := strings.Cut(prefix, "/")
 		s.Bound = append(s.Bound, address)

@@ -71,7 +71,7 @@ func (r *registrar) checkRequest(from caller, a enrolRequest) error {
 
 func (r *registrar) certify(ctx context.Context, from caller, a enrolRequest) (enrolResponse, error) {
 	now, st := time.Now(), r.machine.State()
-	t := r.host.timing.latest()
+	t := r.local.latestTiming()
 	e := cluster.Enrolment{ID: a.ID, Timing: t.Number, Time: now, Expires: now.Add(cluster.EnrolmentLasts)}
 	if from.Protocol != trust.Form {
 		e.Token = a.TokenID

@@ -58,7 +58,7 @@ func (r *roster) leaderConfirms(ctx context.Context, group *raftGroup) bool {
 // group may carry out one that the cluster has already cancelled.
 func (r *membership) settledServers(ctx context.Context, _ none) (servers []raft.Server, err error) {
 	err = r.change(ctx, func() error {
-		if r.host.cluster.machine.State().Leaving != "" {
+		if r.local.cluster.machine.State().Leaving != "" {
 			return errors.New("a member is being removed")
 		}
 		last := r.raft.LastIndex()

@@ -165,7 +165,7 @@ var errLeaving = errors.New("this host is leaving the cluster")
 // Preempt asks the leader to hand over to this host. It blocks until the leader has handed over or
 // refuses. A host that is leaving the cluster does not ask: it has just handed over.
 func (v *Mover) Preempt(ctx context.Context, reason string) error {
-	if v.host.isLeaving() {
+	if v.local.isLeaving() {
 		return errLeaving
 	}
 	_, err := v.Move(ctx, Move{Target: string(v.self), Reason: reason})

@@ -16,11 +16,11 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// localHost is what all groups on this host share: identity, port, heartbeats and membership of the cluster. It is also
+// localHost is what all nodes on this host share: identity, port, heartbeats and membership of the cluster. It is also
 // the [role] of the default group, with which it starts and stops.
 type localHost struct {
-	cluster  *raftGroup // the default group, whose log carries the cluster-wide state
-	peers    *peers     // of the default group, like the next two
+	*hostState
+	peers    *peers // of the default group, like the next two
 	voter    *Witness
 	handlers *atomic.Pointer[Handlers]
 
@@ -28,8 +28,6 @@ type localHost struct {
 	joiner    *joiner
 	claims    *claims
 	dirty     *dirtyLog
-	groups    *groups
-	identity  *ownIdentity
 	port      *link.Port
 	beat      *beat.Beat
 	roster    *roster
@@ -37,11 +35,6 @@ type localHost struct {
 	timing    *timing
 	marks     *marks
 	openStore func(url string) (store.Register, error) // see Config.Store
-
-	removed atomic.Int64 // the [lease.Instant] of the last call of noteRemoved; 0 if none
-	leaving atomic.Bool  // see [joiner.Leave]
-
-	firstCommits chan struct{} // semaphore, see [raftGroup.afterElections]
 }
 
 func (h *localHost) load() { h.pki.access.removedAtStart = h.identity.store.Removed() }
@@ -59,9 +52,6 @@ func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync
 	background.Go(func() { h.timing.follow(ctx) })
 	background.Go(func() { h.timing.keepLongerTimeouts(ctx) })
 }
-
-// logs returns the default group and the named groups that are running.
-func (h *localHost) logs() []*raftGroup { return append(h.groups.all(), h.cluster) }
 
 func (h *localHost) close() {
 	h.beat.Close()

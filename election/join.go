@@ -264,8 +264,8 @@ func (j *joiner) Leave(ctx context.Context, handOverAll func(context.Context) er
 	if !j.isMember() && j.identity.get().Cluster == "" {
 		return cluster.ErrNotMember
 	}
-	j.host.leaving.Store(true)
-	defer j.host.leaving.Store(false)
+	j.local.leaving.Store(true)
+	defer j.local.leaving.Store(false)
 	if err := handOverAll(ctx); err != nil {
 		return err
 	}

@@ -28,10 +28,13 @@ type Maintenance struct {
 	*raftGroup
 	replicator *replicator
 	peers      *peers
+	version    string // of this host
 }
 
 // Maintenance returns that of this node's group.
-func (n *Node) Maintenance() Maintenance { return Maintenance{n.raftGroup, n.replicator, n.peers} }
+func (n *Node) Maintenance() Maintenance {
+	return Maintenance{n.raftGroup, n.replicator, n.peers, n.reporter.member.Version}
+}
 
 // Halt returns who has stopped the service and when, or nil, as far as this host has applied the log. An order that a later
 // entry ends does not count, so the replay after a restart stops nothing. It does not block.
@@ -75,8 +78,8 @@ func (m Maintenance) SetHalted(ctx context.Context, halted bool) error {
 	if !halted {
 		return apiHalt.callLeader(ctx, m.peers, nil)
 	}
-	for _, o := range m.host.cluster.machine.State().Members {
-		if own := m.host.dirty.member.Version; o.Version != own && o.Address != cluster.StoredAddress {
+	for _, o := range m.local.cluster.machine.State().Members {
+		if own := m.version; o.Version != own && o.Address != cluster.StoredAddress {
 			return hint.New(o.Name+" runs another version of vipd, and might start the service", "install the same version on all hosts")
 		}
 	}

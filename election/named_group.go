@@ -22,8 +22,9 @@ import (
 // group, one step at a time.
 type namedGroup struct {
 	*membership
-	cluster *raftGroup
-	store   *datadir.Store
+	ofCluster func() cluster.Witness // the default group's witness
+	cluster   *raftGroup
+	store     *datadir.Store
 }
 
 func (*namedGroup) load() {}
@@ -34,11 +35,11 @@ func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *sync.WaitGro
 	g.Go(func() error { r.syncMembersLoop(ctx); return nil })
 }
 
-func (r *namedGroup) close() { r.host.groups.remove(r.raftGroup) }
+func (r *namedGroup) close() { r.local.groups.remove(r.raftGroup) }
 
 // removeData leaves the log to [localHost.removeData].
 func (r *namedGroup) removeData() error {
-	r.host.groups.leave(r.store)
+	r.local.groups.leave(r.store)
 	return nil
 }
 
@@ -47,7 +48,7 @@ func (r *namedGroup) mayVote(waiting []raft.ServerID) []raft.ServerID {
 	return slices.DeleteFunc(waiting, func(id raft.ServerID) bool { return !r.cluster.isVoter(id) })
 }
 
-func (r *namedGroup) witness() cluster.Witness { return r.host.witness().For(r.group.ID) }
+func (r *namedGroup) witness() cluster.Witness { return r.ofCluster().For(r.group.ID) }
 
 func (r *namedGroup) paused(id datadir.Identity) bool {
 	return slices.Contains(id.PausedIn, r.group.ID)

@@ -100,6 +100,7 @@ type Node struct {
 	PKI     *PKI
 	Witness *Witness // the object-store witness
 
+	host       *localHost
 	store      *datadir.Store
 	identity   *ownIdentity
 	peers      *peers

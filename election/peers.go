@@ -13,20 +13,22 @@ import (
 // peers calls the other members on behalf of one group. Its methods run on every host.
 type peers struct {
 	*raftGroup
-	port *link.Lane
+	port   *link.Lane
+	ofHost *peers // those of the default group
+	secret func() *trust.Credentials
 }
 
 // in returns the peers to use for RPCs of scope s.
 func (p *peers) in(s scope) *peers {
 	if s == perHost {
-		return p.host.peers
+		return p.ofHost
 	}
 	return p
 }
 
 // keys returns this host's handshake credentials.
 func (p *peers) keys() trust.Keys {
-	return trust.Keys{Member: p.host.identity.get().Credentials, Secret: p.host.bootstrap.secretKeys()}
+	return trust.Keys{Member: p.local.identity.get().Credentials, Secret: p.secret()}
 }
 
 func (p *peers) as(protocol string, keys trust.Keys) client {
@@ -54,9 +56,9 @@ func (p *peers) callLeader(ctx context.Context, r route, in, out any) error {
 // checkMember returns an error if this host is not in a cluster.
 func (p *peers) checkMember() error {
 	switch {
-	case p.host.identity.get().Cluster == "":
+	case p.local.identity.get().Cluster == "":
 		return cluster.ErrNotMember
-	case p.host.isRemoved():
+	case p.local.isRemoved():
 		return cluster.ErrWasRemoved
 	}
 	return nil

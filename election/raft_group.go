@@ -24,7 +24,7 @@ import (
 // raftGroup is this host's instance of one Raft group, shared by all components
 // of a node. Its methods run on every host.
 type raftGroup struct {
-	host    *localHost
+	local   *hostState
 	role    role
 	group   cluster.Group // the zero value for the default group
 	self    raft.ServerID

@@ -36,11 +36,11 @@ func (h *localHost) noteRemoved() {
 }
 
 // isLeaving reports whether this host is leaving the cluster voluntarily.
-func (h *localHost) isLeaving() bool { return h.leaving.Load() }
+func (h *hostState) isLeaving() bool { return h.leaving.Load() }
 
 // isRemoved reports whether this host was told of its removal and has not heard
 // from a leader since.
-func (h *localHost) isRemoved() bool {
+func (h *hostState) isRemoved() bool {
 	heard, _ := h.cluster.protocol.LastHeard()
 	told := lease.Instant(h.removed.Load())
 	return told != 0 && told >= heard

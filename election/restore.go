@@ -64,8 +64,8 @@ func (m *raftGroup) summarize() logSummary {
 }
 
 func (m *raftGroup) expectedVoters() (voters []voterAddress) {
-	if told := m.host.marks.restoreState().Voters; m.Restored() && m != m.host.cluster {
-		return m.host.cluster.expectedVoters()
+	if told := m.local.restore().Voters; m.Restored() && m != m.local.cluster {
+		return m.local.cluster.expectedVoters()
 	} else if m.Restored() && len(told) > 0 {
 		return told
 	}
@@ -88,7 +88,7 @@ func (h *localHost) summarizeLogs() map[string]logSummary {
 // Restored reports whether this host's data directory was restored from a backup, and this group's log has
 // not caught up.
 func (m *raftGroup) Restored() bool {
-	r := m.host.marks.restoreState()
+	r := m.local.restore()
 	return r.All || slices.Contains(r.Groups, m.group.ID)
 }
 

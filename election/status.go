@@ -76,7 +76,7 @@ func (n *Node) diagnose(s cluster.Status, st cluster.State) []diag.Diagnostic {
 	if trouble := n.store.Trouble(); len(trouble) > 0 {
 		all = append(all, diag.DiskTrouble(n.name, strings.Join(trouble, "; ")))
 	}
-	if step := n.host.timing.latest(); step.Next != 0 {
+	if step := n.host.latestTiming(); step.Next != 0 {
 		all = append(all, diag.DetectChanging(step.Detect, step.Next))
 	}
 	if other, taken := st.Namesake(cluster.Member{ID: s.ID, Name: n.name}); taken {

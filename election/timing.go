@@ -48,24 +48,12 @@ func durations(step cluster.Timing) (detect, bound time.Duration) {
 	return step.Shorter(), step.Longer()
 }
 
-// latest returns the newest step that this host knows, from its disk or its log.
-func (t *timing) latest() cluster.Timing {
-	id := t.host.identity.get()
-	switch logged := t.host.cluster.machine.State().Timing; {
-	case logged.Number > id.Timing.Number:
-		return logged
-	case id.Timing.Number > 0:
-		return id.Timing
-	}
-	return cluster.Timing{Detect: id.Detect}
-}
-
 // follow applies each new step until ctx ends. The disk may hang.
 func (t *timing) follow(ctx context.Context) {
 	n := t.host.cluster
 	for ctx.Err() == nil {
 		changed := n.changed.wait()
-		if t.latest().Number == t.applied.Load().Number {
+		if t.host.latestTiming().Number == t.applied.Load().Number {
 			select {
 			case <-changed:
 			case <-ctx.Done():
@@ -84,7 +72,7 @@ func (t *timing) follow(ctx context.Context) {
 // has joined later finds outdated steps in its log.
 func (t *timing) store(ctx context.Context) error {
 	h := t.host
-	if t.latest().Number == h.identity.get().Timing.Number {
+	if t.host.latestTiming().Number == h.identity.get().Timing.Number {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*h.cluster.protocol.RaftDetect())
@@ -138,4 +126,4 @@ func (m *raftGroup) applyTimeouts() {
 func (n *Node) Detect() time.Duration { return n.detect() }
 
 // Timing returns the cluster's detect as far as this host knows. It is zero on a host without a cluster.
-func (n *Node) Timing() cluster.Timing { return n.host.timing.latest() }
+func (n *Node) Timing() cluster.Timing { return n.host.latestTiming() }

@@ -22,6 +22,7 @@ import (
 // all members can reach. Its exported methods may be called on any host.
 type Witness struct {
 	*raftGroup
+	openStore  func(url string) (store.Register, error) // see Config.Store
 	replicator *replicator
 	peers      *peers
 	store      *datadir.Store
@@ -58,7 +59,7 @@ func (w *Witness) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for {
-		changed := w.host.cluster.changed.wait()
+		changed := w.local.cluster.changed.wait()
 		w.refresh(ctx, &running)
 		select {
 		case <-changed:
@@ -131,10 +132,10 @@ func (w *Witness) findInLog(id string) (found cluster.Witness) {
 var errNoStore = hint.New("this host was built to reach no store", "give witness.credentials_file, or an identity that may read and write the object")
 
 func (w *Witness) register(at string) (store.Register, error) {
-	if w.host.openStore == nil {
+	if w.openStore == nil {
 		return nil, errNoStore
 	}
-	return w.host.openStore(at)
+	return w.openStore(at)
 }
 
 // caughtUp reports whether all other voting hosts have all committed entries.

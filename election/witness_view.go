@@ -63,6 +63,6 @@ func (n *Node) tryStoreOn(ctx context.Context, s raft.Server, at string) error {
 
 // HadOne reports whether the cluster has ever had an object-store witness.
 func (w *Witness) HadOne() bool {
-	now := w.host.cluster.machine.State().Witness
+	now := w.local.cluster.machine.State().Witness
 	return now.ID != "" || now.Removed
 }

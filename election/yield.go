@@ -62,8 +62,8 @@ func (m *raftGroup) afterElections(ctx context.Context, commit func()) {
 		wait.Sleep(ctx, step)
 	}
 	select {
-	case m.host.firstCommits <- struct{}{}:
-		defer func() { <-m.host.firstCommits }()
+	case m.local.firstCommits <- struct{}{}:
+		defer func() { <-m.local.firstCommits }()
 	case <-ctx.Done():
 	}
 	commit()
@@ -71,7 +71,7 @@ func (m *raftGroup) afterElections(ctx context.Context, commit func()) {
 
 // othersFailOver asks the candidates first. Each question takes the lock of a lease, and many groups ask at once.
 func (m *raftGroup) othersFailOver() bool {
-	others := slices.DeleteFunc(m.host.logs(), func(other *raftGroup) bool { return other == m })
+	others := slices.DeleteFunc(m.local.logs(), func(other *raftGroup) bool { return other == m })
 	return slices.ContainsFunc(others, func(o *raftGroup) bool { return o.raft.State() == raft.Candidate && o.isElecting() }) ||
 		slices.ContainsFunc(others, (*raftGroup).isBinding) || slices.ContainsFunc(others, (*raftGroup).isElecting)
 }

@@ -1,0 +1,36 @@
+package election
+
+import (
+	"sync/atomic"
+
+	"github.com/vipd/vipd/election/cluster"
+)
+
+// hostState is all that the parts of a group know of their host. It does not lead to the [localHost], which only a
+// [Node] and the host's own parts can reach.
+type hostState struct {
+	cluster  *raftGroup // the default group, whose log carries the cluster-wide state
+	groups   *groups
+	identity *ownIdentity
+	restore  func() restoreState
+
+	removed atomic.Int64 // the [lease.Instant] of the last call of noteRemoved; 0 if none
+	leaving atomic.Bool  // see [joiner.Leave]
+
+	firstCommits chan struct{} // semaphore, see [raftGroup.afterElections]
+}
+
+// logs returns the default group and the named groups that are running.
+func (h *hostState) logs() []*raftGroup { return append(h.groups.all(), h.cluster) }
+
+// latestTiming returns the newest step of detect that this host knows, from its disk or its log.
+func (h *hostState) latestTiming() cluster.Timing {
+	id := h.identity.get()
+	switch logged := h.cluster.machine.State().Timing; {
+	case logged.Number > id.Timing.Number:
+		return logged
+	case id.Timing.Number > 0:
+		return id.Timing
+	}
+	return cluster.Timing{Detect: id.Detect}
+}
