@@ -1,8 +1,6 @@
 package daemon
 
 import (
-	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -11,7 +9,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
 )
 
@@ -56,18 +53,4 @@ func (f *groupFailures) diagnostics() []diag.Diagnostic {
 		all = append(all, f.byName[name])
 	}
 	return all
-}
-
-// endService is called when a named group has ended. If its agent was cancelled, it stops the service, since the group
-// may not start again for a long time.
-func (g *group) endService(ctx context.Context) {
-	if state := g.agent.State(); state.Orders.Done || !state.MayRun() {
-		g.endDirty(false, nil)
-		return
-	}
-	ofHooks, ofUnits := g.hooks.stopService(ctx, "the group has failed on this host", hooks.Config{})
-	if err := errors.Join(ofHooks, ofUnits); err != nil {
-		g.cfg.Log.Error("the service may still run on this host", zap.Error(err), zap.String("hint", "stop it"))
-	}
-	g.endDirty(true, ofHooks)
 }

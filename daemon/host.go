@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -12,15 +13,22 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/vipd/vipd/daemon/internal/api"
+	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/evacuate"
+	"github.com/vipd/vipd/daemon/internal/failover"
+	"github.com/vipd/vipd/daemon/internal/feature"
 	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/daemon/internal/pace"
+	"github.com/vipd/vipd/daemon/internal/placement"
+	"github.com/vipd/vipd/daemon/internal/reload"
+	"github.com/vipd/vipd/daemon/internal/service"
 	"github.com/vipd/vipd/daemon/internal/spreader"
+	"github.com/vipd/vipd/daemon/internal/witness"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/fence"
 )
 
 // host owns the groups and everything that they share: the membership, the
@@ -40,52 +48,102 @@ type host struct {
 	restarting atomic.Bool // a call of Restart is in progress
 	starts     lease.Mutex // held by an attempt to restart, so that no group begins that it does not know
 	inherited  inheritance
-	reloads    reloads
-	pending    atomic.Pointer[diag.Diagnostic] // about unapplied changes in the file; nil if there are none
-	fileDetect atomic.Int64                    // the detect in the file when it was last read
+	reloads    placement.Lock
 	failures   groupFailures
 	vouched    sync.Map // group name → time.Time, see [host.vouch]
-	mtu        netcheck.MTU
-	witness    witness
-	verifier   verifier
-	dirty      *dirty.Keeper
-	items      services.Owners
+
+	features   feature.List
+	queues     pace.Host
+	duplicates netcheck.Duplicates
+	witness    *witness.Keeper
+	verifier   *failover.Verifier
+	services   *service.Host
+	reloader   *reload.Host
+	api        *api.Host
 	spreader   *spreader.Spreader
 	azure      *evacuate.Evacuator // nil without scheduled events
 }
 
 // openHost opens a host with its default group.
 func openHost(cfg Config) (*Session, error) {
-	h := &host{cfg: cfg, stopping: make(chan struct{}), reloads: make(reloads, 1)}
+	h := &host{cfg: cfg, stopping: make(chan struct{}), reloads: make(placement.Lock, 1), duplicates: netcheck.Duplicates{Owners: cfg.Owners}}
 	h.inherited.load(&cfg)
 	g, err := h.openGroup(cfg, func(c election.Config) (_ *election.Node, err error) {
-		h.node, err = election.Open(c)
+		if h.node, err = election.Open(c); err == nil {
+			h.connect()
+		}
 		return h.node, err
 	})
 	if err != nil {
 		_ = cfg.Listener.Close() // the election may have closed it already
 		return nil, err
 	}
-	g.grants.first.pending, g.grants.first.await = h.node.AwaitsFirstGrant, g.awaitFirstGrant
-	h.fileDetect.Store(int64(cfg.settings().Detect))
-	h.main, h.groups = g, []*group{g}
+	g.vips.ExpectFirstGrant()
+	h.main, h.groups, h.api.Ending = g, []*group{g}, g.ending
 	for _, part := range cfg.settings().Groups { // before they run, so that a restart keeps their grants
-		h.node.Claim(part.Group, addressStrings(part))
+		h.node.Claim(part.Group, conf.Addresses(part))
 	}
-	h.witness.cfg, h.witness.node = &h.cfg, h.node
-	h.verifier, h.spreader = newVerifier(h), h.newSpreader()
-	h.mtu = netcheck.MTU{Own: cfg.settings().Node.Address.Addr(), Status: h.node.Status, LostSize: cfg.LostSize, Log: cfg.Log}
+	h.spreader = h.newSpreader()
 	if cfg.Azure != nil {
-		h.azure = evacuate.New(evacuate.Config{Azure: cfg.Azure, Node: h.node, Groups: h.evacuations, Log: cfg.Log})
+		h.azure = evacuate.New(evacuate.Config{Azure: cfg.Azure, Node: h.node, Groups: partsOf(h, func(g *group) *evacuate.Group { return &g.evacuation }), Log: cfg.Log})
 	} else {
 		h.node.SetCloud(cluster.Cloud{})
 	}
+	h.features = h.listFeatures()
 	h.session = &Session{group: g, stop: h.stop, run: func(ctx context.Context) error {
-		defer h.dirty.CloseWatchdog()
-		return g.run(ctx, h.runAgents, h.tasks())
+		defer h.services.Keeper.CloseWatchdog()
+		return g.run(ctx, h.runAgents, h.features)
 	}}
 	return h.session, nil
 }
+
+// connect creates the parts that the groups share.
+func (h *host) connect() {
+	cfg := &h.cfg
+	h.witness = &witness.Keeper{Node: h.node, Settings: cfg.settings, TryStore: cfg.TryStore, Log: cfg.Log}
+	h.verifier = &failover.Verifier{
+		Cluster: h.node, File: cfg.settings, Groups: partsOf(h, func(g *group) *failover.Group { return g.readiness }),
+		Dial: cfg.Dial, DialService: cfg.Platform.DialService,
+	}
+	h.verifier.Open(cfg.Platform.Probes(cfg.settings()))
+	h.services = &service.Host{Cluster: h.node, File: cfg.settings, Devices: fence.NewWatcher(), Terminate: cfg.Terminate, NodeOf: h.nodeOf, Fetch: h.verifier.Fetch}
+	h.services.OpenRecord(cfg.Boot, h.inherited.Clean, cfg.Watchdog, cfg.Log)
+	h.reloader = &reload.Host{
+		Cluster: h.node, File: cfg.settings, Read: cfg.Read, Fit: cfg.Fit, Groups: partsOf(h, func(g *group) *reload.Group { return g.reload }),
+		Stopping: h.isStopping, StaticRoutes: cfg.Platform.StaticRoutes, Duplicates: h.duplicates, Devices: h.services.Devices, Lock: h.reloads, Log: cfg.Log,
+	}
+	h.api = &api.Host{
+		Reloader: h.reloader, Restarter: h, Cluster: h.node, File: cfg.settings, Groups: partsOf(h, func(g *group) *api.Group { return g.api }),
+		Active: h.activeGroups, Shared: func() feature.List { return h.features }, Witnesses: h.witness, IsVIP: h.verifier.IsVIP,
+		Version: cfg.Version, Started: cfg.Started, Level: cfg.Level, Log: cfg.Log,
+		CheckNoOtherOwner: h.checkNoOtherOwner, Vouch: h.vouch, CheckClean: h.services.CheckClean,
+	}
+}
+
+// partsOf returns a function that lists one part of each running group.
+func partsOf[Part any](h *host, of func(*group) Part) func() []Part {
+	return func() []Part {
+		h.mu.RLock()
+		defer h.mu.RUnlock()
+		parts := make([]Part, len(h.groups))
+		for i, g := range h.groups {
+			parts[i] = of(g)
+		}
+		return parts
+	}
+}
+
+// nodeOf returns the node of a group, or nil if that does not run.
+func (h *host) nodeOf(name string) *election.Node {
+	for _, g := range h.all() {
+		if g.name == name {
+			return g.node
+		}
+	}
+	return nil
+}
+
+func (h *host) isStopping() bool { return h.stops.Load() > 0 }
 
 // openNamedGroup opens a named group, which is listed in [host.groups] while it
 // runs.
@@ -97,15 +155,15 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.restartable = true
+	g.features = append(g.features, h.namedFeatures(g)...)
 	g.node.SetCloud(cluster.Cloud{})
 	runAgent := func(ctx context.Context, _ *errgroup.Group) {
 		soon, cancel := context.WithTimeout(ctx, time.Second)
-		_ = h.node.AwaitGrant(soon, g.name, addressStrings(g.cfg.settings())) // otherwise the hook would get FAULT whenever a group is added
+		_ = h.node.AwaitGrant(soon, g.name, conf.Addresses(g.cfg.settings())) // otherwise the hook would get FAULT whenever a group is added
 		cancel()
 		g.agent.Run(ctx)
 		g.alive.Store(0) // an agent that has ended does not hang
-		if err := g.requestFencing(ctx, h.cfg.settings(), g.agent.State().MayRun()); err != nil {
+		if err := g.service.RequestFencing(ctx, h.cfg.settings(), g.agent.State().MayRun()); err != nil {
 			g.cfg.Log.Error("the service may still run on this host", zap.Error(err), zap.String("hint", "stop it"))
 		}
 	}
@@ -113,11 +171,8 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 		h.addGroup(g)
 		defer h.removeGroup(g)
 		h.failures.remove(g.name)
-		err := g.run(ctx, runAgent, []task{
-			{"configuration", readyAtStart(func(ctx context.Context) error { return h.catchUp(ctx, g) })},
-			{"dormancy", readyAtStart(func(ctx context.Context) error { return h.stopWhenDormant(ctx, g) })},
-		})
-		g.endService(ctx)
+		err := g.run(ctx, runAgent, nil)
+		g.service.EndNamed(ctx)
 		return err
 	}}, nil
 }
@@ -144,25 +199,6 @@ func (h *host) all() []*group {
 	return slices.Clone(h.groups)
 }
 
-func (h *host) evacuations() (all []*evacuate.Group) {
-	for _, g := range h.all() {
-		all = append(all, &g.evacuation)
-	}
-	return all
-}
-
-// tasks returns the host-wide tasks.
-func (h *host) tasks() []task {
-	tasks := []task{{"witness", readyAtStart(h.witness.watch)}, {"packets", readyAtStart(h.mtu.Run)}, {"configuration file", readyAtStart(h.watchFile)}, {"detect", readyAtStart(h.followDetect)}}
-	tasks = append(tasks, task{"neighbours", readyAtStart(h.resolvePeers)}, task{"spreading", readyAtStart(h.spreader.Run)}, task{"own record", readyAtStart(h.dirty.Run)})
-	tasks = append(tasks, task{"diagnostics", readyAtStart(h.logDiagnostics)}, task{"readiness", readyAtStart(h.verifier.Run)}, task{"restart", readyAtStart(h.awaitResumption)})
-	tasks = append(tasks, task{"watchdog", readyAtStart(h.dirty.RunWatchdog)})
-	if h.azure != nil {
-		tasks = append(tasks, task{"metadata service", readyAtStart(h.azure.Poll)}, task{"scheduled events", readyAtStart(h.azure.Follow)})
-	}
-	return tasks
-}
-
 // runAgents runs the default group's agent and, concurrently, the named groups.
 // It returns once all have released their VIPs, because the named groups need
 // the host's node until then.
@@ -181,8 +217,8 @@ func (h *host) runAgents(ctx context.Context, tasks *errgroup.Group) {
 	h.main.agent.Run(ctx)
 	stopNamed()
 	<-released
-	h.main.endDirty(false, nil)
-	h.closeDirty(ctx)
+	h.main.service.End(false, nil)
+	h.services.Close(ctx)
 }
 
 // stop is [Session.Stop] for all groups at once.
@@ -209,4 +245,20 @@ func (h *host) alive() bool {
 		last := g.alive.Load()
 		return last != 0 && time.Since(time.Unix(last, 0)) > hangTimeout
 	})
+}
+
+// shippedStopTimeout is the TimeoutStopSec= of vipd.service, which covers the hooks.
+const shippedStopTimeout = 2 * time.Minute
+
+// extendStopTimeout asks systemd for the time that the units may need to stop (sd_notify(3)).
+func (h *host) extendStopTimeout() {
+	var longest time.Duration
+	for _, g := range h.all() {
+		if need := g.service.Units.StopTime(); need > 0 {
+			longest = max(longest, g.cfg.settings().DrainTime+need)
+		}
+	}
+	if longest > 0 {
+		h.cfg.Notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", (shippedStopTimeout + longest).Microseconds()))
+	}
 }

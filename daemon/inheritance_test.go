@@ -9,6 +9,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/conftest"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/lease"
 )
@@ -25,7 +27,7 @@ func inherit(text []byte, c *config.Config) (*inheritance, *Config) {
 // recordFor returns the record of a process that had these settings a second ago.
 func recordFor(t *testing.T, c *config.Config) []byte {
 	t.Helper()
-	text, err := record{Made: lease.Instant(59 * time.Second), Detect: time.Second, Groups: map[string]*groupRecord{"": {Layout: layout(c)}}}.encode()
+	text, err := record{Made: lease.Instant(59 * time.Second), Detect: time.Second, Groups: map[string]*groupRecord{"": {Layout: conf.Layout(c)}}}.encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +36,7 @@ func recordFor(t *testing.T, c *config.Config) []byte {
 
 func TestRecordOfAGroupIsUsedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := serving("", "192.0.2.1/24")
+		c := conftest.Serving("", "192.0.2.1/24")
 		in, cfg := inherit(recordFor(t, c), c)
 		if left := time.Until(in.until); left != election.RestartTimeout+time.Second || in.settled == nil {
 			t.Errorf("the service waits for %s, and the gate for %v", left, in.settled)
@@ -49,11 +51,11 @@ func TestRecordOfAGroupIsUsedOnce(t *testing.T) {
 }
 
 func TestRecordIsNotUsedUnlessItFits(t *testing.T) {
-	c := serving("", "192.0.2.1/24")
+	c := conftest.Serving("", "192.0.2.1/24")
 	text := recordFor(t, c)
 	for name, text := range map[string][]byte{
 		"none":           nil,
-		"another layout": recordFor(t, serving("", "192.0.2.1/24", "a.service")),
+		"another layout": recordFor(t, conftest.Serving("", "192.0.2.1/24", "a.service")),
 		"another group":  []byte(`{"groups": {"web": {}}}`),
 		"a bad field":    append(text[:len(text)-1], `, "detect": "long"}`...),
 	} {

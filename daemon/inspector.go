@@ -7,7 +7,6 @@ import (
 	"net/netip"
 
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
@@ -20,18 +19,6 @@ type Inspector interface {
 	OwnSubnet(a vip.Address, isVIP func(netip.Addr) bool) bool
 	// DialService connects to a TCP port as a client would.
 	DialService(ctx context.Context, address string) (net.Conn, error)
-}
-
-func (*kernel) Probes(cfg *config.Config) []readiness.Probe {
-	return []readiness.Probe{readiness.DataDir(cfg.Node.Name, cfg.DataDir), readiness.Descriptors(cfg.Node.Name)}
-}
-
-func (*kernel) OwnSubnet(a vip.Address, isVIP func(netip.Addr) bool) bool {
-	return netcheck.OwnSubnet(a, isVIP)
-}
-
-func (*kernel) DialService(ctx context.Context, address string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }
 
 func (bareKernel) Probes(*config.Config) []readiness.Probe           { return nil }

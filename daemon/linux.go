@@ -13,6 +13,11 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/api"
+	"github.com/vipd/vipd/daemon/internal/eventlog"
+	"github.com/vipd/vipd/daemon/internal/kernel"
+	"github.com/vipd/vipd/daemon/internal/ports"
+	"github.com/vipd/vipd/daemon/internal/preflight"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/health"
@@ -28,10 +33,9 @@ type linux struct {
 	process    *linuxProcess
 	socket     *control.Socket
 	operators  *control.Listener
-	ports      ports
-	ready      func()                // lets inherited ports accept connections
+	ports      *ports.Ports
 	stopEvents func()                // see startEvents
-	kernel     *kernel               // of the last session
+	kernel     *kernel.Linux         // of the last session
 	running    atomic.Pointer[group] // nil between sessions
 	opened     func(*host)           // called for each session of the default group
 	closers    []func()
@@ -48,29 +52,27 @@ func openLinux(ctx context.Context, base Config, cfg *config.Config, main *linux
 	} else {
 		log = log.With(zap.String("group", cfg.Group))
 	}
-	restoreEvents(recorder, filepath.Join(cfg.DataDir, eventsFile), log)
+	eventlog.Restore(recorder, filepath.Join(cfg.DataDir, eventlog.File), log)
 	socket, operators, err := claimSocket(process.Process, cfg.Socket, log)
 	if err != nil {
 		return nil, err
 	}
-	opened := make(chan struct{})
-	l := &linux{main: main, process: process, socket: socket, operators: operators, ready: sync.OnceFunc(func() { close(opened) })}
+	l := &linux{main: main, process: process, socket: socket, operators: operators}
 	l.onClose(func() { _ = socket.Unlock() })   // process exit releases the lock anyway
 	l.onClose(func() { _ = operators.Close() }) // nothing is left to serve
-	port := func() endpoint { return endpoint{log: log, process: process.Process, opened: opened} }
-	l.ports.probe = &probe{endpoint: port(), session: &l.running}
-	if l.ports.probe.start(ctx, cfg.Probe.Listen); main == nil {
-		l.ports.admin = new(port())
-		l.ports.admin.startAdmin(ctx, cfg.Admin, &l.running, recorder)
+	served := ports.Config{Process: process.Process, Role: l.role, Log: log}
+	if main == nil {
+		served.Admin = api.Admin(l.api, recorder)
 	}
-	l.onClose(l.ports.close)
+	l.ports = ports.Open(ctx, cfg, served)
+	l.onClose(l.ports.Close)
 	base.Settings.Store(cfg)
-	base.Read, base.Listen = cfg.Reread, l.ports.reopen
+	base.Read, base.Listen = cfg.Reread, l.ports.Reopen
 	base.Fit = func(ctx context.Context, next *config.Config) error {
-		return errors.Join(validateOnHost(ctx, next), tryPorts(ctx, base.Settings.Load(), next))
+		return errors.Join(preflight.Validate(ctx, next), ports.Try(ctx, base.Settings.Load(), next))
 	}
 	base.Log, base.Events = log, recorder
-	base.Scripts, base.Probers = hooks.NewRunner(cfg.Hooks, log), &l.ports.probe.probers
+	base.Scripts, base.Probers = hooks.NewRunner(cfg.Hooks, log), &l.ports.Probers
 	base.Serve = func(ctx context.Context, d control.Daemon) error {
 		listener, err := operators.Share()
 		if err != nil {
@@ -86,14 +88,30 @@ func openLinux(ctx context.Context, base Config, cfg *config.Config, main *linux
 	return l, nil
 }
 
+// api returns that of the running session, or nil.
+func (l *linux) api() *api.Group {
+	if g := l.running.Load(); g != nil {
+		return g.api
+	}
+	return nil
+}
+
+// role returns the answer to a load balancer's probe.
+func (l *linux) role(ctx context.Context) control.Role {
+	if g := l.running.Load(); g != nil {
+		return g.responder.Role(ctx)
+	}
+	return control.RoleStandby
+}
+
 // startEvents saves the events and runs the event hook until stopEvents is called.
 func (l *linux) startEvents(ctx context.Context) {
 	if l.stopEvents != nil {
 		l.stopEvents()
 	}
 	c := &l.base
-	stopFile := startEventFile(ctx, c.Events, filepath.Join(c.settings().DataDir, eventsFile), c.Log)
-	stopHook := startEventHook(ctx, c.Events, c.Scripts, c.Log)
+	stopFile := eventlog.StartFile(ctx, c.Events, filepath.Join(c.settings().DataDir, eventlog.File), c.Log)
+	stopHook := eventlog.StartHook(ctx, c.Events, c.Scripts, c.Log)
 	l.stopEvents = sync.OnceFunc(func() { stopHook(); stopFile() })
 }
 
@@ -113,21 +131,16 @@ func onFirstReady(notify func(state string), ready func()) func(string) {
 func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 	cfg = l.base
 	now := cfg.settings()
-	l.kernel = newKernel(now.VIP, cfg.Log)
-	l.kernel.process, l.kernel.clouds = l.process.Process, l.process.clouds
-	cfg.Platform, cfg.Monitor = l.kernel, health.NewMonitor(slices.Concat(now.Checks, l.ports.probe.checks()), cfg.Log)
+	l.kernel = kernel.New(now.VIP, l.process.Process, l.process.clouds, cfg.Log)
+	cfg.Platform, cfg.Monitor = l.kernel, health.NewMonitor(slices.Concat(now.Checks, l.ports.Checks()), cfg.Log)
 	if l.main != nil {
-		l.kernel.watched = l.main.kernel.changes // the host watches the kernel for all groups
-		l.kernel.ListWith(l.main.kernel.Binder)
-		l.kernel.prepared = l.main.kernel.prepared
+		l.kernel.Share(l.main.kernel)
 		cfg.Disk, err = datadir.OpenGroup(now.DataDir, begun, cfg.Log)
 		return cfg, err
 	}
 	cfg.Record = l.process.Record()
-	if cfg.Listener = inheritedListener(l.process.Process, now.Node.Address); cfg.Listener == nil {
-		if cfg.Listener, err = listen(ctx, now.Node.Address); err != nil {
-			return cfg, cannotListen(err)
-		}
+	if cfg.Listener, err = ports.ListenForPeers(ctx, l.process.Process, now.Node.Address); err != nil {
+		return cfg, err
 	}
 	if cfg.Disk, err = datadir.Open(now.DataDir, cfg.Log); err != nil {
 		return cfg, errors.Join(err, cfg.Listener.Close())
@@ -138,7 +151,7 @@ func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 // Opened makes the ports report on s.
 func (l *linux) Opened(s *Session) {
 	l.running.Store(s.group)
-	if l.ready(); l.opened != nil {
+	if l.ports.Ready(); l.opened != nil {
 		l.opened(s.group.host)
 	}
 }

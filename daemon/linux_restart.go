@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"net"
-	"net/netip"
 	"slices"
 	"sync"
 	"syscall"
@@ -14,6 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/kernel"
+	"github.com/vipd/vipd/daemon/internal/ports"
 	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/restart"
 	"github.com/vipd/vipd/internal/watchdog"
@@ -75,16 +75,16 @@ func (p *linuxProcess) Replace(record func() ([]byte, error)) error {
 	if open := p.watchdog.File(); open != nil {
 		addDescriptor(files, watchdogFile, open)
 	}
-	var public []*pausableListener
+	var public []*ports.Listener
 	for _, l := range p.groups {
 		maps.Copy(files, l.descriptors())
-		public = append(public, l.ports.listeners()...)
+		public = append(public, l.ports.Listeners()...)
 	}
 	for _, l := range public {
-		defer l.pause()()
-		addDescriptor(files, listenerName(l.address), l.TCPListener)
+		defer l.Pause()()
+		addDescriptor(files, ports.ListenerName(l.Address), l.TCPListener)
 	}
-	for began := time.Now(); slices.ContainsFunc(public, (*pausableListener).isServing) && time.Since(began) < requestTimeout; {
+	for began := time.Now(); slices.ContainsFunc(public, (*ports.Listener).IsServing) && time.Since(began) < requestTimeout; {
 		time.Sleep(requestTimeout / 40)
 	}
 	text, err := record()
@@ -105,13 +105,9 @@ func (l *linux) descriptors() map[string]int {
 		return files
 	}
 	if peers, ok := g.cfg.Listener.(syscall.Conn); ok {
-		addDescriptor(files, listenerName(g.cfg.settings().Node.Address), peers)
+		addDescriptor(files, ports.ListenerName(g.cfg.settings().Node.Address), peers)
 	}
-	if gate := l.kernel.gate.Load(); gate != nil {
-		for name, fd := range gate.Descriptors() {
-			files[name+" "+socket] = fd
-		}
-	}
+	maps.Copy(files, l.kernel.Descriptors())
 	return files
 }
 
@@ -120,19 +116,6 @@ func addDescriptor(files map[string]int, name string, c syscall.Conn) {
 	if raw, err := c.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { files[name] = int(fd) })
 	}
-}
-
-func listenerName(address netip.AddrPort) string { return "tcp " + address.String() }
-
-// inheritedListener returns the previous process's listener on an address, or nil.
-func inheritedListener(p *restart.Process, address netip.AddrPort) net.Listener {
-	file := p.File(listenerName(address))
-	if file == nil {
-		return nil
-	}
-	defer file.Close() // FileListener duplicates the descriptor
-	listener, _ := net.FileListener(file)
-	return listener
 }
 
 // claimSocket locks the control socket and listens on it, or takes both over from the previous process. Otherwise
@@ -145,7 +128,7 @@ func claimSocket(p *restart.Process, path string, log *zap.Logger) (*control.Soc
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := clearRoutes(vip.Config{Instance: path}); err != nil {
+	if err := kernel.ClearRoutes(vip.Config{Instance: path}); err != nil {
 		log.Warn("cannot remove the routes that an earlier run left", zap.Error(err))
 	}
 	listener, err := socket.Listen(log)
@@ -153,25 +136,4 @@ func claimSocket(p *restart.Process, path string, log *zap.Logger) (*control.Soc
 		return nil, nil, errors.Join(err, socket.Unlock())
 	}
 	return socket, listener, nil
-}
-
-// Adopt implements [Platform]. If the previous process had a gate that this one cannot use, a new one replaces it.
-func (k *kernel) Adopt(settled <-chan struct{}) error {
-	cfg := k.Config()
-	if len(cfg.Addresses) > 0 {
-		g, err := vip.Adopt(cfg, func(name string) int { return k.process.Descriptor(name + " " + cfg.Instance) }, k.log)
-		if err != nil {
-			k.log.Warn("cannot continue with the previous gate; arming a new one", zap.Error(err))
-			return k.Arm()
-		}
-		k.gate.Store(g)
-		k.settling.Store(true)
-		go func() {
-			<-settled
-			k.settling.Store(false)
-			k.changes.Doubt()
-		}()
-	}
-	k.broken.Store(new(error))
-	return nil
 }

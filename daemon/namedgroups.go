@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/wait"
@@ -60,7 +61,7 @@ func (h *host) runNamedGroup(ctx context.Context, g cluster.Group) {
 			failures = 0
 		}
 		if wait.Sleep(ctx, wait.Backoff(failures, firstGroupRetry, longestGroupRetry)) { // the group's gate is closed, and it misses reloads
-			h.node.Claim(g.Name, addressStrings(h.cfg.settings().In(g.Name)))
+			h.node.Claim(g.Name, conf.Addresses(h.cfg.settings().In(g.Name)))
 		}
 		failures++
 	}

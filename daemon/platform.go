@@ -6,9 +6,6 @@ import (
 	"net/netip"
 	"time"
 
-	"go.uber.org/zap"
-
-	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/route"
@@ -49,35 +46,6 @@ type Platform interface {
 	Resolve(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error)
 	ProbeOnce(context.Context, health.Probe) error
 }
-
-func (k *kernel) Routes() route.Status                   { return k.routes.Status() }
-func (k *kernel) Stations() ([]vip.Station, error)       { return k.RecallStations(k.changes) }
-func (*kernel) StaticRoutes() ([]string, error)          { return route.Static() }
-func (*kernel) InSubnet(a vip.Address) bool              { return vip.InSubnet(a) }
-func (*kernel) Neighbours(link string) ([]string, error) { return vip.Neighbours(link) }
-
-// Owners logs when the probe cannot tell.
-func (k *kernel) Owners(questions int) ([]vip.Owner, error) {
-	owners, proxied, err := k.Probe(questions)
-	if len(proxied) > 0 && len(owners) == 0 {
-		k.log.Warn("the network itself answers for the VIP, so vipd cannot tell whether another machine has it", zap.String("replies", netcheck.OwnersText(proxied)))
-	}
-	return owners, err
-}
-
-func (*kernel) OwnersOf(some []vip.Address) ([]vip.Owner, error) {
-	return vip.NewBinder(vip.Config{Addresses: some, Announce: true}).Owners(1)
-}
-
-func (*kernel) Resolve(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error) {
-	return vip.Resolve(some, enough)
-}
-
-func (*kernel) ResolvePeers(ctx context.Context, peers func() ([]netip.Addr, time.Duration)) error {
-	return vip.ResolvePeers(ctx, peers)
-}
-
-func (*kernel) ProbeOnce(ctx context.Context, p health.Probe) error { return health.Once(ctx, p) }
 
 // withPlatform returns c with both Platform and Kernel set, from the one that the caller has set.
 func (c Config) withPlatform() Config {
@@ -137,3 +105,5 @@ func hasSecondGate(p Platform) bool {
 	_, withholds := bare.Kernel.(withholder)
 	return !adapted || withholds
 }
+
+func (bareKernel) Cloud(t cloud.Target) cloud.Driver { return cloud.Drivers(context.Background())(t) }

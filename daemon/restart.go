@@ -13,6 +13,8 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/reload"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/dirty"
@@ -78,10 +80,10 @@ func (h *host) Restart(ctx context.Context, order control.Restart) (control.Rest
 	}
 }
 
-// restartRefusal is [refusal] for a restart.
+// restartRefusal is [reload.Refusal] for a restart.
 func restartRefusal(err error) error {
-	e := control.ErrorOf(refusal(err))
-	if !errors.Is(err, errRollback) {
+	e := control.ErrorOf(reload.Refusal(err))
+	if !errors.Is(err, reload.ErrRollback) {
 		e.Message = "vipd was not restarted, and keeps running unchanged"
 	}
 	return e
@@ -115,45 +117,33 @@ func (h *host) checkPlan(p restart.Plan) error {
 // reloadForRestart applies all that a reload can, so that the new process finds the VIPs, routes and units of its
 // file. It leaves a file that only the new binary can read to that, and one that makes this host a witness or ends that.
 func (h *host) reloadForRestart(ctx context.Context, plan restart.Plan, dryRun bool, outcome *control.Restarted) error {
-	end, err := h.reloads.begin(ctx)
+	end, err := h.reloads.Begin(ctx)
 	if err != nil {
 		return err
 	}
 	defer end()
 	now := h.cfg.settings()
-	file, err := h.readFile()
+	file, err := h.reloader.ReadFile()
 	if err == nil {
-		outcome.Changes = settingsOf(config.Difference(now, file))
+		outcome.Changes = reload.SettingsOf(config.Difference(now, file))
 	}
 	if err != nil || file.Node.Witness != now.Node.Witness {
 		return h.checkLayouts(plan)
 	}
-	next := withRestartKeys(file, now)
+	next := conf.WithRestartKeys(file, now)
 	changes := config.Difference(now, next)
 	if len(changes) == 0 {
 		return nil
 	}
-	reloaded, err := h.reloadWith(ctx, next, changes, dryRun)
+	reloaded, err := h.reloader.ReloadWith(ctx, next, changes, dryRun)
 	outcome.Warnings = reloaded.Warnings
 	return err
-}
-
-// withRestartKeys returns a copy of file with the values of now for the keys that only a new process can change.
-func withRestartKeys(file, now *config.Config) *config.Config {
-	file = file.WithDetect(now.Detect) // a copy; checkPlan has compared the two
-	for _, part := range file.All() {
-		part.Node.Name, part.ScheduledEvents = now.Node.Name, now.ScheduledEvents
-		if before := now.In(part.Group); !before.Node.Witness {
-			part.VIP.Relay = before.VIP.Relay
-		}
-	}
-	return file
 }
 
 // checkLayouts returns an error if the new process could not continue a group that this host serves.
 func (h *host) checkLayouts(plan restart.Plan) error {
 	for _, g := range h.all() {
-		if c := g.cfg.settings(); plan.Layouts[g.name] != layout(c) && g.mayServe() {
+		if c := g.cfg.settings(); plan.Layouts[g.name] != conf.Layout(c) && g.mayServe() {
 			return hint.New(fmt.Sprintf("this host holds %s, and the new process would not have the same VIPs, routes and services there", g.displayName()),
 				"run `vipd transfer` first, or `systemctl restart "+config.Unit(c.Name)+"`, which hands over")
 		}
@@ -169,7 +159,7 @@ func (g *group) mayServe() bool {
 
 // busy returns why the group cannot be suspended now, or nil.
 func (g *group) busy() error {
-	placed, reason := g.placed.Load(), g.agent.State().Busy()
+	placed, reason := g.vips.Now(), g.agent.State().Busy()
 	switch {
 	case reason != "":
 	case g.stops.Load() > 0 || g.host.stops.Load() > 0:
@@ -178,15 +168,15 @@ func (g *group) busy() error {
 		reason = "its data directory was restored, and has not caught up"
 	case g.drills.Busy():
 		reason = "a drill is in progress"
-	case !g.units.Settled(), g.units.AwaitsStart():
+	case !g.service.Units.Settled(), g.service.Units.AwaitsStart():
 		reason = "a unit is starting or stopping"
 	case g.node.Lease().Held && g.node.Resuming():
 		reason = "it is regaining its lease"
-	case g.restartsFor(g.host.cfg.settings().In(g.name)), g.outdated(), g.host.dirty.Releasing():
+	case g.reload.RestartsFor(g.host.cfg.settings().In(g.name)), g.vips.Outdated(), g.host.services.Keeper.Releasing():
 		reason = "a reload is not applied yet"
-	case len(placed.taken) > 0:
+	case len(placed.Taken) > 0:
 		reason = "another machine has one of its VIPs"
-	case len(placed.withheld) > 0, placed.postponed:
+	case len(placed.Withheld) > 0, placed.Postponed:
 		reason = "another member has one of its VIPs in another group"
 	default:
 		return nil
@@ -200,7 +190,7 @@ func (g *group) busyError(reason string) error {
 
 // replace makes one attempt to replace the process, and undoes its preparations if that fails.
 func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.Restarted) error {
-	end, err := h.reloads.begin(ctx)
+	end, err := h.reloads.Begin(ctx)
 	if err != nil {
 		return err
 	}
@@ -242,7 +232,7 @@ func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.R
 		if h.stops.Load() > 0 {
 			return nil, errors.New("it is stopping")
 		}
-		r := record{Outcome: outcome, Made: h.cfg.Now(), Detect: h.node.Detect(), Groups: make(map[string]*groupRecord), Clean: h.dirty.CleanProcess()}
+		r := record{Outcome: outcome, Made: h.cfg.Now(), Detect: h.node.Detect(), Groups: make(map[string]*groupRecord), Clean: h.services.Keeper.CleanProcess()}
 		for i, g := range groups {
 			election, resume := g.node.Suspend()
 			records[i].Election, r.Groups[g.name], undo = election, &records[i], append(undo, resume)
@@ -270,8 +260,8 @@ func suspend(ctx context.Context, groups []*group) ([]groupRecord, error) {
 				return g.busyError(err.Error())
 			}
 			records[i] = groupRecord{
-				Layout: layout(g.cfg.settings()), Agent: state, Checks: g.cfg.Monitor.Verdict().Checks,
-				Accounted: g.permit.Vacant(), Cloud: g.cloud.Confirmation(), HookStarted: state.Run.Service == dirty.MayRun, UnitsStarted: state.MayRun(),
+				Layout: conf.Layout(g.cfg.settings()), Agent: state, Checks: g.cfg.Monitor.Verdict().Checks,
+				Accounted: g.vips.Permit.Vacant(), Cloud: g.cloud.Reconciler.Confirmation(), HookStarted: state.Run.Service == dirty.MayRun, UnitsStarted: state.MayRun(),
 			}
 			return nil
 		})

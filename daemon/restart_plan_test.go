@@ -10,6 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/conftest"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/restart"
 	"github.com/vipd/vipd/internal/route"
@@ -17,18 +19,9 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// serving returns the configuration of a group with one VIP and these units.
-func serving(group, prefix string, units ...string) *config.Config {
-	c := &config.Config{Group: group, VIP: vip.Config{Addresses: []vip.Address{{Prefix: netip.MustParsePrefix(prefix), Interface: "eth0"}}}}
-	for _, unit := range units {
-		c.Services = append(c.Services, services.Default(unit))
-	}
-	return c
-}
-
 // The layouts are compared between releases, so their text is fixed.
 func TestRestartPlanDescribesEachGroup(t *testing.T) {
-	c, witness := serving("", "192.0.2.1/24", "b.service", "a.service"), serving("db", "192.0.2.3/24")
+	c, witness := conftest.Serving("", "192.0.2.1/24", "b.service", "a.service"), conftest.Serving("db", "192.0.2.3/24")
 	c.Node.Address, c.DataDir, c.Socket, c.Detect = netip.MustParseAddrPort("192.0.2.9:7600"), "/data", "/socket", time.Second
 	r, routeErr := route.ParseRoute("default via 192.0.2.254 table 7")
 	rule, ruleErr := route.ParseRule("from 192.0.2.1 table 7 priority 9")
@@ -36,7 +29,7 @@ func TestRestartPlanDescribesEachGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.VIP.Routing = route.Set{Routes: []route.Route{r}, Rules: []route.Rule{rule}}
-	web, disk := serving("web", "192.0.2.2/24"), &ocf.Resource{Name: "disk", Provider: "test", Type: "Disk"}
+	web, disk := conftest.Serving("web", "192.0.2.2/24"), &ocf.Resource{Name: "disk", Provider: "test", Type: "Disk"}
 	web.Services, witness.Node.Witness, c.Groups = []config.Service{services.Of(disk)}, true, []*config.Config{web, witness}
 	want := restart.Plan{
 		Version: "v2", Formats: []int{restart.Format}, Address: c.Node.Address, DataDir: "/data", Socket: "/socket", Detect: time.Second,
@@ -52,14 +45,14 @@ func TestRestartPlanDescribesEachGroup(t *testing.T) {
 }
 
 func TestReloadBeforeARestartLeavesTheKeysOfANewProcess(t *testing.T) {
-	now, file := serving("", "192.0.2.1/24"), serving("", "192.0.2.1/24", "a.service")
+	now, file := conftest.Serving("", "192.0.2.1/24"), conftest.Serving("", "192.0.2.1/24", "a.service")
 	now.Node.Name, now.Detect = "old", time.Second
-	added := serving("web", "192.0.2.2/24")
+	added := conftest.Serving("web", "192.0.2.2/24")
 	file.Groups = []*config.Config{added}
 	for _, part := range file.All() {
 		part.Node.Name, part.Detect, part.ScheduledEvents, part.VIP.Relay = "new", time.Minute, true, new(vip.RelayConfig)
 	}
-	next := withRestartKeys(file, now)
+	next := conf.WithRestartKeys(file, now)
 	for _, part := range next.All() {
 		if part.Node.Name != "old" || part.Detect != time.Second || part.ScheduledEvents {
 			t.Errorf("group %q has %+v", part.Group, part)

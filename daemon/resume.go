@@ -12,6 +12,8 @@ import (
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/preflight"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/health"
@@ -84,7 +86,7 @@ func (in *inheritance) take(cfg *Config) *groupRecord {
 	if r == nil || in.taken[cfg.Group.Name] {
 		return nil
 	}
-	if in.taken[cfg.Group.Name] = true; r.Layout != layout(cfg.settings()) {
+	if in.taken[cfg.Group.Name] = true; r.Layout != conf.Layout(cfg.settings()) {
 		return nil
 	}
 	return r
@@ -103,7 +105,7 @@ func (h *host) prepareKernel(cfg *Config) *groupRecord {
 	if err := cfg.Kernel.Arm(); err != nil {
 		cfg.Log.Error("the gate can't be armed; this host will not hold the VIPs", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
-	if err := checkNotForeign(cfg.Kernel); err != nil {
+	if err := preflight.CheckNotForeign(cfg.Kernel); err != nil {
 		cfg.Log.Warn(err.Error(), zap.String("hint", hint.Of(err)))
 	}
 	if err := cfg.Kernel.Unbind(); err != nil { // the agent tries again
@@ -163,11 +165,9 @@ func (g *group) resume(r *groupRecord) *agent.State {
 		return nil
 	}
 	state := r.Agent.WithRun(r.HookStarted).Resumed(g.host.inherited.until)
-	g.permit.SetVacant(r.Accounted && time.Now().Before(g.host.inherited.until))
+	g.vips.Permit.SetVacant(r.Accounted && time.Now().Before(g.host.inherited.until))
 	g.cfg.Monitor.Resume(r.Checks)
-	if g.hooks.last = string(state.Hook.Role); state.Hook.Role != "" {
-		g.units.Resume(r.UnitsStarted && state.Hook.Role == agent.Master)
-	}
+	g.service.Resume(state.Hook.Role, r.UnitsStarted)
 	return &state
 }
 

@@ -13,7 +13,9 @@ import (
 
 	"github.com/vipd/vipd/azure"
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/kernel"
 	"github.com/vipd/vipd/daemon/internal/resources"
+	"github.com/vipd/vipd/daemon/internal/witness"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/cluster"
@@ -38,7 +40,7 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 		log.Warn(ErrNoMachineID.Error(), zap.String("hint", hint.Of(ErrNoMachineID)))
 	}
 	base := Config{
-		Version: version, Started: time.Now(), Log: log, Level: level, JSON: json, Machine: machine, Boot: bootID(), Now: boottime, Alarm: beat.KernelAlarm, LostSize: ping.LostSize,
+		Version: version, Started: time.Now(), Log: log, Level: level, JSON: json, Machine: machine, Boot: bootID(), Now: kernel.Boottime, Alarm: beat.KernelAlarm, LostSize: ping.LostSize,
 		Dial: link.DialFrom(cfg.Node.Address.Addr()), Wire: trust.TLS{Now: time.Now},
 	}
 	whole := base
@@ -55,7 +57,7 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	}
 	whole.Settings = new(atomic.Pointer[config.Config])
 	defer keepScriptRunner(ctx, whole.Settings)()
-	whole.Store = (&stores{file: func() string { return whole.Settings.Load().Witness.CredentialsFile }}).object
+	whole.Store = (&witness.Stores{File: func() string { return whole.Settings.Load().Witness.CredentialsFile }}).Object
 	process := &linuxProcess{Process: restart.From(ctx), file: cfg.File, clouds: cloud.Drivers(ctx)}
 	process.watchdog = &watchdog.System{Instance: cfg.Socket, Inherited: func() *os.File { return process.File(watchdogFile) }}
 	if whole.Watchdog = process.watchdog; process.Process != nil {

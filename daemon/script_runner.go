@@ -6,6 +6,7 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/service"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -14,7 +15,7 @@ import (
 func keepScriptRunner(ctx context.Context, settings *atomic.Pointer[config.Config]) (stop func()) {
 	ctx, stop = context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
-		for wait.Sleep(ctx, coalesce.Wait(scriptCheckInterval)) {
+		for wait.Sleep(ctx, coalesce.Wait(service.ScriptCheckInterval)) {
 			if cfg := settings.Load(); cfg != nil {
 				cfg.RegisterScripts(ctx)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/azure"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/placement"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/cluster"
@@ -156,11 +157,11 @@ func (s *Session) Stop() { s.stop() }
 
 // Answering reports whether load balancers should send traffic to this host. It
 // reads the lease directly, since the agent may lag.
-func (s *Session) Answering() bool { return s.group.tenure().stage == answering }
+func (s *Session) Answering() bool { return s.group.vips.Tenure().Stage == placement.Answering }
 
 // Scrape returns this host's metrics. It contacts no other host and does not
 // block.
-func (s *Session) Scrape() control.Scrape { return s.group.scrape() }
+func (s *Session) Scrape() control.Scrape { return s.group.api.Scrape() }
 
 // Metadata is a client of Azure's instance metadata service; see
 // [azure.Metadata].
@@ -169,3 +170,11 @@ type Metadata interface {
 	Events(ctx context.Context) ([]azure.Event, error)
 	Approve(ctx context.Context, id string) error
 }
+
+// RehearsedError is returned by [Session.Run] when a drill has stopped vipd.
+// The caller then opens a new session, as after a restart.
+type RehearsedError struct {
+	Steps []cluster.DrillStep // what this host did, for the next session to report
+}
+
+func (*RehearsedError) Error() string { return "vipd was stopped in a drill, and starts again" }

@@ -1,10 +1,6 @@
 package daemon
 
-import (
-	"context"
-
-	"github.com/vipd/vipd/daemon/internal/spreader"
-)
+import "github.com/vipd/vipd/daemon/internal/spreader"
 
 func (h *host) newSpreader() *spreader.Spreader {
 	var configured []string
@@ -22,16 +18,4 @@ func (h *host) spreadGroups() (all []spreader.Local) {
 		all = append(all, spreader.Local{Name: g.name, Node: g.node, Spread: c.Spread && c.HasVIP(), PreemptDelay: c.PreemptDelay, Take: g.node.Mover.Preempt})
 	}
 	return all
-}
-
-// wakeSpreader passes on the changes of the group's leader and members.
-func (g *group) wakeSpreader(ctx context.Context) error {
-	for {
-		select {
-		case <-g.node.NextChange():
-			g.host.spreader.Wake()
-		case <-ctx.Done():
-			return nil
-		}
-	}
 }

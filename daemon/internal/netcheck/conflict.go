@@ -11,7 +11,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/internal/wait"
@@ -24,7 +23,7 @@ type Conflicts struct {
 	Owners func(context.Context) ([]vip.Owner, error) // sends one probe for each VIP: the next round follows soon
 	Log    *zap.Logger
 
-	found poll.Result
+	found lastResult
 }
 
 // Diagnostics names the other machines, if there are any. self is the name of this host.

@@ -9,7 +9,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
 )
@@ -21,7 +20,7 @@ type MTU struct {
 	LostSize func(ctx context.Context, own, peer netip.Addr) (int, error) // 0 if no packets are lost
 	Log      *zap.Logger
 
-	lost poll.Result
+	lost lastResult
 }
 
 // Diagnostics says which packets are lost, if any.

@@ -9,7 +9,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
-	"github.com/vipd/vipd/daemon/internal/poll"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
@@ -42,7 +41,7 @@ type Reach struct {
 	since      time.Time            // when the current failure was first seen; zero if there is none
 	probeFails bool                 // the failure in the last round was that of drill.probe
 	reported   cluster.Reach
-	logged     poll.Result
+	logged     lastResult
 
 	absent      map[vip.Address]absence
 	subnets     map[vip.Address]bool // cached results of OwnSubnet

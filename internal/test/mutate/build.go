@@ -7,9 +7,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 )
 
-// switches goes into the package. mutant_ says whether the environment has turned a mutant on. The changed code asks only
+// switches goes into each package. mutant_ says whether the environment has turned a mutant on. The changed code asks only
 // where the answer makes a difference, so a run without a mutant can list those that it would have reached.
 const switches = `package %s
 
@@ -67,7 +68,10 @@ func (t target) mutate() (mutants []mutant, files map[string][]byte, err error) 
 			return nil, nil, err
 		}
 	}
-	files["mutant_switches.go"] = fmt.Appendf(nil, switches, filepath.Base(t.dir), len(mutants))
+	for _, name := range t.files {
+		sub := filepath.Dir(name)
+		files[filepath.Join(sub, "mutant_switches.go")] = fmt.Appendf(nil, switches, filepath.Base(filepath.Join(t.dir, sub)), len(mutants))
+	}
 	return mutants, files, nil
 }
 
@@ -79,7 +83,7 @@ func (t target) build(ctx context.Context, dir string, files map[string][]byte) 
 		if err != nil {
 			return err
 		}
-		replace[original] = filepath.Join(dir, name)
+		replace[original] = filepath.Join(dir, strings.ReplaceAll(name, "/", "_"))
 		if err := os.WriteFile(replace[original], text, 0o600); err != nil {
 			return err
 		}

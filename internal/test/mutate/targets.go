@@ -8,7 +8,7 @@ import (
 // target is what of a package is changed, and which tests must notice.
 type target struct {
 	dir       string
-	files     []string
+	files     []string // in dir or below it
 	functions []string // in which safety is decided; the others say when, not whether. Nil means all but except.
 	except    []string
 	testedIn  string   // the package of the tests, if it is not dir
@@ -56,7 +56,7 @@ var leaseTargets = []target{
 		functions: []string{"Equal", "withClaim", "Disputes"},
 	},
 	{
-		dir: "daemon", plain: true, files: []string{"grants.go"}, tests: []string{"grants_test.go"},
+		dir: "daemon/internal/placement", plain: true, files: []string{"grants.go"}, tests: []string{"grants_test.go"},
 		functions: []string{"cover", "check", "await", "obstacle"},
 	},
 	{dir: "daemon/internal/permit", wiring: true, plain: true, files: []string{"permit.go"}, tests: []string{"permit_test.go"}},

@@ -4,35 +4,46 @@ package main
 var daemonTargets = []target{
 	{
 		dir: "daemon", wiring: true, plain: true,
-		files: []string{"dirty.go", "fence.go", "fence_devices.go", "rename_noaddress.go", "restart.go", "restart_plan.go", "resume.go", "scripts.go", "units.go"},
-		tests: []string{"dirty_test.go", "fence_devices_test.go", "inheritance_test.go", "rename_noaddress_test.go", "restart_plan_test.go", "scripts_test.go", "units_test.go"},
+		files:     []string{"restart_plan.go", "resume.go", "internal/conf/restart.go"},
+		tests:     []string{"inheritance_test.go", "restart_plan_test.go"},
+		functions: []string{"WithRestartKeys", "RestartPlan", "Layout", "load", "take"},
+	},
+	{dir: "daemon/internal/conf", wiring: true, plain: true, files: []string{"policy.go"}, tests: []string{"policy_test.go"}, functions: []string{"isExclusive"}},
+	{dir: "daemon/internal/reload", wiring: true, plain: true, files: []string{"rename_noaddress.go"}, tests: []string{"rename_noaddress_test.go"}},
+	{
+		dir: "daemon/internal/service", wiring: true, plain: true,
+		files: []string{"dirty.go", "fence.go", "fence_devices.go", "scripts.go", "units.go"},
+		tests: []string{"dirty_test.go", "fence_devices_test.go", "scripts_test.go", "units_test.go"},
 		functions: []string{
-			"checkNotReplaced", "refuseUnlinkedRename", "servicesOnlyIn", "withRestartKeys", "RestartPlan", "layout", "load", "take", "notify", "unitsOfOthers",
-			"isExclusive", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
+			"checkNotReplaced", "notify", "unitsOfOthers", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
 		},
 	},
 	{
 		dir: "daemon", wiring: true, plain: true, testedIn: "internal/test/simulate",
-		files: []string{"checks.go", "cloud.go", "fence_devices.go", "group_failures.go", "dirty.go", "earlier_releases.go", "fence.go", "restart.go", "resume.go", "scripts.go", "units.go"},
+		files: []string{
+			"restart.go", "resume.go", "internal/cloudclaim/cloudclaim.go", "internal/service/dirty.go", "internal/service/earlier_releases.go",
+			"internal/service/end.go", "internal/service/fence.go", "internal/service/fence_devices.go", "internal/service/scripts.go", "internal/service/units.go",
+		},
 		tests: []string{
 			"wiring_cloud_test.go", "wiring_confirm_test.go", "wiring_fencing_test.go", "wiring_maintenance_test.go", "wiring_proof_test.go", "wiring_rename_test.go", "wiring_resources_test.go",
 			"wiring_restart_test.go", "wiring_restart_refusal_test.go", "wiring_restart_wait_test.go", "wiring_services_test.go", "wiring_watchdog_test.go",
 		},
 		except: []string{
-			// The target above has these.
-			"checkNotReplaced", "withRestartKeys", "load", "take", "notify", "unitsOfOthers",
-			"isExclusive", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
+			// The targets above have these.
+			"checkNotReplaced", "load", "take", "notify", "unitsOfOthers", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
 			// This needs a member of an earlier release.
 			"fetchUnstopped",
 			// These only report.
-			"add", "remove", "diagnostics", "dirtyDiagnostics", "withCloud", "cloudDiagnostics", "probeClouds", "cloudFigures", "unitsStatus", "isUnitCheck",
-			"fencing", "testFenceDevice", "missingTargets", "Restarted", "hasRecordedTerm", "restartRefusal",
+			"dirtyDiagnostics", "Complete", "cloudDiagnostics", "obstacles", "measure",
+			"fencing", "testFenceDevice", "MissingTargets", "Restarted", "hasRecordedTerm", "restartRefusal",
 			// These say when, not whether.
-			"busy", "awaitRenewal", "awaitResumption", "encode", "extendStopTimeout",
+			"busy", "awaitRenewal", "awaitResumption", "encode",
 			// These only pass calls on.
-			"Run",
-			// These need the files of a real host.
-			"checkUnits", "watchScripts",
+			"Run", "Feature",
+			// These are part of a reload, which is no target.
+			"Remove", "configure",
+			// This needs the files of a real host.
+			"watchScripts",
 		},
 	},
 	{dir: "daemon/internal/spreader", wiring: true, plain: true, files: []string{"spreader.go", "view.go"}, tests: []string{"spreader_test.go", "failover_test.go", "view_test.go"}},

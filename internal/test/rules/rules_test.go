@@ -21,6 +21,20 @@ const (
 // leaves do one thing each; daemon puts them together.
 var leaves = []string{"election", "vip", "health", "hooks", "control", "trust", "ping", "program", "azure", "events", "store"}
 
+// daemonLayers lists the packages in daemon/internal that use one another, the lowest layer first.
+var daemonLayers = [][]string{
+	{"conf", "feature", "permit", "ports", "witness"},
+	{"convert", "netcheck", "relay"},
+	{"drill", "failover", "kernel", "lbprobe", "service", "tickle"},
+	{"preflight"},
+	{"placement"},
+	{"api", "cloudclaim", "reload"},
+}
+
+func layerOf(part string) int {
+	return slices.IndexFunc(daemonLayers, func(layer []string) bool { return slices.Contains(layer, part) })
+}
+
 // A rule says which packages a package may not import. The test tools in internal/test are free.
 type rule struct {
 	reason    string
@@ -112,6 +126,15 @@ var rules = []rule{
 		},
 	},
 	{
+		reason: "a part of the daemon may import only parts of lower layers: it gets what it needs, and cannot reach the rest",
+		forbids: func(importer, imported string) bool {
+			from, inside := strings.CutPrefix(importer, "daemon/internal/")
+			to, ours := strings.CutPrefix(imported, module+"daemon/internal/")
+			return inside && ours && (layerOf(to) < 0 || layerOf(to) >= layerOf(from))
+		},
+		testsFree: true,
+	},
+	{
 		reason: "internal/test is for tests, demo, bench, chaos and attack: the program may not depend on it",
 		forbids: func(_, imported string) bool {
 			return within(imported, module+"internal/test")
@@ -167,6 +190,9 @@ func TestEachRuleForbidsSomething(t *testing.T) {
 		{"keepalived", module + "control", "keepalived may know"},
 		{"daemon", module + "internal/cloud/ec2", "the SDK for EC2"},
 		{"control", module + "daemon", "run the daemon"},
+		{"daemon/internal/service", module + "daemon/internal/placement", "lower layers"},
+		{"daemon/internal/reload", module + "daemon/internal/api", "lower layers"},
+		{"daemon/internal/pace", module + "daemon/internal/conf", "lower layers"},
 		{"cmd/vipd", module + "internal/test/lab", "internal/test is"},
 	}
 	for _, test := range tests {

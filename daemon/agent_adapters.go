@@ -1,0 +1,107 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/daemon/internal/pace"
+	"github.com/vipd/vipd/daemon/internal/placement"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
+)
+
+// agentKernel is the kernel as a group's agent uses it.
+type agentKernel struct {
+	Platform
+	vips      *placement.Group
+	greet     func(term uint64) // see [relay.Keeper.Greet]
+	sender    *pace.Sender
+	resets    *netcheck.Resets
+	tolerance func() time.Duration
+	greeted   atomic.Uint64 // the term of the last greeting
+}
+
+// Bind binds the VIPs if they are granted and no other machine has them.
+//
+// It first points the members' relays at this host. From then on this host resets the previous holder's connections,
+// and their clients reconnect at once through any member. One that still relayed to the previous holder would lose the SYN.
+func (k *agentKernel) Bind(validFor time.Duration) error {
+	if l := k.vips.Node.Lease(); l.Held && k.greeted.Swap(l.Term) != l.Term {
+		k.greet(l.Term)
+	}
+	if err := k.vips.MayBind(); err != nil {
+		return err
+	}
+	return k.Platform.Bind(validFor)
+}
+
+// Bindable returns why Bind would fail, or nil. It tells the agent for how long to ignore an obstacle of the interfaces.
+func (k *agentKernel) Bindable() error {
+	err := k.vips.Bindable()
+	if _, ok := errors.AsType[interface {
+		error
+		OfInterfaces()
+	}](err); ok {
+		return toleratedError{err, k.tolerance()}
+	}
+	return err
+}
+
+// Announce queues the announcements of all VIPs.
+func (k *agentKernel) Announce() error {
+	if _, bare := k.Platform.(bareKernel); bare {
+		return k.Platform.Announce()
+	}
+	return k.sender.Announce(k.Config().Addresses)
+}
+
+// AnnounceAdded queues those of the VIPs that the last reload added.
+func (k *agentKernel) AnnounceAdded() error {
+	if _, bare := k.Platform.(bareKernel); bare {
+		return k.Platform.AnnounceAdded()
+	}
+	return k.sender.Announce(k.Added())
+}
+
+// ResetConnections records a failure for the status.
+func (k *agentKernel) ResetConnections() error { return k.resets.Note(k.Platform.ResetConnections()) }
+
+// Connections records a failure for the status.
+func (k *agentKernel) Connections() ([]cluster.Connection, error) {
+	found, err := k.Platform.Connections()
+	return found, k.resets.Note(err)
+}
+
+type toleratedError struct {
+	error
+	limit time.Duration
+}
+
+func (e toleratedError) Unwrap() error            { return e.error }
+func (e toleratedError) Tolerance() time.Duration { return e.limit }
+
+// reportingMover records the agent's failures to pass connections on, for the status.
+type reportingMover struct {
+	agent.Mover
+	resets *netcheck.Resets
+}
+
+func (m reportingMover) Bequeath(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
+	return m.resets.Note(m.Mover.Bequeath(ctx, to, connections))
+}
+
+// agentElection is the election as the agent uses it.
+type agentElection struct {
+	*election.Node
+	changed func()
+}
+
+// SetTenure implements [agent.Election].
+func (e agentElection) SetTenure(t cluster.Tenure) {
+	e.Node.SetTenure(t)
+	e.changed()
+}

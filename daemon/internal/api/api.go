@@ -1,0 +1,144 @@
+// Package api answers the operators: it implements [control.Daemon] and serves the metrics and the status page.
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/convert"
+	"github.com/vipd/vipd/daemon/internal/drill"
+	"github.com/vipd/vipd/daemon/internal/feature"
+	"github.com/vipd/vipd/daemon/internal/service"
+	"github.com/vipd/vipd/daemon/internal/witness"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// Host answers the requests that concern the host and its membership. All fields are required.
+type Host struct {
+	Reloader
+	control.Restarter
+	Cluster   *election.Node        // of the default group
+	File      func() *config.Config // of all groups
+	Groups    func() []*Group       // those that run, the default group first
+	Active    func() []string       // the names of the named groups that are not dormant
+	Shared    func() feature.List   // the host's features
+	Witnesses *witness.Keeper
+	IsVIP     func(netip.Addr) bool
+	Ending    <-chan struct{} // closed when the session ends
+	Version   string
+	Started   time.Time
+	Level     zap.AtomicLevel
+	Log       *zap.Logger
+
+	CheckNoOtherOwner func() error                // fails if another machine answers for a VIP
+	Vouch             func()                      // spares the first leases that check
+	CheckClean        func(context.Context) error // fails if this host must not leave
+}
+
+// Reloader changes the configuration.
+type Reloader interface {
+	control.Tuner
+	Reload(context.Context, control.Reload) (control.Reloaded, error)
+}
+
+// Group serves the control socket of one group. Its own methods apply to that group. Host-wide requests go to the
+// Host, whichever socket they arrive on. All fields are required.
+type Group struct {
+	*Host
+	Name     string
+	Node     *election.Node
+	Agent    *agent.Agent
+	Settings func() *config.Config
+	Features func() feature.List
+	Service  *service.Group
+	Driller  *drill.Runner
+	Monitor  *health.Monitor
+	Recorder *events.Recorder
+	Log      *zap.Logger
+}
+
+var _ interface {
+	control.Daemon
+	control.Tuner
+	control.Restarter
+	control.PortTester
+	control.StopConfirmer
+	control.Maintainer
+} = (*Group)(nil)
+
+func (g *Group) redactor() convert.Redactor { return g.Settings().Redact() }
+
+// Pause keeps a host from holding the addresses.
+func (g *Group) Pause(ctx context.Context, t control.Target) error {
+	return g.setMemberPaused(ctx, t, true)
+}
+
+// Resume undoes Pause.
+func (g *Group) Resume(ctx context.Context, t control.Target) error {
+	return g.setMemberPaused(ctx, t, false)
+}
+
+// setMemberPaused pauses or resumes this host or another member.
+func (g *Group) setMemberPaused(ctx context.Context, t control.Target, paused bool) error {
+	if t.Node == "" || t.Node == g.Settings().Node.Name || t.Node == g.Node.Status().ID {
+		return convert.WithExitCode(g.Service.SetPaused(ctx, paused))
+	}
+	return convert.WithExitCode(g.Node.PauseMember(ctx, t.Node, paused))
+}
+
+// Freeze disables switchovers in the cluster.
+func (g *Group) Freeze(ctx context.Context) error { return convert.WithExitCode(g.Node.Freeze(ctx)) }
+
+// Thaw undoes Freeze.
+func (g *Group) Thaw(ctx context.Context) error { return convert.WithExitCode(g.Node.Thaw(ctx)) }
+
+// Events returns the notable events of this host.
+func (g *Group) Events(_ context.Context, after uint64) ([]events.Event, error) {
+	return g.Recorder.Notable(after), nil
+}
+
+// Simulate predicts which member would hold in a what-if scenario.
+func (g *Group) Simulate(ctx context.Context, suppose control.Suppose) (control.Forecast, error) {
+	s := g.Node.StatusOfAll(ctx)
+	if s.Cluster == "" || s.Removed {
+		return control.Forecast{}, convert.WithExitCode(s.NoLeader())
+	}
+	f, err := agent.Suppose(suppose).Forecast(s)
+	if err != nil {
+		return control.Forecast{}, convert.WithExitCode(err)
+	}
+	return g.redactor().Forecast(convert.Forecast(f)), nil
+}
+
+// Leader returns the member that holds the addresses.
+func (g *Group) Leader(ctx context.Context) (control.Leader, error) {
+	s := g.Node.StatusOfAll(ctx)
+	h, holds := s.Holder()
+	if !holds {
+		return control.Leader{}, noHolderError(s)
+	}
+	return control.Leader{Name: h.Name, ID: h.ID, Address: h.Address, Term: s.Term}, nil
+}
+
+func noHolderError(s cluster.Status) error {
+	if s.Unanswered() && !s.Leader.Witness && !s.Removed {
+		return diag.HolderUnknown(s.Leader.Name).Err()
+	}
+	e := control.ErrorOf(s.NoLeader())
+	if s.Leader.ID != "" && !s.Removed {
+		e = &control.Error{Message: fmt.Sprintf("nobody is known to hold the VIPs: %s %s", s.Leader.Name, s.WhyLeader()), Advice: "`vipd status` shows who could"}
+	}
+	e.Code = control.CodeNoLeader
+	return e
+}

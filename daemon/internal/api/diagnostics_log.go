@@ -1,0 +1,82 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+const diagnosticsInterval = 2 * time.Second
+
+// LogDiagnostics logs each diagnostic when it is raised and when it is cleared. Like the metrics, it asks no other
+// host, so only the leader logs the state of its service and its contact with the members.
+func (h *Host) LogDiagnostics(ctx context.Context, stopping func() bool) {
+	var before []groupDiagnostic
+	for wait.Sleep(ctx, coalesce.Wait(diagnosticsInterval)) && !stopping() {
+		var all []control.Status
+		for _, g := range h.Groups() {
+			all = append(all, g.describeNow(g.Node.Status()))
+		}
+		all[0].Groups = all[1:]
+		now := diagnosticsByGroup(all[0].Complete())
+		logChanges(h.Log, before, now)
+		before = now
+	}
+}
+
+// groupDiagnostic is a diagnostic and the name of the group that has it.
+type groupDiagnostic struct {
+	diag.Diagnostic
+	group string
+}
+
+func diagnosticsByGroup(s control.Status) (all []groupDiagnostic) {
+	parts := s.Parts()
+	if s.Bare() {
+		parts = append(parts, s)
+	}
+	for _, part := range parts {
+		for _, d := range part.Diagnostics {
+			if d.Code != diag.CodeHolderUnknown { // the leader was not asked
+				all = append(all, groupDiagnostic{d, part.GroupName()})
+			}
+		}
+	}
+	return all
+}
+
+// logChanges writes one entry for all groups in which a diagnostic was cleared or raised at once.
+func logChanges(log *zap.Logger, before, now []groupDiagnostic) {
+	for d, groups := range onlyIn(before, now) {
+		event.DiagnosticCleared.Info(log, zap.String("code", string(d.Code)), zap.String("subject", d.Subject), zap.Strings("groups", groups))
+	}
+	for d, groups := range onlyIn(now, before) {
+		level := zap.WarnLevel
+		if d.Severity == diag.Critical {
+			level = zap.ErrorLevel
+		}
+		event.DiagnosticRaised.Log(log, level, zap.String("code", string(d.Code)), zap.String("subject", d.Subject),
+			zap.String("text", d.Text), zap.String("hint", d.Hint), zap.Strings("groups", groups))
+	}
+}
+
+// onlyIn returns the diagnostics of a that b lacks, with their groups. A new text is no new diagnostic.
+func onlyIn(a, b []groupDiagnostic) map[diag.Diagnostic][]string {
+	found := make(map[diag.Diagnostic][]string)
+	for _, d := range a {
+		if !slices.ContainsFunc(b, func(o groupDiagnostic) bool {
+			return o.group == d.group && o.Code == d.Code && o.Subject == d.Subject && o.Severity == d.Severity
+		}) {
+			found[d.Diagnostic] = append(found[d.Diagnostic], d.group)
+		}
+	}
+	return found
+}

@@ -1,0 +1,44 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/convert"
+	"github.com/vipd/vipd/daemon/internal/drill"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
+)
+
+// Drill starts a drill.
+func (g *Group) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, error) {
+	s := g.Node.StatusOfAll(ctx)
+	f, err := ForecastDrill(s, o.Kind, o.Node)
+	if err != nil || o.DryRun {
+		return control.Drill{Kind: o.Kind, From: f.Before, Foretold: f.After, Why: f.Why}, convert.WithExitCode(err)
+	}
+	answer, err := g.Driller.Call(ctx, drill.Conductor(s, f), election.DrillCall{
+		Step: election.DrillConduct, Drill: cluster.Drill{Kind: o.Kind, By: g.requester(ctx)}, To: o.Node, Back: o.Back,
+	})
+	return g.redactor().Drill(convert.Drill(answer.Drill, nil)), convert.WithExitCode(err)
+}
+
+// Drills returns the last drills.
+func (g *Group) Drills(context.Context) ([]control.Drill, error) {
+	var drills []control.Drill
+	history := g.Node.Status().History
+	for _, d := range slices.Backward(g.Node.Drills()) {
+		drills = append(drills, g.redactor().Drill(convert.Drill(d, history)))
+	}
+	return drills, nil
+}
+
+// ForecastDrill predicts the outcome of a drill, or says why it is refused.
+func ForecastDrill(s cluster.Status, kind, to string) (agent.Forecast, error) {
+	if _, holds := s.Holder(); !holds {
+		return agent.Forecast{}, noHolderError(s)
+	}
+	return agent.Rehearse(s, kind, to)
+}

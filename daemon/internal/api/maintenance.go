@@ -1,0 +1,63 @@
+package api
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/convert"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// stopPoll is the pause between two looks at a service that is being stopped.
+const stopPoll = 100 * time.Millisecond
+
+// StopService implements [control.Maintainer].
+func (g *Group) StopService(ctx context.Context) error {
+	if err := g.Node.Maintenance().SetHalted(ctx, true); err != nil {
+		return convert.WithExitCode(err)
+	}
+	g.Log.Warn("an operator has stopped the service on all hosts")
+	for end := time.Now().Add(g.Service.StopTime()); ; {
+		hosts, err := g.Service.Dirty.Running(ctx)
+		if err != nil || len(hosts) == 0 {
+			return convert.WithExitCode(err)
+		}
+		if h := hosts[0]; h.Finding != dirty.Stopping || time.Now().After(end) || !wait.Sleep(ctx, stopPoll) {
+			why := strings.TrimSuffix(", where "+h.Failure, ", where ")
+			return hint.New("no host starts the service now, but it may still run on "+h.Name+why, "see `vipd status`, and repeat this command")
+		}
+	}
+}
+
+// StartService implements [control.Maintainer].
+func (g *Group) StartService(ctx context.Context) error {
+	return convert.WithExitCode(g.Node.Maintenance().SetHalted(ctx, false))
+}
+
+// UnmanageService implements [control.Maintainer].
+func (g *Group) UnmanageService(ctx context.Context) error {
+	if err := g.Service.SetPaused(ctx, true); err != nil {
+		return err
+	}
+	for end := time.Now().Add(g.Settings().DrainTime + g.Service.StopTime()); ; {
+		s := g.Agent.State()
+		idle := !s.Lease.Held && !s.Orders.Unrelieved || s.Orders.Halted
+		if s.Orders.Paused && idle && !s.Hook.Running && s.Hook.Role == s.Hook.Wanted && (!s.MayRun() || g.Service.Units.Unmanaged()) {
+			return g.Service.Unmanage()
+		}
+		stays := s.Orders.Paused && !idle && (s.Search.Alone || s.Lease.Frozen)
+		if stays || time.Now().After(end) || !wait.Sleep(ctx, stopPoll) {
+			return hint.New("this host is paused, but the service has not stopped here, so vipd still manages it",
+				"see `vipd status`; if no other host can take over, run `vipd service stop` first")
+		}
+	}
+}
+
+// ConfirmStopped implements [control.StopConfirmer].
+func (g *Group) ConfirmStopped(ctx context.Context, t control.Target) error {
+	return convert.WithExitCode(g.Service.ConfirmStopped(ctx, t.Node))
+}

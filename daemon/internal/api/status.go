@@ -1,0 +1,117 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/convert"
+	"github.com/vipd/vipd/daemon/internal/feature"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// The public formats have no place for the host. Its features and the list of groups are folded into the default
+// group's status and metrics, which this file encodes.
+
+func (g *Group) isDefault() bool { return g.Name == "" }
+
+// reporting returns the features that the group's status and metrics cover.
+func (g *Group) reporting() feature.List {
+	if g.isDefault() {
+		return slices.Concat(g.Features(), g.Shared())
+	}
+	return g.Features()
+}
+
+// Status returns the group's status. The default group's includes those of all
+// named groups, which are queried concurrently.
+func (g *Group) Status(ctx context.Context) (control.Status, error) {
+	if !g.isDefault() {
+		status := g.describe(g.Node.StatusOfAll(ctx))
+		status.Active = g.Active()
+		return status, nil
+	}
+	groups := g.Groups()
+	all := make([]control.Status, len(groups))
+	var wg sync.WaitGroup
+	for i, part := range groups {
+		wg.Go(func() { all[i] = part.describe(part.Node.StatusOfAll(ctx)) })
+	}
+	wg.Wait()
+	all[0].Groups, all[0].Active = all[1:], g.Active()
+	return all[0], nil
+}
+
+// Scrape returns the group's metrics. It contacts no other host and does not block.
+func (g *Group) Scrape() control.Scrape {
+	s, state, measured := g.Node.Status(), g.Agent.State(), g.Node.Figures()
+	scrape := control.Scrape{
+		Status: g.describe(s), Term: s.Term, Disk: g.Node.DiskFails(), Changes: control.Changes(g.Node.Holders.Changes()), Unheld: g.Node.Holders.Unheld(),
+		Figures: control.Figures{
+			Renewals: measured.Renewals, Lowest: measured.Lowest, Late: measured.Late, RoundTrips: measured.RoundTrips,
+			Mended: state.Interference.Ever + state.Gate.Breaks, Writes: control.Writes(measured.Writes),
+		},
+	}
+	for _, t := range g.Node.PKI.Tokens() {
+		scrape.Tokens = append(scrape.Tokens, convert.Token(t))
+	}
+	g.reporting().Measure(s, &scrape)
+	return scrape
+}
+
+func (g *Group) describe(s cluster.Status) control.Status {
+	status := g.describeNow(s)
+	if status.History = convert.History(s.History); len(status.History) > 0 {
+		r := g.Node.Holders.Review(status.Time.Add(-control.AvailabilityWindow))
+		status.Availability = new(availability(s, r))
+		status.Outages = g.outages(r, status.Availability)
+	}
+	g.redactor().Changes(status.History)
+	return status
+}
+
+// describeNow is describe without the history.
+func (g *Group) describeNow(s cluster.Status) control.Status {
+	status := control.Status{
+		Time: time.Now(), Instance: g.Settings().Name, Group: g.Settings().Group, Node: g.nodeStatus(s), Cluster: convert.Cluster(s), Holder: convert.Holder(s),
+		Lease: convert.Lease(s), Trust: control.Trust(g.Node.PKI.Trust()),
+	}
+	status.Cluster.Forming, status.Cluster.Claimant = g.Node.Formation(), g.Node.TakenForMember()
+	if halt := g.Node.Maintenance().Halt(); halt != nil {
+		status.Cluster.ServiceStopped = &control.Frozen{By: halt.By, Time: halt.Time}
+	}
+	status.Cluster.DetectChanged = g.Node.Timing().Number > 0
+	convert.ShowWitness(&status.Cluster, g.Node.Witness.Status(), status.Time)
+	features := g.reporting()
+	own := features.Checks(g.Settings())
+	for _, c := range g.Monitor.Verdict().Checks {
+		if !slices.ContainsFunc(own, func(o health.Check) bool { return o.Name == c.Name }) {
+			status.Checks = append(status.Checks, convert.Check(c))
+		}
+	}
+	status.Diagnostics = features.Diagnose(s)
+	features.Describe(s, &status)
+	g.redactor().Status(&status)
+	status.Warnings = diag.Lines(status.Diagnostics)
+	return status
+}
+
+func (g *Group) nodeStatus(s cluster.Status) control.Node {
+	state, own := g.Agent.State(), g.Settings().Node
+	n := control.Node{
+		Name: own.Name, ID: s.ID, Address: own.Address.String(), Version: g.Version,
+		State: string(state.Hook.Role), Reason: state.Why(time.Now()), Since: convert.CorrectForClockStep(state.Hook.Since), Uptime: control.Millis(time.Since(g.Started)),
+		Priority: state.Told.Priority, Paused: state.Orders.Paused, Witness: own.Witness,
+	}
+	if b := state.Backoff; b.Failure != "" {
+		n.Backoff = &control.Backoff{Reason: b.Failure, Until: time.Now().Add(time.Until(b.Until)), Failures: b.Failures}
+	}
+	if n.State == "" {
+		n.State = control.StateFault // nothing is known yet
+	}
+	return n
+}

@@ -1,0 +1,47 @@
+package conf
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/vipd/vipd/config"
+)
+
+// Layout describes what a group has on its holder: VIPs, routes, rules and units. A process can continue a group only
+// with the same layout, so the text must not change between releases. It is empty on a witness.
+func Layout(c *config.Config) string {
+	if c.Node.Witness {
+		return ""
+	}
+	var items []string
+	for _, a := range c.VIP.Addresses {
+		items = append(items, fmt.Sprintf("vip %s %s %s %s", a.Prefix, a.Interface, a.Label, a.Scope))
+	}
+	for _, r := range c.VIP.Routing.Routes {
+		items = append(items, "route "+r.String())
+	}
+	for _, r := range c.VIP.Routing.Rules {
+		items = append(items, "rule "+r.String())
+	}
+	for _, s := range c.Services {
+		items = append(items, "unit "+s.Unit)
+		if s.OCF != nil {
+			items = append(items, "ocf "+s.OCF.Digest())
+		}
+	}
+	slices.Sort(items)
+	return strings.Join(append(items, "."), "\n")
+}
+
+// WithRestartKeys returns a copy of file with the values of now for the keys that only a new process can change.
+func WithRestartKeys(file, now *config.Config) *config.Config {
+	file = file.WithDetect(now.Detect) // a copy; checkPlan has compared the two
+	for _, part := range file.All() {
+		part.Node.Name, part.ScheduledEvents = now.Node.Name, now.ScheduledEvents
+		if before := now.In(part.Group); !before.Node.Witness {
+			part.VIP.Relay = before.VIP.Relay
+		}
+	}
+	return file
+}

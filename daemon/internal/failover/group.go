@@ -1,0 +1,159 @@
+package failover
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/convert"
+	"github.com/vipd/vipd/daemon/internal/feature"
+	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/vip"
+)
+
+// Network is the part of the platform that the end-to-end check uses; see [netcheck.Network].
+type Network interface {
+	Config() vip.Config
+	Stations() ([]vip.Station, error)
+	InSubnet(vip.Address) bool
+	OwnSubnet(a vip.Address, isVIP func(netip.Addr) bool) bool
+	Neighbours(link string) ([]string, error)
+	Resolve(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error)
+	ProbeOnce(context.Context, health.Probe) error
+}
+
+// Group is one group as a [Verifier] sees it. All exported fields are required.
+type Group struct {
+	Verifier *Verifier
+	Name     string
+	Node     *election.Node
+	Settings func() *config.Config
+	All      func() feature.List // the group's features
+	Network  Network
+	Log      *zap.Logger
+
+	segments atomic.Pointer[[]readiness.Segment]
+	port     netcheck.ServicePort
+}
+
+// Features returns the tests of the network, and the verdict.
+func (g *Group) Features() feature.List {
+	return feature.List{
+		{Name: "end-to-end check", Run: g.runEndToEnd, Diagnose: g.unreachable, Measure: func(s cluster.Status, scrape *control.Scrape) {
+			scrape.UnreachableFrom = len(g.unreachable(s))
+		}},
+		{Name: "service port", Run: g.watchServicePort},
+		{Name: "readiness", Describe: g.addReadiness, Verify: g.verify},
+	}
+}
+
+func (g *Group) verify(p *readiness.Part) {
+	cfg := g.Settings()
+	p.Store, p.DiskTrouble, p.Settings = storeLink(g.Node.Witness.Status()), g.Node.DiskFails(), sharedSettings(cfg)
+	if segments := g.segments.Load(); segments != nil {
+		p.Segments = *segments
+	}
+	p.Port, p.Passes = g.port.Result()
+	for _, c := range cfg.Checks {
+		if c.Exclusive {
+			p.Exclusive = append(p.Exclusive, c.Name)
+		}
+	}
+}
+
+func storeLink(w cluster.WitnessStatus) *readiness.Link {
+	switch {
+	case w.Lost:
+		return &readiness.Link{Failure: "its object is lost"}
+	case w.Trouble != "":
+		return &readiness.Link{Failure: "requests to the store fail"}
+	case w.ID == "" || w.Contact < 0:
+		return nil
+	}
+	return new(readiness.Link)
+}
+
+// sharedSettings names the keys of cfg without which a successor would not do what this host does.
+func sharedSettings(cfg *config.Config) (keys []string) {
+	if conf.HasFenceDevice(cfg) {
+		keys = append(keys, readiness.FenceKey)
+	}
+	if cfg.Watchdog.Device != "" {
+		keys = append(keys, readiness.WatchdogKey)
+	}
+	if cfg.VIP.Relay != nil {
+		keys = append(keys, "relay")
+	}
+	if cfg.Cloud != nil {
+		keys = append(keys, readiness.CloudKey)
+	}
+	if len(cfg.Services) > 0 {
+		keys = append(keys, readiness.ServicesKey)
+	}
+	return keys
+}
+
+// watchServicePort tests the service's port on the other hosts.
+func (g *Group) watchServicePort(ctx context.Context) error {
+	g.port.Run(ctx, netcheck.PortConfig{
+		Service: func() string { return g.Settings().ExplicitDrillProbe() },
+		Status:  g.Node.Status, Connect: g.Verifier.Connect, Responds: g.Node.Responds,
+	})
+	return nil
+}
+
+// addReadiness completes a status with the failover readiness.
+func (g *Group) addReadiness(s cluster.Status, status *control.Status) {
+	if !s.Member || s.Removed {
+		return
+	}
+	v := Assess(s, g.Name, g.Verifier.Knowledge(s.ID))
+	status.Diagnostics = append(status.Diagnostics, v.Warnings...)
+	if !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return len(m.Addresses) > 0 || m.NoAddress }) {
+		return // nothing could fail over, as when all VIPs are in named groups
+	}
+	status.Failover = &control.Failover{State: string(v.State), Successor: v.Successor, Reasons: v.Reasons}
+	if v.Reasons == nil {
+		status.Failover.Reasons = []control.Diagnostic{}
+	}
+	for i := range status.Failover.Reasons {
+		convert.Redactor(g.Settings().Redact()).Texts(&status.Failover.Reasons[i].Text)
+	}
+}
+
+// unreachable returns a diagnostic for each standby whose end-to-end check fails.
+func (g *Group) unreachable(s cluster.Status) []diag.Diagnostic {
+	k := g.Verifier.Knowledge(s.ID)
+	return netcheck.Unreachable(s, func(id string) []readiness.Segment { return k.Reports[id].Groups[g.Name].Segments })
+}
+
+// runEndToEnd checks the holder's VIPs while this host is a standby.
+func (g *Group) runEndToEnd(ctx context.Context) error {
+	k := g.Network
+	check := netcheck.Reach{
+		Targets: func() ([]vip.Address, string) {
+			if cfg := g.Settings(); cfg.VIP.Announce {
+				return k.Config().Addresses, cfg.ExplicitDrillProbe()
+			}
+			return nil, ""
+		},
+		Status: g.Node.Outline, Ask: g.Node.Ask, Report: g.Node.SetReach, Log: g.Log,
+		Segments: func(s []readiness.Segment) { g.segments.Store(&s) },
+		Network: netcheck.Network{
+			Stations: k.Stations, InSubnet: k.InSubnet, Neighbours: k.Neighbours, Resolve: k.Resolve, Once: k.ProbeOnce,
+			OwnSubnet: func(a vip.Address) bool { return k.OwnSubnet(a, g.Verifier.IsVIP) },
+		},
+	}
+	return check.Run(ctx)
+}

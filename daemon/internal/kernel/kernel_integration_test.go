@@ -1,0 +1,110 @@
+//go:build integration
+
+package kernel
+
+import (
+	"net"
+	"net/netip"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/vip"
+)
+
+// The kernel does not report that a tcx program was detached.
+func TestAGateThatIsRemovedAtOnceIsNoticed(t *testing.T) {
+	testkit.OwnNetwork(t)
+	cfg := vip.Config{Instance: "/run/test", Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("192.0.2.100/32"), Interface: "lo"}}}
+	k := New(cfg, nil, nil, zap.NewNop())
+	if err := k.Arm(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := vip.Clear(cfg); err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case <-k.Changed():
+	case <-time.After(10 * time.Second):
+		t.Error("nobody looks")
+	}
+	if k.Check() == nil {
+		t.Error("the gate counts as whole")
+	}
+}
+
+func loopbackVIPs(prefixes ...string) vip.Config {
+	cfg := vip.Config{Instance: "/run/test"}
+	for _, p := range prefixes {
+		cfg.Addresses = append(cfg.Addresses, vip.Address{Prefix: netip.MustParsePrefix(p), Interface: "lo"})
+	}
+	return cfg
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// receives reports whether a datagram to a local address arrives.
+func receives(t *testing.T, address string) bool {
+	t.Helper()
+	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(address)})
+	must(t, err)
+	defer conn.Close()
+	_, _ = conn.WriteTo([]byte("x"), conn.LocalAddr()) // the gate may drop it
+	must(t, conn.SetReadDeadline(time.Now().Add(200*time.Millisecond)))
+	_, err = conn.Read(make([]byte, 1))
+	return err == nil
+}
+
+func TestAWithheldAddressStaysSilentWhileItsGroupServes(t *testing.T) {
+	testkit.OwnNetwork(t)
+	const granted, disputed = "192.0.2.100", "192.0.2.101"
+	k := New(loopbackVIPs(granted+"/32"), nil, nil, zap.NewNop())
+	must(t, k.Arm())
+	must(t, k.Withhold(loopbackVIPs(disputed+"/32").Addresses))
+	k.SetDeadline(int64(Boottime().Add(time.Hour)))
+	must(t, k.Bind(time.Hour))
+	must(t, k.Check())
+	testkit.IP(t, "address", "add", disputed+"/32", "dev", "lo") // as another program might
+	if !receives(t, granted) || receives(t, disputed) {
+		t.Error("only the granted address may answer")
+	}
+	must(t, k.Close())
+	if receives(t, disputed) {
+		t.Error("the address answers after the daemon has stopped")
+	}
+	k = New(loopbackVIPs(granted+"/32", disputed+"/32"), nil, nil, zap.NewNop())
+	must(t, k.Arm())
+	k.SetDeadline(int64(Boottime().Add(time.Hour)))
+	must(t, k.Bind(time.Hour))
+	if !receives(t, disputed) {
+		t.Error("the second gate of the last run has stayed")
+	}
+}
+
+func TestAGroupLeavesNoMapInMemory(t *testing.T) {
+	testkit.OwnNetwork(t)
+	mapped := func() int {
+		maps, err := os.ReadFile("/proc/self/maps")
+		must(t, err)
+		return strings.Count(string(maps), "bpf-map")
+	}
+	before := mapped()
+	k := New(loopbackVIPs("192.0.2.100/32"), nil, nil, zap.NewNop())
+	must(t, k.Arm())
+	must(t, k.Arm())
+	gate := k.gate.Load()
+	must(t, k.Close())
+	gate.SetDeadline(1) // a late store of the election
+	if after := mapped(); after != before {
+		t.Errorf("%d maps are mapped, and %d were before", after, before)
+	}
+}

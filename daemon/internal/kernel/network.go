@@ -1,0 +1,78 @@
+package kernel
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/cloud"
+	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/route"
+	"github.com/vipd/vipd/vip"
+)
+
+// Routes returns the state of the group's routes and rules.
+func (k *Linux) Routes() route.Status { return k.routes.Status() }
+
+// Stations is [vip.Binder.RecallStations].
+func (k *Linux) Stations() ([]vip.Station, error) { return k.RecallStations(k.changes) }
+
+// StaticRoutes lists the routes that vipd does not manage.
+func (*Linux) StaticRoutes() ([]string, error) { return route.Static() }
+
+// InSubnet is [vip.InSubnet].
+func (*Linux) InSubnet(a vip.Address) bool { return vip.InSubnet(a) }
+
+// Neighbours is [vip.Neighbours].
+func (*Linux) Neighbours(link string) ([]string, error) { return vip.Neighbours(link) }
+
+// Owners logs when the probe cannot tell.
+func (k *Linux) Owners(questions int) ([]vip.Owner, error) {
+	owners, proxied, err := k.Probe(questions)
+	if len(proxied) > 0 && len(owners) == 0 {
+		k.log.Warn("the network itself answers for the VIP, so vipd cannot tell whether another machine has it", zap.String("replies", netcheck.OwnersText(proxied)))
+	}
+	return owners, err
+}
+
+// OwnersOf probes once for some of the VIPs.
+func (*Linux) OwnersOf(some []vip.Address) ([]vip.Owner, error) {
+	return vip.NewBinder(vip.Config{Addresses: some, Announce: true}).Owners(1)
+}
+
+// Resolve is [vip.Resolve].
+func (*Linux) Resolve(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error) {
+	return vip.Resolve(some, enough)
+}
+
+// ResolvePeers is [vip.ResolvePeers].
+func (*Linux) ResolvePeers(ctx context.Context, peers func() ([]netip.Addr, time.Duration)) error {
+	return vip.ResolvePeers(ctx, peers)
+}
+
+// ProbeOnce is [health.Once].
+func (*Linux) ProbeOnce(ctx context.Context, p health.Probe) error { return health.Once(ctx, p) }
+
+// Probes returns the readiness probes of the machine.
+func (*Linux) Probes(cfg *config.Config) []readiness.Probe {
+	return []readiness.Probe{readiness.DataDir(cfg.Node.Name, cfg.DataDir), readiness.Descriptors(cfg.Node.Name)}
+}
+
+// OwnSubnet is [netcheck.OwnSubnet].
+func (*Linux) OwnSubnet(a vip.Address, isVIP func(netip.Addr) bool) bool {
+	return netcheck.OwnSubnet(a, isVIP)
+}
+
+// DialService connects to a TCP port as a client would.
+func (*Linux) DialService(ctx context.Context, address string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
+
+// Cloud returns the driver for the key cloud.
+func (k *Linux) Cloud(t cloud.Target) cloud.Driver { return k.clouds(t) }

@@ -1,0 +1,159 @@
+package placement
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/lease"
+)
+
+// grants checks that no other group, on this or another host, may have a VIP that the group's gate covers. Such a VIP
+// is never bound. Its gate does not open either, because some hosts have the address configured outside vipd.
+type grants struct {
+	granted func(*config.Config) error
+	allow   func(granted bool) // see [permit.Permit.SetGranted]
+	first   firstGrant
+
+	checking lease.Mutex      // serializes grant checks, so that a stale result cannot overwrite a newer one
+	parts    []*config.Config // the configurations whose VIPs the gate may cover; never empty
+}
+
+// cover sets the configurations whose VIPs the gate may cover. While the gate
+// is being changed, pass both the old and the new one.
+func (k *grants) cover(parts ...*config.Config) {
+	k.checking.Lock()
+	k.parts = parts
+	k.checking.Unlock()
+	_ = k.check()
+}
+
+// check returns nil if all VIPs are granted, and allows or closes the gate
+// accordingly. Call it whenever the grants may have changed.
+func (k *grants) check() error {
+	k.checking.Lock()
+	defer k.checking.Unlock()
+	var err error
+	for _, part := range k.parts {
+		err = cmp.Or(err, k.granted(part))
+	}
+	k.allow(err == nil)
+	return err
+}
+
+// await is check, after the wait for a first grant.
+func (k *grants) await() error {
+	if k.first.isExpected() {
+		k.first.await()
+	}
+	err := k.check()
+	if err != nil {
+		k.first.missed.Store(true)
+	}
+	return err
+}
+
+// obstacle returns why await would fail, or nil.
+func (k *grants) obstacle() error {
+	expected := k.first.isExpected() // read first: the grant may arrive in between
+	if err := k.check(); !expected {
+		return err
+	}
+	return nil
+}
+
+// firstGrant handles the wait for the first grant after a join, or after an
+// upgrade from a version without groups. The wait is not a fault of the host,
+// so the hooks do not get FAULT, and Bind waits for the grant. The gate stays
+// closed until then. The zero value expects no grant.
+type firstGrant struct {
+	pending func() bool // the cluster has not answered the first claim
+	await   func()      // blocks until the VIPs are granted, for at most firstGrantTimeout
+	missed  atomic.Bool // Bind has failed for lack of a grant
+}
+
+const firstGrantTimeout = 2 * time.Second
+
+// ExpectFirstGrant makes the default group wait for its first grant without a fault.
+func (g *Group) ExpectFirstGrant() {
+	g.grants.first.pending, g.grants.first.await = g.Node.AwaitsFirstGrant, g.awaitFirstGrant
+}
+
+func (g *Group) awaitFirstGrant() {
+	ctx, cancel := context.WithTimeout(context.Background(), firstGrantTimeout)
+	defer cancel()
+	_ = g.Node.AwaitGrant(ctx, "", conf.Addresses(g.Settings())) // Bind reports the outcome
+}
+
+func (f *firstGrant) isExpected() bool { return f.pending != nil && !f.missed.Load() && f.pending() }
+
+// vipClaim is one group's claim on its VIPs in the cluster's log.
+type vipClaim struct {
+	node  *election.Node // the host's
+	group string
+	own   atomic.Pointer[[]string] // sorted
+}
+
+// Claim sets the VIPs that this host may have for the group. If the gate still
+// covers a VIP that is given up, it is closed before the cluster learns of the
+// change.
+func (g *Group) Claim(addresses []string) {
+	own := slices.Compact(slices.Sorted(slices.Values(addresses)))
+	g.claimed.own.Store(&own)
+	_ = g.grants.check()
+	g.Cluster.Claim(g.Name, own)
+}
+
+var errUnclaimed = errors.New("the VIPs are moving here from another group")
+
+// granted returns nil if this host may bind the addresses. A grant for an
+// address that the group no longer claims is about to end, and does not count.
+func (c *vipClaim) granted(addresses []string) error {
+	own := *c.own.Load()
+	for _, a := range addresses {
+		if _, claimed := slices.BinarySearch(own, a); !claimed {
+			return errUnclaimed
+		}
+	}
+	return c.node.Granted(c.group, addresses)
+}
+
+// watchGrants keeps the gate in line with the grants, and makes the agent retry
+// as soon as the VIPs are granted.
+func (g *Group) watchGrants(ctx context.Context) error {
+	for refused := false; ; {
+		changed := g.Cluster.NextChange()
+		err := g.grants.check()
+		if refused && err == nil {
+			g.reportBindable()
+		}
+		refused = err != nil
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// Claimed returns the VIPs of the last call of Claim, sorted.
+func (g *Group) Claimed() []string { return *g.claimed.own.Load() }
+
+// Block keeps a group that lacks a grant from serving until Unblock is called. It reports whether this call has blocked it.
+func (g *Group) Block() bool {
+	err := g.grants.check()
+	return err != nil && g.blocked.CompareAndSwap(nil, &err)
+}
+
+// Unblock ends the effect of Block.
+func (g *Group) Unblock() {
+	if g.blocked.Swap(nil) != nil && g.grants.check() == nil {
+		g.reportBindable()
+	}
+}

@@ -1,0 +1,177 @@
+// Package placement decides which of a group's VIPs this host may have, given the grants and the other machines on the
+// network, and says how far the host has come in its term.
+package placement
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/feature"
+	"github.com/vipd/vipd/daemon/internal/permit"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/vip"
+)
+
+// Kernel is the part of the platform that a [Group] uses.
+type Kernel interface {
+	lease.Gate
+	Bindable() error
+	Change(next vip.Config, validFor time.Duration) error
+	Withhold([]vip.Address) error
+	Foreign() ([]string, error)
+	Owners(questions int) ([]vip.Owner, error)
+	OwnersOf([]vip.Address) ([]vip.Owner, error)
+}
+
+// Config holds the dependencies of a [Group]. All fields are required.
+type Config struct {
+	Name       string
+	Settings   func() *config.Config // of the group
+	File       func() *config.Config // of all groups
+	Kernel     Kernel
+	SecondGate bool // Kernel can withhold VIPs
+	Lock       Lock
+	All        func() []*Group // the groups on this host
+	Vouched    func() bool     // the first lease needs no probe
+	Stopping   func() bool
+	Ending     <-chan struct{} // closed when the group's features are cancelled
+	Log        *zap.Logger
+
+	// Configure passes a placement on to the group's features while the agent waits. Applied is called when
+	// the agent has its new policy.
+	Configure func(want, active *config.Config)
+	Applied   func()
+}
+
+// Group is one group's VIPs on this host.
+type Group struct {
+	Config
+	Permit        *permit.Permit // the election's gate
+	Node, Cluster *election.Node // of this group and of the default group; see Attach
+	Agent         *agent.Agent   // set by the caller before anything runs
+
+	grants  *grants
+	claimed vipClaim
+	vacancy *vacancy
+	tenures *wait.Broadcast
+	taken   atomic.Pointer[taken]     // nil if no VIP is
+	placed  atomic.Pointer[Placement] // changed only under the Lock
+	blocked atomic.Pointer[error]     // see Block
+	recheck wait.Signal
+}
+
+// New returns a group whose gate stays closed. Open the election with its Permit, and then call Attach.
+func New(cfg Config) *Group {
+	c := cfg.Settings()
+	g := &Group{Config: cfg, tenures: new(wait.Broadcast), recheck: wait.NewSignal()}
+	g.vacancy = &vacancy{verdicts: g.tenures, wanted: wait.NewSignal(), left: wait.NewSignal()}
+	g.Permit = permit.New(cfg.Kernel, g.vacancy.wanted.Send, g.tenures.Send)
+	g.vacancy.permit = g.Permit
+	g.grants = &grants{allow: g.Permit.SetGranted, granted: g.granted, parts: []*config.Config{c}}
+	g.placed.Store(&Placement{Want: c, Active: c})
+	return g
+}
+
+// Attach claims the VIPs in the log of the cluster.
+func (g *Group) Attach(node, cluster *election.Node) {
+	g.Node, g.Cluster, g.claimed.node, g.claimed.group = node, cluster, cluster, g.Name
+	g.Claim(conf.Addresses(g.Active()))
+}
+
+func (g *Group) granted(part *config.Config) error {
+	if reason := g.blocked.Load(); reason != nil {
+		return *reason
+	}
+	return g.claimed.granted(conf.Addresses(part))
+}
+
+// Now returns the current placement.
+func (g *Group) Now() *Placement { return g.placed.Load() }
+
+// Active returns the part of the configuration that is in effect.
+func (g *Group) Active() *config.Config { return g.Now().Active }
+
+// Recheck has the placement compared with the configuration and the grants again. It does not block.
+func (g *Group) Recheck() { g.recheck.Send() }
+
+// MayBind returns nil if the VIPs are granted and no other machine has them. It may wait for a first grant and a probe.
+func (g *Group) MayBind() error {
+	if err := g.grants.await(); err != nil {
+		return err
+	}
+	return g.vacancy.await()
+}
+
+// Bindable returns why this host could not bind the VIPs, or nil.
+func (g *Group) Bindable() error {
+	if err := g.grants.obstacle(); err != nil {
+		return err
+	}
+	if d := g.vacancy.owner.Load(); d != nil {
+		return d.Err()
+	}
+	return g.Kernel.Bindable()
+}
+
+// reportBindable tells the agent that an obstacle has come or gone.
+func (g *Group) reportBindable() { g.Agent.Report(agent.Bindable{Err: hint.Text(g.Bindable())}) }
+
+// AwaitVIPs blocks until the VIPs are granted and no other machine serves them. That may be the previous holder, in
+// another group or in the cluster that it has recovered.
+func (g *Group) AwaitVIPs(ctx context.Context) error {
+	if !g.AwaitTenure(ctx, func() bool { return g.grants.check() == nil && g.vacancy.await() == nil }) {
+		return context.Cause(ctx)
+	}
+	return nil
+}
+
+// Features returns the loops that follow the grants and the other machines.
+func (g *Group) Features() feature.List {
+	return feature.List{
+		{Name: "vacancy", Run: g.watchVacancy, Diagnose: g.diagnose},
+		{Name: "taken VIPs", Run: g.watchTaken},
+		{Name: "grants", Run: g.watchGrants},
+		{Name: "placement", Run: g.followGrants, Describe: g.describe},
+	}
+}
+
+func (g *Group) diagnose(cluster.Status) []diag.Diagnostic {
+	if d := g.vacancy.owner.Load(); d != nil {
+		return []diag.Diagnostic{*d}
+	}
+	return g.taken.Load().diagnostics()
+}
+
+func (g *Group) describe(_ cluster.Status, status *control.Status) {
+	here, c, v := g.Agent.State().Addresses, g.Settings(), &status.VIP
+	v.Addresses, v.NoAddress = conf.Prefixes(c.VIP), c.NoAddress
+	v.Bound, v.Answering = here.Complete || here.UnbindErr != "", g.Tenure().Stage == Answering
+	if len(c.VIP.Addresses) > 0 {
+		v.Interface = c.VIP.Addresses[0].Interface
+	}
+}
+
+// Lock is a semaphore of size one that serializes configuration changes.
+type Lock chan struct{}
+
+// Begin acquires the semaphore. Call end to release it.
+func (l Lock) Begin(ctx context.Context) (end func(), err error) {
+	select {
+	case l <- struct{}{}:
+		return func() { <-l }, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}

@@ -1,0 +1,98 @@
+package placement
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/vip"
+)
+
+// If the probe finds another machine with only some of a group's VIPs, those are withheld, see [Placement]. The
+// [vacancy] then asks only for the others.
+
+// taken is the VIPs that a group leaves to other machines.
+type taken struct {
+	owners []vip.Owner
+	since  time.Time // when all last answered
+}
+
+func (t *taken) addresses() (all []string) {
+	if t != nil {
+		for _, o := range t.owners {
+			all = append(all, o.Addr.String())
+		}
+	}
+	return all
+}
+
+func (t *taken) diagnostics() []diag.Diagnostic {
+	if t == nil {
+		return nil
+	}
+	return []diag.Diagnostic{diag.ServedElsewhere(netcheck.OwnersText(t.owners))}
+}
+
+// leaveTo withholds the VIPs of owners, unless no other VIP would be left.
+func (g *Group) leaveTo(owners []vip.Owner) {
+	next := &taken{owners: owners, since: time.Now()}
+	if was := g.taken.Load(); was != nil {
+		next.owners = append(slices.DeleteFunc(slices.Clone(was.owners), func(o vip.Owner) bool { return slices.Contains(next.addresses(), o.Addr.String()) }), owners...)
+	}
+	if len(conf.Except(conf.Addresses(g.placed.Load().Active), next.addresses())) > 0 && g.canWithhold() {
+		g.taken.Store(next)
+		g.recheck.Send()
+		g.vacancy.left.Send()
+	}
+}
+
+// withoutTaken returns p with the taken VIPs withheld too.
+func (g *Group) withoutTaken(p *Placement) *Placement {
+	gone, all := g.taken.Load().addresses(), conf.Addresses(p.Active)
+	if left := len(conf.Except(all, gone)); left == 0 || left == len(all) {
+		return p
+	}
+	active := *p.Active
+	active.VIP, active.Hooks.Addresses = conf.Without(p.Active, gone).VIP, conf.Except(active.Hooks.Addresses, gone)
+	p.Active, p.Withheld, p.Taken = &active, p.Want.VIP.Without(active.VIP).Addresses, p.Active.VIP.Without(active.VIP).Addresses
+	return p
+}
+
+// watchTaken gives the taken VIPs back to the group once their owners have fallen silent. If another MAC address
+// answers instead, that is the holder's.
+func (g *Group) watchTaken(ctx context.Context) error {
+	for {
+		if g.taken.Load() == nil {
+			select {
+			case <-g.vacancy.left:
+			case <-ctx.Done():
+			}
+		}
+		if !wait.Sleep(ctx, time.Second) {
+			return nil
+		}
+		was := g.taken.Load()
+		if was == nil {
+			continue
+		}
+		var found []vip.Owner
+		if p := g.placed.Load(); p.Want.VIP.Announce && !p.Want.VIP.NoDuplicateCheck {
+			found, _ = g.Kernel.OwnersOf(p.Taken) // a host that cannot ask must not keep a VIP down
+		}
+		still := slices.DeleteFunc(slices.Clone(was.owners), func(o vip.Owner) bool {
+			return !slices.ContainsFunc(found, func(f vip.Owner) bool { return f.String() == o.String() })
+		})
+		switch {
+		case len(still) < len(was.owners) && time.Since(was.since) <= ownerSilence:
+		case len(still) == 0:
+			g.taken.CompareAndSwap(was, nil)
+		default:
+			g.taken.CompareAndSwap(was, &taken{still, time.Now()})
+		}
+		g.recheck.Send()
+	}
+}

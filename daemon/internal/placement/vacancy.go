@@ -1,0 +1,168 @@
+package placement
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/daemon/internal/permit"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/vip"
+)
+
+// vacancy keeps this host from taking VIPs that another machine serves. A lease only excludes the other members. So
+// unless this host has recently seen its cluster serve the VIPs, the gate stays closed until a probe has found no
+// other owner. An ordinary failover does not wait for that.
+type vacancy struct {
+	permit   *permit.Permit
+	verdicts *wait.Broadcast                 // is sent after each probe
+	wanted   wait.Signal                     // a lease waits for the probe
+	left     wait.Signal                     // the group leaves some VIPs to another machine, see [taken]
+	owner    atomic.Pointer[diag.Diagnostic] // the last probe has found one; else nil
+}
+
+const (
+	// vacancyDetects is how long a group may be without a holder before the next one probes.
+	vacancyDetects = 5
+	// ownerSilence is how long another owner must have been silent. It may be a cluster in the middle of a failover.
+	ownerSilence = 5 * time.Second
+	// verdictTimeout limits the agent's wait for a probe, which takes 0.3 s.
+	verdictTimeout = 2 * time.Second
+)
+
+var errNotProbed = hint.New("the check for other machines with the VIPs has not finished", "vipd retries")
+
+// await returns nil if this host may take the VIPs, after a probe if necessary.
+func (k *vacancy) await() error {
+	for timeout := time.After(verdictTimeout); ; {
+		verdict := k.verdicts.Next()
+		if k.permit.Vacant() {
+			return nil
+		}
+		if d := k.owner.Load(); d != nil {
+			return d.Err()
+		}
+		k.wanted.Send()
+		select {
+		case <-verdict:
+		case <-timeout:
+			return errNotProbed
+		}
+	}
+}
+
+// sightings is the state of [Group.watchVacancy].
+type sightings struct {
+	since    time.Time // since when the group has no holder; zero if it may have one
+	answered time.Time // when another owner last answered
+}
+
+// watchVacancy keeps the permit informed, and probes for it.
+func (g *Group) watchVacancy(ctx context.Context) error {
+	k := g.vacancy
+	var v sightings
+	for wanted, unconfirmed := false, 0; ; {
+		changed, s := g.Node.NextChange(), g.Node.Outline()
+		limit := vacancyLimit(s)
+		if vacant := !s.Lease.Held && (s.Leading || !s.Leader.Able); !vacant {
+			v.since = time.Time{}
+		} else if v.since.IsZero() {
+			v.since = time.Now()
+		}
+		cleared := g.Permit.Vacant()
+		pause := time.Hour
+		switch {
+		case cleared && v.since.IsZero():
+		case cleared && time.Since(v.since) < limit:
+			pause = limit - time.Since(v.since)
+		case cleared:
+			g.Permit.SetVacant(false)
+		case g.Vouched() || g.servedByPeer(ctx, s):
+			g.noteOwners(nil)
+			g.Permit.SetVacant(true)
+			v, unconfirmed = sightings{}, 0
+			continue
+		case wanted || k.owner.Load() != nil:
+			if g.probeOwners(&v) {
+				continue
+			}
+			pause = time.Second
+		case v.since.IsZero(): // the leader is about to bind the VIPs
+			pause = wait.Backoff(unconfirmed, 50*time.Millisecond, 2*time.Second)
+			unconfirmed++
+		}
+		asked := k.wanted
+		if wanted = false; k.owner.Load() != nil {
+			asked = nil
+		}
+		select {
+		case <-asked:
+			wanted = true
+		case <-changed:
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// vacancyLimit exceeds the time of a failover, also through a witness in an object store.
+func vacancyLimit(s cluster.Status) time.Duration {
+	if len(s.Hosts()) < len(s.Members) {
+		return vacancyDetects*s.Detect + 2*lease.StoredDetect(s.Detect)
+	}
+	return max(vacancyDetects*s.Detect, time.Second)
+}
+
+// servedByPeer reports whether another member holds the VIPs.
+func (g *Group) servedByPeer(ctx context.Context, s cluster.Status) bool {
+	if s.Leader.ID == "" || s.Leader.ID == s.ID || !s.Leader.Able {
+		return false
+	}
+	s = g.Node.Ask(ctx)
+	return s.Leader.ID != s.ID && s.Holding != nil && s.Holding.Held
+}
+
+// probeOwners probes once, and reports whether that has cleared this host. After another owner has fallen
+// silent, the next lease probes again.
+func (g *Group) probeOwners(v *sightings) (cleared bool) {
+	k := g.vacancy
+	owners, err := g.Kernel.Owners(vip.Questions)
+	if err != nil { // a host that cannot ask must not keep the service down
+		g.Log.Warn("cannot check for duplicate addresses", zap.Error(err))
+	}
+	switch {
+	case len(owners) > 0:
+		v.answered = time.Now()
+		g.noteOwners(owners)
+		g.leaveTo(owners)
+	case k.owner.Load() == nil:
+		*v, cleared = sightings{}, true
+	case time.Since(v.answered) > ownerSilence:
+		g.noteOwners(nil)
+	}
+	g.Permit.SetVacant(cleared)
+	return cleared
+}
+
+// noteOwners tells the agent and the log when the other owners change.
+func (g *Group) noteOwners(owners []vip.Owner) {
+	var now *diag.Diagnostic
+	if len(owners) > 0 {
+		now = new(diag.ServedElsewhere(netcheck.OwnersText(owners)))
+	}
+	if was := g.vacancy.owner.Swap(now); was == now || was != nil && now != nil && *was == *now {
+		return
+	}
+	g.reportBindable()
+}
+
+// VouchedFor returns for how long the check of `vipd init` spares a group's first lease the probe.
+func VouchedFor(detect time.Duration) time.Duration { return 10*time.Second + vacancyDetects*detect }

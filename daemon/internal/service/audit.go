@@ -1,0 +1,55 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/services"
+)
+
+// auditUnits examines the files and the ports of the group's units until ctx ends.
+func (g *Group) auditUnits(ctx context.Context) error {
+	g.audit.Run(ctx, g.Systemd, func() services.Subject {
+		c := g.Active()
+		s := services.Subject{Items: c.Services, Listed: conf.Units(g.Host.File())}
+		// With drill.probe, the standbys test the service from outside.
+		if g.Agent.State().Holding(time.Now()).Service == cluster.ServiceUp && len(c.Services) > 0 && c.ExplicitDrillProbe() == "" {
+			for _, a := range c.VIP.Addresses {
+				s.VIPs = append(s.VIPs, a.Prefix.Addr())
+			}
+		}
+		return s
+	})
+	return nil
+}
+
+// unitDiagnostics returns what this host knows about the group's items. The other hosts show it too.
+func (g *Group) unitDiagnostics() []diag.Diagnostic {
+	return slices.Concat(g.Units.Diagnostics(), g.audit.Diagnostics())
+}
+
+// UnitWarnings returns what is unwise about the units of file.
+func (g *Group) UnitWarnings(ctx context.Context, file *config.Config) (all []diag.Diagnostic) {
+	listed := conf.Units(file)
+	for _, item := range listed {
+		found, _ := services.Inspect(ctx, g.Systemd, item, listed) // the file has been validated
+		all = append(all, found...)
+	}
+	return all
+}
+
+// DrillTarget returns what the members probe in a drill: drill.probe, the port of a check, or one of the units.
+func (g *Group) DrillTarget() string {
+	c, learned := g.Settings(), ""
+	if ports := g.audit.Ports(); len(ports) > 0 && len(c.VIP.Addresses) > 0 {
+		learned = "tcp://" + netip.AddrPortFrom(c.VIP.Addresses[0].Prefix.Addr(), ports[0]).String()
+	}
+	return cmp.Or(c.DrillProbe, learned)
+}

@@ -1,0 +1,189 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/watchdog"
+)
+
+// This file connects a group's agent, which decides about the service, with the record of the dirty hosts.
+
+// OpenRecord opens this host's record. dog may be nil. clean is what the previous process has passed on, see
+// [dirty.Keeper.CleanProcess].
+func (h *Host) OpenRecord(boot, clean string, dog watchdog.Host, log *zap.Logger) {
+	if dog == nil {
+		dog = &watchdog.System{Instance: h.File().Socket}
+	}
+	records, _ := h.Cluster.Dirty()
+	h.Keeper = dirty.NewKeeper(records, boot, dog, log)
+	h.Keeper.NoteCleanEnd(clean)
+}
+
+// openDirty adds the group to the host's record. It permits no start yet.
+func (g *Group) openDirty() {
+	_, members := g.Node.Dirty()
+	g.Units.Permit(nil)
+	g.Dirty = g.Host.Keeper.Group(g.Name, members, dirty.Config{
+		Fence: g.fenceHere, Readiness: g.Host.fetchUnstopped,
+		Confirm:   func(ctx context.Context) error { return g.Agent.ConfirmStopped(ctx) },
+		FenceTime: func() time.Duration { return fenceTimeout(g.Active()) },
+		CanFence:  func() bool { return conf.HasFenceDevice(g.Active()) },
+		StopTime:  g.StopTime,
+		Watchdog:  func() watchdog.Settings { return g.Active().Watchdog }, Lease: g.leaseTerm,
+		Expired: func(host string) {
+			g.Log.Warn("the watchdog of the previous holder has expired, so it counts as fenced", zap.String("previous", host))
+		},
+	})
+}
+
+// leaseTerm returns the term of this host's lease, or 0.
+func (g *Group) leaseTerm() uint64 {
+	if l := g.Node.Lease(); l.Held {
+		return l.Term
+	}
+	return 0
+}
+
+// StopTime returns how long the service may take to stop: a running hook, that of the state, notify, and the items.
+func (g *Group) StopTime() time.Duration {
+	c := g.Active()
+	return c.Grace + 3*c.Hooks.Timeout + g.Units.StopTime()
+}
+
+// End is called when the group's agent has ended. stopped says that the STOP hooks have run since, with the result err.
+func (g *Group) End(stopped bool, err error) {
+	Record{g}.Report(agent.SetRun{Report: finalReport(g.Agent.State().Run.Told.Report, stopped, err)})
+	g.Dirty.End()
+}
+
+// finalReport adds the result of those STOP hooks to the agent's last report.
+func finalReport(last dirty.Report, stopped bool, err error) dirty.Report {
+	if last.Marked, last.Serves = false, false; stopped && last.Service == dirty.MayRun {
+		if last.Failure = hint.Text(err); err == nil {
+			last.Service = dirty.Stopped
+		}
+	}
+	return last
+}
+
+// Close tells the cluster that this host is clean, once all groups have ended. They may have handed over the
+// cluster's log just now.
+func (h *Host) Close(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, min(time.Second+2*h.Cluster.Detect(), 5*time.Second))
+	defer cancel()
+	h.Keeper.Close(ctx)
+}
+
+// Record implements [agent.Record].
+type Record struct{ g *Group }
+
+// Observe returns what may run on this host.
+func (r Record) Observe(others bool) agent.Observed {
+	return agent.Observed{
+		Items: r.g.Units.Items(), Recovered: r.g.Units.Recovered(), Inherited: r.g.Dirty.Inherited(), Suspects: others && r.g.Dirty.Suspects(),
+		Halted: r.g.Node.Maintenance().Halt() != nil || r.g.Units.Unmanaged(),
+	}
+}
+
+// Report reads the items after it has withdrawn a permit, since a start may have begun after the agent's last look.
+func (r Record) Report(x agent.SetRun) {
+	if !x.Permit {
+		r.g.Units.Permit(nil)
+	}
+	x.Items = r.g.Units.Items()
+	if r.g.Dirty.Report(x.Report); x.Permit {
+		r.g.Units.Permit(x.Listed)
+	}
+}
+
+// ConfirmUnits applies an operator's confirmation to the items.
+func (r Record) ConfirmUnits() { r.g.Units.Confirm() }
+
+// Survey first waits for the VIPs if the service starts before them.
+func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error) {
+	if r.g.Node.Maintenance().Halted() || r.g.Units.Unmanaged() { // the agent learns of it in a moment
+		return nil, errHalted
+	}
+	if r.g.Active().VIPAfter != "" {
+		if err := r.g.AwaitVIPs(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return r.g.Dirty.Survey(ctx, unreleased)
+}
+
+// Fenced records that a previous holder is off.
+func (r Record) Fenced(x agent.RecordFenced) func(context.Context) {
+	r.g.Dirty.Fenced(x.Previous.ID)
+	return nil
+}
+
+// Flush waits until the cluster has this host's record.
+func (r Record) Flush(ctx context.Context) {
+	r.g.Dirty.Flush(ctx)
+	r.g.awaitRecordedFailure(ctx)
+}
+
+// dirtyDiagnostics returns the failed stops of all hosts, and this holder's wait once it has lasted a second.
+func (g *Group) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {
+	state := g.Agent.State()
+	settings, c := g.Settings(), state.Clearance
+	if c.Long && c.AwaitsWatchdogs() {
+		all = append(all, diag.ServiceAwaitsWatchdogs(settings.Node.Name, c.Names()))
+	} else if c.Long && len(c.Awaited) > 0 {
+		all = append(all, diag.ServiceAwaitsResources(settings.Node.Name, c.Names()))
+	} else if c.Long { // it waits for a commit
+		all = append(all, diag.ServiceStarting(settings.Node.Name))
+	}
+	failed := g.Dirty.Failures()
+	for _, m := range s.Members {
+		if failure := dirty.Untag(m.StopFailure); failure != "" && !slices.ContainsFunc(failed, func(h dirty.Host) bool { return h.ID == m.ID }) {
+			failed = append(failed, dirty.Host{Identity: dirty.Identity{Name: m.Name}, Failure: failure})
+		}
+	}
+	for _, h := range failed {
+		all = append(all, diag.ResourceNotStopped(h.Name, h.Failure, settings.Fences()))
+	}
+	if failure := state.FenceFailure(); failure != "" {
+		all = append(all, diag.FencingFailed(failure))
+	}
+	return all
+}
+
+// CheckClean returns an error if this host must not leave: it could give no proof afterwards. One that was
+// removed can give none before it has left and joined again.
+func (h *Host) CheckClean(ctx context.Context) error {
+	if s := h.Cluster.Status(); s.Removed || !s.Member {
+		return nil
+	}
+	why, err := h.Keeper.Remains(ctx)
+	if why != "" {
+		return diag.ResourceKeepsMember(h.File().Node.Name, why)
+	}
+	return err
+}
+
+// ConfirmStopped records an operator's word that nothing runs on a member, by default this host.
+func (g *Group) ConfirmStopped(ctx context.Context, member string) error {
+	g.Node.StatusOfAll(ctx) // catches up with the leader
+	changed, err := g.Dirty.Confirm(ctx, member)
+	if errors.Is(err, dirty.ErrUnknownHost) {
+		err = cluster.UnknownMember(member)
+	}
+	if changed && err == nil {
+		g.Log.Warn("an operator has confirmed that a member's resources are stopped", zap.String("member", cmp.Or(member, g.Settings().Node.Name)))
+	}
+	return err
+}

@@ -1,0 +1,67 @@
+package service
+
+import (
+	"strings"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/convert"
+	"github.com/vipd/vipd/daemon/internal/feature"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/readiness"
+)
+
+// Features returns the loops and the reports of the service.
+func (g *Group) Features() feature.List {
+	return feature.List{
+		{Name: "proofs", Run: g.Dirty.Run, Diagnose: g.dirtyDiagnostics},
+		{Name: "scripts", Run: g.watchScripts, Measure: g.measure, Obstacles: g.obstacles},
+		{Name: "units", Run: g.Units.Run, Configure: g.configure, Checks: g.unitChecks, Describe: g.describe, Verify: g.verify},
+		{Name: "unit audit", Run: g.auditUnits, Diagnose: feature.Local(g.unitDiagnostics)},
+	}
+}
+
+func (g *Group) describe(_ cluster.Status, status *control.Status) {
+	status.Hooks, status.Services = g.hooksStatus(), g.unitsStatus()
+}
+
+func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
+	for _, t := range g.Scripts.Tallies() {
+		s.Scripts = append(s.Scripts, control.Script(t))
+	}
+}
+
+func (g *Group) verify(p *readiness.Part) {
+	c := g.Settings()
+	p.Notifies, p.Items, p.Warnings = c.Hooks.Notifies(), strings.Fields(conf.ItemNames(c)), g.unitDiagnostics()
+	p.Fencing, p.Resources = g.fencing(), g.resources.Unstopped()
+}
+
+func (g *Group) obstacles() []readiness.Problem {
+	if c := g.Settings(); len(c.ScriptDiagnostics()) > 0 {
+		return feature.Doubt(c.Node.Name, "runs its scripts in the sandbox, where they may fail")
+	}
+	return nil
+}
+
+func (g *Group) hooksStatus() control.Hooks {
+	state := g.Agent.State()
+	h := control.Hooks{
+		Configured: g.Settings().Hooks.Notifies(), Last: convert.CorrectForClockStep(state.Hook.Since), LastState: string(state.Hook.Role),
+		LastTook: control.Millis(state.Hook.Took), LastError: state.Hook.Err,
+	}
+	if state.Hook.OfUnits {
+		h.LastError = ""
+	}
+	if state.Hook.Running && !state.Hook.AtVIPs && !g.Units.Busy() {
+		h.Running = h.LastState
+	}
+	return h
+}
+
+func (g *Group) unitsStatus() (all []control.Unit) {
+	for _, r := range g.Units.Reports() {
+		all = append(all, control.Unit{Name: r.Unit, Agent: r.Agent, State: r.State, Since: convert.CorrectForClockStep(r.Since), Reason: r.Reason})
+	}
+	return all
+}

@@ -1,0 +1,98 @@
+package service
+
+import (
+	"context"
+	"errors"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/readiness"
+)
+
+// vetFenceDevice returns why the group's fence agent must not be called for an order. A hook gets the old address
+// too, and decides itself.
+func (g *Group) vetFenceDevice(device *fence.Device, o dirty.Order) error {
+	if err := checkNotReplaced(g.Node.Status(), o.Host); err != nil {
+		return err
+	}
+	return checkIdentified(g.Host.Devices.Found(deviceKey(device, o.Host.ID, o.Host.Name)), o)
+}
+
+// checkIdentified returns an error if the tests of a device rule it out for an order.
+func checkIdentified(found fence.Identification, o dirty.Order) error {
+	switch {
+	case found == fence.Wrong:
+		return hint.Add(dirty.ErrWrongDevice, "correct its target under fencing on all hosts, and run `vipd reload`")
+	case found != fence.Right && o.Tested:
+		return errors.New("its fence device has not passed a test on this host")
+	}
+	return nil
+}
+
+// deviceKey identifies a member's device for the [fence.Watcher].
+func deviceKey(device *fence.Device, id, name string) string {
+	return id + fence.Call{Device: device, Host: name}.Key()
+}
+
+// checkNotReplaced returns an error if the previous holder's name now belongs to another machine, or to this host.
+// Targets go by name, so the agent would switch a healthy host off and leave the previous holder running.
+func checkNotReplaced(s cluster.Status, previous dirty.Identity) error {
+	for _, m := range s.Members {
+		if m.Name == previous.Name && m.ID != previous.ID && (m.Address != previous.Address || m.ID == s.ID) {
+			return errors.New("another host has taken the name of the previous holder " + previous.Name + ", and the fence agent would switch that one off")
+		}
+	}
+	return nil
+}
+
+// fencing says which other hosts this one could fence with the group's agent; nil if the group has none. Groups with
+// the same settings share the tests. It does not block.
+func (g *Group) fencing() *readiness.Fencing {
+	cfg := g.Active()
+	device := cfg.Hooks.Agent
+	if device == nil {
+		return nil
+	}
+	f := &readiness.Fencing{Devices: make(map[string]readiness.Link), Proceeds: cfg.FenceProceeds}
+	s := g.Node.Status()
+	for _, m := range s.Hosts() {
+		call := fence.Call{Device: device, Action: fence.Status, Host: m.Name}
+		switch {
+		case m.ID == s.ID || m.Witness:
+		case call.Check() != nil:
+			f.Missing = append(f.Missing, m.Name)
+		default:
+			test := func(ctx context.Context) error { return g.testFenceDevice(ctx, device, m.Member) }
+			if failure, tested := g.Host.Devices.Result(deviceKey(device, m.ID, m.Name), test); tested {
+				f.Devices[m.Name] = readiness.Link{Failure: cluster.Brief(failure)}
+			}
+		}
+	}
+	return f
+}
+
+// testFenceDevice asks the agent for the status of a member. A device that calls a running host off belongs to
+// another machine, and off would succeed without any effect.
+func (g *Group) testFenceDevice(ctx context.Context, device *fence.Device, m cluster.Member) error {
+	ran := g.Host.Cluster.Responds(ctx, m.ID) // it may be starting or stopping, so ask before and after
+	err := g.Scripts.FenceStatus(ctx, device, m.Name)
+	if errors.Is(err, fence.ErrOff) && ran && g.Host.Cluster.Responds(ctx, m.ID) {
+		return fence.Contradiction(m.Name)
+	}
+	return err
+}
+
+// MissingTargets returns a warning for each present member that next has no fencing target for.
+func (g *Group) MissingTargets(next *config.Config) (all []diag.Diagnostic) {
+	device := next.In(g.Name).Hooks.Agent
+	for _, m := range g.Node.Status().Hosts() {
+		if device != nil && !m.Witness && (fence.Call{Device: device, Action: fence.Off, Host: m.Name}).Check() != nil {
+			all = append(all, diag.FenceTargetMissing(m.Name, []string{next.Node.Name}))
+		}
+	}
+	return all
+}

@@ -1,0 +1,123 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/hooks"
+)
+
+// Hooks runs the operator's scripts and units for the agent.
+type Hooks struct {
+	g         *Group
+	notifying lease.Mutex // held during Run and stopService
+	last      string      // the state of the last notify; guarded by notifying, like the next
+	lastErr   error
+}
+
+// Start starts the units.
+func (x *Hooks) Start(ctx context.Context) error {
+	x.g.Node.YieldToOtherGroups(ctx)
+	x.notifying.Lock()
+	defer x.notifying.Unlock()
+	return x.g.Units.Start(ctx)
+}
+
+// StartBefore starts the units that come before the VIPs.
+func (x *Hooks) StartBefore(ctx context.Context) error {
+	x.notifying.Lock()
+	defer x.notifying.Unlock()
+	return x.g.Units.StartThrough(ctx, x.g.Active().VIPAfter)
+}
+
+// Stop stops the units.
+func (x *Hooks) Stop(ctx context.Context) error { return x.g.Units.Stop(ctx) }
+
+// StopAfter stops the units that come after the VIPs.
+func (x *Hooks) StopAfter(ctx context.Context) error {
+	return x.g.Units.StopAfter(ctx, x.g.Active().VIPAfter)
+}
+
+// Run runs the notify hook for a change of role.
+func (x *Hooks) Run(ctx context.Context, role, previous agent.Role, term uint64, reason string) error {
+	if role == agent.Master {
+		x.g.Node.YieldToOtherGroups(ctx)
+	}
+	x.notifying.Lock()
+	defer x.notifying.Unlock()
+	return x.notify(ctx, hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.g.Node.Outline().Leader.Name})
+}
+
+// notify runs the notify hooks. The caller holds x.notifying.
+func (x *Hooks) notify(ctx context.Context, e hooks.Event) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx) // no script would run, so none knows of this state
+	}
+	x.last, x.lastErr = e.State, x.g.Scripts.Notify(ctx, e)
+	return x.lastErr
+}
+
+// stopService runs the STOP hooks and stops the units in place of the agent, and then
+// replaces the hooks with next and forgets the units. No start by the agent can come in between.
+// It returns why the hooks may have left the service running, and the error of the units.
+func (x *Hooks) stopService(ctx context.Context, reason string, next hooks.Config) (ofHooks, ofUnits error) {
+	x.notifying.Lock()
+	defer x.notifying.Unlock()
+	defer x.g.Scripts.Set(next)
+	if x.last == string(agent.Stop) { // the daemon is shutting down
+		return x.lastErr, nil
+	}
+	e := hooks.Event{State: string(agent.Stop), Previous: x.last, Term: x.g.Agent.State().Lease.Term, Reason: reason, Leader: x.g.Node.Outline().Leader.Name}
+	if err := x.notify(ctx, e); err != nil {
+		ofHooks = fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)
+	}
+	x.g.Units.Set(nil, nil)
+	return ofHooks, x.Stop(ctx)
+}
+
+// Prepare runs the prepare script, which warms the service up.
+func (x *Hooks) Prepare(ctx context.Context, reason string) error {
+	x.g.Units.Allow()
+	s := x.g.Node.Outline()
+	return x.g.Scripts.Prepare(ctx, hooks.Event{Term: s.Term, Reason: reason, Leader: s.Leader.Name})
+}
+
+// ScriptCheckInterval is how often the scripts are checked.
+const ScriptCheckInterval = 10 * time.Second
+
+// watchScripts reports to the agent whether the scripts, the watchdog and the units can be started: every 10 s, and
+// when a unit changes. The check of the scripts may hang on disk I/O; when ctx is done, a hung check is
+// abandoned.
+func (g *Group) watchScripts(ctx context.Context) error {
+	var ofScripts error
+	seen, due := make(chan error, 1), time.After(0)
+	var failed <-chan struct{}
+	for changed := g.Units.Changed(); ; {
+		select {
+		case <-due:
+			due, failed = nil, g.Dirty.NextObstacle()
+			go func() { seen <- cmp.Or(g.Scripts.Runnable(), g.Dirty.Obstacle()) }()
+			continue
+		case <-failed:
+			if failed = nil; due != nil {
+				due = time.After(0)
+			}
+			continue
+		case ofScripts = <-seen:
+			due = time.After(ScriptCheckInterval)
+		case <-changed:
+			changed = g.Units.Changed()
+		case <-ctx.Done():
+			return nil
+		}
+		g.Agent.Report(agent.Runnable{Err: hint.Text(cmp.Or(ofScripts, g.Units.Obstacle(ctx)))})
+		if g.Agent.State().Hook.OfUnits && g.Units.Stopped() {
+			g.Agent.Report(agent.UnitsStopped{})
+		}
+	}
+}

@@ -1,0 +1,28 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/hooks"
+)
+
+// STOP names the last state as the previous one, and a reload during a shutdown needs the result of its hook.
+func TestNotifyForgetsAStateThatNoScriptWasTold(t *testing.T) {
+	failure := errors.New("exit status 1")
+	runner := hooks.NewRunner(hooks.Config{Notify: []string{"notify"}, Timeout: time.Minute}, zap.NewNop())
+	runner.RunInstead(func(context.Context, hooks.Event) error { return failure })
+	x := &Hooks{g: &Group{Config: Config{Scripts: runner}}}
+	if err := x.notify(t.Context(), hooks.Event{State: "MASTER"}); !errors.Is(err, failure) {
+		t.Fatal(err)
+	}
+	cancelled, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := x.notify(cancelled, hooks.Event{State: "BACKUP"}); err == nil || x.last != "MASTER" || !errors.Is(x.lastErr, failure) {
+		t.Errorf("error %v, last state %s with %v", err, x.last, x.lastErr)
+	}
+}

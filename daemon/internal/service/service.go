@@ -1,0 +1,80 @@
+// Package service carries out an agent's decisions about the service: hooks, units, fencing, and the record of the
+// hosts on which it may run.
+package service
+
+import (
+	"context"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/services"
+)
+
+// Host is what the services of all groups share. The caller sets the fields above Keeper, and calls OpenRecord.
+type Host struct {
+	Cluster   *election.Node        // of the default group
+	File      func() *config.Config // of all groups
+	Devices   *fence.Watcher
+	Terminate func()                            // stops the daemon; may be nil
+	NodeOf    func(group string) *election.Node // nil if the group does not run
+	// Fetch asks a member for its readiness report.
+	Fetch func(ctx context.Context, id string) (map[string]readiness.Part, error)
+
+	Keeper *dirty.Keeper
+	owners services.Owners
+}
+
+// Config holds the dependencies of a [Group]. All fields are required.
+type Config struct {
+	Host     *Host
+	Name     string
+	Node     *election.Node
+	Settings func() *config.Config
+	Active   func() *config.Config // the part of Settings that is in effect
+	Claimed  func() []string       // the VIPs that the group claims on this host
+	Scripts  *hooks.Runner
+	Monitor  *health.Monitor
+	Systemd  services.Systemd
+	OCF      ocf.Host
+	Log      *zap.Logger
+	// AwaitVIPs blocks until the VIPs are granted and no other machine serves them.
+	AwaitVIPs func(context.Context) error
+}
+
+// Group is one group's service on this host.
+type Group struct {
+	Config
+	Agent *agent.Agent // set by the caller before anything runs
+	Hooks *Hooks
+	Units *services.Manager
+	Dirty *dirty.Group
+
+	audit     services.Audit
+	resources *ocf.Set      // the OCF resources among Units
+	pausing   chan struct{} // semaphore: held while a pause is recorded and reported to the agent
+}
+
+// New returns a service that may not start yet.
+func New(c Config) *Group {
+	g := &Group{Config: c, resources: ocf.NewSet(c.OCF, c.Log), pausing: make(chan struct{}, 1)}
+	g.Hooks, g.Units = &Hooks{g: g}, services.NewManager(c.Systemd, g.resources, c.Active().Services, c.Log)
+	g.Units.Share(&c.Host.owners)
+	g.Units.Unmanage(c.Node.Paused() && c.Node.Maintenance().Unmanaged())
+	g.openDirty()
+	return g
+}
+
+// Record returns the record for the group's agent.
+func (g *Group) Record() Record { return Record{g} }
+
+// Holders returns the holders for the group's agent.
+func (g *Group) Holders(of agent.Holders) Holders { return Holders{of, g} }

@@ -1,0 +1,71 @@
+package service
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/health"
+)
+
+// unitChecks returns a holder check for each unit of c.
+func (g *Group) unitChecks(c *config.Config) (all []health.Check) {
+	for _, s := range c.Services {
+		all = append(all, health.Check{Name: s.Unit, Holder: true, Interval: time.Second, Timeout: time.Minute, Probe: health.Own{
+			What: "unit " + s.Unit, Changed: g.Units.Changed, Try: func(context.Context) error { return g.Units.Check(s.Unit) },
+		}})
+	}
+	return all
+}
+
+// configure applies the part of the configuration that is in effect.
+func (g *Group) configure(_, active *config.Config) {
+	g.Scripts.Set(active.Hooks)
+	g.Units.Set(active.Services, unitsOfOthers(g.Host.File(), g.Name))
+	g.Dirty.Reconfigured()
+}
+
+// unitsOfOthers returns the units that the other groups have in file.
+func unitsOfOthers(file *config.Config, group string) (all []config.Service) {
+	for _, part := range file.All() {
+		if part.Group != group {
+			all = append(all, part.Services...)
+		}
+	}
+	return all
+}
+
+// CheckService runs the holder checks and supervises the units for the agent, until ctx ends.
+func (g *Group) CheckService(ctx context.Context, x agent.StartChecks) {
+	var supervising sync.WaitGroup
+	defer supervising.Wait()
+	supervising.Go(func() {
+		if g.Units.Supervise(ctx) && g.Host.Terminate != nil {
+			g.Host.Terminate()
+		}
+	})
+	g.Monitor.RunHolderChecks(ctx, health.Service(x))
+}
+
+// Environment returns the variables that check scripts have in common with hooks.
+func (g *Group) Environment() []string {
+	state, hooks := g.Agent.State(), g.Active().Hooks
+	return []string{
+		"VIPD_STATE=" + string(state.RoleForChecks()),
+		"VIPD_TERM=" + strconv.FormatUint(state.Lease.Term, 10),
+		"VIPD_ADDRESSES=" + strings.Join(hooks.Addresses, " "),
+		"VIPD_INTERFACE=" + hooks.Interface,
+		"VIPD_LEADER=" + g.Node.Status().Leader.Name,
+	}
+}
+
+// Resume continues after `vipd restart` from the role of the last hook.
+func (g *Group) Resume(role agent.Role, unitsStarted bool) {
+	if g.Hooks.last = string(role); role != "" {
+		g.Units.Resume(unitsStarted && role == agent.Master)
+	}
+}

@@ -1,0 +1,17 @@
+package service
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/conftest"
+)
+
+func TestUnitsOfOthersLackTheGroupsOwn(t *testing.T) {
+	file := conftest.Serving("", "192.0.2.1/24", "a.service")
+	file.Groups = []*config.Config{conftest.Serving("web", "192.0.2.2/24", "b.service")}
+	if got := unitsOfOthers(file, "web"); !slices.Equal(got, file.Services) {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -1,6 +1,0 @@
-//go:build !mutants
-
-package daemon
-
-// leftOut is false in every build that is meant for use, see package lease.
-func leftOut(string) bool { return false }

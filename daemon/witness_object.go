@@ -1,0 +1,17 @@
+package daemon
+
+import (
+	"github.com/vipd/vipd/daemon/internal/witness"
+	"github.com/vipd/vipd/store"
+)
+
+// OpenObject opens the object at a URL, with the credentials in credentialsFile
+// or, if that is empty, with this machine's cloud identity.
+func OpenObject(location, credentialsFile string) (store.Register, error) {
+	in, name := witness.CutObject(location)
+	s, err := store.Open(in, credentialsFile)
+	if err != nil {
+		return nil, err
+	}
+	return s.Register(name), nil
+}
