@@ -29,7 +29,7 @@ func (g *Group) EndNamed(ctx context.Context) {
 // Remove stops the service of a default group that has left the file. The group keeps running for the cluster.
 func (g *Group) Remove(ctx context.Context, file *config.Config) error {
 	ran := g.Agent.State().Run.Service == dirty.MayRun
-	ofHooks, ofUnits := g.Hooks.stopService(ctx, "the group has left the configuration", file.Hooks)
+	ofHooks, ofUnits := g.Hooks.stopService(ctx, "the group has left the configuration", file.In(g.Name).Hooks)
 	failure := ""
 	if ran || g.Agent.State().Run.Service == dirty.MayRun {
 		failure = hint.Text(ofHooks)
