@@ -430,7 +430,7 @@ func TestALeaseOfAnotherTermIsLookedAtBeforeAnythingIsBound(t *testing.T) {
 		if e, ok := h.agent.perform(t.Context(), Bind{}).(LeaseChanged); !ok || e.Term != 9 {
 			t.Errorf("it answered %+v", e)
 		}
-		if c := h.agent.claim(t.Context(), Claim{Term: 8}); c.Err == "" {
+		if c := h.agent.claimTerm(t.Context(), Claim{Term: 8}); c.Err == "" {
 			t.Error("a claim of another term counts")
 		}
 		h.set(func() { h.lease.Held = false })

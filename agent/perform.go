@@ -153,7 +153,7 @@ func (a *Agent) performBlocking(ctx context.Context, action Action) Event {
 	case RecordRelease:
 		return ReleaseRecorded{Term: x.Term, Err: hint.Text(a.cfg.Holders.Released(x.Term))}
 	case Claim:
-		return a.claim(ctx, x)
+		return a.claimTerm(ctx, x)
 	}
 	panic(fmt.Sprintf("nobody carries out %T", action)) // a new action needs a case above
 }

@@ -67,9 +67,9 @@ func (a *Agent) observe(tick bool) Event {
 	return e
 }
 
-// claim asks which hosts are dirty. Lease terms only increase, so if the term is unchanged afterwards, the result is
+// claimTerm asks which hosts are dirty. Lease terms only increase, so if the term is unchanged afterwards, the result is
 // for that term.
-func (a *Agent) claim(ctx context.Context, x Claim) Claimed {
+func (a *Agent) claimTerm(ctx context.Context, x Claim) Claimed {
 	var unreleased []dirty.Identity
 	if a.State().Policy.Fence {
 		c, err := a.cfg.Holders.Claim(ctx)

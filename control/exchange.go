@@ -16,14 +16,14 @@ import (
 
 // queryHandler returns the handler of a read-only query, which responds with the
 // result of ask.
-func queryHandler[A any](g *guard, ask func(context.Context) (A, error)) http.Handler {
+func queryHandler[A any](g *accessGuard, ask func(context.Context) (A, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		respond(w, r, queryTimeout, throttled(g, ask))
 	})
 }
 
 // throttled wraps ask so that it first waits for g's concurrency limit.
-func throttled[A any](g *guard, ask func(context.Context) (A, error)) func(context.Context) (A, error) {
+func throttled[A any](g *accessGuard, ask func(context.Context) (A, error)) func(context.Context) (A, error) {
 	return func(ctx context.Context) (a A, err error) {
 		over, err := g.await(ctx)
 		if err != nil {
@@ -37,7 +37,7 @@ func throttled[A any](g *guard, ask func(context.Context) (A, error)) func(conte
 // commandHandler returns the handler of a command: it decodes the arguments from the
 // body, calls do, and responds with the result. g rejects unprivileged clients.
 // The client, the command and the outcome are logged.
-func commandHandler[Q arguments, A any](g *guard, do func(context.Context, Q) (A, error)) http.Handler {
+func commandHandler[Q arguments, A any](g *accessGuard, do func(context.Context, Q) (A, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := g.authorize(r.Context(), r.URL.Path); err != nil {
 			writeJSON(w, http.StatusForbidden, ErrorOf(err))

@@ -17,9 +17,9 @@ const rejectionLogInterval = time.Minute
 // users.
 const maxUnprivilegedQueries = 2
 
-// guard rejects commands from unprivileged users, and limits their concurrent
+// accessGuard rejects commands from unprivileged users, and limits their concurrent
 // queries.
-type guard struct {
+type accessGuard struct {
 	log   *zap.Logger
 	slots chan struct{}
 
@@ -27,13 +27,13 @@ type guard struct {
 	lastLogged map[uint32]time.Time // when each user was last logged
 }
 
-func newGuard(log *zap.Logger) *guard {
-	return &guard{log: log, slots: make(chan struct{}, maxUnprivilegedQueries), lastLogged: make(map[uint32]time.Time)}
+func newAccessGuard(log *zap.Logger) *accessGuard {
+	return &accessGuard{log: log, slots: make(chan struct{}, maxUnprivilegedQueries), lastLogged: make(map[uint32]time.Time)}
 }
 
 // await blocks until the client's query may run. The caller must call the
 // returned function when it is done.
-func (g *guard) await(ctx context.Context) (over func(), err error) {
+func (g *accessGuard) await(ctx context.Context) (over func(), err error) {
 	if who, known := callerOf(ctx); known && isPrivileged(who) {
 		return func() {}, nil
 	}
@@ -47,7 +47,7 @@ func (g *guard) await(ctx context.Context) (over func(), err error) {
 
 // authorize returns an error unless the client is privileged. path is the command,
 // for the log.
-func (g *guard) authorize(ctx context.Context, path string) error {
+func (g *accessGuard) authorize(ctx context.Context, path string) error {
 	who, known := callerOf(ctx)
 	if known && isPrivileged(who) {
 		return nil
@@ -64,7 +64,7 @@ func (g *guard) authorize(ctx context.Context, path string) error {
 
 // shouldLog rate-limits logging: it returns true at most once per rejectionLogInterval for
 // each user.
-func (g *guard) shouldLog(uid uint32) bool {
+func (g *accessGuard) shouldLog(uid uint32) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Now()

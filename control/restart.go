@@ -53,7 +53,7 @@ func (r Restarted) complete() Restarted {
 }
 
 // routeRestart adds the routes of a [Restarter].
-func routeRestart(mux *http.ServeMux, g *guard, d Daemon) {
+func routeRestart(mux *http.ServeMux, g *accessGuard, d Daemon) {
 	restarter, ok := d.(Restarter)
 	if !ok {
 		return

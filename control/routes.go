@@ -13,7 +13,7 @@ type done struct{}
 
 // routes returns the handler of the API, which docs/api.md documents.
 func routes(d Daemon, log *zap.Logger) http.Handler {
-	g := newGuard(log)
+	g := newAccessGuard(log)
 	mux := http.NewServeMux()
 	mux.Handle("GET /v1/status", queryHandler(g, func(ctx context.Context) (Status, error) {
 		return status(ctx, d)
@@ -95,7 +95,7 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 
 // queryWithArguments returns the handler of a read-only query with arguments, which read
 // parses from the URL.
-func queryWithArguments[Q, R any](g *guard, read func(string) (Q, error), ask func(context.Context, Q) (R, error)) http.HandlerFunc {
+func queryWithArguments[Q, R any](g *accessGuard, read func(string) (Q, error), ask func(context.Context, Q) (R, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		q, err := read(r.URL.RawQuery)
 		if err != nil {
@@ -107,7 +107,7 @@ func queryWithArguments[Q, R any](g *guard, read func(string) (Q, error), ask fu
 }
 
 // commandWithoutResult returns the handler of a command that has no result.
-func commandWithoutResult[A arguments](g *guard, do func(context.Context, A) error) http.Handler {
+func commandWithoutResult[A arguments](g *accessGuard, do func(context.Context, A) error) http.Handler {
 	return commandHandler(g, func(ctx context.Context, arguments A) (done, error) { return done{}, do(ctx, arguments) })
 }
 

@@ -98,7 +98,7 @@ func (b *Binder) AwaitClaim(ctx context.Context) (Owner, error) {
 	}
 	heard := make(chan Owner, len(all))
 	for _, s := range all {
-		conn, err := s.listen(s.claims()...)
+		conn, err := s.listen(s.arpClaims()...)
 		if err != nil {
 			return Owner{}, fmt.Errorf("listen for other owners on %s: %w", s.link, explainNetlink(err))
 		}
@@ -117,9 +117,9 @@ func (b *Binder) AwaitClaim(ctx context.Context) (Owner, error) {
 // are compared in user space.
 const maxFiltered = 200
 
-// claims returns a socket filter for the packets in which a host may claim an address of the segment. It
+// arpClaims returns a socket filter for the packets in which a host may claim an address of the segment. It
 // compares the last four bytes of the address.
-func (s *segment) claims() []bpf.Instruction {
+func (s *segment) arpClaims() []bpf.Instruction {
 	take, leave := bpf.RetConstant{Val: 256}, bpf.RetConstant{Val: 0}
 	filter := []bpf.Instruction{bpf.LoadAbsolute{Off: arpSender, Size: 4}}
 	if s.is6 {

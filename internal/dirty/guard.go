@@ -31,8 +31,8 @@ const (
 
 var errRearming = errors.New("the watchdog is getting its new settings")
 
-// guard is the watchdog of a host.
-type guard struct {
+// watchdogGuard is the watchdog of a host.
+type watchdogGuard struct {
 	host watchdog.Host
 	log  *zap.Logger
 	due  wait.Signal
@@ -49,7 +49,7 @@ type guard struct {
 
 // useWatchdog takes over what an earlier process has guarded.
 func (k *Keeper) useWatchdog(host watchdog.Host, log *zap.Logger) {
-	k.guard = &guard{host: host, log: log, due: wait.NewSignal(), turn: make(chan struct{}, 1), timer: watchdog.New(host)}
+	k.guard = &watchdogGuard{host: host, log: log, due: wait.NewSignal(), turn: make(chan struct{}, 1), timer: watchdog.New(host)}
 	var runs []Run
 	_ = json.Unmarshal(k.guard.timer.Note().Runs, &runs) // without a note there are none
 	k.own.inherit(runs, false)
@@ -126,7 +126,7 @@ func (k *Keeper) tend() (again time.Duration, err error) {
 }
 
 // note logs a failure once, and reports whether there is one.
-func (g *guard) note(err error) bool {
+func (g *watchdogGuard) note(err error) bool {
 	text := hint.Text(err)
 	if text != g.trouble && err != nil && !errors.Is(err, errRearming) {
 		g.log.Error("the watchdog fails", zap.Error(err), zap.String("hint", hint.Of(err)))

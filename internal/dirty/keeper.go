@@ -24,7 +24,7 @@ type Keeper struct {
 	boot, process string
 	turn          chan struct{} // semaphore: held while the own record is written
 	due           wait.Signal
-	guard         *guard
+	guard         *watchdogGuard
 	obstacles     wait.Broadcast // see [Group.Obstacle]
 
 	mu        sync.Mutex
