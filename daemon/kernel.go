@@ -36,8 +36,14 @@ type Kernel interface {
 	Change(next vip.Config, validFor time.Duration) error
 }
 
-// Relay is a session's interface to the relay; see [vip.Relay]. Each new gate has a new relay.
-type Relay = kernel.Relay
+// Relay is a session's interface to the relay; see [vip.Relay]. Each new gate
+// has a new relay.
+type Relay interface {
+	SetMembers(members []netip.Addr, key uint32) error
+	Greet(term uint64) error
+	Holder() (member netip.Addr, known bool)
+	Broken() error
+}
 
 // CloseGate installs a closed gate and leaves it in the kernel. It holds the
 // socket lock, so no daemon can start meanwhile.

@@ -132,7 +132,7 @@ func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 	cfg = l.base
 	now := cfg.settings()
 	l.kernel = kernel.New(now.VIP, l.process.Process, l.process.clouds, cfg.Log)
-	cfg.Platform, cfg.Monitor = l.kernel, health.NewMonitor(slices.Concat(now.Checks, l.ports.Checks()), cfg.Log)
+	cfg.Platform, cfg.Monitor = linuxPlatform{l.kernel}, health.NewMonitor(slices.Concat(now.Checks, l.ports.Checks()), cfg.Log)
 	if l.main != nil {
 		l.kernel.Share(l.main.kernel)
 		cfg.Disk, err = datadir.OpenGroup(now.DataDir, begun, cfg.Log)
@@ -146,6 +146,16 @@ func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 		return cfg, errors.Join(err, cfg.Listener.Close())
 	}
 	return cfg, nil
+}
+
+// linuxPlatform is the [Platform] of a real host.
+type linuxPlatform struct{ *kernel.Linux }
+
+func (p linuxPlatform) Relay() Relay {
+	if r := p.Linux.Relay(); r != nil {
+		return r
+	}
+	return nil
 }
 
 // Opened makes the ports report on s.

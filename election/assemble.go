@@ -48,7 +48,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 	}
 	n.Mover = &Mover{raftGroup: n.raftGroup, replicator: n.replicator, reporter: n.reporter, peers: n.peers}
 	n.Holders = &Holders{raftGroup: n.raftGroup, replicator: n.replicator}
-	n.Witness = &Witness{raftGroup: n.raftGroup, replicator: n.replicator, peers: n.peers, store: n.store, openStore: h.openStore}
+	n.Witness = &Witness{raftGroup: n.raftGroup, replicator: n.replicator, peers: n.peers, store: n.store}
 	n.membership.witness = n.Witness
 	n.downtimeTracker = &downtimeTracker{
 		raftGroup: n.raftGroup, reporter: n.reporter, replicator: n.replicator, peers: n.peers, disk: cfg.Disk, started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
@@ -62,7 +62,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 // port does not accept connections yet, because the node must read its log to
 // know which hosts to admit.
 func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node {
-	h := &localHost{hostState: &hostState{identity: &ownIdentity{id: id}, groups: new(groups), firstCommits: make(chan struct{}, maxFirstCommits)}, openStore: cfg.Store}
+	h := &localHost{hostState: &hostState{identity: &ownIdentity{id: id}, groups: new(groups), firstCommits: make(chan struct{}, maxFirstCommits), openStore: cfg.Store}}
 	h.timing = newTiming(h, cfg.Detect)
 	h.marks = newMarks(h, stored)
 	h.restore = h.marks.restoreState

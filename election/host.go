@@ -13,7 +13,6 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/link"
-	"github.com/vipd/vipd/store"
 )
 
 // localHost is what all nodes on this host share: identity, port, heartbeats and membership of the cluster. It is also
@@ -34,7 +33,6 @@ type localHost struct {
 	bootstrap *bootstrap
 	timing    *timing
 	marks     *marks
-	openStore func(url string) (store.Register, error) // see Config.Store
 }
 
 func (h *localHost) load() { h.pki.access.removedAtStart = h.identity.store.Removed() }

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/store"
 )
 
 // hostState is all that the parts of a group know of their host. It does not lead to the [localHost], which only a
@@ -13,6 +14,8 @@ type hostState struct {
 	groups   *groups
 	identity *ownIdentity
 	restore  func() restoreState
+
+	openStore func(url string) (store.Register, error) // see Config.Store
 
 	removed atomic.Int64 // the [lease.Instant] of the last call of noteRemoved; 0 if none
 	leaving atomic.Bool  // see [joiner.Leave]

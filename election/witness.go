@@ -22,7 +22,6 @@ import (
 // all members can reach. Its exported methods may be called on any host.
 type Witness struct {
 	*raftGroup
-	openStore  func(url string) (store.Register, error) // see Config.Store
 	replicator *replicator
 	peers      *peers
 	store      *datadir.Store
@@ -132,10 +131,10 @@ func (w *Witness) findInLog(id string) (found cluster.Witness) {
 var errNoStore = hint.New("this host was built to reach no store", "give witness.credentials_file, or an identity that may read and write the object")
 
 func (w *Witness) register(at string) (store.Register, error) {
-	if w.openStore == nil {
+	if w.local.openStore == nil {
 		return nil, errNoStore
 	}
-	return w.openStore(at)
+	return w.local.openStore(at)
 }
 
 // caughtUp reports whether all other voting hosts have all committed entries.

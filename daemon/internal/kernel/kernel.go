@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"reflect"
 	"slices"
 	"sync"
@@ -21,15 +20,6 @@ import (
 	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/vip"
 )
-
-// Relay is a session's interface to the relay; see [vip.Relay]. Each new gate
-// has a new relay.
-type Relay interface {
-	SetMembers(members []netip.Addr, key uint32) error
-	Greet(term uint64) error
-	Holder() (member netip.Addr, known bool)
-	Broken() error
-}
 
 // Linux is a group's VIPs on their interfaces, and the gate that
 // covers them. The election sets the gate's deadline; the agent does everything
@@ -129,9 +119,9 @@ func (k *Linux) Bindable() error {
 	return nil
 }
 
-// Relay returns the relay of the gate.
-func (k *Linux) Relay() Relay {
-	if g := k.gate.Load(); g != nil && g.Relay() != nil {
+// Relay returns the relay of the gate, or nil.
+func (k *Linux) Relay() *vip.Relay {
+	if g := k.gate.Load(); g != nil {
 		return g.Relay()
 	}
 	return nil
