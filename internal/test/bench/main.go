@@ -90,7 +90,9 @@ func (b *bench) Do(ctx context.Context, vipd string, stdout, stderr io.Writer) (
 			lab.Complain(stderr, "bench", err) // the next section tries again
 		}
 	}
-	fmt.Fprint(stdout, page(all))
+	report := page(all)
+	fmt.Fprint(stdout, report)
+	err = errors.Join(err, os.WriteFile(filepath.Join(b.out, "report.md"), []byte(report), 0o644))
 	if all.failed() {
 		code = 1
 	}

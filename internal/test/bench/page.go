@@ -14,7 +14,7 @@ type block struct{ name, text string }
 // blocks returns the generated parts of docs/benchmarks.md.
 func blocks(r *results) []block {
 	return []block{
-		{"targets", origin(r) + "\n" + targetTable(r) + problemList(r)},
+		{"origin", origin(r)},
 		{"failover", failoverTable(r)},
 		{"tail", tailTable(r)},
 		{"detection", detectionTables(r)},
@@ -27,9 +27,10 @@ func blocks(r *results) []block {
 	}
 }
 
-// page returns all generated parts as one text.
+// page returns the project's targets, the errors of the run and all generated parts as one text.
 func page(r *results) string {
 	var b strings.Builder
+	b.WriteString(targetTable(r) + problemList(r) + "\n")
 	for _, part := range blocks(r) {
 		b.WriteString(part.text + "\n")
 	}
@@ -71,6 +72,9 @@ func origin(r *results) string {
 		if s := r.Sections[name]; s != nil && s.Commit != r.Commit {
 			text += fmt.Sprintf(" The section `%s` was repeated at %s.", name, s.Commit)
 		}
+	}
+	if n := len(r.problems()); n > 0 {
+		text += fmt.Sprintf(" Runs or sections that did not complete: %d. The column n counts the completed runs.", n)
 	}
 	return text + "\n"
 }
