@@ -122,12 +122,12 @@ func (a *Announcer) serve(ctx context.Context, cfg vip.Config, first cluster.Sta
 			a.Log.Debug("announcing the VIPs again", zap.String("reason", event))
 			plan.burst(s)
 		}
-		if err := plan.send(a.Sender, now); err != nil && holds(a.Status()) {
-			a.Log.Warn("cannot announce the VIPs", zap.String("error", hint.Text(err)))
-		}
 		delay := coalesce.Wait(time.Second)
 		if len(plan.pending) > 0 || len(silent) > 0 || s.Holding.For < 2*s.Detect {
 			delay = step(s)
+		}
+		if err := plan.send(a.Sender, now, delay); err != nil && holds(a.Status()) {
+			a.Log.Warn("cannot announce the VIPs", zap.String("error", hint.Text(err)))
 		}
 		select {
 		case event = <-events:
@@ -170,9 +170,9 @@ func silentMembers(s cluster.Status) (names []string) {
 
 // schedule says when to announce.
 type schedule struct {
-	addresses []vip.Address // whose turns done counts
-	last      time.Time     // when the round of refreshes began
-	done      int           // how many VIPs have had their turn in it
+	addresses []vip.Address // those of the last call of send
+	last      time.Time     // when all were announced together
+	refreshed []time.Time   // when each has had its turn since; nil before the first
 	pending   []time.Time   // the rest of a burst
 }
 
@@ -186,27 +186,33 @@ func (p *schedule) burst(s cluster.Status) {
 	}
 }
 
-// send sends what is due.
-func (p *schedule) send(to Sender, cfg vip.Config) error {
-	const early = 100 * time.Millisecond           // otherwise jitter would delay a refresh by a whole polling interval
-	if !slices.Equal(p.addresses, cfg.Addresses) { // the turns have changed, and no VIP may miss its own
-		p.addresses, p.last, p.done = cfg.Addresses, time.Time{}, 0
-	}
-	now, planned := time.Now(), len(p.pending)
-	if p.pending = slices.DeleteFunc(p.pending, func(at time.Time) bool { return !at.After(now) }); len(p.pending) < planned {
-		p.last, p.done = now, 0
+// send sends what cannot wait for the next call, which comes after the time next.
+func (p *schedule) send(to Sender, cfg vip.Config, next time.Duration) error {
+	const jitter = 100 * time.Millisecond // of the calls, which must not advance a refresh by a whole polling interval
+	now, planned, changed := time.Now(), len(p.pending), !slices.Equal(p.addresses, cfg.Addresses)
+	p.addresses, p.pending = cfg.Addresses, slices.DeleteFunc(p.pending, func(at time.Time) bool { return !at.After(now) })
+	switch {
+	case len(p.pending) < planned:
+		p.last, p.refreshed = now, nil
 		return to.Announce(cfg.Addresses)
+	case cfg.AnnounceInterval == 0:
+		p.refreshed = nil
+		return nil
+	case changed: // the turns have changed, and no VIP may miss its own
+		p.last, p.refreshed = now, nil
+		return to.Refresh(cfg.Addresses)
 	}
-	if cfg.AnnounceInterval == 0 {
+	for n := len(cfg.Addresses); len(p.refreshed) < n; { // the first turns come early, which spreads them over the interval
+		p.refreshed = append(p.refreshed, p.last.Add(-cfg.AnnounceInterval/time.Duration(n)*time.Duration(n-1-len(p.refreshed))))
+	}
+	var due []vip.Address
+	for i, a := range cfg.Addresses {
+		if now.Sub(p.refreshed[i])+max(0, next-jitter) >= cfg.AnnounceInterval {
+			due, p.refreshed[i] = append(due, a), now
+		}
+	}
+	if len(due) == 0 {
 		return nil
 	}
-	passed := min(now.Sub(p.last), cfg.AnnounceInterval) + early
-	from, until := p.done, min(len(cfg.Addresses), int(time.Duration(len(cfg.Addresses))*passed/cfg.AnnounceInterval))
-	if until <= from {
-		return nil
-	}
-	if p.done = until; until == len(cfg.Addresses) {
-		p.last, p.done = now, 0
-	}
-	return to.Refresh(cfg.Addresses[from:until])
+	return to.Refresh(due)
 }

@@ -181,3 +181,44 @@ func TestRefreshGoesOnAfterTheVIPsHaveChangedWhileUnbound(t *testing.T) {
 		}
 	})
 }
+
+// refreshTimes records when each VIP was last announced, and the longest gap.
+type refreshTimes struct {
+	last    map[vip.Address]time.Time
+	longest time.Duration
+}
+
+func (r *refreshTimes) Announce(some []vip.Address) error { return r.Refresh(some) }
+
+func (r *refreshTimes) Refresh(some []vip.Address) error {
+	for _, a := range some {
+		if last, ok := r.last[a]; ok {
+			r.longest = max(r.longest, time.Since(last))
+		}
+		r.last[a] = time.Now()
+	}
+	return nil
+}
+
+// The announcer looks at its schedule at whole seconds, but a burst ends at any time.
+func TestScheduleKeepsTheIntervalOfEachVIPAfterABurst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := vip.Config{AnnounceInterval: 5 * time.Second}
+		for i := range 7 {
+			cfg.Addresses = append(cfg.Addresses, vip.Address{Prefix: netip.PrefixFrom(netip.AddrFrom4([4]byte{192, 0, 2, byte(i)}), 32)})
+			for phase := time.Duration(0); phase < time.Second; phase += 130 * time.Millisecond {
+				seen := &refreshTimes{last: make(map[vip.Address]time.Time)}
+				plan := schedule{addresses: cfg.Addresses, pending: []time.Time{time.Now()}}
+				for delay, end := time.Second-phase, time.Now().Add(time.Minute); time.Now().Before(end); delay = time.Second {
+					if err := plan.send(seen, cfg, delay); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(delay)
+				}
+				if seen.longest > cfg.AnnounceInterval+100*time.Millisecond || seen.longest < cfg.AnnounceInterval {
+					t.Errorf("%d VIPs, burst at %s: the longest gap is %s", i+1, phase, seen.longest)
+				}
+			}
+		}
+	})
+}
