@@ -54,7 +54,7 @@ func (d *decision) noteBound(e Bound) {
 	case e.Err != "" && e.Obstacle == "":
 		d.backOff("the VIPs can't be bound: "+e.Err, false)
 	case recovered:
-		d.endBackoff()
+		d.endBindBackoff()
 	}
 }
 

@@ -131,3 +131,23 @@ func TestAddedVIPVoidsTheClearance(t *testing.T) {
 		}
 	}
 }
+
+// Without the backoff, the holder would count as healthy, and neither hand over nor start the service again.
+func TestRepairedBindKeepsTheBackoffOfAFailedStart(t *testing.T) {
+	for name, bind := range map[string]Bound{
+		"a route is missing":   {Err: "up0 is down", Obstacle: "up0 is down", OfRoutes: true},
+		"the cause is unknown": {Err: "busy"},
+	} {
+		now := time.Now()
+		s := State{
+			Gate: Gate{Armed: true}, Health: Health{Known: true, Healthy: true}, Lease: Lease{Held: true, Leading: true, Term: 3},
+			Search: Search{Alone: true}, Policy: Policy{HolderChecks: true},
+		}
+		for _, e := range []Event{Bound{}, HookDone{Role: Master, Err: "exit status 1"}, bind, Bound{}} {
+			s, _ = Step(s, e, now)
+		}
+		if b := s.Backoff; b.Failure != "the MASTER hook failed: exit status 1" || !b.Service || s.fitness() == lease.Ready {
+			t.Errorf("%s: the backoff is %+v, and the fitness %v", name, b, s.fitness())
+		}
+	}
+}

@@ -104,6 +104,16 @@ func (d *decision) updateBackoff() {
 	}
 }
 
+// endBindBackoff is called when the VIPs are bound after a failure. The backoff goes on if the start has failed too, since
+// only its end repeats the start.
+func (d *decision) endBindBackoff() {
+	if h := d.Hook; h.Role != Master || h.Err == "" {
+		d.endBackoff()
+	} else if d.Backoff.Failure != "" {
+		d.Backoff.Failure, d.Backoff.Service = h.failure(), d.Policy.HolderChecks
+	}
+}
+
 // endBackoff makes this host eligible again, unless its holder checks still fail.
 func (d *decision) endBackoff() {
 	if d.Service.Failure != "" {
