@@ -120,7 +120,7 @@ func (d *decision) noteHook(e HookDone) {
 		d.noteStopResult()
 	}
 	switch {
-	case e.Role != Master || !d.Lease.Held:
+	case e.Role != Master || !d.Lease.Held && !d.Restart.InProgress():
 	case e.Err != "":
 		d.fail(d.Hook.failure(), d.Policy.HolderChecks)
 	case d.Addresses.Complete && d.Addresses.BindErr == "":

@@ -77,6 +77,9 @@ func (w *world) take(e Event) {
 	if w.s.Service.Failure != "" && (w.s.Told.Fitness == lease.Ready || w.s.Holding(w.now).Service != cluster.ServiceDown) {
 		w.t.Fatalf("a holder check fails, and the cluster is not told: %+v", w.s)
 	}
+	if h := w.s.Hook; w.s.Lease.Held && h.Role == Master && h.settled() && h.Err != "" && w.s.Backoff.Failure == "" {
+		w.t.Fatalf("the start has failed, and nothing will repeat it or hand over: %+v", w.s)
+	}
 	if w.s.Move.Stage == Moving && w.bound && w.s.Addresses.UnbindErr == "" {
 		w.t.Fatal("it hands over with an address bound")
 	}

@@ -69,3 +69,16 @@ func TestRestartThatLosesTheLeaseForgetsAFailedService(t *testing.T) {
 		t.Errorf("it still backs off: %s", s.Backoff.Failure)
 	}
 }
+
+// The service is carried into the next term as it is, so nothing else would notice the failure.
+func TestStartThatFailsBetweenTheLeasesOfARestartBeginsABackoff(t *testing.T) {
+	now := time.Now()
+	s := State{
+		Gate: Gate{Armed: true}, Health: Health{Known: true, Healthy: true}, Lease: Lease{Term: 3}, Addresses: Addresses{Bound: true, Complete: true},
+		Hook: Hook{Role: Master, Wanted: Master, Term: 3, WantedTerm: 3, Running: true}, Restart: Restart{Term: 3, Until: now.Add(time.Second)},
+	}
+	s, _ = Step(s, HookDone{Role: Master, Err: "exit status 1"}, now)
+	if !s.inGrace() || s.Backoff.Failure == "" {
+		t.Errorf("it waits for the lease: %t; the backoff is %+v", s.inGrace(), s.Backoff)
+	}
+}
