@@ -22,7 +22,9 @@ type Hooks struct {
 
 // Start starts the units.
 func (x *Hooks) Start(ctx context.Context) error {
-	x.g.Node.YieldToOtherGroups(ctx)
+	if len(x.g.Active().Services) > 0 { // else Run waits: the agent may cancel this call, and would then skip the MASTER hook
+		x.g.Node.YieldToOtherGroups(ctx)
+	}
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
 	return x.g.Units.Start(ctx)
@@ -45,7 +47,7 @@ func (x *Hooks) StopAfter(ctx context.Context) error {
 
 // Run runs the notify hook for a change of role.
 func (x *Hooks) Run(ctx context.Context, role, previous agent.Role, term uint64, reason string) error {
-	if role == agent.Master {
+	if role == agent.Master && len(x.g.Active().Services) == 0 {
 		x.g.Node.YieldToOtherGroups(ctx)
 	}
 	x.notifying.Lock()
