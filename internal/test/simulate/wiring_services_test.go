@@ -363,3 +363,41 @@ func TestHistoryHasAnOutageAcrossMoves(t *testing.T) {
 		}
 	})
 }
+
+// A hand-over during the wait must not make the hook miss MASTER, which the invariants would notice.
+func TestServiceStartWaitsOnceForTheVIPsOfAnotherGroup(t *testing.T) {
+	for name, units := range map[string]bool{"with a hook": false, "with units": true} {
+		t.Run(name, func(t *testing.T) {
+			var bind snag
+			slowVM2 := rewiring(func(d *vipd, cfg *daemon.Config) {
+				if d.host.name == "vm2" && cfg.Group.Name == "" {
+					cfg.Platform = slowKernel{cfg.Platform, &bind}
+				}
+			})
+			wired(t, Profile{Nodes: 3, Units: units, Roaming: true}, func(r *rig) {
+				web := r.vm2.in("web")
+				r.awaitService(r.vm1.in("web"))
+				time.Sleep(2 * r.detect)
+				defer r.arm(&bind)()
+				r.vm1.retire()
+				d := web.session()
+				for end := time.Now().Add(2 * r.detect); d.agent.State().Hook.Role != agent.Master && time.Now().Before(end); {
+					time.Sleep(time.Millisecond)
+				}
+				began := time.Now()
+				if !units {
+					r.running.Go(func() { _, _ = d.operators.Transfer(r.t.Context(), control.Transfer{Node: "vm3", Hasty: true}) })
+				}
+				if time.Sleep(80 * time.Millisecond); units && !web.unitsRest() {
+					r.t.Error("the units have not waited")
+				}
+				time.Sleep(time.Second)
+				web.world.mu.Lock()
+				defer web.world.mu.Unlock()
+				if waited := d.script.since.Sub(began); waited < 90*time.Millisecond || waited > 170*time.Millisecond {
+					r.t.Errorf("the MASTER hook has begun after %s", waited)
+				}
+			}, laidOut(layout{"": {outside}, "web": {inside}}), slowVM2)
+		})
+	}
+}
