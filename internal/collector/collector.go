@@ -1,5 +1,5 @@
 // Package collector keeps Go's garbage collector out of the moments in which a VIP has no holder. With 32 groups, one
-// cycle takes about as much CPU time as all their elections, and each goroutine that allocates has to help with it.
+// cycle can take a fifth of a failover's CPU time, and each goroutine that allocates has to help with it.
 package collector
 
 import (
