@@ -1,10 +1,12 @@
 package conf
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/conftest"
+	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/ocf"
 )
 
@@ -24,5 +26,30 @@ func TestExclusiveGroupHasFencingStorageOrAPlaceForItsVIPs(t *testing.T) {
 		if change(c); !isExclusive(c) {
 			t.Errorf("a group with %s is not exclusive", name)
 		}
+	}
+}
+
+func TestFenceDeviceIsAScriptOrAnAgentButNoWatchdog(t *testing.T) {
+	var script, agent, watchdog config.Config
+	script.Hooks.Fence = []string{"fence"}
+	agent.Hooks.Agent = new(fence.Device)
+	watchdog.Watchdog.Device = "/dev/watchdog"
+	if s, a, w := HasFenceDevice(&script), HasFenceDevice(&agent), HasFenceDevice(&watchdog); !s || !a || w {
+		t.Errorf("a fence device with a script: %t, with an agent: %t, with a watchdog: %t", s, a, w)
+	}
+}
+
+func TestItemsAreListedInOrderForAGroupAndForTheFile(t *testing.T) {
+	file := conftest.Serving("", "192.0.2.1/24", "b.service", "a.service")
+	file.Groups = []*config.Config{conftest.Serving("db", "192.0.2.2/24", "c.service")}
+	if got := ItemNames(file); got != "b.service a.service" {
+		t.Errorf("the default group has the items %q", got)
+	}
+	var all []string
+	for _, item := range Units(file) {
+		all = append(all, item.Unit)
+	}
+	if want := []string{"b.service", "a.service", "c.service"}; !slices.Equal(all, want) {
+		t.Errorf("the file has the items %q, want %q", all, want)
 	}
 }

@@ -8,7 +8,10 @@ var daemonTargets = []target{
 		tests:     []string{"inheritance_test.go", "restart_plan_test.go"},
 		functions: []string{"WithRestartKeys", "RestartPlan", "Layout", "load", "take"},
 	},
-	{dir: "daemon/internal/conf", wiring: true, plain: true, files: []string{"policy.go"}, tests: []string{"policy_test.go"}, functions: []string{"isExclusive"}},
+	{
+		dir: "daemon/internal/conf", wiring: true, plain: true, files: []string{"policy.go"}, tests: []string{"policy_test.go"},
+		functions: []string{"isExclusive", "ItemNames", "HasFenceDevice", "Units"},
+	},
 	{dir: "daemon/internal/reload", wiring: true, plain: true, files: []string{"rename_noaddress.go"}, tests: []string{"rename_noaddress_test.go"}},
 	{
 		dir: "daemon/internal/service", wiring: true, plain: true,
