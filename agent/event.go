@@ -72,6 +72,7 @@ type (
 		Suspects  bool // the log has another host as dirty
 		Halted    bool // an operator keeps the service stopped on all hosts, or has taken it over on this one
 		Recovered bool // an item whose start has failed runs now
+		Awaited   bool // another host waits for the stop of what may run here
 	}
 	// StopConfirmed is an operator's word that what has failed to stop on this host does not run.
 	StopConfirmed struct{ Request int }

@@ -21,6 +21,7 @@ type Run struct {
 	Failure string                // why the hook has failed to stop it
 	Items   map[string]dirty.Item // the units and OCF resources
 	Left    bool                  // the record has a service of the group that no hook here knows
+	Awaited bool                  // see [Observed]
 	Retry   time.Time             // when that hook runs again; zero if it need not
 	Pause   time.Duration         // before the last retry
 	Told    SetRun
@@ -79,7 +80,7 @@ func (d *decision) noteObserved(e Observed) {
 			d.Hook.repeat()
 		}
 	}
-	r.Left = e.Inherited && !d.Policy.Service
+	r.Left, r.Awaited = e.Inherited && !d.Policy.Service, e.Awaited
 	if h := d.Hook; e.Recovered && h.Role == Master && h.OfUnits && d.serves() && d.Move.Stage == Staying {
 		d.Hook.repeat() // adopts it, and starts the rest
 	}

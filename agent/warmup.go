@@ -83,11 +83,11 @@ func (d *decision) notePrepareDone(e PrepareDone) {
 	}
 }
 
-// expireWarmup stops a warmed-up service if the switchover did not happen, by
+// expireWarmup stops a warmed-up service if the switchover did not happen, or if another host waits for that stop, by
 // rerunning the hook for the current role.
 func (d *decision) expireWarmup() {
 	w := &d.Warmup
-	if w.Until.IsZero() || w.Request != 0 || d.now.Before(w.Until) {
+	if w.Until.IsZero() || w.Request != 0 || d.now.Before(w.Until) && !d.Run.Awaited {
 		return
 	}
 	w.end()

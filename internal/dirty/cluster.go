@@ -81,6 +81,8 @@ type Question struct {
 	Yours Record `json:"yours,omitzero"` // the callee's record
 	// Held is the group whose log has the callee as a holder without a release, if there is one.
 	Held *string `json:"held,omitempty"`
+	// Awaits is the group for whose stop the caller waits, if there is one.
+	Awaits *string `json:"awaits,omitempty"`
 }
 
 // Answer is a host's present knowledge of itself.

@@ -117,6 +117,14 @@ func (g *Group) Inherited() bool {
 	return slices.ContainsFunc(g.keeper.own.left, func(r Run) bool { return r.Service && r.Group == g.name })
 }
 
+// Awaited reports whether another host waits for the stop of what the group runs on this one.
+func (g *Group) Awaited() bool {
+	g.keeper.mu.Lock()
+	defer g.keeper.mu.Unlock()
+	p := g.keeper.own.parts[g.name]
+	return p != nil && p.awaited
+}
+
 // Suspects reports whether the log has another host as dirty for a resource of the group. It does not block.
 func (g *Group) Suspects() bool {
 	want, _ := g.want()

@@ -318,6 +318,9 @@ func (k *Keeper) answer(q Question) (a Answer) {
 		if q.Held != nil {
 			o.inherit([]Run{{Group: *q.Held, Service: true}}, false)
 		}
+		if q.Awaits != nil {
+			o.await(*q.Awaits)
+		}
 		a = Answer{o.runs(true), o.unprobed()}
 	})
 	return a

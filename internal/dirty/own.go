@@ -30,6 +30,7 @@ type part struct {
 	recorded         bool                 // what runs is for the log, even if the group is no longer exclusive
 	inherited        string               // the failure of an earlier report, or of a left run that the group has taken over
 	excused          bool                 // somebody else has given proof for what runs
+	awaited          bool                 // another host waits for the stop of what runs
 
 	watchdog time.Duration // see [Run]
 }
@@ -93,13 +94,20 @@ func (o *own) update(group string, r Report) {
 	}
 	p.Report = r
 	if idle := p.running(group).empty(); idle || r.Marked {
-		p.inherited, p.excused, p.recorded = "", false, p.recorded && !idle
+		p.inherited, p.excused, p.awaited, p.recorded = "", false, false, p.recorded && !idle
 	}
 	p.recorded, p.excused = p.recorded || r.Exclusive, p.excused && !r.Serves
 	if p.claimed(group).empty() {
 		p.watchdog = 0
 	}
 	o.settle()
+}
+
+// await records that another host waits for the stop of what runs in a group.
+func (o *own) await(group string) {
+	if p := o.parts[group]; p != nil {
+		p.awaited = !p.running(group).empty()
+	}
 }
 
 // leave keeps what may run in a group, and what its next report knows nothing about.

@@ -142,3 +142,25 @@ func TestWriterOwnsOnlyTheDirtyRecordOfItsMachineAndAddress(t *testing.T) {
 		t.Error("it owns a clean record of an earlier ID, or that of another host without a machine ID")
 	}
 }
+
+func TestOwnRunIsAwaitedFromAQuestionUntilItsStop(t *testing.T) {
+	asks := func(group string) ownStep { return func(o *own) { o.await(group) } }
+	for name, c := range map[string]struct {
+		steps []ownStep
+		want  bool
+	}{
+		"nobody asks":              {[]ownStep{says("a", stopping())}, false},
+		"a holder asks":            {[]ownStep{says("a", stopping()), asks("a"), says("a", stopping())}, true},
+		"another group's asks":     {[]ownStep{says("a", stopping()), asks("b")}, false},
+		"it asks before the start": {[]ownStep{says("a", clean()), asks("a"), says("a", stopping())}, false},
+		"it starts after a stop":   {[]ownStep{says("a", stopping()), asks("a"), says("a", clean()), says("a", stopping())}, false},
+	} {
+		o := newOwn()
+		for _, step := range c.steps {
+			step(&o)
+		}
+		if got := o.parts["a"].awaited; got != c.want {
+			t.Errorf("%s: awaited is %t", name, got)
+		}
+	}
+}

@@ -247,7 +247,7 @@ func (g *Group) hears(id string) bool {
 
 // ask asks a member until it answers. A new leader gives one that it has not heard yet up to a second.
 func (g *Group) ask(ctx context.Context, s suspect, detect time.Duration) (a Answer, earlier bool, err error) {
-	q, brief := Question{Yours: s.record}, max(briefAnswer, min(detect, time.Second))
+	q, brief := Question{Yours: s.record, Awaits: &g.name}, max(briefAnswer, min(detect, time.Second))
 	if s.unreleased {
 		q.Held = &g.name
 	}

@@ -93,7 +93,7 @@ type Record struct{ g *Group }
 func (r Record) Observe(others bool) agent.Observed {
 	return agent.Observed{
 		Items: r.g.Units.Items(), Recovered: r.g.Units.Recovered(), Inherited: r.g.Dirty.Inherited(), Suspects: others && r.g.Dirty.Suspects(),
-		Halted: r.g.Node.Maintenance().Halt() != nil || r.g.Units.Unmanaged(),
+		Halted: r.g.Node.Maintenance().Halt() != nil || r.g.Units.Unmanaged(), Awaited: r.g.Dirty.Awaited(),
 	}
 }
 

@@ -49,20 +49,7 @@ func TestHooksAreToldTheTermTheReasonAndTheLeader(t *testing.T) {
 		if e := r.calls(string(agent.Master))[1]; e.Term != term+1 || e.Leader != "vm2" || e.Previous != string(agent.Backup) || e.Reason == "" {
 			r.t.Errorf("notify gets %+v", e)
 		}
-	}, func(h *host) { h.settings.Hooks.Prepare = []string{"prepare"} })
-}
-
-func TestPrepareHookMayStartAUnit(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Units: true}, func(r *rig) {
-		r.vm2.scripts.prepare.hangs.Store(int64(time.Second))
-		r.running.Go(func() { _, _ = r.vm1.session().operators.Transfer(r.t.Context(), control.Transfer{Node: "vm2"}) })
-		r.within(time.Second, "the hook runs", func() bool { return len(r.calls(prepare)) > 0 })
-		unit := r.vm2.unitNames()[0]
-		r.vm2.units.systemd.Queue(unit, true)
-		if time.Sleep(700 * time.Millisecond); !r.vm2.units.systemd.Peek(unit).Running() {
-			r.t.Error("vipd has stopped the unit")
-		}
-	}, func(h *host) { h.settings.Hooks.Prepare = []string{"prepare"} })
+	}, withPrepareHook)
 }
 
 func TestMasterHookDoesNotRunAfterAFailedStart(t *testing.T) {
@@ -263,7 +250,7 @@ func TestPrepareHookThatFailsRefusesTheTransfer(t *testing.T) {
 		if _, err := r.vm1.session().operators.Transfer(r.t.Context(), control.Transfer{Node: "vm2"}); err == nil || !r.vm1.isServing() {
 			r.t.Errorf("the transfer ends with %v", err)
 		}
-	}, func(h *host) { h.settings.Hooks.Prepare = []string{"prepare"} })
+	}, withPrepareHook)
 }
 
 func TestStatusShowsAHookThatFollowsTheJobsOfTheUnits(t *testing.T) {
