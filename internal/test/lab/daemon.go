@@ -89,9 +89,28 @@ func (d *Daemon) begin() error {
 		return nil
 	}
 	if err := ready.wait(l.ended); err != nil {
-		return fmt.Errorf("start %s on %s: %w; its log:\n%s", d.service.Name, d.host.Name, err, d.Log())
+		threads := d.abort()
+		return fmt.Errorf("start %s on %s: %w; %sits log:\n%s", d.service.Name, d.host.Name, err, threads, d.Log())
 	}
 	return nil
+}
+
+// abort ends a program that hangs, and returns where its threads were in the kernel. A Go program writes the stacks of
+// its goroutines to the log.
+func (d *Daemon) abort() (threads string) {
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/wchan", d.PID())) // the pattern is valid
+	for _, file := range files {
+		if function, err := os.ReadFile(file); err == nil {
+			threads += "a thread is in " + string(function) + "; "
+		}
+	}
+	l := d.end(false)
+	_ = d.Signal(unix.SIGABRT) // it may have ended
+	select {
+	case <-l.ended:
+	case <-time.After(time.Second):
+	}
+	return threads
 }
 
 // exec starts the program once. It holds d.mu, so that after end there is either a process to
