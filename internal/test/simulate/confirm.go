@@ -69,7 +69,7 @@ func (w *world) confirmOrphans() bool {
 		for _, asked := range w.hosts {
 			for _, part := range asked.parts() {
 				if d := part.session(); d != nil && d.hinted() == m {
-					m.stopOrphans()
+					m.stopConfirmed(part.settings.Group)
 					d.confirm(m)
 					return true
 				}
@@ -85,9 +85,12 @@ func (h *host) isOrphan() bool {
 	return l != nil && !l.has(h.settings.Group) && h.tenure().unstopped
 }
 
-func (h *host) stopOrphans() {
+// stopConfirmed stops what a confirmation in a group would call stopped: the orphans, and what that group has left on a
+// standby.
+func (h *host) stopConfirmed(group string) {
 	for _, part := range h.parts() {
-		if part.isOrphan() {
+		d := part.session()
+		if part.isOrphan() || part.settings.Group == group && d != nil && d.agent.State().MayRun() && !d.agent.State().Lease.Held {
 			part.stopByHand()
 		}
 	}
