@@ -58,6 +58,17 @@ func TestSurveyPutsTheMarkOnRecord(t *testing.T) {
 	})
 }
 
+func TestSurveyTellsADirtyHostThatItIsAwaited(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", stopping())
+		before := s.vm1.in("").Awaited()
+		s.vm2.finds("", marked(), "vm1 stopping")
+		if after := s.vm1.in("").Awaited(); before || !after {
+			t.Errorf("awaited before the survey: %t; after it: %t", before, after)
+		}
+	})
+}
+
 func TestSurveyWaitsForAnotherGroupOfThisHost(t *testing.T) {
 	unlisted := stopping()
 	unlisted.Listed = nil

@@ -29,7 +29,7 @@ var daemonTargets = []target{
 		},
 		tests: []string{
 			"wiring_cloud_test.go", "wiring_confirm_test.go", "wiring_fencing_test.go", "wiring_maintenance_test.go", "wiring_proof_test.go", "wiring_rename_test.go", "wiring_resources_test.go",
-			"wiring_restart_test.go", "wiring_restart_refusal_test.go", "wiring_restart_wait_test.go", "wiring_services_test.go", "wiring_watchdog_test.go",
+			"wiring_restart_test.go", "wiring_restart_refusal_test.go", "wiring_restart_wait_test.go", "wiring_services_test.go", "wiring_warmup_test.go", "wiring_watchdog_test.go",
 		},
 		except: []string{
 			// The targets above have these.
