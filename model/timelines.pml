@@ -29,7 +29,11 @@ typedef Log {
 Log host[3], backup[2];
 byte leader = NOBODY;
 bit saved, restored;
+#ifdef SHORTEST		/* Spin's breadth-first search needs the scratch variables in the state */
+byte k, same, differs;
+#else
 hidden byte k, same, differs;
+#endif
 
 #ifdef SOLE
 #define quorum(c, v)	(c == 0)
