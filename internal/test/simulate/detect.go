@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
 )
 
 // Timing returns a profile in which an operator changes detect, also over a slow network, downgrades and
@@ -32,11 +34,12 @@ func (w *world) shortDetect() time.Duration { return w.detect / 8 }
 
 // changeDetect runs `vipd detect`.
 func changeDetect(n *nemesis) {
-	d := n.anyAlive()
-	if d == nil {
-		return
+	if d := n.anyAlive(); d != nil {
+		n.beginDetectChange(d, []time.Duration{n.detect, n.shortDetect()}[n.rng.below(2)])
 	}
-	detect := []time.Duration{n.detect, n.shortDetect()}[n.rng.below(2)]
+}
+
+func (n *nemesis) beginDetectChange(d *vipd, detect time.Duration) {
 	n.command(d, fmt.Sprint("detect ", detect), func(ctx context.Context) error { return d.setDetect(ctx, detect) }, func(error) { n.checkDetect() })
 }
 
@@ -95,4 +98,30 @@ func detectTooShort(n *nemesis) {
 	time.Sleep(n.span())
 	n.restoreDetect()
 	n.delayAll(n.network.near.delay)
+}
+
+// missDetectChange lowers detect, and cuts a follower off before it learns of that. The follower returns with the long
+// value, takes over, and is cut off again. Random faults hardly ever hit these few milliseconds, since a change begins only
+// if all hosts answer.
+func missDetectChange(n *nemesis) {
+	d := n.serving(false)
+	if d == nil || n.tryDetect(n.detect) != nil {
+		return
+	}
+	late := n.others(d.host)[0]
+	n.beginDetectChange(d, n.shortDetect())
+	for end := time.Now().Add(n.detect); d.node.Timing().Next == 0; time.Sleep(50 * time.Microsecond) {
+		if time.Now().After(end) {
+			return
+		}
+	}
+	away := n.rng.between(n.times(2), n.times(6))
+	n.isolate(late, away)
+	time.Sleep(away + n.rng.upTo(n.detect))
+
+	ctx, cancel := context.WithTimeout(context.Background(), n.commandTimeout())
+	defer cancel()
+	_, err := d.node.Mover.Move(ctx, election.Move{Target: late.name, Reason: "asked for by an operator", Cause: cluster.ByOperator})
+	n.timeline.add(d.host.name, "operator: transfer %s: %s", late.name, orDone(err))
+	n.isolate(late, n.span())
 }

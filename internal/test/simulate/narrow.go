@@ -25,7 +25,9 @@ var Narrow = map[string]Profile{
 	"take-over call": narrow(Profile{Detect: 100 * time.Millisecond, Far: 0.1, Every: 1.5, Weight: map[string]int{
 		"transfer": 8, "loss": 8, "flapping link": 2, "one-way cut": 2, "process killed": 1,
 	}}),
-	"detect":                         withDetectChanges(narrow(Profile{Weight: map[string]int{"partition": 4, "one-way cut": 2, "process killed": 2, "power lost": 1}})),
+	"detect": withDetectChanges(narrow(Profile{Weight: map[string]int{
+		"change of detect missed": 4, "partition": 4, "one-way cut": 2, "process killed": 2, "power lost": 1,
+	}})),
 	"one log":                        narrow(Profile{Groups: true, Weight: map[string]int{"process killed": 6, "power lost": 3, "partition": 3}}),
 	"stored promise: send time":      stored("holder fades"),
 	"stored promise: only writes":    stored("store away"),

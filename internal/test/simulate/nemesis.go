@@ -92,6 +92,7 @@ var faults = map[string]func(*nemesis){
 	"cloud stolen":              stealAddresses,
 	"change detect":             changeDetect,
 	"detect too short":          detectTooShort,
+	"change of detect missed":   missDetectChange,
 	"downgraded":                downgrade,
 	"restored":                  restoreHosts,
 	"rolled back":               rollBack,

@@ -42,6 +42,14 @@ func (n *nemesis) partition() {
 	n.cutFor(d, pairs)
 }
 
+// isolate cuts a host off from all others.
+func (n *nemesis) isolate(h *host, d time.Duration) {
+	n.timeline.add("nemesis", "isolates %s for %s", h.name, d)
+	for _, o := range n.others(h) {
+		n.cutFor(d, [][2]*host{{h, o}, {o, h}})
+	}
+}
+
 // isolateAll cuts all links for a while: no host has a quorum.
 func (n *nemesis) isolateAll() { n.isolateAllFor(n.span()) }
 
