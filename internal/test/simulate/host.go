@@ -276,7 +276,7 @@ func (d *vipd) run() error {
 		}
 		return w.network.dial(ctx, d.process, d.host.address, address)
 	}
-	cfg.Store, cfg.Process, cfg.Record, cfg.Boot = d.openStore, replacement{d}, d.record, d.boot
+	cfg.Store, cfg.Process, cfg.Record, cfg.Boot = d.openStore, &replacement{vipd: d}, d.record, d.boot
 	if cfg.Watchdog = d.dog; d.host.group != nil {
 		cfg.Environment = d.environment
 	}

@@ -64,22 +64,30 @@ func (d *vipd) restart(ctx context.Context) error {
 }
 
 // replacement is the [daemon.Process] of a daemon.
-type replacement struct{ *vipd }
-
-func (r replacement) Inspect(context.Context) (restart.Plan, error) {
-	return daemon.RestartPlan(r.host.file(), "simulated"), nil
+type replacement struct {
+	*vipd
+	inspected *config.Config // the file that the last plan was made for
 }
 
-func (replacement) Flush(context.Context) (undo func()) { return func() {} }
+func (r *replacement) Inspect(context.Context) (restart.Plan, error) {
+	r.inspected = r.host.file()
+	return daemon.RestartPlan(r.inspected, "simulated"), nil
+}
 
-// Replace kills the daemon, and starts the next with the record, unless a fault comes in between.
-func (r replacement) Replace(record func() ([]byte, error)) error {
+func (*replacement) Flush(context.Context) (undo func()) { return func() {} }
+
+// Replace kills the daemon, and starts the next with the record, unless a fault comes in between. Like
+// [restart.Process.Exec], it refuses if the file has changed since Inspect.
+func (r *replacement) Replace(record func() ([]byte, error)) error {
 	text, err := record()
 	if err != nil {
 		return err
 	}
 	d, h, w := r.vipd, r.host, r.host.world
 	d.process.pass()
+	if len(config.Difference(r.inspected, h.file())) > 0 {
+		return errors.New("the file was changed during the restart")
+	}
 	var sessions []*vipd
 	for _, part := range h.parts() {
 		sessions = append(sessions, part.world.daemonOf(part))

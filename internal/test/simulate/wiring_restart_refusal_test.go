@@ -172,3 +172,13 @@ func TestRestartMayGiveVIPsToAnEmptyDefaultGroup(t *testing.T) {
 		r.must(r.dryRun(r.vm1))
 	}, b.install, laidOut(layout{"web": {inside}}))
 }
+
+// The new process would know nothing of a group that has left the file, and leave its service running.
+func TestRestartIsRefusedIfTheFileChangesMeanwhile(t *testing.T) {
+	var b binary
+	wired(t, Profile{Nodes: 1}, func(r *rig) {
+		r.awaitService(r.vm1.group)
+		b.flushed = func() { r.vm1.layout.Store(&layout{"": {outside}}) }
+		r.refusesRestart(r.vm1, "was changed during the restart")
+	}, b.install, twoGroups)
+}
