@@ -98,7 +98,8 @@ func (w *world) checkRelease(d *vipd) {
 		return
 	}
 	h := d.host
-	redundantStop := d.script.detached && !h.tenure().service // a reload runs STOP even if the service is stopped
+	// A reload runs STOP even if the service is stopped.
+	redundantStop := d.script.running == string(agent.Stop) && d.script.detached && !d.script.failed && !h.tenure().service
 	bound, down := h.kernel.has(h.clock.now()), d.script.down() || redundantStop || d.script.byHand.After(d.script.since)
 	w.judgeLocked(invReleaseIsTrue, !bound && down).unless(exStuckAddress, bound && !d.keepsAddress() && down).
 		orFail("%s says that it has let go, and has not", h.name)

@@ -449,6 +449,11 @@ func TestReleaseDuringTheStopHookOfAReloadIsTrueIfTheServiceIsStopped(t *testing
 			if w.checkRelease(d); w.failed() == isTrue {
 				t.Errorf("after %s, the violations are %q", last, w.broken)
 			}
+			w.broken = nil
+			w.hookEnds(d, hooks.Event{State: "STOP"}, errIO)
+			if w.checkRelease(d); !strings.Contains(strings.Join(w.broken, "; "), "says that it has let go") {
+				t.Errorf("after %s and a failed STOP, the violations are %q", last, w.broken)
+			}
 		})
 	}
 }
