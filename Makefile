@@ -175,7 +175,7 @@ recipes: root deps-recipes ## as root: docs/recipes.md against HAProxy, Patroni,
 clouds: root deps-clouds ## as root: docs/clouds.md against moto and Neutron, and what the relay hides; needs micromamba or moto_server
 	PATH=$$PATH:$$HOME/.cache/vipd-moto/bin $(GO) run ./internal/test/remains $(GO) test -tags integration,stores ./internal/test/lab -count=1 -timeout 20m -run '^TestClouds' -v
 
-fixtures: root deps ## as root: record the data that the release FROM=… stores, for the tests that open it
+fixtures: root deps deps-fixtures ## as root: record the data that the release FROM=… stores, for the tests that open it
 	FROM='$(FROM)' $(GO) test -tags integration,upgrade,record ./internal/test/lab -count=1 -timeout 20m -run '^TestRecordFixture$$' -v
 	@$(call give_back,internal/test/compat/testdata)
 
@@ -222,7 +222,7 @@ check: ## static checks: formatting, vet, lint, API compatibility, vulnerabiliti
 	@echo '== gofumpt'; files=$$($(TOOL) gofumpt -l .); test -z "$$files" || { echo "$$files: not formatted, run: $(TOOL) gofumpt -w ."; exit 1; }
 	@echo '== go vet'; $(GO) vet ./... && $(GO) vet -tags $(TAGS) ./... && $(GO) vet -tags $(TAGS),mutants $(MUTATED)
 	@echo '== golangci-lint'; $(TOOL) golangci-lint run ./... && $(TOOL) golangci-lint run --build-tags mutants $(MUTATED)
-	@echo '== exported API'; tools/apicheck b090464
+	@echo '== exported API'; tools/apicheck 7d6b0f7
 	@echo '== govulncheck'; tools/vulncheck $(TOOL) govulncheck ./...
 	@echo '== go mod tidy'; $(GO) mod tidy -diff && $(GO) -C tools mod tidy -diff
 	@echo '== rules of the house, units'; $(GO) test -count=1 ./internal/test/rules ./deploy

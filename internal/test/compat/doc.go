@@ -11,10 +11,16 @@ const (
 	SecondRelease = "b6810c4"
 	ThirdRelease  = "1167dd2"
 	FourthRelease = "b090464"
+	FifthRelease  = "7d6b0f7"
 )
 
 // Releases returns all released commits, the oldest first.
-func Releases() []string { return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease} }
+func Releases() []string {
+	return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease}
+}
 
 // RestartReleases returns the releases that have `vipd restart`, the oldest first.
 func RestartReleases() []string { return Releases()[3:] }
+
+// ServiceReleases returns the releases that store dirty records and service modes, the oldest first.
+func ServiceReleases() []string { return Releases()[4:] }

@@ -42,6 +42,9 @@ const (
 // MachineID is the machine-id under which the fixtures are recorded.
 const MachineID = "0123456789abcdef0123456789abcdef"
 
+// WatchdogTimeout is fencing.watchdog_timeout in the fixtures of the [ServiceReleases].
+const WatchdogTimeout = 256 * time.Second
+
 // Reported is what the released daemons said before they were stopped.
 type Reported struct {
 	Statuses []control.Status `json:"statuses"` // of each host

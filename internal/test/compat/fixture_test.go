@@ -16,6 +16,8 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/outage"
 	"github.com/vipd/vipd/internal/test/compat"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
@@ -66,7 +68,10 @@ func checkDisk(t *testing.T, dir string) (entries, snapshots int) {
 	for i := first; i <= last; i++ {
 		var entry raft.Log
 		if must(t, disk.GetLog(i, &entry)); entry.Type == raft.LogCommand {
-			compat.Survives[cluster.Command](t, fmt.Sprintf("%s: entry %d", dir, i), entry.Data)
+			what := fmt.Sprintf("%s: entry %d", dir, i)
+			if c := compat.Survives[cluster.Command](t, what, entry.Data); c.Claim != nil {
+				checkRecord(t, what, *c.Claim)
+			}
 			entries++
 		}
 	}
@@ -78,9 +83,28 @@ func checkDisk(t *testing.T, dir string) (entries, snapshots int) {
 		state, err := io.ReadAll(content)
 		must(t, err)
 		must(t, content.Close())
-		compat.Survives[cluster.State](t, dir+": snapshot", state)
+		for _, c := range compat.Survives[cluster.State](t, dir+": snapshot", state).Claims {
+			checkRecord(t, dir+": snapshot", c)
+		}
 	}
 	return entries, len(metas)
+}
+
+// checkRecord checks the JSON inside a claim that stands for newer state.
+func checkRecord(t *testing.T, what string, c cluster.Claim) {
+	t.Helper()
+	what, text := what+": "+c.ID, []byte(strings.Join(c.Addresses["/record"], ""))
+	switch {
+	case len(text) == 0:
+	case strings.HasPrefix(c.ID, "dirty:"):
+		compat.Survives[dirty.Record](t, what, text)
+	case c.ID == "service:stopped":
+		compat.Survives[*cluster.Freeze](t, what, text)
+	case c.ID == "service:outages":
+		compat.Survives[[]outage.Outage](t, what, text)
+	default:
+		t.Errorf("%s is of an unknown kind", what)
+	}
 }
 
 func checkEvents(t *testing.T, text string) {

@@ -19,7 +19,7 @@ import (
 // TestRecordFixture writes the fixtures of the commit FROM. It takes up to five minutes, since raft decides when it
 // writes a snapshot:
 //
-//	sudo make fixtures FROM=b090464
+//	sudo make fixtures FROM=7d6b0f7
 func TestRecordFixture(t *testing.T) {
 	if os.Getenv("FROM") == "" {
 		t.Fatal("name a released commit with FROM")
@@ -40,7 +40,11 @@ func TestRecordFixture(t *testing.T) {
 // recordData has a cluster store all that it can store, and writes the archive for [compat.Extract].
 func recordData(t *testing.T, e edition) {
 	later := e.version != compat.FirstRelease // has groups, the witness, drills and scheduled transfers
-	m := newMixed(t, features{groups: later, witness: later}, e)
+	f, stuck := features{groups: later, witness: later}, filepath.Join(t.TempDir(), "stuck")
+	if e.recordsServices() {
+		f.groupKeys, e = serviceKeys(stuck), withMockWatchdog(t, e)
+	}
+	m := newMixed(t, f, e)
 	first, last := m.Hosts[0], m.Hosts[len(m.Hosts)-1]
 	var reported struct { // the JSON of the release, not that of today
 		Statuses []json.RawMessage `json:"statuses"`
@@ -91,6 +95,9 @@ func recordData(t *testing.T, e edition) {
 		m.types(t, last, 0, m.in("db", "pause")...)
 		reported.Drills = json.RawMessage(m.askSocket(t, first, "/v1/drills"))
 	}
+	if e.recordsServices() {
+		m.setServiceModes(t, stuck)
+	}
 	time.Sleep(detect) // for the reports and the measurements
 	reported.Tokens = json.RawMessage(m.askSocket(t, first, "/v1/tokens"))
 	for _, h := range m.Hosts {
@@ -99,6 +106,10 @@ func recordData(t *testing.T, e edition) {
 	text, err := json.MarshalIndent(reported, "", "\t")
 	if err != nil {
 		t.Fatal(err)
+	}
+	if e.recordsServices() {
+		m.daemons[last].Kill()
+		m.daemons[first].Kill() // so that it stays dirty
 	}
 	if err := m.archive(filepath.Join("..", "compat", "testdata", e.version+".zip"), text); err != nil {
 		t.Fatal(err)

@@ -25,6 +25,8 @@ type features struct {
 	groups  bool // two more addresses, each in a group
 	witness bool // two hosts, and `vipd witness serve` on the client
 	relay   bool
+
+	groupKeys map[string]string // more keys of a group, each after a comma
 }
 
 // mixed is a session whose hosts may run different versions.
@@ -91,7 +93,8 @@ func (m *mixed) probeGroups(t *testing.T, names ...string) string {
 			t.Fatal(err)
 		}
 		m.probers[name] = p
-		config += fmt.Sprintf("  %s: {vip: {interface: eth0, addresses: [%s/32]}}\n", name, GroupAddress(i))
+		vip := fmt.Sprintf("vip: {interface: eth0, addresses: [%s/32]}", GroupAddress(i))
+		config += fmt.Sprintf("  %s: {%s%s}\n", name, vip, m.groupKeys[name])
 	}
 	return config
 }

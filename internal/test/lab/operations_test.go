@@ -41,7 +41,10 @@ type operator struct {
 // agree on detect and on a holder that serves, in a term that has not fallen.
 func TestRandomOperations(t *testing.T) {
 	t.Parallel()
-	editions := []edition{buildCurrent(t), buildCommit(t, compat.FourthRelease), buildCommit(t, compat.ThirdRelease), buildCommit(t, compat.SecondRelease)}
+	editions := []edition{buildCurrent(t)}
+	for _, release := range slices.Backward(compat.Releases()[1:]) { // the first has no groups
+		editions = append(editions, buildCommit(t, release))
+	}
 	o := &operator{
 		mixed: newMixed(t, features{groups: true}, editions[0]), T: t, editions: editions,
 		random: rand.New(rand.NewPCG(*operationsSeed, 0)), detect: detect, terms: map[string]uint64{}, backups: map[*Host]time.Duration{},

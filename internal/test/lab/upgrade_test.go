@@ -35,6 +35,7 @@ func scenarios(t *testing.T) []scenario {
 		{name: "witness and groups", from: compat.ThirdRelease, features: features{witness: true, groups: true}, holderFirst: true},
 		{name: "relay", from: compat.ThirdRelease, features: features{relay: true}},
 		{name: "witness, groups and relay", from: compat.FourthRelease, features: features{witness: true, groups: true, relay: true}, holderFirst: true},
+		{name: "witness and groups", from: compat.FifthRelease, features: features{witness: true, groups: true}},
 	}
 	from := os.Getenv("FROM")
 	if from == "" {
