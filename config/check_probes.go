@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
 
@@ -134,13 +135,22 @@ func (r *reader) process(v value) health.Probe {
 	if !ok {
 		return nil
 	}
-	switch i := strings.LastIndexByte(text, '/'); {
-	case i >= 0 && i+1 < len(text):
-		r.refuse(v, "write the name alone, without the directory: process: "+text[i+1:], "%s is not the name of a process", quote(text))
-	case i >= 0, strings.ContainsRune(text, 0), text == "":
-		r.refuse(v, "write the name as pgrep -x takes it, for example process: httpd", "%s is not the name of a process", quote(text))
+	if text == "" || strings.ContainsAny(text, "/\x00") {
+		r.refuse(v, processHint(text), "%s is not the name of a process", quote(text))
 	}
 	return health.Process{Name: text}
+}
+
+// processHint says what to write instead of a path or a command line.
+func processHint(text string) string {
+	switch name := script.ProcessName(text); {
+	case name == "", strings.ContainsRune(text, 0):
+		return "write the name as pgrep -x takes it, for example process: httpd"
+	case len(strings.Fields(text)) > 1:
+		return "write the name alone: process: " + name + "; if the arguments matter, use a script with pgrep -f"
+	default:
+		return "write the name alone, without the directory: process: " + name
+	}
 }
 
 // fileProbe reads the path of a file that must exist or must be absent.

@@ -1,6 +1,7 @@
 package keepalived
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/keepalived/internal/command"
 )
 
@@ -89,7 +91,7 @@ func processCheck(m mapping, t tracker) bool {
 		t.ignore("%s names no process, so keepalived ignores it", t.name())
 		return false
 	}
-	name := path.Base(line.value())
+	name := processName(line, t.definition)
 	m.set("process", name, line)
 	if line.taken("checks[].process"); name != line.value() || len(line.Words) > 2 {
 		line.changed("process: %s: vipd compares the name only, not the path or the arguments", name).review()
@@ -103,6 +105,19 @@ func processCheck(m mapping, t tracker) bool {
 	}
 	processDelays(m, t.definition)
 	return true
+}
+
+// processName returns the name of the process that a line describes. Its first value may be a whole command line in
+// quotes, unless arguments follow or keepalived compares it with the kernel's name, which may contain spaces.
+func processName(line, definition *statement) string {
+	const longestName = 15 // TASK_COMM_LEN
+	text := line.value()
+	isName := len(text) <= longestName && !strings.Contains(text, "/") && !strings.Contains(text, " -") &&
+		definition.first("full_command").missing()
+	if isName || len(line.Words) > 2 {
+		return path.Base(text)
+	}
+	return cmp.Or(script.ProcessName(text), path.Base(text))
 }
 
 // maxRuns is the limit of checks[].fall and rise.

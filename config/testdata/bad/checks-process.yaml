@@ -11,3 +11,5 @@ checks:
   - {name: e, process: {pidfile: x.pid}}
   - {name: f, process: {name: httpd}}
   - {name: g, process: [httpd]}
+  - {name: h, process: /usr/sbin/ftpd /etc/ftpd/site.conf}
+  - {name: i, process: ftpd -r /srv/}
