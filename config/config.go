@@ -175,6 +175,7 @@ type places struct {
 	addresses  []value          // each VIP
 	interfaces []value          // the interface of each address, from vip.interface or from the address
 	checks     []value          // the program, interface or CA file of each check
+	clients    []clientFiles    // of the HTTPS checks that have a client certificate
 	services   []value          // the name of each unit
 	users      []value          // the user of each check
 	cloud      value            // the program of cloud.script

@@ -61,7 +61,9 @@ func TestGoodFilesMeanThis(t *testing.T) {
 					},
 					Interval: 500 * time.Millisecond, Timeout: 2 * time.Second, Fall: 3, Rise: 1,
 				},
-				usual("old", 10, health.HTTP{URL: "https://[::1]/", Expect: []health.StatusRange{{First: 401, Last: 401}}, TLS: health.TLS{Insecure: true}}),
+				usual("old", 10, health.HTTP{URL: "https://[::1]/", Expect: []health.StatusRange{{First: 401, Last: 401}}, TLS: health.TLS{
+					Insecure: true, Certificate: "/etc/vipd/client.pem", Key: "/etc/vipd/client.key",
+				}}),
 				usual("db", 0, health.TCP{Address: netip.MustParseAddrPort("127.0.0.1:5432")}),
 				usual("db6", 0, health.TCP{Address: netip.MustParseAddrPort("[::1]:5432")}),
 				usual("cache", -20, health.TCP{Address: netip.MustParseAddrPort("127.0.0.1:6379")}),

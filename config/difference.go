@@ -257,6 +257,8 @@ func probeText(p health.Probe) string {
 			{"ca", p.TLS.CA},
 			{"server_name", p.TLS.ServerName},
 			{"insecure", choose(p.TLS.Insecure, "true", "")},
+			{"certificate", p.TLS.Certificate},
+			{"key", p.TLS.Key},
 		}
 	}
 	for _, d := range more {

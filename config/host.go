@@ -2,6 +2,7 @@ package config
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ import (
 //   - node.address and probe.listen are addresses of this host.
 //   - data_dir and cluster.secret_file are private.
 //   - Only trusted users can write to the socket's directory.
-//   - The checks' CA files contain certificates.
+//   - The checks' CA files contain certificates, and their client certificates fit their keys.
 //   - The parameters of a fence agent fit its metadata, and their files are private.
 //   - The watchdog can be armed and disarmed.
 //
@@ -120,6 +121,9 @@ func (c *Config) checkGroupAgainst(h host, files permissionChecker) {
 			h.checkProbe(files, c.places.checks[i], check.Probe)
 		}
 	}
+	for _, client := range c.places.clients {
+		files.bounded(client.at, client.certificate, client.check)
+	}
 	for _, s := range c.Hooks.Scripts() {
 		if s.IsAgent() {
 			c.checkFencing(h, files)
@@ -191,6 +195,20 @@ func checkCertificates(r *reader, v value, file string) {
 		r.refuse(v, "put the certificates there, or fix the path", "%s cannot be read: %v", quote(file), errors.Unwrap(err))
 	case !x509.NewCertPool().AppendCertsFromPEM(text):
 		r.refuse(v, "write the path of a file with lines -----BEGIN CERTIFICATE-----", "%s holds no certificate in PEM form", quote(file))
+	}
+}
+
+// clientFiles is the client certificate of a check.
+type clientFiles struct {
+	at               value
+	certificate, key string
+}
+
+// check rejects files that are not a certificate and its key.
+func (f clientFiles) check(c permissionChecker) {
+	if _, err := tls.LoadX509KeyPair(f.certificate, f.key); err != nil {
+		c.refuse(f.at, "both must be in PEM form, the key without a password, and belong to the user that runs vipd",
+			"cannot be used with the key %s: %v", quote(f.key), err)
 	}
 }
 

@@ -98,7 +98,8 @@ hint: this host has 10.11.12.4, fd00::4`,
 				"  - {name: c, http: {url: 'https://[::1]/', tls: {ca: DIR/notify.sh}}}\n" +
 				"  - {name: d, http: {url: 'https://[::1]/'}}\n" +
 				"  - {name: e, file: DIR/none}\n" +
-				"  - {name: f, link: wg0, when: holder}\n", // the MASTER hook may create it
+				"  - {name: f, link: wg0, when: holder}\n" + // the MASTER hook may create it
+				"  - name: g\n    http:\n      url: https://[::1]/\n      tls: {certificate: DIR/notify.sh, key: /none.key}\n",
 			`vipd.yaml:4:21: checks[0].link: this host has no interface "eth1"
       - {name: a, link: eth1}
                         ^
@@ -112,7 +113,12 @@ hint: put the certificates there, or fix the path
 vipd.yaml:6:55: checks[2].http.tls.ca: "DIR/notify.sh" holds no certificate in PEM form
       - {name: c, http: {url: 'https://[::1]/', tls: {ca: DIR/notify.sh}}}
                                                           ^
-hint: write the path of a file with lines -----BEGIN CERTIFICATE-----`,
+hint: write the path of a file with lines -----BEGIN CERTIFICATE-----
+
+vipd.yaml:13:26: checks[6].http.tls.certificate: cannot be used with the key "/none.key": open /none.key: no such file or directory
+          tls: {certificate: DIR/notify.sh, key: /none.key}
+                             ^
+hint: both must be in PEM form, the key without a password, and belong to the user that runs vipd`,
 		},
 		"scripts that nobody can start": {
 			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [42.159.241.126]}\n" +

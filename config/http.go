@@ -124,6 +124,11 @@ func (r *reader) tls(v value) (tls health.TLS, ca value) {
 		ServerName: r.hostname(m.get("server_name"), ""),
 		Insecure:   r.boolean(m.get("insecure"), false),
 	}
+	if m.get("certificate").node != nil || m.get("key").node != nil {
+		certificate := r.required(m, "certificate")
+		tls.Certificate, tls.Key = r.path(certificate, ""), r.path(r.required(m, "key"), "")
+		r.places.clients = append(r.places.clients, clientFiles{certificate, tls.Certificate, tls.Key})
+	}
 	if tls.Insecure && tls.CA != "" {
 		r.refuse(ca, "leave out one of the two", "has no effect, because insecure accepts every certificate")
 	}

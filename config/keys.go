@@ -151,6 +151,8 @@ func keys() []key {
 		{path: "checks[].http.tls.ca", kind: "an absolute path", example: "/etc/vipd/ca.pem"},
 		{path: "checks[].http.tls.server_name", kind: "the name of a host", example: "web.example.org"},
 		{path: "checks[].http.tls.insecure", kind: "true or false", example: "true"},
+		{path: "checks[].http.tls.certificate", kind: "an absolute path", example: "/etc/vipd/client.pem"},
+		{path: "checks[].http.tls.key", kind: "an absolute path", example: "/etc/vipd/client.key"},
 		{path: "checks[].tcp", kind: "an IP address and a port", example: "127.0.0.1:5432"},
 		{path: "checks[].unit", kind: "the name of a unit", example: "apache2.service"},
 		{path: "checks[].process", kind: "the name of a process", example: "httpd"},

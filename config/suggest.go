@@ -19,7 +19,7 @@ func unknownKeyHint(path, name string) string {
 	if known, ok := hint.Nearest(name, namesIn(path)); ok {
 		return fmt.Sprintf("did you mean %s?", known)
 	}
-	if homes := mappingsWith(name); len(homes) > 0 {
+	if homes := likelyHomes(path, name); len(homes) > 0 {
 		for i, home := range homes {
 			if home == "" {
 				homes[i] = "the top level"
@@ -28,6 +28,25 @@ func unknownKeyHint(path, name string) string {
 		return fmt.Sprintf("%s belongs in %s", name, strings.Join(homes, " or "))
 	}
 	return "the keys here are " + strings.Join(namesIn(path), ", ")
+}
+
+// likelyHomes lists the mappings to which a key that is unknown at path may have to move. Those in the same section
+// exclude the others. So does a mapping of the same name: one tls is not meant for the other's keys.
+func likelyHomes(path, name string) []string {
+	here := strings.Split(strings.TrimPrefix(normalizePath(path), "groups.NAME."), ".")
+	var near, far []string
+	for _, home := range mappingsWith(name) {
+		switch there := strings.Split(home, "."); {
+		case there[0] == here[0]:
+			near = append(near, home)
+		case there[len(there)-1] != here[len(here)-1]:
+			far = append(far, home)
+		}
+	}
+	if len(near) > 0 {
+		return near
+	}
+	return far
 }
 
 // keepalivedHint returns a hint for a keepalived keyword, or "" for any other

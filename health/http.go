@@ -35,7 +35,7 @@ type HTTP struct {
 // StatusRange is an inclusive range of HTTP status codes.
 type StatusRange struct{ First, Last int }
 
-// TLS says how an HTTP probe verifies the server.
+// TLS says how an HTTP probe verifies the server, and how it identifies itself.
 type TLS struct {
 	// CA is a PEM file of trusted certificates, read on every run. Empty means
 	// the system's trust store.
@@ -44,6 +44,9 @@ type TLS struct {
 	ServerName string
 	// Insecure accepts any certificate.
 	Insecure bool
+	// Certificate and Key are PEM files with a client certificate and its private key, read on every run.
+	// Empty means none.
+	Certificate, Key string
 }
 
 // String returns 200 or 200-399.
@@ -77,6 +80,11 @@ func (h HTTP) get(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	client, err := h.TLS.identity()
+	if err != nil {
+		return err
+	}
+	config.GetClientCertificate = client.present
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, h.URL, http.NoBody)
 	if err != nil {
 		return err
@@ -89,10 +97,13 @@ func (h HTTP) get(ctx context.Context) error {
 	transport := &http.Transport{DialContext: connect, TLSClientConfig: config, DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
-		return fmt.Errorf("%s: %w", h, readableError(err))
+		return fmt.Errorf("%s: %w", h, client.explain(readableError(err)))
 	}
 	defer response.Body.Close()
 	if err := h.checkStatus(response.StatusCode); err != nil {
+		if response.StatusCode == http.StatusBadRequest { // nginx refuses a certificate only after the handshake
+			return client.explain(err)
+		}
 		return err
 	}
 	return h.checkBody(response.Body)

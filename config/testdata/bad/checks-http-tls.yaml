@@ -9,3 +9,7 @@ checks:
   - {name: c, http: {url: "https://127.0.0.1/", tls: {ca: ca.pem, server_name: "a:443", insecure: yes}}}
   - {name: d, http: {url: "https://127.0.0.1/", tls: true}}
   - {name: e, http: {url: "https://127.0.0.1/", tls: {server_name: ""}}}
+  - {name: f, http: {url: "https://127.0.0.1/", tls: {certificate: /etc/vipd/client.pem}}}
+  - {name: g, http: {url: "https://127.0.0.1/", tls: {key: /etc/vipd/client.key}}}
+  - {name: h, http: {url: "https://127.0.0.1/", certificate: /etc/vipd/client.pem}}
+  - {name: i, http: {url: "https://127.0.0.1/", tls: {client_ca: /etc/vipd/ca.pem}}}

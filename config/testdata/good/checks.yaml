@@ -17,7 +17,7 @@ checks:
     interval: 500ms
     timeout: 2s
     fall: 3
-  - {name: old, http: {url: "https://[::1]/", expect: 401, tls: {insecure: true}}, weight: 10}
+  - {name: old, http: {url: "https://[::1]/", expect: 401, tls: {insecure: true, certificate: /etc/vipd/client.pem, key: /etc/vipd/client.key}}, weight: 10}
   - {name: db, tcp: 127.0.0.1:5432}
   - {name: db6, tcp: "[::1]:5432"}
   - {name: cache, tcp: 6379, weight: -20}
