@@ -11,15 +11,16 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 )
 
 // grants checks that no other group, on this or another host, may have a VIP that the group's gate covers. Such a VIP
 // is never bound. Its gate does not open either, because some hosts have the address configured outside vipd.
 type grants struct {
-	granted func(*config.Config) error
-	allow   func(granted bool) // see [permit.Permit.SetGranted]
-	first   firstGrant
+	granted  func(*config.Config) error
+	allow    func(granted bool) // see [permit.Permit.SetGranted]
+	imminent imminentGrant
 
 	checking lease.Mutex      // serializes grant checks, so that a stale result cannot overwrite a newer one
 	parts    []*config.Config // the configurations whose VIPs the gate may cover; never empty
@@ -47,51 +48,63 @@ func (k *grants) check() error {
 	return err
 }
 
-// await is check, after the wait for a first grant.
+// await is check, after the wait for an imminent grant.
 func (k *grants) await() error {
-	if k.first.isExpected() {
-		k.first.await()
+	if k.imminent.excuses(k.check()) {
+		k.imminent.await()
 	}
 	err := k.check()
-	if err != nil {
-		k.first.missed.Store(true)
-	}
+	k.imminent.missed.Store(err != nil)
 	return err
 }
 
 // obstacle returns why await would fail, or nil.
 func (k *grants) obstacle() error {
-	expected := k.first.isExpected() // read first: the grant may arrive in between
-	if err := k.check(); !expected {
-		return err
+	if k.imminent.excuses(k.check()) {
+		return nil
 	}
-	return nil
+	return k.check() // again: the grant may have arrived in between
 }
 
-// firstGrant handles the wait for the first grant after a join, or after an
-// upgrade from a version without groups. The wait is not a fault of the host,
-// so the hooks do not get FAULT, and Bind waits for the grant. The gate stays
-// closed until then. The zero value expects no grant.
-type firstGrant struct {
-	pending func() bool // the cluster has not answered the first claim
-	await   func()      // blocks until the VIPs are granted, for at most firstGrantTimeout
-	missed  atomic.Bool // Bind has failed for lack of a grant
+// imminentGrant handles the wait for the cluster's answer to a claim: after a
+// join, after an upgrade from a version without groups, and when the file has a
+// new VIP. The wait is not a fault of the host, so the hooks do not get FAULT,
+// and Bind waits for the grant. The gate stays closed until then. The zero value
+// expects no grant.
+type imminentGrant struct {
+	pending func(refusal error) bool // the refusal only says that the cluster has not answered yet
+	await   func()                   // blocks until the VIPs are granted, for at most grantTimeout
+	missed  atomic.Bool              // Bind has failed for lack of the grant that is still missing
 }
 
-const firstGrantTimeout = 2 * time.Second
+const grantTimeout = 2 * time.Second
+
+// excuses reports whether the result of a check is a refusal that is about to end.
+func (i *imminentGrant) excuses(refusal error) bool {
+	if refusal == nil {
+		i.missed.Store(false)
+		return false
+	}
+	return i.pending != nil && !i.missed.Load() && i.pending(refusal)
+}
 
 // ExpectFirstGrant makes the default group wait for its first grant without a fault.
-func (g *Group) ExpectFirstGrant() {
-	g.grants.first.pending, g.grants.first.await = g.Node.AwaitsFirstGrant, g.awaitFirstGrant
+func (g *Group) ExpectFirstGrant() { g.awaitsFirstGrant = g.Node.AwaitsFirstGrant }
+
+// expectsGrant is [imminentGrant.pending]. A group that is not established may be another one under a new name.
+func (g *Group) expectsGrant(refusal error) bool {
+	if g.awaitsFirstGrant != nil && g.awaitsFirstGrant() {
+		return true
+	}
+	_, disputed := errors.AsType[cluster.Dispute](refusal)
+	return !disputed && !errors.Is(refusal, errUnclaimed) && g.Cluster.Established(g.Name)
 }
 
-func (g *Group) awaitFirstGrant() {
-	ctx, cancel := context.WithTimeout(context.Background(), firstGrantTimeout)
+func (g *Group) awaitGrant() {
+	ctx, cancel := context.WithTimeout(context.Background(), grantTimeout)
 	defer cancel()
-	_ = g.Node.AwaitGrant(ctx, "", conf.Addresses(g.Settings())) // Bind reports the outcome
+	_ = g.Cluster.AwaitGrant(ctx, g.Name, conf.Addresses(g.Active())) // Bind reports the outcome
 }
-
-func (f *firstGrant) isExpected() bool { return f.pending != nil && !f.missed.Load() && f.pending() }
 
 // vipClaim is one group's claim on its VIPs in the cluster's log.
 type vipClaim struct {

@@ -59,8 +59,8 @@ func TestGrantsWaitForTheFirstOneWithoutAFault(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			allowed, refusal := false, errors.New("no answer yet")
 			k := &grants{allow: func(ok bool) { allowed = ok }, parts: []*config.Config{{}}, granted: func(*config.Config) error { return refusal }}
-			k.first.pending = func() bool { return refusal != nil }
-			k.first.await = func() {
+			k.imminent.pending = func(error) bool { return true }
+			k.imminent.await = func() {
 				if comes {
 					refusal = nil
 				}
@@ -75,5 +75,32 @@ func TestGrantsWaitForTheFirstOneWithoutAFault(t *testing.T) {
 				t.Errorf("after the wait, the obstacle is %v", err)
 			}
 		})
+	}
+}
+
+func TestGrantsAreAwaitedOnlyWhileAnAnswerIsPending(t *testing.T) {
+	unanswered, disputed := errors.New("no answer yet"), errors.New("another group has it")
+	var refusal error
+	waits := 0
+	k := &grants{allow: func(bool) {}, parts: []*config.Config{{}}}
+	k.granted = func(*config.Config) error { return refusal }
+	k.imminent.pending = func(err error) bool { return errors.Is(err, unanswered) }
+	k.imminent.await = func() { waits++ }
+	for i, step := range []struct {
+		refusal, obstacle error
+		waits             int
+	}{
+		{unanswered, nil, 1},
+		{unanswered, unanswered, 1}, // the wait was in vain
+		{nil, nil, 1},
+		{unanswered, nil, 2}, // the next VIP
+		{nil, nil, 2},
+		{disputed, disputed, 2},
+	} {
+		refusal = step.refusal
+		obstacle, err := k.obstacle(), k.await()
+		if !errors.Is(obstacle, step.obstacle) || !errors.Is(err, refusal) || waits != step.waits {
+			t.Errorf("step %d: the obstacle is %v, await returns %v, and there were %d waits", i, obstacle, err, waits)
+		}
 	}
 }

@@ -70,6 +70,8 @@ type Group struct {
 	placed  atomic.Pointer[Placement] // changed only under the Lock
 	blocked atomic.Pointer[error]     // see Block
 	recheck wait.Signal
+
+	awaitsFirstGrant func() bool // see ExpectFirstGrant; may be nil
 }
 
 // New returns a group whose gate stays closed. Open the election with its Permit, and then call Attach.
@@ -80,6 +82,7 @@ func New(cfg Config) *Group {
 	g.Permit = permit.New(cfg.Kernel, g.vacancy.wanted.Send, g.tenures.Send)
 	g.vacancy.permit = g.Permit
 	g.grants = &grants{allow: g.Permit.SetGranted, granted: g.granted, parts: []*config.Config{c}}
+	g.grants.imminent.pending, g.grants.imminent.await = g.expectsGrant, g.awaitGrant
 	g.placed.Store(&Placement{Want: c, Active: c})
 	return g
 }
@@ -106,7 +109,7 @@ func (g *Group) Active() *config.Config { return g.Now().Active }
 // Recheck has the placement compared with the configuration and the grants again. It does not block.
 func (g *Group) Recheck() { g.recheck.Send() }
 
-// MayBind returns nil if the VIPs are granted and no other machine has them. It may wait for a first grant and a probe.
+// MayBind returns nil if the VIPs are granted and no other machine has them. It may wait for a grant and a probe.
 func (g *Group) MayBind() error {
 	if err := g.grants.await(); err != nil {
 		return err

@@ -205,7 +205,7 @@ func (g *Group) Reconcile(ctx context.Context) error {
 
 // followGrants keeps the placement in line with the grants until ctx ends.
 func (g *Group) followGrants(ctx context.Context) error {
-	for failure := ""; ; {
+	for failure, disputed := "", false; ; {
 		changed := g.Cluster.NextChange()
 		var retry <-chan time.Time
 		if g.Outdated() {
@@ -219,6 +219,10 @@ func (g *Group) followGrants(ctx context.Context) error {
 				g.Log.Warn("the current configuration is not applied to the group yet", zap.Error(err), zap.String("hint", hint.Of(err)))
 			}
 			failure, retry = hint.Text(err), time.After(time.Second)
+		}
+		was := disputed
+		if _, disputed = errors.AsType[cluster.Dispute](g.grants.check()); disputed && !was { // and not withheld
+			g.reportBindable()
 		}
 		select {
 		case <-changed:
