@@ -34,11 +34,14 @@ type Holders struct {
 // precedence.
 func (h *Holders) takeoverReason(last cluster.Change, term uint64) (code, reason string) {
 	heard := h.protocol.HeardIn(last.Term)
+	previous, _, known := h.find(last.To)
 	switch {
 	case last.To == h.name:
 		return diag.ReasonQuorumRegained, "a majority is in contact again"
 	case last.Term == term-1 && h.protocol.HasObeyed(last.Term):
 		return diag.ReasonUnknown, last.To + " handed over for an unknown reason"
+	case heard == 0 && known && h.reachable(previous.ID):
+		return diag.ReasonQuorumRegained, fmt.Sprintf("vipd had been started anew, and %s was elected first", h.name)
 	case heard == 0:
 		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s has been unreachable since vipd was started on %s", last.To, h.name)
 	case h.now().Sub(heard) >= h.detect():
