@@ -50,6 +50,7 @@ func (b *Binder) order(validFor time.Duration) (order, error) {
 	}
 	cfg, seconds, links := b.cfg.Load(), int((validFor+time.Second-1)/time.Second), make(usableLinks)
 	var requests, routes []*nl.NetlinkRequest
+	networks := make(ownNetworks)
 	for _, a := range cfg.Addresses {
 		link, err := links.of(a)
 		if err != nil {
@@ -61,7 +62,11 @@ func (b *Binder) order(validFor time.Duration) (order, error) {
 		}
 		requests = append(requests, addressRequest(unix.RTM_NEWADDR, unix.NLM_F_CREATE|unix.NLM_F_REPLACE, addr))
 		if !a.Prefix.IsSingleIP() {
-			routes = append(routes, networkRoute(a.Prefix, link.index, link.table, seconds))
+			route, err := networks.routeFor(a.Prefix, link, seconds)
+			if err != nil {
+				return order{}, cannotBind(a, err)
+			}
+			routes = append(routes, route)
 		}
 	}
 	return order{cfg, pack(slices.Concat(requests, routes))}, nil
@@ -77,7 +82,7 @@ func (o order) apply() error {
 		if i < len(o.cfg.Addresses) && err != nil {
 			return cannotBind(o.cfg.Addresses[i], err)
 		}
-		if err != nil && !errors.Is(err, unix.EEXIST) { // the route may already exist
+		if err != nil && !errors.Is(err, unix.EEXIST) && !errors.Is(err, unix.ESRCH) { // nothing to add or delete
 			return fmt.Errorf("bind the VIPs: add the route to the network: %w", explainNetlink(err))
 		}
 	}

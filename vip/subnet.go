@@ -1,15 +1,20 @@
 package vip
 
 import (
+	"errors"
+	"fmt"
 	"net/netip"
+	"slices"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
-// networkMetric is the metric of the routes from networkRoute. Any of the
-// host's own routes takes precedence.
+// networkMetric is the metric of the routes from networkRoute. The host's own
+// route to the same subnet takes precedence.
 const networkMetric = 1 << 24
 
 // networkRoute returns the request for an on-link route to the subnet of p,
@@ -43,6 +48,30 @@ func networkRoute(p netip.Prefix, link int, table uint32, seconds int) *nl.Netli
 	request.AddData(nl.NewRtAttr(unix.RTA_PRIORITY, nl.Uint32Attr(networkMetric)))
 	request.AddData(attribute)
 	return request
+}
+
+// ownNetworks caches the addresses of one call, by the index of their interface.
+type ownNetworks map[int][]netlink.Addr
+
+// routeFor returns the request for the route to the subnet of p. If that is a part of a larger subnet of the
+// interface, the request deletes the route instead. It would win as the more specific one, and the host's own
+// connections to its neighbours would begin at the VIP.
+func (n ownNetworks) routeFor(p netip.Prefix, link usable, seconds int) (*nl.NetlinkRequest, error) {
+	if _, known := n[link.index]; !known {
+		addrs, err := rtnl.Addresses(0, link.index, nil)
+		if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) { // the change causes another lookup
+			return nil, fmt.Errorf("list addresses: %w", err)
+		}
+		n[link.index] = slices.DeleteFunc(addrs, func(a netlink.Addr) bool { return prefixOf(a).IsSingleIP() })
+	}
+	request := networkRoute(p, link.index, link.table, seconds)
+	if slices.ContainsFunc(n[link.index], func(a netlink.Addr) bool {
+		own := prefixOf(a)
+		return own.Bits() < p.Bits() && own.Contains(p.Addr())
+	}) {
+		request.Type, request.Flags = unix.RTM_DELROUTE, unix.NLM_F_REQUEST|unix.NLM_F_ACK
+	}
+	return request, nil
 }
 
 // tableOf returns the routing table of an interface's VRF, or 0 if it has none.
