@@ -63,6 +63,8 @@ func (r Route) request(k *kernel, hops []hop) (*netlink.Route, error) {
 		Table: int(r.table), Priority: int(r.metric), MTU: int(r.mtu), AdvMSS: int(r.advmss),
 	}
 	switch {
+	case r.hasDefaultScope():
+		n.Scope = defaultScope
 	case r.scope == "host":
 		n.Scope = netlink.SCOPE_HOST
 	case r.scope == "link", r.scope == "" && r.kind == "" && !r.hasGateway() && r.to.Addr().Is4():
@@ -89,10 +91,17 @@ func (r Route) request(k *kernel, hops []hop) (*netlink.Route, error) {
 	return n, nil
 }
 
-// add sends NLM_F_CREATE alone. The kernel then answers EEXIST if it has this very route, and otherwise
+func (r Route) add(k *kernel) (added bool, err error) {
+	if added, err = r.create(k); added && r.hasDefaultScope() {
+		err = r.asGlobal().delete(k) // of the previous process, see [Manager.HandOver]
+	}
+	return added, err
+}
+
+// create sends NLM_F_CREATE alone. The kernel then answers EEXIST if it has this very route, and otherwise
 // keeps any other route to the destination. So a check for drift needs no dump of the tables, which may
 // hold a million routes.
-func (r Route) add(k *kernel) (added bool, err error) {
+func (r Route) create(k *kernel) (added bool, err error) {
 	for _, hops := range r.parts() {
 		n, err := r.request(k, hops)
 		if err == nil {
@@ -123,7 +132,14 @@ func (r Route) explain(err error) error {
 	return err
 }
 
-func (r Route) remove(k *kernel) (failures error) {
+func (r Route) remove(k *kernel) error {
+	if r.hasDefaultScope() {
+		return errors.Join(r.delete(k), r.asGlobal().delete(k))
+	}
+	return r.delete(k)
+}
+
+func (r Route) delete(k *kernel) (failures error) {
 	for _, hops := range r.parts() {
 		n, err := r.request(k, hops)
 		if err == nil {

@@ -73,7 +73,7 @@ func must(t *testing.T, err error) {
 var everyKind = [][2]string{
 	{"route 10.1.0.0/16 via 10.2.0.1 src 192.0.2.10", "10.1.0.0/16 via 10.2.0.1 dev eth0 proto 118 src 192.0.2.10"}, // needs the next one
 	{"route 10.2.0.0/16 dev eth0 mtu 1400 advmss 1360", "10.2.0.0/16 dev eth0 proto 118 scope link mtu 1400 advmss 1360"},
-	{"route default via 192.0.2.1 src 192.0.2.10 table 1000 metric 7", "default via 192.0.2.1 dev eth0 table 1000 proto 118 src 192.0.2.10 metric 7"},
+	{"route default via 192.0.2.1 src 192.0.2.10 table 1000 metric 7", "default via 192.0.2.1 dev eth0 table 1000 proto 118 scope 1 src 192.0.2.10 metric 7"},
 	{"route 10.3.0.0/16 via 198.51.100.1 dev eth0 onlink", "10.3.0.0/16 via 198.51.100.1 dev eth0 proto 118 onlink"},
 	{"route 10.4.0.0/16 via 192.0.2.1 or 192.0.2.2", "10.4.0.0/16 proto 118 nexthop via 192.0.2.1 dev eth0 weight 1 nexthop via 192.0.2.2 dev eth0 weight 1"},
 	{"route blackhole 10.5.0.0/16", "blackhole 10.5.0.0/16 proto 118"},

@@ -27,6 +27,7 @@ type Route struct {
 	mtu      uint32
 	advmss   uint32
 	optional bool // no_track: a failure to add it does not make the host unhealthy
+	global   bool // see asGlobal
 }
 
 // hop is a next hop. It has a gateway, an interface, or both.

@@ -27,6 +27,9 @@ func (k *Linux) Adopt(settled <-chan struct{}) error {
 	return nil
 }
 
+// HandOverRoutes prepares the routes for the next process, see [route.Manager.HandOver].
+func (k *Linux) HandOverRoutes() (undo func()) { return k.routes.HandOver() }
+
 // Descriptors returns the gate's descriptors by the names under which [Linux.Adopt] looks for them.
 func (k *Linux) Descriptors() map[string]int {
 	files := make(map[string]int)
