@@ -39,6 +39,14 @@ func (g *group) diagnoseInstallation() []diag.Diagnostic {
 	return all
 }
 
+// diagnosePorts reports the mistakes of the clients of the group's ports.
+func (g *group) diagnosePorts() []diag.Diagnostic {
+	if g.cfg.portProblems == nil {
+		return nil
+	}
+	return g.cfg.portProblems()
+}
+
 // rivals reports other machines that answer for the group's VIPs.
 func (g *group) rivals() []diag.Diagnostic {
 	return g.conflicts.Diagnostics(g.cfg.settings().Node.Name)

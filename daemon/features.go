@@ -44,6 +44,7 @@ func (g *group) listFeatures() feature.List {
 			g.relay.Feature(),
 			kernel.Feature(cfg.Platform, cfg.Now),
 			g.responder.Feature(),
+			{Name: "ports", Diagnose: feature.Local(g.diagnosePorts)},
 			{Name: "resets", Run: g.tickles.Run, Diagnose: feature.Local(g.resets.Diagnostics)},
 			{Name: "announcements", Run: g.runAnnouncer},
 			{Name: "drills", Run: g.drills.Run},

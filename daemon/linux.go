@@ -73,6 +73,7 @@ func openLinux(ctx context.Context, base Config, cfg *config.Config, main *linux
 	}
 	base.Log, base.Events = log, recorder
 	base.Scripts, base.Probers = hooks.NewRunner(cfg.Hooks, log), &l.ports.Probers
+	base.portProblems = l.ports.Diagnostics
 	base.Serve = func(ctx context.Context, d control.Daemon) error {
 		listener, err := operators.Share()
 		if err != nil {

@@ -89,6 +89,8 @@ type Config struct {
 	Azure    Metadata         // nil: scheduled events are ignored
 	Probers  *control.Probers // the clients of the health probe
 
+	portProblems func() []diag.Diagnostic // may be nil
+
 	// LostSize detects an MTU black hole. It returns the size of packets that do
 	// not get from own to peer although small ones do, or 0 if none are lost.
 	LostSize func(ctx context.Context, own, peer netip.Addr) (int, error)

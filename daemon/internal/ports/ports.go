@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/restart"
 )
 
@@ -32,14 +33,17 @@ type Ports struct {
 	Ready   func() // lets inherited ports accept connections
 
 	probe, admin *endpoint // admin may be nil
+	tcpProbes    tcpProbes
 }
 
 // Open opens the ports that settings name, and retries in the background those that are in use.
 func Open(ctx context.Context, settings *config.Config, c Config) *Ports {
 	opened := make(chan struct{})
 	p := &Ports{Ready: sync.OnceFunc(func() { close(opened) })}
+	p.tcpProbes.http = &p.Probers
 	p.probe = &endpoint{log: c.Log, process: c.Process, opened: opened, handle: func(ctx context.Context, l net.Listener) error {
-		return control.ServeProbe(ctx, l, c.Role, &p.Probers, c.Log)
+		defer p.tcpProbes.forget()
+		return control.ServeProbe(ctx, watchedListener{l, &p.tcpProbes}, c.Role, &p.Probers, c.Log)
 	}}
 	if err := p.probe.open(ctx, config.Admin{Listen: settings.Probe.Listen}); err != nil {
 		err = listenFailure("probe.listen", err)
@@ -76,6 +80,9 @@ func (p *Ports) Checks() []health.Check {
 		Try:  func(context.Context) error { return p.probe.listenError() },
 	}}}
 }
+
+// Diagnostics reports a load balancer that uses a TCP probe.
+func (p *Ports) Diagnostics() []diag.Diagnostic { return p.tcpProbes.diagnostics() }
 
 // Reopen switches to the listen addresses in next, and returns their health checks. On error they stay where they were.
 func (p *Ports) Reopen(ctx context.Context, next *config.Config) ([]health.Check, error) {

@@ -32,6 +32,7 @@ var raisedBy = map[string]string{
 	"TestHostsFormAClusterThroughASwitchThatDropsTheirLargePackets":           "large_packets_lost",
 	"TestFailedResetIsReportedForAWhile":                                      "reset_failed",
 	"TestRelayTableIsReportedWhenNearlyFull":                                  "relay_table_full",
+	"TestATCPProbeIsAWarningUntilItSendsRequests":                             "probe_without_request",
 	"TestAReplacedProgramIsNoticed":                                           "restart_pending",
 	"TestWarnsOnlyWhenLittleIsLeft":                                           "disk_space_low inodes_low descriptors_low conntrack_low",
 	"TestTheEndToEndCheckReportsOnlyWhatItCanJudge":                           "vip_unreachable",
