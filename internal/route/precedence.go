@@ -32,7 +32,7 @@ func (m *Manager) HandOver() (undo func()) {
 		err, tried := m.results[name(r)]
 		return !r.hasDefaultScope() || !tried || err != nil
 	})
-	m.change(routes, func(k *kernel, r Route) error {
+	m.rescope(routes, func(k *kernel, r Route) error {
 		if _, err := r.asGlobal().create(k); err != nil {
 			return err
 		}
@@ -40,15 +40,15 @@ func (m *Manager) HandOver() (undo func()) {
 	})
 	return func() {
 		defer m.mu.Unlock()
-		m.change(routes, func(k *kernel, r Route) error {
+		m.rescope(routes, func(k *kernel, r Route) error {
 			_, err := r.add(k)
 			return err
 		})
 	}
 }
 
-// change applies a step of HandOver to each route. After a failure the route still works, in its other form.
-func (m *Manager) change(routes []Route, step func(*kernel, Route) error) {
+// rescope applies a step of HandOver to each route. After a failure the route still works, in its other form.
+func (m *Manager) rescope(routes []Route, step func(*kernel, Route) error) {
 	if len(routes) == 0 {
 		return
 	}
