@@ -99,7 +99,8 @@ hint: this host has 10.11.12.4, fd00::4`,
 				"  - {name: d, http: {url: 'https://[::1]/'}}\n" +
 				"  - {name: e, file: DIR/none}\n" +
 				"  - {name: f, link: wg0, when: holder}\n" + // the MASTER hook may create it
-				"  - name: g\n    http:\n      url: https://[::1]/\n      tls: {certificate: DIR/notify.sh, key: /none.key}\n",
+				"  - name: g\n    http:\n      url: https://[::1]/\n" +
+				"      tls: {certificate: DIR/notify.sh, key: /none.key}\n",
 			`vipd.yaml:4:21: checks[0].link: this host has no interface "eth1"
       - {name: a, link: eth1}
                         ^

@@ -59,7 +59,7 @@ func TestHTTPSSendsItsClientCertificate(t *testing.T) {
 		for settings, want := range map[TLS]string{
 			{Insecure: true}: "the server asked for a client certificate: set tls.certificate and tls.key",
 			stranger:         "the client certificate was " + stranger.Certificate,
-			{Certificate: known.Certificate, Key: stranger.Key}:      "private key does not match public key",
+			{Certificate: known.Certificate, Key: stranger.Key}:       "private key does not match public key",
 			{Certificate: known.Certificate, Key: "/nonexistent/key"}: "open /nonexistent/key: no such file",
 		} {
 			err := HTTP{URL: url, TLS: settings}.try(t.Context())
