@@ -11,6 +11,8 @@
  * Host 2 may be restored to the initial state. With ALONE, it was the only voter then, and
  * so may begin a log of its own. With TWO, host 1 may be restored as well, to a later state.
  * With REPLACED, host 0 has joined after both backups, so the restored logs do not list it.
+ * With STORE, host 0 is a witness in a store. It has no marks, cannot be asked, and may be
+ * lost for a while or for good. The restored host then does without it, and without its entries.
  *
  * Left out is what cannot be detected: marks reach all peers at once, and no two backups
  * are equally old; timelines.pml covers that. Elections and commits are atomic, and a leader that has lost its quorum
@@ -19,7 +21,7 @@
  * Properties: a leader has a higher term than all earlier ones, and every entry that is
  * left on any disk. No entry is appended to a log that has diverged. A host that has met
  * a peer is not a second holder. Once the restored hosts have asked all voters, the best
- * log can be elected.
+ * log can be elected, and so can one of two hosts that have lost their witness.
  */
 
 #define NOBODY	3
@@ -34,6 +36,7 @@ bit restored[3], recorded[3];	/* the host knows that: in memory, on disk */
 byte sponsor[3];		/* the only candidate for which a restored host may vote */
 byte leader = NOBODY, highest, elections, committed;
 bit alone, holds_alone, diverged, met;	/* of host 2 */
+bit lost, waited;		/* the witness does not answer; host 2 has waited for it */
 bit saved, used[3];
 byte saved_term, saved_entries;	/* the backup of host 1 */
 
@@ -56,6 +59,13 @@ byte saved_term, saved_entries;	/* the backup of host 1 */
 #endif
 
 #define member(i)	(i != 2 || !alone)
+
+/* The witness reveals no restore, so a restored host must meet the other host first. */
+#ifdef STORE
+#define linked(a, b)	(a != 0 && b != 0 || !lost && !outdated[a + b])
+#else
+#define linked(a, b)	true
+#endif
 
 inline learn(i) {
 	outdated[i] = 0; restored[i] = 1; sponsor[i] = NOBODY;
@@ -87,7 +97,7 @@ inline connect(from, to) {
 }
 
 inline elect(c, v) {
-	elections < TERMS ->
+	elections < TERMS && linked(c, v) ->
 	connect(c, v);
 	if
 	:: member(c) && member(v) && votes_for(c, c) && votes_for(v, c) && lists(v, c) && entries[c] >= entries[v] ->
@@ -95,6 +105,7 @@ inline elect(c, v) {
 		term[c] = max(term[c], term[v]) + 1; term[v] = term[c];
 		printf("| %d leads in term %d with the vote of %d\n", c, term[c], v);
 		assert(term[c] > highest);
+		if :: lost && waited && entries[0] > entries[c] -> entries[0] = entries[c] :: else fi;
 		assert(entries[c] >= entries[3 - c - v]);
 		highest = term[c]; committed = entries[c]; restored[c] = 0; recorded[c] = 0
 	:: else
@@ -103,7 +114,7 @@ inline elect(c, v) {
 
 /* A heartbeat brings no entries. */
 inline heartbeat(l, f) {
-	leader == l && term[l] >= term[f] ->
+	leader == l && term[l] >= term[f] && linked(l, f) ->
 	connect(l, f);
 #ifdef WITHOUT_CATCH_UP
 	restored[f] = 0; recorded[f] = 0;
@@ -112,7 +123,7 @@ inline heartbeat(l, f) {
 }
 
 inline replicate(l, f, more) {
-	leader == l && term[l] >= term[f] && committed + more <= ENTRIES ->
+	leader == l && term[l] >= term[f] && committed + more <= ENTRIES && linked(l, f) ->
 	connect(l, f);
 	if
 	:: member(f) ->
@@ -142,7 +153,27 @@ inline survey(i, a, b) {
 	printf("| %d will vote for %d\n", i, sponsor[i])
 }
 
+#ifdef WITHOUT_WITNESS_FIRST
+#define gives_up	true
+#else
+#define gives_up	lost
+#endif
+
+/* Host 2 has waited in vain for an election by host 1 and the witness. */
+inline do_without_witness() {
+	restored[2] && !waited && leader == NOBODY && gives_up ->
+	waited = 1;
+#ifndef WITHOUT_LOST_WITNESS
+	sponsor[2] = (entries[1] >= entries[2] -> 1 : 2);
+	term[2] = max(term[1], term[2]) + JUMP;
+#endif
+	printf("| 2 has waited for the witness\n")
+}
+
+#define electable(c, v)	(votes_for(c, c) && votes_for(v, c) && entries[c] >= entries[v])
+
 inline restart(i) {
+	waited = waited && i != 2;
 	leader = (leader == i -> NOBODY : leader); restored[i] = recorded[i]; sponsor[i] = NOBODY
 }
 
@@ -172,6 +203,12 @@ active proctype cluster() {
 	:: d_step { assert(!(met && holds_alone)) }
 #else
 	:: d_step { restore(2, 0, 0) }
+#endif
+#ifdef STORE
+	:: d_step { !lost -> lost = 1; leader = (leader == 0 -> NOBODY : leader); printf("| the witness is lost\n") }
+	:: d_step { lost && (!waited || !restored[2]) -> lost = 0; printf("| the witness is back\n") }
+	:: d_step { do_without_witness() }
+	:: d_step { waited -> assert(electable(1, 2) || electable(2, 1)) }
 #endif
 #ifdef TWO
 	:: d_step { !saved && !used[2] -> saved = 1; saved_term = term[1]; saved_entries = entries[1]; printf("| 1 is backed up\n") }
