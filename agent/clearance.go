@@ -87,6 +87,8 @@ func (s State) mayStart() bool {
 func (s State) blockedStart() string {
 	switch c := s.Clearance; {
 	case s.hasStarted():
+	case s.isCutOff():
+		return s.Fencing.ClaimErr
 	case s.Fencing.Err != "" && len(s.Fencing.Unfenced) > 0:
 		return "its services wait for a host that can't be fenced: " + s.FenceFailure()
 	case c.failure() != "":

@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/election"
@@ -187,6 +188,8 @@ func (s State) notServingReason() string {
 		return s.obstacle()
 	case s.Backoff.Failure != "" || !s.Lease.Held:
 		return s.Backoff.Failure
+	case s.isCutOff() && !s.cleared():
+		return s.Fencing.ClaimErr
 	case s.cleared() && s.Policy.VIPLater:
 		return cmp.Or(s.blockedStart(), "it first starts the services that come before the VIPs")
 	case s.cleared():
@@ -199,9 +202,15 @@ func (s State) notServingReason() string {
 		return diag.Awaits(s.Clearance.Names(), s.Clearance.failure())
 	case s.Fencing.Running:
 		return diag.BeingFenced(s.Fencing.Target.Name)
+	case len(s.Fencing.Unfenced) == 0:
+		return diag.AwaitsLog
 	}
 	return "the previous holder is being fenced"
 }
+
+// isCutOff reports whether the last claim could not reach the cluster's leader. The election makes way for another
+// host while [State.Holding] says so.
+func (s State) isCutOff() bool { return strings.Contains(s.Fencing.ClaimErr, diag.CutOff) }
 
 // mayHold reports whether this host has the lease and is eligible.
 func (s State) mayHold() bool { return s.Lease.Held && s.fitness() != lease.Unable }

@@ -42,7 +42,9 @@ var (
 	apiRotate = command[string]{path: "/rotate", leader: true} // the fingerprint of the CA to replace
 
 	// The response has the disputed addresses by [cluster.Dispute.Places].
-	apiClaim = endpoint[cluster.Claim, map[string][]string]{path: "/claim", leader: true, timeout: retryTimeout}
+	apiClaim = endpoint[cluster.Claim, map[string][]string]{
+		path: "/claim", leader: true, timeout: retryTimeout, detour: true,
+	}
 
 	apiSetDetect     = command[time.Duration]{path: "/detect/set", leader: true, timeout: noTimeout}
 	apiDetect        = endpoint[none, cluster.Timing]{path: "/detect", leader: true}
@@ -133,6 +135,7 @@ func (h *localHost) route(r *router) {
 	apiRaftDetect.handle(r, h.timing.handleRaftDetect)
 	apiReadiness.handle(r, h.answerReadiness)
 	h.dirty.route(r)
+	r.members.Handle("POST "+detourPath, h.cluster.serveDetour(h.dial))
 	apiConnect.handle(r, h.answerConnect)
 	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return h.voter.Status(), nil })
 	apiTryStore.handle(r, func(ctx context.Context, at string) error { return h.handlers.Load().TryStore(ctx, at) })

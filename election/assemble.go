@@ -50,6 +50,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 	n.Holders = &Holders{raftGroup: n.raftGroup, replicator: n.replicator}
 	n.Witness = &Witness{raftGroup: n.raftGroup, replicator: n.replicator, peers: n.peers, store: n.store}
 	n.membership.witness = n.Witness
+	n.witnessFails = func() bool { return n.Witness.Status().Trouble != "" }
 	n.downtimeTracker = &downtimeTracker{
 		raftGroup: n.raftGroup, reporter: n.reporter, replicator: n.replicator, peers: n.peers, disk: cfg.Disk, started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
 	}
@@ -81,7 +82,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node 
 	n.peers.ofHost, n.peers.secret = n.peers, h.bootstrap.secretKeys
 	access := &access{raftGroup: n.raftGroup}
 	h.port = link.New(link.Config{
-		Listener: cfg.Listener, Dial: cfg.Dial, Wire: cfg.Wire, Keys: n.peers.keys,
+		Listener: cfg.Listener, Dial: n.peers.dialer(cfg.Dial), Wire: cfg.Wire, Keys: n.peers.keys,
 		Admits: access.admits, Removed: h.noteRemoved, IsMember: access.isPeerIP, Log: cfg.Log,
 		Greet: h.marks.greeting, Greeted: h.marks.checkGreeting,
 	})
@@ -92,6 +93,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node 
 		registrar: &registrar{raftGroup: n.raftGroup, port: h.port, replicator: n.replicator, roster: h.roster, joiner: n.joiner},
 	}
 	h.dirty = &dirtyLog{raftGroup: n.raftGroup, member: n.reporter.member, replicator: n.replicator, peers: n.peers, handlers: h.handlers, background: &n.background}
+	h.dirty.witness, h.dial = n.Witness, cfg.Dial
 	h.joiner, h.claims, h.pki = n.joiner, n.claims, n.PKI
 	return n
 }

@@ -57,6 +57,7 @@ type wayBack struct {
 	count   int           // see [restoreState]
 	sponsor raft.ServerID // the voter with the best log; empty until all have answered
 	term    uint64        // above all terms in which this member may have voted; 0 until then
+	waiting lease.Instant // since when all hosts have answered, and have elected nobody with the witness; else 0
 }
 
 // hasCaughtUp reports whether this member has all that a leader has committed, and an entry of that
@@ -79,19 +80,22 @@ func (n *Node) hasCaughtUp(ctx context.Context, way wayBack) bool {
 func (n *Node) chooseSponsor(ctx context.Context, way *wayBack) {
 	logs, complete := n.surveyLogs(ctx)
 	sponsor := bestLog(logs)
-	voters, term, intact := logs[sponsor].Voters, uint64(0), 0
-	if !complete || !slices.Contains(voters, n.self) {
+	voters, term, intact, waiting := logs[sponsor].Voters, uint64(0), 0, cmp.Or(way.waiting, n.now())
+	if way.waiting = 0; !complete || !slices.Contains(voters, n.self) {
 		return
 	}
 	for _, id := range voters {
 		log, answered := logs[id]
-		if !answered && !lease.IsStored(id) { // a witness in a store counts as intact
+		if !answered && !lease.IsStored(id) {
 			return
 		}
-		if !log.Restored {
+		if answered && !log.Restored || !answered && n.now().Sub(waiting) < n.witnessPatience(logs) {
 			intact++
 		}
 		term = max(term, log.Term)
+	}
+	if n.leader() == "" {
+		way.waiting = waiting
 	}
 	if intact > len(voters)/2 {
 		return
@@ -104,6 +108,19 @@ func (n *Node) chooseSponsor(ctx context.Context, way *wayBack) {
 	}
 	way.sponsor = sponsor
 	n.protocol.SetRestored(true, sponsor)
+}
+
+// witnessPatience returns how long a witness in a store counts as an intact voter. It may have entries that this member
+// has lost, so it comes first; but it may be gone, and only a leader can replace it. One that the intact hosts can read
+// gets the time for its promise to expire and for several elections.
+func (n *Node) witnessPatience(logs map[raft.ServerID]logSummary) time.Duration {
+	patience := lease.StoredDetect(n.protocol.Bound())
+	for _, log := range logs {
+		if !log.Restored && !log.NoWitness {
+			return 6 * patience
+		}
+	}
+	return patience
 }
 
 // surveyLogs asks the voters that this member expects, and those that they expect. It is complete if all have answered that a

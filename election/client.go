@@ -34,6 +34,7 @@ type client struct {
 	port     *link.Lane
 	protocol string
 	keys     trust.Keys
+	via      string // the address of the member through which to reach others; empty for none
 }
 
 // leaderUnreachableError means that a member redirected to the leader, but the leader is
@@ -176,6 +177,9 @@ func (c client) dial(ctx context.Context, address string) (net.Conn, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, link.HandshakeTimeout)
 	defer cancel()
+	if c.via != "" {
+		ctx = context.WithValue(ctx, viaKey{}, c.via)
+	}
 	return c.port.Connect(ctx, address, c.protocol, c.keys)
 }
 

@@ -25,9 +25,11 @@ const keyEndedClean = "vipd/ended-clean"
 
 //nolint:gochecknoglobals // never changed
 var (
-	apiWriteDirty = endpoint[*dirty.Record, []dirty.Record]{path: "/dirty/write", leader: true, timeout: retryTimeout}
-	apiReserve    = endpoint[reservation, bool]{path: "/dirty/reserve", leader: true, timeout: retryTimeout}
-	apiAskDirty   = endpoint[dirty.Question, dirty.Answer]{path: "/dirty/ask", survivesElection: true}
+	apiWriteDirty = endpoint[*dirty.Record, []dirty.Record]{
+		path: "/dirty/write", leader: true, timeout: retryTimeout, detour: true,
+	}
+	apiReserve  = endpoint[reservation, bool]{path: "/dirty/reserve", leader: true, timeout: retryTimeout, detour: true}
+	apiAskDirty = endpoint[dirty.Question, dirty.Answer]{path: "/dirty/ask", survivesElection: true}
 )
 
 // reservation announces a fence, see [dirty.Reservations].
@@ -46,6 +48,7 @@ type dirtyLog struct {
 	member       cluster.Member
 	replicator   *replicator
 	peers        *peers
+	witness      *Witness
 	handlers     *atomic.Pointer[Handlers]
 	background   *sync.WaitGroup
 	reservations dirty.Reservations
@@ -70,7 +73,7 @@ func (l *dirtyLog) Records() (all []dirty.Record) {
 
 func (l *dirtyLog) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
 	all, err := apiWriteDirty.callLeader(ctx, l.peers, r)
-	return all, earlier(err)
+	return all, earlier(l.witness.noteCutOff(err))
 }
 
 // earlier translates the error of a call that the other host does not know.

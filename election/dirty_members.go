@@ -35,10 +35,12 @@ type dirtyMembers struct {
 	peers    *peers
 	claims   *claims
 	handlers *atomic.Pointer[Handlers]
+
+	ofCluster *Witness
 }
 
 func (n *Node) dirtyMembers() dirtyMembers {
-	return dirtyMembers{n.raftGroup, n.Holders, n.peers, n.claims, &n.handlers}
+	return dirtyMembers{n.raftGroup, n.Holders, n.peers, n.claims, &n.handlers, n.host.voter}
 }
 
 func (d dirtyMembers) Peers() (all []dirty.Peer) {
@@ -126,7 +128,7 @@ func (d dirtyMembers) Reserve(ctx context.Context, id string, during time.Durati
 	case granted, errors.Is(err, errLegacyPeer):
 		return nil
 	case err != nil:
-		return err
+		return d.ofCluster.noteCutOff(err)
 	}
 	return dirty.ErrNeeded
 }

@@ -2,7 +2,10 @@ package election
 
 import (
 	"context"
+	"errors"
 	"net/http"
+
+	"github.com/vipd/vipd/election/cluster"
 )
 
 // Hosts call each other over HTTP on the shared port, with JSON bodies and one request per connection. api.go
@@ -17,6 +20,8 @@ type route struct {
 	timeout timeoutClass
 	// survivesElection lets the call go on when the caller follows a new leader, see [client.callContext].
 	survivesElection bool
+	// detour lets a call to the leader go through other members, see detour.go. It may then arrive several times.
+	detour bool
 }
 
 // scope says which of a host's nodes serves an RPC.
@@ -70,7 +75,11 @@ func (e endpoint[Request, Response]) callAs(ctx context.Context, c client, addre
 
 // callLeader calls the leader that this host knows.
 func (e endpoint[Request, Response]) callLeader(ctx context.Context, p *peers, in Request) (out Response, err error) {
-	err = p.in(e.scope).callLeader(ctx, route(e), in, &out)
+	p = p.in(e.scope)
+	err = p.callLeader(ctx, route(e), in, &out)
+	if e.detour && errors.Is(err, cluster.ErrNoLeader) && p.missesLeader() {
+		return e.callByDetour(ctx, p, in)
+	}
 	return out, err
 }
 

@@ -28,6 +28,7 @@ type localHost struct {
 	claims    *claims
 	dirty     *dirtyLog
 	port      *link.Port
+	dial      link.Dialer // without a handshake
 	beat      *beat.Beat
 	roster    *roster
 	bootstrap *bootstrap

@@ -235,6 +235,9 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.catchUp(ctx) })
 	n.background.Go(func() { n.compactAtStart(ctx) })
 	n.background.Go(func() { n.compareLogs(ctx) })
+	if n.raftGroup != n.host.cluster {
+		n.background.Go(func() { n.makeWayIfCutOff(ctx) })
+	}
 	routes := n.routes()
 	n.role.run(ctx, g, &n.background, routes)
 	g.Go(func() error { return serve(ctx, n.peers.port.Members(), routes.certified) })

@@ -32,7 +32,7 @@ func (p *peers) keys() trust.Keys {
 }
 
 func (p *peers) as(protocol string, keys trust.Keys) client {
-	return client{p.raftGroup, p.port, protocol, keys}
+	return client{raftGroup: p.raftGroup, port: p.port, protocol: protocol, keys: keys}
 }
 
 func (p *peers) asMember() client { return p.as(trust.Members, p.keys()) }

@@ -34,6 +34,7 @@ type raftGroup struct {
 	log     *zap.Logger
 
 	namesAtStart func() map[string]string // member names by ID, from the log at startup
+	witnessFails func() bool              // the last request to the object of the witness has failed
 	machine      *cluster.Machine
 	view         *lease.View
 	protocol     *lease.Protocol

@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // Condition is the health and priority that a host reports to its cluster.
@@ -58,6 +59,7 @@ type reporter struct {
 	condition Condition
 	reach     cluster.Reach
 	noService string
+	cutOff    bool   // see cut_off.go
 	successor string // see SetSpread, like coldStart
 	coldStart bool
 	cloud     *cluster.Cloud // nil until SetCloud or [reporter.restoreCloud] is called
@@ -83,13 +85,20 @@ func (r *reporter) applyFitness() {
 	r.applying.Lock()
 	defer r.applying.Unlock()
 	r.mu.Lock()
-	fitness := r.condition.Fitness
+	fitness, cutOff := r.condition.Fitness, r.cutOff
 	r.mu.Unlock()
-	if r.store.Full() {
+	if cutOff || r.store.Full() {
 		fitness = lease.Unable
 	}
 	r.protocol.SetFitness(fitness)
 	signal(r.due)
+}
+
+func (r *reporter) setCutOff(cutOff bool) {
+	r.mu.Lock()
+	r.cutOff = cutOff
+	r.mu.Unlock()
+	r.applyFitness()
 }
 
 // SetReach tells the cluster this host's part in the end-to-end check. The caller must not change it afterwards.
@@ -173,6 +182,9 @@ func (r *reporter) reported() cluster.Member {
 	if id.Credentials != nil {
 		m.Authority = id.Credentials.Authority()
 	}
+	if r.cutOff {
+		m.Able, m.Healthy, m.Excluded, m.Reason = false, false, false, diag.CutOff
+	}
 	if restored {
 		m.Able, m.Healthy, m.Excluded, m.Reason = false, false, false, "was restored from a backup and has not caught up"
 	}
@@ -199,6 +211,11 @@ func (r *reporter) diskFitness() lease.Fitness {
 func (r *reporter) handicap() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.cutOff && r.hasStoredVoter() { // longer than a campaign: the witness would vote for this host again
+		return 4 * lease.StoredDetect(r.detect())
+	} else if r.cutOff {
+		return r.detect() / 2
+	}
 	switch min(r.condition.Fitness, r.diskFitness()) {
 	case lease.Ready:
 		if r.condition.SlowHook != "" {

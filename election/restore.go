@@ -54,12 +54,14 @@ type logSummary struct {
 	Voters    []raft.ServerID `json:"voters"` // sorted
 	Restored  bool            `json:"restored,omitempty"`
 	Expected  []voterAddress  `json:"expected,omitempty"` // the voters as far as the host knows; its log may be too old. Earlier releases send none
+	// NoWitness says that the host cannot use the object of the witness.
+	NoWitness bool `json:"no_witness,omitempty"`
 }
 
 func (m *raftGroup) summarize() logSummary {
 	s := logSummary{Term: m.raft.CurrentTerm(), Voters: slices.Sorted(slices.Values(m.view.Voters())), Restored: m.Restored()}
 	s.LastIndex, s.LastTerm = m.view.LastEntry()
-	s.Expected = m.expectedVoters()
+	s.Expected, s.NoWitness = m.expectedVoters(), m.witnessFails()
 	return s
 }
 

@@ -58,6 +58,15 @@ func (o *object) matches(index, term uint64) bool {
 	return i < uint64(len(o.Entries)) && o.Entries[i].Term == term
 }
 
+// isRefutedBy reports whether a leader's entry shows that the snapshot is of a history which the hosts have lost in a
+// restore. In one history, terms never fall.
+func (o *object) isRefutedBy(index, term uint64) bool {
+	return index <= o.Snapshot.Index && term > o.Snapshot.Term
+}
+
+// forget empties the log, which the leader then sends again.
+func (o *object) forget() { o.Snapshot, o.Entries = snapshot{}, nil }
+
 // adoptTerm adopts a leader's or candidate's term if it is newer.
 func (o *object) adoptTerm(term uint64) {
 	if term > o.Term {
@@ -78,6 +87,9 @@ func (o *object) append(entries []*raft.Log) {
 
 // install replaces the log up to the last entry of a snapshot.
 func (o *object) install(s snapshot) {
+	if o.isRefutedBy(s.Index, s.Term) {
+		o.forget()
+	}
 	switch rest := s.Index - o.Snapshot.Index; {
 	case s.Index <= o.Snapshot.Index:
 		return

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -129,12 +130,18 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 		}
 	}
 	w, err := v.change(0, func(o *object) bool {
-		resp.LastLog, _ = o.last()
 		resp.Term = max(args.Term, o.Term, v.Raft.Term())
+		refuted := resp.Term == args.Term && (o.isRefutedBy(args.PrevLogEntry, args.PrevLogTerm) ||
+			slices.ContainsFunc(args.Entries, func(e *raft.Log) bool { return o.isRefutedBy(e.Index, e.Term) }))
+		if refuted {
+			o.adoptTerm(args.Term)
+			o.forget()
+		}
+		resp.LastLog, _ = o.last()
 		resp.Success = resp.Term == args.Term && o.matches(args.PrevLogEntry, args.PrevLogTerm)
 		resp.NoRetryBackoff = !resp.Success
 		if !resp.Success || len(args.Entries) == 0 {
-			return false
+			return refuted
 		}
 		o.adoptTerm(args.Term)
 		o.append(args.Entries)

@@ -144,8 +144,8 @@ func (g *Group) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {
 		all = append(all, diag.ServiceAwaitsWatchdogs(settings.Node.Name, c.Names()))
 	} else if c.Long && len(c.Awaited) > 0 {
 		all = append(all, diag.ServiceAwaitsResources(settings.Node.Name, c.Names()))
-	} else if c.Long { // it waits for a commit
-		all = append(all, diag.ServiceStarting(settings.Node.Name))
+	} else if c.Long {
+		all = append(all, diag.ServiceAwaitsLog(settings.Node.Name))
 	}
 	failed := g.Dirty.Failures()
 	for _, m := range s.Members {

@@ -116,6 +116,12 @@ var (
 	invDetectRises   = declare("A detect that is too short for the network can be raised again", draws("detect too short"))
 )
 
+// Majorities that lack one link or the witness.
+var (
+	invCutLinkServes     = declare("While only one link is cut, each group is served", survivesCutLink)
+	invRestoredPairHolds = declare("A restored pair holds without its witness", draws("restored without witness"))
+)
+
 // Placement and readiness.
 var (
 	invBestHolds        = declare("In the end the best host holds, if it preempts", isVaried)

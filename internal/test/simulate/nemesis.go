@@ -95,6 +95,7 @@ var faults = map[string]func(*nemesis){
 	"change of detect missed":   missDetectChange,
 	"downgraded":                downgrade,
 	"restored":                  restoreHosts,
+	"restored without witness":  restoreWithoutWitness,
 	"rolled back":               rollBack,
 	"rival":                     rivalServes,
 	"recover":                   loseMajority,

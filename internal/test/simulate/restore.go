@@ -18,6 +18,9 @@ func Restores(seed uint64) Profile {
 	}
 	p.Groups, p.Relay, p.Rounds, p.Fenced = seed/16%2 == 0, true, 2, newRandom(seed, 21).in(2)
 	maps.Copy(p.Weight, map[string]int{"restored": 4, "rolled back": 3, "rival": 1})
+	if p.Stored {
+		p.Weight["restored without witness"] = 6
+	}
 	return p
 }
 

@@ -81,6 +81,9 @@ func (w *world) play(n *nemesis) {
 		} else if w.checkRecovery(); w.group != nil && !w.failed() {
 			w.checkGroupRecovery()
 		}
+		if c := newRandom(n.seed, 900+uint64(round)); survivesCutLink(w.profile) && c.in(2) {
+			n.checkCutLink(c)
+		}
 		if w.profile.Cloud && n.rng.in(3) { // few other faults hit a confirmed holder that then stays
 			stealAddresses(n)
 		}

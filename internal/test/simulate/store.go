@@ -281,7 +281,7 @@ func (w *world) ensureWitness(d *vipd) error {
 	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
 	if slices.ContainsFunc(w.alive(), func(o *vipd) bool { return o.ready.Load() && o.node.Witness.Status().Lost }) {
-		w.timeline.add(d.host.name, "operator: remove the witness: %s", orDone(d.node.Witness.Remove(ctx)))
+		w.removeStoredWitness(d)
 		return nil
 	}
 	if d.hasWitness() {
@@ -290,6 +290,12 @@ func (w *world) ensureWitness(d *vipd) error {
 	err := d.node.Witness.Add(ctx, storeURL)
 	w.timeline.add(d.host.name, "operator: add a witness: %s", orDone(err))
 	return err
+}
+
+func (w *world) removeStoredWitness(d *vipd) {
+	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
+	defer cancel()
+	w.timeline.add(d.host.name, "operator: remove the witness: %s", orDone(d.node.Witness.Remove(ctx)))
 }
 
 // hasWitness reports whether a witness in the store is a member, as far as the daemon knows.

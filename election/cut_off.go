@@ -1,0 +1,108 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// No detour leads through a witness in a store, or through a member of an earlier release. A named group's leader whose
+// start needs the cluster's log then makes way, and is ineligible until it reaches that again.
+
+// errCutOff is [cluster.ErrNoLeader] for a host that knows that another one leads.
+var errCutOff = hint.Explain(cluster.ErrNoLeader, diag.CutOff,
+	"all hosts must reach each other on the port of vipd (TCP)")
+
+// noteCutOff returns errCutOff in place of [cluster.ErrNoLeader] if another host leads with the witness's vote.
+func (w *Witness) noteCutOff(err error) error {
+	if v := w.voter(); v != nil && errors.Is(err, cluster.ErrNoLeader) && w.missesLeader() {
+		if to := v.Status().Promised; to != "" && to != string(w.self) {
+			return errCutOff
+		}
+	}
+	return err
+}
+
+// makeWayIfCutOff runs on every host until ctx is done. A successor that answers is used soon. Otherwise the other host
+// may have failed, and this one gets the time to win the cluster's election too.
+func (n *Node) makeWayIfCutOff(ctx context.Context) {
+	for fine := n.now(); wait.Sleep(ctx, max(n.detect()/2, time.Second)); {
+		if !n.leading() || !strings.Contains(n.handlers.Load().Holding().Failure, diag.CutOff) {
+			fine = n.now()
+			continue
+		}
+		lasted := n.now().Sub(fine)
+		if lasted < briefTimeout+2*n.detect() {
+			continue
+		}
+		_, err := n.Mover.successorNow(ctx, "", lease.Ready)
+		if err == nil || n.hasStoredVoter() && lasted > 2*lease.StoredDetect(n.detect()) {
+			n.standBack(ctx)
+			fine = n.now()
+		}
+	}
+}
+
+func (m *raftGroup) hasStoredVoter() bool {
+	return slices.ContainsFunc(m.view.Voters(), lease.IsStored)
+}
+
+// standBack keeps this host from holding until it reaches the cluster's leader.
+func (n *Node) standBack(ctx context.Context) {
+	n.log.Warn("this host makes way, because " + diag.CutOff)
+	n.reporter.setCutOff(true)
+	defer n.reporter.setCutOff(false)
+	for ctx.Err() == nil {
+		if n.leading() {
+			n.makeWay(ctx)
+		}
+		if _, err := n.host.dirty.Write(ctx, nil); err == nil || errors.Is(err, dirty.ErrEarlierRelease) {
+			return
+		}
+		wait.Sleep(ctx, max(n.detect()/2, time.Second))
+	}
+}
+
+// makeWay ends the term of a leader whose lease is running out. If nothing runs here by then, it records a release,
+// since the successor may be unable to ask.
+//
+//nolint:contextcheck // each commit takes a second at most
+func (n *Node) makeWay(ctx context.Context) {
+	term := n.raft.CurrentTerm()
+	lapsing, cancel := context.WithTimeout(ctx, briefTimeout+2*n.detect())
+	defer cancel()
+	clean := n.changed.until(lapsing, func() bool { return !n.Lease().Held && n.runsNothing() })
+	if clean && n.machine.State().History.Last().Term == term {
+		if err := n.Holders.Released(term); err != nil {
+			n.log.Debug("the next holder may fence this host", zap.Error(err))
+		}
+	}
+	to, err := n.Mover.Successor(ctx, "", lease.Unwell)
+	if err == nil && n.Mover.Intend(diag.CutOff, cluster.ByItself) == nil {
+		_ = n.Mover.HandOver(ctx, to, term) // a failure forces an election
+	}
+	n.protocol.Abdicate(term)
+}
+
+// runsNothing reports whether this host would tell the group's next holder that it is clean.
+func (n *Node) runsNothing() bool {
+	h := n.handlers.Load().Dirty
+	if h == nil {
+		return false
+	}
+	a := h.Answer(dirty.Question{})
+	return !slices.ContainsFunc(slices.Concat(a.Runs, a.Unprobed), func(r dirty.Run) bool {
+		return r.Group == n.group.Name || r.Left
+	})
+}
