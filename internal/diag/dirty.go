@@ -58,7 +58,7 @@ func AwaitsWatchdogs(hosts []string) string {
 	return "it waits for the watchdog of " + strings.Join(hosts, " and ") + hintStart + watchdogHint + ")"
 }
 
-const watchdogHint = "the service starts by itself, after a little more than twice that host's watchdog_timeout"
+const watchdogHint = "the service starts by itself, after a little more than twice the timeout of that host's watchdog"
 
 // ServiceAwaitsWatchdogs is [ServiceAwaitsResources] for a wait that ends by itself.
 func ServiceAwaitsWatchdogs(holder string, hosts []string) Diagnostic {

@@ -43,7 +43,7 @@ type watchdogGuard struct {
 	trouble string // the last failure in the log
 
 	// guarded by [Keeper.mu]
-	failure  error // of the last attempt to arm
+	failure  error // of the last attempt to arm, or of a later one to disarm
 	failedAt time.Time
 }
 
@@ -103,7 +103,11 @@ func (k *Keeper) tend() (again time.Duration, err error) {
 	k.mu.Unlock()
 	if len(guarded) == 0 {
 		g.hungry = false
-		if failed := g.timer.Disarm(); g.note(cmp.Or(failed, err)) {
+		failed := g.timer.Disarm()
+		if failed != nil {
+			k.setFailure(failed)
+		}
+		if g.note(cmp.Or(failed, err)) {
 			again = retryInterval
 		}
 		return again, err
@@ -186,13 +190,18 @@ func (k *Keeper) arm(s watchdog.Settings) error {
 	if err == nil {
 		k.guard.log.Info("the watchdog is armed", zap.String("device", s.Device), zap.Duration("timeout", k.guard.timer.Note().Actual))
 	}
+	k.setFailure(err)
+	return err
+}
+
+// setFailure stores the result for [Group.Obstacle].
+func (k *Keeper) setFailure(err error) {
 	k.mu.Lock()
 	k.guard.failure, k.guard.failedAt = err, time.Now()
 	k.mu.Unlock()
 	if err != nil {
 		k.obstacles.Send()
 	}
-	return err
 }
 
 // reviewGuards releases the guards whose settings differ from those of the armed device. It returns the groups that need

@@ -43,6 +43,15 @@ func machine(t *testing.T, changes map[string]string) string {
 func TestCheckNamesEachFlawWithItsRemedy(t *testing.T) {
 	type files = map[string]string
 	const loaded = "6,1,2,-;softdog: initialized. soft_noboot="
+	const command = loaded + "0\n6,2,2,-;softdog:              soft_reboot_cmd="
+	const unset = command + "<not set> soft_active_on_boot=0\n"
+	q35 := func(vendor, machine string) files {
+		return files{
+			attributes + "identity": "iTCO_wdt\n", attributes + "device": "->../../../devices/lpc/iTCO_wdt.1.auto",
+			"sys/devices/lpc/iTCO_wdt.1.auto/uevent": "", "sys/devices/lpc/subsystem_vendor": vendor + "\n",
+			"sys/class/dmi/id/product_version": machine + "\n",
+		}
+	}
 	for name, c := range map[string]struct {
 		files
 		want string
@@ -64,6 +73,15 @@ func TestCheckNamesEachFlawWithItsRemedy(t *testing.T) {
 		"the command line":      {files{"proc/cmdline": "quiet softdog.soft_noboot=1"}, "soft_noboot"},
 		"modprobe.d":            {files{"etc/modprobe.d/a.conf": "options softdog soft_margin=9 soft_noboot=1"}, "soft_noboot"},
 		"a comment":             {files{"etc/modprobe.d/a.conf": "# options softdog soft_noboot=1"}, ""},
+		"soft_reboot_cmd":       {files{"dev/kmsg": unset + command + "warm soft_active_on_boot=0\n"}, "soft_reboot_cmd"},
+		"an empty command":      {files{"dev/kmsg": command + " soft_active_on_boot=0\n"}, "soft_reboot_cmd"},
+		"no command any more":   {files{"dev/kmsg": command + "warm soft_active_on_boot=0\n" + unset}, ""},
+		"a configured command":  {files{"etc/modprobe.d/a.conf": "options softdog soft-reboot-cmd=a"}, "soft_reboot_cmd"},
+		"an old q35":            {q35("0x1af4", "pc-q35-7.2"), "i6300esb"},
+		"a q35 of unknown age":  {q35("0x1af4", "25.0.1"), "i6300esb"},
+		"a new q35":             {q35("0x1af4", "pc-q35-8.0"), ""},
+		"a newer q35":           {q35("0x1af4", "pc-q35-10.1"), ""},
+		"a real iTCO":           {q35("0x1028", "Not Specified"), ""},
 		"another driver's turn": {files{"dev/kmsg": loaded + "1\n", attributes + "identity": "i6300ESB timer\n"}, ""},
 	} {
 		err := (&System{Instance: "a", Root: machine(t, c.files)}).Check(device)

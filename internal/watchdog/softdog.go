@@ -5,57 +5,82 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/program"
 )
 
-const softdogIdentity = "Software Watchdog"
+// softdogOption is an option with which softdog does not reset its host in time.
+type softdogOption struct {
+	name, effect string
+	logged       *regexp.Regexp // softdog shows its options only in the lines that it logs when it is loaded
+	harmless     string         // the value there without the option
+}
 
-var (
-	// softdog shows its options only in the line that it logs when it is loaded.
-	softdogLine = regexp.MustCompile(`initialized\. soft_noboot=(-?\d+)`)
-	// softdogOption matches the kernel's command line and modprobe.d(5).
-	softdogOption = regexp.MustCompile(`(?m)(?:\bsoftdog\.|^\s*options\s+softdog\s.*?\b)soft[_-]noboot=(-?\d+)`)
-)
+//nolint:gochecknoglobals // a table
+var softdogOptions = []softdogOption{
+	{"soft_noboot", "would not reset this host", regexp.MustCompile(`initialized\. soft_noboot=(-?\d+)`), "0"},
+	// It begins an orderly restart, during which the service runs on and the kernel stops softdog.
+	{"soft_reboot_cmd", "may act too late", regexp.MustCompile(`soft_reboot_cmd=(.*) soft_active`), "<not set>"},
+}
 
 // softdogs remembers the answer for each time that the module was loaded, by the inode of its directory in sysfs.
 var softdogs sync.Map //nolint:gochecknoglobals // a cache of facts about the kernel
 
-// softdogOnlyLogs reports whether softdog runs with soft_noboot. The daemon's sandbox hides the kernel's log, but not the
-// journal. If both have lost the line, the settings for the module count.
-//
-//nolint:contextcheck,nolintlint // silences the callers: CheckHost has no context, so this has a timeout
-func (s *System) softdogOnlyLogs(name string) bool {
+// checkSoftdog refuses a softdog that has one of [softdogOptions].
+func (s *System) checkSoftdog(device, name string) error {
 	var dir unix.Stat_t
 	_ = unix.Stat(s.Root+"/sys/class/watchdog/"+name, &dir) // it has just been read
-	if known, ok := softdogs.Load(dir.Ino); ok && s.Root == "" {
-		return known == true
+	known, _ := softdogs.Load(dir.Ino)
+	i, ok := known.(int)
+	if !ok || s.Root != "" {
+		i = s.findSoftdogOption()
+		softdogs.Store(dir.Ino, i)
 	}
-	value := lastMatch(softdogLine, s.kernelLog())
-	if value == "" && s.Root == "" {
-		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-		defer cancel()
-		journal, _ := program.Output(ctx, "/bin/journalctl", "--quiet", "--dmesg", "--output=cat", "--grep=soft_noboot") // it may be missing
-		value = lastMatch(softdogLine, journal)
+	if i < 0 {
+		return nil
 	}
-	if value == "" {
-		value = lastMatch(softdogOption, s.moduleSettings())
-	}
-	onlyLogs := value != "" && value != "0"
-	softdogs.Store(dir.Ino, onlyLogs)
-	return onlyLogs
+	o := softdogOptions[i]
+	return hint.New("softdog was loaded with "+o.name+", so the watchdog "+device+" "+o.effect,
+		"remove that option from /etc/modprobe.d and the kernel's command line, "+
+			"and run `modprobe -r softdog && modprobe softdog`")
 }
 
-func lastMatch(pattern *regexp.Regexp, text string) (value string) {
-	for _, match := range pattern.FindAllStringSubmatch(text, -1) {
-		value = match[1]
+// findSoftdogOption returns an index in [softdogOptions], or -1. The daemon's sandbox hides the kernel's log, but not
+// the journal. If both have lost the lines, the settings for the module count.
+//
+//nolint:contextcheck,nolintlint // silences the callers: CheckHost has no context, so this has a timeout
+func (s *System) findSoftdogOption() int {
+	log := s.kernelLog()
+	if !softdogOptions[0].logged.MatchString(log) && s.Root == "" {
+		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+		defer cancel()
+		journal, _ := program.Output(ctx, "/bin/journalctl", "--quiet", "--dmesg", "--output=cat", // it may be missing
+			"--grep=soft_noboot|soft_reboot_cmd")
+		log = journal + log
 	}
-	return value
+	return slices.IndexFunc(softdogOptions, func(o softdogOption) bool {
+		if value, found := lastMatch(o.logged, log); found {
+			return value != o.harmless
+		}
+		// The syntax of the kernel's command line, and of modprobe.d(5).
+		setting := `(?m)(?:\bsoftdog\.|^\s*options\s+softdog\s.*?\b)` + strings.ReplaceAll(o.name, "_", "[_-]") + `=(\S*)`
+		value, found := lastMatch(regexp.MustCompile(setting), s.moduleSettings())
+		return found && value != o.harmless
+	})
+}
+
+func lastMatch(pattern *regexp.Regexp, text string) (value string, found bool) {
+	for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+		value, found = match[1], true
+	}
+	return value, found
 }
 
 // kernelLog returns what is left in the kernel's buffer; nothing without the permission.

@@ -1,14 +1,17 @@
 // Package watchdog drives the kernel's watchdog, which resets the host unless it is fed in time. Package dirty decides
 // when it is armed and fed; model/watchdog.pml has the rule.
 //
-// It uses no library: the interface is three ioctls, and what matters is when the device is opened and closed.
+// It uses no library: the interface is a few ioctls, and what matters is when the device is opened and closed.
 package watchdog
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/vipd/vipd/hint"
 )
 
 // Settings is a group's watchdog; the zero value if it has none.
@@ -27,7 +30,7 @@ func Wait(timeout time.Duration) time.Duration { return (2*timeout + lateFeed) *
 // Note says that an instance of vipd has armed a device. It outlives the process, and not the boot.
 type Note struct {
 	Settings
-	Actual time.Duration   `json:"actual"` // the driver's timeout; 0 until the device is armed
+	Actual time.Duration   `json:"actual"` // from a feed to the reset, at most; 0 unless it is armed for sure
 	Runs   json.RawMessage `json:"runs"`   // what may run, for the next process
 }
 
@@ -46,10 +49,10 @@ type Host interface {
 
 // File is an open device.
 type File interface {
-	// SetTimeout also feeds. It returns the timeout that the driver has made of it.
+	// SetTimeout also feeds. It returns the longest time from a feed to the reset.
 	SetTimeout(time.Duration) (time.Duration, error)
 	Feed() error
-	// Disarm stops the watchdog and closes the file.
+	// Disarm stops the watchdog and closes the file. After a failure the file is still open.
 	Disarm() error
 	// Close feeds the watchdog, and leaves it running.
 	Close() error
@@ -130,23 +133,37 @@ func (t *Timer) Feed(leased func() bool) (bool, error) {
 	return true, err
 }
 
-// Disarm stops the watchdog, if this instance has started it.
+// Disarm stops the watchdog, if this instance has started it. Nothing may be guarded. After a failure, call it again
+// within the timeout: each attempt feeds. The device may then be stopped or not, so the note promises no reset.
 func (t *Timer) Disarm() error {
 	if t.note.Device == "" {
 		return nil
 	}
-	err := t.open()
-	if err == nil {
-		err, t.file = t.file.Disarm(), nil
-	}
+	err := t.stop()
 	if err == nil {
 		err = t.host.Remove()
 	}
 	if err != nil {
-		return fmt.Errorf("disarm the watchdog: %w", err)
+		t.note = Note{Settings: t.note.Settings}
+		_ = t.host.Save(t.note) // the first failure is the one to report
+		return hint.Add(fmt.Errorf("disarm the watchdog: %w", err), cmp.Or(hint.Of(err),
+			"vipd feeds it and tries again; if that does not help, see the kernel's log and reboot this host"))
 	}
 	t.note = Note{}
 	return nil
+}
+
+func (t *Timer) stop() error {
+	if err := t.open(); err != nil {
+		return err
+	}
+	err := t.file.Disarm()
+	if err == nil {
+		t.file = nil
+	} else if t.file.Feed() != nil { // its driver may be gone
+		t.Close()
+	}
+	return err
 }
 
 // Close leaves an armed watchdog running.

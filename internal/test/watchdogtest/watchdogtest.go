@@ -21,6 +21,7 @@ type Kernel struct {
 	open    *Process
 	note    watchdog.Note
 	fault   error
+	stuck   error
 	resets  int
 }
 
@@ -37,6 +38,9 @@ func (k *Kernel) Start() *Process { return &Process{Kernel: k} }
 
 // SetFault makes the device unusable for a new start, or usable again.
 func (k *Kernel) SetFault(err error) { k.locked(func() { k.fault = err }) }
+
+// SetStopFault makes each disarm fail, or succeed again.
+func (k *Kernel) SetStopFault(err error) { k.locked(func() { k.stuck = err }) }
 
 // State returns the timeout of the running watchdog, or 0, and how often it has expired.
 func (k *Kernel) State() (timeout time.Duration, resets int) {
@@ -162,7 +166,15 @@ func (p *Process) SetTimeout(timeout time.Duration) (time.Duration, error) {
 func (p *Process) Feed() error { return p.call(func() error { p.feed(); return nil }) }
 
 // Disarm implements [watchdog.File].
-func (p *Process) Disarm() error { return p.call(func() error { p.stop(); p.open = nil; return nil }) }
+func (p *Process) Disarm() error {
+	return p.call(func() error {
+		if p.stuck == nil {
+			p.stop()
+			p.open = nil
+		}
+		return p.stuck
+	})
+}
 
 // Close implements [watchdog.File]. No stall delays it, as model/watchdog.pml assumes.
 func (p *Process) Close() error {
