@@ -27,6 +27,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/watchdog"
+	"github.com/vipd/vipd/internal/watchdog/margin"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/vip"
 )
@@ -97,7 +98,13 @@ func checkFile(file string, stdin io.Reader) verdict {
 	if err != nil {
 		return refused(file, err)
 	}
-	return accepted(file, cfg.File+": ok", fileWarnings(cfg))
+	warnings := fileWarnings(cfg)
+	for _, group := range cfg.All() {
+		if err := doctor.ShortWatchdog(group); err != nil {
+			warnings = append(warnings, err)
+		}
+	}
+	return accepted(file, cfg.File+": ok", warnings)
 }
 
 // fileWarnings returns the warnings that apply to the file on any host.
@@ -107,9 +114,6 @@ func fileWarnings(cfg *config.Config) (warnings []error) {
 		if d := longestStop(group); d > unitStopTimeout {
 			warnings = append(warnings, hint.New(fmt.Sprintf("%s: a planned stop may take %s, and vipd.service allows %s", cfg.File, config.FormatDuration(d), config.FormatDuration(unitStopTimeout)),
 				"give the unit a longer TimeoutStopSec"))
-		}
-		if err := doctor.ShortWatchdog(group); err != nil {
-			warnings = append(warnings, err)
 		}
 		if port := group.Probe.Listen.Port(); port >= unprivileged {
 			warnings = append(warnings, hint.New(fmt.Sprintf("%s: while vipd is stopped, any user of the host can answer load balancers on port %d", cfg.File, port),
@@ -133,6 +137,11 @@ func hostWarnings(ctx context.Context, cfg *config.Config) (warnings []error) {
 	}
 	for _, d := range doctor.UnitWarnings(ctx, cfg) {
 		warnings = append(warnings, d.Err())
+	}
+	for _, group := range cfg.All() {
+		if err := margin.WithAgents(ctx, group, cfg.AgentHost(group.Group)); err != nil {
+			warnings = append(warnings, err)
+		}
 	}
 	if err := tryAdmin(ctx, cfg.Admin); err != nil {
 		warnings = append(warnings, err)
@@ -394,8 +403,9 @@ func hookRows(c *config.Config) [][]string {
 func fencingRows(c *config.Config) [][]string {
 	var rows [][]string
 	if w := c.Watchdog; w.Device != "" {
+		latest := new(watchdog.System).LatestReset(w)
 		rows = append(rows, []string{"watchdog", fmt.Sprintf("%s resets this host %s after a lost lease unless the service has stopped; a successor waits %s",
-			w.Device, config.FormatDuration(w.Timeout), config.FormatDuration(watchdog.Wait(w.Timeout).Round(time.Second)))})
+			w.Device, config.FormatDuration(w.Timeout), config.FormatDuration(watchdog.Wait(latest).Round(time.Second)))})
 	}
 	d := c.Hooks.Agent
 	if d == nil {

@@ -97,8 +97,8 @@ func (i *Instance) view() view {
 	v := view{resource: i.resource, inspected: i.meta != nil, active: i.active, stuck: i.failure != "", confirmed: i.confirmed, status: i.status, next: i.next}
 	v.unsettled = max(0, time.Until(i.settles))
 	v.status.Owed, v.status.Failure = i.active, i.failure
-	if v.timing = (Metadata{}).timing(i.resource); v.inspected {
-		v.timing = i.meta.timing(i.resource)
+	if v.timing = (Metadata{}).Timing(i.resource); v.inspected {
+		v.timing = i.meta.Timing(i.resource)
 	}
 	if v.due = i.monitored.Add(v.timing.Interval); i.status.Silence != nil {
 		v.due = i.monitored.Add(retryInterval)

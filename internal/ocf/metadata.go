@@ -108,8 +108,8 @@ func (m Metadata) advice(action string) (found advice) {
 	return found
 }
 
-// timing returns the timing of r, with the agent's advice where r has none.
-func (m Metadata) timing(r *Resource) Timing {
+// Timing returns the timing of r, with the agent's advice where r has none.
+func (m Metadata) Timing(r *Resource) Timing {
 	monitor := m.advice("monitor")
 	advised := Timing{span(m.advice("start").Timeout), span(m.advice("stop").Timeout), span(monitor.Timeout), span(monitor.Interval)}
 	for _, a := range m.Actions {

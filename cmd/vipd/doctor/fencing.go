@@ -1,20 +1,17 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence"
@@ -71,22 +68,4 @@ func (h *Host) judgeFenceStatus(host string, result error) error {
 		return fence.Contradiction(host)
 	}
 	return nil
-}
-
-// ShortWatchdog returns a warning if the file allows the service more time to stop than its watchdog does.
-func ShortWatchdog(c *config.Config) error {
-	const usualOCFStop = 20 * time.Second // without stop_timeout, the agent's metadata decides
-	stop := c.Grace
-	if c.Hooks.Notifies() {
-		stop += c.Hooks.Timeout
-	}
-	for _, item := range c.Services {
-		stop += cmp.Or(item.StopTimeout, usualOCFStop)
-	}
-	if c.Watchdog.Device == "" || stop < c.Watchdog.Timeout {
-		return nil
-	}
-	return hint.New(fmt.Sprintf("%s: the service may take %s to stop, and the watchdog resets this host %s after a lost lease",
-		c.File, config.FormatDuration(stop), config.FormatDuration(c.Watchdog.Timeout)),
-		"raise fencing.watchdog_timeout above the service's usual stop time, and lower stop_timeout and hooks.timeout to fit into it")
 }

@@ -3,7 +3,6 @@ package doctor
 import (
 	"slices"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 )
 
@@ -12,9 +11,6 @@ import (
 func (h *Host) fileWarnings() (found []Finding) {
 	reported := h.status.AllDiagnostics()
 	for _, group := range h.cfg.All() {
-		if err := ShortWatchdog(group); err != nil {
-			found = append(found, Finding{What: err.Error(), Why: "a slow stop would end in a reset", Remedy: hint.Of(err)})
-		}
 		for _, warning := range group.Warnings() {
 			d, ok := diag.Of(warning)
 			if ok && !slices.ContainsFunc(reported, func(r diag.Diagnostic) bool { return r.Code == d.Code && r.Subject == d.Subject }) {
