@@ -49,8 +49,11 @@ bin/vipd-%: FORCE
 install: build ## install into DESTDIR/PREFIX (/usr/local); an existing configuration is kept
 	install -D -m 0755 bin/vipd $(DESTDIR)$(PREFIX)/bin/vipd
 	install -d $(DESTDIR)$(PREFIX)/lib/systemd/system
-	for unit in vipd{,-close,-scripts}{,@}.service vipd-scripts{,@}.socket vipd-witness.service; do \
+	for unit in vipd{,-close,-scripts}{,@}.service vipd-scripts{,@}.socket vipd-{witness,reboot,sleep}.service; do \
 		sed 's|/usr/bin/vipd|$(PREFIX)/bin/vipd|; s|/usr/share/doc|$(PREFIX)/share/doc|' deploy/$$unit >$(DESTDIR)$(PREFIX)/lib/systemd/system/$$unit; done
+	cd $(DESTDIR)$(PREFIX)/lib/systemd/system && \
+		for link in {reboot,kexec}.target.wants/vipd-reboot.service sleep.target.requires/vipd-sleep.service; do \
+		install -d $${link%/*}; ln -sf ../$${link#*/} $$link; done
 	install -D -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd README.md README.zh-CN.md
 	install -D -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/docs docs/*.md docs/*.png docs/*.svg
 	install -D -m 0755 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/examples deploy/examples/*.sh
@@ -184,7 +187,7 @@ KERNELS ?= 5.10 6.1 6.12
 kernels: root deps-kernels ## as root: gate, relay and failover on Debian's kernels under QEMU; KERNELS='5.10 6.1 6.12' RUN=…
 	$(GO) run ./internal/test/remains tools/kernels $(KERNELS)
 
-watchdogs: root deps-kernels ## as root: fencing by softdog and i6300esb, on two guests with a shared disk under QEMU; RUN=…
+watchdogs: root deps-kernels ## as root: fencing by four watchdogs, on two guests with a shared disk under QEMU; RUN=…
 	$(GO) run ./internal/test/remains tools/watchdogs 6.1
 
 # Not part of "make test": it takes minutes, and builds a Debian root file system in ~/.cache/vipd-acceptance the first time.

@@ -23,6 +23,8 @@ func TestUnitsAreSound(t *testing.T) {
 		"at boot":            {"vipd-close.service", "", 70},
 		"at boot, a group":   {"vipd-close@.service", "", 70},
 		"for other clusters": {"vipd-witness.service", "", 15},
+		"at a reboot":        {"vipd-reboot.service", "", 80},
+		"at a suspend":       {"vipd-sleep.service", "", 80},
 		"unconfined":         {"vipd.service", "examples/unconfined.conf", 100},
 		"unprivileged":       {"vipd.service", "examples/unprivileged.conf", 30},
 	}

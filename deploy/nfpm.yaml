@@ -26,6 +26,11 @@ contents:
   - {src: deploy/vipd-scripts@.socket, dst: /usr/lib/systemd/system/vipd-scripts@.socket, file_info: {mode: 0644}}
   - {src: deploy/vipd-scripts@.service, dst: /usr/lib/systemd/system/vipd-scripts@.service, file_info: {mode: 0644}}
   - {src: deploy/vipd-witness.service, dst: /usr/lib/systemd/system/vipd-witness.service, file_info: {mode: 0644}}
+  - {src: deploy/vipd-reboot.service, dst: /usr/lib/systemd/system/vipd-reboot.service, file_info: {mode: 0644}}
+  - {src: deploy/vipd-sleep.service, dst: /usr/lib/systemd/system/vipd-sleep.service, file_info: {mode: 0644}}
+  - {src: ../vipd-reboot.service, dst: /usr/lib/systemd/system/reboot.target.wants/vipd-reboot.service, type: symlink}
+  - {src: ../vipd-reboot.service, dst: /usr/lib/systemd/system/kexec.target.wants/vipd-reboot.service, type: symlink}
+  - {src: ../vipd-sleep.service, dst: /usr/lib/systemd/system/sleep.target.requires/vipd-sleep.service, type: symlink}
   - {src: deploy/completion.bash, dst: /usr/share/bash-completion/completions/vipd, file_info: {mode: 0644}}
   - {src: deploy/completion.fish, dst: /usr/share/fish/vendor_completions.d/vipd.fish, file_info: {mode: 0644}}
   - {src: deploy/completion.zsh, dst: /usr/share/zsh/vendor-completions/_vipd, file_info: {mode: 0644}, packager: deb}
@@ -60,6 +65,9 @@ contents:
   - {src: LICENSE, dst: /usr/share/licenses/vipd/LICENSE, file_info: {mode: 0644}, packager: rpm}
   # Own the directories, or rpm leaves them behind.
   - {dst: /etc/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/lib/systemd/system/reboot.target.wants, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/lib/systemd/system/kexec.target.wants, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/lib/systemd/system/sleep.target.requires, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/docs, type: dir, file_info: {mode: 0755}, packager: rpm}
