@@ -53,21 +53,24 @@ type guest struct {
 	*site
 	number int
 	name   string
-	dog    string
+	machine
 
 	qemu  *exec.Cmd
 	off   chan struct{} // closed when QEMU has ended
 	ended time.Time
 }
 
-func newSite(t *testing.T) *site {
+func newSite(t *testing.T, first, second machine) *site {
 	s := &site{t: t, dir: t.TempDir()}
 	if links, _ := net.Interfaces(); len(links) != 1 {
 		t.Fatal("this is not a new network namespace: use tools/watchdogs")
 	}
 	s.host("ip link set lo up; ip link add br0 up type bridge; ip address add 10.11.12.3/24 dev br0; truncate -s 64M shared")
-	for i, dog := range []string{"softdog", "i6300esb"} {
-		g := &guest{site: s, number: i + 1, name: fmt.Sprint("vm", i+1), dog: dog}
+	t.Cleanup(func() {
+		s.must(exec.Command("sh", "-ec", "for link in br0 vm1 vm2; do ip link delete $link; done").Run())
+	})
+	for i, m := range []machine{first, second} {
+		g := &guest{site: s, number: i + 1, name: fmt.Sprint("vm", i+1), machine: m}
 		s.host(strings.ReplaceAll("ip tuntap add NAME mode tap; ip link set NAME master br0 up; mkfs.ext4 -q NAME.disk 64M", "NAME", g.name))
 		s.guests[i] = g
 		g.boot()
@@ -141,10 +144,9 @@ func (g *guest) boot() {
 		-chardev file,id=console,path=%[1]s.log,append=on -serial chardev:console -serial stdio
 		-netdev tap,id=net,ifname=%[1]s,script=no,downscript=no -device virtio-net-pci,netdev=net,mac=02:00:00:00:00:0%[2]d
 		-drive file=%[1]s.disk,format=raw,if=virtio,cache=unsafe -drive file=shared,format=raw,if=virtio,cache=unsafe,file.locking=off`, g.name, g.number, *kernel, *initrd))
-	if g.dog == "i6300esb" {
-		args = append(args, "-device", "i6300esb")
-	}
-	line := fmt.Sprintf("console=ttyS0 loglevel=3 panic=-1 no_timer_check cryptomgr.notests norandmaps host=%d dog=%s", g.number, g.dog)
+	args = append(args, strings.Fields(g.hardware)...)
+	line := "console=ttyS0 loglevel=3 panic=-1 no_timer_check cryptomgr.notests norandmaps" +
+		fmt.Sprintf(" host=%d dog=%s manager=%s %s", g.number, g.modules, g.manager, g.options)
 	qemu, off := exec.Command("qemu-system-x86_64", append(args, "-append", line)...), make(chan struct{})
 	qemu.Dir, qemu.Stderr = g.dir, os.Stderr
 	acks, err := qemu.StdoutPipe()

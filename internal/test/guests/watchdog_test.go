@@ -3,14 +3,27 @@
 package guests
 
 import (
-	"strings"
+	"fmt"
 	"testing"
 	"time"
 )
 
 func TestWatchdog(t *testing.T) {
-	s := newSite(t)
+	s := newSite(t, softdog, i6300esb)
 	s.run("check", s.guests[0].checkNamesEachFlaw)
+	s.operateAndFail()
+	s.run("failed disarm", s.guests[0].failToDisarm)
+}
+
+func TestBoardWatchdog(t *testing.T) {
+	s := newSite(t, itco, ipmi)
+	s.run("check", s.guests[1].checkNamesEachFlawOfIPMI)
+	s.run("upgrade", s.guests[0].correctTheRecordedTimeout)
+	s.operateAndFail()
+	s.run("machine type", s.guests[0].checkRefusesAnOldMachineType)
+}
+
+func (s *site) operateAndFail() {
 	for _, g := range s.guests {
 		s.run("operations/"+g.dog, g.operate)
 	}
@@ -19,7 +32,7 @@ func TestWatchdog(t *testing.T) {
 			s.run(f.name+"/"+g.dog, func() { g.failOver(f) })
 		}
 	}
-	t.Logf("%d records were acknowledged, and none is lost", s.checkDisk())
+	s.t.Logf("%d records were acknowledged, and none is lost", s.checkDisk())
 }
 
 // fault hits the holder.
@@ -34,7 +47,8 @@ func (g *guest) cutOff() { g.host("ip link set " + g.name + " nomaster") }
 var faults = []fault{
 	{"frozen", func(g *guest) { g.sh("killall -STOP vipd") }, true},
 	{"frozen and killed", func(g *guest) {
-		g.sh("touch /run/down; killall -STOP vipd; (sleep 7; killall -KILL vipd) >/dev/null 2>&1 &")
+		late := fmt.Sprint((g.resetsAfter - 3*time.Second).Seconds())
+		g.sh("touch /run/down; killall -STOP vipd; (sleep " + late + "; killall -KILL vipd) >/dev/null 2>&1 &")
 	}, true},
 	{"killed", func(g *guest) { g.sh("touch /run/down; killall -KILL vipd") }, true},
 	{"partitioned", (*guest).cutOff, false},
@@ -63,13 +77,14 @@ func (g *guest) failOver(f fault) {
 
 // operate does what must reset nobody.
 func (g *guest) operate() {
-	const armed = "grep -qx active /sys/class/watchdog/watchdog0/state"
 	g.hold()
-	g.sh(armed + " && vipd check && vipd restart && ! dmesg | grep 'did not stop'")
-	g.other().sh("! " + armed)
+	g.sh(g.armed + " && vipd check && vipd restart && ! dmesg | grep -E 'did not stop|not stopping'")
+	g.other().sh("! " + g.other().armed)
 	for _, seconds := range []string{"15", "10"} {
 		g.sh("sed -i 's/watchdog_timeout: ..s/watchdog_timeout: " + seconds + "s/' /etc/vipd/vipd.yaml && vipd reload")
-		g.eventually("the timeout changes", func() bool { return g.try(armed+" && cat /sys/class/watchdog/watchdog0/timeout") == seconds+"\nexit 0" })
+		g.eventually("the timeout changes", func() bool {
+			return g.try(g.armed+" && cat "+g.settings+"/timeout") == seconds+"\nexit 0"
+		})
 	}
 	g.cutOff()
 	time.Sleep(500 * time.Millisecond)
@@ -77,26 +92,10 @@ func (g *guest) operate() {
 	for _, signal := range []string{"TERM", "KILL"} { // init starts vipd again
 		g.hold()
 		g.sh("killall -" + signal + " vipd")
-		time.Sleep(timeout * 3 / 2)
+		time.Sleep(g.resetsAfter + timeout/2)
 	}
 	if g.isOff() || g.other().isOff() {
 		g.t.Fatal("a guest was reset")
 	}
 	g.checkDisk()
-}
-
-// checkNamesEachFlaw needs the guest with softdog.
-func (g *guest) checkNamesEachFlaw() {
-	g.other().hold()
-	says := func(change, want string) {
-		if out := g.try(change + "; vipd check"); !strings.Contains(out, want) || strings.HasSuffix(out, "exit 0") {
-			g.t.Errorf("after %q, want %q in:\n%s", change, want, out)
-		}
-	}
-	says("modprobe -r softdog", "does not exist")
-	g.eventually("the status names it", func() bool { return strings.Contains(g.other().try("vipd status"), "does not exist") })
-	says("modprobe softdog soft_noboot=1", "soft_noboot")
-	says("modprobe -r softdog; modprobe softdog nowayout=1", "nowayout")
-	says("modprobe -r softdog; modprobe softdog; echo >/dev/watchdog", "RuntimeWatchdogSec")
-	g.sh("echo V >/dev/watchdog; dmesg -c >/dev/null; vipd check")
 }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 
 func main() {
 	if filepath.Base(os.Args[0]) == "writer" {
+		signal.Ignore(unix.SIGTERM) // as a service whose stop fails
 		log.Fatal(write(os.Args[1], os.Args[2]))
 	}
 	log.Fatal(serve(context.Background()))
