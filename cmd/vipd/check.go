@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/vipd/vipd/cmd/vipd/doctor"
+	"github.com/vipd/vipd/cmd/vipd/internal/margin"
 	"github.com/vipd/vipd/cmd/vipd/statustext"
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/config"
@@ -27,7 +28,6 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/watchdog"
-	"github.com/vipd/vipd/internal/watchdog/margin"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/vip"
 )
@@ -403,9 +403,9 @@ func hookRows(c *config.Config) [][]string {
 func fencingRows(c *config.Config) [][]string {
 	var rows [][]string
 	if w := c.Watchdog; w.Device != "" {
-		latest := new(watchdog.System).LatestReset(w)
+		wait := watchdog.Wait(new(watchdog.System).LatestReset(w)).Round(time.Second)
 		rows = append(rows, []string{"watchdog", fmt.Sprintf("%s resets this host %s after a lost lease unless the service has stopped; a successor waits %s",
-			w.Device, config.FormatDuration(w.Timeout), config.FormatDuration(watchdog.Wait(latest).Round(time.Second)))})
+			w.Device, config.FormatDuration(w.Timeout), config.FormatDuration(wait))})
 	}
 	d := c.Hooks.Agent
 	if d == nil {

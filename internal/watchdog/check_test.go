@@ -45,6 +45,7 @@ func TestCheckNamesEachFlawWithItsRemedy(t *testing.T) {
 	const loaded = "6,1,2,-;softdog: initialized. soft_noboot="
 	const command = loaded + "0\n6,2,2,-;softdog:              soft_reboot_cmd="
 	const unset = command + "<not set> soft_active_on_boot=0\n"
+	const warm = command + "warm soft_active_on_boot=0\n"
 	q35 := func(vendor, machine string) files {
 		return files{
 			attributes + "identity": "iTCO_wdt\n", attributes + "device": "->../../../devices/lpc/iTCO_wdt.1.auto",
@@ -73,10 +74,10 @@ func TestCheckNamesEachFlawWithItsRemedy(t *testing.T) {
 		"the command line":      {files{"proc/cmdline": "quiet softdog.soft_noboot=1"}, "soft_noboot"},
 		"modprobe.d":            {files{"etc/modprobe.d/a.conf": "options softdog soft_margin=9 soft_noboot=1"}, "soft_noboot"},
 		"a comment":             {files{"etc/modprobe.d/a.conf": "# options softdog soft_noboot=1"}, ""},
-		"soft_reboot_cmd":       {files{"dev/kmsg": unset + command + "warm soft_active_on_boot=0\n"}, "soft_reboot_cmd"},
+		"soft_reboot_cmd":       {files{"dev/kmsg": unset + warm}, "soft_reboot_cmd"},
 		"an empty command":      {files{"dev/kmsg": command + " soft_active_on_boot=0\n"}, "soft_reboot_cmd"},
-		"no command any more":   {files{"dev/kmsg": command + "warm soft_active_on_boot=0\n" + unset}, ""},
-		"a configured command":  {files{"etc/modprobe.d/a.conf": "options softdog soft-reboot-cmd=a"}, "soft_reboot_cmd"},
+		"no command any more":   {files{"dev/kmsg": warm + unset}, ""},
+		"a configured command":  {files{"etc/modprobe.d/a.conf": "options softdog soft-reboot-cmd=a"}, "reboot_cmd"},
 		"an old q35":            {q35("0x1af4", "pc-q35-7.2"), "i6300esb"},
 		"a q35 of unknown age":  {q35("0x1af4", "25.0.1"), "i6300esb"},
 		"a new q35":             {q35("0x1af4", "pc-q35-8.0"), ""},

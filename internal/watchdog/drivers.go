@@ -30,7 +30,7 @@ func latestReset(identity string, timeout time.Duration) time.Duration {
 	return 2 * timeout
 }
 
-// LatestReset returns what this host would record as its timeout, unless the driver rounds. It does not open the device.
+// LatestReset returns what this host would record as its timeout, unless the driver rounds. It opens nothing.
 func (s *System) LatestReset(settings Settings) time.Duration {
 	if name, err := s.name(settings.Device); err == nil {
 		if identity := s.attribute(name, "identity"); identity != "" {
@@ -40,8 +40,8 @@ func (s *System) LatestReset(settings Settings) time.Duration {
 	return settings.Timeout
 }
 
-// checkITCO refuses the iTCO of QEMU's q35 unless the machine type is 8.0 or later. In earlier ones it resets nothing by
-// default, and the guest cannot see whether that was changed.
+// checkITCO refuses the iTCO of QEMU's q35 unless the machine type is 8.0 or later. In earlier ones it resets nothing
+// by default, and the guest cannot see whether that was changed.
 func (s *System) checkITCO(device, name string) error {
 	const qemu = "0x1af4"
 	if s.attribute(name, "device/../subsystem_vendor") != qemu {

@@ -11,12 +11,12 @@ import (
 )
 
 func TestTimeoutCountsTwiceUnlessTheDriverIsKnownToKeepIt(t *testing.T) {
-	for identity, want := range map[string]time.Duration{
+	for identity, want := range map[string]int{
 		"Software Watchdog": 10, "i6300ESB timer": 10, "SP5100 TCO timer": 10,
 		"iTCO_wdt": 20, "wdat_wdt": 20, "SBSA Generic Watchdog": 20,
 	} {
 		host := &System{Root: machine(t, map[string]string{attributes + "identity": identity + "\n"})}
-		if got := host.LatestReset(Settings{device, 10 * time.Second}); got != want*time.Second {
+		if got := host.LatestReset(Settings{device, 10 * time.Second}); got != time.Duration(want)*time.Second {
 			t.Errorf("%s: got %s", identity, got)
 		}
 	}
@@ -27,7 +27,8 @@ func TestNoteThatPromisesTooMuchMatchesNoSettings(t *testing.T) {
 	settings := Settings{device, time.Second}
 	for actual, matches := range map[time.Duration]bool{0: true, time.Second: false, 2 * time.Second: true} {
 		err := host.Save(Note{Settings: settings, Actual: actual})
-		if n := host.Load(); err != nil || (n.Settings == settings) != matches || n.Device != device || n.Actual != actual {
+		n := host.Load()
+		if err != nil || (n.Settings == settings) != matches || n.Device != device || n.Actual != actual {
 			t.Errorf("with %s: got %+v, %v", actual, n, err)
 		}
 	}
@@ -67,7 +68,7 @@ func TestLegacyDriverIsUsableOnlyAsAnIPMIThatResets(t *testing.T) {
 		{"reset", "Y", "nowayout=0"},
 		{"", "", "old driver"},
 	} {
-		files := map[string]string{ipmiParameters + "action": c.action + "\n", ipmiParameters + "nowayout": c.nowayout + "\n"}
+		files := map[string]string{ipmiParameters + "action": c.action, ipmiParameters + "nowayout": c.nowayout}
 		err := (&System{Root: machine(t, files)}).legacyFlaw(device)
 		if got := hint.Text(err); !strings.Contains(got, c.want) || (err == nil) != (c.want == "") {
 			t.Errorf("%+v: got %q", c, got)

@@ -70,7 +70,8 @@ func (s *System) findSoftdogOption() int {
 			return value != o.harmless
 		}
 		// The syntax of the kernel's command line, and of modprobe.d(5).
-		setting := `(?m)(?:\bsoftdog\.|^\s*options\s+softdog\s.*?\b)` + strings.ReplaceAll(o.name, "_", "[_-]") + `=(\S*)`
+		const prefix = `(?m)(?:\bsoftdog\.|^\s*options\s+softdog\s.*?\b)`
+		setting := prefix + strings.ReplaceAll(o.name, "_", "[_-]") + `=(\S*)`
 		value, found := lastMatch(regexp.MustCompile(setting), s.moduleSettings())
 		return found && value != o.harmless
 	})

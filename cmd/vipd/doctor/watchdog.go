@@ -3,9 +3,9 @@ package doctor
 import (
 	"context"
 
+	"github.com/vipd/vipd/cmd/vipd/internal/margin"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/watchdog/margin"
 )
 
 // ShortWatchdog returns a warning if the file allows the service more time to end than its watchdog does.

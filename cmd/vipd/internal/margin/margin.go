@@ -40,8 +40,8 @@ func warning(c *config.Config, timing func(*ocf.Resource) ocf.Timing) error {
 	text := fmt.Sprintf("%s: the service may take %s to finish a start and %s to stop, "+
 		"and the watchdog resets this host %s after a lost lease",
 		c.File, config.FormatDuration(start), config.FormatDuration(stop), config.FormatDuration(c.Watchdog.Timeout))
-	return hint.New(text, "raise fencing.watchdog_timeout above the usual time of the slowest start and the whole stop, "+
-		"and lower "+keys+" to fit into it")
+	return hint.New(text, "raise fencing.watchdog_timeout above the usual time of the slowest start "+
+		"and the whole stop, and lower "+keys+" to fit into it")
 }
 
 // longest returns the limits of the one start that a stop may have to wait for, and of that stop. The monitor verifies
