@@ -15,8 +15,16 @@
  * or fences. A compare-and-set succeeds only if the record has not changed since its
  * writer read it, so a change voids all writes in flight. A write of another boot than
  * the one in the record voids a proof that is not in the log yet. The code clears less:
- * only what ran under the terms that were read. An operator only confirms a host that
- * is off.
+ * only what ran under the terms that were read. An operator confirms a silent host only
+ * if it is off.
+ *
+ * These options say what a proof covers:
+ *   -DITEMS      The resource is a disk with a database on it, which stops first. When
+ *                that stop fails, an operator confirms it, with or without a kill.
+ *   -DHOOKS      A hook starts the resource, and a reload adds or removes each hook.
+ *   -DUNMANAGED  During `vipd service stop`, an operator starts the resource on c, whose
+ *                daemon notices that at its next probe.
+ *   -DREPLACE    Another machine takes the name and the address of a.
  *
  * -DCALM adds partitions, failed stops and the decision to fence. At some point the
  * faults end, and one host has the lease, or with -DGROUPS two have one each. Properties:
@@ -35,7 +43,7 @@
 #endif
 
 /* The hosts whose writes may time out; fewer in the larger configurations. */
-#if defined(STRAY)
+#if defined(STRAY) || defined(ITEMS) || defined(HOOKS) || defined(UNMANAGED) || defined(REPLACE)
 #define SLOW(i)		false
 #elif defined(THREE)
 #define SLOW(i)		((i) == 0)
@@ -60,13 +68,21 @@ typedef Host {
 	unsigned runs : 1;
 	unsigned starting : 1;	/* a start is in flight; it outlives vipd */
 	unsigned stuck : 1;	/* every stop fails, and the host reports that */
+	unsigned database : 1;	/* runs on the resource */
+	unsigned startHook : 1;	/* in the file */
+	unsigned stopHook : 1;
+	unsigned byHook : 1;	/* a hook has started what runs, so only a hook stops it */
 	/* in vipd's memory */
+	unsigned failed : 1;	/* the stop of the database */
+	unsigned hooked : 1;	/* a hook may have started the service */
+	unsigned probed : 1;	/* c has probed since this host's mark */
 	unsigned mayRun : 1;	/* not verified stopped */
 	unsigned step : 2;
 	unsigned needs : 3;	/* the hosts for which it lacks proof */
 	/* in the cluster's log */
 	unsigned dirty : 1;
 	unsigned ofThisBoot : 1;
+	unsigned recordsHook : 1;
 	/* its writes that timed out, and would still be accepted */
 	unsigned lateDirty : 1;
 	unsigned lateClean : 1;
@@ -77,8 +93,13 @@ typedef Host {
 	unsigned heard : 3;	/* the hosts that have answered "clean" */
 	unsigned orphan : 1;	/* the start in flight is that of an earlier process */
 	unsigned removed : 1;
+	unsigned endedClean : 1;	/* the note of any earlier process */
 }
 Host h[3];
+
+bit halted;	/* by `vipd service stop` */
+bit replaced;	/* a is another machine, and the log has the old one as dirty */
+bit oldRuns;	/* the resource runs on the old one */
 
 #define NAME(i)		('a' + (i))
 #define BIT(i)		(1 << (i))
@@ -86,7 +107,7 @@ Host h[3];
 #define PREVIOUS(i)	(((i) + 2) % 3)
 #define COUNT(P)	(P(0) + P(1) + P(2))
 #define RUNS(i)		h[i].runs
-#define CLEARED(i)	(h[i].step == READ && h[i].needs == 0)
+#define CLEARED(i)	(h[i].step == READ && h[i].needs == 0 && !replaced && ASKED(i))
 
 #ifdef RECOVER
 bit recovered;
@@ -126,7 +147,7 @@ byte attempts;	/* in the calm phase; the bound turns a livelock into an error */
 #define FAULTY		true
 #define ANSWERS(i)	(!h[i].off && !LOST(i))
 #define QUORUM		true
-#define MAY_START(i)	STARTER(i)
+#define MAY_START(i)	(STARTER(i) && !halted)
 #define MAY_STOP(i)	true
 #define ATTEMPT		skip
 #define FAULT		skip
@@ -136,7 +157,24 @@ byte attempts;	/* in the calm phase; the bound turns a livelock into an error */
 #ifdef STRAY
 #define EXCLUSIVE	(strayed || COUNT(RUNS) <= 1)
 #else
-#define EXCLUSIVE	(COUNT(RUNS) <= 1)
+#define EXCLUSIVE	(COUNT(RUNS) + oldRuns <= 1)
+#endif
+
+#if !defined(UNMANAGED)
+#define ASKED(i)	true
+#elif defined(WITHOUT_FRESH_PROBE)	/* the last probe of an unmanaged host counts */
+#define ASKED(i)	(!h[2].mayRun)
+#else
+#define ASKED(i)	(h[i].probed && !h[2].mayRun)
+#endif
+
+/* Whether a change of state in which no hook runs verifies the stop. */
+#if defined(WITHOUT_MISSING_HOOK)	/* a hook that does not exist has succeeded */
+#define NEEDS_HOOK(i)	false
+#elif defined(WITHOUT_HOOK_MEMORY)	/* the present file says how the service was started */
+#define NEEDS_HOOK(i)	h[i].startHook
+#else
+#define NEEDS_HOOK(i)	h[i].hooked
 #endif
 
 #define DIRTY(j)	(h[j].dirty && !h[j].removed -> BIT(j) : 0)
@@ -172,15 +210,15 @@ inline report(j, value) {
 #ifndef WITHOUT_PROOF_OF_ONE_BOOT	/* a proof counts whatever the host has written since */
 	h[j].sameBoot = h[j].sameBoot && h[j].ofThisBoot;
 #endif
-	h[j].ofThisBoot = 1
+	h[j].ofThisBoot = 1; h[j].recordsHook = value && (h[j].hooked || h[j].startHook)
 }
 
-inline withdraw(j) { h[j].step = IDLE; h[j].needs = 0 }
+inline withdraw(j) { h[j].step = IDLE; h[j].needs = 0; h[j].probed = 0 }
 
 inline powerOff(j) {
 	withdraw(j);
 	h[j].off = 1; h[j].runs = 0; h[j].starting = 0; h[j].stuck = 0; h[j].mayRun = 0; h[j].heard = 0; h[j].orphan = 0;
-	h[j].ofThisBoot = 0
+	h[j].ofThisBoot = 0; h[j].database = 0; h[j].failed = 0; h[j].byHook = 0; h[j].hooked = 0
 }
 
 inline restart(j) {
@@ -188,8 +226,14 @@ inline restart(j) {
 #ifdef WITHOUT_INHERITANCE	/* a new process has started nothing, so it is clean */
 	h[j].mayRun = 0;
 #else
-	h[j].mayRun = 1;
+	h[j].mayRun = !h[j].endedClean;
 #endif
+#ifdef WITHOUT_HOOK_RECORD	/* a new process goes by its file */
+	h[j].hooked = h[j].startHook;
+#else
+	h[j].hooked = h[j].recordsHook;
+#endif
+	h[j].failed = 0;
 #ifdef WITHOUT_ORPHANED_START
 	h[j].orphan = h[j].starting
 #endif
@@ -284,14 +328,58 @@ end:	do
 	:: d_step { h[i].needs != 0 -> h[i].needs = 0; printf("| %c gets no answer\n", NAME(i)) }
 #endif
 	:: d_step { MAY_START(i) && CLEARED(i) && !h[i].starting && !h[i].runs ->
-		h[i].starting = 1; h[i].mayRun = 1; printf("| %c begins a start\n", NAME(i)) }
+		h[i].starting = 1; h[i].mayRun = 1; h[i].byHook = h[i].startHook; h[i].hooked = h[i].hooked || h[i].startHook;
+		printf("| %c begins a start\n", NAME(i)) }
 	:: d_step { h[i].starting ->
+#ifdef ITEMS
+		h[i].database = 1;
+#endif
 		h[i].starting = 0; h[i].orphan = 0; h[i].runs = 1; printf("| the resource runs on %c\n", NAME(i)); assert(EXCLUSIVE) }
 
 	/* A stop. */
 	:: d_step { MAY_STOP(i) && h[i].step != IDLE -> withdraw(i); printf("| %c gives up its mark\n", NAME(i)) }
-	:: d_step { MAY_STOP(i) && h[i].mayRun && SETTLED(i) && !h[i].stuck ->
-		h[i].runs = 0; h[i].mayRun = 0; printf("| %c verifies a stop\n", NAME(i)) }
+	:: d_step { MAY_STOP(i) && h[i].mayRun && SETTLED(i) && !h[i].stuck && !h[i].database && !h[i].failed && (h[i].stopHook || !NEEDS_HOOK(i)) ->
+		h[i].runs = h[i].runs && h[i].byHook && !h[i].stopHook; h[i].byHook = h[i].runs;
+		h[i].mayRun = 0; h[i].hooked = 0; printf("| %c verifies a stop\n", NAME(i)) }
+	:: d_step { FAULTY && STARTER(i) && !h[i].off && !h[i].mayRun ->
+#ifdef WITHOUT_NOTE_OF_ONE_PROCESS	/* the note of a clean end also counts for later processes */
+		h[i].endedClean = 1;
+#endif
+		withdraw(i); printf("| vipd on %c ends clean, and leaves a note for the next process\n", NAME(i)) }
+#ifdef ITEMS
+	:: d_step { h[i].database -> h[i].database = 0; printf("| the database ends on %c\n", NAME(i)) }
+	:: d_step { h[i].database && h[i].step == IDLE -> h[i].failed = 1; printf("| the stop of the database fails on %c\n", NAME(i)) }
+#if defined(WITHOUT_ITEM_SCOPE)		/* a confirmation covers all that the host has */
+	:: d_step { h[i].failed && !h[i].database -> h[i].failed = 0; h[i].mayRun = 0; printf("| an operator confirms the database on %c\n", NAME(i)) }
+#elif defined(WITHOUT_OWN_REPORT)	/* it counts although the probe finds the database running */
+	:: d_step { h[i].failed -> h[i].failed = 0; h[i].runs = h[i].database; h[i].mayRun = 0; printf("| an operator confirms the database on %c\n", NAME(i)) }
+#else
+	:: d_step { h[i].failed && !h[i].database -> h[i].failed = 0; printf("| an operator confirms the database on %c\n", NAME(i)) }
+#endif
+#ifdef WITHOUT_HOST_DECIDES	/* a member that cannot reach a running host clears its record */
+	:: d_step { h[i].failed && !h[i].database -> record(i, 0); printf("| an operator confirms the database of %c on another member\n", NAME(i)) }
+#endif
+#endif
+#ifdef HOOKS
+	:: d_step { i == 0 -> withdraw(i); h[i].startHook = !h[i].startHook; printf("| a reloads, with %d hooks that start\n", h[i].startHook) }
+	:: d_step { i == 0 -> h[i].stopHook = !h[i].stopHook; printf("| a reloads, with %d hooks that stop\n", h[i].stopHook) }
+#endif
+#ifdef UNMANAGED
+	:: d_step { i == 2 && h[0].step == IDLE && h[1].step == IDLE && !h[0].mayRun && !h[1].mayRun ->
+		halted = 1; printf("| an operator stops the service\n") }
+	:: d_step { i == 2 && halted -> halted = 0; printf("| an operator lets the service run again\n") }
+	:: d_step { i == 2 && halted && !h[i].off -> h[i].runs = 1; printf("| an operator starts the resource on c\n") }
+	:: d_step { i == 2 && !h[i].off ->
+		h[i].mayRun = h[i].runs; h[0].probed = (h[0].step != IDLE); h[1].probed = (h[1].step != IDLE); printf("| c probes\n") }
+#endif
+#ifdef REPLACE
+	:: d_step { i == 0 && h[i].dirty && h[i].fence == NONE && !replaced && !h[i].starting && h[1].step == IDLE ->
+		replaced = 1; oldRuns = h[i].runs; powerOff(i); record(i, 0); h[i].off = 0; printf("| another machine joins as a\n") }
+	:: d_step { i == 0 && replaced -> oldRuns = 0; replaced = 0; printf("| an operator switches the old a off, and confirms that\n") }
+#ifdef WITHOUT_SAME_MACHINE	/* the device of that name is taken for the old machine's */
+	:: d_step { i == 0 && replaced -> powerOff(i); replaced = 0; printf("| the device switches the new a off\n") }
+#endif
+#endif
 #ifdef WITHOUT_VERIFIED_STOP	/* a failed stop counts as a stop */
 	:: d_step { h[i].runs && h[i].mayRun -> h[i].mayRun = 0; printf("| %c's stop fails unnoticed\n", NAME(i)) }
 #endif
@@ -316,6 +404,7 @@ end:	do
 		assert(QUORUM || excused); excused = excused && COUNT(FENCING) > 0
 #endif
 	}
+	:: d_step { h[i].fence == PERMITTED && !h[i].dirty -> endFence(i); printf("| the fence of %c is given up, since it is clean\n", NAME(i)) }
 #ifdef WITHOUT_RIGHT_DEVICE	/* the success of a device that is known to be wrong counts */
 	:: d_step { h[i].fence == PERMITTED -> h[i].fence = PROVED; printf("| the device of %c switches another machine off\n", NAME(i)) }
 #endif

@@ -141,7 +141,8 @@ end:	do
 	:: d_step { releasing && guarded[0] && dirty && recorded == 0 -> guarded[0] = 0; printf("| a releases group 0\n") }
 #endif
 
-	/* Other processes. */
+	/* Other processes. After a new boot the record is still of the last tenure, and has nothing that was guarded. */
+	:: d_step { true -> reset(); printf("| a loses its power, and boots\n") }
 	:: d_step { isOpen || feeding || releasing -> endProcess(); printf("| vipd crashes and starts on a\n") }
 #ifdef WITHOUT_WATCHDOG_LAZY_OPEN	/* a new process opens the device at once */
 	:: d_step { armed && !isOpen -> isOpen = 1; printf("| a opens the device\n") }
