@@ -69,6 +69,8 @@ type (
 	Observed struct {
 		Items     map[string]dirty.Item
 		Inherited bool // the service may run here from before the agent began
+		Hooked    bool // and a hook has started it
+		Deserted  bool // the members that the quorum needs are shutting down
 		Suspects  bool // the log has another host as dirty
 		Halted    bool // an operator keeps the service stopped on all hosts, or has taken it over on this one
 		Recovered bool // an item whose start has failed runs now

@@ -10,6 +10,7 @@ import (
 
 const (
 	reasonPaused       = "paused by an operator"
+	reasonDeserted     = "a member that the quorum needs is shutting down"
 	reasonAllUnhealthy = "all hosts are unhealthy, and all_unhealthy is release"
 )
 
@@ -32,6 +33,8 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 		return lease.Unable, "the gate is not armed: " + s.Gate.Err
 	case s.Orders.Paused && !s.Lease.Held && !s.Orders.Unrelieved:
 		return lease.Unable, reasonPaused
+	case s.Orders.Deserted:
+		return lease.Unable, cmp.Or(problem, reasonDeserted)
 	case s.Orders.Halted:
 		return lease.Unable, cmp.Or(problem, diag.HaltReason)
 	case !s.Health.Known:

@@ -1,9 +1,11 @@
 package agent
 
 import (
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
 )
 
@@ -30,6 +32,7 @@ type Hook struct {
 	Running   bool          // the hook for Role is running
 	Err       string        // error of the last finished hook; empty on success
 	OfUnits   bool          // Err is that of the [Units], whose jobs count as part of the hook
+	Missing   bool          // the policy has no hook for Role, so only the units' jobs run
 	AtVIPs    bool          `json:"-"` // the units' jobs wait for the VIPs to be bound or removed
 	Cancelled bool          // the start of the units was cancelled, so the MASTER hook has not run
 	Took      time.Duration // how long the last finished hook ran
@@ -78,7 +81,7 @@ func (h Hook) ownStopFailure() string {
 
 // failure describes Err.
 func (h Hook) failure() string {
-	if h.OfUnits {
+	if h.OfUnits || strings.HasPrefix(h.Err, diag.NoStopHook(string(h.Role))) {
 		return h.Err
 	}
 	return "the " + string(h.Role) + " hook failed: " + h.Err
@@ -109,7 +112,19 @@ func (h *Hook) forgetStopFailure() {
 	}
 }
 
+// confirmStop records an operator's word that the hook's service does not run. Items that may run must stop first.
+func (h *Hook) confirmStop(itemsMayRun bool) {
+	if !itemsMayRun {
+		h.forgetStopFailure()
+	} else if h.stopFailure() != "" {
+		h.OfUnits = true
+	}
+}
+
 func (d *decision) noteHook(e HookDone) {
+	if e.Role != Master && d.Hook.Missing && d.Run.Hooked {
+		e.Err, e.OfUnits = strings.TrimSpace(diag.NoStopHook(string(e.Role))+"\n"+e.Err), false
+	}
 	if d.Hook.end(e, d.now); e.Cancelled {
 		d.Hook.repeat()
 		return
@@ -183,7 +198,7 @@ func (d *decision) startHook() {
 		d.Run.start()
 	}
 	h.Previous, h.Role, h.Term, h.Since = h.Role, h.Wanted, h.WantedTerm, d.now
-	h.Running, h.Again = true, false
+	h.Running, h.Again, h.Missing = true, false, !d.Policy.hasHook(h.Role)
 	h.Reason = d.reason()
 	d.Warmup.end()
 	d.do(RunHook{Role: h.Role, Previous: h.Previous, Term: d.Lease.Term, Reason: h.Reason})

@@ -165,8 +165,10 @@ func logEvent(log *zap.Logger, before, after State, e Event) {
 			logInterference(log, after.Interference)
 		}
 	case HookDone:
-		if e.Err != "" && !e.OfUnits { // the units log their own failures
+		if h := after.Hook; e.Err != "" && !e.OfUnits { // the units log their own failures
 			event.HookFailed.Error(log, zap.String("state", string(e.Role)), zap.String("error", e.Err))
+		} else if h.Missing && after.Run.Failure != before.Run.Failure && after.Run.Failure != "" {
+			event.HookFailed.Error(log, zap.String("state", string(e.Role)), zap.String("error", after.Run.Failure))
 		}
 	case PrepareDone:
 		if e.Err != nil {

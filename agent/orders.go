@@ -5,6 +5,7 @@ type Orders struct {
 	Paused     bool // this host should not hold
 	Unrelieved bool `json:"-"` // it has had the lease while paused, and no other host has since
 	Halted     bool `json:"-"` // this host may not hold, see [Observed]
+	Deserted   bool `json:"-"` // the cause of that is no operator
 	Stopping   bool
 	Hasty      bool // skip the successor's warm-up and the drain time
 	Urgent     bool // also do not wait for hooks
@@ -13,10 +14,13 @@ type Orders struct {
 }
 
 // reset forgets all requests but the pause and the halt.
-func (o *Orders) reset(paused bool) { *o = Orders{Paused: paused, Halted: o.Halted} }
+func (o *Orders) reset(paused bool) {
+	*o = Orders{Paused: paused, Halted: o.Halted, Deserted: o.Deserted}
+}
 
 // noteHalt also ends the back-off, since the operator may have repaired the service meanwhile.
-func (d *decision) noteHalt(halted bool) {
+func (d *decision) noteHalt(halted, deserted bool) {
+	d.Orders.Deserted = halted && deserted
 	if d.Orders.Halted != halted {
 		d.Orders.Halted = halted
 		d.Search.restart()

@@ -25,6 +25,9 @@ type Run struct {
 	Retry   time.Time             // when that hook runs again; zero if it need not
 	Pause   time.Duration         // before the last retry
 	Told    SetRun
+
+	Hooked   bool // a hook has started the service that may run, so only a hook can verify its stop
+	Verified bool // a hook has stopped the service since the agent began
 }
 
 // WithRun returns s, which an earlier process has recorded, with what follows from its hook. mayRun says that no hook
@@ -34,7 +37,7 @@ func (s State) WithRun(mayRun bool) State {
 	case mayRun || h.Role == Master:
 		s.Run = Run{Service: dirty.MayRun, Failure: h.ownStopFailure()}
 	case h.Role != "" && h.ownStopFailure() == "":
-		s.Run = Run{Service: dirty.Stopped}
+		s.Run = Run{Service: dirty.Stopped, Verified: !h.Missing}
 	}
 	return s
 }
@@ -54,6 +57,16 @@ func (r *Run) start() { r.set(dirty.MayRun) }
 
 func (r *Run) set(service dirty.State) {
 	r.Service, r.Failure, r.Retry, r.Pause = service, "", time.Time{}, 0
+	r.Hooked = r.Hooked && service == dirty.MayRun
+}
+
+// startsByHook reports whether the MASTER hook starts a service whose stop needs proof.
+func (p Policy) startsByHook() bool { return p.Exclusive && p.hasHook(Master) }
+
+// updateHooked remembers that a hook has started the service, or has failed to stop it, whatever a reload does next.
+func (d *decision) updateHooked() {
+	r := &d.Run
+	r.Hooked = r.Service == dirty.MayRun && (r.Hooked || d.Policy.startsByHook() || r.Failure != "")
 }
 
 // doubtStop is called when a reload adds the first hook. Without one, no stop has verified anything.
@@ -67,6 +80,7 @@ func (r *Run) doubtStop() {
 func (d *decision) noteStopResult() {
 	if failure := d.Hook.ownStopFailure(); failure == "" {
 		d.Run.set(dirty.Stopped)
+		d.Run.Verified = d.Run.Verified || !d.Hook.Missing
 	} else if d.Run.Service == dirty.MayRun {
 		d.Run.Failure = failure
 	}
@@ -74,18 +88,30 @@ func (d *decision) noteStopResult() {
 
 func (d *decision) noteObserved(e Observed) {
 	r := &d.Run
-	if r.Items = e.Items; e.Inherited && d.Policy.Service && r.Service == dirty.Unknown {
-		if r.Service, r.Failure = dirty.MayRun, d.Hook.ownStopFailure(); r.Failure != "" && !d.Orders.Stopping {
-			r.Failure = "" // that hook may have failed long ago, when nobody waited for it
-			d.Hook.repeat()
-		}
+	if r.Items = e.Items; e.Inherited && d.Policy.Service {
+		d.inherit(e.Hooked)
 	}
 	r.Left, r.Awaited = e.Inherited && !d.Policy.Service, e.Awaited
 	if h := d.Hook; e.Recovered && h.Role == Master && h.OfUnits && d.serves() && d.Move.Stage == Staying {
 		d.Hook.repeat() // adopts it, and starts the rest
 	}
-	d.noteHalt(e.Halted)
+	d.noteHalt(e.Halted || e.Deserted, !e.Halted)
 	d.Clearance.suspect(e.Suspects)
+}
+
+// inherit takes over the service that an earlier process has left. If a hook has started that, a change of role without
+// a hook has not stopped it.
+func (d *decision) inherit(hooked bool) {
+	r := &d.Run
+	skipped := hooked && r.Service == dirty.Stopped && !r.Verified
+	if r.Service == dirty.Unknown || skipped {
+		r.Service, r.Failure = dirty.MayRun, d.Hook.ownStopFailure()
+		if (r.Failure != "" || skipped) && !d.Orders.Stopping {
+			r.Failure = "" // that hook may have failed long ago, when nobody waited for it
+			d.Hook.repeat()
+		}
+	}
+	r.Hooked = r.Hooked || hooked
 }
 
 // retryStop repeats a hook that has failed to stop the service, since other hosts wait for that. The units are retried
@@ -114,7 +140,7 @@ func (d *decision) noteConfirmed(e StopConfirmed) {
 	if d.Run.Failure != "" {
 		d.Run.set(dirty.Stopped)
 	}
-	d.Hook.forgetStopFailure()
+	d.Hook.confirmStop(d.MayRun())
 	d.do(ConfirmUnits{})
 	d.do(Reply{Request: e.Request})
 }
@@ -136,6 +162,8 @@ func (d *decision) reportRun() {
 	if p := d.Policy; p.Service {
 		x.Term, x.Service, x.Failure, x.Listed = d.Release.Term, d.Run.Service, d.Run.Failure, strings.Fields(p.Items)
 		x.Marked, x.Serves, x.Exclusive, x.Permit = d.Clearance.Marked, d.wantsToServe() || d.inGrace(), p.Exclusive, d.mayStart()
+		x.Fenced, x.Lingers = p.Fence, p.Grace > 0
+		x.Hooked, x.Verified = d.Run.Hooked || x.Marked && p.startsByHook(), d.Run.Verified
 	}
 	if len(x.Items) == 0 {
 		x.Items = nil

@@ -38,6 +38,7 @@ type Policy struct {
 	Service   bool   // there is a service, or fencing for one, so a start waits for the dirty hosts; see [Clearance]
 	Exclusive bool   // this host is on record as dirty before it starts; otherwise only a failed stop is recorded
 	Items     string // the names of the units and OCF resources, with a space between two
+	Unhooked  string // the roles for which no hook runs, with a space between two
 	VIPLater  bool   // some of them start before the VIPs are bound, see [Config].Place
 }
 
@@ -72,6 +73,9 @@ func (d *decision) notePolicy(e PolicyChanged) {
 		d.do(AnnounceAdded{})
 	}
 }
+
+// hasHook reports whether a hook runs for a role.
+func (p Policy) hasHook(role Role) bool { return !strings.Contains(p.Unhooked, string(role)) }
 
 // dropService anticipates the policy of a group without a service.
 func (d *decision) dropService() { d.Policy.Service, d.Policy.Fence = false, false }

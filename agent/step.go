@@ -24,6 +24,7 @@ func Step(s State, e Event, now time.Time) (State, []Action) {
 	d := decision{State: s, now: now}
 	d.note(e)
 	d.reconcile()
+	d.updateHooked()
 	d.reportRun()
 	return d.State, d.actions
 }

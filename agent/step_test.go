@@ -167,6 +167,8 @@ func (s *scenario) policy(t *testing.T, words string) {
 			*durations[name], err = time.ParseDuration(value)
 		case name == "items":
 			p.Items = strings.ReplaceAll(value, ",", " ")
+		case name == "unhooked":
+			p.Unhooked = strings.ReplaceAll(value, ",", " ")
 		case name == "priority":
 			_, err = fmt.Sscan(value, &p.Priority)
 		default:

@@ -129,3 +129,8 @@ func TestAllowUnfencedIsAChangeForAReload(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestMissingStopHookIsAWarningInAnExclusiveGroup(t *testing.T) {
+	const hooks = "hooks: {master: /bin/true, backup: /bin/true, fence: /bin/true}"
+	expectWarning(t, hooks, diag.CodeStopHookMissing, "in the state FAULT or STOP")
+}

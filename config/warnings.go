@@ -6,6 +6,7 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/services"
 )
 
 // Warnings returns the settings of this group that are valid but defeat failover or leave data unprotected. Each has
@@ -23,6 +24,10 @@ func (c *Config) Warnings() []error {
 	}
 	for _, d := range c.places.protection.found.get().secrets {
 		warnings = append(warnings, d.Err())
+	}
+	missing := services.MissingStops(c.Hooks)
+	if len(c.Hooks.States["MASTER"]) > 0 && len(missing) > 0 && services.IsExclusive(c.Fences(), c.VIPAfter, c.Services) {
+		warnings = append(warnings, diag.StopHooksMissing(missing, c.Fences()).Err())
 	}
 	return append(warnings, c.hazardWarnings()...)
 }

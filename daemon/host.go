@@ -218,7 +218,9 @@ func (h *host) runAgents(ctx context.Context, tasks *errgroup.Group) {
 	stopNamed()
 	<-released
 	h.main.service.End(false, nil)
-	h.services.Close(ctx)
+	if h.services.Close(ctx); h.isStopping() {
+		h.main.service.Dirty.Leave(ctx, func() bool { return h.stops.Load() > 2 })
+	}
 }
 
 // stop is [Session.Stop] for all groups at once.

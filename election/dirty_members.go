@@ -80,6 +80,9 @@ func (d dirtyMembers) Scope() dirty.Scope {
 			s.Hosts = append(s.Hosts, m.Name)
 		}
 	}
+	for _, id := range d.view.Voters() {
+		s.Voters = append(s.Voters, string(id))
+	}
 	for _, h := range unreleased(st) {
 		if h.ID != s.Leader {
 			s.Unreleased = append(s.Unreleased, dirty.Identity(h))

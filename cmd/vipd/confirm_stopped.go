@@ -15,12 +15,13 @@ func confirmStoppedCommand(o *options) *cobra.Command {
 fencing until that host has reported its stop or is fenced. If vipd cannot get that proof,
 give it with this command, for this host or for NODE, which may have been removed.
 
-First make sure that the service is stopped there. If vipd on that host is silent, make sure
-that the host is off or that vipd has exited, since one that only hangs can still start the
-service. A wrong confirmation can destroy data.
+If vipd runs on that host, this covers only what has failed to stop, and nothing that vipd
+sees running. vipd then stops the rest. If vipd is silent there, it covers everything: make
+sure that the host is off, or that vipd has exited and no part of the service runs or is
+mounted. A wrong confirmation can destroy data.
 
 Run it on any member. It does not affect the holder. This applies to all groups, unless -g
 names one.`,
 		Example: "  vipd confirm-stopped vm1",
-	}, (*control.Client).ConfirmStopped, "%[1]s no longer keeps the services from starting%[2]s")
+	}, (*control.Client).ConfirmStopped, "%[1]s no longer keeps the services from starting%[2]s, once vipd has stopped any other items there")
 }

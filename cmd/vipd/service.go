@@ -21,7 +21,8 @@ The command succeeds once no host is known to run the service. Run it on any mem
 	}, (*control.Client).StopService, "the service of %[1]s is stopped on all hosts; vipd service start%[2]s ends it"), o.clusterCommand(&cobra.Command{
 		Use:   "start",
 		Short: "Let the service run again",
-		Long:  `Let a host take the VIP and start the service after vipd service stop. Run it on any member.`,
+		Long: `Let a host take the VIP and start the service after vipd service stop. The command has all
+hosts probe the service again, and fails while a copy runs. Run it on any member.`,
 	}, (*control.Client).StartService, "the service of %[1]s may run again; vipd status%[2]s shows where it starts"), o.clusterCommand(&cobra.Command{
 		Use:   "unmanage",
 		Short: "Leave the service alone on this host",

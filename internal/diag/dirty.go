@@ -2,18 +2,51 @@ package diag
 
 import "strings"
 
-// CodeResourceNotStopped is the code of [ResourceNotStopped].
-const CodeResourceNotStopped Code = "resource_not_stopped"
+// The codes for a host that may run the service.
+const (
+	CodeResourceNotStopped Code = "resource_not_stopped"
+	CodeStopHookMissing    Code = "stop_hook_missing"
+)
 
 var _ = declare(
 	Entry{Code: CodeResourceNotStopped, Meaning: "a failed stop on a host keeps the other hosts from starting the service"},
+	Entry{Code: CodeStopHookMissing, Meaning: "a hook starts a service that must run once, and [no hook stops it](fencing.md#what-a-proof-covers) in some state"},
 )
+
+// NoStopHook is the failure of a stop for which the file has no hook.
+func NoStopHook(state string) string {
+	return "a hook has started the service, and none stops it in the state " + state
+}
+
+// StopHooksMissing says that the file lacks the hooks for some states. fences says that the group has fencing.
+func StopHooksMissing(states []string, fences bool) Diagnostic {
+	return Diagnostic{
+		CodeStopHookMissing, Warning, "", "no hook stops what hooks.master starts" + unproved(states, fences),
+		"add hooks." + strings.ToLower(strings.Join(states, " and hooks.")) + "; /bin/true will do if hooks.master starts nothing",
+	}
+}
+
+// StopHooksRemoved is [StopHooksMissing] for a service that a hook of an earlier file has started.
+func StopHooksRemoved(host string, states []string, fences bool) Diagnostic {
+	return Diagnostic{
+		CodeStopHookMissing, Warning, host, "a hook has started the service on " + host + ", and none stops it" + unproved(states, fences),
+		"put the hook back and reload; remove it only after `vipd pause` has stopped the service there",
+	}
+}
+
+func unproved(states []string, fences bool) string {
+	next := "no other host starts the service"
+	if fences {
+		next = "is fenced"
+	}
+	return " in the state " + strings.Join(states, " or ") + ", so the holder cannot prove its stop there, and " + next
+}
 
 // confirmation is the way out of each wait for proof.
 func confirmation(host string) string { return "`vipd confirm-stopped " + host + "`" }
 
 func stopByHand(host string) string {
-	return "stop the service there by hand, or power " + host + " off; if vipd cannot see that, run " + confirmation(host)
+	return "stop all of the service there by hand, or power " + host + " off; if vipd cannot see that, run " + confirmation(host)
 }
 
 // ResourceNotStopped says that a stop has failed on a host.
@@ -76,7 +109,7 @@ func BeingFenced(host string) string {
 }
 
 func confirmOff(host string) string {
-	return "make sure that " + host + " is off or has stopped the service, and run " + confirmation(host)
+	return "make sure that " + host + " is off or has stopped all of the service, and run " + confirmation(host)
 }
 
 // Unfenceable returns why a host could not be fenced, with the way out.

@@ -70,7 +70,8 @@ type Scope struct {
 	Bound      []string // those of them that a start would serve
 	Hosts      []string // the names of the hosts that have the group
 	Unreleased []Identity
-	Leader     string // ID
+	Voters     []string // IDs, also that of a witness in a store
+	Leader     string   // ID
 	Term       uint64
 	Detect     time.Duration
 }
@@ -83,12 +84,24 @@ type Question struct {
 	Held *string `json:"held,omitempty"`
 	// Awaits is the group for whose stop the caller waits, if there is one.
 	Awaits *string `json:"awaits,omitempty"`
+	// Age is how long ago the caller began to ask. On an unmanaged host, and with Probe on any, older probes do not count.
+	Age   time.Duration `json:"age,omitempty"`
+	Probe bool          `json:"probe,omitempty"`
+	// Leaves says that the caller shuts down, and Deserts that the quorum ends with it; see [Group.Leave].
+	Leaves  bool `json:"leaves,omitempty"`
+	Deserts bool `json:"deserts,omitempty"`
 }
 
 // Answer is a host's present knowledge of itself.
 type Answer struct {
 	Runs     []Run `json:"runs,omitempty"`
 	Unprobed []Run `json:"unprobed,omitempty"`
+	Doubted  []Run `json:"doubted,omitempty"` // no probe within [Question].Age has found them stopped
+
+	// These answer a member that leaves.
+	Leaves   bool     `json:"leaves,omitempty"`
+	Absent   []string `json:"absent,omitempty"`   // IDs, see [Peer]
+	Stopping bool     `json:"stopping,omitempty"` // the log will soon have a stop for which this host would be fenced
 }
 
 // Order says whom to fence, and why.

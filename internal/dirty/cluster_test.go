@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -43,6 +44,7 @@ type site struct {
 	outage                          time.Duration
 	elected                         time.Time
 	leader                          string
+	voters                          []string
 	needed                          string // the ID of the voter that the quorum needs
 }
 
@@ -63,6 +65,9 @@ type machine struct {
 	fenceErr                        error
 	fenceTakes                      time.Duration // unless it is cancelled
 	confirmations, questionsSent    int
+	doubted                         []string
+	probes                          []probe
+	formerID                        string
 
 	dog      watchdogtest.Kernel
 	process  *watchdogtest.Process
@@ -71,6 +76,11 @@ type machine struct {
 	held     uint64
 	noDevice bool
 	expired  []string
+}
+
+type probe struct {
+	since time.Time
+	all   bool
 }
 
 func inSite(t *testing.T, test func(s *site)) {
@@ -107,7 +117,12 @@ func (m *machine) in(name string) *Group {
 			CanFence: func() bool { return !m.noDevice }, Watchdog: func() (s watchdog.Settings) { m.with(func() { s = m.watchdog }); return s },
 			Lease:   func() (term uint64) { m.with(func() { term = m.leases[name] }); return term },
 			Expired: func(host string) { m.expired = append(m.expired, host) },
-			Confirm: func(context.Context) error { m.confirmations++; return m.confirmErr },
+			Probe: func(since time.Time, all bool) []string {
+				m.with(func() { m.probes = append(m.probes, probe{since, all}) })
+				return m.doubted
+			},
+			Runs:    func(_ context.Context, id string) bool { return !m.find(id).silent },
+			Confirm: func(context.Context) error { return m.confirm(name) },
 			Fence: func(ctx context.Context, o Order) error {
 				m.fences = append(m.fences, m.Name+">"+o.Host.Name+map[bool]string{true: " if tested"}[o.Tested])
 				wait.Sleep(ctx, m.fenceTakes)
@@ -121,7 +136,7 @@ func (m *machine) in(name string) *Group {
 
 func (s *site) find(id string) *machine {
 	all := []*machine{s.vm1, s.vm2, s.vm3}
-	return all[slices.IndexFunc(all, func(m *machine) bool { return m.ID == id })]
+	return all[slices.IndexFunc(all, func(m *machine) bool { return m.ID == id || m.formerID == id })]
 }
 
 // tell reports for a group, and has the report written.
@@ -267,7 +282,10 @@ func (m *machine) Peers() (all []Peer) {
 func (m *machine) Scope() Scope {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return Scope{Claimed: m.addresses, Bound: m.addresses, Hosts: m.hosts, Unreleased: slices.Clone(m.unreleased), Leader: m.leader, Term: 4, Detect: detect}
+	return Scope{
+		Claimed: m.addresses, Bound: m.addresses, Hosts: m.hosts, Unreleased: slices.Clone(m.unreleased),
+		Voters: m.voters, Leader: m.leader, Term: 4, Detect: detect,
+	}
 }
 
 func (m *machine) Outage() (lasted, led time.Duration) { return m.outage, time.Since(m.elected) }
@@ -293,7 +311,7 @@ func (m *machine) Ask(_ context.Context, id string, q Question) (Answer, error) 
 	if err != nil {
 		return Answer{}, err
 	}
-	return (&Group{keeper: o.keeper}).Answer(q), nil
+	return (&Group{keeper: o.keeper, members: o}).Answer(q), nil
 }
 
 func (m *machine) Reserve(_ context.Context, id string, d time.Duration) error {
@@ -332,5 +350,27 @@ func (m *machine) Acquit(_ context.Context, id string, term uint64) error {
 	}
 	m.unreleased = slices.DeleteFunc(m.unreleased, func(o Identity) bool { return o.ID == id })
 	m.find(id).stopFailure = ""
+	return nil
+}
+
+func (m *machine) inherits(group string) bool {
+	mayRun, _ := m.in(group).Inherited()
+	return mayRun
+}
+
+// confirm does what a group's agent does with a confirmation.
+func (m *machine) confirm(group string) error {
+	if m.confirmations++; m.confirmErr != nil {
+		return m.confirmErr
+	}
+	if _, r := m.in(group).want(); r.Items != nil {
+		r.Items = maps.Clone(r.Items)
+		for name, item := range r.Items {
+			if item.Failure != "" {
+				r.Items[name] = Item{State: Stopped}
+			}
+		}
+		m.in(group).Report(r)
+	}
 	return nil
 }

@@ -12,8 +12,9 @@ import (
 // ErrUnknownHost is the error of [Group.Confirm] for a host that is no member, and not on record.
 var ErrUnknownHost = errors.New("no such host")
 
-// Confirm takes an operator's word that no resource of the group runs on a host, given by name or ID; "" is this host.
-// The holder stays dirty. It reports whether anything was on record.
+// Confirm takes an operator's word about a host, given by name or ID; "" is this host. If the host is silent, that covers
+// all resources of the group. Otherwise it covers the failed stops, and what no group looks after there. It reports
+// whether anything was on record.
 func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err error) {
 	self, scope, concerns := g.keeper.log.Self(), g.members.Scope(), g.concerns()
 	records := g.keeper.Records()
@@ -25,12 +26,12 @@ func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err erro
 		changed, err = slices.ContainsFunc(g.keeper.ownRuns(), concerns), g.ConfirmHere(ctx)
 	}
 	for _, s := range g.gather(records, scope.Unreleased, Run{}, false) {
-		if s.Name != who && s.ID != who {
+		if s.Name != who && s.ID != who || s.ID == self.ID && slices.ContainsFunc(g.keeper.ownRuns(), concerns) {
 			continue
 		}
 		covers := func(r Run) bool { return concerns(r) && (r.Group != g.name || r.Left || s.ID != scope.Leader) }
 		if known = true; s.unreleased || Untag(s.peer.StopFailure) != "" || slices.ContainsFunc(s.record.Runs, covers) {
-			changed, err = true, errors.Join(err, g.confirmOther(ctx, *s, proof{id: s.ID, record: s.record, covers: covers, term: scope.Term}))
+			changed, err = true, errors.Join(err, g.confirmOther(ctx, *s, s.proof(covers, scope.Term)))
 		}
 	}
 	if !known {
@@ -39,33 +40,57 @@ func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err erro
 	return changed, err
 }
 
-// confirmOther lets a member that runs accept the confirmation itself, since it knows what it serves.
+// confirmOther writes the proof for a host, unless that knows better.
 func (g *Group) confirmOther(ctx context.Context, s suspect, p proof) error {
 	if s.peer.ID != "" {
-		asking, cancel := context.WithTimeout(ctx, cleanFlush+max(time.Second, g.members.Scope().Detect))
-		defer cancel()
-		switch err := g.members.ConfirmOn(asking, s.ID); {
-		case err == nil:
-			p.record = Record{}
-		case errors.Is(err, ErrEarlierRelease):
-			if a, _ := g.askEarlier(asking, s.ID); firstFailure(filter(a.Runs, p.covers)) != "" { // empty without an answer
-				return hint.New("vipd runs on "+s.Name+", and still tries to stop the resource", "run the command on "+s.Name)
-			}
+		if done, err := g.confirmOn(ctx, s, p); done {
+			return err
 		}
 	}
+	p.presumed = true
 	if err := g.keeper.clear(ctx, p); err != nil {
 		return err
 	}
-	return g.members.Acquit(ctx, p.id, p.term)
+	return g.acquit(ctx, p)
+}
+
+// confirmOn leaves a confirmation to the member that it is about. It is not done if that is down, or has no group to
+// which it could pass it.
+func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, err error) {
+	runs := func(r Run) bool { return !r.empty() && !r.Left && p.covers(r) }
+	there := "run the command on " + s.Name
+	a, earlier, err := g.ask(ctx, s, Question{})
+	switch {
+	case err != nil:
+		return g.cfg.Runs(ctx, s.ID), hint.New("vipd runs on "+s.Name+", and does not answer this host", there+", or power it off")
+	case earlier:
+		return slices.ContainsFunc(a.Runs, runs), hint.New("vipd runs on "+s.Name+", and still tries to stop the resource", there)
+	}
+	asking, cancel := context.WithTimeout(ctx, 2*cleanFlush+max(time.Second, g.members.Scope().Detect))
+	defer cancel()
+	if err := g.members.ConfirmOn(asking, s.ID); err != nil {
+		return slices.ContainsFunc(a.Runs, runs), err
+	}
+	if a, _, err = g.ask(ctx, s, Question{}); err != nil || slices.ContainsFunc(a.Runs, runs) {
+		return true, nil //nolint:nilerr // the holder asks it until the rest has stopped
+	}
+	return true, g.acquit(ctx, p)
 }
 
 // ConfirmHere implements [Handler].
 func (g *Group) ConfirmHere(ctx context.Context) error {
+	concerns := g.concerns()
+	runs := filter(g.keeper.answer(Question{}).Runs, func(r Run) bool { return concerns(r) && (r.Left || !r.Serves) })
 	if err := g.cfg.Confirm(ctx); err != nil {
 		return err
 	}
-	concerns := g.concerns()
-	g.keeper.change(func(o *own) { o.excuse(concerns) })
+	g.keeper.change(func(o *own) {
+		o.excuseLeft(func(r Run) bool { return concerns(r) && !o.lists(r.Items) }) // a probe decides about those
+	})
+	if len(runs) > 0 && !slices.ContainsFunc(runs, func(r Run) bool { return r.Left || r.Failure != "" }) {
+		return hint.New("no stop has failed on "+g.keeper.log.Self().Name+", and vipd has yet to see the service stop there",
+			"wait for that, or stop it there by hand")
+	}
 	ctx, cancel := context.WithTimeout(ctx, cleanFlush)
 	defer cancel()
 	_ = g.keeper.flush(ctx) // it goes on in the background, and this host's answers count meanwhile

@@ -15,11 +15,16 @@ type expiry struct {
 	due time.Time
 }
 
-// recordedInTenure reports whether a member has written its record under its watchdog, and has not held since. It may have
-// started without one in a later term: after a downgrade, or while the cluster's leader ran an earlier release.
+// recordedInTenure reports whether a member has written its record with fencing, and has not held since. It may have
+// started without a record in a later term: after a downgrade, or while the cluster's leader ran an earlier release.
 func (s suspect) recordedInTenure(group string) bool {
 	term, watched := s.record.Tenures[group]
 	return s.peer.ID != "" && watched && (!s.unreleased || s.peer.Held != 0 && term >= s.peer.Held)
+}
+
+// stoppedInTenure reports whether a holder has recorded its stop, and only its release is missing.
+func (s suspect) stoppedInTenure(group string) bool {
+	return s.unreleased && len(s.runs) == 0 && s.recordedInTenure(group)
 }
 
 // timeout returns the timeout of the watchdog that ends all runs of s without the lease of a group; 0 if there is none.
@@ -34,15 +39,17 @@ func (s suspect) timeout(group string) (longest time.Duration) {
 }
 
 // watch begins or continues the wait for each suspect with a watchdog. The list must come from the leader's log. A holder
-// that has recorded its stop and not its release is acquitted, since no watchdog runs there any more.
+// that has recorded its stop and not its release is acquitted.
 func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
 	term, expiries := g.cfg.Lease(), make(map[string]expiry)
 	for _, s := range list {
-		if s.unreleased && len(s.runs) == 0 && s.recordedInTenure(g.name) && g.members.Acquit(ctx, s.ID, term) == nil {
+		if s.stoppedInTenure(g.name) {
+			_ = g.acquit(ctx, s.proof(nil, g.members.Scope().Term)) // otherwise the next holder reads the same
 			s.unreleased = false
 		} else if timeout := s.timeout(g.name); timeout > 0 && term != 0 {
-			covers := func(r Run) bool { return r.blocks(want) }
-			expiries[s.ID] = expiry{proof{id: s.ID, record: s.record, covers: covers, term: term, exact: true}, time.Now().Add(watchdog.Wait(timeout))}
+			p := s.proof(func(r Run) bool { return r.blocks(want) }, term)
+			p.exact, p.presumed = true, true
+			expiries[s.ID] = expiry{p, time.Now().Add(watchdog.Wait(timeout))}
 		}
 	}
 	g.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -28,8 +29,13 @@ type Config struct {
 	Expired func(host string)
 	// StopTime returns how long the service may take to stop.
 	StopTime func() time.Duration
-	// Confirm makes the failed stops on this host count as done.
+	// Confirm makes the failed stops on this host count as done. It fails for an item that is seen running.
 	Confirm func(context.Context) error
+	// Probe returns the items that no probe has found stopped since a time, and has them probed. Unless all is set, it
+	// does so only for those that an operator may have started. It does not block.
+	Probe func(since time.Time, all bool) []string
+	// Runs reports whether the cluster's leader hears a member.
+	Runs func(ctx context.Context, id string) bool
 	// Readiness fetches the report of a member, by group.
 	Readiness func(ctx context.Context, id string) (map[string]Unstopped, error)
 }
@@ -74,8 +80,8 @@ func (g *Group) Mark(ctx context.Context) error {
 	return nil
 }
 
-// errOldPromise keeps a host from starting under a record that says something else about its watchdog.
-var errOldPromise = hint.New("the cluster's leader runs an earlier version of vipd, and cannot record this host's watchdog", "install the same version on all hosts")
+// errOldPromise keeps a host from starting under a record that says it has stopped, or that has another watchdog.
+var errOldPromise = hint.New("the cluster's leader runs an earlier version of vipd, and cannot record this host's start", "install the same version on all hosts")
 
 // publish arms the watchdog, if the group has one, and writes the last report to the log.
 func (g *Group) publish(ctx context.Context) ([]Record, error) {
@@ -84,7 +90,9 @@ func (g *Group) publish(ctx context.Context) ([]Record, error) {
 	}
 	all, err := g.keeper.sync(ctx)
 	if errors.Is(err, ErrEarlierRelease) && g.keeper.outdated() {
-		if term, watched := g.keeper.ownIn(g.keeper.Records()).Tenures[g.name]; watched && term == g.cfg.Lease() {
+		r := g.keeper.ownIn(g.keeper.Records())
+		fenceable := slices.ContainsFunc(r.Runs, func(run Run) bool { return run.Group == g.name && run.Watchdog == 0 })
+		if term, watched := r.Tenures[g.name]; watched && term == g.cfg.Lease() && !fenceable {
 			return nil, errOldPromise
 		}
 	}
@@ -95,7 +103,12 @@ func (g *Group) publish(ctx context.Context) ([]Record, error) {
 func (g *Group) End() { g.keeper.change(func(o *own) { o.end(g.name) }) }
 
 // Answer implements [Handler].
-func (g *Group) Answer(q Question) Answer { return g.keeper.answer(q) }
+func (g *Group) Answer(q Question) Answer {
+	if q.Leaves {
+		return g.answerLeaver(q)
+	}
+	return g.keeper.answer(q)
+}
 
 // want returns what this host would start, and the report from which that follows.
 func (g *Group) want() (Run, Report) {
@@ -110,11 +123,27 @@ func (g *Group) want() (Run, Report) {
 	return Run{Group: g.name, Service: true, Addresses: s.Bound, Items: r.Listed, Hosts: union(hosts, s.Hosts)}, r
 }
 
-// Inherited reports whether the group's service may run on this host from before its agent began.
-func (g *Group) Inherited() bool {
+// Inherited reports whether the group's service may run on this host from before its agent began, and whether a hook has
+// started it.
+func (g *Group) Inherited() (mayRun, hooked bool) {
 	g.keeper.mu.Lock()
 	defer g.keeper.mu.Unlock()
-	return slices.ContainsFunc(g.keeper.own.left, func(r Run) bool { return r.Service && r.Group == g.name })
+	runs := filter(g.keeper.own.left, func(r Run) bool { return r.Service && r.Group == g.name })
+	return len(runs) > 0, slices.ContainsFunc(runs, Run.hooked)
+}
+
+// TakeReset returns the group's items after whose failed stop the watchdog has reset this host, each only once.
+func (g *Group) TakeReset() (items []string) {
+	g.keeper.mu.Lock()
+	defer g.keeper.mu.Unlock()
+	o := &g.keeper.own
+	if p := o.parts[g.name]; p != nil {
+		items = filter(p.Listed, func(name string) bool { return o.reset[name] })
+	}
+	for _, name := range items {
+		delete(o.reset, name)
+	}
+	return items
 }
 
 // Awaited reports whether another host waits for the stop of what the group runs on this one.
@@ -135,8 +164,13 @@ func (g *Group) Suspects() bool {
 func (g *Group) Failures() (hosts []Host) {
 	concerns, self := g.concerns(), g.keeper.log.Self()
 	for _, r := range append(filter(g.keeper.Records(), func(r Record) bool { return !self.owns(r) }), Record{Writer: self, Runs: g.keeper.ownRuns()}) {
-		if failure := firstFailure(filter(r.Runs, concerns)); failure != "" {
-			hosts = append(hosts, Host{Identity: Identity{r.ID, r.Name, r.Address}, Finding: Failed, Failure: failure})
+		var items []string
+		runs := filter(r.Runs, concerns)
+		for _, run := range runs {
+			items = union(items, run.Items)
+		}
+		if failure := firstFailure(runs); failure != "" {
+			hosts = append(hosts, Host{Identity: Identity{r.ID, r.Name, r.Address}, Finding: Failed, Failure: failure, Items: strings.Join(items, ", ")})
 		}
 	}
 	return hosts

@@ -215,9 +215,9 @@ func (k *Keeper) reviewGuards(armed watchdog.Settings) (needed []string, setting
 		if wanted != armed && slices.ContainsFunc(guarded, func(r Run) bool { return r.Group == group }) {
 			releasing[group] = true
 		}
-		if wanted.Device == "" {
+		if wanted.Device == "" && !p.Fenced {
 			delete(k.own.tenures, group) // its starts need not be on record any more
-		} else if p.watchdog == 0 && p.needsGuard(group) && (needed == nil || wanted == settings) {
+		} else if wanted.Device != "" && p.watchdog == 0 && p.needsGuard(group) && (needed == nil || wanted == settings) {
 			needed, settings = append(needed, group), wanted
 		}
 	}

@@ -166,7 +166,7 @@ func TestHolderThatRecordedItsStopNeedsNoWatchdog(t *testing.T) {
 		s.vm1.tell("", clean())
 		s.takeOver()
 		s.vm2.acquitErr = errDown
-		s.vm2.finds("", marked(), "vm1 silent")
+		s.vm2.finds("", marked(), "")
 		s.vm2.acquitErr = nil
 		s.vm2.finds("", marked(), "")
 		before := s.acquittals
@@ -237,7 +237,7 @@ func TestRebootEndsAGuard(t *testing.T) {
 		s.vm1.dog.PowerOff()
 		s.vm1.start("second")
 		s.vm1.tell("", unprobed())
-		if r := s.vm1.Records()[0]; len(r.Runs) != 1 || r.Runs[0].Watchdog != 0 || len(r.Tenures) > 0 {
+		if r := s.vm1.Records()[0]; len(r.Runs) != 0 || r.Tenures[""] != 3 {
 			s.t.Errorf("the log has %+v", r)
 		}
 	})
@@ -247,7 +247,7 @@ func TestRebootClearsAGuardedItemThatHasLeftTheFile(t *testing.T) {
 	for _, c := range []struct {
 		boot, group string
 		left        bool
-	}{{"second", "", false}, {"first", "", true}, {"second", "db", true}} {
+	}{{"second", "", false}, {"first", "", true}, {"second", "db", false}} {
 		withWatchdogs(t, func(s *site, freeze func()) {
 			if freeze(); c.boot != "first" {
 				s.vm1.dog.PowerOff()

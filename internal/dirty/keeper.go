@@ -36,6 +36,9 @@ type Keeper struct {
 	attempted uint64   // the highest Number that this process has sent
 
 	endedClean string // the log's note may not be on the disk yet
+
+	leaving  bool      // see [Group.Leave]
+	deserted time.Time // when a leaving member has last said that the quorum ends with it
 }
 
 // NewKeeper returns the keeper of a host. boot identifies its present boot, and may be empty.
@@ -215,7 +218,13 @@ func (k *Keeper) next(r Record) *Record {
 	}
 	self := k.log.Self()
 	self.Boot, self.Process = k.boot, k.process
-	return &Record{Key: r.Key, Number: r.Number + 1, Report: r.Number + 1, Writer: self, Runs: runs, Tenures: maps.Clone(k.own.tenures)}
+	if r.ID != self.ID {
+		r.Former = r.ID
+	}
+	return &Record{
+		Key: r.Key, Number: r.Number + 1, Report: r.Number + 1, Writer: self, Former: r.Former,
+		Runs: runs, Tenures: maps.Clone(k.own.tenures),
+	}
 }
 
 // follow applies a version of the own record that is no earlier than this process: it inherits what an earlier process
@@ -228,16 +237,33 @@ func (k *Keeper) follow(r Record) {
 	k.basis = r
 	switch {
 	case r.Report == before.Report:
-		k.own.excuse(func(run Run) bool {
+		proved := func(run Run) bool {
 			return slices.ContainsFunc(before.Runs, run.sameTenure) && !slices.ContainsFunc(r.Runs, run.sameTenure)
-		})
-	case r.Process != k.process && r.Process != cmp.Or(k.endedClean, k.log.EndedClean()):
-		rebooted := r.Boot != k.boot && r.Boot != "" && k.boot != ""
-		if rebooted {
-			k.own.lapse(r.Runs)
 		}
-		k.own.inherit(unguarded(r.Runs), rebooted)
+		if r.Presumed > before.Number {
+			k.own.excuseLeft(proved)
+		} else {
+			k.own.excuse(proved)
+		}
+	case r.Process != k.process:
+		k.inherit(r)
 	}
+}
+
+// inherit takes over the record of an earlier process. The caller holds k.mu.
+func (k *Keeper) inherit(r Record) {
+	for group, term := range r.Tenures {
+		k.own.tenures[group] = cmp.Or(k.own.tenures[group], term)
+	}
+	k.guard.due.Send() // it drops those of the groups without fencing
+	if r.Process == cmp.Or(k.endedClean, k.log.EndedClean()) {
+		return
+	}
+	rebooted := r.Boot != k.boot && r.Boot != "" && k.boot != ""
+	if rebooted {
+		r.Runs = k.own.lapse(r.Runs)
+	}
+	k.own.inherit(unguarded(r.Runs), rebooted)
 }
 
 // unguarded returns runs without their timeouts. Only this host's note says what its watchdog is armed for.
@@ -293,6 +319,9 @@ func (k *Keeper) clear(ctx context.Context, p proof) error {
 			return errContended
 		}
 		r.Number, r.Runs = r.Number+1, filter(r.Runs, func(run Run) bool { return !proved(run) })
+		if p.presumed {
+			r.Presumed = r.Number
+		}
 		all, err := k.log.Write(ctx, &r)
 		if err != nil {
 			return err
@@ -311,6 +340,7 @@ func (k *Keeper) clear(ctx context.Context, p proof) error {
 
 // answer says what may run on this host.
 func (k *Keeper) answer(q Question) (a Answer) {
+	a.Doubted = k.doubted(q) // first, so that what a probe finds meanwhile is in one of the lists
 	k.change(func(o *own) {
 		if k.seen = newest(k.seen, q.Own); k.log.Self().owns(q.Yours) {
 			k.follow(q.Yours)
@@ -321,7 +351,23 @@ func (k *Keeper) answer(q Question) (a Answer) {
 		if q.Awaits != nil {
 			o.await(*q.Awaits)
 		}
-		a = Answer{o.runs(true), o.unprobed()}
+		a.Runs, a.Unprobed = o.runs(true), o.unprobed()
 	})
 	return a
+}
+
+// doubted has the items probed again for which the question needs a newer result, and returns them.
+func (k *Keeper) doubted(q Question) (all []Run) {
+	if q.Age == 0 {
+		return nil
+	}
+	since := time.Now().Add(-q.Age)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, group := range slices.Sorted(maps.Keys(k.own.parts)) {
+		if items := k.groups[group].cfg.Probe(since, q.Probe); items != nil {
+			all = append(all, Run{Group: group, Items: items, Hosts: k.own.parts[group].hosts})
+		}
+	}
+	return all
 }

@@ -20,8 +20,9 @@ func (m *machine) inLog(group, want string) {
 
 func TestRecordKeepsItsStoredForm(t *testing.T) {
 	const stored = `{"key":"k","number":3,"report":2,"id":"i","name":"vm1","address":"a:1","machine":"m","boot":"b","version":"v","process":"p",` +
-		`"runs":[{"group":"db","term":7,"service":true,"addresses":["192.0.2.1"],"items":["disk"],"hosts":["vm1"],"failure":"busy","left":true,"watchdog":5}],"tenures":{"db":7}}`
-	want := Record{"k", 3, 2, Writer{"i", "vm1", "a:1", "m", "b", "v", "p"}, []Run{{"db", 7, true, []string{"192.0.2.1"}, []string{"disk"}, []string{"vm1"}, "busy", true, false, 5}}, map[string]uint64{"db": 7}}
+		`"runs":[{"group":"db","term":7,"service":true,"addresses":["192.0.2.1"],"items":["disk"],"hosts":["vm1"],"failure":"busy","left":true,"watchdog":5}],"tenures":{"db":7},` +
+		`"presumed":3,"former":"f"}`
+	want := Record{"k", 3, 2, Writer{"i", "vm1", "a:1", "m", "b", "v", "p"}, []Run{{"db", 7, true, []string{"192.0.2.1"}, []string{"disk"}, []string{"vm1"}, "busy", true, false, 5}}, map[string]uint64{"db": 7}, 3, "f"}
 	var got Record
 	if err := json.Unmarshal([]byte(stored), &got); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
@@ -96,7 +97,7 @@ func TestHostAnswersForItsEarlierProcessWithoutALeader(t *testing.T) {
 		s.vm1.tell("old", hooksOnly(serving()))
 		s.vm1.start("first")
 		s.vm2.finds("new", marked(), "vm1 stopping")
-		if !s.vm1.in("old").Inherited() || s.vm1.in("new").Inherited() {
+		if !s.vm1.inherits("old") || s.vm1.inherits("new") {
 			t.Error("only the old group has inherited the service")
 		}
 	})
@@ -330,7 +331,7 @@ func TestHolderWithoutAReleaseInheritsThatGroup(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.unreleased = []Identity{s.vm1.identity()}
 		s.vm2.finds("db", marked(), "vm1 stopping")
-		if !s.vm1.in("db").Inherited() || len(s.vm1.keeper.Records()) != 1 {
+		if !s.vm1.inherits("db") || len(s.vm1.keeper.Records()) != 1 {
 			t.Errorf("it has not inherited the service, or has the records %+v", s.vm1.keeper.Records())
 		}
 	})

@@ -20,6 +20,10 @@ type Report struct {
 	Serves bool // it has the lease, and is not giving it up
 	// Exclusive says that the log has all that may run. Otherwise it has only failed stops.
 	Exclusive bool
+	Fenced    bool // the group has fencing
+	Lingers   bool // it keeps the service running for a while without a quorum
+	Hooked    bool // a hook starts the service that may run
+	Verified  bool // a hook has stopped the service since the agent began
 }
 
 // part is the state of one group on this host.
@@ -29,15 +33,19 @@ type part struct {
 	seen             map[string]time.Time // when each of hosts last had the group
 	recorded         bool                 // what runs is for the log, even if the group is no longer exclusive
 	inherited        string               // the failure of an earlier report, or of a left run that the group has taken over
-	excused          bool                 // somebody else has given proof for what runs
+	excused          bool                 // this host was fenced for what runs, and has stayed on
 	awaited          bool                 // another host waits for the stop of what runs
 
 	watchdog time.Duration // see [Run]
+	markedAt time.Time     // when Marked last became true
 }
 
 // running returns what the agent says may run.
 func (p *part) running(group string) Run {
 	r := Run{Group: group, Term: p.Term, Service: p.Service == MayRun, Addresses: p.addresses, Hosts: p.hosts, Failure: p.Failure, Watchdog: p.watchdog}
+	if p.Hooked {
+		r.Addresses = append(slices.Clone(r.Addresses), hookMark)
+	}
 	for _, name := range slices.Sorted(maps.Keys(p.Items)) {
 		if item := p.Items[name]; item.State == MayRun {
 			r.Items, r.Failure = append(r.Items, name), cmp.Or(r.Failure, item.Failure)
@@ -67,19 +75,16 @@ func (p *part) needsGuard(group string) bool {
 type own struct {
 	parts   map[string]*part
 	left    []Run           // what no agent reports on: of an ended group, a moved item, or an earlier process
-	stopped map[string]bool // the items, and by serviceOf the services, whose earlier runs are over
+	stopped map[string]bool // the items, and by [Run.serviceKey] the services, whose earlier runs are over
 
-	lapsed    map[string]bool   // the items that were guarded under an earlier boot
+	reset     map[string]bool   // the items after whose failed stop the watchdog has reset this host
 	releasing map[string]bool   // the groups whose guards the log must lose
 	tenures   map[string]uint64 // see [Record]
 }
 
 func newOwn() own {
-	return own{parts: make(map[string]*part), stopped: make(map[string]bool), lapsed: make(map[string]bool), tenures: make(map[string]uint64)}
+	return own{parts: make(map[string]*part), stopped: make(map[string]bool), reset: make(map[string]bool), tenures: make(map[string]uint64)}
 }
-
-// serviceOf returns a key that no item has.
-func serviceOf(group string) string { return "/" + group }
 
 // update applies an agent's report.
 func (o *own) update(group string, r Report) {
@@ -91,6 +96,9 @@ func (o *own) update(group string, r Report) {
 	o.leave(group, r)
 	if !p.recorded { // only the failure keeps the run on record, and the earlier items stop after the failed one
 		p.inherited = p.running(group).Failure
+	}
+	if r.Marked && !p.Marked {
+		p.markedAt = time.Now()
 	}
 	p.Report = r
 	if idle := p.running(group).empty(); idle || r.Marked {
@@ -142,14 +150,12 @@ func (o *own) end(group string) {
 func (o *own) settle() {
 	for group, p := range o.parts {
 		o.stopped[serviceOf(group)] = o.stopped[serviceOf(group)] || p.Service == Stopped
+		o.stopped[hookOf(group)] = o.stopped[hookOf(group)] || p.Verified
 		for name, item := range p.Items {
 			o.stopped[name] = o.stopped[name] || item.State == Stopped
 		}
 		for i := range o.left {
 			p.takeOver(group, &o.left[i])
-			if r := &o.left[i]; r.Group == group { // nothing will probe an item that has left the file
-				r.Items = filter(r.Items, func(name string) bool { return !o.lapsed[name] || slices.Contains(p.Listed, name) })
-			}
 		}
 	}
 	o.left = filter(o.left, func(r Run) bool { return !r.empty() })
@@ -163,7 +169,9 @@ func (p *part) takeOver(group string, r *Run) {
 		return
 	}
 	runs := false
-	if renamed := p.Marked && p.Service == MayRun && overlap(r.Addresses, p.addresses); r.Service && (renamed || r.Group == group && p.Service != Unknown) {
+	renamed := p.Marked && p.Service == MayRun && overlap(r.Addresses, p.addresses)
+	knowsHook := !r.hooked() || p.Verified && r.Group == group || p.Hooked && p.Service == MayRun
+	if r.Service && knowsHook && (renamed || r.Group == group && p.Service != Unknown) {
 		r.Service, runs = false, p.Service == MayRun
 	}
 	r.Items = filter(r.Items, func(name string) bool {
@@ -178,23 +186,28 @@ func (p *part) takeOver(group string, r *Run) {
 	}
 }
 
-// lapse records that the host has booted since it had these runs. For the guarded ones that proves as much as a reset.
-func (o *own) lapse(runs []Run) {
-	for _, r := range runs {
-		for _, name := range r.Items {
-			o.lapsed[name] = r.Watchdog > 0
+// lapse returns the runs of an earlier boot that are left. For a guarded run, the boot proves as much as a reset.
+func (o *own) lapse(runs []Run) []Run {
+	runs = slices.Clone(runs)
+	for i, r := range runs {
+		if r.Watchdog > 0 {
+			for _, name := range r.Items {
+				o.reset[name] = r.Failure != ""
+			}
+			runs[i].Items = nil
 		}
 	}
+	return runs
 }
 
 // inherit adds what an earlier process has left. After a new boot, only the items remain until they are probed.
 func (o *own) inherit(runs []Run, rebooted bool) {
 	for _, r := range runs {
-		key := serviceOf(r.Group)
+		key := r.serviceKey()
 		if rebooted {
-			o.stopped[key], r.Failure = true, ""
+			o.stopped[key], o.stopped[serviceOf(r.Group)], r.Failure = true, true, ""
 		}
-		known := slices.ContainsFunc(o.left, func(l Run) bool { return l.Service && l.Group == r.Group })
+		known := slices.ContainsFunc(o.left, func(l Run) bool { return l.Service && l.serviceKey() == key })
 		r.Left, r.Service = true, r.Service && !known && !o.stopped[key]
 		r.Items = filter(r.Items, func(name string) bool {
 			return !o.stopped[name] && !slices.ContainsFunc(o.left, func(l Run) bool { return l.Group == r.Group && slices.Contains(l.Items, name) })
@@ -204,18 +217,30 @@ func (o *own) inherit(runs []Run, rebooted bool) {
 	o.settle()
 }
 
-// excuse accepts somebody else's proof for some runs. It does not count for a group whose lease this host has.
+// excuse accepts a fence for some runs. It does not count for a group whose lease this host has.
 func (o *own) excuse(proved func(Run) bool) {
 	for group, p := range o.parts {
 		if r := p.running(group); !r.empty() && !p.Serves && proved(r) {
 			p.excused = true
 		}
 	}
+	o.excuseLeft(proved)
+}
+
+// excuseLeft accepts any proof for those runs about which this host knows nothing better.
+func (o *own) excuseLeft(proved func(Run) bool) {
 	o.left = filter(o.left, func(r Run) bool {
 		gone := proved(r)
-		o.stopped[serviceOf(r.Group)] = o.stopped[serviceOf(r.Group)] || gone && r.Service
+		for _, key := range []string{serviceOf(r.Group), r.serviceKey()} {
+			o.stopped[key] = o.stopped[key] || gone && r.Service
+		}
 		return !gone
 	})
+}
+
+// lists reports whether a group has one of the items in its file.
+func (o *own) lists(items []string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(o.parts)), func(p *part) bool { return overlap(p.Listed, items) })
 }
 
 // runs returns what the log must have. With live, it says which groups serve, and leaves out nothing.
@@ -260,10 +285,10 @@ func (o *own) liftReleased() {
 	o.releasing = nil
 }
 
-// noteTenures remembers the terms of the guarded runs.
+// noteTenures remembers the terms of the runs with fencing.
 func (o *own) noteTenures(runs []Run) {
 	for _, r := range runs {
-		if r.Watchdog > 0 {
+		if p := o.parts[r.Group]; r.Watchdog > 0 || p != nil && p.Fenced && !r.Left {
 			o.tenures[r.Group] = cmp.Or(r.Term, o.tenures[r.Group]) // a new process has had no lease yet
 		}
 	}

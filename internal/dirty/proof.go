@@ -18,13 +18,31 @@ type proof struct {
 	covers func(Run) bool
 	term   uint64 // the group's term at that time
 	exact  bool   // it is void if the host has written since
+
+	former   string // see [suspect]
+	presumed bool   // see [Record]
+}
+
+// proof returns the proof that s is clean for what covers selects.
+func (s suspect) proof(covers func(Run) bool, term uint64) proof {
+	return proof{id: s.ID, former: s.former, record: s.record, covers: covers, term: term}
+}
+
+// acquit removes a host from the group's unreleased holders.
+func (g *Group) acquit(ctx context.Context, p proof) error {
+	if p.former != "" {
+		if err := g.members.Acquit(ctx, p.former, p.term); err != nil {
+			return err
+		}
+	}
+	return g.members.Acquit(ctx, p.id, p.term)
 }
 
 // remember keeps what a fence of each suspect would prove.
 func (g *Group) remember(list []*suspect, want Run) {
 	surveyed, term := make(map[string]proof), g.members.Scope().Term
 	for _, s := range list {
-		surveyed[s.ID] = proof{id: s.ID, record: s.record, covers: func(r Run) bool { return r.blocks(want) }, term: term}
+		surveyed[s.ID] = s.proof(func(r Run) bool { return r.blocks(want) }, term)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -76,7 +94,7 @@ func (g *Group) recordProofs(ctx context.Context) error {
 
 // record writes a proof to the cluster's log and to the group's. A leader of an earlier release takes none.
 func (g *Group) record(ctx context.Context, p proof) error {
-	for _, err := range []error{g.keeper.clear(ctx, p), g.members.Acquit(ctx, p.id, p.term)} {
+	for _, err := range []error{g.keeper.clear(ctx, p), g.acquit(ctx, p)} {
 		if err != nil && !errors.Is(err, ErrEarlierRelease) {
 			return err
 		}
@@ -125,7 +143,9 @@ func (g *Group) Fence(ctx context.Context, o Order) error {
 func (g *Group) onRecord(id string) bool {
 	want, _ := g.want()
 	suspects := g.gather(g.keeper.Records(), g.members.Scope().Unreleased, want, true)
-	return slices.ContainsFunc(suspects, func(s *suspect) bool { return s.ID == id && s.onRecord() })
+	return slices.ContainsFunc(suspects, func(s *suspect) bool {
+		return s.ID == id && s.onRecord() && !s.stoppedInTenure(g.name)
+	})
 }
 
 // fenceByAny tries this host, and then each of the others.

@@ -16,8 +16,12 @@ type Record struct {
 	Report uint64 `json:"report"` // the Number of the host's own last write; later writes are proofs
 	Writer
 	Runs []Run `json:"runs,omitempty"`
-	// Tenures has, by group, the last term in which the host has guarded a run with its watchdog.
+	// Tenures has, for each group with fencing, the last term in which the host has recorded a run.
 	Tenures map[string]uint64 `json:"tenures,omitempty"`
+	// Presumed is the Number of the last proof that the host may know to be wrong: a confirmation, or an expired watchdog.
+	Presumed uint64 `json:"presumed,omitempty"`
+	// Former is the member ID that the machine had before it joined again.
+	Former string `json:"former,omitempty"`
 }
 
 // Writer identifies the daemon that has written a record.
@@ -61,6 +65,24 @@ type Run struct {
 
 // The limits of a [Run], so that the records of all hosts fit into one call.
 const maxAddresses, maxFailure = 16, 300
+
+// hookMark is among the Addresses of a run whose service a hook has started, so that only a hook can stop it. A field
+// of its own would be dropped by a leader of an earlier release.
+const hookMark = "hook"
+
+func (r Run) hooked() bool { return slices.Contains(r.Addresses, hookMark) }
+
+// serviceKey returns a name for the run's service that no item has.
+func (r Run) serviceKey() string {
+	if r.hooked() {
+		return hookOf(r.Group)
+	}
+	return serviceOf(r.Group)
+}
+
+func serviceOf(group string) string { return "/" + group }
+
+func hookOf(group string) string { return "//" + group }
 
 func (r Run) empty() bool { return !r.Service && len(r.Items) == 0 }
 

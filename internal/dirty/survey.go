@@ -32,6 +32,7 @@ type Host struct {
 	Identity
 	Finding Finding
 	Failure string // its last reported failed stop
+	Items   string // all that may run there, for operators; only from [Group.Failures]
 	// Limit is how long a host that is Mute, Stopping or Unverified may take. For one that is Serving it is its head
 	// start, in case it only waits for this host. For one that is Resetting it is the rest of the wait.
 	Limit time.Duration
@@ -53,6 +54,7 @@ type suspect struct {
 	record     Record // as read
 	runs       []Run  // those of the record that count
 	unreleased bool   // the group's log has it as a holder without a release
+	former     string // the ID under which that log has it, if the machine has joined again since
 }
 
 // failure returns the failed stop that is on record.
@@ -71,19 +73,28 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 		}
 		return list[i]
 	}
+	self := g.keeper.log.Self()
 	for _, id := range unreleased {
-		of(id).unreleased = true
+		if i := slices.IndexFunc(records, func(r Record) bool { return r.Former == id.ID }); i < 0 {
+			of(id).unreleased = true
+		} else if r := records[i]; !self.owns(r) {
+			s := of(Identity{r.ID, r.Name, r.Address})
+			s.unreleased, s.former = true, id.ID
+		}
 	}
 	for _, p := range g.members.Peers() {
 		of(p.Identity).peer = p
 	}
 	for _, r := range filter(records, func(r Record) bool {
-		watched := len(r.Tenures) > 0 && slices.ContainsFunc(unreleased, func(id Identity) bool { return id.ID == r.ID })
-		return (len(r.Runs) > 0 || watched) && !g.keeper.log.Self().owns(r)
+		held := slices.ContainsFunc(list, func(s *suspect) bool { return s.ID == r.ID && s.unreleased })
+		return (len(r.Runs) > 0 || held) && !self.owns(r)
 	}) {
 		s := of(Identity{r.ID, r.Name, r.Address})
-		current := s.peer.Version == "" || s.peer.Version == r.Version // after a downgrade, nobody keeps the record up to date
-		s.record, s.runs = r, filter(r.Runs, func(run Run) bool { return run.blocks(want) && (all && current || run.Failure != "") })
+		s.record, s.runs = r, filter(r.Runs, func(run Run) bool {
+			// An earlier release keeps no record. Once it has held, the group's log says whether it has stopped.
+			superseded := s.peer.Version != r.Version && run.Group == g.name && s.peer.Held > run.Term
+			return run.blocks(want) && (all && !superseded || run.Failure != "")
+		})
 	}
 	return list
 }
@@ -118,10 +129,10 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	list = slices.DeleteFunc(list, func(s *suspect) bool {
 		return !s.onRecord() && (s.peer.ID == "" || s.peer.Absent || !report.Exclusive || !hasOCF(report.Items))
 	})
-	found := make([]*Host, len(list))
+	found, since := make([]*Host, len(list)), g.markedAt()
 	var asking sync.WaitGroup
 	for i, s := range list {
-		asking.Go(func() { found[i] = g.examine(ctx, *s, want) })
+		asking.Go(func() { found[i] = g.examine(ctx, *s, want, since, false) })
 	}
 	asking.Wait()
 	g.remember(list, want)
@@ -136,29 +147,49 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 }
 
 // Running returns the hosts, this one included, on which a resource of the group may run. Unlike [Group.Survey] it needs
-// no lease, and asks every member that has the group.
-func (g *Group) Running(ctx context.Context) (hosts []Host, err error) {
+// no lease, and asks every member that has the group. A host is Unverified until it has probed after since.
+func (g *Group) Running(ctx context.Context, since time.Time) (hosts []Host, err error) {
 	records, err := g.keeper.log.Write(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
 	want, _ := g.want()
 	self := g.keeper.log.Self()
-	if runs := filter(g.keeper.answer(Question{}).Runs, func(r Run) bool { return r.blocks(want) }); len(runs) > 0 {
-		h := Host{Identity: Identity{self.ID, self.Name, self.Address}, Finding: Stopping, Failure: firstFailure(runs)}
-		if hosts = append(hosts, h); h.Failure != "" {
-			hosts[0].Finding = Failed
-		}
+	own, blocks := g.keeper.answer(Question{Age: age(since), Probe: true}), func(r Run) bool { return r.blocks(want) }
+	runs := filter(own.Runs, blocks)
+	switch h := (Host{Identity: Identity{self.ID, self.Name, self.Address}, Failure: firstFailure(runs)}); {
+	case h.Failure != "":
+		h.Finding = Failed
+		hosts = append(hosts, h)
+	case len(runs) > 0:
+		h.Finding = Stopping
+		hosts = append(hosts, h)
+	case slices.ContainsFunc(own.Doubted, blocks):
+		h.Finding = Unverified
+		hosts = append(hosts, h)
 	}
 	for _, s := range g.gather(records, nil, want, true) {
 		if !s.onRecord() && !s.peer.Candidate {
 			continue
 		}
-		if h := g.examine(ctx, *s, want); h != nil {
+		if h := g.examine(ctx, *s, want, since, true); h != nil {
 			hosts = append(hosts, *h)
 		}
 	}
 	return hosts, context.Cause(ctx)
+}
+
+// age returns the [Question].Age for a time, which is never 0.
+func age(since time.Time) time.Duration { return max(time.Since(since), 1) }
+
+// markedAt returns since when this host has wanted to start.
+func (g *Group) markedAt() time.Time {
+	g.keeper.mu.Lock()
+	defer g.keeper.mu.Unlock()
+	if p := g.keeper.own.parts[g.name]; p != nil {
+		return p.markedAt
+	}
+	return time.Time{}
 }
 
 // examineSelf returns this host while another of its groups still has an item of want. That group would stop the item
@@ -184,14 +215,14 @@ func hasOCF(items map[string]Item) bool {
 	return false
 }
 
-// examine asks one host. It returns nil if that is clean.
-func (g *Group) examine(ctx context.Context, s suspect, want Run) *Host {
+// examine asks one host. It returns nil if that is clean. For since and probe, see [Question].Age.
+func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Time, probe bool) *Host {
 	scope := g.members.Scope()
 	h := &Host{Identity: s.Identity, Failure: s.failure(), Limit: muteLimit + scope.Detect}
 	if s.peer.ID == "" {
 		return h
 	}
-	answer, earlier, err := g.ask(ctx, s, scope.Detect)
+	answer, earlier, err := g.ask(ctx, s, Question{Age: age(since), Probe: probe})
 	if err != nil {
 		return g.unanswered(s, h)
 	}
@@ -202,6 +233,7 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run) *Host {
 	} else if slices.ContainsFunc(answer.Runs, func(r Run) bool { return r.Group == g.name }) { // it can't while the group is down there
 		h.Failure = firstFailure(s.runs)
 	}
+	doubted := slices.ContainsFunc(answer.Doubted, blocks)
 	serving := filter(runs, func(r Run) bool { return r.Serves && r.Group != g.name })
 	switch h.Failure = cmp.Or(firstFailure(runs), h.Failure); {
 	case len(serving) > 0:
@@ -212,13 +244,13 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run) *Host {
 		h.Finding = Failed
 	case earlier && s.unreleased:
 		h.Finding = Earlier
-	case len(runs) > 0, s.unreleased && slices.ContainsFunc(answer.Unprobed, blocks):
+	case len(runs) > 0, s.unreleased && slices.ContainsFunc(answer.Unprobed, blocks), doubted && !probe:
 		h.Finding, h.Limit = Stopping, h.Limit+g.cfg.StopTime()
-	case slices.ContainsFunc(answer.Unprobed, blocks):
+	case doubted, slices.ContainsFunc(answer.Unprobed, blocks):
 		h.Finding = Unverified
 	default:
 		if s.unreleased {
-			_ = g.members.Acquit(ctx, s.ID, scope.Term) // otherwise the next holder asks again
+			_ = g.acquit(ctx, s.proof(nil, scope.Term)) // otherwise the next holder asks again
 		}
 		return nil
 	}
@@ -246,9 +278,10 @@ func (g *Group) hears(id string) bool {
 }
 
 // ask asks a member until it answers. A new leader gives one that it has not heard yet up to a second.
-func (g *Group) ask(ctx context.Context, s suspect, detect time.Duration) (a Answer, earlier bool, err error) {
-	q, brief := Question{Yours: s.record, Awaits: &g.name}, max(briefAnswer, min(detect, time.Second))
-	if s.unreleased {
+func (g *Group) ask(ctx context.Context, s suspect, q Question) (a Answer, earlier bool, err error) {
+	detect := g.members.Scope().Detect
+	brief := max(briefAnswer, min(detect, time.Second))
+	if q.Yours, q.Awaits = s.record, &g.name; s.unreleased {
 		q.Held = &g.name
 	}
 	if s.peer.Absent {

@@ -226,7 +226,10 @@ func TestEarlierReleaseIsJudgedByWhatItReports(t *testing.T) {
 		"failed in another":  {map[string]Unstopped{"db": {"disk": "busy"}}, func(*site) {}, "vm1 failed: disk did not stop: busy"},
 		"repaired":           {map[string]Unstopped{"": nil}, func(s *site) { s.vm1.stopFailure = tag + "busy" }, ""},
 		"its group is down":  {map[string]Unstopped{"db": nil}, func(s *site) { s.vm1.stopFailure = tag + "busy" }, "vm1 failed: busy"},
-		"downgraded, silent": {map[string]Unstopped{}, func(s *site) { downgrade(s.vm1, serving()); s.vm1.silent = true }, ""},
+		"downgraded, silent": {map[string]Unstopped{}, func(s *site) { downgrade(s.vm1, serving()); s.vm1.silent, s.vm1.held = true, 4 }, ""},
+		"another version":    {nil, func(s *site) { downgrade(s.vm1, serving()); s.vm1.silent, s.vm1.held = true, 3 }, "vm1 silent"},
+		"the same version":   {nil, func(s *site) { s.vm1.tell("", serving()); s.vm1.silent, s.vm1.held = true, 4 }, "vm1 silent"},
+		"another group":      {nil, func(s *site) { s.vm1.tell("db", stopping()); s.vm1.Version, s.vm1.silent, s.vm1.held = "1", true, 4 }, "vm1 silent"},
 		"downgraded, failed": {map[string]Unstopped{"": nil}, func(s *site) { downgrade(s.vm1, failed()) }, "vm1 failed: busy"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -326,7 +329,7 @@ func TestRunningNamesEachHostThatMayRunTheService(t *testing.T) {
 	inSite(t, func(s *site) {
 		running := func(want string) {
 			s.t.Helper()
-			hosts, err := s.vm2.in("").Running(s.t.Context())
+			hosts, err := s.vm2.in("").Running(s.t.Context(), time.Now())
 			got := ""
 			for _, h := range hosts {
 				got += fmt.Sprint(h.Name, map[Finding]string{Stopping: " stopping ", Failed: " failed ", Silent: " silent "}[h.Finding], h.Failure)
@@ -351,11 +354,11 @@ func TestRunningNamesEachHostThatMayRunTheService(t *testing.T) {
 		running("vm3 silent ")
 		cancelled, cancel := context.WithCancel(s.t.Context())
 		cancel()
-		if _, err := s.vm2.in("").Running(cancelled); err == nil {
+		if _, err := s.vm2.in("").Running(cancelled, time.Now()); err == nil {
 			s.t.Error("it answers although it could not ask")
 		}
 		s.noLeader = true
-		if _, err := s.vm2.in("").Running(s.t.Context()); err == nil {
+		if _, err := s.vm2.in("").Running(s.t.Context(), time.Now()); err == nil {
 			s.t.Error("it answers without the log")
 		}
 	})

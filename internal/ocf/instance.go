@@ -40,6 +40,8 @@ type Status struct {
 	Owed bool
 	// Failure is why its last stop has failed.
 	Failure string
+	// Confirming says that a confirmation waits for the next monitor, see [Set.Confirm].
+	Confirming bool
 }
 
 // Instance is a resource on this host. It runs one action at a time.
@@ -53,11 +55,14 @@ type Instance struct {
 	active    bool          // it was started or seen running, and has not been stopped since
 	failure   string        // why the last stop has failed, until it is seen stopped or is started
 	confirmed bool          // see [Set.Confirm]
+	ran       bool          // it was started or seen running in this process
 	excused   bool          // it was never seen running, and its stop has succeeded although its probe fails
 	starting  time.Duration // see [Record]
 	settles   time.Time     // when that has passed
 	status    Status
 	monitored time.Time
+	probed    time.Time          // when the last monitor with a result began
+	wanted    time.Time          // a monitor is due unless one has begun since
 	interrupt context.CancelFunc // ends the recurring monitor that runs
 	next      chan struct{}      // closed at the next change
 }
@@ -96,18 +101,37 @@ func (i *Instance) view() view {
 	defer i.set.mu.Unlock()
 	v := view{resource: i.resource, inspected: i.meta != nil, active: i.active, stuck: i.failure != "", confirmed: i.confirmed, status: i.status, next: i.next}
 	v.unsettled = max(0, time.Until(i.settles))
-	v.status.Owed, v.status.Failure = i.active, i.failure
+	v.status.Owed, v.status.Failure, v.status.Confirming = i.active, i.failure, i.confirmed && i.failure != ""
 	if v.timing = (Metadata{}).Timing(i.resource); v.inspected {
 		v.timing = i.meta.Timing(i.resource)
 	}
 	if v.due = i.monitored.Add(v.timing.Interval); i.status.Silence != nil {
 		v.due = i.monitored.Add(retryInterval)
+	} else if i.probed.Before(i.wanted) {
+		v.due = i.wanted
 	}
 	return v
 }
 
 // Status returns what is known about the resource. It does not block.
 func (i *Instance) Status() Status { return i.view().status }
+
+// StoppedSince reports whether a monitor that began at or after a time has found the resource stopped. If none has run, it
+// makes one due. It does not block.
+func (i *Instance) StoppedSince(since time.Time) bool {
+	i.set.mu.Lock()
+	defer i.set.mu.Unlock()
+	i.want(since)
+	return !i.probed.Before(since) && i.status.Phase == Stopped && i.status.Silence == nil
+}
+
+// want makes a monitor due unless one has begun since that time. The caller holds the lock.
+func (i *Instance) want(since time.Time) {
+	if i.probed.Before(since) && i.wanted.Before(since) {
+		i.wanted = since
+		i.wake()
+	}
+}
 
 // StopTime returns how long [Instance.Stop] may take, as far as it is known.
 func (i *Instance) StopTime() time.Duration {
@@ -208,6 +232,7 @@ func (i *Instance) inspect(ctx context.Context) error {
 
 // monitor runs the monitor action, and records and returns the status. A probe asks whether the resource runs at all.
 func (i *Instance) monitor(ctx context.Context, probe bool) Status {
+	began := time.Now()
 	r := result{Code: codeNotRun, cause: i.inspect(ctx)}
 	if v := i.view(); r.cause == nil || v.active {
 		c := Call{Action: "monitor", Timeout: v.timing.Monitor, Interval: v.timing.Interval, CheckLevel: v.resource.CheckLevel}
@@ -220,7 +245,10 @@ func (i *Instance) monitor(ctx context.Context, probe bool) Status {
 		}
 	}
 	if ctx.Err() == nil {
-		i.change(func() { i.note(r) })
+		i.change(func() {
+			i.probed = began
+			i.note(r)
+		})
 	}
 	return i.Status()
 }
@@ -240,7 +268,7 @@ func (i *Instance) note(r result) {
 	case r.Code == codeNotRunning:
 		s.Phase, i.active, i.failure, i.confirmed, i.excused = Stopped, i.active && i.failure == "", "", false, false
 	case r.promoted():
-		i.active = i.active || !i.confirmed
+		i.active, i.confirmed = true, false
 	case r.unusable() && !i.active: // otherwise a typing error could fence a host
 		s.Phase, s.Unusable, s.Missing = Stopped, true, r.Code == codeInvalid || r.Code == codeNotInstalled
 	case i.excused && !i.active && r.Code > 0: // some agents can't probe without what only the holder has
@@ -249,9 +277,12 @@ func (i *Instance) note(r result) {
 		s = i.status
 		s.Silence = r.cause
 	}
-	if !i.confirmed {
-		i.status, i.active = s, i.active || s.Phase == Running
+	if s.Phase == Running {
+		i.active, i.ran, i.confirmed = true, true, false
+	} else if i.confirmed {
+		s, i.active, i.failure = Status{Phase: Stopped}, false, ""
 	}
+	i.status = s
 }
 
 // act runs the start or the stop action. It waits for the script runner if the resource may run.
@@ -285,7 +316,7 @@ func (i *Instance) Start(ctx context.Context) error {
 		}
 		before := i.view()
 		i.change(func() {
-			i.active, i.confirmed, i.status = true, false, Status{Phase: Starting}
+			i.active, i.ran, i.confirmed, i.status = true, true, false, Status{Phase: Starting}
 			i.starting, i.settles = before.timing.Start, time.Now().Add(before.timing.Start)
 		})
 		r := i.act(ctx, Call{Action: "start", Timeout: before.timing.Start}, false)
@@ -321,17 +352,17 @@ func (i *Instance) verifyStart(ctx context.Context) error {
 // afterwards finds it stopped.
 func (i *Instance) Stop(ctx context.Context) error {
 	return i.inTurn(ctx, func() error {
-		if v := i.view(); (!v.active || v.stuck) && i.monitor(ctx, true).Phase == Stopped {
+		if v := i.view(); v.confirmed && v.status.Phase == Stopped || (!v.active || v.stuck) && i.monitor(ctx, true).Phase == Stopped {
 			return context.Cause(ctx)
 		}
 		err := i.stopAndVerify(ctx)
+		if err != nil && i.view().confirmed && i.monitor(ctx, true).Phase == Stopped {
+			err = nil
+		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		i.change(func() {
-			if i.confirmed {
-				err = nil
-			}
 			if i.active, i.failure = err != nil, ""; err != nil {
 				i.failure, i.status, i.monitored = err.Error(), Status{Phase: Failed, Err: err}, time.Now()
 			}

@@ -101,18 +101,25 @@ func Failure(unstopped map[string]string) string {
 	return ""
 }
 
-// Confirm takes the operator's word that the resources whose stop has failed do not run. They count as stopped until
-// their next start, whatever their agents say.
-func (s *Set) Confirm() {
+// Confirm takes the operator's word that the resources whose stop has failed do not run. From their next monitor on they
+// count as stopped, until they are started or a monitor finds them running.
+func (s *Set) Confirm() { s.confirm(func(i *Instance) bool { return i.failure != "" }) }
+
+// ConfirmReset is like Confirm for resources whose stop had failed before the host was reset. An agent that only keeps
+// failing would otherwise have it reset after each boot.
+func (s *Set) ConfirmReset(names []string) {
+	s.confirm(func(i *Instance) bool { return !i.ran && slices.Contains(names, i.resource.Name) })
+}
+
+func (s *Set) confirm(chosen func(*Instance) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, i := range s.instances {
-		if i.failure != "" {
-			i.active, i.failure, i.confirmed, i.status = false, "", true, Status{Phase: Stopped}
+		if chosen(i) {
+			i.confirmed, i.monitored = true, time.Time{}
 			i.wake()
 		}
 	}
-	s.save()
 }
 
 // save stores the records if they have changed. The caller holds s.mu.

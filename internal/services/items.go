@@ -3,10 +3,12 @@ package services
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/ocf"
 )
 
 // Items returns the state of each item by name. It does not block. A removed item may run until it is verified
@@ -44,8 +46,8 @@ func (m *Manager) Permit(names []string) {
 	m.signal()
 }
 
-// Confirm takes the operator's word that the items whose stop has failed do not run. They count as stopped until
-// their next start.
+// Confirm takes the operator's word that the items whose stop has failed do not run. They count as stopped until they are
+// started or seen running. For an OCF resource that begins with its next monitor.
 func (m *Manager) Confirm() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -57,13 +59,47 @@ func (m *Manager) Confirm() {
 	}
 	m.resources.Confirm()
 	for _, u := range slices.Concat(m.units, m.removed) {
-		if u.failure != "" || slices.ContainsFunc(failed, u.same) {
+		if u.instance == nil && !u.verdict().State.runs() && (u.failure != "" || slices.ContainsFunc(failed, u.same)) {
 			u.erased = failure{}
 			u.state, u.failure, u.confirmed, u.rested = dirty.Stopped, "", true, u.verdict().State.rests()
 			m.forget(u)
 		}
 	}
 	m.signal()
+}
+
+// Unconfirmed returns an item whose stop has failed and that is seen running, or "". pending says that a monitor has yet to
+// decide about a confirmation. It does not block.
+func (m *Manager) Unconfirmed() (name string, pending bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range slices.Concat(m.units, m.removed) {
+		runs := u.failure != "" && u.verdict().State.runs()
+		if u.instance != nil {
+			s := u.instance.Status()
+			runs, pending = s.Failure != "" && s.Phase == ocf.Running && !s.Confirming, pending || s.Confirming
+		}
+		if runs {
+			name = u.Unit
+		}
+	}
+	return name, pending
+}
+
+// Probe returns the OCF resources that no monitor has found stopped since a time, and makes one due. Unless all is set, it
+// does so only for the time in which an operator may have started them. systemd reports a unit by itself.
+func (m *Manager) Probe(since time.Time, all bool) (doubted []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !all && !m.unmanaged {
+		since = m.managedAt
+	}
+	for _, u := range m.units {
+		if u.instance != nil && !since.IsZero() && !u.instance.StoppedSince(since) {
+			doubted = append(doubted, u.Unit)
+		}
+	}
+	return doubted
 }
 
 // observe updates the state of u from its verdict. The caller holds Manager.mu.
@@ -74,7 +110,7 @@ func (u *unit) observe() {
 	}
 	rests := v.State.rests()
 	clean := rests && !v.State.Unverified && u.failedStop(v.State) == failure{}
-	if u.confirmed && !clean && (rests || !u.rested) { // it has not been started since the confirmation
+	if u.confirmed && !clean && !v.State.runs() && (rests || !u.rested) { // it has not been started since the confirmation
 		u.rested = rests
 		return
 	}

@@ -88,6 +88,7 @@ func TestItemsKeepAFailureDuringARetryUntilItIsConfirmed(t *testing.T) {
 			r.crash()
 			r.boot(disks("a:/1"))
 		}
+		r.agents.Break("monitor", 1)
 		r.Confirm()
 		time.Sleep(time.Minute)
 		wantStates(r.T, r.Manager, states{"a": dirty.Stopped})
@@ -136,8 +137,12 @@ func TestItemsNameTheKindAndFailureOfARemovedOrMovedItem(t *testing.T) {
 		}
 		time.Sleep(time.Second / 2)
 		changed := r.Changed()
-		if r.Confirm(); !isClosed(changed) || r.agents.Load() != nil {
-			r.Errorf("no signal, or the records are %v", r.agents.Load())
+		r.agents.Break("monitor", 1)
+		if r.Confirm(); !isClosed(changed) {
+			r.Error("no signal")
+		}
+		if time.Sleep(2 * stopRetryDelay); r.agents.Load() != nil {
+			r.Errorf("the records are %v", r.agents.Load())
 		}
 		wantStates(r.T, r.Manager, states{"b": dirty.Unknown})
 	})

@@ -136,17 +136,16 @@ func TestConfirmationCoversAUnitInItsOldAndNewPlace(t *testing.T) {
 
 func TestConfirmationDuringARetryHolds(t *testing.T) {
 	simulate(t, func(f *fixture) {
-		f.set("stubborn")
 		f.must(f.m.Start(f.Context()))
+		f.Slow("b", time.Hour)
 		_ = f.m.Stop(f.Context()) // it fails
-		time.Sleep(time.Second / 2)
+		retry := make(chan error)
+		go func() { retry <- f.m.Stop(f.Context()) }()
+		time.Sleep(time.Minute)
 		f.m.Confirm()
-		f.wantJobs("stop b", "stop a", "start stubborn", "stop stubborn", "stop stubborn")
-		f.Slow("stubborn", time.Hour)
-		f.Queue("stubborn", false)
+		f.must(<-retry)
 		f.must(f.m.Stop(f.Context()))
-		f.wantJobs()
-		wantStates(f.T, f.m, states{"stubborn": dirty.Stopped})
+		wantStates(f.T, f.m, states{"a": dirty.Stopped, "b": dirty.Stopped})
 	})
 }
 
@@ -175,7 +174,9 @@ func TestConfirmationOfAResourceErasesItsRecord(t *testing.T) {
 		if time.Sleep(time.Second / 2); diag.Has(r.Diagnostics(), diag.UnitOnStandby) {
 			r.Error(r.Diagnostics())
 		}
-		if r.Confirm(); r.agents.Load() != nil {
+		r.agents.Break("monitor", 1)
+		r.Confirm()
+		if time.Sleep(time.Millisecond); r.agents.Load() != nil {
 			r.Errorf("the records are %v", r.agents.Load())
 		}
 	})

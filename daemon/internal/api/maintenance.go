@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -21,21 +22,51 @@ func (g *Group) StopService(ctx context.Context) error {
 		return convert.WithExitCode(err)
 	}
 	g.Log.Warn("an operator has stopped the service on all hosts")
-	for end := time.Now().Add(g.Service.StopTime()); ; {
-		hosts, err := g.Service.Dirty.Running(ctx)
+	since := time.Now()
+	for end := since.Add(g.Service.StopTime()); ; {
+		hosts, err := g.Service.Dirty.Running(ctx, since)
 		if err != nil || len(hosts) == 0 {
 			return convert.WithExitCode(err)
 		}
-		if h := hosts[0]; h.Finding != dirty.Stopping || time.Now().After(end) || !wait.Sleep(ctx, stopPoll) {
+		if h := hosts[0]; h.Finding != dirty.Stopping && h.Finding != dirty.Unverified || time.Now().After(end) || !wait.Sleep(ctx, stopPoll) {
 			why := strings.TrimSuffix(", where "+h.Failure, ", where ")
 			return hint.New("no host starts the service now, but it may still run on "+h.Name+why, "see `vipd status`, and repeat this command")
 		}
 	}
 }
 
+// probeWait is how long a start waits for the hosts' probes. After that it is for the holder to wait.
+const probeWait = 10 * time.Second
+
 // StartService implements [control.Maintainer].
 func (g *Group) StartService(ctx context.Context) error {
+	if err := g.checkNoCopy(ctx); err != nil {
+		return err
+	}
 	return convert.WithExitCode(g.Node.Maintenance().SetHalted(ctx, false))
+}
+
+// checkNoCopy has all hosts probe a stopped service again, and returns an error if one answers that it runs there.
+func (g *Group) checkNoCopy(ctx context.Context) error {
+	for since := time.Now(); g.Node.Maintenance().Halted(); {
+		hosts, err := g.Service.Dirty.Running(ctx, since)
+		if err != nil && !errors.Is(err, dirty.ErrEarlierRelease) {
+			return convert.WithExitCode(err)
+		}
+		probing := false
+		for _, h := range hosts {
+			if h.Finding == dirty.Stopping || h.Finding == dirty.Failed {
+				why := strings.TrimSuffix(", where "+h.Failure, ", where ")
+				return hint.New("the service stays stopped, because a copy may still run on "+h.Name+why,
+					"stop it there, and repeat this command; `vipd resume "+h.Name+"` has vipd stop it on an unmanaged host")
+			}
+			probing = probing || h.Finding == dirty.Unverified
+		}
+		if !probing || time.Since(since) > probeWait || !wait.Sleep(ctx, stopPoll) {
+			break
+		}
+	}
+	return nil
 }
 
 // UnmanageService implements [control.Maintainer].

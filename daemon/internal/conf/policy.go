@@ -9,6 +9,7 @@ import (
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -32,7 +33,8 @@ func Policy(cfg *config.Config) agent.Policy {
 		AwaitProbes: cfg.LongestProbeWait() > 0, StopLast: cfg.StopLast, Bequeath: connectionsFollow(cfg), Fence: cfg.Fences(), FenceProceeds: cfg.FenceProceeds, WaitForHook: cfg.Probe.WaitForHook,
 		HolderChecks: len(cfg.Services) > 0 || cfg.Cloud != nil || slices.ContainsFunc(cfg.Checks, func(c health.Check) bool { return c.Holder }),
 		Service:      cfg.RunsService() || cfg.HasVIP() && cfg.Fences(), Exclusive: isExclusive(cfg), Items: ItemNames(cfg), VIPLater: cfg.VIPAfter != "",
-		Bare: !cfg.HasVIP() && len(cfg.Groups) > 0,
+		Unhooked: strings.Join(services.Unhooked(cfg.Hooks), " "),
+		Bare:     !cfg.HasVIP() && len(cfg.Groups) > 0,
 	}
 }
 
@@ -42,12 +44,8 @@ func Policy(cfg *config.Config) agent.Policy {
 // longer, the VIP disappears for a few milliseconds.
 func AddressLifetime(detect time.Duration) time.Duration { return detect + 2*time.Second }
 
-// isExclusive reports whether a start is on record even if no stop has failed. That costs a commit, which a group of
-// plain units or hooks without fencing does not wait for.
 func isExclusive(c *config.Config) bool {
-	return c.Fences() || c.VIPAfter != "" || slices.ContainsFunc(c.Services, func(s config.Service) bool {
-		return s.OCF != nil || strings.HasSuffix(s.Unit, ".mount") || strings.HasSuffix(s.Unit, ".swap")
-	})
+	return services.IsExclusive(c.Fences(), c.VIPAfter, c.Services)
 }
 
 // ItemNames lists the items of services, separated by spaces.

@@ -113,7 +113,7 @@ func (h *Host) ReloadWith(ctx context.Context, next *config.Config, changes []co
 	}
 	advice, groups := h.detectDiagnostics(), h.Groups()
 	for _, g := range groups {
-		advice = append(advice, g.Service.MissingTargets(next)...)
+		advice = slices.Concat(advice, g.Service.MissingTargets(next), g.Service.HookWarnings(next.In(g.Name)))
 	}
 	answer.Warnings = append(answer.Warnings, diag.Lines(append(advice, groups[0].Service.UnitWarnings(ctx, next)...))...)
 	for _, d := range h.previewDisputes(next) {

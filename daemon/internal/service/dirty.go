@@ -1,10 +1,9 @@
 package service
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -37,7 +36,7 @@ func (g *Group) openDirty() {
 	g.Units.Permit(nil)
 	g.Dirty = g.Host.Keeper.Group(g.Name, members, dirty.Config{
 		Fence: g.fenceHere, Readiness: g.Host.fetchUnstopped,
-		Confirm:   func(ctx context.Context) error { return g.Agent.ConfirmStopped(ctx) },
+		Confirm: g.confirmHere, Probe: g.Units.Probe, Runs: g.Host.hears,
 		FenceTime: func() time.Duration { return fenceTimeout(g.Active()) },
 		CanFence:  func() bool { return conf.HasFenceDevice(g.Active()) },
 		StopTime:  g.StopTime,
@@ -72,7 +71,7 @@ func (g *Group) End(stopped bool, err error) {
 func finalReport(last dirty.Report, stopped bool, err error) dirty.Report {
 	if last.Marked, last.Serves = false, false; stopped && last.Service == dirty.MayRun {
 		if last.Failure = hint.Text(err); err == nil {
-			last.Service = dirty.Stopped
+			last.Service, last.Hooked = dirty.Stopped, false
 		}
 	}
 	return last
@@ -91,8 +90,11 @@ type Record struct{ g *Group }
 
 // Observe returns what may run on this host.
 func (r Record) Observe(others bool) agent.Observed {
+	r.g.resources.ConfirmReset(r.g.Dirty.TakeReset())
+	inherited, hooked := r.g.Dirty.Inherited()
 	return agent.Observed{
-		Items: r.g.Units.Items(), Recovered: r.g.Units.Recovered(), Inherited: r.g.Dirty.Inherited(), Suspects: others && r.g.Dirty.Suspects(),
+		Items: r.g.Units.Items(), Recovered: r.g.Units.Recovered(), Suspects: others && r.g.Dirty.Suspects(),
+		Inherited: inherited, Hooked: hooked, Deserted: r.g.Dirty.Deserted(),
 		Halted: r.g.Node.Maintenance().Halt() != nil || r.g.Units.Unmanaged(), Awaited: r.g.Dirty.Awaited(),
 	}
 }
@@ -154,12 +156,16 @@ func (g *Group) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {
 		}
 	}
 	for _, h := range failed {
-		all = append(all, diag.ResourceNotStopped(h.Name, h.Failure, settings.Fences()))
+		d := diag.ResourceNotStopped(h.Name, h.Failure, settings.Fences())
+		if strings.Contains(h.Items, ",") { // the failure names only one
+			d.Hint = h.Items + " have not stopped; " + d.Hint
+		}
+		all = append(all, d)
 	}
 	if failure := state.FenceFailure(); failure != "" {
 		all = append(all, diag.FencingFailed(failure))
 	}
-	return all
+	return append(all, g.HookWarnings(settings)...)
 }
 
 // CheckClean returns an error if this host must not leave: it could give no proof afterwards. One that was
@@ -171,19 +177,6 @@ func (h *Host) CheckClean(ctx context.Context) error {
 	why, err := h.Keeper.Remains(ctx)
 	if why != "" {
 		return diag.ResourceKeepsMember(h.File().Node.Name, why)
-	}
-	return err
-}
-
-// ConfirmStopped records an operator's word that nothing runs on a member, by default this host.
-func (g *Group) ConfirmStopped(ctx context.Context, member string) error {
-	g.Node.StatusOfAll(ctx) // catches up with the leader
-	changed, err := g.Dirty.Confirm(ctx, member)
-	if errors.Is(err, dirty.ErrUnknownHost) {
-		err = cluster.UnknownMember(member)
-	}
-	if changed && err == nil {
-		g.Log.Warn("an operator has confirmed that a member's resources are stopped", zap.String("member", cmp.Or(member, g.Settings().Node.Name)))
 	}
 	return err
 }

@@ -64,8 +64,11 @@ func (g *Group) fenceHere(ctx context.Context, o dirty.Order) error {
 	if err := checkCanFence(c, o.Host); err != nil {
 		return err
 	}
-	if c.Hooks.Agent != nil {
-		if err := g.vetFenceDevice(c.Hooks.Agent, o); err != nil {
+	if err := checkNotReplaced(g.Node.Status(), o.Host, c.Hooks.Agent != nil); err != nil {
+		return err
+	}
+	if device := c.Hooks.Agent; device != nil {
+		if err := checkIdentified(g.Host.Devices.Found(deviceKey(device, o.Host.ID, o.Host.Name)), o); err != nil {
 			return err
 		}
 	}
@@ -78,6 +81,7 @@ func (g *Group) fenceHere(ctx context.Context, o dirty.Order) error {
 	})
 	if err != nil {
 		g.Host.Devices.Doubt()
+		return err
 	}
-	return err
+	return checkCanFence(g.Active(), o.Host) // a script that a reload has just removed succeeds without running
 }

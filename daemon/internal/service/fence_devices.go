@@ -13,15 +13,6 @@ import (
 	"github.com/vipd/vipd/internal/readiness"
 )
 
-// vetFenceDevice returns why the group's fence agent must not be called for an order. A hook gets the old address
-// too, and decides itself.
-func (g *Group) vetFenceDevice(device *fence.Device, o dirty.Order) error {
-	if err := checkNotReplaced(g.Node.Status(), o.Host); err != nil {
-		return err
-	}
-	return checkIdentified(g.Host.Devices.Found(deviceKey(device, o.Host.ID, o.Host.Name)), o)
-}
-
 // checkIdentified returns an error if the tests of a device rule it out for an order.
 func checkIdentified(found fence.Identification, o dirty.Order) error {
 	switch {
@@ -38,12 +29,12 @@ func deviceKey(device *fence.Device, id, name string) string {
 	return id + fence.Call{Device: device, Host: name}.Key()
 }
 
-// checkNotReplaced returns an error if the previous holder's name now belongs to another machine, or to this host.
-// Targets go by name, so the agent would switch a healthy host off and leave the previous holder running.
-func checkNotReplaced(s cluster.Status, previous dirty.Identity) error {
+// checkNotReplaced returns an error if a fence would switch another member off, and leave the previous holder running. An
+// agent's targets go by name. A hook gets the old address too, which tells the two apart unless it is the same.
+func checkNotReplaced(s cluster.Status, previous dirty.Identity, byName bool) error {
 	for _, m := range s.Members {
-		if m.Name == previous.Name && m.ID != previous.ID && (m.Address != previous.Address || m.ID == s.ID) {
-			return errors.New("another host has taken the name of the previous holder " + previous.Name + ", and the fence agent would switch that one off")
+		if m.Name == previous.Name && m.ID != previous.ID && (byName || m.Address == previous.Address) {
+			return errors.New("another host has taken the name of the previous holder " + previous.Name + ", and a fence would switch that one off")
 		}
 	}
 	return nil

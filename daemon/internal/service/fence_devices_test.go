@@ -16,18 +16,18 @@ func TestReplacementIsAnotherMachineWithTheSameName(t *testing.T) {
 	previous := cluster.Member{ID: "old", Name: "vm1", Address: "10.11.12.4:7600"}
 	for name, test := range map[string]struct {
 		member  cluster.Member
-		refused bool
+		refused [2]bool // by a hook, and by an agent
 	}{
-		"the previous holder":              {previous, false},
-		"it has moved":                     {cluster.Member{ID: "old", Name: "vm1", Address: "10.11.12.9:7600"}, false},
-		"it was reinstalled":               {cluster.Member{ID: "new", Name: "vm1", Address: previous.Address}, false},
-		"it was removed":                   {cluster.Member{ID: "new", Name: "vm4", Address: "10.11.12.9:7600"}, false},
-		"another machine has its name":     {cluster.Member{ID: "new", Name: "vm1", Address: "10.11.12.9:7600"}, true},
-		"this host has its name and place": {cluster.Member{ID: "self", Name: "vm1", Address: previous.Address}, true},
+		"the previous holder":              {previous, [2]bool{}},
+		"it has moved":                     {cluster.Member{ID: "old", Name: "vm1", Address: "10.11.12.9:7600"}, [2]bool{}},
+		"another has its name and address": {cluster.Member{ID: "new", Name: "vm1", Address: previous.Address}, [2]bool{true, true}},
+		"it was removed":                   {cluster.Member{ID: "new", Name: "vm4", Address: "10.11.12.9:7600"}, [2]bool{}},
+		"another machine has its name":     {cluster.Member{ID: "new", Name: "vm1", Address: "10.11.12.9:7600"}, [2]bool{false, true}},
 	} {
 		s := cluster.Status{ID: "self", Members: []cluster.MemberStatus{{Member: test.member}}}
-		if err := checkNotReplaced(s, dirty.Identity{ID: previous.ID, Name: previous.Name, Address: previous.Address}); (err != nil) != test.refused {
-			t.Errorf("%s: %v, want refused: %t", name, err, test.refused)
+		target := dirty.Identity{ID: previous.ID, Name: previous.Name, Address: previous.Address}
+		if got := [2]bool{checkNotReplaced(s, target, false) != nil, checkNotReplaced(s, target, true) != nil}; got != test.refused {
+			t.Errorf("%s: refused: %v, want %v", name, got, test.refused)
 		}
 	}
 }

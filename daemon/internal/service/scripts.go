@@ -3,13 +3,18 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/services"
 )
 
 // Hooks runs the operator's scripts and units for the agent.
@@ -71,15 +76,30 @@ func (x *Hooks) stopService(ctx context.Context, reason string, next hooks.Confi
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
 	defer x.g.Scripts.Set(next)
+	var missing error
+	if x.g.Agent.State().Run.Hooked && slices.Contains(services.MissingStops(x.g.Active().Hooks), string(agent.Stop)) {
+		missing = errors.New(diag.NoStopHook(string(agent.Stop)))
+	}
 	if x.last == string(agent.Stop) { // the daemon is shutting down
-		return x.lastErr, nil
+		return cmp.Or(x.lastErr, missing), nil
 	}
 	e := hooks.Event{State: string(agent.Stop), Previous: x.last, Term: x.g.Agent.State().Lease.Term, Reason: reason, Leader: x.g.Node.Outline().Leader.Name}
 	if err := x.notify(ctx, e); err != nil {
 		ofHooks = fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)
 	}
+	ofHooks = cmp.Or(ofHooks, missing)
 	x.g.Units.Set(nil, nil)
 	return ofHooks, x.Stop(ctx)
+}
+
+// HookWarnings warns if next has no hooks left for what a hook has started on this host. The file's own warnings cover
+// the other missing hooks, and a group that leaves the file stops with its present ones.
+func (g *Group) HookWarnings(next *config.Config) []diag.Diagnostic {
+	missing := services.MissingStops(next.Hooks)
+	if len(missing) == 0 || len(next.Hooks.States[string(agent.Master)]) > 0 || !next.HasVIP() || !g.Agent.State().Run.Hooked {
+		return nil
+	}
+	return []diag.Diagnostic{diag.StopHooksRemoved(next.Node.Name, missing, next.Fences())}
 }
 
 // Prepare runs the prepare script, which warms the service up.

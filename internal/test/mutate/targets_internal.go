@@ -9,16 +9,20 @@ var internalTargets = []target{
 			"keep", "excludes", "own", "awaitsOwner", "Run", "needsStop", "isStray", "stopStrays", "same", "keepResources", "canFollow", "inherit", "Check", "Obstacle", "Stopped", "Busy",
 			"isCommanded", "decide", "decideOutage", "allowedCrashes", "inTurn", "observeResource", "Of", "StopTime", "retryDelay", "Restarted", "note", "update",
 			"Items", "Permit", "Confirm", "observe", "failedStop", "noteResult", "StartThrough", "StopAfter", "stopLater", "nextDue", "forget",
-			"isAlsoRemoved", "takeTurn", "observeUnit",
+			"isAlsoRemoved", "takeTurn", "observeUnit", "Probe", "Unconfirmed", "Unmanage",
 		},
 		tests: []string{
 			"manager_test.go", "resource_test.go", "restart_test.go", "standby_test.go", "report_test.go", "judge_test.go",
-			"items_test.go", "remains_test.go", "inflight_test.go", "order_test.go", "owners_test.go",
+			"items_test.go", "remains_test.go", "inflight_test.go", "order_test.go", "owners_test.go", "probe_test.go",
 		},
 	},
 	{
-		dir: "internal/dirty", wiring: true, plain: true, files: []string{"record.go", "own.go", "keeper.go", "survey.go", "proof.go", "confirm.go", "reservations.go", "expiry.go"},
-		except: []string{"Run", "NewKeeper", "change"}, tests: []string{"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go", "guard_test.go"},
+		dir: "internal/dirty", wiring: true, plain: true, files: []string{"record.go", "own.go", "keeper.go", "survey.go", "proof.go", "confirm.go", "reservations.go", "expiry.go", "leave.go"},
+		except: []string{"Run", "NewKeeper", "change"},
+		tests: []string{
+			"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go", "guard_test.go",
+			"confirm_test.go", "hook_test.go", "clean_test.go", "leave_test.go",
+		},
 	},
 	{
 		dir: "internal/dirty", wiring: true, plain: true, files: []string{"guard.go"}, tests: []string{"guard_test.go"},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/systemd"
 )
 
 // An operator who follows the hints that name `vipd confirm-stopped`, and never confirms what is not true.
@@ -51,11 +52,14 @@ func (d *vipd) confirmOff(m *host) {
 	m.boot()
 }
 
-func (d *vipd) confirm(m *host) {
-	ctx, cancel := context.WithTimeout(context.Background(), m.world.commandTimeout())
+func (d *vipd) confirm(m *host) { d.confirmMember(m.name) }
+
+// confirmMember confirms a host by its name or ID.
+func (d *vipd) confirmMember(who string) {
+	ctx, cancel := context.WithTimeout(context.Background(), d.host.world.commandTimeout())
 	defer cancel()
 	if confirmer, ok := d.operators.(control.StopConfirmer); ok && !d.process.dead.Load() {
-		d.host.world.timeline.add(d.host.name, "operator: confirm-stopped %s: %s", m.name, orDone(confirmer.ConfirmStopped(ctx, control.Target{Node: m.name})))
+		d.host.world.timeline.add(d.host.name, "operator: confirm-stopped %s: %s", who, orDone(confirmer.ConfirmStopped(ctx, control.Target{Node: who})))
 	}
 }
 
@@ -109,4 +113,32 @@ func (h *host) stopByHand() {
 	h.setResources(false)
 	h.note((*tenure).endService)
 	h.stopRoaming()
+}
+
+// confirmFailedItem lets the holder's last unit fail to stop. An operator ends only that, and confirms it on that host.
+func confirmFailedItem(n *nemesis) {
+	d := n.serving(true)
+	if d == nil {
+		return
+	}
+	d.host.stickLastUnit()
+	n.transfer()
+	n.later(n.span(), func() { d.host.confirmLastUnit(d) })
+}
+
+// stickLastUnit makes the next stop of the last unit fail, so that the earlier items run on.
+func (h *host) stickLastUnit() {
+	h.world.mu.Lock()
+	defer h.world.mu.Unlock()
+	h.world.timeline.add(h.name, "its last unit leaves processes behind")
+	h.units.stuck, h.units.harmed, h.units.touched = true, true, time.Now()
+	h.units.systemd.Leave(h.unitNames()[1], systemd.Remains{Process: 4711})
+}
+
+// confirmLastUnit kills what stickLastUnit has left, and confirms that on d.
+func (h *host) confirmLastUnit(d *vipd) {
+	h.world.mu.Lock()
+	h.unstickUnits()
+	h.world.mu.Unlock()
+	d.confirm(h)
 }

@@ -11,14 +11,14 @@ import (
 func Fencing(seed uint64) Profile {
 	c := newRandom(seed, 3)
 	p := Profile{
-		Nodes: 3, Fenced: true, StaysOff: true, Restarts: true, Rounds: 4, Faults: 30, Every: 1 + 3*c.unit(),
+		Nodes: 3, Fenced: true, StaysOff: true, Staged: true, Restarts: true, Rounds: 4, Faults: 30, Every: 1 + 3*c.unit(),
 		Detect: c.between(time.Second, 10*time.Second).Round(time.Millisecond),
 		Groups: c.in(2), VIPAfter: c.in(3), FencesLater: c.in(4),
 		Weight: map[string]int{
 			"partition": 5, "all apart": 3, "one-way cut": 2, "bridge": 1, "slow link": 1, "connections reset": 1,
 			"process killed": 3, "power lost": 3, "all lose their power": 1, "stopped in good order": 2, "process stopped": 2, "goroutines held up": 2,
 			"slow disk": 1, "service unwell": 2, "hook fails": 3, "hook slow": 2, "transfer": 6, "pause": 1, "reload": 2,
-			"fence hook": 1, "fenced host repaired": 4,
+			"fence hook": 1, "fenced host repaired": 4, "hooks removed": 2, "failed item confirmed": 2,
 		},
 	}
 	if p = p.withUnits("unit started", "unit dies", "unit does not stop"); c.in(2) {

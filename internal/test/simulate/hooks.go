@@ -94,7 +94,7 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 		d.checkFence(e)
 	}
 	h.world.hookBegins(d, e)
-	if removed || stop && orders.Resume {
+	if removed || stop && orders.Resume || h.machine().onlyHooks.Load() != nil || len(d.settings.Load().Hooks.Notify) == 0 {
 		d.detachHooks()
 	}
 	took := h.world.random.upTo(5*time.Millisecond) + h.world.random.upTo(time.Duration(fault.slow.Load())) + time.Duration(fault.hangs.Load())

@@ -89,6 +89,9 @@ type host struct {
 
 	lacksFencing atomic.Bool // the file has no fencing yet, see [Profile.FencesLater]
 
+	onlyHooks  atomic.Pointer[[]string] // the file has hooks for these states in place of notify; nil: it has notify
+	generation atomic.Int64             // how often another machine has taken this one's place
+
 	offSegment atomic.Bool // a router separates the host from the network of the VIPs
 
 	weightedFailed atomic.Bool // it has failed at some time
@@ -269,7 +272,7 @@ func (h *host) losePower() {
 // run runs the daemon until it ends, and returns its error.
 func (d *vipd) run() error {
 	cfg, w := d.config(d.host.file()), d.host.world
-	cfg.Machine, cfg.Listener, cfg.Wire = d.host.name, w.network.listen(d.host.address, d.process), trusttest.Plain{Now: time.Now}
+	cfg.Machine, cfg.Listener, cfg.Wire = d.host.machineID(), w.network.listen(d.host.address, d.process), trusttest.Plain{Now: time.Now}
 	cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 		if d.host.noDescriptors.Load() {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.EMFILE}
@@ -299,7 +302,7 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 	d.settings = new(atomic.Pointer[config.Config])
 	d.settings.Store(settings)
 	d.inherit(settings)
-	if !settings.Hooks.Notifies() {
+	if len(settings.Hooks.Notify) == 0 {
 		d.detachHooks()
 	}
 	monitor, scripts := health.NewMonitor(settings.Checks, h.log), hooks.NewRunner(settings.Hooks, zap.NewNop())
@@ -363,6 +366,7 @@ func (h *host) file() *config.Config {
 	if h.world.profile.VIPAfter && len(c.Services) > 0 {
 		c.VIPAfter = h.unitNames()[0]
 	}
+	h.useStateHooks(&c)
 	h.useAgent(&c)
 	h.useWatchdog(&c)
 	if l := h.layout.Load(); l != nil {

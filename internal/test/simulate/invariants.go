@@ -52,6 +52,8 @@ var (
 	invNoNeedlessFence  = declare("A host that answers and has stopped everything is not fenced", mayFence)
 	invFenceKeepsQuorum = declare("Fencing leaves a majority of the hosts on", staysOff)
 	invTwoOfThreeServe  = declare("Two healthy hosts of three serve each group", staysOff)
+	invCleanHostStaysOn = declare("No host is fenced or reset after the shutdown of the site, or for the one that it replaces", isStaged)
+	invProofArrives     = declare("After each of an operator's procedures, all groups are served", isStaged)
 	invNoSelfFence      = declare("No host fences itself", mayFence)
 	invArmedFirst       = declare("With a watchdog, a host starts nothing before it has armed that", hasWatchdog)
 	invNoNeedlessReset  = declare("No watchdog resets a host that has its leases, or has stopped everything", hasWatchdog)
@@ -82,6 +84,7 @@ var (
 	invResourceRunsOnce = declare("A unit or OCF resource does not start while it runs on another host", hasUnits)
 	invFailedStopBlocks = declare("Without fencing, nothing starts while it runs on a host that has reported a failed stop", draws("stop fails"), mayNotFence)
 	invUnmanagedStays   = declare("No unit is stopped on an unmanaged host", hasUnits, draws("host unmanaged"))
+	invCopyBlocksStart  = declare("`vipd service start` fails while a copy runs on an unmanaged host", isStaged, hasResources)
 	invUnitNeedsLease   = declare("A unit starts only under a lease", hasUnits)
 	invUnitStartOrder   = declare("Units start in order", hasUnits)
 	invUnitStopOrder    = declare("Units stop in reverse order", hasUnits)
@@ -166,6 +169,8 @@ func placesVIP(p Profile) bool     { return p.VIPAfter }
 func hasWatchdog(p Profile) bool   { return p.Watchdog }
 func hasAgent(p Profile) bool      { return p.Agent }
 func hasUnits(p Profile) bool      { return p.Units }
+func hasResources(p Profile) bool  { return p.OCF }
+func isStaged(p Profile) bool      { return p.Staged }
 func hasCloud(p Profile) bool      { return p.Cloud }
 func hasGroups(p Profile) bool     { return p.Groups }
 func hasSingleton(p Profile) bool  { return p.Singleton }

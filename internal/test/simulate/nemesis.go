@@ -78,6 +78,8 @@ var faults = map[string]func(*nemesis){
 	"watchdog unusable":         spoilWatchdog,
 	"frozen and killed":         freezeAndKill,
 	"hint followed":             followHint,
+	"failed item confirmed":     confirmFailedItem,
+	"hooks removed":             removeHooks,
 	"strangers":                 (*nemesis).inject,
 	"store away":                storeAway,
 	"store slow":                storeSlow,
@@ -166,6 +168,7 @@ func (n *nemesis) heal() {
 		n.mu.Unlock()
 		h.boot()
 		h.restoreGroup()
+		h.restoreHooks()
 	}
 	n.network.heal()
 	n.store.heal()

@@ -36,6 +36,7 @@ type Profile struct {
 	Watchdog     bool        // with Fenced: each group has the key fencing.watchdog, see watchdog.go
 	OnlyWatchdog bool        // and no other fencing
 	StaysOff     bool        // a fenced host stays off until an operator repairs it, see fence_faults.go
+	Staged       bool        // with Fenced: an operator's procedure follows each round, see procedures.go
 	FencesLater  bool        // with Fenced: a reload adds the fencing after the first round
 	VIPAfter     bool        // with Units: the VIPs come after the first unit, see place.go
 	Roaming      bool        // with Units and Operated: one more item moves between the groups, see roaming.go

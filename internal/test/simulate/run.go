@@ -84,6 +84,9 @@ func (w *world) play(n *nemesis) {
 		if c := newRandom(n.seed, 900+uint64(round)); survivesCutLink(w.profile) && c.in(2) {
 			n.checkCutLink(c)
 		}
+		if w.profile.Staged && !w.failed() {
+			n.runProcedure()
+		}
 		if w.profile.Cloud && n.rng.in(3) { // few other faults hit a confirmed holder that then stays
 			stealAddresses(n)
 		}

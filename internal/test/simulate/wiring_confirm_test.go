@@ -46,6 +46,10 @@ func TestConfirmationOfAStopReachesAHostThatRuns(t *testing.T) {
 				}
 				r.must(r.vm2.confirmStopped(r.t, "vm1"))
 				r.throughout(200*time.Millisecond, "the failure stays on record", failed)
+				r.mu.Lock()
+				r.vm2.breakAgent("monitor", 1) // so vipd cannot see that it has stopped
+				r.mu.Unlock()
+				r.vm2.setResources(false)
 				r.must(confirm(r))
 				r.within(2*time.Second, "the record is cleared", func() bool { return !failed() })
 			})

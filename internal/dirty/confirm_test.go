@@ -1,0 +1,115 @@
+package dirty
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+)
+
+// failedAboveDisk is the report of a host whose database has not stopped, so that its disk is still mounted.
+func failedAboveDisk() Report {
+	r := failed()
+	r.Listed, r.Items = []string{"disk", "db"}, map[string]Item{"disk": {State: MayRun}, "db": {State: MayRun, Failure: "busy"}}
+	return r
+}
+
+func (m *machine) confirms(host, wantErr string) {
+	m.t.Helper()
+	_, err := m.in("").Confirm(m.t.Context(), host)
+	if (err == nil) != (wantErr == "") || err != nil && !strings.Contains(err.Error(), wantErr) {
+		m.t.Errorf("%s confirms %s: %v, want %q", m.Name, host, err, wantErr)
+	}
+}
+
+func TestConfirmationCoversOnlyTheItemThatHasFailed(t *testing.T) {
+	for _, on := range []string{"id-vm1", "id-vm3"} {
+		inSite(t, func(s *site) {
+			s.vm1.tell("", failedAboveDisk())
+			if s.unreleased = []Identity{s.vm1.identity()}; s.vm3.in("").Failures()[0].Items != "db, disk" {
+				t.Errorf("the failures are %+v", s.vm3.in("").Failures())
+			}
+			if s.find(on).confirms("vm1", ""); s.acquittals > 0 {
+				t.Error("vm1 counts as released")
+			}
+			s.vm2.finds("", marked(), "vm1 stopping")
+			s.find(on).confirms("vm1", "no stop has failed on vm1")
+			s.vm1.silent = true
+			s.vm2.finds("", marked(), "vm1 silent")
+		})
+	}
+}
+
+func TestConfirmationAcquitsAHostThatIsCleanAfterwards(t *testing.T) {
+	for _, on := range []string{"id-vm1", "id-vm3"} {
+		inSite(t, func(s *site) {
+			s.vm1.tell("", failed())
+			s.unreleased = []Identity{s.vm1.identity()}
+			if s.find(on).confirms("vm1", ""); len(s.unreleased) > 0 {
+				t.Error("vm1 has no release")
+			}
+		})
+	}
+}
+
+func TestConfirmationIsRefusedForAHostThatRunsAndDoesNotTakeIt(t *testing.T) {
+	for want, before := range map[string]func(*machine){
+		"does not answer this host": func(m *machine) { m.mute = true },
+		errDown.Error():             func(m *machine) { m.confirmErr = errDown },
+	} {
+		inSite(t, func(s *site) {
+			s.vm1.tell("", failedAboveDisk())
+			before(s.vm1)
+			s.vm3.confirms("vm1", want)
+			s.vm1.inLog("", "vm1 silent: busy")
+		})
+	}
+}
+
+func TestConfirmationOfAGroupThatHasEndedNeedsNoAgent(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("old", failed())
+		s.vm1.in("old").End()
+		_, _ = s.vm1.keeper.sync(s.t.Context())
+		s.vm1.confirmErr = errors.New("no such group")
+		s.vm3.confirms("vm1", "")
+		if s.vm1.tell("", hooksOnly(clean())); s.vm1.keeper.ownRuns() != nil {
+			t.Errorf("vm1 runs %+v", s.vm1.keeper.ownRuns())
+		}
+	})
+}
+
+func TestConfirmationLeavesAnInheritedItemToItsProbe(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", failed())
+		s.vm1.start("first")
+		s.vm1.tell("", unprobed())
+		s.vm1.confirms("vm1", "")
+		s.vm1.inLog("", "vm1 silent: busy")
+	})
+}
+
+func TestHostThatReturnsCorrectsAWrongConfirmation(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", failedAboveDisk())
+		s.vm1.silent = true
+		s.vm3.confirms("vm1", "")
+		s.vm1.silent = false
+		s.vm1.tell("", failedAboveDisk())
+		s.vm1.inLog("", "vm1 silent: busy")
+	})
+}
+
+// The host was paused together with its watchdog.
+func TestHostThatOutlivesTheWaitForItsWatchdogStaysDirty(t *testing.T) {
+	withWatchdogs(t, func(s *site, freeze func()) {
+		freeze()
+		s.takeOver()
+		s.vm2.finds("", marked(), "vm1 resetting")
+		time.Sleep(time.Minute)
+		s.vm2.finds("", marked(), "")
+		if s.vm1.tell("", stopping()); len(s.vm1.keeper.ownRuns()) == 0 {
+			t.Error("vm1 counts itself as clean")
+		}
+	})
+}

@@ -1,0 +1,118 @@
+package dirty
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// This file lets a holder record its stop when a whole site shuts down (model/shutdown.pml). Without that record it
+// would be fenced if it booted late.
+
+const (
+	// leaveLimit is how long a member keeps its vote for the stops of others. It fits into the unit's TimeoutStopSec.
+	leaveLimit = time.Minute
+	// desertion is how long a host holds nothing after it has heard that the quorum ends.
+	desertion = 2 * time.Second
+)
+
+// Leave is called on the default group when this host shuts down, and all its groups have ended. If the quorum ends with
+// it, it has the others stop their services with fencing, and blocks until the log has those stops or urgent is true.
+func (g *Group) Leave(ctx context.Context, urgent func() bool) {
+	k := g.keeper
+	k.mu.Lock()
+	k.leaving = true // before the first question, so that of two members that leave, one knows of the other
+	k.mu.Unlock()
+	if !slices.ContainsFunc(k.Records(), func(r Record) bool { return len(r.Tenures) > 0 }) {
+		return
+	}
+	if !g.endsQuorum(g.askAll(ctx, Question{Leaves: true})) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaveLimit)
+	defer cancel()
+	for stopping := true; stopping && !urgent(); stopping = stopping && wait.Sleep(ctx, briefAnswer/2) {
+		stopping = false
+		for _, a := range g.askAll(ctx, Question{Leaves: true, Deserts: true}) {
+			stopping = stopping || a.Stopping
+		}
+	}
+}
+
+// askAll returns the answers of the members that give one in time, by ID.
+func (g *Group) askAll(ctx context.Context, q Question) map[string]Answer {
+	ctx, cancel := context.WithTimeout(ctx, max(briefAnswer, min(g.members.Scope().Detect, time.Second)))
+	defer cancel()
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	answers := make(map[string]Answer)
+	for _, p := range g.members.Peers() {
+		asking.Go(func() {
+			if a, err := g.members.Ask(ctx, p.ID, q); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				answers[p.ID] = a
+			}
+		})
+	}
+	asking.Wait()
+	return answers
+}
+
+// endsQuorum reports whether there is a quorum now, and none without the members that leave. Only the leader knows
+// whether one that does not answer this host is down.
+func (g *Group) endsQuorum(answers map[string]Answer) bool {
+	scope, self := g.members.Scope(), g.keeper.log.Self().ID
+	absent := answers[scope.Leader].Absent
+	if _, answered := answers[scope.Leader]; !answered {
+		absent = g.absent()
+	}
+	present := filter(scope.Voters, func(id string) bool {
+		_, answered := answers[id]
+		return answered || !slices.Contains(absent, id)
+	})
+	staying := filter(present, func(id string) bool { return id != self && !answers[id].Leaves })
+	majority := len(scope.Voters)/2 + 1
+	return slices.Contains(present, self) && len(present) >= majority && len(staying) < majority
+}
+
+func (g *Group) absent() (ids []string) {
+	for _, p := range g.members.Peers() {
+		if p.Absent {
+			ids = append(ids, p.ID)
+		}
+	}
+	return ids
+}
+
+// answerLeaver answers the questions of [Group.Leave].
+func (g *Group) answerLeaver(q Question) Answer {
+	k := g.keeper
+	a := Answer{Absent: g.absent()}
+	k.mu.Lock()
+	if a.Leaves = k.leaving; q.Deserts {
+		k.deserted = time.Now()
+	}
+	for group, p := range k.own.parts {
+		r := p.claimed(group)
+		a.Stopping = a.Stopping || p.stopsForLeaver() && (p.Serves || !r.empty() && r.Failure == "")
+	}
+	k.mu.Unlock()
+	a.Stopping = a.Stopping || k.outdated()
+	return a
+}
+
+// stopsForLeaver reports whether the end of the quorum stops the service at once.
+func (p *part) stopsForLeaver() bool { return p.Fenced && !p.Lingers }
+
+// Deserted reports whether this host must stop the group's service now, while the log can still record that.
+func (g *Group) Deserted() bool {
+	k := g.keeper
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	p := k.own.parts[g.name]
+	return p != nil && p.stopsForLeaver() && time.Since(k.deserted) < desertion
+}

@@ -1,0 +1,26 @@
+package services
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/vipd/vipd/hooks"
+)
+
+// IsExclusive reports whether a group's start is on record even if no stop has failed. That costs a commit, which a group
+// of plain units or hooks without fencing does not wait for.
+func IsExclusive(fences bool, vipAfter string, list []Service) bool {
+	return fences || vipAfter != "" || slices.ContainsFunc(list, func(s Service) bool {
+		return s.OCF != nil || strings.HasSuffix(s.Unit, ".mount") || strings.HasSuffix(s.Unit, ".swap")
+	})
+}
+
+// Unhooked lists the states for which no hook runs.
+func Unhooked(c hooks.Config) []string {
+	return slices.DeleteFunc(hooks.States(), func(state string) bool { return len(c.Notify)+len(c.States[state]) > 0 })
+}
+
+// MissingStops lists the states in which no hook could stop what a MASTER hook has started.
+func MissingStops(c hooks.Config) []string {
+	return slices.DeleteFunc(Unhooked(c), func(state string) bool { return state == "MASTER" })
+}
