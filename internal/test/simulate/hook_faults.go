@@ -6,8 +6,12 @@ import (
 	"github.com/vipd/vipd/config"
 )
 
-// removeHooks reloads a host, mostly the holder, with a file that lacks some or all hooks. A switchover follows.
+// removeHooks reloads a host, mostly the holder, with a file that lacks some or all hooks. A switchover follows. A
+// group that needs no proof takes a missing hook for a stop, as keepalived does.
 func removeHooks(n *nemesis) {
+	if !n.hosts[0].fences() {
+		return
+	}
 	h, lasts := n.host(), 2*n.span()
 	if d := n.serving(true); d != nil && !n.rng.in(4) {
 		h = d.host

@@ -298,7 +298,7 @@ func TestResourceWaitsForACommit(t *testing.T) {
 		r.vm2.diskFull.Store(true)
 		r.vm1.touchUnits() // the invariants expect a prompt start
 		r.addResource()
-		warns := func() bool { return slices.Contains(r.vm1.status(r.t).Diagnostics, diag.ServiceStarting("vm1")) }
+		warns := func() bool { return slices.Contains(r.vm1.status(r.t).Diagnostics, diag.ServiceAwaitsLog("vm1")) }
 		r.throughout(750*time.Millisecond, "vm1 does not warn yet", func() bool { return !warns() })
 		r.within(2*time.Second, "vm1 warns", warns)
 		r.throughout(10*time.Second, "the resource waits", r.runsOnlyOn())
