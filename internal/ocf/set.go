@@ -103,15 +103,15 @@ func Failure(unstopped map[string]string) string {
 
 // Confirm takes the operator's word that the resources whose stop has failed do not run. From their next monitor on they
 // count as stopped, until they are started or a monitor finds them running.
-func (s *Set) Confirm() { s.confirm(func(i *Instance) bool { return i.failure != "" }) }
+func (s *Set) Confirm() { s.confirmEach(func(i *Instance) bool { return i.failure != "" }) }
 
 // ConfirmReset is like Confirm for resources whose stop had failed before the host was reset. An agent that only keeps
 // failing would otherwise have it reset after each boot.
 func (s *Set) ConfirmReset(names []string) {
-	s.confirm(func(i *Instance) bool { return !i.ran && slices.Contains(names, i.resource.Name) })
+	s.confirmEach(func(i *Instance) bool { return !i.ran && slices.Contains(names, i.resource.Name) })
 }
 
-func (s *Set) confirm(chosen func(*Instance) bool) {
+func (s *Set) confirmEach(chosen func(*Instance) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, i := range s.instances {

@@ -71,7 +71,7 @@ func (g *Group) End(stopped bool, err error) {
 func finalReport(last dirty.Report, stopped bool, err error) dirty.Report {
 	if last.Marked, last.Serves = false, false; stopped && last.Service == dirty.MayRun {
 		if last.Failure = hint.Text(err); err == nil {
-			last.Service, last.Hooked = dirty.Stopped, false
+			last.Service = dirty.Stopped
 		}
 	}
 	return last

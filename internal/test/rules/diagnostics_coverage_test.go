@@ -43,6 +43,7 @@ var raisedBy = map[string]string{
 	"TestScriptsWrittenForKeepalivedAreFound":                                 "script_uses_keepalived script_expects_prefix",
 	"TestFenceAgentFaultsShowOnEveryHost":                                     "fence_unavailable",
 	"TestFenceAgentThatIsUnfitIsAWarning":                                     "fence_agent_unfit",
+	"TestMissingStopHookIsAWarningInAnExclusiveGroup":                         "stop_hook_missing",
 	"TestUnprotectedDataIsAWarningInAReleasedFile":                            "storage_unfenced",
 	"TestStartEndsAtTheFirstFailure":                                          "unit_start_failed",
 	"TestStopFailsAfterItsTimeout":                                            "unit_stop_failed",
