@@ -72,7 +72,7 @@ func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, e
 		return slices.ContainsFunc(a.Runs, runs), err
 	}
 	if a, _, err = g.ask(ctx, s, Question{}); err != nil || slices.ContainsFunc(a.Runs, runs) {
-		return true, nil //nolint:nilerr // the holder asks it until the rest has stopped
+		return true, nil // the holder asks it until the rest has stopped
 	}
 	return true, g.acquit(ctx, p)
 }
