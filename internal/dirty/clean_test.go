@@ -3,6 +3,7 @@ package dirty
 import (
 	"context"
 	"errors"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -25,7 +26,11 @@ func TestHolderThatRecordedItsStopIsNotFenced(t *testing.T) {
 		then func(*machine)
 		want string
 	}{
-		"it has stopped":    {func(m *machine) { m.tell("", fenced(clean())) }, ""},
+		"it has stopped": {func(m *machine) {
+			m.in("").Report(fenced(clean()))
+			_, _ = m.keeper.tend()
+			m.tell("", fenced(clean()))
+		}, ""},
 		"it has booted":     {func(m *machine) { m.start("second"); m.tell("", fenced(clean())) }, ""},
 		"it has held since": {func(m *machine) { m.tell("", fenced(clean())); m.held = 4 }, "vm1 silent"},
 		"it has lost its fencing": {func(m *machine) {
@@ -38,9 +43,12 @@ func TestHolderThatRecordedItsStopIsNotFenced(t *testing.T) {
 			inSite(t, func(s *site) {
 				s.held(fenced(marked()))
 				_, _ = s.vm1.keeper.tend()
+				s.vm1.after(0, 0, 0)
 				c.then(s.vm1)
 				s.vm1.silent = true
-				s.vm2.finds("", marked(), c.want)
+				if s.vm2.finds("", marked(), c.want); (len(s.unreleased) == 0) != (c.want == "") {
+					t.Errorf("the holders without a release are %v", s.unreleased)
+				}
 			})
 		})
 	}
@@ -170,6 +178,45 @@ func TestHostThatBootsAndFailsAgainHasItsWatchdogOnRecord(t *testing.T) {
 			_, _ = s.vm1.keeper.tend()
 			_, _ = s.vm1.keeper.sync(s.t.Context())
 			s.vm2.finds("", marked(), "vm1 resetting")
+		}
+	})
+}
+
+func TestCleanRecordDoesNotEraseTheFailureOfAHostWithARelease(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", fenced(marked()))
+		s.vm1.tell("", fenced(clean()))
+		s.vm1.addresses = nil
+		s.vm1.tell("web", hooksOnly(serving()))
+		s.vm1.silent, s.vm1.stopFailure = true, tag+"busy"
+		if s.vm2.finds("", marked(), "vm1 silent: busy"); s.acquittals > 0 {
+			t.Error("it was acquitted")
+		}
+	})
+}
+
+func TestAnswerNamesTheDoubtedItemsOnlyIfItIsAskedTo(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("db", clean())
+		s.vm1.doubted = []string{"disk"}
+		want := []Run{{Group: "db", Items: s.vm1.doubted, Hosts: s.vm1.hosts}}
+		if asked, not := s.vm1.in("db").Answer(Question{Age: 1}), s.vm1.in("db").Answer(Question{}); !reflect.DeepEqual(asked.Doubted, want) || not.Doubted != nil {
+			t.Errorf("got %+v and %+v", asked, not)
+		}
+		if hosts, err := s.vm2.in("").Survey(s.t.Context(), nil); hosts != nil || err != nil {
+			t.Errorf("before the first report: %v, %v", hosts, err)
+		}
+	})
+}
+
+func TestGuardedItemOfThisBootStaysOnRecordWithoutTheNote(t *testing.T) {
+	withWatchdogs(t, func(s *site, freeze func()) {
+		freeze()
+		s.vm1.dog.PowerOff()
+		s.vm1.start("first")
+		s.vm1.tell("", unprobed())
+		if runs := s.vm1.Records()[0].Runs; len(runs) != 1 || len(runs[0].Items) != 1 || runs[0].Watchdog != 0 {
+			t.Errorf("the log has %+v", runs)
 		}
 	})
 }

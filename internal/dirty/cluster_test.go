@@ -67,6 +67,7 @@ type machine struct {
 	confirmations, questionsSent    int
 	doubted                         []string
 	probes                          []probe
+	follows                         bool // it does not know who is absent
 	formerID                        string
 
 	dog      watchdogtest.Kernel
@@ -273,7 +274,7 @@ func (m *machine) Peers() (all []Peer) {
 	defer m.mu.Unlock()
 	for _, o := range []*machine{m.vm1, m.vm2, m.vm3} {
 		if o != m && !o.removed {
-			all = append(all, Peer{o.identity(), o.Version, o.stopFailure, o.held, !o.witness, !o.silent, o.absent})
+			all = append(all, Peer{o.identity(), o.Version, o.stopFailure, o.held, !o.witness, !o.silent, o.absent && !m.follows})
 		}
 	}
 	return all

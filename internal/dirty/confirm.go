@@ -80,7 +80,7 @@ func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, e
 // ConfirmHere implements [Handler].
 func (g *Group) ConfirmHere(ctx context.Context) error {
 	concerns := g.concerns()
-	runs := filter(g.keeper.answer(Question{}).Runs, func(r Run) bool { return concerns(r) && (r.Left || !r.Serves) })
+	runs := filter(g.keeper.answer(Question{}).Runs, func(r Run) bool { return concerns(r) && !r.Serves })
 	if err := g.cfg.Confirm(ctx); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package dirty
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -110,6 +111,43 @@ func TestHostThatOutlivesTheWaitForItsWatchdogStaysDirty(t *testing.T) {
 		s.vm2.finds("", marked(), "")
 		if s.vm1.tell("", stopping()); len(s.vm1.keeper.ownRuns()) == 0 {
 			t.Error("vm1 counts itself as clean")
+		}
+	})
+}
+
+func TestConfirmationOnTheHolderCoversAnotherHost(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm1.silent = true
+		s.vm2.finds("", marked(), "vm1 silent")
+		s.vm2.confirms("vm1", "")
+		s.vm2.finds("", marked(), "")
+	})
+}
+
+func TestConfirmationLeavesOtherGroupsAlone(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", clean())
+		s.vm1.addresses = []string{"192.0.2.2"}
+		s.vm1.tell("web", hooksOnly(stopping()))
+		s.vm1.addresses = nil
+		s.vm3.tell("web", hooksOnly(clean()))
+		s.unreleased = []Identity{s.vm1.identity()}
+		s.vm3.acquitErr = errDown
+		s.vm3.confirms("vm1", errDown.Error())
+		s.vm1.tell("web", hooksOnly(unprobed()))
+		if s.vm1.confirms("vm1", ""); !s.vm1.inherits("web") {
+			t.Error("the service of web is confirmed too")
+		}
+	})
+}
+
+func TestConfirmationAcquitsNoHostThatFallsSilentMeanwhile(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", failedAboveDisk())
+		s.vm1.in("").cfg.Confirm = func(context.Context) error { s.vm1.mute = true; return nil }
+		if s.vm3.confirms("vm1", ""); s.acquittals > 0 {
+			t.Error("vm1 counts as released")
 		}
 	})
 }

@@ -53,7 +53,6 @@ func (k *Keeper) useWatchdog(host watchdog.Host, log *zap.Logger) {
 	var runs []Run
 	_ = json.Unmarshal(k.guard.timer.Note().Runs, &runs) // without a note there are none
 	k.own.inherit(runs, false)
-	k.own.noteTenures(runs)
 }
 
 // RunWatchdog arms, feeds and disarms until ctx is done.

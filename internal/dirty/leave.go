@@ -97,8 +97,9 @@ func (g *Group) answerLeaver(q Question) Answer {
 		k.deserted = time.Now()
 	}
 	for group, p := range k.own.parts {
-		r := p.claimed(group)
-		a.Stopping = a.Stopping || p.stopsForLeaver() && (p.Serves || !r.empty() && r.Failure == "")
+		if r := p.claimed(group); p.stopsForLeaver() && (p.Serves || !r.empty() && r.Failure == "") {
+			a.Stopping = true
+		}
 	}
 	k.mu.Unlock()
 	a.Stopping = a.Stopping || k.outdated()

@@ -33,6 +33,7 @@ func TestLeaveStopsTheHolderOnlyIfTheQuorumEndsWithIt(t *testing.T) {
 	}{
 		"two hosts stay":                {func(*site) {}, false},
 		"the third has shut down":       {func(s *site) { s.vm3.shutDown() }, true},
+		"only the leader knows that":    {func(s *site) { s.vm3.shutDown(); s.vm2.follows = true }, true},
 		"the third leaves too":          {func(s *site) { s.vm3.leaves(never) }, true},
 		"only the leader hears it":      {func(s *site) { s.vm3.mute = true }, false},
 		"it has only just returned":     {func(s *site) { s.vm3.absent = true }, false},

@@ -37,7 +37,7 @@ type part struct {
 	awaited          bool                 // another host waits for the stop of what runs
 
 	watchdog time.Duration // see [Run]
-	markedAt time.Time     // when Marked last became true
+	markedAt time.Time     // of the last report that has found it unmarked
 }
 
 // running returns what the agent says may run.
@@ -97,7 +97,7 @@ func (o *own) update(group string, r Report) {
 	if !p.recorded { // only the failure keeps the run on record, and the earlier items stop after the failed one
 		p.inherited = p.running(group).Failure
 	}
-	if r.Marked && !p.Marked {
+	if !p.Marked {
 		p.markedAt = time.Now()
 	}
 	p.Report = r

@@ -77,13 +77,16 @@ func (m *Manager) Unconfirmed() (name string, pending bool) {
 		runs := u.failure != "" && u.verdict().State.runs()
 		if u.instance != nil {
 			s := u.instance.Status()
-			runs, pending = s.Failure != "" && s.Phase == ocf.Running && !s.Confirming, pending || s.Confirming
+			if s.Confirming {
+				return "", true
+			}
+			runs = s.Failure != "" && s.Phase == ocf.Running
 		}
 		if runs {
 			name = u.Unit
 		}
 	}
-	return name, pending
+	return name, false
 }
 
 // Probe returns the OCF resources that no monitor has found stopped since a time, and makes one due. Unless all is set, it

@@ -33,7 +33,7 @@ type Manager struct {
 	through    *unit              // the last that StartThrough has started, until the next series of jobs
 	standby    bool               // the units must not run
 	unmanaged  bool               // see [Manager.Unmanage]
-	managedAt  time.Time          // when that last ended
+	managedAt  time.Time          // when it last was
 	placed     bool               // Start, Stop or Allow has been called
 	abort      context.CancelFunc // ends the last start
 	closed     bool
@@ -119,7 +119,7 @@ func (m *Manager) Allow() {
 func (m *Manager) Unmanage(unmanaged bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.unmanaged && !unmanaged {
+	if m.unmanaged {
 		m.managedAt = time.Now()
 	}
 	m.unmanaged = unmanaged

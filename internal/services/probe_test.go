@@ -36,7 +36,9 @@ func TestConfirmationDoesNotCoverAUnitThatRuns(t *testing.T) {
 func TestConfirmationOfAResourceLastsUntilAMonitorFindsItRunning(t *testing.T) {
 	withResources(t, disks("a:/1", "b:/2"), func(r *resourceRig) {
 		r.expect(r.Start(r.Context()), "")
-		wantUnconfirmed(r.T, r.Manager, "", false)
+		if wantUnconfirmed(r.T, r.Manager, "", false); r.Probe(time.Now(), false) != nil {
+			r.Error("a managed host doubts its resources")
+		}
 		r.agents.Break("stop", 1)
 		r.expect(r.Stop(r.Context()), "b did not stop")
 		wantUnconfirmed(r.T, r.Manager, "", false)
@@ -108,5 +110,38 @@ func TestMissingStopsAreTheStatesWithoutAHook(t *testing.T) {
 	}
 	if got := Unhooked(hooks.Config{Notify: []string{"notify"}}); len(got) > 0 {
 		t.Errorf("with notify: %q", got)
+	}
+}
+
+func TestConfirmationOfAResourceWaitsForItsMonitor(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		r.expect(r.Start(r.Context()), "")
+		r.agents.Break("stop", 1)
+		r.agents.Break("monitor", ocftest.Hangs)
+		r.expect(r.Stop(r.Context()), "a did not stop")
+		r.Confirm()
+		wantStates(r.T, r.Manager, states{"a": dirty.MayRun})
+	})
+}
+
+func TestConfirmationOfAUnitEndsWhenItBeginsToStart(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.failStop(failedUnmount)
+		time.Sleep(time.Second / 2)
+		wantUnconfirmed(f.T, f.m, "", false)
+		f.m.Allow()
+		f.m.Confirm()
+		f.Slow("b", time.Minute)
+		f.Queue("b", true)
+		time.Sleep(time.Second)
+		wantStates(f.T, f.m, states{"a": dirty.MayRun, "b": dirty.MayRun})
+		time.Sleep(time.Hour)
+	})
+}
+
+func TestConfirmationOfAUnitEndsWhenItRunsAgainWithoutHavingRested(t *testing.T) {
+	u := unit{confirmed: true, state: dirty.Stopped, follower: &Follower{verdict: Verdict{State: Observation{Activity: Running}}}}
+	if u.observe(); u.confirmed || u.state != dirty.MayRun {
+		t.Errorf("got %+v", u)
 	}
 }

@@ -144,7 +144,10 @@ func TestConfirmationDuringARetryHolds(t *testing.T) {
 		time.Sleep(time.Minute)
 		f.m.Confirm()
 		f.must(<-retry)
-		f.must(f.m.Stop(f.Context()))
+		began := time.Now()
+		if f.must(f.m.Stop(f.Context())); time.Since(began) > time.Minute {
+			f.Error("it has tried to stop b again")
+		}
 		wantStates(f.T, f.m, states{"a": dirty.Stopped, "b": dirty.Stopped})
 	})
 }

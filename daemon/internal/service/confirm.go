@@ -53,7 +53,7 @@ func (h *Host) hears(ctx context.Context, id string) bool {
 	for began := time.Now(); ; {
 		s := h.Cluster.Ask(ctx)
 		if !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool {
-			return m.ID == id && !m.Stopped && m.Contact >= 0 && m.Contact < s.Detect/2
+			return m.ID == id && m.Contact >= 0 && m.Contact < s.Detect/2
 		}) {
 			return false
 		}

@@ -25,7 +25,7 @@ var internalTargets = []target{
 		},
 	},
 	{
-		dir: "internal/dirty", wiring: true, plain: true, files: []string{"guard.go"}, tests: []string{"guard_test.go"},
+		dir: "internal/dirty", wiring: true, plain: true, files: []string{"guard.go"}, tests: []string{"guard_test.go", "clean_test.go"},
 		functions: []string{"useWatchdog", "reviewGuards", "endReleases"},
 	},
 	{

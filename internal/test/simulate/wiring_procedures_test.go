@@ -141,3 +141,53 @@ func TestHolderWaitsForAProbeOfAnUnmanagedHost(t *testing.T) {
 		r.throughout(2*time.Second, "the resource does not start on vm2", func() bool { return len(r.vm2.resources.agents.Running()) == 0 })
 	}, writing(func(c *config.Config) { c.Services[0].OCF.Timing.Interval = 60 * ocftest.Interval }))
 }
+
+func TestHolderRecordsItsStopBeforeTheLastStandbyExits(t *testing.T) {
+	wired(t, fencedThree, func(r *rig) {
+		for _, h := range []*host{r.vm3, r.vm2, r.vm1} {
+			d := h.session()
+			r.stopDaemon(d)
+			r.within(5*r.detect, h.name+" exits", d.process.dead.Load)
+		}
+		for _, h := range []*host{r.vm2, r.vm3} {
+			r.mu.Lock()
+			h.down = false
+			r.mu.Unlock()
+			h.boot()
+		}
+		r.awaitAnyService(r.vm1, 0)
+	})
+}
+
+func TestConfirmationDoesNotWaitForAMonitorThatHangs(t *testing.T) {
+	wired(t, pairWithResource, func(r *rig) {
+		r.strand(r.vm2)
+		r.mu.Lock()
+		r.vm2.breakAgent("monitor", ocftest.Hangs)
+		r.mu.Unlock()
+		began := time.Now()
+		if r.must(r.vm2.confirmStopped(r.t, "")); time.Since(began) >= ocftest.Timeout {
+			t.Errorf("it has taken %s", time.Since(began))
+		}
+	})
+}
+
+func TestConfirmationCoversAHostThatHasJustBeenSwitchedOff(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Units: true, OCF: true, Detect: time.Minute}, func(r *rig) {
+		r.vm3.breakStop(ocftest.Lies)
+		r.vm3.setResources(true)
+		time.Sleep(r.detect / 2)
+		r.vm3.retire()
+		r.must(r.vm2.confirmStopped(r.t, "vm3"))
+	})
+}
+
+func TestStandbyNeedsNoStopHookWhenItsGroupLeavesTheFile(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Pair: true, Fenced: true}, func(r *rig) {
+		r.vm2.rewrites(func(c *config.Config) { c.VIP.Addresses, c.Hooks.States = nil, nil })
+		answer, err := r.vm2.session().operators.Reload(r.t.Context(), control.Reload{})
+		if r.must(err); strings.Contains(strings.Join(answer.Warnings, "\n"), diag.NoStopHook("STOP")) {
+			t.Errorf("the reload warns of %q", answer.Warnings)
+		}
+	}, onlyHooks("MASTER", "BACKUP"))
+}
