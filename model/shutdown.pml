@@ -12,7 +12,8 @@
 #define TOLD 1
 #define WAITING 2	/* its groups have ended, and the quorum needs its vote */
 #define FREE 3		/* it has found that the quorum does not need it */
-#define GONE 4
+#define CLOSED 4	/* it no longer answers, and the log does not say so yet */
+#define GONE 5
 
 byte state[3];
 byte holder;		/* 3 if there is none */
@@ -21,10 +22,12 @@ bit unreleased[3];	/* in the log of a named group, which loses its quorum first 
 bit deserted[3];	/* it knows that the quorum ends, and holds no more */
 
 #define COUNT(P)	(P(0) + P(1) + P(2))
-#define VOTES(k)	(state[k] != GONE)
+#define VOTES(k)	(state[k] < CLOSED)
 #define IN_GROUP(k)	(state[k] <= TOLD)
 #ifdef WITHOUT_OTHER_LEAVERS	/* a host counts on all that still answer */
 #define STAYS(k)	(VOTES(k) && (k) != i)
+#elif defined(WITHOUT_KNOWN_LEAVERS)	/* nobody remembers who has said that it leaves */
+#define STAYS(k)	((state[k] < WAITING || state[k] == CLOSED) && (k) != i)
 #else
 #define STAYS(k)	(state[k] < WAITING && (k) != i)
 #endif
@@ -55,8 +58,8 @@ active [3] proctype host() {
 	:: d_step { state[i] == WAITING && !(deserted[0] && deserted[1] && deserted[2]) ->
 		deserted[0] = 1; deserted[1] = 1; deserted[2] = 1; printf("| %c tells the others that the quorum ends\n", 'a' + i) }
 	:: d_step { state[i] == FREE || state[i] == WAITING && deserted[i] && COUNT(BUSY) == 0 ->
-		state[i] = GONE; printf("| %c exits\n", 'a' + i);
+		state[i] = CLOSED; printf("| %c exits\n", 'a' + i);
 		assert(COUNT(VOTES) > 0 || COUNT(SUSPECT) == 0) }
-	:: state[i] == GONE -> break
+	:: state[i] == CLOSED -> state[i] = GONE; break
 	od
 }

@@ -104,7 +104,7 @@ func (g *Group) End() { g.keeper.change(func(o *own) { o.end(g.name) }) }
 
 // Answer implements [Handler].
 func (g *Group) Answer(q Question) Answer {
-	if q.Leaves {
+	if q.Leaver != "" {
 		return g.answerLeaver(q)
 	}
 	return g.keeper.answer(q)

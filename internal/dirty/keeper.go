@@ -37,15 +37,16 @@ type Keeper struct {
 
 	endedClean string // the log's note may not be on the disk yet
 
-	leaving  bool      // see [Group.Leave]
-	deserted time.Time // when a leaving member has last said that the quorum ends with it
+	leaving  bool                 // see [Group.Leave]
+	leavers  map[string]time.Time // when each member has last said that it leaves
+	deserted time.Time            // when a leaving member has last said that the quorum ends with it
 }
 
 // NewKeeper returns the keeper of a host. boot identifies its present boot, and may be empty.
 func NewKeeper(log Log, boot string, dog watchdog.Host, messages *zap.Logger) *Keeper {
 	k := &Keeper{
 		log: log, boot: boot, process: rand.Text()[:12], turn: make(chan struct{}, 1), due: wait.NewSignal(),
-		own: newOwn(), groups: make(map[string]*Group),
+		own: newOwn(), groups: make(map[string]*Group), leavers: make(map[string]time.Time),
 	}
 	k.useWatchdog(dog, messages)
 	return k

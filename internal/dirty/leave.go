@@ -29,17 +29,28 @@ func (g *Group) Leave(ctx context.Context, urgent func() bool) {
 	if !slices.ContainsFunc(k.Records(), func(r Record) bool { return len(r.Tenures) > 0 }) {
 		return
 	}
-	if !g.endsQuorum(g.askAll(ctx, Question{Leaves: true})) {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, leaveLimit)
 	defer cancel()
-	for stopping := true; stopping && !urgent(); stopping = stopping && wait.Sleep(ctx, briefAnswer/2) {
-		stopping = false
-		for _, a := range g.askAll(ctx, Question{Leaves: true, Deserts: true}) {
-			stopping = stopping || a.Stopping
+	q := Question{Leaver: k.log.Self().ID}
+	for q.Deserts = g.endsQuorum(g.askAll(ctx, q)); !urgent(); {
+		waits := k.isAwaited()
+		if q.Deserts {
+			for _, a := range g.askAll(ctx, q) {
+				waits = waits || a.Stopping
+			}
+		}
+		if !waits || !wait.Sleep(ctx, briefAnswer/2) {
+			return
 		}
 	}
+}
+
+// isAwaited reports whether a member keeps its vote for a write of this host, which may need an election first.
+func (k *Keeper) isAwaited() bool {
+	outdated := k.outdated()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return outdated && time.Since(k.deserted) < desertion
 }
 
 // askAll returns the answers of the members that give one in time, by ID.
@@ -79,9 +90,13 @@ func (g *Group) endsQuorum(answers map[string]Answer) bool {
 	return slices.Contains(present, self) && len(present) >= majority && len(staying) < majority
 }
 
+// absent returns the members that are down, or have just said that they leave: the log learns that only after their end.
 func (g *Group) absent() (ids []string) {
-	for _, p := range g.members.Peers() {
-		if p.Absent {
+	peers, detect := g.members.Peers(), g.members.Scope().Detect
+	g.keeper.mu.Lock()
+	defer g.keeper.mu.Unlock()
+	for _, p := range peers {
+		if p.Absent || time.Since(g.keeper.leavers[p.ID]) < detect {
 			ids = append(ids, p.ID)
 		}
 	}
@@ -93,6 +108,7 @@ func (g *Group) answerLeaver(q Question) Answer {
 	k := g.keeper
 	a := Answer{Absent: g.absent()}
 	k.mu.Lock()
+	k.leavers[q.Leaver] = time.Now()
 	if a.Leaves = k.leaving; q.Deserts {
 		k.deserted = time.Now()
 	}

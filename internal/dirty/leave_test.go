@@ -34,6 +34,7 @@ func TestLeaveStopsTheHolderOnlyIfTheQuorumEndsWithIt(t *testing.T) {
 		"two hosts stay":                {func(*site) {}, false},
 		"the third has shut down":       {func(s *site) { s.vm3.shutDown() }, true},
 		"only the leader knows that":    {func(s *site) { s.vm3.shutDown(); s.vm2.follows = true }, true},
+		"the third has just left":       {func(s *site) { s.vm3.leaves(never); s.vm3.silent = true }, true},
 		"the third leaves too":          {func(s *site) { s.vm3.leaves(never) }, true},
 		"only the leader hears it":      {func(s *site) { s.vm3.mute = true }, false},
 		"it has only just returned":     {func(s *site) { s.vm3.absent = true }, false},
@@ -97,4 +98,17 @@ func TestLeaveWaitsForNoUrgentStopAndAsksNobodyWithoutFencing(t *testing.T) {
 			t.Errorf("it has sent %d questions", s.vm2.questionsSent)
 		}
 	})
+}
+
+func TestLeaveOfAHolderWaitsForItsRecordWhileAMemberWaitsForThat(t *testing.T) {
+	for written, want := range map[bool]time.Duration{false: desertion, true: 0} {
+		withHolder(t, func(s *site) {
+			s.noLeader = !written
+			s.vm1.tell("", fenced(clean()))
+			s.vm1.in("").Answer(Question{Leaver: s.vm2.ID, Deserts: true})
+			if took := s.vm1.leaves(never); took != want {
+				t.Errorf("written: %t; it has waited %v", written, took)
+			}
+		})
+	}
 }

@@ -3,6 +3,7 @@ package simulate
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/agent"
@@ -106,6 +107,7 @@ func (w *world) checkRelease(d *vipd) {
 	if w.profile.Units {
 		item := h.runningItem()
 		w.judgeLocked(invReleaseOfUnits, item == "").unless(exUnitsTouched, h.units.justTouched() && h.unitRuns() == "").
+			unless(exStartedByHand, h.units.unmanaged && h.isStartedByHand(strings.Split(item, ":")[0])).
 			orFail("%s says that it has stopped the service, and %s runs", h.name, item)
 	}
 	h.unreleased = false

@@ -113,6 +113,10 @@ func (n *nemesis) startCopyByHand(d *vipd) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*n.commandTimeout())
 	defer cancel()
 	h := n.host()
+	h.editFencing(func(*bmc) {}) // the operator starts what the file says, and an earlier reload may have failed
+	if !n.awaitCalm() {
+		return
+	}
 	n.mu.Lock()
 	h.units.unmanaged = true
 	n.mu.Unlock()
