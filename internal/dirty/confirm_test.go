@@ -131,6 +131,7 @@ func TestConfirmationLeavesOtherGroupsAlone(t *testing.T) {
 		s.vm1.addresses = []string{"192.0.2.2"}
 		s.vm1.tell("web", hooksOnly(stopping()))
 		s.vm1.addresses = nil
+		s.vm1.confirms("vm1", "")
 		s.vm3.tell("web", hooksOnly(clean()))
 		s.unreleased = []Identity{s.vm1.identity()}
 		s.vm3.acquitErr = errDown
