@@ -200,7 +200,7 @@ func TestWatchdogIsArmedForNoIdleOrConfirmedHost(t *testing.T) {
 
 func TestWatchdogGuardsTwoGroupsThatStartTogether(t *testing.T) {
 	withWatchdogs(t, func(s *site, _ func()) {
-		s.unreleased = nil
+		s.with(func() { s.unreleased = nil })
 		s.vm1.tell("", clean())
 		s.vm2.in("").Report(marked())
 		s.vm2.finds("db", hooksOnly(marked()), "")

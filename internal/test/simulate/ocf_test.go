@@ -101,7 +101,7 @@ func TestStatusWarnsWhileTheStartOfAResourceAwaitsACommit(t *testing.T) {
 			defer h.diskFull.Store(false)
 		}
 		time.Sleep(3 * time.Second)
-		if s := next.status(t); resourceRunsOn(w) != nil || !slices.Contains(s.Diagnostics, diag.ServiceStarting(next.name)) {
+		if s := next.status(t); resourceRunsOn(w) != nil || !slices.Contains(s.Diagnostics, diag.ServiceAwaitsLog(next.name)) {
 			t.Errorf("the resource runs on %v, and %s says %q", resourceRunsOn(w), next.name, s.Warnings)
 		}
 	})
