@@ -46,7 +46,7 @@ func unproved(states []string, fences bool) string {
 func confirmation(host string) string { return "`vipd confirm-stopped " + host + "`" }
 
 func stopByHand(host string) string {
-	return "stop all of the service there by hand, or power " + host + " off; if vipd cannot see that, run " + confirmation(host)
+	return "stop the service there by hand, or power " + host + " off; if vipd cannot see that, run " + confirmation(host)
 }
 
 // ResourceNotStopped says that a stop has failed on a host.

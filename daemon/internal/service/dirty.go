@@ -158,7 +158,7 @@ func (g *Group) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {
 	for _, h := range failed {
 		d := diag.ResourceNotStopped(h.Name, h.Failure, settings.Fences())
 		if strings.Contains(h.Items, ",") { // the failure names only one
-			d.Hint = h.Items + " have not stopped; " + d.Hint
+			d.Hint += "; none of " + h.Items + " is known to have stopped"
 		}
 		all = append(all, d)
 	}
