@@ -139,6 +139,10 @@ func (h *host) stickLastUnit() {
 func (h *host) confirmLastUnit(d *vipd) {
 	h.world.mu.Lock()
 	h.unstickUnits()
+	if own := h.daemon; own != nil && own.ready.Load() && own.agent.State().Run.Failure != "" { // the hook has failed too
+		own.script.byHand, h.service = time.Now(), service{broken: h.service.broken}
+		h.note((*tenure).endService)
+	}
 	h.world.mu.Unlock()
 	d.confirm(h)
 }
