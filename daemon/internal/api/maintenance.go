@@ -35,7 +35,7 @@ func (g *Group) StopService(ctx context.Context) error {
 	}
 }
 
-// probeWait is how long a start waits for the hosts' probes. After that it is for the holder to wait.
+// probeWait is how long a start waits for the hosts' probes and stops. A later probe is for the holder to wait for.
 const probeWait = 10 * time.Second
 
 // StartService implements [control.Maintainer].
@@ -46,24 +46,28 @@ func (g *Group) StartService(ctx context.Context) error {
 	return convert.WithExitCode(g.Node.Maintenance().SetHalted(ctx, false))
 }
 
-// checkNoCopy has all hosts probe a stopped service again, and returns an error if one answers that it runs there.
+// checkNoCopy has all hosts probe a stopped service again, and returns an error if it may run on one that answers. It
+// waits for a stop in progress, such as that of an item which a reload has just removed.
 func (g *Group) checkNoCopy(ctx context.Context) error {
 	for since := time.Now(); g.Node.Maintenance().Halted(); {
 		hosts, err := g.Service.Dirty.Running(ctx, since)
 		if err != nil && !errors.Is(err, dirty.ErrEarlierRelease) {
 			return convert.WithExitCode(err)
 		}
-		probing := false
+		pending, overdue := false, time.Since(since) > probeWait
 		for _, h := range hosts {
-			if h.Finding == dirty.Stopping || h.Finding == dirty.Failed {
+			if h.Finding == dirty.Failed || h.Finding == dirty.Stopping && overdue {
 				why := strings.TrimSuffix(", where "+h.Failure, ", where ")
 				return hint.New("the service stays stopped, because a copy may still run on "+h.Name+why,
 					"stop it there, and repeat this command; `vipd resume "+h.Name+"` has vipd stop it on an unmanaged host")
 			}
-			probing = probing || h.Finding == dirty.Unverified
+			pending = pending || h.Finding == dirty.Unverified || h.Finding == dirty.Stopping
 		}
-		if !probing || time.Since(since) > probeWait || !wait.Sleep(ctx, stopPoll) {
+		if !pending || overdue {
 			break
+		}
+		if !wait.Sleep(ctx, stopPoll) {
+			return context.Cause(ctx)
 		}
 	}
 	return nil
