@@ -222,6 +222,10 @@ func (n *Node) raftConfig() *raft.Config {
 func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.handleWith(h)
 	g, ctx := errgroup.WithContext(ctx)
+	if n.resumed.record == nil && n.isMember() && len(n.candidates()) > 0 {
+		n.reporter.setHeldBack(true)
+		n.background.Go(func() { n.honourPriority(ctx) })
+	}
 	g.Go(func() error { return n.protocol.Run(ctx, n.raft, n.log) })
 	g.Go(func() error { n.resume(ctx); return nil })
 	g.Go(func() error { n.watchLease(ctx); return nil })

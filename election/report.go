@@ -60,6 +60,7 @@ type reporter struct {
 	reach     cluster.Reach
 	noService string
 	cutOff    bool   // see cut_off.go
+	heldBack  bool   // see cold_start.go
 	successor string // see SetSpread, like coldStart
 	coldStart bool
 	cloud     *cluster.Cloud // nil until SetCloud or [reporter.restoreCloud] is called
@@ -86,6 +87,9 @@ func (r *reporter) applyFitness() {
 	defer r.applying.Unlock()
 	r.mu.Lock()
 	fitness, cutOff := r.condition.Fitness, r.cutOff
+	if r.heldBack {
+		fitness = min(fitness, lease.Unwell)
+	}
 	r.mu.Unlock()
 	if cutOff || r.store.Full() {
 		fitness = lease.Unable
@@ -97,6 +101,13 @@ func (r *reporter) applyFitness() {
 func (r *reporter) setCutOff(cutOff bool) {
 	r.mu.Lock()
 	r.cutOff = cutOff
+	r.mu.Unlock()
+	r.applyFitness()
+}
+
+func (r *reporter) setHeldBack(heldBack bool) {
+	r.mu.Lock()
+	r.heldBack = heldBack
 	r.mu.Unlock()
 	r.applyFitness()
 }

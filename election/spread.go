@@ -12,10 +12,7 @@ func (r *reporter) SetSpread(successor string, coldStart bool) {
 }
 
 // StartedCold reports whether this member leads, and has heard no other leader since its host started.
-func (n *Node) StartedCold() bool {
-	heard, _ := n.protocol.LastHeard()
-	return heard == 0 && n.resumed.record == nil && n.leading()
-}
+func (n *Node) StartedCold() bool { return n.startedCold() }
 
 // HeldDown reports whether this member is in its hold-down, see [cluster.History.HoldDown].
 func (n *Node) HeldDown() bool { return n.Holders.holdDown(n.name) > 0 }

@@ -34,6 +34,9 @@ const (
 // If least is [lease.Ready], a healthy leader goes on waiting for a member that has just started: until its
 // quarantine is over and it has the log, at most 1.2 T or 12 s, whichever is longer.
 func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
+	if target == "" {
+		v.awaitPreferred(ctx)
+	}
 	end := v.now().Add(max(v.protocol.Bound()*6/5, catchUpTimeout))
 	for {
 		m, err := v.searchBriefly(ctx, target, least)
