@@ -241,7 +241,7 @@ func (c *Client) doOnce(ctx context.Context, method, name string, arguments any,
 	if err != nil {
 		return fmt.Errorf("ask for %s: %w", name, err)
 	}
-	response, err := c.http.Do(request)
+	response, err := c.http.Do(askForWaits(request))
 	if err != nil {
 		return c.explain(ctx, err)
 	}

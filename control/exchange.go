@@ -52,6 +52,8 @@ func commandHandler[Q arguments, A any](g *accessGuard, do func(context.Context,
 		event.OperatorCommand.Info(log)
 		began := time.Now()
 		respond(w, r, commandTimeout, func(ctx context.Context) (A, error) {
+			ctx, end := tellWaits(ctx, w, r)
+			defer end()
 			a, err := do(ctx, q)
 			took := zap.Duration("took", time.Since(began))
 			if err != nil {

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"os"
 	"time"
+
+	"github.com/vipd/vipd/internal/progress"
 )
 
 // Restarter is a [Daemon] that can replace its process without giving up the VIPs.
@@ -85,6 +87,8 @@ func (c *Client) Restart(ctx context.Context, order Restart) (Restarted, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, outcomeTimeout)
 	defer cancel()
+	ctx, end := progress.Begin(ctx, "the new process to report")
+	defer end()
 	for {
 		if r, err = c.Restarted(ctx); err != nil || r.ID != order.ID {
 			return r, &Error{

@@ -158,7 +158,7 @@ func (s *site) enter(ctx context.Context, host, line string) (printed string, do
 	if found := secret.FindString(r.Stdout); found != "" {
 		s.token = found
 	}
-	return r.Stdout, err == nil && r.Code == 0, err
+	return lab.WithoutWaits(r.Stdout), err == nil && r.Code == 0, err
 }
 
 var secret = regexp.MustCompile(`vipdw?1\.[^\s"]+`)

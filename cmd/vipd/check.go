@@ -27,6 +27,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/progress"
 	"github.com/vipd/vipd/internal/watchdog"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/vip"
@@ -71,6 +72,8 @@ func checkHost(c *cobra.Command, file string) verdict {
 			c.PrintErr(consequence(err))
 		}
 	}
+	_, end := progress.Begin(c.Context(), "the tests of the gate, the units and the agents")
+	defer end()
 	if err == nil {
 		err = daemon.Try(c.Context(), cfg)
 	}

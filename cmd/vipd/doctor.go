@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/progress"
 )
 
 // How long vipd doctor measures the heartbeats: without --watch, and the range
@@ -64,7 +65,9 @@ func (o *options) examine(c *cobra.Command, cfg *config.Config, watch time.Durat
 		c.PrintErrf("watching the heartbeats for %s; Ctrl-C stops early\n", config.FormatDuration(watch))
 	}
 	daemon := control.NewClient(cfg.Socket, config.Unit(cfg.Name))
+	_, end := progress.Begin(c.Context(), "the tests of this host, its network and the heartbeats")
 	r := doctor.NewHost(c.Context(), cfg, daemon, max(watch, shortWatch)).Examine(c.Context())
+	end()
 	text := r.Text(terminal.StyleFor(c.OutOrStdout()))
 	if watch > 0 && r.Watched != nil {
 		text += "\n\n" + r.Watched.Text()

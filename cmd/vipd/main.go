@@ -33,6 +33,6 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	c, err := root.ExecuteContextC(ctx)
+	c, err := root.ExecuteContextC(sayWaits(ctx, stderr))
 	return report(stderr, asPlugin(c, args, err))
 }

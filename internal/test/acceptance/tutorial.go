@@ -164,5 +164,6 @@ func (s *site) typeOn(ctx context.Context, name, line string) (string, error) {
 	if h == nil {
 		return "", errors.New("there is no host " + name)
 	}
-	return run(ctx, s.system(h), "exec 2>&1\n"+line)
+	printed, err := run(ctx, s.system(h), "exec 2>&1\n"+line)
+	return lab.WithoutWaits(printed), err
 }

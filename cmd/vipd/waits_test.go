@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+	"io"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/progress"
+)
+
+// slowDaemon freezes once the operator has been told of the wait.
+type slowDaemon struct {
+	control.Daemon
+	told chan struct{}
+}
+
+func (d slowDaemon) Freeze(ctx context.Context) error {
+	progress.Set(ctx, "vm1 → vm2, 100%")
+	select {
+	case <-d.told:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (d slowDaemon) Write(p []byte) (int, error) {
+	d.told <- struct{}{}
+	return len(p), nil
+}
+
+func TestSlowCommandSaysOnStderrWhatItWaitsFor(t *testing.T) {
+	socket, d := filepath.Join(t.TempDir(), "vipd.sock"), slowDaemon{told: make(chan struct{}, 8)}
+	l := claim(t, socket)
+	ctx, stop := context.WithTimeout(t.Context(), 15*progress.Delay)
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	defer stop()
+	serving.Go(func() { _ = control.Serve(ctx, l, d, zap.NewNop()) }) // the command reports a failure
+	var stdout, stderr strings.Builder
+	code := run(ctx, []string{"freeze", "--socket", socket, "-o", "json"}, strings.NewReader(""), &stdout, io.MultiWriter(&stderr, d))
+	if code != 0 || stdout.String() != "{}\n" || stderr.String() != "waiting for vm1 → vm2, 100%\n" {
+		t.Errorf("exit code %d, stdout %q, stderr %q", code, &stdout, &stderr)
+	}
+}
