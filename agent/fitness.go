@@ -10,7 +10,7 @@ import (
 
 const (
 	reasonPaused       = "paused by an operator"
-	reasonDeserted     = "a member that the quorum needs is shutting down"
+	reasonDeserted     = diag.DesertedReason
 	reasonAllUnhealthy = "all hosts are unhealthy, and all_unhealthy is release"
 )
 

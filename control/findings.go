@@ -83,7 +83,7 @@ func (s Status) holderFindings() []Diagnostic {
 	switch leader := s.leader(); {
 	case s.Bare() && leader != nil: // no VIPs to hold
 	case s.Stopped() && leader != nil:
-		found = append(found, diag.ServiceStopped(s.Cluster.ServiceStopped.By, s.inZone(s.Cluster.ServiceStopped.Time)))
+		found = append(found, s.stoppedFinding())
 	case s.Holder != nil && s.Holder.Name != s.Node.Name:
 		return append(found, s.Holder.findings(leader)...)
 	case s.Holder != nil: // the daemon and hostFindings say more about this host

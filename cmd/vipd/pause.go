@@ -3,9 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,44 +24,6 @@ groups, unless -g names one.
 To leave the VIP where it is, as Patroni's pause does, use vipd freeze.`,
 		Example: "  vipd pause\n  vipd pause vm2",
 	}, (*control.Client).Pause, "%[1]s is paused%[2]s: it does not take over, and hands over what it holds as soon as it may; vipd resume%[3]s ends it")
-}
-
-func resumeCommand(o *options) *cobra.Command {
-	c := o.memberCommand(&cobra.Command{
-		Use:     "resume [NODE]",
-		GroupID: groupCluster,
-		Short:   "Return a paused host to service",
-		Long: `Make this host, or the member NODE, eligible to hold the VIP again after vipd pause.
-It also ends any back-off, such as after a failed unit, hook or holder check.`,
-		Example: "  vipd resume\n  vipd resume vm2\n  vipd resume --all",
-	}, (*control.Client).Resume, "%[1]s may hold the VIP again%[2]s")
-	all, one := c.Flags().Bool("all", false, "end the back-offs of all running hosts; a paused one stays paused"), c.RunE
-	c.RunE = func(c *cobra.Command, args []string) error {
-		switch {
-		case !*all:
-			return one(c, args)
-		case len(args) > 0:
-			return control.UsageError("name one member, or use --all", "--all cannot be combined with a name")
-		}
-		if err := o.inGroups(c.Context(), func(daemon *control.Client) error { return endBackoffs(c.Context(), daemon) }); err != nil {
-			return err
-		}
-		return o.show(c, done{}, "no running host is in a back-off now")
-	}
-	return c
-}
-
-// endBackoffs resumes the members of one group that are not paused. The holder is first, so that it can keep the VIP.
-func endBackoffs(ctx context.Context, daemon *control.Client) error {
-	s, err := daemon.Status(ctx)
-	for _, leads := range []bool{true, false} {
-		for _, m := range s.Cluster.Members {
-			if m.Leader == leads && slices.Contains([]string{"healthy", "UNHEALTHY"}, s.Health(m)) {
-				err = errors.Join(err, daemon.Resume(ctx, control.Target{Node: m.Name}))
-			}
-		}
-	}
-	return err
 }
 
 // memberCommand sets up c as a command for this host or another member, in one

@@ -17,7 +17,8 @@ reboots, and apply to all groups, unless -g names one.`,
 		Use:   "stop",
 		Short: "Keep the service stopped on all hosts",
 		Long: `Stop the service and remove the VIP, and let no host take over until vipd service start.
-The command succeeds once no host is known to run the service. Run it on any member.`,
+The command succeeds once no host is known to run the service. It fails, and the stop stays
+in effect, if a stop fails or an unmanaged host runs the service. Run it on any member.`,
 	}, (*control.Client).StopService, "the service of %[1]s is stopped on all hosts; vipd service start%[2]s ends it"), o.clusterCommand(&cobra.Command{
 		Use:   "start",
 		Short: "Let the service run again",

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/obstacle"
 )
 
 // Explain sets each member's Why, the reason that it holds or does not. It also
@@ -29,29 +30,57 @@ func (s *Status) Explain(now time.Time) {
 	}
 }
 
-// Obstacle returns what disqualifies or impairs a member as holder, regardless
-// of the other members, and a hint to fix it. Both are empty if there is
-// nothing.
-func (m MemberStatus) Obstacle(detect time.Duration) (what, hint string) {
+// ObstacleKind returns what disqualifies or impairs a member as holder, regardless of the other members.
+func (m MemberStatus) ObstacleKind(detect time.Duration) obstacle.Kind {
 	switch {
 	case m.Contact > detect && m.Stopped:
-		return m.Reason, "`systemctl start vipd` there"
+		return obstacle.DaemonStopped
 	case m.Contact > detect:
-		return fmt.Sprintf("unreachable for more than %s", detect), "check that host and the network"
+		return obstacle.Unreachable
 	case m.Witness:
-		return "a witness, which votes and never holds", "add the VIPs to its configuration if it should hold them"
+		return obstacle.Witness
 	case m.Paused:
-		return "paused by an operator", "run `vipd resume " + m.Name + "`"
+		return obstacle.Paused
 	case m.Excluded && m.Reason == diag.HaltReason:
-		return m.Reason, "run `vipd service start`"
+		return obstacle.ServiceStopped
+	case m.Excluded && m.Reason == diag.DesertedReason:
+		return obstacle.Deserted
 	case m.Excluded:
-		return m.Reason, "switch the service over with its own tools, and the VIP follows"
+		return obstacle.Exclusive
 	case !m.Able:
-		return "ineligible: " + m.Reason, "fix the cause"
+		return obstacle.Ineligible
 	case !m.Voter:
-		return "has no vote yet", "wait until it has caught up and, if it is the second host, a third one has joined"
+		return obstacle.NoVote
 	case !m.Healthy:
+		return obstacle.Unhealthy
+	}
+	return obstacle.None
+}
+
+// Obstacle describes [MemberStatus.ObstacleKind], with a hint to fix it. Both are empty if there is no obstacle.
+func (m MemberStatus) Obstacle(detect time.Duration) (what, hint string) {
+	switch m.ObstacleKind(detect) {
+	case obstacle.DaemonStopped:
+		return m.Reason, "`systemctl start vipd` there"
+	case obstacle.Unreachable:
+		return fmt.Sprintf("unreachable for more than %s", detect), "check that host and the network"
+	case obstacle.Witness:
+		return "a witness, which votes and never holds", "add the VIPs to its configuration if it should hold them"
+	case obstacle.Paused:
+		return "paused by an operator", "run `vipd resume " + m.Name + "`"
+	case obstacle.ServiceStopped:
+		return m.Reason, "run `vipd service start`"
+	case obstacle.Deserted:
+		return m.Reason, "start vipd on that member again"
+	case obstacle.Exclusive:
+		return m.Reason, "switch the service over with its own tools, and the VIP follows"
+	case obstacle.Ineligible:
+		return "ineligible: " + m.Reason, "fix the cause"
+	case obstacle.NoVote:
+		return "has no vote yet", "wait until it has caught up and, if it is the second host, a third one has joined"
+	case obstacle.Unhealthy:
 		return "unhealthy: " + m.Reason, "fix the cause"
+	case obstacle.None:
 	}
 	return "", ""
 }

@@ -53,7 +53,8 @@ type Member struct {
 
 	// NoAddress says that the member has the group without an address, which an empty Addresses does not.
 	NoAddress bool `json:"no_address,omitempty"`
-	// Excluded says that only an exclusive check keeps the member from holding, which is no fault.
+	// Excluded says that no fault keeps the member from holding, but an exclusive check, an operator or a shutdown; see
+	// [MemberStatus.ObstacleKind].
 	Excluded bool `json:"excluded,omitempty"`
 
 	// ServiceFailed says that the service failed when the member last held, and that no operator has resumed

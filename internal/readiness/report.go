@@ -69,6 +69,8 @@ type Part struct {
 	Items []string `json:"items,omitempty"` // the names in the key services, in order
 	// Warnings are about those items on this host.
 	Warnings []diag.Diagnostic `json:"warnings,omitempty"`
+	// ByHand are those items that run on this host while it is unmanaged.
+	ByHand []string `json:"by_hand,omitempty"`
 	// Resources has the OCF resources that may run here, by name, with the failure of their stop or "".
 	Resources map[string]string `json:"resources,omitempty"`
 

@@ -3,18 +3,23 @@ package api
 import (
 	"context"
 	"errors"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon/internal/convert"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/progress"
 	"github.com/vipd/vipd/internal/wait"
 )
 
 // stopPoll is the pause between two looks at a service that is being stopped.
 const stopPoll = 100 * time.Millisecond
+
+// stopWait is how long a stop waits for the hosts, a little less than a command may take. Each host ends its stop by its
+// own timeouts, which this one, as a witness, need not know.
+const stopWait = 270 * time.Second
 
 // StopService implements [control.Maintainer].
 func (g *Group) StopService(ctx context.Context) error {
@@ -22,15 +27,19 @@ func (g *Group) StopService(ctx context.Context) error {
 		return convert.WithExitCode(err)
 	}
 	g.Log.Warn("an operator has stopped the service on all hosts")
-	since := time.Now()
-	for end := since.Add(g.Service.StopTime()); ; {
-		hosts, err := g.Service.Dirty.Running(ctx, since)
-		if err != nil || len(hosts) == 0 {
+	progress.Set(ctx, "the hosts to say where the service runs")
+	for since, halted := time.Now(), false; ; {
+		found, err := g.findCopies(ctx, since)
+		if err != nil || len(found) == 0 {
 			return convert.WithExitCode(err)
 		}
-		if h := hosts[0]; h.Finding != dirty.Stopping && h.Finding != dirty.Unverified || time.Now().After(end) || !wait.Sleep(ctx, stopPoll) {
-			why := strings.TrimSuffix(", where "+h.Failure, ", where ")
-			return hint.New("no host starts the service now, but it may still run on "+h.Name+why, "see `vipd status`, and repeat this command")
+		wasHalted := halted // this host's log may not have had the order at first
+		if halted = g.Node.Maintenance().Halted(); wasHalted && !halted {
+			return hint.New("`vipd service start` has ended the stop meanwhile", "see `vipd status`")
+		}
+		progress.Set(ctx, found.awaited())
+		if !slices.ContainsFunc(found, serviceCopy.pending) || time.Since(since) > stopWait || !wait.Sleep(ctx, stopPoll) {
+			return found.refusal("no host starts the service now, but it may still run on ")
 		}
 	}
 }
@@ -43,29 +52,30 @@ func (g *Group) StartService(ctx context.Context) error {
 	if err := g.checkNoCopy(ctx); err != nil {
 		return err
 	}
+	progress.Set(ctx, "the cluster's leader")
 	return convert.WithExitCode(g.Node.Maintenance().SetHalted(ctx, false))
 }
 
 // checkNoCopy has all hosts probe a stopped service again, and returns an error if it may run on one that answers. It
 // waits for a stop in progress, such as that of an item which a reload has just removed.
 func (g *Group) checkNoCopy(ctx context.Context) error {
+	progress.Set(ctx, "the hosts to say where the service runs")
 	for since := time.Now(); g.Node.Maintenance().Halted(); {
-		hosts, err := g.Service.Dirty.Running(ctx, since)
+		found, err := g.findCopies(ctx, since)
 		if err != nil && !errors.Is(err, dirty.ErrEarlierRelease) {
 			return convert.WithExitCode(err)
 		}
-		pending, overdue := false, time.Since(since) > probeWait
-		for _, h := range hosts {
-			if h.Finding == dirty.Failed || h.Finding == dirty.Stopping && overdue {
-				why := strings.TrimSuffix(", where "+h.Failure, ", where ")
-				return hint.New("the service stays stopped, because a copy may still run on "+h.Name+why,
-					"stop it there, and repeat this command; `vipd resume "+h.Name+"` has vipd stop it on an unmanaged host")
-			}
-			pending = pending || h.Finding == dirty.Unverified || h.Finding == dirty.Stopping
+		overdue := time.Since(since) > probeWait
+		blocking := slices.DeleteFunc(slices.Clone(found), func(c serviceCopy) bool {
+			return c.Finding != dirty.Failed && !c.byHand && (c.Finding != dirty.Stopping || !overdue)
+		})
+		if len(blocking) > 0 {
+			return blocking.refusal("the service stays stopped, because a copy may still run on ")
 		}
-		if !pending || overdue {
+		if !slices.ContainsFunc(found, serviceCopy.pending) || overdue {
 			break
 		}
+		progress.Set(ctx, found.awaited())
 		if !wait.Sleep(ctx, stopPoll) {
 			return context.Cause(ctx)
 		}
@@ -84,10 +94,15 @@ func (g *Group) UnmanageService(ctx context.Context) error {
 		if s.Orders.Paused && idle && !s.Hook.Running && s.Hook.Role == s.Hook.Wanted && (!s.MayRun() || g.Service.Units.Unmanaged()) {
 			return g.Service.Unmanage()
 		}
-		stays := s.Orders.Paused && !idle && (s.Search.Alone || s.Lease.Frozen)
-		if stays || time.Now().After(end) || !wait.Sleep(ctx, stopPoll) {
-			return hint.New("this host is paused, but the service has not stopped here, so vipd still manages it",
-				"see `vipd status`; if no other host can take over, run `vipd service stop` first")
+		const managed = "this host is paused, but vipd still manages the service here: "
+		progress.Set(ctx, "this host to hand over and stop the service")
+		switch holds := s.Orders.Paused && !idle; {
+		case holds && s.Lease.Frozen:
+			return hint.New(managed+"the cluster is frozen", "run `vipd thaw` or `vipd service stop`, and repeat this command")
+		case holds && s.Search.Alone:
+			return hint.New(managed+"no other host can take over", "run `vipd service stop`, and repeat this command")
+		case time.Now().After(end) || !wait.Sleep(ctx, stopPoll):
+			return hint.New(managed+"it has not stopped", "see `vipd status`, and repeat this command")
 		}
 	}
 }

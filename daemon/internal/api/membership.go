@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/progress"
 )
 
 // Init bootstraps a cluster. Without f.Force it refuses if a cluster seems to
@@ -70,9 +71,11 @@ func (h *Host) Leave(ctx context.Context, l control.Leaving) error {
 	}
 	warn := h.twoVotersWarning(ctx, s.ID, l)
 	makeWay := func(ctx context.Context) error {
+		progress.Set(ctx, "this host to stop its services and hand over")
 		if err := h.handOverAll(ctx); err != nil {
 			return err
 		}
+		progress.Set(ctx, "the other members to accept the removal")
 		return h.CheckClean(ctx)
 	}
 	if err := h.Cluster.Leave(ctx, makeWay); err != nil {
@@ -94,8 +97,8 @@ func (h *Host) handOverAll(ctx context.Context) error {
 		if st := g.Node.Status(); st.Leading && len(st.Members) > 1 && !g.Settings().Node.Witness {
 			moving.Go(func() error {
 				_, err := g.Agent.Transfer(ctx, election.Move{Reason: h.File().Node.Name + " leaves the cluster", Cause: cluster.ByOperator})
-				if errors.Is(err, election.ErrNoSuccessor) {
-					err = hint.Add(err, "see `vipd status`; to remove this host anyway, stop vipd here, and run `vipd remove "+h.File().Node.Name+"` on another host")
+				if err = g.explainRefusal(ctx, err); errors.Is(err, election.ErrNoSuccessor) {
+					err = hint.Add(err, hint.Of(err)+"; to remove this host anyway, stop vipd here, and run `vipd remove "+h.File().Node.Name+"` on another host")
 				}
 				if err != nil && g.Name != "" {
 					return fmt.Errorf("group %s: %w", g.Name, err)

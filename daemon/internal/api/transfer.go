@@ -1,18 +1,21 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon/internal/convert"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/progress"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -37,14 +40,15 @@ func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved
 		return alreadyLeader(s)
 	case t.DryRun:
 		to, err := agent.Successor(s, t.Node)
-		return control.Moved{From: s.Leader.Name, To: to, Term: s.Term}, convert.WithExitCode(err)
+		return control.Moved{From: s.Leader.Name, To: to, Term: s.Term}, convert.WithExitCode(g.explainRefusal(ctx, err))
 	}
 	if err := s.CheckVoluntary(t.Node); err != nil {
 		return control.Moved{}, convert.WithExitCode(err)
 	}
+	progress.Set(ctx, g.handOverWait(s.Leader.Name, t))
 	moved, err := g.Node.Mover.Move(ctx, election.Move{Target: t.Node, Reason: "asked for by " + g.requester(ctx), Cause: cluster.ByOperator, Hasty: t.Hasty})
 	if err != nil {
-		return control.Moved{}, convert.WithExitCode(err)
+		return control.Moved{}, convert.WithExitCode(g.explainRefusal(ctx, err))
 	}
 	m := handOver{from: s.Leader.Name, to: moved.To, term: s.Term, began: began, cloudTimeout: g.cloudTimeout()}
 	answer, err := m.awaitOutcome(ctx, g.Node.Ask)
@@ -55,6 +59,20 @@ func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved
 		}
 	}
 	return answer, err
+}
+
+// handOverWait says what a switchover waits for until the holder has released, as far as this host's file tells.
+func (g *Group) handOverWait(from string, t control.Transfer) string {
+	steps := cmp.Or(t.Node, "a successor") + " to be ready"
+	if c := g.Settings(); !t.Hasty {
+		if len(c.Hooks.Prepare) > 0 {
+			steps += " and run its prepare hook"
+		}
+		if c.DrainTime > 0 {
+			steps += ", for the drain_time of " + config.FormatDuration(c.DrainTime)
+		}
+	}
+	return steps + ", and for " + from + " to stop the service"
 }
 
 // cloudTimeout returns how long a transfer waits for the cloud provider. A command may take five minutes.
@@ -107,6 +125,7 @@ func (h handOver) awaitOutcome(ctx context.Context, ask func(context.Context) cl
 		if h.isOver(s) {
 			return h.outcome(s)
 		}
+		progress.Set(ctx, h.awaited(s))
 		if _, holds := s.Holder(); holds && awaitsCloud(s) && time.Since(handedOver) < h.cloudTimeout {
 			late = time.After(settleTimeout)
 		}
@@ -131,6 +150,18 @@ func (h handOver) isOver(s cluster.Status) bool {
 		return s.History.Last().Term == s.Term // the last change then says why
 	}
 	return s.Holding.Starting == 0 && s.Holding.Failure == "" && !awaitsCloud(s)
+}
+
+// awaited says what is missing from the outcome in s.
+func (h handOver) awaited(s cluster.Status) string {
+	switch holder, holds := s.Holder(); {
+	case !holds || s.Term <= h.term:
+		return cmp.Or(h.to, "another host") + " to take over"
+	case awaitsCloud(s):
+		return "the cloud provider to move the VIP to " + holder.Name
+	default:
+		return holder.Name + " to start the service"
+	}
 }
 
 func (h handOver) wanted(holder cluster.Member) bool { return h.to == "" || h.to == holder.Name }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/obstacle"
 	"github.com/vipd/vipd/internal/readiness"
 )
 
@@ -38,10 +39,10 @@ type view struct {
 // Assess judges a group by its status and the hosts' reports. It is a pure function.
 func Assess(s cluster.Status, group string, k Knowledge) Verdict {
 	holder, led := leader(s)
-	if !led || !holder.Able || s.Holding != nil && !s.Holding.Held {
-		return Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified("", "no holder is known")}}
-	}
 	v := newView(s, group, k)
+	if !led || !holder.Able || s.Holding != nil && !s.Holding.Held {
+		return Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified("", "no holder is known")}, Warnings: v.copies()}
+	}
 	verdict := v.judge()
 	if self, outdated := v.outdated(); outdated && !slices.ContainsFunc(verdict.Reasons, func(d diag.Diagnostic) bool { return d.Subject == self }) {
 		verdict = Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified(self, self+" cannot store the state of the other members")}}
@@ -99,7 +100,8 @@ func (v view) judge() Verdict {
 		if m.Witness {
 			continue
 		}
-		if why, hint := m.Obstacle(v.Detect); why != "" && !m.Excluded {
+		if kind := m.ObstacleKind(v.Detect); kind != obstacle.None && kind != obstacle.Exclusive {
+			why, hint := m.Obstacle(v.Detect)
 			passedOver = append(passedOver, diag.FailoverNoStandby(m.Name, why, hint))
 			continue
 		}
@@ -186,7 +188,7 @@ func (v view) doubts(m cluster.MemberStatus) []diag.Diagnostic {
 	switch {
 	case !reported:
 		why = "has not reported yet, or runs an earlier release"
-	case m.Excluded:
+	case m.ObstacleKind(v.Detect) == obstacle.Exclusive:
 		why = "takes over only once its exclusive check passes"
 	case m.SlowHook != "":
 		why = "still runs its " + m.SlowHook + " hook"
@@ -208,7 +210,7 @@ func (v view) warnings() (all []diag.Diagnostic) {
 			all = slices.Concat(all, v.blockedLinks(m), v.problems(m, readiness.NoVote, readiness.NoHold), v.failures(m), v.missingSettings(m))
 		}
 	}
-	return slices.Concat(all, v.itemWarnings(), v.severalPrimaries(), v.unfenceable())
+	return slices.Concat(all, v.itemWarnings(), v.copies(), v.severalPrimaries(), v.unfenceable())
 }
 
 func (v view) runs(id string) bool {

@@ -116,6 +116,14 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 				m.Able, m.Healthy, m.Excluded = false, false, true
 			}
 		}, Unknown, "vm2", ""},
+		"an unmanaged standby": {func(s *scene) {
+			m := &s.Members[1]
+			m.Able, m.Healthy, m.Excluded, m.Paused = false, false, true, true
+		}, Ready, "vm3", ""},
+		"a standby that has not learned of a start": {func(s *scene) {
+			m := &s.Members[1]
+			m.Able, m.Healthy, m.Excluded, m.Reason = false, false, true, diag.HaltReason
+		}, Ready, "vm3", ""},
 		"two primaries": {func(s *scene) {
 			for i := range 2 {
 				s.Members[i].Checks = []cluster.Check{{Name: "primary", Healthy: true}}

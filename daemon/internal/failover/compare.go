@@ -126,6 +126,16 @@ func (v view) itemWarnings() (all []diag.Diagnostic) {
 	return all
 }
 
+// copies reports the unmanaged hosts on which a part of the service runs.
+func (v view) copies() (found []diag.Diagnostic) {
+	for _, m := range v.Members {
+		if items := v.part(m.Member).ByHand; len(items) > 0 && m.Paused && v.runs(m.ID) {
+			found = append(found, diag.ServiceRunsUnmanaged(m.Name, cluster.Brief(strings.Join(items, ", "))))
+		}
+	}
+	return found
+}
+
 // severalPrimaries reports the holder's exclusive checks that pass on other hosts too.
 func (v view) severalPrimaries() (found []diag.Diagnostic) {
 	for _, name := range v.part(v.Leader).Exclusive {

@@ -35,6 +35,7 @@ func (g *Group) verify(p *readiness.Part) {
 	c := g.Settings()
 	p.Notifies, p.Items, p.Warnings = c.Hooks.Notifies(), strings.Fields(conf.ItemNames(c)), g.unitDiagnostics()
 	p.Fencing, p.Resources = g.fencing(), g.resources.Unstopped()
+	p.ByHand = g.runByHand()
 }
 
 func (g *Group) obstacles() []readiness.Problem {

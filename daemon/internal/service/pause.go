@@ -3,11 +3,15 @@ package service
 import (
 	"context"
 	"errors"
+	"slices"
+	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // SetPaused pauses or resumes this host.
@@ -48,6 +52,35 @@ func (g *Group) manage() error {
 	}
 	g.Units.Unmanage(false)
 	return nil
+}
+
+// runByHand returns the items that run on this host while it is unmanaged, sorted.
+func (g *Group) runByHand() (names []string) {
+	if !g.Units.Unmanaged() {
+		return nil
+	}
+	for name, item := range g.Units.Items() {
+		if item.State == dirty.MayRun {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// RunsByHand reports whether a member says that it is unmanaged, and runs a part of the service.
+func (g *Group) RunsByHand(ctx context.Context, id string) bool {
+	s := g.Node.Status()
+	if id == s.ID {
+		return len(g.runByHand()) > 0
+	}
+	if !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == id && m.Paused }) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, max(time.Second, 2*s.Detect))
+	defer cancel()
+	parts, _ := g.Host.Fetch(ctx, id) // without an answer it says nothing
+	return len(parts[g.Name].ByHand) > 0
 }
 
 var errHalted = errors.New(diag.HaltReason)

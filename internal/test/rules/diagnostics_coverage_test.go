@@ -58,7 +58,7 @@ var raisedBy = map[string]string{
 	"TestSetupRefusesUnsuitableUnits":                                         "setup_unit_unusable",
 	"TestSecretsInTheWrongFormAreWarnings":                                    "secret_readable param_in_doubt",
 	"TestStoppedServiceStaysStoppedThroughAPowerCut":                          "service_stopped",
-	"TestUnmanagedHostKeepsWhatAnOperatorStarts":                              "service_unmanaged",
+	"TestUnmanagedHostKeepsWhatAnOperatorStarts":                              "service_unmanaged service_runs_unmanaged",
 	"TestInspectSaysWhatToListOrAdd":                                          "unit_unsuitable unit_alias",
 	"TestAuditWarnsIfNoPortIsOnAVIP":                                          "unit_not_on_vip",
 	"TestUnitThatLosesItsDaemonIsAWarning":                                    "unit_without_processes",

@@ -80,6 +80,7 @@ func TestUnmanagedHostKeepsWhatAnOperatorStarts(t *testing.T) {
 		r.vm1.boot()
 		r.throughout(5*time.Second, "the unit runs", func() bool { return r.vm1.runsItem(app) })
 		r.within(15*time.Second, "vm2 says so", func() bool { return r.says(r.vm2, diag.CodeServiceUnmanaged).Code != "" })
+		r.within(time.Second, "vm2 names the unit", func() bool { return strings.HasSuffix(r.says(r.vm2, diag.CodeServiceRunsUnmanaged).Text, app) })
 		r.must(r.vm2.session().operators.Resume(r.t.Context(), control.Target{Node: "vm1"}))
 		r.within(time.Second, "the unit stops", r.vm1.unitsRest)
 	})
