@@ -24,6 +24,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/internal/setup"
+	"github.com/vipd/vipd/internal/systemd"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -150,8 +151,9 @@ func (o *options) setUp(c *cobra.Command, r setup.Request, e entry) error {
 	unit := config.Unit(defaults.Name)
 	changes, err := setup.Run(c.Context(), r, setup.Host{
 		File: file, Unit: unit + ".service", DataDir: defaults.DataDir, Peer: e.peer, Network: network, Run: executeAloud,
-		Daemon: setupDaemon{e, defaults, control.NewClient(config.SocketOf(file), unit)},
-		Warn:   func(d diag.Diagnostic) { c.PrintErrf("warning: %s\nhint: %s\n", d.Text, d.Hint) },
+		Listeners: systemd.Host{}.Listeners,
+		Daemon:    setupDaemon{e, defaults, control.NewClient(config.SocketOf(file), unit)},
+		Warn:      func(d diag.Diagnostic) { c.PrintErrf("warning: %s\nhint: %s\n", d.Text, d.Hint) },
 	})
 	for _, change := range changes {
 		c.PrintErrln(change)

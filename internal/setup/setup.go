@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/route"
+	"github.com/vipd/vipd/internal/sockets"
 )
 
 // Host is the machine to set up.
@@ -27,6 +28,8 @@ type Host struct {
 	Run     Runner
 	Daemon  Daemon
 	Warn    func(diag.Diagnostic)
+	// Listeners returns the sockets of a unit, and whether those are all. It may be nil.
+	Listeners func(ctx context.Context, unit string) ([]sockets.Listener, bool, error)
 }
 
 // Daemon is vipd on the host, whether it runs or not.
@@ -47,7 +50,7 @@ type Daemon interface {
 	Release() error
 }
 
-// Run sets the host up and enters the cluster. It returns a line for each change. After an error the host
+// Run sets the host up and enters the cluster. It returns a line for each change, and any advice. After an error the host
 // is as it was, unless the error says otherwise. On a member that was set up with the same flags, Run
 // only makes sure that vipd runs, and enters again.
 func Run(ctx context.Context, r Request, h Host) (changes []string, err error) {
@@ -56,6 +59,7 @@ func Run(ctx context.Context, r Request, h Host) (changes []string, err error) {
 		err = s.apply(ctx)
 	}
 	if err == nil {
+		s.suggestCheck(ctx)
 		return s.changes, nil
 	}
 	if ctx.Err() != nil {
@@ -74,6 +78,7 @@ type setup struct {
 	vipd      unit
 	services  []unit
 	umbrellas []unit
+	check     string // the probe of the holder check to suggest
 
 	changes []string
 	undo    []func(context.Context) error
@@ -160,7 +165,7 @@ func (s *setup) repeats(r Request) bool {
 }
 
 func (s *setup) apply(ctx context.Context) error {
-	steps := []func(context.Context) error{s.stopVipd, s.writeFile, s.takeOverServices, s.startVipd, s.Daemon.Settle, s.enter}
+	steps := []func(context.Context) error{s.findCheck, s.stopVipd, s.writeFile, s.takeOverServices, s.startVipd, s.Daemon.Settle, s.enter}
 	if s.member {
 		steps = []func(context.Context) error{s.startVipd, s.Daemon.Enter}
 	}

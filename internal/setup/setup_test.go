@@ -12,9 +12,11 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/vipd/vipd/deploy"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/sockets"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
@@ -341,5 +343,28 @@ func TestSetupNamesTheCommandThatOpensTheFirewall(t *testing.T) {
 		if got := fmt.Sprint(m.warnings); (len(m.warnings) > 0) != (test.command != "") || !strings.Contains(got, test.command) {
 			t.Errorf("%q: %s, want %q", test.outputs, got, test.command)
 		}
+	}
+}
+
+func TestSetupSuggestsACheckOnTheFirstHost(t *testing.T) {
+	for _, running := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMachine(t)
+			if !running {
+				m.units["nginx.service"]["ActiveState"] = "inactive"
+			}
+			began := time.Now()
+			m.Listeners = func(_ context.Context, unit string) ([]sockets.Listener, bool, error) {
+				if m.units[unit].running() || !running && m.cluster != "" && time.Since(began) > time.Second { // vipd has started it
+					return []sockets.Listener{{At: netip.MustParseAddrPort("0.0.0.0:443")}}, true, nil
+				}
+				return nil, true, nil
+			}
+			changes, err := Run(t.Context(), Request{VIPs: []string{"10.11.12.20"}, Services: []string{"nginx.service"}}, m.Host)
+			const want = `checks: [{name: service, tcp: "127.0.0.1:443", when: holder, fall: 3}]`
+			if err != nil || changes[len(changes)-1] != want {
+				t.Errorf("running %t: %q, %v", running, changes, err)
+			}
+		})
 	}
 }
