@@ -34,7 +34,7 @@ func History(h control.History, zone *time.Location, style terminal.Style) strin
 // wrap appends a text, with indent before each line.
 func (p *printer) wrap(indent, text string) {
 	for _, line := range terminal.Wrap(control.Plain(text), p.width-len(indent), "  ") {
-		p.add(indent + line)
+		p.lines = append(p.lines, indent+line)
 	}
 }
 

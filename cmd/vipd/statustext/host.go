@@ -39,9 +39,10 @@ func (p *printer) entry(name, text string) {
 	const indent = "           "
 	for i, line := range terminal.Wrap(terminal.Fit(control.Plain(text), 4*p.width), p.width-len(indent), "") {
 		if i == 0 {
-			p.add(fmt.Sprintf("  %-*s%s", len(indent)-2, name, line))
+			line = fmt.Sprintf("  %-*s%s", len(indent)-2, name, line)
 		} else {
-			p.add(indent + line)
+			line = indent + line
 		}
+		p.lines = append(p.lines, line)
 	}
 }

@@ -75,9 +75,7 @@ func (p *printer) reasons() {
 			p.addColoured(p.style.Bold, "WHY")
 			begun = true
 		}
-		for _, line := range terminal.Wrap(terminal.Fit(control.Plain(terminal.Fit(m.Name, terminal.NameWidth)+": "+why), 4*p.width), p.width-2, "  ") {
-			p.add("  " + line)
-		}
+		p.wrap("  ", terminal.Fit(terminal.Fit(m.Name, terminal.NameWidth)+": "+why, 4*p.width))
 	}
 }
 

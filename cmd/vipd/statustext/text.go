@@ -28,19 +28,6 @@ type printer struct {
 	lines []string
 }
 
-// Line returns the status as one line: who holds, and what is wrong.
-func Line(s control.Status) string {
-	p := &printer{s: s}
-	who, warnings := p.view().Holding(), s.AllWarnings()
-	if s.Grouped() {
-		who = p.groupsLine()
-	}
-	if view.VerdictOf(s) == view.OK {
-		return control.Plain(who + "; all is well")
-	}
-	return control.Plain(strings.Join(append([]string{who}, warnings...), "; "))
-}
-
 // Text returns what `vipd status` prints for s, in lines of the width that style has. Times are in
 // zone.
 func Text(s control.Status, zone *time.Location, style terminal.Style) string {
@@ -94,9 +81,7 @@ func (p *printer) appointment(s control.Status) {
 	}
 	text := fmt.Sprintf("%s moves to %s on %s, as scheduled by %s; `%s` cancels that", what,
 		terminal.Fit(cmp.Or(a.Node, "the best eligible member"), terminal.NameWidth), a.At.In(p.now.Location()).Format(time.DateTime), terminal.Fit(a.By, 2*terminal.NameWidth), cancel)
-	for _, line := range terminal.Wrap(control.Plain(text), p.width-2, "  ") {
-		p.add("  " + line)
-	}
+	p.wrap("  ", text)
 }
 
 // verdict adds a text in the colour of the status, and the warnings below it.
@@ -112,9 +97,7 @@ func (p *printer) verdict(text string) {
 		p.addColoured(colour, line)
 	}
 	for _, warning := range warnings {
-		for _, line := range terminal.Wrap("! "+warning.Labelled(), p.width-2, "  ") {
-			p.add("  " + line)
-		}
+		p.wrap("  ", "! "+warning.Labelled())
 	}
 }
 

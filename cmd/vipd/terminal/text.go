@@ -2,6 +2,7 @@ package terminal
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -29,22 +30,40 @@ func Fit(text string, width int) string {
 }
 
 // Wrap breaks text between words into lines of at most width characters. All lines but the first
-// begin with indent.
+// begin with indent. A command in backticks is neither broken nor cut, so that it can be copied; its line may be longer.
 func Wrap(text string, width int, indent string) []string {
 	var lines []string
 	line := ""
-	for word := range strings.FieldsSeq(text) {
+	for _, word := range words(text) {
 		switch {
 		case line == "":
 			line = word
 		case utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) <= width:
 			line += " " + word
 		default:
-			lines = append(lines, Fit(line, width))
+			lines = append(lines, fitProse(line, width))
 			line = indent + word
 		}
 	}
-	return append(lines, Fit(line, width))
+	return append(lines, fitProse(line, width))
+}
+
+// command matches a command in backticks. A longer text between two is rather a program's output.
+const command = "`[^`\\s][^`]{0,199}`"
+
+var (
+	commands = regexp.MustCompile(command)
+	oneWord  = regexp.MustCompile(`(?:` + command + `|\S)+`)
+)
+
+// words splits text at the spaces outside of commands.
+func words(text string) []string {
+	return oneWord.FindAllString(strings.Join(strings.Fields(text), " "), -1)
+}
+
+// fitProse is [Fit] with room for the line's command. A line that is too long has only one word.
+func fitProse(line string, width int) string {
+	return Fit(line, width+utf8.RuneCountInString(commands.FindString(line)))
 }
 
 // Plural returns a number and its noun.
