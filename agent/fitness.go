@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
@@ -71,12 +70,18 @@ func (s State) unhealthyReason() string {
 		return s.Health.Reason
 	case s.obstacle() != "":
 		return s.obstacle()
-	case s.Backoff.Failure == "" || s.Search.Alone: // without a successor this host keeps trying
-		return s.Backoff.Failure
-	case s.Backoff.Service && s.Service.Drill:
-		return s.Backoff.Failure
 	}
-	return s.Backoff.Failure + "; may try again at " + s.Backoff.Until.Format(time.TimeOnly)
+	return s.Backoff.Failure
+}
+
+// retryAt returns the end of the backoff as a Unix time, or 0 if that would not make this host healthy. Without a
+// successor this host keeps trying anyway.
+func (s State) retryAt() int64 {
+	b := s.Backoff
+	if _, reason := s.fitnessAndReason(); b.Failure == "" || reason != b.Failure || s.Search.Alone || b.Service && s.Service.Drill {
+		return 0
+	}
+	return b.Until.Unix()
 }
 
 // onlyExcluded reports whether nothing but an exclusive check or a halt keeps this host from holding. That is

@@ -36,8 +36,7 @@ type ServiceVerdict struct {
 }
 
 // maxFailureLength is the maximum length of a failure text, in runes. It leaves
-// room for the backoff's end time in the reason sent to the cluster; see
-// [cluster.Brief].
+// room for the words around it in the reason sent to the cluster; see [cluster.Brief].
 const maxFailureLength = 220
 
 // isUp reports whether the service has been started, and passes the holder checks if there are any.
@@ -46,7 +45,9 @@ func (s State) isUp() bool { return s.hasStarted() && (s.Service.Up || !s.Policy
 // serviceState returns the state of the service for the status. A service that has failed on this
 // host counts as down until it is up, so the status stays critical through the retries.
 func (s State) serviceState() cluster.ServiceState {
-	switch {
+	switch h := s.Hook; {
+	case !s.Policy.HolderChecks && h.Role == Master && h.Err != "" && (!h.Running || h.Previous == Master):
+		return cluster.ServiceDown
 	case !s.Policy.HolderChecks:
 		return ""
 	case s.isUp():

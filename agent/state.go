@@ -129,7 +129,7 @@ func (s State) condition() election.Condition {
 	return election.Condition{
 		Fitness: fitness, Reason: reason, Preempt: s.Policy.Preempt, Paused: s.Orders.Paused, Excluded: s.onlyExcluded(),
 		Priority: cluster.Priority(base, s.Health.Checks), Base: base, Checks: s.Health.Checks, StopFailure: cmp.Or(dirty.Tagged(s.Run.Items), s.Hook.stopFailure(), s.retriedFailure()),
-		ServiceFailed: s.Risks.ServiceFailed, SlowHook: string(s.Risks.SlowHook),
+		ServiceFailed: s.Risks.ServiceFailed, SlowHook: string(s.Risks.SlowHook), RetryAt: s.retryAt(),
 	}
 }
 
@@ -165,7 +165,11 @@ func (s State) Holding(now time.Time) cluster.Holding {
 		return cluster.Holding{Term: s.Lease.Term, Failure: s.notServingReason()}
 	}
 	h := cluster.Holding{
-		Held: true, Term: s.Lease.Term, For: now.Sub(s.Addresses.Since), Failure: cmp.Or(s.Backoff.Failure, s.blockedStart()), Service: s.serviceState(),
+		Held: true, Term: s.Lease.Term, For: now.Sub(s.Addresses.Since), Service: s.serviceState(),
+		Waiting: s.Clearance.Long && !s.hasStarted(),
+	}
+	if !s.isUp() {
+		h.Failure = cmp.Or(s.Backoff.Failure, s.blockedStart())
 	}
 	if s.Backoff.Failure == "" && !s.isUp() && s.Move.Stage == Staying {
 		h.Starting = max(1, min(h.For, now.Sub(s.Service.Restarted)))

@@ -357,6 +357,9 @@ func describe(a Action) string {
 func describeCondition(s election.Condition) string {
 	name := map[lease.Fitness]string{lease.Unable: "unable", lease.Unwell: "unhealthy", lease.LastResort: "last resort", lease.Ready: "ready"}[s.Fitness]
 	text := strings.TrimSuffix("condition "+name+": "+s.Reason, ": ")
+	if s.RetryAt != 0 {
+		text += "; may try again at " + time.Unix(s.RetryAt, 0).UTC().Format(time.TimeOnly)
+	}
 	if s.Priority != cluster.DefaultPriority {
 		text += fmt.Sprintf(", priority %d", s.Priority)
 	}
@@ -439,7 +442,7 @@ func TestTheStateDoesNotGiveAReasonThatIsOver(t *testing.T) {
 		{HookDone{Role: Backup}, "ready"},
 		{LeaseChanged{Held: true, Leading: true, Term: 3}, "ready"},
 		{Bound{}, "the lease was gained"},
-		{HookDone{Role: Master, Err: "exit status 1"}, "the MASTER hook failed: exit status 1; may try again at 03:00:30"},
+		{HookDone{Role: Master, Err: "exit status 1"}, "the MASTER hook failed: exit status 1"},
 	} {
 		if s, _ = Step(s, c.e, now); s.Why(now) != c.want {
 			t.Errorf("after %#v: %q, want %q", c.e, s.Why(now), c.want)

@@ -16,6 +16,9 @@ type Diagnostic = diag.Diagnostic
 func (s Status) diagnose() []Diagnostic {
 	s.Diagnostics = s.stated()
 	all := append(s.Diagnostics, s.findings()...)
+	if len(all) == 0 {
+		all = s.failoverFindings()
+	}
 	for i, d := range all {
 		all[i].Text, all[i].Hint = forInstance(d.Text, s.Instance), forInstance(d.Hint, s.Instance)
 	}

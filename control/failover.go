@@ -4,11 +4,11 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/oldtext"
 )
 
 // The values of [Failover.State].
@@ -40,7 +40,7 @@ func (f Failover) Text() string {
 	}
 	var causes, reasons []string
 	for _, d := range f.Reasons {
-		text := retryTime.ReplaceAllString(diag.WithoutHints(d.Text), "") // the warnings have both
+		text := oldtext.WithoutRetryTime(diag.WithoutHints(d.Text)) // the warnings have both
 		cause := strings.TrimPrefix(text, d.Subject+": ")
 		if i := slices.Index(causes, cause); i >= 0 && cause != text {
 			reasons[i] = strings.TrimSuffix(reasons[i], ": "+cause) + ", " + text
@@ -51,7 +51,16 @@ func (f Failover) Text() string {
 	return Because(f.Word(), strings.Join(reasons, "; "))
 }
 
-var retryTime = regexp.MustCompile(`; may try again at [\d:]+`)
+// failoverFindings says why a failover would not work, for a status in which nothing else needs attention. Without an
+// answer from the leader, this host knows too little about the other members.
+func (s Status) failoverFindings() (found []Diagnostic) {
+	if f := s.Failover; f != nil && f.State == FailoverNotReady && s.Cluster.Quorum.Reachable != nil {
+		for _, reason := range f.Reasons {
+			found = append(found, diag.FailoverNotReady(reason))
+		}
+	}
+	return found
+}
 
 func failoverReady(s Scrape) []sample {
 	if s.Failover == nil || s.Failover.State == FailoverUnknown {

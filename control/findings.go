@@ -29,7 +29,7 @@ func (s Status) localFindings() []Diagnostic {
 	if len(s.Cluster.Members) == 0 { // removed or not yet admitted: the daemon warns
 		return append(s.formingFindings(), s.hostFindings()...)
 	}
-	return slices.Concat(s.hostFindings(), s.weightFindings(), s.trustFindings(), s.frozenFindings(), s.witnessFindings(), s.memberFindings(), s.sizeFindings())
+	return slices.Concat(s.hostFindings(), s.weightFindings(), s.trustFindings(), s.frozenFindings(), s.witnessFindings(), s.memberFindings(), s.standbyFindings(), s.sizeFindings())
 }
 
 // formingFindings says what keeps this host from bootstrapping with the hosts
@@ -140,8 +140,12 @@ func (h Holder) findings(leader *Member) []Diagnostic {
 	switch {
 	case h.Failure != "":
 		d := diag.HolderFailing(h.Name, h.Failure)
-		d.Code = cmp.Or(diag.Code(h.FailureCode), d.Code)
+		if d.Code = cmp.Or(diag.Code(h.FailureCode), d.Code); h.FailureCode == "" && h.Service == ServiceUp {
+			d.Severity = diag.Warning // an earlier release reports a failure until its back-off ends
+		}
 		return []Diagnostic{d}
+	case h.Waiting:
+		return []Diagnostic{diag.ServiceWaits(h.Name)}
 	case h.Starting > slowHook && leader != nil && leader.SlowHook != "":
 		return []Diagnostic{diag.ServiceAwaitsHook(h.Name, leader.SlowHook)}
 	case h.Starting > slowHook && (h.Service == "" || h.Service == ServiceUp):
@@ -160,7 +164,7 @@ func (s Status) hostFindings() []Diagnostic {
 		found = append(found, diag.GateNotArmed(s.Node.Name, s.Gate.Error))
 	}
 	if s.Node.State == StateFault {
-		found = append(found, diag.HostFault(s.Node.Name, s.Node.Reason))
+		found = append(found, s.withBackoff(diag.HostFault(s.Node.Name, s.Node.Reason)))
 	}
 	if s.Node.State == StateMaster && !s.VIP.Bound && s.Lease.Held {
 		found = append(found, diag.VIPsNotBound())
@@ -240,7 +244,7 @@ func (s Status) memberFindings() []Diagnostic {
 			found = append(found, diag.VIPsDiffer(m.Name, s.leader().Name, missing, more))
 		case !m.Self && s.leader() == nil: // its last report may be long out of date
 		case !m.Healthy && !m.Excluded:
-			found = append(found, diag.MemberUnhealthy(m.Name, m.Reason))
+			found = append(found, s.withBackoff(diag.MemberUnhealthy(m.Name, m.Reason)))
 		}
 	}
 	for _, m := range s.Cluster.Members {
@@ -255,6 +259,35 @@ func (s Status) memberFindings() []Diagnostic {
 		found = append(found, diag.VersionsDiffer(v))
 	}
 	return found
+}
+
+// withBackoff adds the end of its back-off to a diagnostic about an unhealthy member.
+func (s Status) withBackoff(d Diagnostic) Diagnostic {
+	for _, m := range s.Cluster.Members {
+		if m.Name == d.Subject && !m.RetryAt.IsZero() {
+			return d.WithBackoff(m.Name, Clock(m.RetryAt, s.Time))
+		}
+	}
+	return d
+}
+
+// standbyFindings warns if the service has failed on every host that could take over. Their back-off has ended, so
+// they count as healthy, but nothing shows that the cause is gone.
+func (s Status) standbyFindings() []Diagnostic {
+	var failed []string
+	for _, m := range s.Cluster.Members {
+		switch gone := m.Contact != nil && *m.Contact > s.Cluster.Detect; {
+		case m.Leader, m.Witness, m.Paused, gone, !m.Healthy && !m.Excluded:
+		case !m.ServiceFailed:
+			return nil
+		default:
+			failed = append(failed, m.Name)
+		}
+	}
+	if len(failed) == 0 || s.leader() == nil || s.Stopped() {
+		return nil
+	}
+	return []Diagnostic{diag.StandbysFailed(failed)}
 }
 
 // otherAddresses returns the leader's VIPs that a member lacks, and those that only the member has. Both are

@@ -54,10 +54,10 @@ func TestFindings(t *testing.T) {
 		"one voter": {func(s *Status) { s.Cluster.Members = s.Cluster.Members[:1] }, []string{"one voter: losing this host causes an outage (hint: join two more, or one and a witness) [too_few_voters]"}},
 		"the second one waits for a third": {
 			func(s *Status) { s.Cluster.Members = s.Cluster.Members[:2]; s.Cluster.Members[1].Voter = false },
-			[]string{"only one of the two members has a vote, and losing it causes an outage (hint: join a third, or run `vipd witness add`, and all have one) [too_few_voters]"},
+			[]string{"only one of the two members has a vote, and losing it causes an outage (hint: add a third voter, and all have one: a host, any small machine with `vipd join --witness`, or a store with `vipd witness add`) [too_few_voters]"},
 		},
 		"a third one waits for its vote": {func(s *Status) { s.Cluster.Members[2].Voter = false }, []string{"two members have a vote, and the loss of either stops the service until another one has caught up and has its vote [too_few_voters]"}},
-		"two voters":                     {func(s *Status) { s.Cluster.Members = s.Cluster.Members[:2] }, []string{"with two hosts that vote the loss of either stops the service (hint: add a third, or a witness: `vipd witness add` needs no machine) [too_few_voters]"}},
+		"two voters":                     {func(s *Status) { s.Cluster.Members = s.Cluster.Members[:2] }, []string{"with two hosts that vote the loss of either stops the service (hint: add a third voter: a host, any small machine with `vipd join --witness`, or a store with `vipd witness add`) [too_few_voters]"}},
 		"one host and a witness": {
 			func(s *Status) { s.Cluster.Members[1].Witness, s.Cluster.Members = true, s.Cluster.Members[:2] },
 			[]string{"with one host and a witness the loss of either stops the service (hint: add a host) [too_few_voters]"},

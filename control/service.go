@@ -38,6 +38,9 @@ type Backoff struct {
 // Text describes the back-off in one line, with the time in the zone of now.
 func (b Backoff) Text(now time.Time) string {
 	text := "until " + Clock(b.Until, now)
+	if b.Until.Before(now) { // the service still fails, and waits for a switchover or a restart
+		text = "until the next attempt"
+	}
 	if b.Failures > 1 {
 		text += fmt.Sprintf(", after %d failures in a row", b.Failures)
 	}
@@ -67,8 +70,8 @@ func (h Holder) serviceFindings() []Diagnostic {
 }
 
 func serviceUp(s Scrape) []sample {
-	if h := s.Holder; h != nil && h.Name == s.Node.Name && h.Service != "" {
-		return is(h.Service == ServiceUp)
+	if h := s.Holder; h != nil && h.Name == s.Node.Name && (h.Service != "" || h.Waiting) {
+		return is(h.Service == ServiceUp && !diag.Has(s.Diagnostics, diag.Unserving()...))
 	}
 	return nil
 }

@@ -45,6 +45,9 @@ func TestTheBackoffShowsItsEnd(t *testing.T) {
 	if got, want := b.Text(now), "until 03:01:00, after 2 failures in a row: the service check failed: web: refused"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
+	if got, want := (Backoff{Reason: "refused", Until: now}).Text(now.Add(time.Second)), "until the next attempt: refused"; got != want {
+		t.Errorf("after its end: %q, want %q", got, want)
+	}
 	if diff := cmp.Diff(one(60), backoffLeft(Scrape{Status: Status{Time: now, Node: Node{Backoff: &b}}}), cmp.AllowUnexported(sample{})); diff != "" {
 		t.Errorf("vipd_backoff_seconds (-want +got):\n%s", diff)
 	}
@@ -57,5 +60,16 @@ func TestFailoverSaysACommonCauseOnce(t *testing.T) {
 	}}
 	if got, want := f.Text(), "NOT READY: vm1, vm2: unhealthy: nginx.service did not start: typo; vm4: paused by an operator"; got != want {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestServiceUpIsZeroWhileTheHolderServesNobody(t *testing.T) {
+	for name, s := range map[string]Status{
+		"the start waits": {Holder: &Holder{Waiting: true}},
+		"no process":      {Holder: &Holder{Service: ServiceUp}, Diagnostics: []Diagnostic{diag.Emptied("app.service")}},
+	} {
+		if diff := cmp.Diff(one(0), serviceUp(Scrape{Status: s}), cmp.AllowUnexported(sample{})); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
 	}
 }

@@ -176,6 +176,8 @@ type Member struct {
 	// NoService says why clients would not be served if the member took over. It ranks below all other healthy members, and
 	// takes over only from a holder that fails, stops or is paused.
 	NoService string `json:"no_service,omitempty"`
+	// RetryAt is when the back-off ends that makes the member unhealthy; zero if there is none, or its time has passed.
+	RetryAt time.Time `json:"retry_at,omitzero"`
 }
 
 // MemberCheck is a health check of a member, as that member last reported.
@@ -198,9 +200,12 @@ type Holder struct {
 	// the service is started.
 	Starting Millis `json:"starting_ms"`
 	Failure  string `json:"failure"` // why the holder could not start the service, or ""
+	// Waiting says that the holder has not started the service, because it waits for the cluster's log or another host.
+	Waiting bool `json:"waiting,omitempty"`
 	// FailureCode is the code of the diagnostic for Failure, if it is not "holder_failing".
 	FailureCode string `json:"failure_code,omitempty"`
 	// Service is one of the Service constants; "" if the holder has no holder checks, or they have yet to run.
+	// A failed MASTER hook makes it "down" even without such checks.
 	Service string `json:"service"`
 	// Cloud is one of the Cloud constants; "" if the holder does not have the key cloud.
 	Cloud string `json:"cloud,omitempty"`

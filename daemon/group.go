@@ -29,6 +29,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/tickle"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // group is a set of VIPs that move together, with its Raft log, lease, gate and agent. It only connects its parts, none
@@ -81,6 +82,11 @@ func (g *group) holding() cluster.Holding {
 	h := g.agent.State().Holding(time.Now())
 	if rivals := g.rivals(); h.Held && h.Failure == "" && len(rivals) > 0 {
 		h.Failure, h.FailureCode = rivals[0].String(), string(rivals[0].Code)
+	}
+	if h.Failure == diag.AwaitsLog {
+		if silent := g.service.Unanswered(); len(silent) > 0 {
+			h.Failure = diag.AwaitsAnswers(silent)
+		}
 	}
 	return g.cloud.Complete(h)
 }

@@ -30,6 +30,7 @@ type Condition struct {
 	Excluded      bool
 	ServiceFailed bool
 	SlowHook      string
+	RetryAt       int64
 }
 
 // Of returns m updated with c.
@@ -37,6 +38,7 @@ func (c Condition) Of(m cluster.Member) cluster.Member {
 	m.Able, m.Healthy, m.Reason = c.Fitness != lease.Unable, c.Fitness == lease.Ready, c.Reason
 	m.Priority, m.Base, m.Preempt, m.Paused, m.Checks = c.Priority, c.Base, c.Preempt, c.Paused, c.Checks
 	m.StopFailure, m.Excluded, m.ServiceFailed, m.SlowHook = c.StopFailure, c.Excluded, c.ServiceFailed, c.SlowHook
+	m.RetryAt = c.RetryAt
 	return m
 }
 

@@ -158,6 +158,13 @@ func (w *Witness) Remove(ctx context.Context) error {
 	return apiRemoveWitness.callLeader(ctx, w.peers, none{})
 }
 
+// Probe reads the object, unless that was just done, so that [Witness.Status] is current. It may block for 2 s.
+func (w *Witness) Probe(ctx context.Context) {
+	if p := w.present.Load(); p != nil && p.voter != nil {
+		p.voter.Refresh(ctx)
+	}
+}
+
 // Status returns this host's local view of the witness. The ID is empty if
 // there is none.
 func (w *Witness) Status() cluster.WitnessStatus {

@@ -10,7 +10,7 @@ import (
 )
 
 // Explain sets each member's Why, the reason that it holds or does not. It also
-// clears any HoldDown that has no effect.
+// clears any HoldDown or RetryAt that has no effect.
 func (s *Status) Explain(now time.Time) {
 	for i := range s.Members {
 		m := &s.Members[i]
@@ -18,16 +18,24 @@ func (s *Status) Explain(now time.Time) {
 		if m.HoldDown.Before(now) || !m.Preempt || m.EffectivePriority() <= s.Leader.EffectivePriority() || m.relieves(s.Leader) {
 			m.HoldDown = time.Time{}
 		}
+		if m.RetryAt <= now.Unix() {
+			m.RetryAt = 0
+		}
 		what, _ := m.Obstacle(s.Detect)
 		switch {
 		case m.ID == s.Leader.ID && m.Contact <= s.Detect:
 			m.Why = s.explainLeader(*m, what)
-		case what != "":
+		case what != "" && !s.isOutdated(*m):
 			m.Why = what
 		default:
 			m.Why = s.explainOther(*m)
 		}
 	}
+}
+
+// isOutdated reports whether only its last report says that m is unhealthy: without a leader it cannot send another.
+func (s *Status) isOutdated(m MemberStatus) bool {
+	return s.Leader.ID == "" && m.ID != s.ID && m.Contact < 0 && !m.Healthy && !m.Witness && !m.Paused && !m.Stopped
 }
 
 // ObstacleKind returns what disqualifies or impairs a member as holder, regardless of the other members.
@@ -113,15 +121,19 @@ func (s *Status) explainLeader(m MemberStatus, what string) string {
 }
 
 // lastReason says how the leader became the holder, or returns "" if that is
-// not in the history yet.
+// not in the history yet. What was wrong with the previous holder may be over, so only the history says that.
 func (s *Status) lastReason() string {
 	for _, c := range slices.Backward(s.History) {
 		switch {
 		case c.Again:
-		case c.To == s.Leader.Name:
-			return c.Why()
-		default:
+		case c.To != s.Leader.Name:
 			return ""
+		case c.Asked, !c.Planned, c.From == "":
+			return c.Reason
+		case c.From == c.To:
+			return "nobody took over from it"
+		default:
+			return c.From + " handed over"
 		}
 	}
 	return ""

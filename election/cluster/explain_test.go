@@ -80,7 +80,7 @@ func TestStatusSaysWhyTheLeaderHoldsOrDoesNot(t *testing.T) {
 		},
 		"another was lost":            {[]func(*Status){because("vm2 was unreachable for 500ms", func(*Change) {})}, "holds: vm2 was unreachable for 500ms (priority 100)"},
 		"the first":                   {[]func(*Status){because("the first holder", func(c *Change) { c.From = "" })}, "holds: the first holder (priority 100)"},
-		"another was unwell":          {[]func(*Status){because("web: exit status 1", func(c *Change) { c.Planned = true })}, "holds: vm2 handed over: web: exit status 1 (priority 100)"},
+		"another was unwell":          {[]func(*Status){because("web: exit status 1", func(c *Change) { c.Planned = true })}, "holds: vm2 handed over (priority 100)"},
 		"not in the history yet":      {[]func(*Status){func(s *Status) { s.History = []Change{{To: "vm2"}} }}, "holds (priority 100)"},
 		"unwell and alone":            {[]func(*Status){unwell, alone}, "holds although unhealthy (appsvc: exit status 1): no other host is healthy"},
 		"unwell and frozen":           {[]func(*Status){unwell, frozen}, "holds although unhealthy (appsvc: exit status 1): the cluster is frozen"},

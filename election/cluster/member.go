@@ -63,6 +63,8 @@ type Member struct {
 	// SlowHook is the role of a notify hook that has been running for long, and that a start of the service
 	// would have to wait for; empty if there is none.
 	SlowHook string `json:"slow_hook,omitempty"`
+	// RetryAt is the Unix time, by the member's clock, at which the back-off ends that makes it unhealthy; 0 if none does.
+	RetryAt int64 `json:"retry_at,omitempty"`
 
 	// NoService says why clients would not be served if the member took over, although it is healthy; empty if it knows of
 	// no reason.

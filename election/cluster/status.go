@@ -152,10 +152,12 @@ type Holding struct {
 	// neither.
 	Starting time.Duration `json:"starting,omitempty"`
 	Failure  string        `json:"failure,omitempty"` // why the host does not hold or start the service
+	// The start has been waiting for the log or for another host, so the service does not run.
+	Waiting bool `json:"waiting,omitempty"`
 	// The code of the diagnostic for Failure, if it is not [diag.CodeHolderFailing].
 	FailureCode string `json:"failure_code,omitempty"`
 	// The result of the holder-only checks; empty if there are none or they have
-	// not run yet.
+	// not run yet, unless the MASTER hook has failed.
 	Service ServiceState `json:"service,omitempty"`
 	// Whether the cloud provider points at the host: pending, confirmed, repaired or unknown; empty without the key cloud.
 	Cloud      string `json:"cloud,omitempty"`

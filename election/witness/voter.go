@@ -55,10 +55,12 @@ type Voter struct {
 	running  sync.WaitGroup
 	checking atomic.Bool // a background request is in flight
 
-	mu    lease.Mutex // guards the fields below; only [Voter.work] changes them, except [Voter.vote]
+	mu    lease.Mutex // guards the fields below; only [Voter.work] changes them, except the last two
 	seen  seen
 	store figures
 	vote  vote
+
+	refreshed lease.Instant // when [Voter.Refresh] last began a read
 }
 
 // seen is the cached version of the object.

@@ -153,6 +153,8 @@ func VersionsDiffer(versions []string) Diagnostic {
 	return Diagnostic{CodeVersionsDiffer, Warning, "", "the members run different versions: " + strings.Join(versions, ", "), ""}
 }
 
+const thirdVoter = "a host, any small machine with `vipd join --witness`, or a store with `vipd witness add`"
+
 // TooFewVoters says that a cluster of one or two voters, among them that many witnesses, tolerates no failure.
 func TooFewVoters(members, voters, witnesses int) Diagnostic {
 	d := Diagnostic{Code: CodeTooFewVoters, Severity: Warning}
@@ -160,13 +162,13 @@ func TooFewVoters(members, voters, witnesses int) Diagnostic {
 	case members == 1:
 		d.Text, d.Hint = "one voter: losing this host causes an outage", "join two more, or one and a witness"
 	case voters == 1 && members == 2:
-		d.Text, d.Hint = "only one of the two members has a vote, and losing it causes an outage", "join a third, or run `vipd witness add`, and all have one"
+		d.Text, d.Hint = "only one of the two members has a vote, and losing it causes an outage", "add a third voter, and all have one: "+thirdVoter
 	case voters == 1:
 		d.Text = "only one member has a vote, and losing it causes an outage until the others have caught up and have theirs"
 	case members > 2:
 		d.Text = "two members have a vote, and the loss of either stops the service until another one has caught up and has its vote"
 	case witnesses == 0:
-		d.Text, d.Hint = "with two hosts that vote the loss of either stops the service", "add a third, or a witness: `vipd witness add` needs no machine"
+		d.Text, d.Hint = "with two hosts that vote the loss of either stops the service", "add a third voter: "+thirdVoter
 	default:
 		d.Text, d.Hint = "with one host and a witness the loss of either stops the service", "add a host"
 	}

@@ -24,7 +24,7 @@ type Severity string
 
 // The severities.
 const (
-	Warning  Severity = "warning"  // needs attention
+	Warning  Severity = "warning"  // needs attention, as when the next failure would be an outage
 	Critical Severity = "critical" // clients are not served, or data is at risk
 )
 
@@ -36,6 +36,14 @@ type Diagnostic struct {
 	Subject  string   `json:"subject,omitempty"` // the member, check, script or unit concerned
 	Text     string   `json:"text"`
 	Hint     string   `json:"hint,omitempty"` // the remedy: one line without a full stop
+}
+
+// CriticalIf returns d, as a critical diagnostic if clients are not served.
+func (d Diagnostic) CriticalIf(unserved bool) Diagnostic {
+	if unserved {
+		d.Severity = Critical
+	}
+	return d
 }
 
 // Err returns d as an error, from which [Of] recovers it. Package hint finds its hint.
@@ -67,11 +75,11 @@ func AnyCritical(all []Diagnostic) bool {
 func BySeverity(a, b Diagnostic) int { return cmp.Compare(a.Severity.rank(), b.Severity.rank()) }
 
 // Sorted returns the diagnostics with the critical ones first, and otherwise in their order. Of
-// several with the same code and subject it keeps the first, except for the code [Other]. It drops those
-// that another one hides.
+// several with the same code and subject it keeps the first of those, except for the code [Other]. It drops
+// those that another one hides.
 func Sorted(all []Diagnostic) []Diagnostic {
 	kept := []Diagnostic{}
-	for _, d := range all {
+	for _, d := range slices.SortedStableFunc(slices.Values(all), BySeverity) {
 		if slices.ContainsFunc(all, func(cause Diagnostic) bool { return cause.hides(d) }) {
 			continue
 		}
@@ -79,7 +87,6 @@ func Sorted(all []Diagnostic) []Diagnostic {
 			kept = append(kept, d)
 		}
 	}
-	slices.SortStableFunc(kept, BySeverity)
 	return kept
 }
 

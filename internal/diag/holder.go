@@ -29,8 +29,8 @@ var _ = declare(
 	Entry{Code: CodeNoSuccessor, Meaning: "this host holds only because no other can", HidesSubject: []Code{CodeHostFault, CodeMemberUnhealthy}},
 	Entry{Code: CodeAddressConflict, Meaning: "another machine answers for a VIP; find it by the MAC address in the text"},
 	Entry{Code: CodeFencingFailed, Meaning: "[fencing](fencing.md) fails; make sure that the previous holder is off"},
-	Entry{Code: CodeServiceDown, Meaning: "a unit or a holder check fails, and no other host can take over"},
-	Entry{Code: CodeServiceStarting, Meaning: "the holder has not finished starting the service"},
+	Entry{Code: CodeServiceDown, Meaning: "a unit, the `MASTER` hook or a holder check fails, and no other host can take over"},
+	Entry{Code: CodeServiceStarting, Meaning: "the holder has not finished starting the service; critical while it waits to begin"},
 	Entry{Code: CodeServiceNotStopped, Meaning: "another member failed to stop the service"},
 	Entry{Code: CodeWeightedCheckFails, Meaning: "a check with a weight fails on the holder"},
 )
@@ -75,7 +75,7 @@ func HolderUnknown(leader string) Diagnostic {
 
 // HolderFailing says what has failed on the holder.
 func HolderFailing(holder, failure string) Diagnostic {
-	return withHint(Diagnostic{Code: CodeHolderFailing, Severity: Warning, Subject: holder}, holder+" holds, but "+failure)
+	return withHint(Diagnostic{Code: CodeHolderFailing, Severity: Critical, Subject: holder}, holder+" holds, but "+failure)
 }
 
 // NoSuccessor says why this host, self, would hand over if it could.
@@ -86,7 +86,7 @@ func NoSuccessor(self, why string) Diagnostic {
 // AddressConflict names the other machines that answer for the holder's VIPs.
 func AddressConflict(holder, machines string) Diagnostic {
 	return Diagnostic{
-		CodeAddressConflict, Warning, holder, "ANOTHER HOST ANSWERS FOR THE VIPS TOO: " + machines,
+		CodeAddressConflict, Critical, holder, "ANOTHER HOST ANSWERS FOR THE VIPS TOO: " + machines,
 		"`ip neigh` may tell which host that is; remove the VIP there, and from whatever configures it (another cluster, keepalived, the network configuration)",
 	}
 }
@@ -111,9 +111,17 @@ func ServiceStarting(holder string) Diagnostic {
 	return Diagnostic{CodeServiceStarting, Warning, holder, holder + " is still starting the service, so it may not be up yet", ""}
 }
 
+// ServiceWaits says that another host holds, and may not start the service yet.
+func ServiceWaits(holder string) Diagnostic {
+	return Diagnostic{
+		CodeServiceStarting, Critical, holder, holder + " waits to start the service",
+		"`vipd status` on " + holder + " says for what",
+	}
+}
+
 // ServiceAwaitsHook says that another host cannot start the service before its hook for an earlier state ends.
 func ServiceAwaitsHook(holder, state string) Diagnostic {
-	return Diagnostic{CodeServiceStarting, Warning, holder, "the notify script (" + state + ") of " + holder + " still runs, so the service has not been started yet", ""}
+	return Diagnostic{CodeServiceStarting, Critical, holder, "the notify script (" + state + ") of " + holder + " still runs, so the service has not been started yet", ""}
 }
 
 // ServiceNotStopped says how another member failed to stop the service.

@@ -55,7 +55,7 @@ func GateNotArmed(self, why string) Diagnostic {
 
 // VIPsNotBound says that this host is MASTER without its VIPs.
 func VIPsNotBound() Diagnostic {
-	return Diagnostic{CodeVIPsNotBound, Warning, "", "this host holds the lease but the VIPs are not bound", ""}
+	return Diagnostic{CodeVIPsNotBound, Critical, "", "this host holds the lease but the VIPs are not bound", ""}
 }
 
 // VIPsLeft says that the VIPs are bound on a host that does not hold.

@@ -15,9 +15,10 @@ const (
 	CodeOutOfDescriptors   Code = "out_of_descriptors"
 	CodeSettingMissing     Code = "setting_missing"
 	CodeExclusiveViolated  Code = "exclusive_violated"
+	CodeStandbysFailed     Code = "standbys_failed"
 )
 
-// The codes that appear only among the reasons for a failover's state. Another warning has the cause.
+// The codes among the reasons for a failover's state. They are warnings only if no other one has the cause.
 const (
 	CodeFailoverNoQuorum   Code = "failover_no_quorum"
 	CodeFailoverNoStandby  Code = "failover_no_standby"
@@ -33,6 +34,7 @@ var _ = declare(
 	Entry{Code: CodeOutOfDescriptors, Meaning: "a member has too few file descriptors for a failover"},
 	Entry{Code: CodeSettingMissing, Meaning: "a host lacks another's fencing or relay, or lists other services"},
 	Entry{Code: CodeExclusiveViolated, Meaning: "an exclusive check passes on several hosts"},
+	Entry{Code: CodeStandbysFailed, Meaning: "the service failed on every standby when it last held, and nobody has run `vipd resume` since"},
 	Entry{Code: CodeFailoverNoQuorum, Meaning: "too few voters would remain without the holder"},
 	Entry{Code: CodeFailoverNoStandby, Meaning: "a standby would not take over, or there is none"},
 	Entry{Code: CodeFailoverUnverified, Meaning: "vipd cannot tell whether a failover would work"},
@@ -114,6 +116,21 @@ func ExclusiveViolated(check string, members []string) Diagnostic {
 		Text: fmt.Sprintf("the exclusive check %s passes on %s, so the service may have several primaries", check, strings.Join(members, " and ")),
 		Hint: "demote all but one, or correct the check",
 	}
+}
+
+// StandbysFailed says that the service has failed on each of the hosts that could take over.
+func StandbysFailed(hosts []string) Diagnostic {
+	return Diagnostic{
+		Code: CodeStandbysFailed, Severity: Warning,
+		Text: "no standby is known to be able to run the service: its last run failed on " + strings.Join(hosts, " and "),
+		Hint: "fix the cause there, then run `vipd resume " + strings.Join(hosts, "` and `vipd resume ") + "`",
+	}
+}
+
+// FailoverNotReady turns a reason why a failover would not work into a warning.
+func FailoverNotReady(reason Diagnostic) Diagnostic {
+	reason.Text = "a failover would not work now: " + reason.Text
+	return reason
 }
 
 // FailoverNoQuorum says that too few voters would remain without the holder.

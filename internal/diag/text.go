@@ -63,3 +63,12 @@ var hints = regexp.MustCompile(regexp.QuoteMeta(hintStart) + `(?:[^()]|\([^()]*\
 
 // WithoutHints removes the hints from a reason.
 func WithoutHints(reason string) string { return hints.ReplaceAllString(reason, "") }
+
+// WithBackoff adds to d, which says why member is unhealthy, at what time of day that ends.
+func (d Diagnostic) WithBackoff(member, until string) Diagnostic {
+	if d.Hint != "" {
+		d.Hint += "; "
+	}
+	d.Hint += "it may try again at " + until + ", or after `vipd resume " + member + "`"
+	return d
+}

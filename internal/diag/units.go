@@ -37,6 +37,9 @@ var _ = declare(
 	Entry{Code: UnitNotOnVIP, Meaning: "the units listen only on other addresses than the VIPs"},
 )
 
+// Unserving lists the codes with which a holder says that its units run and serve no client.
+func Unserving() []Code { return []Code{UnitNotOnVIP, UnitEmptied} }
+
 // Unusable says that vipd cannot run a unit; why completes a sentence about it.
 func Unusable(unit, why, hint string) Diagnostic {
 	return Diagnostic{UnitUnusable, Warning, unit, unit + " " + why, hint}
@@ -127,7 +130,7 @@ func NotStoppedWith(target string, units []string) Diagnostic {
 // Emptied says that the daemon of an active unit has ended.
 func Emptied(unit string) Diagnostic {
 	return Diagnostic{
-		UnitEmptied, Warning, unit, "the processes of " + unit + " have ended, and it stays active",
+		UnitEmptied, Critical, unit, "the processes of " + unit + " have ended, and it stays active",
 		"`systemctl restart " + unit + "` starts them again; for a failover in this case, give it Type=forking and RemainAfterExit=no",
 	}
 }
@@ -138,7 +141,7 @@ func NotOnVIP(unit string, vip netip.Addr, at []string) Diagnostic {
 		at = append(at[:3:3], "…")
 	}
 	return Diagnostic{
-		UnitNotOnVIP, Warning, unit, "clients cannot connect to " + vip.String() + ": the service listens only on " + strings.Join(at, ", "),
+		UnitNotOnVIP, Critical, unit, "clients cannot connect to " + vip.String() + ": the service listens only on " + strings.Join(at, ", "),
 		"make it listen on all addresses, on every host; if something else answers on the VIP, set drill.probe to that port",
 	}
 }

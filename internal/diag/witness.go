@@ -21,7 +21,7 @@ var _ = declare(
 func WitnessLost(url string, needed bool) Diagnostic {
 	replace := "run `vipd witness remove` and `vipd witness add '" + url + "'`"
 	if needed {
-		return Diagnostic{CodeWitnessLost, Warning, "", "THE WITNESS IS LOST, and too few other hosts answer: nobody can hold the VIPs until another host is back", "then " + replace}
+		return Diagnostic{CodeWitnessLost, Critical, "", "THE WITNESS IS LOST, and too few other hosts answer: nobody can hold the VIPs until another host is back", "then " + replace}
 	}
 	return Diagnostic{CodeWitnessLost, Warning, "", "THE WITNESS IS LOST: its object was deleted or rolled back", "while all hosts are up, " + replace}
 }
@@ -29,7 +29,7 @@ func WitnessLost(url string, needed bool) Diagnostic {
 // WitnessUnusable says why this host, self, cannot use the store. needed is as for [WitnessLost].
 func WitnessUnusable(self, why string, needed bool) Diagnostic {
 	if needed {
-		return caused(CodeWitnessUnusable, self, "this host can't use the store of the witness, and too few other hosts answer: nobody can hold the VIPs until one of the two is fixed", why)
+		return caused(CodeWitnessUnusable, self, "this host can't use the store of the witness, and too few other hosts answer: nobody can hold the VIPs until one of the two is fixed", why).CriticalIf(true)
 	}
 	return caused(CodeWitnessUnusable, self, "this host can't use the store of the witness: the VIPs stay where they are, but if another host is lost now, nobody may hold them", why)
 }

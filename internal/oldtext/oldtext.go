@@ -6,6 +6,7 @@ package oldtext
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,6 +28,11 @@ func WithoutAdvice(lost string) string {
 	lost, _, _ = strings.Cut(lost, ": look at ")
 	return lost
 }
+
+// WithoutRetryTime removes the end of the back-off, which earlier releases appended to a member's reason.
+func WithoutRetryTime(reason string) string { return retryTime.ReplaceAllString(reason, "") }
+
+var retryTime = regexp.MustCompile(`; may try again at [\d:]+`)
 
 // HandOverReason returns the reason that the member from gave for a switchover.
 func HandOverReason(reason, from string) string {

@@ -2,10 +2,12 @@ package view
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // View words one status. Its texts may contain what other hosts have sent, so they are sanitized where they are shown.
@@ -43,25 +45,37 @@ func (v View) Holding() string {
 // Service says whether the service of one group is up. It is "" without a holder, or if vipd watches no service.
 func (v View) Service() string {
 	if h := v.Status.Holder; h != nil {
-		switch h.Service {
-		case control.ServiceUp:
+		switch {
+		case h.Service != control.ServiceDown && unreachable(v.Status):
+			return "clients cannot reach the service on " + short(h.Name)
+		case h.Service == control.ServiceUp:
 			return "the service is up on " + short(h.Name)
-		case control.ServiceStarting:
+		case h.Service == control.ServiceStarting:
 			return "the service is starting on " + short(h.Name)
-		case control.ServiceDown:
+		case h.Service == control.ServiceDown:
 			return "the service is down"
 		}
 	}
 	return ""
 }
 
+// unreachable reports whether clients get no answer in one group, although its holder may find the service healthy.
+func unreachable(s control.Status) bool {
+	codes := append(diag.Unserving(), diag.CodeVIPUnreachable, diag.CloudUnconfirmed)
+	return s.Holder != nil && slices.ContainsFunc(s.Diagnostics, func(d diag.Diagnostic) bool {
+		return d.Severity == diag.Critical && slices.Contains(codes, d.Code)
+	})
+}
+
 // Unserved names the groups whose clients are not known to be served, with a clause for each cause, the worst first.
 func (v View) Unserved() (clauses []string) {
 	s := v.Status
-	var stopped []string
+	var stopped, cutOff []string
 	for _, part := range s.Parts() {
 		if part.Holder == nil && part.Stopped() {
 			stopped = append(stopped, part.GroupName())
+		} else if unreachable(part) && part.Holder.Service != control.ServiceDown {
+			cutOff = append(cutOff, part.GroupName())
 		}
 	}
 	add := func(format string, groups []string) {
@@ -71,6 +85,7 @@ func (v View) Unserved() (clauses []string) {
 	}
 	add("this host knows of no holder of %s", s.Unheld())
 	add("the service of %s is down", s.Down())
+	add("clients cannot reach the service of %s", cutOff)
 	add("the holder of %s is unknown", s.Unknown())
 	add("the service of %s is stopped", stopped)
 	return clauses
@@ -79,7 +94,7 @@ func (v View) Unserved() (clauses []string) {
 // Holder returns the entry of one group in a table of holders.
 func (v View) Holder() (name string, mood Mood) {
 	switch s := v.Status; {
-	case s.Holder != nil && s.Holder.Service == control.ServiceDown:
+	case s.Holder != nil && s.Holder.Service == control.ServiceDown, unreachable(s):
 		return s.Holder.Name, Bad
 	case s.Holder != nil:
 		return s.Holder.Name, ""

@@ -2,11 +2,13 @@ package view
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 const second = control.Millis(time.Second)
@@ -41,6 +43,23 @@ func TestViewGivesOneVerdictAndOneHeadlineInEachState(t *testing.T) {
 			func(s *control.Status) { s.Holder.Service = control.ServiceDown },
 			Critical, `bad|vm1 holds 10.0.0.9|the service is down|vm1|[the service of vipd is down]`,
 		},
+		{
+			func(s *control.Status) {
+				s.Diagnostics = []control.Diagnostic{diag.NotOnVIP("dnsmasq.service", netip.MustParseAddr("10.0.0.9"), []string{"10.0.0.1:53"})}
+			},
+			Critical, `bad|vm1 holds 10.0.0.9|clients cannot reach the service on vm1|vm1|[clients cannot reach the service of vipd]`,
+		},
+		{
+			func(s *control.Status) {
+				s.Holder.Failure, s.Holder.FailureCode = "another host answers", "address_conflict"
+			},
+			Critical, `bad|vm1 holds 10.0.0.9|the service is up on vm1|vm1|[]`,
+		},
+		{
+			func(s *control.Status) { s.Holder.Service, s.Holder.Failure = "", "the MASTER hook failed" },
+			Critical, `bad|vm1 holds 10.0.0.9||vm1|[]`,
+		},
+		{func(s *control.Status) { s.Holder.Failure = "of an earlier release" }, Warning, `warn|vm1 holds 10.0.0.9|the service is up on vm1|vm1|[]`},
 		{
 			func(s *control.Status) { s.Holder = nil },
 			Critical, `bad|this host knows of no holder of 10.0.0.9||NOBODY|[this host knows of no holder of vipd]`,

@@ -43,6 +43,8 @@ func (h *Host) impact() string {
 		return "this host knows of no holder, so the VIP is probably down"
 	case len(h.status.Down()) > 0:
 		return "the service is down"
+	case h.status.Critical():
+		return "clients are not served, or data is at risk"
 	case len(h.status.Unknown()) > 0:
 		return "this host cannot tell whether the VIP is served"
 	}

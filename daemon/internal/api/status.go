@@ -30,6 +30,7 @@ func (g *Group) reporting() feature.List {
 // Status returns the group's status. The default group's includes those of all
 // named groups, which are queried concurrently.
 func (g *Group) Status(ctx context.Context) (control.Status, error) {
+	g.Node.Witness.Probe(ctx) // all groups use the same store
 	if !g.isDefault() {
 		status := g.describe(g.Node.StatusOfAll(ctx))
 		status.Active = g.Active()

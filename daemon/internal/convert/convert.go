@@ -58,6 +58,9 @@ func memberStatus(m cluster.MemberStatus, s cluster.Status) control.Member {
 		StopFailure: m.StopFailure, NoAddress: m.NoAddress, Excluded: m.Excluded, ServiceFailed: m.ServiceFailed, SlowHook: m.SlowHook,
 		NoService: m.NoService,
 	}
+	if m.RetryAt != 0 {
+		member.RetryAt = time.Unix(m.RetryAt, 0)
+	}
 	for _, check := range m.Checks {
 		member.Checks = append(member.Checks, control.MemberCheck{Name: check.Name, Healthy: check.Healthy, Weight: check.Weight, Reason: check.Reason, When: when(check.Holder)})
 	}
@@ -77,7 +80,8 @@ func Holder(s cluster.Status) *control.Holder {
 	return &control.Holder{
 		Name: m.Name, Addresses: m.Addresses, Term: s.Term, Since: time.Now().Add(-s.Holding.For),
 		Starting: control.Millis(s.Holding.Starting), Failure: s.Holding.Failure, FailureCode: s.Holding.FailureCode, Service: string(s.Holding.Service),
-		Cloud: s.Holding.Cloud,
+		Waiting: s.Holding.Waiting,
+		Cloud:   s.Holding.Cloud,
 	}
 }
 

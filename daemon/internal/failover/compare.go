@@ -116,10 +116,12 @@ func (v view) missingSettings(m cluster.MemberStatus) []diag.Diagnostic {
 func (v view) itemWarnings() (all []diag.Diagnostic) {
 	for _, m := range v.Members {
 		for _, d := range v.part(m.Member).Warnings {
-			if m.ID != v.ID && v.runs(m.ID) && d.Code != diag.UnitStopFailed {
+			unserved := slices.Contains(diag.Unserving(), d.Code)
+			outdated := unserved && m.ID != v.Leader.ID // the report is from before a move
+			if m.ID != v.ID && v.runs(m.ID) && d.Code != diag.UnitStopFailed && !outdated {
 				d.Severity, d.Subject = diag.Warning, cluster.Brief(d.Subject)
 				d.Text, d.Hint = "on "+m.Name+", "+cluster.Brief(d.Text), cluster.Brief(d.Hint)
-				all = append(all, d)
+				all = append(all, d.CriticalIf(unserved))
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func (h *Host) OpenRecord(boot, clean string, dog watchdog.Host, log *zap.Logger
 func (g *Group) openDirty() {
 	_, members := g.Node.Dirty()
 	g.Units.Permit(nil)
-	g.Dirty = g.Host.Keeper.Group(g.Name, members, dirty.Config{
+	g.Dirty = g.Host.Keeper.Group(g.Name, questioned{members, &g.questions}, dirty.Config{
 		Fence: g.fenceHere, Readiness: g.Host.fetchUnstopped,
 		Confirm: g.confirmHere, Probe: g.Units.Probe, Runs: g.Host.hears,
 		FenceTime: func() time.Duration { return fenceTimeout(g.Active()) },
@@ -123,7 +123,7 @@ func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirt
 			return nil, err
 		}
 	}
-	return r.g.Dirty.Survey(ctx, unreleased)
+	return r.g.survey(ctx, unreleased)
 }
 
 // Fenced records that a previous holder is off.
@@ -141,13 +141,9 @@ func (r Record) Flush(ctx context.Context) {
 // dirtyDiagnostics returns the failed stops of all hosts, and this holder's wait once it has lasted a second.
 func (g *Group) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {
 	state := g.Agent.State()
-	settings, c := g.Settings(), state.Clearance
-	if c.Long && c.AwaitsWatchdogs() {
-		all = append(all, diag.ServiceAwaitsWatchdogs(settings.Node.Name, c.Names()))
-	} else if c.Long && len(c.Awaited) > 0 {
-		all = append(all, diag.ServiceAwaitsResources(settings.Node.Name, c.Names()))
-	} else if c.Long {
-		all = append(all, diag.ServiceAwaitsLog(settings.Node.Name))
+	settings := g.Settings()
+	if state.Clearance.Long {
+		all = append(all, g.describeWait(state.Clearance).CriticalIf(state.Holding(time.Now()).Waiting))
 	}
 	failed := g.Dirty.Failures()
 	for _, m := range s.Members {

@@ -60,7 +60,7 @@ func (w *Keeper) Run(ctx context.Context) error {
 	var next, asked time.Time
 	for attempts := 0; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
 		now, at := w.Node.Witness.Status(), w.Settings().Witness.URL
-		if time.Since(asked) > witnessCheckInterval {
+		if since := time.Since(asked); since > witnessCheckInterval || w.peerWarning.Load() != nil && since > queryTimeout {
 			w.peerWarning.Store(w.checkPeers(ctx, now))
 			asked = time.Now()
 		}
@@ -81,7 +81,7 @@ func (w *Keeper) Run(ctx context.Context) error {
 const queryTimeout = 2 * time.Second
 
 // witnessCheckInterval is how often a host asks the others whether they can use the
-// witness. They read the store at the same interval.
+// witness. They read the store at the same interval. While one cannot, it is asked more often.
 const witnessCheckInterval = 30 * time.Second
 
 // checkPeers returns a warning if another host cannot use the witness's store although

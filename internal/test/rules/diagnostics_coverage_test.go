@@ -63,6 +63,7 @@ var raisedBy = map[string]string{
 	"TestAuditWarnsIfNoPortIsOnAVIP":                                          "unit_not_on_vip",
 	"TestUnitThatLosesItsDaemonIsAWarning":                                    "unit_without_processes",
 	"TestSetupNamesTheCommandThatOpensTheFirewall":                            "setup_firewall",
+	"TestVerdictIsAWarningWhileTheServiceHasFailedOnAllStandbys":              "standbys_failed",
 	"TestSetupIsRefusedWhileAnotherRuns":                                      "setup_busy",
 	"TestSetupRefusesAPeerPortInUse":                                          "setup_port_in_use",
 	"TestSetupKeepsAnEditedFile":                                              "setup_file_edited setup_already_member",

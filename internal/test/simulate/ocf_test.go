@@ -79,7 +79,7 @@ func TestStatusNamesTheHostWhoseResourceIsStillStopping(t *testing.T) {
 			t.Error("the transfer ends before the service has started")
 		}
 		s := next.status(t)
-		if want := diag.ServiceAwaitsResources(next.name, []string{slow.name}); !slices.Contains(s.Diagnostics, want) || s.Hooks.Running != "" {
+		if want := diag.ServiceAwaitsResources(next.name, []string{slow.name}).CriticalIf(true); !slices.Contains(s.Diagnostics, want) || s.Hooks.Running != "" {
 			t.Errorf("%s runs the hook %q, and says %q", next.name, s.Hooks.Running, s.Warnings)
 		}
 	})
@@ -101,7 +101,7 @@ func TestStatusWarnsWhileTheStartOfAResourceAwaitsACommit(t *testing.T) {
 			defer h.diskFull.Store(false)
 		}
 		time.Sleep(3 * time.Second)
-		if s := next.status(t); resourceRunsOn(w) != nil || !slices.Contains(s.Diagnostics, diag.ServiceAwaitsLog(next.name)) {
+		if s := next.status(t); resourceRunsOn(w) != nil || !slices.Contains(s.Diagnostics, diag.ServiceAwaitsLog(next.name).CriticalIf(true)) {
 			t.Errorf("the resource runs on %v, and %s says %q", resourceRunsOn(w), next.name, s.Warnings)
 		}
 	})

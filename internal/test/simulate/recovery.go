@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // What follows each round of an Operated profile: the checks that the cluster recovers, and that it works
@@ -116,11 +118,11 @@ func (w *world) repair() bool {
 	return rejoinAll(w)
 }
 
-// resumeSessions resumes all paused groups on all hosts, and reports whether there was one.
+// resumeSessions resumes the groups that a warning asks that for on all hosts, and reports whether there was one.
 func (w *world) resumeSessions() (resumed bool) {
 	for _, h := range w.hosts {
 		for _, part := range h.parts() {
-			if d := part.session(); d != nil && d.agent.State().Orders.Paused {
+			if d := part.session(); d != nil && (d.agent.State().Orders.Paused || d.isFailedStandby()) {
 				w.timeline.add(h.name, "operator: resumes %s", part.label())
 				d.setPaused(false, nil)
 				resumed = true
@@ -128,6 +130,17 @@ func (w *world) resumeSessions() (resumed bool) {
 		}
 	}
 	return resumed
+}
+
+// isFailedStandby reports whether the status names this host among standbys on all of which the service has failed.
+func (d *vipd) isFailedStandby() bool {
+	if !d.agent.State().Risks.ServiceFailed {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), d.host.world.commandTimeout())
+	defer cancel()
+	s, err := d.operators.Status(ctx)
+	return err == nil && diag.Has(s.Complete().Diagnostics, diag.CodeStandbysFailed)
 }
 
 func (h *host) hasFailedHook() bool {

@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // monitored runs a test on a cluster with a holder check, in which the service is up.
@@ -126,11 +127,15 @@ func TestADeadServiceCausesASwitchover(t *testing.T) {
 				if b := s.Node.Backoff; b == nil || b.Failures != 1 || s.Node.State != control.StateFault || s.Checks[1].State != control.CheckStandby {
 					t.Errorf("the failed host: %+v, checks %+v", s.Node, s.Checks)
 				}
-				if s := next.status(t); len(s.Down()) > 0 || !strings.Contains(strings.Join(s.Warnings, ";"), "app: connection refused; may try again at") {
+				if s := next.status(t); len(s.Down()) > 0 || !strings.Contains(strings.Join(s.Warnings, ";"), "app: connection refused (hint: it may try again at") {
 					t.Errorf("the new holder warns of %q", s.Warnings)
 				}
 				time.Sleep(30 * time.Second)
-				if s := holder.status(t); len(s.Warnings) > 0 || s.Node.Backoff != nil || w.answering() != next {
+				var want []string
+				if !slices.ContainsFunc(w.others(holder), func(h *host) bool { return h != next && !h.settings.Node.Witness }) {
+					want = []string{diag.StandbysFailed([]string{holder.name}).String()}
+				}
+				if s := holder.status(t); !slices.Equal(s.Warnings, want) || s.Node.Backoff != nil || w.answering() != next {
 					t.Errorf("after the back-off: %+v, warnings %q", s.Node, s.Warnings)
 				}
 			})

@@ -1,0 +1,39 @@
+package witness
+
+import (
+	"context"
+	"time"
+)
+
+// refreshInterval limits the reads that operators cause, since stores charge for each.
+const refreshInterval = 5 * time.Second
+
+// Refresh makes [Voter.Status] current for an operator: it reads the object unless that was just done or tried. It
+// waits for the result, but only briefly if the store is known to fail.
+func (v *Voter) Refresh(ctx context.Context) {
+	v.mu.Lock()
+	now, failing := v.Now(), v.store.lastErr != nil
+	due := now.Sub(max(v.began, v.store.answered, v.refreshed)) > refreshInterval && !v.checking.Swap(true)
+	if due {
+		v.refreshed = now
+	}
+	v.mu.Unlock()
+	if !due {
+		return
+	}
+	done := make(chan struct{})
+	go func() { // it ends with [Voter.Run] at the latest
+		defer close(done)
+		defer v.checking.Store(false)
+		_ = v.read(1, func(*object) {}) // the status has the error
+	}()
+	patience := storeTimeout + storeTimeout/10
+	if failing {
+		patience = storeTimeout / 4
+	}
+	select {
+	case <-done:
+	case <-time.After(patience):
+	case <-ctx.Done():
+	}
+}
