@@ -37,7 +37,7 @@ func TestTheElectionKnowsWhetherThisHostHolds(t *testing.T) {
 		}
 		h.set(func() { h.hookTime = time.Second })
 		h.elect(3, true)
-		wantTenure(cluster.Tenure{Held: true, Term: 3})
+		wantTenure(cluster.Tenure{Held: true, Term: 3, Why: "the service was being started"})
 		time.Sleep(time.Second)
 		wantTenure(cluster.Tenure{Held: true, Term: 3, Started: true, Up: true})
 		h.agent.Report(HealthChanged{Reason: "appsvc fails"}) // and no other host is there

@@ -179,15 +179,6 @@ func (s State) Holding(now time.Time) cluster.Holding {
 	return h
 }
 
-// tenure returns whether this host is serving as the holder and, if not, why.
-func (s State) tenure() cluster.Tenure {
-	if s.serves() {
-		return cluster.Tenure{Held: true, Term: s.Lease.Term, Started: s.hasStarted(), Up: s.isUp(), Failure: s.serviceFailure()}
-	}
-	_, problem := s.fitnessAndReason()
-	return cluster.Tenure{Why: cmp.Or(problem, s.notServingReason())}
-}
-
 // notServingReason returns why this host is not serving although it has the lease, or
 // "" if no reason is known.
 func (s State) notServingReason() string {

@@ -15,9 +15,10 @@ const AvailabilityWindow = 30 * 24 * time.Hour
 type History struct {
 	Time         time.Time    `json:"time"` // when this response was made
 	Availability Availability `json:"availability"`
-	Changes      []Change     `json:"changes"`           // newest first
-	Days         []Day        `json:"days"`              // daily totals for old, busy days whose changes were discarded; newest first
-	Outages      []Outage     `json:"outages,omitempty"` // newest first
+	Changes      []Change     `json:"changes"`            // newest first
+	Days         []Day        `json:"days"`               // daily totals for old, busy days whose changes were discarded; newest first
+	Outages      []Outage     `json:"outages,omitempty"`  // newest first
+	Downtime     []Downtime   `json:"downtime,omitempty"` // the last 50 periods, newest first
 }
 
 // Availability is the share of a time window in which some member held the
@@ -29,9 +30,11 @@ type Availability struct {
 	// Until is the end: now, or when this host last knew of a holder.
 	Until time.Time `json:"until"`
 	Ratio float64   `json:"ratio"` // from 0 to 1
-	// ServiceDown is the total time of the outages, and of the stops and starts at the listed changes of holder.
+	// ServiceDown is the downtime: all time without service, whatever its cause.
 	ServiceDown    Millis `json:"service_down_ms,omitempty"`
-	ServiceLongest Millis `json:"service_longest_ms,omitempty"` // its longest stretch
+	ServiceLongest Millis `json:"service_longest_ms,omitempty"` // its longest period
+	// Service is nil from a daemon of an earlier release, whose ServiceDown is incomplete.
+	Service *ServiceAvailability `json:"service,omitempty"`
 	Sum
 }
 
@@ -45,11 +48,15 @@ type Outage struct {
 }
 
 // Covers reports whether the service was down at t.
+//
+// Deprecated: [Downtime] has all time without service.
 func (o Outage) Covers(t time.Time) bool {
 	return !t.Before(o.Time) && t.Sub(o.Time) <= o.Lasted.Duration()
 }
 
 // Text says how long the outage has lasted.
+//
+// Deprecated: use [Downtime.Text].
 func (o Outage) Text() string {
 	if o.Open {
 		return Span(o.Lasted.Duration()) + " so far"
@@ -58,6 +65,8 @@ func (o Outage) Text() string {
 }
 
 // ServiceText describes the service's downtime in one line.
+//
+// Deprecated: use [Availability.DowntimeText].
 func (a Availability) ServiceText() string {
 	text := "the service was down for " + Span(a.ServiceDown.Duration())
 	if a.ServiceLongest < a.ServiceDown {
@@ -92,9 +101,7 @@ func Available(since, until time.Time, s Sum) Availability {
 }
 
 // Percent returns the ratio in percent with up to four decimals, never rounded up.
-func (a Availability) Percent() string {
-	return strconv.FormatFloat(math.Floor(a.Ratio*1e6)/1e4, 'f', -1, 64)
-}
+func (a Availability) Percent() string { return percent(a.Ratio) }
 
 // complete replaces nil slices with empty ones.
 func (h History) complete() History {

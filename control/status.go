@@ -51,6 +51,8 @@ type Status struct {
 	Availability *Availability `json:"availability"`
 	// Outages lists the failures of the service in that time, the newest first.
 	Outages []Outage `json:"outages,omitempty"`
+	// Downtime lists the last periods without service in that time, the newest first.
+	Downtime []Downtime `json:"downtime,omitempty"`
 	// Warnings are the Diagnostics, each as one line.
 	Warnings []string `json:"warnings"`
 	// Diagnostics say what needs an operator's attention, the critical ones first. The server adds those that

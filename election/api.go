@@ -178,6 +178,8 @@ func (n *Node) routes() *router {
 	apiHalt.handle(r, n.Maintenance().commitHalt)
 	apiMeasured.handle(r, n.Holders.recordMeasured)
 	apiLastHeld.handle(r, n.downtimeTracker.answerLastHeld)
+	apiClock.handle(r, n.downtimeTracker.answerClock)
+	apiRun.handle(r, n.downtimeTracker.recordRun)
 	return r
 }
 

@@ -53,6 +53,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 	n.witnessFails = func() bool { return n.Witness.Status().Trouble != "" }
 	n.downtimeTracker = &downtimeTracker{
 		raftGroup: n.raftGroup, reporter: n.reporter, replicator: n.replicator, peers: n.peers, disk: cfg.Disk, started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
+		ledger: &ledgerRecord{machine: n.machine, writing: make(chan struct{}, 1)},
 	}
 	n.handleWith(Handlers{})
 	n.inherit(cfg.Resume)

@@ -32,6 +32,7 @@ type downtimeTracker struct {
 	reporter   *reporter // knows why this host lost its lease
 	replicator *replicator
 	peers      *peers
+	ledger     *ledgerRecord
 	disk       datadir.Disk
 	started    lease.Instant // when the daemon started
 	stamped    time.Time     // the last timestamp on disk before that; zero if there is none
@@ -44,6 +45,7 @@ type downtimeTracker struct {
 
 	sighted   outage.Sighting   // the last
 	sightings []outage.Sighting // not in the log yet
+	runs      []ownRun          // the last ten, the newest last
 }
 
 // tenure is an uninterrupted period in which this host held the VIPs.
@@ -65,10 +67,11 @@ func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now, expired := w.now(), w.protocol.LastLoss().Ended
+	var late time.Duration
 	if last := w.last(); last.ended == 0 && (!t.Held || t.Term != last.term) {
 		last.ended = now
 		if expired > last.began && expired < now { // the gate expired while this process was stalled
-			last.ended = expired
+			last.ended, late = expired, now.Sub(expired)
 		}
 	}
 	if !t.Held {
@@ -76,8 +79,9 @@ func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 	} else {
 		w.boundIn.Store(t.Term)
 		w.hold(t, now)
-		w.sight(t)
 	}
+	w.sight(t)
+	w.noteRun(t, late)
 	signal(w.due)
 }
 
@@ -119,6 +123,7 @@ func (w *downtimeTracker) add(m cluster.Measurement) {
 
 // run measures and reports downtime until ctx is done.
 func (w *downtimeTracker) run(ctx context.Context) {
+	w.loadLastRun()
 	for {
 		select {
 		case <-w.due:
@@ -130,6 +135,8 @@ func (w *downtimeTracker) run(ctx context.Context) {
 		w.measureBefore(ctx)
 		w.measureAfter(ctx)
 		w.flush(ctx)
+		w.reportRuns(ctx, true)
+		w.endLapsedRun(ctx)
 	}
 }
 
@@ -328,10 +335,12 @@ func (w *downtimeTracker) flush(ctx context.Context) bool {
 }
 
 // finalReport measures and reports one last time before shutdown. It blocks for at
-// most T or one second, whichever is shorter.
+// most T or one second, whichever is shorter, and as long again for a hung disk.
 func (w *downtimeTracker) finalReport(ctx context.Context) {
+	defer w.saveLastRun()
 	ctx, cancel := context.WithTimeout(ctx, min(w.detect(), briefTimeout))
 	defer cancel()
+	defer w.reportRuns(ctx, false)
 	for w.leader() != w.self && w.leader() != "" && !(w.measureAfter(ctx) && w.flush(ctx)) {
 		if !wait.Sleep(ctx, 5*time.Millisecond) {
 			return

@@ -41,7 +41,7 @@ func (h *Holders) takeoverReason(last cluster.Change, term uint64) (code, reason
 	case last.Term == term-1 && h.protocol.HasObeyed(last.Term):
 		return diag.ReasonUnknown, last.To + " handed over for an unknown reason"
 	case heard == 0 && known && h.reachable(previous.ID):
-		return diag.ReasonQuorumRegained, fmt.Sprintf("vipd had been started anew, and %s was elected first", h.name)
+		return diag.ReasonQuorumRegained, fmt.Sprintf("vipd had been restarted, and %s was elected first", h.name)
 	case heard == 0:
 		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s has been unreachable since vipd was started on %s", last.To, h.name)
 	case h.now().Sub(heard) >= h.detect():
@@ -81,7 +81,7 @@ func (h *Holders) record(ctx context.Context, term uint64) error {
 	if err := h.replicator.barrier(ctx); err != nil {
 		return err // this member is no longer the leader
 	}
-	holder := cluster.Change{Time: time.Now(), To: h.name, Term: term, Reason: "the first holder", ReasonCode: diag.ReasonFirstHolder}
+	holder := cluster.Change{Time: time.Now(), To: h.name, Term: term, Reason: "the first holder", ReasonCode: diag.ReasonFirstHolder, Tracked: true}
 	last := h.machine.State().History.Last()
 	if last.Term >= term {
 		return nil

@@ -260,8 +260,8 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 
 // Part announces a graceful shutdown, so that this host does not count as
 // failed, and reports the downtime after its last tenure. Call it between
-// [Node.Run] and [Node.Close]. It blocks for at most 2 T or two seconds,
-// whichever is shorter. It does nothing unless another member is the leader.
+// [Node.Run] and [Node.Close]. It blocks for at most 3 T or three seconds,
+// whichever is shorter.
 func (n *Node) Part(ctx context.Context) {
 	n.reporter.reportStopped(ctx)
 	n.downtimeTracker.finalReport(ctx)

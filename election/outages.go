@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/outage"
 )
 
@@ -29,7 +30,7 @@ func outagesIn(s cluster.State) (list []outage.Outage, number uint64) {
 
 // sight queues what a holder knows about its service, if that is new. The caller must hold w.mu.
 func (w *downtimeTracker) sight(t cluster.Tenure) {
-	s := outage.Sighting{Outage: outage.Outage{Began: time.Now(), Host: w.name, Reason: cluster.Brief(t.Failure), Term: t.Term}, Up: t.Up}
+	s := outage.Sighting{Outage: outage.Outage{Began: time.Now(), Host: w.name, Reason: cluster.Brief(diag.WithoutHints(t.Failure)), Term: t.Term}, Up: t.Up}
 	if !t.Up && t.Failure == "" || s.Up == w.sighted.Up && s.Term == w.sighted.Term {
 		return
 	}

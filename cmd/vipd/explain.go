@@ -57,7 +57,11 @@ func incident(ctx context.Context, daemon *control.Client, which string, now tim
 	if err != nil {
 		return explain.Incident{}, err
 	}
-	return explain.Incident{Change: change, Detect: s.Cluster.Detect, Evidence: evidence}, nil
+	i := explain.Incident{Change: change, Downtime: s.DowntimeAt(change), Detect: s.Cluster.Detect, Evidence: evidence}
+	if d := s.Downtime; which == "" && len(d) > 0 && d[0].FromTerm >= change.Term && (i.Downtime == nil || *i.Downtime != d[0]) {
+		i.Later = &d[0]
+	}
+	return i, nil
 }
 
 // choose returns the change that which selects: the Nth most recent, the

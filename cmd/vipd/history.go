@@ -15,10 +15,10 @@ func historyCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "history",
 		GroupID: groupMonitoring,
-		Short:   "Show past holders of the VIP and the downtime between them",
-		Long: `Show which host held the VIP when, why it moved, and for how long it had no holder, as
-measured by the members. History is kept for at least a year; old busy days are reduced
-to totals. Run it on any member.`,
+		Short:   "Show the downtime and past holders of the VIP",
+		Long: `Show the total downtime, split into planned and unplanned, and its last 50 periods. Then
+show which host held the VIP when, and why it moved. Totals are kept for at least a year.
+Run it on any member.`,
 		Example: "  vipd history --since 30d",
 		Args:    noArguments,
 	}

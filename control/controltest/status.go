@@ -80,7 +80,7 @@ func (c *Cluster) availability() control.Availability {
 			s.Changes.Operator++
 		}
 	}
-	return control.Available(Now(), Now(), s)
+	return control.Available(Now(), Now(), s).WithDowntime(Now(), 0, 0, 0)
 }
 
 // Leader implements control.Daemon.

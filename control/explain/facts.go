@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/vipd/vipd/control"
@@ -16,6 +17,7 @@ import (
 type facts struct {
 	events   []memberEvent // all events since the previous change of holder
 	lost     bool          // a failover: the previous holder did not hand over
+	elected  bool          // the election has another cause than a failure of the previous holder
 	stages   stages
 	handOver memberEvent // the previous holder starts to hand over
 	loss     memberEvent // the previous holder reports that it lost its lease, and why
@@ -45,6 +47,7 @@ func (i Incident) examine() facts {
 		return i.examineUnheld(all)
 	}
 	f := facts{lost: !c.Planned && !c.Again && c.From != c.To && c.From != ""}
+	f.elected = !c.Planned && !i.holderFailed()
 	gained := first(all, time.Time{}, func(s memberEvent) bool { return s.is(c.To, "lease_gained") && s.Detail("term") == fmt.Sprint(c.Term) })
 	if c.Again { // the holder has had more than one lease in this term
 		gained = last(all, c.Time.Add(time.Second), func(s memberEvent) bool { return s.is(c.To, "lease_gained") })
@@ -73,6 +76,9 @@ func (i Incident) examine() facts {
 	if c.Planned && !c.Asked && c.ReasonCode != diag.ReasonCloud {
 		f.check = failingCheck(all, c.From, cmp.Or(f.handOver.Time, f.stages.gained))
 	}
+	if f.lost && f.elected {
+		return f
+	}
 	if f.lost {
 		f.stages.noticed = first(f.events, time.Time{}, func(s memberEvent) bool { return s.by != c.From && s.has(event.ElectionStarted) }).Time
 		if !f.stages.noticed.IsZero() {
@@ -85,6 +91,20 @@ func (i Incident) examine() facts {
 		f.stages.silent = first(f.events, f.handOver.Time, func(s memberEvent) bool { return s.is(c.From, "state_changed") && s.Detail("previous") == "MASTER" }).Time
 	}
 	return f
+}
+
+// holderFailed reports whether a failure of the previous holder may be the cause of a change that was no switchover.
+func (i Incident) holderFailed() bool {
+	c, d := i.Change, i.Downtime
+	switch {
+	case c.Drill != "":
+		return true
+	case d != nil && d.Planned > 0 && d.FromTerm < c.Term:
+		return false
+	case c.From == c.To:
+		return true
+	}
+	return !slices.Contains([]string{diag.ReasonQuorumRegained, diag.ReasonRecovery, diag.ReasonUnknown}, c.ReasonCode)
 }
 
 // failingCheck returns the failure of the check that failed last among those still failing on a member at that time.
@@ -130,7 +150,7 @@ func (f *facts) examineUnits(c control.Change) {
 // then when the members started looking for a new holder.
 func (i Incident) examineUnheld(all []memberEvent) facts {
 	held := last(all, i.Change.Time, func(s memberEvent) bool { return s.Kind == "holder_changed" })
-	f := facts{lost: true, events: since(all, held.Time)}
+	f := facts{lost: true, elected: i.Downtime != nil && i.Downtime.Planned > 0, events: since(all, held.Time)}
 	f.loss = last(f.events, i.Change.Time, func(s memberEvent) bool { return s.is(i.Change.From, "lease_lost") })
 	f.stages.gained = f.loss.Time
 	if f.loss.by == "" { // the last holder is unreachable

@@ -14,7 +14,11 @@ import (
 // Incident is a change of holder, with the members' events around it.
 type Incident struct {
 	Change control.Change `json:"change"`
-	Detect control.Millis `json:"detect_ms"`
+	// Downtime is the period without service in which the change took place; nil if none is known.
+	Downtime *control.Downtime `json:"downtime,omitempty"`
+	// Later is the newest period without service, if that came after the last change.
+	Later  *control.Downtime `json:"later_downtime,omitempty"`
+	Detect control.Millis    `json:"detect_ms"`
 	control.Evidence
 }
 

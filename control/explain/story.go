@@ -23,7 +23,7 @@ type Story struct {
 // Story writes the report of an incident. Times are in zone.
 func (i Incident) Story(zone *time.Location) Story {
 	f := i.examine()
-	return Story{i.headline(f, zone), i.timeline(f, zone), f.advice(i.Detect.Duration()), i.gaps(f, zone)}
+	return Story{append(i.headline(f, zone), i.later(zone)...), i.timeline(f, zone), f.advice(i.Detect.Duration()), i.gaps(f, zone)}
 }
 
 // headline says who holds, since when and why, how long the downtime was, and
@@ -36,11 +36,15 @@ func (i Incident) headline(f facts, zone *time.Location) []string {
 		return i.outageHeadline(f, zone)
 	case c.From == "":
 		return []string{fmt.Sprintf("%s became the first holder at %s.", c.To, at)}
+	case c.Again && !c.Asked: // the reason is that of the loss
+		lines = append(lines, fmt.Sprintf("%s held again at %s. It had lost the VIP: %s.", c.To, at, withoutAdvice(c.Reason)))
 	case c.From == c.To, c.Again:
 		lines = append(lines, fmt.Sprintf("%s held again at %s: %s.", c.To, at, withoutAdvice(c.Reason)))
-		if f.loss.by != "" && !c.Again { // else that is the reason
+		if f.loss.by != "" && !c.Again && !f.elected { // else that is the reason
 			lines = append(lines, i.failureCause(f))
 		}
+	case f.lost && f.elected:
+		lines = append(lines, fmt.Sprintf("%s took over the VIP from %s at %s: %s.", c.To, c.From, at, withoutAdvice(c.Reason)))
 	case f.lost:
 		lines = append(lines, fmt.Sprintf("%s failed, and %s took over the VIP at %s.", c.From, c.To, at))
 		if c.Drill == "" {
@@ -53,26 +57,70 @@ func (i Incident) headline(f facts, zone *time.Location) []string {
 	if c.Drill != "" {
 		lines = append(lines, "That was a drill: "+c.Drill+".")
 	}
-	return append(append(lines, f.interruption(c)), f.outageBefore(c)...)
+	return append(append(lines, i.interruption(f, zone)), f.outageBefore(c, i.Downtime)...)
 }
 
-// outageBefore accounts for the time in which a check failed on the previous holder, before the move began.
-func (f facts) outageBefore(c control.Change) []string {
+// later reports a downtime that came without a change of holder.
+func (i Incident) later(zone *time.Location) []string {
+	d := i.Later
+	if d == nil {
+		return nil
+	}
+	what := "Later, the service was down"
+	if d.Open {
+		what = "THE SERVICE IS DOWN NOW,"
+	}
+	return []string{fmt.Sprintf("%s for %s (%s), from %s on: %s.", what, d.Text(), d.Kind(), d.Time.In(zone).Format(time.DateTime), d.Why())}
+}
+
+// interruption gives the downtime as `vipd history` does. Without that figure, it relies on the events.
+func (i Incident) interruption(f facts, zone *time.Location) string {
+	d := i.Downtime
+	if d == nil {
+		return f.interruption(i.Change)
+	}
+	began, why := d.Time.In(zone).Format(time.DateTime), ""
+	if d.Failure != "" || !strings.Contains(i.Change.Reason, d.Reason) {
+		why = ": " + d.Why()
+	}
+	switch {
+	case d.Open:
+		return fmt.Sprintf("THE SERVICE IS DOWN since %s (%s)%s.", began, d.Kind(), why)
+	case f.lostCode(i.Change) == diag.LostClockStopped:
+		return fmt.Sprintf("The downtime was %s. The clock of %s stopped, so it may have answered briefly beside the new holder.", d.Text(), i.Change.From)
+	case why != "":
+		return fmt.Sprintf("The downtime was %s (%s), from %s on%s.", d.Text(), d.Kind(), began, why)
+	}
+	return fmt.Sprintf("The downtime was %s (%s).", d.Text(), d.Kind())
+}
+
+// outageBefore accounts for the time in which a check failed on the previous holder, before the move or its downtime began.
+func (f facts) outageBefore(c control.Change, d *control.Downtime) []string {
 	if f.check.by == "" || f.stages.silent.IsZero() || c.Drill != "" {
 		return nil
 	}
 	failing := f.check.duration("failing_for") + max(0, f.stages.silent.Sub(f.check.Time))
+	if d != nil {
+		if failing = min(failing, f.check.duration("failing_for")+d.Time.Sub(f.check.Time)); failing < 100*time.Millisecond {
+			return nil
+		}
+	}
 	return []string{fmt.Sprintf("Before that, check %s had been failing for at least %s: clients may have had no service then either.", f.check.Detail("check"), control.Span(failing))}
 }
 
 // outageHeadline is [Incident.headline] for an ongoing outage.
 func (i Incident) outageHeadline(f facts, zone *time.Location) []string {
-	since := "for an unknown time"
-	if at := f.stages.gained; !at.IsZero() {
-		since = fmt.Sprintf("since %s (%s)", at.In(zone).Format(time.DateTime), control.Span(i.Change.Time.Sub(at)))
+	since, at, cause := "for an unknown time", f.stages.gained, i.failureCause(f)
+	if d := i.Downtime; d != nil {
+		if at = d.Time; f.elected || d.Failure != "" {
+			cause = fmt.Sprintf("The downtime is %s: %s.", d.Kind(), d.Why())
+		}
+	}
+	if !at.IsZero() {
+		since = fmt.Sprintf("since %s (%s)", at.In(zone).Format(time.DateTime), control.Millis(i.Change.Time.Sub(at)).Text())
 	}
 	return []string{
-		fmt.Sprintf("THE VIP HAS NO KNOWN HOLDER, %s. %s held it last.", since, i.Change.From), i.failureCause(f),
+		fmt.Sprintf("THE VIP HAS NO KNOWN HOLDER, %s. %s held it last.", since, i.Change.From), cause,
 		"`vipd status` says what keeps the others from taking over.",
 	}
 }

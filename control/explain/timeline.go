@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -32,7 +33,7 @@ func (i Incident) timeline(f facts, zone *time.Location) [][]string {
 	told := make(map[string]time.Time) // raft may ask for the same vote twice
 	for _, s := range f.events {
 		what := s.sentence()
-		if i.Change.From == "" && s.has(event.ElectionStarted) { // a new cluster has no leader to lose
+		if (i.Change.From == "" || f.elected) && s.has(event.ElectionStarted) { // there was no leader to lose
 			continue
 		}
 		if s.Time.Sub(told[s.by+what]) < time.Second {
@@ -58,7 +59,7 @@ func (s memberEvent) sentence() string {
 	d := func(name string) string { return withoutAdvice(s.Detail(name)) }
 	switch s.eventType() {
 	case event.OperatorCommand:
-		return "an operator ran vipd " + strings.ReplaceAll(strings.TrimPrefix(d("order"), "/v1/"), "/", " ")
+		return s.command()
 	case event.CheckChanged:
 		if d("healthy") == "true" {
 			return ""
@@ -99,6 +100,20 @@ func (s memberEvent) sentence() string {
 	default:
 		return s.notable(d)
 	}
+}
+
+// command describes an operator's command. It returns "" for a request that changes nothing: a dry run, or the port
+// test of `vipd doctor`.
+func (s memberEvent) command() string {
+	var arguments struct {
+		DryRun bool `json:"dry_run"`
+	}
+	_ = json.Unmarshal([]byte(s.Detail("arguments")), &arguments) // some commands have none
+	route := strings.TrimPrefix(s.Detail("order"), "/v1/")
+	if arguments.DryRun || route == "test-ports" {
+		return ""
+	}
+	return "an operator ran vipd " + strings.ReplaceAll(route, "/", " ")
 }
 
 // notable is [memberEvent.sentence] for events that have a kind.

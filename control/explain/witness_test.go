@@ -67,7 +67,7 @@ func TestAHolderThatHadNoLeaseForAMomentSaysWhy(t *testing.T) {
 		`71 lease gained {"term": 2}`,
 		`72 hook finished {"state": "MASTER"}`,
 	)}
-	want := []string{"vm1 held again at 2026-11-23 00:01:11: no answer from vm2 since 00:01:09.600.", "The move itself caused at most 2.0 s of downtime."}
+	want := []string{"vm1 held again at 2026-11-23 00:01:11. It had lost the VIP: no answer from vm2 since 00:01:09.600.", "The move itself caused at most 2.0 s of downtime."}
 	if rows := i.Story(time.UTC).Noticed; len(rows) != 3 {
 		t.Errorf("got %q, want what belongs to the last loss", rows)
 	}

@@ -24,16 +24,18 @@ type explainer struct {
 
 // explained is the cached report on a change of holder.
 type explained struct {
-	change control.Change
-	at     time.Time
-	story  explain.Story
+	change   control.Change
+	at       time.Time
+	incident *explain.Incident // nil if the members could not be asked
 }
 
 // of returns the report on the last change of holder in s, or the zero Story if
 // it has not been fetched yet.
 func (e *explainer) of(s control.Status) explain.Story {
-	if last := e.last.Load(); last != nil && len(s.History) > 0 && same(last.change, s.History[0]) {
-		return last.story
+	if last := e.last.Load(); last != nil && last.incident != nil && len(s.History) > 0 && same(last.change, s.History[0]) {
+		incident := *last.incident
+		incident.Downtime = s.DowntimeAt(s.History[0])
+		return incident.Story(s.Time.Location())
 	}
 	return explain.Story{}
 }
@@ -67,7 +69,7 @@ func (e *explainer) ask(ctx context.Context, s control.Status) {
 	}
 	answer := explained{change: s.History[0], at: time.Now()}
 	if incident, err := e.host.Explain(context.WithoutCancel(ctx), answer.change); err == nil {
-		answer.story = incident.Story(s.Time.Location())
+		answer.incident = &incident
 	}
 	e.last.Store(&answer)
 }

@@ -19,7 +19,7 @@ type group struct {
 // overview returns what the page shows of several groups. Each group has a page of its own.
 func overview(s control.Status, log []events.Event) layout {
 	shared := s
-	shared.History, shared.Availability, shared.Outages, shared.Groups = nil, nil, nil, nil
+	shared.History, shared.Availability, shared.Downtime, shared.Groups = nil, nil, nil, nil
 	v := newLayout(shared, log, explain.Story{})
 	v.Title, v.Since, v.Holds, v.Host = "Every VIP group has a holder", "", "", plainRows(still(s).Daemon())
 	if clauses := still(s).Unserved(); len(clauses) > 0 {

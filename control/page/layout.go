@@ -30,9 +30,8 @@ type layout struct {
 	Lanes    []lane
 	Began    string // when the timeline begins
 	Changes  []change
-	Held     string // the availability
-	Down     string // the service's downtime, if it has failed
-	Outages  []outage
+	Total    string // the downtime
+	Downtime []downtime
 	Story    explain.Story // of the last change
 	Host     []view.Row
 	Events   []eventRow
@@ -47,7 +46,7 @@ type member struct {
 
 type warning struct{ Text, Mood string }
 
-type outage struct{ When, Host, Lasted, Reason string }
+type downtime struct{ When, Lasted, Kind, Reason, Mood string }
 
 type change struct{ When, From, To, Gap, Reason string }
 
@@ -87,10 +86,7 @@ func newLayout(s control.Status, log []events.Event, story explain.Story) layout
 	for _, c := range s.History[:min(len(s.History), shownChanges)] {
 		v.Changes = append(v.Changes, change{control.Clock(c.Time, s.Time), name(c.From), name(c.To), c.Gap(), control.Plain(c.Reason)})
 	}
-	if s.Availability != nil && s.Holder != nil {
-		v.Held = s.Availability.Text(s.Time)
-	}
-	v.addOutages(s)
+	v.addDowntime(s)
 	v.Story = explain.Story{Headline: plainAll(story.Headline), Advice: plainAll(story.Advice)}
 	for _, row := range story.Noticed {
 		v.Story.Noticed = append(v.Story.Noticed, plainAll(row))
@@ -103,19 +99,22 @@ func newLayout(s control.Status, log []events.Event, story explain.Story) layout
 	return v
 }
 
-// addOutages adds the failures of the service. It leaves out the running time of one that lasts.
-func (v *layout) addOutages(s control.Status) {
-	for _, o := range s.Outages[:min(len(s.Outages), shownChanges)] {
-		shown := outage{control.Clock(o.Time, s.Time), name(o.Host), o.Text(), control.Plain(diag.WithoutHints(o.Reason))}
-		if o.Open {
+// addDowntime adds the periods without service and their total. It leaves out the running time of one that lasts.
+func (v *layout) addDowntime(s control.Status) {
+	for _, d := range s.Downtime[:min(len(s.Downtime), shownChanges)] {
+		shown := downtime{control.Clock(d.Time, s.Time), d.Text(), d.Kind(), control.Plain(d.Why()), "bad"}
+		if d.Open {
 			shown.Lasted = "still down"
 		}
-		v.Outages = append(v.Outages, shown)
+		if d.Planned == d.Lasted {
+			shown.Mood = "warn"
+		}
+		v.Downtime = append(v.Downtime, shown)
 	}
-	if len(s.Outages) > 0 && s.Outages[0].Open {
-		v.Down = "the service is down now"
-	} else if len(s.Outages) > 0 && s.Availability != nil {
-		v.Down = s.Availability.ServiceText()
+	if isDown(s) {
+		v.Total = "down since " + control.Clock(s.Downtime[0].Time, s.Time) + "; `vipd history` has the running total"
+	} else if s.Availability != nil {
+		v.Total = s.Availability.DowntimeText(s.Time)
 	}
 }
 

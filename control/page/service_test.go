@@ -36,16 +36,16 @@ func TestThePageShowsHolderChecksAndTheBackoff(t *testing.T) {
 	}
 }
 
-func TestPageLeadsWithTheServiceAndShowsItsOutages(t *testing.T) {
+func TestPageLeadsWithTheServiceAndShowsItsDowntime(t *testing.T) {
 	s := well()
 	s.Holder.Service = control.ServiceUp
-	if text, _ := get(t, s.Complete()); !strings.Contains(text, "<h1>The service is up on vm1</h1>") || strings.Contains(text, "service down") {
+	if text, _ := get(t, s.Complete()); !strings.Contains(text, "<h1>The service is up on vm1</h1>") || strings.Contains(text, "still down") {
 		t.Errorf("while it is up:\n%s", text)
 	}
 	s.Holder.Service = control.ServiceDown
-	s.Outages = []control.Outage{{Time: s.Time.Add(-time.Minute), Lasted: control.Millis(time.Minute), Open: true, Host: "vm2", Reason: "nginx.service is failed (signal)"}}
+	s.Downtime = []control.Downtime{{Time: s.Time.Add(-time.Minute), Lasted: control.Millis(time.Minute), Open: true, Host: "vm2", Reason: "nginx.service is failed (signal)"}}
 	text, _ := get(t, s.Complete())
-	for _, want := range []string{"<h1>The service is down</h1>", `<li class="bad">THE SERVICE IS DOWN`, `<svg class="bad"><rect`, "still down", "nginx.service is failed (signal)"} {
+	for _, want := range []string{"<h1>The service is down</h1>", `<li class="bad">THE SERVICE IS DOWN`, `<rect class="bad"`, "still down", "nginx.service is failed (signal)"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page lacks %q", want)
 		}

@@ -8,31 +8,49 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// lane shows when a member held.
+// lane shows when a member served, or when none did.
 type lane struct {
 	Name string
-	Mood string // bad for the service's outages
 	Bars []bar
 }
 
-// bar is a period in which a member held, in percent of the timeline.
+// bar is a period, in percent of the timeline.
 type bar struct {
 	At, Length float64
 	Tip        string
+	Mood       string // warn for planned downtime, bad for unplanned
 }
 
-// thinnest keeps a short outage visible, in percent.
+// thinnest keeps a short downtime visible, in percent.
 const thinnest = 0.3
 
-// timeline returns who held when and when the service had failed, starting at the oldest listed change, and
+// interval is a time from and to.
+type interval struct{ from, to time.Time }
+
+// axis is the time that the timeline covers.
+type axis interval
+
+// bar returns the part of i that is on the axis.
+func (a axis) bar(i interval, tip string) (b bar, visible bool) {
+	percent := func(t time.Time) float64 {
+		return min(100, max(0, 100*t.Sub(a.from).Seconds()/a.to.Sub(a.from).Seconds()))
+	}
+	b = bar{At: percent(i.from), Length: percent(i.to) - percent(i.from), Tip: tip}
+	return b, b.Length > 0
+}
+
+// timeline returns who served when and the downtime in between, starting at the oldest listed change, and
 // that start time. It advances once a minute.
 func timeline(s control.Status) (lanes []lane, began string) {
 	if len(s.History) == 0 {
 		return nil, ""
 	}
 	shown, end := s.History[:min(len(s.History), shownChanges)], s.Time.Truncate(time.Minute).Add(time.Minute)
-	length := max(time.Minute, end.Sub(shown[len(shown)-1].Time))
-	percent := func(d time.Duration) float64 { return 100 * d.Seconds() / length.Seconds() }
+	a := axis{end.Add(-max(time.Minute, end.Sub(shown[len(shown)-1].Time))), end}
+	down, gaps := downtimeLane(s, a)
+	if len(down.Bars) > 0 {
+		lanes = append(lanes, down)
+	}
 	for _, m := range s.Cluster.Members {
 		if !m.Witness {
 			lanes = append(lanes, lane{Name: control.Plain(m.Name)})
@@ -40,36 +58,58 @@ func timeline(s control.Status) (lanes []lane, began string) {
 	}
 	until := end
 	for i, c := range shown {
-		if i == 0 && (s.Holder == nil || s.Holder.Name != c.To) { // the last holder's bar ends at the last contact
+		if i == 0 && s.Holder != nil && s.Holder.Name != c.To { // the history lags
 			until = c.Time
-			if s.Holder == nil && s.Availability != nil {
-				until = s.Availability.Until.Truncate(time.Second)
-			}
+		} else if i == 0 && s.Holder == nil && s.Availability != nil && !isDown(s) { // the bar ends at the last contact
+			until = s.Availability.Until.Truncate(time.Second)
 		}
-		if c.To != "" && until.After(c.Time) {
-			lanes = withBar(lanes, name(c.To), bar{
-				At: 100 - percent(end.Sub(c.Time)), Length: percent(until.Sub(c.Time)),
-				Tip: fmt.Sprintf("%s held from %s on: %s", name(c.To), control.Clock(c.Time, s.Time), control.Plain(c.Reason)),
-			})
+		tip := fmt.Sprintf("%s held from %s on: %s", name(c.To), control.Clock(c.Time, s.Time), control.Plain(c.Reason))
+		for _, served := range without(interval{c.Time, until}, gaps) {
+			if b, visible := a.bar(served, tip); visible && c.To != "" {
+				lanes = withBar(lanes, name(c.To), b)
+			}
 		}
 		until = c.Time
 	}
-	failures := lane{Name: "service down", Mood: "bad"}
-	for _, o := range s.Outages {
-		from, to := min(length, end.Sub(o.Time)), end.Sub(o.Time)-o.Lasted.Duration() // before the end
-		if o.Open {
-			to = 0
+	return lanes, control.Clock(a.from, s.Time)
+}
+
+// isDown reports whether a downtime lasts.
+func isDown(s control.Status) bool { return len(s.Downtime) > 0 && s.Downtime[0].Open }
+
+// downtimeLane returns the lane of the downtime, and its periods, the oldest first.
+func downtimeLane(s control.Status, a axis) (down lane, gaps []interval) {
+	down.Name = "downtime"
+	for _, d := range slices.Backward(s.Downtime) {
+		whole := interval{d.Time, d.Time.Add(d.Lasted.Duration())}
+		failed := d.Time.Add(d.Planned.Duration())
+		if d.Open { // nothing may depend on the exact present
+			whole = interval{d.Time.Truncate(time.Second), a.to}
+			if failed = whole.from.Add(d.Planned.Duration()); d.Planned == d.Lasted {
+				failed = a.to
+			}
 		}
-		if to < length {
-			failures.Bars = append(failures.Bars, bar{
-				At: 100 - percent(from), Length: max(thinnest, percent(from-to)), Tip: "down from " + control.Clock(o.Time, s.Time) + " on: " + control.Plain(o.Reason),
-			})
+		gaps = append(gaps, whole)
+		add := func(part interval, mood string) {
+			if b, visible := a.bar(part, "down from "+control.Clock(d.Time, s.Time)+" on: "+control.Plain(d.Why())); visible {
+				b.Length, b.Mood = max(thinnest, b.Length), mood
+				down.Bars = append(down.Bars, b)
+			}
+		}
+		add(interval{whole.from, failed}, "warn")
+		add(interval{failed, whole.to}, "bad")
+	}
+	return down, gaps
+}
+
+// without returns the parts of i outside of the gaps, which are in order.
+func without(i interval, gaps []interval) (parts []interval) {
+	for _, gap := range gaps {
+		if gap.to.After(i.from) && gap.from.Before(i.to) {
+			parts, i.from = append(parts, interval{i.from, gap.from}), gap.to
 		}
 	}
-	if len(failures.Bars) > 0 {
-		lanes = slices.Insert(lanes, 0, failures)
-	}
-	return lanes, control.Clock(end.Add(-length), s.Time)
+	return append(parts, i)
 }
 
 // withBar adds a bar to the lane of a member. A member that was removed gets a lane too.

@@ -17,6 +17,8 @@ type Tenure struct {
 	// Up says that the service runs and passes its checks, and Failure why it has failed. Both are zero while it starts.
 	Up      bool
 	Failure string
+	// Planned says that the service is not up because of an operator, or of a healthy holder's switchover. Why says which.
+	Planned bool
 }
 
 // Accuracy is the precision of a downtime measurement. It is empty if there is

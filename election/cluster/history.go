@@ -54,6 +54,9 @@ type Change struct {
 	Cloud   bool `json:"cloud,omitempty"`   // the cloud was about to interrupt the previous holder
 
 	Drill string `json:"drill,omitempty"` // the kind of drill that caused the change, if any
+
+	// To reports when its service is up, which earlier releases do not.
+	Tracked bool `json:"tracked,omitempty"`
 }
 
 // Why returns a self-contained explanation of the change. The reason that a

@@ -62,22 +62,3 @@ func (o *Outage) end(at time.Time) {
 		o.Ended = o.Began
 	}
 }
-
-// Period is a time without the service.
-type Period struct{ From, To time.Time }
-
-// Total returns how much of the time after since the periods cover, and their longest stretch.
-func Total(periods []Period, since time.Time) (total, longest time.Duration) {
-	var stretch time.Duration
-	covered := since
-	for _, p := range slices.SortedFunc(slices.Values(periods), func(a, b Period) int { return a.From.Compare(b.From) }) {
-		if p.From.After(covered) {
-			covered, stretch = p.From, 0
-		}
-		if more := p.To.Sub(covered); more > 0 {
-			covered, total, stretch = p.To, total+more, stretch+more
-		}
-		longest = max(longest, stretch)
-	}
-	return total, longest
-}

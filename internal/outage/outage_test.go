@@ -65,10 +65,3 @@ func TestOutageKeepsItsStoredForm(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
-
-func TestTotalCountsOverlapsOnce(t *testing.T) {
-	periods := []Period{{at(30), at(32)}, {at(0), at(12)}, {at(11), at(20)}, {at(13), at(14)}, {at(1), at(2)}}
-	if total, longest := Total(periods, at(10)); total != 12*time.Second || longest != 10*time.Second {
-		t.Errorf("%v in total, longest %v", total, longest)
-	}
-}

@@ -2,28 +2,23 @@ package statustext
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/diag"
 )
 
 // History returns what `vipd history` prints for h, in lines of the width that style has. Times are in
 // zone.
 func History(h control.History, zone *time.Location, style terminal.Style) string {
 	p := &printer{now: h.Time.In(zone), style: style, width: style.LineWidth()}
-	if len(h.Outages) > 0 {
-		p.wrap("", h.Availability.ServiceText())
-	}
-	p.wrap("", h.Availability.Text(p.now)+"; "+summed(h.Availability.Sum))
-	p.outages(h.Outages)
-	p.changes(h.Changes, h.Outages)
+	p.wrap("", h.Availability.DowntimeText(p.now))
+	p.downtime(h)
+	p.changes(h.Changes)
 	if len(h.Days) > 0 {
 		p.add("")
-		p.addColoured(p.style.Bold, "OLDER DAYS (TOTALS ONLY)")
+		p.addColoured(p.style.Bold, "OLDER CHANGES (TOTALS ONLY)")
 	}
 	for _, d := range h.Days {
 		p.wrap("", d.Date+": "+summed(d.Sum))
@@ -38,34 +33,38 @@ func (p *printer) wrap(indent, text string) {
 	}
 }
 
-// outages lists the failures of the service, each with its reason below it.
-func (p *printer) outages(outages []control.Outage) {
-	if len(outages) == 0 {
+// downtime lists the periods without service, each with its reason below it.
+func (p *printer) downtime(h control.History) {
+	if len(h.Downtime) == 0 {
 		return
 	}
-	rows := [][]string{{"WHEN", "FAILED ON", "SERVICE DOWN"}}
-	for _, o := range outages {
-		rows = append(rows, []string{o.Time.In(p.now.Location()).Format(time.DateTime), terminal.Name(o.Host), o.Text()})
+	rows, unlisted := [][]string{{"DOWN AT", "FOR", "KIND"}}, h.Availability.ServiceDown
+	for _, d := range h.Downtime {
+		rows = append(rows, []string{d.Time.In(p.now.Location()).Format(time.DateTime), d.Text(), d.Kind()})
+		unlisted -= d.Lasted
 	}
 	lines := terminal.Table(rows)
 	p.add("")
 	p.addColoured(p.style.Bold, lines[0])
-	for i, o := range outages {
+	for i, d := range h.Downtime {
 		p.add(lines[i+1])
-		p.wrap("  ", diag.WithoutHints(o.Reason))
+		p.wrap("  ", d.Why())
+	}
+	if unlisted.Duration() >= time.Millisecond {
+		p.add("and " + unlisted.Text() + " in older periods")
 	}
 }
 
 // changes lists the changes of holder, each with its reason below it.
-func (p *printer) changes(changes []control.Change, outages []control.Outage) {
+func (p *printer) changes(changes []control.Change) {
 	if len(changes) == 0 {
 		return
 	}
-	rows := [][]string{{"WHEN", "HOLDER", "NO HOLDER", "SERVICE DOWN"}}
+	rows := [][]string{{"WHEN", "HOLDER", "NO HOLDER"}}
 	for _, c := range changes {
-		rows = append(rows, []string{c.Time.In(p.now.Location()).Format(time.DateTime), moved(c), c.Gap(), serviceDowntime(c, outages)})
+		rows = append(rows, []string{c.Time.In(p.now.Location()).Format(time.DateTime), moved(c), c.Gap()})
 	}
-	const others = 50 // the width of the other columns
+	const others = 40 // the width of the other columns
 	lines := terminal.Table(rows, p.width, p.width-others)
 	p.add("")
 	p.addColoured(p.style.Bold, lines[0])
@@ -85,19 +84,7 @@ func moved(c control.Change) string {
 	return terminal.Name(c.From) + " → " + terminal.Name(c.To)
 }
 
-// serviceDowntime formats the service's downtime, from the start of the hook that stopped
-// it to the end of the hook that started it.
-func serviceDowntime(c control.Change, outages []control.Outage) string {
-	if c.Started == 0 && slices.ContainsFunc(outages, func(o control.Outage) bool { return o.Covers(c.Time) }) {
-		return "did not start"
-	}
-	if c.Started == 0 || c.From == "" {
-		return ""
-	}
-	return control.Span((c.Stopping + c.Unheld + c.Started).Duration())
-}
-
-// summed formats the number of changes of holder and the downtime.
+// summed formats the number of changes of holder and the time without one.
 func summed(s control.Sum) string {
 	n := s.Changes.Operator + s.Changes.Cloud + s.Changes.Holder + s.Changes.Loss
 	if n == 0 && s.Unheld == 0 {

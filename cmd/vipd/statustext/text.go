@@ -121,6 +121,6 @@ func (p *printer) history() {
 		p.add("  " + line)
 	}
 	if a := p.s.Availability; a != nil && a.Until.Sub(a.Since) >= minAvailabilityWindow {
-		p.wrap("  ", a.Text(p.now)+"; no holder for "+control.Span(a.Unheld.Duration()))
+		p.wrap("  ", a.DowntimeText(p.now))
 	}
 }

@@ -170,8 +170,16 @@ func TestTheHistoryFitsInto80Columns(t *testing.T) {
 		},
 		Days: []control.Day{{Date: "2026-03-04", Sum: control.Sum{Changes: control.Changes{Loss: 212, Holder: 3}, Unheld: 99_000 * ms, Longest: 612 * ms}}},
 	}
+	earlier := h.Availability // as a daemon of an earlier release sends it
+	h.Availability = earlier.WithDowntime(h.Time, 4004*ms, 471_947*ms, 372_000*ms)
+	h.Downtime = []control.Downtime{
+		{Time: at("2026-11-23 03:08:03"), Lasted: 372_000 * ms, Planned: 2000 * ms, Open: true, Measured: "exact", Reason: "asked for by alice on vm2", Failure: "on vm2: nginx.service is failed"},
+		{Time: at("2026-11-22 11:04:59"), Lasted: 556 * ms, Measured: "at most", Reason: "vm1 was unreachable for 500ms"},
+		{Time: at("2026-11-20 11:04:57"), Lasted: 2004 * ms, Planned: 2004 * ms, Measured: "exact", Reason: "asked for by alice on vm2"},
+	}
 	testkit.Golden(t, "testdata/history.txt", History(h, time.UTC, terminal.Style{Width: 80})+"\n")
 
+	h.Availability, h.Downtime = earlier, nil
 	h.Availability.Until = at("2026-11-23 03:13:05")
 	h.Availability.Sum, h.Changes, h.Days = control.Sum{}, nil, nil
 	testkit.Golden(t, "testdata/history-nobody.txt", History(h, time.UTC, terminal.Style{Width: 80})+"\n")

@@ -67,9 +67,8 @@ func (g *Group) Scrape() control.Scrape {
 func (g *Group) describe(s cluster.Status) control.Status {
 	status := g.describeNow(s)
 	if status.History = convert.History(s.History); len(status.History) > 0 {
-		r := g.Node.Holders.Review(status.Time.Add(-control.AvailabilityWindow))
-		status.Availability = new(availability(s, r))
-		status.Outages = g.outages(r, status.Availability)
+		h := g.review(s, g.Node.Holders.Review(status.Time.Add(-control.AvailabilityWindow)), status.Time)
+		status.Availability, status.Outages, status.Downtime = &h.Availability, h.Outages, h.Downtime
 	}
 	g.redactor().Changes(status.History)
 	return status

@@ -104,6 +104,22 @@ var (
 		reason: "Hosts that are restored to the same moment can elect a leader before they meet one that knows better.",
 		limit:  "were restored to the same moment",
 	})
+	exUnnoticedFailure = exempt(exemption{
+		name:   "failure that no check has found yet",
+		reason: "Downtime begins when a check of the started service reaches fall.",
+		limit:  "the time until a check reaches `fall`",
+	})
+	exReportTime = exempt(exemption{
+		name: "seconds around a change of the service",
+		reason: "A holder looks at its address once a second, and keeps the end of its service back for up to two more. Its successor's " +
+			"estimate is off by up to detect, and by the rate of its clock. A service is up only when its check has run.",
+		limit: "can be off by 3 s plus `detect`",
+	})
+	exLostReport = exempt(exemption{
+		name:   "service that was never recorded",
+		reason: "Only the holder knows when it served. If its daemon dies before a leader has recorded that, the history errs towards downtime.",
+		limit:  "dies before its service is recorded",
+	})
 	exOnlyVoter = exempt(exemption{
 		name:   "only voter",
 		reason: "The only voter begins a new term by exiting.",

@@ -79,6 +79,12 @@ var (
 	invNoUnaskedExit    = declare("No daemon exits unasked, or because it was about to break a rule", draws("stopped in good order"))
 )
 
+// The history, see clients.go.
+var (
+	invDowntimeIsCounted = declare("The history counts the time in which clients had no service as downtime")
+	invDowntimeIsReal    = declare("The history counts no time as downtime in which clients were served")
+)
+
 // Units and OCF resources.
 var (
 	invResourceRunsOnce = declare("A unit or OCF resource does not start while it runs on another host", hasUnits)

@@ -106,6 +106,9 @@ func (w *world) play(n *nemesis) {
 			w.checkReadiness(newRandom(n.seed, 31))
 		}
 	}
+	if !w.failed() {
+		w.checkDowntime()
+	}
 }
 
 // formCluster founds a cluster of all hosts.

@@ -23,9 +23,7 @@ func (w *world) inspectVerdicts() {
 	if what := w.harmNow(); what != w.harm.what {
 		w.harm = harm{what, time.Now(), time.Now()}
 	}
-	c := w.holderCheck()
-	notice := c.StartPeriod + time.Duration(c.Fall+1)*c.Interval + hookTimeout + 2*w.tolerance()
-	if w.harm.what == "" || time.Since(w.harm.asked) <= notice {
+	if w.harm.what == "" || time.Since(w.harm.asked) <= w.noticeTime() {
 		return
 	}
 	w.harm.asked = time.Now()
@@ -43,6 +41,12 @@ func (w *world) inspectVerdicts() {
 			}
 		})
 	}
+}
+
+// noticeTime is how long vipd may take to notice that clients are harmed.
+func (w *world) noticeTime() time.Duration {
+	c := w.holderCheck()
+	return c.StartPeriod + time.Duration(c.Fall+1)*c.Interval + hookTimeout + 2*w.tolerance()
 }
 
 // harmNow says how clients are harmed, or returns "". The caller holds w.mu.

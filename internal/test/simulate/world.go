@@ -39,6 +39,7 @@ type world struct {
 	overlap   bool     // two gates were open at once
 	halt      halt
 	harm      harm
+	clients   clients
 	thawing   bool        // the lease may move again, although the cluster was frozen in this round
 	handOvers []time.Time // when hosts handed over by their own decision, within the last second
 	announced *host       // the host whose announcement the neighbours have heard last
@@ -252,6 +253,7 @@ func (w *world) inspect() {
 		w.inspectContacts()
 	}
 	w.inspectVerdicts()
+	w.inspectClients()
 	for _, h := range w.hosts {
 		h.enters(packet{entry: h})
 		w.trackPinned(h)

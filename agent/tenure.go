@@ -1,0 +1,57 @@
+package agent
+
+import (
+	"cmp"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// tenure returns whether this host is serving as the holder and, if not, why.
+func (s State) tenure() cluster.Tenure {
+	t := cluster.Tenure{Held: s.serves()}
+	if s.Lease.Held {
+		t.Failure = cmp.Or(s.serviceFailure(), s.fencingFailure())
+	}
+	if t.Held || t.Failure != "" {
+		t.Term = s.Lease.Term
+	}
+	if t.Held {
+		t.Started = s.hasStarted()
+		t.Up = s.isUp() || t.Started && s.Service.Drill // a drill only fails the check
+	}
+	if !t.Up {
+		t.Why, t.Planned = s.interruption()
+	}
+	return t
+}
+
+// fencingFailure returns why the service can't start although this host has the lease, if that is for a failed fence.
+func (s State) fencingFailure() string {
+	if s.Fencing.Err == "" || s.hasStarted() {
+		return ""
+	}
+	return "the previous holder can't be fenced: " + s.FenceFailure()
+}
+
+// interruption returns why the service is not up here, as far as that is known, and whether that is intended.
+func (s State) interruption() (why string, planned bool) {
+	fitness, problem := s.fitnessAndReason()
+	switch {
+	case s.Move.Stage >= Hooking:
+		healthy := s.unhealthyReason() == "" && (fitness != lease.Unable || s.Orders.Halted || s.Orders.Paused)
+		return s.Move.Reason, healthy || s.Move.Cause != cluster.ByItself || s.Service.Drill
+	case s.Orders.Deserted:
+		return reasonDeserted, true
+	case s.Orders.Halted:
+		return diag.HaltReason, true
+	case s.Orders.Stopping:
+		return "vipd was stopped on the holder", true
+	case s.Service.Restarting && s.Backoff.Failure == "":
+		return "a reload restarted the service", true
+	case s.serves():
+		return "the service was being started", false
+	}
+	return cmp.Or(problem, s.notServingReason()), false
+}

@@ -1,0 +1,46 @@
+package api
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon/internal/convert"
+	"github.com/vipd/vipd/election/cluster"
+)
+
+// review returns the availability in the period of r, with the downtime and the failures of the service that reach
+// into it, newest first. All views take their figures from here. s is this host's status.
+func (g *Group) review(s cluster.Status, r cluster.Record, now time.Time) (h control.History) {
+	failures := g.Node.Holders.Outages()
+	periods, sum := g.Node.Ledger().AsSeen(s, now).Review(failures, r.Since, now)
+	h.Availability = control.Available(r.Since, heldUntil(s, now), convert.Sum(r.Sum)).
+		WithDowntime(now, control.Millis(sum.Planned), control.Millis(sum.Unplanned), control.Millis(sum.Longest))
+	for _, p := range slices.Backward(periods) {
+		g.redactor().Texts(&p.Reason, &p.Failure)
+		h.Downtime = append(h.Downtime, control.Downtime{
+			Time: p.Began, Lasted: control.Millis(p.Ended.Sub(p.Began)), Planned: control.Millis(p.Planned), Open: p.Open,
+			Measured: string(p.Measured), Host: p.Host, Reason: p.Reason, Failure: p.Failure, FromTerm: p.After, ToTerm: p.Term,
+		})
+	}
+	for _, o := range slices.Backward(failures) {
+		ended := cmp.Or(o.Ended, now)
+		if ended.Before(r.Since) {
+			break
+		}
+		g.redactor().Texts(&o.Reason)
+		h.Outages = append(h.Outages, control.Outage{
+			Time: o.Began, Lasted: control.Millis(max(0, ended.Sub(o.Began))), Open: o.Ended.IsZero(), Host: o.Host, Reason: o.Reason,
+		})
+	}
+	return h
+}
+
+// heldUntil returns when this host last knew of a holder.
+func heldUntil(s cluster.Status, now time.Time) time.Time {
+	if _, holds := s.Holder(); !holds {
+		return now.Add(-s.Unheld)
+	}
+	return now
+}

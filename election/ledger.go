@@ -1,0 +1,131 @@
+package election
+
+import (
+	"context"
+	"encoding/json"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/downtime"
+)
+
+// ledgerID is the ID of the record with a group's [downtime.Ledger]. Only the leader writes it.
+const ledgerID = "service:runs"
+
+//nolint:gochecknoglobals // never changed
+var (
+	apiClock = endpoint[none, leaderClock]{path: "/clock", scope: perGroup, leader: true}
+	apiRun   = command[runReport]{path: "/run", scope: perGroup, leader: true}
+)
+
+// leaderClock is the time of the leader of a term.
+type leaderClock struct {
+	Time time.Time `json:"time"`
+	Term uint64    `json:"term"`
+}
+
+// runReport is a host's account of its own run.
+type runReport struct {
+	Run   downtime.Run `json:"run"`
+	Clock uint64       `json:"clock"` // the term of the leader whose clock gives the times
+}
+
+// ledgerRecord reads the ledger on any host.
+type ledgerRecord struct {
+	machine *cluster.Machine
+	parsed  atomic.Pointer[parsedLedger]
+	writing chan struct{} // semaphore: held from reading the record until its successor is committed
+}
+
+type parsedLedger struct {
+	text string
+	downtime.Ledger
+}
+
+// stored returns the ledger as it is in the log.
+func (l *ledgerRecord) stored() downtime.Ledger {
+	c, _ := l.machine.State().ClaimOf(ledgerID)
+	texts := c.Addresses[recordField]
+	if len(texts) == 0 {
+		return downtime.Ledger{}
+	}
+	p := l.parsed.Load()
+	if p == nil || p.text != texts[0] {
+		p = &parsedLedger{text: texts[0]}
+		_ = json.Unmarshal([]byte(p.text), &p.Ledger) // changeLedger has written it
+		l.parsed.Store(p)
+	}
+	return p.Ledger
+}
+
+// Ledger returns when the group was served. It does not block.
+func (w *downtimeTracker) Ledger() downtime.Ledger {
+	return w.ledger.stored().WithLegacy(w.machine.State().Review(time.Time{}))
+}
+
+func (w *downtimeTracker) answerClock(context.Context, none) (leaderClock, error) {
+	return leaderClock{time.Now(), w.raft.CurrentTerm()}, nil
+}
+
+// recordRun runs on the leader.
+func (w *downtimeTracker) recordRun(ctx context.Context, report runReport) error {
+	r := report.Run
+	r.Host, r.Reason = cluster.Brief(r.Host), cluster.Brief(r.Reason)
+	if r.Term > report.Clock {
+		return cluster.ErrNoLeader
+	}
+	if c := w.machine.State().History.Successor(r.Term); c.Drill != "" && r.Over() {
+		r.Planned = r.Planned || r.Ended.After(c.Time.Add(-c.Unheld-w.detect()))
+	}
+	return w.changeLedger(ctx, report.Clock, func(l downtime.Ledger) (downtime.Ledger, bool) { return l.With(r, report.Clock) })
+}
+
+// endLapsedRun lets a leader that does not serve yet record that its predecessor does not either.
+func (w *downtimeTracker) endLapsedRun(ctx context.Context) {
+	term := w.raft.CurrentTerm()
+	if w.leader() != w.self || w.now().Sub(w.protocol.LedSince()) < measureDelay {
+		return
+	}
+	if _, lapsed := w.ledger.stored().Lapsed(term); !lapsed {
+		return
+	}
+	if err := w.changeLedger(ctx, term, func(l downtime.Ledger) (downtime.Ledger, bool) { return l, false }); err != nil {
+		w.log.Debug("the downtime is not in the history yet", zap.Error(err))
+	}
+}
+
+// changeLedger runs on the leader of term. It also ends the runs of earlier terms.
+func (w *downtimeTracker) changeLedger(ctx context.Context, term uint64, change func(downtime.Ledger) (downtime.Ledger, bool)) error {
+	select {
+	case w.ledger.writing <- struct{}{}:
+		defer func() { <-w.ledger.writing }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if err := w.replicator.awaitState(ctx); err != nil {
+		return err
+	}
+	record, _ := w.machine.State().ClaimOf(ledgerID)
+	l, changed := change(w.Ledger())
+	for r, lapsed := l.Lapsed(term); lapsed; r, lapsed = l.Lapsed(term) {
+		l, changed = l.WithEstimate(r, w.estimateEnd(ctx, r)), true
+	}
+	if w.raft.CurrentTerm() != term {
+		return cluster.ErrNoLeader
+	}
+	if !changed {
+		return nil
+	}
+	failures, _ := outagesIn(w.machine.State())
+	command := recordCommand(ledgerID, record.Number+1, l.Encode(failures))
+	if err := w.replicator.commit(ctx, command); err != nil {
+		return err
+	}
+	if now, _ := w.machine.State().ClaimOf(ledgerID); !now.Equal(*command.Claim) { // a write that had timed out came first
+		return errCommitTimeout
+	}
+	return nil
+}

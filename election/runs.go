@@ -1,0 +1,217 @@
+package election
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// The methods in this file run on every host. They tell the leader when this host has served, see [downtime.Ledger].
+
+// keyLastRun is on this host's disk. It has the run that a shutdown has ended, if no leader could record that.
+const keyLastRun = "vipd/last-run"
+
+// ownRun is a run of this host, by its own clock.
+type ownRun struct {
+	downtime.Run
+	told uint64 // the term of the last leader that has got it as it is now
+}
+
+// noteRun begins or ends a run. A lease that has expired ended it late ago. The caller must hold w.mu.
+func (w *downtimeTracker) noteRun(t cluster.Tenure, late time.Duration) {
+	up, next := t.Held && t.Up, downtime.Run{Host: w.name, Term: t.Term, Began: time.Now()}
+	if n := len(w.runs); n > 0 {
+		last := &w.runs[n-1]
+		if !last.Over() && up && last.Term == t.Term {
+			return
+		}
+		if !last.Over() {
+			last.told, last.End = 0, w.endOf(t, time.Now().Add(-min(late, time.Since(last.Began))))
+		}
+		if last.Term == t.Term {
+			next.Number = last.Number + 1
+		}
+	}
+	if up {
+		w.runs = append(w.runs[max(0, len(w.runs)+1-maxKept):], ownRun{Run: next})
+	}
+}
+
+// endOf says why a run has ended in t.
+func (w *downtimeTracker) endOf(t cluster.Tenure, at time.Time) downtime.End {
+	reason := cluster.Brief(diag.WithoutHints(cmp.Or(t.Failure, t.Why)))
+	return downtime.End{Ended: at, Measured: cluster.Exact, Planned: t.Planned, Reason: reason}
+}
+
+// explainLoss gives a reason to a run that has ended with its lease.
+func (w *downtimeTracker) explainLoss(e *downtime.End) {
+	switch code, text := w.reporter.lost(); {
+	case w.quorumIsStopped():
+		e.Planned, e.Reason = true, "vipd was stopped on the hosts that the quorum needs"
+	case code == diag.LostNoQuorum:
+		e.Reason = w.name + " had no quorum"
+	case text != "":
+		e.Reason = cluster.Brief(w.name + " lost the lease: " + diag.WithoutHints(text))
+	default:
+		e.Reason = "the service was interrupted on " + w.name
+	}
+}
+
+// quorumIsStopped reports whether so many voters were stopped gracefully that the rest is no majority.
+func (w *downtimeTracker) quorumIsStopped() bool {
+	voters, state := w.view.Voters(), w.machine.State()
+	running := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool {
+		m, _ := state.Member(string(id))
+		return m.Stopped && id != w.self
+	})
+	return 2*len(running) <= len(voters)
+}
+
+// untoldRuns returns the runs that the leader of term may want, the oldest first. If patient, it waits for the reason
+// of a lost lease, which a run precedes by a moment.
+func (w *downtimeTracker) untoldRuns(term uint64, patient bool) (untold []downtime.Run) {
+	ledger := w.ledger.stored()
+	w.mu.Lock()
+	runs := slices.Clone(w.runs)
+	w.mu.Unlock()
+	for _, r := range runs {
+		if r.Over() && r.Reason == "" {
+			if patient && time.Since(r.Ended) <= 2*w.nearEnd() {
+				break
+			}
+			w.explainLoss(&r.End)
+			w.changeRun(r.Run, func(own *ownRun) { own.End = r.End })
+		}
+		if r.told != term && ledger.Wants(r.Run, term) {
+			untold = append(untold, r.Run)
+		}
+	}
+	return untold
+}
+
+// changeRun calls change for a run, unless that has ended meanwhile.
+func (w *downtimeTracker) changeRun(r downtime.Run, change func(*ownRun)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for i := range w.runs {
+		if own := &w.runs[i]; own.Term == r.Term && own.Number == r.Number && own.Over() == r.Over() {
+			change(own)
+		}
+	}
+}
+
+// reportRuns tells the leader what it may not know yet. If patient, it keeps the end of a run back for a moment, so
+// that no write delays the switchover or the next holder's start.
+func (w *downtimeTracker) reportRuns(ctx context.Context, patient bool) {
+	term := w.raft.CurrentTerm()
+	untold := w.untoldRuns(term, patient)
+	if len(untold) == 0 || w.leader() == "" {
+		return
+	}
+	last := untold[len(untold)-1]
+	if known := w.ledger.stored().Last(); patient && last.Over() && time.Since(last.Ended) < measureDelay &&
+		known.Term == last.Term && known.Number == last.Number {
+		return
+	}
+	if patient && time.Since(last.Began) < measureDelay && w.machine.State().History.Last().Term < last.Term {
+		return // the change of holder comes first, and says why the previous run has ended
+	}
+	for _, r := range untold {
+		if err := w.reportRun(ctx, r); err != nil && !errors.Is(err, errLegacyPeer) {
+			w.log.Debug("the downtime is not in the history yet", zap.Error(err))
+			return
+		}
+		w.changeRun(r, func(own *ownRun) { own.told = term })
+	}
+}
+
+// reportRun converts the times of r to the leader's clock, and sends it.
+func (w *downtimeTracker) reportRun(ctx context.Context, r downtime.Run) error {
+	asked := time.Now()
+	clock, err := apiClock.callLeader(ctx, w.peers, none{})
+	took := time.Since(asked)
+	if err != nil {
+		return err
+	}
+	if took > 2*briefTimeout {
+		return errors.New("the leader has told its time too late")
+	}
+	convert := func(t time.Time) time.Time { return clock.Time.Add(t.Sub(asked) - took/2).UTC() }
+	if r.Began = convert(r.Began); r.Over() {
+		r.Ended = convert(r.Ended)
+	}
+	return apiRun.callLeader(ctx, w.peers, runReport{r, clock.Term})
+}
+
+// saveLastRun keeps the end of the last run for the next start, if the log lacks it. It does not wait for a hung disk.
+func (w *downtimeTracker) saveLastRun() {
+	untold := w.untoldRuns(w.raft.CurrentTerm(), false)
+	if len(untold) == 0 || !untold[len(untold)-1].Over() {
+		return
+	}
+	text, _ := json.Marshal(untold[len(untold)-1]) // it has nothing that could fail
+	saved := make(chan struct{})
+	go func() {
+		defer close(saved)
+		_ = w.data.Set([]byte(keyLastRun), text) // otherwise the next leader estimates the end
+	}()
+	select {
+	case <-saved:
+	case <-time.After(min(w.detect(), briefTimeout)):
+	}
+}
+
+// loadLastRun is the inverse of saveLastRun.
+func (w *downtimeTracker) loadLastRun() {
+	var r downtime.Run
+	text, _ := w.data.Get([]byte(keyLastRun)) // usually there is none
+	if json.Unmarshal(text, &r) != nil || r.Ended.After(time.Now()) {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.runs = slices.Insert(w.runs, 0, ownRun{Run: r})
+}
+
+// estimateEnd returns when and why a run has ended whose host has not said so.
+func (w *downtimeTracker) estimateEnd(ctx context.Context, r downtime.Run) downtime.End {
+	at := func(i lease.Instant) time.Time { return time.Now().Add(min(0, i.Sub(w.now()))).UTC() }
+	if old := w.resumed.record; old != nil && old.Lease.Until != 0 && old.Lease.Term == r.Term {
+		return downtime.End{Ended: at(old.Lease.Until), Measured: cluster.Exact, Planned: true, Reason: "vipd was restarted"}
+	}
+	history := w.machine.State().History
+	next := slices.IndexFunc(history, func(c cluster.Change) bool { return c.Term > r.Term })
+	change := cluster.Change{Reason: r.Host + " stopped serving without a report"}
+	if next >= 0 {
+		history, change = history[:next], history[next]
+	}
+	until, accuracy := w.heldUntil(history)
+	if !accuracy.Betters(cluster.About) {
+		until, accuracy = w.queryLastHeld(ctx, r.Term+1, until, accuracy)
+	}
+	end := downtime.EndBefore(change, at(until), accuracy)
+	if accuracy == cluster.AtLeast { // no host has a timestamp, so the run was shorter than stampInterval
+		end.Ended, end.Measured = r.Began, cluster.About
+	}
+	if end.Ended.Before(r.Began) && r.Began.Before(time.Now()) {
+		end.Ended = r.Began
+	}
+	if end.Measured == cluster.Exact { // of the VIPs; the host's own report may still come
+		end.Measured = cluster.AtMost
+	}
+	if end.Measured == cluster.About {
+		end.Reason = "vipd was down on a majority of the hosts"
+	}
+	return end
+}

@@ -1,0 +1,159 @@
+package simulate
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/control/explain"
+)
+
+// In each case, clients have no service for about a minute.
+func TestDowntimeIsWhatClientsSaw(t *testing.T) {
+	const lasts = time.Minute
+	bootAll := func(r *rig) {
+		time.Sleep(lasts)
+		for _, h := range r.hosts {
+			r.mu.Lock()
+			h.down = false
+			r.mu.Unlock()
+			h.boot()
+		}
+	}
+	stopService := func(r *rig) {
+		r.must(r.vm2.session().maintainer().StopService(r.t.Context()))
+		time.Sleep(lasts)
+		r.wantOngoing("planned")
+	}
+	startService := func(r *rig) { r.must(r.vm2.session().maintainer().StartService(r.t.Context())) }
+	for name, test := range map[string]struct {
+		fenced       bool
+		happens      func(r *rig)
+		kind, reason string
+	}{
+		"service stop": {false, func(r *rig) { stopService(r); startService(r) }, "planned", "an operator has stopped the service"},
+		"service stop, and its holder fails": {true, func(r *rig) {
+			stopService(r)
+			r.vm1.session().lose()
+			time.Sleep(3 * r.detect)
+			startService(r)
+		}, "planned", "an operator has stopped the service"},
+		"slow start": {false, func(r *rig) {
+			r.vm2.scripts.notify.hangs.Store(int64(hookTimeout - time.Second))
+			r.moveTo(r.vm2)
+		}, "planned", "asked for by"},
+		"failed start after a switchover": {false, func(r *rig) {
+			for _, h := range r.hosts {
+				h.scripts.startFails.Store(true)
+			}
+			r.moveTo(r.vm2)
+			time.Sleep(lasts)
+			r.wantOngoing("unplanned after")
+			for _, h := range r.hosts {
+				h.scripts.startFails.Store(false)
+			}
+		}, "unplanned after", "; then on vm2: "},
+		"fencing fails": {true, func(r *rig) {
+			r.vm2.scripts.fence.fails.Store(true)
+			r.vm3.scripts.fence.fails.Store(true)
+			r.vm1.session().lose()
+			time.Sleep(lasts)
+			r.wantOngoing("unplanned")
+			r.vm2.scripts.heal()
+			r.vm3.scripts.heal()
+		}, "unplanned", "can't be fenced"},
+		"quorum loss": {false, func(r *rig) {
+			for _, d := range r.alive() {
+				r.isolate(d)
+			}
+			time.Sleep(lasts)
+			r.wantOngoing("unplanned")
+			r.network.heal()
+		}, "unplanned", "vm1 had no quorum"},
+		"power cut": {false, func(r *rig) {
+			for _, d := range r.alive() {
+				d.lose()
+			}
+			bootAll(r)
+		}, "unplanned", "vipd was down on a majority"},
+		"shutdown of all hosts": {false, func(r *rig) {
+			for _, d := range r.alive() {
+				r.stopDaemon(d)
+			}
+			bootAll(r)
+		}, "planned", "stopped"},
+		"shutdown of the standbys": {false, func(r *rig) {
+			for _, h := range []*host{r.vm3, r.vm2, r.vm1} {
+				r.stopDaemon(h.session())
+				time.Sleep(3 * r.detect)
+			}
+			bootAll(r)
+		}, "planned", "quorum needs"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, Profile{Nodes: 3, Fenced: test.fenced, Detect: time.Second}, func(r *rig) {
+				time.Sleep(time.Minute) // until the hosts have noted the time on their disks
+				test.happens(r)
+				r.within(5*time.Minute, "a host serves", func() bool { return !r.nobodyServes() })
+				time.Sleep(r.detect)
+				r.checkDowntime()
+				s := r.serving(true).host.status(r.t)
+				r.mu.Lock()
+				saw := length(longest(stretches(r.clients.visits, func(v visit) bool { return v.failed })))
+				r.mu.Unlock()
+				if len(s.Downtime) != 1 {
+					t.Fatalf("clients saw %s; the status has %+v", saw, s.Downtime)
+				}
+				d, slack := s.Downtime[0], 2*r.detect
+				if d.Measured == "about" {
+					slack = time.Minute
+				}
+				if !strings.HasPrefix(d.Kind(), test.kind) || !strings.Contains(d.Why(), test.reason) || d.Lasted != s.Availability.ServiceDown ||
+					d.Lasted.Duration() < saw-r.detect/10 || d.Lasted.Duration() > saw+slack {
+					t.Errorf("clients saw %s; the status has %+v, and %s in total", saw, d, s.Availability.ServiceDown.Text())
+				}
+				story := explain.Incident{Change: s.History[0], Downtime: s.DowntimeAt(s.History[0])}.Story(time.UTC)
+				if text := strings.Join(story.Headline, " "); !strings.Contains(text, d.Text()) || test.kind == "planned" && strings.Contains(text, "failed") {
+					t.Errorf("the downtime was %s and %s; `vipd explain` says: %s", d.Text(), d.Kind(), text)
+				}
+			}, func(h *host) { h.clock.rate = 1 }) // timers run at the true rate, so a fast clock would look like a stall
+		})
+	}
+}
+
+// wantOngoing checks that vm2 lists a downtime that has lasted for about a minute.
+func (r *rig) wantOngoing(kind string) {
+	r.t.Helper()
+	all := r.vm2.status(r.t).Downtime
+	if !slices.ContainsFunc(all, func(d control.Downtime) bool {
+		return d.Open && strings.HasPrefix(d.Kind(), kind) && (d.Lasted.Duration()-time.Minute).Abs() < 5*time.Second
+	}) {
+		r.t.Errorf("during the outage: %+v", all)
+	}
+}
+
+// Counting only failures and the starts at changes of holder leaves out a stop.
+func TestDowntimeInvariantsFindAWrongHistory(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Detect: time.Second}, func(r *rig) {
+		time.Sleep(time.Minute)
+		r.must(r.vm2.session().maintainer().StopService(r.t.Context()))
+		time.Sleep(time.Minute)
+		r.must(r.vm2.session().maintainer().StartService(r.t.Context()))
+		time.Sleep(time.Minute)
+		h, err := r.vm2.session().operators.History(r.t.Context(), 0)
+		r.must(err)
+		always := control.Downtime{Time: h.Availability.Since, Lasted: control.Millis(time.Hour), Measured: "exact"}
+		for want, periods := range map[string][]control.Downtime{"the history lacks that": nil, "calls that downtime": {always}} {
+			h.Downtime = periods
+			r.compareDowntime(h, time.Now())
+			r.mu.Lock()
+			if got := strings.Join(r.broken, "\n"); !strings.Contains(got, want) {
+				t.Errorf("got %q, want %q", got, want)
+			}
+			r.broken = nil
+			r.mu.Unlock()
+		}
+	})
+}
