@@ -46,7 +46,9 @@ func (s *setup) suggestCheck(ctx context.Context) {
 }
 
 // checkLine is not indented, so that it can be pasted.
-func checkLine(probe string) string { return "checks: [{name: service, " + probe + ", when: holder, fall: 3}]" }
+func checkLine(probe string) string {
+	return "checks: [{name: service, " + probe + ", when: holder, fall: 3}]"
+}
 
 // checkFor returns the probe of a check as YAML, or "" if clients reach none of the TCP ports at vip. The kernel
 // accepts connections for a process that hangs, so an HTTP request is better if it passes.
