@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/outage"
 	"github.com/vipd/vipd/internal/wait"
@@ -46,6 +47,7 @@ type downtimeTracker struct {
 	sighted   outage.Sighting   // the last
 	sightings []outage.Sighting // not in the log yet
 	runs      []ownRun          // the last ten, the newest last
+	saved     downtime.Run      // the last one on disk
 }
 
 // tenure is an uninterrupted period in which this host held the VIPs.
@@ -131,7 +133,8 @@ func (w *downtimeTracker) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		w.recordSightings(ctx) // first, since a holder whose service has failed is about to hand over
+		w.saveOverdueRun()
+		w.recordSightings(ctx) // early, since a holder whose service has failed is about to hand over
 		w.measureBefore(ctx)
 		w.measureAfter(ctx)
 		w.flush(ctx)

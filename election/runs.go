@@ -19,7 +19,7 @@ import (
 
 // The methods in this file run on every host. They tell the leader when this host has served, see [downtime.Ledger].
 
-// keyLastRun is on this host's disk. It has the run that a shutdown has ended, if no leader could record that.
+// keyLastRun is on this host's disk. It has the last run whose end no leader could record.
 const keyLastRun = "vipd/last-run"
 
 // ownRun is a run of this host, by its own clock.
@@ -154,13 +154,37 @@ func (w *downtimeTracker) reportRun(ctx context.Context, r downtime.Run) error {
 	return apiRun.callLeader(ctx, w.peers, runReport{r, clock.Term})
 }
 
-// saveLastRun keeps the end of the last run for the next start, if the log lacks it. It does not wait for a hung disk.
+// saveOverdueRun keeps the end of the last run on disk once its report is overdue, which after a lost lease is at once.
+// The other hosts' estimate would be too late if the end of a partition delivers this host's old heartbeats.
+func (w *downtimeTracker) saveOverdueRun() {
+	var last ownRun
+	w.mu.Lock()
+	if n := len(w.runs); n > 0 {
+		last = w.runs[n-1]
+	}
+	w.mu.Unlock()
+	if last.Over() && last.told == 0 && (last.Reason == "" || time.Since(last.Ended) >= 2*measureDelay+w.detect()) {
+		w.saveRun(last.Run)
+	}
+}
+
+// saveLastRun keeps the end of the last run for the next start, if the log lacks it.
 func (w *downtimeTracker) saveLastRun() {
-	untold := w.untoldRuns(w.raft.CurrentTerm(), false)
-	if len(untold) == 0 || !untold[len(untold)-1].Over() {
+	if untold := w.untoldRuns(w.raft.CurrentTerm(), false); len(untold) > 0 && untold[len(untold)-1].Over() {
+		w.saveRun(untold[len(untold)-1])
+	}
+}
+
+// saveRun does not wait for a hung disk.
+func (w *downtimeTracker) saveRun(r downtime.Run) {
+	w.mu.Lock()
+	known := w.saved == r
+	w.saved = r
+	w.mu.Unlock()
+	if known {
 		return
 	}
-	text, _ := json.Marshal(untold[len(untold)-1]) // it has nothing that could fail
+	text, _ := json.Marshal(r) // it has nothing that could fail
 	saved := make(chan struct{})
 	go func() {
 		defer close(saved)
@@ -172,7 +196,7 @@ func (w *downtimeTracker) saveLastRun() {
 	}
 }
 
-// loadLastRun is the inverse of saveLastRun.
+// loadLastRun is the inverse of saveRun.
 func (w *downtimeTracker) loadLastRun() {
 	var r downtime.Run
 	text, _ := w.data.Get([]byte(keyLastRun)) // usually there is none
@@ -181,7 +205,7 @@ func (w *downtimeTracker) loadLastRun() {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.runs = slices.Insert(w.runs, 0, ownRun{Run: r})
+	w.runs, w.saved = slices.Insert(w.runs, 0, ownRun{Run: r}), r
 }
 
 // estimateEnd returns when and why a run has ended whose host has not said so.

@@ -72,6 +72,12 @@ func TestDowntimeIsWhatClientsSaw(t *testing.T) {
 			r.wantOngoing("unplanned")
 			r.network.heal()
 		}, "unplanned", "vm1 had no quorum"},
+		"quorum loss with vipd restart": {false, func(r *rig) {
+			r.duringQuorumLoss(lasts, func() { r.must(r.vm1.session().restart(r.t.Context())) })
+		}, "unplanned", "vm1 had no quorum"},
+		"quorum loss with a crash of vipd": {false, func(r *rig) {
+			r.duringQuorumLoss(lasts, func() { r.vm1.session().kill("is killed", false); r.vm1.boot() })
+		}, "unplanned", "vm1 had no quorum"},
 		"power cut": {false, func(r *rig) {
 			for _, d := range r.alive() {
 				d.lose()
@@ -121,6 +127,17 @@ func TestDowntimeIsWhatClientsSaw(t *testing.T) {
 			}, func(h *host) { h.clock.rate = 1 }) // timers run at the true rate, so a fast clock would look like a stall
 		})
 	}
+}
+
+// duringQuorumLoss calls happens in the middle of a partition, whose end delivers the heartbeats from its beginning.
+func (r *rig) duringQuorumLoss(lasts time.Duration, happens func()) {
+	for _, d := range r.alive() {
+		r.isolate(d)
+	}
+	time.Sleep(lasts / 2)
+	happens()
+	time.Sleep(lasts / 2)
+	r.network.heal()
 }
 
 // wantOngoing checks that vm2 lists a downtime that has lasted for about a minute.
