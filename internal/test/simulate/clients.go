@@ -90,11 +90,14 @@ func (w *world) compareDowntime(h control.History, until time.Time) {
 		since = h.Downtime[n-1].Time
 	}
 	visits := slices.DeleteFunc(slices.Clone(w.clients.visits), func(v visit) bool { return v.at.Before(since) || v.at.After(until) })
-	visits = visits[max(0, slices.IndexFunc(visits, func(v visit) bool { return v.served != nil })):]
+	services := stretches(visits, func(v visit) bool { return v.served != nil })
+	first := slices.IndexFunc(services, func(s []visit) bool { return length(s) > w.confirmTime() })
 	for _, outage := range stretches(visits, func(v visit) bool { return v.failed }) {
-		w.judgeOutage(h, outage)
+		if first >= 0 && outage[0].at.After(services[first][0].at) { // there is no downtime before the service was first up
+			w.judgeOutage(h, outage)
+		}
 	}
-	for _, service := range stretches(visits, func(v visit) bool { return v.served != nil }) {
+	for _, service := range services {
 		w.judgeService(h, service)
 	}
 }
@@ -119,7 +122,7 @@ func (w *world) judgeService(h control.History, service []visit) {
 	known := longest(stretches(service, func(v visit) bool {
 		return denied(v) && !v.served.process.dead.Load() && periodAt(h, v.at, 0).Measured == "exact"
 	}))
-	if limit := w.reportTime() + 2*w.holderCheck().Interval; length(service) > limit {
+	if limit := w.confirmTime(); length(service) > limit {
 		w.judgeLocked(invDowntimeIsReal, all == nil).unless(exRolledBack, w.rolledBack).
 			unless(exReportTime, all != nil && length(all) <= limit).
 			unless(exLostReport, all != nil && length(known) <= limit).
@@ -129,6 +132,9 @@ func (w *world) judgeService(h control.History, service []visit) {
 
 // reportTime is how long a holder may take to notice and record that its service has stopped, see [exReportTime].
 func (w *world) reportTime() time.Duration { return 3*time.Second + w.detect }
+
+// confirmTime is how long a holder may take to check and record that its service is up.
+func (w *world) confirmTime() time.Duration { return w.reportTime() + 2*w.holderCheck().Interval }
 
 // periodAt returns the downtime at a time, or nil. An estimate is extended by a share, for the hosts' clock rates.
 func periodAt(h control.History, at time.Time, share float64) *control.Downtime {
