@@ -105,6 +105,9 @@ func (w *downtimeTracker) changeLedger(ctx context.Context, term uint64, change 
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+	if w.hasLostQuorum() {
+		return cluster.ErrNoLeader
+	}
 	if err := w.replicator.awaitState(ctx); err != nil {
 		return err
 	}
