@@ -55,7 +55,13 @@ func describeRun(x SetRun) string {
 	for _, part := range []struct {
 		set  bool
 		text string
-	}{{x.Failure != "", x.Failure}, {x.Serves, "serves"}, {x.Marked, "marked"}, {x.Permit, strings.TrimSpace("permit " + strings.Join(x.Listed, " "))}} {
+	}{
+		{x.Presumed, "presumed"},
+		{x.Failure != "", x.Failure},
+		{x.Serves, "serves"},
+		{x.Marked, "marked"},
+		{x.Permit, strings.TrimSpace("permit " + strings.Join(x.Listed, " "))},
+	} {
 		if part.set {
 			text += ", " + part.text
 		}

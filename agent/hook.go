@@ -195,7 +195,7 @@ func (d *decision) startHook() {
 		if !d.mayStart() {
 			return
 		}
-		d.Run.start()
+		d.Run.start(d.Policy.Service)
 	}
 	h.Previous, h.Role, h.Term, h.Since = h.Role, h.Wanted, h.WantedTerm, d.now
 	h.Running, h.Again, h.Missing = true, false, !d.Policy.hasHook(h.Role)

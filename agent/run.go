@@ -28,6 +28,7 @@ type Run struct {
 
 	Hooked   bool // a hook has started the service that may run, so only a hook can verify its stop
 	Verified bool // a hook has stopped the service since the agent began
+	Presumed bool // see [dirty.Report]
 }
 
 // WithRun returns s, which an earlier process has recorded, with what follows from its hook. mayRun says that no hook
@@ -52,8 +53,11 @@ func (s State) MayRun() bool {
 	return s.Run.Service == dirty.MayRun
 }
 
-// start records that a start begins.
-func (r *Run) start() { r.set(dirty.MayRun) }
+// start records that a start begins, which does nothing in a group without a service.
+func (r *Run) start(service bool) {
+	r.set(dirty.MayRun)
+	r.Presumed = !service
+}
 
 func (r *Run) set(service dirty.State) {
 	r.Service, r.Failure, r.Retry, r.Pause = service, "", time.Time{}, 0
@@ -162,7 +166,7 @@ func (d *decision) reportRun() {
 	if p := d.Policy; p.Service {
 		x.Term, x.Service, x.Failure, x.Listed = d.Release.Term, d.Run.Service, d.Run.Failure, strings.Fields(p.Items)
 		x.Marked, x.Serves, x.Exclusive, x.Permit = d.Clearance.Marked, d.wantsToServe() || d.inGrace(), p.Exclusive, d.mayStart()
-		x.Fenced, x.Lingers = p.Fence, p.Grace > 0
+		x.Fenced, x.Lingers, x.Presumed = p.Fence, p.Grace > 0, d.Run.Presumed && d.Run.Service == dirty.MayRun
 		x.Hooked, x.Verified = d.Run.Hooked || x.Marked && p.startsByHook(), d.Run.Verified
 	}
 	if len(x.Items) == 0 {

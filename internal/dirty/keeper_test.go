@@ -157,7 +157,8 @@ func TestRenamedGroupTakesOverItsOwnServiceByStartingIt(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.vm1.tell("old", hooksOnly(serving()))
 		s.vm1.in("old").End()
-		for _, r := range []Report{clean(), marked(), clean()} {
+		presumed := changed(serving(), func(r *Report) { r.Presumed = true })
+		for _, r := range []Report{clean(), marked(), clean(), presumed, clean()} {
 			s.vm1.tell("new", hooksOnly(r))
 		}
 		s.vm1.inLog("new", "vm1 silent")

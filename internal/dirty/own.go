@@ -24,6 +24,7 @@ type Report struct {
 	Lingers   bool // it keeps the service running for a while without a quorum
 	Hooked    bool // a hook starts the service that may run
 	Verified  bool // a hook has stopped the service since the agent began
+	Presumed  bool // the service may run only because a reload has added it on the holder; nothing has started it
 }
 
 // part is the state of one group on this host.
@@ -169,7 +170,7 @@ func (p *part) takeOver(group string, r *Run) {
 		return
 	}
 	runs := false
-	renamed := p.Marked && p.Service == MayRun && overlap(r.Addresses, p.addresses)
+	renamed := p.Marked && p.Service == MayRun && !p.Presumed && overlap(r.Addresses, p.addresses)
 	knowsHook := !r.hooked() || p.Verified && r.Group == group || p.Hooked && p.Service == MayRun
 	if r.Service && knowsHook && (renamed || r.Group == group && p.Service != Unknown) {
 		r.Service, runs = false, p.Service == MayRun

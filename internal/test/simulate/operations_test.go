@@ -221,6 +221,29 @@ func TestARenamedGroupFencesAHolderThatHasNotStoppedTheService(t *testing.T) {
 	}
 }
 
+// The old holder also has the lease of the default group, which had no service. It is unhealthy before it can start one.
+func TestRenamedGroupFencesAHolderThatOnlyHadItsLease(t *testing.T) {
+	withFence := func(h *host) { h.settings.Hooks.Fence = []string{"fence"} }
+	operated(t, layout{"web": {inside}}, withFence, func(t *testing.T, w *world) {
+		old := w.holderOf("web", inside)
+		if !old.session().node.Lease().Held {
+			t.Fatal("another host has the lease of the default group")
+		}
+		mustDeploy(t, layout{"": {inside}}, w.others(old)...)
+		old.in("web").scripts.notify.fails.Store(true)
+		old.unhealthy.Store(true)
+		w.running.Go(func() { _ = old.deploy(layout{"": {inside}}, nil, nil) })
+		for end := time.Now().Add(time.Minute); w.holderOf("", inside) == nil && time.Now().Before(end); {
+			time.Sleep(time.Millisecond)
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if w.totals.Fencings != 1 {
+			t.Errorf("there were %d fencings", w.totals.Fencings)
+		}
+	})
+}
+
 // A host that has removed the top-level vip takes the lease of the default group, since the other one is unhealthy.
 func TestFencingOutlastsALeaderWithoutTheGroup(t *testing.T) {
 	with, without := layout{"": {inside}, "web": {another}}, layout{"web": {another}}
