@@ -60,6 +60,7 @@ type (
 		Err       string
 		OfUnits   bool // Err is that of the [Units], not of the hook
 		Cancelled bool // the start of the units was cancelled, and the hook has not run
+		Missing   bool // no hook was configured when it was to start
 	}
 	// UnitsStopped reports that all units are stopped.
 	UnitsStopped struct{}

@@ -122,7 +122,7 @@ func (h *Hook) confirmStop(itemsMayRun bool) {
 }
 
 func (d *decision) noteHook(e HookDone) {
-	if e.Role != Master && d.Hook.Missing && d.Run.Hooked {
+	if d.Hook.Missing = d.Hook.Missing || e.Missing; e.Role != Master && d.Hook.Missing && d.Run.Hooked {
 		e.Err, e.OfUnits = strings.TrimSpace(diag.NoStopHook(string(e.Role))+"\n"+e.Err), false
 	}
 	if d.Hook.end(e, d.now); e.Cancelled {

@@ -123,6 +123,8 @@ func (s *scenario) parse(t *testing.T, command string) Event {
 		return s.lease(word, rest)
 	case "hook-done":
 		return HookDone{Role: s.state.Hook.Role, Err: failure}
+	case "hook-missing":
+		return HookDone{Role: s.state.Hook.Role, Missing: true}
 	case "drift":
 		return Drifted{Missing: rest == "missing"}
 	case "stop":

@@ -54,11 +54,16 @@ func (a *Agent) changeRole(ctx, starting context.Context, x RunHook, units Units
 		}
 	}
 	err := a.cfg.Hooks.Run(ctx, x.Role, x.Previous, x.Term, x.Reason)
+	missing := errors.Is(err, dirty.ErrNoHook)
+	if missing {
+		err = nil
+	}
 	if x.Role == Master {
 		return HookDone{Role: x.Role, Err: hint.Text(err)}
 	}
 	unstopped := units.Stop(ctx)
-	return HookDone{Role: x.Role, Err: hint.Text(errors.Join(err, unstopped)), OfUnits: err == nil && unstopped != nil}
+	text := hint.Text(errors.Join(err, unstopped))
+	return HookDone{Role: x.Role, Err: text, OfUnits: err == nil && unstopped != nil, Missing: missing}
 }
 
 // mayStartUnits reports whether a start of the units that is in progress may go on.

@@ -86,12 +86,20 @@ func (r *Runner) RunInstead(f func(context.Context, Event) error) {
 // With no script configured, Notify does nothing. With Config.IgnoreFailure, it
 // fails only if ctx is done.
 func (r *Runner) Notify(ctx context.Context, e Event) error {
-	err := errors.Join(r.run(ctx, r.config().forState(e.State), e), r.run(ctx, r.config().notify(), e))
-	if err != nil && r.config().IgnoreFailure && ctx.Err() == nil {
-		event.HookFailed.Warn(r.log, zap.String("state", e.State), zap.String("error", err.Error()), zap.Bool("ignored", true))
-		return nil
-	}
+	_, err := r.TryNotify(ctx, e)
 	return err
+}
+
+// TryNotify is like Notify, and also reports whether any script is configured for e.State.
+func (r *Runner) TryNotify(ctx context.Context, e Event) (configured bool, err error) {
+	c := r.config()
+	first, second := c.forState(e.State), c.notify()
+	err = errors.Join(r.run(ctx, first, e), r.run(ctx, second, e))
+	if err != nil && c.IgnoreFailure && ctx.Err() == nil {
+		event.HookFailed.Warn(r.log, zap.String("state", e.State), zap.String("error", err.Error()), zap.Bool("ignored", true))
+		err = nil
+	}
+	return len(first.Command)+len(second.Command) > 0, err
 }
 
 // Prepare is like Notify, but runs the prepare script with the state PREPARE.

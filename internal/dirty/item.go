@@ -19,5 +19,8 @@ type Item struct {
 	OCF     bool
 }
 
+// ErrNoHook is the result of a change of role for which no hook has run. A reload may have removed it at the last moment.
+var ErrNoHook = errors.New("no hook is configured for this state")
+
 // ErrNotPermitted is the error of a start that has come to an item for which the host has no clearance yet.
 var ErrNotPermitted = errors.New("other hosts have yet to be asked whether it runs there")

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/services"
 )
 
@@ -57,16 +58,20 @@ func (x *Hooks) Run(ctx context.Context, role, previous agent.Role, term uint64,
 	}
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
-	return x.notify(ctx, hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.g.Node.Outline().Leader.Name})
+	e := hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.g.Node.Outline().Leader.Name}
+	return x.notify(ctx, e)
 }
 
-// notify runs the notify hooks. The caller holds x.notifying.
+// notify runs the notify hooks, or returns [dirty.ErrNoHook]. The caller holds x.notifying.
 func (x *Hooks) notify(ctx context.Context, e hooks.Event) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx) // no script would run, so none knows of this state
 	}
-	x.last, x.lastErr = e.State, x.g.Scripts.Notify(ctx, e)
-	return x.lastErr
+	configured, err := x.g.Scripts.TryNotify(ctx, e)
+	if x.last, x.lastErr = e.State, err; !configured {
+		return dirty.ErrNoHook
+	}
+	return err
 }
 
 // stopService runs the STOP hooks and stops the units in place of the agent, and then
@@ -84,7 +89,7 @@ func (x *Hooks) stopService(ctx context.Context, reason string, next hooks.Confi
 		return cmp.Or(x.lastErr, missing), nil
 	}
 	e := hooks.Event{State: string(agent.Stop), Previous: x.last, Term: x.g.Agent.State().Lease.Term, Reason: reason, Leader: x.g.Node.Outline().Leader.Name}
-	if err := x.notify(ctx, e); err != nil {
+	if err := x.notify(ctx, e); err != nil && !errors.Is(err, dirty.ErrNoHook) {
 		ofHooks = fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)
 	}
 	ofHooks = cmp.Or(ofHooks, missing)

@@ -7,7 +7,9 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/test/ocftest"
 )
@@ -190,4 +192,19 @@ func TestStandbyNeedsNoStopHookWhenItsGroupLeavesTheFile(t *testing.T) {
 			t.Errorf("the reload warns of %q", answer.Warnings)
 		}
 	}, onlyHooks("MASTER", "BACKUP"))
+}
+
+// A reload can remove a hook after the agent has decided to run it, and before it starts.
+func TestHookThatIsRemovedBeforeItStartsIsNoStop(t *testing.T) {
+	var scripts *hooks.Runner
+	wired(t, Profile{Nodes: 3, Fenced: true}, func(r *rig) {
+		r.vm1.session().detachHooks()
+		scripts.Set(hooks.Config{})
+		r.moveTo(r.vm2)
+		r.awaitAnyService(r.vm1, 1)
+	}, rewiring(func(d *vipd, cfg *daemon.Config) {
+		if d.host.name == "vm1" && scripts == nil {
+			scripts = cfg.Scripts
+		}
+	}))
 }
