@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/dirty"
 )
 
 // STOP names the last state as the previous one, and a reload during a shutdown needs the result of its hook.
@@ -24,5 +25,12 @@ func TestNotifyForgetsAStateThatNoScriptWasTold(t *testing.T) {
 	cancel()
 	if err := x.notify(cancelled, hooks.Event{State: "BACKUP"}); err == nil || x.last != "MASTER" || !errors.Is(x.lastErr, failure) {
 		t.Errorf("error %v, last state %s with %v", err, x.last, x.lastErr)
+	}
+}
+
+func TestNotifySaysThatNoHookHasRun(t *testing.T) {
+	x := &Hooks{g: &Group{Config: Config{Scripts: hooks.NewRunner(hooks.Config{}, zap.NewNop())}}}
+	if err := x.notify(t.Context(), hooks.Event{State: "BACKUP"}); !errors.Is(err, dirty.ErrNoHook) || x.lastErr != nil {
+		t.Errorf("got %v, and %v is on record", err, x.lastErr)
 	}
 }
