@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -22,8 +23,11 @@ func vipd(t *testing.T, args ...string) outcome {
 	t.Helper()
 	var stdout, stderr strings.Builder
 	code := run(t.Context(), args, strings.NewReader(""), &stdout, &stderr)
-	return outcome{code, stdout.String(), stderr.String()}
+	return outcome{code, stdout.String(), waitLine.ReplaceAllString(stderr.String(), "")}
 }
+
+// waitLine matches what a command prints if the machine is slow.
+var waitLine = regexp.MustCompile(`(?m)^waiting for .*\n`)
 
 // TestTransferToNobodyIsRefused is about a script with an empty variable: the script must not move
 // the address anywhere.

@@ -31,7 +31,7 @@ func refused(ctx context.Context, host *lab.System, line, want string) error {
 	if err != nil {
 		return err
 	}
-	if r.Code == 0 || !regexp.MustCompile(want).MatchString(lab.WithoutWaits(r.Stderr)) {
+	if r.Code == 0 || !regexp.MustCompile(want).MatchString(r.Stderr) {
 		return fmt.Errorf("%s# %s\nexit code %d\n%s%s\nshould fail with %q", host.Host, line, r.Code, r.Stdout, r.Stderr, want)
 	}
 	after, err := run(ctx, host, hostState)

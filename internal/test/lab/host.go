@@ -185,8 +185,8 @@ func (h *Host) killAll() error {
 
 // Result is the result of a program that has ended.
 type Result struct {
-	Stdout, Stderr string
-	Code           int // exit status
+	Stdout, Stderr string // see [WithoutWaits] for the latter
+	Code           int    // exit status
 }
 
 // Exec runs a program on the host to its end, in the host's directory. An exit status other than 0
@@ -201,7 +201,7 @@ func (h *Host) Exec(ctx context.Context, args ...string) (Result, error) {
 	if err == nil {
 		err = cmd.Wait()
 	}
-	r := Result{Stdout: stdout.String(), Stderr: stderr.String(), Code: -1}
+	r := Result{Stdout: stdout.String(), Stderr: WithoutWaits(stderr.String()), Code: -1}
 	if cmd.ProcessState != nil {
 		r.Code = cmd.ProcessState.ExitCode()
 	}
