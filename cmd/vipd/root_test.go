@@ -3,8 +3,8 @@ package main
 import (
 	"fmt"
 	"os"
-	"runtime"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 
