@@ -15,11 +15,15 @@ const minProcessors = 4
 // tuneRuntime prepares Go's runtime for the daemon. After `vipd restart` the inherited leases are running out, and
 // collecting garbage while the heap is still growing would take an eighth of the time that is left.
 func tuneRuntime(ctx context.Context, restarted bool) {
-	if os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) < minProcessors {
-		runtime.GOMAXPROCS(minProcessors)
-	}
+	raiseProcessors()
 	if restarted {
 		collector.Postpone()
 	}
 	go collector.Run(ctx)
+}
+
+func raiseProcessors() {
+	if os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) < minProcessors {
+		runtime.GOMAXPROCS(minProcessors)
+	}
 }

@@ -13,7 +13,7 @@ func TestDaemonGetsEnoughProcessorsUnlessTheyAreSet(t *testing.T) {
 	for variable, want := range map[string]int{"": minProcessors, "1": 1} {
 		t.Setenv("GOMAXPROCS", variable)
 		runtime.GOMAXPROCS(1)
-		if tuneRuntime(t.Context(), false); runtime.GOMAXPROCS(0) != want {
+		if raiseProcessors(); runtime.GOMAXPROCS(0) != want {
 			t.Errorf("GOMAXPROCS=%s: %d processors, want %d", variable, runtime.GOMAXPROCS(0), want)
 		}
 	}
