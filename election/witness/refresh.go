@@ -27,13 +27,13 @@ func (v *Voter) Refresh(ctx context.Context) {
 		defer v.checking.Store(false)
 		_ = v.read(1, func(*object) {}) // the status has the error
 	}()
-	patience := storeTimeout + storeTimeout/10
+	timeout := storeTimeout + storeTimeout/10
 	if failing {
-		patience = storeTimeout / 4
+		timeout = storeTimeout / 4
 	}
 	select {
 	case <-done:
-	case <-time.After(patience):
+	case <-time.After(timeout):
 	case <-ctx.Done():
 	}
 }
