@@ -37,7 +37,7 @@ func TestAfterEachDrillTheClusterIsWellAgain(t *testing.T) {
 func TestDrillsOfTwoHosts(t *testing.T) {
 	setRandom(t, 1)
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(1, Profile{Nodes: 2, Pair: true, Detect: time.Second})
+		w := newWorld(1, Profile{Nodes: 2, TwoVoters: true, Detect: time.Second})
 		defer w.stop()
 		if !w.formCluster() {
 			t.Fatal(w.broken)

@@ -8,7 +8,7 @@ import (
 
 // Raft's leader adopts a new configuration even if it could not write the entry.
 func TestLeaveIsNotLostOnTheFullDiskOfTheLeader(t *testing.T) {
-	inQuietWorld(t, Profile{Nodes: 2, Pair: true, Detect: time.Second}, 0, func(t *testing.T, n *nemesis) {
+	inQuietWorld(t, Profile{Nodes: 2, TwoVoters: true, Detect: time.Second}, 0, func(t *testing.T, n *nemesis) {
 		holder := n.serving(true).host
 		holder.fillsAtChange.Store(true)
 		n.leaveNow(n.others(holder)[0])

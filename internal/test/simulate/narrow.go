@@ -40,7 +40,7 @@ var Narrow = map[string]Profile{
 
 // narrow fills in what most of these profiles have in common.
 func narrow(p Profile) Profile {
-	p.Rounds, p.Faults, p.Pair = 5, 60, true
+	p.Rounds, p.Faults, p.TwoVoters = 5, 60, true
 	if p.Nodes == 0 {
 		p.Nodes = 3
 	}
@@ -60,6 +60,6 @@ func stored(often string) Profile {
 		"partition": 8, "one-way cut": 3, "process killed": 3, "process stopped": 6, "goroutines held up": 6, "store away": 5, "store slow": 8, "transfer": 1,
 	}})
 	p.Weight[often] += 5
-	p.Stored, p.Pair, p.Faults = true, false, 100
+	p.Stored, p.TwoVoters, p.Faults = true, false, 100
 	return p
 }

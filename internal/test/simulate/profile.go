@@ -9,21 +9,21 @@ import (
 
 // Profile says what happens in a run.
 type Profile struct {
-	Nodes    int
-	Stored   bool           // a witness in a store has the third vote of two hosts
-	Pair     bool           // two hosts may have the only votes
-	Varied   bool           // each host is configured differently, see vary; otherwise all alike, without optional settings
-	Groups   bool           // there is the named group "web"
-	Operated bool           // an operator changes the groups, the witness and the hosts, see [Operations]
-	Relay    bool           // hosts pass clients' packets on to the holder
-	Without  string         // the rule of the relay that is left out; see relay.go
-	Detect   time.Duration  // 0: drawn at random from 50 ms to 1 min
-	Rounds   int            // of faults, each followed by a check of the recovery
-	Every    float64        // detect times between faults, on average
-	Faults   float64        // detect times of faults in a round
-	Far      float64        // the highest latency of a healthy link, in detect times; 0: 0.2 ms; see maxLatency
-	Hesitate int            // one in so many calls is delayed between two steps of the rules; 0: none; see hesitate
-	Weight   map[string]int // how often each kind of fault is drawn, by name
+	Nodes     int
+	Stored    bool           // a witness in a store has the third vote of two hosts
+	TwoVoters bool           // two hosts may have the only votes
+	Varied    bool           // each host is configured differently, see vary; otherwise all alike, without optional settings
+	Groups    bool           // there is the named group "web"
+	Operated  bool           // an operator changes the groups, the witness and the hosts, see [Operations]
+	Relay     bool           // hosts pass clients' packets on to the holder
+	Without   string         // the rule of the relay that is left out; see relay.go
+	Detect    time.Duration  // 0: drawn at random from 50 ms to 1 min
+	Rounds    int            // of faults, each followed by a check of the recovery
+	Every     float64        // detect times between faults, on average
+	Faults    float64        // detect times of faults in a round
+	Far       float64        // the highest latency of a healthy link, in detect times; 0: 0.2 ms; see maxLatency
+	Hesitate  int            // one in so many calls is delayed between two steps of the rules; 0: none; see hesitate
+	Weight    map[string]int // how often each kind of fault is drawn, by name
 
 	Monitored    bool        // a check on the holder tests the service, see service.go
 	Units        bool        // each group has the key services, see units.go
@@ -83,7 +83,7 @@ func Everything(seed uint64) Profile {
 		p.Weight["primary changes"] = 4
 	}
 	if c.in(6) {
-		p.Nodes, p.Pair = 2, true
+		p.Nodes, p.TwoVoters = 2, true
 		for _, kind := range []string{"disk wiped", "shifting majority", "bridge"} {
 			delete(p.Weight, kind)
 		}
@@ -94,7 +94,7 @@ func Everything(seed uint64) Profile {
 
 // withStore returns p for two hosts and a witness in a store, which misbehaves as well.
 func (p Profile) withStore() Profile {
-	p.Nodes, p.Stored, p.Pair = 2, true, false
+	p.Nodes, p.Stored, p.TwoVoters = 2, true, false
 	for _, kind := range []string{"shifting majority", "bridge", "disk wiped"} {
 		delete(p.Weight, kind)
 	}

@@ -14,7 +14,7 @@ func Restores(seed uint64) Profile {
 	case 0:
 		p.Nodes = 2
 	case 1:
-		p.Nodes, p.Stored, p.Pair = 2, true, false
+		p.Nodes, p.Stored, p.TwoVoters = 2, true, false
 	}
 	p.Groups, p.Relay, p.Rounds, p.Fenced = seed/16%2 == 0, true, 2, newRandom(seed, 21).in(2)
 	maps.Copy(p.Weight, map[string]int{"restored": 4, "rolled back": 3, "rival": 1})

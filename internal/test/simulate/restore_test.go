@@ -271,7 +271,7 @@ func TestRollbacksEndInOneState(t *testing.T) {
 		p := Profile{Nodes: 3, Groups: seed/4%2 == 0, Fenced: seed/8%2 == 1}
 		switch seed % 4 {
 		case 0:
-			p.Nodes, p.Pair = 2, true
+			p.Nodes, p.TwoVoters = 2, true
 		case 1:
 			p.Nodes, p.Stored = 2, true
 		}

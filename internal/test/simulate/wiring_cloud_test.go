@@ -36,7 +36,7 @@ func TestCloudAddressIsNotClaimedBeforeItsGrant(t *testing.T) {
 	}, quickProvider, laidOut(layout{"": {outside}, "db": {inside}}))
 }
 
-var pairInCloud = Profile{Nodes: 2, Pair: true, Cloud: true}
+var pairInCloud = Profile{Nodes: 2, TwoVoters: true, Cloud: true}
 
 func (p *provider) callCount() int {
 	p.mu.Lock()
@@ -96,7 +96,7 @@ func TestCloudIsNotClaimedByAGroupWithoutVIPs(t *testing.T) {
 }
 
 func TestCloudIsNotClaimedBeforeThePreviousHolderIsFenced(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Cloud: true, Fenced: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Cloud: true, Fenced: true}, func(r *rig) {
 		r.awaitClaim(outside, r.vm1)
 		r.vm1.scripts.notify.fails.Store(true)
 		r.vm2.scripts.fence.fails.Store(true)
@@ -184,7 +184,7 @@ func TestCloudIsNotCalledByARemovedHost(t *testing.T) {
 
 // A member that becomes reachable may have calls on their way.
 func TestCloudIsReadSoonAfterAMemberAppears(t *testing.T) {
-	wired(t, Profile{Nodes: 1, Pair: true, Cloud: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 1, TwoVoters: true, Cloud: true}, func(r *rig) {
 		time.Sleep(40 * time.Second) // until the reads have slowed down
 		r.provider.steal()
 		r.must(r.join(r.addHost("vm2"), r.vm1.session()))

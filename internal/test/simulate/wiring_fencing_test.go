@@ -59,7 +59,7 @@ func TestFenceHookGetsTheAddressOfAReplacedHolder(t *testing.T) {
 	})
 }
 
-var pairWithAgents = Profile{Nodes: 2, Pair: true, Fenced: true, Agent: true}
+var pairWithAgents = Profile{Nodes: 2, TwoVoters: true, Fenced: true, Agent: true}
 
 // awaitFailover waits until h judges a failover that way.
 func (r *rig) awaitFailover(h *host, state string) {

@@ -87,7 +87,7 @@ func TestHookWarningNeedsAServiceThatNoHookOfTheFileKnows(t *testing.T) {
 		"all stops have hooks": {0, []string{"BACKUP", "FAULT", "STOP"}, false},
 		"the group leaves":     {0, nil, true},
 	} {
-		wired(t, Profile{Nodes: 2, Pair: true, Fenced: true}, func(r *rig) {
+		wired(t, Profile{Nodes: 2, TwoVoters: true, Fenced: true}, func(r *rig) {
 			h := r.hosts[c.host]
 			if onlyHooks(c.states...)(h); c.leaves {
 				h.rewrites(func(c *config.Config) { c.VIP.Addresses = nil })
@@ -185,7 +185,7 @@ func TestConfirmationCoversAHostThatHasJustBeenSwitchedOff(t *testing.T) {
 }
 
 func TestStandbyNeedsNoStopHookWhenItsGroupLeavesTheFile(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Fenced: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Fenced: true}, func(r *rig) {
 		r.vm2.rewrites(func(c *config.Config) { c.VIP.Addresses, c.Hooks.States = nil, nil })
 		answer, err := r.vm2.session().operators.Reload(r.t.Context(), control.Reload{})
 		if r.must(err); strings.Contains(strings.Join(answer.Warnings, "\n"), diag.NoStopHook("STOP")) {

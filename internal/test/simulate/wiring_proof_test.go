@@ -267,7 +267,7 @@ func TestMemberWithoutFencingGivesNoProof(t *testing.T) {
 }
 
 func TestVIPHasItsPlaceAmongTheUnits(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Units: true, VIPAfter: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true, VIPAfter: true}, func(r *rig) {
 		r.moveTo(r.vm2)
 		if r.awaitService(r.vm2); r.tally.verdicts[invVIPInItsPlace.index].Load() < 5 {
 			r.t.Error("the order of two starts and one stop was not judged")
@@ -276,7 +276,7 @@ func TestVIPHasItsPlaceAmongTheUnits(t *testing.T) {
 }
 
 func TestFailedStopHookBlocksTheServiceUntilARetrySucceeds(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
 		r.vm1.scripts.notify.fails.Store(true)
 		r.moveTo(r.vm2)
 		r.throughout(2*time.Second, "nobody serves", r.nobodyServes)
@@ -290,7 +290,7 @@ func TestFailedStopHookBlocksTheServiceUntilARetrySucceeds(t *testing.T) {
 
 // The earlier unit begins its stop only once the failed one has ended.
 func TestFailedStopOfAUnitBlocksUntilAllUnitsHaveStopped(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Units: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true}, func(r *rig) {
 		data, app := r.vm1.unitNames()[0], r.vm1.unitNames()[1]
 		r.vm1.touchUnits()
 		r.vm1.units.systemd.Slow(data, 2*time.Second)
@@ -314,7 +314,7 @@ func TestReloadStopsNoItemBeforeTheVIPWhileThatIsBound(t *testing.T) {
 }
 
 func TestReloadOfAnItemBeforeTheVIPWaitsForASwitchover(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Units: true, OCF: true, VIPAfter: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true, OCF: true, VIPAfter: true}, func(r *rig) {
 		d := r.vm1.session()
 		r.vm1.units.systemd.Slow(r.vm1.unitNames()[1], time.Second)
 		r.running.Go(func() { _, _ = d.operators.Transfer(r.t.Context(), control.Transfer{Node: "vm2"}) })
@@ -329,7 +329,7 @@ func TestReloadOfAnItemBeforeTheVIPWaitsForASwitchover(t *testing.T) {
 }
 
 func TestVIPIsNotBoundIfAnEarlierItemFails(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Units: true, VIPAfter: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true, VIPAfter: true}, func(r *rig) {
 		r.vm2.touchUnits()
 		r.vm2.units.systemd.Break(r.vm2.unitNames()[0], true)
 		r.moveTo(r.vm2)
@@ -365,7 +365,7 @@ func TestItemOfAGroupThatHasFailedMovesToAnother(t *testing.T) {
 }
 
 func TestRestartedStandbyFinishesAFailedStop(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Units: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true}, func(r *rig) {
 		app := r.vm1.unitNames()[1]
 		r.vm1.touchUnits()
 		r.vm1.units.systemd.Leave(app, systemd.Remains{Process: 4711})

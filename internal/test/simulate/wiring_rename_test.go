@@ -10,7 +10,7 @@ import (
 // needs the vote of vm1, so that fence stays due.
 func renameWhileStopFails(t *testing.T, from, to string, fails bool, test func(r *rig, fenced func() bool)) {
 	t.Helper()
-	wired(t, Profile{Nodes: 2, Pair: true, Fenced: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Fenced: true}, func(r *rig) {
 		r.awaitService(r.vm1.in(from))
 		r.vm1.in(from).scripts.notify.fails.Store(fails)
 		r.vm1.in(to).unhealthy.Store(true) // or it might take over its own service, which needs no fencing

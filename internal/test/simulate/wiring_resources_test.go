@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	pairWithResource   = Profile{Nodes: 2, Pair: true, Units: true, OCF: true}
+	pairWithResource   = Profile{Nodes: 2, TwoVoters: true, Units: true, OCF: true}
 	withResource       = Profile{Nodes: 3, Units: true, OCF: true}
 	withFencedResource = Profile{Nodes: 3, Units: true, OCF: true, Fenced: true}
 )
@@ -186,7 +186,7 @@ func TestResourceWaitsForAnAnswerOfARunningHost(t *testing.T) {
 }
 
 func TestUnitsWithoutAResourceWaitForNoAnswer(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Units: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true}, func(r *rig) {
 		r.moveWithoutDescriptors(r.vm2)
 		r.within(time.Second, "vm2 serves", r.vm2.isServing)
 	})

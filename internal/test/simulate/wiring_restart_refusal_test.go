@@ -87,7 +87,7 @@ func TestRestartIsRefusedIfTheReloadIs(t *testing.T) {
 }
 
 func TestRestartAsAWitnessIsRefusedOnTheHolderOnly(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
 		for _, h := range r.hosts {
 			h.rewrites(func(c *config.Config) { c.Node.Witness, c.VIP.Addresses, c.Checks = true, nil, nil })
 		}
@@ -101,7 +101,7 @@ func TestRestartAsAWitnessIsRefusedOnTheHolderOnly(t *testing.T) {
 // The new process could not stop a service that its file no longer has.
 func TestRestartWithAnotherLayoutIsRefusedAfterAFailedStop(t *testing.T) {
 	var b binary
-	wired(t, Profile{Nodes: 2, Pair: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
 		r.vm1.scripts.notify.fails.Store(true)
 		r.moveTo(r.vm2)
 		r.restart(r.vm1)
@@ -153,7 +153,7 @@ func TestRestartWithAnotherLayoutIsRefusedUnderALease(t *testing.T) {
 
 func TestRestartWithAnotherLayoutIsRefusedWhileAVIPIsBound(t *testing.T) {
 	b := binary{plan: otherLayouts}
-	wired(t, Profile{Nodes: 2, Pair: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
 		r.mu.Lock()
 		r.vm1.kernel.faults.unbind = true
 		r.vm1.disturb(time.Hour)

@@ -116,7 +116,7 @@ func (r *rig) slowStart(h *host, d time.Duration) {
 }
 
 func TestRestartKeepsTheServiceForItsTimeoutAndTwoDetects(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Detect: time.Second, Units: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Detect: time.Second, Units: true}, func(r *rig) {
 		r.slowStart(r.vm1, 2*time.Second)
 		r.must(r.vm1.session().restart(r.t.Context()))
 		r.vm2.retire()
@@ -202,7 +202,7 @@ func TestRestartWithoutTheGateStartsAsAfterACrash(t *testing.T) {
 }
 
 func TestRestartOnADiskThatHangsRemovesTheVIPWhenItsWaitEnds(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Detect: time.Second}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Detect: time.Second}, func(r *rig) {
 		bound := func() bool {
 			r.mu.Lock()
 			defer r.mu.Unlock()

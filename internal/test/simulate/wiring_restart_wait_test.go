@@ -92,7 +92,7 @@ func TestRestartWaitsForAHookThatBeginsMeanwhile(t *testing.T) {
 }
 
 func TestRestartWaitsWhileAVIPIsInTwoGroups(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
 		r.must(r.vm2.deploy(layout{"": {outside, inside}}, nil, nil))
 		time.Sleep(time.Second)
 		r.isBusy(r.vm2, "another member has one of its VIPs in another group")
@@ -158,7 +158,7 @@ func TestRestartWaitsForAReloadUntilItsCommandEnds(t *testing.T) {
 }
 
 func TestRestartWaitsForTheGrantOfANewGroup(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
 		r.must(r.vm2.session().operators.Pause(r.t.Context(), control.Target{})) // so vm1 keeps the lease, under which the hooks wait
 		r.must(r.vm1.deploy(layout{"": {inside}}, nil, nil))
 		time.Sleep(time.Second)

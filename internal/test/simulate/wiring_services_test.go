@@ -39,7 +39,7 @@ var quickStopTimeout = writing(func(c *config.Config) {
 })
 
 func TestHooksAreToldTheTermTheReasonAndTheLeader(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
 		term := r.vm1.session().node.Lease().Term
 		_, err := r.vm1.session().operators.Transfer(r.t.Context(), control.Transfer{Node: "vm2"})
 		r.must(err)
@@ -245,7 +245,7 @@ func TestRemovedDefaultGroupStartsNothingDuringTheReload(t *testing.T) {
 }
 
 func TestPrepareHookThatFailsRefusesTheTransfer(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
 		r.vm2.scripts.prepare.fails.Store(true)
 		if _, err := r.vm1.session().operators.Transfer(r.t.Context(), control.Transfer{Node: "vm2"}); err == nil || !r.vm1.isServing() {
 			r.t.Errorf("the transfer ends with %v", err)

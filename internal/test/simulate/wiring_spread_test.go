@@ -10,7 +10,7 @@ import (
 // sharing runs test in a pair with two groups, in which vm2 has taken its share after its join, and has given it back.
 func sharing(t *testing.T, preempt bool, test func(r *rig, hasShare func() bool)) {
 	t.Helper()
-	wired(t, Profile{Nodes: 2, Pair: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
 		share := r.vm2.in("db")
 		r.within(4*r.detect, "vm2 takes db", share.isServing)
 		time.Sleep(time.Second) // until it has seen that the groups are even

@@ -24,7 +24,7 @@ func TestServiceStartWaitsForAStopInProgress(t *testing.T) {
 	} {
 		for _, where := range []string{"here", "elsewhere"} {
 			t.Run(name+" "+where, func(t *testing.T) {
-				wired(t, Profile{Nodes: 2, Pair: true, Units: true, Fenced: true}, func(r *rig) {
+				wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true, Fenced: true}, func(r *rig) {
 					operator, h := r.vm1.session().maintainer(), map[string]*host{"here": r.vm1, "elsewhere": r.vm2}[where]
 					r.must(operator.StopService(r.t.Context()))
 					h.touchUnits()
@@ -39,7 +39,7 @@ func TestServiceStartWaitsForAStopInProgress(t *testing.T) {
 }
 
 func TestServiceStartIsRefusedIfAStopTakesLong(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Units: true, Fenced: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true, Fenced: true}, func(r *rig) {
 		d := r.vm1.session()
 		r.must(d.maintainer().StopService(r.t.Context()))
 		r.vm2.touchUnits()

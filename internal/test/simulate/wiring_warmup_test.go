@@ -31,7 +31,7 @@ func (r *rig) prepareInVain(h *host) {
 }
 
 func TestPrepareHookMayStartAUnit(t *testing.T) {
-	wired(t, Profile{Nodes: 2, Pair: true, Units: true}, func(r *rig) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true}, func(r *rig) {
 		r.prepareInVain(r.vm2)
 		r.throughout(3*time.Second, "the unit runs", r.startInPrepareHook(r.vm2))
 	}, withPrepareHook)
