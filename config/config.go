@@ -188,6 +188,8 @@ type places struct {
 	dataDir    value // data_dir
 	socket     value
 
+	witness, vip, vipAfter, fenceFailure value // what the mode of a pair may contradict
+
 	resources  map[*ocf.Resource]resourcePlaces
 	protection protection
 }
@@ -279,6 +281,9 @@ func parse(file string, data []byte, hostname string) (*Config, error) {
 		return nil, err
 	}
 	c.source, c.places = r.source, r.places
+	if err := c.CheckPair(c.Witness.pairMode()); err != nil {
+		return nil, err
+	}
 	return c, nil
 }
 
@@ -288,6 +293,7 @@ func (r *reader) file(m mapping, c *Config, hostname string) {
 	r.taken = taken{make(map[netip.Addr]position), make(map[netip.Addr]string), make(map[uint16]string), make(map[string]string)}
 	node := r.mapping(m.get("node"))
 	r.node(node, c, hostname)
+	r.places.witness = node.get("witness")
 	if c.Node.Witness {
 		r.witness(m, node)
 	} else {

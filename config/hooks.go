@@ -57,7 +57,7 @@ func (r *reader) hooks(v value, c *Config) {
 	if len(c.Hooks.States) == 0 && len(c.Services) == 0 && !standsAlone {
 		r.required(m, "notify")
 	}
-	r.places.user = m.get("user")
+	r.places.user, r.places.fenceFailure = m.get("user"), m.get("fence_failure")
 	c.Hooks.User.Name = r.user(r.places.user)
 	r.hooksAndFencing(m, c)
 }

@@ -1,11 +1,16 @@
 package config
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/vipd/vipd/internal/pair"
+)
 
 // Witness configures the location of, and access to, a witness in an object
 // store.
 type Witness struct {
 	// URL is the store in which the cluster adds a witness once it has two hosts.
+	// With pair://MODE, the two hosts become a pair instead.
 	// It is empty if there is no witness or an operator adds it.
 	URL string
 	// CredentialsFile is the absolute path of the store's credentials. If it is
@@ -25,8 +30,13 @@ func readWitness(r *reader, section value) (w Witness) {
 	if !ok {
 		return w
 	}
-	if scheme, rest, found := strings.Cut(text, "://"); !found || rest == "" || scheme != "azure" && scheme != "s3" && scheme != "vipd" {
-		r.refuse(v, "write azure://ACCOUNT/CONTAINER, s3://BUCKET?region=REGION or vipd://HOST/CLUSTER", "%s is not the URL of a store", quote(text))
+	if pair.IsURL(text) {
+		if _, err := pair.ParseURL(text); err != nil {
+			r.refuse(v, "write pair://confirm, pair://fence or pair://available", "%s names no mode of a pair", quote(text))
+			return w
+		}
+	} else if scheme, rest, found := strings.Cut(text, "://"); !found || rest == "" || scheme != "azure" && scheme != "s3" && scheme != "vipd" {
+		r.refuse(v, "write azure://ACCOUNT/CONTAINER, s3://BUCKET?region=REGION, vipd://HOST/CLUSTER or pair://MODE", "%s is not the URL of a store", quote(text))
 		return w
 	}
 	w.URL = text

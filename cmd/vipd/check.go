@@ -27,6 +27,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/progress"
 	"github.com/vipd/vipd/internal/watchdog"
 	"github.com/vipd/vipd/store"
@@ -149,7 +150,7 @@ func hostWarnings(ctx context.Context, cfg *config.Config) (warnings []error) {
 	if err := tryAdmin(ctx, cfg.Admin); err != nil {
 		warnings = append(warnings, err)
 	}
-	if cfg.Witness.URL != "" {
+	if cfg.Witness.URL != "" && !pair.IsURL(cfg.Witness.URL) {
 		for _, f := range doctor.TryStore(ctx, cfg.Witness, cfg.Detect, doctor.OpenAndTry) {
 			warnings = append(warnings, hint.New(control.Because(f.What, f.Why), f.Remedy))
 		}
@@ -259,7 +260,9 @@ func configText(c *config.Config) string {
 	if len(c.Formation.Expect) > 0 {
 		rows = append(rows, []string{"cluster", formationText(c.Formation)})
 	}
-	if c.Witness.URL != "" {
+	if mode, _ := pair.ParseURL(c.Witness.URL); mode != "" {
+		rows = append(rows, []string{"pair", "in the mode " + string(mode) + " as soon as the cluster has two hosts"})
+	} else if c.Witness.URL != "" {
 		rows = append(rows, []string{"witness", "in " + c.Witness.URL + " as soon as the cluster has two hosts"})
 	}
 	if c.AllowTwoVoters {

@@ -22,6 +22,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/internal/setup"
 	"github.com/vipd/vipd/internal/systemd"
@@ -273,7 +274,7 @@ func (d setupDaemon) Warnings(ctx context.Context) []diag.Diagnostic {
 		return nil // the start says why
 	}
 	all := doctor.UnitWarnings(ctx, cfg)
-	if cfg.Witness.URL != "" {
+	if cfg.Witness.URL != "" && !pair.IsURL(cfg.Witness.URL) {
 		for _, f := range doctor.TryStore(ctx, cfg.Witness, cfg.Detect, doctor.OpenAndTry) {
 			all = append(all, diag.Diagnostic{Text: control.Because(f.What, f.Why), Hint: f.Remedy})
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/store"
 )
 
@@ -22,7 +23,7 @@ func witnessStore(ctx context.Context, h *Host) ([]Finding, error) {
 	}
 	if at.URL == "" && h.statusErr != nil {
 		return nil, errors.New("only the daemon knows whether the cluster has a witness, and it does not answer")
-	} else if at.URL == "" {
+	} else if at.URL == "" || pair.IsURL(at.URL) {
 		return nil, errNotApplicable
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout-5*time.Second) // time out first, so that the finding names the store; see [check.runWithTimeout]
