@@ -160,5 +160,5 @@ func (c *conversion) noteMissing(h *host, g *group) {
 const witnessComment = "# a witness votes, and never holds the VIP\n"
 
 func (c *conversion) write(host, name, comment string, port int, m mapping) {
-	c.Files = append(c.Files, File{Host: host, Name: name + ".yaml", Text: comment + bootstrapComment(c.voters, port) + m.text()})
+	c.Files = append(c.Files, File{Host: host, Name: name + ".yaml", Text: comment + c.bootstrapComment(port) + m.text() + c.pairSetting()})
 }

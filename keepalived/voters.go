@@ -68,22 +68,38 @@ func sameNetwork(peer netip.Addr, address string) bool {
 	return err == nil && netip.PrefixFrom(peer, bits).Contains(ip)
 }
 
-// missingVoter says what is missing for a quorum that survives the loss of a host; "" if nothing is.
+// missingVoter says what is missing for a quorum that survives the loss of a host, or what stands in for it;
+// "" if nothing is missing.
 func missingVoter(voters []string, witness string) string {
 	switch n := len(voters); {
 	case n%2 == 0 && witness != "":
 		return fmt.Sprintf("with the witness there are %d voters, which tolerate no more failures than %d: import the files of all hosts at once, or omit the witness", n, n-1)
 	case n == 1:
-		return "only one host is known: import the files of all hosts at once. vipd needs three voters, and one of them may be a witness"
+		return "only one host is known: import the files of all hosts at once"
+	case n == 2:
+		return "the two hosts become a pair in the mode available: as with VRRP, both can hold the VIP while the network between them is split. " +
+			"For never two holders, run `vipd witness add` later, or import again with --witness and the fixed address of a small third machine"
 	case n%2 == 0:
 		return fmt.Sprintf("%d hosts have no quorum if they split evenly, so add a witness: `vipd witness add` keeps one in an object store; for a small third machine, import again with --witness and its fixed address", n)
 	}
 	return ""
 }
 
+// isPair reports whether two hosts are all the voters.
+func (c *conversion) isPair() bool { return len(c.voters) == 2 && c.witness == "" }
+
+// pairSetting returns the lines that make two hosts fail over as they did under keepalived; "" for other clusters.
+func (c *conversion) pairSetting() string {
+	if !c.isPair() {
+		return ""
+	}
+	return "witness:\n  url: pair://available # as with VRRP, both hosts can hold the VIP while the network is split\n"
+}
+
 // bootstrapComment returns the setting for automatic bootstrap as a comment; "" while a voter is missing.
-func bootstrapComment(voters []string, port int) string {
-	if len(voters)%2 == 0 || len(voters) == 1 {
+func (c *conversion) bootstrapComment(port int) string {
+	voters := c.voters
+	if len(voters)%2 == 0 && !c.isPair() || len(voters) == 1 {
 		return ""
 	}
 	var addresses []string

@@ -31,6 +31,9 @@ groups of one file. A host is named after its file, or after its directory if al
 have one name; @host lines use that name. Scripts are searched for commands that need
 keepalived, if they are beside the file or at their path on this machine.
 
+Two hosts without --witness become a pair in the mode available: as with VRRP, both can
+hold the VIP while the network between them is split. See vipd pair --help.
+
 With --to DIR, the files for a host go into a folder of DIR that is named after the
 host's file, to be copied to /etc/vipd there. A host with virtual_server blocks also gets
 a keepalived.conf without VRRP. Without --to, a single vipd.yaml goes to stdout.`,
