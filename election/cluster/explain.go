@@ -85,7 +85,7 @@ func (m MemberStatus) Obstacle(detect time.Duration) (what, hint string) {
 	case obstacle.Ineligible:
 		return "ineligible: " + m.Reason, "fix the cause"
 	case obstacle.NoVote:
-		return "has no vote yet", "wait until it has caught up and, if it is the second host, a third one has joined"
+		return "has no vote yet", "wait until it has caught up; the second host also needs a witness, a third host or `vipd pair`"
 	case obstacle.Unhealthy:
 		return "unhealthy: " + m.Reason, "fix the cause"
 	case obstacle.None:

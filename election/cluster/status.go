@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // Status is one host's view of the cluster.
@@ -75,6 +76,24 @@ func (s Status) Hosts() []MemberStatus {
 	return slices.DeleteFunc(slices.Clone(s.Members), func(m MemberStatus) bool { return m.Address == StoredAddress })
 }
 
+// CastingVote returns the member that stands for the casting vote of a pair. It may have no vote yet.
+func (s Status) CastingVote() (vote MemberStatus, found bool) {
+	for _, m := range s.Members {
+		if pair.IsVoter(m.ID) && (!found || m.Voter) { // there are two while the mode changes
+			vote, found = m, true
+		}
+	}
+	return vote, found
+}
+
+// PairMode returns the mode of a pair whose casting vote is a voter, or else "".
+func (s Status) PairMode() pair.Mode {
+	if vote, _ := s.CastingVote(); vote.Voter {
+		return pair.ModeOf(vote.ID)
+	}
+	return ""
+}
+
 // Spare looks up a member by name or ID, and reports whether it provides the
 // cluster's only redundancy: it is a running voter and there are exactly two
 // others. Without it, the cluster cannot tolerate a failure.
@@ -85,7 +104,7 @@ func (s Status) Spare(who string) (Member, bool) {
 		switch {
 		case other.Name == who || other.ID == who:
 			m = other
-		case other.Voter:
+		case other.Voter && !pair.IsVoter(other.ID): // that vote ends with the pair
 			voters++
 		}
 	}
