@@ -52,7 +52,7 @@ func (r *reader) requireFenceAgent(c *Config) {
 // refuseExclusive rejects all that says that a group's service must not run on two hosts.
 func (r *reader) refuseExclusive(c *Config) {
 	refuse := func(v value, what string) {
-		r.refuse(v, "choose the mode fence or confirm, or add a witness instead",
+		r.refuse(v, "use a witness, or the mode confirm or fence: set it with `vipd pair`, and in witness.url if that names a mode",
 			"%s, but in the mode available both hosts of a pair can hold at once", what)
 	}
 	for _, v := range []value{c.places.fencing.agent, c.places.fencing.watchdog, c.places.hooks["fence"]} {

@@ -209,7 +209,11 @@ type Joined struct {
 	Leader  string   `json:"leader"`  // the name of the leader, "" while there is no leader
 	Members []string `json:"members"` // the names of the members, with this host's
 	Already bool     `json:"already"` // this host was already a member
-	Waiting bool     `json:"waiting"` // this host becomes a voter once a third host or a witness joins
+	Waiting bool     `json:"waiting"` // this host becomes a voter once a third host or a witness joins, or the two become a pair
+	// Pair is the mode of the pair that this host has completed; "" if the cluster is no pair.
+	Pair string `json:"pair,omitempty"`
+	// PairFailure says why the hosts have not become the configured pair.
+	PairFailure string `json:"pair_failure,omitempty"`
 }
 
 // Moved is the response to [Daemon.Transfer].

@@ -23,6 +23,8 @@ type Failover struct {
 	State     string       `json:"state"`     // one of the Failover constants
 	Successor string       `json:"successor"` // the name of the member that would take over; "" if none would
 	Reasons   []Diagnostic `json:"reasons"`   // why the state is not ready
+	// Condition says, in a pair, on what the takeover from a silent holder depends.
+	Condition string `json:"condition,omitempty"`
 }
 
 // Word returns the state for people.
@@ -36,7 +38,7 @@ func (f Failover) Word() string {
 // Text returns the state and its reasons as one line.
 func (f Failover) Text() string {
 	if f.State == FailoverReady {
-		return "ready, " + f.Successor + " would take over"
+		return strings.TrimSpace("ready, " + f.Successor + " would take over " + f.Condition)
 	}
 	var causes, reasons []string
 	for _, d := range f.Reasons {

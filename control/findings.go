@@ -29,7 +29,7 @@ func (s Status) localFindings() []Diagnostic {
 	if len(s.Cluster.Members) == 0 { // removed or not yet admitted: the daemon warns
 		return append(s.formingFindings(), s.hostFindings()...)
 	}
-	return slices.Concat(s.hostFindings(), s.weightFindings(), s.trustFindings(), s.frozenFindings(), s.witnessFindings(), s.memberFindings(), s.standbyFindings(), s.sizeFindings())
+	return slices.Concat(s.hostFindings(), s.weightFindings(), s.trustFindings(), s.frozenFindings(), s.witnessFindings(), s.pairFindings(), s.memberFindings(), s.standbyFindings(), s.sizeFindings())
 }
 
 // formingFindings says what keeps this host from bootstrapping with the hosts
@@ -307,7 +307,7 @@ func without(list, other []string) []string {
 
 // sizeFindings warns if the cluster is too small to tolerate a failure.
 func (s Status) sizeFindings() []Diagnostic {
-	if voters, witnesses := s.voters(); voters == 1 || voters == 2 {
+	if voters, witnesses := s.voters(); voters == 1 || voters == 2 && !s.Cluster.Paired() {
 		return []Diagnostic{diag.TooFewVoters(len(s.Cluster.Members), voters, witnesses)}
 	}
 	return nil

@@ -51,13 +51,13 @@ func TestFindings(t *testing.T) {
 		"another machine answers beside another host": {func(s *Status) {
 			s.Holder, s.Node.State, s.VIP.Bound = &Holder{Name: "vm2", Failure: "a conflict", FailureCode: string(diag.CodeAddressConflict)}, StateBackup, false
 		}, []string{"vm2 holds, but a conflict [address_conflict]"}},
-		"one voter": {func(s *Status) { s.Cluster.Members = s.Cluster.Members[:1] }, []string{"one voter: losing this host causes an outage (hint: join two more, or one and a witness) [too_few_voters]"}},
+		"one voter": {func(s *Status) { s.Cluster.Members = s.Cluster.Members[:1] }, []string{"one voter: losing this host causes an outage (hint: join two more, or one for a pair or with a witness) [too_few_voters]"}},
 		"the second one waits for a third": {
 			func(s *Status) { s.Cluster.Members = s.Cluster.Members[:2]; s.Cluster.Members[1].Voter = false },
-			[]string{"only one of the two members has a vote, and losing it causes an outage (hint: add a third voter, and all have one: a host, any small machine with `vipd join --witness`, or a store with `vipd witness add`) [too_few_voters]"},
+			[]string{"only one of the two members has a vote, and losing it causes an outage (hint: add a third voter, and all have one: a host, any small machine with `vipd join --witness`, or a store with `vipd witness add`; or make the two a pair with `vipd pair`) [too_few_voters]"},
 		},
 		"a third one waits for its vote": {func(s *Status) { s.Cluster.Members[2].Voter = false }, []string{"two members have a vote, and the loss of either stops the service until another one has caught up and has its vote [too_few_voters]"}},
-		"two voters":                     {func(s *Status) { s.Cluster.Members = s.Cluster.Members[:2] }, []string{"with two hosts that vote the loss of either stops the service (hint: add a third voter: a host, any small machine with `vipd join --witness`, or a store with `vipd witness add`) [too_few_voters]"}},
+		"two voters":                     {func(s *Status) { s.Cluster.Members = s.Cluster.Members[:2] }, []string{"with two hosts that vote the loss of either stops the service (hint: add a third voter: a host, any small machine with `vipd join --witness`, or a store with `vipd witness add`; or make the two a pair with `vipd pair`) [too_few_voters]"}},
 		"one host and a witness": {
 			func(s *Status) { s.Cluster.Members[1].Witness, s.Cluster.Members = true, s.Cluster.Members[:2] },
 			[]string{"with one host and a witness the loss of either stops the service (hint: add a host) [too_few_voters]"},
@@ -146,7 +146,7 @@ func TestFindings(t *testing.T) {
 			s.Cluster.Members = s.Cluster.Members[:1]
 		}, []string{
 			"nobody is known to hold the VIPs: all members are witnesses [no_holder]",
-			"one voter: losing this host causes an outage (hint: join two more, or one and a witness) [too_few_voters]",
+			"one voter: losing this host causes an outage (hint: join two more, or one for a pair or with a witness) [too_few_voters]",
 		}},
 		"another host starts the service": {func(s *Status) {
 			s.Holder, s.Node.State, s.VIP.Bound = &Holder{Name: "vm2", Starting: Millis(12 * time.Second)}, StateBackup, false

@@ -182,6 +182,7 @@ func clusterMetrics() []metric {
 		{"vipd_term", "gauge", "The current election term.", func(s Scrape) []sample { return one(float64(s.Term)) }},
 		{"vipd_voters_needed", "gauge", "How many voters a holder needs.", func(s Scrape) []sample { return one(float64(s.Cluster.Quorum.Needed)) }},
 		{"vipd_voters_reachable", "gauge", "How many voters the leader reaches, itself included; on the leader only.", reachable},
+		{"vipd_pair_info", "gauge", "Always 1 in a pair; the label is its mode.", pairInfo},
 		{"vipd_witness_degraded", "gauge", "1 while this host needs the vote of the witness in a store.", witness(func(w Witness) float64 {
 			return number(w.State == WitnessDegraded)
 		})},

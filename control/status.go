@@ -99,6 +99,8 @@ type Cluster struct {
 	// Witness is this host's view of the object-store witness; nil if the cluster
 	// has none.
 	Witness *Witness `json:"witness"`
+	// Pair is nil unless the cluster is a pair, or becomes one with its second host.
+	Pair *Pair `json:"pair,omitempty"`
 	// Appointment is the scheduled switchover; nil if there is none.
 	Appointment *Appointment `json:"appointment"`
 	// Forming says what this host is waiting for during automatic bootstrap;

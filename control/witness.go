@@ -80,6 +80,9 @@ func (s Status) witnessFindings() []Diagnostic {
 // noLeaderFinding says that this host knows no leader, and whether the witness's vote is promised to a member
 // that this host cannot reach.
 func (s Status) noLeaderFinding() Diagnostic {
+	if s.Cluster.Paired() {
+		return diag.NoLeaderInPair(s.peer())
+	}
 	w := s.Cluster.Witness
 	if w == nil || w.Trouble != "" || w.Promised == "" || w.Promised == s.Node.Name {
 		return diag.NoLeader()

@@ -20,6 +20,9 @@ sees running. vipd then stops the rest. If vipd is silent there, it covers every
 sure that the host is off, or that vipd has exited and no part of the service runs or is
 mounted. A wrong confirmation can destroy data.
 
+In a pair, run it on the host that is left, for the silent one: it then takes over, in every
+mode. That is refused while a VIP is still answered for.
+
 Run it on any member. It does not affect the holder. This applies to all groups, unless -g
 names one.`,
 		Example: "  vipd confirm-stopped vm1",

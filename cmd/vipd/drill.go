@@ -26,7 +26,7 @@ what clients saw. KIND is the scenario:
   transfer  a switchover by an operator (default)
   check     a check fails on the holder
   stop      vipd is stopped on the holder, then started again
-  crash     the holder closes its gate and stops responding for a while
+  crash     the holder closes its gate and stops responding for a while; not in a pair
 
 All members must be healthy. The drill continues if this command is interrupted.`,
 		Example: "  vipd drill transfer --to vm2 --back\n  vipd drill crash",

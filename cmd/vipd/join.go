@@ -16,7 +16,9 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/setup"
+	"github.com/vipd/vipd/internal/view"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -153,11 +155,15 @@ func joinedText(j control.Joined, store string) string {
 		leader = "leader " + j.Leader
 	}
 	text := control.Plain(fmt.Sprintf("%s cluster %s: members %s; %s", what, j.Cluster, strings.Join(j.Members, ", "), leader))
-	if j.Waiting && store != "" {
+	switch {
+	case j.Pair != "":
+		text += "\nthe two hosts are " + view.PairRule(pair.Mode(control.Plain(j.Pair)))
+	case j.PairFailure != "":
+		text += "\nTHE TWO HOSTS ARE NO PAIR YET, so neither takes over from the other: " + control.Plain(j.PairFailure)
+	case j.Waiting && store != "":
 		text += "\nthis host gets its vote once the leader has added the witness in " + store + "; `vipd status` warns until then"
-	} else if j.Waiting {
-		text += "\nthis host gets its vote when a third host joins, or with `vipd witness add`: with two that vote, the loss of either would stop the service" +
-			"\nthe third may be any small machine: add --witness to the join command there"
+	case j.Waiting:
+		text += "\nthis host has no vote yet, and does not take over; let a third host join, or choose one of these:\n" + view.Choices
 	}
 	return text
 }

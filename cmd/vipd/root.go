@@ -29,7 +29,10 @@ func newRoot() *cobra.Command {
 
 The hosts form a cluster. Its leader binds the VIP and starts the service,
 as systemd units and OCF agents or through your notify script. If the leader
-fails, another host takes over.`,
+fails, another host takes over.
+
+The one exception is a pair of hosts in the mode available, if you choose it:
+both can hold the VIP while the network between them is split. See vipd pair.`,
 		Version:       versionText(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -45,7 +48,7 @@ fails, another host takes over.`,
 	)
 	root.SetHelpCommand(helpCommand())
 	return group(root,
-		initCommand(o), joinCommand(o), leaveCommand(o), removeCommand(o), tokenCommand(o), rotateCommand(o), witnessCommand(o), detectCommand(o),
+		initCommand(o), joinCommand(o), leaveCommand(o), removeCommand(o), tokenCommand(o), rotateCommand(o), witnessCommand(o), pairCommand(o), detectCommand(o),
 		transferCommand(o), spreadCommand(o), drillCommand(o), pauseCommand(o), resumeCommand(o), freezeCommand(o), thawCommand(o), serviceCommand(o), confirmStoppedCommand(o),
 		leaderCommand(o), statusCommand(o), historyCommand(o), explainCommand(o), eventsCommand(o), reportCommand(o), doctorCommand(o), simulateCommand(o),
 		runCommand(o), scriptRunnerCommand(o), reloadCommand(o), restartCommand(o), restartPlanCommand(o), logLevelCommand(o), checkCommand(o), importCommand(o), closeCommand(o), releaseCommand(o), recoverCommand(o), versionCommand(o), completionCommand(),

@@ -45,6 +45,8 @@ func setupFlags(c *cobra.Command) *setup.Request {
 	c.Flags().StringVar(&r.Address, "address", "", "this host's own `IP`[:PORT], or only :PORT, if the routing table does not tell")
 	c.Flags().BoolVar(&r.LoadBalancer, "load-balancer", false, "the VIP belongs to a load balancer: use lo, the relay and a probe on port 761")
 	c.Flags().StringVar(&r.Store, "witness-url", "", "keep the third vote of two hosts in the store at `URL`; credentials go in /etc/vipd/witness.key")
+	c.Flags().Var((*modeFlag)(&r.Pair), "pair", "make two hosts a pair in `MODE`: confirm, fence, or available, in which both can hold in a split; see vipd pair")
+	completeFlag(c, "pair", cobra.FixedCompletions(modeNames(), cobra.ShellCompDirectiveNoFileComp))
 	c.Flags().Var((*durationFlag)(&r.Detect), "detect", "fail over after `DURATION` without contact; the same on all hosts")
 	c.Long += setupHelp
 	c.PreRunE = func(c *cobra.Command, _ []string) error {
@@ -52,6 +54,9 @@ func setupFlags(c *cobra.Command) *setup.Request {
 			if c.Flags().Changed(name) && !r.SetsUp() {
 				return control.UsageError("add the VIP, as in --vip 10.11.12.20", "--%s sets this host up, which needs a VIP", name)
 			}
+		}
+		if err := checkPairFlag(*r); err != nil {
+			return err
 		}
 		if r.SetsUp() && c.Flags().Changed("socket") {
 			return control.UsageError("select an instance with --config /etc/vipd/NAME.yaml", "--socket cannot be combined with --vip")

@@ -19,7 +19,7 @@ func (o *options) withTwoVotersWarning(c *cobra.Command) *cobra.Command {
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if name, spare := o.spareVoter(c, args, *accepted); spare {
 			c.PrintErrln(control.Plain("warning: " + control.TwoVotersRemain(name).Error()))
-			c.PrintErrln("hint: let another host or a witness join; --two-voters turns this warning off")
+			c.PrintErrln("hint: let another host or a witness join, or run `vipd pair` afterwards; --two-voters turns this warning off")
 		}
 		return run(c, args)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 func witnessCommand(o *options) *cobra.Command {
@@ -22,7 +23,7 @@ func witnessCommand(o *options) *cobra.Command {
 		Long: `Two hosts cannot tell a failure from a network partition, so neither may continue
 alone. A witness breaks the tie. These commands keep its vote in an object store that
 both hosts can reach: Azure Blob Storage, Amazon S3, or a machine that runs vipd
-witness serve.`,
+witness serve. If you can have no witness, see vipd pair --help.`,
 	}, witnessAddCommand(o), witnessStatusCommand(o), witnessRemoveCommand(o), witnessServeCommand(), witnessTokenCommand(o))
 }
 
@@ -38,6 +39,9 @@ on any member while all hosts are up.`,
 		Example: "  vipd witness add azure://ACCOUNT/CONTAINER\n  vipd witness add 's3://BUCKET?region=eu-central-1'\n  vipd witness add vipd://witness.example.org/CLUSTER",
 		Args:    oneArgument("the URL of a store", "azure://ACCOUNT/CONTAINER"),
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
+			if pair.IsURL(args[0]) {
+				return o.formPair(ctx, c, daemon, args[0])
+			}
 			if err := daemon.AddWitness(ctx, control.WitnessPlace{URL: args[0]}); err != nil {
 				return err
 			}
@@ -80,9 +84,12 @@ func witnessRemoveCommand(o *options) *cobra.Command {
 		Short: "Remove the witness from the cluster",
 		Long: `Remove the witness from the cluster, even if its object or the whole store is lost.
 All hosts must be up. If two hosts remain, both are needed until you add another witness
-or a third host.`,
+or a third host, or make them a pair with vipd pair.`,
 		Args: noArguments,
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+			if s, err := daemon.Status(ctx); err == nil && s.Cluster.Pair != nil {
+				return &control.Error{Message: noWitnessInPair(s), Advice: "`vipd pair off` ends the pair", Code: control.CodeFailed}
+			}
 			if err := daemon.RemoveWitness(ctx); err != nil {
 				return err
 			}
@@ -110,9 +117,18 @@ A degraded host cannot reach another host, and holds with the witness's vote.`,
 			if err != nil {
 				return err
 			}
+			if len(views) == 0 {
+				if s, err := daemon.Status(ctx); err == nil && s.Cluster.Pair != nil {
+					return o.show(c, views, noWitnessInPair(s)+"; `vipd pair` says what that means")
+				}
+			}
 			return o.show(c, views, witnessText(views, time.Now()))
 		}),
 	})
+}
+
+func noWitnessInPair(s control.Status) string {
+	return "the cluster has no witness: it is a pair in the mode " + control.Plain(s.Cluster.Pair.Mode)
 }
 
 // witnessText formats the members' views of the witness: a summary, a line for

@@ -76,7 +76,9 @@ func newLayout(s control.Status, log []events.Event, story explain.Story) layout
 	for _, m := range s.Cluster.Members {
 		v.Members = append(v.Members, newMember(s, m))
 	}
-	if q := s.Cluster.Quorum; q.Reachable != nil {
+	if q := s.Cluster.Quorum; s.Cluster.Pair != nil {
+		v.Quorum = words.Pair()
+	} else if q.Reachable != nil {
 		v.Quorum = fmt.Sprintf("voters: %d reachable, %d needed", *q.Reachable, q.Needed)
 	}
 	if s.Failover != nil {

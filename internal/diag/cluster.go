@@ -42,7 +42,7 @@ var _ = declare(
 	Entry{Code: CodeMemberPaused, Meaning: "a member is paused"},
 	Entry{Code: CodeVIPsDiffer, Meaning: "a member's VIPs differ from the leader's"},
 	Entry{Code: CodeVersionsDiffer, Meaning: "the members run different versions"},
-	Entry{Code: CodeTooFewVoters, Meaning: "fewer than three members vote"},
+	Entry{Code: CodeTooFewVoters, Meaning: "fewer than three members vote, and they are no [pair](two-hosts.md)"},
 	Entry{Code: CodeFrozen, Meaning: "the cluster is frozen"},
 	Entry{Code: CodeRotationWaiting, Meaning: "a rotation of the CA waits for a member"},
 )
@@ -153,14 +153,14 @@ func VersionsDiffer(versions []string) Diagnostic {
 	return Diagnostic{CodeVersionsDiffer, Warning, "", "the members run different versions: " + strings.Join(versions, ", "), ""}
 }
 
-const thirdVoter = "a host, any small machine with `vipd join --witness`, or a store with `vipd witness add`"
+const thirdVoter = "a host, any small machine with `vipd join --witness`, or a store with `vipd witness add`; or make the two a pair with `vipd pair`"
 
 // TooFewVoters says that a cluster of one or two voters, among them that many witnesses, tolerates no failure.
 func TooFewVoters(members, voters, witnesses int) Diagnostic {
 	d := Diagnostic{Code: CodeTooFewVoters, Severity: Warning}
 	switch {
 	case members == 1:
-		d.Text, d.Hint = "one voter: losing this host causes an outage", "join two more, or one and a witness"
+		d.Text, d.Hint = "one voter: losing this host causes an outage", "join two more, or one for a pair or with a witness"
 	case voters == 1 && members == 2:
 		d.Text, d.Hint = "only one of the two members has a vote, and losing it causes an outage", "add a third voter, and all have one: "+thirdVoter
 	case voters == 1:

@@ -138,7 +138,7 @@ func FailoverNoQuorum(holder string, left, needed int) Diagnostic {
 	return Diagnostic{
 		Code: CodeFailoverNoQuorum, Severity: Warning,
 		Text: fmt.Sprintf("no quorum without %s: %d of the %d votes needed", holder, left, needed),
-		Hint: "restore the missing members, or add a host or a witness",
+		Hint: "restore the missing members, or add a host or a witness; for two hosts, see `vipd pair`",
 	}
 }
 

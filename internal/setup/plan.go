@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/route"
 )
 
@@ -24,6 +25,7 @@ type plan struct {
 	loadBalancer bool
 	witness      bool
 	store, key   string // witness.url and witness.credentials_file
+	pair         pair.Mode
 	detect       time.Duration
 }
 
@@ -37,7 +39,7 @@ func derive(r Request, peer netip.AddrPort, n route.Network) (p plan, err error)
 	if r.LoadBalancer && r.Interface != "" {
 		return p, invalid(diag.SetupBadFlag("--interface", r.Interface, "omit it: behind a load balancer the VIP is on lo, and --address selects the network of the peers"))
 	}
-	p.loadBalancer, p.witness, p.store, p.detect = r.LoadBalancer, r.Witness, r.Store, r.Detect
+	p.loadBalancer, p.witness, p.store, p.pair, p.detect = r.LoadBalancer, r.Witness, r.Store, r.Pair, r.Detect
 	for _, text := range r.VIPs {
 		v, err := placeVIP(text, r, peer.Addr(), n)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/route"
 )
 
@@ -142,5 +143,19 @@ func TestSetupWritesAWitnessHostOrAStore(t *testing.T) {
 func TestFlagsTakeTheDetectOfTheCluster(t *testing.T) {
 	if got := WithDetect(Request{VIPs: []string{"10.11.12.20"}, Detect: time.Second}.Flags(), 2*time.Second); got != "--vip 10.11.12.20 --detect 2s" {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestSetupWritesTheModeOfAPair(t *testing.T) {
+	m := newMachine(t)
+	if _, err := Run(t.Context(), Request{VIPs: []string{"10.11.12.20"}, Pair: pair.Available, Detect: time.Second}, m.Host); err != nil {
+		t.Fatal(err)
+	}
+	c, err := config.Load(m.File)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if flags := FlagsOf(m.File); c.Witness.URL != "pair://available" || flags != "--vip 10.11.12.20 --pair available --detect 1s" {
+		t.Errorf("witness.url is %q, and the flags are %q", c.Witness.URL, flags)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // Request holds the flags of a setup, as the operator gave them.
@@ -19,6 +20,7 @@ type Request struct {
 	LoadBalancer bool
 	Witness      bool          // the host only votes, and ignores the fields about VIPs, services and the store
 	Store        string        // the URL for a witness in an object store
+	Pair         pair.Mode     // instead of Store
 	Detect       time.Duration // 0 is the default
 }
 
@@ -53,6 +55,9 @@ func (r Request) Flags() string {
 	}
 	if r.Store != "" {
 		words = append(words, "--witness-url", hint.Quote(r.Store))
+	}
+	if r.Pair != "" {
+		words = append(words, "--pair", string(r.Pair))
 	}
 	return WithDetect(strings.Join(words, " "), r.Detect)
 }

@@ -36,6 +36,9 @@ func (p plan) text(flags string) string {
 	if p.store != "" {
 		lines = append(lines, "witness:", "  url: "+scalar(p.store))
 	}
+	if p.pair != "" {
+		lines = append(lines, "witness:", "  url: "+scalar(p.pair.URL()))
+	}
 	if p.key != "" {
 		lines = append(lines, "  credentials_file: "+scalar(p.key))
 	}
@@ -114,6 +117,9 @@ func (p plan) String() string {
 	}
 	if p.store != "" {
 		parts = append(parts, "a witness in "+p.store)
+	}
+	if p.pair != "" {
+		parts = append(parts, "a pair in the mode "+string(p.pair))
 	}
 	if p.loadBalancer {
 		parts = append(parts, fmt.Sprintf("relay, HTTP probe on port %d", probePort))

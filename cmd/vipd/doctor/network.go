@@ -36,7 +36,11 @@ func ports(ctx context.Context, h *Host) ([]Finding, error) {
 			})
 		}
 	}
-	if c := h.status.Cluster; len(c.Members)-len(found) < c.Quorum.Needed {
+	if c := h.status.Cluster; c.Paired() {
+		for i := range found {
+			found[i].Why = "the hosts of the pair cannot meet, so there is no switchover, and each takes the other for silent"
+		}
+	} else if len(c.Members)-len(found) < c.Quorum.Needed {
 		for i := range found {
 			found[i].Why = "this host has no quorum: the VIP is down, unless the other hosts have a quorum among themselves"
 		}

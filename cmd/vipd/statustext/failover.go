@@ -1,6 +1,10 @@
 package statustext
 
-import "github.com/vipd/vipd/control"
+import (
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/view"
+)
 
 // failover says whether a failover of the group would work. Daemons of earlier releases do not know.
 func (p *printer) failover() {
@@ -19,9 +23,13 @@ func (p *printer) groupFailovers() {
 			p.wrap("", "next failover of "+part.GroupName()+": "+f.Text())
 		}
 	}
+	condition := ""
+	if c := p.s.Cluster; c.Paired() {
+		condition = "; the other host takes over " + view.Takeover(pair.Mode(c.Pair.Mode))
+	}
 	if ready == len(p.s.Parts()) {
-		p.add("next failover: ready in all groups")
+		p.wrap("", "next failover: ready in all groups"+condition)
 	} else if ready > 0 {
-		p.add("next failover: ready in the other groups")
+		p.wrap("", "next failover: ready in the other groups"+condition)
 	}
 }

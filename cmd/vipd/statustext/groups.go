@@ -35,7 +35,7 @@ func (p *printer) groups() {
 		})
 	}
 	p.table(rows)
-	p.add(p.quorum())
+	p.quorum()
 	p.groupFailovers()
 	p.add("", "`vipd status -g NAME` shows one group")
 }

@@ -30,7 +30,7 @@ func (p *printer) members() {
 	p.add("")
 	p.addColoured(p.style.Bold, lines[0])
 	p.add(lines[1:]...)
-	p.add(p.quorum())
+	p.quorum()
 	p.failover()
 	p.reasons()
 }
@@ -53,8 +53,20 @@ func heard(m control.Member) string {
 	}
 }
 
-func (p *printer) quorum() string {
+// quorum adds how many voters there are, and the mode of a pair.
+func (p *printer) quorum() {
 	c := p.s.Cluster
+	if c.Paired() {
+		p.add(fmt.Sprintf("a host counts as silent after %s without contact; cluster %s", control.Span(c.Detect.Duration()), c.ID))
+	} else {
+		p.add(votersText(c))
+	}
+	if c.Pair != nil {
+		p.wrap("", p.view().Pair())
+	}
+}
+
+func votersText(c control.Cluster) string {
 	reachable := ""
 	if c.Quorum.Reachable != nil {
 		reachable = fmt.Sprintf("%s reachable, ", terminal.Plural(*c.Quorum.Reachable, "voter"))

@@ -118,7 +118,7 @@ func (g *Group) Simulate(ctx context.Context, suppose control.Suppose) (control.
 	if err != nil {
 		return control.Forecast{}, convert.WithExitCode(err)
 	}
-	return g.redactor().Forecast(convert.Forecast(f)), nil
+	return g.redactor().Forecast(convert.Forecast(inPair(f, s))), nil
 }
 
 // Leader returns the member that holds the addresses.

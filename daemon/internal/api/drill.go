@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/drill"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hint"
 )
 
 // Drill starts a drill.
@@ -39,6 +40,10 @@ func (g *Group) Drills(context.Context) ([]control.Drill, error) {
 func ForecastDrill(s cluster.Status, kind, to string) (agent.Forecast, error) {
 	if _, holds := s.Holder(); !holds {
 		return agent.Forecast{}, noHolderError(s)
+	}
+	if kind == cluster.DrillCrash && s.PairMode() != "" {
+		return agent.Forecast{}, hint.New("a crash drill cannot work in a pair: the holder would keep the casting vote, as it does when the standby fails",
+			"run `vipd drill stop`; to test a takeover, cut the holder's power")
 	}
 	return agent.Rehearse(s, kind, to)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/progress"
 )
 
@@ -53,10 +54,20 @@ func (h *Host) Join(ctx context.Context, peer, token string) (control.Joined, er
 	if err != nil {
 		return control.Joined{}, convert.WithExitCode(err)
 	}
+	joined := control.Joined{Already: already}
+	if !already {
+		if err := h.awaitPair(ctx); err != nil {
+			joined.PairFailure = hint.Text(err)
+		}
+	}
 	s := h.Cluster.Status()
-	joined := control.Joined{Cluster: s.Cluster, Leader: s.Leader.Name, Already: already}
+	if joined.Cluster, joined.Leader = s.Cluster, s.Leader.Name; len(s.Hosts()) == 2 {
+		joined.Pair = string(s.PairMode())
+	}
 	for _, m := range s.Members {
-		joined.Members = append(joined.Members, m.Name)
+		if !pair.IsVoter(m.ID) {
+			joined.Members = append(joined.Members, m.Name)
+		}
 		joined.Waiting = joined.Waiting || m.ID == s.ID && !m.Voter && len(s.Members) < 3 // the third member gets a vote in a moment
 	}
 	return joined, nil
@@ -134,7 +145,7 @@ func (h *Host) twoVotersWarning(ctx context.Context, who string, l control.Leavi
 	return func() {
 		if spare {
 			h.Log.Warn("two voters remain, and the loss of either stops the service", zap.String("member", m.Name),
-				zap.String("hint", "let another host or a witness join"))
+				zap.String("hint", "let another host or a witness join, or run `vipd pair`"))
 		}
 	}
 }

@@ -86,6 +86,7 @@ func (g *Group) describeNow(s cluster.Status) control.Status {
 	}
 	status.Cluster.DetectChanged = g.Node.Timing().Number > 0
 	convert.ShowWitness(&status.Cluster, g.Node.Witness.Status(), status.Time)
+	convert.ShowPair(&status.Cluster, s, s.PairMode() != "" && g.Node.Pair().Status().Active)
 	features := g.reporting()
 	own := features.Checks(g.Settings())
 	for _, c := range g.Monitor.Verdict().Checks {

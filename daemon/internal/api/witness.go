@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/convert"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // Witness queries every member's view of the witness concurrently.
@@ -18,7 +19,7 @@ func (g *Group) Witness(ctx context.Context) ([]control.WitnessView, error) {
 	if s.Cluster == "" || s.Removed {
 		return nil, convert.WithExitCode(s.NoLeader())
 	}
-	if w.ID == "" {
+	if w.ID == "" || pair.IsVoter(w.ID) {
 		return nil, nil
 	}
 	hosts := slices.DeleteFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == w.ID })
@@ -45,8 +46,17 @@ func (g *Group) witnessView(ctx context.Context, of cluster.Member) control.Witn
 	return view
 }
 
-// AddWitness adds a witness in an object store.
+// AddWitness adds a witness in an object store, or makes the two hosts a pair.
 func (h *Host) AddWitness(ctx context.Context, at control.WitnessPlace) error {
+	if pair.IsURL(at.URL) {
+		mode, err := pair.ParseURL(at.URL)
+		if err != nil {
+			return control.UsageError(hint.Of(err), "%v", err)
+		}
+		if mode == h.Cluster.Status().PairMode() {
+			return nil
+		}
+	}
 	if now := convert.Witness(h.Cluster.Witness.Status(), time.Now()); now != nil && now.URL == at.URL && now.Voter && !now.Lost {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/oldtext"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/route"
 )
 
@@ -201,7 +202,7 @@ func correctedTime(t, now time.Time, ago time.Duration) time.Time {
 
 // Witness converts what a host knows of the witness in a store; nil if there is none.
 func Witness(w cluster.WitnessStatus, now time.Time) *control.Witness {
-	if w.ID == "" {
+	if w.ID == "" || pair.IsVoter(w.ID) {
 		return nil
 	}
 	status := control.Witness{
@@ -227,6 +228,32 @@ func ShowWitness(c *control.Cluster, of cluster.WitnessStatus, now time.Time) {
 		if m := &c.Members[i]; w != nil && m.ID == of.ID {
 			m.Store, m.Address, m.Version, m.Contact, m.Why = w.URL, w.URL, "", w.Contact, "a witness, which votes and never holds"
 		}
+	}
+}
+
+// ShowPair replaces the casting vote among the members of c by the mode, and counts only hosts in the quorum. s is
+// what c was converted from, and met says that this host may use its votes.
+func ShowPair(c *control.Cluster, s cluster.Status, met bool) {
+	vote, found := s.CastingVote()
+	if !found || s.Removed {
+		return
+	}
+	c.Members = slices.DeleteFunc(c.Members, func(m control.Member) bool { return pair.IsVoter(m.ID) })
+	voters, reachable := 0, 0
+	for _, m := range s.Hosts() {
+		if m.Voter {
+			voters++
+		}
+		if m.Voter && m.Contact >= 0 && m.Contact < s.Detect {
+			reachable++
+		}
+	}
+	c.Pair = &control.Pair{Mode: string(pair.ModeOf(vote.ID)), Complete: vote.Voter && voters == 2, Met: met}
+	if !c.Paired() {
+		return
+	}
+	if c.Quorum.Needed = 1; c.Quorum.Reachable != nil {
+		c.Quorum.Reachable = new(max(1, reachable)) // the leader has answered
 	}
 }
 

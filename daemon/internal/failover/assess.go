@@ -6,6 +6,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/obstacle"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/readiness"
 )
 
@@ -92,7 +93,7 @@ func (v view) outdated() (self string, outdated bool) {
 // judge finds the standby that would win the election, and says whether it would serve.
 func (v view) judge() Verdict {
 	voters := slices.DeleteFunc(slices.Clone(v.running), func(m cluster.MemberStatus) bool { return !m.Voter || m.ID == v.Leader.ID })
-	if len(voters) < v.Needed {
+	if len(voters) < v.Needed && v.PairMode() == "" { // a pair lacks a standby, not a quorum
 		return Verdict{State: NotReady, Reasons: []diag.Diagnostic{diag.FailoverNoQuorum(v.Leader.Name, len(voters), v.Needed)}}
 	}
 	var passedOver []diag.Diagnostic
@@ -132,6 +133,19 @@ func (v view) judge() Verdict {
 	return Verdict{State: NotReady, Reasons: passedOver}
 }
 
+// Condition says on what the takeover from a silent holder depends; "" if the cluster is no pair.
+func Condition(s cluster.Status) string {
+	switch s.PairMode() {
+	case pair.Confirm:
+		return "once you run `vipd confirm-stopped " + s.Leader.Name + "` there"
+	case pair.Fence:
+		return "once it has switched " + s.Leader.Name + " off"
+	case pair.Available:
+		return "if nobody answers for the VIP and its gateway answers"
+	}
+	return ""
+}
+
 // votesFor counts the votes that a candidate would get, with its own. It explains each doubtful and each lost one.
 func (v view) votesFor(candidate cluster.MemberStatus, voters []cluster.MemberStatus) (sure int, doubts, lost []diag.Diagnostic) {
 	for _, m := range voters {
@@ -140,7 +154,7 @@ func (v view) votesFor(candidate cluster.MemberStatus, voters []cluster.MemberSt
 			link, tested = *store, true
 		}
 		switch broken := v.problems(m, readiness.NoVote); {
-		case m.ID == candidate.ID:
+		case m.ID == candidate.ID, pair.IsVoter(m.ID):
 			sure++
 		case len(broken) > 0:
 			lost = append(lost, broken...)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/readiness"
 )
 
@@ -35,7 +36,9 @@ func (v view) cannotFence(target cluster.MemberStatus, members ...cluster.Member
 // The device of another host is needed only if that one takes over first.
 func (v view) fencing(m cluster.MemberStatus) (failures, doubts []diag.Diagnostic) {
 	f := v.part(m.Member).Fencing
-	if f == nil || slices.Contains(v.part(v.Leader).Settings, readiness.WatchdogKey) { // then the agent only saves time
+	mode := v.PairMode()
+	watched := slices.Contains(v.part(v.Leader).Settings, readiness.WatchdogKey) // then the agent only saves time
+	if f == nil || mode == pair.Confirm || watched && mode != pair.Fence {
 		return nil, nil
 	}
 	for _, target := range v.Members {

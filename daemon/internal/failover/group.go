@@ -123,7 +123,7 @@ func (g *Group) addReadiness(s cluster.Status, status *control.Status) {
 	if !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return len(m.Addresses) > 0 || m.NoAddress }) {
 		return // nothing could fail over, as when all VIPs are in named groups
 	}
-	status.Failover = &control.Failover{State: string(v.State), Successor: v.Successor, Reasons: v.Reasons}
+	status.Failover = &control.Failover{State: string(v.State), Successor: v.Successor, Reasons: v.Reasons, Condition: Condition(s)}
 	if v.Reasons == nil {
 		status.Failover.Reasons = []control.Diagnostic{}
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
@@ -23,7 +22,7 @@ func (h *Host) validate(ctx context.Context, next *config.Config, changes []conf
 	if problems := next.Obstacles(changes); len(problems) > 0 {
 		err = &config.Errors{Problems: problems}
 	}
-	err = errors.Join(err, next.CheckPair(string(h.pairMode())))
+	err = errors.Join(err, next.CheckPair(string(h.Cluster.Status().PairMode())))
 	if err = errors.Join(err, h.Fit(ctx, next), h.checkFileStable(next), refuseUnlinkedRename(h.File(), next)); err != nil {
 		return err
 	}
@@ -31,16 +30,6 @@ func (h *Host) validate(ctx context.Context, next *config.Config, changes []conf
 		return err
 	}
 	return errors.Join(h.refuseDisputed(ctx, next), h.checkAddedNotInUse(ctx, next))
-}
-
-// pairMode returns the mode of the running pair, or "".
-func (h *Host) pairMode() pair.Mode {
-	for _, m := range h.Cluster.Status().Members {
-		if pair.IsVoter(m.ID) {
-			return pair.ModeOf(m.ID)
-		}
-	}
-	return ""
 }
 
 // refuseStranding returns an error if next moves an address out of a group for which an absent member claims

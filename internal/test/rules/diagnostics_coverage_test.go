@@ -65,6 +65,7 @@ var raisedBy = map[string]string{
 	"TestSetupNamesTheCommandThatOpensTheFirewall":                            "setup_firewall",
 	"TestVerdictIsAWarningWhileTheServiceHasFailedOnAllStandbys":              "standbys_failed",
 	"TestSetupIsRefusedWhileAnotherRuns":                                      "setup_busy",
+	"TestPairIsWellOnlyIfBothHostsCanHold":                                    "pair_unmet",
 	"TestSetupRefusesAPeerPortInUse":                                          "setup_port_in_use",
 	"TestSetupKeepsAnEditedFile":                                              "setup_file_edited setup_already_member",
 	"TestSetupIsUndoneWhereverItFailsOrIsInterrupted":                         "setup_interrupted setup_start_failed",

@@ -1,0 +1,156 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/setup"
+	"github.com/vipd/vipd/internal/view"
+)
+
+// pairOff is the argument that ends a pair.
+const pairOff = "off"
+
+func pairCommand(o *options) *cobra.Command {
+	c := o.withDaemonFlags(&cobra.Command{
+		Use:     "pair [confirm|fence|available|off]",
+		GroupID: groupCluster,
+		Short:   "Let two hosts fail over without a witness",
+		Long: `Make a cluster of two hosts a pair, change its mode, or end it with off. Without an
+argument, show the mode. Run it on either host while both are up; the VIP does not move.
+
+In every mode, a shutdown, a pause or a failed check is a switchover, and the holder
+keeps serving if the standby fails. The mode says when the standby takes over from a
+holder that has fallen silent:
+
+  confirm    after you run vipd confirm-stopped; never two holders
+  fence      after its fence agent has switched the holder off; never two holders
+  available  if nobody answers for the VIP and its own gateway answers. As with VRRP,
+             BOTH HOSTS CAN HOLD THE VIP and run the service while the network between
+             them is split. It is refused with fencing or exclusive storage.
+
+A witness is better where you can have one: see vipd witness --help. Adding a witness or
+a third host ends the pair. After off, both hosts are needed.`,
+		Example:   "  vipd pair available\n  vipd pair",
+		Args:      pairArgument,
+		ValidArgs: append(modeNames(), pairOff),
+		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
+			switch {
+			case len(args) == 0:
+				return o.showPair(ctx, c, daemon)
+			case args[0] == pairOff:
+				return o.endPair(ctx, c, daemon)
+			}
+			return o.formPair(ctx, c, daemon, pair.Mode(args[0]).URL())
+		}),
+	})
+	unasked := c.RunE
+	asked := withConfirmation(c, "end the pair, so that the loss of either host stops the service?").RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if slices.Contains(args, pairOff) {
+			return asked(c, args)
+		}
+		return unasked(c, args)
+	}
+	return c
+}
+
+func modeNames() (names []string) {
+	for _, mode := range pair.Modes() {
+		names = append(names, string(mode))
+	}
+	return names
+}
+
+func pairArgument(c *cobra.Command, args []string) error {
+	if len(args) == 1 && !slices.Contains(c.ValidArgs, args[0]) {
+		return control.UsageError("choose confirm, fence, available or off; `vipd pair --help` explains them", "%q is not a mode of a pair", args[0])
+	}
+	return optionalArgument("one of confirm, fence, available, off", "available", "to see the mode")(c, args)
+}
+
+// formPair makes the hosts a pair in the mode that url names.
+func (o *options) formPair(ctx context.Context, c *cobra.Command, daemon *control.Client, url string) error {
+	if err := daemon.AddWitness(ctx, control.WitnessPlace{URL: url}); err != nil {
+		return err
+	}
+	return o.showPair(ctx, c, daemon)
+}
+
+func (o *options) showPair(ctx context.Context, c *cobra.Command, daemon *control.Client) error {
+	s, err := daemon.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return o.show(c, s.Cluster.Pair, pairText(s))
+}
+
+// pairText describes the pair, or says why the cluster is none.
+func pairText(s control.Status) string {
+	switch c := s.Cluster; {
+	case c.Paired():
+		return "the two hosts are " + view.PairRule(pair.Mode(control.Plain(c.Pair.Mode)))
+	case c.Pair != nil:
+		return "the cluster becomes " + view.View{Status: s}.Pair()
+	case len(c.Members) == 0:
+		return "this host is in no cluster"
+	case len(c.Members) == 1:
+		return "the cluster has one host, and is no pair"
+	case len(c.Members) == 2 && c.Witness == nil:
+		return "the two hosts are no pair, so neither takes over from the other; choose one of these:\n" + view.Choices
+	}
+	return "the cluster is no pair; " + faultToleranceText(s)
+}
+
+// endPair removes the casting vote, and never a witness in a store.
+func (o *options) endPair(ctx context.Context, c *cobra.Command, daemon *control.Client) error {
+	s, err := daemon.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if s.Cluster.Pair == nil {
+		return o.show(c, s.Cluster.Pair, "the cluster is no pair; nothing was changed")
+	}
+	if err := daemon.RemoveWitness(ctx); err != nil {
+		return err
+	}
+	if s, err = daemon.Status(ctx); err != nil {
+		return err
+	}
+	return o.show(c, s.Cluster.Pair, "the cluster is no pair now; "+faultToleranceText(s))
+}
+
+// modeFlag is the value of --pair.
+type modeFlag pair.Mode
+
+func (m *modeFlag) String() string { return string(*m) }
+
+func (m *modeFlag) Type() string { return "mode" }
+
+func (m *modeFlag) Set(text string) error {
+	if _, err := pair.ParseMode(text); err != nil {
+		return errors.New(hint.Of(err))
+	}
+	*m = modeFlag(text)
+	return nil
+}
+
+// checkPairFlag refuses --pair where it cannot be written into a generated file.
+func checkPairFlag(r setup.Request) error {
+	switch {
+	case r.Pair == "", r.Witness:
+		return nil
+	case r.Store != "":
+		return control.UsageError("keep --witness-url, which is the safer one", "--pair cannot be combined with --witness-url")
+	case !r.SetsUp():
+		return control.UsageError("add the VIP, as in --vip 10.11.12.20; with a file of your own, run `vipd pair "+string(r.Pair)+"` after the join",
+			"--pair sets this host up, which needs a VIP")
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/daemon/internal/failover"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// inPair corrects a forecast that has counted the casting vote like a witness.
+func inPair(f agent.Forecast, s cluster.Status) agent.Forecast {
+	vote, found := s.CastingVote()
+	if !found {
+		return f
+	}
+	f.Members = slices.DeleteFunc(f.Members, func(m agent.MemberForecast) bool { return m.Name == vote.Name })
+	switch {
+	case !vote.Voter, f.Planned:
+	case f.After == "":
+		f.Why = "neither host of the pair could hold"
+	case f.After != f.Before:
+		f.Why = "only " + failover.Condition(s)
+	}
+	return f
+}
+
+const (
+	pairPatience = 3 * time.Second // for the leader to begin forming the configured pair
+	pairTimeout  = 20 * time.Second
+)
+
+// awaitPair waits until this host, which has just joined, is one of a pair. It returns at once if no pair is to be
+// formed. The leader forms the pair that its file names. If it does not, this host asks for the one in its own file,
+// and so learns why.
+func (h *Host) awaitPair(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, pairTimeout+10*h.Cluster.Detect())
+	defer cancel()
+	at := h.File().Witness.URL
+	for began := time.Now(); ; {
+		s := h.Cluster.Status()
+		_, begun := s.CastingVote()
+		switch {
+		case len(s.Hosts()) > 2, h.isPaired(s):
+			return nil
+		case begun:
+		case !pair.IsURL(at):
+			return nil
+		case time.Since(began) < pairPatience:
+		case h.Cluster.Witness.HadOne():
+			return nil
+		default:
+			if err := h.Witnesses.Add(ctx, at); err != nil {
+				return err
+			}
+		}
+		progress.Set(ctx, "the two hosts to become a pair")
+		if !wait.Sleep(ctx, 50*time.Millisecond) {
+			return hint.New("that takes longer than usual", "see `vipd status` on both hosts")
+		}
+	}
+}
+
+// isPaired reports whether both hosts and the casting vote are voters, and this host has met the other.
+func (h *Host) isPaired(s cluster.Status) bool {
+	return s.PairMode() != "" && h.Cluster.Pair().Status().Active &&
+		!slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return !m.Voter })
+}

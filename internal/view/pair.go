@@ -1,0 +1,59 @@
+package view
+
+import (
+	"fmt"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// Takeover says when a host of a pair takes over from a silent holder.
+func Takeover(mode pair.Mode) string {
+	switch mode {
+	case pair.Confirm:
+		return "after you run `vipd confirm-stopped`"
+	case pair.Fence:
+		return "after its fence agent has switched the holder off"
+	case pair.Available:
+		return "if nobody answers for the VIP and its own gateway answers"
+	}
+	return "as a later release defines"
+}
+
+// Promise says what a mode guarantees.
+func Promise(mode pair.Mode) string {
+	switch mode {
+	case pair.Confirm:
+		return "never two holders"
+	case pair.Fence:
+		return "never two holders, and the service runs once"
+	case pair.Available:
+		return "both hosts can hold while the network between them is split"
+	}
+	return "its promise is unknown to this release"
+}
+
+// PairRule describes a mode in two lines.
+func PairRule(mode pair.Mode) string {
+	return fmt.Sprintf("a pair in the mode %s: %s\nif the holder falls silent, the other host takes over %s", mode, Promise(mode), Takeover(mode))
+}
+
+// Pair names the mode of a pair with its promise, and counts the hosts. It is "" for any other cluster.
+func (v View) Pair() string {
+	c := v.Status.Cluster
+	if c.Pair == nil {
+		return ""
+	}
+	mode := pair.Mode(control.Plain(c.Pair.Mode))
+	if !c.Paired() {
+		return fmt.Sprintf("a pair in the mode %s, once a second host votes", mode)
+	}
+	return fmt.Sprintf("a pair in the mode %s: %s", mode, Promise(mode))
+}
+
+// Choices lists the ways in which two hosts can fail over, the safest first.
+const Choices = `  vipd witness add URL   a third vote in an object store: automatic, and never two holders
+  vipd join --witness    the same on any small third machine: add --witness to the join command there
+  vipd pair fence        automatic, once a fence agent has switched the holder off: never two holders
+  vipd pair confirm      after you run vipd confirm-stopped: never two holders
+  vipd pair available    automatic, like VRRP: both hosts can hold while the network is split`
