@@ -62,6 +62,9 @@ func (r *roster) admit(ctx context.Context, m cluster.Member) (joinResponse, err
 		if err := r.awaitCaughtUp(ctx, id); err != nil {
 			return r.promotionError(m, err)
 		}
+		if err := r.endOutgrownPair(ctx); err != nil {
+			return err
+		}
 		if err := r.promote(ctx); err != nil {
 			return err
 		}

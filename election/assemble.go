@@ -50,11 +50,12 @@ func (h *localHost) assemble(cfg Config) *Node {
 	n.Holders = &Holders{raftGroup: n.raftGroup, replicator: n.replicator}
 	n.Witness = &Witness{raftGroup: n.raftGroup, replicator: n.replicator, peers: n.peers, store: n.store}
 	n.membership.witness = n.Witness
-	n.witnessFails = func() bool { return n.Witness.Status().Trouble != "" }
+	n.witnessFails = n.Witness.fails
 	n.downtimeTracker = &downtimeTracker{
 		raftGroup: n.raftGroup, reporter: n.reporter, replicator: n.replicator, peers: n.peers, disk: cfg.Disk, started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
 		ledger: &ledgerRecord{machine: n.machine, writing: make(chan struct{}, 1)},
 	}
+	n.casting = &casting{raftGroup: n.raftGroup, pairing: h.pairing, peers: n.peers, reporter: n.reporter, tenures: n.downtimeTracker}
 	n.handleWith(Handlers{})
 	n.inherit(cfg.Resume)
 	return n
@@ -63,13 +64,14 @@ func (h *localHost) assemble(cfg Config) *Node {
 // newDefaultGroup creates the default group's node along with the host. The
 // port does not accept connections yet, because the node must read its log to
 // know which hosts to admit.
-func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks) *Node {
+func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks, votes storedPair) *Node {
 	h := &localHost{hostState: &hostState{identity: &ownIdentity{id: id}, groups: new(groups), firstCommits: make(chan struct{}, maxFirstCommits), openStore: cfg.Store}}
 	h.timing = newTiming(h, cfg.Detect)
 	h.marks = newMarks(h, stored)
 	h.restore = h.marks.restoreState
+	h.pairing = newPairing(h, votes, cfg)
 	n := h.assemble(cfg)
-	n.role = h
+	n.role, h.background = h, &n.background
 	h.cluster, h.peers, h.voter, h.handlers = n.raftGroup, n.peers, n.Witness, &n.handlers
 	h.identity.store = n.store
 	h.roster = &roster{membership: n.membership, groups: h.groups}

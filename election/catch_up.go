@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // The methods in this file end the restrictions of a restored member, see restore.go. They run on every host.
@@ -119,6 +120,9 @@ func (n *Node) witnessPatience(logs map[raft.ServerID]logSummary) time.Duration 
 		if !log.Restored && !log.NoWitness {
 			return 6 * patience
 		}
+	}
+	if slices.ContainsFunc(n.view.Voters(), pair.IsVoter) { // a casting vote has no log of its own
+		return n.protocol.Bound()
 	}
 	return patience
 }

@@ -104,6 +104,8 @@ func (d dirtyMembers) Outage() (lasted, led time.Duration) {
 	elected := d.protocol.LedSince()
 	if lasted = elected.Sub(heard) - d.detect() - d.settings.Load().Grace; heard == 0 {
 		lasted = time.Hour // it has only just started
+	} else if d.casting.pairing.isAlone() {
+		lasted = 0 // the takeover took that time
 	}
 	return lasted, d.now().Sub(elected)
 }

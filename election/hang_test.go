@@ -426,3 +426,7 @@ func TestASlowDiskCostsNoLeaseBelowAThirdOfDetect(t *testing.T) {
 		})
 	}
 }
+
+func (d *drivenDisk) RemoveSnapshots() error {
+	return d.Disk.(interface{ RemoveSnapshots() error }).RemoveSnapshots()
+}

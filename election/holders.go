@@ -35,7 +35,11 @@ type Holders struct {
 func (h *Holders) takeoverReason(last cluster.Change, term uint64) (code, reason string) {
 	heard := h.protocol.HeardIn(last.Term)
 	previous, _, known := h.find(last.To)
-	switch {
+	switch ground := h.casting.pairing.ground(last.Term, term); {
+	case ground != "" && last.To == h.name:
+		return diag.ReasonQuorumRegained, ground
+	case ground != "":
+		return diag.ReasonHolderUnreachable, ground
 	case last.To == h.name:
 		return diag.ReasonQuorumRegained, "a majority is in contact again"
 	case last.Term == term-1 && h.protocol.HasObeyed(last.Term):

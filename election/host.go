@@ -34,6 +34,9 @@ type localHost struct {
 	bootstrap *bootstrap
 	timing    *timing
 	marks     *marks
+	pairing   *pairing
+
+	background *sync.WaitGroup // of the default group
 }
 
 func (h *localHost) load() { h.pki.access.removedAtStart = h.identity.store.Removed() }
@@ -44,6 +47,7 @@ func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync
 	g.Go(func() error { return serve(ctx, h.peers.port.Unauthenticated(), routes.uncertified) })
 	g.Go(func() error { return h.marks.awaitDivergence(ctx) })
 	background.Go(func() { h.marks.keep(ctx) })
+	background.Go(func() { h.pairing.run(ctx) })
 	background.Go(h.serveBeats)
 	background.Go(func() { h.pki.maintain(ctx) })
 	background.Go(func() { h.bootstrap.run(ctx) })
@@ -67,9 +71,9 @@ func (h *localHost) removeData() error {
 }
 
 // mayVote keeps a second host a non-voter until there is a third voter, unless
-// the operator allows a pair.
+// the operator allows two voters. Nobody gets a vote beside a casting vote that has to go.
 func (h *localHost) mayVote(waiting []raft.ServerID) []raft.ServerID {
-	if n := h.cluster; !n.settings.Load().Pair && n.isPair(append(n.view.Voters(), waiting...)) {
+	if n := h.cluster; n.hasOutgrownPair() || !n.settings.Load().Pair && n.isPair(append(n.view.Voters(), waiting...)) {
 		return nil
 	}
 	return waiting

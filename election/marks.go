@@ -59,6 +59,7 @@ type markReport struct {
 	Own   lineage.Lineage       `json:"own"`
 	Yours lineage.Mark          `json:"yours"`
 	Logs  map[string]logSummary `json:"logs,omitempty"` // by the ID of the group
+	Pair  pairGreeting          `json:"pair,omitzero"`  // only in a greeting
 }
 
 // markCall names its recipient, because another member may have taken over the address.
@@ -253,7 +254,9 @@ func (m *marks) greeting(client trust.Peer) string {
 	if client.ID == "" {
 		return ""
 	}
-	b, _ := json.Marshal(m.report(raft.ServerID(client.ID))) // has only strings and numbers
+	r := m.report(raft.ServerID(client.ID))
+	r.Pair = m.host.pairing.greeting()
+	b, _ := json.Marshal(r) // has only strings and numbers
 	return string(b)
 }
 
@@ -265,6 +268,9 @@ func (m *marks) checkGreeting(server trust.Peer, greeting string) error {
 	var theirs markReport
 	if json.Unmarshal([]byte(greeting), &theirs) != nil || leftOut(ruleRestore) {
 		return nil
+	}
+	if err := m.host.pairing.checkGreeting(theirs.Pair); err != nil {
+		return err
 	}
 	id := raft.ServerID(server.ID)
 	m.mu.Lock()

@@ -130,13 +130,24 @@ func Open(cfg Config) (*Node, error) {
 		err = st.SetIdentity(id)
 	}
 	stored := loadMarks(st)
+	var votes storedPair
+	if err == nil {
+		votes, err = loadPair(st)
+	}
+	if r := &stored.Restore; votes.Discard { // the marks may not say so yet
+		r.All, r.Shared, r.Diverged, r.Yielded = true, true, true, true
+	}
 	if err == nil && stored.Restore.discards() {
 		err = discardLogs(st, &id, &stored)
+	}
+	if err == nil && votes.Discard {
+		votes.Discard = false
+		err = savePair(st, votes)
 	}
 	if err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
-	n := newDefaultGroup(cfg, id, stored)
+	n := newDefaultGroup(cfg, id, stored, votes)
 	if err := n.start(); err != nil {
 		n.host.close()
 		return nil, errors.Join(err, n.store.Close())
@@ -163,7 +174,8 @@ func (n *Node) start() error {
 	calls := transport.New(inspect.Layer{StreamLayer: n.peers.port.Raft(), Patience: timeout}, timeout, n.log)
 	n.background.Go(calls.Serve)
 	n.calls = calls
-	n.guard = lease.NewGuard(witness.Wire{Network: calls, Voter: n.Witness.voter}, n.protocol, n.view, lease.Ranking{Order: n.order, Handicap: n.handicap, Grace: n.grace}, n.host.beat, n.log)
+	wire := castingWire{witness.Wire{Network: calls, Voter: n.Witness.voter}, n.casting}
+	n.guard = lease.NewGuard(wire, n.protocol, n.view, lease.Ranking{Order: n.order, Handicap: n.handicap, Grace: n.grace}, n.host.beat, n.log)
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
@@ -239,6 +251,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.catchUp(ctx) })
 	n.background.Go(func() { n.compactAtStart(ctx) })
 	n.background.Go(func() { n.compareLogs(ctx) })
+	n.background.Go(func() { n.casting.run(ctx) })
 	if n.raftGroup != n.host.cluster {
 		n.background.Go(func() { n.makeWayIfCutOff(ctx) })
 	}
@@ -261,10 +274,11 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 // Part announces a graceful shutdown, so that this host does not count as
 // failed, and reports the downtime after its last tenure. Call it between
 // [Node.Run] and [Node.Close]. It blocks for at most 3 T or three seconds,
-// whichever is shorter.
+// whichever is shorter, and in a pair for the move of the casting vote.
 func (n *Node) Part(ctx context.Context) {
 	n.reporter.reportStopped(ctx)
 	n.downtimeTracker.finalReport(ctx)
+	n.casting.part(ctx)
 }
 
 // Close gives up the lease, stops Raft and closes all files. If this host has

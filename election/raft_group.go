@@ -38,6 +38,7 @@ type raftGroup struct {
 	machine      *cluster.Machine
 	view         *lease.View
 	protocol     *lease.Protocol
+	casting      *casting
 	guard        *lease.Guard // nil until the node has started, like [raftGroup.raft]
 	raft         *raft.Raft
 	calls        *transport.Transport

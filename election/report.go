@@ -201,6 +201,9 @@ func (r *reporter) reported() cluster.Member {
 	if restored {
 		m.Able, m.Healthy, m.Excluded, m.Reason = false, false, false, "was restored from a backup and has not caught up"
 	}
+	if restored && r.local.restore().Yielded {
+		m.Reason = "has not caught up since the takeover"
+	}
 	if len(trouble) > 0 {
 		m.Healthy, m.Excluded, m.Reason = false, false, cluster.Brief(trouble[0])
 	}

@@ -25,7 +25,8 @@ const RestartTimeout = 3 * time.Second
 type Record struct {
 	Lease   lease.Record `json:"lease"`
 	Leading bool         `json:"leading"`
-	Applied uint64       `json:"applied"` // the index of the last applied entry
+	Applied uint64       `json:"applied"`          // the index of the last applied entry
+	Paired  bool         `json:"paired,omitempty"` // the host may use its casting votes
 }
 
 var errForeignRecord = errors.New("the previous process was another member than the one in the data directory")
@@ -90,7 +91,7 @@ func (n *Node) handleRestart(ctx context.Context, _ none) error {
 // Suspend stops the node from promising, voting and moving the gate until the process ends or calls abandon. Most of
 // its methods block meanwhile.
 func (n *Node) Suspend() (r Record, abandon func()) {
-	r.Leading, r.Applied = n.leading(), n.raft.AppliedIndex()
+	r.Leading, r.Applied, r.Paired = n.leading(), n.raft.AppliedIndex(), n.host.pairing.state.Load().active
 	r.Lease, abandon = n.protocol.Suspend()
 	return r, abandon
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/lineage"
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 )
 
@@ -30,6 +31,7 @@ type restoreState struct {
 	Diverged bool           `json:"diverged,omitempty"` // all logs must be discarded, see [ErrDiverged]
 	Discard  []string       `json:"discard,omitempty"`  // the groups whose logs must be, by ID
 	Voters   []voterAddress `json:"voters,omitempty"`   // of the cluster, according to the peer that has revealed the restore
+	Yielded  bool           `json:"yielded,omitempty"`  // the cause is the takeover of a pair's other host, not a backup
 	Count    int            `json:"-"`                  // restores noticed since the start
 }
 
@@ -127,7 +129,7 @@ func (m *marks) withdraw(groups []*raftGroup, news bool) {
 	}
 	m.restoreChanged.send()
 	signal(m.due)
-	if d := diag.Restored(m.host.cluster.name); news {
+	if d := diag.Restored(m.host.cluster.name); news && !m.restoreState().Yielded {
 		m.host.cluster.log.Warn(d.Text, zap.String("code", string(d.Code)))
 	}
 }
@@ -157,6 +159,14 @@ func (m *marks) noteDiverged(g *raftGroup) {
 	m.withdraw(groups, news)
 }
 
+// noteYielded makes this host discard all logs, which have diverged from those of a peer that has taken over.
+func (m *marks) noteYielded() {
+	m.mu.Lock()
+	m.restore.Yielded = true
+	m.mu.Unlock()
+	m.noteDiverged(m.host.cluster)
+}
+
 // noteCaughtUp records that a log has caught up, unless another restore was noticed after the state before.
 // Once the cluster's log has, this host knows all groups in which it may have voted.
 func (m *marks) noteCaughtUp(n *Node, before restoreState) {
@@ -173,7 +183,7 @@ func (m *marks) noteCaughtUp(n *Node, before restoreState) {
 	}
 	m.mu.Lock()
 	if now := m.restore; now.Count == before.Count && !now.discards() && slices.Equal(now.Groups, before.Groups) {
-		m.restore, m.unsaved = restoreState{Groups: groups, Shared: now.Shared && len(groups) > 0, Count: now.Count}, true
+		m.restore, m.unsaved = restoreState{Groups: groups, Shared: now.Shared && len(groups) > 0, Yielded: now.Yielded && len(groups) > 0, Count: now.Count}, true
 	}
 	m.mu.Unlock()
 	m.restoreChanged.send()
@@ -184,6 +194,9 @@ func (m *marks) noteCaughtUp(n *Node, before restoreState) {
 func (m *marks) awaitDivergence(ctx context.Context) error {
 	select {
 	case <-m.diverged:
+		if m.restoreState().Yielded {
+			return hint.Explain(ErrDiverged, "the other host has taken over without this one, which discards its log and gets the other's", "")
+		}
 		return ErrDiverged
 	case <-ctx.Done():
 		return nil

@@ -106,7 +106,7 @@ func (r *roster) keepPromoting(ctx context.Context) {
 		if !r.leading() || len(r.waiting(0)) == 0 && r.redundantWitness("") == "" {
 			continue
 		}
-		if err := r.change(ctx, func() error { return errors.Join(r.demote(ctx, ""), r.promote(ctx)) }); err != nil {
+		if err := r.change(ctx, func() error { return errors.Join(r.demote(ctx, ""), r.endOutgrownPair(ctx), r.promote(ctx)) }); err != nil {
 			r.log.Debug("a vote can't be given yet", zap.Error(err))
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/witness"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/store"
 )
 
@@ -49,8 +50,25 @@ func (w *Witness) voter() *witness.Voter {
 // isReachable reports whether the object is readable. It blocks for at most a few
 // seconds.
 func (w *Witness) isReachable() bool {
+	if w.isCasting() {
+		return !w.fails()
+	}
 	v := w.voter()
 	return v != nil && v.Answers()
+}
+
+// isCasting reports whether the witness is the casting vote of a pair, which has no object; see [casting].
+func (w *Witness) isCasting() bool {
+	return slices.ContainsFunc(ids(w.view.Configuration().Servers), pair.IsVoter)
+}
+
+// fails reports whether this host cannot use the witness now.
+func (w *Witness) fails() bool {
+	if w.isCasting() {
+		_, kept := w.casting.kept()
+		return !kept
+	}
+	return w.Status().Trouble != ""
 }
 
 // run maintains a voter for the current witness until ctx is done.
@@ -82,7 +100,11 @@ func (w *Witness) refresh(ctx context.Context, running *sync.WaitGroup) {
 		w.present.Store(nil)
 		return
 	}
-	p := &currentWitness{Witness: now}
+	p := &currentWitness{Witness: now, end: func() {}}
+	if pair.IsVoter(now.ID) {
+		w.present.Store(p)
+		return
+	}
 	if err := w.protocol.Stored.Timers(w.raft); err != nil {
 		w.log.Error("cannot raise the election timeout for the witness", zap.Error(err))
 	}
@@ -175,7 +197,7 @@ func (w *Witness) Status() cluster.WitnessStatus {
 	s := cluster.WitnessStatus{Contact: -1, Write: -1}
 	if p.voter != nil {
 		s = p.voter.Status()
-	} else {
+	} else if p.err != nil {
 		s.Trouble = hint.Text(p.err)
 	}
 	s.ID, s.URL, s.Voter = p.ID, p.URL, w.isVoter(raft.ServerID(p.ID))
@@ -192,6 +214,9 @@ func (w *Witness) Status() cluster.WitnessStatus {
 // before adding the witness to the group.
 func (w *Witness) prepare(ctx context.Context) error {
 	now := w.role.witness()
+	if pair.IsVoter(now.ID) {
+		return nil
+	}
 	r, err := w.register(now.URL)
 	if err != nil {
 		return err
@@ -208,6 +233,9 @@ func (w *Witness) prepare(ctx context.Context) error {
 // with the witness.
 func (w *Witness) createFounder(ctx context.Context, g cluster.Group) error {
 	now := w.role.witness().For(g.ID)
+	if pair.IsVoter(now.ID) {
+		return nil
+	}
 	r, err := w.register(now.URL)
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/witness"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // witnessAdmin adds and removes the object-store witness. Its methods run on
@@ -23,14 +24,18 @@ type witnessAdmin struct {
 	roster *roster
 }
 
-// addWitness creates a witness and promotes it once it has caught up.
+// addWitness creates a witness and promotes it once it has caught up. It replaces a casting vote.
 func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 	return w.roster.change(ctx, func() error {
 		now := w.machine.State().Witness
-		if w.inConfiguration(raft.ServerID(now.ID)) {
+		present := w.inConfiguration(raft.ServerID(now.ID))
+		if present && !pair.IsVoter(now.ID) {
 			return hint.New("there is a witness already, at "+now.URL, "`vipd witness remove` removes it")
 		}
 		made, err := w.create(ctx, at)
+		if err == nil && present {
+			err = w.drop(ctx)
+		}
 		if err != nil {
 			return err
 		}
@@ -55,10 +60,17 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 		if err := w.roster.promote(ctx); err != nil {
 			return err
 		}
-		w.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.isVoter(id)))
+		if mode := pair.ModeOf(id); mode != "" {
+			w.log.Info("the two hosts are a pair", zap.String("mode", string(mode)))
+		} else {
+			w.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.isVoter(id)))
+		}
 		if lagging := w.roster.awaitGroups(ctx, commitTimeout); lagging != "" {
 			return hint.New(fmt.Sprintf("the witness was added, but group %s does not have it yet", lagging),
 				"vipd keeps trying; stop no host until `vipd status -g "+lagging+"` lists the witness")
+		}
+		if pair.IsVoter(id) {
+			return w.roster.awaitCastingVotes(ctx)
 		}
 		return nil
 	})
@@ -66,6 +78,9 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 
 // create creates the object and verifies that all members can read it.
 func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witness, err error) {
+	if pair.IsURL(at) {
+		return w.roster.newCastingVote(at)
+	}
 	u, err := url.Parse(at)
 	if err != nil {
 		return made, fmt.Errorf("%q is not a valid store URL: %w", at, err)
@@ -94,41 +109,55 @@ func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witne
 // asMember returns the witness's member record.
 func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
 	m := &cluster.Member{ID: made.ID, Name: "witness", Address: string(witness.Address), Version: "-", Witness: true, Groups: []string{}, Reason: "an object in a store"}
+	if pair.IsVoter(made.ID) {
+		m.Reason = "the casting vote of a pair"
+	}
 	if _, taken := w.machine.State().Namesake(*m); taken {
 		m.Name = made.ID
 	}
 	return m
 }
 
-// removeWitness removes the witness from the groups and then from the cluster, and
-// empties its objects.
 func (w witnessAdmin) removeWitness(ctx context.Context, _ none) error {
-	return w.roster.change(ctx, func() error {
-		now := w.machine.State().Witness
-		if now.ID == "" {
-			return cluster.Unknown("there is no witness in a store", "`vipd status` lists the members")
-		}
-		id := raft.ServerID(now.ID)
-		if rest := w.quorumWithout(id); rest.reachable < rest.needed {
-			return hint.New("the other host can't be reached, so the witness is needed", "bring the other host back first")
-		}
-		if err := w.roster.dropFromGroups(ctx, id); err != nil {
-			return err
-		}
-		if err := w.roster.step(ctx, func() raft.IndexFuture { return w.raft.RemoveServer(id, 0, commitTimeout) }); err != nil {
-			return fmt.Errorf("remove the witness: %w", err)
-		}
-		if err := errors.Join(w.replicator.commit(ctx, cluster.Command{Witness: &cluster.Witness{Removed: true}}), w.replicator.commit(ctx, cluster.Command{Forget: now.ID})); err != nil {
-			return err
-		}
-		w.log.Info("the cluster has no witness in a store any more", zap.String("url", now.URL))
-		w.empty(ctx, now)
+	return w.roster.change(ctx, func() error { return w.drop(ctx) })
+}
+
+// drop removes the witness from the groups and then from the cluster, and
+// empties its objects.
+func (w witnessAdmin) drop(ctx context.Context) error {
+	now := w.machine.State().Witness
+	if now.ID == "" {
+		return cluster.Unknown("there is no witness in a store", "`vipd status` lists the members")
+	}
+	id := raft.ServerID(now.ID)
+	if rest := w.quorumWithout(id); rest.reachable < rest.needed && pair.IsVoter(id) {
+		return hint.New("the other host can't be reached, and a pair ends only with both", "bring it back first; a lost host is replaced by one that joins with its name")
+	} else if rest.reachable < rest.needed {
+		return hint.New("the other host can't be reached, so the witness is needed", "bring the other host back first")
+	}
+	if err := w.roster.dropFromGroups(ctx, id); err != nil {
+		return err
+	}
+	if err := w.roster.step(ctx, func() raft.IndexFuture { return w.raft.RemoveServer(id, 0, commitTimeout) }); err != nil {
+		return fmt.Errorf("remove the witness: %w", err)
+	}
+	if err := errors.Join(w.replicator.commit(ctx, cluster.Command{Witness: &cluster.Witness{Removed: true}}), w.replicator.commit(ctx, cluster.Command{Forget: now.ID})); err != nil {
+		return err
+	}
+	if pair.IsVoter(id) {
+		w.log.Info("the two hosts are no pair any more")
 		return nil
-	})
+	}
+	w.log.Info("the cluster has no witness in a store any more", zap.String("url", now.URL))
+	w.empty(ctx, now)
+	return nil
 }
 
 // empty empties a former witness's objects: the cluster's and each group's.
 func (w witnessAdmin) empty(ctx context.Context, gone cluster.Witness) {
+	if pair.IsVoter(gone.ID) {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	objects := []cluster.Witness{gone}

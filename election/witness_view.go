@@ -10,6 +10,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // WitnessOf returns a member's view of the object-store witness. It blocks
@@ -42,6 +43,9 @@ func (n *Node) TryStore(ctx context.Context, at string) error {
 		trying.Go(func() error {
 			err := n.tryStoreOn(ctx, s, at)
 			_, m, _ := n.find(string(s.ID))
+			if err != nil && pair.IsURL(at) {
+				return fmt.Errorf("%s cannot be part of such a pair: %w", m.Name, err)
+			}
 			if _, silent := errors.AsType[*unreachable](err); silent {
 				return fmt.Errorf("%s has to try the store, and does not answer: %w", m.Name, err)
 			}

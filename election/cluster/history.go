@@ -55,6 +55,10 @@ type Change struct {
 
 	Drill string `json:"drill,omitempty"` // the kind of drill that caused the change, if any
 
+	// After a takeover in a pair: how long both hosts held, and the commands on the other host that were lost.
+	Overlap time.Duration `json:"overlap,omitempty"`
+	Undone  string        `json:"undone,omitempty"` // such as "freeze, service stop"
+
 	// To reports when its service is up, which earlier releases do not.
 	Tracked bool `json:"tracked,omitempty"`
 }

@@ -101,6 +101,8 @@ type Command struct {
 
 	Measurement *Measurement `json:"measurement,omitempty"` // for the last change of holder or an earlier one
 
+	Split *Split `json:"split,omitempty"` // amends a change of holder
+
 	// A member that the next holder has to fence, since it may still run the service of a group that this one replaces.
 	Unstopped *Holder `json:"unstopped,omitempty"`
 
@@ -167,6 +169,8 @@ func (s State) execute(c Command) State {
 		s.Unfenced = append(slices.Clone(s.Unfenced), *c.Unstopped)
 	case c.Measurement != nil:
 		s = s.withMeasurement(*c.Measurement)
+	case c.Split != nil:
+		s = s.withSplit(*c.Split)
 	case c.Released:
 		s.Released = max(s.Released, c.Term)
 	case c.Freeze != nil:

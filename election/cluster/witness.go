@@ -32,6 +32,9 @@ func (w Witness) For(group string) Witness {
 	if w.ID == "" || err != nil {
 		return Witness{}
 	}
+	if len(w.Key) == 0 { // the casting vote of a pair has no object
+		return w
+	}
 	at.Path += "-" + group
 	key := sha256.Sum256(append(slices.Clone(w.Key), group...))
 	w.URL, w.Key = at.String(), key[:]

@@ -106,6 +106,9 @@ func (p *Protocol) AwaitRestart(leader raft.ServerID, d time.Duration) {
 	}
 }
 
+// AwaitsLeader reports whether this member waits for a leader that restarts.
+func (p *Protocol) AwaitsLeader() bool { return p.awaitsRestart(p.self) }
+
 // awaitsRestart reports whether candidate must wait for a leader that restarts.
 func (p *Protocol) awaitsRestart(candidate raft.ServerID) bool {
 	p.mu.Lock()

@@ -49,7 +49,7 @@ func (p *Protocol) stepAsideIfHung(term uint64) {
 func (p *Protocol) hasQuorumWithoutSelf(term uint64) bool {
 	voters, others, now := p.voters(term), 0, p.now()
 	for _, id := range voters {
-		if sent, ok := p.held.acked[id]; ok && id != p.self && p.held.term == term && now.Sub(sent) < p.Detect() {
+		if sent, ok := p.held.acked[id]; ok && id != p.self && !isCasting(id) && p.held.term == term && now.Sub(sent) < p.Detect() {
 			others++
 		}
 	}

@@ -15,6 +15,10 @@ const StoredPrefix = "store-"
 // IsStored reports whether id belongs to an object-store witness.
 func IsStored(id raft.ServerID) bool { return strings.HasPrefix(string(id), StoredPrefix) }
 
+// isCasting reports whether id is the casting vote of a pair. It has the prefix of a witness in a store, but is as fast
+// as a host and promises no longer.
+func isCasting(id raft.ServerID) bool { return strings.HasPrefix(string(id), StoredPrefix+"pair-") }
+
 // StoredDetect returns T', which replaces T for promises and leases that depend
 // on an object-store witness: a write is slower than a heartbeat and costs
 // money.
@@ -96,6 +100,21 @@ func (s *Stored) Written(witness raft.ServerID, term uint64, sent Instant, degra
 	if leftOut(ruleStoredSendTime) {
 		sent = p.now()
 	}
+	s.record(witness, term, sent)
+}
+
+// Cast records that the casting vote of a pair was this member's at the time sent, as the leader of term. That counts
+// like a host's acknowledgement until the next Cut.
+func (s *Stored) Cast(vote raft.ServerID, term uint64, sent Instant) {
+	s.protocol.mu.Lock()
+	defer s.protocol.mu.Unlock()
+	if term >= s.protocol.held.term {
+		s.record(vote, term, sent)
+	}
+}
+
+func (s *Stored) record(witness raft.ServerID, term uint64, sent Instant) {
+	p := s.protocol
 	now := p.now()
 	p.noteEnd(now)
 	p.beginTerm(term)
@@ -117,6 +136,9 @@ func (s *Stored) sent(witness raft.ServerID) Instant {
 	}
 	if wrote == 0 || witness != s.witness && !leftOut(ruleOnlyWrites) {
 		return 0
+	}
+	if isCasting(witness) {
+		return wrote
 	}
 	return wrote.Add(s.protocol.times.Load().storedLease - s.protocol.Length())
 }
@@ -185,7 +207,7 @@ func (s *Stored) Timers(r *raft.Raft) error {
 // twice that. An object-store witness needs a longer one, because its vote is a
 // write to the store.
 func electionTimeout(detect time.Duration, c raft.Configuration) time.Duration {
-	if slices.ContainsFunc(Voters(c), IsStored) {
+	if slices.ContainsFunc(Voters(c), func(id raft.ServerID) bool { return IsStored(id) && !isCasting(id) }) {
 		detect = max(detect, storedElectionTimeout)
 	}
 	return detect + time.Microsecond // must be at least the heartbeat timeout, which [Protocol.triggerLeaderCheck] raises

@@ -4,9 +4,11 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -238,6 +240,17 @@ func (p *Port) Drop(trusted func(trust.Peer) bool) {
 			delete(p.open, conn)
 		}
 	}
+	p.mu.Unlock()
+	for _, conn := range dropped {
+		_ = conn.Close()
+	}
+}
+
+// DropAll closes all connections, even in the middle of their handshake.
+func (p *Port) DropAll() {
+	p.mu.Lock()
+	dropped := slices.Collect(maps.Keys(p.open))
+	clear(p.open)
 	p.mu.Unlock()
 	for _, conn := range dropped {
 		_ = conn.Close()

@@ -6,11 +6,11 @@ import "time"
 type Votes interface {
 	// Status does not block.
 	Status() Status
-	// Changed returns a channel that is closed at the next meeting, move or takeover.
-	Changed() <-chan struct{}
-	// TakeOver takes all casting votes, on a ground that was established after the Status with that number of contacts.
+	// Silence returns [Status.Silent] at less cost, and whether this host is in a pair.
+	Silence() (_ time.Duration, isPair bool)
+	// TakeOver takes all casting votes, on a ground that was established after the Status with that Contact.
 	// It fails if the peer has been in contact since. reason is for the history.
-	TakeOver(contacts uint64, reason string) error
+	TakeOver(contact int64, reason string) error
 	// Suspend stops using the votes until the next meeting or takeover.
 	Suspend()
 }
@@ -21,11 +21,13 @@ type Status struct {
 	Peer Host
 
 	Silent   time.Duration // since the last contact with the peer, or else since the start
-	Contacts uint64        // counts the exchanges of ledgers
+	Contact  int64         // the time of that contact, for TakeOver
 	Restarts bool          // the peer has announced `vipd restart`, which may still be in progress
 
 	// Active means that this host has met its peer or taken over since it started, and so may use its votes.
 	Active bool
+	// Yielded means that this host has discarded its logs after the peer's takeover, and has not caught up.
+	Yielded bool
 	// Lacks names the running groups that this host cannot lead without its peer; "" is the default group.
 	Lacks []string
 	// Wants means that this host is healthy, and would serve more after a takeover.

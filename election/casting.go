@@ -1,0 +1,170 @@
+package election
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// casting is one group's casting vote on this host: it decides whether the vote counts here, and gives it away.
+// casting_wire.go answers Raft for it. Its methods run on every host, and do nothing outside a pair.
+type casting struct {
+	*raftGroup
+	pairing  *pairing
+	peers    *peers
+	reporter *reporter
+	tenures  *downtimeTracker
+
+	mu      lease.Mutex // held while the vote is cast
+	giving  atomic.Bool
+	reached atomic.Pointer[pair.Vote] // the last vote whose log this host has matched
+	skipped atomic.Bool               // the vote has sent Raft to a later term
+}
+
+// kept returns the vote, and whether this host may use it from the vote's term on (Rules "meet" and "receive"). Beside a
+// single host, as during the removal of the other, it always counts.
+func (c *casting) kept() (pair.Vote, bool) {
+	voters, s := c.view.Voters(), c.pairing.state.Load()
+	if len(voters) == 2 && slices.Contains(voters, c.self) && slices.ContainsFunc(voters, pair.IsVoter) {
+		return pair.Vote{}, true
+	}
+	own, _ := pair.New(voters)
+	v := s.Ledger.Vote(c.group.ID)
+	if !s.Ledger.SamePair(own) || v.Keeper != string(c.self) || c.giving.Load() || !s.active && !leftOut(ruleMeet) {
+		return v, false
+	}
+	if r := c.reached.Load(); r == nil || *r != v {
+		if v.Log.After(c.position()) && !leftOut(ruleReceive) {
+			return v, false
+		}
+		c.reached.Store(&v)
+	}
+	return v, true
+}
+
+// counts reports whether this host may use the vote in a term.
+func (c *casting) counts(term uint64) bool {
+	v, kept := c.kept()
+	return kept && (term >= v.Term || leftOut(ruleReceive))
+}
+
+// hasLapsed reports whether the vote may start no lease, because the peer may have taken over unnoticed (Rule "lapse").
+func (c *casting) hasLapsed() bool {
+	s := c.pairing.state.Load()
+	if pair.ModeOf(s.Ledger.Voter) != pair.Available || len(c.view.Voters()) < 3 || leftOut(ruleLapse) {
+		return false
+	}
+	_, until := c.protocol.Current()
+	return until == 0 && (s.tookOver == 0 || c.now().Sub(s.tookOver) > 2*c.detect())
+}
+
+// lacks reports whether the group has the voters of the pair, and this host cannot hold it alone.
+func (c *casting) lacks() bool {
+	own, _ := pair.New(c.view.Voters())
+	_, kept := c.kept()
+	return c.pairing.state.Load().Ledger.SamePair(own) && (!kept || c.hasLapsed())
+}
+
+func (c *casting) hasVIPs() bool {
+	s := c.settings.Load()
+	return len(s.Addresses) > 0 || s.NoAddress
+}
+
+// couldServe reports whether the group would have a healthy holder in this host.
+func (c *casting) couldServe() bool {
+	me := c.reporter.reported()
+	return c.hasVIPs() && me.Able && me.Healthy
+}
+
+// cut ends the part of the lease that rests on the vote. The caller must have made sure that it no longer counts.
+func (c *casting) cut() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.protocol.Stored.Cut()
+}
+
+// run lets the vote follow the group's leader until ctx is done. It may block on a hung disk.
+func (c *casting) run(ctx context.Context) {
+	for {
+		changed := c.changed.wait()
+		if c.raft.State() == raft.Follower && c.skipped.Swap(false) {
+			c.protocol.StandAlone(c.raft, c.log)
+		}
+		// A leader that stops gives the vote away in its own term, and must not get it back.
+		c.give(func(v pair.Vote, peer raft.ServerID) bool { return c.leader() == peer && c.raft.CurrentTerm() > v.Term })
+		c.reportSplit(ctx)
+		pause := time.Hour
+		if c.pairing.state.Load().Ledger.Voter != "" {
+			pause = coalesce.Wait(time.Second)
+		}
+		select {
+		case <-changed:
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// give moves the vote to the peer if this host has it and due says so (Rule "give"). Whatever the vote has
+// acknowledged is in the log by the time of the cut.
+func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) {
+	p := c.pairing
+	gives := func(s *pairState) bool {
+		own, _ := pair.New(c.view.Voters())
+		v := s.Ledger.Vote(c.group.ID)
+		return s.Ledger.SamePair(own) && v.Keeper == string(c.self) && due(v, p.peer(s.Ledger))
+	}
+	if !gives(p.state.Load()) {
+		return
+	}
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	s := p.state.Load()
+	if !gives(s) {
+		return
+	}
+	c.giving.Store(true)
+	defer c.giving.Store(false)
+	c.cut()
+	next := s.with(s.Ledger.Give(c.group.ID, c.raft.CurrentTerm(), c.position()))
+	if leftOut(ruleGive) {
+		p.update(func(s *pairState) { s.storedPair = next })
+	} else if err := p.store(next, func(*pairState) {}); err != nil {
+		c.log.Debug("the casting vote stays on this host", zap.Error(err))
+		return
+	}
+	signal(p.due)
+}
+
+// part leaves the vote with a peer that is up, so that it needs no takeover. It blocks for a second and 2 T at most.
+func (c *casting) part(ctx context.Context) {
+	p := c.pairing
+	if s, isPair := p.current(); !isPair || p.silentFor(s) > c.detect() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*c.detect())
+	defer cancel()
+	done := make(chan struct{})
+	p.host.background.Go(func() { // the disk may hang
+		defer close(done)
+		c.give(func(pair.Vote, raft.ServerID) bool { return true })
+		if s := p.state.Load(); !s.Ledger.Agrees(s.theirs) {
+			if err := p.exchange(ctx); err != nil {
+				c.log.Warn("the other host may not have got the casting vote", zap.Error(err))
+			}
+		}
+	})
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+}

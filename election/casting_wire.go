@@ -1,0 +1,140 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/witness"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// castingWire answers Raft's calls to the casting vote, and passes on all others. The vote stores nothing: Raft has
+// written each term and entry on this host before it calls.
+type castingWire struct {
+	witness.Wire
+	vote *casting
+}
+
+var errNotKept = errors.New("this host cannot use the casting vote")
+
+func castingHeader(id raft.ServerID) raft.RPCHeader {
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(witness.Address)}
+}
+
+// AppendEntries implements [raft.Transport].
+func (w castingWire) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if !pair.IsVoter(id) {
+		return w.Wire.AppendEntries(id, target, args, resp)
+	}
+	if len(args.Entries) == 0 {
+		if err := w.vote.acknowledge(id, args.Term, w.vote.detect()/4); err != nil {
+			return err
+		}
+	} else if err := w.vote.accept(id, args); err != nil {
+		return err
+	}
+	*resp = raft.AppendEntriesResponse{RPCHeader: castingHeader(id), Term: args.Term, Success: true}
+	return nil
+}
+
+// InstallSnapshot implements [raft.Transport]. A snapshot has only what is committed.
+func (w castingWire) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	if !pair.IsVoter(id) {
+		return w.Wire.InstallSnapshot(id, target, args, resp, data)
+	}
+	*resp = raft.InstallSnapshotResponse{RPCHeader: castingHeader(id), Term: args.Term, Success: true}
+	return nil
+}
+
+// RequestPreVote implements [raft.WithPreVote]. It sends a candidate to the vote's term.
+func (w castingWire) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if !pair.IsVoter(id) {
+		return w.Wire.RequestPreVote(id, target, args, resp)
+	}
+	v, kept := w.vote.kept()
+	*resp = raft.RequestPreVoteResponse{RPCHeader: castingHeader(id), Term: args.Term, Granted: kept && args.Term > v.Term}
+	if kept && !resp.Granted {
+		resp.Term = v.Term + 1
+		w.vote.skipped.Store(true)
+	}
+	return nil
+}
+
+// RequestVote implements [raft.Transport].
+func (w castingWire) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if !pair.IsVoter(id) {
+		return w.Wire.RequestVote(id, target, args, resp)
+	}
+	c := w.vote
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	granted := c.counts(args.Term - 1) // the giver may have won its own term with the vote
+	*resp = raft.RequestVoteResponse{RPCHeader: castingHeader(id), Term: args.Term, Granted: granted, Peers: lease.EncodeBound(c.protocol.Bound())}
+	return nil
+}
+
+// acknowledge answers the leader of term, and extends its lease. It waits for a vote that is on its way, since Raft
+// backs off after an error.
+func (c *casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration) error {
+	if !c.isVoter(id) {
+		return nil
+	}
+	if !c.counts(term) {
+		if _, isPair := c.pairing.current(); !isPair {
+			signal(c.pairing.due)
+		}
+		c.await(term, wait, func() bool { return c.counts(term) })
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	sent := c.now() // before the checks, so that a stall after them extends nothing
+	if !c.counts(term) {
+		return errNotKept
+	}
+	if !c.hasLapsed() {
+		c.protocol.Stored.Cast(id, term, sent)
+	}
+	return nil
+}
+
+// accept acknowledges entries (Rule "members"). It gives a peer that is up the time to get them first, or a takeover
+// would lose the latest commands.
+func (c *casting) accept(id raft.ServerID, args *raft.AppendEntriesRequest) error {
+	voters, last := c.view.Voters(), args.PrevLogEntry+uint64(len(args.Entries))
+	for _, e := range args.Entries {
+		if e.Type == raft.LogConfiguration { // Raft may not have applied it yet
+			voters = lease.Voters(raft.DecodeConfiguration(e.Data))
+		}
+	}
+	lags := func(host raft.ServerID) bool { return host != c.self && host != id && c.guard.Matched(host) < last }
+	if !slices.Contains(voters, id) && !leftOut(ruleMembers) {
+		if !c.await(args.Term, time.Hour, func() bool { return !slices.ContainsFunc(voters, lags) }) {
+			return errNotKept
+		}
+		return nil
+	}
+	c.await(args.Term, min(c.detect(), briefTimeout)/2, func() bool {
+		return leftOut(ruleMembers) || !slices.ContainsFunc(voters, func(host raft.ServerID) bool { return lags(host) && c.reachable(host) })
+	})
+	if c.await(args.Term, time.Hour, func() bool { return c.counts(args.Term) || !c.isVoter(id) }); !c.isVoter(id) && !leftOut(ruleMembers) {
+		return errNotKept // Raft repeats the call
+	}
+	return c.acknowledge(id, args.Term, 0)
+}
+
+// await reports whether a condition comes true in time, and while this host leads term.
+func (c *casting) await(term uint64, limit time.Duration, condition func() bool) (holds bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	c.changed.until(ctx, func() bool {
+		holds = condition()
+		return holds || !c.view.Leading(term)
+	})
+	return holds
+}

@@ -1,0 +1,276 @@
+package election
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// formPair returns a pair whose first host holds.
+func formPair(t *testing.T, mode pair.Mode) (w *network, a, b *host) {
+	t.Helper()
+	w, hosts := form(t, 2, half, func(h *host) { h.cfg.Pair, h.cfg.Addresses = false, []string{"10.11.12.20/24"} })
+	if err := hosts[0].node.Witness.Add(t.Context(), mode.URL()); err != nil {
+		t.Fatal(err)
+	}
+	awaitMeeting(t, hosts[0], hosts[1])
+	time.Sleep(4 * half) // for the reports of the members: an entry that only the holder has would be discarded
+	return w, hosts[0], hosts[1]
+}
+
+func awaitMeeting(t *testing.T, holder, standby *host) {
+	t.Helper()
+	await(t, "the holder has the vote, and the hosts agree", func() bool {
+		own, theirs := holder.node.host.pairing.state.Load(), standby.node.host.pairing.state.Load()
+		return holder.node.Lease().Held && !holder.node.Witness.fails() && theirs.active && own.Ledger.Agrees(theirs.Ledger) &&
+			standby.node.leader() == holder.node.self && !standby.node.Restored()
+	})
+}
+
+// stays fails the test unless a condition holds in each millisecond of ten detects.
+func stays(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for began := time.Now(); time.Since(began) < 10*half; time.Sleep(time.Millisecond) {
+		if !condition() {
+			t.Fatalf("after %s it is no longer true that %s", time.Since(began), what)
+		}
+	}
+}
+
+func (h *host) holds() bool { return h.gate.open(testNow()) }
+
+func (h *host) takeOver() {
+	h.t.Helper()
+	await(h.t, "the peer is silent", func() bool { return h.node.Pair().Status().Silent > half })
+	if err := h.node.Pair().TakeOver(h.node.Pair().Status().Contact, "a test's ground"); err != nil {
+		h.t.Fatal(err)
+	}
+	began := time.Now()
+	await(h.t, "the host holds", h.holds)
+	if took := time.Since(began); took > half/5 {
+		h.t.Errorf("the election after the takeover took %s", took)
+	}
+}
+
+func (h *host) mustHalt() {
+	h.t.Helper()
+	if err := h.halt(); err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+// shutDown stops a host as the daemon does.
+func (h *host) shutDown() {
+	h.t.Helper()
+	h.stop()
+	err := <-h.done
+	h.node.Part(h.t.Context())
+	if err := errors.Join(err, h.node.Close()); err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+func (h *host) handOverTo(to *host) {
+	h.t.Helper()
+	if _, err := h.node.Mover.Move(h.t.Context(), Move{Target: to.cfg.Name}); err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+func (h *host) freeze() {
+	h.t.Helper()
+	if err := h.node.membership.commitFreeze(h.t.Context(), &cluster.Freeze{By: h.cfg.Name}); err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+func TestPairHolderKeepsItsLeaseWhenTheStandbyDies(t *testing.T) {
+	for _, mode := range pair.Modes() {
+		bubble(t, func(t *testing.T) {
+			_, a, b := formPair(t, mode)
+			a.handOverTo(b)
+			awaitMeeting(t, b, a)
+			a.mustHalt()
+			stays(t, "the holder holds in the mode "+string(mode), b.holds)
+			b.freeze()
+			b.mustHalt()
+		})
+	}
+}
+
+func TestPairStandbyHoldsOnlyAfterATakeover(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, a, b := formPair(t, pair.Confirm)
+		a.freeze()
+		a.mustHalt()
+		stays(t, "the standby waits", func() bool { return !b.holds() })
+		if s := b.node.Pair().Status(); !s.Wants || !s.First || len(s.Lacks) != 1 || s.Peer.Name != "vm1" || s.Mode != pair.Confirm {
+			t.Errorf("the standby's status is %+v", s)
+		}
+		b.takeOver()
+		await(t, "the history has the ground", func() bool { return b.node.Status().History.Last().Reason == "a test's ground" })
+		if s := b.node.Status(); s.Frozen == nil || s.Term < uint64(time.Now().Add(-time.Minute).Unix()) {
+			t.Errorf("after the takeover the freeze is %v and the term %d", s.Frozen, s.Term)
+		}
+		a.start()
+		awaitMeeting(t, b, a) // it has nothing to discard, or Run would have ended
+		haltAll(t, []*host{a, b})
+	})
+}
+
+func TestPairHostUsesNoVoteAfterAStartUntilItMeetsItsPeer(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, a, b := formPair(t, pair.Confirm)
+		a.mustHalt()
+		w.isolate(a.cfg.Address.String(), true)
+		b.takeOver()
+		a.start()
+		stays(t, "only the host that took over holds", func() bool { return !a.holds() && b.holds() })
+		w.isolate(a.cfg.Address.String(), false)
+		stays(t, "the meeting does not disturb the holder", func() bool { return !a.holds() && b.holds() })
+		awaitMeeting(t, b, a)
+		haltAll(t, []*host{a, b})
+	})
+}
+
+func TestPairTakeoverIsVoidAfterAContact(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, a, b := formPair(t, pair.Confirm)
+		if err := b.node.Pair().TakeOver(b.node.Pair().Status().Contact, "none"); !errors.Is(err, errPeerAnswers) {
+			t.Errorf("a takeover beside a leader that is heard: %v", err)
+		}
+		a.mustHalt()
+		time.Sleep(2 * half)
+		before := b.node.Pair().Status().Contact
+		a.start()
+		await(t, "the hosts meet", func() bool { return a.node.Pair().Status().Active })
+		w.isolate(a.cfg.Address.String(), true)
+		time.Sleep(2 * half)
+		if err := b.node.Pair().TakeOver(before, "outdated"); !errors.Is(err, errPeerAnswers) {
+			t.Errorf("a takeover on a ground from before the meeting: %v", err)
+		}
+		haltAll(t, []*host{a, b})
+	})
+}
+
+func TestPairHolderLeavesItsVoteWhenItStopsWithoutASuccessor(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, a, b := formPair(t, pair.Confirm)
+		b.node.SetCondition(Condition{Fitness: lease.Unable, Reason: "paused"})
+		time.Sleep(half)
+		a.shutDown()
+		b.node.SetCondition(Condition{Fitness: lease.Ready})
+		await(t, "the other host holds without a takeover", b.holds)
+		b.mustHalt()
+	})
+}
+
+func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, a, b := formPair(t, pair.Available)
+		w.isolate(a.cfg.Address.String(), true)
+		a.node.SetTenure(cluster.Tenure{Held: true, Term: a.node.Lease().Term})
+		b.takeOver()
+		b.node.SetTenure(cluster.Tenure{Held: true, Term: b.node.Lease().Term})
+		began := time.Now()
+		a.freeze()
+		stays(t, "both hold", func() bool { return a.holds() && b.holds() })
+		w.isolate(a.cfg.Address.String(), false)
+		met := time.Now()
+		await(t, "the old holder yields", func() bool { return !a.holds() })
+		both := time.Since(began)
+		if took := time.Since(met); took > 2*half {
+			t.Errorf("two hosts held for %s after they could meet", took)
+		}
+		if err := errors.Join(<-a.done, a.node.Close()); !errors.Is(err, ErrDiverged) {
+			t.Fatalf("the old holder ended with %v", err)
+		}
+		a.start()
+		stays(t, "the winner holds", b.holds)
+		awaitMeeting(t, b, a)
+		s := a.node.Status()
+		if c := s.History.Last(); s.Frozen != nil || c.Undone != "freeze" || (c.Overlap-both).Abs() > 10*time.Millisecond || strings.Count(c.Reason, "vm1 also held") != 1 {
+			t.Errorf("both held for %s; the freeze is %v, and the history has %+v", both, s.Frozen, c)
+		}
+		haltAll(t, []*host{a, b})
+	})
+}
+
+func TestPairVoteStartsNoLeaseLongAfterAMeetingInTheModeAvailable(t *testing.T) {
+	for mode, resumes := range map[pair.Mode]bool{pair.Available: false, pair.Confirm: true} {
+		bubble(t, func(t *testing.T) {
+			_, a, b := formPair(t, mode)
+			b.mustHalt()
+			a.node.SetCondition(Condition{Fitness: lease.Unable, Reason: "paused"})
+			time.Sleep(4 * half)
+			a.node.SetCondition(Condition{Fitness: lease.Ready})
+			time.Sleep(4 * half)
+			if s := a.node.Pair().Status(); a.holds() != resumes || s.Wants == resumes {
+				t.Errorf("in the mode %s the host holds: %t, and its status is %+v", mode, a.holds(), s)
+			}
+			if !resumes {
+				a.takeOver()
+			}
+			a.mustHalt()
+		})
+	}
+}
+
+func TestPairChangesItsModeAndGrowsWithoutAnOutage(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, a, b := formPair(t, pair.Confirm)
+		c := newHost(t, w, 3, half)
+		c.start()
+		done := make(chan error, 1)
+		go func() {
+			err := b.node.Witness.Add(t.Context(), pair.Available.URL())
+			if mode := b.node.Pair().Status().Mode; err == nil && mode != pair.Available {
+				err = errors.New("the mode is " + string(mode))
+			}
+			_, joinErr := c.join(a)
+			done <- errors.Join(err, joinErr)
+		}()
+		for len(done) == 0 {
+			stays(t, "the holder holds", a.holds)
+		}
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		if s := a.node.Status(); len(s.Members) != 3 || len(a.node.view.Voters()) != 3 || a.node.Pair().Status().Mode != "" {
+			t.Errorf("the members are %+v", s.Members)
+		}
+		if err := a.node.Witness.Add(t.Context(), pair.Confirm.URL()); err == nil || !strings.Contains(err.Error(), "a pair is two hosts") {
+			t.Errorf("three hosts become a pair: %v", err)
+		}
+		a.mustHalt()
+		await(t, "another host holds", func() bool { return b.holds() || c.holds() })
+		haltAll(t, []*host{b, c})
+	})
+}
+
+func TestPairReplacesALostHost(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, a, b := formPair(t, pair.Confirm)
+		a.mustHalt()
+		b.takeOver()
+		if err := b.node.Witness.Remove(t.Context()); err == nil {
+			t.Error("the pair has ended without one of its hosts")
+		}
+		fresh := newHost(t, w, 1, half)
+		fresh.start()
+		if _, err := fresh.join(b); err != nil {
+			t.Fatal(err)
+		}
+		awaitMeeting(t, b, fresh)
+		b.handOverTo(fresh)
+		awaitMeeting(t, fresh, b)
+		b.mustHalt()
+		stays(t, "the new host holds alone", fresh.holds)
+		fresh.mustHalt()
+	})
+}

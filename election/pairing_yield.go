@@ -1,0 +1,154 @@
+package election
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+)
+
+// The loser of a takeover gives up its votes and what it has committed alone, and tells the history (Rule "yield").
+
+//nolint:gochecknoglobals // never changed
+var apiSplit = command[cluster.Split]{path: "/split", scope: perGroup, leader: true, timeout: retryTimeout}
+
+// groupsOpenTime is how long after the start a yield waits for the named groups, whose logs it examines. Rule
+// "one history" covers the others.
+const groupsOpenTime = 2 * time.Second
+
+// yield adopts the winner's ledger, and discards this host's logs if one has diverged. The caller must hold p.writing.
+func (p *pairing) yield(winner pairReport) error {
+	p.Suspend()
+	for _, g := range p.host.logs() {
+		g.casting.cut()
+	}
+	if p.awaitsGroups() {
+		return nil
+	}
+	s := p.state.Load()
+	next := storedPair{s.Ledger.Merge(winner.Ledger), make(map[string]cluster.Split), s.Discard}
+	maps.Copy(next.Splits, s.Splits)
+	for _, g := range p.host.logs() {
+		theirs := winner.Tenures[g.group.ID]
+		split := cluster.Split{Host: g.name, Term: theirs.Term, Overlap: theirs.overlap(g.casting.tenures.lastTenure())}
+		if after, differs := s.Ledger.Diverged(winner.Ledger, g.group.ID, g.position()); differs {
+			split.Undone, next.Discard = g.commandsAfter(after), true
+		}
+		if split.Overlap > 0 || len(split.Undone) > 0 {
+			next.Splits[g.group.ID] = split
+		}
+	}
+	if next.Discard {
+		p.host.marks.noteYielded()
+	}
+	return p.store(next, func(*pairState) {})
+}
+
+// awaitsGroups reports whether a group in this host's file has a log that is about to be opened.
+func (p *pairing) awaitsGroups() bool {
+	return p.host.cluster.now().Sub(p.started) < groupsOpenTime && slices.ContainsFunc(p.host.identity.get().Begun, func(g cluster.Group) bool {
+		return !p.host.groups.isOpen(g) && slices.Contains(p.host.reportedGroups(), g.Name)
+	})
+}
+
+// commandsAfter names the operator's commands in the log after an index.
+func (m *raftGroup) commandsAfter(index uint64) (names []string) {
+	first, _ := m.data.FirstIndex() // Raft itself reports log errors
+	for i := max(first, index+1); i <= m.view.LastIndex(); i++ {
+		var entry raft.Log
+		var c cluster.Command
+		if m.data.GetLog(i, &entry) != nil || entry.Type != raft.LogCommand || json.Unmarshal(entry.Data, &c) != nil {
+			continue
+		}
+		if name := commandName(c); name != "" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// commandName returns the command of vipd that makes an entry, or "" if vipd makes it by itself.
+func commandName(c cluster.Command) string {
+	switch halt := c.Claim != nil && c.Claim.ID == haltID; {
+	case c.Freeze != nil:
+		return "freeze"
+	case c.Thaw:
+		return "thaw"
+	case halt && haltIn(*c.Claim) != nil:
+		return "service stop"
+	case halt:
+		return "service start"
+	case c.Appoint != nil && *c.Appoint != (cluster.Appointment{}):
+		return "transfer --at"
+	case c.Token != nil:
+		return "token create"
+	case c.Revoke != "":
+		return "token revoke"
+	}
+	return ""
+}
+
+// pastTenure is a host's last tenure in a group. Hosts exchange durations, since their clocks differ.
+type pastTenure struct {
+	Term  uint64        `json:"term"`
+	Began time.Duration `json:"began"` // how long ago, like Ended
+	Ended time.Duration `json:"ended"` // 0 while it lasts
+}
+
+func (t pastTenure) overlap(o pastTenure) time.Duration {
+	return max(0, min(t.Began, o.Began)-max(t.Ended, o.Ended))
+}
+
+// lastTenure returns the zero value if this process has never held.
+func (w *downtimeTracker) lastTenure() pastTenure {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.tenures) == 0 {
+		return pastTenure{}
+	}
+	now, last := w.now(), *w.last()
+	if expired := w.protocol.LastLoss().Ended; last.ended == 0 && expired > last.began { // the agent may be stalled
+		last.ended = expired
+	}
+	t := pastTenure{Term: last.term, Began: now.Sub(last.began)}
+	if last.ended != 0 {
+		t.Ended = now.Sub(last.ended)
+	}
+	return t
+}
+
+// reportSplit passes what this host has lost in a group to its leader.
+func (c *casting) reportSplit(ctx context.Context) {
+	p := c.pairing
+	split, due := p.state.Load().Splits[c.group.ID]
+	if !due || c.leader() == "" || c.local.restore().discards() || apiSplit.callLeader(ctx, c.peers, split) != nil {
+		return
+	}
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	next := p.state.Load().storedPair
+	next.Splits = maps.Clone(next.Splits)
+	delete(next.Splits, c.group.ID)
+	_ = p.store(next, func(*pairState) {}) // the history takes it only once
+}
+
+// recordSplit runs on the leader.
+func (h *Holders) recordSplit(ctx context.Context, s cluster.Split) error {
+	if h.machine.State().History.Last().Term < s.Term {
+		return errors.New("the holder of that term is not in the history yet")
+	}
+	if err := h.replicator.commit(ctx, cluster.Command{Split: &s}); err != nil {
+		return err
+	}
+	h.log.Warn("the hosts have met again after a takeover", zap.String("member", s.Host), zap.Duration("two_holders_for", s.Overlap),
+		zap.String("undone", strings.Join(s.Undone, ", ")))
+	return nil
+}

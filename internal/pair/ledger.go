@@ -1,0 +1,176 @@
+package pair
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Ledger says which host keeps the casting vote of each group. It is stored and sent as JSON. Its maps are by the ID of
+// the group, and are replaced, never modified.
+type Ledger struct {
+	Voter    string          `json:"voter"` // the member ID of the casting vote
+	Hosts    [2]string       `json:"hosts"` // member IDs, sorted
+	Takeover Takeover        `json:"takeover,omitzero"`
+	Votes    map[string]Vote `json:"votes,omitempty"`
+	// Forks is set on a host whose takeover the peer has not adopted yet.
+	Forks map[string]Fork `json:"forks,omitempty"`
+}
+
+// Takeover is the last time that a host took all votes. The zero value means never.
+type Takeover struct {
+	Term uint64 `json:"term"`
+	By   string `json:"by"`
+}
+
+// Vote is the state of one casting vote since the last takeover.
+type Vote struct {
+	Moves  uint64   `json:"moves"`
+	Keeper string   `json:"keeper"`
+	Term   uint64   `json:"term"`         // it does not count in an earlier one
+	Log    Position `json:"log,omitzero"` // nor with an older log
+}
+
+// Fork is where a group's log stood at a takeover.
+type Fork struct {
+	Log  Position `json:"log"`
+	Term uint64   `json:"term"` // the host that took over has led from this term on
+}
+
+// Position is the last entry of a log.
+type Position struct {
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
+}
+
+// After reports whether a log is more up to date than another (Raft, §5.4.1).
+func (p Position) After(q Position) bool {
+	return cmp.Or(cmp.Compare(p.Term, q.Term), cmp.Compare(p.Index, q.Index)) > 0
+}
+
+// New returns the first ledger for the voters of a cluster, and whether they are a pair.
+func New[ID ~string](voters []ID) (l Ledger, ok bool) {
+	var hosts []string
+	for _, id := range voters {
+		if IsVoter(id) {
+			l.Voter = string(id)
+		} else {
+			hosts = append(hosts, string(id))
+		}
+	}
+	if len(voters) != 3 || len(hosts) != 2 {
+		return Ledger{}, false
+	}
+	slices.Sort(hosts)
+	l.Hosts = [2]string(hosts)
+	return l, true
+}
+
+// SamePair reports whether two ledgers are about the same hosts and the same casting vote.
+func (l Ledger) SamePair(o Ledger) bool {
+	return l.Voter != "" && l.Voter == o.Voter && l.Hosts == o.Hosts
+}
+
+// Agrees reports whether two hosts have nothing to tell each other.
+func (l Ledger) Agrees(o Ledger) bool {
+	return l.SamePair(o) && l.Takeover == o.Takeover && maps.Equal(l.Votes, o.Votes)
+}
+
+// Other returns the host that is not id.
+func (l Ledger) Other(id string) string {
+	if l.Hosts[0] == id {
+		return l.Hosts[1]
+	}
+	return l.Hosts[0]
+}
+
+// Vote returns a group's vote. One that has never moved is with the host that took over last, or else with the lower ID.
+func (l Ledger) Vote(group string) Vote {
+	if v, ok := l.Votes[group]; ok {
+		return v
+	}
+	return Vote{Keeper: cmp.Or(l.Takeover.By, l.Hosts[0]), Term: l.Takeover.Term}
+}
+
+// Give moves a group's vote away from its keeper, which is in that term and has that log (Rule "give").
+func (l Ledger) Give(group string, term uint64, log Position) Ledger {
+	v := l.Vote(group)
+	if v.Log.After(log) { // the keeper has never been able to use it
+		log = v.Log
+	}
+	l.Votes = with(l.Votes, group, Vote{Moves: v.Moves + 1, Keeper: l.Other(v.Keeper), Term: max(term, v.Term), Log: log})
+	return l
+}
+
+// Log is the state of a group on this host.
+type Log struct {
+	Last    Position
+	Term    uint64
+	Leading bool
+}
+
+// missedTerms is more elections than a peer can have won alone in less than as many seconds.
+const missedTerms = 16
+
+// TakeOver gives all votes to a host with those logs (Rule "take over"). A group that it leads keeps its term, and so
+// its lease. The time of day puts the others above the terms that the peer has reached alone, and orders takeovers
+// that know nothing of each other; safety does not depend on it.
+func (l Ledger) TakeOver(by string, logs map[string]Log, now time.Time) Ledger {
+	term := l.Takeover.Term
+	for _, log := range logs {
+		term = max(term, log.Term)
+	}
+	l.Takeover, l.Votes = Takeover{Term: max(term+missedTerms, uint64(max(now.Unix(), 0))), By: by}, nil
+	for group, log := range logs {
+		if log.Leading {
+			l.Votes = with(l.Votes, group, Vote{Keeper: by, Term: log.Term})
+		}
+		if _, earlier := l.Forks[group]; !earlier {
+			l.Forks = with(l.Forks, group, Fork{Log: log.Last, Term: l.Vote(group).Term})
+		}
+	}
+	return l
+}
+
+// LosesTo reports whether the peer's takeover replaces the one in this ledger (Rule "yield"). The order is total and
+// a ledger only moves up in it, so the two hosts never both yield.
+func (l Ledger) LosesTo(peer Ledger) bool {
+	return cmp.Or(cmp.Compare(peer.Takeover.Term, l.Takeover.Term), cmp.Compare(l.Takeover.By, peer.Takeover.By)) > 0
+}
+
+// Merge returns this ledger with what the peer's adds to it.
+func (l Ledger) Merge(peer Ledger) Ledger {
+	switch {
+	case l.LosesTo(peer):
+		l.Takeover, l.Votes, l.Forks = peer.Takeover, peer.Votes, nil
+	case l.Takeover == peer.Takeover:
+		l.Forks = nil
+		for group, v := range peer.Votes {
+			if v.Moves > l.Vote(group).Moves {
+				l.Votes = with(l.Votes, group, v)
+			}
+		}
+	}
+	return l
+}
+
+// Diverged reports whether this host's log of a group has entries that the winner lacked at its takeover, and after
+// which index they begin. Without such entries the winner could have had this host's vote.
+func (l Ledger) Diverged(winner Ledger, group string, last Position) (after uint64, diverged bool) {
+	fork, known := winner.Forks[group]
+	if own, tookOver := l.Forks[group]; tookOver {
+		if !known || fork.Log.After(own.Log) {
+			return own.Log.Index, last.After(own.Log)
+		}
+		return fork.Log.Index, last.After(fork.Log)
+	}
+	return fork.Log.Index, known && last.After(fork.Log) && last.Term < fork.Term // later terms are the winner's own
+}
+
+func with[Value Vote | Fork](m map[string]Value, key string, v Value) map[string]Value {
+	next := make(map[string]Value, len(m)+1)
+	maps.Copy(next, m)
+	next[key] = v
+	return next
+}
