@@ -11,7 +11,7 @@ import (
 // diagnoseHolding returns the problems that the agent and the election know of.
 func (g *group) diagnoseHolding(s cluster.Status) (all []diag.Diagnostic) {
 	state, name := g.agent.State(), g.cfg.settings().Node.Name
-	if g.node.Restored() {
+	if g.node.Restored() && !g.node.Pair().Status().Yielded {
 		all = append(all, diag.Restored(name))
 	}
 	if state.Search.Alone && state.Addresses.Complete {

@@ -73,6 +73,7 @@ func (h *host) listFeatures() feature.List {
 			{Name: "groups", Diagnose: feature.Local(h.failures.diagnostics)},
 			{Name: "disputes", Diagnose: feature.Local(h.diagnoseDisputes)},
 			{Name: "witness", Run: h.witness.Run, Diagnose: feature.Local(h.witness.Diagnostics)},
+			h.takeover.Feature(),
 		},
 		h.reloader.Features(),
 		feature.List{

@@ -26,6 +26,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/relay"
 	"github.com/vipd/vipd/daemon/internal/reload"
 	"github.com/vipd/vipd/daemon/internal/service"
+	"github.com/vipd/vipd/daemon/internal/takeover"
 	"github.com/vipd/vipd/daemon/internal/tickle"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
@@ -158,6 +159,13 @@ func (g *group) releaseKernel(member bool) error {
 	g.cfg.Log.Info("the gate blocks the VIPs on this host while vipd is stopped",
 		zap.String("hint", `to use them here without vipd: "Uninstalling" in docs/install.md`))
 	return g.cfg.Kernel.Close()
+}
+
+func (g *group) forTakeover() *takeover.Group {
+	return &takeover.Group{
+		Active: g.vips.Active, Holds: func() bool { return g.node.Lease().Held }, Led: func() bool { return g.node.Outline().Leader.ID != "" },
+		Owners: g.cfg.Platform.OwnersOf, Stations: g.cfg.Platform.Stations, Fence: g.service.FencePeer, IsOff: g.service.PeerIsOff,
+	}
 }
 
 // elect runs the group's election.

@@ -24,6 +24,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/reload"
 	"github.com/vipd/vipd/daemon/internal/service"
 	"github.com/vipd/vipd/daemon/internal/spreader"
+	"github.com/vipd/vipd/daemon/internal/takeover"
 	"github.com/vipd/vipd/daemon/internal/witness"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
@@ -56,6 +57,7 @@ type host struct {
 	queues     pace.Host
 	duplicates netcheck.Duplicates
 	witness    *witness.Keeper
+	takeover   *takeover.Host
 	verifier   *failover.Verifier
 	services   *service.Host
 	reloader   *reload.Host
@@ -101,6 +103,9 @@ func openHost(cfg Config) (*Session, error) {
 func (h *host) connect() {
 	cfg := &h.cfg
 	h.witness = &witness.Keeper{Node: h.node, Settings: cfg.settings, TryStore: cfg.TryStore, Log: cfg.Log}
+	h.takeover = &takeover.Host{
+		Votes: h.node.Pair(), Detect: h.node.Detect, File: cfg.settings, Groups: partsOf(h, (*group).forTakeover), Gateway: cfg.Gateway, Log: cfg.Log,
+	}
 	h.verifier = &failover.Verifier{
 		Cluster: h.node, File: cfg.settings, Groups: partsOf(h, func(g *group) *failover.Group { return g.readiness }),
 		Dial: cfg.Dial, DialService: cfg.Platform.DialService,
@@ -116,7 +121,7 @@ func (h *host) connect() {
 		Reloader: h.reloader, Restarter: h, Cluster: h.node, File: cfg.settings, Groups: partsOf(h, func(g *group) *api.Group { return g.api }),
 		Active: h.activeGroups, Shared: func() feature.List { return h.features }, Witnesses: h.witness, IsVIP: h.verifier.IsVIP,
 		Version: cfg.Version, Started: cfg.Started, Level: cfg.Level, Log: cfg.Log,
-		CheckNoOtherOwner: h.checkNoOtherOwner, Vouch: h.vouch, CheckClean: h.services.CheckClean,
+		CheckNoOtherOwner: h.checkNoOtherOwner, Vouch: h.vouch, CheckClean: h.services.CheckClean, TakeOver: h.takeover.Confirm,
 	}
 }
 

@@ -28,6 +28,7 @@ import (
 	"github.com/vipd/vipd/internal/watchdog"
 	"github.com/vipd/vipd/ping"
 	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/vip"
 )
 
 // Run runs vipd until ctx is done. Before it returns, the service is stopped,
@@ -42,6 +43,7 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	base := Config{
 		Version: version, Started: time.Now(), Log: log, Level: level, JSON: json, Machine: machine, Boot: bootID(), Now: kernel.Boottime, Alarm: beat.KernelAlarm, LostSize: ping.LostSize,
 		Dial: link.DialFrom(cfg.Node.Address.Addr()), Wire: trust.TLS{Now: time.Now},
+		Gateway: func(context.Context) error { return vip.ProbeGateway() },
 	}
 	whole := base
 	ctx, whole.Terminate = context.WithCancel(ctx)

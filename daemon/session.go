@@ -97,6 +97,9 @@ type Config struct {
 	// Owners returns the other machines that answer for addresses which no Kernel has yet. If Owners is
 	// nil, the daemon asks the network, see [vip.Binder.Owners].
 	Owners func(vip.Config) ([]vip.Owner, error)
+	// Gateway probes once for this host's default gateway, and returns an error if there is one that does not answer.
+	// If Gateway is nil, the host has none.
+	Gateway func(context.Context) error
 	// Shortages returns warnings about resources that are running out. It must not block, and may be nil.
 	Shortages func() []string
 	resources func() []diag.Diagnostic // the same with codes

@@ -44,6 +44,8 @@ type Host struct {
 	CheckNoOtherOwner func() error                // fails if another machine answers for a VIP
 	Vouch             func()                      // spares the first leases that check
 	CheckClean        func(context.Context) error // fails if this host must not leave
+
+	TakeOver func(ctx context.Context, member string) error // in a pair, on the word that a member is off
 }
 
 // Reloader changes the configuration.

@@ -109,5 +109,8 @@ func (g *Group) UnmanageService(ctx context.Context) error {
 
 // ConfirmStopped implements [control.StopConfirmer].
 func (g *Group) ConfirmStopped(ctx context.Context, t control.Target) error {
+	if err := g.Host.TakeOver(ctx, t.Node); err != nil {
+		return convert.WithExitCode(err)
+	}
 	return convert.WithExitCode(g.Service.ConfirmStopped(ctx, t.Node))
 }

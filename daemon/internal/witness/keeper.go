@@ -11,11 +11,13 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/store"
 )
@@ -39,8 +41,15 @@ func (w *Keeper) Add(ctx context.Context, at string) error {
 	return w.Node.Witness.Add(ctx, at)
 }
 
-// Try tests from this host whether a store can keep a witness.
+// Try tests from this host whether a store can keep a witness, or whether its file allows the mode of a pair.
 func (w *Keeper) Try(ctx context.Context, at string) error {
+	if pair.IsURL(at) {
+		mode, err := pair.ParseURL(at)
+		if err != nil {
+			return err
+		}
+		return conf.CheckPair(mode, w.Settings())
+	}
 	if w.TryStore != nil {
 		return w.TryStore(ctx, at)
 	}

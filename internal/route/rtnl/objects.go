@@ -127,6 +127,7 @@ type Route struct {
 	To              netip.Prefix
 	Gateway, Source netip.Addr
 	Table, Metric   uint32
+	Link            uint32 // the index of the interface
 }
 
 // RouteFilter selects routes. Zero matches all, except for Family.
@@ -158,7 +159,7 @@ func EachRoute(f RouteFilter, take func(Route) bool) error {
 		}
 		return take(Route{
 			netip.PrefixFrom(to, int(header[1])), address(unix.RTA_GATEWAY), address(unix.RTA_PREFSRC),
-			number(Attribute(data, unix.RTA_TABLE)), number(Attribute(data, unix.RTA_PRIORITY)),
+			number(Attribute(data, unix.RTA_TABLE)), number(Attribute(data, unix.RTA_PRIORITY)), number(Attribute(data, unix.RTA_OIF)),
 		})
 	})
 	if errors.Is(err, unix.ENOENT) { // the table has never had a route

@@ -23,9 +23,10 @@ var leaves = []string{"election", "vip", "health", "hooks", "control", "trust", 
 
 // daemonLayers lists the packages in daemon/internal that use one another, the lowest layer first.
 var daemonLayers = [][]string{
-	{"conf", "feature", "permit", "ports", "witness"},
+	{"conf"},
+	{"feature", "permit", "ports", "witness"},
 	{"convert", "netcheck", "relay"},
-	{"drill", "failover", "kernel", "lbprobe", "service", "tickle"},
+	{"drill", "failover", "kernel", "lbprobe", "service", "takeover", "tickle"},
 	{"preflight"},
 	{"placement"},
 	{"api", "cloudclaim", "reload"},

@@ -1,0 +1,213 @@
+// Package takeover finds the ground on which one host of a pair takes the votes of the other; see package pair.
+package takeover
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/feature"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/vip"
+)
+
+// Group is what a takeover needs of a group.
+type Group struct {
+	Active   func() *config.Config
+	Holds    func() bool // this host has the lease
+	Led      func() bool // the group has a leader
+	Owners   func([]vip.Address) ([]vip.Owner, error)
+	Stations func() ([]vip.Station, error)
+	Fence    func(context.Context, pair.Host) error
+	IsOff    func(context.Context, pair.Host) (bool, error)
+}
+
+// Host watches the peer. All exported fields but Gateway are required.
+type Host struct {
+	Votes   pair.Votes
+	Detect  func() time.Duration
+	File    func() *config.Config
+	Groups  func() []*Group
+	Gateway func(context.Context) error // see daemon.Config
+	Log     *zap.Logger
+
+	waits   atomic.Pointer[diag.Diagnostic] // what a takeover waits for; nil if none is due
+	doubts  atomic.Pointer[[]diag.Diagnostic]
+	search  search    // only [Host.run] uses it, like the next two
+	audited time.Time // see [Host.audit]
+	misses  int       // of the gateway, in a row
+}
+
+// search is the state of one silence of the peer.
+type search struct {
+	quiet    int       // probes in a row that nobody has answered
+	outlived bool      // a VIP was answered for when a dead peer's gate would have closed
+	due      time.Time // since when the VIPs are free; zero if they are not
+}
+
+// Feature returns the feature of the host.
+func (h *Host) Feature() feature.Feature {
+	return feature.Feature{Name: "takeover", Run: h.run, Diagnose: feature.Local(h.diagnose)}
+}
+
+func (h *Host) diagnose() (all []diag.Diagnostic) {
+	silent, isPair := h.Votes.Silence()
+	if d := h.waits.Load(); d != nil && isPair && silent >= h.Detect() {
+		all = append(all, *d)
+	}
+	if doubts := h.doubts.Load(); doubts != nil && isPair {
+		all = append(all, *doubts...)
+	}
+	return all
+}
+
+func (h *Host) run(ctx context.Context) error {
+	for {
+		select {
+		case <-time.After(h.step(ctx)):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// step does what is due, and returns the delay until the next one. The probes begin early enough to end at detect.
+func (h *Host) step(ctx context.Context) time.Duration {
+	detect := h.Detect()
+	silent, isPair := h.Votes.Silence()
+	if suspect := max(detect-vip.Questions*probeTime, detect*2/5); !isPair || silent < suspect {
+		h.search, h.misses = search{}, 0
+		h.waits.Store(nil)
+		if !isPair {
+			h.audited = time.Time{}
+			return coalesce.Wait(time.Second)
+		}
+		began := time.Now()
+		h.audit(ctx)
+		return min(suspect-silent, time.Second) - time.Since(began)
+	}
+	s := h.Votes.Status()
+	if s.Mode == pair.Available && s.Active {
+		h.watchGateway(ctx)
+	}
+	if !s.Wants || s.Restarts {
+		h.search = search{}
+		h.waits.Store(nil)
+		return min(detect/4, time.Second)
+	}
+	if pause, free := h.awaitVIPs(ctx, s); !free {
+		return pause
+	}
+	return h.takeOver(ctx)
+}
+
+// awaitVIPs probes once, and reports whether the peer has given up the VIPs. One that has been seen to outlive its
+// silence must stay quiet for longer, or a few lost packets would do.
+func (h *Host) awaitVIPs(ctx context.Context, s pair.Status) (pause time.Duration, free bool) {
+	if len(h.probe(ctx)) > 0 {
+		h.search = search{outlived: h.search.outlived || s.Silent > h.Detect()}
+		if !h.search.outlived {
+			return 0, false
+		}
+		h.waits.Store(new(diag.PeerStillHolds(s.Peer.Name)))
+		return min(h.Detect()/2, time.Second), false
+	}
+	needed := vip.Questions
+	if h.search.outlived {
+		needed = outlivedQuestions
+	}
+	h.search.quiet++
+	return 0, h.search.quiet >= needed
+}
+
+const (
+	outlivedQuestions = 10
+	// retryInterval is the time between two calls of a fence agent.
+	retryInterval = 2 * time.Second
+)
+
+// takeOver seeks the ground of the mode.
+func (h *Host) takeOver(ctx context.Context) (pause time.Duration) {
+	s := h.Votes.Status()
+	if s.Silent < h.Detect() || !s.Wants || s.Restarts {
+		return min(max(h.Detect()-s.Silent, 0), probeTime)
+	}
+	if h.search.due.IsZero() {
+		h.search.due = time.Now()
+	}
+	reason, waits := h.ground(ctx, s)
+	if reason != "" {
+		err := h.Votes.TakeOver(s.Contact, reason)
+		if err == nil {
+			h.search = search{}
+			h.waits.Store(nil)
+			return probeTime
+		}
+		waits = diag.TakeoverFailed(s.Peer.Name, hint.Text(err))
+	}
+	if h.waits.Store(&waits); s.Mode == pair.Available {
+		return probeTime
+	}
+	h.search.quiet = 0 // the pause outdates the probes
+	return retryInterval
+}
+
+// ground returns why this host may take over, or else what it waits for.
+func (h *Host) ground(ctx context.Context, s pair.Status) (reason string, waits diag.Diagnostic) {
+	peer := s.Peer.Name
+	if s.Mode == pair.Confirm {
+		return "", diag.AwaitsConfirmation(peer)
+	}
+	if err := conf.CheckPair(s.Mode, h.File()); err != nil {
+		return "", diag.TakeoverFailed(peer, err.Error())
+	}
+	if s.Mode == pair.Fence {
+		return h.fence(ctx, s)
+	}
+	if err := h.askGateway(ctx, vip.Questions); err != nil {
+		return "", diag.AwaitsGateway(peer, err.Error())
+	}
+	return peer + " was silent, and nobody answered for the VIPs", waits
+}
+
+// fence switches the peer off, unless that could start a race or a loop. Then only a peer that is off will do.
+func (h *Host) fence(ctx context.Context, s pair.Status) (reason string, waits diag.Diagnostic) {
+	peer, groups := s.Peer.Name, h.Groups()
+	i := slices.IndexFunc(groups, func(g *Group) bool { return g.Active().Hooks.Agent != nil })
+	if i < 0 {
+		return "", diag.TakeoverFailed(peer, "no group has a fence agent on this host")
+	}
+	g := groups[i]
+	switch device := g.Active().Hooks.Agent; {
+	case !s.Active:
+		waits = diag.AwaitsPeerAfterStart(peer)
+	case !s.First && device != nil && time.Since(h.search.due) < device.Timeout+h.Detect():
+		waits = diag.AwaitsTurnToFence(peer, device.Timeout)
+	default:
+		if err := h.askGateway(ctx, vip.Questions); err != nil {
+			waits = diag.AwaitsGateway(peer, err.Error())
+			break
+		}
+		if h.waits.Load() == nil {
+			h.waits.Store(new(diag.FencingPeer(peer)))
+		}
+		h.Log.Warn("switching the other host off", zap.String("member", peer))
+		if err := g.Fence(ctx, s.Peer); err != nil {
+			return "", diag.TakeoverFailed(peer, "its fence has failed: "+err.Error())
+		}
+		return peer + " was silent, and was switched off", waits
+	}
+	h.waits.Store(new(waits))
+	if off, _ := g.IsOff(ctx, s.Peer); off { // the readiness reports a device that fails
+		return peer + " was silent, and its fence device reported it as off", waits
+	}
+	return "", waits
+}

@@ -1,0 +1,79 @@
+package diag
+
+import (
+	"fmt"
+	"time"
+)
+
+// The codes of a pair's takeover. Each is about the member that reports it.
+const (
+	PairWaits     Code = "pair_waits"
+	PairBlocked   Code = "pair_blocked"
+	PairUnchecked Code = "pair_unchecked"
+)
+
+var (
+	_ = declare(Entry{Code: PairWaits, Meaning: "the other host of a [pair](two-hosts.md) is silent, and this one has not taken over; the text says what it waits for"})
+	_ = declare(Entry{Code: PairBlocked, Meaning: "this host of a [pair](two-hosts.md) would not take over by itself, because its gateway is silent or its file contradicts the mode"})
+	_ = declare(Entry{Code: PairUnchecked, Meaning: "a [pair](two-hosts.md) in the mode `available` cannot probe for a VIP, so a blocked port gives two holders"})
+)
+
+func confirmHint(peer string) string {
+	return fmt.Sprintf("make sure that %s is off, and then run `vipd confirm-stopped %[1]s` on this host", peer)
+}
+
+func pairWaits(peer, what, hint string) Diagnostic {
+	return Diagnostic{PairWaits, Critical, "", peer + " is silent, and " + what, hint}
+}
+
+// PeerStillHolds says that a silent peer seems to serve.
+func PeerStillHolds(peer string) Diagnostic {
+	return Diagnostic{
+		PairWaits, Warning, "", peer + " is silent, but the VIP is answered for, so this host does not take over",
+		"let the two hosts reach each other on the port of vipd (TCP)",
+	}
+}
+
+// AwaitsConfirmation is for the mode confirm.
+func AwaitsConfirmation(peer string) Diagnostic {
+	return pairWaits(peer, "this host waits for your confirmation before it takes over", confirmHint(peer))
+}
+
+// AwaitsGateway says that this host may be the one that is cut off.
+func AwaitsGateway(peer, why string) Diagnostic {
+	return pairWaits(peer, "this host does not take over while "+why, "repair this host's network; or "+confirmHint(peer))
+}
+
+// AwaitsPeerAfterStart says that a host that has just started switches nobody off.
+func AwaitsPeerAfterStart(peer string) Diagnostic {
+	return pairWaits(peer, "this host has not met it since vipd started, so it waits until that answers or its fence device reports it as off",
+		"start vipd on "+peer+"; or "+confirmHint(peer))
+}
+
+// AwaitsTurnToFence says that the peer may fence first.
+func AwaitsTurnToFence(peer string, timeout time.Duration) Diagnostic {
+	return pairWaits(peer, fmt.Sprintf("may be fencing this host, which so waits %s before it switches %s off", timeout, peer), "wait; or "+confirmHint(peer))
+}
+
+// FencingPeer says that the fence agent is running.
+func FencingPeer(peer string) Diagnostic {
+	return pairWaits(peer, "this host is switching it off", "wait for the fence agent")
+}
+
+// TakeoverFailed says why a ground was not found or not used.
+func TakeoverFailed(peer, why string) Diagnostic {
+	return pairWaits(peer, "this host cannot take over: "+why, "vipd retries; or "+confirmHint(peer))
+}
+
+// CannotTakeOver says what would block a takeover.
+func CannotTakeOver(member, why, hint string) Diagnostic {
+	return Diagnostic{PairBlocked, Warning, member, member + " would not take over by itself: " + why, hint}
+}
+
+// PairWithoutCheck says that the mode available has only the gateway to go by.
+func PairWithoutCheck(member string) Diagnostic {
+	return Diagnostic{
+		PairUnchecked, Warning, member, member + " cannot probe for the VIP, so both hosts hold whenever they reach their gateways and not each other",
+		"to rule that out, add a witness or choose another mode: see `vipd pair --help`",
+	}
+}
