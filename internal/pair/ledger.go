@@ -165,7 +165,7 @@ func (l Ledger) Diverged(winner Ledger, group string, last Position) (after uint
 		}
 		return fork.Log.Index, last.After(fork.Log)
 	}
-	return fork.Log.Index, known && last.After(fork.Log) && last.Term < fork.Term // later terms are the winner's own
+	return fork.Log.Index, last.After(fork.Log) && last.Term < fork.Term // later terms are the winner's own
 }
 
 func with[Value Vote | Fork](m map[string]Value, key string, v Value) map[string]Value {

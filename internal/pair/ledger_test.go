@@ -40,6 +40,13 @@ func TestLedgerKeepsTheLatestMove(t *testing.T) {
 	if !l.Merge(given).Agrees(given) || !back.Merge(given).Agrees(back) || given.Agrees(back) || given.Vote("").Keeper != "a" {
 		t.Error("an older move wins, or another group has moved")
 	}
+	if both := given.Merge(l.Give("db", 1, Position{1, 1})); both.Vote("web").Keeper != "b" || both.Vote("db").Keeper != "b" {
+		t.Errorf("the moves of two groups give %+v", both)
+	}
+	unmoved := l.TakeOver("a", map[string]Log{"": {Term: 2, Leading: true}}, time.Unix(0, 0))
+	if l.TakeOver("a", nil, time.Unix(0, 0)).Agrees(l) || l.Merge(Ledger{Votes: unmoved.Votes}).Votes != nil {
+		t.Error("a takeover makes no difference, or a vote that has not moved does")
+	}
 }
 
 func TestLedgerOrdersTakeovers(t *testing.T) {
@@ -83,6 +90,7 @@ func TestLedgerFindsDivergedLogs(t *testing.T) {
 		"a later term":                   {l, "", Position{4, 8}, 9},
 		"the winner's entries":           {l, "", Position{1000, 12}, 0},
 		"an unknown group":               {l, "web", Position{3, 10}, 0},
+		"its own, of an unknown group":   {l.TakeOver("a", map[string]Log{"web": {Last: Position{3, 5}}}, time.Unix(999, 0)), "web", Position{1000, 7}, 5},
 		"its own takeover":               {at("a", Position{3, 12}, 999), "", Position{1000, 14}, 9},
 		"its own, from a shorter log":    {at("a", Position{3, 5}, 999), "", Position{1000, 7}, 5},
 		"its own, without an election":   {at("a", Position{3, 5}, 999), "", Position{3, 5}, 0},
