@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/election/internal/rejoin"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -248,7 +249,7 @@ func (p *pairing) TakeOver(contact int64, reason string) error {
 		g.protocol.StandAlone(g.raft, g.log)
 	}
 	_, m, _ := n.find(string(p.peer(s.Ledger)))
-	n.log.Warn("this host takes over without "+m.Name, zap.String("reason", reason))
+	event.PairTookOver.Warn(n.log, zap.String("member", m.Name), zap.String("reason", reason))
 	return nil
 }
 

@@ -23,6 +23,7 @@ type facts struct {
 	loss     memberEvent // the previous holder reports that it lost its lease, and why
 	restart  memberEvent // vipd restarted on the previous holder
 	waits    memberEvent // a member waits for the vote of the witness in a store
+	takeover memberEvent // the new holder takes the votes of its pair
 	late     memberEvent // the last start of vipd on a member during the election
 	check    memberEvent // the failed check that caused a switchover
 	stopped  memberEvent // the hook that stopped the service on the previous holder
@@ -67,6 +68,7 @@ func (i Incident) examine() facts {
 	f.loss = first(f.events, time.Time{}, func(s memberEvent) bool { return s.is(c.From, "lease_lost") })
 	f.restart = first(f.events, time.Time{}, func(s memberEvent) bool { return s.is(c.From, "started") })
 	f.waits = last(f.events, f.stages.gained, func(s memberEvent) bool { return s.has(event.WitnessAwaited) })
+	f.takeover = last(f.events, f.stages.gained, func(s memberEvent) bool { return s.by == c.To && s.has(event.PairTookOver) })
 	f.failure = first(f.events, f.stages.gained, func(s memberEvent) bool { return s.by == c.To && s.has(event.HookFailed, "state", "MASTER") })
 	f.started = first(f.events, f.stages.gained, func(s memberEvent) bool { return s.by == c.To && s.has(event.HookFinished, "state", "MASTER") })
 	f.examineUnits(c)

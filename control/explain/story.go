@@ -195,7 +195,9 @@ func (f facts) advice(detect time.Duration) []string {
 	if took, ok := long(s.silent, s.noticed); ok {
 		found = append(found, fmt.Sprintf("Detecting the failure took %s (`detect` is %s). `vipd doctor --watch 10m` shows whether a lower value is safe.", control.Span(took), detect))
 	}
-	if took, ok := long(s.noticed, s.gained); ok && f.late.by != "" {
+	if took, ok := long(s.noticed, s.gained); ok && f.takeover.by != "" {
+		found = append(found, fmt.Sprintf("%s waited %s for the ground that the mode of its pair needs: %s.", f.takeover.by, control.Span(took), f.takeover.Detail("reason")))
+	} else if ok && f.late.by != "" {
 		found = append(found, fmt.Sprintf("The election took %s. It needs a majority, and vipd on %s started only during it.", control.Span(took), f.late.by))
 	} else if ok && f.waits.by != "" {
 		found = append(found, fmt.Sprintf("The election took %s, since %s had to wait for the vote of the witness: %s.", control.Span(took), f.waits.by, f.waits.Detail("reason")))

@@ -88,3 +88,16 @@ func TestAnElectionThatWaitedForTheWitnessSaysSo(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 }
+
+func TestATakeoverInAPairIsNoSlowElection(t *testing.T) {
+	i := Incident{Change: control.Change{From: "vm2", To: "vm1", Term: 8}, Detect: 500}
+	i.Members = []control.Account{notes(
+		`1 raft: heartbeat timeout reached, starting election {}`,
+		`10 this host takes over without the other {"reason": "vm2 was silent, and was switched off"}`,
+		`11 lease gained {"term": 8}`,
+	)}
+	want := []string{"vm1 waited 10 s for the ground that the mode of its pair needs: vm2 was silent, and was switched off."}
+	if d := cmp.Diff(want, i.Story(time.UTC).Advice); d != "" {
+		t.Errorf("(-want +got):\n%s", d)
+	}
+}

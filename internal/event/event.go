@@ -39,6 +39,7 @@ const (
 	StoreUnusable        Type = "store_unusable"
 	StoreUsable          Type = "store_usable"
 	WitnessLost          Type = "witness_lost"
+	PairTookOver         Type = "pair_took_over"
 	WitnessAwaited       Type = "witness_awaited"
 	DiskHangs            Type = "disk_hangs"
 	OperatorCommand      Type = "operator_command"

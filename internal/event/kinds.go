@@ -43,7 +43,7 @@ func Kinds() []Kind {
 		{"witness_changed", "b4d2327620b7455ba7ce99639dd4829f", []Type{
 			WitnessNeeded, WitnessNotNeeded,
 			StoreUnusable, StoreUsable, WitnessLost,
-			WitnessAwaited,
+			WitnessAwaited, PairTookOver,
 		}},
 		{"disk_hangs", "1339d49bd0ca44caaceb44f976dd04ae", []Type{DiskHangs}},
 		{"order", "3aa3056002d543a5a429e6e1c253eba2", []Type{OperatorCommand}},

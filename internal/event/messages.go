@@ -27,6 +27,7 @@ var messages = map[Type]string{ //nolint:gochecknoglobals // a constant table
 	StoreUnusable:        "this host can't use the store of the witness",
 	StoreUsable:          "this host can use the store of the witness again",
 	WitnessLost:          "the witness is lost",
+	PairTookOver:         "this host takes over without the other",
 	WitnessAwaited:       "this host waits for the vote of the witness",
 	DiskHangs:            "a write to the data directory hangs; this host does not hold the VIPs until it completes",
 	OperatorCommand:      "an operator ran a command",
