@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/election/raftlog"
 	"github.com/vipd/vipd/election/witness"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // Recovery turns a stopped member into the only member of a new cluster after a
@@ -29,6 +30,9 @@ type Recovery struct {
 	Others  []cluster.Member // all other members, sorted by name
 	Term    uint64           // term of this host's last log entry
 	Index   uint64           // index of that entry
+
+	// Pair is the mode of a pair, or "". Its casting vote is not among the Others.
+	Pair string
 
 	// Veto, if set, is the last check of [Recovery.Perform] before it changes anything.
 	Veto func() error
@@ -147,6 +151,8 @@ func (r *Recovery) splitMembers(servers []raft.Server, self string) {
 		}
 		own := m.ID == self || m.Address == r.cfg.Address.String()
 		switch {
+		case pair.IsVoter(s.ID):
+			r.Pair = string(pair.ModeOf(s.ID))
 		case !own:
 			r.Others = append(r.Others, m)
 		case s.Suffrage == raft.Voter:

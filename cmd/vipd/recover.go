@@ -34,7 +34,9 @@ and the command to run.
 
 vipd cannot tell failed hosts from partitioned ones. If enough of the others are still
 running, they hold the VIP too, which is split brain. First make sure that they are
-powered off and will never return with their disks, then name each of them.`,
+powered off and will never return with their disks, then name each of them.
+
+The survivor of a pair rarely needs this: see vipd confirm-stopped.`,
 		Example: "  vipd recover\n  vipd recover --without vm1,vm2",
 		Args:    noArguments,
 	}
@@ -139,6 +141,18 @@ func storedStateText(r *election.Recovery, file string) string {
 	lines := terminal.Table(rows, terminal.NameWidth)
 	if len(names) == 0 {
 		return strings.Join(append(lines, "", "It is the only member: there is nothing to recover. Start vipd."), "\n")
+	}
+	if r.Pair != "" && len(names) == 1 {
+		return strings.Join(append(lines,
+			"",
+			"This host is one of a pair, and can go on without a recovery. Make sure that "+names[0]+" is off, start",
+			"vipd here, and run `"+config.Command("vipd confirm-stopped "+names[0], file)+"` if `vipd status` says that it waits.",
+			"",
+			"Recover only if that is refused because this host's log is incomplete. IF "+names[0]+" RUNS AGAIN WITH",
+			"ITS DISK, TWO HOSTS WILL HOLD THE VIP. The command is:",
+			"",
+			"  "+config.Command("vipd recover", file)+" --without "+names[0],
+		), "\n")
 	}
 	return strings.Join(append(lines,
 		"",
