@@ -30,6 +30,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/readiness"
 )
 
 // host owns the groups and everything that they share: the membership, the
@@ -110,7 +111,7 @@ func (h *host) connect() {
 		Cluster: h.node, File: cfg.settings, Groups: partsOf(h, func(g *group) *failover.Group { return g.readiness }),
 		Dial: cfg.Dial, DialService: cfg.Platform.DialService,
 	}
-	h.verifier.Open(cfg.Platform.Probes(cfg.settings()))
+	h.verifier.Open(append(cfg.Platform.Probes(cfg.settings()), readiness.Probe{Run: h.takeover.Obstacles}))
 	h.services = &service.Host{Cluster: h.node, File: cfg.settings, Devices: fence.NewWatcher(), Terminate: cfg.Terminate, NodeOf: h.nodeOf, Fetch: h.verifier.Fetch}
 	h.services.OpenRecord(cfg.Boot, h.inherited.Clean, cfg.Watchdog, cfg.Log)
 	h.reloader = &reload.Host{

@@ -7,7 +7,7 @@ import (
 )
 
 func confirmStoppedCommand(o *options) *cobra.Command {
-	return o.memberCommand(&cobra.Command{
+	c := o.memberCommand(&cobra.Command{
 		Use:     "confirm-stopped [NODE]",
 		GroupID: groupCluster,
 		Short:   "Confirm that the service does not run on a host",
@@ -27,4 +27,6 @@ Run it on any member. It does not affect the holder. This applies to all groups,
 names one.`,
 		Example: "  vipd confirm-stopped vm1",
 	}, (*control.Client).ConfirmStopped, "%[1]s no longer keeps the services from starting%[2]s, once vipd has stopped any other items there")
+	c.PostRun = func(c *cobra.Command, _ []string) { o.sayTakeover(c) }
+	return c
 }

@@ -47,6 +47,7 @@ both can hold the VIP while the network between them is split. See vipd pair.`,
 		&cobra.Group{ID: groupHost, Title: "This host:"},
 	)
 	root.SetHelpCommand(helpCommand())
+	defer o.withPairWaits(root)
 	return group(root,
 		initCommand(o), joinCommand(o), leaveCommand(o), removeCommand(o), tokenCommand(o), rotateCommand(o), witnessCommand(o), pairCommand(o), detectCommand(o),
 		transferCommand(o), spreadCommand(o), drillCommand(o), pauseCommand(o), resumeCommand(o), freezeCommand(o), thawCommand(o), serviceCommand(o), confirmStoppedCommand(o),

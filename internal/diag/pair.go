@@ -1,12 +1,19 @@
 package diag
 
+import (
+	"strings"
+	"time"
+)
+
 // The codes about the state of a pair.
 const (
-	CodePairUnmet Code = "pair_unmet" // the subject is the other host
+	CodePairUnmet  Code = "pair_unmet" // the subject is the other host
+	CodePairUndone Code = "pair_undone"
 )
 
 var _ = declare(
 	Entry{Code: CodePairUnmet, Meaning: "this host has not met the other host of its [pair](two-hosts.md) since it started"},
+	Entry{Code: CodePairUndone, Meaning: "commands were lost in a takeover in a [pair](two-hosts.md#what-happens-in-a-pair); shown for an hour"},
 )
 
 // PairUnmet says that this host has not exchanged the casting votes' state with its peer.
@@ -14,6 +21,15 @@ func PairUnmet(peer string) Diagnostic {
 	return Diagnostic{
 		CodePairUnmet, Warning, peer, "this host has not met " + peer + " since vipd started here, and cannot hold until it has",
 		"if this lasts, open the peer port in both directions; `vipd doctor` tests it",
+	}
+}
+
+// PairUndone names the commands, separated by commas, that the host did not know when it took over.
+func PairUndone(host string, at time.Time, commands string) Diagnostic {
+	return Diagnostic{
+		CodePairUndone, Warning, "",
+		host + " took over at " + at.Format(time.DateTime) + " without these commands, which are undone: vipd " + strings.ReplaceAll(commands, ", ", ", vipd "),
+		"run them again if you still want them; this warning ends after an hour",
 	}
 }
 

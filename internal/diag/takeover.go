@@ -13,7 +13,7 @@ const (
 )
 
 var (
-	_ = declare(Entry{Code: PairWaits, Meaning: "the other host of a [pair](two-hosts.md) is silent, and this one has not taken over; the text says what it waits for"})
+	_ = declare(Entry{Code: PairWaits, Meaning: "the other host of a [pair](two-hosts.md) is silent, and this one has not taken over; the text says what it waits for", Hides: []Code{CodeNoLeader}})
 	_ = declare(Entry{Code: PairBlocked, Meaning: "this host of a [pair](two-hosts.md) would not take over by itself, because its gateway is silent or its file contradicts the mode"})
 	_ = declare(Entry{Code: PairUnchecked, Meaning: "a [pair](two-hosts.md) in the mode `available` cannot probe for a VIP, so a blocked port gives two holders"})
 )

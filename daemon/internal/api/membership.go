@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -108,7 +109,7 @@ func (h *Host) handOverAll(ctx context.Context) error {
 		if st := g.Node.Status(); st.Leading && len(st.Members) > 1 && !g.Settings().Node.Witness {
 			moving.Go(func() error {
 				_, err := g.Agent.Transfer(ctx, election.Move{Reason: h.File().Node.Name + " leaves the cluster", Cause: cluster.ByOperator})
-				if err = g.explainRefusal(ctx, err); errors.Is(err, election.ErrNoSuccessor) {
+				if err = g.explainRefusal(ctx, err); errors.Is(err, election.ErrNoSuccessor) && othersSuffice(st) {
 					err = hint.Add(err, hint.Of(err)+"; to remove this host anyway, stop vipd here, and run `vipd remove "+h.File().Node.Name+"` on another host")
 				}
 				if err != nil && g.Name != "" {
@@ -119,6 +120,12 @@ func (h *Host) handOverAll(ctx context.Context) error {
 		}
 	}
 	return moving.Wait()
+}
+
+// othersSuffice reports whether the other voters are a quorum, and so could remove this host.
+func othersSuffice(s cluster.Status) bool {
+	others := slices.DeleteFunc(slices.Clone(s.Members), func(m cluster.MemberStatus) bool { return !m.Voter || m.ID == s.ID })
+	return len(others) >= s.Needed
 }
 
 // Remove takes a member out of the cluster.

@@ -9,10 +9,42 @@ import (
 	"github.com/vipd/vipd/daemon/internal/failover"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/progress"
 	"github.com/vipd/vipd/internal/wait"
 )
+
+// withSilentPeer corrects the contact with a silent peer. A new leader assumes that all members are up, but after a
+// takeover this host knows better.
+func (g *Group) withSilentPeer(s cluster.Status) cluster.Status {
+	silent, isPair := g.Node.Pair().Silence()
+	if !isPair || silent <= s.Detect {
+		return s
+	}
+	s.Members = slices.Clone(s.Members)
+	for i, m := range s.Members {
+		if m.ID != s.ID && !pair.IsVoter(m.ID) && m.Contact >= 0 {
+			s.Members[i].Contact = max(m.Contact, silent)
+		}
+	}
+	s.Explain(time.Now())
+	return s
+}
+
+// undoneTime is how long the status reports the commands that a takeover has lost.
+const undoneTime = time.Hour
+
+// undone reports the commands that were lost when the hosts of a pair met after a split. That was about the overlap
+// after the change of holder.
+func undone(h cluster.History, now time.Time) (found []diag.Diagnostic) {
+	for _, c := range slices.Backward(h) {
+		if c.Undone != "" && now.Sub(c.Time) < c.Overlap+undoneTime {
+			found = append(found, diag.PairUndone(c.To, c.Time.In(now.Location()), c.Undone))
+		}
+	}
+	return found
+}
 
 // inPair corrects a forecast that has counted the casting vote like a witness.
 func inPair(f agent.Forecast, s cluster.Status) agent.Forecast {

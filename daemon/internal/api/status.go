@@ -76,6 +76,7 @@ func (g *Group) describe(s cluster.Status) control.Status {
 
 // describeNow is describe without the history.
 func (g *Group) describeNow(s cluster.Status) control.Status {
+	s = g.withSilentPeer(s)
 	status := control.Status{
 		Time: time.Now(), Instance: g.Settings().Name, Group: g.Settings().Group, Node: g.nodeStatus(s), Cluster: convert.Cluster(s), Holder: convert.Holder(s),
 		Lease: convert.Lease(s), Trust: control.Trust(g.Node.PKI.Trust()),
@@ -94,7 +95,7 @@ func (g *Group) describeNow(s cluster.Status) control.Status {
 			status.Checks = append(status.Checks, convert.Check(c))
 		}
 	}
-	status.Diagnostics = features.Diagnose(s)
+	status.Diagnostics = append(features.Diagnose(s), undone(s.History, status.Time)...)
 	features.Describe(s, &status)
 	g.redactor().Status(&status)
 	status.Warnings = diag.Lines(status.Diagnostics)

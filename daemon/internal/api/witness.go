@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/progress"
 )
 
 // Witness queries every member's view of the witness concurrently.
@@ -56,6 +57,7 @@ func (h *Host) AddWitness(ctx context.Context, at control.WitnessPlace) error {
 		if mode == h.Cluster.Status().PairMode() {
 			return nil
 		}
+		progress.Set(ctx, "both hosts to confirm the mode")
 	}
 	if now := convert.Witness(h.Cluster.Witness.Status(), time.Now()); now != nil && now.URL == at.URL && now.Voter && !now.Lost {
 		return nil
@@ -67,6 +69,9 @@ func (h *Host) AddWitness(ctx context.Context, at control.WitnessPlace) error {
 func (h *Host) RemoveWitness(ctx context.Context) error {
 	if h.Cluster.Witness.Status().ID == "" && h.Cluster.Status().Cluster != "" {
 		return nil
+	}
+	if pair.IsVoter(h.Cluster.Witness.Status().ID) {
+		progress.Set(ctx, "both hosts to end the pair")
 	}
 	return convert.WithExitCode(h.Cluster.Witness.Remove(ctx))
 }

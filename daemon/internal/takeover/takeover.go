@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -67,6 +68,16 @@ func (h *Host) diagnose() (all []diag.Diagnostic) {
 		all = append(all, *doubts...)
 	}
 	return all
+}
+
+// Obstacles returns what would keep this host from taking over, for its readiness report.
+func (h *Host) Obstacles(context.Context) (found []readiness.Problem) {
+	for _, d := range h.diagnose() {
+		if d.Code == diag.PairBlocked {
+			found = append(found, readiness.Problem{Diagnostic: d, Effect: readiness.NoHold})
+		}
+	}
+	return found
 }
 
 func (h *Host) run(ctx context.Context) error {

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// pairStatus returns the status of a host of a pair, with what it waits for, if anything. ok is false for any other
+// host, and if the daemon does not respond.
+func (o *options) pairStatus(ctx context.Context) (s control.Status, waits *control.Diagnostic, ok bool) {
+	daemon, err := o.client()
+	if err == nil {
+		s, err = daemon.Status(ctx)
+	}
+	if i := slices.IndexFunc(s.Diagnostics, func(d control.Diagnostic) bool { return d.Code == diag.PairWaits }); i >= 0 {
+		waits = &s.Diagnostics[i]
+	}
+	return s, waits, err == nil && s.Cluster.Paired()
+}
+
+// withPairWaits makes c and its subcommands say what a host of a pair waits for when they fail for lack of a leader.
+// The usual hint, about elections and recovery, does not apply there.
+func (o *options) withPairWaits(c *cobra.Command) {
+	for _, sub := range c.Commands() {
+		o.withPairWaits(sub)
+	}
+	run := c.RunE
+	if run == nil {
+		return
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		err := run(c, args)
+		if e, ok := errors.AsType[*control.Error](err); ok && e.Code == control.CodeNoLeader {
+			if _, waits, _ := o.pairStatus(c.Context()); waits != nil {
+				e.Message, e.Advice = e.Message+": "+waits.Text, waits.Hint
+			}
+		}
+		return err
+	}
+}
+
+// sayTakeover says after a confirmation whether this host of a pair goes on without the other.
+func (o *options) sayTakeover(c *cobra.Command) {
+	s, waits, ok := o.pairStatus(c.Context())
+	alone := s.Cluster.Quorum.Reachable != nil && *s.Cluster.Quorum.Reachable == 1
+	switch {
+	case !ok:
+	case waits != nil:
+		c.PrintErrf("warning: %s\nhint: %s\n", control.Plain(waits.Text), control.Plain(waits.Hint))
+	case alone:
+		c.PrintErrln("this host now goes on without the other host of the pair")
+	}
+}
