@@ -145,6 +145,7 @@ func (h *Holders) recordSplit(ctx context.Context, s cluster.Split) error {
 	if h.machine.State().History.Last().Term < s.Term {
 		return errors.New("the holder of that term is not in the history yet")
 	}
+	s.Time = time.Now()
 	if err := h.replicator.commit(ctx, cluster.Command{Split: &s}); err != nil {
 		return err
 	}

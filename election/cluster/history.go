@@ -58,6 +58,7 @@ type Change struct {
 	// After a takeover in a pair: how long both hosts held, and the commands on the other host that were lost.
 	Overlap time.Duration `json:"overlap,omitempty"`
 	Undone  string        `json:"undone,omitempty"` // such as "freeze, service stop"
+	Healed  time.Time     `json:"healed,omitzero"`  // when that host reported them
 
 	// To reports when its service is up, which earlier releases do not.
 	Tracked bool `json:"tracked,omitempty"`

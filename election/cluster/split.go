@@ -13,6 +13,7 @@ type Split struct {
 	Term    uint64        `json:"term"` // in which the winner held; 0 for its last
 	Overlap time.Duration `json:"overlap,omitempty"`
 	Undone  []string      `json:"undone,omitempty"`
+	Time    time.Time     `json:"time,omitzero"` // when the leader got the report
 }
 
 // withSplit adds a report to the winner's change of holder, unless that has it. The reason says it too, since earlier
@@ -34,7 +35,7 @@ func (s State) withSplit(split Split) State {
 	}
 	s.History = slices.Clone(s.History)
 	c := &s.History[i]
-	c.Overlap, c.Reason = c.Overlap+split.Overlap, c.Reason+words
+	c.Overlap, c.Reason, c.Healed = c.Overlap+split.Overlap, c.Reason+words, split.Time
 	c.Undone = strings.Join(slices.DeleteFunc(append([]string{c.Undone}, split.Undone...), func(s string) bool { return s == "" }), ", ")
 	return s
 }
