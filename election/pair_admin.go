@@ -22,13 +22,12 @@ func (m *raftGroup) hosts() []raft.ServerID {
 	return slices.DeleteFunc(ids(m.view.Configuration().Servers), lease.IsStored)
 }
 
-// newCastingVote returns the record of a casting vote, if the members can be a pair.
+// newCastingVote returns the record of a casting vote, if the members can be a pair. Beside a single host it gets its
+// vote with the second.
 func (r *roster) newCastingVote(at string) (cluster.Witness, error) {
 	mode, err := pair.ParseURL(at)
 	switch hosts := r.hosts(); {
 	case err != nil:
-	case len(hosts) < 2:
-		err = hint.New("a pair needs two hosts, and the cluster has one", "join the second host first: `vipd token create` prints the command")
 	case len(hosts) > 2 || slices.ContainsFunc(hosts, r.isWitness):
 		err = hint.New("a pair is two hosts that can hold, and no other member", "with a third vote, the cluster fails over without a mode")
 	}

@@ -61,7 +61,7 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 			return err
 		}
 		if mode := pair.ModeOf(id); mode != "" {
-			w.log.Info("the two hosts are a pair", zap.String("mode", string(mode)))
+			w.log.Info("the cluster is a pair", zap.String("mode", string(mode)), zap.Bool("votes", w.isVoter(id)))
 		} else {
 			w.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.isVoter(id)))
 		}
@@ -69,7 +69,7 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 			return hint.New(fmt.Sprintf("the witness was added, but group %s does not have it yet", lagging),
 				"vipd keeps trying; stop no host until `vipd status -g "+lagging+"` lists the witness")
 		}
-		if pair.IsVoter(id) {
+		if pair.IsVoter(id) && len(w.hosts()) > 1 {
 			return w.roster.awaitCastingVotes(ctx)
 		}
 		return nil
