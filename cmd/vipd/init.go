@@ -24,7 +24,7 @@ join command, with a new token.
 It is refused if a cluster with this VIP seems to exist already, because two clusters
 mean split brain. A host that has lost its disk must join, not bootstrap again. Use
 --force only if the old cluster is permanently gone.`,
-		Example: "  vipd init --vip 10.11.12.20 --service nginx\n  vipd init",
+		Example: "  vipd init --vip 10.11.12.20 --service nginx\n  vipd init --vip 10.11.12.20 --service nginx --pair available\n  vipd init",
 		Args:    noArguments,
 	}
 	request := setupFlags(c)
@@ -46,6 +46,9 @@ func (o *options) bootstrap(c *cobra.Command, r setup.Request, f control.Foundin
 		client, err := o.client()
 		if err != nil {
 			return formed, err
+		}
+		if r.Pair != "" {
+			return o.initPair(c.Context(), client, f, r.Pair)
 		}
 		return client.Init(c.Context(), f)
 	}

@@ -3,10 +3,12 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/pair"
@@ -141,16 +143,36 @@ func (m *modeFlag) Set(text string) error {
 	return nil
 }
 
-// checkPairFlag refuses --pair where it cannot be written into a generated file.
-func checkPairFlag(r setup.Request) error {
+// checkPairFlag refuses --pair where it would have no effect, or where the generated file would not allow the mode.
+func checkPairFlag(c *cobra.Command, r setup.Request) error {
 	switch {
 	case r.Pair == "", r.Witness:
 		return nil
 	case r.Store != "":
 		return control.UsageError("keep --witness-url, which is the safer one", "--pair cannot be combined with --witness-url")
-	case !r.SetsUp():
-		return control.UsageError("add the VIP, as in --vip 10.11.12.20; with a file of your own, run `vipd pair "+string(r.Pair)+"` after the join",
-			"--pair sets this host up, which needs a VIP")
+	case r.SetsUp() && r.Pair == pair.Fence:
+		return control.UsageError("write the file yourself, start vipd and omit --vip; or begin with --pair confirm, add fencing, and run `vipd pair fence`",
+			"the mode fence needs fencing.agent, which --vip does not write")
+	case !r.SetsUp() && c.Name() == "join":
+		return control.UsageError("omit it, since the first host chooses the mode; or run `vipd pair "+string(r.Pair)+"` after the join",
+			"--pair has no effect on a join without --vip")
 	}
 	return nil
+}
+
+// initPair bootstraps a cluster on a running daemon, and chooses the mode that it will have with its second host.
+func (o *options) initPair(ctx context.Context, daemon *control.Client, f control.Founding, mode pair.Mode) (control.Formed, error) {
+	if cfg, err := config.Load(o.config); err == nil && o.socket == "" { // the daemon checks only after the bootstrap
+		if err := cfg.CheckPair(string(mode)); err != nil {
+			return control.Formed{}, err
+		}
+	}
+	formed, err := daemon.Init(ctx, f)
+	if err != nil {
+		return formed, err
+	}
+	if err := daemon.AddWitness(ctx, control.WitnessPlace{URL: mode.URL()}); err != nil {
+		return formed, fmt.Errorf("this host is a member, but the mode was not set: %w", err)
+	}
+	return formed, nil
 }

@@ -55,7 +55,7 @@ func setupFlags(c *cobra.Command) *setup.Request {
 				return control.UsageError("add the VIP, as in --vip 10.11.12.20", "--%s sets this host up, which needs a VIP", name)
 			}
 		}
-		if err := checkPairFlag(*r); err != nil {
+		if err := checkPairFlag(c, *r); err != nil {
 			return err
 		}
 		if r.SetsUp() && c.Flags().Changed("socket") {

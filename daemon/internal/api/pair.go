@@ -35,11 +35,10 @@ func (g *Group) withSilentPeer(s cluster.Status) cluster.Status {
 // undoneTime is how long the status reports the commands that a takeover has lost.
 const undoneTime = time.Hour
 
-// undone reports the commands that were lost when the hosts of a pair met after a split. That was about the overlap
-// after the change of holder.
+// undone reports the commands that were lost when the hosts of a pair met after a split.
 func undone(h cluster.History, now time.Time) (found []diag.Diagnostic) {
 	for _, c := range slices.Backward(h) {
-		if c.Undone != "" && now.Sub(c.Time) < c.Overlap+undoneTime {
+		if c.Undone != "" && now.Sub(c.Healed) < undoneTime {
 			found = append(found, diag.PairUndone(c.To, c.Time.In(now.Location()), c.Undone))
 		}
 	}

@@ -127,7 +127,9 @@ func (v view) judge() Verdict {
 		}
 		return Verdict{State: Ready, Successor: m.Name}
 	}
-	if len(passedOver) == 0 {
+	if len(passedOver) == 0 && v.PairMode() != "" && len(voters) < v.Needed {
+		passedOver = append(passedOver, diag.FailoverNoStandby("", "the other host of the pair is not in contact", "bring it back"))
+	} else if len(passedOver) == 0 {
 		passedOver = append(passedOver, diag.FailoverNoStandby("", "no running member but "+v.Leader.Name+" has this group's VIPs", "start or add a standby"))
 	}
 	return Verdict{State: NotReady, Reasons: passedOver}

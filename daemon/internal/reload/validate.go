@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
@@ -22,7 +23,8 @@ func (h *Host) validate(ctx context.Context, next *config.Config, changes []conf
 	if problems := next.Obstacles(changes); len(problems) > 0 {
 		err = &config.Errors{Problems: problems}
 	}
-	err = errors.Join(err, next.CheckPair(string(h.Cluster.Status().PairMode())))
+	vote, _ := h.Cluster.Status().CastingVote()
+	err = errors.Join(err, next.CheckPair(string(pair.ModeOf(vote.ID))))
 	if err = errors.Join(err, h.Fit(ctx, next), h.checkFileStable(next), refuseUnlinkedRename(h.File(), next)); err != nil {
 		return err
 	}

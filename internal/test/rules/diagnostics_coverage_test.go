@@ -68,6 +68,7 @@ var raisedBy = map[string]string{
 	"TestVerdictIsAWarningWhileTheServiceHasFailedOnAllStandbys":              "standbys_failed",
 	"TestSetupIsRefusedWhileAnotherRuns":                                      "setup_busy",
 	"TestPairIsWellOnlyIfBothHostsCanHold":                                    "pair_unmet",
+	"TestUndoneCommandsAreReportedForAnHour":                                  "pair_undone",
 	"TestSetupRefusesAPeerPortInUse":                                          "setup_port_in_use",
 	"TestSetupKeepsAnEditedFile":                                              "setup_file_edited setup_already_member",
 	"TestSetupIsUndoneWhereverItFailsOrIsInterrupted":                         "setup_interrupted setup_start_failed",
