@@ -1,6 +1,6 @@
 /*
  * Spin model of a pair: two hosts and the casting vote of one group. Run model/run to
- * check it. The code is in internal/pair and election/{pairing,casting}.go.
+ * check it. The code is in internal/pair and election/{pairing,casting}*.go.
  *
  * A daemon can be killed between any two steps, and its gate stays open. Any ledger that
  * a host has ever told can arrive at any time, so messages are lost, late and duplicated.
@@ -15,7 +15,7 @@
  *   -DAVAILABLE  the mode available, where a ground proves nothing: hosts that have
  *                exchanged their ledgers have one open gate at most.
  *   -DPROBE      with AVAILABLE: never two open gates, if the probe sees the peer's gate,
- *                one host probes at a time, and the peer's last meeting is too old by then.
+ *                one host probes at a time, and the peer's takeover is too old by then.
  *   -DGROW       the vote is removed, and a third host joins.
  *   -DLOG        terms and entries instead of gates: only a takeover loses a committed
  *                entry, and the hosts never both discard their logs.
@@ -53,7 +53,7 @@ typedef Host {
 	bit giving;
 	byte answer;	/* to its own call, on the way */
 	byte ground;
-	bit recent;	/* its last meeting or takeover still lets the vote start a lease */
+	bit recent;	/* its takeover still lets the vote start a lease */
 	bit follows;	/* it takes the peer for the leader */
 	bit leads;
 	/* on its disk */
@@ -155,15 +155,9 @@ inline merge(k, v) {
 	fi
 }
 
-#ifdef PROBE
-#define CALLS		true
-#else
-#define CALLS		(!me.met)	/* later calls only carry ledgers */
-#endif
-
 inline meet() {
 	me.met = MEETS;
-#ifdef PROBE
+#ifdef WITHOUT_OWN_TAKEOVER	/* a meeting lets the vote start a lease too, although its answer can be old */
 	me.recent = 1
 #endif
 }
@@ -214,14 +208,9 @@ inline give() {
 #if defined(WITHOUT_GROUND)	/* silence is enough */
 #define GROUND		true
 #elif defined(PROBE)
-#define GROUND		(!peer.gate && !peer.recent && peer.ground != FOUND && ANSWER_EXPIRED)
+#define GROUND		(!peer.gate && !peer.recent && peer.ground != FOUND)
 #else
 #define GROUND		CONFIRMED	/* or the device reports "off" */
-#endif
-#ifdef WITHOUT_CALL_TIME	/* a meeting counts from when the answer is read */
-#define ANSWER_EXPIRED	true
-#else
-#define ANSWER_EXPIRED	(!peer.answer)
 #endif
 #ifdef WITHOUT_WHOLE_LOG	/* a host takes over with a log that it has discarded, or has to */
 #define WHOLE		true
@@ -231,7 +220,10 @@ inline give() {
 
 inline takeOver(t) {
 	v = LEDGER(t, i); store(i, v); takeovers++;
-	me.ground = 0; me.giving = 0; me.answer = 0; me.leads = 0; meet();
+	me.ground = 0; me.giving = 0; me.answer = 0; meet();
+#ifdef PROBE
+	me.recent = 1;
+#endif
 #ifdef LOG
 	lastLog[v] = me.log;
 	if
@@ -314,7 +306,7 @@ active [2] proctype host() {
 		if ARRIVE(0, 0) ARRIVE(1, 0) ARRIVE(1, 1) ARRIVE(2, 0) ARRIVE(2, 1) fi;
 		d_step { merge(i, v); v = 0; check() } }
 #ifndef RECKLESS
-	:: d_step { CONNECTED && CALLS ->
+	:: d_step { CONNECTED && !me.met ->	/* later calls only carry ledgers */
 		v = me.ledger; merge(1 - i, v); me.answer = peer.ledger; v = 0; printf("| %c's call is answered\n", NAME); check() }
 	:: d_step { me.up && me.answer ->
 		v = me.answer; me.answer = 0; merge(i, v);
@@ -346,7 +338,7 @@ active [2] proctype host() {
 		printf("| %c holds with the vote\n", NAME); check() }
 	:: d_step { me.gate & ON_PEER -> me.gate = me.gate & ~ON_PEER; printf("| the acknowledgement of %c's peer expires\n", NAME) }
 	:: d_step { me.gate & ~ON_PEER -> me.gate = me.gate & ON_PEER; printf("| %c's other acknowledgements expire\n", NAME) }
-	:: d_step { me.recent -> me.recent = 0; printf("| %c's last meeting becomes too old\n", NAME) }
+	:: d_step { me.recent -> me.recent = 0; printf("| %c's takeover becomes too old\n", NAME) }
 #endif
 
 #ifdef FENCE
