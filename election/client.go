@@ -76,19 +76,24 @@ func (c client) call(ctx context.Context, address string, r route, in, out any) 
 	if err != nil {
 		return err
 	}
+	ctx, cancel := c.callContext(ctx, address, r)
+	defer cancel()
+	// Dial with the RPC's context, because the one from net/http would outlive
+	// it.
+	return post(ctx, address, r, func() (net.Conn, error) { return c.dial(ctx, address) }, in, out)
+}
+
+// post makes one request over the connection that connect returns.
+func post(ctx context.Context, address string, r route, connect func() (net.Conn, error), in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := c.callContext(ctx, address, r)
-	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+r.path, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
-	// Dial with the RPC's context, because the one from net/http would outlive
-	// it.
-	dial := func(_ context.Context, _, address string) (net.Conn, error) { return c.dial(ctx, address) }
+	dial := func(context.Context, string, string) (net.Conn, error) { return connect() }
 	once := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}}
 	response, err := once.Do(request)
 	if err != nil {

@@ -3,6 +3,7 @@ package election
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 
 	"github.com/vipd/vipd/election/cluster"
@@ -60,6 +61,21 @@ type endpoint[Request, Response any] route
 // call calls the member at address ("10.11.12.4" or "10.11.12.4:7600").
 func (e endpoint[Request, Response]) call(ctx context.Context, p *peers, address string, in Request) (Response, error) {
 	return e.callAs(ctx, p.in(e.scope).asMember(), address, in)
+}
+
+// callFresh is like call for a member's address, but builds the request only when the connection is open, which takes
+// seconds after a lost SYN.
+func (e endpoint[Request, Response]) callFresh(ctx context.Context, p *peers, address string, in func() Request) (out Response, err error) {
+	c := p.in(e.scope).asMember()
+	ctx, cancel := c.callContext(ctx, address, route(e))
+	defer cancel()
+	conn, err := c.dial(ctx, address)
+	if err != nil {
+		return out, &unreachable{address, err}
+	}
+	defer conn.Close()
+	err = post(ctx, address, route(e), func() (net.Conn, error) { return conn, nil }, in(), &out)
+	return out, err
 }
 
 // callAs is like call, with credentials other than a member's. For leader-only

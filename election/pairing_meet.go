@@ -89,7 +89,8 @@ func (p *pairing) exchange(ctx context.Context) error {
 	n := p.host.cluster
 	peer, _, _ := n.find(string(p.peer(p.state.Load().Ledger)))
 	sent := n.now()
-	theirs, err := apiPair.call(ctx, p.host.peers, string(peer.Address), pairCall{peer.ID, p.report(peer.ID)})
+	call := func() pairCall { return pairCall{peer.ID, p.report(peer.ID)} } // its tenures count back from now
+	theirs, err := apiPair.callFresh(ctx, p.host.peers, string(peer.Address), call)
 	if errors.Is(err, errLegacyPeer) {
 		p.update(func(s *pairState) { s.heard, s.earlier = n.now(), true })
 	}

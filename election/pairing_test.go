@@ -180,8 +180,11 @@ func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
 		began := time.Now()
 		a.freeze()
 		stays(t, "both hold", func() bool { return a.holds() && b.holds() })
+		met := time.Now().Add(2 * half) // the first calls to arrive are old, as after a lost SYN
+		w.mu.Lock()
+		w.stallEnds = met
+		w.mu.Unlock()
 		w.isolate(a.cfg.Address.String(), false)
-		met := time.Now()
 		await(t, "the old holder yields", func() bool { return !a.holds() })
 		both := time.Since(began)
 		if took := time.Since(met); took > 2*half {
