@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -44,6 +46,9 @@ func (n *Node) TryStore(ctx context.Context, at string) error {
 			err := n.tryStoreOn(ctx, s, at)
 			_, m, _ := n.find(string(s.ID))
 			if err != nil && pair.IsURL(at) {
+				if strings.Contains(err.Error(), "is not the URL of a store") { // the words of all earlier releases
+					return hint.New(m.Name+" runs a release of vipd that has no pairs", "upgrade vipd there, and repeat the command")
+				}
 				return fmt.Errorf("%s cannot be part of such a pair: %w", m.Name, err)
 			}
 			if _, silent := errors.AsType[*unreachable](err); silent {
