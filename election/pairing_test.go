@@ -109,7 +109,7 @@ func TestPairStandbyHoldsOnlyAfterATakeover(t *testing.T) {
 		a.freeze()
 		a.mustHalt()
 		stays(t, "the standby waits", func() bool { return !b.holds() })
-		if s := b.node.Pair().Status(); !s.Wants || !s.First || len(s.Lacks) != 1 || s.Peer.Name != "vm1" || s.Mode != pair.Confirm {
+		if s := b.node.Pair().Status(); !s.Wants || len(s.Lacks) != 1 || s.Peer.Name != "vm1" || s.Mode != pair.Confirm {
 			t.Errorf("the standby's status is %+v", s)
 		}
 		b.takeOver()
@@ -119,6 +119,19 @@ func TestPairStandbyHoldsOnlyAfterATakeover(t *testing.T) {
 		}
 		a.start()
 		awaitMeeting(t, b, a) // it has nothing to discard, or Run would have ended
+		haltAll(t, []*host{a, b})
+	})
+}
+
+func TestPairStandbyFencesFirstWhateverItsID(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, a, b := formPair(t, pair.Fence)
+		isFirst := func(h *host) func() bool { return func() bool { return h.node.Pair().Status().First } }
+		stays(t, "the standby need not wait", isFirst(b))
+		a.handOverTo(b)
+		awaitMeeting(t, b, a)
+		time.Sleep(half)
+		stays(t, "the new standby need not wait", isFirst(a))
 		haltAll(t, []*host{a, b})
 	})
 }
