@@ -27,38 +27,38 @@ const (
 // briefFault begins a fault on a host, and returns the function that ends it.
 type briefFault struct {
 	name  string
-	begin func(p *pair, h *Host) (end func())
+	begin func(p *twoVoters, h *Host) (end func())
 }
 
 var briefFaults = []briefFault{
-	{"carrier loss", func(p *pair, h *Host) func() { return p.pullCables(h) }},
-	{"carrier loss on all hosts", func(p *pair, _ *Host) func() { return p.pullCables(p.Hosts...) }},
-	{"link down and up", func(p *pair, h *Host) func() {
+	{"carrier loss", func(p *twoVoters, h *Host) func() { return p.pullCables(h) }},
+	{"carrier loss on all hosts", func(p *twoVoters, _ *Host) func() { return p.pullCables(p.Hosts...) }},
+	{"link down and up", func(p *twoVoters, h *Host) func() {
 		p.must(h.IP("link set eth0 down"))
 		return func() { p.must(h.IP("link set eth0 up", p.addAddress(h))) } // the kernel drops IPv6 addresses
 	}},
-	{"flushed addresses", func(p *pair, h *Host) func() {
+	{"flushed addresses", func(p *twoVoters, h *Host) func() {
 		p.must(h.IP("address flush dev eth0 scope global"))
 		return func() { p.must(h.IP(p.addAddress(h))) }
 	}},
-	{"flushed neighbours, routes and rules", func(p *pair, h *Host) func() {
+	{"flushed neighbours, routes and rules", func(p *twoVoters, h *Host) func() {
 		p.must(h.IP("neigh flush all", "route flush table all proto 118", "rule flush proto 118"))
 		return func() {}
 	}},
 	// Not every kernel has bonding. A bond keeps its carrier, loses frames until it notices, and then reports a change.
-	{"failover of a bond", func(p *pair, h *Host) func() {
+	{"failover of a bond", func(p *twoVoters, h *Host) func() {
 		p.must(h.Crash())
 		return func() { p.must(h.Heal()); p.must(h.IP("link set eth0 alias bond")) }
 	}},
-	{"firewall reload", func(p *pair, h *Host) func() {
+	{"firewall reload", func(p *twoVoters, h *Host) func() {
 		p.run(h, "nft", "flush ruleset; table inet closed { chain in { type filter hook input priority 0; policy drop; }; }")
 		return func() { p.run(h, "nft", statefulFirewall) }
 	}},
-	{"conntrack flush", func(p *pair, h *Host) func() {
+	{"conntrack flush", func(p *twoVoters, h *Host) func() {
 		p.must(h.Within(func() error { return netlink.ConntrackTableFlush(netlink.ConntrackTable) }))
 		return func() {}
 	}},
-	{"stalled disk", func(p *pair, h *Host) func() {
+	{"stalled disk", func(p *twoVoters, h *Host) func() {
 		p.disks[h].Hang()
 		written := make(chan struct{})
 		go func() {
@@ -68,7 +68,7 @@ var briefFaults = []briefFault{
 		p.t.Cleanup(func() { <-written })
 		return p.disks[h].Mend
 	}},
-	{"stalled journal", func(p *pair, h *Host) func() {
+	{"stalled journal", func(p *twoVoters, h *Host) func() {
 		end := p.stall(p.journals[h])
 		pipe, err := unix.Open(p.daemons[h].LogFile(), unix.O_WRONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 		p.must(err)
@@ -79,8 +79,8 @@ var briefFaults = []briefFault{
 		p.must(p.daemons[h].Signal(unix.SIGHUP)) // it logs the reload
 		return end
 	}},
-	{"stalled process", func(p *pair, h *Host) func() { return p.stall(p.daemons[h]) }},
-	{"restart of systemd-networkd", func(p *pair, h *Host) func() {
+	{"stalled process", func(p *twoVoters, h *Host) func() { return p.stall(p.daemons[h]) }},
+	{"restart of systemd-networkd", func(p *twoVoters, h *Host) func() {
 		d, err := h.StartService(Service{Name: "networkd", Start: []string{"unshare", "--mount", "sh", "-c", fmt.Sprintf(networkd, p.prefix(h))}})
 		p.must(err)
 		p.settled = func() {
@@ -104,7 +104,7 @@ func TestBriefFaultsCostNothing(t *testing.T) {
 		for _, role := range []string{"holder", "standby"} {
 			t.Run(family+"/"+role, func(t *testing.T) {
 				t.Parallel()
-				p := newPair(t, family == "IPv6")
+				p := newTwoVoters(t, family == "IPv6")
 				for _, f := range briefFaults {
 					for attempt := 1; !p.survives(f, role == "holder"); attempt++ {
 						if attempt == 5 {
@@ -118,8 +118,8 @@ func TestBriefFaultsCostNothing(t *testing.T) {
 	}
 }
 
-// pair is a cluster of two voters, so that the lease depends on the standby too, with one client.
-type pair struct {
+// twoVoters is a cluster of two voters, so that the lease depends on the standby too, with one client.
+type twoVoters struct {
 	*Lab
 	t                 *testing.T
 	is6               bool
@@ -130,9 +130,9 @@ type pair struct {
 	settled           func() // waits for a fault that takes effect later
 }
 
-func newPair(t *testing.T, is6 bool) *pair {
+func newTwoVoters(t *testing.T, is6 bool) *twoVoters {
 	t.Helper()
-	p := &pair{
+	p := &twoVoters{
 		Lab: newTestLab(t, Config{Hosts: 2, Floating: netip.MustParseAddr("10.11.12.200")}), t: t, is6: is6,
 		daemons: map[*Host]*Daemon{}, journals: map[*Host]*Daemon{}, disks: map[*Host]*Disk{},
 	}
@@ -152,7 +152,7 @@ func newPair(t *testing.T, is6 bool) *pair {
 }
 
 // start starts vipd with an echo service, a firewall, and a disk and a journal that can stall.
-func (p *pair) start(h *Host) {
+func (p *twoVoters) start(h *Host) {
 	// The kernel's pause between neighbour requests keeps its ratio to the default detect.
 	slower := fmt.Sprintf("ntable change dev eth0 retrans %d name ", (2 * briefDetect).Milliseconds())
 	p.must(h.IP(p.addAddress(h), slower+"arp_cache", slower+"ndisc_cache"))
@@ -184,7 +184,7 @@ hooks: {notify: %s}
 }
 
 // connect waits until the hooks have run for a holder and a standby, and connects the client.
-func (p *pair) connect() {
+func (p *twoVoters) connect() {
 	p.await("a holder and a standby", func() bool {
 		p.holder = p.Host(allVote(p.t, p.Lab).Holder.Name)
 		return !slices.ContainsFunc(p.Hosts, func(h *Host) bool {
@@ -202,7 +202,7 @@ func (p *pair) connect() {
 }
 
 // survives causes a fault and checks that it has cost nothing. It returns false if the fault was not brief.
-func (p *pair) survives(f briefFault, onHolder bool) (brief bool) {
+func (p *twoVoters) survives(f briefFault, onHolder bool) (brief bool) {
 	h := p.holder
 	if !onHolder {
 		h = p.Others(h)[0]
@@ -235,14 +235,14 @@ func (p *pair) survives(f briefFault, onHolder bool) (brief bool) {
 }
 
 // costs counts what no brief fault may cause.
-func (p *pair) costs() (text string) {
+func (p *twoVoters) costs() (text string) {
 	for _, h := range p.Hosts {
 		text += fmt.Sprintf("[%s: %d hooks, %d lost leases, %d starts]", h, len(notified(p.t, h)), strings.Count(p.journals[h].Log(), "lease lost"), len(p.daemons[h].Starts()))
 	}
 	return text
 }
 
-func (p *pair) pullCables(hosts ...*Host) (end func()) {
+func (p *twoVoters) pullCables(hosts ...*Host) (end func()) {
 	for _, h := range hosts {
 		p.must(h.PullCable())
 	}
@@ -253,20 +253,20 @@ func (p *pair) pullCables(hosts ...*Host) (end func()) {
 	}
 }
 
-func (p *pair) stall(d *Daemon) (end func()) {
+func (p *twoVoters) stall(d *Daemon) (end func()) {
 	p.must(d.Signal(unix.SIGSTOP))
 	return func() { p.must(d.Signal(unix.SIGCONT)) }
 }
 
 // prefix returns the address of a host in the family of the cluster.
-func (p *pair) prefix(h *Host) netip.Prefix {
+func (p *twoVoters) prefix(h *Host) netip.Prefix {
 	if p.is6 {
 		return netip.MustParsePrefix(fmt.Sprintf("fd00::%d/64", h.Address.As4()[3]))
 	}
 	return netip.PrefixFrom(h.Address, 24)
 }
 
-func (p *pair) vip() netip.Addr {
+func (p *twoVoters) vip() netip.Addr {
 	if p.is6 {
 		return netip.MustParseAddr("fd00::200")
 	}
@@ -274,24 +274,24 @@ func (p *pair) vip() netip.Addr {
 }
 
 // addAddress returns the command of ip(8) that gives a host its address.
-func (p *pair) addAddress(h *Host) string {
+func (p *twoVoters) addAddress(h *Host) string {
 	return fmt.Sprintf("address replace %s dev eth0%s", p.prefix(h), map[bool]string{true: " nodad"}[p.is6])
 }
 
-func (p *pair) run(h *Host, args ...string) {
+func (p *twoVoters) run(h *Host, args ...string) {
 	p.t.Helper()
 	_, err := h.Run(p.t.Context(), args...)
 	p.must(err)
 }
 
-func (p *pair) await(what string, done func() bool) {
+func (p *twoVoters) await(what string, done func() bool) {
 	p.t.Helper()
 	if err := WaitFor(long, func() (bool, error) { return done(), nil }); err != nil {
 		p.t.Fatalf("waiting until %s: %v", what, err)
 	}
 }
 
-func (p *pair) must(err error) {
+func (p *twoVoters) must(err error) {
 	p.t.Helper()
 	must(p.t, err)
 }

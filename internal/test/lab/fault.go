@@ -24,7 +24,12 @@ func (h *Host) CutPeers(d Direction) error {
 	return h.lab.wires.change(h.Name, func(f *fault) { f.cutIn, f.cutOut = d != Out, d != In })
 }
 
-// Heal ends Crash and CutPeers at this host.
+// Split is CutPeers in both directions for all frames, so that the hosts cannot probe each other with ARP.
+func (h *Host) Split() error {
+	return h.lab.wires.change(h.Name, func(f *fault) { f.split = true })
+}
+
+// Heal ends Crash, CutPeers and Split at this host.
 func (h *Host) Heal() error {
 	return h.lab.wires.change(h.Name, func(f *fault) { *f = fault{} })
 }

@@ -114,7 +114,11 @@ func (l *Lab) routes(h *Host) []string {
 		return lines
 	default:
 		// A prober's answers must not wait for ARP.
-		return []string{"route add " + probeAddress.String() + "/32 dev eth0", l.Client.neighbour()}
+		lines := []string{"route add " + probeAddress.String() + "/32 dev eth0", l.Client.neighbour()}
+		if l.gateway {
+			lines = append(lines, "route add default via "+balancerAddress.String())
+		}
+		return lines
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 type Config struct {
 	Hosts    int        // the number of hosts vm1, vm2, … on the switch, 1 … 9; 0 means 3
 	Floating netip.Addr // the floating IPv4 address; the zero value means 42.159.241.126
+	Gateway  bool       // the hosts have a default route, through the balancer
 }
 
 // Lab is a running lab. Callers must not change its fields.
@@ -27,9 +28,10 @@ type Lab struct {
 	Floating netip.Addr // the address that moves between the hosts
 	Dir      string     // has a directory for each host; removed on Close
 
-	prefix string
-	reaper *reaper
-	wires  *wires
+	gateway bool
+	prefix  string
+	reaper  *reaper
+	wires   *wires
 
 	mu      sync.Mutex
 	closers []func() // end what runs in the lab, before the lab ends; newest last
@@ -77,6 +79,7 @@ func newLab(cfg Config) (*Lab, error) {
 	rand.Read(random[:]) // never fails, see its documentation
 	l := &Lab{
 		Floating: cfg.Floating,
+		gateway:  cfg.Gateway,
 		prefix:   fmt.Sprintf("%s%d-%s", namePrefix, os.Getpid(), hex.EncodeToString(random[:])),
 	}
 	if !l.Floating.IsValid() {

@@ -27,6 +27,7 @@ type fault struct {
 	down   bool // no frame passes
 	cutIn  bool // no IP packet of another host arrives
 	cutOut bool // no IP packet for another host leaves
+	split  bool // no frame passes to or from another host
 }
 
 func newWires(name string) (*wires, error) {
@@ -93,8 +94,8 @@ func (w *wires) apply() error {
 }
 
 // rules returns the faults as an nft script that replaces the earlier rules in one transaction.
-// Between hosts only IP is cut, not ARP: in a cloud the fabric answers ARP, even for hosts that
-// can't be reached.
+// Unless hosts are split, only IP is cut between them, not ARP: in a cloud the fabric answers ARP,
+// even for hosts that can't be reached.
 func rules(ports []string, faults map[string]fault, loss int, pieces []*piece) string {
 	var b strings.Builder
 	b.WriteString("table bridge lab\ndelete table bridge lab\ntable bridge lab {\nchain forward {\n" +
@@ -109,6 +110,8 @@ func rules(ports []string, faults map[string]fault, loss int, pieces []*piece) s
 		f := faults[port]
 		drop(f.down, "iifname %q", port)
 		drop(f.down, "oifname %q", port)
+		drop(f.split, "iifname %q oifname { %s }", port, all)
+		drop(f.split, "oifname %q iifname { %s }", port, all)
 		drop(f.cutOut, "ether type { ip, ip6 } iifname %q oifname { %s }", port, all)
 		drop(f.cutIn, "ether type { ip, ip6 } oifname %q iifname { %s }", port, all)
 	}

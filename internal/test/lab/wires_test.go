@@ -26,6 +26,10 @@ func TestRulesNameTheFaultsOfEachPort(t *testing.T) {
 			},
 		},
 		{
+			name: "split", faults: map[string]fault{"vm1": {split: true}},
+			want: []string{`iifname "vm1" oifname { "vm1", "vm2" } drop`, `oifname "vm1" iifname { "vm1", "vm2" } drop`},
+		},
+		{
 			name: "loss", loss: 33,
 			want: []string{`ether type { ip, ip6 } iifname { "vm1", "vm2" } oifname { "vm1", "vm2" } numgen random mod 100 <= 32 drop`},
 		},
