@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
@@ -33,11 +34,12 @@ type arena struct {
 	apaches  map[*lab.Host]*lab.Daemon // of a monitored service
 	probers  []*lab.Prober             // one for each group
 	balancer *lab.Balancer
+	power    *lab.PowerSwitch // of a pair in the mode fence
 }
 
 // openArena starts a system. The caller must close the arena.
 func openArena(ctx context.Context, s system, vipd string) (*arena, error) {
-	l, err := lab.New(lab.Config{Hosts: s.hosts})
+	l, err := lab.New(lab.Config{Hosts: s.hosts, Gateway: s.pair != ""})
 	if err != nil {
 		return nil, err
 	}
@@ -49,6 +51,11 @@ func openArena(ctx context.Context, s system, vipd string) (*arena, error) {
 }
 
 func (a *arena) build(ctx context.Context, vipd string) (err error) {
+	if a.system.pair == pair.Fence {
+		if a.power, err = a.StartPowerSwitch(fenceTimeout); err != nil {
+			return err
+		}
+	}
 	for i, h := range a.Hosts {
 		if a.daemons[h], err = a.start(ctx, i, vipd); err != nil {
 			return err
@@ -84,6 +91,11 @@ func (a *arena) form(ctx context.Context) error {
 	}
 	for _, h := range a.Hosts[1:] {
 		if err := h.Join(ctx, a.Hosts[0]); err != nil {
+			return errors.Join(err, errors.New(string(a.logs())))
+		}
+	}
+	if a.system.pair != "" {
+		if err := command(ctx, a.Hosts[0], "pair", string(a.system.pair)); err != nil {
 			return errors.Join(err, errors.New(string(a.logs())))
 		}
 	}

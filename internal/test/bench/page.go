@@ -17,6 +17,7 @@ func blocks(r *results) []block {
 		{"origin", origin(r)},
 		{"failover", failoverTable(r)},
 		{"tail", tailTable(r)},
+		{"pair", pairTables(r)},
 		{"detection", detectionTables(r)},
 		{"busy", busyTable(r)},
 		{"restart", restartTable(r)},

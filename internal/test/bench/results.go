@@ -120,11 +120,12 @@ func (r *results) problems() (all []string) {
 	return all
 }
 
-// vipdOverlaps returns how long two vipd hosts answered in each run, including its repair.
+// vipdOverlaps returns how long two vipd hosts answered in each run, including its repair. It leaves out
+// the one fault for which a mode allows that.
 func (r *results) vipdOverlaps() (all samples) {
 	for _, section := range r.Sections {
 		for name, s := range section.Samples {
-			if strings.HasPrefix(name, plain) && strings.HasSuffix(name, anyOverlap) {
+			if strings.HasPrefix(name, plain) && strings.HasSuffix(name, anyOverlap) && name != allowedOverlap() {
 				all = append(all, s...)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
@@ -84,16 +85,30 @@ func TestBenchFailsOnlyForASplitBrainOrABrokenRun(t *testing.T) {
 		change func(*record)
 		failed bool
 	}{
-		"a missed target":            {func(*record) {}, false},
-		"keepalived's split brain":   {func(r *record) { r.add(key(defaultKeepalived().name, crashed, anyOverlap), 1) }, false},
-		"vipd's split brain":         {func(r *record) { r.add(key(plain, crashed, anyOverlap), 1) }, true},
-		"a run that does not settle": {func(r *record) { r.fail(errors.New("no holder")) }, true},
+		"a missed target":               {func(*record) {}, false},
+		"keepalived's split brain":      {func(r *record) { r.add(key(defaultKeepalived().name, crashed, anyOverlap), 1) }, false},
+		"vipd's split brain":            {func(r *record) { r.add(key(plain, crashed, anyOverlap), 1) }, true},
+		"a split in the mode available": {func(r *record) { r.add(key(pairName(pair.Available), split, anyOverlap), 1) }, false},
+		"a crash in the mode available": {func(r *record) { r.add(key(pairName(pair.Available), crashed, anyOverlap), 1) }, true},
+		"a split in the mode fence":     {func(r *record) { r.add(key(pairName(pair.Fence), split, anyOverlap), 1) }, true},
+		"a run that does not settle":    {func(r *record) { r.fail(errors.New("no holder")) }, true},
 	} {
 		r := withCrashes(samples{9000})
 		c.change(r.Sections["crash"])
 		if r.failed() != c.failed {
 			t.Errorf("after %s, failed is %v", name, r.failed())
 		}
+	}
+}
+
+func TestPairTableSaysWhereNobodyTookOver(t *testing.T) {
+	r := &record{Samples: map[string]samples{}}
+	r.observed(observation{outage: 3000, overlap: 0, unserved: 1}, pairName(pair.Confirm), frozen)
+	r.observed(observation{outage: 140, overlap: 0, unserved: 0}, pairName(pair.Available), frozen)
+	r.observed(observation{outage: 0, overlap: 2500, unserved: 0}, keepPairTuned, frozen)
+	want := "| daemon freezes | no holder in 1 of 1 runs / 0 | – | 140 / 0 | 0 / 2500 |"
+	if got := pairTables(&results{Sections: map[string]*record{"": r}}); !strings.Contains(got, want) {
+		t.Errorf("want %s in\n%s", want, got)
 	}
 }
 

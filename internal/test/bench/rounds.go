@@ -130,7 +130,7 @@ func (l *lane) run(ctx context.Context) error {
 	}
 	l.left--
 	l.record.observed(seen, l.system.name, l.fault.name)
-	slow := seen[outage] > slowest*ms(l.system.detection()) && l.fault.name != serviceDied
+	slow := seen[outage] > slowest*ms(l.system.detection()) && l.fault.name != serviceDied && l.system.takesOverAtOnce()
 	if l.system.isVipd() && slow && l.fault.name == crashed {
 		l.record.noteSlow(l.explain(seen[outage], ended))
 	}

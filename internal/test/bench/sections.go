@@ -46,6 +46,8 @@ func sections() []section {
 		{"short", 55, inRounds(short...)},
 		{"relay", 150, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
 		{"witness", 100, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
+		{"pair", 150, measurePairs},
+		{"pair-faults", 330, measurePairFaults},
 		{"switchover", 90, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},
 		{"restart", 280, measureRestarts},
 		{"faults", 30, inRounds(append(each(plainVipd(), 2), cell{plainVipd(), switchover(), cellRuns, 2})...)},

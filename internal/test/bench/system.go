@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
@@ -65,6 +66,7 @@ type system struct {
 	interfaces        int // further veth interfaces on the first host, which then holds all groups
 	relay, witness    bool
 	votesOnly         bool // the last host is a witness
+	pair              pair.Mode
 
 	service  service
 	balancer bool
@@ -170,7 +172,11 @@ func (a *arena) start(ctx context.Context, index int, vipd string) (_ *lab.Daemo
 	case s.votesOnly && index == s.hosts-1:
 		return h.StartWitness(lab.VipdConfig{Binary: vipd, Detect: s.detection()})
 	}
-	return s.startVipd(h, lab.VipdConfig{Binary: vipd, Notify: notify}, check)
+	cfg := lab.VipdConfig{Binary: vipd, Notify: notify}
+	if a.power != nil {
+		cfg.More = a.power.Keys
+	}
+	return s.startVipd(h, cfg, check)
 }
 
 func (s system) startVipd(h *lab.Host, cfg lab.VipdConfig, check string) (_ *lab.Daemon, err error) {

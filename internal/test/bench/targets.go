@@ -77,7 +77,7 @@ func targets(r *results) []target {
 		atLeast("restarts without a lost probe, %", r.of(plain, restarted, outage), variantRuns, unnoticed, 95, 0),
 		atLeast("restarts without a lost probe, %: "+withLinks, r.of(withLinks, restarted, outage), variantRuns, unnoticed, 95, 0),
 		atMost("connections broken by restarts", r.of(plain, restarted, broken), variantRuns, samples.sum, 0, 0),
-	}, busyTargets(r), throughputTargets(r), []target{
+	}, pairTargets(r), busyTargets(r), throughputTargets(r), []target{
 		atMost("idle CPU, % of a core", r.of(plain, idleCPU), cellRuns, samples.mean, 1, 2),
 		atMost("idle memory, MiB", r.of(plain, idleMemory), cellRuns, samples.max, 35, 1),
 		atMost("two vipd hosts answer, ms", r.vipdOverlaps(), crashRuns, samples.sum, 0, 0),
