@@ -3,7 +3,8 @@
 // on one switch. The package is installed by apt, with nginx and Apache from Debian. The commands come
 // from docs/tutorial.md, and must print what it shows. Then the service is restarted, reinstalled and
 // killed, and the hosts are rebooted, stopped, frozen, upgraded, purged and set up again with
-// cloud-init and Ansible. The flag -steps selects steps by title.
+// cloud-init and Ansible. Two of them also follow docs/two-hosts.md as a pair. The flag -steps selects
+// steps by title.
 //
 // After each step one host must answer for the floating address, and the page of the client must
 // come from that host. Two hosts must never answer at once, as measured by a probe of each host

@@ -51,8 +51,19 @@ func session(block string) (all []typed) {
 // variable is what differs each time that a command is typed.
 var variable = regexp.MustCompile(`vipd1\.\S+|\b[0-9a-f]{16}\b|\bterm \d+|\b\d\d:\d\d:\d\d\b|\b[\d.]+ ?(ms|s|min)\b|\b(v\d\S*|[0-9a-f]{7,}(-dirty)?)$`)
 
-// alike reports whether two outputs of a command differ only in what differs each time.
-func alike(a, b string) bool { return general(a) == general(b) }
+// alike reports whether a command has printed what a document shows, but for what differs each time. A line with
+// only "…" in the document stands for any lines.
+func alike(printed, shown string) bool {
+	var pattern strings.Builder
+	for line := range strings.Lines(shown) {
+		if line == "…\n" {
+			pattern.WriteString(`(.*\n)*`)
+		} else {
+			pattern.WriteString(regexp.QuoteMeta(general(line)) + `\n`)
+		}
+	}
+	return regexp.MustCompile("^" + pattern.String() + "$").MatchString(general(printed) + "\n")
+}
 
 func general(output string) string {
 	var lines []string

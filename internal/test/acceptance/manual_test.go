@@ -24,6 +24,9 @@ func TestTheDocumentsHaveWhatTheStepsType(t *testing.T) {
 		{"README.md", "Form a cluster", 1, "vipd init --vip 10.11.12.20 --service apache2"},
 		{"README.md", "Form a cluster", 2, "vipd leader"},
 		{"README.md", "Use a notify script", 1, ""},
+		{"docs/two-hosts.md", pairHeading, 1, "vipd init --pair available --vip 10.11.12.20 --service apache2"},
+		{"docs/two-hosts.md", pairHeading, 2, "vipd status | head -8"},
+		{"docs/two-hosts.md", pairHeading, 3, "curl --silent --max-time 1 http://10.11.12.20/"},
 	}
 	for _, test := range tests {
 		m, err := openManual("../../../" + test.file)
@@ -53,6 +56,15 @@ func TestOutputsAreAlikeButForWhatDiffersEachTime(t *testing.T) {
 		"vm1 10.11.12.4:7600 holder 100 well 41 ms ago b2d94e2\n2 voters reachable; cluster ff3b17715efe7f02": false,
 	}
 	for printed, want := range tests {
+		if got := alike(printed, shown); got != want {
+			t.Errorf("alike(%q) = %t, want %t", printed, got, want)
+		}
+	}
+}
+
+func TestOutputsMayHaveMoreLinesWhereTheDocumentOmitsSome(t *testing.T) {
+	const shown = "…\njoined\n"
+	for printed, want := range map[string]bool{"joined\n": true, "a\nb\njoined\n": true, "not joined\n": false, "joined\nb\n": false} {
 		if got := alike(printed, shown); got != want {
 			t.Errorf("alike(%q) = %t, want %t", printed, got, want)
 		}
