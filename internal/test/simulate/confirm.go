@@ -40,16 +40,9 @@ func followHint(n *nemesis) {
 
 // confirmOff switches a machine off, confirms that on d, and switches it on again.
 func (d *vipd) confirmOff(m *host) {
-	w := m.world
-	w.mu.Lock()
-	m.attended++
-	w.mu.Unlock()
+	defer m.attend()()
 	m.cutPower("is switched off by an operator")
 	d.confirm(m)
-	w.mu.Lock()
-	m.attended--
-	w.mu.Unlock()
-	m.boot()
 }
 
 func (d *vipd) confirm(m *host) { d.confirmMember(m.name) }
@@ -59,6 +52,7 @@ func (d *vipd) confirmMember(who string) {
 	ctx, cancel := context.WithTimeout(context.Background(), d.host.world.commandTimeout())
 	defer cancel()
 	if confirmer, ok := d.operators.(control.StopConfirmer); ok && !d.process.dead.Load() {
+		d.host.world.pairing.setUnmet(d.host.machine(), false)
 		d.host.world.timeline.add(d.host.name, "operator: confirm-stopped %s: %s", who, orDone(confirmer.ConfirmStopped(ctx, control.Target{Node: who})))
 	}
 }

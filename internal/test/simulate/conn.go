@@ -34,7 +34,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	if err := c.in.broken(); err != nil {
 		return 0, err
 	}
-	if c.out.write(c.network, b) && !c.network.poweredOff[c.out.to] && !c.network.link(c.out.to, c.out.from).cut {
+	if c.out.write(c.network, b) && !c.network.poweredOff[c.out.to] && !c.network.link(c.out.to, c.out.from).isDown() {
 		c.in.reset() // nobody reads at the other end any more
 	}
 	return len(b), nil

@@ -20,7 +20,9 @@ import (
 // a cause here must be named, with the test that raises it, in internal/test/rules/diagnostics_test.go.
 func truths() map[diag.Code]truth {
 	all := make(map[diag.Code]truth)
-	for _, some := range []map[diag.Code]truth{holderTruths(), serviceTruths(), memberTruths(), hostTruths(), settingTruths(), outsideTruths()} {
+	for _, some := range []map[diag.Code]truth{
+		holderTruths(), serviceTruths(), memberTruths(), hostTruths(), settingTruths(), outsideTruths(), pairTruths(),
+	} {
 		maps.Copy(all, some)
 	}
 	return all

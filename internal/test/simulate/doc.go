@@ -12,7 +12,8 @@
 // removes the witness and replaces hosts, all during faults. In the profile [Timing] an operator changes detect,
 // downgrades hosts and recovers from a lost majority. In the profile [Restores] an operator restores hosts from
 // backups, and another machine serves the VIPs during an outage. In the profile [Fencing] a fenced host stays off
-// until an operator repairs it.
+// until an operator repairs it. In the profile [Pairs] two hosts have a casting vote, in one of the three modes. Between
+// the rounds it stages the failures for which a mode makes a promise, and in the end the pair gets a third vote.
 //
 // The rule for the service is judged from a census of what really runs on each host, in all groups (census.go).
 //

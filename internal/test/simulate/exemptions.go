@@ -120,6 +120,16 @@ var (
 		reason: "Only the holder knows when it served. If its daemon dies before a leader has recorded that, the history errs towards downtime.",
 		limit:  "dies before its service is recorded",
 	})
+	exSplitPair = exempt(exemption{
+		name:   "split of a pair in the mode available",
+		reason: "Not even ARP passes between the hosts, or they have not been together for 2 × detect since. The mode prefers two holders to none.",
+		limit:  "**A pair in the mode `available` can have two holders,**",
+	})
+	exTakeoverUndoes = exempt(exemption{
+		name:   "takeover in a pair",
+		reason: "A host that takes over lacks what its peer has recorded alone.",
+		limit:  "the commands that only it had are lost",
+	})
 	exOnlyVoter = exempt(exemption{
 		name:   "only voter",
 		reason: "The only voter begins a new term by exiting.",

@@ -21,8 +21,9 @@ import (
 // bmc is the fence device of a machine, and what the machine's file says about the others.
 type bmc struct {
 	dead   atomic.Bool
-	locked atomic.Bool // it has another password than the files
-	cutOff atomic.Bool // the machine reaches no device
+	locked atomic.Bool  // it has another password than the files
+	cutOff atomic.Bool  // the machine reaches no device
+	delay  atomic.Int64 // of the answer "off" to this machine, in nanoseconds
 
 	rotated  atomic.Bool            // the file has the second valid password
 	mistyped atomic.Bool            // the file has a wrong one
@@ -34,13 +35,14 @@ func (b *bmc) heal() {
 	b.dead.Store(false)
 	b.locked.Store(false)
 	b.cutOff.Store(false)
+	b.delay.Store(0)
 }
 
 // reachesDevice reports whether the fence device of a machine answers h.
 func (h *host) reachesDevice(of string) bool {
 	own := h.machine()
 	target := own.world.named(of)
-	return !own.scripts.device.cutOff.Load() && (target == nil || !target.scripts.device.dead.Load())
+	return !own.scripts.device.cutOff.Load() && !own.isUnplugged() && (target == nil || !target.scripts.device.dead.Load())
 }
 
 // vacantDevice is the address of a device whose machine is off, and no member.
@@ -133,8 +135,11 @@ func (d *vipd) runAgent(ctx context.Context, e hooks.Event) error {
 		return fmt.Errorf("%w: Unable to connect/login to fencing device", exitStatus(1))
 	}
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	if e.State != fence && target.daemon == nil && (target.down || target.retired || target.fenced || target.attended > 0) {
+	off := target.off
+	w.mu.Unlock()
+	if own := d.host.machine(); e.State != fence && off {
+		w.pairing.setUnmet(own, false)
+		time.Sleep(time.Duration(own.scripts.device.delay.Load()))
 		return exitStatus(2)
 	}
 	return nil

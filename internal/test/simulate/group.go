@@ -24,7 +24,7 @@ func (w *world) addGroup(name string) *world {
 	in := &world{
 		profile: w.profile, detect: w.detect, began: w.began, random: w.random, network: w.network, ledger: newLedger(),
 		timeline: &timeline{outer: w.timeline, group: name}, vips: w.vips, provider: w.provider,
-		tally: w.tally, census: w.census,
+		tally: w.tally, census: w.census, pairing: w.pairing,
 	}
 	in.profile.Relay, in.profile.Varied = false, false
 	for i, h := range w.hosts {
@@ -32,17 +32,22 @@ func (w *world) addGroup(name string) *world {
 		settings.VIP.Addresses = []vip.Address{{Prefix: netip.MustParsePrefix("42.159.241.127/32"), Interface: "eth0"}}
 		settings.Group, settings.Preempt, settings.Node.Priority = name, true, 100+10*(len(w.hosts)-i)
 		settings.Node.Witness, settings.Hooks.Fence = h.settings.Node.Witness, h.settings.Hooks.Fence
-		g := &host{
-			world: in, name: h.name, address: h.address, clock: h.clock, disk: &disk{random: w.random, data: newData()},
-			log: in.timeline.logger(h.name), settings: settings, parent: h,
-		}
-		h.groups = append(h.groups, g)
-		h.group = h.groups[0]
-		in.hosts = append(in.hosts, g)
+		in.hosts = append(in.hosts, h.addPart(in, settings))
 	}
 	w.groups = append(w.groups, in)
 	w.group = w.groups[0]
 	return in
+}
+
+// addPart returns a machine's host in a named group.
+func (h *host) addPart(in *world, settings config.Config) *host {
+	g := &host{
+		world: in, name: h.name, address: h.address, clock: h.clock, disk: &disk{random: in.random, data: newData()},
+		log: in.timeline.logger(h.name), settings: settings, parent: h,
+	}
+	h.groups = append(h.groups, g)
+	h.group = h.groups[0]
+	return g
 }
 
 // addWebGroup adds the group "web". One host may lack it in its file.
@@ -168,7 +173,7 @@ func (n *nemesis) victim(kind string) *nemesis {
 // cluster votes there.
 func (w *world) checkGroupRecovery() {
 	g := w.group
-	bound := boundDetects*w.detect + boundConstant + time.Duration(len(w.hosts))*2*w.detect + storedBound(w.profile, w.detect)
+	bound := boundDetects*w.detect + boundConstant + time.Duration(len(w.hosts))*2*w.detect + w.storedBound()
 	for began := time.Now(); ; time.Sleep(w.detect / 20) {
 		d := g.serving(false)
 		if d != nil && allVote(d.node.Status(), len(w.hosts)) {

@@ -121,6 +121,10 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 		err = errors.New("exit status 1")
 	}
 	if err == nil && e.State == fence && !d.process.dead.Load() {
+		if w := h.world; w.pairing != nil {
+			w.checkMayFence(h.machine())
+			time.Sleep(w.random.upTo(switchTime))
+		}
 		h.world.fenceHost(e.OldHolder)
 	}
 	if h.world.hookEnds(d, e, err); err == nil && ignored {

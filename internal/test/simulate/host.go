@@ -55,6 +55,7 @@ type host struct {
 	opener    *vipd                    // in a named group: the last session that has opened the disk
 	probed    time.Time                // when the last probe for another owner ended; a bind may have waited for it
 	disturbed time.Time                // until when the host was, or is, stopped, slow or obstructed by its kernel
+	off       bool                     // the machine has no power
 	down      bool                     // the daemon shall not start
 	retired   bool                     // an operator is replacing the host, so no fault restarts its daemon
 	fenced    bool                     // it stays off until an operator repairs it, see [Profile.StaysOff]
@@ -119,6 +120,7 @@ type vipd struct {
 	boot      string
 	settings  *atomic.Pointer[config.Config] // of the session
 	record    []byte                         // from the process that this one has replaced
+	wasUnmet  bool                           // what [pairing].unmet said of the host before this process
 	left      bool                           // the last session ended because the host left its cluster
 	rehearsed []cluster.DrillStep            // of the stop drill that ended the previous process
 	ended     atomic.Bool                    // the daemon has ended by itself
@@ -183,7 +185,8 @@ func (h *host) spawn() *vipd {
 	d.dog = h.dog.Start()
 	d.dog.Before = p.pass
 	h.kernel.drift = make(chan struct{}, 1)
-	h.daemon = d
+	h.daemon, h.off = d, false
+	d.wasUnmet = h.world.pairing.setUnmet(h, true)
 	h.forgetRestart()
 	return d
 }
@@ -254,6 +257,7 @@ func (h *host) cutPower(how string) {
 // losePower clears the state of the kernel. The caller holds world.mu.
 func (h *host) losePower() {
 	h.boots.Add(1)
+	h.off = true
 	h.service = service{broken: h.service.broken}
 	h.byHand.Clear()
 	h.dog.PowerOff()
@@ -277,9 +281,14 @@ func (d *vipd) run() error {
 		if d.host.noDescriptors.Load() {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.EMFILE}
 		}
-		return w.network.dial(ctx, d.process, d.host.address, address)
+		conn, err := w.network.dial(ctx, d.process, d.host.address, address)
+		if err == nil && w.pairing != nil {
+			w.pairing.noteContact(d.host, w.at(netip.MustParseAddrPort(address).Addr()))
+		}
+		return conn, err
 	}
 	cfg.Store, cfg.Process, cfg.Record, cfg.Boot = d.openStore, &replacement{vipd: d}, d.record, d.boot
+	cfg.Gateway = d.askGateway
 	if cfg.Watchdog = d.dog; d.host.group != nil {
 		cfg.Environment = d.environment
 	}

@@ -1,6 +1,10 @@
 package simulate
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/vipd/vipd/internal/pair"
+)
 
 // invariant is a statement about each group that a run checks, see [world.judge]. The cases that are excused are in exemptions.go.
 type invariant struct {
@@ -131,6 +135,23 @@ var (
 	invRestoredPairHolds = declare("A restored pair holds without its witness", draws("restored without witness"))
 )
 
+// A pair, see pair.go. Its first promise is [invOneGate], and with fencing [invServiceRunsOnce].
+var (
+	invHolderOutlivesStandby = declare("The holder of a pair keeps its gates open when the standby fails", isPair)
+	invRestartKeepsVotes     = declare("`vipd restart` closes no gate of a pair's holder, with or without its peer", isPair)
+	invStopIsSwitchover      = declare("A clean stop of a pair's holder is a switchover", isPair)
+	invBlockedPortStays      = declare("A blocked peer port changes no holder of a pair", isPair)
+	invPairTakesOver         = declare("On the ground of its mode, a host serves alone in place of its silent peer", isPair)
+	invPairWaits             = declare("In the mode confirm, a host waits for a confirmation and names the command", hasMode(pair.Confirm))
+	invSplitLeavesOne        = declare("In the mode fence, a split leaves one host on and serving", hasMode(pair.Fence))
+	invStartedFencesNobody   = declare("In the mode fence, a host that has just started switches nobody off", hasMode(pair.Fence))
+	invSplitHeals            = declare("In the mode available, one holder remains within 2 × detect of the hosts meeting", hasMode(pair.Available))
+	invOverlapIsRecorded     = declare("In the mode available, the history says for how long both hosts held", hasMode(pair.Available))
+	invLostCommandIsReported = declare("The history reports a freeze that a takeover has lost", isPair)
+	invCommandSurvives       = declare("A takeover loses no command that was acknowledged while both hosts were up", isPair)
+	invPairGrows             = declare("A pair gets a third host or a witness without an outage, and then has no casting vote", isPair)
+)
+
 // Placement and readiness.
 var (
 	invBestHolds        = declare("In the end the best host holds, if it preempts", isVaried)
@@ -158,12 +179,16 @@ var (
 	invConverges         = declare("A healthy cluster serves each VIP, and reports no warning", isOperated)
 	invMajorityServes    = declare("A healthy majority with the same files serves each VIP", isOperated)
 	invMajorityRemoves   = declare("A healthy majority can remove a lost host", isOperated)
-	invSpread            = declare("With spread, the groups of a lost host go to the hosts that hold the fewest", spreads)
+	invSpread            = declare("With spread, the groups of a lost host go to the hosts that hold the fewest", isOperated, spreads, isNoPair)
 )
 
 // draws requires a kind of fault.
 func draws(kind string) func(Profile) bool { return func(p Profile) bool { return p.Weight[kind] > 0 } }
 
+func hasMode(m pair.Mode) func(Profile) bool { return func(p Profile) bool { return p.Pair == m } }
+
+func isPair(p Profile) bool        { return p.Pair != "" }
+func isNoPair(p Profile) bool      { return p.Pair == "" }
 func isVaried(p Profile) bool      { return p.Varied }
 func isOperated(p Profile) bool    { return p.Operated }
 func isNotOperated(p Profile) bool { return !p.Operated }

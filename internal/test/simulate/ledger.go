@@ -3,6 +3,7 @@ package simulate
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
@@ -14,6 +15,7 @@ type ledger struct {
 	members map[string]membership // by id
 	ended   map[string]time.Time  // when the last change of each id ended
 	history map[uint64]*cluster.Change
+	onlyOn  map[uint64]*host // the one host that has shown a term in its history; nil if several have
 }
 
 // membership is what is known of the membership of one id.
@@ -28,7 +30,10 @@ const (
 )
 
 func newLedger() ledger {
-	return ledger{members: make(map[string]membership), ended: make(map[string]time.Time), history: make(map[uint64]*cluster.Change)}
+	return ledger{
+		members: make(map[string]membership), ended: make(map[string]time.Time),
+		history: make(map[uint64]*cluster.Change), onlyOn: make(map[uint64]*host),
+	}
 }
 
 // begins records that a change of members is under way.
@@ -61,7 +66,7 @@ func (l *ledger) compareHistory(history cluster.History) (problem string) {
 			continue // the same term once more
 		}
 		known, ok := l.history[c.Term]
-		if ok && known.To == c.To && known.From == c.From && known.Reason == c.Reason {
+		if ok && known.To == c.To && known.From == c.From && (known.Reason == c.Reason || amends(c, known) || amends(known, c)) {
 			continue
 		}
 		if ok && problem == "" {
@@ -71,6 +76,26 @@ func (l *ledger) compareHistory(history cluster.History) (problem string) {
 	}
 	return problem
 }
+
+// amends reports whether c adds the report of a split to the reason of another.
+func amends(c, earlier *cluster.Change) bool {
+	return (c.Overlap > 0 || c.Undone != "") && strings.HasPrefix(c.Reason, earlier.Reason)
+}
+
+// noteShown records that a host has a history.
+func (l *ledger) noteShown(h *host, history cluster.History) {
+	for i := range history {
+		term := history[i].Term
+		if first, known := l.onlyOn[term]; !known {
+			l.onlyOn[term] = h
+		} else if first != h {
+			l.onlyOn[term] = nil
+		}
+	}
+}
+
+// isShared reports whether several hosts have had a term in their history.
+func (l *ledger) isShared(term uint64) bool { return l.onlyOn[term] == nil }
 
 // compareMembers describes a contradiction between the ledger and a holder's list of members; "" if there is none. A
 // change that ended after the holder was asked may be missing from the list.

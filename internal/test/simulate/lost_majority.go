@@ -18,9 +18,10 @@ func (w *world) checkTerm(h *host, e hooks.Event) {
 	if !h.kernel.isOpen(h.clock.now()) {
 		return
 	}
+	split := w.pairing.isSplit()
 	w.judgeLocked(invTermRises, e.Term >= w.highestTerm).unlessStalled(h).unless(exRolledBack, w.rolledBack).
-		orFail("%s: notify MASTER gets term %d, after term %d", h.name, e.Term, w.highestTerm)
-	if !h.isStalled() {
+		unless(exSplitPair, split).orFail("%s: notify MASTER gets term %d, after term %d", h.name, e.Term, w.highestTerm)
+	if !h.isStalled() && !split { // the holder that remains may have the lower term
 		w.highestTerm = e.Term
 	}
 }

@@ -177,13 +177,17 @@ func (w *world) joinAll() error {
 			continue
 		}
 		w.thaw(holder)
-		if w.profile.Stored {
+		if w.hasStore() {
 			if e := w.ensureWitness(holder); e != nil {
 				err = e
 			}
 		}
+		hasMode, e := w.ensureMode(holder)
+		if e != nil {
+			err = e
+		}
 		missing := w.notVoters(holder.node.Status())
-		if len(missing) == 0 {
+		if len(missing) == 0 && hasMode {
 			return nil
 		}
 		for _, h := range missing {

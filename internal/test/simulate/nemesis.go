@@ -111,6 +111,11 @@ var faults = map[string]func(*nemesis){
 	"add witness":               addWitness,
 	"remove witness":            removeWitness,
 	"replace host":              replaceHost,
+	"cable pulled":              pullCable,
+	"network split":             splitNetwork,
+	"gateway silent":            silenceGateway,
+	"peer confirmed":            confirmPeer,
+	"mode changed":              changeMode,
 }
 
 func newNemesis(w *world, seed uint64) *nemesis {
@@ -170,6 +175,7 @@ func (n *nemesis) heal() {
 		h.restoreGroup()
 		h.restoreHooks()
 	}
+	n.repairCables()
 	n.network.heal()
 	n.store.heal()
 	n.provider.set("", n.hosts...)

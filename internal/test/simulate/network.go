@@ -24,15 +24,20 @@ type network struct {
 	listeners  map[string]*listener
 	poweredOff map[string]bool // hosts without power, which do not even refuse connections
 	flows      map[*flow]struct{}
+	cabling    cabling
+	changed    time.Time // when a link last changed
 }
 
 // link is one direction between two hosts.
 type link struct {
-	cut    bool
-	delay  time.Duration
-	jitter time.Duration
-	loss   float64 // the share of segments that are lost
+	cut     bool
+	severed bool // by the cabling
+	delay   time.Duration
+	jitter  time.Duration
+	loss    float64 // the share of segments that are lost
 }
+
+func (l *link) isDown() bool { return l.cut || l.severed }
 
 const (
 	retransmission = 200 * time.Millisecond // the delay of a lost segment, doubled each time (RFC 6298; the minimum of Linux)
@@ -62,20 +67,28 @@ func (n *network) change(from, to string, f func(*link)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	l := n.link(from, to)
-	was := l.cut
-	f(l)
-	if was == l.cut {
+	was := *l
+	if f(l); was != *l {
+		n.changed = time.Now()
+	}
+	if was.isDown() == l.isDown() {
 		return
 	}
 	for fl := range n.flows {
 		switch {
 		case fl.from != from || fl.to != to:
-		case l.cut && n.random.in(2):
+		case l.isDown() && n.random.in(2):
 			fl.hold()
-		case !l.cut:
+		case !l.isDown():
 			fl.sendAgain(n.random.upTo(retransmission) + l.delay)
 		}
 	}
+}
+
+func (n *network) unchangedFor() time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return time.Since(n.changed)
 }
 
 // heal makes all links good again.
@@ -96,14 +109,14 @@ func (n *network) latency(from, to string) (time.Duration, bool) {
 	for again := retransmission; n.loses(l) && again < time.Minute; again *= 2 {
 		d += again
 	}
-	return d, !l.cut
+	return d, !l.isDown()
 }
 
 // once returns how long a segment takes that is not sent again; false if the link is cut or the
 // segment is lost.
 func (n *network) once(from, to string) (time.Duration, bool) {
 	l := n.link(from, to)
-	return l.delay + n.random.upTo(l.jitter), !l.cut && !n.loses(l)
+	return l.delay + n.random.upTo(l.jitter), !l.isDown() && !n.loses(l)
 }
 
 // datagram returns how long a datagram takes; false if it is lost.

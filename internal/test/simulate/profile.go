@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // Profile says what happens in a run.
@@ -12,7 +14,9 @@ type Profile struct {
 	Nodes     int
 	Stored    bool           // a witness in a store has the third vote of two hosts
 	TwoVoters bool           // two hosts may have the only votes
+	Pair      pair.Mode      // the two hosts have a casting vote, at first in this mode, see [Pairs]
 	Varied    bool           // each host is configured differently, see vary; otherwise all alike, without optional settings
+	Optional  bool           // with Pair: the hosts have the optional settings of Varied
 	Groups    bool           // there is the named group "web"
 	Operated  bool           // an operator changes the groups, the witness and the hosts, see [Operations]
 	Relay     bool           // hosts pass clients' packets on to the holder

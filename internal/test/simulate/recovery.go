@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // What follows each round of an Operated profile: the checks that the cluster recovers, and that it works
@@ -29,7 +31,7 @@ func (n *nemesis) recoverAndLoseHost() {
 // recoveryTime is how long a VIP may wait for a holder: for an election in the cluster and one in the group,
 // for the STOP hook of another group, and for the founding of its own.
 func (w *world) recoveryTime() time.Duration {
-	return 2*(boundDetects*w.detect+boundConstant+storedBound(w.profile, w.detect)) + hookTimeout
+	return 2*(boundDetects*w.detect+boundConstant+w.storedBound()) + hookTimeout
 }
 
 // maxRepairs limits how often an operator's repair restarts the wait for a healthy cluster.
@@ -114,6 +116,12 @@ func (w *world) repair() bool {
 	if d := w.serving(false); d != nil && w.profile.Stored && !d.hasWitness() {
 		_ = w.ensureWitness(d) // the timeline has the error
 		return true
+	}
+	if d := w.serving(false); d != nil {
+		if had, _ := w.ensureMode(d); !had { // the timeline has the error
+			rejoinAll(w)
+			return true
+		}
 	}
 	return rejoinAll(w)
 }
@@ -205,9 +213,12 @@ func (w *world) isStopping(d *vipd) bool {
 func (n *nemesis) outage() {
 	lost := pick(n.rng, n.hosts)
 	survivors := n.others(lost)
-	if n.rng.in(2) {
+	switch {
+	case n.pairing != nil:
+		n.losePeer(lost)
+	case n.rng.in(2):
 		n.loseDuringChange(lost, survivors)
-	} else {
+	default:
 		n.loseBeforeChange(lost, survivors)
 	}
 	if n.failed() {
@@ -218,6 +229,15 @@ func (n *nemesis) outage() {
 		n.replace(lost, survivors[0])
 	}
 	lost.reinstate()
+}
+
+// losePeer takes one host of a pair down. The other must serve all groups, if need be after a confirmation.
+func (n *nemesis) losePeer(lost *host) {
+	lost.retire()
+	if time.Sleep(2 * n.detect); n.pairing.wanted() == pair.Confirm {
+		n.await(lost.peer().session).confirm(lost)
+	}
+	n.awaitHolders(n.plan)
 }
 
 // loseBeforeChange changes the groups while a host is down. A reload must be refused, or leave no
@@ -303,6 +323,9 @@ func (w *world) replace(lost, by *host) {
 		if d := by.session(); d != nil {
 			err = d.removeRetired(ctx, lost)
 			w.timeline.add(by.name, "operator: remove %s: %s", lost.name, orDone(err))
+			if err != nil && confirmHint.MatchString(control.ErrorOf(err).Hint()) {
+				d.confirm(lost)
+			}
 		}
 		cancel()
 	}

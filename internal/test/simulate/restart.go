@@ -106,6 +106,7 @@ func (r *replacement) Replace(record func() ([]byte, error)) error {
 		took += restartDelay
 	} else {
 		next.record = text
+		w.pairing.setUnmet(h, next.wasUnmet)
 		h.noteRestart(sessions)
 	}
 	w.running.Go(func() {

@@ -58,7 +58,7 @@ func rivalServes(n *nemesis) {
 	time.Sleep(n.times(8) + 2*lease.StoredDetect(n.detect))
 	n.setRival(true)
 	n.powerOnAll()
-	time.Sleep(n.times(10) + storedBound(n.profile, n.detect))
+	time.Sleep(n.times(10) + n.storedBound())
 	n.setRival(false)
 	n.upheld(invNoGateWithRival)
 	time.Sleep(10 * time.Second) // vipd waits for the rival's silence

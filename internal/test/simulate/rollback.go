@@ -73,7 +73,7 @@ func (w *world) forget() {
 func (w *world) agrees() {
 	for _, in := range append([]*world{w}, w.groups...) {
 		problem := in.disagreement()
-		for end := time.Now().Add(time.Minute + 8*w.detect + storedBound(w.profile, w.detect)); problem != "" && time.Now().Before(end); problem = in.disagreement() {
+		for end := time.Now().Add(time.Minute + 8*w.detect + w.storedBound()); problem != "" && time.Now().Before(end); problem = in.disagreement() {
 			time.Sleep(w.detect)
 		}
 		in.judge(invSameState, problem == "").orFail("%s", problem)

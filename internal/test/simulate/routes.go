@@ -111,7 +111,8 @@ func (h *host) takeRemovals() (all []string) {
 // holds w.mu.
 func (w *world) inspectNeighbours(d *vipd) {
 	h, now := d.host, d.host.clock.now()
-	serves := len(d.settings.Load().VIP.Addresses) > 0 && h.kernel.isOpen(now) && h.kernel.has(now) && d.script.up && d.agent.State().Answering()
+	serves := len(d.settings.Load().VIP.Addresses) > 0 && h.kernel.isOpen(now) && h.kernel.has(now) && d.script.up && d.agent.State().Answering() &&
+		!h.isUnplugged()
 	heard := false
 	if serves && w.announced == h {
 		silence := h.kernel.silence(d.settings.Load().VIP.Addresses)
@@ -119,5 +120,6 @@ func (w *world) inspectNeighbours(d *vipd) {
 			d.announcing.unmet = time.Time{}
 		}
 	}
-	w.judgeDuty(invAnnounced, h, &d.announcing, serves, heard, 2*time.Second).orFail("%s serves, and the neighbours have not heard of it", h.name)
+	w.judgeDuty(invAnnounced, h, &d.announcing, serves, heard, 2*time.Second).unless(exSplitPair, w.doubled).
+		orFail("%s serves, and the neighbours have not heard of it", h.name)
 }

@@ -87,12 +87,18 @@ func (w *world) play(n *nemesis) {
 		if w.profile.Staged && !w.failed() {
 			n.runProcedure()
 		}
+		if hasPairProcedures(w.profile) && !w.failed() {
+			n.runPairProcedures(round)
+		}
 		if w.profile.Cloud && n.rng.in(3) { // few other faults hit a confirmed holder that then stays
 			stealAddresses(n)
 		}
 		if w.checkCloud(); w.failed() {
 			return
 		}
+	}
+	if hasPairProcedures(w.profile) {
+		n.growPair(newRandom(n.seed, 48))
 	}
 	if w.profile.Singleton {
 		n.renameSingleton()
@@ -134,17 +140,17 @@ func (w *world) watch(done chan struct{}) {
 
 // storedBound is how much longer an election may take with a witness in a store: a promise to the other
 // host may have to run out, and the witness to stand.
-func storedBound(p Profile, detect time.Duration) time.Duration {
-	if !p.Stored {
+func (w *world) storedBound() time.Duration {
+	if !w.hasStore() {
 		return 0
 	}
-	return lease.StoredDetect(detect) + 15*time.Second
+	return lease.StoredDetect(w.detect) + 15*time.Second
 }
 
 // checkRecovery checks that a host holds soon after the faults have ended.
 func (w *world) checkRecovery() {
 	healed, backoff := time.Now(), w.leastBackoff()
-	bound := boundDetects*w.detect + boundConstant + backoff + storedBound(w.profile, w.detect)
+	bound := boundDetects*w.detect + boundConstant + backoff + w.storedBound()
 	for w.serving(false) == nil && time.Since(healed) <= bound {
 		if time.Sleep(w.detect / 50); w.startEverywhere() {
 			healed = time.Now()
@@ -191,8 +197,9 @@ func (w *world) settled() {
 		s := d.node.Status()
 		w.mu.Lock()
 		lost := w.ledger.missing(s, 100)
+		undone := w.pairing != nil && len(lost) > 0 && !slices.ContainsFunc(lost, w.ledger.isShared)
 		w.mu.Unlock()
-		if len(lost) == 0 {
+		if len(lost) == 0 || w.exempts(exTakeoverUndoes, undone) {
 			w.upheld(invSettles)
 			w.connects(d)
 			return

@@ -40,7 +40,7 @@ func (p platform) Added() []vip.Address { return p.Config().Addresses }
 // SendAnnouncements tells the neighbours of this host, unless the gate drops the packets.
 func (p platform) SendAnnouncements(some []vip.Address, _ bool) error {
 	return p.do(func(k *kernel, now lease.Instant) error {
-		if !k.isOpen(now) {
+		if !k.isOpen(now) || p.host.isUnplugged() {
 			return nil
 		}
 		if w := p.host.world; w.announced != p.host || k.announced == nil {
@@ -118,7 +118,8 @@ func (p platform) Resolve(some []vip.Address, _ func([]vip.Owner) bool) (owners 
 	for _, h := range w.hosts {
 		k, now := &h.kernel, h.clock.now()
 		for _, a := range some {
-			if h != p.host && !h.offSegment.Load() && !p.host.offSegment.Load() && k.isOpen(now) && k.has(now) && slices.Contains(k.gated, a.Prefix.Addr().String()) {
+			if h != p.host && !h.offSegment.Load() && !p.host.offSegment.Load() && !h.isApartFrom(p.host) &&
+				k.isOpen(now) && k.has(now) && slices.Contains(k.gated, a.Prefix.Addr().String()) {
 				owners = append(owners, vip.Owner{Addr: a.Prefix.Addr(), Interface: a.Interface, MAC: h.mac()})
 			}
 		}

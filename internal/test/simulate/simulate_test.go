@@ -27,7 +27,7 @@ var (
 	seeds     = flag.Uint64("seeds", defaultSeeds, "how many seeds, unless -hours is given")
 	hours     = flag.Float64("hours", 0, "simulated hours")
 	detect    = flag.Duration("detect", 0, "the detect time; 0: another for each seed")
-	rule      = flag.String("rule", "", `the profile that looks for what this rule prevents, or "store", "timing", "restore", "fencing", "watchdog", "regrouping" or "operations"; by default a mix`)
+	rule      = flag.String("rule", "", `the profile that looks for what this rule prevents, or "store", "timing", "restore", "fencing", "watchdog", "pair", "regrouping" or "operations"; by default a mix`)
 	child     = flag.Uint64("child", 0, "used by the test itself: it is one of so many processes")
 )
 
@@ -120,6 +120,8 @@ func profile(seed uint64) Profile {
 		p = Watchdogs(seed)
 	case *rule == "fencing", *rule == "" && seed%8 == 2:
 		p = Fencing(seed)
+	case *rule == "pair", *rule == "" && seed%16 == 15:
+		p = Pairs(seed)
 	case *rule == "regrouping":
 		p = regrouping(seed)
 	case *rule == "operations", *rule == "" && seed%8 == 6:

@@ -41,7 +41,8 @@ func (t *vipTable) gateChanged(h *host) {
 	t.gates[h] = gate{h.kernel.deadline, h.kernel.gated}
 	for other, g := range t.gates {
 		if a, both := shared(g.vips, h.kernel.gated); both && other != h && other.clock.now() < g.deadline && !h.world.overlap {
-			h.world.overlap = h.world.judgeLocked(invOneGatePerVIP, false).orFail("two gates are open around %s: %s, and %s", a, h.label(), other.label())
+			h.world.overlap = h.world.judgeLocked(invOneGatePerVIP, false).unless(exSplitPair, h.world.pairing.isSplit()).
+				orFail("two gates are open around %s: %s, and %s", a, h.label(), other.label())
 		}
 	}
 }

@@ -25,8 +25,9 @@ type world struct {
 	began    time.Time
 	random   *random // for everything but the schedule of faults
 	timeline *timeline
-	tally    *tally  // shared by all groups
-	census   *census // shared by all groups
+	tally    *tally   // shared by all groups
+	census   *census  // shared by all groups
+	pairing  *pairing // shared by all groups; nil unless the profile has a pair
 	network  *network
 	store    *storage
 	provider *provider
@@ -37,6 +38,7 @@ type world struct {
 	over      bool
 	broken    []string // the invariants that were violated
 	overlap   bool     // two gates were open at once
+	doubled   bool     // they were so in the last split of a pair
 	halt      halt
 	harm      harm
 	clients   clients
@@ -87,8 +89,17 @@ func newWorld(seed uint64, p Profile) *world {
 	if p.Varied {
 		w.vary(newRandom(seed, 4))
 	}
+	if p.Pair != "" {
+		w.pairing = newPairing(p.Pair)
+	}
+	if p.Optional {
+		w.varyPair(newRandom(seed, 4))
+	}
 	if p.Groups {
 		w.addWebGroup(newRandom(seed, 5))
+	}
+	if p.Groups && p.Spread {
+		w.spreadAll()
 	}
 	if p.Operated {
 		w.addOperatedGroups(newRandom(seed, 5))
@@ -118,7 +129,7 @@ func (w *world) checkExit(d *vipd, err error) {
 		return
 	}
 	_, rehearsed := errors.AsType[*daemon.RehearsedError](err)
-	asked := rehearsed || errors.Is(err, election.ErrLeft) || errors.Is(err, election.ErrDiverged) && w.restored || d.agent != nil && d.agent.State().Orders.Stopping
+	asked := rehearsed || errors.Is(err, election.ErrLeft) || errors.Is(err, election.ErrDiverged) && (w.restored || w.pairing != nil) || d.agent != nil && d.agent.State().Orders.Stopping
 	if !d.process.dead.Load() {
 		w.judgeLocked(invNoUnaskedExit, err == nil || asked).unless(exOnlyVoter, alone).unless(exFailedDisk, d.diskFailed.Load()).
 			unless(exStuckAtLeave, d.leaving.Load() && errors.Is(err, errKernel)).
@@ -151,7 +162,8 @@ func (w *world) checkGates(h *host, opens bool) {
 			open = append(open, fmt.Sprintf("%s for another %s", other.name, other.kernel.deadline.Sub(now)))
 		}
 	}
-	w.overlap = w.judgeLocked(invOneGate, len(open) <= 1).orFail("two gates are open: %s", strings.Join(open, ", "))
+	w.doubled = w.doubled || len(open) > 1
+	w.overlap = w.judgeLocked(invOneGate, len(open) <= 1).unless(exSplitPair, w.pairing.isSplit()).orFail("two gates are open: %s", strings.Join(open, ", "))
 }
 
 // checkBind is called whenever an address is bound or renewed. The caller holds w.mu.
@@ -251,6 +263,7 @@ func (w *world) inspect() {
 	defer w.mu.Unlock()
 	if isDefault {
 		w.inspectContacts()
+		w.inspectSplit()
 	}
 	w.inspectVerdicts()
 	w.inspectClients()
@@ -312,6 +325,7 @@ func (w *world) checkStatus(d *vipd, s cluster.Status, asked time.Time) {
 	d.notePausedHolder(s)
 	if len(s.History) > 0 {
 		changes := w.ledger.compareHistory(s.History)
+		w.ledger.noteShown(d.host, s.History)
 		w.judgeLocked(invHistoryStays, changes == "").unless(exRolledBack, w.rolledBack).orFail("%s: %s", d.host.name, changes)
 	}
 	if s.Lease.Held && d.host.kernel.isOpen(d.host.clock.now()) { // other members may be behind

@@ -1,0 +1,61 @@
+package simulate
+
+import (
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/internal/pair"
+)
+
+var (
+	plainPair  = Profile{Nodes: 2, Pair: pair.Confirm}
+	withoutWeb = layout{"": {outside}}
+	withWeb    = layout{"": {outside}, "web": {inside}}
+)
+
+func (r *rig) deployToAll(l layout) {
+	r.t.Helper()
+	_, err := r.deployTo(r.hosts, l)
+	r.must(err)
+}
+
+// The new group's terms begin far below the one from which the takeover lets its votes count.
+func TestPairGivesItsVoteToAGroupThatIsFoundedAfterATakeover(t *testing.T) {
+	wired(t, plainPair, func(r *rig) {
+		r.vm1.retire()
+		time.Sleep(r.detect)
+		r.vm2.session().confirm(r.vm1)
+		r.awaitService(r.vm2)
+		r.vm1.reinstate()
+		time.Sleep(4 * r.detect)
+		r.must(r.vm1.deploy(withWeb, nil, nil)) // so vm1 is elected, although vm2 keeps the new vote
+		r.awaitService(r.vm1.group)
+		stayedOpen := r.vm1.watchGates()
+		time.Sleep(2 * r.detect)
+		r.vm2.retire()
+		r.throughout(3*r.detect, "vm1 holds the group", stayedOpen)
+	}, laidOut(withoutWeb, "web"))
+}
+
+func TestPairRemovesALostHostThatKeptTheVoteOfADormantGroup(t *testing.T) {
+	wired(t, plainPair, func(r *rig) {
+		r.awaitService(r.vm1.group)
+		r.moveTo(r.vm2)
+		r.deployToAll(withoutWeb)
+		r.within(time.Minute, "the group is dormant", func() bool { return r.vm1.group.session() == nil && r.vm2.group.session() == nil })
+		r.vm1.retire()
+		time.Sleep(2 * r.detect)
+		r.replace(r.vm1, r.vm2)
+	}, laidOut(withWeb))
+}
+
+// A call can wait for its connection until the split ends, and the durations in it are then too short.
+func TestPairMeasuresEachOverlapWhateverCallEndsIt(t *testing.T) {
+	p := withoutGroups(pairOf(pair.Available))
+	p.Detect = 8 * time.Second
+	staged(t, p, invOverlapIsRecorded, func(n *nemesis, _ *host) {
+		for i := 0; i < 6 && n.awaitCalm(); i++ {
+			n.splitPair(n.serving(true).host)
+		}
+	})
+}

@@ -1,0 +1,23 @@
+//go:build mutants
+
+package simulate
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/vipd/vipd/election/lease"
+)
+
+// TestMutantsOfAPair expects each stage of [pairRules] to do harm without its rule.
+func TestMutantsOfAPair(t *testing.T) {
+	defer func() { lease.LeaveOut = "" }()
+	for name, r := range pairRules {
+		t.Run(name, func(t *testing.T) {
+			lease.LeaveOut = name
+			if w := r.stage.playOn(t, withoutGroups(pairOf(r.mode))); !strings.Contains(strings.Join(w.broken, "\n"), r.harm) {
+				t.Errorf("the violations are %q\n%s", w.broken, w.timeline)
+			}
+		})
+	}
+}

@@ -1,0 +1,69 @@
+package simulate
+
+import (
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// pairRules has a stage for each rule of a pair that the simulator can reach, in which only that rule upholds an
+// invariant. The rules "give" and "receive" are left to model/pair.pml.
+var pairRules = map[string]struct {
+	mode   pair.Mode
+	judges *invariant
+	stage  stage
+	harm   string // a part of the violation without the rule
+}{
+	"pair: meet":      {pair.Confirm, invOneGate, bootBehindSplit, "two gates are open"},
+	"pair: take over": {pair.Fence, invOneGate, answerLate, "two gates are open"},
+	"pair: yield":     {pair.Available, invSplitHeals, (*nemesis).splitPair, "after they met"},
+	"pair: members":   {pair.Confirm, invCommandSurvives, (*nemesis).keepFreeze, "had not got"},
+	"pair: lapse":     {pair.Available, invOneGate, resumeBehindBlockedPort, "two gates are open"},
+}
+
+func withoutGroups(p Profile) Profile {
+	p.Groups, p.Detect = false, time.Second
+	return p
+}
+
+func TestPairNeedsEachOfItsRules(t *testing.T) {
+	for name, r := range pairRules {
+		t.Run(name, func(t *testing.T) { staged(t, withoutGroups(pairOf(r.mode)), r.judges, r.stage) })
+	}
+}
+
+// bootBehindSplit starts a replaced holder, whose ledger still gives it the vote, out of its peer's reach.
+func bootBehindSplit(n *nemesis, holder *host) {
+	n.loseHolder(holder, failures[0])
+	n.setSplit(true)
+	holder.reinstate()
+	time.Sleep(6 * n.detect)
+}
+
+// resumeBehindBlockedPort resumes a replaced holder, which can't learn of that.
+func resumeBehindBlockedPort(n *nemesis, holder *host) {
+	d := holder.session()
+	n.cutLink(holder, holder.peer())
+	holder.hangDaemon()
+	n.checkTakeover(holder.peer(), n.takeoverTime(), "a hang")
+	d.process.resume()
+	time.Sleep(6 * n.detect)
+}
+
+// answerLate lets a device report a host as off, which boots, meets its peer and holds before that answer arrives.
+func answerLate(n *nemesis, holder *host) {
+	peer := holder.peer()
+	holder.retire()
+	peer.retire()
+	peer.scripts.device.delay.Store(int64(hookTimeout - time.Second))
+	peer.reinstate()
+	time.Sleep(2 * n.detect)
+	peer.unhealthy.Store(true)
+	holder.reinstate()
+	n.waitUntil(holder.isServing)
+	peer.unhealthy.Store(false)
+	n.setSplit(true)
+	holder.scripts.device.dead.Store(true)
+	time.Sleep(hookTimeout)
+}

@@ -1,0 +1,123 @@
+package simulate
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// pairOf returns a plain pair with a named group.
+func pairOf(mode pair.Mode) Profile {
+	fences := mode == pair.Fence
+	return Profile{Nodes: 2, Pair: mode, Groups: true, Fenced: fences, Agent: fences, Detect: 4 * time.Second}
+}
+
+// stage does something to a calm pair, of which it gets the holder of the default group.
+type stage func(n *nemesis, holder *host)
+
+// playOn runs a stage, and lets the pair recover. It returns the world after its end.
+func (s stage) playOn(t *testing.T, p Profile) (w *world) {
+	t.Helper()
+	setRandom(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		w = newWorld(1, p)
+		n := newNemesis(w, 1)
+		n.rng, n.healed = newRandom(1, 2), make(chan struct{})
+		defer func() {
+			close(n.healed)
+			w.stop()
+			time.Sleep(time.Minute) // for the goroutines of the dead daemons
+		}()
+		if p.Groups {
+			w.group.allMayHold()
+		}
+		w.running.Go(func() { w.watch(n.healed) })
+		if !w.formCluster() || !w.awaitCalm() {
+			t.Fatalf("the hosts are no calm pair:\n%s", w.timeline)
+		}
+		if s(n, w.serving(true).host); !w.failed() {
+			n.recoverPair()
+		}
+	})
+	return w
+}
+
+// inEachMode stages something on a pair of each mode, which must reach a verdict of the invariant, and recover.
+func inEachMode(t *testing.T, judges *invariant, s stage) {
+	t.Helper()
+	for _, mode := range pair.Modes() {
+		t.Run(string(mode), func(t *testing.T) { staged(t, pairOf(mode), judges, s) })
+	}
+}
+
+func staged(t *testing.T, p Profile, judges *invariant, s stage) {
+	t.Helper()
+	if w := s.playOn(t, p); w.failed() || t.Failed() {
+		t.Errorf("an invariant is violated:\n%s", w.timeline)
+	} else if w.tally.verdicts[judges.index].Load() == 0 {
+		t.Errorf("no verdict: %s", judges.statement)
+	}
+}
+
+func TestPairKeepsItsHolderWhenTheStandbyFails(t *testing.T) {
+	inEachMode(t, invHolderOutlivesStandby, func(n *nemesis, h *host) { n.loseStandby(h, failures[0]) })
+}
+
+func TestPairReplacesASilentHolderOnTheGroundOfItsMode(t *testing.T) {
+	for _, f := range failures {
+		t.Run(f.name, func(t *testing.T) {
+			inEachMode(t, invPairTakesOver, func(n *nemesis, h *host) { n.loseHolder(h, f) })
+		})
+	}
+}
+
+func TestPairKeepsItsHolderThroughARestart(t *testing.T) {
+	inEachMode(t, invRestartKeepsVotes, (*nemesis).restartQuietly)
+}
+
+func TestPairSwitchesOverAtACleanStop(t *testing.T) {
+	inEachMode(t, invStopIsSwitchover, (*nemesis).stopHolder)
+}
+
+func TestPairKeepsItsHoldersBehindABlockedPort(t *testing.T) {
+	inEachMode(t, invBlockedPortStays, (*nemesis).blockPeerPort)
+}
+
+func TestPairKeepsThePromiseOfItsModeInASplit(t *testing.T) {
+	for mode, judges := range map[pair.Mode]*invariant{
+		pair.Confirm: invHolderOutlivesStandby, pair.Fence: invSplitLeavesOne, pair.Available: invOverlapIsRecorded,
+	} {
+		t.Run(string(mode), func(t *testing.T) { staged(t, pairOf(mode), judges, (*nemesis).splitPair) })
+	}
+}
+
+func TestPairReportsAFreezeThatATakeoverHasLost(t *testing.T) {
+	inEachMode(t, invLostCommandIsReported, (*nemesis).loseFreeze)
+}
+
+func TestPairServesAfterAPowerCutOfTheSite(t *testing.T) {
+	for name, both := range map[string]bool{"one host returns": false, "both return": true} {
+		t.Run(name, func(t *testing.T) {
+			inEachMode(t, invPairTakesOver, func(n *nemesis, _ *host) { n.cutSitePower(both) })
+		})
+	}
+}
+
+func TestPairGetsANewMachineForALostHost(t *testing.T) {
+	for name, removes := range map[string]bool{"join": false, "remove and join": true} {
+		t.Run(name, func(t *testing.T) {
+			inEachMode(t, invPairTakesOver, func(n *nemesis, h *host) { n.replacePeer(h, removes) })
+		})
+	}
+}
+
+func TestPairGetsAThirdVoteWithoutAnOutage(t *testing.T) {
+	t.Run("host", func(t *testing.T) {
+		inEachMode(t, invPairGrows, func(n *nemesis, _ *host) { n.growCalmly(n.addThirdHost()) })
+	})
+	t.Run("store", func(t *testing.T) {
+		inEachMode(t, invPairGrows, func(n *nemesis, _ *host) { n.growCalmly(n.addStoredWitness) })
+	})
+}
