@@ -95,7 +95,7 @@ func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witne
 		return made, fmt.Errorf("make the object %s: %w", made.URL, err)
 	}
 	for _, s := range w.view.Configuration().Servers {
-		if s.ID == w.self {
+		if s.ID == w.self || pair.IsVoter(s.ID) {
 			continue
 		}
 		if err := apiReadWitness.call(ctx, w.peers, string(s.Address), made); err != nil {
