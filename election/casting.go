@@ -56,6 +56,19 @@ func (c *casting) counts(term uint64) bool {
 	return kept && (term >= v.Term || leftOut(ruleReceive))
 }
 
+// firstTerm returns the term of the last takeover if the vote counts in no earlier one, and else 0. A group can be
+// below it if it was founded later, was dormant, or had other voters.
+func (c *casting) firstTerm() uint64 {
+	l := c.pairing.state.Load().Ledger
+	if l.Takeover.Term == 0 || l.Vote(c.group.ID).Term < l.Takeover.Term {
+		return 0
+	}
+	if own, _ := pair.New(c.view.Voters()); !l.SamePair(own) {
+		return 0
+	}
+	return l.Takeover.Term
+}
+
 // hasLapsed reports whether the vote may start no lease, because the peer may have taken over unnoticed (Rule "lapse").
 func (c *casting) hasLapsed() bool {
 	s := c.pairing.state.Load()

@@ -32,6 +32,11 @@ func (w castingWire) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 	if !pair.IsVoter(id) {
 		return w.Wire.AppendEntries(id, target, args, resp)
 	}
+	if first := w.vote.firstTerm(); args.Term < first { // it has got its vote only now, and would never count
+		*resp = raft.AppendEntriesResponse{RPCHeader: castingHeader(id), Term: first}
+		w.vote.skipped.Store(true)
+		return nil
+	}
 	if len(args.Entries) == 0 {
 		if err := w.vote.acknowledge(id, args.Term, w.vote.detect()/4); err != nil {
 			return err
@@ -61,6 +66,9 @@ func (w castingWire) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	*resp = raft.RequestPreVoteResponse{RPCHeader: castingHeader(id), Term: args.Term, Granted: kept && args.Term > v.Term}
 	if kept && !resp.Granted {
 		resp.Term = v.Term + 1
+		w.vote.skipped.Store(true)
+	} else if first := w.vote.firstTerm(); args.Term < first { // or the keeper elects it, and never gives it the vote
+		resp.Term = first
 		w.vote.skipped.Store(true)
 	}
 	return nil
