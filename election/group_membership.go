@@ -139,6 +139,9 @@ func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 	if len(r.machine.State().Groups) == 0 {
 		return nil
 	}
+	if err := r.checkHasVotesOf(id); err != nil {
+		return err
+	}
 	leaving := string(id)
 	if err := r.replicator.commit(ctx, cluster.Command{Leaving: &leaving}); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package election
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -49,6 +50,16 @@ func (r *roster) endOutgrownPair(ctx context.Context) error {
 		return fmt.Errorf("the new member gets no vote before the pair has ended: %w", err)
 	}
 	return nil
+}
+
+// checkHasVotesOf fails if a member is the silent host of a pair, and a group cannot remove it without its vote.
+func (r *roster) checkHasVotesOf(id raft.ServerID) error {
+	s := r.casting.pairing.Status()
+	if s.Peer.ID != string(id) || s.Silent < r.detect() || len(s.Lacks) == 0 {
+		return nil
+	}
+	return hint.New(fmt.Sprintf("%s is silent, and has the casting vote of group %s", s.Peer.Name, cmp.Or(s.Lacks[0], "default")),
+		fmt.Sprintf("make sure that %s is off, run `vipd confirm-stopped %[1]s` on %s, and repeat the command", s.Peer.Name, r.name))
 }
 
 // awaitCastingVotes waits until this host can use the votes of the groups that it leads.

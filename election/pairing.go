@@ -213,7 +213,20 @@ func (p *pairing) Status() pair.Status {
 		status.Wants = status.Wants || (lacks || needsLog) && g.casting.couldServe()
 		status.Restarts = status.Restarts || g.protocol.AwaitsLeader()
 	}
+	status.Lacks = append(status.Lacks, p.lackedDormant(s)...)
 	return status
+}
+
+// lackedDormant names the dormant groups whose vote is with the peer. A change of members wakes them.
+func (p *pairing) lackedDormant(s *pairState) (names []string) {
+	n := p.host.cluster
+	st := n.machine.State()
+	for _, g := range st.Groups {
+		if st.Rests(g.ID) && s.Ledger.Vote(g.ID).Keeper != string(n.self) {
+			names = append(names, g.Name)
+		}
+	}
+	return names
 }
 
 var (

@@ -28,7 +28,7 @@ type Status struct {
 	Active bool
 	// Yielded means that this host has discarded its logs after the peer's takeover, and has not caught up.
 	Yielded bool
-	// Lacks names the running groups that this host cannot lead without its peer; "" is the default group.
+	// Lacks names the groups that this host cannot lead without its peer; "" is the default group.
 	Lacks []string
 	// Wants means that this host is healthy, and would serve more after a takeover.
 	Wants bool
