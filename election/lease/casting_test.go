@@ -5,13 +5,11 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/vipd/vipd/internal/pair"
 )
 
 // newPairBench returns the protocol of b, which leads term 7 of a pair.
 func newPairBench(t *testing.T) (*bench, raft.ServerID) {
-	vote := raft.ServerID(pair.Confirm.VoterID("1"))
+	vote := raft.ServerID("store-pair-confirm-1")
 	b := newBench(t, "a", "b", vote)
 	b.term = 7
 	return b, vote
