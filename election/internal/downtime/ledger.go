@@ -60,14 +60,20 @@ func (l Ledger) Last() Run {
 // Wants reports whether a host's own account of a run may be news to the leader of term.
 //
 // A period is the difference between two times, so both should come from one clock. The end of a run is therefore
-// taken from each leader up to the one that begins the next run, and from no later one.
+// taken from each leader up to the one that begins the next run. A later one may only replace an estimate.
 func (l Ledger) Wants(r Run, term uint64) bool {
 	i, known := slices.BinarySearchFunc(l.Runs, r, compare)
 	if !known {
 		return i > 0 || len(l.Runs) == 0 // otherwise it is in the totals
 	}
-	return r.Over() && (i == len(l.Runs)-1 || l.Runs[i+1].Term == term)
+	return r.Over() && (!l.isLate(i, term) || l.Runs[i].Measured != cluster.Exact)
 }
+
+// isLate reports whether another leader than that of term has begun the run after the one with index i.
+func (l Ledger) isLate(i int, term uint64) bool { return i+1 < len(l.Runs) && l.Runs[i+1].Term != term }
+
+// estimateError is the most by which an estimate is taken to be wrong. A greater difference is blamed on the clocks.
+const estimateError = time.Minute
 
 // agreement is the difference up to which two measurements count as the same.
 const agreement = 100 * time.Millisecond
@@ -85,6 +91,9 @@ func (l Ledger) With(r Run, term uint64) (Ledger, bool) {
 	}
 	if next < len(l.Runs) && (!r.Over() || r.Ended.Sub(l.Runs[next].Began) > agreement) {
 		return l, false // the host's clock stood still
+	}
+	if known && l.isLate(i, term) && (r.Began.Sub(l.Runs[i].Began).Abs() > time.Second || r.Ended.Sub(l.Runs[i].Ended).Abs() > estimateError) {
+		return l, false // the leaders' clocks differ
 	}
 	if l.Runs = slices.Clone(l.Runs); !known {
 		l.Runs = slices.Insert(l.Runs, i, r)

@@ -56,7 +56,7 @@ func TestLedgerTakesAnEndOnlyFromTheClockThatBeginsTheNextRun(t *testing.T) {
 		want   string
 	}{
 		"that clock":             {run(2, 1, 60, true), 4, "60-70/10 = 10+0"},
-		"another clock":          {run(2, 1, 60, true), 5, "50-70/0 = 0+20"},
+		"another clock":          {run(2, 6, 65, true), 5, "50-70/0 = 0+20"},
 		"a clock that has stood": {run(2, 1, 80, true), 4, "50-70/0 = 0+20"},
 		"a late beginning":       {run(2, 1, 0, false), 4, "50-70/0 = 0+20"},
 		"a missing run":          {run(3, 55, 65, true), 5, "50-55/0 65-70/5 = 5+5"},
@@ -133,5 +133,23 @@ func TestLedgerKeepsItsStoredForm(t *testing.T) {
 		`"measured":"exact","planned":true,"reason":"why"}],"days":[{"date":"1970-01-01","p":1,"u":2,"l":3}]}`
 	if got := (Ledger{[]Run{r}, []Day{{"1970-01-01", Total{1, 2, 3}}}}).Encode(nil); string(got) != want {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestLedgerTakesALateEndInPlaceOfAnEstimateIfTheClocksAgree(t *testing.T) {
+	estimated := run(1, 10, 200, true)
+	estimated.Measured = cluster.AtMost
+	l := Ledger{Runs: []Run{estimated, run(2, 206, 0, false)}}
+	for name, c := range map[string]struct {
+		late Run
+		want string
+	}{
+		"the same clock":                {run(1, 10, 195, false), "195-206/0 = 0+11"},
+		"another clock now":             {run(1, 5, 190, false), "200-206/6 = 6+0"},
+		"another clock at the estimate": {run(1, 10, 100, false), "200-206/6 = 6+0"},
+	} {
+		if next, _ := l.With(c.late, 3); review(next, 0) != c.want {
+			t.Errorf("%s: got %s, want %s", name, review(next, 0), c.want)
+		}
 	}
 }
