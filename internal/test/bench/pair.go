@@ -33,7 +33,7 @@ const (
 
 // The metrics of those faults.
 const (
-	unserved = "unserved" // 1 if nobody answered when the fault ended
+	unserved = "unserved" // 1 if nobody answered in the last detect of the fault
 	healing  = "healing"  // how long two hosts answered after a split had ended
 )
 
@@ -137,7 +137,7 @@ func endure(ctx context.Context, a *arena, holder *lab.Host, cause action) (obse
 	lab.Pause(ctx, from+faultTime+aftermath-p.Now())
 	t := p.Timeline(from).Between(from, from+faultTime)
 	seen := observation{outage: ms(t.Longest()), overlap: ms(t.Overlap()), unserved: 0}
-	if p.Answering() == nil {
+	if end := t.Between(from+faultTime-detect, from+faultTime); end.Longest() >= detect*9/10 {
 		seen[unserved] = 1
 	}
 	return seen, ctx.Err()
