@@ -73,12 +73,19 @@ func (m *raftGroup) missesLeader() bool {
 	return m.leader() != m.self && m.now().Sub(heard) > m.detect()*3/2
 }
 
+// reachedKey has a func() in the context of a call, which runs when TCP has connected, before the handshake.
+type reachedKey struct{}
+
 // dialer returns a dialer that takes the detour which its context names, if there is one.
 func (p *peers) dialer(direct link.Dialer) link.Dialer {
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		via, _ := ctx.Value(viaKey{}).(string)
 		if via == "" || via == address {
-			return direct(ctx, address)
+			conn, err := direct(ctx, address)
+			if reached, asked := ctx.Value(reachedKey{}).(func()); asked && err == nil {
+				reached()
+			}
+			return conn, err
 		}
 		conn, err := p.asMember().dial(ctx, via)
 		if err != nil {

@@ -38,6 +38,7 @@ type pairing struct {
 	host    *localHost
 	started lease.Instant
 	due     chan struct{} // asks [pairing.run] for an exchange
+	talking atomic.Int32  // the calls of [pairing.run] that have reached the peer, and wait for it
 
 	writing lease.Mutex // held from a decision until it is stored
 	mu      sync.Mutex  // orders the replacements of state

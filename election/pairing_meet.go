@@ -50,7 +50,10 @@ func (p *pairing) run(ctx context.Context) {
 			switch pause = quiet; {
 			case quiet > 0 && p.isSettled(s) && !urgent:
 			case urgent || n.now() >= next:
-				calls.Go(func() { _ = p.exchange(ctx) }) // a lost SYN must not delay the next one
+				// A lost SYN must not delay the next call, but more handshakes would only starve a slow peer.
+				if urgent || p.talking.Load() == 0 {
+					calls.Go(func() { p.talk(ctx) })
+				}
 				pause = p.callInterval(s)
 				next = n.now().Add(pause)
 			default:
@@ -66,6 +69,15 @@ func (p *pairing) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// talk makes an exchange, and counts it in p.talking while it has a connection.
+func (p *pairing) talk(ctx context.Context) {
+	var once sync.Once
+	reached := func() { once.Do(func() { p.talking.Add(1) }) }
+	_ = p.exchange(context.WithValue(ctx, reachedKey{}, reached)) // [pairing.run] repeats it
+	reached()
+	p.talking.Add(-1)
 }
 
 // isSettled reports whether an exchange would tell this host nothing.

@@ -151,6 +151,25 @@ func TestPairHostUsesNoVoteAfterAStartUntilItMeetsItsPeer(t *testing.T) {
 	})
 }
 
+func TestPairHostCallsASlowPeerOnceAtATime(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, a, b := formPair(t, pair.Available)
+		slow, most := a.node.host.pairing, int32(0)
+		slow.writing.Lock()
+		b.node.Pair().Suspend()
+		for range 100 {
+			time.Sleep(half / 10)
+			most = max(most, b.node.host.pairing.talking.Load())
+		}
+		slow.writing.Unlock()
+		if most != 1 {
+			t.Errorf("%d calls waited for the peer at once", most)
+		}
+		awaitMeeting(t, a, b)
+		haltAll(t, []*host{a, b})
+	})
+}
+
 func TestPairTakeoverIsVoidAfterAContact(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, a, b := formPair(t, pair.Confirm)
