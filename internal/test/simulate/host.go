@@ -453,3 +453,8 @@ func (d *vipd) check(ctx context.Context, c health.Check) error {
 	}
 	return ctx.Err()
 }
+
+func (h *host) isServing() bool {
+	d := h.world.serving(true)
+	return d != nil && d.host == h
+}

@@ -169,11 +169,6 @@ func (r *rig) awaitService(h *host) {
 	r.within(4*r.detect, h.name+" serves", h.isServing)
 }
 
-func (h *host) isServing() bool {
-	d := h.world.serving(true)
-	return d != nil && d.host == h
-}
-
 // moveTo begins a switchover, and returns once h has gained the lease. A host that fails may have given it up again by then.
 func (r *rig) moveTo(h *host) {
 	r.t.Helper()
