@@ -58,8 +58,9 @@ func (r *roster) checkHasVotesOf(id raft.ServerID) error {
 	if s.Peer.ID != string(id) || s.Silent < r.detect() || len(s.Lacks) == 0 {
 		return nil
 	}
-	return hint.New(fmt.Sprintf("%s is silent, and has the casting vote of group %s", s.Peer.Name, cmp.Or(s.Lacks[0], "default")),
-		fmt.Sprintf("make sure that %s is off, run `vipd confirm-stopped %[1]s` on %s, and repeat the command", s.Peer.Name, r.name))
+	peer, group := s.Peer.Name, cmp.Or(s.Lacks[0], "default")
+	return hint.New(fmt.Sprintf("%s is silent, and has the casting vote of group %s", peer, group),
+		fmt.Sprintf("make sure that %s is off, run `vipd confirm-stopped %[1]s` on %s, and try again", peer, r.name))
 }
 
 // awaitCastingVotes waits until this host can use the votes of the groups that it leads.

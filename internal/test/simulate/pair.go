@@ -21,8 +21,10 @@ func Pairs(seed uint64) Profile {
 		Detect: c.between(2*time.Second, time.Minute).Round(time.Millisecond),
 		Groups: c.in(2), Relay: c.in(2), Monitored: c.in(3), Optional: c.in(2),
 		Weight: map[string]int{
-			"partition": 5, "one-way cut": 2, "flapping link": 1, "slow link": 2, "loss": 1, "connections reset": 2, "gateway silent": 1,
-			"process killed": 4, "power lost": 4, "all lose their power": 1, "stopped in good order": 4, "process stopped": 4, "goroutines held up": 3,
+			"partition": 5, "one-way cut": 2, "flapping link": 1, "slow link": 2, "loss": 1,
+			"connections reset": 2, "gateway silent": 1,
+			"process killed": 4, "power lost": 4, "all lose their power": 1, "stopped in good order": 4,
+			"process stopped": 4, "goroutines held up": 3,
 			"slow disk": 2, "failing disk": 1, "hanging disk": 1, "service unwell": 3, "hook slow": 1,
 			"transfer": 6, "pause": 2, "freeze": 2, "reload": 2, "restart": 2, "rotate": 1, "downgraded": 1,
 			"hint followed": 2, "peer confirmed": 3, "mode changed": 1,

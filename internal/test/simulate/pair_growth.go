@@ -44,7 +44,8 @@ func (n *nemesis) growCalmly(grow func()) {
 	n.mustJoinAll("with a third vote")
 	time.Sleep(4 * n.detect)
 	outage := longestOutage()
-	n.judge(invPairGrows, outage <= n.detect/10).orFail("a group had no open gate for %s while the pair got a third vote", outage)
+	n.judge(invPairGrows, outage <= n.detect/10).
+		orFail("a group had no open gate for %s while the pair got a third vote", outage)
 	n.checkGrown()
 }
 
@@ -55,7 +56,8 @@ func (w *world) checkGrown() {
 			d := g.serving(false)
 			return d != nil && d.pairMode() == "" && d.node.Status().Needed == 2 && len(d.node.Status().Members) == 3
 		})
-		g.judge(invPairGrows, grown || w.failed()).orFail("the pair has not got a third vote in place of its casting vote")
+		g.judge(invPairGrows, grown || w.failed()).
+			orFail("the pair has not got a third vote in place of its casting vote")
 	}
 }
 

@@ -103,7 +103,10 @@ func (h *host) watchGates() (stayedOpen func() bool) {
 	since := time.Now()
 	held := slices.DeleteFunc(h.parts(), func(part *host) bool { _, open := state(part); return !open })
 	return func() bool {
-		return !slices.ContainsFunc(held, func(part *host) bool { opened, open := state(part); return !open || opened.After(since) })
+		return !slices.ContainsFunc(held, func(part *host) bool {
+			opened, open := state(part)
+			return !open || opened.After(since)
+		})
 	}
 }
 
@@ -144,7 +147,8 @@ func (n *nemesis) loseStandby(holder *host, f failure) {
 	stayedOpen := holder.watchGates()
 	f.begin(n, holder.peer())
 	time.Sleep(n.takeoverTime() + 2*n.detect)
-	n.judge(invHolderOutlivesStandby, stayedOpen()).orFail("a gate of %s has closed after a %s of its peer", holder.name, f.name)
+	n.judge(invHolderOutlivesStandby, stayedOpen()).
+		orFail("a gate of %s has closed after a %s of its peer", holder.name, f.name)
 	if !n.failed() {
 		n.restartQuietly(holder)
 	}
@@ -174,7 +178,8 @@ func (n *nemesis) loseHolder(holder *host, f failure) {
 // followed its hint.
 func (n *nemesis) checkTakeover(h *host, limit time.Duration, after string) {
 	if n.pairing.wanted() != pair.Confirm {
-		n.judge(invPairTakesOver, h.awaitAlone(limit)).orFail("%s does not serve alone %s after %s", h.name, limit, after)
+		n.judge(invPairTakesOver, h.awaitAlone(limit)).
+			orFail("%s does not serve alone %s after %s", h.name, limit, after)
 		return
 	}
 	time.Sleep(limit)
@@ -186,7 +191,8 @@ func (n *nemesis) checkTakeover(h *host, limit time.Duration, after string) {
 	h.peer().retire()
 	time.Sleep(n.rng.upTo(n.detect))
 	d.confirm(h.peer())
-	n.judge(invPairTakesOver, h.awaitAlone(limit)).orFail("%s does not serve %s after %s and a confirmation", h.name, limit, after)
+	n.judge(invPairTakesOver, h.awaitAlone(limit)).
+		orFail("%s does not serve %s after %s and a confirmation", h.name, limit, after)
 }
 
 // stopHolder shuts the holder down. Its peer must serve without any ground for a takeover.
@@ -204,7 +210,8 @@ func (n *nemesis) stopHolder(holder *host) {
 	n.recable(func(c *cabling) { c.gatewayDown = false })
 	stayedOpen := peer.watchGates()
 	time.Sleep(n.takeoverTime())
-	n.judge(invStopIsSwitchover, served && stayedOpen()).orFail("%s has stopped cleanly, and %s does not serve throughout", holder.name, peer.name)
+	n.judge(invStopIsSwitchover, served && stayedOpen()).
+		orFail("%s has stopped cleanly, and %s does not serve throughout", holder.name, peer.name)
 	check()
 }
 
@@ -212,7 +219,8 @@ func (n *nemesis) blockPeerPort(holder *host) {
 	check, first, second := n.checkNoneFenced(), holder.watchGates(), holder.peer().watchGates()
 	n.cutLink(holder, holder.peer())
 	time.Sleep(n.takeoverTime() + 2*n.detect)
-	n.judge(invBlockedPortStays, first() && second()).orFail("only the peer port is blocked, and a holder's gate has closed")
+	n.judge(invBlockedPortStays, first() && second()).
+		orFail("only the peer port is blocked, and a holder's gate has closed")
 	check()
 }
 
@@ -240,8 +248,11 @@ func (n *nemesis) checkFencedSplit() {
 			on = append(on, h)
 		}
 	}
-	lacking := len(on) == 1 && slices.ContainsFunc(on[0].parts(), func(part *host) bool { return !part.settings.Node.Witness && !part.isServing() })
-	n.judge(invSplitLeavesOne, len(on) == 1 && !lacking).orFail("after a split, [%s] stayed on; a group is not served: %t", names(on), lacking)
+	lacking := len(on) == 1 && slices.ContainsFunc(on[0].parts(), func(part *host) bool {
+		return !part.settings.Node.Witness && !part.isServing()
+	})
+	n.judge(invSplitLeavesOne, len(on) == 1 && !lacking).
+		orFail("after a split, [%s] stayed on; a group is not served: %t", names(on), lacking)
 }
 
 // checkAvailableSplit waits for two holders, and ends the split.
@@ -259,12 +270,14 @@ func (n *nemesis) checkAvailableSplit() {
 	n.mu.Unlock()
 	n.waitUntil(func() bool { return len(n.open()) == 1 })
 	lasted := time.Since(began)
-	if n.judge(invSplitHeals, time.Since(met) <= n.healTime()).orFail("both hosts have held for %s after they met", time.Since(met)) {
+	if n.judge(invSplitHeals, time.Since(met) <= n.healTime()).
+		orFail("both hosts have held for %s after they met", time.Since(met)) {
 		return
 	}
 	time.Sleep(time.Until(met.Add(n.healTime())))
 	n.mu.Lock()
-	n.judgeLocked(invAnnounced, slices.Contains(n.openLocked(), n.announced)).orFail("the holder has not announced the VIP after the split")
+	n.judgeLocked(invAnnounced, slices.Contains(n.openLocked(), n.announced)).
+		orFail("the holder has not announced the VIP after the split")
 	n.mu.Unlock()
 	var overlap time.Duration
 	n.waitUntil(func() bool {
@@ -293,7 +306,8 @@ func (n *nemesis) loseFreeze(holder *host) {
 	n.cutLink(holder, holder.peer())
 	time.Sleep(2 * n.detect)
 	err := holder.freezeNow()
-	if n.judge(invHolderOutlivesStandby, err == nil).orFail("%s does not reach its peer, and refuses a freeze: %v", holder.name, err) {
+	if n.judge(invHolderOutlivesStandby, err == nil).
+		orFail("%s does not reach its peer, and refuses a freeze: %v", holder.name, err) {
 		return
 	}
 	holder.retire()
@@ -302,7 +316,8 @@ func (n *nemesis) loseFreeze(holder *host) {
 	reported := n.waitUntil(func() bool {
 		return n.lastChange(func(c cluster.Change) bool { return c.Time.After(began) && strings.Contains(c.Undone, "freeze") }).Term > 0
 	})
-	n.judge(invLostCommandIsReported, reported || n.failed()).orFail("a takeover has lost a freeze, and the history does not say so")
+	n.judge(invLostCommandIsReported, reported || n.failed()).
+		orFail("a takeover has lost a freeze, and the history does not say so")
 }
 
 func (h *host) freezeNow() error {
@@ -313,14 +328,17 @@ func (h *host) freezeNow() error {
 	return err
 }
 
-// keepFreeze lets the holder die as soon as it has accepted a freeze, which takes a while to reach its peer.
+// keepFreeze cuts the site's power as soon as the holder has accepted a freeze, which takes a while to reach its peer.
+// Only the peer returns.
 func (n *nemesis) keepFreeze(holder *host) {
 	peer := holder.peer()
 	n.network.change(holder.address, peer.address, func(l *link) { l.delay = min(n.detect, time.Second) / 10 })
 	err := holder.freezeNow()
-	n.cutLink(holder, peer)
 	holder.retire()
-	if n.checkTakeover(peer, n.takeoverTime(), "a power cut"); !n.failed() {
+	peer.retire() // so nothing arrives late
+	n.network.heal()
+	peer.reinstate()
+	if n.checkTakeover(peer, n.takeoverTime()+2*n.detect, "a power cut"); !n.failed() {
 		frozen := n.waitUntil(func() bool { return peer.session().node.Frozen() != nil }) // the gate opens before the log is applied
 		n.judge(invCommandSurvives, err == nil && frozen).
 			orFail("%s has died after a freeze (%v), which %s had not got", holder.name, err, peer.name)
@@ -339,7 +357,8 @@ func (n *nemesis) cutSitePower(bothReturn bool) {
 	} else {
 		time.Sleep(n.span())
 		hosts[1].reinstate()
-		n.judge(invPairTakesOver, n.awaitAllServed()).orFail("both hosts are back after a power cut, and a group is not served")
+		n.judge(invPairTakesOver, n.awaitAllServed()).
+			orFail("both hosts are back after a power cut, and a group is not served")
 	}
 }
 

@@ -17,7 +17,7 @@ var pairRules = map[string]struct {
 }{
 	"pair: meet":      {pair.Confirm, invOneGate, bootBehindSplit, "two gates are open"},
 	"pair: take over": {pair.Fence, invOneGate, answerLate, "two gates are open"},
-	"pair: yield":     {pair.Available, invSplitHeals, (*nemesis).splitPair, "after they met"},
+	"pair: yield":     {pair.Available, invOverlapIsRecorded, (*nemesis).splitPair, "the history says 0s"},
 	"pair: members":   {pair.Confirm, invCommandSurvives, (*nemesis).keepFreeze, "had not got"},
 	"pair: lapse":     {pair.Available, invOneGate, resumeBehindBlockedPort, "two gates are open"},
 }

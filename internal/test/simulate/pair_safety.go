@@ -55,7 +55,8 @@ func (w *world) inspectSplit() {
 func (w *world) judgeHealed() {
 	if w.doubled {
 		w.doubled = false
-		w.judgeLocked(invSplitHeals, len(w.openLocked()) <= 1).orFail("both hosts hold, %s after they have met", w.healTime())
+		w.judgeLocked(invSplitHeals, len(w.openLocked()) <= 1).
+			orFail("both hosts hold, %s after they have met", w.healTime())
 	}
 }
 
@@ -95,7 +96,8 @@ func (w *world) checkMayFence(h *host) {
 	w.pairing.mu.Lock()
 	unmet := w.pairing.unmet[h]
 	w.pairing.mu.Unlock()
-	w.judge(invStartedFencesNobody, !unmet).orFail("%s has neither met its peer nor taken over since its start, and fences it", h.name)
+	w.judge(invStartedFencesNobody, !unmet).
+		orFail("%s has neither met its peer nor taken over since its start, and fences it", h.name)
 }
 
 // switchTime is the longest time that a pair's fence device takes. It completes a command whose sender has died, so

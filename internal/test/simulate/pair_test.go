@@ -67,9 +67,13 @@ func TestPairKeepsItsHolderWhenTheStandbyFails(t *testing.T) {
 
 func TestPairReplacesASilentHolderOnTheGroundOfItsMode(t *testing.T) {
 	for _, f := range failures {
-		t.Run(f.name, func(t *testing.T) {
-			inEachMode(t, invPairTakesOver, func(n *nemesis, h *host) { n.loseHolder(h, f) })
-		})
+		for _, mode := range pair.Modes() {
+			t.Run(f.name+"/"+string(mode), func(t *testing.T) {
+				p := pairOf(mode)
+				p.Groups = false
+				staged(t, p, invPairTakesOver, func(n *nemesis, h *host) { n.loseHolder(h, f) })
+			})
+		}
 	}
 }
 

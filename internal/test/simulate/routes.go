@@ -111,8 +111,8 @@ func (h *host) takeRemovals() (all []string) {
 // holds w.mu.
 func (w *world) inspectNeighbours(d *vipd) {
 	h, now := d.host, d.host.clock.now()
-	serves := len(d.settings.Load().VIP.Addresses) > 0 && h.kernel.isOpen(now) && h.kernel.has(now) && d.script.up && d.agent.State().Answering() &&
-		!h.isUnplugged()
+	serves := len(d.settings.Load().VIP.Addresses) > 0 && h.kernel.isOpen(now) && h.kernel.has(now) && d.script.up &&
+		d.agent.State().Answering() && !h.isUnplugged()
 	heard := false
 	if serves && w.announced == h {
 		silence := h.kernel.silence(d.settings.Load().VIP.Addresses)

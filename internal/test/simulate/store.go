@@ -302,5 +302,6 @@ func (w *world) removeStoredWitness(d *vipd) {
 // hasWitness reports whether a witness in the store is a member, as far as the daemon knows.
 func (d *vipd) hasWitness() bool {
 	id := d.node.Witness.Status().ID
-	return id != "" && !pair.IsVoter(id) && slices.ContainsFunc(d.node.Status().Members, func(m cluster.MemberStatus) bool { return m.ID == id })
+	return id != "" && !pair.IsVoter(id) &&
+		slices.ContainsFunc(d.node.Status().Members, func(m cluster.MemberStatus) bool { return m.ID == id })
 }

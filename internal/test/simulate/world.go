@@ -129,7 +129,8 @@ func (w *world) checkExit(d *vipd, err error) {
 		return
 	}
 	_, rehearsed := errors.AsType[*daemon.RehearsedError](err)
-	asked := rehearsed || errors.Is(err, election.ErrLeft) || errors.Is(err, election.ErrDiverged) && (w.restored || w.pairing != nil) || d.agent != nil && d.agent.State().Orders.Stopping
+	asked := rehearsed || errors.Is(err, election.ErrLeft) || errors.Is(err, election.ErrDiverged) && (w.restored || w.pairing != nil) ||
+		d.agent != nil && d.agent.State().Orders.Stopping
 	if !d.process.dead.Load() {
 		w.judgeLocked(invNoUnaskedExit, err == nil || asked).unless(exOnlyVoter, alone).unless(exFailedDisk, d.diskFailed.Load()).
 			unless(exStuckAtLeave, d.leaving.Load() && errors.Is(err, errKernel)).
@@ -163,7 +164,8 @@ func (w *world) checkGates(h *host, opens bool) {
 		}
 	}
 	w.doubled = w.doubled || len(open) > 1
-	w.overlap = w.judgeLocked(invOneGate, len(open) <= 1).unless(exSplitPair, w.pairing.isSplit()).orFail("two gates are open: %s", strings.Join(open, ", "))
+	w.overlap = w.judgeLocked(invOneGate, len(open) <= 1).unless(exSplitPair, w.pairing.isSplit()).
+		orFail("two gates are open: %s", strings.Join(open, ", "))
 }
 
 // checkBind is called whenever an address is bound or renewed. The caller holds w.mu.
