@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // WhyLost explains why this host lost its last lease and what to check. It
@@ -29,6 +30,8 @@ func (r *reporter) LostCode() string {
 
 func (r *reporter) lost() (code, text string) {
 	switch l := r.protocol.LastLoss(); {
+	case r.casting.pairing.state.Load().yielded > r.protocol.LedSince():
+		return diag.LostNoQuorum, "the other host has taken over"
 	case l.Ended == 0:
 		return "", ""
 	case l.Silent:
@@ -59,7 +62,7 @@ func (r *reporter) describeUnreachable(l lease.Loss) string {
 		// A member with no acknowledgement in this term has been unreachable at
 		// least since it began.
 		heard := max(l.Acked[id], r.protocol.LedSince())
-		if id != r.self && heard.Add(r.protocol.Length()) <= l.Ended {
+		if id != r.self && !pair.IsVoter(id) && heard.Add(r.protocol.Length()) <= l.Ended {
 			_, m, _ := r.find(string(id))
 			silent = append(silent, fmt.Sprintf("%s since %s", m.Name, r.formatInstant(heard)))
 		}

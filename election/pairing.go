@@ -57,6 +57,7 @@ type pairState struct {
 
 	tookOver lease.Instant // when this process last did; 0 if never
 	reason   string        // and why
+	yielded  lease.Instant // when this process last gave up a lease to the peer's takeover; 0 if never
 }
 
 // storedPair has a key of its own, which earlier releases leave alone.

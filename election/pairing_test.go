@@ -219,6 +219,9 @@ func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
 		w.isolate(a.cfg.Address.String(), false)
 		await(t, "the old holder yields", func() bool { return !a.holds() })
 		both := time.Since(began)
+		if why := a.node.WhyLost(); why != "the other host has taken over" {
+			t.Errorf("the old holder has lost its lease because %q", why)
+		}
 		if took := time.Since(met); took > 2*half {
 			t.Errorf("two hosts held for %s after they could meet", took)
 		}

@@ -26,7 +26,12 @@ const groupsOpenTime = 2 * time.Second
 
 // yield adopts the winner's ledger, and discards this host's logs if one has diverged. The caller must hold p.writing.
 func (p *pairing) yield(winner pairReport) error {
-	p.Suspend()
+	held := slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { _, until := g.protocol.Current(); return until != 0 })
+	p.update(func(s *pairState) {
+		if s.active = false; held {
+			s.yielded = p.host.cluster.now()
+		}
+	})
 	for _, g := range p.host.logs() {
 		g.casting.cut()
 	}
