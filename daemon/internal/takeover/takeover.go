@@ -50,7 +50,8 @@ type Host struct {
 // search is the state of one silence of the peer.
 type search struct {
 	quiet    int       // probes in a row that nobody has answered
-	outlived bool      // a VIP was answered for when a dead peer's gate would have closed
+	cutOff   error     // why the gateway did not answer before the first of them; nil if it did
+	doubtful bool      // the gateway has been silent, or a VIP was answered for when a dead peer's gate would have closed
 	due      time.Time // since when the VIPs are free; zero if they are not
 }
 
@@ -120,27 +121,30 @@ func (h *Host) step(ctx context.Context) time.Duration {
 	return h.takeOver(ctx)
 }
 
-// awaitVIPs probes once, and reports whether the peer has given up the VIPs. One that has been seen to outlive its
-// silence must stay quiet for longer, or a few lost packets would do.
+// awaitVIPs probes once, and reports whether the peer has given up the VIPs. In doubt they must stay quiet for longer,
+// or a few lost packets would do, or the moment in which this host's network comes back.
 func (h *Host) awaitVIPs(ctx context.Context, s pair.Status) (pause time.Duration, free bool) {
+	if h.search.quiet == 0 && s.Mode != pair.Confirm {
+		h.search.cutOff = h.askGateway(ctx, vip.Questions)
+	}
 	if len(h.probe(ctx)) > 0 {
-		h.search = search{outlived: h.search.outlived || s.Silent > h.Detect()}
-		if !h.search.outlived {
+		h.search = search{doubtful: h.search.doubtful || s.Silent > h.Detect()}
+		if !h.search.doubtful {
 			return 0, false
 		}
 		h.waits.Store(new(diag.PeerStillHolds(s.Peer.Name)))
 		return min(h.Detect()/2, time.Second), false
 	}
 	needed := vip.Questions
-	if h.search.outlived {
-		needed = outlivedQuestions
+	if h.search.doubtful {
+		needed = doubtfulQuestions
 	}
 	h.search.quiet++
 	return 0, h.search.quiet >= needed
 }
 
 const (
-	outlivedQuestions = 10
+	doubtfulQuestions = 10
 	// retryInterval is the time between two calls of a fence agent.
 	retryInterval = 2 * time.Second
 )
@@ -164,10 +168,10 @@ func (h *Host) takeOver(ctx context.Context) (pause time.Duration) {
 		}
 		waits = diag.TakeoverFailed(s.Peer.Name, hint.Text(err))
 	}
-	if h.waits.Store(&waits); s.Mode == pair.Available {
+	h.waits.Store(&waits)
+	if h.search.quiet = 0; s.Mode == pair.Available { // the pause outdates the probes
 		return probeTime
 	}
-	h.search.quiet = 0 // the pause outdates the probes
 	return retryInterval
 }
 
@@ -183,10 +187,20 @@ func (h *Host) ground(ctx context.Context, s pair.Status) (reason string, waits 
 	if s.Mode == pair.Fence {
 		return h.fence(ctx, s)
 	}
-	if err := h.askGateway(ctx, vip.Questions); err != nil {
+	if err := h.checkNetwork(ctx); err != nil {
 		return "", diag.AwaitsGateway(peer, err.Error())
 	}
 	return peer + " was silent, and nobody answered for the VIPs", waits
+}
+
+// checkNetwork returns nil if the gateway has answered before the probes for the VIPs, and answers after them.
+func (h *Host) checkNetwork(ctx context.Context) error {
+	err := h.search.cutOff
+	if err == nil {
+		err = h.askGateway(ctx, vip.Questions)
+	}
+	h.search.doubtful = h.search.doubtful || err != nil
+	return err
 }
 
 // fence switches the peer off, unless that could start a race or a loop. Then only a peer that is off will do.
@@ -203,7 +217,7 @@ func (h *Host) fence(ctx context.Context, s pair.Status) (reason string, waits d
 	case !s.First && device != nil && time.Since(h.search.due) < device.Timeout+h.Detect():
 		waits = diag.AwaitsTurnToFence(peer, device.Timeout)
 	default:
-		if err := h.askGateway(ctx, vip.Questions); err != nil {
+		if err := h.checkNetwork(ctx); err != nil {
 			waits = diag.AwaitsGateway(peer, err.Error())
 			break
 		}

@@ -154,6 +154,23 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 	}
 }
 
+// The probes of a host without a network prove nothing, and its peer needs a moment to be heard.
+func TestHostTakesNothingOverWhenItsCableComesBack(t *testing.T) {
+	for _, mode := range []pair.Mode{pair.Available, pair.Fence} {
+		for back := 5 * time.Second; back < 7*time.Second; back += 70 * time.Millisecond {
+			run(t, mode, func(w *world) {
+				w.noGateway = true
+				time.AfterFunc(back, func() { w.change(func() { w.noGateway = false }) })
+				time.AfterFunc(back+detect, func() { w.change(func() { w.heard = true }) })
+			}, func(w *world) {
+				if w.tookOver != 0 || w.fenced != 0 {
+					t.Errorf("in the mode %s, back after %s: fenced after %s, and took over after %s", mode, back, w.fenced, w.tookOver)
+				}
+			})
+		}
+	}
+}
+
 func TestHostSaysWhatItWaitsFor(t *testing.T) {
 	for text, c := range map[string]struct {
 		mode    pair.Mode
