@@ -138,7 +138,7 @@ func Open(cfg Config) (*Node, error) {
 		r.All, r.Shared, r.Diverged, r.Yielded = true, true, true, true
 	}
 	if err == nil && stored.Restore.discards() {
-		err = discardLogs(st, &id, &stored)
+		err = discardLogs(st, &id, &stored, votes.kept())
 	}
 	if err == nil && votes.Discard {
 		votes.Discard = false

@@ -65,7 +65,16 @@ type storedPair struct {
 	Ledger pair.Ledger              `json:"ledger"`
 	Splits map[string]cluster.Split `json:"splits,omitempty"` // not in the history yet, by the ID of the group
 	// Discard says that the logs have diverged from those of the ledger's takeover, until the next [Open] has emptied them.
-	Discard bool `json:"discard,omitempty"`
+	Discard bool     `json:"discard,omitempty"`
+	Keep    []string `json:"keep,omitempty"` // with Discard: except those of these groups, by ID
+}
+
+// kept returns the groups whose logs outlast the pending discard.
+func (p storedPair) kept() []string {
+	if !p.Discard {
+		return nil
+	}
+	return p.Keep
 }
 
 func (p storedPair) with(l pair.Ledger) storedPair {

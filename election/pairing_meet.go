@@ -30,7 +30,10 @@ type pairReport struct {
 	Ledger  pair.Ledger           `json:"ledger"`
 	Marks   markReport            `json:"marks"`
 	Tenures map[string]pastTenure `json:"tenures,omitempty"` // by the ID of the group; only with [pair.Ledger.Forks]
-	Whole   bool                  `json:"whole,omitempty"`   // the host can use all votes, and is not about to give one away
+	// Unable has the IDs of the groups whose logs the host could not give to its peer: it is not running them, as if they
+	// are dormant, or has not caught up itself.
+	Unable []string `json:"unable,omitempty"`
+	Whole  bool     `json:"whole,omitempty"` // the host can use all votes, and is not about to give one away
 }
 
 // run keeps the ledgers of the two hosts alike until ctx is done. It may block on a hung disk.
@@ -146,6 +149,7 @@ func (p *pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 func (p *pairing) report(to raft.ServerID) pairReport {
 	r := pairReport{Ledger: p.state.Load().Ledger, Marks: p.host.marks.report(to)}
 	r.Marks.Logs = p.host.summarizeLogs()
+	r.Unable = p.unavailableLogs()
 	r.Whole = !slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return g.casting.lacks() || g.leader() == to })
 	if r.Ledger.Forks != nil {
 		r.Tenures = make(map[string]pastTenure)

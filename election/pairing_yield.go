@@ -39,12 +39,12 @@ func (p *pairing) yield(winner pairReport) error {
 		return nil
 	}
 	s := p.state.Load()
-	next := storedPair{s.Ledger.Merge(winner.Ledger), make(map[string]cluster.Split), s.Discard}
+	next := storedPair{s.Ledger.Merge(winner.Ledger), make(map[string]cluster.Split), s.Discard, winner.Unable}
 	maps.Copy(next.Splits, s.Splits)
 	for _, g := range p.host.logs() {
 		theirs := winner.Tenures[g.group.ID]
 		split := cluster.Split{Host: g.name, Term: theirs.Term, Overlap: theirs.overlap(g.casting.tenures.lastTenure())}
-		if after, differs := s.Ledger.Diverged(winner.Ledger, g.group.ID, g.position()); differs {
+		if after, differs := s.Ledger.Diverged(winner.Ledger, g.group.ID, g.position()); differs && !slices.Contains(winner.Unable, g.group.ID) {
 			split.Undone, next.Discard = g.commandsAfter(after), true
 		}
 		if split.Overlap > 0 || len(split.Undone) > 0 {
@@ -55,6 +55,18 @@ func (p *pairing) yield(winner pairReport) error {
 		p.host.marks.noteYielded()
 	}
 	return p.store(next, func(*pairState) {})
+}
+
+// unavailableLogs returns [pairReport.Unable].
+func (p *pairing) unavailableLogs() []string {
+	ids := slices.Clone(p.host.restore().Groups)
+	for _, g := range slices.Concat(p.host.identity.get().Begun, p.host.cluster.machine.State().Groups) {
+		if !p.host.groups.isOpen(g) || p.host.restore().All {
+			ids = append(ids, g.ID)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // awaitsGroups reports whether a group in this host's file has a log that is about to be opened.

@@ -203,14 +203,15 @@ func (m *marks) awaitDivergence(ctx context.Context) error {
 	}
 }
 
-// discardLogs empties the cluster's log if that has diverged, and makes this host begin those of the groups again. Rule "one log"
+// discardLogs empties the cluster's log if that has diverged, and makes this host begin those of the groups again, but for keep. Rule "one log"
 // forbids that only because of the lost votes, which Rule "restore" covers. The term goes too: one
 // that this host has reached on its own would depose the holder.
-func discardLogs(st *datadir.Store, id *datadir.Identity, stored *storedMarks) error {
+func discardLogs(st *datadir.Store, id *datadir.Identity, stored *storedMarks, keep []string) error {
 	var err error
 	id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.Group) bool { return slices.Contains(stored.Restore.Discard, g.ID) })
 	if stored.Restore.Diverged {
-		id.Begun, id.Granted, id.Established = nil, nil, nil
+		id.Begun = slices.DeleteFunc(id.Begun, func(g cluster.Group) bool { return !slices.Contains(keep, g.ID) })
+		id.Granted, id.Established = nil, nil
 		err = errors.Join(st.DiscardLog(), st.SetUint64([]byte(keyTerm), 0))
 	}
 	if err := errors.Join(err, st.SetIdentity(*id)); err != nil {

@@ -1,9 +1,11 @@
 package simulate
 
 import (
+	"context"
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -58,4 +60,23 @@ func TestPairMeasuresEachOverlapWhateverCallEndsIt(t *testing.T) {
 			n.splitPair(n.serving(true).host)
 		}
 	})
+}
+
+// Each host discards its logs once while the group is dormant, and so cannot get its log back.
+func TestPairKeepsTheLogOfADormantGroupThroughTwoSplits(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Pair: pair.Available}, func(r *rig) {
+		r.awaitService(r.vm1.group)
+		r.deployToAll(withoutWeb)
+		r.within(time.Minute, "the group is dormant", func() bool { return r.vm1.group.session() == nil && r.vm2.group.session() == nil })
+		for _, loser := range r.hosts {
+			r.setSplit(true)
+			r.within(time.Minute, "both hold", func() bool { return len(r.open()) == 2 })
+			_, _, err := loser.session().node.PKI.CreateToken(context.Background(), cluster.Use{TTL: time.Hour, Uses: 1})
+			r.must(err)
+			r.setSplit(false)
+			time.Sleep(10 * r.detect)
+		}
+		r.deployToAll(withWeb)
+		r.within(time.Minute, "the group is served", func() bool { return r.vm1.group.isServing() || r.vm2.group.isServing() })
+	}, laidOut(withWeb))
 }
