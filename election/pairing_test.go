@@ -296,6 +296,9 @@ func TestPairReplacesALostHost(t *testing.T) {
 		w, a, b := formPair(t, pair.Confirm)
 		a.mustHalt()
 		b.takeOver()
+		if _, _, err := b.node.host.roster.removable("witness"); err == nil || err.Error() != "a pair has no witness" {
+			t.Errorf("removing the casting vote as a member: %v", err)
+		}
 		if err := b.node.Witness.Remove(t.Context()); err == nil {
 			t.Error("the pair has ended without one of its hosts")
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -87,6 +88,9 @@ func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
 	s, m, ok := r.find(who)
 	if !ok {
 		return s, m, cluster.UnknownMember(who)
+	}
+	if pair.IsVoter(s.ID) {
+		return s, m, hint.New("a pair has no witness", "`vipd pair off` ends the pair")
 	}
 	if lease.IsStored(s.ID) {
 		return s, m, hint.New(m.Name+" is an object in a store", "run `vipd witness remove`")

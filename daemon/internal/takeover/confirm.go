@@ -35,7 +35,8 @@ func (h *Host) Confirm(ctx context.Context, member string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, electionTime+4*detect)
 	defer cancel()
-	for slices.ContainsFunc(h.Groups(), func(g *Group) bool { return !g.Led() }) && wait.Sleep(ctx, detect/50) { //nolint:revive // it only waits
+	for ctx.Err() == nil && slices.ContainsFunc(h.Groups(), func(g *Group) bool { return !g.Led() }) {
+		wait.Sleep(ctx, detect/50)
 	}
 	return nil
 }
