@@ -315,3 +315,20 @@ func TestPairReplacesALostHost(t *testing.T) {
 		fresh.mustHalt()
 	})
 }
+
+// A change of mode ends the pair first, and must not stop there.
+func TestPairChangesItsModeAcrossASwitchover(t *testing.T) {
+	for after := time.Millisecond; after < 2*half; after += half / 2 {
+		bubble(t, func(t *testing.T) {
+			_, a, b := formPair(t, pair.Confirm)
+			done := make(chan error, 1)
+			go func() { done <- b.node.Witness.Add(t.Context(), pair.Fence.URL()) }()
+			time.Sleep(after)
+			a.handOverTo(b)
+			if err := <-done; err != nil || b.node.Pair().Status().Mode != pair.Fence {
+				t.Errorf("with a switchover after %s: %v, and the mode is %q", after, err, b.node.Pair().Status().Mode)
+			}
+			haltAll(t, []*host{a, b})
+		})
+	}
+}

@@ -171,7 +171,11 @@ func (w *Witness) caughtUp() bool {
 // until the witness and the second host are voters in all groups, which takes a
 // few T and a few round trips to the store.
 func (w *Witness) Add(ctx context.Context, at string) error {
-	return apiAddWitness.callLeader(ctx, w.peers, at)
+	add := func() error { return apiAddWitness.callLeader(ctx, w.peers, at) }
+	if pair.IsURL(at) { // a change of mode that stops halfway leaves two voters and no pair
+		return w.peers.retryWithoutLeader(ctx, add)
+	}
+	return add()
 }
 
 // Remove asks the leader to remove the witness and empty its object. It blocks

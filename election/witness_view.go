@@ -67,7 +67,7 @@ func (n *Node) tryStoreOn(ctx context.Context, s raft.Server, at string) error {
 	if s.ID == n.self {
 		return n.handlers.Load().TryStore(ctx, at)
 	}
-	return apiTryStore.call(ctx, n.peers, string(s.Address), at)
+	return n.peers.retryWithoutLeader(ctx, func() error { return apiTryStore.call(ctx, n.peers, string(s.Address), at) })
 }
 
 // HadOne reports whether the cluster has ever had an object-store witness.
