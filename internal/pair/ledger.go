@@ -121,7 +121,11 @@ func (l Ledger) TakeOver(by string, logs map[string]Log, now time.Time) Ledger {
 	for _, log := range logs {
 		term = max(term, log.Term)
 	}
-	l.Takeover, l.Votes = Takeover{Term: max(term+missedTerms, uint64(max(now.Unix(), 0))), By: by}, nil
+	term = max(term+missedTerms, uint64(max(now.Unix(), 0)))
+	if odd := term%2 == 1; odd != (by == l.Hosts[0]) { // hosts that take over at once get different terms
+		term++
+	}
+	l.Takeover, l.Votes = Takeover{Term: term, By: by}, nil
 	for group, log := range logs {
 		if log.Leading {
 			l.Votes = with(l.Votes, group, Vote{Keeper: by, Term: log.Term})
@@ -135,9 +139,7 @@ func (l Ledger) TakeOver(by string, logs map[string]Log, now time.Time) Ledger {
 
 // LosesTo reports whether the peer's takeover replaces the one in this ledger (Rule "yield"). The order is total and
 // a ledger only moves up in it, so the two hosts never both yield.
-func (l Ledger) LosesTo(peer Ledger) bool {
-	return cmp.Or(cmp.Compare(peer.Takeover.Term, l.Takeover.Term), cmp.Compare(l.Takeover.By, peer.Takeover.By)) > 0
-}
+func (l Ledger) LosesTo(peer Ledger) bool { return peer.Takeover.Term > l.Takeover.Term }
 
 // Merge returns this ledger with what the peer's adds to it.
 func (l Ledger) Merge(peer Ledger) Ledger {

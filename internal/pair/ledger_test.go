@@ -52,8 +52,8 @@ func TestLedgerKeepsTheLatestMove(t *testing.T) {
 func TestLedgerOrdersTakeovers(t *testing.T) {
 	l, now := first(t).Give("", 3, Position{3, 9}), time.Unix(1000, 0)
 	logs := map[string]Log{"": {Last: Position{3, 9}, Term: 3}, "web": {Last: Position{5, 2}, Term: 5, Leading: true}}
-	a, b, later := l.TakeOver("a", logs, now), l.TakeOver("b", logs, now), l.TakeOver("b", logs, now.Add(time.Second))
-	if a.Vote("") != (Vote{Keeper: "a", Term: 1000}) || b.Vote("new").Keeper != "b" || b.Vote("web") != (Vote{Keeper: "b", Term: 5}) {
+	a, b, later := l.TakeOver("a", logs, now), l.TakeOver("b", logs, now), l.TakeOver("b", logs, now.Add(2*time.Second))
+	if a.Vote("") != (Vote{Keeper: "a", Term: 1001}) || b.Vote("new").Keeper != "b" || b.Vote("web") != (Vote{Keeper: "b", Term: 5}) {
 		t.Errorf("after the takeovers: %+v and %+v", a, b)
 	}
 	for _, c := range [][2]Ledger{{l, a}, {l, b}, {b, a}, {a, later}} {
@@ -69,6 +69,15 @@ func TestLedgerOrdersTakeovers(t *testing.T) {
 	logs[""] = Log{Last: Position{1001, 20}, Term: 1001}
 	if again := a.TakeOver("a", logs, time.Unix(-5, 0)); again.Takeover.Term != 1001+missedTerms || again.Forks[""] != a.Forks[""] {
 		t.Errorf("a second takeover, with a wrong clock: %+v", again)
+	}
+}
+
+func TestLedgerGivesSimultaneousTakeoversDifferentTerms(t *testing.T) {
+	for now := int64(1000); now < 1002; now++ {
+		a, b := first(t).TakeOver("a", nil, time.Unix(now, 0)), first(t).TakeOver("b", nil, time.Unix(now, 0))
+		if a.Takeover.Term+b.Takeover.Term != uint64(2*now+1) || a.Takeover.Term%2 != 1 {
+			t.Errorf("at %d the terms are %d and %d", now, a.Takeover.Term, b.Takeover.Term)
+		}
 	}
 }
 
