@@ -167,7 +167,7 @@ func TestAStopDrillOfTheDefaultGroupLeavesTheOtherGroupsAlone(t *testing.T) {
 		if after := web.hookState(); after != before || !h.in("web").serves(inside) {
 			t.Errorf("the hooks of group web were at %+v, and are at %+v", before, after)
 		}
-		if !strings.Contains(w.timeline.String(), "notify STOP begins") {
+		if !strings.Contains(w.timeline.whole(), "notify STOP begins") {
 			t.Error("the STOP hook has not run")
 		}
 	})
@@ -456,7 +456,7 @@ func TestACandidateStopsPromptly(t *testing.T) {
 			time.Sleep(time.Minute + time.Duration(i)*5*time.Second)
 			h.session().session.Stop() // systemd starts it again
 		}
-		if time.Sleep(time.Minute); strings.Contains(w.timeline.String(), "stopped without closing") {
+		if time.Sleep(time.Minute); strings.Contains(w.timeline.whole(), "stopped without closing") {
 			t.Errorf("a shutdown has timed out\n%s", w.timeline)
 		}
 	})

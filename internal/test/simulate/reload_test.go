@@ -377,7 +377,7 @@ func TestAHealthyClusterWithAWitnessAndAGroupHasNoWarning(t *testing.T) {
 				t.Errorf("%s warns: %s", h.name, got)
 			}
 		}
-		if strings.Contains(w.timeline.String(), "the witness is lost") {
+		if strings.Contains(w.timeline.whole(), "the witness is lost") {
 			t.Error("the log says that the witness is lost")
 		}
 	})

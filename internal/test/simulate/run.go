@@ -17,7 +17,9 @@ type Result struct {
 	Coverage Coverage
 	Broken   []string // the violated invariants
 	Overlap  bool     // two gates were open at once
-	Timeline string
+	Timeline string   // its last events
+
+	events *timeline
 }
 
 // The bound for the time from the last fault until a member holds and serves, in detect times plus
@@ -43,6 +45,7 @@ func Run(t *testing.T, seed uint64, p Profile) (r Result) {
 		w.totals.Runs, w.totals.Virtual = 1, time.Since(w.began)
 		w.totals.Detects = float64(w.totals.Virtual) / float64(w.detect)
 		r = Result{Totals: w.totals, Coverage: w.tally.coverage(p), Broken: w.broken, Overlap: w.overlap, Timeline: w.timeline.String()}
+		r.events = w.timeline
 		w.mu.Unlock()
 		for _, g := range w.groups {
 			g.mu.Lock()

@@ -93,6 +93,11 @@ func runSeeds(t *testing.T) {
 		_ = out.Encode(report{Seed: seed})
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := runSeed(t, seed, profile(seed))
+			if len(r.Broken) > 0 {
+				r.Timeline += r.events.save(seed)
+			} else {
+				r.Timeline = ""
+			}
 			_ = out.Encode(report{seed, &r})
 		})
 	}

@@ -1,7 +1,9 @@
 package simulate
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"time"
@@ -10,15 +12,15 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// timeline keeps the last events of a run.
+// timeline keeps the events of a run, one on each line: seconds of virtual time since its start, the host or part, and
+// the event.
 type timeline struct {
 	began time.Time
 	outer *timeline // receives the events of a named group; else nil
 	group string    // the name of that group
 
-	mu    sync.Mutex
-	last  [1000]string
-	count int
+	mu     sync.Mutex
+	events []string
 }
 
 func (l *timeline) add(who, format string, args ...any) {
@@ -29,23 +31,43 @@ func (l *timeline) add(who, format string, args ...any) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.last[l.count%len(l.last)] = fmt.Sprintf("%14.6f  %-8s  %s", time.Since(l.began).Seconds(), who, text)
-	l.count++
+	l.events = append(l.events, fmt.Sprintf("%14.6f  %-8s  %s\n", time.Since(l.began).Seconds(), who, text))
 }
 
-// String returns the events in order, one on each line: seconds of virtual time since the start of
-// the run, the host or part, and the event.
+// shownEvents is how many events of a run a test prints.
+const shownEvents = 1000
+
+// String returns the last events.
 func (l *timeline) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var b strings.Builder
-	if l.count > len(l.last) {
-		fmt.Fprintf(&b, "%14s  (%d earlier events)\n", "…", l.count-len(l.last))
+	earlier := max(0, len(l.events)-shownEvents)
+	last := strings.Join(l.events[earlier:], "")
+	if earlier == 0 {
+		return last
 	}
-	for i := max(0, l.count-len(l.last)); i < l.count; i++ {
-		fmt.Fprintln(&b, l.last[i%len(l.last)])
+	return fmt.Sprintf("%14s  (%d earlier events)\n%s", "…", earlier, last)
+}
+
+// whole returns all events.
+func (l *timeline) whole() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Join(l.events, "")
+}
+
+// save writes all events to a new temporary file, and returns a line that names it. A seed does not replay exactly, so
+// that file may be the only record of a fault.
+func (l *timeline) save(seed uint64) string {
+	f, err := os.CreateTemp("", fmt.Sprintf("vipd-seed-%d-*.log", seed))
+	if err == nil {
+		_, err = f.WriteString(l.whole())
+		err = errors.Join(err, f.Close())
 	}
-	return b.String()
+	if err != nil {
+		return fmt.Sprintf("cannot save the whole timeline: %v\n", err)
+	}
+	return "the whole timeline is in " + f.Name() + "\n"
 }
 
 // logger returns a logger whose lines become events of the host who.
