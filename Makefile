@@ -26,10 +26,21 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: services clouds kernels watchdogs recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
+.PHONY: ci services clouds kernels watchdogs recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
+
+# The groups of "make help". A target that none of them names is listed as a single suite.
+HELP_BUILD   := build install package repository image sbom demo takeover deps clean help
+HELP_MERGE   := ci check test stress mutate upgrade kernels
+HELP_RELEASE := verify evidence bench fixtures
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' ' \
+		function group(title, list,   names, n, i) { \
+			printf "%s%s:\n", groups++ ? "\n" : "", title; n = split(list, names, " "); \
+			for (i = 1; i <= n; i++) if (!shown[names[i]]++) printf "  make %-10s %s\n", names[i], text[names[i]] } \
+		/^[a-z]+:.*## / { text[$$1] = $$2; all = all " " $$1 } \
+		END { group("Build", "$(HELP_BUILD)"); group("Before a merge", "$(HELP_MERGE)"); \
+			group("Before a release", "$(HELP_RELEASE)"); group("Single suites", all) }' Makefile
 
 # -s -w strips debug information; stack traces are unaffected.
 COMPILE := $(GO) build -ldflags '-s -w -X main.version=$(VERSION)'
@@ -110,6 +121,9 @@ demo: root deps-demo build ## as root: show failovers with three hosts, a load b
 
 takeover: root deps-keepalived build ## as root: migrate three hosts from keepalived to vipd, and show the effect on clients
 	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd -takeover
+
+ci: root ## as root: all that must pass before a merge, which is the other targets of this group with KERNELS=5.10
+	.ci/run
 
 # `go test ./...` runs the unit tests, as any user.
 test: ## as root: unit tests, integration tests with real packets, and a check for leftovers
