@@ -2,7 +2,7 @@ package connlimit
 
 import "net"
 
-// This file keeps the names of the first release that have since moved or changed.
+// This file keeps the names of release 0.1.0 that have since moved or changed.
 
 // Take is the earlier name of [Limiter.Add].
 //

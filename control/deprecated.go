@@ -1,6 +1,6 @@
 package control
 
-// Aliases for names from the first release that have since moved or changed.
+// Aliases for names from release 0.1.0 that have since moved or changed.
 
 // Fence is the earlier name of [Gate].
 //

@@ -34,7 +34,7 @@ func (e *Error) Hint() string { return e.Advice }
 func (e *Error) ExitCode() int { return e.Code }
 
 // TwoVotersRemain returns the error that removing the named member would leave
-// a cluster that tolerates no failure. Daemons of the second release refuse the
+// a cluster that tolerates no failure. Daemons of release 0.2.0 refuse the
 // removal with it unless [Leaving] allows that.
 func TwoVotersRemain(name string) error {
 	return &Error{

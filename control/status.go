@@ -34,7 +34,7 @@ type Status struct {
 	Failover *Failover `json:"failover,omitempty"`
 	Lease    Lease     `json:"lease"`
 	Gate     Gate      `json:"gate"`
-	// Deprecated: Fence is a copy of Gate, under the name that it had in the first release.
+	// Deprecated: Fence is a copy of Gate, under the name that it had in release 0.1.0.
 	Fence Gate `json:"fence"`
 
 	VIP   VIP   `json:"vip"`

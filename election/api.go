@@ -64,7 +64,7 @@ var (
 //nolint:gochecknoglobals // never changed
 var (
 	apiHandOver = endpoint[Move, Moved]{path: "/handover", scope: perGroup, leader: true, timeout: noTimeout, survivesElection: true}
-	apiReady    = endpoint[none, cluster.Member]{path: "/ready", scope: perGroup} // the first release answers {}
+	apiReady    = endpoint[none, cluster.Member]{path: "/ready", scope: perGroup} // release 0.1.0 answers {}
 	apiPrepare  = command[none]{path: "/prepare", scope: perGroup, timeout: noTimeout}
 	apiTiming   = endpoint[Rhythm, time.Duration]{path: "/timing", scope: perGroup}
 	apiInherit  = command[[]cluster.Connection]{path: "/inherit", scope: perGroup}

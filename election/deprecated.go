@@ -11,7 +11,7 @@ import (
 	"github.com/vipd/vipd/election/link"
 )
 
-// This file keeps the names of the first release that have since moved or changed.
+// This file keeps the names of release 0.1.0 that have since moved or changed.
 
 // Cause is the earlier name of [cluster.Cause].
 //

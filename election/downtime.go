@@ -293,7 +293,7 @@ func (w *downtimeTracker) measureAfter(ctx context.Context) bool {
 	}
 	l, err := apiLead.callLeader(ctx, w.peers, none{})
 	if err != nil || !l.Holding.Held || l.Term <= last.term {
-		return errors.Is(err, errLegacyPeer) // the first release does not report how long it has held
+		return errors.Is(err, errLegacyPeer) // release 0.1.0 does not report how long it has held
 	}
 	if l.Term > last.term+1 && w.raft.AppliedIndex() < l.Commit {
 		return false // another host may have held in between

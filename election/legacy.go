@@ -8,7 +8,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// The methods in this file keep the status working in a cluster with members of the first release, which
+// The methods in this file keep the status working in a cluster with members of release 0.1.0, which
 // has /contacts in place of /lead.
 
 // askLeader returns what only the leader knows.
@@ -39,7 +39,7 @@ func (p *peers) askLegacyLeader(ctx context.Context) (cluster.LeaderView, error)
 	return l, nil
 }
 
-// answerContacts serves followers that run the first release.
+// answerContacts serves followers that run release 0.1.0.
 func (n *Node) answerContacts(context.Context, none) (map[string]time.Duration, error) {
 	if !n.leading() {
 		return nil, cluster.ErrNoLeader

@@ -13,7 +13,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// restartAsFirstRelease restarts the host so that it answers its peers as the first release does: it knows
+// restartAsFirstRelease restarts the host so that it answers its peers as release 0.1.0 does: it knows
 // only the calls of that release, and its answer to /ready is empty.
 func (h *host) restartAsFirstRelease() {
 	h.t.Helper()

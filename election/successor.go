@@ -242,7 +242,7 @@ func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 	if isOutOfSockets(err) {
 		return m, nil // this host can't ask, and should hand over all the more
 	}
-	if now.ID == "" { // the first release sends no record
+	if now.ID == "" { // release 0.1.0 sends no record
 		now = m
 	}
 	if now = now.Beside(v.reporter.reported()); err == nil && !Suffices(now, least) {

@@ -2,7 +2,7 @@ package health
 
 import "github.com/vipd/vipd/program"
 
-// Aliases for names from the first release that have since moved or changed.
+// Aliases for names from release 0.1.0 that have since moved or changed.
 
 // Program is the earlier name of [Process].
 //

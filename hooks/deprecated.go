@@ -6,7 +6,7 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
-// Aliases for names from the first release that have since moved or changed.
+// Aliases for names from release 0.1.0 that have since moved or changed.
 
 // User is the earlier name of [program.User].
 //

@@ -1,6 +1,6 @@
 package vip
 
-// This file keeps the names of the first release that have since moved or changed.
+// This file keeps the names of release 0.1.0 that have since moved or changed.
 
 // Fence is the earlier name of [Gate].
 //

@@ -71,7 +71,7 @@ func spareOf(s control.Status, who string) (name string, spare bool) {
 }
 
 // retryWithTwoVoters sends a removal request, and resends it with TwoVoters if the daemon
-// requires that. Daemons of the second release do; those of the first reject
+// requires that. Daemons of release 0.2.0 do; those of 0.1.0 reject
 // the field.
 func retryWithTwoVoters(send func(control.Leaving) error) error {
 	err := send(control.Leaving{})

@@ -14,7 +14,7 @@ import (
 	"github.com/vipd/vipd/store/storetest"
 )
 
-// The second release ignores the one field that was added, so it reads what this version writes.
+// Release 0.2.0 ignores the one field that was added, so it reads what this version writes.
 func TestAnObjectOfAReleaseIsWrittenBackAsItWasButForItsFormat(t *testing.T) {
 	f := compat.Extract(t, compat.SecondRelease)
 	st := f.State(t)

@@ -52,8 +52,8 @@ func IsUnsupportedRequest(message string) bool {
 	return strings.HasPrefix(message, "vipd has no ") || strings.HasPrefix(message, "read the request: json: unknown field")
 }
 
-// AsksForTwoVoters reports whether the hint of a daemon's error asks to confirm that two voters remain. Only the
-// second release does that.
+// AsksForTwoVoters reports whether the hint of a daemon's error asks to confirm that two voters remain. Only
+// release 0.2.0 does that.
 func AsksForTwoVoters(advice string) bool {
 	return strings.HasSuffix(advice, "type it again with --two-voters")
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// A member of a release up to b090464 does not read the record of the dirty hosts. This file tells it of a failed stop
+// A member of a release up to 0.4.0 does not read the record of the dirty hosts. This file tells it of a failed stop
 // in the ways that it knows, and reads its own reports.
 
 // unstoppedRetry is the pause between two attempts, and between two checks of the grants.

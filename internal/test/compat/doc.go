@@ -7,11 +7,11 @@ package compat
 
 // The commits that count as released, the oldest first.
 const (
-	FirstRelease  = "bdfc99f"
-	SecondRelease = "b6810c4"
-	ThirdRelease  = "1167dd2"
-	FourthRelease = "b090464"
-	FifthRelease  = "7d6b0f7"
+	FirstRelease  = "bdfc99f" // 0.1.0
+	SecondRelease = "b6810c4" // 0.2.0
+	ThirdRelease  = "1167dd2" // 0.3.0
+	FourthRelease = "b090464" // 0.4.0
+	FifthRelease  = "7d6b0f7" // 0.5.0
 )
 
 // Releases returns all released commits, the oldest first.

@@ -303,7 +303,7 @@ func inWords(m control.Member) string {
 func common(history []control.Change) []control.Change {
 	var changes []control.Change
 	for _, c := range history {
-		if !c.Again { // the first release does not record that a holder has regained its lease
+		if !c.Again { // release 0.1.0 does not record that a holder has regained its lease
 			reason := strings.TrimPrefix(c.Reason, c.From+" handed over: ") // and shows only the rest
 			changes = append(changes, control.Change{Time: c.Time, From: c.From, To: c.To, Term: c.Term, Reason: reason})
 		}

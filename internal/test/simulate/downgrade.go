@@ -14,7 +14,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 )
 
-// downgrade leaves the disk of a host as release b6810c4 does once it has rewritten the identity and compacted the log:
+// downgrade leaves the disk of a host as release 0.2.0 does once it has rewritten the identity and compacted the log:
 // without the fields that it does not know. The host then starts with this release again.
 func downgrade(n *nemesis) {
 	h, settled := n.host(), n.storedByAll()
