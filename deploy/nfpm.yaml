@@ -9,7 +9,7 @@ priority: optional
 maintainer: The vipd authors <vipd@users.noreply.github.com> # issues are read, mail is not
 description: |
   Virtual IP failover daemon
-  Keeps a virtual IP (VIP) on one of several hosts, and never on two, and
+  Keeps a virtual IP (VIP) on one of several hosts, and
   runs its service there. The hosts elect the holder with Raft.
   Runs keepalived's notify scripts unchanged.
 homepage: https://github.com/vipd/vipd

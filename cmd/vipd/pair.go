@@ -31,8 +31,9 @@ In every mode, a shutdown, a pause or a failed check is a switchover, and the ho
 keeps serving if the standby fails. The mode says when the standby takes over from a
 holder that has fallen silent:
 
-  confirm    after you run vipd confirm-stopped; never two holders
-  fence      after its fence agent has switched the holder off; never two holders
+  confirm    after you run vipd confirm-stopped; one holder in a split, unless you
+             confirm a host that still runs
+  fence      after its fence agent has switched the holder off; one holder in a split
   available  if nobody answers for the VIP and its own gateway answers. As with VRRP,
              BOTH HOSTS CAN HOLD THE VIP and run the service while the network between
              them is split. It is refused with fencing or exclusive storage.

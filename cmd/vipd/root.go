@@ -24,15 +24,18 @@ func newRoot() *cobra.Command {
 	o := new(options)
 	root := &cobra.Command{
 		Use:   "vipd",
-		Short: "vipd keeps a virtual IP (VIP) on one of several hosts, and never on two",
-		Long: `vipd keeps a virtual IP (VIP) on one of several hosts, and never on two.
+		Short: "vipd keeps a virtual IP (VIP) on one of several hosts, and runs your service there",
+		Long: `vipd keeps a virtual IP (VIP) on one of several hosts, and runs your service there.
 
 The hosts form a cluster. Its leader binds the VIP and starts the service,
 as systemd units and OCF agents or through your notify script. If the leader
-fails, another host takes over.
+fails, another host takes over, as long as a majority is left.
 
-The one exception is a pair of hosts in the mode available, if you choose it:
-both can hold the VIP while the network between them is split. See vipd pair.`,
+The kernel drops the VIP's packets on a host without a lease, which prevents split
+brain. The exceptions are a VM that is paused with its clock, some restores from a
+backup, and two hosts in the mode available, if you choose it (see vipd pair --help).
+A service that must never run twice needs fencing. All limits are listed in
+https://github.com/vipd/vipd/blob/main/docs/limits.md`,
 		Version:       versionText(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
