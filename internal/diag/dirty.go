@@ -10,7 +10,10 @@ const (
 
 var _ = declare(
 	Entry{Code: CodeResourceNotStopped, Meaning: "a failed stop on a host keeps the other hosts from starting the service"},
-	Entry{Code: CodeStopHookMissing, Meaning: "a hook starts a service that must run once, and [no hook stops it](service-rules.md#what-a-proof-covers) in some state"},
+	Entry{
+		Code:    CodeStopHookMissing,
+		Meaning: "a hook starts a service that must run once, and [no hook stops it](service-rules.md#what-a-proof-covers) in some state",
+	},
 )
 
 // NoStopHook is the failure of a stop for which the file has no hook.
