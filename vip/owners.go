@@ -113,9 +113,11 @@ func openProbers(some []Address) (asked []*prober, err error) {
 	return asked, nil
 }
 
+// closeAll does not wait: closing a packet socket takes an RCU grace period, which would delay a pair's takeover once
+// for each of its probes.
 func closeAll(asked []*prober) {
 	for _, q := range asked {
-		_ = q.conn.Close() // nothing is buffered
+		go func() { _ = q.conn.Close() }() // nothing is buffered
 	}
 }
 
