@@ -262,7 +262,8 @@ func (p *pairing) TakeOver(contact int64, reason string) error {
 	}
 	logs := make(map[string]pair.Log)
 	for _, g := range p.host.logs() {
-		logs[g.group.ID] = pair.Log{Last: g.position(), Term: g.raft.CurrentTerm(), Leading: g.leading()}
+		_, until := g.protocol.Current()
+		logs[g.group.ID] = pair.Log{Last: g.position(), Term: g.raft.CurrentTerm(), Holds: g.leading() && until != 0}
 	}
 	next := s.with(s.Ledger.TakeOver(string(n.self), logs, time.Now()))
 	if err := p.store(next, func(s *pairState) { s.active, s.tookOver, s.reason = true, n.now(), reason }); err != nil {
