@@ -28,7 +28,7 @@ func (n *Node) catchUp(ctx context.Context) {
 			signal(n.reporter.due)
 		}
 		if was && !restored {
-			n.log.Info("the restored data directory has caught up")
+			n.log.Info("this host has caught up with the cluster's log")
 		}
 		var retry <-chan time.Time
 		if was = restored; restored && !state.discards() && (!state.All || n.raftGroup == n.host.cluster) {

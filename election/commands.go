@@ -10,6 +10,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/lease"
 )
 
 // The methods in this file run on every host. Freeze and Thaw ask the leader.
@@ -48,6 +49,9 @@ func (n *Node) PauseMember(ctx context.Context, who string, paused bool) error {
 	s, m, ok := n.find(who)
 	if !ok {
 		return cluster.UnknownMember(who)
+	}
+	if lease.IsStored(s.ID) {
+		return cluster.Unknown(m.Name+" is only a vote, and never holds", "name a host; `vipd status` lists them")
 	}
 	if err := apiPause.call(ctx, n.peers, string(s.Address), paused); err != nil {
 		return fmt.Errorf("%s did not receive the command: %w", m.Name, err)
