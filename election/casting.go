@@ -91,12 +91,6 @@ func (c *casting) hasVIPs() bool {
 	return len(s.Addresses) > 0 || s.NoAddress
 }
 
-// couldServe reports whether the group would have a healthy holder in this host.
-func (c *casting) couldServe() bool {
-	me := c.reporter.reported()
-	return c.hasVIPs() && me.Able && me.Healthy
-}
-
 // cut ends the part of the lease that rests on the vote. The caller must have made sure that it no longer counts.
 func (c *casting) cut() {
 	c.mu.Lock()

@@ -221,7 +221,11 @@ func (p *pairing) Status() pair.Status {
 		if lacks {
 			status.Lacks = append(status.Lacks, g.group.Name)
 		}
-		status.Wants = status.Wants || (lacks || needsLog) && g.casting.couldServe()
+		if me := g.casting.reporter.reported(); (lacks || needsLog) && g.casting.hasVIPs() && me.Able {
+			if status.Wants = status.Wants || me.Healthy; !me.Healthy {
+				status.LastResort = append(status.LastResort, g.group.Name)
+			}
+		}
 		status.Restarts = status.Restarts || g.protocol.AwaitsLeader()
 	}
 	status.Lacks = append(status.Lacks, p.lackedDormant(s)...)

@@ -50,6 +50,12 @@ func AwaitsPeerAfterStart(peer string) Diagnostic {
 		"start vipd on "+peer+"; or "+confirmHint(peer))
 }
 
+// AwaitsHealth says that an unhealthy host switches nobody off.
+func AwaitsHealth(peer string) Diagnostic {
+	return pairWaits(peer, "this host is not healthy, so it takes over only if the fence device reports "+peer+" as off",
+		"make this host healthy; or "+confirmHint(peer))
+}
+
 // AwaitsTurnToFence says that the peer may fence first.
 func AwaitsTurnToFence(peer string, timeout time.Duration) Diagnostic {
 	return pairWaits(peer, fmt.Sprintf("may be fencing this host, which so waits %s before it switches %s off", timeout, peer), "wait; or "+confirmHint(peer))

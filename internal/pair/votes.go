@@ -32,6 +32,8 @@ type Status struct {
 	Lacks []string
 	// Wants means that this host is healthy, and would serve more after a takeover.
 	Wants bool
+	// LastResort names the groups that this host would hold after a takeover only for lack of a healthy one.
+	LastResort []string
 	// First means that this host need not wait before it fences its peer: that waits, or has no reason to fence.
 	First bool
 }

@@ -110,7 +110,7 @@ func (h *Host) step(ctx context.Context) time.Duration {
 	if s.Mode == pair.Available && s.Active {
 		h.watchGateway(ctx)
 	}
-	if !s.Wants || s.Restarts {
+	if !h.seeks(s) {
 		h.search = search{}
 		h.waits.Store(nil)
 		return min(detect/4, time.Second)
@@ -119,6 +119,13 @@ func (h *Host) step(ctx context.Context) time.Duration {
 		return pause
 	}
 	return h.takeOver(ctx)
+}
+
+// seeks reports whether this host looks for a ground. An unhealthy one does as far as all_unhealthy lets it hold.
+func (h *Host) seeks(s pair.Status) bool {
+	return !s.Restarts && (s.Wants || slices.ContainsFunc(h.Groups(), func(g *Group) bool {
+		return !g.Active().ReleaseUnwell && slices.Contains(s.LastResort, g.Active().Group)
+	}))
 }
 
 // awaitVIPs probes once, and reports whether the peer has given up the VIPs. In doubt they must stay quiet for longer,
@@ -152,7 +159,7 @@ const (
 // takeOver seeks the ground of the mode.
 func (h *Host) takeOver(ctx context.Context) (pause time.Duration) {
 	s := h.Votes.Status()
-	if s.Silent < h.Detect() || !s.Wants || s.Restarts {
+	if s.Silent < h.Detect() || !h.seeks(s) {
 		return min(max(h.Detect()-s.Silent, 0), probeTime)
 	}
 	if h.search.due.IsZero() {
@@ -203,7 +210,8 @@ func (h *Host) checkNetwork(ctx context.Context) error {
 	return err
 }
 
-// fence switches the peer off, unless that could start a race or a loop. Then only a peer that is off will do.
+// fence switches the peer off, unless that could start a race or a loop, or replace a healthy holder by an unhealthy one.
+// Then only a peer that is off will do.
 func (h *Host) fence(ctx context.Context, s pair.Status) (reason string, waits diag.Diagnostic) {
 	peer, groups := s.Peer.Name, h.Groups()
 	i := slices.IndexFunc(groups, func(g *Group) bool { return g.Active().Hooks.Agent != nil })
@@ -214,6 +222,8 @@ func (h *Host) fence(ctx context.Context, s pair.Status) (reason string, waits d
 	switch device := g.Active().Hooks.Agent; {
 	case !s.Active:
 		waits = diag.AwaitsPeerAfterStart(peer)
+	case !s.Wants:
+		waits = diag.AwaitsHealth(peer)
 	case !s.First && device != nil && time.Since(h.search.due) < device.Timeout+h.Detect():
 		waits = diag.AwaitsTurnToFence(peer, device.Timeout)
 	default:

@@ -62,7 +62,8 @@ func (w *world) Silence() (time.Duration, bool) { return w.Status().Silent, true
 
 func (w *world) TakeOver(_ int64, reason string) error {
 	w.change(func() {
-		w.tookOver, w.takeoverWhy, w.status.Wants, w.status.Lacks = time.Since(w.began), reason, false, nil
+		w.tookOver, w.takeoverWhy = time.Since(w.began), reason
+		w.status.Wants, w.status.LastResort, w.status.Lacks = false, nil, nil
 	})
 	return nil
 }
@@ -70,6 +71,8 @@ func (w *world) TakeOver(_ int64, reason string) error {
 func (w *world) Suspend() {
 	w.change(func() { w.suspended, w.status.Active = time.Since(w.began), false })
 }
+
+func (w *world) beUnhealthy() { w.status.Wants, w.status.LastResort = false, []string{""} }
 
 func (w *world) failsIf(flag *bool, text string) (err error) {
 	w.change(func() {
@@ -132,7 +135,10 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 		"a crash":                {pair.Available, func(*world) {}, 0, detect},
 		"no duplicate check":     {pair.Available, func(w *world) { w.answered, w.cfg.VIP.NoDuplicateCheck = true, true }, 0, detect},
 		"a restart":              {pair.Available, func(w *world) { w.status.Restarts = true }, 0, 0},
-		"an unhealthy standby":   {pair.Fence, func(w *world) { w.status.Wants = false }, 0, 0},
+		"an ineligible standby":  {pair.Fence, func(w *world) { w.status.Wants, w.off = false, true }, 0, 0},
+		"an unhealthy standby":   {pair.Available, (*world).beUnhealthy, 0, detect},
+		"unhealthy, and release": {pair.Available, func(w *world) { w.beUnhealthy(); w.cfg.ReleaseUnwell = true }, 0, 0},
+		"unhealthy, and one off": {pair.Fence, func(w *world) { w.beUnhealthy(); w.off = true }, 0, detect},
 		"a peer that is heard":   {pair.Fence, func(w *world) { w.heard = true }, 0, 0},
 		"a fence":                {pair.Fence, func(*world) {}, detect, detect},
 		"a possible fence race":  {pair.Fence, func(w *world) { w.status.First = false }, 21200 * time.Millisecond, 21200 * time.Millisecond},
@@ -181,6 +187,7 @@ func TestHostSaysWhatItWaitsFor(t *testing.T) {
 		"while the gateway is silent":      {pair.Available, func(w *world) { w.noGateway = true }},
 		"take over while the gateway":      {pair.Fence, func(w *world) { w.noGateway = true }},
 		"has not met it since vipd starte": {pair.Fence, func(w *world) { w.status.Active = false }},
+		"this host is not healthy":         {pair.Fence, (*world).beUnhealthy},
 		"no route to the BMC":              {pair.Fence, func(w *world) { w.fenceFails = true }},
 	} {
 		run(t, c.mode, c.prepare, func(w *world) {

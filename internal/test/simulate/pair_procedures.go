@@ -26,6 +26,7 @@ var pairProcedures = []struct {
 	{"keep a freeze", (*nemesis).keepFreeze},
 	{"cut the site's power", func(n *nemesis, _ *host) { n.cutSitePower(n.rng.in(2)) }},
 	{"replace a host", func(n *nemesis, h *host) { n.replacePeer(h, n.rng.in(2)) }},
+	{"lose the holder of an unhealthy standby", (*nemesis).loseLastHealthy},
 }
 
 func hasPairProcedures(p Profile) bool { return isPair(p) && !p.Operated }
@@ -172,6 +173,21 @@ func (n *nemesis) restartQuietly(h *host) {
 func (n *nemesis) loseHolder(holder *host, f failure) {
 	f.begin(n, holder)
 	n.checkTakeover(holder.peer(), n.takeoverTime(), "a "+f.name)
+}
+
+// loseLastHealthy cuts the holder's power while its peer is unhealthy. That is the last resort, as among three hosts.
+func (n *nemesis) loseLastHealthy(holder *host) {
+	peer := holder.peer()
+	if slices.ContainsFunc(peer.parts(), func(part *host) bool { return part.settings.ReleaseUnwell }) {
+		return
+	}
+	for _, part := range peer.parts() {
+		part.unhealthy.Store(true)
+		defer part.unhealthy.Store(false)
+	}
+	time.Sleep(n.noticeTime() + 2*n.detect)
+	holder.retire()
+	n.checkTakeover(peer, n.takeoverTime()+boundDetects*n.detect, "a power cut, while it is unhealthy")
 }
 
 // checkTakeover checks that a host serves in place of its silent peer: in the mode confirm only after the operator has

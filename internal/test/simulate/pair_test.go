@@ -77,6 +77,27 @@ func TestPairReplacesASilentHolderOnTheGroundOfItsMode(t *testing.T) {
 	}
 }
 
+func TestPairTakesAnUnhealthyStandbyAsTheLastResort(t *testing.T) {
+	inEachMode(t, invPairTakesOver, (*nemesis).loseLastHealthy)
+}
+
+// The resumed host still has the vote, and so elects itself in the next term, but gets no lease before its takeover.
+func TestPairRaisesTheTermWhenAReplacedHolderTakesOverAgain(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Available)), invPairTakesOver, func(n *nemesis, holder *host) {
+		d, peer := holder.session(), holder.peer()
+		n.loseHolder(holder, failures[2])
+		term := peer.session().node.Lease().Term
+		peer.retire()
+		n.recable(func(c *cabling) { c.gatewayDown = true })
+		d.process.resume()
+		time.Sleep(n.detect * 9 / 10)
+		n.recable(func(c *cabling) { c.gatewayDown = false })
+		if n.checkTakeover(holder, 2*n.takeoverTime(), "a power cut"); d.node.Lease().Term <= term {
+			t.Errorf("%s holds in term %d, after %s in term %d", holder.name, d.node.Lease().Term, peer.name, term)
+		}
+	})
+}
+
 func TestPairKeepsItsHolderThroughARestart(t *testing.T) {
 	inEachMode(t, invRestartKeepsVotes, (*nemesis).restartQuietly)
 }
