@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
@@ -34,7 +33,7 @@ type arena struct {
 	apaches  map[*lab.Host]*lab.Daemon // of a monitored service
 	probers  []*lab.Prober             // one for each group
 	balancer *lab.Balancer
-	power    *lab.PowerSwitch // of a pair in the mode fence
+	power    *lab.PowerSwitch // nil without fencing
 }
 
 // openArena starts a system. The caller must close the arena.
@@ -51,7 +50,7 @@ func openArena(ctx context.Context, s system, vipd string) (*arena, error) {
 }
 
 func (a *arena) build(ctx context.Context, vipd string) (err error) {
-	if a.system.pair == pair.Fence {
+	if a.system.fenced {
 		if a.power, err = a.StartPowerSwitch(fenceTimeout); err != nil {
 			return err
 		}

@@ -16,6 +16,7 @@ func blocks(r *results) []block {
 	return []block{
 		{"origin", origin(r)},
 		{"failover", failoverTable(r)},
+		{"loaded groups", loadedGroupsTable(r)},
 		{"tail", tailTable(r)},
 		{"pair", pairTables(r)},
 		{"detection", detectionTables(r)},

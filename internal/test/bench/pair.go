@@ -44,7 +44,7 @@ func allowedOverlap() string { return key(pairName(pair.Available), split, anyOv
 
 func pairVipd(mode pair.Mode) system {
 	s := plainVipd()
-	s.name, s.hosts, s.pair = pairName(mode), 2, mode
+	s.name, s.hosts, s.pair, s.fenced = pairName(mode), 2, mode, mode == pair.Fence
 	return s
 }
 
@@ -64,18 +64,27 @@ func pairSystems() (all []system) {
 	return append(all, twoKeepalived(keepPairTuned, tunedKeepalived()))
 }
 
-// measurePairs measures crashes and switchovers.
-func measurePairs(ctx context.Context, b *bench, r *record) error {
-	var switchovers []cell
+// switchoverSystems returns the pairs, and the three hosts that they compare with.
+func switchoverSystems() (all []system) {
 	for _, mode := range pair.Modes() {
-		switchovers = append(switchovers, cell{pairVipd(mode), switchover(), cellRuns, 2})
+		all = append(all, pairVipd(mode))
 	}
-	return errors.Join(
+	unfenced, fenced := plainVipd(), plainVipd()
+	unfenced.name, fenced.name, fenced.fenced = "vipd, 3 hosts", "vipd, 3 hosts with fencing", true
+	return append(all, unfenced, fenced)
+}
+
+// measurePairs measures crashes and switchovers. The latter have one lab at a time, since a command outlasts the stagger.
+func measurePairs(ctx context.Context, b *bench, r *record) error {
+	err := errors.Join(
 		inRounds(cell{pairVipd(pair.Available), crash(), variantRuns, 7})(ctx, b, r),
 		inRounds(
 			cell{twoKeepalived(keepPairTuned, tunedKeepalived()), crash(), variantRuns, 7},
-			cell{twoKeepalived(keepPairDefault, defaultKeepalived()), crash(), cellRuns, 4})(ctx, b, r),
-		inRounds(switchovers...)(ctx, b, r))
+			cell{twoKeepalived(keepPairDefault, defaultKeepalived()), crash(), cellRuns, 4})(ctx, b, r))
+	for _, s := range switchoverSystems() {
+		err = errors.Join(err, inRounds(cell{s, switchover(), cellRuns, 1})(ctx, b, r))
+	}
+	return err
 }
 
 // measurePairFaults measures one system after the other, each with a lab for every fault.
@@ -164,8 +173,8 @@ func pairTables(r *results) string {
 	for _, name := range []string{pairName(pair.Available), keepPairTuned, keepPairDefault} {
 		row(crashed, name, r.of(name, crashed, outage))
 	}
-	for _, mode := range pair.Modes() {
-		row(switchedOver, pairName(mode), r.of(pairName(mode), switchedOver, outage))
+	for _, s := range switchoverSystems() {
+		row(switchedOver, s.name, r.of(s.name, switchedOver, outage))
 	}
 	for _, name := range []string{pairName(pair.Available), keepPairTuned} {
 		row("two holders after a split has ended", name, r.of(name, split, healing))

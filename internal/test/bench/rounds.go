@@ -131,7 +131,9 @@ func (l *lane) run(ctx context.Context) error {
 	l.left--
 	l.record.observed(seen, l.system.name, l.fault.name)
 	slow := seen[outage] > slowest*ms(l.system.detection()) && l.fault.name != serviceDied && l.system.takesOverAtOnce()
-	if l.system.isVipd() && slow && l.fault.name == crashed {
+	if l.system.busyLoops > 0 {
+		slow = seen[settledAfter] > settleLimit*ms(detect)
+	} else if l.system.isVipd() && slow && l.fault.name == crashed {
 		l.record.noteSlow(l.explain(seen[outage], ended))
 	}
 	if l.system.isVipd() && (slow || seen[overlap] > 0 || seen[retries] > 0) {

@@ -64,9 +64,11 @@ type system struct {
 
 	groups, addresses int
 	interfaces        int // further veth interfaces on the first host, which then holds all groups
+	busyLoops         int // run beside each fault
 	relay, witness    bool
 	votesOnly         bool // the last host is a witness
 	pair              pair.Mode
+	fenced            bool // by an agent with a power switch
 
 	service  service
 	balancer bool

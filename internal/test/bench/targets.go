@@ -72,13 +72,16 @@ func targets(r *results) []target {
 		atMost("p99 of failovers, ms", r.of(plain, crashed, outage), crashRuns, func(s samples) float64 { return s.percentile(99) }, 1.15*ms(detect), 0),
 		failover(relayed, variantRuns, slowest), failover(witnessed, variantRuns, slowest),
 		failover(tenGroups, variantRuns, slowest), failover(mostGroups, variantRuns, 1.5),
+		atMost("median failover, ms, against "+keepTuned, r.of(plain, crashed, outage), variantRuns, samples.median,
+			r.of(keepTuned, crashed, outage).median(), 0),
 		atMost("switchover with relay: slowest client, ms", r.of(relayed, underClients, away), variantRuns, samples.max, 150, 0),
 		atMost("switchover with relay: median outage, ms", r.of(relayed, underClients, outage), variantRuns, samples.median, 10, 0),
 		atLeast("restarts without a lost probe, %", r.of(plain, restarted, outage), variantRuns, unnoticed, 95, 0),
 		atLeast("restarts without a lost probe, %: "+withLinks, r.of(withLinks, restarted, outage), variantRuns, unnoticed, 95, 0),
 		atMost("connections broken by restarts", r.of(plain, restarted, broken), variantRuns, samples.sum, 0, 0),
-	}, pairTargets(r), busyTargets(r), throughputTargets(r), []target{
-		atMost("idle CPU, % of a core", r.of(plain, idleCPU), cellRuns, samples.mean, 1, 2),
+	}, loadedGroupsTargets(r), pairTargets(r), busyTargets(r), throughputTargets(r), []target{
+		atMost("idle CPU, % of a core", r.of(plain, idleCPU), cellRuns, samples.mean, 0.5, 2),
+		atMost("idle CPU, % of a core: "+twentyGroups, r.of(twentyGroups, idleCPU), cellRuns, samples.mean, 2, 2),
 		atMost("idle memory, MiB", r.of(plain, idleMemory), cellRuns, samples.max, 35, 1),
 		atMost("two vipd hosts answer, ms", r.vipdOverlaps(), crashRuns, samples.sum, 0, 0),
 	})
