@@ -201,6 +201,11 @@ func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.R
 	if err := firstError(groups, (*group).busy); err != nil {
 		return err
 	}
+	allowFence, idle := h.takeover.Postpone()
+	if !idle {
+		return busyError{errors.New("this host is fencing the other host of its pair")}
+	}
+	defer allowFence()
 	defer h.cfg.Process.Flush(ctx)()
 	var announcing sync.WaitGroup
 	for _, g := range groups {

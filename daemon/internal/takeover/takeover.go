@@ -40,6 +40,7 @@ type Host struct {
 	Gateway func(context.Context) error // see daemon.Config
 	Log     *zap.Logger
 
+	fencing atomic.Bool                     // the fence agent runs, or [Host.Postpone] keeps it from that
 	waits   atomic.Pointer[diag.Diagnostic] // what a takeover waits for; nil if none is due
 	doubts  atomic.Pointer[[]diag.Diagnostic]
 	search  search    // only [Host.run] uses it, like the next two
@@ -79,6 +80,12 @@ func (h *Host) Obstacles(context.Context) (found []readiness.Problem) {
 		}
 	}
 	return found
+}
+
+// Postpone keeps this host from fencing its peer until end is called. It returns false if a fence is in progress. An agent
+// that outlived its process could switch the peer off after the hosts have met again.
+func (h *Host) Postpone() (end func(), ok bool) {
+	return func() { h.fencing.Store(false) }, h.fencing.CompareAndSwap(false, true)
 }
 
 func (h *Host) run(ctx context.Context) error {
@@ -231,6 +238,11 @@ func (h *Host) fence(ctx context.Context, s pair.Status) (reason string, waits d
 			waits = diag.AwaitsGateway(peer, err.Error())
 			break
 		}
+		end, free := h.Postpone()
+		if !free {
+			return "", diag.TakeoverFailed(peer, "vipd is restarting")
+		}
+		defer end()
 		if h.waits.Load() == nil {
 			h.waits.Store(new(diag.FencingPeer(peer)))
 		}
