@@ -155,7 +155,7 @@ func (w *downtimeTracker) reportRun(ctx context.Context, r downtime.Run) error {
 }
 
 // saveOverdueRun keeps the end of the last run on disk once its report is overdue, which after a lost lease is at once.
-// The other hosts' estimate would be too late if the end of a partition delivers this host's old heartbeats.
+// The other hosts could only estimate it.
 func (w *downtimeTracker) saveOverdueRun() {
 	var last ownRun
 	w.mu.Lock()

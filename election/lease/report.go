@@ -11,7 +11,8 @@ import (
 // report is protocol state that is kept only for diagnostics.
 type report struct {
 	heard       Instant       // when this member last acknowledged a leader
-	terms       []termContact // the same for each recent term with a leader, newest last
+	resumed     Instant       // when it did so for the first time after a silence of T
+	terms       []termContact // see [Protocol.HeardIn]; for each recent term with a leader, newest last
 	led         Instant       // time of the first acknowledgement in this member's last term as leader
 	lastQueried Instant       // when Current last returned a lease
 	late        uint64        // last term whose lease was still running after a later term had begun
@@ -94,15 +95,21 @@ const heardTerms = 10
 // noteHeard records that this member acknowledges the leader of term.
 func (p *Protocol) noteHeard(term uint64, now Instant) {
 	r := &p.report
+	if now.Sub(r.heard) > p.Detect() {
+		r.resumed = now
+	}
 	r.heard = now
 	if n := len(r.terms); n == 0 || r.terms[n-1].term != term {
-		r.terms = append(r.terms[max(0, n+1-heardTerms):], termContact{term: term})
+		r.terms, r.resumed = append(r.terms[max(0, n+1-heardTerms):], termContact{term: term}), 0
 	}
-	r.terms[len(r.terms)-1].at = now
+	if r.resumed == 0 || now.Sub(r.resumed) >= p.Detect()/2 {
+		r.terms[len(r.terms)-1].at = now
+	}
 }
 
-// HeardIn returns when this member last acknowledged the leader of term; zero if it has forgotten
-// that, or never heard that leader.
+// HeardIn returns when this member last had a sign of life from the leader of term; zero if it has forgotten that, or
+// never heard that leader. After a silence, a contact is such a sign only once it has lasted for T/2: the end of a
+// partition delivers the heartbeats from its beginning, even if their sender has exited since.
 func (p *Protocol) HeardIn(term uint64) Instant {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -145,6 +145,22 @@ func TestPairKeepsThePromiseOfItsModeInASplit(t *testing.T) {
 	}
 }
 
+// The end of the split delivers heartbeats from its beginning, which are no sign of a holder.
+func TestPairCountsTheDowntimeOfAHolderThatDiedInASplit(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Confirm)), invDowntimeIsCounted, func(n *nemesis, holder *host) {
+		time.Sleep(time.Minute)
+		n.setSplit(true)
+		time.Sleep(n.detect / 2)
+		holder.killForLong()
+		time.Sleep(20 * time.Second)
+		n.setSplit(false)
+		time.Sleep(40 * time.Second)
+		n.checkTakeover(holder.peer(), n.takeoverTime(), "a killed daemon")
+		time.Sleep(time.Minute)
+		n.checkDowntime()
+	})
+}
+
 func TestPairReportsAFreezeThatATakeoverHasLost(t *testing.T) {
 	inEachMode(t, invLostCommandIsReported, (*nemesis).loseFreeze)
 }
