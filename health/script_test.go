@@ -30,9 +30,6 @@ func TestScriptsAreJudgedByTheirExitStatus(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := runner{check: Check{Probe: Script{Command: []string{testkit.Script(t, test.script)}}, Timeout: time.Minute}, try: try}
 			output, err := r.run(t.Context())
-			for tries := 0; output != test.output && tries < 10; tries++ { // a busy machine may read the rest of the output too late
-				output, err = r.run(t.Context())
-			}
 			if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 				t.Errorf("got %v, want %q", err, test.want)
 			}

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -45,7 +46,7 @@ type Command struct {
 //
 // Processes that the program leaves running are not killed. If out is an
 // [*os.File], they can keep writing to it. Otherwise their output is closed
-// OutputGrace after the program exits.
+// OutputGrace after the program exits, once out has got what was written by then.
 //
 // Start may block on disk I/O.
 func Start(c Command, out io.Writer) (*Process, error) {
@@ -95,11 +96,15 @@ func (c Command) start(out io.Writer) (*Process, error) {
 	cmd := exec.Command(c.Argv[0], c.Argv[1:]...)
 	cmd.Env = append([]string{"PATH=" + searchPath, "LANG=C.UTF-8", "HOME=" + c.User.home()}, c.Env...)
 	cmd.Dir = "/"
+	out, finishOutput, err := forward(out)
+	if err != nil {
+		return nil, err
+	}
 	cmd.Stdout, cmd.Stderr = out, out
 	if c.Input != "" {
 		cmd.Stdin = strings.NewReader(c.Input)
 	}
-	cmd.WaitDelay = OutputGrace
+	cmd.WaitDelay = OutputGrace // for the input
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Setpgid: true, Pdeathsig: syscall.SIGKILL, Credential: c.User.Credential,
 	}
@@ -127,11 +132,12 @@ func (c Command) start(out io.Writer) (*Process, error) {
 		if err := cmd.Wait(); !errors.Is(err, exec.ErrWaitDelay) {
 			p.err = err
 		}
-		if killed.Load() {
+		if p.err = cmp.Or(p.err, finishOutput()); killed.Load() {
 			kill() // waits for the rest of the group
 		}
 	}()
 	if err := <-started; err != nil {
+		_ = finishOutput() // there is none
 		return nil, err
 	}
 	resetOOMScore(cmd.Process.Pid)

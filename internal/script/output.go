@@ -5,19 +5,19 @@ import (
 	"io"
 	"os"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/children"
+	"github.com/vipd/vipd/internal/pipe"
 	"github.com/vipd/vipd/program"
 )
 
 // pipeSize is the default maximum pipe size for an unprivileged process, in bytes (fs.pipe-max-size, pipe(7)).
 const pipeSize = 1 << 20
 
-// capture calls run with a pipe for a script's output, which read consumes. After run it waits at most
-// [program.OutputGrace] for the end of the output.
+// capture calls run with a pipe for a script's output, which read consumes. After run it waits until read has
+// got all of that, and at most [program.OutputGrace] for other writers.
 //
 // A service that the script leaves running inherits the pipe. It never gets SIGPIPE, because its end is
 // also open for reading, and the pipe is drained for as long as the service lives.
@@ -32,25 +32,18 @@ func capture(read func(io.Reader), run func(out *os.File) error) error {
 	}
 	_ = w.Chmod(0o622) // a script of another user may open /dev/stderr
 	_, _ = unix.FcntlInt(w.Fd(), unix.F_SETPIPE_SZ, pipeSize)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		defer r.Close()
-		read(r)
-	}()
+	consumer := pipe.Consume(r, read)
 	err = run(w)
 	_ = w.Close()
-	select {
-	case <-ended:
-	case <-time.After(program.OutputGrace):
-		go drainAfterExit(r, ended)
+	if !consumer.Wait(program.OutputGrace) {
+		go drainAfterExit(r, consumer.Ended())
 	}
 	return err
 }
 
 // reopen returns a new, blocking description of an open pipe.
-func reopen(pipe *os.File, mode int) (*os.File, error) {
-	raw, err := pipe.SyscallConn()
+func reopen(end *os.File, mode int) (*os.File, error) {
+	raw, err := end.SyscallConn()
 	if err != nil {
 		return nil, err
 	}
@@ -64,14 +57,14 @@ func reopen(pipe *os.File, mode int) (*os.File, error) {
 		return nil, err
 	}
 	_ = unix.SetNonblock(fd, false) // cannot fail on an open descriptor
-	return os.NewFile(uintptr(fd), pipe.Name()), nil
+	return os.NewFile(uintptr(fd), end.Name()), nil
 }
 
-// drainAfterExit keeps a shell ready that discards the output in pipe once this process has ended, however it
+// drainAfterExit keeps a shell ready that discards the output in r once this process has ended, however it
 // ends. Otherwise a service would block on a full pipe some time after a restart of vipd. The shell ends with the
 // output. Without a shell there is only the pipe's buffer.
-func drainAfterExit(pipe *os.File, ended <-chan struct{}) {
-	output, err := reopen(pipe, os.O_RDONLY)
+func drainAfterExit(r *os.File, ended <-chan struct{}) {
+	output, err := reopen(r, os.O_RDONLY)
 	if err != nil {
 		return
 	}
