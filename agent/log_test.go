@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -21,6 +22,31 @@ func TestWaitForAHostIsLoggedOnceWhicheverComesFirst(t *testing.T) {
 		}
 		if logs.Len() != 1 {
 			t.Errorf("%s first: %d warnings", name, logs.Len())
+		}
+	}
+}
+
+func TestLogHasTheResultOfEachFence(t *testing.T) {
+	for name, c := range map[string]struct {
+		result   Fenced
+		proceeds bool
+		want     string
+	}{
+		"it succeeds":  {Fenced{Term: 7}, false, "info the previous holder is fenced map[previous:vm1 term:7]"},
+		"it fails":     {Fenced{Term: 7, Err: "no login"}, false, "error the previous holder can't be fenced; not binding the VIPs map[error:no login previous:vm1 term:7]"},
+		"with proceed": {Fenced{Term: 7, Err: "no login"}, true, "warn the previous holder can't be fenced; taking over anyway map[error:no login previous:vm1 term:7]"},
+		"it is void":   {Fenced{Term: 7, Void: true}, false, ""},
+	} {
+		core, logs := observer.New(zap.InfoLevel)
+		a, before := Agent{cfg: Config{Log: zap.New(core)}}, State{Policy: Policy{FenceProceeds: c.proceeds}}
+		before.Fencing.Running, before.Fencing.Target.Name = true, "vm1"
+		a.logChanges(before, State{Policy: before.Policy}, c.result)
+		var lines []string
+		for _, entry := range logs.All() {
+			lines = append(lines, fmt.Sprintf("%s %s %v", entry.Level, entry.Message, entry.ContextMap()))
+		}
+		if got := strings.Join(lines, "\n"); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }
