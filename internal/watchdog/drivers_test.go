@@ -14,6 +14,7 @@ func TestTimeoutCountsTwiceUnlessTheDriverIsKnownToKeepIt(t *testing.T) {
 	for identity, want := range map[string]int{
 		"Software Watchdog": 10, "i6300ESB timer": 10, "SP5100 TCO timer": 10,
 		"iTCO_wdt": 20, "wdat_wdt": 20, "SBSA Generic Watchdog": 20,
+		"": 10, // ipmi_watchdog has no attributes
 	} {
 		host := &System{Root: machine(t, map[string]string{attributes + "identity": identity + "\n"})}
 		if got := host.LatestReset(Settings{device, 10 * time.Second}); got != time.Duration(want)*time.Second {
@@ -56,6 +57,26 @@ func TestPretimeoutDoesNotComeBeforeTheTimeout(t *testing.T) {
 		}, device, 10*time.Second)
 		if err != nil || got != time.Duration(c.want)*time.Second || timeout != c.want || timeout-c.pretimeout != 10 {
 			t.Errorf("%s: got %s, %v; the driver has %d s and %d s", name, got, err, timeout, c.pretimeout)
+		}
+	}
+}
+
+func TestTimeoutThatTheDriverRefusesIsAnError(t *testing.T) {
+	for name, c := range map[string]struct {
+		seconds    int32
+		err        error
+		pretimeout int32
+	}{"an error": {10, unix.EINVAL, 0}, "beside a pretimeout": {10, unix.EINVAL, 3}, "no timeout": {0, nil, 0}} {
+		var calls []uintptr
+		_, err := setTimeout(func(request uintptr, _ int32) (int32, error) {
+			if request == unix.WDIOC_GETPRETIMEOUT {
+				return c.pretimeout, nil
+			}
+			calls = append(calls, request)
+			return c.seconds, c.err
+		}, device, 10*time.Second)
+		if want := 1 + int(min(c.pretimeout, 1)); err == nil || !strings.Contains(err.Error(), "refuses a timeout") || len(calls) != want {
+			t.Errorf("%s: got %v after the requests %x", name, err, calls)
 		}
 	}
 }

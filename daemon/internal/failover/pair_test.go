@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/readiness"
@@ -27,7 +26,7 @@ func TestPairIsReadyOnlyWithWhatItsModeNeeds(t *testing.T) {
 		"a confirmation needs no device": {pair.Confirm, unfenceable, ""},
 	} {
 		s := newScene()
-		s.Members[2].Member = cluster.Member{ID: c.mode.VoterID("1"), Name: "witness", Address: cluster.StoredAddress, Witness: true}
+		s.asPair(c.mode)
 		c.change(s)
 		v := Assess(s.Status, "", s.Knowledge)
 		if c.reason == "" && v.State != Ready || c.reason != "" && (v.State != NotReady || !diag.Has(v.Reasons, c.reason)) {

@@ -13,6 +13,17 @@ var daemonTargets = []target{
 		functions: []string{"isExclusive", "ItemNames", "HasFenceDevice", "Units"},
 	},
 	{dir: "daemon/internal/reload", wiring: true, plain: true, files: []string{"rename_noaddress.go"}, tests: []string{"rename_noaddress_test.go"}},
+	// The endpoint has its own tests in virtual time, where a mutant that never closes a port fails instead of hanging.
+	{dir: "daemon/internal/ports", wiring: true, plain: true, files: []string{"endpoint.go"}, tests: []string{"endpoint_test.go"}},
+	{
+		dir: "daemon/internal/ports", wiring: true, plain: true, files: []string{"ports.go"}, tests: []string{"ports_test.go"},
+		functions: []string{"Checks", "Reopen", "Listeners", "Close", "Try"},
+	},
+	{
+		dir: "daemon/internal/failover", wiring: true, plain: true, files: []string{"assess.go", "fencing.go", "monitor.go"},
+		tests:  []string{"assess_test.go", "reasons_test.go", "fencing_test.go", "pair_test.go", "monitor_test.go", "exchange_test.go"},
+		except: []string{"Run", "due", "exchange", "Answer", "receive"}, // these say when reports travel
+	},
 	{
 		dir: "daemon/internal/service", wiring: true, plain: true,
 		files: []string{"dirty.go", "fence.go", "fence_devices.go", "scripts.go", "units.go"},

@@ -34,6 +34,10 @@ var internalTargets = []target{
 		tests:     []string{"fence_test.go", "watcher_test.go"},
 	},
 	{
+		dir: "internal/watchdog", wiring: true, plain: true, files: []string{"watchdog.go", "check.go", "drivers.go", "timeout.go"},
+		tests: []string{"watchdog_test.go", "check_test.go", "check_integration_test.go", "drivers_test.go"},
+	},
+	{
 		dir: "internal/cloud", wiring: true, plain: true, files: []string{"reconciler.go", "tenure.go", "script.go", "cloud.go"},
 		except: []string{"New", "note", "watch", "pause", "retryPause", "backoff", "run", "String", "Unwrap"},
 		tests:  []string{"reconciler_test.go", "tenure_test.go", "script_test.go", "cloud_test.go"},
