@@ -12,7 +12,10 @@ var daemonTargets = []target{
 		dir: "daemon/internal/conf", wiring: true, plain: true, files: []string{"policy.go"}, tests: []string{"policy_test.go"},
 		functions: []string{"isExclusive", "ItemNames", "HasFenceDevice", "Units"},
 	},
-	{dir: "daemon/internal/reload", wiring: true, plain: true, files: []string{"rename_noaddress.go"}, tests: []string{"rename_noaddress_test.go"}},
+	{
+		dir: "daemon/internal/reload", wiring: true, plain: true, files: []string{"transaction.go", "rename_noaddress.go"},
+		tests: []string{"transaction_test.go", "rename_noaddress_test.go"}, except: []string{"CatchUp"},
+	},
 	// The endpoint has its own tests in virtual time, where a mutant that never closes a port fails instead of hanging.
 	{dir: "daemon/internal/ports", wiring: true, plain: true, files: []string{"endpoint.go"}, tests: []string{"endpoint_test.go"}},
 	{
