@@ -2,8 +2,10 @@ package election
 
 import (
 	"errors"
+	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
@@ -19,8 +21,22 @@ func formPair(t *testing.T, mode pair.Mode) (w *network, a, b *host) {
 		t.Fatal(err)
 	}
 	awaitMeeting(t, hosts[0], hosts[1])
-	time.Sleep(4 * half) // for the reports of the members: an entry that only the holder has would be discarded
+	awaitSameLog(t, hosts[0], hosts[1])
 	return w, hosts[0], hosts[1]
+}
+
+// awaitSameLog waits until no host has a report to make, and the standby has the holder's last entry. A holder with one
+// entry more, even a barrier, would end with [ErrDiverged] after a takeover.
+func awaitSameLog(t *testing.T, holder, standby *host) {
+	t.Helper()
+	isReported := func(h *host) bool {
+		known, _ := h.node.machine.State().Member(string(h.node.self))
+		return reflect.DeepEqual(known, h.node.reporter.reported())
+	}
+	await(t, "both hosts have the same log", func() bool {
+		synctest.Wait()
+		return isReported(holder) && isReported(standby) && holder.node.position() == standby.node.position()
+	})
 }
 
 func awaitMeeting(t *testing.T, holder, standby *host) {
