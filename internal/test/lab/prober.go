@@ -198,9 +198,9 @@ func (p *Prober) Timeline(from time.Duration) Timeline {
 // returns that host. If wanted is nil, any host will do. Only rounds after the call count. If ctx
 // ends first, the error says which hosts answered.
 func (p *Prober) Settled(ctx context.Context, steady time.Duration, wanted func(*Host) bool) (*Host, error) {
-	ticker := time.NewTicker(5 * time.Millisecond)
-	defer ticker.Stop()
 	began := p.Now()
+	ticker := time.NewTicker(max(steady, time.Nanosecond)) // no host can settle sooner
+	defer ticker.Stop()
 	for {
 		now := p.Now() - 2*p.interval // answers to the newest rounds are still under way
 		t := p.Timeline(now - steady)
@@ -214,6 +214,7 @@ func (p *Prober) Settled(ctx context.Context, steady time.Duration, wanted func(
 		case <-p.stopped:
 			return nil, errors.Join(errors.New("the prober has stopped"), p.err)
 		case <-ticker.C:
+			ticker.Reset(5 * time.Millisecond)
 		}
 	}
 }

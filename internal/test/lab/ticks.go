@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -44,8 +45,9 @@ func (t *ticks) note(tick int, now time.Duration, who Answers) {
 
 // from copies the rounds beginning with first.
 func (t *ticks) from(first int) []Tick {
-	var copied []Tick
-	for i := first; i < int(t.length.Load()); i++ {
+	end := int(t.length.Load())
+	copied := slices.Grow([]Tick(nil), max(0, end-first))
+	for i := first; i < end; i++ {
 		c := t.cell(i)
 		copied = append(copied, Tick{
 			Sent:     time.Duration(c.sent.Load() - 1),
