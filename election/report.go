@@ -221,10 +221,33 @@ func (r *reporter) diskFitness() lease.Fitness {
 	return lease.Ready
 }
 
-// handicap returns this member's extra campaign delay if it is not healthy or is
-// stuck in a hook, which the others may not know yet. The delay exceeds both the
-// members' clock drift and the spread of the leader's last heartbeats.
+// handicap returns this member's extra campaign delay. The first choice has none, or the second would overtake it.
 func (r *reporter) handicap() time.Duration {
+	if delay := r.conditionDelay(); delay > 0 && !r.isFirstChoice() {
+		return delay
+	}
+	return 0
+}
+
+// isFirstChoice reports whether [raftGroup.order] prefers this member to another eligible one, by a record that is no
+// better than its present condition. The status has then named it as the successor.
+func (r *reporter) isFirstChoice() bool {
+	heard, _ := r.protocol.LastHeard()
+	order, st := r.order(), r.machine.State()
+	if heard == 0 || len(order) < 2 || order[0] != r.self || r.diskFitness() != lease.Ready {
+		return false
+	}
+	recorded, _ := st.Member(string(r.self))
+	second, _ := st.Member(string(order[1]))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return second.Able && !r.cutOff && cluster.Compare(r.condition.Of(recorded), recorded) <= 0
+}
+
+// conditionDelay returns a delay if this member is not healthy or is stuck in a
+// hook, which the others may not know yet. The delay exceeds both the members'
+// clock drift and the spread of the leader's last heartbeats.
+func (r *reporter) conditionDelay() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.cutOff && r.hasStoredVoter() { // longer than a campaign: the witness would vote for this host again

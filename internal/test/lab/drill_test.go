@@ -40,9 +40,6 @@ func TestDrills(t *testing.T) {
 		if seen.Overlap() != 0 || d.To == d.From || !told {
 			t.Errorf("%s: the report does not fit", kind)
 		}
-		if kind == "crash" && d.To != d.Foretold {
-			continue // on a busy machine the member that would have watched may notice first, and take over
-		}
 		if len(d.Views) != 1 || d.Views[0].Two != "no" || d.To != d.Foretold {
 			t.Errorf("%s: it did not go as foretold", kind)
 		}

@@ -106,16 +106,7 @@ func (w *world) compare(t *testing.T, c *random) {
 	if d := w.serving(true); d != nil {
 		got = d.host.name
 	}
-	if got != forecast.After && !mayElect(forecast, got) {
+	if got != forecast.After {
 		t.Errorf("%+v: %q holds, and the forecast was %q: %s\n%s", suppose, got, forecast.After, forecast.Why, w.timeline)
 	}
-}
-
-// mayElect reports whether an election may have this outcome. Now and then an election chooses not
-// the best of the remaining hosts but another host that is healthy too.
-func mayElect(f agent.Forecast, name string) bool {
-	fit := func(name string) bool {
-		return slices.ContainsFunc(f.Members, func(m agent.MemberForecast) bool { return m.Name == name && m.Fit })
-	}
-	return f.After != "" && f.After != f.Before && !f.Planned && name != "" && fit(name) == fit(f.After)
 }
