@@ -26,6 +26,7 @@ type Hook struct {
 	Role     Role      // role of the last hook started; empty before the first
 	Term     uint64    // the term of the lease, if Role is Master
 	Previous Role      // role of the hook before that
+	Notified Role      // last role before Role for which the notify hook has run
 	Since    time.Time // when Role began
 	Reason   string    // why this host is in Role
 
@@ -60,6 +61,15 @@ func (h *Hook) repeat() { h.Again = !h.Running }
 // settled reports whether the hook for the desired role has finished.
 func (h Hook) settled() bool {
 	return !h.Running && !h.Again && h.Wanted == h.Role && h.WantedTerm == h.Term
+}
+
+// LastNotified returns the last role for which the notify hook has run. The MASTER hook does not run unless the units
+// have started.
+func (h Hook) LastNotified() Role {
+	if h.Role == Master && (h.Cancelled || h.OfUnits) {
+		return h.Notified
+	}
+	return h.Role
 }
 
 // stopFailure returns the error of the last hook if that hook had to stop the
@@ -197,11 +207,12 @@ func (d *decision) startHook() {
 		}
 		d.Run.start(d.Policy.Service)
 	}
+	h.Notified = h.LastNotified()
 	h.Previous, h.Role, h.Term, h.Since = h.Role, h.Wanted, h.WantedTerm, d.now
 	h.Running, h.Again, h.Missing = true, false, !d.Policy.hasHook(h.Role)
 	h.Reason = d.reason()
 	d.Warmup.end()
-	d.do(RunHook{Role: h.Role, Previous: h.Previous, Term: d.Lease.Term, Reason: h.Reason})
+	d.do(RunHook{Role: h.Role, Previous: h.Notified, Term: d.Lease.Term, Reason: h.Reason})
 }
 
 // reason says why this host is in its role, for the hooks and the log.

@@ -64,8 +64,8 @@ func (g *Group) Environment() []string {
 }
 
 // Resume continues after `vipd restart` from the role of the last hook.
-func (g *Group) Resume(role agent.Role, unitsStarted bool) {
-	if g.Hooks.last = string(role); role != "" {
-		g.Units.Resume(unitsStarted && role == agent.Master)
+func (g *Group) Resume(hook agent.Hook, unitsStarted bool) {
+	if g.Hooks.last = string(hook.LastNotified()); hook.Role != "" {
+		g.Units.Resume(unitsStarted && hook.Role == agent.Master)
 	}
 }

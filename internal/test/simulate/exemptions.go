@@ -165,7 +165,7 @@ var (
 	})
 	exUnitsFailedFirst = exempt(exemption{
 		name:   "units failed to start",
-		reason: "The MASTER hook does not run then, and the next hook is still told that MASTER came before.",
+		reason: "The MASTER hook does not run then. The stop that follows runs its hook, even if that has the same state as the last.",
 	})
 	exUnitsTouched = exempt(exemption{
 		name:   "units changed by others",

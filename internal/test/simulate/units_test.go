@@ -78,3 +78,19 @@ func TestUnitStopFailureEndsWithTheUnit(t *testing.T) {
 		}
 	})
 }
+
+func TestHookIsNotToldOfAMasterHookThatHasNotRun(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Units: true}, func(r *rig) {
+		time.Sleep(2 * r.detect)
+		r.mu.Lock()
+		r.vm2.units.harmed, r.vm2.units.broken = true, true
+		r.mu.Unlock()
+		r.vm2.units.systemd.Break(r.vm2.unitNames()[1], true)
+		before := len(r.calls("FAULT"))
+		r.moveTo(r.vm2)
+		r.within(4*r.detect, "vm2 runs FAULT", func() bool { return len(r.calls("FAULT")) > before })
+		if e := r.calls("FAULT")[before]; e.Previous != "BACKUP" {
+			r.t.Errorf("after a failed start of the units, the hook gets %+v", e)
+		}
+	})
+}

@@ -205,17 +205,17 @@ func (w *world) hookBegins(d *vipd, e hooks.Event) {
 // roleBegins is called when the notify script starts. The caller holds w.mu.
 func (w *world) roleBegins(d *vipd, e hooks.Event) {
 	h, s := d.host, &d.script
-	problem := ""
+	problem, afterUnits := "", false
 	switch {
-	case e.State == s.last && !s.warm && (e.State != string(agent.Master) && !s.failed || e.State == string(agent.Master) && e.Term < s.term):
-		problem = "comes twice"
 	case s.last == string(agent.Stop):
 		problem = "comes after STOP"
 	case e.Previous != s.last:
 		problem = fmt.Sprintf("is told of %q as the state before, it was %q", e.Previous, s.last)
+	case e.State == s.last && !s.warm && (e.State != string(agent.Master) && !s.failed || e.State == string(agent.Master) && e.Term < s.term):
+		problem = "comes twice"
+		afterUnits = w.profile.Units && e.State != string(agent.Master) && d.agent.State().Hook.Previous == agent.Master
 	}
-	w.judgeLocked(invHooksFollow, problem == "").unless(exHooksDetached, s.detached).
-		unless(exUnitsFailedFirst, w.profile.Units && e.Previous == string(agent.Master) && s.last != e.Previous).
+	w.judgeLocked(invHooksFollow, problem == "").unless(exHooksDetached, s.detached).unless(exUnitsFailedFirst, afterUnits).
 		orFail("%s: notify %s %s", h.name, e.State, problem)
 	if e.State == string(agent.Master) {
 		s.term, s.since = e.Term, time.Now()
