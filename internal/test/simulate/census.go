@@ -96,9 +96,9 @@ func (t *tenure) hold() {
 
 // noteHandOver records that a host begins a switchover. The caller holds world.mu.
 func (h *host) noteHandOver(d *vipd) {
-	open, urgent := h.kernel.isOpen(h.clock.now()), d.agent != nil && d.agent.State().Orders.Urgent
+	urgent := d.agent != nil && d.agent.State().Orders.Urgent
 	h.note(func(t *tenure) {
-		if t.starter == d.process && open {
+		if t.starter == d.process {
 			t.handedOver, t.urgent = true, urgent
 		}
 	})

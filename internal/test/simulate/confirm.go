@@ -66,7 +66,7 @@ func (w *world) confirmOrphans() bool {
 		}
 		for _, asked := range w.hosts {
 			for _, part := range asked.parts() {
-				if d := part.session(); d != nil && d.hinted() == m {
+				if d := part.session(); d != nil && w.exempts(exUnverifiedStop, d.hinted() == m) {
 					m.stopConfirmed(part.settings.Group)
 					d.confirm(m)
 					return true

@@ -135,6 +135,16 @@ var (
 		reason: "The only voter begins a new term by exiting.",
 		limit:  "The only voter also exits to begin a new term",
 	})
+	exItemRegrouped = exempt(exemption{
+		name:   "item moved to another group",
+		reason: "Without fencing, the holder of the new group does not wait for that of the old one.",
+		limit:  "a unit that a reload moves to another group can run on two hosts",
+	})
+	exHookWarningStays = exempt(exemption{
+		name:   "failed hook with nothing to stop",
+		reason: "No retry and no command runs that hook again, so the operator restarts the daemon to end the warning.",
+		limit:  "The warning `hook_failed` stays",
+	})
 )
 
 // Intended behaviour, and what no daemon can avoid.
@@ -169,10 +179,54 @@ var (
 	})
 	exUnitsTouched = exempt(exemption{
 		name:   "units changed by others",
-		reason: "A unit has died, or an operator has just started or stopped one, so vipd alone has not decided their state.",
+		reason: "A unit has died, an operator has just started or stopped one, or an item on some host is broken and they may wait for it.",
 	})
 	exBackoffEnds = exempt(exemption{
 		name:   "back-off ends",
 		reason: "A standby that was in its back-off at the forecast takes over once that has ended.",
+	})
+	exDiverged = exempt(exemption{
+		name:   "second history",
+		reason: "A daemon whose log contradicts the leader's, after a restore or a takeover, exits to discard it.",
+	})
+	exLateFence = exempt(exemption{
+		name:   "fence after a failed stop",
+		reason: "The holder fences a host whose stop has failed whenever it learns of that, also just after a restart.",
+	})
+	exStoreElects = exempt(exemption{
+		name:   "ineligible host beside a store",
+		reason: "The witness elects a host that can't hold whenever the other is silent, and that hands over at each return.",
+	})
+	exRedundantStop = exempt(exemption{
+		name:   "STOP for a stopped service",
+		reason: "A reload that removes a group runs STOP even if the service has stopped, and the release does not wait for that.",
+	})
+	exStoppedByHand = exempt(exemption{
+		name:   "stopped by hand",
+		reason: "An operator has stopped the service and may have confirmed that, so no hook has to succeed.",
+	})
+	exUnitRemoved = exempt(exemption{
+		name:   "unit removed from the file",
+		reason: "A reload stops a unit that it removes, even on an unmanaged host.",
+	})
+	exAllBackOff = exempt(exemption{
+		name:   "all hosts in a back-off",
+		reason: "The service has failed on every host, and none tries again before its back-off has ended.",
+	})
+	exPreemptionDue = exempt(exemption{
+		name:   "preemption that was due",
+		reason: "The hold-down or back-off of a better host can end at any time.",
+	})
+	exDeadServiceRetried = exempt(exemption{
+		name:   "retry of a dead service",
+		reason: "A host tries its service again after `vipd resume`, and to relieve a holder whose weighted check fails.",
+	})
+	exBehindClosedGate = exempt(exemption{
+		name:   "late action behind a closed gate",
+		reason: "A bind or hook that was decided under a lease can begin after its end. Other invariants limit how late.",
+	})
+	exNoFeeder = exempt(exemption{
+		name:   "watchdog without a daemon",
+		reason: "Nobody feeds or disarms the watchdog between a daemon's death and the end of the next one's first second.",
 	})
 )

@@ -74,10 +74,8 @@ func (w *world) checkHandOverRate(h *host) {
 	defer w.mu.Unlock()
 	w.handOvers = append(slices.DeleteFunc(w.handOvers, func(at time.Time) bool { return time.Since(at) > time.Second }), time.Now())
 	most := 2 * len(w.hosts)
-	if w.profile.Stored { // a host that can't hold is elected whenever the other is silent, and hands over when it is back
-		most = max(most, int(time.Second/(2*w.detect)))
-	}
-	if w.judgeLocked(invFewHandOvers, len(w.handOvers) <= most).
+	few, oneForEachSilence := len(w.handOvers) <= most, len(w.handOvers) <= int(time.Second/(2*w.detect))
+	if w.judgeLocked(invFewHandOvers, few).unless(exStoreElects, !few && w.profile.Stored && oneForEachSilence).
 		orFail("%s makes way, and that was the %dth time in a second that a host did; %d are enough", h.name, len(w.handOvers), most) {
 		w.handOvers = nil // report the failure only once
 	}
@@ -99,10 +97,12 @@ func (w *world) checkRelease(d *vipd) {
 		return
 	}
 	h := d.host
-	// A reload runs STOP even if the service is stopped.
 	redundantStop := d.script.running == string(agent.Stop) && d.script.detached && !d.script.failed && !h.tenure().service
-	bound, down := h.kernel.has(h.clock.now()), d.script.down() || redundantStop || d.script.byHand.After(d.script.since)
-	w.judgeLocked(invReleaseIsTrue, !bound && down).unless(exStuckAddress, bound && !d.keepsAddress() && down).
+	bound, down := h.kernel.has(h.clock.now()), d.script.down()
+	silent := !d.keepsAddress()
+	w.judgeLocked(invReleaseIsTrue, !bound && down).unless(exStuckAddress, bound && silent && down).
+		unless(exRedundantStop, silent && !down && redundantStop).
+		unless(exStoppedByHand, silent && !down && d.script.byHand.After(d.script.since)).
 		orFail("%s says that it has let go, and has not", h.name)
 	if w.profile.Units {
 		item := h.runningItem()
@@ -172,8 +172,7 @@ type pauseRecord struct {
 	holder *vipd // has had the lease since, and knows of no later holder; else nil
 }
 
-// checkFenced checks whether the host h may bind the address. A delayed goroutine that binds behind a closed gate does
-// not count. The caller holds w.mu.
+// checkFenced checks whether the host h may bind the address. The caller holds w.mu.
 func (w *world) checkFenced(h *host, now lease.Instant) {
 	if h.settings.Node.Witness {
 		w.judgeLocked(invWitnessIdle, false).orFail("%s is a witness, and binds the address", h.name)
@@ -185,12 +184,13 @@ func (w *world) checkFenced(h *host, now lease.Instant) {
 		return
 	}
 	h.unreleased, h.daemon.bound = true, true
-	if !h.kernel.isOpen(now) || h.kernel.has(now) {
+	if h.kernel.has(now) {
 		return
 	}
 	for _, other := range w.hosts {
 		if t := other.tenure(); other != h && t.starter != nil {
 			w.judgeLocked(invFencedBeforeBind, !t.service).unless(exFenceProceeds, h.settings.FenceProceeds).
+				unless(exBehindClosedGate, !h.kernel.isOpen(now)).
 				orFail("%s binds the address, and %s has neither stopped its service nor been fenced", h.name, other.name)
 		}
 	}

@@ -88,7 +88,7 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	h := d.host
 	fault := h.scripts.faultOf(e.State)
 	stop, orders := e.State == string(agent.Stop), d.agent.State().Orders
-	removed := stop && strings.HasPrefix(e.Reason, "the group has ") // then its probe port is closed
+	removed := endsGroup(e) // then its probe port is closed
 	h.world.checkProbe(d, e.State, !removed && d.session.Answering())
 	if e.State == fence {
 		d.checkFence(e)
@@ -131,6 +131,11 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 		return errors.New("exit status 1")
 	}
 	return err
+}
+
+// endsGroup reports whether e is the STOP of a group that has failed or left the file.
+func endsGroup(e hooks.Event) bool {
+	return e.State == string(agent.Stop) && strings.HasPrefix(e.Reason, "the group has ")
 }
 
 func (d *vipd) detachHooks() {

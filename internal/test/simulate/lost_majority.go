@@ -12,16 +12,13 @@ import (
 	"github.com/vipd/vipd/hooks"
 )
 
-// checkTerm checks that the term given to the MASTER hook, which is a fencing token, never falls. A hook that starts late
-// may still have the term of a lease that has ended. The caller holds w.mu.
+// checkTerm checks that the term given to the MASTER hook, which is a fencing token, never falls. The caller holds w.mu.
 func (w *world) checkTerm(h *host, e hooks.Event) {
-	if !h.kernel.isOpen(h.clock.now()) {
-		return
-	}
-	split := w.pairing.isSplit()
+	split, late := w.pairing.isSplit(), !h.kernel.isOpen(h.clock.now())
 	w.judgeLocked(invTermRises, e.Term >= w.highestTerm).unlessStalled(h).unless(exRolledBack, w.rolledBack).
-		unless(exSplitPair, split).orFail("%s: notify MASTER gets term %d, after term %d", h.name, e.Term, w.highestTerm)
-	if !h.isStalled() && !split { // the holder that remains may have the lower term
+		unless(exBehindClosedGate, late).unless(exSplitPair, split).
+		orFail("%s: notify MASTER gets term %d, after term %d", h.name, e.Term, w.highestTerm)
+	if !h.isStalled() && !late && !split { // the holder that remains may have the lower term
 		w.highestTerm = e.Term
 	}
 }

@@ -13,8 +13,11 @@ func (w *world) checkItemStart(d *vipd, name string) {
 	last := w.census.replaceStarter(name, h)
 	for _, o := range h.otherMachines() {
 		if runs := o.runsItem(name) && (!isRoaming(name) || o.parent == nil); runs || o == last {
-			w.judgeOverlap(invResourceRunsOnce, d, o, name, runs).orFail("%s starts %s, which runs on %s", h.name, name, o.name)
+			w.judgeOverlap(invResourceRunsOnce, d, o.starterOf(name), name, runs).orFail("%s starts %s, which runs on %s", h.name, name, o.name)
 		}
+	}
+	if isRoaming(name) {
+		h.machine().roaming.starter.Store(h)
 	}
 	h.note(func(t *tenure) { t.begin(d.process) })
 	h.byHand.Delete(name)
@@ -80,7 +83,8 @@ func (w *world) judgeOverlap(i *invariant, d *vipd, o *host, item string, runs b
 		unless(exStopLast, o.settings.StopLast).
 		unless(exStartedByHand, !known && o.isStartedByHand(item)).
 		unless(exUnreportedStop, unfenced && !known && !t.failed.IsZero()).
-		unless(exUnfencedFailover, unfenced && !known && (!t.handedOver || isRoaming(item))).
+		unless(exItemRegrouped, unfenced && isRoaming(item) && o.world != w).
+		unless(exUnfencedFailover, unfenced && !known && !t.handedOver).
 		unless(exUrgentStop, unfenced && !known && t.urgent)
 }
 

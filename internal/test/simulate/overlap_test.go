@@ -24,8 +24,9 @@ func TestResourceOnTwoHostsIsAViolation(t *testing.T) {
 				old.note(func(t *tenure) { t.handedOver = c.handedOver })
 				old.resources.agents.Set(ocftest.ID(old.resource()), true)
 				old.units.systemd.Queue(old.unitNames()[0], true)
+				old.roaming.systemd.Queue(roamingUnit, true)
 				time.Sleep(time.Second)
-				for _, item := range []string{old.resource().Name, old.unitNames()[0]} {
+				for _, item := range []string{old.resource().Name, old.unitNames()[0], roamingUnit} {
 					w.broken = nil
 					if w.checkItemStart(next, item); w.failed() != c.violated {
 						t.Errorf("%s: violations: %q", item, w.broken)

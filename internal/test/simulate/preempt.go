@@ -125,7 +125,7 @@ func (w *world) awaitRelief() {
 }
 
 // Preempt checks that a host asks for the VIP only if it can start the service at once, and that service is not known
-// to be dead. The second does not apply if a weighted check may be failing on the holder.
+// to be dead.
 func (o observed) Preempt(ctx context.Context, reason string) error {
 	d, w := o.vipd, o.vipd.host.world
 	s := d.agent.State()
@@ -135,9 +135,9 @@ func (o observed) Preempt(ctx context.Context, reason string) error {
 	if h := d.host; !d.process.dead.Load() {
 		w.judgeLocked(invNoPreemptInHook, !s.Hook.Running || time.Since(s.Hook.Since) <= 2*time.Second+w.tolerance()).unlessStalled(h).
 			orFail("%s preempts, and its %s hook has been running for %s", h.name, s.Hook.Role, time.Since(s.Hook.Since))
-		if !timedOut && h.resumes.begun == 0 && !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.weightedFailed.Load() }) {
-			w.judgeLocked(invNoPreemptIfDead, !dead).unlessStalled(h).orFail("%s preempts, and its service is known to be dead", h.name)
-		}
+		relieves := timedOut || slices.ContainsFunc(w.hosts, func(h *host) bool { return h.weightedFailed.Load() })
+		w.judgeLocked(invNoPreemptIfDead, !dead).unlessStalled(h).unless(exDeadServiceRetried, relieves || h.resumes.begun > 0).
+			orFail("%s preempts, and its service is known to be dead", h.name)
 	}
 	w.mu.Unlock()
 	return o.Mover.Preempt(ctx, reason)

@@ -124,9 +124,9 @@ func (w *world) failOverWith(faults ...*latentFault) (said []control.Failover) {
 	}
 	time.Sleep(time.Minute + 16*w.detect)
 	now := w.serving(true)
-	preempted := now != nil && now.host.outranks(holder.host) // its hold-down or back-off has ended
-	if !preempted && slices.ContainsFunc(faults, func(f *latentFault) bool { return f != nil }) {
-		w.judge(invLatentFaultStays, now == holder).unless(exNoQuorum, 2*silent >= votes).
+	preempted := now != nil && now.host.outranks(holder.host)
+	if slices.ContainsFunc(faults, func(f *latentFault) bool { return f != nil }) {
+		w.judge(invLatentFaultStays, now == holder).unless(exPreemptionDue, preempted).unless(exNoQuorum, 2*silent >= votes).
 			orFail("%s served, and after a fault of a standby %s does", name(holder), name(now))
 	}
 	if now != holder {

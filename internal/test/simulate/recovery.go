@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
@@ -108,7 +109,7 @@ func (w *world) repair() bool {
 		return true
 	}
 	for _, h := range w.hosts {
-		if slices.ContainsFunc(h.parts(), (*host).hasFailedHook) {
+		if w.exempts(exHookWarningStays, slices.ContainsFunc(h.parts(), (*host).hasFailedIdleHook)) {
 			h.restart()
 			return true
 		}
@@ -130,7 +131,7 @@ func (w *world) repair() bool {
 func (w *world) resumeSessions() (resumed bool) {
 	for _, h := range w.hosts {
 		for _, part := range h.parts() {
-			if d := part.session(); d != nil && (d.agent.State().Orders.Paused || d.isFailedStandby()) {
+			if d := part.session(); d != nil && (d.agent.State().Orders.Paused || d.isFailedStandby() || d.awaitsNextStart()) {
 				w.timeline.add(h.name, "operator: resumes %s", part.label())
 				d.setPaused(false, nil)
 				resumed = true
@@ -151,13 +152,21 @@ func (d *vipd) isFailedStandby() bool {
 	return err == nil && diag.Has(s.Complete().Diagnostics, diag.CodeStandbysFailed)
 }
 
-func (h *host) hasFailedHook() bool {
+// awaitsNextStart reports whether the host is in the back-off after a failed start, which `vipd resume` ends.
+func (d *vipd) awaitsNextStart() bool {
+	s := d.agent.State()
+	failed := s.Hook.Role == agent.Master && s.Hook.Err != "" || strings.Contains(s.Backoff.Failure, "hook failed")
+	return failed && time.Now().Before(s.Backoff.Until)
+}
+
+// hasFailedIdleHook reports whether the last hook has failed, and had nothing to start or stop. vipd retries the others.
+func (h *host) hasFailedIdleHook() bool {
 	d := h.session()
 	if d == nil {
 		return false
 	}
 	s := d.agent.State()
-	return s.Hook.Err != "" || strings.Contains(s.Backoff.Failure, "hook failed")
+	return s.Hook.Err != "" && !s.Hook.Running && !s.Hook.OfUnits && s.Hook.Role != agent.Master && s.Run.Failure == ""
 }
 
 // unserved describes a VIP of a layout that no host serves in its group; "" if there is none.

@@ -193,14 +193,13 @@ func (h *host) carriesOn() bool {
 // checkHookAfterRestart checks that a restart runs no hook on the holder. On any host, [world.roleBegins] notices a
 // hook that does not follow from the last one of the previous process. The caller holds w.mu.
 func (w *world) checkHookAfterRestart(d *vipd, e hooks.Event) {
-	if o := w.named(e.OldHolder); e.State == fence && o != nil && o.tenure().hasFailed {
-		return // the holder fences a host whose stop has failed, whenever it learns of that
-	}
-	if d.host.carriesOn() && e.State != string(agent.Stop) { // a reload may remove the group
-		w.judgeLocked(invRestartIsQuiet, false).unless(exHooksDetached, d.script.detached).
+	o := w.named(e.OldHolder)
+	lateFence := e.State == fence && o != nil && o.tenure().hasFailed
+	if d.host.carriesOn() {
+		w.judgeLocked(invRestartIsQuiet, false).unless(exLateFence, lateFence).unless(exHooksDetached, d.script.detached || endsGroup(e)).
 			orFail("%s: %s runs after a restart, although the host has held throughout", d.host.name, e.State)
 	}
-	d.host.restarted.served = false
+	d.host.restarted.served = d.host.restarted.served && lateFence
 }
 
 // checkResetAfterRestart checks that a restart keeps the holder's connections. The caller holds w.mu.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/ocf"
@@ -26,6 +27,7 @@ const (
 type roaming struct {
 	systemd systemdtest.Host
 	agents  ocftest.Host
+	starter atomic.Pointer[host] // the group that has last started it; nil if none has
 }
 
 func isRoaming(name string) bool { return name == roamingUnit || name == roamingResource }
@@ -42,6 +44,14 @@ func (h *host) agentsOf(name string) *ocftest.Host {
 		return &h.machine().roaming.agents
 	}
 	return &h.resources.agents
+}
+
+// starterOf returns the group on the machine of h that is responsible for an item of h.
+func (h *host) starterOf(name string) *host {
+	if isRoaming(name) {
+		return cmp.Or(h.machine().roaming.starter.Load(), h)
+	}
+	return h
 }
 
 // stopRoaming ends the item by hand, if the group of h has started it.

@@ -93,8 +93,9 @@ func (c unitCalls) Stop(ctx context.Context, unit string, _ ...string) error {
 	if ran {
 		h.world.timeline.add(h.name, "stops %s", unit)
 		h.note(func(t *tenure) { t.busy = time.Now() }) // there may have been no inspection since its start
-		if h.units.unmanaged && unit != names[2] {      // a reload may remove that one
-			h.world.judgeLocked(invUnmanagedStays, h.units.leftAlone.IsZero()).orFail("%s stops %s, which is unmanaged", h.name, unit)
+		if h.units.unmanaged {
+			h.world.judgeLocked(invUnmanagedStays, h.units.leftAlone.IsZero()).unless(exUnitRemoved, unit == names[2]).
+				orFail("%s stops %s, which is unmanaged", h.name, unit)
 		}
 		h.world.checkPlaceAtJob(h, unit, false)
 	}

@@ -59,7 +59,7 @@ func (h *host) useWatchdog(c *config.Config) {
 func (h *host) reset() {
 	w := h.world
 	w.mu.Lock()
-	over, excused := w.over, h.daemon == nil || h.isStalled() || time.Since(h.daemon.process.began) < time.Second
+	over, stalled, unfed := w.over, h.isStalled(), h.daemon == nil || time.Since(h.daemon.process.began) < time.Second
 	w.totals.Resets++
 	w.mu.Unlock()
 	if over {
@@ -76,7 +76,8 @@ func (h *host) reset() {
 		leased := part.kernel.isOpen(part.clock.now()) && time.Since(part.kernel.opened) > time.Second
 		return (s.MayRun() || s.Hook.Running || d.script.failed) && !leased
 	})
-	w.judge(invNoNeedlessReset, needed).unless(exStalled, excused).orFail("the watchdog resets %s, which has its leases or has stopped everything", h.name)
+	w.judge(invNoNeedlessReset, needed).unless(exNoFeeder, unfed).unless(exStalled, stalled).
+		orFail("the watchdog resets %s, which has its leases or has stopped everything", h.name)
 	w.powerCycle(h, "is reset by its watchdog")
 }
 

@@ -126,7 +126,7 @@ func TestNewBootIsProofAlthoughTheBackupHookFails(t *testing.T) {
 		r.vm1.scripts.notify.fails.Store(true)
 		time.Sleep(r.detect / 2)
 		r.vm1.reinstate()
-		if r.awaitAnyService(r.vm1, 0); !r.vm1.hasFailedHook() {
+		if r.awaitAnyService(r.vm1, 0); r.vm1.session().agent.State().Hook.Err == "" {
 			r.t.Error("no hook has failed on vm1")
 		}
 	})

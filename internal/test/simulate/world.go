@@ -129,10 +129,10 @@ func (w *world) checkExit(d *vipd, err error) {
 		return
 	}
 	_, rehearsed := errors.AsType[*daemon.RehearsedError](err)
-	asked := rehearsed || errors.Is(err, election.ErrLeft) || errors.Is(err, election.ErrDiverged) && (w.restored || w.pairing != nil) ||
-		d.agent != nil && d.agent.State().Orders.Stopping
+	asked := rehearsed || errors.Is(err, election.ErrLeft) || d.agent != nil && d.agent.State().Orders.Stopping
 	if !d.process.dead.Load() {
 		w.judgeLocked(invNoUnaskedExit, err == nil || asked).unless(exOnlyVoter, alone).unless(exFailedDisk, d.diskFailed.Load()).
+			unless(exDiverged, errors.Is(err, election.ErrDiverged) && (w.restored || w.pairing != nil)).
 			unless(exStuckAtLeave, d.leaving.Load() && errors.Is(err, errKernel)).
 			orFail("%s: the daemon exits unasked: %v", h.name, err)
 	}
