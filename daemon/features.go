@@ -49,7 +49,9 @@ func (g *group) listFeatures() feature.List {
 			{Name: "announcements", Run: g.runAnnouncer},
 			{Name: "drills", Run: g.drills.Run},
 			{Name: "witness log", Run: witness.Logger{Node: g.node, Settings: cfg.settings, Log: cfg.Log}.Run},
-			{Name: "appointment", Run: appointment.Keeper{Node: g.node, Agent: g.agent, Settings: cfg.settings, Log: cfg.Log}.Run},
+			{Name: "appointment", Run: appointment.Keeper{
+				Node: g.node, Agent: g.agent, Settings: cfg.settings, Explain: g.api.ExplainRefusal, Log: cfg.Log,
+			}.Run},
 			{Name: "spread", Run: g.wakeSpreader},
 			{Name: "installation", Diagnose: feature.Local(g.diagnoseInstallation)},
 		},

@@ -109,7 +109,7 @@ func (h *Host) handOverAll(ctx context.Context) error {
 		if st := g.Node.Status(); st.Leading && len(st.Members) > 1 && !g.Settings().Node.Witness {
 			moving.Go(func() error {
 				_, err := g.Agent.Transfer(ctx, election.Move{Reason: h.File().Node.Name + " leaves the cluster", Cause: cluster.ByOperator})
-				if err = g.explainRefusal(ctx, err); errors.Is(err, election.ErrNoSuccessor) && othersSuffice(st) {
+				if err = g.ExplainRefusal(ctx, err); errors.Is(err, election.ErrNoSuccessor) && othersSuffice(st) {
 					err = hint.Add(err, hint.Of(err)+"; to remove this host anyway, stop vipd here, and run `vipd remove "+h.File().Node.Name+"` on another host")
 				}
 				if err != nil && g.Name != "" {

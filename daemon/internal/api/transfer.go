@@ -40,7 +40,7 @@ func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved
 		return alreadyLeader(s)
 	case t.DryRun:
 		to, err := agent.Successor(s, t.Node)
-		return control.Moved{From: s.Leader.Name, To: to, Term: s.Term}, convert.WithExitCode(g.explainRefusal(ctx, err))
+		return control.Moved{From: s.Leader.Name, To: to, Term: s.Term}, convert.WithExitCode(g.ExplainRefusal(ctx, err))
 	}
 	if err := s.CheckVoluntary(t.Node); err != nil {
 		return control.Moved{}, convert.WithExitCode(err)
@@ -48,7 +48,7 @@ func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved
 	progress.Set(ctx, g.handOverWait(s.Leader.Name, t))
 	moved, err := g.Node.Mover.Move(ctx, election.Move{Target: t.Node, Reason: "asked for by " + g.requester(ctx), Cause: cluster.ByOperator, Hasty: t.Hasty})
 	if err != nil {
-		return control.Moved{}, convert.WithExitCode(g.explainRefusal(ctx, err))
+		return control.Moved{}, convert.WithExitCode(g.ExplainRefusal(ctx, err))
 	}
 	m := handOver{from: s.Leader.Name, to: moved.To, term: s.Term, began: began, cloudTimeout: g.cloudTimeout()}
 	answer, err := m.awaitOutcome(ctx, g.Node.Ask)

@@ -21,6 +21,7 @@ type Keeper struct {
 	Node     *election.Node
 	Agent    *agent.Agent
 	Settings func() *config.Config
+	Explain  func(context.Context, error) error // finds the cause of a refused switchover
 	Log      *zap.Logger
 }
 
@@ -49,6 +50,7 @@ func (k Keeper) Run(ctx context.Context) error {
 			_, err = k.Agent.Transfer(ctx, election.Move{
 				Target: appointment.Node, Reason: "asked for by " + appointment.By + ", for this time", Cause: cluster.ByOperator, Hasty: appointment.Hasty,
 			})
+			err = k.Explain(ctx, err)
 		}
 		if err != nil {
 			k.Log.Warn("a scheduled switchover failed", zap.String("error", hint.Text(err)))

@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,6 +51,21 @@ func TestATransferForLaterIsCarriedOutByWhoeverHoldsThen(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		if now := w.serving(true); now == nil || now.host != target {
 			t.Errorf("an order was carried out that was cancelled\n%s", w.timeline)
+		}
+	})
+}
+
+func TestScheduledSwitchoverThatFailsLogsTheObstacles(t *testing.T) {
+	wired(t, Profile{Nodes: 3}, func(r *rig) {
+		_, err := r.vm1.session().operators.Transfer(r.t.Context(), control.Transfer{At: time.Now().Add(5 * time.Second)})
+		r.must(err)
+		r.vm2.session().pause()
+		r.vm3.session().pause()
+		r.within(time.Minute, "the switchover fails", func() bool {
+			return strings.Contains(r.timeline.String(), "a scheduled switchover failed")
+		})
+		if !strings.Contains(r.timeline.String(), "vm2 can't take over: paused by an operator") {
+			r.t.Error("the log does not say why")
 		}
 	})
 }
