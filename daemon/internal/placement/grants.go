@@ -91,13 +91,14 @@ func (i *imminentGrant) excuses(refusal error) bool {
 // ExpectFirstGrant makes the default group wait for its first grant without a fault.
 func (g *Group) ExpectFirstGrant() { g.awaitsFirstGrant = g.Node.AwaitsFirstGrant }
 
-// expectsGrant is [imminentGrant.pending]. A group that is not established may be another one under a new name.
+// expectsGrant is [imminentGrant.pending]. A group that is not established may be another one under a new name,
+// unless its VIPs were unused.
 func (g *Group) expectsGrant(refusal error) bool {
 	if g.awaitsFirstGrant != nil && g.awaitsFirstGrant() {
 		return true
 	}
 	_, disputed := errors.AsType[cluster.Dispute](refusal)
-	return !disputed && !errors.Is(refusal, errUnclaimed) && g.Cluster.Established(g.Name)
+	return !disputed && !errors.Is(refusal, errUnclaimed) && (g.Cluster.Established(g.Name) || g.claimed.unused.Load())
 }
 
 func (g *Group) awaitGrant() {
@@ -108,9 +109,10 @@ func (g *Group) awaitGrant() {
 
 // vipClaim is one group's claim on its VIPs in the cluster's log.
 type vipClaim struct {
-	node  *election.Node // the host's
-	group string
-	own   atomic.Pointer[[]string] // sorted
+	node   *election.Node // the host's
+	group  string
+	own    atomic.Pointer[[]string] // sorted
+	unused atomic.Bool              // a reload has given the group its first VIPs, and no other group had them
 }
 
 // Claim sets the VIPs that this host may have for the group. If the gate still
@@ -118,7 +120,9 @@ type vipClaim struct {
 // change.
 func (g *Group) Claim(addresses []string) {
 	own := slices.Compact(slices.Sorted(slices.Values(addresses)))
-	g.claimed.own.Store(&own)
+	if before := g.claimed.own.Swap(&own); before != nil && len(*before) == 0 {
+		g.claimed.unused.Store(len(own) > 0 && len(g.Cluster.Foresee(map[string][]string{g.Name: own})) == 0)
+	}
 	_ = g.grants.check()
 	g.Cluster.Claim(g.Name, own)
 }

@@ -1,6 +1,8 @@
 package simulate
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -48,4 +50,27 @@ func TestANewVIPOfAnotherGroupIsAFaultAtOnce(t *testing.T) {
 			return r.daemonOf(r.vm2).agent.State().Addresses.Obstacle != ""
 		})
 	}, twoGroups)
+}
+
+func TestFirstVIPOfAGroupIsNoFault(t *testing.T) {
+	for name, before := range map[string]layout{"a new group": {"": {outside}}, "the default group": {"web": {inside}}} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, Profile{Nodes: 3}, func(r *rig) {
+				time.Sleep(3 * r.detect)
+				r.delayAll(100 * time.Millisecond)
+				faults := func() int { return strings.Count(r.timeline.String(), "notify FAULT begins") }
+				earlier := faults()
+				for _, h := range r.hosts {
+					h.layout.Store(&layout{"": {outside}, "web": {inside}})
+					h.reloads(r.t)
+					h.kernel.changed() // a real kernel reports the change of the gate, here before the grant arrives
+					h.in("web").kernel.changed()
+				}
+				r.within(time.Minute, "both groups are served", func() bool { return r.unserved(layout{"": {outside}, "web": {inside}}) == "" })
+				if faults() > earlier {
+					r.t.Error("FAULT has run")
+				}
+			}, laidOut(before, slices.DeleteFunc([]string{"web"}, before.has)...))
+		})
+	}
 }
