@@ -27,6 +27,9 @@ type casting struct {
 	giving  atomic.Bool
 	reached atomic.Pointer[pair.Vote] // the last vote whose log this host has matched
 	skipped atomic.Bool               // the vote has sent Raft to a later term
+	// peerTerm is the term with which the peer has last deposed this host. Raft does not enter it, and the next election
+	// does not wait for the peer's answer.
+	peerTerm atomic.Uint64
 }
 
 // kept returns the vote, and whether this host may use it from the vote's term on (Rules "meet" and "receive"). Beside a
@@ -77,6 +80,12 @@ func (c *casting) hasLapsed() bool {
 	}
 	_, until := c.protocol.Current()
 	return until == 0 && (s.tookOver == 0 || c.now().Sub(s.tookOver) > 2*c.detect())
+}
+
+// awaitsTakeover reports whether this host could hold, but not on its lapsed vote. As the leader it would keep its term
+// through the takeover, and that may be below one in which the peer has held.
+func (c *casting) awaitsTakeover() bool {
+	return c.hasLapsed() && c.hasVIPs() && c.reporter.reported().Able
 }
 
 // lacks reports whether the group has the voters of the pair, and this host cannot hold it alone.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/witness"
 	"github.com/vipd/vipd/internal/pair"
@@ -30,7 +31,11 @@ func castingHeader(id raft.ServerID) raft.RPCHeader {
 // AppendEntries implements [raft.Transport].
 func (w castingWire) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if !pair.IsVoter(id) {
-		return w.Wire.AppendEntries(id, target, args, resp)
+		err := w.Wire.AppendEntries(id, target, args, resp)
+		if err == nil && resp.Term > args.Term && inspect.Term(resp.Term, args.Term) == nil {
+			w.vote.peerTerm.Store(resp.Term)
+		}
+		return err
 	}
 	if first := w.vote.firstTerm(); args.Term < first { // it has got its vote only now, and would never count
 		*resp = raft.AppendEntriesResponse{RPCHeader: castingHeader(id), Term: first}
@@ -57,15 +62,17 @@ func (w castingWire) InstallSnapshot(id raft.ServerID, target raft.ServerAddress
 	return nil
 }
 
-// RequestPreVote implements [raft.WithPreVote]. It sends a candidate to the vote's term.
+// RequestPreVote implements [raft.WithPreVote]. It sends a candidate to the vote's term, or to the peer's.
 func (w castingWire) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if !pair.IsVoter(id) {
 		return w.Wire.RequestPreVote(id, target, args, resp)
 	}
 	v, kept := w.vote.kept()
-	*resp = raft.RequestPreVoteResponse{RPCHeader: castingHeader(id), Term: args.Term, Granted: kept && args.Term > v.Term}
+	kept = kept && !w.vote.awaitsTakeover()
+	past := max(v.Term, w.vote.peerTerm.Load())
+	*resp = raft.RequestPreVoteResponse{RPCHeader: castingHeader(id), Term: args.Term, Granted: kept && args.Term > past}
 	if kept && !resp.Granted {
-		resp.Term = v.Term + 1
+		resp.Term = past + 1
 		w.vote.skipped.Store(true)
 	} else if first := w.vote.firstTerm(); args.Term < first { // or the keeper elects it, and never gives it the vote
 		resp.Term = first

@@ -266,8 +266,7 @@ func (p *pairing) TakeOver(contact int64, reason string) error {
 	}
 	logs := make(map[string]pair.Log)
 	for _, g := range p.host.logs() {
-		_, until := g.protocol.Current()
-		logs[g.group.ID] = pair.Log{Last: g.position(), Term: g.raft.CurrentTerm(), Holds: g.leading() && until != 0}
+		logs[g.group.ID] = pair.Log{Last: g.position(), Term: g.raft.CurrentTerm(), Leading: g.leading()}
 	}
 	next := s.with(s.Ledger.TakeOver(string(n.self), logs, time.Now()))
 	if err := p.store(next, func(s *pairState) { s.active, s.tookOver, s.reason = true, n.now(), reason }); err != nil {

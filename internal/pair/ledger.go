@@ -105,15 +105,15 @@ func (l Ledger) Give(group string, term uint64, log Position) Ledger {
 
 // Log is the state of a group on this host.
 type Log struct {
-	Last  Position
-	Term  uint64
-	Holds bool // this host leads, and has the lease
+	Last    Position
+	Term    uint64
+	Leading bool
 }
 
 // missedTerms is more elections than a peer can have won alone in less than as many seconds.
 const missedTerms = 16
 
-// TakeOver gives all votes to a host with those logs (Rule "take over"). A group that it holds keeps its term, and so
+// TakeOver gives all votes to a host with those logs (Rule "take over"). A group that it leads keeps its term, and so
 // its lease. The time of day puts the others above the terms that the peer has reached alone, and orders takeovers
 // that know nothing of each other; safety does not depend on it.
 func (l Ledger) TakeOver(by string, logs map[string]Log, now time.Time) Ledger {
@@ -127,7 +127,7 @@ func (l Ledger) TakeOver(by string, logs map[string]Log, now time.Time) Ledger {
 	}
 	l.Takeover, l.Votes = Takeover{Term: term, By: by}, nil
 	for group, log := range logs {
-		if log.Holds {
+		if log.Leading {
 			l.Votes = with(l.Votes, group, Vote{Keeper: by, Term: log.Term})
 		}
 		if _, earlier := l.Forks[group]; !earlier {

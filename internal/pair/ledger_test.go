@@ -43,7 +43,7 @@ func TestLedgerKeepsTheLatestMove(t *testing.T) {
 	if both := given.Merge(l.Give("db", 1, Position{1, 1})); both.Vote("web").Keeper != "b" || both.Vote("db").Keeper != "b" {
 		t.Errorf("the moves of two groups give %+v", both)
 	}
-	unmoved := l.TakeOver("a", map[string]Log{"": {Term: 2, Holds: true}}, time.Unix(0, 0))
+	unmoved := l.TakeOver("a", map[string]Log{"": {Term: 2, Leading: true}}, time.Unix(0, 0))
 	if l.TakeOver("a", nil, time.Unix(0, 0)).Agrees(l) || l.Merge(Ledger{Votes: unmoved.Votes}).Votes != nil {
 		t.Error("a takeover makes no difference, or a vote that has not moved does")
 	}
@@ -51,7 +51,7 @@ func TestLedgerKeepsTheLatestMove(t *testing.T) {
 
 func TestLedgerOrdersTakeovers(t *testing.T) {
 	l, now := first(t).Give("", 3, Position{3, 9}), time.Unix(1000, 0)
-	logs := map[string]Log{"": {Last: Position{3, 9}, Term: 3}, "web": {Last: Position{5, 2}, Term: 5, Holds: true}}
+	logs := map[string]Log{"": {Last: Position{3, 9}, Term: 3}, "web": {Last: Position{5, 2}, Term: 5, Leading: true}}
 	a, b, later := l.TakeOver("a", logs, now), l.TakeOver("b", logs, now), l.TakeOver("b", logs, now.Add(2*time.Second))
 	if a.Vote("") != (Vote{Keeper: "a", Term: 1001}) || b.Vote("new").Keeper != "b" || b.Vote("web") != (Vote{Keeper: "b", Term: 5}) {
 		t.Errorf("after the takeovers: %+v and %+v", a, b)
