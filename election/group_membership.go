@@ -18,7 +18,7 @@ import (
 // The methods in this file run on the leader of the cluster, which tracks the groups and removes members from them.
 
 // markDormantGroups marks the groups that no member configures any more as
-// dormant. Their logs are kept, and resumed if they are configured again.
+// dormant. Their logs are kept, and resumed if they are configured again, or while a member catches up.
 func (r *roster) markDormantGroups(ctx context.Context) error {
 	if r.votesAreChanging() {
 		return nil // a dormant group would miss the change
@@ -26,8 +26,18 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 	open := r.groups.all()
 	for _, g := range r.machine.State().Groups {
 		st := r.machine.State()
+		if st.Rests(g.ID) && r.isCatchingUp(ctx, g, false) {
+			g.Rested = nil
+			if err := r.replicator.commit(ctx, cluster.Command{Group: &g}); err != nil {
+				return fmt.Errorf("wake group %s: %w", g.Name, err)
+			}
+			continue
+		}
 		i := slices.IndexFunc(open, func(m *raftGroup) bool { return m.group.ID == g.ID })
 		if i < 0 || !st.Abandoned(g.Name) || st.Rests(g.ID) || st.Leaving != "" || !r.sameMembers(open[i]) || !r.leaderConfirms(ctx, open[i]) {
+			continue
+		}
+		if r.isCatchingUp(ctx, g, true) {
 			continue
 		}
 		g = st.AtRest(g)
@@ -37,6 +47,22 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 		r.log.Info("no member configures this VIP group any more; it is dormant", zap.String("group", g.Name))
 	}
 	return nil
+}
+
+// isCatchingUp reports whether a member in contact has restored or discarded its log of a group, and has not caught up.
+// It does so only under a leader, and until then it cannot help to replace a lost member. Without ask, only members that
+// have said so are asked again.
+func (r *roster) isCatchingUp(ctx context.Context, g cluster.Group, ask bool) bool {
+	marks := r.casting.pairing.host.marks
+	return slices.ContainsFunc(r.view.Configuration().Servers, func(s raft.Server) bool {
+		if s.ID != r.self && (lease.IsStored(s.ID) || !r.reachable(s.ID)) {
+			return false
+		}
+		if s.ID != r.self && (ask || marks.isBehind(s.ID, g)) {
+			_, _ = marks.exchange(ctx, s) // otherwise its last report counts
+		}
+		return marks.isBehind(s.ID, g)
+	})
 }
 
 // leaderConfirms reports whether the leader of a group has settled on the members of the cluster. This host's log

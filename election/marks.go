@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/lineage"
 	"github.com/vipd/vipd/election/lease"
@@ -33,6 +35,7 @@ type marks struct {
 	restore  restoreState
 	unsaved  bool
 	contacts map[raft.ServerID]markContact
+	behind   map[raft.ServerID][]string // each peer's last [markReport.Behind]
 
 	restoreChanged broadcast
 	diverged       chan struct{} // closed once the disk says that the logs must be discarded
@@ -60,6 +63,8 @@ type markReport struct {
 	Yours lineage.Mark          `json:"yours"`
 	Logs  map[string]logSummary `json:"logs,omitempty"` // by the ID of the group
 	Pair  pairGreeting          `json:"pair,omitzero"`  // only in a greeting
+	// Behind has the IDs of the named groups in which the host has not caught up. A greeting has none.
+	Behind []string `json:"behind,omitempty"`
 }
 
 // markCall names its recipient, because another member may have taken over the address.
@@ -93,6 +98,7 @@ func newMarks(h *localHost, stored storedMarks) *marks {
 	m := &marks{
 		host: h, run: datadir.NewID(), due: make(chan struct{}, 1), diverged: make(chan struct{}),
 		own: stored.Own, peers: make(map[raft.ServerID]lineage.Mark), restore: stored.Restore, contacts: make(map[raft.ServerID]markContact),
+		behind: make(map[raft.ServerID][]string),
 	}
 	maps.Copy(m.peers, stored.Peers)
 	return m
@@ -188,6 +194,15 @@ func (m *marks) untold(now lease.Instant) (peers []raft.Server) {
 	return peers
 }
 
+// tellAgain makes this host send its report to all peers. The caller must hold m.mu.
+func (m *marks) tellAgain() {
+	for _, s := range m.host.cluster.view.Configuration().Servers {
+		c := m.contacts[s.ID]
+		c.urgent = true
+		m.contacts[s.ID] = c
+	}
+}
+
 // tell sends this host's mark to a peer.
 func (m *marks) tell(ctx context.Context, peer raft.Server) {
 	mark := m.report(peer.ID).Own.Last()
@@ -203,9 +218,7 @@ func (m *marks) tell(ctx context.Context, peer raft.Server) {
 
 // exchange swaps reports with a peer, and returns the peer's.
 func (m *marks) exchange(ctx context.Context, peer raft.Server) (markReport, error) {
-	own := m.report(peer.ID)
-	own.Logs = m.host.summarizeLogs()
-	theirs, err := apiMarks.call(ctx, m.host.peers, string(peer.Address), markCall{peer.ID, own})
+	theirs, err := apiMarks.call(ctx, m.host.peers, string(peer.Address), markCall{peer.ID, m.fullReport(peer.ID)})
 	if err == nil {
 		m.learn(peer.ID, theirs)
 	}
@@ -223,9 +236,24 @@ func (m *marks) answer(ctx context.Context, call markCall) (markReport, error) {
 		return markReport{}, errNoMember
 	}
 	m.learn(id, call.Report)
-	own := m.report(id)
-	own.Logs = m.host.summarizeLogs()
-	return own, nil
+	return m.fullReport(id), nil
+}
+
+// fullReport adds to a report what a greeting has no room for.
+func (m *marks) fullReport(to raft.ServerID) markReport {
+	r := m.report(to)
+	r.Logs, r.Behind = m.host.summarizeLogs(), m.restoreState().Groups
+	return r
+}
+
+// isBehind reports whether a member has last said that it has not caught up in a group.
+func (m *marks) isBehind(member raft.ServerID, g cluster.Group) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if member == m.host.cluster.self {
+		return slices.Contains(m.restore.Groups, g.ID)
+	}
+	return slices.Contains(m.behind[member], g.ID)
 }
 
 func (m *marks) report(to raft.ServerID) markReport {
@@ -238,6 +266,7 @@ func (m *marks) report(to raft.ServerID) markReport {
 // peer has recorded the restore.
 func (m *marks) learn(peer raft.ServerID, theirs markReport) {
 	m.mu.Lock()
+	m.behind[peer] = theirs.Behind
 	restored := !m.own.Has(theirs.Yours) && !leftOut(ruleRestore)
 	if last := theirs.Own.Last(); theirs.Own.Has(m.peers[peer]) && m.peers[peer] != last {
 		m.peers[peer], m.unsaved = last, true

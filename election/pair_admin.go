@@ -54,11 +54,24 @@ func (r *roster) endOutgrownPair(ctx context.Context) error {
 
 // checkHasVotesOf fails if a member is the silent host of a pair, and a group cannot remove it without its vote.
 func (r *roster) checkHasVotesOf(id raft.ServerID) error {
-	s := r.casting.pairing.Status()
-	if s.Peer.ID != string(id) || s.Silent < r.detect() || len(s.Lacks) == 0 {
+	p := r.casting.pairing
+	s := p.Status()
+	if s.Peer.ID != string(id) || s.Silent < r.detect() {
 		return nil
 	}
-	peer, group := s.Peer.Name, cmp.Or(s.Lacks[0], "default")
+	if slices.ContainsFunc(r.local.logs(), (*raftGroup).Restored) {
+		return errBehind
+	}
+	lacks := p.lackedDormant(p.state.Load())
+	for _, g := range r.local.logs() {
+		if _, kept := g.casting.kept(); !kept && g.casting.lacks() { // a lapsed vote starts no lease, but commits
+			lacks = append(lacks, g.group.Name)
+		}
+	}
+	if len(lacks) == 0 {
+		return nil
+	}
+	peer, group := s.Peer.Name, cmp.Or(lacks[0], "default")
 	return hint.New(fmt.Sprintf("%s is silent, and has the casting vote of group %s", peer, group),
 		fmt.Sprintf("make sure that %s is off, run `vipd confirm-stopped %[1]s` on %s, and try again", peer, r.name))
 }

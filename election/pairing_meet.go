@@ -147,8 +147,7 @@ func (p *pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 }
 
 func (p *pairing) report(to raft.ServerID) pairReport {
-	r := pairReport{Ledger: p.state.Load().Ledger, Marks: p.host.marks.report(to)}
-	r.Marks.Logs = p.host.summarizeLogs()
+	r := pairReport{Ledger: p.state.Load().Ledger, Marks: p.host.marks.fullReport(to)}
 	r.Unable = p.unavailableLogs()
 	r.Whole = !slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return g.casting.lacks() || g.leader() == to })
 	if r.Ledger.Forks != nil {

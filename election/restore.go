@@ -184,6 +184,7 @@ func (m *marks) noteCaughtUp(n *Node, before restoreState) {
 	m.mu.Lock()
 	if now := m.restore; now.Count == before.Count && !now.discards() && slices.Equal(now.Groups, before.Groups) {
 		m.restore, m.unsaved = restoreState{Groups: groups, Shared: now.Shared && len(groups) > 0, Yielded: now.Yielded && len(groups) > 0, Count: now.Count}, true
+		m.tellAgain() // the peers are told, so that the leader wakes the dormant ones among those groups
 	}
 	m.mu.Unlock()
 	m.restoreChanged.send()

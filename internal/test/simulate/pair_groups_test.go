@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,6 +49,40 @@ func TestPairRemovesALostHostThatKeptTheVoteOfADormantGroup(t *testing.T) {
 		r.vm1.retire()
 		time.Sleep(2 * r.detect)
 		r.replace(r.vm1, r.vm2)
+	}, laidOut(withWeb))
+}
+
+// vm2 never holds the group, so its vote lapses after each takeover.
+func TestPairRemovesALostHostThatHadAGroupAlone(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Pair: pair.Available}, func(r *rig) {
+		r.must(r.vm1.deploy(withWeb, nil, nil))
+		r.awaitService(r.vm1.group)
+		r.vm1.retire()
+		time.Sleep(10 * r.detect)
+		r.vm2.session().confirm(r.vm1)
+		time.Sleep(4 * r.detect)
+		if r.replace(r.vm1, r.vm2); strings.Contains(r.timeline.whole(), "has the casting vote") {
+			t.Error("the removal has needed another confirmation")
+		}
+	}, laidOut(withoutWeb, "web"))
+}
+
+// A host catches up only under a leader, which a dormant group does not have.
+func TestPairReplacesTheWinnerOfASplitBesideADormantGroup(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Pair: pair.Available}, func(r *rig) {
+		dormant := func() bool { return r.vm1.group.session() == nil && r.vm2.group.session() == nil }
+		r.awaitService(r.vm1.group)
+		r.deployToAll(withoutWeb)
+		r.within(time.Minute, "the group is dormant", dormant)
+		r.setSplit(true)
+		r.within(time.Minute, "both hold", func() bool { return len(r.open()) == 2 })
+		r.must(r.vm1.freezeNow())
+		r.setSplit(false)
+		time.Sleep(30 * time.Second)
+		r.throughout(10*time.Second, "the group is dormant again", dormant)
+		r.vm2.retire()
+		time.Sleep(4 * r.detect)
+		r.replace(r.vm2, r.vm1)
 	}, laidOut(withWeb))
 }
 
