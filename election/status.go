@@ -88,9 +88,16 @@ func (n *Node) diagnose(s cluster.Status, st cluster.State) []diag.Diagnostic {
 		all = append(all, diag.Refused(refused))
 	}
 	if s.Cluster != "" && !s.Member && !s.Removed && n.Formation() == "" {
-		all = append(all, diag.NotMember())
+		all = append(all, n.whyNoMember())
 	}
 	return all
+}
+
+func (n *Node) whyNoMember() diag.Diagnostic {
+	if n.Restored() && n.view.LastIndex() == 0 {
+		return diag.LogDiscarded()
+	}
+	return diag.NotMember()
 }
 
 // maxQueries limits the queries of StatusOfAll, so that it ends before a client gives up.

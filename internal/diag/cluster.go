@@ -32,7 +32,7 @@ var _ = declare(
 	Entry{Code: CodeBootstrapping, Meaning: "this host waits for others of `cluster.expect`"},
 	Entry{Code: CodeDataLost, Meaning: "a member came back with an [empty disk](hosts.md#replace-a-host)"},
 	Entry{Code: CodeRemoved, Meaning: "this host was removed from its cluster"},
-	Entry{Code: CodeNotMember, Meaning: "this host's join was interrupted, or it was removed"},
+	Entry{Code: CodeNotMember, Meaning: "this host's join was interrupted, it was removed, or it waits for the cluster's log"},
 	Entry{Code: CodeRefused, Meaning: "another host rejects this one: a second `vipd init`, an old member after `vipd recover`, or a wrong clock"},
 	Entry{Code: CodeNameTaken, Meaning: "two members have one name"},
 	Entry{Code: CodeForeignCluster, Meaning: "another cluster answers at a member's address: there may be two holders"},
@@ -76,6 +76,14 @@ func DataLost(member, address, hint string) Diagnostic {
 // Removed says that this host was removed from its cluster.
 func Removed(hint string) Diagnostic {
 	return Diagnostic{CodeRemoved, Critical, "", "this host was removed from its cluster", hint}
+}
+
+// LogDiscarded says that this host knows no members, because it has discarded its log after a restore or a takeover.
+func LogDiscarded() Diagnostic {
+	return Diagnostic{
+		CodeNotMember, Critical, "", "this host has discarded its log, and has not got the cluster's yet",
+		"start vipd on the other members, and let them reach this host; do not reset it",
+	}
 }
 
 // NotMember says that this host has a cluster's identity, but is not among its members.
