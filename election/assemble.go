@@ -2,6 +2,7 @@ package election
 
 import (
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -52,8 +53,12 @@ func (h *localHost) assemble(cfg Config) *Node {
 	n.membership.witness = n.Witness
 	n.witnessFails = n.Witness.fails
 	n.downtimeTracker = &downtimeTracker{
-		raftGroup: n.raftGroup, reporter: n.reporter, replicator: n.replicator, peers: n.peers, disk: cfg.Disk, started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
+		raftGroup: n.raftGroup, reporter: n.reporter, replicator: n.replicator, peers: n.peers, disk: cfg.Disk,
+		started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
 		ledger: &ledgerRecord{machine: n.machine, writing: make(chan struct{}, 1)},
+	}
+	if h.restore().Yielded { // the timestamp may be of a holder that the winner's history lacks
+		n.downtimeTracker.stamped = time.Time{}
 	}
 	n.casting = &casting{raftGroup: n.raftGroup, pairing: h.pairing, peers: n.peers, reporter: n.reporter, tenures: n.downtimeTracker}
 	n.handleWith(Handlers{})

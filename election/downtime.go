@@ -151,14 +151,11 @@ const measureDelay = time.Second
 func (w *downtimeTracker) measureBefore(ctx context.Context) {
 	history := w.machine.State().History
 	for {
-		t, before := w.nextUnmeasured(history)
-		if len(before) == 0 {
+		t, found := w.nextUnmeasured(history)
+		if !found {
 			return
 		}
-		until, accuracy := w.heldUntil(before)
-		if !accuracy.Betters(cluster.About) {
-			until, accuracy = w.queryLastHeld(ctx, t.term, until, accuracy)
-		}
+		until, accuracy := w.findLastHeld(ctx, t.term)
 		m := cluster.Measurement{Term: t.term, Unheld: t.began.Sub(until), Measured: accuracy}
 		if accuracy == cluster.Exact {
 			m.LostCode, m.Lost = w.reporter.lost()
@@ -169,9 +166,8 @@ func (w *downtimeTracker) measureBefore(ctx context.Context) {
 	}
 }
 
-// nextUnmeasured returns a tenure whose preceding downtime has not been measured,
-// with the history before it, and marks it as measured.
-func (w *downtimeTracker) nextUnmeasured(history cluster.History) (tenure, cluster.History) {
+// nextUnmeasured returns a tenure whose preceding downtime has not been measured, and marks it as measured.
+func (w *downtimeTracker) nextUnmeasured(history cluster.History) (_ tenure, found bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i := range w.tenures {
@@ -181,9 +177,9 @@ func (w *downtimeTracker) nextUnmeasured(history cluster.History) (tenure, clust
 			continue
 		}
 		t.measuredBefore = true
-		return *t, history[:at]
+		return *t, true
 	}
-	return tenure{}, nil
+	return tenure{}, false
 }
 
 // heldUntil returns when there last was a holder, as far as this host knows.
@@ -232,20 +228,33 @@ func (w *downtimeTracker) answerLastHeld(_ context.Context, term uint64) (lastHe
 	return lastHeld{w.now().Sub(until), accuracy}, nil
 }
 
-// queryLastHeld asks each peer when the addresses were last held before term. It returns the most accurate
-// estimate; until and accuracy are the local one.
-func (w *downtimeTracker) queryLastHeld(ctx context.Context, term uint64, until lease.Instant, accuracy cluster.Accuracy) (lease.Instant, cluster.Accuracy) {
-	for _, m := range w.machine.State().Members {
+// findLastHeld returns the most accurate estimate of when the VIPs were last held before term. It asks the peers unless
+// this host has heard that holder.
+func (w *downtimeTracker) findLastHeld(ctx context.Context, term uint64) (until lease.Instant, accuracy cluster.Accuracy) {
+	st, next := w.machine.State(), time.Now()
+	if i := slices.IndexFunc(st.History, func(c cluster.Change) bool { return c.Term >= term }); i >= 0 {
+		next = st.History[i].Time
+	}
+	until, accuracy = w.started, cluster.AtLeast
+	consider := func(l lastHeld) {
+		at := w.now().Add(-l.Ago)
+		if l.Measured == cluster.About && l.Ago <= time.Since(next) { // a timestamp from the time of a later holder
+			return
+		}
+		if l.Measured.Betters(accuracy) || l.Measured == accuracy && at > until {
+			until, accuracy = at, l.Measured
+		}
+	}
+	own, _ := w.answerLastHeld(ctx, term) // it never fails
+	if consider(own); accuracy.Betters(cluster.About) {
+		return until, accuracy
+	}
+	for _, m := range st.Members {
 		if m.ID == string(w.self) || m.Address == cluster.StoredAddress {
 			continue
 		}
-		l, err := w.ask(ctx, m, term)
-		if err != nil {
-			continue
-		}
-		at := w.now().Add(-l.Ago)
-		if l.Measured.Betters(accuracy) || l.Measured == accuracy && at > until {
-			until, accuracy = at, l.Measured
+		if l, err := w.ask(ctx, m, term); err == nil {
+			consider(l)
 		}
 	}
 	return until, accuracy

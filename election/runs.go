@@ -218,12 +218,9 @@ func (w *downtimeTracker) estimateEnd(ctx context.Context, r downtime.Run) downt
 	next := slices.IndexFunc(history, func(c cluster.Change) bool { return c.Term > r.Term })
 	change := cluster.Change{Reason: r.Host + " stopped serving without a report"}
 	if next >= 0 {
-		history, change = history[:next], history[next]
+		change = history[next]
 	}
-	until, accuracy := w.heldUntil(history)
-	if !accuracy.Betters(cluster.About) {
-		until, accuracy = w.queryLastHeld(ctx, r.Term+1, until, accuracy)
-	}
+	until, accuracy := w.findLastHeld(ctx, r.Term+1)
 	end := downtime.EndBefore(change, at(until), accuracy)
 	if accuracy == cluster.AtLeast { // no host has a timestamp, so the run was shorter than stampInterval
 		end.Ended, end.Measured = r.Began, cluster.About

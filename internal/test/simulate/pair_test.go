@@ -82,7 +82,7 @@ func TestPairTakesAnUnhealthyStandbyAsTheLastResort(t *testing.T) {
 	inEachMode(t, invPairTakesOver, (*nemesis).loseLastHealthy)
 }
 
-// The resumed host still has the vote, and so elects itself in the next term, but gets no lease before its takeover.
+// The resumed host still has the vote, with which it could elect itself in the next term.
 func TestPairRaisesTheTermWhenAReplacedHolderTakesOverAgain(t *testing.T) {
 	staged(t, withoutGroups(pairOf(pair.Available)), invPairTakesOver, func(n *nemesis, holder *host) {
 		d, peer := holder.session(), holder.peer()
@@ -97,6 +97,30 @@ func TestPairRaisesTheTermWhenAReplacedHolderTakesOverAgain(t *testing.T) {
 			t.Errorf("%s holds in term %d, after %s in term %d", holder.name, d.node.Lease().Term, peer.name, term)
 		}
 	})
+}
+
+func TestPairRecoversIfTheWinnerIsRestoredBeforeTheLoserHasItsLog(t *testing.T) {
+	for _, groups := range []bool{false, true} {
+		p := pairOf(pair.Available)
+		p.Groups = groups
+		staged(t, p, invRecovers, func(n *nemesis, loser *host) {
+			winner, d := loser.peer(), loser.session()
+			old := winner.backUp()
+			_ = loser.freezeNow()
+			time.Sleep(5 * time.Second) // for the marks
+			n.setSplit(true)
+			n.waitUntil(func() bool { return len(n.reached()) == 2 })
+			_ = d.operators.Thaw(context.Background())
+			n.setSplit(false)
+			for !d.process.dead.Load() {
+				time.Sleep(time.Millisecond)
+			}
+			n.powerOff(winner)
+			winner.restore(old)
+			time.Sleep(3 * n.detect)
+			n.powerOn(winner)
+		})
+	}
 }
 
 func TestPairKeepsItsHolderThroughARestart(t *testing.T) {
@@ -156,6 +180,30 @@ func TestPairCountsTheDowntimeOfAHolderThatDiedInASplit(t *testing.T) {
 		n.setSplit(false)
 		time.Sleep(40 * time.Second)
 		n.checkTakeover(holder.peer(), n.takeoverTime(), "a killed daemon")
+		time.Sleep(time.Minute)
+		n.checkDowntime()
+	})
+}
+
+// The loser has noted that there was a holder, which was itself. That says nothing about the winner's earlier service.
+func TestPairCountsTheDowntimeBeforeATakeoverThatLoses(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Available)), invDowntimeIsCounted, func(n *nemesis, winner *host) {
+		time.Sleep(time.Minute)
+		loser := winner.peer()
+		n.recable(func(c *cabling) { c.gatewayDown = true })
+		winner.killForLong()
+		time.Sleep(time.Minute)
+		n.recable(func(c *cabling) { c.gatewayDown = false })
+		n.checkTakeover(loser, 2*n.takeoverTime(), "a killed daemon")
+		time.Sleep(20 * time.Second)
+		n.setSplit(true)
+		winner.unhealthy.Store(true) // so it holds only after the hosts have met
+		winner.reinstate()
+		for winner.session() == nil || !winner.session().node.Pair().Status().Active {
+			time.Sleep(time.Millisecond)
+		}
+		n.setSplit(false)
+		winner.unhealthy.Store(false)
 		time.Sleep(time.Minute)
 		n.checkDowntime()
 	})
