@@ -25,12 +25,14 @@ type visit struct {
 	ailing bool  // only because the started service has failed, which no check need have found yet
 }
 
+// hasVIP is false for a group that an operator has left without one on all hosts. The caller holds w.mu.
+func (w *world) hasVIP() bool {
+	return w.vips == nil || slices.ContainsFunc(w.hosts, func(h *host) bool { return len(h.kernel.gated) > 0 })
+}
+
 // inspectClients lets a client try all hosts. The caller holds w.mu.
 func (w *world) inspectClients() {
-	c, v := &w.clients, visit{at: time.Now(), failed: true}
-	if !slices.ContainsFunc(w.hosts, func(h *host) bool { return len(h.kernel.gated) > 0 }) && w.vips != nil {
-		v.failed = false // the group has no VIP
-	}
+	c, v := &w.clients, visit{at: time.Now(), failed: w.hasVIP()}
 	for _, h := range w.hosts {
 		d, now := h.daemon, h.clock.now()
 		if !h.kernel.has(now) || h.kernel.armed && !h.kernel.isOpen(now) {

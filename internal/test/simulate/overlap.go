@@ -60,7 +60,7 @@ func (w *world) judgeRegrouping(d *vipd, o *host, runs bool) judgement {
 	}
 	switch {
 	case !runs || !t.stopTried && !t.starter.dead.Load():
-		return w.judgeLocked(i, !runs)
+		return w.judgeLocked(i, !runs).unless(exSplitPair, w.pairing.isSplit())
 	case o.machine() == d.host.machine():
 		o.note((*tenure).endService)
 		return judgement{}

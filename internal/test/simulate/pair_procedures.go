@@ -273,6 +273,7 @@ func (n *nemesis) checkFencedSplit() {
 
 // checkAvailableSplit waits for two holders, and ends the split.
 func (n *nemesis) checkAvailableSplit() {
+	earlier := n.lastChange(func(c cluster.Change) bool { return c.Overlap > 0 })
 	if !n.waitUntil(func() bool { return len(n.reached()) == 2 }) {
 		n.judge(invPairTakesOver, n.failed()).orFail("each host reaches a gateway, and one of them does not hold")
 		return
@@ -297,7 +298,10 @@ func (n *nemesis) checkAvailableSplit() {
 	n.mu.Unlock()
 	var overlap time.Duration
 	n.waitUntil(func() bool {
-		overlap = n.lastChange(func(c cluster.Change) bool { return c.Overlap > 0 && c.Time.After(began.Add(-n.takeoverTime())) }).Overlap
+		c := n.lastChange(func(c cluster.Change) bool { return c.Overlap > 0 && c.Healed.After(began) })
+		if overlap = c.Overlap; c.Term == earlier.Term { // the holder from before has won again
+			overlap -= earlier.Overlap
+		}
 		return overlap > 0
 	})
 	n.judge(invOverlapIsRecorded, n.failed() || overlap > 0 && (overlap-lasted).Abs() <= time.Second/2+lasted/20).

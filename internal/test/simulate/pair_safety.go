@@ -10,6 +10,9 @@ import (
 // The promises of a pair that are judged at any moment. Those that further faults would excuse are in pair_procedures.go.
 
 func (p *pairing) noteSplit() {
+	if p == nil {
+		return
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.split = p.split || p.available

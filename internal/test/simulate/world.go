@@ -163,6 +163,9 @@ func (w *world) checkGates(h *host, opens bool) {
 			open = append(open, fmt.Sprintf("%s for another %s", other.name, other.kernel.deadline.Sub(now)))
 		}
 	}
+	if len(open) > 1 && !w.hasVIP() { // no probe can tell that the peer leads it
+		w.pairing.noteSplit()
+	}
 	w.doubled = w.doubled || len(open) > 1
 	w.overlap = w.judgeLocked(invOneGate, len(open) <= 1).unless(exSplitPair, w.pairing.isSplit()).
 		orFail("two gates are open: %s", strings.Join(open, ", "))
