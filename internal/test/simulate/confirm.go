@@ -57,6 +57,19 @@ func (d *vipd) confirmMember(who string) {
 	}
 }
 
+// confirmReplaced follows the hint of a new machine about the destroyed one whose name it has. No other host has fenced
+// that in a group that only it had. It reports whether there was such a hint.
+func (w *world) confirmReplaced() bool {
+	for _, d := range w.alive() {
+		m := d.host.machine()
+		if m.generation.Load() > 0 && d.agent.State().Lease.Held && d.hinted() == m {
+			d.confirm(m)
+			return true
+		}
+	}
+	return false
+}
+
 // confirmOrphans follows the hints about machines with a group that has left their files before its service had
 // stopped. No daemon looks after that any more, so only an operator can give proof. It reports whether there was one.
 func (w *world) confirmOrphans() bool {
