@@ -8,6 +8,19 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
+// holderOfBoth returns the holder of the default group, and moves web there: any founder can win its first election.
+func holderOfBoth(t *testing.T, hosts []*inGroups) *inGroups {
+	t.Helper()
+	both := hosts[slices.IndexFunc(hosts, func(h *inGroups) bool { return h.node.Lease().Held })]
+	if web := awaitHolderOf(t, "web", hosts); web != both {
+		to := cluster.Member{ID: string(both.node.self), Address: both.cfg.Address.String()}
+		if err := web.in("web").Mover.HandOver(t.Context(), to, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return awaitHolderOf(t, "web", []*inGroups{both})
+}
+
 func TestLeaseBeginsBeforeTheFirstEntryIsWritten(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
@@ -35,10 +48,7 @@ func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 		for _, h := range hosts {
 			h.in("web").Set(Settings{})
 		}
-		old := awaitHolderOf(t, "web", hosts)
-		if !old.node.Lease().Held {
-			t.Fatal("the groups have different holders")
-		}
+		old := holderOfBoth(t, hosts)
 		time.Sleep(time.Minute)
 		others := slices.DeleteFunc(slices.Clone(hosts), func(h *inGroups) bool { return h == old })
 		for _, h := range others {
@@ -67,7 +77,7 @@ func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 		for _, h := range hosts {
 			h.in("web").Set(Settings{})
 		}
-		old := awaitHolderOf(t, "web", hosts)
+		old := holderOfBoth(t, hosts)
 		time.Sleep(time.Minute)
 		others := slices.DeleteFunc(slices.Clone(hosts), func(h *inGroups) bool { return h == old })
 		for _, h := range others {
@@ -98,7 +108,7 @@ func TestFirstEntryWaitsUntilOtherGroupsHaveBoundTheirVIPs(t *testing.T) {
 			h.node.Set(Settings{Groups: []string{"web"}})
 			h.in("web").Set(Settings{})
 		}
-		old := awaitHolderOf(t, "web", hosts)
+		old := holderOfBoth(t, hosts)
 		time.Sleep(time.Minute)
 		others := slices.DeleteFunc(slices.Clone(hosts), func(h *inGroups) bool { return h == old })
 		last := old.in("web").raft.LastIndex()
@@ -129,7 +139,7 @@ func TestServiceWaitsBrieflyForTheVIPsOfOtherGroups(t *testing.T) {
 			n.YieldToOtherGroups(t.Context())
 			return time.Since(began)
 		}
-		old := awaitHolderOf(t, "web", hosts)
+		old := holderOfBoth(t, hosts)
 		if time.Sleep(time.Minute); waits(old.in("web")) != 0 {
 			t.Error("web waits without a failover")
 		}
