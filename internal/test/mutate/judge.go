@@ -73,6 +73,8 @@ func (t target) judge(ctx context.Context, only *regexp.Regexp, accepted map[str
 	if err != nil {
 		return nil, err
 	}
+	s.memory, _ = os.MkdirTemp("/dev/shm", "mutate") // without it, the tests use the disk
+	defer os.RemoveAll(s.memory)
 	if err := inParallel(s.tests, func(t *test) error { return s.survey(ctx, t) }); err != nil {
 		return nil, err
 	}

@@ -26,8 +26,9 @@ import (
 // suite is the tests of a target in its binary.
 type suite struct {
 	target
-	dir   string // has the binary
-	tests []*test
+	dir    string // has the binary
+	memory string // for testkit.MemoryDir; may be empty
+	tests  []*test
 
 	mu sync.Mutex // guards the tallies of the tests
 }
@@ -138,7 +139,7 @@ func (s *suite) run(ctx context.Context, t *test, variable string, checks int, l
 	var out bytes.Buffer
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.testDir(), &out, &out
 	// Tests that panic or time out do not remove their files. A second thread would mostly look for work.
-	cmd.Env = append(os.Environ(), "TMPDIR="+s.dir, "GOMAXPROCS=1", "GOGC=400", variable)
+	cmd.Env = append(os.Environ(), "TMPDIR="+s.dir, "VIPD_TEST_MEMORY="+s.memory, "GOMAXPROCS=1", "GOGC=400", variable)
 	if err := cmd.Start(); err != nil {
 		return 0, err
 	}

@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"testing"
@@ -32,10 +33,11 @@ func Exists(path string) bool {
 	return err == nil
 }
 
-// MemoryDir is a directory in memory if there is one, for files that need not outlive a crash.
+// MemoryDir is a directory in memory if there is one, for files that need not outlive a crash. It is below
+// VIPD_TEST_MEMORY if that is set.
 func MemoryDir(t testing.TB) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("/dev/shm", "vipd-test-")
+	dir, err := os.MkdirTemp(cmp.Or(os.Getenv("VIPD_TEST_MEMORY"), "/dev/shm"), "vipd-test-")
 	if err != nil {
 		return t.TempDir()
 	}
