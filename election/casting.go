@@ -2,6 +2,7 @@ package election
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // casting is one group's casting vote on this host: it decides whether the vote counts here, and gives it away.
@@ -115,8 +117,11 @@ func (c *casting) run(ctx context.Context) {
 			c.protocol.StandAlone(c.raft, c.log)
 		}
 		// A leader that stops gives the vote away in its own term, and must not get it back.
-		c.give(func(v pair.Vote, peer raft.ServerID) bool { return c.leader() == peer && c.raft.CurrentTerm() > v.Term })
-		c.reportSplit(ctx)
+		err := c.give(func(v pair.Vote, peer raft.ServerID) bool { return c.leader() == peer && c.raft.CurrentTerm() > v.Term })
+		if err = errors.Join(err, c.reportSplit(ctx)); err != nil {
+			c.log.Debug("the ledger of the pair is not updated yet", zap.Error(err))
+			wait.Sleep(ctx, min(c.detect()/2, time.Second)) // the attempt itself has woken this loop
+		}
 		pause := time.Hour
 		if c.pairing.state.Load().Ledger.Voter != "" {
 			pause = coalesce.Wait(time.Second)
@@ -132,7 +137,7 @@ func (c *casting) run(ctx context.Context) {
 
 // give moves the vote to the peer if this host has it and due says so (Rule "give"). Whatever the vote has
 // acknowledged is in the log by the time of the cut.
-func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) {
+func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 	p := c.pairing
 	gives := func(s *pairState) bool {
 		own, _ := pair.New(c.view.Voters())
@@ -140,13 +145,13 @@ func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) {
 		return s.Ledger.SamePair(own) && v.Keeper == string(c.self) && due(v, p.peer(s.Ledger))
 	}
 	if !gives(p.state.Load()) {
-		return
+		return nil
 	}
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	s := p.state.Load()
 	if !gives(s) {
-		return
+		return nil
 	}
 	c.giving.Store(true)
 	defer c.giving.Store(false)
@@ -155,10 +160,10 @@ func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) {
 	if leftOut(ruleGive) {
 		p.update(func(s *pairState) { s.storedPair = next })
 	} else if err := p.store(next, func(*pairState) {}); err != nil {
-		c.log.Debug("the casting vote stays on this host", zap.Error(err))
-		return
+		return err
 	}
 	signal(p.due)
+	return nil
 }
 
 // part leaves the vote with a peer that is up, so that it needs no takeover. It blocks for a second and 2 T at most.
@@ -172,7 +177,9 @@ func (c *casting) part(ctx context.Context) {
 	done := make(chan struct{})
 	p.host.background.Go(func() { // the disk may hang
 		defer close(done)
-		c.give(func(pair.Vote, raft.ServerID) bool { return true })
+		if err := c.give(func(pair.Vote, raft.ServerID) bool { return true }); err != nil {
+			c.log.Warn("the casting vote stays on this host", zap.Error(err))
+		}
 		if s := p.state.Load(); !s.Ledger.Agrees(s.theirs) {
 			if err := p.exchange(ctx); err != nil {
 				c.log.Warn("the other host may not have got the casting vote", zap.Error(err))

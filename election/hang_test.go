@@ -22,6 +22,9 @@ type drive struct {
 	hung    chan struct{} // not nil while the drive hangs
 	logFull atomic.Bool   // entries do not fit, but terms and votes do
 	err     error         // how writes of terms and entries end
+
+	ledgerFull atomic.Bool  // the ledger of a pair does not fit
+	refused    atomic.Int64 // attempts to write it
 }
 
 // hang makes all writes wait from the first write of key on.
@@ -97,6 +100,10 @@ func (d *drivenDisk) StoreLogs(logs []*raft.Log) error {
 
 func (d *drivenDisk) Set(key, value []byte) error {
 	d.drive.wait(string(key))
+	if string(key) == keyPair && d.drive.ledgerFull.Load() {
+		d.drive.refused.Add(1)
+		return noRoom
+	}
 	return d.Disk.Set(key, value)
 }
 

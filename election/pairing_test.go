@@ -275,6 +275,22 @@ func TestPairVoteStartsNoLeaseLongAfterAMeetingInTheModeAvailable(t *testing.T) 
 	}
 }
 
+func TestPairRetriesAtIntervalsToGiveItsVoteFromAFullDisk(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, a, b := formPair(t, pair.Confirm)
+		a.drive.slow(time.Millisecond)
+		a.drive.ledgerFull.Store(true)
+		a.handOverTo(b)
+		time.Sleep(10 * half)
+		if n := a.drive.refused.Load(); n == 0 || n > 30 {
+			t.Errorf("%d attempts in ten times detect", n)
+		}
+		a.drive.ledgerFull.Store(false)
+		awaitMeeting(t, b, a)
+		haltAll(t, []*host{a, b})
+	})
+}
+
 func TestPairChangesItsModeAndGrowsWithoutAnOutage(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, a, b := formPair(t, pair.Confirm)

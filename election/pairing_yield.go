@@ -142,19 +142,19 @@ func (w *downtimeTracker) lastTenure() pastTenure {
 	return t
 }
 
-// reportSplit passes what this host has lost in a group to its leader.
-func (c *casting) reportSplit(ctx context.Context) {
+// reportSplit passes what this host has lost in a group to its leader. Only a failed write is an error.
+func (c *casting) reportSplit(ctx context.Context) error {
 	p := c.pairing
 	split, due := p.state.Load().Splits[c.group.ID]
 	if !due || c.leader() == "" || c.local.restore().discards() || apiSplit.callLeader(ctx, c.peers, split) != nil {
-		return
+		return nil //nolint:nilerr // the next round tries again
 	}
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	next := p.state.Load().storedPair
 	next.Splits = maps.Clone(next.Splits)
 	delete(next.Splits, c.group.ID)
-	_ = p.store(next, func(*pairState) {}) // the history takes it only once
+	return p.store(next, func(*pairState) {}) // the history takes it only once
 }
 
 // recordSplit runs on the leader.
