@@ -127,32 +127,6 @@ func TestPairKeepsItsHolderThroughARestart(t *testing.T) {
 	inEachMode(t, invRestartKeepsVotes, (*nemesis).restartQuietly)
 }
 
-func TestPairRestartsOnlyAfterItsFenceAgentHasEnded(t *testing.T) {
-	staged(t, withoutGroups(pairOf(pair.Fence)), invPairTakesOver, func(n *nemesis, holder *host) {
-		peer := holder.peer()
-		d := peer.session()
-		fences := func() bool {
-			n.mu.Lock()
-			defer n.mu.Unlock()
-			return d.script.running == fence
-		}
-		holder.scripts.device.dead.Store(true)
-		holder.retire()
-		for end := time.Now().Add(n.takeoverTime()); !fences(); time.Sleep(time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatal("the fence agent does not run")
-			}
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), n.commandTimeout())
-		defer cancel()
-		if err := d.restart(ctx); fences() {
-			t.Errorf("the process was replaced while its fence agent ran: %v", err)
-		}
-		holder.scripts.device.dead.Store(false)
-		n.checkTakeover(peer, n.takeoverTime(), "a power cut")
-	})
-}
-
 func TestPairSwitchesOverAtACleanStop(t *testing.T) {
 	inEachMode(t, invStopIsSwitchover, (*nemesis).stopHolder)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // isBusy checks that a restart of h waits, for a reason that contains want.
@@ -269,4 +270,30 @@ func TestGroupDoesNotBeginDuringARestart(t *testing.T) {
 		r.refusesRestart(h, "exec format error")
 		r.within(5*time.Second, "the group begins after the restart has failed", begun)
 	}, b.install, func(h *host) { h.world.group.allMayHold() })
+}
+
+func TestRestartWaitsForTheFenceOfAPair(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Fence)), invPairTakesOver, func(n *nemesis, holder *host) {
+		peer := holder.peer()
+		d := peer.session()
+		fences := func() bool {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			return d.script.running == fence
+		}
+		holder.scripts.device.dead.Store(true)
+		holder.retire()
+		for end := time.Now().Add(n.takeoverTime()); !fences(); time.Sleep(time.Millisecond) {
+			if time.Now().After(end) {
+				t.Fatal("the fence agent does not run")
+			}
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), n.commandTimeout())
+		defer cancel()
+		if err := d.restart(ctx); fences() {
+			t.Errorf("the process was replaced while its fence agent ran: %v", err)
+		}
+		holder.scripts.device.dead.Store(false)
+		n.checkTakeover(peer, n.takeoverTime(), "a power cut")
+	})
 }
