@@ -85,9 +85,11 @@ func (c *casting) hasLapsed() bool {
 }
 
 // awaitsTakeover reports whether this host could hold, but not on its lapsed vote. As the leader it would keep its term
-// through the takeover, and that may be below one in which the peer has held.
+// through the takeover, and that may be below one in which the peer has held. A peer in contact rules a takeover out,
+// and may need a leader to get its log back.
 func (c *casting) awaitsTakeover() bool {
-	return c.hasLapsed() && c.hasVIPs() && c.reporter.reported().Able
+	silent := c.pairing.silentFor(c.pairing.state.Load()) > c.detect()*3/4
+	return silent && c.hasLapsed() && c.hasVIPs() && c.reporter.reported().Able
 }
 
 // lacks reports whether the group has the voters of the pair, and this host cannot hold it alone.

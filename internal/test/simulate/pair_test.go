@@ -123,6 +123,22 @@ func TestPairRecoversIfTheWinnerIsRestoredBeforeTheLoserHasItsLog(t *testing.T) 
 	}
 }
 
+// The loser has no log, and so no vote to give. The winner cannot take over from a peer in contact.
+func TestPairElectsTheWinnerAgainBeforeTheLoserHasItsLog(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Available)), invRecovers, func(n *nemesis, loser *host) {
+		winner, d := loser.peer(), loser.session()
+		n.setSplit(true)
+		n.waitUntil(func() bool { return len(n.reached()) == 2 })
+		_ = loser.freezeNow()
+		time.Sleep(4 * n.detect)
+		n.setSplit(false)
+		for !d.process.dead.Load() {
+			time.Sleep(time.Millisecond)
+		}
+		winner.restart()
+	})
+}
+
 func TestPairKeepsItsHolderThroughARestart(t *testing.T) {
 	inEachMode(t, invRestartKeepsVotes, (*nemesis).restartQuietly)
 }
