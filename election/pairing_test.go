@@ -143,6 +143,7 @@ func TestPairStandbyFencesFirstWhateverItsID(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, a, b := formPair(t, pair.Fence)
 		isFirst := func(h *host) func() bool { return func() bool { return h.node.Pair().Status().First } }
+		await(t, "the standby need not wait", isFirst(b)) // that takes one more exchange
 		stays(t, "the standby need not wait", isFirst(b))
 		a.handOverTo(b)
 		awaitMeeting(t, b, a)

@@ -147,7 +147,7 @@ func (c *casting) reportSplit(ctx context.Context) error {
 	p := c.pairing
 	split, due := p.state.Load().Splits[c.group.ID]
 	if !due || c.leader() == "" || c.local.restore().discards() || apiSplit.callLeader(ctx, c.peers, split) != nil {
-		return nil //nolint:nilerr // the next round tries again
+		return nil // the next round tries again
 	}
 	p.writing.Lock()
 	defer p.writing.Unlock()
