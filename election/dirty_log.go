@@ -14,10 +14,11 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/record"
 	"github.com/vipd/vipd/internal/dirty"
 )
 
-// dirtyPrefix begins the ID under which the cluster's log stores a [dirty.Record], see [recordCommand].
+// dirtyPrefix begins the ID under which the cluster's log stores a [dirty.Record], see [record.Command].
 const dirtyPrefix = "dirty:"
 
 // keyEndedClean is the key of [dirty.Log].EndedClean on this host's disk.
@@ -64,7 +65,7 @@ func (l *dirtyLog) Changed() <-chan struct{} { return l.changed.wait() }
 func (l *dirtyLog) Records() (all []dirty.Record) {
 	for _, c := range l.machine.State().Claims {
 		var r dirty.Record
-		if strings.HasPrefix(c.ID, dirtyPrefix) && json.Unmarshal(recordText(c), &r) == nil {
+		if strings.HasPrefix(c.ID, dirtyPrefix) && json.Unmarshal([]byte(record.Text(c)), &r) == nil {
 			all = append(all, r)
 		}
 	}
@@ -120,7 +121,7 @@ func (l *dirtyLog) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record,
 		err = l.replicator.barrier(ctx)
 	} else {
 		text, _ := json.Marshal(r) // it has nothing that could fail
-		err = l.replicator.commit(ctx, recordCommand(dirtyPrefix+r.Key, r.Number, text))
+		err = l.replicator.commit(ctx, record.Command(dirtyPrefix+r.Key, r.Number, text))
 	}
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/election/internal/record"
 )
 
 // ledgerID is the ID of the record with a group's [downtime.Ledger]. Only the leader writes it.
@@ -48,13 +49,13 @@ type parsedLedger struct {
 // stored returns the ledger as it is in the log.
 func (l *ledgerRecord) stored() downtime.Ledger {
 	c, _ := l.machine.State().ClaimOf(ledgerID)
-	texts := c.Addresses[recordField]
-	if len(texts) == 0 {
+	text := record.Text(c)
+	if text == "" {
 		return downtime.Ledger{}
 	}
 	p := l.parsed.Load()
-	if p == nil || p.text != texts[0] {
-		p = &parsedLedger{text: texts[0]}
+	if p == nil || p.text != text {
+		p = &parsedLedger{text: text}
 		_ = json.Unmarshal([]byte(p.text), &p.Ledger) // changeLedger has written it
 		l.parsed.Store(p)
 	}
@@ -111,7 +112,7 @@ func (w *downtimeTracker) changeLedger(ctx context.Context, term uint64, change 
 	if err := w.replicator.awaitState(ctx); err != nil {
 		return err
 	}
-	record, _ := w.machine.State().ClaimOf(ledgerID)
+	stored, _ := w.machine.State().ClaimOf(ledgerID)
 	l, changed := change(w.Ledger())
 	for r, lapsed := l.Lapsed(term); lapsed; r, lapsed = l.Lapsed(term) {
 		l, changed = l.WithEstimate(r, w.estimateEnd(ctx, r)), true
@@ -123,7 +124,7 @@ func (w *downtimeTracker) changeLedger(ctx context.Context, term uint64, change 
 		return nil
 	}
 	failures, _ := outagesIn(w.machine.State())
-	command := recordCommand(ledgerID, record.Number+1, l.Encode(failures))
+	command := record.Command(ledgerID, stored.Number+1, l.Encode(failures))
 	if err := w.replicator.commit(ctx, command); err != nil {
 		return err
 	}

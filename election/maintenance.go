@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/record"
 	"github.com/vipd/vipd/hint"
 )
 
@@ -52,7 +53,7 @@ func (m Maintenance) appliedHalt() *cluster.Freeze {
 
 func haltIn(c cluster.Claim) (halt *cluster.Freeze) {
 	if c.Number > 0 {
-		_ = json.Unmarshal(recordText(c), &halt) // commitHalt has written it
+		_ = json.Unmarshal([]byte(record.Text(c)), &halt) // commitHalt has written it
 	}
 	return halt
 }
@@ -96,7 +97,7 @@ func (m Maintenance) commitHalt(ctx context.Context, halt *cluster.Freeze) error
 		return nil
 	}
 	text, _ := json.Marshal(halt) // it has nothing that could fail
-	return m.replicator.commit(ctx, recordCommand(haltID, c.Number+1, text))
+	return m.replicator.commit(ctx, record.Command(haltID, c.Number+1, text))
 }
 
 // Unmanaged returns what SetUnmanaged has last stored.

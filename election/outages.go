@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/record"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/outage"
 )
@@ -24,7 +25,7 @@ func (h *Holders) Outages() []outage.Outage {
 
 func outagesIn(s cluster.State) (list []outage.Outage, number uint64) {
 	c, _ := s.ClaimOf(outagesID)
-	_ = json.Unmarshal(recordText(c), &list) // without a record there are none
+	_ = json.Unmarshal([]byte(record.Text(c)), &list) // without a record there are none
 	return list, c.Number
 }
 
@@ -76,5 +77,5 @@ func (w *downtimeTracker) recordSighting(ctx context.Context, s outage.Sighting)
 		return nil
 	}
 	text, _ := json.Marshal(list) // it has nothing that could fail
-	return w.replicator.commit(ctx, recordCommand(outagesID, number+1, text))
+	return w.replicator.commit(ctx, record.Command(outagesID, number+1, text))
 }

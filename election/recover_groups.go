@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/internal/record"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/trust"
 )
@@ -81,7 +82,7 @@ func (r *Recovery) createCluster(self datadir.Identity, authority trust.Authorit
 		st.Cluster, st.Detect, st.Members = self.Cluster, self.Detect, []cluster.Member{r.Self}
 		st.Authority, st.Tokens, st.Enrolled = authority, nil, nil
 		st.Groups, st.Timing = self.Begun, self.Timing
-		st.Claims = slices.DeleteFunc(slices.Clone(st.Claims), func(c cluster.Claim) bool { return !isRecord(c) })
+		st.Claims = slices.DeleteFunc(slices.Clone(st.Claims), func(c cluster.Claim) bool { return !record.Is(c) })
 	})
 }
 
