@@ -55,7 +55,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 	n.downtimeTracker = &downtimeTracker{
 		raftGroup: n.raftGroup, reporter: n.reporter, replicator: n.replicator, peers: n.peers, disk: cfg.Disk,
 		started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
-		ledger: &ledgerRecord{machine: n.machine, writing: make(chan struct{}, 1)},
+		writing: make(chan struct{}, 1),
 	}
 	if h.restore().Yielded { // the timestamp may be of a holder that the winner's history lacks
 		n.downtimeTracker.stamped = time.Time{}

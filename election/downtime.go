@@ -33,7 +33,8 @@ type downtimeTracker struct {
 	reporter   *reporter // knows why this host lost its lease
 	replicator *replicator
 	peers      *peers
-	ledger     *ledgerRecord
+	ledger     downtime.Cache
+	writing    chan struct{} // semaphore: held from reading the ledger until its successor is committed
 	disk       datadir.Disk
 	started    lease.Instant // when the daemon started
 	stamped    time.Time     // the last timestamp on disk before that; zero if there is none

@@ -2,8 +2,6 @@ package election
 
 import (
 	"context"
-	"encoding/json"
-	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -12,9 +10,6 @@ import (
 	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/election/internal/record"
 )
-
-// ledgerID is the ID of the record with a group's [downtime.Ledger]. Only the leader writes it.
-const ledgerID = "service:runs"
 
 //nolint:gochecknoglobals // never changed
 var (
@@ -34,37 +29,12 @@ type runReport struct {
 	Clock uint64       `json:"clock"` // the term of the leader whose clock gives the times
 }
 
-// ledgerRecord reads the ledger on any host.
-type ledgerRecord struct {
-	machine *cluster.Machine
-	parsed  atomic.Pointer[parsedLedger]
-	writing chan struct{} // semaphore: held from reading the record until its successor is committed
-}
-
-type parsedLedger struct {
-	text string
-	downtime.Ledger
-}
-
-// stored returns the ledger as it is in the log.
-func (l *ledgerRecord) stored() downtime.Ledger {
-	c, _ := l.machine.State().ClaimOf(ledgerID)
-	text := record.Text(c)
-	if text == "" {
-		return downtime.Ledger{}
-	}
-	p := l.parsed.Load()
-	if p == nil || p.text != text {
-		p = &parsedLedger{text: text}
-		_ = json.Unmarshal([]byte(p.text), &p.Ledger) // changeLedger has written it
-		l.parsed.Store(p)
-	}
-	return p.Ledger
-}
+// storedLedger returns the ledger as it is in the log.
+func (w *downtimeTracker) storedLedger() downtime.Ledger { return w.ledger.Ledger(w.machine.State()) }
 
 // Ledger returns when the group was served. It does not block.
 func (w *downtimeTracker) Ledger() downtime.Ledger {
-	return w.ledger.stored().WithLegacy(w.machine.State().Review(time.Time{}))
+	return w.storedLedger().WithLegacy(w.machine.State().Review(time.Time{}))
 }
 
 func (w *downtimeTracker) answerClock(context.Context, none) (leaderClock, error) {
@@ -90,7 +60,7 @@ func (w *downtimeTracker) endLapsedRun(ctx context.Context) {
 	if w.leader() != w.self || w.now().Sub(w.protocol.LedSince()) < measureDelay {
 		return
 	}
-	if _, lapsed := w.ledger.stored().Lapsed(term); !lapsed {
+	if _, lapsed := w.storedLedger().Lapsed(term); !lapsed {
 		return
 	}
 	if err := w.changeLedger(ctx, term, func(l downtime.Ledger) (downtime.Ledger, bool) { return l, false }); err != nil {
@@ -101,8 +71,8 @@ func (w *downtimeTracker) endLapsedRun(ctx context.Context) {
 // changeLedger runs on the leader of term. It also ends the runs of earlier terms.
 func (w *downtimeTracker) changeLedger(ctx context.Context, term uint64, change func(downtime.Ledger) (downtime.Ledger, bool)) error {
 	select {
-	case w.ledger.writing <- struct{}{}:
-		defer func() { <-w.ledger.writing }()
+	case w.writing <- struct{}{}:
+		defer func() { <-w.writing }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -112,7 +82,7 @@ func (w *downtimeTracker) changeLedger(ctx context.Context, term uint64, change 
 	if err := w.replicator.awaitState(ctx); err != nil {
 		return err
 	}
-	stored, _ := w.machine.State().ClaimOf(ledgerID)
+	stored, _ := w.machine.State().ClaimOf(downtime.LedgerID)
 	l, changed := change(w.Ledger())
 	for r, lapsed := l.Lapsed(term); lapsed; r, lapsed = l.Lapsed(term) {
 		l, changed = l.WithEstimate(r, w.estimateEnd(ctx, r)), true
@@ -123,12 +93,12 @@ func (w *downtimeTracker) changeLedger(ctx context.Context, term uint64, change 
 	if !changed {
 		return nil
 	}
-	failures, _ := outagesIn(w.machine.State())
-	command := record.Command(ledgerID, stored.Number+1, l.Encode(failures))
+	failures := downtime.Outages(w.machine.State())
+	command := record.Command(downtime.LedgerID, stored.Number+1, l.Encode(failures))
 	if err := w.replicator.commit(ctx, command); err != nil {
 		return err
 	}
-	if now, _ := w.machine.State().ClaimOf(ledgerID); !now.Equal(*command.Claim) { // a write that had timed out came first
+	if now, _ := w.machine.State().ClaimOf(downtime.LedgerID); !now.Equal(*command.Claim) { // a write that had timed out came first
 		return errCommitTimeout
 	}
 	return nil

@@ -2,32 +2,19 @@ package election
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/record"
+	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/outage"
 )
 
-// outagesID is the ID of the record with a group's outages. Only the leader writes it.
-const outagesID = "service:outages"
-
 // Outages returns the periods in which the group's service had failed, oldest first. It does not block.
-func (h *Holders) Outages() []outage.Outage {
-	list, _ := outagesIn(h.machine.State())
-	return list
-}
-
-func outagesIn(s cluster.State) (list []outage.Outage, number uint64) {
-	c, _ := s.ClaimOf(outagesID)
-	_ = json.Unmarshal([]byte(record.Text(c)), &list) // without a record there are none
-	return list, c.Number
-}
+func (h *Holders) Outages() []outage.Outage { return downtime.Outages(h.machine.State()) }
 
 // sight queues what a holder knows about its service, if that is new. The caller must hold w.mu.
 func (w *downtimeTracker) sight(t cluster.Tenure) {
@@ -64,18 +51,9 @@ func (w *downtimeTracker) recordSighting(ctx context.Context, s outage.Sighting)
 	if err := w.replicator.awaitState(ctx); err != nil {
 		return err
 	}
-	state := w.machine.State()
-	var starts []outage.Start
-	for _, c := range state.History {
-		if c.Started > 0 {
-			starts = append(starts, outage.Start{Term: c.Term, Time: c.Time.Add(c.Started)})
-		}
-	}
-	list, number := outagesIn(state)
-	list, changed := outage.With(list, s, starts)
+	command, changed := downtime.SightingCommand(w.machine.State(), s)
 	if !changed {
 		return nil
 	}
-	text, _ := json.Marshal(list) // it has nothing that could fail
-	return w.replicator.commit(ctx, record.Command(outagesID, number+1, text))
+	return w.replicator.commit(ctx, command)
 }

@@ -81,7 +81,7 @@ func (w *downtimeTracker) quorumIsStopped() bool {
 // untoldRuns returns the runs that the leader of term may want, the oldest first. If patient, it waits for the reason
 // of a lost lease, which a run precedes by a moment.
 func (w *downtimeTracker) untoldRuns(term uint64, patient bool) (untold []downtime.Run) {
-	ledger := w.ledger.stored()
+	ledger := w.storedLedger()
 	w.mu.Lock()
 	runs := slices.Clone(w.runs)
 	w.mu.Unlock()
@@ -120,7 +120,7 @@ func (w *downtimeTracker) reportRuns(ctx context.Context, patient bool) {
 		return
 	}
 	last := untold[len(untold)-1]
-	if known := w.ledger.stored().Last(); patient && last.Over() && time.Since(last.Ended) < measureDelay &&
+	if known := w.storedLedger().Last(); patient && last.Over() && time.Since(last.Ended) < measureDelay &&
 		known.Term == last.Term && known.Number == last.Number {
 		return
 	}

@@ -1,0 +1,64 @@
+package downtime
+
+import (
+	"encoding/json"
+	"sync/atomic"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/record"
+	"github.com/vipd/vipd/internal/outage"
+)
+
+// The IDs of a group's records. Only the leader writes them.
+const (
+	LedgerID  = "service:runs"
+	outagesID = "service:outages"
+)
+
+// Cache decodes each version of a stored ledger once. The zero value is ready for concurrent use.
+type Cache struct{ parsed atomic.Pointer[parsedLedger] }
+
+type parsedLedger struct {
+	text string
+	Ledger
+}
+
+// Ledger returns the ledger that is stored in state.
+func (c *Cache) Ledger(state cluster.State) Ledger {
+	stored, _ := state.ClaimOf(LedgerID)
+	text := record.Text(stored)
+	if text == "" {
+		return Ledger{}
+	}
+	p := c.parsed.Load()
+	if p == nil || p.text != text {
+		p = &parsedLedger{text: text}
+		_ = json.Unmarshal([]byte(text), &p.Ledger) // Encode has written it
+		c.parsed.Store(p)
+	}
+	return p.Ledger
+}
+
+// Outages returns the periods in which the group's service had failed, oldest first.
+func Outages(state cluster.State) (list []outage.Outage) {
+	stored, _ := state.ClaimOf(outagesID)
+	_ = json.Unmarshal([]byte(record.Text(stored)), &list) // without a record there are none
+	return list
+}
+
+// SightingCommand returns the command that adds s to the outages, and false if s changes nothing.
+func SightingCommand(state cluster.State, s outage.Sighting) (cluster.Command, bool) {
+	var starts []outage.Start
+	for _, c := range state.History {
+		if c.Started > 0 {
+			starts = append(starts, outage.Start{Term: c.Term, Time: c.Time.Add(c.Started)})
+		}
+	}
+	list, changed := outage.With(Outages(state), s, starts)
+	if !changed {
+		return cluster.Command{}, false
+	}
+	stored, _ := state.ClaimOf(outagesID)
+	text, _ := json.Marshal(list) // it has nothing that could fail
+	return record.Command(outagesID, stored.Number+1, text), true
+}
