@@ -2,10 +2,8 @@ package election
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,12 +12,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/record"
+	"github.com/vipd/vipd/election/internal/dirtylog"
 	"github.com/vipd/vipd/internal/dirty"
 )
-
-// dirtyPrefix begins the ID under which the cluster's log stores a [dirty.Record], see [record.Command].
-const dirtyPrefix = "dirty:"
 
 // keyEndedClean is the key of [dirty.Log].EndedClean on this host's disk.
 const keyEndedClean = "vipd/ended-clean"
@@ -62,15 +57,7 @@ func (l *dirtyLog) Self() dirty.Writer {
 
 func (l *dirtyLog) Changed() <-chan struct{} { return l.changed.wait() }
 
-func (l *dirtyLog) Records() (all []dirty.Record) {
-	for _, c := range l.machine.State().Claims {
-		var r dirty.Record
-		if strings.HasPrefix(c.ID, dirtyPrefix) && json.Unmarshal([]byte(record.Text(c)), &r) == nil {
-			all = append(all, r)
-		}
-	}
-	return all
-}
+func (l *dirtyLog) Records() []dirty.Record { return dirtylog.Records(l.machine.State()) }
 
 func (l *dirtyLog) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
 	all, err := apiWriteDirty.callLeader(ctx, l.peers, r)
@@ -120,8 +107,7 @@ func (l *dirtyLog) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record,
 	if r == nil {
 		err = l.replicator.barrier(ctx)
 	} else {
-		text, _ := json.Marshal(r) // it has nothing that could fail
-		err = l.replicator.commit(ctx, record.Command(dirtyPrefix+r.Key, r.Number, text))
+		err = l.replicator.commit(ctx, dirtylog.WriteCommand(r))
 	}
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/dirtylog"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/dirty"
 )
@@ -52,20 +53,12 @@ func (d dirtyMembers) Peers() (all []dirty.Peer) {
 			}
 			all = append(all, dirty.Peer{
 				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Version: m.Version, StopFailure: m.StopFailure,
-				Held: lastTermOf(d.machine.State().History, m.Name), Candidate: !m.Witness, Heard: d.reachable(s.ID), Absent: m.Stopped || d.contact(s.ID, d.leader()) > d.detect(),
+				Held: dirtylog.LastTermOf(d.machine.State().History, m.Name), Candidate: !m.Witness,
+				Heard: d.reachable(s.ID), Absent: m.Stopped || d.contact(s.ID, d.leader()) > d.detect(),
 			})
 		}
 	}
 	return all
-}
-
-func lastTermOf(history cluster.History, name string) uint64 {
-	for _, c := range slices.Backward(history) {
-		if c.To == name {
-			return c.Term
-		}
-	}
-	return 0
 }
 
 func (d dirtyMembers) Scope() dirty.Scope {
@@ -83,20 +76,12 @@ func (d dirtyMembers) Scope() dirty.Scope {
 	for _, id := range d.view.Voters() {
 		s.Voters = append(s.Voters, string(id))
 	}
-	for _, h := range unreleased(st) {
+	for _, h := range dirtylog.Unreleased(st) {
 		if h.ID != s.Leader {
 			s.Unreleased = append(s.Unreleased, dirty.Identity(h))
 		}
 	}
 	return s
-}
-
-// unreleased returns the holders without a release, the last one included.
-func unreleased(st cluster.State) []cluster.Holder {
-	if st.Holder == nil || st.Released >= st.History.Last().Term {
-		return st.Unfenced
-	}
-	return append(slices.Clone(st.Unfenced), *st.Holder)
 }
 
 func (d dirtyMembers) Outage() (lasted, led time.Duration) {
@@ -186,25 +171,10 @@ func (h *Holders) acquit(ctx context.Context, a acquittal) error {
 	if err := h.replicator.awaitState(ctx); err != nil {
 		return err
 	}
-	st := h.machine.State()
-	m, member := st.Member(a.ID)
-	if raft.ServerID(a.ID) == h.self || member && slices.ContainsFunc(st.History, func(c cluster.Change) bool { return c.To == m.Name && c.Term >= a.Term }) {
+	if raft.ServerID(a.ID) == h.self {
 		return nil
 	}
-	var commands []cluster.Command
-	last := st.History.Last().Term
-	for i, p := range unreleased(st) {
-		if p.ID == a.ID && i < len(st.Unfenced) {
-			commands = append(commands, cluster.Command{Fenced: &p, Term: last})
-		} else if p.ID == a.ID {
-			commands = append(commands, cluster.Command{Released: true, Term: last})
-		}
-	}
-	if m.StopFailure != "" { // a member that runs reports it again
-		m.StopFailure = ""
-		commands = append(commands, cluster.Command{Member: &m})
-	}
-	for _, c := range commands {
+	for _, c := range dirtylog.ClearCommands(h.machine.State(), a.ID, a.Term) {
 		if err := h.replicator.commit(ctx, c); err != nil {
 			return err
 		}

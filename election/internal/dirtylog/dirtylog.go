@@ -1,0 +1,75 @@
+// Package dirtylog reads from the replicated state which hosts may still run a service, and builds the commands that
+// change this. Package dirty decides when.
+package dirtylog
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/record"
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+// prefix begins the ID under which the cluster's log stores a [dirty.Record].
+const prefix = "dirty:"
+
+// Records returns the records in the default group's state.
+func Records(st cluster.State) (all []dirty.Record) {
+	for _, c := range st.Claims {
+		var r dirty.Record
+		if strings.HasPrefix(c.ID, prefix) && json.Unmarshal([]byte(record.Text(c)), &r) == nil {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// WriteCommand returns the command that stores r.
+func WriteCommand(r *dirty.Record) cluster.Command {
+	text, _ := json.Marshal(r) // it has nothing that could fail
+	return record.Command(prefix+r.Key, r.Number, text)
+}
+
+// LastTermOf returns the last term in which a member was the holder, or 0.
+func LastTermOf(history cluster.History, name string) uint64 {
+	for _, c := range slices.Backward(history) {
+		if c.To == name {
+			return c.Term
+		}
+	}
+	return 0
+}
+
+// Unreleased returns the holders without a release, the last one included.
+func Unreleased(st cluster.State) []cluster.Holder {
+	if st.Holder == nil || st.Released >= st.History.Last().Term {
+		return st.Unfenced
+	}
+	return append(slices.Clone(st.Unfenced), *st.Holder)
+}
+
+// ClearCommands returns the commands that remove a host from the unreleased holders, and erase its stop failure.
+// There are none for a member that has been the holder in term or later.
+func ClearCommands(st cluster.State, id string, term uint64) []cluster.Command {
+	m, member := st.Member(id)
+	heldSince := func(c cluster.Change) bool { return c.To == m.Name && c.Term >= term }
+	if member && slices.ContainsFunc(st.History, heldSince) {
+		return nil
+	}
+	var commands []cluster.Command
+	last := st.History.Last().Term
+	for i, p := range Unreleased(st) {
+		if p.ID == id && i < len(st.Unfenced) {
+			commands = append(commands, cluster.Command{Fenced: &p, Term: last})
+		} else if p.ID == id {
+			commands = append(commands, cluster.Command{Released: true, Term: last})
+		}
+	}
+	if m.StopFailure != "" { // a member that runs reports it again
+		m.StopFailure = ""
+		commands = append(commands, cluster.Command{Member: &m})
+	}
+	return commands
+}
