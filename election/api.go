@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/eventquery"
 	"github.com/vipd/vipd/election/internal/lineage"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/internal/dirty"
@@ -86,7 +87,7 @@ var (
 	apiReport   = command[cluster.Member]{path: "/report", scope: perGroup, leader: true, timeout: retryTimeout}
 	apiLead     = endpoint[none, cluster.LeaderView]{path: "/lead", scope: perGroup, leader: true}
 	apiContacts = endpoint[none, map[string]time.Duration]{path: "/contacts", scope: perGroup} // see askLegacyLeader
-	apiEvents   = endpoint[eventsQuery, eventsResponse]{path: "/events", scope: perGroup, survivesElection: true}
+	apiEvents   = endpoint[eventquery.Query, eventquery.Response]{path: "/events", scope: perGroup, survivesElection: true}
 	apiMeasured = command[cluster.Measurement]{path: "/measured", scope: perGroup, leader: true}
 	apiLastHeld = endpoint[uint64, lastHeld]{path: "/lastheld", scope: perGroup} // before that term
 )
@@ -175,7 +176,9 @@ func (n *Node) routes() *router {
 	apiReport.handle(r, n.membership.recordReport)
 	apiLead.handle(r, n.answerLead)
 	apiContacts.handle(r, n.answerContacts)
-	apiEvents.handle(r, func(_ context.Context, q eventsQuery) (eventsResponse, error) { return n.localEvents(q), nil })
+	apiEvents.handle(r, func(_ context.Context, q eventquery.Query) (eventquery.Response, error) {
+		return n.localEvents(q), nil
+	})
 	apiHalt.handle(r, n.Maintenance().commitHalt)
 	apiMeasured.handle(r, n.Holders.recordMeasured)
 	apiSplit.handle(r, n.Holders.recordSplit)
