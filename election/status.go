@@ -3,15 +3,14 @@ package election
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/diagnose"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 )
 
@@ -72,32 +71,16 @@ func (n *Node) Outline() cluster.Status {
 
 // diagnose returns the problems of this host's disk and membership.
 func (n *Node) diagnose(s cluster.Status, st cluster.State) []diag.Diagnostic {
-	all := lostMembers(s, n.peers.port.Foreign, n.settings.Load().Forms != nil)
-	if trouble := n.store.Trouble(); len(trouble) > 0 {
-		all = append(all, diag.DiskTrouble(n.name, strings.Join(trouble, "; ")))
-	}
-	if step := n.host.latestTiming(); step.Next != 0 {
-		all = append(all, diag.DetectChanging(step.Detect, step.Next))
-	}
-	if other, taken := st.Namesake(cluster.Member{ID: s.ID, Name: n.name}); taken {
-		all = append(all, diag.NameTaken(other.Name, other.Address))
-	}
-	if s.Removed {
-		all = append(all, diag.Removed(hint.Of(cluster.ErrWasRemoved)))
-	} else if refused := n.peers.port.LastRefusal(); refused != "" && s.Leader.ID == "" && n.Formation() == "" {
-		all = append(all, diag.Refused(refused))
-	}
-	if s.Cluster != "" && !s.Member && !s.Removed && n.Formation() == "" {
-		all = append(all, n.whyNoMember())
-	}
-	return all
-}
-
-func (n *Node) whyNoMember() diag.Diagnostic {
-	if n.Restored() && n.view.LastIndex() == 0 {
-		return diag.LogDiscarded()
-	}
-	return diag.NotMember()
+	return diagnose.Host{
+		Name:          n.name,
+		DiskTrouble:   n.store.Trouble(),
+		Timing:        n.host.latestTiming(),
+		AutoBootstrap: n.settings.Load().Forms != nil,
+		Foreign:       n.peers.port.Foreign,
+		LastRefusal:   n.peers.port.LastRefusal,
+		Bootstrapping: func() bool { return n.Formation() != "" },
+		LogDiscarded:  func() bool { return n.Restored() && n.view.LastIndex() == 0 },
+	}.Problems(s, st)
 }
 
 // maxQueries limits the queries of StatusOfAll, so that it ends before a client gives up.

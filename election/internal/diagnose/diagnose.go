@@ -1,0 +1,82 @@
+// Package diagnose derives the diagnostics about a host's disk and membership.
+package diagnose
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/trust"
+)
+
+// Host is what a host knows beyond the status and the replicated state.
+type Host struct {
+	Name          string
+	DiskTrouble   []string
+	Timing        cluster.Timing // the latest step of a change of detect
+	AutoBootstrap bool           // automatic bootstrap is configured
+
+	Foreign       func(address string) error // why the host at an address is not the expected member
+	LastRefusal   func() string              // why a member has just rejected this host, or ""
+	Bootstrapping func() bool                // automatic bootstrap is waiting for something
+	LogDiscarded  func() bool                // the host was restored, and its log is empty
+}
+
+// Problems returns the host's diagnostics.
+func (h Host) Problems(s cluster.Status, st cluster.State) []diag.Diagnostic {
+	all := h.lostMembers(s)
+	if len(h.DiskTrouble) > 0 {
+		all = append(all, diag.DiskTrouble(h.Name, strings.Join(h.DiskTrouble, "; ")))
+	}
+	if h.Timing.Next != 0 {
+		all = append(all, diag.DetectChanging(h.Timing.Detect, h.Timing.Next))
+	}
+	if other, taken := st.Namesake(cluster.Member{ID: s.ID, Name: h.Name}); taken {
+		all = append(all, diag.NameTaken(other.Name, other.Address))
+	}
+	if s.Removed {
+		all = append(all, diag.Removed(hint.Of(cluster.ErrWasRemoved)))
+	} else if refused := h.LastRefusal(); refused != "" && s.Leader.ID == "" && !h.Bootstrapping() {
+		all = append(all, diag.Refused(refused))
+	}
+	if s.Cluster != "" && !s.Member && !s.Removed && !h.Bootstrapping() {
+		all = append(all, h.whyNoMember())
+	}
+	return all
+}
+
+func (h Host) whyNoMember() diag.Diagnostic {
+	if h.LogDiscarded() {
+		return diag.LogDiscarded()
+	}
+	return diag.NotMember()
+}
+
+// lostMembers lists the members whose disks are empty or hold another cluster's data, with advice on restoring them.
+func (h Host) lostMembers(s cluster.Status) []diag.Diagnostic {
+	var lost []diag.Diagnostic
+	for _, m := range s.Members {
+		why := h.Foreign(m.Address)
+		switch {
+		case m.ID == s.ID || why == nil:
+		case errors.Is(why, trust.ErrLostData):
+			lost = append(lost, diag.DataLost(m.Name, m.Address, h.rejoinHint(s)))
+		case s.Leader.ID != "":
+			lost = append(lost, diag.ForeignCluster(m.Name, m.Address))
+		}
+	}
+	return lost
+}
+
+// rejoinHint says how a member that has lost its data can rejoin.
+func (h Host) rejoinHint(s cluster.Status) string {
+	switch {
+	case s.Leader.ID == "":
+		return "it can join again when there is a leader: start the members that are off; if a majority has lost its data, see `vipd recover --help`"
+	case h.AutoBootstrap:
+		return "it joins again by itself; `vipd status` there says what it waits for"
+	}
+	return "`vipd token create` on a member prints the command to run there"
+}
