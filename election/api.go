@@ -21,10 +21,10 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiCluster = endpoint[none, clusterInfo]{path: "/cluster", callers: certified | uncertified}
-	apiForming = endpoint[none, forming]{path: "/forming", callers: uncertified}
-	apiEnrol   = endpoint[enrolRequest, enrolResponse]{path: "/enrol", callers: uncertified, leader: true}
-	apiJoin    = endpoint[cluster.Member, joinResponse]{path: "/join", callers: certified, leader: true, timeout: noTimeout}
+	apiCluster        = endpoint[none, clusterInfo]{path: "/cluster", callers: certified | uncertified}
+	apiBootstrapState = endpoint[none, bootstrapState]{path: "/forming", callers: uncertified}
+	apiEnrol          = endpoint[enrolRequest, enrolResponse]{path: "/enrol", callers: uncertified, leader: true}
+	apiJoin           = endpoint[cluster.Member, joinResponse]{path: "/join", callers: certified, leader: true, timeout: noTimeout}
 )
 
 // Cluster-wide RPCs between members.
@@ -112,7 +112,7 @@ func (h *localHost) route(r *router) {
 	apiCluster.handle(r, func(context.Context, none) (clusterInfo, error) {
 		return clusterInfo{Cluster: h.identity.get().Cluster, Detect: h.cluster.detect(), Voters: h.cluster.view.Voters()}, nil
 	})
-	apiForming.handle(r, h.bootstrap.answer)
+	apiBootstrapState.handle(r, h.bootstrap.answer)
 	apiEnrol.handle(r, h.pki.registrar.enrol)
 	apiJoin.handle(r, h.roster.admit)
 	apiRemove.handle(r, h.roster.remove)

@@ -33,7 +33,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 		view:         view, protocol: newProtocol(cfg, self, bound, view),
 	}
 	n.protocol.SetDetect(detect, bound)
-	n.settings.Store(cfg.Settings.inOrder())
+	n.settings.Store(cfg.Settings.sorted())
 	n.replicator = &replicator{raftGroup: n.raftGroup, ended: make(chan struct{})}
 	n.peers = &peers{raftGroup: n.raftGroup}
 	n.reporter = &reporter{

@@ -37,9 +37,9 @@ const bootstrapInterval = time.Second
 // bootstrapTimeout limits one attempt, since the peer may die in the middle of it.
 const bootstrapTimeout = time.Minute
 
-// forming is a host's bootstrap state, as reported to hosts that know the
+// bootstrapState is a host's bootstrap state, as reported to hosts that know the
 // secret.
-type forming struct {
+type bootstrapState struct {
 	Cluster string           `json:"cluster"` // empty if the host belongs to no cluster
 	Left    bool             `json:"left"`    // the host has left a cluster and waits for an explicit command
 	Expect  []netip.AddrPort `json:"expect"`
@@ -63,9 +63,9 @@ type bootstrap struct {
 
 // Formation says what automatic bootstrap is waiting for. It is empty if this
 // host is a member or bootstrap is not configured. It runs on any host.
-func (n *Node) Formation() string { return n.host.bootstrap.waitsFor() }
+func (n *Node) Formation() string { return n.host.bootstrap.currentWaitReason() }
 
-func (b *bootstrap) waitsFor() string {
+func (b *bootstrap) currentWaitReason() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.waitReason
@@ -168,7 +168,7 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 // expectedHost is the response of an expected host.
 type expectedHost struct {
 	address string
-	forming
+	bootstrapState
 }
 
 // queryExpected queries all other expected hosts in parallel. others holds their
@@ -202,7 +202,7 @@ func (b *bootstrap) queryExpected(ctx context.Context, forms *Formation) (others
 func (b *bootstrap) queryHost(ctx context.Context, forms *Formation, address string) (o expectedHost, why string) {
 	o.address = address
 	var err error
-	if o.forming, err = apiForming.callAs(ctx, b.withSecret(), address, none{}); err != nil {
+	if o.bootstrapState, err = apiBootstrapState.callAs(ctx, b.withSecret(), address, none{}); err != nil {
 		return o, shortCause(err)
 	}
 	switch {
@@ -257,13 +257,13 @@ func (b *bootstrap) join(ctx context.Context, o expectedHost) string {
 
 // answer tells a host that knows the secret which cluster this host belongs to, and which hosts it
 // expects.
-func (b *bootstrap) answer(ctx context.Context, _ none) (forming, error) {
+func (b *bootstrap) answer(ctx context.Context, _ none) (bootstrapState, error) {
 	forms := b.settings.Load().Forms
 	if callerOf(ctx).Protocol != trust.Form || forms == nil {
-		return forming{}, errUnsupported
+		return bootstrapState{}, errUnsupported
 	}
 	me := b.identity.get()
-	own := forming{Cluster: me.Cluster, Left: me.Left, Expect: forms.Expect}
+	own := bootstrapState{Cluster: me.Cluster, Left: me.Left, Expect: forms.Expect}
 	if !b.isMember() {
 		own.Cluster = ""
 	}

@@ -16,15 +16,15 @@ import (
 
 // catchUp applies the restrictions to this group, and lifts them once its log has caught up.
 func (n *Node) catchUp(ctx context.Context) {
-	var way wayBack
+	var plan catchUpElection
 	for was := false; ; {
 		changed, state := n.host.marks.restoreChanged.wait(), n.host.marks.restoreState()
-		if state.Count != way.count {
-			way = wayBack{count: state.Count}
+		if state.Count != plan.count {
+			plan = catchUpElection{count: state.Count}
 		}
 		restored := n.Restored()
 		if restored || was {
-			n.protocol.SetRestored(restored, way.sponsor)
+			n.protocol.SetRestored(restored, plan.sponsor)
 			signal(n.reporter.due)
 		}
 		if was && !restored {
@@ -36,11 +36,11 @@ func (n *Node) catchUp(ctx context.Context) {
 			case alone && n.raft.State() == raft.Leader: // elected under a configuration that the cluster has left behind
 				n.host.marks.noteDiverged(n.host.cluster)
 			case alone:
-			case n.hasCaughtUp(ctx, way):
+			case n.hasCaughtUp(ctx, plan):
 				n.host.marks.noteCaughtUp(n, state)
 				continue
 			default:
-				n.chooseSponsor(ctx, &way)
+				n.chooseSponsor(ctx, &plan)
 			}
 			retry = time.After(min(max(n.detect()/2, 100*time.Millisecond), time.Second))
 		}
@@ -53,8 +53,8 @@ func (n *Node) catchUp(ctx context.Context) {
 	}
 }
 
-// wayBack is a restored member's part in an election that cannot do without it.
-type wayBack struct {
+// catchUpElection is a restored member's part in an election that cannot do without it.
+type catchUpElection struct {
 	count   int           // see [restoreState]
 	sponsor raft.ServerID // the voter with the best log; empty until all have answered
 	term    uint64        // above all terms in which this member may have voted; 0 until then
@@ -63,11 +63,11 @@ type wayBack struct {
 
 // hasCaughtUp reports whether this member has all that a leader has committed, and an entry of that
 // leader's term. It may be the leader itself if all voters have confirmed that it has the best log.
-func (n *Node) hasCaughtUp(ctx context.Context, way wayBack) bool {
+func (n *Node) hasCaughtUp(ctx context.Context, plan catchUpElection) bool {
 	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*n.detect())
 	defer cancel()
 	l, err := n.peers.askLeader(ctx)
-	if err != nil || l.ID == n.self && (way.term == 0 || l.Term <= way.term) {
+	if err != nil || l.ID == n.self && (plan.term == 0 || l.Term <= plan.term) {
 		return false
 	}
 	return n.changed.until(ctx, func() bool {
@@ -78,11 +78,11 @@ func (n *Node) hasCaughtUp(ctx context.Context, way wayBack) bool {
 
 // chooseSponsor prepares an election if the voters that were not restored are too few for one. That needs the state
 // of all voters, since any of them may have what this member has lost. The best log says who the voters are.
-func (n *Node) chooseSponsor(ctx context.Context, way *wayBack) {
+func (n *Node) chooseSponsor(ctx context.Context, plan *catchUpElection) {
 	logs, complete := n.surveyLogs(ctx)
 	sponsor := bestLog(logs)
-	voters, term, intact, waiting := logs[sponsor].Voters, uint64(0), 0, cmp.Or(way.waiting, n.now())
-	if way.waiting = 0; !complete || !slices.Contains(voters, n.self) {
+	voters, term, intact, waiting := logs[sponsor].Voters, uint64(0), 0, cmp.Or(plan.waiting, n.now())
+	if plan.waiting = 0; !complete || !slices.Contains(voters, n.self) {
 		return
 	}
 	for _, id := range voters {
@@ -90,41 +90,41 @@ func (n *Node) chooseSponsor(ctx context.Context, way *wayBack) {
 		if !answered && !lease.IsStored(id) {
 			return
 		}
-		if answered && !log.Restored || !answered && n.now().Sub(waiting) < n.witnessPatience(logs) {
+		if answered && !log.Restored || !answered && n.now().Sub(waiting) < n.witnessTimeout(logs) {
 			intact++
 		}
 		term = max(term, log.Term)
 	}
 	if n.leader() == "" {
-		way.waiting = waiting
+		plan.waiting = waiting
 	}
 	if intact > len(voters)/2 {
 		return
 	}
-	if way.term == 0 {
+	if plan.term == 0 {
 		if term = termAfterRecovery(term, time.Now()); n.guard.SkipTo(term) != nil {
 			return
 		}
-		way.term = term
+		plan.term = term
 	}
-	way.sponsor = sponsor
+	plan.sponsor = sponsor
 	n.protocol.SetRestored(true, sponsor)
 }
 
-// witnessPatience returns how long a witness in a store counts as an intact voter. It may have entries that this member
+// witnessTimeout returns how long a witness in a store counts as an intact voter. It may have entries that this member
 // has lost, so it comes first; but it may be gone, and only a leader can replace it. One that the intact hosts can read
 // gets the time for its promise to expire and for several elections.
-func (n *Node) witnessPatience(logs map[raft.ServerID]logSummary) time.Duration {
-	patience := lease.StoredDetect(n.protocol.Bound())
+func (n *Node) witnessTimeout(logs map[raft.ServerID]logSummary) time.Duration {
+	timeout := lease.StoredDetect(n.protocol.Bound())
 	for _, log := range logs {
 		if !log.Restored && !log.NoWitness {
-			return 6 * patience
+			return 6 * timeout
 		}
 	}
 	if slices.ContainsFunc(n.view.Voters(), pair.IsVoter) { // a casting vote has no log of its own
 		return n.protocol.Bound()
 	}
-	return patience
+	return timeout
 }
 
 // surveyLogs asks the voters that this member expects, and those that they expect. It is complete if all have answered that a

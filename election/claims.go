@@ -231,12 +231,12 @@ func (c *claims) setDisputes(own cluster.Claim, all []cluster.Dispute) {
 	})
 	same := func(a, b cluster.Dispute) bool { return a.Places == b.Places && slices.Equal(a.Addresses, b.Addresses) }
 	c.mu.Lock()
-	news := maps.EqualFunc(c.own, own.Addresses, slices.Equal) && !slices.EqualFunc(c.disputes, about, same)
-	if news { // otherwise unchanged, or a newer claim is about to be answered
+	isNew := maps.EqualFunc(c.own, own.Addresses, slices.Equal) && !slices.EqualFunc(c.disputes, about, same)
+	if isNew { // otherwise unchanged, or a newer claim is about to be answered
 		c.disputes = about
 	}
 	c.mu.Unlock()
-	if !news {
+	if !isNew {
 		return
 	}
 	c.changed.send()

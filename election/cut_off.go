@@ -34,22 +34,22 @@ func (w *Witness) noteCutOff(err error) error {
 	return err
 }
 
-// makeWayIfCutOff runs on every host until ctx is done. A successor that answers is used soon. Otherwise the other host
+// stepDownIfCutOff runs on every host until ctx is done. A successor that answers is used soon. Otherwise the other host
 // may have failed, and this one gets the time to win the cluster's election too.
-func (n *Node) makeWayIfCutOff(ctx context.Context) {
-	for fine := n.now(); wait.Sleep(ctx, max(n.detect()/2, time.Second)); {
+func (n *Node) stepDownIfCutOff(ctx context.Context) {
+	for lastOK := n.now(); wait.Sleep(ctx, max(n.detect()/2, time.Second)); {
 		if !n.leading() || !strings.Contains(n.handlers.Load().Holding().Failure, diag.CutOff) {
-			fine = n.now()
+			lastOK = n.now()
 			continue
 		}
-		lasted := n.now().Sub(fine)
+		lasted := n.now().Sub(lastOK)
 		if lasted < briefTimeout+2*n.detect() {
 			continue
 		}
 		_, err := n.Mover.successorNow(ctx, "", lease.Ready)
 		if err == nil || n.hasStoredVoter() && lasted > 2*lease.StoredDetect(n.detect()) {
-			n.standBack(ctx)
-			fine = n.now()
+			n.stayIneligible(ctx)
+			lastOK = n.now()
 		}
 	}
 }
@@ -58,14 +58,14 @@ func (m *raftGroup) hasStoredVoter() bool {
 	return slices.ContainsFunc(m.view.Voters(), lease.IsStored)
 }
 
-// standBack keeps this host from holding until it reaches the cluster's leader.
-func (n *Node) standBack(ctx context.Context) {
+// stayIneligible keeps this host from holding until it reaches the cluster's leader.
+func (n *Node) stayIneligible(ctx context.Context) {
 	n.log.Warn("this host makes way, because " + diag.CutOff)
 	n.reporter.setCutOff(true)
 	defer n.reporter.setCutOff(false)
 	for ctx.Err() == nil {
 		if n.leading() {
-			n.makeWay(ctx)
+			n.stepDown(ctx)
 		}
 		if _, err := n.host.dirty.Write(ctx, nil); err == nil || errors.Is(err, dirty.ErrEarlierRelease) {
 			return
@@ -74,11 +74,11 @@ func (n *Node) standBack(ctx context.Context) {
 	}
 }
 
-// makeWay ends the term of a leader whose lease is running out. If nothing runs here by then, it records a release,
+// stepDown ends the term of a leader whose lease is running out. If nothing runs here by then, it records a release,
 // since the successor may be unable to ask.
 //
 //nolint:contextcheck // each commit takes a second at most
-func (n *Node) makeWay(ctx context.Context) {
+func (n *Node) stepDown(ctx context.Context) {
 	term := n.raft.CurrentTerm()
 	lapsing, cancel := context.WithTimeout(ctx, briefTimeout+2*n.detect())
 	defer cancel()

@@ -58,9 +58,9 @@ func (e endpoint[Request, Response]) callByDetour(ctx context.Context, p *peers,
 		r := <-results
 		_, silent := errors.AsType[*unreachable](r.err)
 		_, refused := errors.AsType[*link.RefusedError](r.err)
-		if _, away := errors.AsType[*leaderUnreachableError](r.err); away && ctx.Err() == nil {
+		if _, leaderDown := errors.AsType[*leaderUnreachableError](r.err); leaderDown && ctx.Err() == nil {
 			failure = errCutOff
-		} else if !away && !silent && !refused && !errors.Is(r.err, cluster.ErrNoLeader) {
+		} else if !leaderDown && !silent && !refused && !errors.Is(r.err, cluster.ErrNoLeader) {
 			return r.out, r.err
 		}
 	}

@@ -61,11 +61,11 @@ func (l *dirtyLog) Records() []dirty.Record { return dirtylog.Records(l.machine.
 
 func (l *dirtyLog) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
 	all, err := apiWriteDirty.callLeader(ctx, l.peers, r)
-	return all, earlier(l.witness.noteCutOff(err))
+	return all, translateLegacy(l.witness.noteCutOff(err))
 }
 
-// earlier translates the error of a call that the other host does not know.
-func earlier(err error) error {
+// translateLegacy translates the error of a call that the other host does not know.
+func translateLegacy(err error) error {
 	if errors.Is(err, errLegacyPeer) {
 		return dirty.ErrEarlierRelease
 	}

@@ -20,11 +20,11 @@ import (
 var (
 	apiFence   = command[dirty.Order]{path: "/dirty/fence", scope: perGroup, timeout: noTimeout, survivesElection: true}
 	apiConfirm = command[none]{path: "/dirty/confirm", scope: perGroup, survivesElection: true}
-	apiAcquit  = command[acquittal]{path: "/dirty/acquit", scope: perGroup, leader: true, timeout: retryTimeout}
+	apiClear   = command[clearRequest]{path: "/dirty/acquit", scope: perGroup, leader: true, timeout: retryTimeout}
 )
 
-// acquittal has the arguments of [dirty.Members].Acquit.
-type acquittal struct {
+// clearRequest has the arguments of [dirty.Members].Acquit.
+type clearRequest struct {
 	ID   string `json:"id"`
 	Term uint64 `json:"term"`
 }
@@ -106,7 +106,7 @@ func (d dirtyMembers) addressOf(id string) string {
 
 func (d dirtyMembers) Ask(ctx context.Context, id string, q dirty.Question) (dirty.Answer, error) {
 	a, err := apiAskDirty.call(ctx, d.peers, d.addressOf(id), q)
-	return a, earlier(err)
+	return a, translateLegacy(err)
 }
 
 // Reserve asks this group first, whose contacts may differ from those of the cluster's leader.
@@ -124,16 +124,16 @@ func (d dirtyMembers) Reserve(ctx context.Context, id string, during time.Durati
 }
 
 func (d dirtyMembers) FenceFrom(ctx context.Context, id string, o dirty.Order) error {
-	return earlier(apiFence.call(ctx, d.peers, d.addressOf(id), o))
+	return translateLegacy(apiFence.call(ctx, d.peers, d.addressOf(id), o))
 }
 
 func (d dirtyMembers) ConfirmOn(ctx context.Context, id string) error {
-	return earlier(apiConfirm.call(ctx, d.peers, d.addressOf(id), none{}))
+	return translateLegacy(apiConfirm.call(ctx, d.peers, d.addressOf(id), none{}))
 }
 
 // Acquit can only have a leader of an earlier release forget the failure.
 func (d dirtyMembers) Acquit(ctx context.Context, id string, term uint64) error {
-	err := apiAcquit.callLeader(ctx, d.peers, acquittal{id, term})
+	err := apiClear.callLeader(ctx, d.peers, clearRequest{id, term})
 	if !errors.Is(err, errLegacyPeer) {
 		return err
 	}
@@ -163,11 +163,11 @@ func (d dirtyMembers) route(r *router) {
 	apiConfirm.handle(r, func(ctx context.Context, _ none) error {
 		return with(func(h dirty.Handler) error { return h.ConfirmHere(ctx) })
 	})
-	apiAcquit.handle(r, d.holders.acquit)
+	apiClear.handle(r, d.holders.clearHost)
 }
 
-// acquit runs on the leader.
-func (h *Holders) acquit(ctx context.Context, a acquittal) error {
+// clearHost runs on the leader.
+func (h *Holders) clearHost(ctx context.Context, a clearRequest) error {
 	if err := h.replicator.awaitState(ctx); err != nil {
 		return err
 	}

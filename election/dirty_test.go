@@ -82,7 +82,7 @@ func TestReservationsLeaveTheQuorum(t *testing.T) {
 	})
 }
 
-func TestAcquittalCoversOnlyEarlierTerms(t *testing.T) {
+func TestClearingAHostCoversOnlyEarlierTerms(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half, func(h *host) { h.cfg.Fences = true })
 		old, held := hosts[0].node, hosts[0].node.Lease().Term

@@ -83,7 +83,7 @@ func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 		w.boundIn.Store(t.Term)
 		w.hold(t, now)
 	}
-	w.sight(t)
+	w.queueSighting(t)
 	w.noteRun(t, late)
 	signal(w.due)
 }
@@ -208,8 +208,8 @@ func (w *downtimeTracker) heldUntil(history cluster.History) (lease.Instant, clu
 	return w.started, cluster.AtLeast
 }
 
-// unheld returns the current downtime, as far as this host knows.
-func (w *downtimeTracker) unheld() time.Duration {
+// currentDowntime returns the current downtime, as far as this host knows.
+func (w *downtimeTracker) currentDowntime() time.Duration {
 	until, _ := w.heldUntil(w.machine.State().History)
 	return max(0, w.now().Sub(until))
 }
@@ -275,7 +275,7 @@ const stampInterval = time.Minute
 func (w *downtimeTracker) stamp(ctx context.Context) {
 	for running := true; running; {
 		running = wait.Sleep(ctx, stampInterval)
-		if len(w.machine.State().History) == 0 || w.unheld() > w.detect() {
+		if len(w.machine.State().History) == 0 || w.currentDowntime() > w.detect() {
 			continue
 		}
 		if err := w.disk.Stamp(); err != nil {
@@ -332,17 +332,17 @@ func (w *downtimeTracker) measureAfter(ctx context.Context) bool {
 func (w *downtimeTracker) flush(ctx context.Context) bool {
 	for {
 		w.mu.Lock()
-		untold := slices.Clone(w.unsent)
+		queue := slices.Clone(w.unsent)
 		w.mu.Unlock()
-		if len(untold) == 0 {
+		if len(queue) == 0 {
 			return true
 		}
-		if err := apiMeasured.callLeader(ctx, w.peers, untold[0]); err != nil {
+		if err := apiMeasured.callLeader(ctx, w.peers, queue[0]); err != nil {
 			w.log.Debug("the downtime is not recorded in the cluster yet", zap.Error(err))
 			return errors.Is(err, errLegacyPeer)
 		}
 		w.mu.Lock()
-		w.unsent = slices.DeleteFunc(w.unsent, func(m cluster.Measurement) bool { return m == untold[0] })
+		w.unsent = slices.DeleteFunc(w.unsent, func(m cluster.Measurement) bool { return m == queue[0] })
 		w.mu.Unlock()
 	}
 }

@@ -25,7 +25,7 @@ const keyLastRun = "vipd/last-run"
 // ownRun is a run of this host, by its own clock.
 type ownRun struct {
 	downtime.Run
-	told uint64 // the term of the last leader that has got it as it is now
+	reportedIn uint64 // the term of the last leader that has got it as it is now
 }
 
 // noteRun begins or ends a run. A lease that has expired ended it late ago. The caller must hold w.mu.
@@ -37,7 +37,7 @@ func (w *downtimeTracker) noteRun(t cluster.Tenure, late time.Duration) {
 			return
 		}
 		if !last.Over() {
-			last.told, last.End = 0, w.endOf(t, time.Now().Add(-min(late, time.Since(last.Began))))
+			last.reportedIn, last.End = 0, w.endOf(t, time.Now().Add(-min(late, time.Since(last.Began))))
 		}
 		if last.Term == t.Term {
 			next.Number = last.Number + 1
@@ -78,26 +78,26 @@ func (w *downtimeTracker) quorumIsStopped() bool {
 	return 2*len(running) <= len(voters)
 }
 
-// untoldRuns returns the runs that the leader of term may want, the oldest first. If patient, it waits for the reason
+// unreportedRuns returns the runs that the leader of term may want, the oldest first. If mayWait, it waits for the reason
 // of a lost lease, which a run precedes by a moment.
-func (w *downtimeTracker) untoldRuns(term uint64, patient bool) (untold []downtime.Run) {
+func (w *downtimeTracker) unreportedRuns(term uint64, mayWait bool) (unreported []downtime.Run) {
 	ledger := w.storedLedger()
 	w.mu.Lock()
 	runs := slices.Clone(w.runs)
 	w.mu.Unlock()
 	for _, r := range runs {
 		if r.Over() && r.Reason == "" {
-			if patient && time.Since(r.Ended) <= 2*w.nearEnd() {
+			if mayWait && time.Since(r.Ended) <= 2*w.nearEnd() {
 				break
 			}
 			w.explainLoss(&r.End)
 			w.changeRun(r.Run, func(own *ownRun) { own.End = r.End })
 		}
-		if r.told != term && ledger.Wants(r.Run, term) {
-			untold = append(untold, r.Run)
+		if r.reportedIn != term && ledger.Wants(r.Run, term) {
+			unreported = append(unreported, r.Run)
 		}
 	}
-	return untold
+	return unreported
 }
 
 // changeRun calls change for a run, unless that has ended meanwhile.
@@ -111,28 +111,28 @@ func (w *downtimeTracker) changeRun(r downtime.Run, change func(*ownRun)) {
 	}
 }
 
-// reportRuns tells the leader what it may not know yet. If patient, it keeps the end of a run back for a moment, so
+// reportRuns tells the leader what it may not know yet. If mayWait, it keeps the end of a run back for a moment, so
 // that no write delays the switchover or the next holder's start.
-func (w *downtimeTracker) reportRuns(ctx context.Context, patient bool) {
+func (w *downtimeTracker) reportRuns(ctx context.Context, mayWait bool) {
 	term := w.raft.CurrentTerm()
-	untold := w.untoldRuns(term, patient)
-	if len(untold) == 0 || w.leader() == "" {
+	unreported := w.unreportedRuns(term, mayWait)
+	if len(unreported) == 0 || w.leader() == "" {
 		return
 	}
-	last := untold[len(untold)-1]
-	if known := w.storedLedger().Last(); patient && last.Over() && time.Since(last.Ended) < measureDelay &&
+	last := unreported[len(unreported)-1]
+	if known := w.storedLedger().Last(); mayWait && last.Over() && time.Since(last.Ended) < measureDelay &&
 		known.Term == last.Term && known.Number == last.Number {
 		return
 	}
-	if patient && time.Since(last.Began) < measureDelay && w.machine.State().History.Last().Term < last.Term {
+	if mayWait && time.Since(last.Began) < measureDelay && w.machine.State().History.Last().Term < last.Term {
 		return // the change of holder comes first, and says why the previous run has ended
 	}
-	for _, r := range untold {
+	for _, r := range unreported {
 		if err := w.reportRun(ctx, r); err != nil && !errors.Is(err, errLegacyPeer) {
 			w.log.Debug("the downtime is not in the history yet", zap.Error(err))
 			return
 		}
-		w.changeRun(r, func(own *ownRun) { own.told = term })
+		w.changeRun(r, func(own *ownRun) { own.reportedIn = term })
 	}
 }
 
@@ -163,15 +163,15 @@ func (w *downtimeTracker) saveOverdueRun() {
 		last = w.runs[n-1]
 	}
 	w.mu.Unlock()
-	if last.Over() && last.told == 0 && (last.Reason == "" || time.Since(last.Ended) >= 2*measureDelay+w.detect()) {
+	if last.Over() && last.reportedIn == 0 && (last.Reason == "" || time.Since(last.Ended) >= 2*measureDelay+w.detect()) {
 		w.saveRun(last.Run)
 	}
 }
 
 // saveLastRun keeps the end of the last run for the next start, if the log lacks it.
 func (w *downtimeTracker) saveLastRun() {
-	if untold := w.untoldRuns(w.raft.CurrentTerm(), false); len(untold) > 0 && untold[len(untold)-1].Over() {
-		w.saveRun(untold[len(untold)-1])
+	if unreported := w.unreportedRuns(w.raft.CurrentTerm(), false); len(unreported) > 0 && unreported[len(unreported)-1].Over() {
+		w.saveRun(unreported[len(unreported)-1])
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 // The methods in this file run on the cluster's leader and bootstrap named
 // groups. model/founding.pml has the same rules.
 
-// foundingTimeout limits the write that creates the witness's object for a new group.
-const foundingTimeout = 2 * time.Second
+// groupBootstrapTimeout limits the write that creates the witness's object for a new group.
+const groupBootstrapTimeout = 2 * time.Second
 
 // bootstrapGroups bootstraps the configured groups that have no log yet. Their
 // initial voters are the cluster's, so a new group has a quorum whenever the
@@ -87,16 +87,16 @@ func (r *roster) newGroup(ctx context.Context, name string, voters []raft.Server
 	if !slices.ContainsFunc(voters, isStored) {
 		return g, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, foundingTimeout)
+	ctx, cancel := context.WithTimeout(ctx, groupBootstrapTimeout)
 	defer cancel()
-	if err := r.witness.createFounder(ctx, g); err != nil {
+	if err := r.witness.createInitialObject(ctx, g); err != nil {
 		return g, fmt.Errorf("create the witness's object: %w", err)
 	}
 	return g, nil
 }
 
-// founders returns the configuration in the first entry of a group's log.
-func founders(g cluster.Group) (c raft.Configuration) {
+// initialConfiguration returns the configuration in the first entry of a group's log.
+func initialConfiguration(g cluster.Group) (c raft.Configuration) {
 	for _, f := range g.Founders {
 		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(f.ID), Address: raft.ServerAddress(f.Address)})
 	}

@@ -138,7 +138,7 @@ func (n *Node) initLog() error {
 // bootstrapLog writes the first log entry if this host is one of the group's initial
 // voters.
 func (n *Node) bootstrapLog() error {
-	first := founders(n.group)
+	first := initialConfiguration(n.group)
 	if !slices.Contains(ids(first.Servers), n.self) {
 		return nil
 	}

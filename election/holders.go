@@ -25,7 +25,7 @@ type Holders struct {
 	logged     uint64 // last term whose change of holder was logged or predates startup
 
 	mu      sync.Mutex // guards the fields below
-	seen    sighting
+	seen    seenChange
 	changes cluster.Changes // since startup
 }
 
@@ -176,9 +176,9 @@ func (h *Holders) Released(term uint64) error {
 	return nil
 }
 
-// sighting is when this host saw the last change of holder. A change from
+// seenChange is when this host saw the last change of holder. A change from
 // before startup counts as seen at startup or later.
-type sighting struct {
+type seenChange struct {
 	term uint64
 	at   lease.Instant
 }
@@ -189,7 +189,7 @@ func (h *Holders) sinceChange() time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if term > h.seen.term {
-		h.seen = sighting{term, now}
+		h.seen = seenChange{term, now}
 	}
 	return now.Sub(h.seen.at)
 }

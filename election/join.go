@@ -257,7 +257,7 @@ func (j *joiner) Removable(ctx context.Context, name string) error {
 }
 
 // Leave removes this host from its cluster; [Node.Run] then returns [ErrLeft].
-// It first calls makeWay, which must hand over every group that this host
+// It first calls handOverAll, which must hand over every group that this host
 // leads. Until Leave returns, this host does not preempt, or it would take back
 // what it just handed over.
 func (j *joiner) Leave(ctx context.Context, handOverAll func(context.Context) error) error {

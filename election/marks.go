@@ -43,7 +43,7 @@ type marks struct {
 
 // markContact is the state of the exchanges with one peer.
 type markContact struct {
-	told         lineage.Mark
+	sent         lineage.Mark
 	retry        lease.Instant // no attempt before then, unless it is urgent
 	urgent, busy bool
 }
@@ -124,8 +124,8 @@ func (m *marks) keep(ctx context.Context) {
 		} else if renew {
 			marked, next = progress, now.Add(markInterval/2)
 		}
-		for _, peer := range m.untold(now) {
-			calls.Go(func() { m.tell(ctx, peer) })
+		for _, peer := range m.duePeers(now) {
+			calls.Go(func() { m.sendMark(ctx, peer) })
 		}
 	}
 }
@@ -176,8 +176,8 @@ func (m *marks) save(renew bool) error {
 	return nil
 }
 
-// untold returns the peers to call now.
-func (m *marks) untold(now lease.Instant) (peers []raft.Server) {
+// duePeers returns the peers to call now.
+func (m *marks) duePeers(now lease.Instant) (peers []raft.Server) {
 	n := m.host.cluster
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -186,16 +186,16 @@ func (m *marks) untold(now lease.Instant) (peers []raft.Server) {
 		if s.ID == n.self || lease.IsStored(s.ID) || c.busy {
 			continue
 		}
-		if c.urgent || c.told != m.own.Last() && now >= c.retry {
-			m.contacts[s.ID] = markContact{told: c.told, retry: now.Add(markRetryInterval), busy: true}
+		if c.urgent || c.sent != m.own.Last() && now >= c.retry {
+			m.contacts[s.ID] = markContact{sent: c.sent, retry: now.Add(markRetryInterval), busy: true}
 			peers = append(peers, s)
 		}
 	}
 	return peers
 }
 
-// tellAgain makes this host send its report to all peers. The caller must hold m.mu.
-func (m *marks) tellAgain() {
+// resendToAll makes this host send its report to all peers. The caller must hold m.mu.
+func (m *marks) resendToAll() {
 	for _, s := range m.host.cluster.view.Configuration().Servers {
 		c := m.contacts[s.ID]
 		c.urgent = true
@@ -203,15 +203,15 @@ func (m *marks) tellAgain() {
 	}
 }
 
-// tell sends this host's mark to a peer.
-func (m *marks) tell(ctx context.Context, peer raft.Server) {
+// sendMark sends this host's mark to a peer.
+func (m *marks) sendMark(ctx context.Context, peer raft.Server) {
 	mark := m.report(peer.ID).Own.Last()
 	_, err := m.exchange(ctx, peer)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	c := m.contacts[peer.ID]
 	if c.busy = false; err == nil || errors.Is(err, errLegacyPeer) {
-		c.told, c.retry = mark, 0
+		c.sent, c.retry = mark, 0
 	}
 	m.contacts[peer.ID] = c
 }

@@ -70,9 +70,9 @@ type Settings struct {
 	NoAddress bool          // the group is configured without an address
 }
 
-// inOrder returns a copy with sorted addresses, so that all hosts report them
+// sorted returns a copy with sorted addresses, so that all hosts report them
 // alike.
-func (s Settings) inOrder() *Settings {
+func (s Settings) sorted() *Settings {
 	s.Addresses = slices.Sorted(slices.Values(s.Addresses))
 	return &s
 }
@@ -158,7 +158,7 @@ func Open(cfg Config) (*Node, error) {
 
 // Set replaces the settings and reports them to the cluster. It does not block.
 func (n *Node) Set(s Settings) {
-	n.settings.Store(s.inOrder())
+	n.settings.Store(s.sorted())
 	signal(n.reporter.due)
 }
 
@@ -175,7 +175,7 @@ func (n *Node) start() error {
 	n.background.Go(calls.Serve)
 	n.calls = calls
 	wire := castingWire{witness.Wire{Network: calls, Voter: n.Witness.voter}, n.casting}
-	n.guard = lease.NewGuard(wire, n.protocol, n.view, lease.Ranking{Order: n.order, Handicap: n.handicap, Grace: n.grace}, n.host.beat, n.log)
+	n.guard = lease.NewGuard(wire, n.protocol, n.view, lease.Ranking{Order: n.order, Handicap: n.campaignDelay, Grace: n.grace}, n.host.beat, n.log)
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
@@ -253,7 +253,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.compareLogs(ctx) })
 	n.background.Go(func() { n.casting.run(ctx) })
 	if n.raftGroup != n.host.cluster {
-		n.background.Go(func() { n.makeWayIfCutOff(ctx) })
+		n.background.Go(func() { n.stepDownIfCutOff(ctx) })
 	}
 	routes := n.routes()
 	n.role.run(ctx, g, &n.background, routes)

@@ -72,8 +72,8 @@ func (p *peers) retryWithoutLeader(ctx context.Context, f func() error) error {
 	defer cancel()
 	for {
 		err := f()
-		_, away := errors.AsType[*leaderUnreachableError](err)
-		if !away && !errors.Is(err, cluster.ErrNoLeader) || !wait.Sleep(trying, p.detect()/5) {
+		_, leaderDown := errors.AsType[*leaderUnreachableError](err)
+		if !leaderDown && !errors.Is(err, cluster.ErrNoLeader) || !wait.Sleep(trying, p.detect()/5) {
 			return err
 		}
 	}

@@ -143,7 +143,7 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 				t.Errorf("%s: %v", r.path, err)
 			}
 		}
-		if err := as.call(t.Context(), "10.11.12.4", route(apiForming), struct{}{}, new(none)); err == nil {
+		if err := as.call(t.Context(), "10.11.12.4", route(apiBootstrapState), struct{}{}, new(none)); err == nil {
 			t.Error("it is told who forms a cluster, without the secret")
 		}
 		if err := as.call(t.Context(), "10.11.12.4", route(apiEnrol), enrolRequest{ID: string(stranger.node.self)}, new(none)); err == nil || err.Error() != errNoToken.Error() {

@@ -211,12 +211,12 @@ const pairWarningDelay = time.Minute
 // when members become unreachable and when they return.
 func (m *raftGroup) watch(ctx context.Context) {
 	// more is the last time at which the voters were not such a pair.
-	silent, told, more := make(map[raft.ServerID]bool), false, m.now()
+	silent, warned, more := make(map[raft.ServerID]bool), false, m.now()
 	for m.sleepDetectingStall(ctx, coalesce.Wait(max(m.detect(), time.Second))) {
 		if voters := m.view.Voters(); !m.knowsAll(voters) || !m.isPair(voters) {
-			told, more = false, m.now()
-		} else if !told && m.now().Sub(more) > pairWarningDelay {
-			told = true
+			warned, more = false, m.now()
+		} else if !warned && m.now().Sub(more) > pairWarningDelay {
+			warned = true
 			m.log.Warn("two hosts have the only votes: the loss of either stops the service; add a third host, or a witness")
 		}
 		if !m.leading() {
@@ -245,11 +245,11 @@ func (m *raftGroup) watch(ctx context.Context) {
 // too long.
 func (m *raftGroup) sleepDetectingStall(ctx context.Context, d time.Duration) bool {
 	began := m.now()
-	goesOn := wait.Sleep(ctx, d)
+	running := wait.Sleep(ctx, d)
 	if late := m.now().Sub(began) - d; late > m.detect()/2 {
 		event.Stalled.Debug(m.log, zap.Duration("for", late))
 	}
-	return goesOn
+	return running
 }
 
 // knowsAll reports whether the replicated state has all members in ids.

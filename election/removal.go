@@ -42,6 +42,6 @@ func (h *hostState) isLeaving() bool { return h.leaving.Load() }
 // from a leader since.
 func (h *hostState) isRemoved() bool {
 	heard, _ := h.cluster.protocol.LastHeard()
-	told := lease.Instant(h.removed.Load())
-	return told != 0 && told >= heard
+	notified := lease.Instant(h.removed.Load())
+	return notified != 0 && notified >= heard
 }

@@ -221,8 +221,8 @@ func (r *reporter) diskFitness() lease.Fitness {
 	return lease.Ready
 }
 
-// handicap returns this member's extra campaign delay. The first choice has none, or the second would overtake it.
-func (r *reporter) handicap() time.Duration {
+// campaignDelay returns this member's extra campaign delay. The first choice has none, or the second would overtake it.
+func (r *reporter) campaignDelay() time.Duration {
 	if delay := r.conditionDelay(); delay > 0 && !r.isFirstChoice() {
 		return delay
 	}

@@ -68,10 +68,10 @@ func (m *raftGroup) summarize() logSummary {
 }
 
 func (m *raftGroup) expectedVoters() (voters []voterAddress) {
-	if told := m.local.restore().Voters; m.Restored() && m != m.local.cluster {
+	if reported := m.local.restore().Voters; m.Restored() && m != m.local.cluster {
 		return m.local.cluster.expectedVoters()
-	} else if m.Restored() && len(told) > 0 {
-		return told
+	} else if m.Restored() && len(reported) > 0 {
+		return reported
 	}
 	for _, s := range m.view.Configuration().Servers {
 		if s.Suffrage == raft.Voter {
@@ -110,17 +110,17 @@ func (m *marks) noteRestored(theirs markReport) {
 		m.mu.Unlock()
 		return
 	}
-	news := m.lost == lineage.Mark{}
+	isNew := m.lost == lineage.Mark{}
 	shared := slices.ContainsFunc(theirs.Logs[""].Voters, func(id raft.ServerID) bool { return id != m.host.cluster.self })
 	m.lost, m.restore = theirs.Yours, restoreState{
 		All: true, Shared: shared, Diverged: m.restore.Diverged || diverged, Discard: m.restore.Discard, Voters: theirs.Logs[""].Expected, Count: m.restore.Count + 1,
 	}
 	m.mu.Unlock()
-	m.withdraw(m.host.logs(), news)
+	m.withdraw(m.host.logs(), isNew)
 }
 
 // withdraw takes this host out of the elections of some groups.
-func (m *marks) withdraw(groups []*raftGroup, news bool) {
+func (m *marks) withdraw(groups []*raftGroup, isNew bool) {
 	for _, g := range groups {
 		g.protocol.SetRestored(true, "")
 		if g.raft.State() == raft.Leader && len(g.view.Voters()) > 1 { // nobody could replace the only voter
@@ -129,7 +129,7 @@ func (m *marks) withdraw(groups []*raftGroup, news bool) {
 	}
 	m.restoreChanged.send()
 	signal(m.due)
-	if d := diag.Restored(m.host.cluster.name); news && !m.restoreState().Yielded {
+	if d := diag.Restored(m.host.cluster.name); isNew && !m.restoreState().Yielded {
 		m.host.cluster.log.Warn(d.Text, zap.String("code", string(d.Code)))
 	}
 }
@@ -143,7 +143,7 @@ func (m *raftGroup) mayHaveDiverged(peer logSummary) bool {
 
 // noteDiverged makes this host discard a log. The cluster's lists the groups, so their logs go with it.
 func (m *marks) noteDiverged(g *raftGroup) {
-	voters, groups, news := m.host.cluster.expectedVoters(), []*raftGroup{g}, !g.Restored()
+	voters, groups, isNew := m.host.cluster.expectedVoters(), []*raftGroup{g}, !g.Restored()
 	if g == m.host.cluster {
 		groups = m.host.logs()
 	}
@@ -156,7 +156,7 @@ func (m *marks) noteDiverged(g *raftGroup) {
 	}
 	r.Shared, r.Count, m.unsaved = true, r.Count+1, true
 	m.mu.Unlock()
-	m.withdraw(groups, news)
+	m.withdraw(groups, isNew)
 }
 
 // noteYielded makes this host discard all logs, which have diverged from those of a peer that has taken over.
@@ -184,7 +184,7 @@ func (m *marks) noteCaughtUp(n *Node, before restoreState) {
 	m.mu.Lock()
 	if now := m.restore; now.Count == before.Count && !now.discards() && slices.Equal(now.Groups, before.Groups) {
 		m.restore, m.unsaved = restoreState{Groups: groups, Shared: now.Shared && len(groups) > 0, Yielded: now.Yielded && len(groups) > 0, Count: now.Count}, true
-		m.tellAgain() // the peers are told, so that the leader wakes the dormant ones among those groups
+		m.resendToAll() // the peers are told, so that the leader wakes the dormant ones among those groups
 	}
 	m.mu.Unlock()
 	m.restoreChanged.send()

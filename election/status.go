@@ -34,7 +34,7 @@ func (n *Node) Outline() cluster.Status {
 	leader := n.leader()
 	s := cluster.Status{
 		ID: string(n.self), Cluster: n.identity.get().Cluster, Member: n.isMember(), Removed: n.host.isRemoved(), Term: n.raft.CurrentTerm(), Lease: n.Lease(),
-		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect(), Reachable: -1, Unheld: n.unheld(), Frozen: st.Frozen, Appointment: st.Appointment,
+		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect(), Reachable: -1, Unheld: n.currentDowntime(), Frozen: st.Frozen, Appointment: st.Appointment,
 	}
 	// For a moment, a new leader has only the acknowledgements of an earlier term.
 	heard, _ := n.protocol.LastHeard()
@@ -138,7 +138,7 @@ func (n *Node) completeStatus(ctx context.Context, wait func(context.Context, cl
 func (n *Node) ownHolding() cluster.Holding {
 	h, l := n.handlers.Load().Holding(), n.Lease()
 	if h.Held = h.Held && l.Held && h.Term == l.Term; !h.Held {
-		h.Unheld = n.unheld()
+		h.Unheld = n.currentDowntime()
 	}
 	return h
 }

@@ -40,7 +40,7 @@ func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitnes
 	end := v.now().Add(max(v.protocol.Bound()*6/5, catchUpTimeout))
 	for {
 		m, err := v.searchBriefly(ctx, target, least)
-		if err == nil || least != lease.Ready || v.now() >= end || !v.worthWaiting(ctx, target) {
+		if err == nil || least != lease.Ready || v.now() >= end || !v.expectsSuccessor(ctx, target) {
 			return m, err
 		}
 	}
@@ -79,10 +79,10 @@ func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 	}
 }
 
-// worthWaiting reports whether target, or any voter if that is empty, needs only time to become a successor. It asks
+// expectsSuccessor reports whether target, or any voter if that is empty, needs only time to become a successor. It asks
 // them, since the record of a member that has just started is outdated. An unhealthy leader does not wait: it must be
 // free to hand over to any member.
-func (v *Mover) worthWaiting(ctx context.Context, target string) bool {
+func (v *Mover) expectsSuccessor(ctx context.Context, target string) bool {
 	names := []raft.ServerID{raft.ServerID(target)}
 	if target == "" {
 		names = v.candidates()

@@ -233,9 +233,9 @@ func (w *Witness) prepare(ctx context.Context) error {
 	return nil
 }
 
-// createFounder creates the object for a group that is about to be bootstrapped
+// createInitialObject creates the object for a group that is about to be bootstrapped
 // with the witness.
-func (w *Witness) createFounder(ctx context.Context, g cluster.Group) error {
+func (w *Witness) createInitialObject(ctx context.Context, g cluster.Group) error {
 	now := w.role.witness().For(g.ID)
 	if pair.IsVoter(now.ID) {
 		return nil
@@ -244,7 +244,7 @@ func (w *Witness) createFounder(ctx context.Context, g cluster.Group) error {
 	if err != nil {
 		return err
 	}
-	return witness.CreateFounder(ctx, r, raft.ServerID(now.ID), now.Key, founders(g))
+	return witness.CreateFounder(ctx, r, raft.ServerID(now.ID), now.Key, initialConfiguration(g))
 }
 
 // answerRead tells the leader whether this host can read an object.
