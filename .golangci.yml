@@ -83,6 +83,9 @@ linters:
       # The switches that only the simulator's mutants are built with.
       - path: /mutants\.go$
         linters: [gochecknoglobals]
+      # A diagnostic's code is a variable, so that one declaration has its meaning too.
+      - path: ^internal/diag/
+        linters: [gochecknoglobals]
       # The model still supplies the answers for the tests of the socket and its routes.
       - path: _test\.go
         text: "SA1019: .*control/controltest"

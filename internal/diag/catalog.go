@@ -6,11 +6,7 @@ import (
 	"slices"
 )
 
-// Entry declares a code. Each file declares its codes below their constants, with
-//
-//	var _ = declare(Entry{…}, …)
-//
-// and `go test ./internal/test/rules -update` writes the table in docs/codes.md.
+// Entry describes a code. `go test ./internal/test/rules -update` writes all entries to the table in docs/codes.md.
 type Entry struct {
 	Code    Code
 	Meaning string // for the manual: a short clause of Markdown without a full stop
@@ -20,17 +16,26 @@ type Entry struct {
 	HidesSubject []Code // if they have the same subject
 }
 
-var catalog = map[Code]Entry{} //nolint:gochecknoglobals // constant once the package is initialized
+var catalog = map[Code]Entry{} // constant once the package is initialized
 
-func declare(entries ...Entry) struct{} { //nolint:unparam // a variable declaration needs a result
-	for _, e := range entries {
-		if _, taken := catalog[e.Code]; taken {
-			panic("diag: code declared twice: " + e.Code)
-		}
-		catalog[e.Code] = e
+// declare adds a code to the catalog and returns it, for a package-level variable that is never reassigned.
+func declare(code Code, meaning string, options ...func(*Entry)) Code {
+	if _, taken := catalog[code]; taken {
+		panic("diag: code declared twice: " + code)
 	}
-	return struct{}{}
+	e := Entry{Code: code, Meaning: meaning}
+	for _, set := range options {
+		set(&e)
+	}
+	catalog[code] = e
+	return code
 }
+
+// hides is the option of [declare] that sets [Entry.Hides].
+func hides(codes ...Code) func(*Entry) { return func(e *Entry) { e.Hides = codes } }
+
+// hidesSubject is the option of [declare] that sets [Entry.HidesSubject].
+func hidesSubject(codes ...Code) func(*Entry) { return func(e *Entry) { e.HidesSubject = codes } }
 
 // Catalog returns the entries of all codes, ordered by code.
 func Catalog() []Entry {

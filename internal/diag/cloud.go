@@ -3,14 +3,11 @@ package diag
 import "time"
 
 // The codes about Azure's scheduled events.
-const (
-	CodeCloudEvent          Code = "cloud_event"
-	CodeMetadataUnreachable Code = "metadata_unreachable"
-)
-
-var _ = declare(
-	Entry{Code: CodeCloudEvent, Meaning: "Azure has scheduled an event for a member"},
-	Entry{Code: CodeMetadataUnreachable, Meaning: "Azure's metadata service does not answer"},
+var (
+	CodeCloudEvent = declare("cloud_event",
+		"Azure has scheduled an event for a member")
+	CodeMetadataUnreachable = declare("metadata_unreachable",
+		"Azure's metadata service does not answer")
 )
 
 // CloudEvent describes the scheduled event with that ID, and what vipd does about it.

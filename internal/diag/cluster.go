@@ -7,44 +7,41 @@ import (
 )
 
 // The codes about the membership and the members. Their subject is the member, if there is one.
-const (
-	CodeNoCluster         Code = "no_cluster"
-	CodeBootstrapping     Code = "bootstrapping"
-	CodeDataLost          Code = "data_lost"
-	CodeRemoved           Code = "removed"
-	CodeNotMember         Code = "not_member"
-	CodeRefused           Code = "refused"
-	CodeNameTaken         Code = "name_taken"
-	CodeForeignCluster    Code = "foreign_cluster"
-	CodeMemberUnreachable Code = "member_unreachable"
-	CodeMemberStopped     Code = "member_stopped"
-	CodeMemberUnhealthy   Code = "member_unhealthy"
-	CodeMemberPaused      Code = "member_paused"
-	CodeVIPsDiffer        Code = "vips_differ"
-	CodeVersionsDiffer    Code = "versions_differ"
-	CodeTooFewVoters      Code = "too_few_voters"
-	CodeFrozen            Code = "frozen"
-	CodeRotationWaiting   Code = "rotation_waiting"
-)
-
-var _ = declare(
-	Entry{Code: CodeNoCluster, Meaning: "this host is in no cluster"},
-	Entry{Code: CodeBootstrapping, Meaning: "this host waits for others of `cluster.expect`"},
-	Entry{Code: CodeDataLost, Meaning: "a member came back with an [empty disk](hosts.md#replace-a-host)"},
-	Entry{Code: CodeRemoved, Meaning: "this host was removed from its cluster"},
-	Entry{Code: CodeNotMember, Meaning: "this host's join was interrupted, it was removed, or it waits for the cluster's log"},
-	Entry{Code: CodeRefused, Meaning: "another host rejects this one: a second `vipd init`, an old member after `vipd recover`, or a wrong clock"},
-	Entry{Code: CodeNameTaken, Meaning: "two members have one name"},
-	Entry{Code: CodeForeignCluster, Meaning: "another cluster answers at a member's address: there may be two holders"},
-	Entry{Code: CodeMemberUnreachable, Meaning: "a member has not answered for `detect`"},
-	Entry{Code: CodeMemberStopped, Meaning: "vipd was stopped on a member"},
-	Entry{Code: CodeMemberUnhealthy, Meaning: "a member is unhealthy"},
-	Entry{Code: CodeMemberPaused, Meaning: "a member is paused"},
-	Entry{Code: CodeVIPsDiffer, Meaning: "a member's VIPs differ from the leader's"},
-	Entry{Code: CodeVersionsDiffer, Meaning: "the members run different versions"},
-	Entry{Code: CodeTooFewVoters, Meaning: "fewer than three members vote, and they are no [pair](two-hosts.md)"},
-	Entry{Code: CodeFrozen, Meaning: "the cluster is frozen"},
-	Entry{Code: CodeRotationWaiting, Meaning: "a rotation of the CA waits for a member"},
+var (
+	CodeNoCluster = declare("no_cluster",
+		"this host is in no cluster")
+	CodeBootstrapping = declare("bootstrapping",
+		"this host waits for others of `cluster.expect`")
+	CodeDataLost = declare("data_lost",
+		"a member came back with an [empty disk](hosts.md#replace-a-host)")
+	CodeRemoved = declare("removed",
+		"this host was removed from its cluster")
+	CodeNotMember = declare("not_member",
+		"this host's join was interrupted, it was removed, or it waits for the cluster's log")
+	CodeRefused = declare("refused",
+		"another host rejects this one: a second `vipd init`, an old member after `vipd recover`, or a wrong clock")
+	CodeNameTaken = declare("name_taken",
+		"two members have one name")
+	CodeForeignCluster = declare("foreign_cluster",
+		"another cluster answers at a member's address: there may be two holders")
+	CodeMemberUnreachable = declare("member_unreachable",
+		"a member has not answered for `detect`")
+	CodeMemberStopped = declare("member_stopped",
+		"vipd was stopped on a member")
+	CodeMemberUnhealthy = declare("member_unhealthy",
+		"a member is unhealthy")
+	CodeMemberPaused = declare("member_paused",
+		"a member is paused")
+	CodeVIPsDiffer = declare("vips_differ",
+		"a member's VIPs differ from the leader's")
+	CodeVersionsDiffer = declare("versions_differ",
+		"the members run different versions")
+	CodeTooFewVoters = declare("too_few_voters",
+		"fewer than three members vote, and they are no [pair](two-hosts.md)")
+	CodeFrozen = declare("frozen",
+		"the cluster is frozen")
+	CodeRotationWaiting = declare("rotation_waiting",
+		"a rotation of the CA waits for a member")
 )
 
 // NoCluster says that this host is in no cluster.

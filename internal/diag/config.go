@@ -7,20 +7,17 @@ import (
 )
 
 // The codes about the configuration.
-const (
-	CodeConfigInvalid   Code = "config_invalid"
-	CodeConfigPending   Code = "config_pending"
-	CodeCheckTargetsVIP Code = "check_targets_vip"
-	CodeVIPDisputed     Code = "vip_disputed"
-	CodeGroupOnOneHost  Code = "group_on_one_host"
-)
-
-var _ = declare(
-	Entry{Code: CodeConfigInvalid, Meaning: "vipd could not restart with the file as it is now"},
-	Entry{Code: CodeConfigPending, Meaning: "the file has changes that were not reloaded"},
-	Entry{Code: CodeCheckTargetsVIP, Meaning: "a check connects to the VIP from every host"},
-	Entry{Code: CodeVIPDisputed, Meaning: "hosts have a VIP in different groups"},
-	Entry{Code: CodeGroupOnOneHost, Meaning: "only one host configures a group"},
+var (
+	CodeConfigInvalid = declare("config_invalid",
+		"vipd could not restart with the file as it is now")
+	CodeConfigPending = declare("config_pending",
+		"the file has changes that were not reloaded")
+	CodeCheckTargetsVIP = declare("check_targets_vip",
+		"a check connects to the VIP from every host")
+	CodeVIPDisputed = declare("vip_disputed",
+		"hosts have a VIP in different groups")
+	CodeGroupOnOneHost = declare("group_on_one_host",
+		"only one host configures a group")
 )
 
 // ConfigInvalid says that the file has become invalid since the daemon read it.

@@ -3,14 +3,11 @@ package diag
 import "fmt"
 
 // The codes about the connections of clients.
-const (
-	CodeResetFailed    Code = "reset_failed"
-	CodeRelayTableFull Code = "relay_table_full"
-)
-
-var _ = declare(
-	Entry{Code: CodeResetFailed, Meaning: "a move in the last ten minutes did not reset all client connections"},
-	Entry{Code: CodeRelayTableFull, Meaning: "the relay's table of open connections is at least 90% full"},
+var (
+	CodeResetFailed = declare("reset_failed",
+		"a move in the last ten minutes did not reset all client connections")
+	CodeRelayTableFull = declare("relay_table_full",
+		"the relay's table of open connections is at least 90% full")
 )
 
 // ResetFailed says why clients may still wait on connections that have ended with a move.

@@ -6,18 +6,15 @@ import (
 )
 
 // The codes of vipd detect.
-const (
-	CodeDetectTooShort  Code = "detect_too_short"
-	CodeDetectForgotten Code = "detect_forgotten"
-	CodeDetectChanging  Code = "detect_changing"
-	CodeDetectIgnored   Code = "detect_ignored"
-)
-
-var _ = declare(
-	Entry{Code: CodeDetectTooShort, Meaning: "`vipd detect` refuses a value that the network cannot carry"},
-	Entry{Code: CodeDetectForgotten, Meaning: "the leader lost a change of `detect` in a downgrade"},
-	Entry{Code: CodeDetectChanging, Meaning: "a change of `detect` waits for a member"},
-	Entry{Code: CodeDetectIgnored, Meaning: "the file's `detect` is not the cluster's"},
+var (
+	CodeDetectTooShort = declare("detect_too_short",
+		"`vipd detect` refuses a value that the network cannot carry")
+	CodeDetectForgotten = declare("detect_forgotten",
+		"the leader lost a change of `detect` in a downgrade")
+	CodeDetectChanging = declare("detect_changing",
+		"a change of `detect` waits for a member")
+	CodeDetectIgnored = declare("detect_ignored",
+		"the file's `detect` is not the cluster's")
 )
 
 // DetectTooShort says that the network cannot carry a value of detect. least is the shortest that it can.

@@ -1,7 +1,7 @@
 // Package diag describes the problems that vipd reports to operators.
 //
 // A problem is written once, where it is detected, as a [Diagnostic]. Programs compare its code, never
-// its text. Each file of this package holds the codes of one subject, their [Entry] and their
+// its text. Each file of this package holds the codes of one subject, their meanings and their
 // constructors.
 package diag
 
@@ -15,9 +15,8 @@ import (
 type Code string
 
 // Other is the code of a warning that arrived as plain text.
-const Other Code = "other"
-
-var _ = declare(Entry{Code: Other, Meaning: "a warning from an earlier release, which has no codes"})
+var Other = declare("other",
+	"a warning from an earlier release, which has no codes")
 
 // Severity says how urgent a problem is.
 type Severity string

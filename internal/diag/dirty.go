@@ -3,17 +3,12 @@ package diag
 import "strings"
 
 // The codes for a host that may run the service.
-const (
-	CodeResourceNotStopped Code = "resource_not_stopped"
-	CodeStopHookMissing    Code = "stop_hook_missing"
-)
-
-var _ = declare(
-	Entry{Code: CodeResourceNotStopped, Meaning: "a failed stop on a host keeps the other hosts from starting the service"},
-	Entry{
-		Code:    CodeStopHookMissing,
-		Meaning: "a hook starts a service that must run once, and [no hook stops it](service-rules.md#what-a-proof-covers) in some state",
-	},
+var (
+	CodeResourceNotStopped = declare("resource_not_stopped",
+		"a failed stop on a host keeps the other hosts from starting the service")
+	CodeStopHookMissing = declare("stop_hook_missing",
+		"a hook starts a service that must run once, and "+
+			"[no hook stops it](service-rules.md#what-a-proof-covers) in some state")
 )
 
 // NoStopHook is the failure of a stop for which the file has no hook.

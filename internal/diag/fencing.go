@@ -6,9 +6,8 @@ import (
 )
 
 // CodeFenceUnavailable is the code of [FenceUnavailable].
-const CodeFenceUnavailable Code = "fence_unavailable"
-
-var _ = declare(Entry{Code: CodeFenceUnavailable, Meaning: "a host has no [fencing](fencing.md) target, or its device fails the test"})
+var CodeFenceUnavailable = declare("fence_unavailable",
+	"a host has no [fencing](fencing.md) target, or its device fails the test")
 
 // FenceUnavailable says that the fence agents of some members would fail against a host.
 func FenceUnavailable(host string, members []string, why string) Diagnostic {

@@ -3,14 +3,11 @@ package diag
 import "cmp"
 
 // The codes for named groups. Their subject is the group.
-const (
-	GroupFailed  Code = "group_failed"
-	GroupRenamed Code = "group_renamed"
-)
-
-var _ = declare(
-	Entry{Code: GroupFailed, Meaning: "a named group does not run on this host, and vipd retries"},
-	Entry{Code: GroupRenamed, Meaning: "a reload would replace a group without VIPs by another"},
+var (
+	GroupFailed = declare("group_failed",
+		"a named group does not run on this host, and vipd retries")
+	GroupRenamed = declare("group_renamed",
+		"a reload would replace a group without VIPs by another")
 )
 
 // GroupDown says that a group does not run on this host. The hint may be empty.

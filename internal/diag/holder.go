@@ -5,34 +5,34 @@ import (
 )
 
 // The codes about the holder and its service. Their subject is the leader or the host concerned, if there is one.
-const (
-	CodeNoQuorum           Code = "no_quorum"
-	CodeNoLeader           Code = "no_leader"
-	CodeNoHolder           Code = "no_holder"
-	CodeHolderUnknown      Code = "holder_unknown"
-	CodeHolderFailing      Code = "holder_failing"
-	CodeNoSuccessor        Code = "no_successor"
-	CodeAddressConflict    Code = "address_conflict"
-	CodeFencingFailed      Code = "fencing_failed"
-	CodeServiceDown        Code = "service_down"
-	CodeServiceStarting    Code = "service_starting"
-	CodeServiceNotStopped  Code = "service_not_stopped"
-	CodeWeightedCheckFails Code = "weighted_check_fails" // the subject is the check
-)
-
-var _ = declare(
-	Entry{Code: CodeNoQuorum, Meaning: "the leader reaches [too few voters](restore.md#quorum-loss)"},
-	Entry{Code: CodeNoLeader, Meaning: "this host knows no leader: [quorum loss](restore.md#quorum-loss), a partition or an election"},
-	Entry{Code: CodeNoHolder, Meaning: "the leader does not hold the VIPs", HidesSubject: []Code{CodeHostFault, CodeMemberUnhealthy}},
-	Entry{Code: CodeHolderUnknown, Meaning: "the leader was just heard, but did not answer a query, as with packet loss"},
-	Entry{Code: CodeHolderFailing, Meaning: "the holder's hook, unit or holder check failed", HidesSubject: []Code{CodeMemberUnhealthy}},
-	Entry{Code: CodeNoSuccessor, Meaning: "this host holds only because no other can", HidesSubject: []Code{CodeHostFault, CodeMemberUnhealthy}},
-	Entry{Code: CodeAddressConflict, Meaning: "another machine answers for a VIP; find it by the MAC address in the text"},
-	Entry{Code: CodeFencingFailed, Meaning: "[fencing](fencing.md) fails; make sure that the previous holder is off"},
-	Entry{Code: CodeServiceDown, Meaning: "a unit, the `MASTER` hook or a holder check fails, and no other host can take over"},
-	Entry{Code: CodeServiceStarting, Meaning: "the holder has not finished starting the service; critical while it waits to begin"},
-	Entry{Code: CodeServiceNotStopped, Meaning: "another member failed to stop the service"},
-	Entry{Code: CodeWeightedCheckFails, Meaning: "a check with a weight fails on the holder"},
+var (
+	CodeNoQuorum = declare("no_quorum",
+		"the leader reaches [too few voters](restore.md#quorum-loss)")
+	CodeNoLeader = declare("no_leader",
+		"this host knows no leader: [quorum loss](restore.md#quorum-loss), a partition or an election")
+	CodeNoHolder = declare("no_holder",
+		"the leader does not hold the VIPs",
+		hidesSubject(CodeHostFault, CodeMemberUnhealthy))
+	CodeHolderUnknown = declare("holder_unknown",
+		"the leader was just heard, but did not answer a query, as with packet loss")
+	CodeHolderFailing = declare("holder_failing",
+		"the holder's hook, unit or holder check failed",
+		hidesSubject(CodeMemberUnhealthy))
+	CodeNoSuccessor = declare("no_successor",
+		"this host holds only because no other can",
+		hidesSubject(CodeHostFault, CodeMemberUnhealthy))
+	CodeAddressConflict = declare("address_conflict",
+		"another machine answers for a VIP; find it by the MAC address in the text")
+	CodeFencingFailed = declare("fencing_failed",
+		"[fencing](fencing.md) fails; make sure that the previous holder is off")
+	CodeServiceDown = declare("service_down",
+		"a unit, the `MASTER` hook or a holder check fails, and no other host can take over")
+	CodeServiceStarting = declare("service_starting",
+		"the holder has not finished starting the service; critical while it waits to begin")
+	CodeServiceNotStopped = declare("service_not_stopped",
+		"another member failed to stop the service")
+	CodeWeightedCheckFails = declare("weighted_check_fails", // the subject is the check
+		"a check with a weight fails on the holder")
 )
 
 // NoQuorum says that the leader reaches too few voters.

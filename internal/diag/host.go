@@ -6,41 +6,37 @@ import (
 )
 
 // The codes about this host's gate, VIPs, hooks and certificate.
-const (
-	CodeHostFault           Code = "host_fault"
-	CodeGateNotArmed        Code = "gate_not_armed"
-	CodeVIPsNotBound        Code = "vips_not_bound"
-	CodeVIPsNotRemoved      Code = "vips_not_removed"
-	CodeInterference        Code = "interference"
-	CodeRouteFailed         Code = "route_failed"
-	CodeRoutesNotRemoved    Code = "routes_not_removed"
-	CodeRelayFailing        Code = "relay_failing"
-	CodeLargePacketsLost    Code = "large_packets_lost"
-	CodeHookSlow            Code = "hook_slow"
-	CodeHookFailed          Code = "hook_failed"
-	CodeCertificateExpiring Code = "certificate_expiring"
-	CodeCertificateExpired  Code = "certificate_expired"
-	CodeRestartPending      Code = "restart_pending"
-)
-
-var _ = declare(
-	Entry{Code: CodeHostFault, Meaning: "this host is in FAULT", HidesSubject: []Code{CodeMemberUnhealthy}},
-	Entry{
-		Code: CodeGateNotArmed, Meaning: "a capability or [kernel feature](install.md#supported-systems) is missing, or something detached the gate",
-		HidesSubject: []Code{CodeHostFault, CodeMemberUnhealthy},
-	},
-	Entry{Code: CodeVIPsNotBound, Meaning: "this host is MASTER without its VIPs"},
-	Entry{Code: CodeVIPsNotRemoved, Meaning: "VIPs are left on this standby, behind the closed gate"},
-	Entry{Code: CodeInterference, Meaning: "another program keeps changing the VIPs, and vipd reverts that"},
-	Entry{Code: CodeRouteFailed, Meaning: "an optional route or rule cannot be added"},
-	Entry{Code: CodeRoutesNotRemoved, Meaning: "routes or rules are left on this standby"},
-	Entry{Code: CodeRelayFailing, Meaning: "this host cannot relay packets to the holder"},
-	Entry{Code: CodeLargePacketsLost, Meaning: "an MTU mismatch: vipd copes, but your service may not"},
-	Entry{Code: CodeHookSlow, Meaning: "the notify script has been running for more than a second"},
-	Entry{Code: CodeHookFailed, Meaning: "the last run of the notify script failed"},
-	Entry{Code: CodeCertificateExpiring, Meaning: "this host's certificate was not renewed"},
-	Entry{Code: CodeCertificateExpired, Meaning: "this host's certificate has expired, or its clock is wrong"},
-	Entry{Code: CodeRestartPending, Meaning: "the installed vipd is not the one that runs"},
+var (
+	CodeHostFault = declare("host_fault",
+		"this host is in FAULT",
+		hidesSubject(CodeMemberUnhealthy))
+	CodeGateNotArmed = declare("gate_not_armed",
+		"a capability or [kernel feature](install.md#supported-systems) is missing, or something detached the gate",
+		hidesSubject(CodeHostFault, CodeMemberUnhealthy))
+	CodeVIPsNotBound = declare("vips_not_bound",
+		"this host is MASTER without its VIPs")
+	CodeVIPsNotRemoved = declare("vips_not_removed",
+		"VIPs are left on this standby, behind the closed gate")
+	CodeInterference = declare("interference",
+		"another program keeps changing the VIPs, and vipd reverts that")
+	CodeRouteFailed = declare("route_failed",
+		"an optional route or rule cannot be added")
+	CodeRoutesNotRemoved = declare("routes_not_removed",
+		"routes or rules are left on this standby")
+	CodeRelayFailing = declare("relay_failing",
+		"this host cannot relay packets to the holder")
+	CodeLargePacketsLost = declare("large_packets_lost",
+		"an MTU mismatch: vipd copes, but your service may not")
+	CodeHookSlow = declare("hook_slow",
+		"the notify script has been running for more than a second")
+	CodeHookFailed = declare("hook_failed",
+		"the last run of the notify script failed")
+	CodeCertificateExpiring = declare("certificate_expiring",
+		"this host's certificate was not renewed")
+	CodeCertificateExpired = declare("certificate_expired",
+		"this host's certificate has expired, or its clock is wrong")
+	CodeRestartPending = declare("restart_pending",
+		"the installed vipd is not the one that runs")
 )
 
 // HostFault says why this host, self, is in FAULT.

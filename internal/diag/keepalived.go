@@ -6,14 +6,11 @@ import (
 )
 
 // The codes about scripts that were written for keepalived.
-const (
-	CodeScriptUsesKeepalived Code = "script_uses_keepalived"
-	CodeScriptExpectsPrefix  Code = "script_expects_prefix"
-)
-
-var _ = declare(
-	Entry{Code: CodeScriptUsesKeepalived, Meaning: "a script [stops, starts or queries keepalived](keepalived.md#scripts)"},
-	Entry{Code: CodeScriptExpectsPrefix, Meaning: "a script expects a VIP with the prefix length of its subnet"},
+var (
+	CodeScriptUsesKeepalived = declare("script_uses_keepalived",
+		"a script [stops, starts or queries keepalived](keepalived.md#scripts)")
+	CodeScriptExpectsPrefix = declare("script_expects_prefix",
+		"a script expects a VIP with the prefix length of its subnet")
 )
 
 // KeepalivedUse is what a script does with keepalived.

@@ -6,16 +6,13 @@ import (
 )
 
 // The codes for an operator's work on the service.
-const (
-	CodeServiceStopped       Code = "service_stopped"
-	CodeServiceUnmanaged     Code = "service_unmanaged"
-	CodeServiceRunsUnmanaged Code = "service_runs_unmanaged"
-)
-
-var _ = declare(
-	Entry{Code: CodeServiceStopped, Meaning: "`vipd service stop` keeps the service stopped on all hosts"},
-	Entry{Code: CodeServiceUnmanaged, Meaning: "`vipd service unmanage` is in effect on a host"},
-	Entry{Code: CodeServiceRunsUnmanaged, Meaning: "an item of `services` runs on an unmanaged host"},
+var (
+	CodeServiceStopped = declare("service_stopped",
+		"`vipd service stop` keeps the service stopped on all hosts")
+	CodeServiceUnmanaged = declare("service_unmanaged",
+		"`vipd service unmanage` is in effect on a host")
+	CodeServiceRunsUnmanaged = declare("service_runs_unmanaged",
+		"an item of `services` runs on an unmanaged host")
 )
 
 // HaltReason is why no member holds after `vipd service stop`. Members send it to each other.

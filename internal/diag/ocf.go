@@ -1,14 +1,11 @@
 package diag
 
 // The codes for OCF resources. The codes of units apply to them too.
-const (
-	CodeResourceDegraded Code = "resource_degraded"
-	CodeResourceInvalid  Code = "resource_invalid"
-)
-
-var _ = declare(
-	Entry{Code: CodeResourceDegraded, Meaning: "an OCF resource runs degraded"},
-	Entry{Code: CodeResourceInvalid, Meaning: "an OCF agent's `validate-all` fails"},
+var (
+	CodeResourceDegraded = declare("resource_degraded",
+		"an OCF resource runs degraded")
+	CodeResourceInvalid = declare("resource_invalid",
+		"an OCF agent's `validate-all` fails")
 )
 
 // ResourceDegraded says that the monitor of a resource expects it to fail.

@@ -1,9 +1,8 @@
 package diag
 
 // VIPServedElsewhere keeps a group from having a holder.
-const VIPServedElsewhere Code = "vip_served_elsewhere"
-
-var _ = declare(Entry{Code: VIPServedElsewhere, Meaning: "the group had no holder, and vipd does not take VIPs for which another machine answers"})
+var VIPServedElsewhere = declare("vip_served_elsewhere",
+	"the group had no holder, and vipd does not take VIPs for which another machine answers")
 
 // ServedElsewhere says that vipd leaves the VIPs to the machines that owners lists.
 func ServedElsewhere(owners string) Diagnostic {

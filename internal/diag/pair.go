@@ -6,14 +6,11 @@ import (
 )
 
 // The codes about the state of a pair.
-const (
-	CodePairUnmet  Code = "pair_unmet" // the subject is the other host
-	CodePairUndone Code = "pair_undone"
-)
-
-var _ = declare(
-	Entry{Code: CodePairUnmet, Meaning: "this host has not met the other host of its [pair](two-hosts.md) since it started"},
-	Entry{Code: CodePairUndone, Meaning: "commands were lost in a takeover in a [pair](two-hosts.md#what-happens-in-a-pair); shown for an hour"},
+var (
+	CodePairUnmet = declare("pair_unmet", // the subject is the other host
+		"this host has not met the other host of its [pair](two-hosts.md) since it started")
+	CodePairUndone = declare("pair_undone",
+		"commands were lost in a takeover in a [pair](two-hosts.md#what-happens-in-a-pair); shown for an hour")
 )
 
 // PairUnmet says that this host has not exchanged the casting votes' state with its peer.

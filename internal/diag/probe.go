@@ -1,11 +1,8 @@
 package diag
 
 // CodeProbeWithoutRequest is the code about the probes of load balancers.
-const CodeProbeWithoutRequest Code = "probe_without_request"
-
-var _ = declare(
-	Entry{Code: CodeProbeWithoutRequest, Meaning: "a load balancer uses a TCP probe, which succeeds on every host"},
-)
+var CodeProbeWithoutRequest = declare("probe_without_request",
+	"a load balancer uses a TCP probe, which succeeds on every host")
 
 // ProbeWithoutRequest says that a load balancer cannot tell the holder from a standby.
 func ProbeWithoutRequest(sender string) Diagnostic {

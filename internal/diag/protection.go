@@ -3,18 +3,15 @@ package diag
 import "fmt"
 
 // The codes for configurations that leave data unprotected.
-const (
-	CodeStorageUnfenced Code = "storage_unfenced"
-	CodeFenceAgentUnfit Code = "fence_agent_unfit"
-	CodeSecretReadable  Code = "secret_readable"
-	CodeParamInDoubt    Code = "param_in_doubt"
-)
-
-var _ = declare(
-	Entry{Code: CodeStorageUnfenced, Meaning: "an item of `services` can write to [shared storage](storage.md#unprotected-data) without fencing"},
-	Entry{Code: CodeFenceAgentUnfit, Meaning: "the [fence agent](fencing.md#agents) needs unfencing, or switches nothing off"},
-	Entry{Code: CodeSecretReadable, Meaning: "the configuration has a password, and all users can read it"},
-	Entry{Code: CodeParamInDoubt, Meaning: "a value in a `params_file` has single quotes, a leading space or a comment"},
+var (
+	CodeStorageUnfenced = declare("storage_unfenced",
+		"an item of `services` can write to [shared storage](storage.md#unprotected-data) without fencing")
+	CodeFenceAgentUnfit = declare("fence_agent_unfit",
+		"the [fence agent](fencing.md#agents) needs unfencing, or switches nothing off")
+	CodeSecretReadable = declare("secret_readable",
+		"the configuration has a password, and all users can read it")
+	CodeParamInDoubt = declare("param_in_doubt",
+		"a value in a `params_file` has single quotes, a leading space or a comment")
 )
 
 // DeviceUnfenced says that a unit mounts a block device. proceeds says that the group has fencing, and ignores its failure.

@@ -1,18 +1,15 @@
 package diag
 
 // The codes about the key cloud. Their subject is the holder, or the standby concerned.
-const (
-	CloudUnconfirmed Code = "cloud_unconfirmed"
-	CloudUnreachable Code = "cloud_unreachable"
-	CloudStolen      Code = "cloud_stolen"
-	CloudNoAccess    Code = "cloud_no_access"
-)
-
-var _ = declare(
-	Entry{Code: CloudUnconfirmed, Meaning: "the [cloud provider](clouds.md) has not confirmed the holder"},
-	Entry{Code: CloudUnreachable, Meaning: "the holder cannot read from the provider"},
-	Entry{Code: CloudStolen, Meaning: "the holder took the address back within the last minute"},
-	Entry{Code: CloudNoAccess, Meaning: "a standby could not claim the provider's address"},
+var (
+	CloudUnconfirmed = declare("cloud_unconfirmed",
+		"the [cloud provider](clouds.md) has not confirmed the holder")
+	CloudUnreachable = declare("cloud_unreachable",
+		"the holder cannot read from the provider")
+	CloudStolen = declare("cloud_stolen",
+		"the holder took the address back within the last minute")
+	CloudNoAccess = declare("cloud_no_access",
+		"a standby could not claim the provider's address")
 )
 
 // Unconfirmed says that clients may not reach the holder. why may be empty.

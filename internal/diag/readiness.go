@@ -6,38 +6,35 @@ import (
 )
 
 // The codes of failover readiness that appear as warnings.
-const (
-	CodeVIPUnreachable     Code = "vip_unreachable"
-	CodePeerLinkBlocked    Code = "peer_link_blocked"
-	CodeMemberOffSegment   Code = "member_off_segment"
-	CodeServicePortBlocked Code = "service_port_blocked"
-	CodeDataDirUnwritable  Code = "data_dir_unwritable"
-	CodeOutOfDescriptors   Code = "out_of_descriptors"
-	CodeSettingMissing     Code = "setting_missing"
-	CodeExclusiveViolated  Code = "exclusive_violated"
-	CodeStandbysFailed     Code = "standbys_failed"
+var (
+	CodeVIPUnreachable = declare("vip_unreachable",
+		"a standby cannot reach the held VIP; critical if none can")
+	CodePeerLinkBlocked = declare("peer_link_blocked",
+		"a member cannot open new connections to another")
+	CodeMemberOffSegment = declare("member_off_segment",
+		"a member is not in the VIP's subnet or VLAN")
+	CodeServicePortBlocked = declare("service_port_blocked",
+		"a host's firewall blocks the port of `drill.probe`")
+	CodeDataDirUnwritable = declare("data_dir_unwritable",
+		"a test write to a member's `data_dir` fails")
+	CodeOutOfDescriptors = declare("out_of_descriptors",
+		"a member has too few file descriptors for a failover")
+	CodeSettingMissing = declare("setting_missing",
+		"a host lacks another's fencing or relay, or lists other services")
+	CodeExclusiveViolated = declare("exclusive_violated",
+		"an exclusive check passes on several hosts")
+	CodeStandbysFailed = declare("standbys_failed",
+		"the service failed on every standby when it last held, and nobody has run `vipd resume` since")
 )
 
 // The codes among the reasons for a failover's state. They are warnings only if no other one has the cause.
-const (
-	CodeFailoverNoQuorum   Code = "failover_no_quorum"
-	CodeFailoverNoStandby  Code = "failover_no_standby"
-	CodeFailoverUnverified Code = "failover_unverified"
-)
-
-var _ = declare(
-	Entry{Code: CodeVIPUnreachable, Meaning: "a standby cannot reach the held VIP; critical if none can"},
-	Entry{Code: CodePeerLinkBlocked, Meaning: "a member cannot open new connections to another"},
-	Entry{Code: CodeMemberOffSegment, Meaning: "a member is not in the VIP's subnet or VLAN"},
-	Entry{Code: CodeServicePortBlocked, Meaning: "a host's firewall blocks the port of `drill.probe`"},
-	Entry{Code: CodeDataDirUnwritable, Meaning: "a test write to a member's `data_dir` fails"},
-	Entry{Code: CodeOutOfDescriptors, Meaning: "a member has too few file descriptors for a failover"},
-	Entry{Code: CodeSettingMissing, Meaning: "a host lacks another's fencing or relay, or lists other services"},
-	Entry{Code: CodeExclusiveViolated, Meaning: "an exclusive check passes on several hosts"},
-	Entry{Code: CodeStandbysFailed, Meaning: "the service failed on every standby when it last held, and nobody has run `vipd resume` since"},
-	Entry{Code: CodeFailoverNoQuorum, Meaning: "too few voters would remain without the holder"},
-	Entry{Code: CodeFailoverNoStandby, Meaning: "a standby would not take over, or there is none"},
-	Entry{Code: CodeFailoverUnverified, Meaning: "vipd cannot tell whether a failover would work"},
+var (
+	CodeFailoverNoQuorum = declare("failover_no_quorum",
+		"too few voters would remain without the holder")
+	CodeFailoverNoStandby = declare("failover_no_standby",
+		"a standby would not take over, or there is none")
+	CodeFailoverUnverified = declare("failover_unverified",
+		"vipd cannot tell whether a failover would work")
 )
 
 // VIPUnreachable says that the end-to-end check fails on a standby. It is critical if it fails on all.

@@ -1,23 +1,18 @@
 package diag
 
 // The codes about this host's disk and other resources.
-const (
-	CodeDiskTrouble    Code = "disk_trouble"
-	CodeDiskSpaceLow   Code = "disk_space_low"
-	CodeInodesLow      Code = "inodes_low"
-	CodeDescriptorsLow Code = "descriptors_low"
-	CodeConntrackLow   Code = "conntrack_low"
-)
-
-var _ = declare(
-	Entry{
-		Code: CodeDiskTrouble, Meaning: "writes to the data directory [fail, hang or were late](design.md#disk-failures); check the disk and `dmesg`",
-		HidesSubject: []Code{CodeMemberUnhealthy},
-	},
-	Entry{Code: CodeDiskSpaceLow, Meaning: "the data directory's file system is almost full"},
-	Entry{Code: CodeInodesLow, Meaning: "that file system is almost out of inodes"},
-	Entry{Code: CodeDescriptorsLow, Meaning: "vipd is almost out of file descriptors"},
-	Entry{Code: CodeConntrackLow, Meaning: "the conntrack table is almost full"},
+var (
+	CodeDiskTrouble = declare("disk_trouble",
+		"writes to the data directory [fail, hang or were late](design.md#disk-failures); check the disk and `dmesg`",
+		hidesSubject(CodeMemberUnhealthy))
+	CodeDiskSpaceLow = declare("disk_space_low",
+		"the data directory's file system is almost full")
+	CodeInodesLow = declare("inodes_low",
+		"that file system is almost out of inodes")
+	CodeDescriptorsLow = declare("descriptors_low",
+		"vipd is almost out of file descriptors")
+	CodeConntrackLow = declare("conntrack_low",
+		"the conntrack table is almost full")
 )
 
 // DiskTrouble says what is wrong with the writes of this host, self.

@@ -1,9 +1,9 @@
 package diag
 
 // DataRestored is about the member that reports it.
-const DataRestored Code = "data_restored"
-
-var _ = declare(Entry{Code: DataRestored, Meaning: "this host was [restored from a backup](restore.md#a-restored-host), or its log contradicts that of a restored leader; it neither votes nor holds until it has caught up"})
+var DataRestored = declare("data_restored",
+	"this host was [restored from a backup](restore.md#a-restored-host), or its log contradicts that of "+
+		"a restored leader; it neither votes nor holds until it has caught up")
 
 // Restored says that a peer knows a later state of this host's data directory.
 func Restored(member string) Diagnostic {

@@ -6,14 +6,11 @@ import (
 )
 
 // The codes about where scripts run.
-const (
-	CodeScriptDenied            Code = "script_denied"
-	CodeScriptRunnerUnavailable Code = "script_runner_unavailable"
-)
-
-var _ = declare(
-	Entry{Code: CodeScriptDenied, Meaning: "the [sandbox](install.md#sandbox) or a permission has denied a script something"},
-	Entry{Code: CodeScriptRunnerUnavailable, Meaning: "scripts cannot run outside the sandbox"},
+var (
+	CodeScriptDenied = declare("script_denied",
+		"the [sandbox](install.md#sandbox) or a permission has denied a script something")
+	CodeScriptRunnerUnavailable = declare("script_runner_unavailable",
+		"scripts cannot run outside the sandbox")
 )
 
 // Confinement is the reason why a script runs in the daemon's sandbox.

@@ -7,48 +7,45 @@ import (
 )
 
 // The codes of vipd init and vipd join with --vip.
-const (
-	CodeSetupBadFlag            Code = "setup_bad_flag"
-	CodeSetupUnsupported        Code = "setup_unsupported"
-	CodeSetupVIPNotFloating     Code = "setup_vip_not_floating"
-	CodeSetupVIPInUse           Code = "setup_vip_in_use"
-	CodeSetupBusy               Code = "setup_busy"
-	CodeSetupVIPOffLink         Code = "setup_vip_off_link"
-	CodeSetupInterfaceAmbiguous Code = "setup_interface_ambiguous"
-	CodeSetupAddressAmbiguous   Code = "setup_address_ambiguous"
-	CodeSetupPortInUse          Code = "setup_port_in_use"
-	CodeSetupUnitUnusable       Code = "setup_unit_unusable"
-	CodeSetupUnitUmbrella       Code = "setup_unit_umbrella"
-	CodeSetupUnitHasStarter     Code = "setup_unit_has_starter"
-	CodeSetupFirewall           Code = "setup_firewall"
-	CodeSetupFileEdited         Code = "setup_file_edited"
-	CodeSetupAlreadyMember      Code = "setup_already_member"
-	CodeSetupPeerUnreachable    Code = "setup_peer_unreachable"
-	CodeSetupStartFailed        Code = "setup_start_failed"
-	CodeSetupInterrupted        Code = "setup_interrupted"
-	CodeSetupIncomplete         Code = "setup_incomplete"
-)
-
-var _ = declare(
-	Entry{Code: CodeSetupBadFlag, Meaning: "a flag has an invalid value"},
-	Entry{Code: CodeSetupUnsupported, Meaning: "root or systemd is missing"},
-	Entry{Code: CodeSetupVIPNotFloating, Meaning: "the VIP is a host's own address"},
-	Entry{Code: CodeSetupVIPInUse, Meaning: "another host answers for the VIP"},
-	Entry{Code: CodeSetupBusy, Meaning: "another setup is running"},
-	Entry{Code: CodeSetupVIPOffLink, Meaning: "no interface is in the VIP's subnet"},
-	Entry{Code: CodeSetupInterfaceAmbiguous, Meaning: "several interfaces are in the VIP's subnet"},
-	Entry{Code: CodeSetupAddressAmbiguous, Meaning: "not exactly one address suits as `node.address`"},
-	Entry{Code: CodeSetupPortInUse, Meaning: "the peer port is taken"},
-	Entry{Code: CodeSetupUnitUnusable, Meaning: "a unit is missing or masked"},
-	Entry{Code: CodeSetupUnitUmbrella, Meaning: "only in earlier versions: a unit only groups others"},
-	Entry{Code: CodeSetupUnitHasStarter, Meaning: "only in earlier versions: another unit can start the service"},
-	Entry{Code: CodeSetupFirewall, Meaning: "the firewall blocks vipd's ports"},
-	Entry{Code: CodeSetupFileEdited, Meaning: "the configuration file was edited"},
-	Entry{Code: CodeSetupAlreadyMember, Meaning: "the host is already a member"},
-	Entry{Code: CodeSetupPeerUnreachable, Meaning: "the member to join does not answer"},
-	Entry{Code: CodeSetupStartFailed, Meaning: "vipd did not start"},
-	Entry{Code: CodeSetupInterrupted, Meaning: "a signal ended the setup"},
-	Entry{Code: CodeSetupIncomplete, Meaning: "a failed setup was not fully undone"},
+var (
+	CodeSetupBadFlag = declare("setup_bad_flag",
+		"a flag has an invalid value")
+	CodeSetupUnsupported = declare("setup_unsupported",
+		"root or systemd is missing")
+	CodeSetupVIPNotFloating = declare("setup_vip_not_floating",
+		"the VIP is a host's own address")
+	CodeSetupVIPInUse = declare("setup_vip_in_use",
+		"another host answers for the VIP")
+	CodeSetupBusy = declare("setup_busy",
+		"another setup is running")
+	CodeSetupVIPOffLink = declare("setup_vip_off_link",
+		"no interface is in the VIP's subnet")
+	CodeSetupInterfaceAmbiguous = declare("setup_interface_ambiguous",
+		"several interfaces are in the VIP's subnet")
+	CodeSetupAddressAmbiguous = declare("setup_address_ambiguous",
+		"not exactly one address suits as `node.address`")
+	CodeSetupPortInUse = declare("setup_port_in_use",
+		"the peer port is taken")
+	CodeSetupUnitUnusable = declare("setup_unit_unusable",
+		"a unit is missing or masked")
+	CodeSetupUnitUmbrella = declare("setup_unit_umbrella",
+		"only in earlier versions: a unit only groups others")
+	CodeSetupUnitHasStarter = declare("setup_unit_has_starter",
+		"only in earlier versions: another unit can start the service")
+	CodeSetupFirewall = declare("setup_firewall",
+		"the firewall blocks vipd's ports")
+	CodeSetupFileEdited = declare("setup_file_edited",
+		"the configuration file was edited")
+	CodeSetupAlreadyMember = declare("setup_already_member",
+		"the host is already a member")
+	CodeSetupPeerUnreachable = declare("setup_peer_unreachable",
+		"the member to join does not answer")
+	CodeSetupStartFailed = declare("setup_start_failed",
+		"vipd did not start")
+	CodeSetupInterrupted = declare("setup_interrupted",
+		"a signal ended the setup")
+	CodeSetupIncomplete = declare("setup_incomplete",
+		"a failed setup was not fully undone")
 )
 
 func setupProblem(code Code, subject, text, hint string) Diagnostic {

@@ -6,16 +6,16 @@ import (
 )
 
 // The codes of a pair's takeover. Each is about the member that reports it.
-const (
-	PairWaits     Code = "pair_waits"
-	PairBlocked   Code = "pair_blocked"
-	PairUnchecked Code = "pair_unchecked"
-)
-
 var (
-	_ = declare(Entry{Code: PairWaits, Meaning: "the other host of a [pair](two-hosts.md) is silent, and this one has not taken over; the text says what it waits for", Hides: []Code{CodeNoLeader}})
-	_ = declare(Entry{Code: PairBlocked, Meaning: "this host of a [pair](two-hosts.md) would not take over by itself, because its gateway is silent or its file contradicts the mode"})
-	_ = declare(Entry{Code: PairUnchecked, Meaning: "a [pair](two-hosts.md) in the mode `available` cannot probe for a VIP, so a blocked port gives two holders"})
+	PairWaits = declare("pair_waits",
+		"the other host of a [pair](two-hosts.md) is silent, and this one has not taken over; the text says "+
+			"what it waits for",
+		hides(CodeNoLeader))
+	PairBlocked = declare("pair_blocked",
+		"this host of a [pair](two-hosts.md) would not take over by itself, because its gateway is silent or "+
+			"its file contradicts the mode")
+	PairUnchecked = declare("pair_unchecked",
+		"a [pair](two-hosts.md) in the mode `available` cannot probe for a VIP, so a blocked port gives two holders")
 )
 
 func confirmHint(peer string) string {

@@ -7,34 +7,31 @@ import (
 )
 
 // The codes for the units of services. Their subject is the unit.
-const (
-	UnitUnusable      Code = "unit_unusable"
-	UnitStartFailed   Code = "unit_start_failed"
-	UnitStopFailed    Code = "unit_stop_failed"
-	UnitBusy          Code = "unit_busy"
-	UnitOnStandby     Code = "unit_on_standby"
-	UnitEnabled       Code = "unit_enabled"
-	UnitStopUnawaited Code = "unit_stop_unawaited"
-	UnitBeforeVipd    Code = "unit_before_vipd"
-	UnitUnsuitable    Code = "unit_unsuitable"
-	UnitAlias         Code = "unit_alias"
-	UnitEmptied       Code = "unit_without_processes"
-	UnitNotOnVIP      Code = "unit_not_on_vip"
-)
-
-var _ = declare(
-	Entry{Code: UnitUnusable, Meaning: "systemd cannot run a unit of `services`"},
-	Entry{Code: UnitStartFailed, Meaning: "a unit did not start"},
-	Entry{Code: UnitStopFailed, Meaning: "a unit did not stop, and still runs"},
-	Entry{Code: UnitBusy, Meaning: "a unit has been starting, restarting or stopping for more than a second"},
-	Entry{Code: UnitOnStandby, Meaning: "a unit was started on a standby within the last minute"},
-	Entry{Code: UnitEnabled, Meaning: "a unit starts at boot"},
-	Entry{Code: UnitStopUnawaited, Meaning: "a unit's stop leaves other units or processes running"},
-	Entry{Code: UnitBeforeVipd, Meaning: "vipd is ordered after a unit that a hook stops"},
-	Entry{Code: UnitUnsuitable, Meaning: "a unit ends by itself, refuses commands or is listed under two names"},
-	Entry{Code: UnitAlias, Meaning: "a unit is listed by an alias"},
-	Entry{Code: UnitEmptied, Meaning: "a unit is active, and its processes have ended"},
-	Entry{Code: UnitNotOnVIP, Meaning: "the units listen only on other addresses than the VIPs"},
+var (
+	UnitUnusable = declare("unit_unusable",
+		"systemd cannot run a unit of `services`")
+	UnitStartFailed = declare("unit_start_failed",
+		"a unit did not start")
+	UnitStopFailed = declare("unit_stop_failed",
+		"a unit did not stop, and still runs")
+	UnitBusy = declare("unit_busy",
+		"a unit has been starting, restarting or stopping for more than a second")
+	UnitOnStandby = declare("unit_on_standby",
+		"a unit was started on a standby within the last minute")
+	UnitEnabled = declare("unit_enabled",
+		"a unit starts at boot")
+	UnitStopUnawaited = declare("unit_stop_unawaited",
+		"a unit's stop leaves other units or processes running")
+	UnitBeforeVipd = declare("unit_before_vipd",
+		"vipd is ordered after a unit that a hook stops")
+	UnitUnsuitable = declare("unit_unsuitable",
+		"a unit ends by itself, refuses commands or is listed under two names")
+	UnitAlias = declare("unit_alias",
+		"a unit is listed by an alias")
+	UnitEmptied = declare("unit_without_processes",
+		"a unit is active, and its processes have ended")
+	UnitNotOnVIP = declare("unit_not_on_vip",
+		"the units listen only on other addresses than the VIPs")
 )
 
 // Unserving lists the codes with which a holder says that its units run and serve no client.

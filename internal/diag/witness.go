@@ -3,18 +3,15 @@ package diag
 import "time"
 
 // The codes about a witness in an object store.
-const (
-	CodeWitnessLost     Code = "witness_lost"
-	CodeWitnessUnusable Code = "witness_unusable" // the subject is the member that cannot use it
-	CodeWitnessNeeded   Code = "witness_needed"
-	CodeWitnessNotAdded Code = "witness_not_added"
-)
-
-var _ = declare(
-	Entry{Code: CodeWitnessLost, Meaning: "the [witness's](witness.md#failures) object was deleted or rolled back"},
-	Entry{Code: CodeWitnessUnusable, Meaning: "a member cannot use the witness's store"},
-	Entry{Code: CodeWitnessNeeded, Meaning: "this host holds only with the witness's vote"},
-	Entry{Code: CodeWitnessNotAdded, Meaning: "the configured witness cannot be added"},
+var (
+	CodeWitnessLost = declare("witness_lost",
+		"the [witness's](witness.md#failures) object was deleted or rolled back")
+	CodeWitnessUnusable = declare("witness_unusable", // the subject is the member that cannot use it
+		"a member cannot use the witness's store")
+	CodeWitnessNeeded = declare("witness_needed",
+		"this host holds only with the witness's vote")
+	CodeWitnessNotAdded = declare("witness_not_added",
+		"the configured witness cannot be added")
 )
 
 // WitnessLost says that the witness at url must be replaced. needed says that there is no quorum without it.

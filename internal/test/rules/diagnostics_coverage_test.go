@@ -88,10 +88,10 @@ func TestEveryCodeIsRaisedByATest(t *testing.T) {
 			t.Errorf("%s: there is no %s", codes, test)
 		}
 	}
-	constants := codeConstants(t)
+	declared := declaredCodes(t)
 	for _, row := range strings.Split(testkit.Read(t, truthsFile), "\n\t\tdiag.")[1:] {
 		if name, truth, _ := strings.Cut(row, ":"); regexp.MustCompile(`\bcause: `).MatchString(truth) {
-			covered = append(covered, string(constants[name]))
+			covered = append(covered, string(declared[name]))
 		}
 	}
 	for _, e := range diag.Catalog() {

@@ -23,17 +23,18 @@ func entry(code diag.Code) diag.Entry {
 	return diag.Entry{}
 }
 
-// codeConstants returns the codes in the source of package diag, by the name of their constant.
-func codeConstants(t *testing.T) map[string]diag.Code {
+// declaredCodes returns the codes in the source of package diag, by the name of their variable.
+func declaredCodes(t *testing.T) map[string]diag.Code {
 	t.Helper()
 	files, err := filepath.Glob("../../diag/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	constant := regexp.MustCompile(`(\w+) +Code = "([^"]*)"`)
+	// A plain constant matches too, so that its missing entry is found.
+	declaration := regexp.MustCompile(`(\w+) +(?:= declare\(\s*|Code = )"([^"]*)"`)
 	codes := make(map[string]diag.Code)
 	for _, file := range files {
-		for _, match := range constant.FindAllStringSubmatch(testkit.Read(t, file), -1) {
+		for _, match := range declaration.FindAllStringSubmatch(testkit.Read(t, file), -1) {
 			codes[match[1]] = diag.Code(match[2])
 		}
 	}
@@ -41,15 +42,15 @@ func codeConstants(t *testing.T) map[string]diag.Code {
 }
 
 func TestEveryCodeHasAnEntry(t *testing.T) {
-	codes := slices.Collect(maps.Values(codeConstants(t)))
+	codes := slices.Collect(maps.Values(declaredCodes(t)))
 	for _, code := range codes {
 		if entry(code).Meaning == "" {
-			t.Errorf("declare an Entry with a meaning for %s", code)
+			t.Errorf("declare %s with a meaning", code)
 		}
 	}
 	for _, e := range diag.Catalog() {
 		if !slices.Contains(codes, e.Code) || !regexp.MustCompile(`^[a-z]+(_[a-z0-9]+)*$`).MatchString(string(e.Code)) {
-			t.Errorf("%q is not a constant in snake case", e.Code)
+			t.Errorf("%q is not a named code in snake case", e.Code)
 		}
 	}
 }
