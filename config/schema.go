@@ -9,11 +9,12 @@ import (
 // and groups have names.
 func keyAt(path string) key {
 	path = normalizePath(path)
-	i := slices.IndexFunc(keys(), func(k key) bool { return k.path == path })
+	all := keys()
+	i := slices.IndexFunc(all, func(k key) bool { return k.path == path })
 	if i < 0 {
 		return key{path: path, kind: "a mapping", example: "node: {address: 10.11.12.4}"} // the file itself
 	}
-	return keys()[i]
+	return all[i]
 }
 
 // normalizePath normalizes a path: both checks[2].name and groups.web.checks[2].name
