@@ -53,7 +53,7 @@ func (k *agentKernel) Bindable() error {
 
 // Announce queues the announcements of all VIPs.
 func (k *agentKernel) Announce() error {
-	if _, bare := k.Platform.(bareKernel); bare {
+	if isBare(k.Platform) {
 		return k.Platform.Announce()
 	}
 	return k.sender.Announce(k.Config().Addresses)
@@ -61,7 +61,7 @@ func (k *agentKernel) Announce() error {
 
 // AnnounceAdded queues those of the VIPs that the last reload added.
 func (k *agentKernel) AnnounceAdded() error {
-	if _, bare := k.Platform.(bareKernel); bare {
+	if isBare(k.Platform) {
 		return k.Platform.AnnounceAdded()
 	}
 	return k.sender.Announce(k.Added())

@@ -62,8 +62,8 @@ func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group)
 
 // takePart runs the sessions of a named group until ctx is done, the group stops, or it fails.
 func (h *host) takePart(ctx context.Context, g cluster.Group) error {
-	if h.cfg.Environment == nil {
-		return h.cfg.TakePart(ctx, h.session, g)
+	if h.hasTakePart() {
+		return h.callTakePart(ctx, g)
 	}
 	env, err := h.cfg.Environment(ctx, h.cfg.settings().In(g.Name))
 	if err != nil {

@@ -114,7 +114,7 @@ func (g *group) runChecks(ctx context.Context, ready func()) error {
 
 // probeRivals probes once for each VIP that this host holds.
 func (g *group) probeRivals(ctx context.Context) ([]vip.Owner, error) {
-	if _, bare := g.cfg.Platform.(bareKernel); bare {
+	if isBare(g.cfg.Platform) {
 		return g.cfg.Kernel.Owners(1)
 	}
 	return g.sender.Probe(ctx, g.cfg.Platform.OwnersOf)

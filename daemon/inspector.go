@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 
@@ -19,11 +18,4 @@ type Inspector interface {
 	OwnSubnet(a vip.Address, isVIP func(netip.Addr) bool) bool
 	// DialService connects to a TCP port as a client would.
 	DialService(ctx context.Context, address string) (net.Conn, error)
-}
-
-func (bareKernel) Probes(*config.Config) []readiness.Probe           { return nil }
-func (bareKernel) OwnSubnet(vip.Address, func(netip.Addr) bool) bool { return false }
-
-func (bareKernel) DialService(context.Context, string) (net.Conn, error) {
-	return nil, errors.ErrUnsupported
 }
