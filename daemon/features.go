@@ -28,13 +28,25 @@ func (g *group) listFeatures() feature.List {
 	cfg := &g.cfg
 	return slices.Concat(
 		feature.List{
-			{Name: "election", Run: g.elect, Configure: func(_, _ *config.Config) { g.node.Set(g.host.membership(g.vips.Now())) }},
-			{Name: "events", Configure: func(want, _ *config.Config) { cfg.Events.Redact(want.Redact()) }}, // before a new script runs
+			{
+				Name:      "election",
+				Run:       g.elect,
+				Configure: func(_, _ *config.Config) { g.node.Set(g.host.membership(g.vips.Now())) },
+			},
+			{
+				Name:      "events", // before a new script runs
+				Configure: func(want, _ *config.Config) { cfg.Events.Redact(want.Redact()) },
+			},
 			{Name: "operators", Run: func(ctx context.Context) error { return cfg.Serve(ctx, g.api) }},
 			{Name: "checks", Start: g.runChecks},
-			{Name: "rivals", Run: g.conflicts.Run, Diagnose: feature.Local(g.diagnoseRivals), Measure: func(_ cluster.Status, s *control.Scrape) {
-				s.Rivals = len(g.rivals()) > 0
-			}},
+			{
+				Name:     "rivals",
+				Run:      g.conflicts.Run,
+				Diagnose: feature.Local(g.diagnoseRivals),
+				Measure: func(_ cluster.Status, s *control.Scrape) {
+					s.Rivals = len(g.rivals()) > 0
+				},
+			},
 		},
 		g.vips.Features(),
 		g.service.Features(),
@@ -45,13 +57,31 @@ func (g *group) listFeatures() feature.List {
 			kernel.Feature(cfg.Platform, cfg.Now),
 			g.responder.Feature(),
 			{Name: "ports", Diagnose: feature.Local(g.diagnosePorts)},
-			{Name: "resets", Run: g.tickles.Run, Diagnose: feature.Local(g.resets.Diagnostics)},
+			{
+				Name:     "resets",
+				Run:      g.tickles.Run,
+				Diagnose: feature.Local(g.resets.Diagnostics),
+			},
 			{Name: "announcements", Run: g.runAnnouncer},
 			{Name: "drills", Run: g.drills.Run},
-			{Name: "witness log", Run: witness.Logger{Node: g.node, Settings: cfg.settings, Log: cfg.Log}.Run},
-			{Name: "appointment", Run: appointment.Keeper{
-				Node: g.node, Agent: g.agent, Settings: cfg.settings, Explain: g.api.ExplainRefusal, Log: cfg.Log,
-			}.Run},
+			{
+				Name: "witness log",
+				Run: witness.Logger{
+					Node:     g.node,
+					Settings: cfg.settings,
+					Log:      cfg.Log,
+				}.Run,
+			},
+			{
+				Name: "appointment",
+				Run: appointment.Keeper{
+					Node:     g.node,
+					Agent:    g.agent,
+					Settings: cfg.settings,
+					Explain:  g.api.ExplainRefusal,
+					Log:      cfg.Log,
+				}.Run,
+			},
 			{Name: "spread", Run: g.wakeSpreader},
 			{Name: "installation", Diagnose: feature.Local(g.diagnoseInstallation)},
 		},
@@ -63,31 +93,55 @@ func (g *group) listFeatures() feature.List {
 func (h *host) namedFeatures(g *group) feature.List {
 	return feature.List{
 		{Name: "configuration", Run: func(ctx context.Context) error { return h.reloader.CatchUp(ctx, g.reload) }},
-		{Name: "dormancy", Run: func(ctx context.Context) error { return h.stopWhenDormant(ctx, g) }, Diagnose: h.diagnoseHosts},
+		{
+			Name:     "dormancy",
+			Run:      func(ctx context.Context) error { return h.stopWhenDormant(ctx, g) },
+			Diagnose: h.diagnoseHosts,
+		},
 	}
 }
 
 // listFeatures returns the features of the host.
 func (h *host) listFeatures() feature.List {
-	mtu := &netcheck.MTU{Own: h.cfg.settings().Node.Address.Addr(), Status: h.node.Status, LostSize: h.cfg.LostSize, Log: h.cfg.Log}
+	mtu := &netcheck.MTU{
+		Own:      h.cfg.settings().Node.Address.Addr(),
+		Status:   h.node.Status,
+		LostSize: h.cfg.LostSize,
+		Log:      h.cfg.Log,
+	}
 	all := slices.Concat(
 		feature.List{
 			{Name: "groups", Diagnose: feature.Local(h.failures.diagnostics)},
 			{Name: "disputes", Diagnose: feature.Local(h.diagnoseDisputes)},
-			{Name: "witness", Run: h.witness.Run, Diagnose: feature.Local(h.witness.Diagnostics)},
+			{
+				Name:     "witness",
+				Run:      h.witness.Run,
+				Diagnose: feature.Local(h.witness.Diagnostics),
+			},
 			h.takeover.Feature(),
 		},
 		h.reloader.Features(),
 		feature.List{
-			{Name: "resources", Diagnose: feature.Local(h.shortages), Measure: func(_ cluster.Status, s *control.Scrape) { s.Scarce = len(h.shortages()) > 0 }},
-			{Name: "packets", Run: mtu.Run, Diagnose: feature.Local(mtu.Diagnostics)},
+			{
+				Name:     "resources",
+				Diagnose: feature.Local(h.shortages),
+				Measure:  func(_ cluster.Status, s *control.Scrape) { s.Scarce = len(h.shortages()) > 0 },
+			},
+			{
+				Name:     "packets",
+				Run:      mtu.Run,
+				Diagnose: feature.Local(mtu.Diagnostics),
+			},
 			{Name: "neighbours", Run: h.resolvePeers},
 			{Name: "spreading", Run: h.spreader.Run},
 			{Name: "own record", Run: h.services.Keeper.Run},
 			{Name: "watchdog", Run: h.services.Keeper.RunWatchdog},
 			{Name: "fence devices", Run: func(ctx context.Context) error { h.services.Devices.Run(ctx); return nil }},
 			{Name: "readiness", Run: h.verifier.Run},
-			{Name: "diagnostics", Run: func(ctx context.Context) error { h.api.LogDiagnostics(ctx, h.isStopping); return nil }},
+			{
+				Name: "diagnostics",
+				Run:  func(ctx context.Context) error { h.api.LogDiagnostics(ctx, h.isStopping); return nil },
+			},
 			{Name: "restart", Run: h.awaitResumption},
 		},
 	)
@@ -96,7 +150,11 @@ func (h *host) listFeatures() feature.List {
 	}
 	return append(all,
 		feature.Feature{Name: "metadata service", Run: h.azure.Poll},
-		feature.Feature{Name: "scheduled events", Run: h.azure.Follow, Diagnose: feature.Local(h.azure.Diagnostics)},
+		feature.Feature{
+			Name:     "scheduled events",
+			Run:      h.azure.Follow,
+			Diagnose: feature.Local(h.azure.Diagnostics),
+		},
 	)
 }
 
@@ -125,7 +183,13 @@ func (g *group) runAnnouncer(ctx context.Context) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	sending.Go(func() { g.sender.Run(ctx) })
-	return (&netcheck.Announcer{Wire: g.cfg.Platform, Sender: g.sender, Status: g.node.Outline, Changed: g.node.NextChange, Log: g.cfg.Log}).Run(ctx)
+	return (&netcheck.Announcer{
+		Wire:    g.cfg.Platform,
+		Sender:  g.sender,
+		Status:  g.node.Outline,
+		Changed: g.node.NextChange,
+		Log:     g.cfg.Log,
+	}).Run(ctx)
 }
 
 // wakeSpreader passes on the changes of the group's leader and members.

@@ -28,18 +28,47 @@ import (
 func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.Node, error)) (*group, error) {
 	previous := h.prepareKernel(&cfg)
 	c := cfg.settings()
-	g := &group{host: h, name: cfg.Group.Name, cfg: cfg, ending: make(chan struct{})}
+	g := &group{
+		host:   h,
+		name:   cfg.Group.Name,
+		cfg:    cfg,
+		ending: make(chan struct{}),
+	}
 	g.vips = placement.New(placement.Config{
-		Name: g.name, Settings: cfg.settings, File: h.cfg.settings, Kernel: cfg.Platform, SecondGate: hasSecondGate(cfg.Platform), Lock: h.reloads,
-		All: partsOf(h, func(g *group) *placement.Group { return g.vips }), Vouched: func() bool { return h.vouches(g.name) },
-		Stopping: g.isStopping, Ending: g.ending, Log: cfg.Log,
-		Configure: func(want, active *config.Config) { g.features.Configure(want, active) }, Applied: func() { g.service.Units.Wake() },
+		Name:       g.name,
+		Settings:   cfg.settings,
+		File:       h.cfg.settings,
+		Kernel:     cfg.Platform,
+		SecondGate: hasSecondGate(cfg.Platform),
+		Lock:       h.reloads,
+		All:        partsOf(h, func(g *group) *placement.Group { return g.vips }),
+		Vouched:    func() bool { return h.vouches(g.name) },
+		Stopping:   g.isStopping,
+		Ending:     g.ending,
+		Log:        cfg.Log,
+		Configure:  func(want, active *config.Config) { g.features.Configure(want, active) },
+		Applied:    func() { g.service.Units.Wake() },
 	})
 	opened := h.limitInheritance(&cfg, previous)
 	node, err := openNode(election.Config{
-		Name: c.Node.Name, Address: c.Node.Address, Version: cfg.Version, Detect: c.Detect, Witness: c.Node.Witness, Settings: h.membership(g.vips.Now()),
-		Disk: cfg.Disk, Machine: cfg.Machine, Listener: cfg.Listener, Dial: cfg.Dial, Wire: cfg.Wire, Left: cfg.Left,
-		Gate: g.vips.Permit, Now: cfg.Now, Alarm: cfg.Alarm, Log: cfg.Log, Store: cfg.Store, Resume: previous.election(),
+		Name:     c.Node.Name,
+		Address:  c.Node.Address,
+		Version:  cfg.Version,
+		Detect:   c.Detect,
+		Witness:  c.Node.Witness,
+		Settings: h.membership(g.vips.Now()),
+		Disk:     cfg.Disk,
+		Machine:  cfg.Machine,
+		Listener: cfg.Listener,
+		Dial:     cfg.Dial,
+		Wire:     cfg.Wire,
+		Left:     cfg.Left,
+		Gate:     g.vips.Permit,
+		Now:      cfg.Now,
+		Alarm:    cfg.Alarm,
+		Log:      cfg.Log,
+		Store:    cfg.Store,
+		Resume:   previous.election(),
 	})
 	if opened(); err != nil {
 		return nil, err
@@ -71,8 +100,18 @@ func (g *group) openService() {
 		cfg.Agents = g.host.cfg.settings().AgentHost(g.name)
 	}
 	g.service = service.New(service.Config{
-		Host: g.host.services, Name: g.name, Node: g.node, Settings: cfg.settings, Active: g.vips.Active, Claimed: g.vips.Claimed, AwaitVIPs: g.vips.AwaitVIPs,
-		Scripts: cfg.Scripts, Monitor: cfg.Monitor, Systemd: cfg.Systemd, OCF: cfg.Agents, Log: cfg.Log,
+		Host:      g.host.services,
+		Name:      g.name,
+		Node:      g.node,
+		Settings:  cfg.settings,
+		Active:    g.vips.Active,
+		Claimed:   g.vips.Claimed,
+		AwaitVIPs: g.vips.AwaitVIPs,
+		Scripts:   cfg.Scripts,
+		Monitor:   cfg.Monitor,
+		Systemd:   cfg.Systemd,
+		OCF:       cfg.Agents,
+		Log:       cfg.Log,
 	})
 }
 
@@ -80,29 +119,68 @@ func (g *group) openService() {
 func (g *group) connectNetwork() {
 	cfg, h := &g.cfg, g.host
 	g.relay = relay.Keeper{
-		Node: g.node, Host: h.node, GroupID: cfg.Group.ID, Settings: cfg.settings, Tunnel: func() relay.Tunnel { return cfg.Kernel.Relay() },
-		MayServe: g.vips.Permit.Vacant, Log: cfg.Log,
+		Node:     g.node,
+		Host:     h.node,
+		GroupID:  cfg.Group.ID,
+		Settings: cfg.settings,
+		Tunnel:   func() relay.Tunnel { return cfg.Kernel.Relay() },
+		MayServe: g.vips.Permit.Vacant,
+		Log:      cfg.Log,
 	}
 	g.probes = lbprobe.Timer{
-		Node: g.node, Probers: cfg.Probers, Settings: cfg.settings, State: func() agent.State { return g.agent.State() },
-		Answering: g.vips.Has(placement.Answering), Log: cfg.Log,
+		Node:      g.node,
+		Probers:   cfg.Probers,
+		Settings:  cfg.settings,
+		State:     func() agent.State { return g.agent.State() },
+		Answering: g.vips.Has(placement.Answering),
+		Log:       cfg.Log,
 	}
 	g.responder = &lbprobe.Responder{
-		Timer: &g.probes, Relay: &g.relay, Stops: h.stops.Load, Imminent: func() bool { return h.azure != nil && h.azure.Imminent() }, Started: cfg.Started,
+		Timer:    &g.probes,
+		Relay:    &g.relay,
+		Stops:    h.stops.Load,
+		Imminent: func() bool { return h.azure != nil && h.azure.Imminent() },
+		Started:  cfg.Started,
 	}
 	g.sender = h.queues.NewSender(pace.Config{
-		VIPs: cfg.Platform.Config, Send: cfg.Platform.SendAnnouncements, Term: func() uint64 { return g.node.Lease().Term },
-		Holds: g.vips.Has(placement.Bound), Log: cfg.Log,
+		VIPs:  cfg.Platform.Config,
+		Send:  cfg.Platform.SendAnnouncements,
+		Term:  func() uint64 { return g.node.Lease().Term },
+		Holds: g.vips.Has(placement.Bound),
+		Log:   cfg.Log,
 	})
-	g.conflicts = netcheck.Conflicts{Holds: g.vips.Has(placement.Permitted), Owners: g.probeRivals, Log: cfg.Log}
+	g.conflicts = netcheck.Conflicts{
+		Holds:  g.vips.Has(placement.Permitted),
+		Owners: g.probeRivals,
+		Log:    cfg.Log,
+	}
 	g.tickles = tickle.New(tickle.Config{
-		Tickle: cfg.Kernel.Tickle, Held: func() bool { return g.node.Lease().Held }, Introducing: g.sender.Introducing, AwaitService: g.awaitService,
-		Resets: &g.resets, Log: cfg.Log,
+		Tickle:       cfg.Kernel.Tickle,
+		Held:         func() bool { return g.node.Lease().Held },
+		Introducing:  g.sender.Introducing,
+		AwaitService: g.awaitService,
+		Resets:       &g.resets,
+		Log:          cfg.Log,
 	})
-	g.readiness = &failover.Group{Verifier: h.verifier, Name: g.name, Node: g.node, Settings: cfg.settings, All: g.allFeatures, Network: cfg.Platform, Log: cfg.Log}
+	g.readiness = &failover.Group{
+		Verifier: h.verifier,
+		Name:     g.name,
+		Node:     g.node,
+		Settings: cfg.settings,
+		All:      g.allFeatures,
+		Network:  cfg.Platform,
+		Log:      cfg.Log,
+	}
 	g.cloud = cloudclaim.New(cloudclaim.Config{
-		Name: g.name, Node: g.node, Settings: cfg.settings, Open: cfg.Platform.Cloud, Tenure: g.vips.Tenure, NextTenure: g.vips.NextTenure,
-		Knowledge: h.verifier.Knowledge, Environment: g.service.Environment, Log: cfg.Log,
+		Name:        g.name,
+		Node:        g.node,
+		Settings:    cfg.settings,
+		Open:        cfg.Platform.Cloud,
+		Tenure:      g.vips.Tenure,
+		NextTenure:  g.vips.NextTenure,
+		Knowledge:   h.verifier.Knowledge,
+		Environment: g.service.Environment,
+		Log:         cfg.Log,
 	})
 }
 
@@ -114,13 +192,32 @@ func (g *group) openAgent(previous *groupRecord) {
 		mover, holders = cfg.Observe(node)
 	}
 	g.agent = agent.New(agent.Config{
-		Policy: conf.Policy(g.vips.Active()), Paused: node.Paused(), Resume: g.resume(previous),
-		Election: agentElection{node, g.vips.NoteTenure}, Mover: reportingMover{mover, &g.resets}, Holders: s.Holders(holders),
-		Kernel: &agentKernel{Platform: cfg.Platform, vips: g.vips, greet: g.relay.Greet, sender: g.sender, resets: &g.resets, tolerance: g.tolerance},
-		Hooks:  s.Hooks, Units: s.Hooks, Place: s.Hooks, Record: s.Record(), CheckService: s.CheckService,
-		ValidFor:    func() time.Duration { return conf.AddressLifetime(cfg.settings().Detect) },
-		AwaitProbes: g.probes.AwaitProbes, Lease: node.Changed(), Drift: cfg.Kernel.Changed(), Alive: g.noteAlive, Log: cfg.Log,
-		HookEnded: func(h agent.Hook) { g.drills.NoteHook(h) },
+		Policy:   conf.Policy(g.vips.Active()),
+		Paused:   node.Paused(),
+		Resume:   g.resume(previous),
+		Election: agentElection{node, g.vips.NoteTenure},
+		Mover:    reportingMover{mover, &g.resets},
+		Holders:  s.Holders(holders),
+		Kernel: &agentKernel{
+			Platform:  cfg.Platform,
+			vips:      g.vips,
+			greet:     g.relay.Greet,
+			sender:    g.sender,
+			resets:    &g.resets,
+			tolerance: g.tolerance,
+		},
+		Hooks:        s.Hooks,
+		Units:        s.Hooks,
+		Place:        s.Hooks,
+		Record:       s.Record(),
+		CheckService: s.CheckService,
+		ValidFor:     func() time.Duration { return conf.AddressLifetime(cfg.settings().Detect) },
+		AwaitProbes:  g.probes.AwaitProbes,
+		Lease:        node.Changed(),
+		Drift:        cfg.Kernel.Changed(),
+		Alive:        g.noteAlive,
+		Log:          cfg.Log,
+		HookEnded:    func(h agent.Hook) { g.drills.NoteHook(h) },
 	})
 	g.vips.Agent, s.Agent = g.agent, g.agent
 	s.KeepStopFailure()
@@ -130,17 +227,52 @@ func (g *group) openAgent(previous *groupRecord) {
 func (g *group) connectOperators() {
 	cfg, h := &g.cfg, g.host
 	g.drills = drill.New(drill.Config{
-		Node: g.node, Agent: g.agent, Monitor: cfg.Monitor, Units: g.service.Units, Settings: cfg.settings, Target: g.service.DrillTarget,
-		Forecast: api.ForecastDrill, Previous: cfg.Rehearsed, Ending: g.ending, Log: cfg.Log,
+		Node:          g.node,
+		Agent:         g.agent,
+		Monitor:       cfg.Monitor,
+		Units:         g.service.Units,
+		Settings:      cfg.settings,
+		Target:        g.service.DrillTarget,
+		Forecast:      api.ForecastDrill,
+		Previous:      cfg.Rehearsed,
+		Ending:        g.ending,
+		Log:           cfg.Log,
 		CarriesGroups: func() bool { return g == h.main && len(h.activeGroups()) > 0 },
 	})
-	g.evacuation = evacuate.Group{Node: g.node, Transfer: g.agent.Transfer, Drained: g.responder.Drained, Settings: cfg.settings, Log: cfg.Log}
+	g.evacuation = evacuate.Group{
+		Node:     g.node,
+		Transfer: g.agent.Transfer,
+		Drained:  g.responder.Drained,
+		Settings: cfg.settings,
+		Log:      cfg.Log,
+	}
 	g.reload = &reload.Group{
-		Name: g.name, Node: g.node, Current: cfg.Settings, VIPs: g.vips, Service: g.service, Features: g.allFeatures, Monitor: cfg.Monitor, Listen: cfg.Listen,
-		Restartable: cfg.Cluster != nil, Stopping: g.isStopping, StopOnce: g.stopOnce, Log: cfg.Log, Level: cfg.Level, JSON: cfg.JSON,
+		Name:        g.name,
+		Node:        g.node,
+		Current:     cfg.Settings,
+		VIPs:        g.vips,
+		Service:     g.service,
+		Features:    g.allFeatures,
+		Monitor:     cfg.Monitor,
+		Listen:      cfg.Listen,
+		Restartable: cfg.Cluster != nil,
+		Stopping:    g.isStopping,
+		StopOnce:    g.stopOnce,
+		Log:         cfg.Log,
+		Level:       cfg.Level,
+		JSON:        cfg.JSON,
 	}
 	g.api = &api.Group{
-		Host: h.api, Name: g.name, Node: g.node, Agent: g.agent, Settings: cfg.settings, Features: g.allFeatures, Service: g.service, Driller: g.drills,
-		Monitor: cfg.Monitor, Recorder: cfg.Events, Log: cfg.Log,
+		Host:     h.api,
+		Name:     g.name,
+		Node:     g.node,
+		Agent:    g.agent,
+		Settings: cfg.settings,
+		Features: g.allFeatures,
+		Service:  g.service,
+		Driller:  g.drills,
+		Monitor:  cfg.Monitor,
+		Recorder: cfg.Events,
+		Log:      cfg.Log,
 	}
 }

@@ -69,7 +69,12 @@ type host struct {
 
 // openHost opens a host with its default group.
 func openHost(cfg Config) (*Session, error) {
-	h := &host{cfg: cfg, stopping: make(chan struct{}), reloads: make(placement.Lock, 1), duplicates: netcheck.Duplicates{Owners: cfg.Owners}}
+	h := &host{
+		cfg:        cfg,
+		stopping:   make(chan struct{}),
+		reloads:    make(placement.Lock, 1),
+		duplicates: netcheck.Duplicates{Owners: cfg.Owners},
+	}
 	h.inherited.load(&cfg)
 	g, err := h.openGroup(cfg, func(c election.Config) (_ *election.Node, err error) {
 		if h.node, err = election.Open(c); err == nil {
@@ -88,41 +93,92 @@ func openHost(cfg Config) (*Session, error) {
 	}
 	h.spreader = h.newSpreader()
 	if cfg.Azure != nil {
-		h.azure = evacuate.New(evacuate.Config{Azure: cfg.Azure, Node: h.node, Groups: partsOf(h, func(g *group) *evacuate.Group { return &g.evacuation }), Log: cfg.Log})
+		h.azure = evacuate.New(evacuate.Config{
+			Azure:  cfg.Azure,
+			Node:   h.node,
+			Groups: partsOf(h, func(g *group) *evacuate.Group { return &g.evacuation }),
+			Log:    cfg.Log,
+		})
 	} else {
 		h.node.SetCloud(cluster.Cloud{})
 	}
 	h.features = h.listFeatures()
-	h.session = &Session{group: g, stop: h.stop, run: func(ctx context.Context) error {
-		defer h.services.Keeper.CloseWatchdog()
-		return g.run(ctx, h.runAgents, h.features)
-	}}
+	h.session = &Session{
+		group: g,
+		stop:  h.stop,
+		run: func(ctx context.Context) error {
+			defer h.services.Keeper.CloseWatchdog()
+			return g.run(ctx, h.runAgents, h.features)
+		},
+	}
 	return h.session, nil
 }
 
 // connect creates the parts that the groups share.
 func (h *host) connect() {
 	cfg := &h.cfg
-	h.witness = &witness.Keeper{Node: h.node, Settings: cfg.settings, TryStore: cfg.TryStore, Log: cfg.Log}
+	h.witness = &witness.Keeper{
+		Node:     h.node,
+		Settings: cfg.settings,
+		TryStore: cfg.TryStore,
+		Log:      cfg.Log,
+	}
 	h.takeover = &takeover.Host{
-		Votes: h.node.Pair(), Detect: h.node.Detect, File: cfg.settings, Groups: partsOf(h, (*group).forTakeover), Gateway: cfg.Gateway, Log: cfg.Log,
+		Votes:   h.node.Pair(),
+		Detect:  h.node.Detect,
+		File:    cfg.settings,
+		Groups:  partsOf(h, (*group).forTakeover),
+		Gateway: cfg.Gateway,
+		Log:     cfg.Log,
 	}
 	h.verifier = &failover.Verifier{
-		Cluster: h.node, File: cfg.settings, Groups: partsOf(h, func(g *group) *failover.Group { return g.readiness }),
-		Dial: cfg.Dial, DialService: cfg.Platform.DialService,
+		Cluster:     h.node,
+		File:        cfg.settings,
+		Groups:      partsOf(h, func(g *group) *failover.Group { return g.readiness }),
+		Dial:        cfg.Dial,
+		DialService: cfg.Platform.DialService,
 	}
 	h.verifier.Open(append(cfg.Platform.Probes(cfg.settings()), readiness.Probe{Run: h.takeover.Obstacles}))
-	h.services = &service.Host{Cluster: h.node, File: cfg.settings, Devices: fence.NewWatcher(), Terminate: cfg.Terminate, NodeOf: h.nodeOf, Fetch: h.verifier.Fetch}
+	h.services = &service.Host{
+		Cluster:   h.node,
+		File:      cfg.settings,
+		Devices:   fence.NewWatcher(),
+		Terminate: cfg.Terminate,
+		NodeOf:    h.nodeOf,
+		Fetch:     h.verifier.Fetch,
+	}
 	h.services.OpenRecord(cfg.Boot, h.inherited.Clean, cfg.Watchdog, cfg.Log)
 	h.reloader = &reload.Host{
-		Cluster: h.node, File: cfg.settings, Read: cfg.Read, Fit: cfg.Fit, Groups: partsOf(h, func(g *group) *reload.Group { return g.reload }),
-		Stopping: h.isStopping, StaticRoutes: cfg.Platform.StaticRoutes, Duplicates: h.duplicates, Devices: h.services.Devices, Lock: h.reloads, Log: cfg.Log,
+		Cluster:      h.node,
+		File:         cfg.settings,
+		Read:         cfg.Read,
+		Fit:          cfg.Fit,
+		Groups:       partsOf(h, func(g *group) *reload.Group { return g.reload }),
+		Stopping:     h.isStopping,
+		StaticRoutes: cfg.Platform.StaticRoutes,
+		Duplicates:   h.duplicates,
+		Devices:      h.services.Devices,
+		Lock:         h.reloads,
+		Log:          cfg.Log,
 	}
 	h.api = &api.Host{
-		Reloader: h.reloader, Restarter: h, Cluster: h.node, File: cfg.settings, Groups: partsOf(h, func(g *group) *api.Group { return g.api }),
-		Active: h.activeGroups, Shared: func() feature.List { return h.features }, Witnesses: h.witness, IsVIP: h.verifier.IsVIP,
-		Version: cfg.Version, Started: cfg.Started, Level: cfg.Level, Log: cfg.Log,
-		CheckNoOtherOwner: h.checkNoOtherOwner, Vouch: h.vouch, CheckClean: h.services.CheckClean, TakeOver: h.takeover.Confirm,
+		Reloader:          h.reloader,
+		Restarter:         h,
+		Cluster:           h.node,
+		File:              cfg.settings,
+		Groups:            partsOf(h, func(g *group) *api.Group { return g.api }),
+		Active:            h.activeGroups,
+		Shared:            func() feature.List { return h.features },
+		Witnesses:         h.witness,
+		IsVIP:             h.verifier.IsVIP,
+		Version:           cfg.Version,
+		Started:           cfg.Started,
+		Level:             cfg.Level,
+		Log:               cfg.Log,
+		CheckNoOtherOwner: h.checkNoOtherOwner,
+		Vouch:             h.vouch,
+		CheckClean:        h.services.CheckClean,
+		TakeOver:          h.takeover.Confirm,
 	}
 }
 
@@ -157,7 +213,9 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 	if !h.node.HasBegun(cfg.Group) {
 		h.spreader.Begin(cfg.Group.Name)
 	}
-	g, err := h.openGroup(cfg, func(c election.Config) (*election.Node, error) { return h.node.OpenGroup(cfg.Group, c) })
+	g, err := h.openGroup(cfg, func(c election.Config) (*election.Node, error) {
+		return h.node.OpenGroup(cfg.Group, c)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +223,8 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 	g.node.SetCloud(cluster.Cloud{})
 	runAgent := func(ctx context.Context, _ *errgroup.Group) {
 		soon, cancel := context.WithTimeout(ctx, time.Second)
-		_ = h.node.AwaitGrant(soon, g.name, conf.Addresses(g.cfg.settings())) // otherwise the hook would get FAULT whenever a group is added
+		// Without this wait, the hook would get FAULT whenever a group is added.
+		_ = h.node.AwaitGrant(soon, g.name, conf.Addresses(g.cfg.settings()))
 		cancel()
 		g.agent.Run(ctx)
 		g.alive.Store(0) // an agent that has ended does not hang
@@ -173,14 +232,18 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 			g.cfg.Log.Error("the service may still run on this host", zap.Error(err), zap.String("hint", "stop it"))
 		}
 	}
-	return &Session{group: g, stop: g.stop, run: func(ctx context.Context) error {
-		h.addGroup(g)
-		defer h.removeGroup(g)
-		h.failures.remove(g.name)
-		err := g.run(ctx, runAgent, nil)
-		g.service.EndNamed(ctx)
-		return err
-	}}, nil
+	return &Session{
+		group: g,
+		stop:  g.stop,
+		run: func(ctx context.Context) error {
+			h.addGroup(g)
+			defer h.removeGroup(g)
+			h.failures.remove(g.name)
+			err := g.run(ctx, runAgent, nil)
+			g.service.EndNamed(ctx)
+			return err
+		},
+	}, nil
 }
 
 func (h *host) addGroup(g *group) {
