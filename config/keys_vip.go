@@ -21,7 +21,9 @@ func vipKeys() []key {
 		{path: "vip.addresses[].track_carrier", kind: "true or false", example: "false"},
 		{
 			path: "vip.announce", kind: "true or false", example: "true",
-			field: shown(func(c *Config) string { return strconv.FormatBool(c.VIP.Announce || len(c.VIP.Addresses) == 0) }),
+			field: shown(func(c *Config) string {
+				return strconv.FormatBool(c.VIP.Announce || len(c.VIP.Addresses) == 0)
+			}),
 		},
 		{
 			path: "vip.announce_interval", kind: "a duration", example: "10s",

@@ -34,8 +34,8 @@ func (w *Witness) noteCutOff(err error) error {
 	return err
 }
 
-// stepDownIfCutOff runs on every host until ctx is done. A successor that answers is used soon. Otherwise the other host
-// may have failed, and this one gets the time to win the cluster's election too.
+// stepDownIfCutOff runs on every host until ctx is done. A successor that answers is used soon. Otherwise the other
+// host may have failed, and this one gets the time to win the cluster's election too.
 func (n *Node) stepDownIfCutOff(ctx context.Context) {
 	for lastOK := n.now(); wait.Sleep(ctx, max(n.detect()/2, time.Second)); {
 		if !n.leading() || !strings.Contains(n.handlers.Load().Holding().Failure, diag.CutOff) {

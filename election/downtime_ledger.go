@@ -98,7 +98,8 @@ func (w *downtimeTracker) changeLedger(ctx context.Context, term uint64, change 
 	if err := w.replicator.commit(ctx, command); err != nil {
 		return err
 	}
-	if now, _ := w.machine.State().ClaimOf(downtime.LedgerID); !now.Equal(*command.Claim) { // a write that had timed out came first
+	now, _ := w.machine.State().ClaimOf(downtime.LedgerID)
+	if !now.Equal(*command.Claim) { // a write that had timed out came first
 		return errCommitTimeout
 	}
 	return nil

@@ -78,8 +78,8 @@ func (w *downtimeTracker) quorumIsStopped() bool {
 	return 2*len(running) <= len(voters)
 }
 
-// unreportedRuns returns the runs that the leader of term may want, the oldest first. If mayWait, it waits for the reason
-// of a lost lease, which a run precedes by a moment.
+// unreportedRuns returns the runs that the leader of term may want, the oldest first. If mayWait, it waits for the
+// reason of a lost lease, which a run precedes by a moment.
 func (w *downtimeTracker) unreportedRuns(term uint64, mayWait bool) (unreported []downtime.Run) {
 	ledger := w.storedLedger()
 	w.mu.Lock()
@@ -163,14 +163,16 @@ func (w *downtimeTracker) saveOverdueRun() {
 		last = w.runs[n-1]
 	}
 	w.mu.Unlock()
-	if last.Over() && last.reportedIn == 0 && (last.Reason == "" || time.Since(last.Ended) >= 2*measureDelay+w.detect()) {
+	if last.Over() && last.reportedIn == 0 &&
+		(last.Reason == "" || time.Since(last.Ended) >= 2*measureDelay+w.detect()) {
 		w.saveRun(last.Run)
 	}
 }
 
 // saveLastRun keeps the end of the last run for the next start, if the log lacks it.
 func (w *downtimeTracker) saveLastRun() {
-	if unreported := w.unreportedRuns(w.raft.CurrentTerm(), false); len(unreported) > 0 && unreported[len(unreported)-1].Over() {
+	unreported := w.unreportedRuns(w.raft.CurrentTerm(), false)
+	if len(unreported) > 0 && unreported[len(unreported)-1].Over() {
 		w.saveRun(unreported[len(unreported)-1])
 	}
 }

@@ -175,7 +175,8 @@ func (n *Node) start() error {
 	n.background.Go(calls.Serve)
 	n.calls = calls
 	wire := castingWire{witness.Wire{Network: calls, Voter: n.Witness.voter}, n.casting}
-	n.guard = lease.NewGuard(wire, n.protocol, n.view, lease.Ranking{Order: n.order, Handicap: n.campaignDelay, Grace: n.grace}, n.host.beat, n.log)
+	ranking := lease.Ranking{Order: n.order, Handicap: n.campaignDelay, Grace: n.grace}
+	n.guard = lease.NewGuard(wire, n.protocol, n.view, ranking, n.host.beat, n.log)
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()

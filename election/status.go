@@ -33,8 +33,10 @@ func (n *Node) Outline() cluster.Status {
 	st := n.machine.State()
 	leader := n.leader()
 	s := cluster.Status{
-		ID: string(n.self), Cluster: n.identity.get().Cluster, Member: n.isMember(), Removed: n.host.isRemoved(), Term: n.raft.CurrentTerm(), Lease: n.Lease(),
-		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect(), Reachable: -1, Unheld: n.currentDowntime(), Frozen: st.Frozen, Appointment: st.Appointment,
+		ID: string(n.self), Cluster: n.identity.get().Cluster,
+		Member: n.isMember(), Removed: n.host.isRemoved(), Term: n.raft.CurrentTerm(), Lease: n.Lease(),
+		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect(), Reachable: -1,
+		Unheld: n.currentDowntime(), Frozen: st.Frozen, Appointment: st.Appointment,
 	}
 	// For a moment, a new leader has only the acknowledgements of an earlier term.
 	heard, _ := n.protocol.LastHeard()

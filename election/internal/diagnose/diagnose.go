@@ -74,7 +74,8 @@ func (h Host) lostMembers(s cluster.Status) []diag.Diagnostic {
 func (h Host) rejoinHint(s cluster.Status) string {
 	switch {
 	case s.Leader.ID == "":
-		return "it can join again when there is a leader: start the members that are off; if a majority has lost its data, see `vipd recover --help`"
+		return "it can join again when there is a leader: start the members that are off; " +
+			"if a majority has lost its data, see `vipd recover --help`"
 	case h.AutoBootstrap:
 		return "it joins again by itself; `vipd status` there says what it waits for"
 	}
