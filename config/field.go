@@ -1,7 +1,6 @@
 package config
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -70,7 +69,11 @@ func (r *reader) topLevel(m mapping, c *Config, s scope) {
 // keysIn returns the top-level keys of some scopes, scope by scope.
 func keysIn(scopes ...scope) (found []key) {
 	for _, s := range scopes {
-		found = append(found, slices.DeleteFunc(keys(), func(k key) bool { return k.scope != s || strings.ContainsAny(k.path, ".[") })...)
+		for _, k := range keys() {
+			if k.scope == s && !strings.ContainsAny(k.path, ".[") {
+				found = append(found, k)
+			}
+		}
 	}
 	return found
 }

@@ -1,6 +1,9 @@
 package config
 
-import "slices"
+import (
+	"slices"
+	"sync"
+)
 
 // key describes one key that a file may contain. The accepted keys, the hints, the parsing of plain values,
 // inheritance by groups and [Difference] all follow from this description.
@@ -29,26 +32,35 @@ const (
 	changeIt = "restore the old value; \"Changing the configuration\" in docs/operations.md says how to change it"
 )
 
-// keys lists all valid keys. Hints and differences name them in this order.
+// keyTable caches [keys]. With sync.OnceValue, the keys' readers would form an initialization cycle.
+var keyTable struct { //nolint:gochecknoglobals // never changed once built
+	once sync.Once
+	all  []key
+}
+
+// keys lists all valid keys. Hints and differences name them in this order. The caller must not modify the list.
 func keys() []key {
-	return slices.Concat(
-		nodeKeys(),
-		clusterKeys(),
-		witnessKeys(),
-		vipKeys(),
-		failoverKeys(),
-		serviceKeys(),
-		checkKeys(),
-		hookKeys(),
-		fencingKeys(),
-		cloudKeys(),
-		sandboxKeys(),
-		probeKeys(),
-		drillKeys(),
-		adminKeys(),
-		azureKeys(),
-		logKeys(),
-		pathKeys(),
-		groupKeys(),
-	)
+	keyTable.once.Do(func() {
+		keyTable.all = slices.Concat(
+			nodeKeys(),
+			clusterKeys(),
+			witnessKeys(),
+			vipKeys(),
+			failoverKeys(),
+			serviceKeys(),
+			checkKeys(),
+			hookKeys(),
+			fencingKeys(),
+			cloudKeys(),
+			sandboxKeys(),
+			probeKeys(),
+			drillKeys(),
+			adminKeys(),
+			azureKeys(),
+			logKeys(),
+			pathKeys(),
+			groupKeys(),
+		)
+	})
+	return keyTable.all
 }
