@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -166,7 +167,7 @@ func (w *world) await(f func() *vipd) *vipd {
 	}
 }
 
-// joinAll makes every host a voter. If that takes unreasonably long, gather returns the error of the
+// joinAll makes every host a voter. If that takes unreasonably long, it returns the error of the
 // last attempt.
 func (w *world) joinAll() error {
 	err := errors.New("nobody has held for long enough")
@@ -177,17 +178,14 @@ func (w *world) joinAll() error {
 			continue
 		}
 		w.thaw(holder)
+		var refused error
 		if w.hasStore() {
-			if e := w.ensureWitness(holder); e != nil {
-				err = e
-			}
+			refused = w.ensureWitness(holder)
 		}
 		hasMode, e := w.ensureMode(holder)
-		if e != nil {
-			err = e
-		}
+		err = cmp.Or(e, refused, err)
 		missing := w.notVoters(holder.node.Status())
-		if len(missing) == 0 && hasMode {
+		if len(missing) == 0 && hasMode && refused == nil {
 			return nil
 		}
 		for _, h := range missing {
