@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -29,20 +30,19 @@ const (
 // so that a process that was stalled hears from its peer first.
 func (h *Host) probe(ctx context.Context) []vip.Owner {
 	groups := h.Groups()
-	found := make([][]vip.Owner, len(groups))
+	found, failures := make([][]vip.Owner, len(groups)), make([]error, len(groups))
 	var probes sync.WaitGroup
 	for i, g := range groups {
 		if c := g.Active().VIP; len(c.Addresses) > 0 && c.Announce && !c.NoDuplicateCheck && !g.Holds() {
-			probes.Go(func() {
-				var err error
-				if found[i], err = g.Owners(c.Addresses); err != nil { // a host that cannot ask must not keep the service down
-					h.Log.Debug("cannot check for duplicate addresses", zap.Error(err))
-				}
-			})
+			probes.Go(func() { found[i], failures[i] = g.Owners(c.Addresses) })
 		}
 	}
 	wait.Sleep(ctx, probeTime)
 	probes.Wait()
+	err := cmp.Or(failures...)
+	if known := h.probeFails.Swap(err != nil); err != nil && !known { // a host that cannot ask must not keep the service down
+		h.Log.Warn("cannot check for duplicate addresses", zap.Error(err))
+	}
 	return slices.Concat(found...)
 }
 

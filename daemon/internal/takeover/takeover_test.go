@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/diag"
@@ -34,6 +35,7 @@ type world struct {
 	cfg         config.Config
 	heard       bool // the peer is not silent after all
 	answered    bool // somebody has the VIP
+	probeFails  bool
 	noGateway   bool
 	off         bool
 	fenceFails  bool
@@ -91,7 +93,7 @@ func (w *world) group() *Group {
 			if w.failsIf(&w.answered, "answered") != nil {
 				owners = []vip.Owner{{}}
 			}
-			return owners, nil
+			return owners, w.failsIf(&w.probeFails, "too many open files")
 		},
 		Fence: func(context.Context, pair.Host) error {
 			w.change(func() { w.fenced = time.Since(w.began) })
@@ -243,4 +245,13 @@ func TestConfirmTakesOverOnlyFromASilentPeerWhoseGateHasClosed(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestHostWarnsOnceOfAProbeThatFails(t *testing.T) {
+	core, logs := observer.New(zap.WarnLevel)
+	run(t, pair.Available, func(w *world) { w.probeFails, w.Log = true, zap.New(core) }, func(w *world) {
+		if w.tookOver != detect || logs.FilterMessage("cannot check for duplicate addresses").Len() != 1 {
+			t.Errorf("took over after %s, and logged %v", w.tookOver, logs.All())
+		}
+	})
 }
