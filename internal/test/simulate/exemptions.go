@@ -225,6 +225,10 @@ var (
 		name:   "late action behind a closed gate",
 		reason: "A bind or hook that was decided under a lease can begin after its end. Other invariants limit how late.",
 	})
+	exRestartReloads = exempt(exemption{
+		name:   "reload beside a restart",
+		reason: "`vipd restart` applies the file too, so a change during a refused reload may be the restart's.",
+	})
 	exNoFeeder = exempt(exemption{
 		name:   "watchdog without a daemon",
 		reason: "Nobody feeds or disarms the watchdog between a daemon's death and the end of the next one's first second.",

@@ -135,6 +135,8 @@ type vipd struct {
 	diskFailed atomic.Bool // the daemon has written to a faulty disk
 	diskClosed atomic.Bool
 
+	restartsBegun, restartsEnded atomic.Int32 // calls of `vipd restart`
+
 	script script
 	asked  atomic.Bool // a status query is in flight
 

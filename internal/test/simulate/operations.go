@@ -92,6 +92,7 @@ func (d *vipd) checkedReload() error {
 	defer cancel()
 	before, grants := d.settings.Load(), d.grants()
 	h.takeRemovals()
+	restarts := d.restartsEnded.Load()
 	err := d.reload(ctx)
 	if d.process.dead.Load() {
 		return errDead
@@ -105,6 +106,9 @@ func (d *vipd) checkedReload() error {
 	refusal := control.ErrorOf(err)
 	if refusal.Code != control.CodeUsage {
 		return fmt.Errorf("%w: %s", err, refusal.Details)
+	}
+	if w.exempts(exRestartReloads, d.restartsBegun.Load() > restarts) {
+		return fmt.Errorf("refused during a restart: %s", refusal.Details)
 	}
 	w.judge(invRefusalKeepsFile, d.settings.Load() == before).orFail("%s: a refused reload has changed the configuration", h.name)
 	if removed := h.takeRemovals(); len(removed) > 0 || h.countServed(*h.layout.Load()) > 0 {

@@ -56,6 +56,8 @@ var errReplaced = errors.New("the process was replaced")
 
 // restart returns nil once the process is replaced.
 func (d *vipd) restart(ctx context.Context) error {
+	d.restartsBegun.Add(1)
+	defer d.restartsEnded.Add(1)
 	_, err := d.operators.(control.Restarter).Restart(ctx, control.Restart{}) //nolint:forcetypeassert // it is the real daemon
 	if errors.Is(err, errReplaced) {
 		return nil
