@@ -210,7 +210,7 @@ ANSIBLE ?=
 acceptance: root deps-acceptance package ## as root: install, use, upgrade and purge the package on three booted Debian hosts, following the docs
 	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -ansible '$(ANSIBLE)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
-storage: root deps-acceptance deps-ipmi package ## as root: PostgreSQL on a shared disk with fencing, on three booted hosts, through switchovers and failures
+storage: root deps-acceptance deps-ipmi package ## as root: PostgreSQL on a shared disk with fencing, on two and on three booted hosts, through switchovers and failures
 	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -storage -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
 SERVICES ?= .

@@ -1,5 +1,6 @@
 # /etc/vipd/vipd.yaml for PostgreSQL on a shared disk; see docs/recipes.md. Write each host's own address for 10.11.12.4,
 # the disk's name in /dev/disk/by-id for /dev/disk/by-id/shared, and the names and BMCs of your hosts under targets.
+# With two hosts, form the cluster with `vipd init --pair fence`; see docs/two-hosts.md.
 #
 # The disk is only as safe as the fencing, which has not run against real devices. Test a failover on your hardware before
 # you trust it with data, and read docs/storage.md.

@@ -12,13 +12,16 @@ import (
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
-// storageSteps follow the recipe for a shared disk. Each needs the one before. The last two take a protection away,
-// and pass only if the checks then fail.
-var storageSteps = []struct {
+// storageStep needs the step before it.
+type storageStep struct {
 	title string
 	do    func(*storage, context.Context) error
 	fails error
-}{
+}
+
+// storageSteps follow the recipe for a shared disk. The last two take a protection away, and pass only if the checks
+// then fail.
+var storageSteps = []storageStep{
 	{"install, as the recipe says", (*storage).install, nil},
 	{"switch over to each host", (*storage).switchOver, nil},
 	{"reboot the holder", (*storage).rebootHolder, nil},
@@ -33,25 +36,45 @@ var storageSteps = []struct {
 	{"control: no fencing", (*storage).freezeUnfenced, errMountedTwice},
 }
 
+// pairStorageSteps follow the same recipe on a pair in the mode fence.
+var pairStorageSteps = []storageStep{
+	{"install on a pair", (*storage).install, nil},
+	{"switch over to each host", (*storage).switchOver, nil},
+	{"reboot the holder", (*storage).rebootHolder, nil},
+	{"freeze the daemon", (*storage).freezeDaemon, nil},
+	{"block the peer port", (*storage).blockPeerPort, nil},
+	{"pull the holder's cable", (*storage).pullCable, nil},
+	{"cut the holder's power", (*storage).cutPower, nil},
+	{"cut the site's power", (*storage).cutSitePower, nil},
+	{"lose the holder and its BMC", (*storage).loseHolderAndBMC, nil},
+}
+
 var (
 	errRowsLost     = errors.New("acknowledged rows are lost")
 	errMountedTwice = errors.New("the file system is mounted twice")
 )
 
-// acceptStorage boots the hosts and does the steps.
+// acceptStorage tests the recipe on a pair, and then on three hosts.
 func acceptStorage(ctx context.Context, deb, cache string, stdout, stderr io.Writer) error {
 	root, err := debian(ctx, storageScript, cache, stdout)
 	if err != nil {
 		return err
 	}
-	s, err := openStorage(root, deb)
+	if err := runStorageSteps(ctx, 2, pairStorageSteps, root, deb, stdout, stderr); err != nil {
+		return err
+	}
+	return runStorageSteps(ctx, 3, storageSteps, root, deb, stdout, stderr)
+}
+
+func runStorageSteps(ctx context.Context, hosts int, steps []storageStep, root, deb string, stdout, stderr io.Writer) error {
+	s, err := openStorage(hosts, root, deb)
 	if err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancel(ctx)
 	s.background.Go(func() { s.watchMounts(ctx) })
 	s.background.Go(func() { s.client.run(ctx) })
-	for _, step := range storageSteps {
+	for _, step := range steps {
 		began := time.Now()
 		fmt.Fprintf(stdout, "%-32s", step.title)
 		found := s.check(step.do(s, ctx))
@@ -121,6 +144,10 @@ func (s *storage) install(ctx context.Context) error {
 	own := fmt.Sprintf(`sed "s/address: 10.11.12.4/address: $(hostname -I | cut -d' ' -f1)/" %s >/etc/vipd/vipd.yaml
 echo 'host all postgres %s/32 trust' >>/etc/postgresql/15/main/pg_hba.conf
 `, recipeFile, s.Client.Address)
+	create := "vipd init"
+	if len(s.hosts) == 2 {
+		create, own = "vipd init --pair fence", own+"sed -i '/vm3:/d' /etc/vipd/vipd.yaml\n"
+	}
 	if err := s.everywhere(ctx, recipeCommands(recipe, "On each host")+own); err != nil {
 		return err
 	}
@@ -130,7 +157,7 @@ echo 'host all postgres %s/32 trust' >>/etc/postgresql/15/main/pg_hba.conf
 	if err := s.everywhere(ctx, "vipd check && systemctl enable --now vipd"); err != nil {
 		return err
 	}
-	join, err := run(ctx, s.hosts[0], "vipd init | grep -o 'vipd join .*'")
+	join, err := run(ctx, s.hosts[0], create+" | grep -o 'vipd join .*'")
 	for _, host := range s.hosts[1:] {
 		if err == nil {
 			_, err = run(ctx, host, join)
@@ -217,6 +244,11 @@ func (s *storage) freezeDaemon(ctx context.Context) error {
 // partition cuts the holder off from its peers, but not from the client or the disk.
 func (s *storage) partition(ctx context.Context) error {
 	return s.moves(ctx, 1, func(holder *lab.System) error { return holder.Host.CutPeers(lab.Both) })
+}
+
+// pullCable leaves the holder running, with the disk.
+func (s *storage) pullCable(ctx context.Context) error {
+	return s.moves(ctx, 1, func(holder *lab.System) error { return holder.Host.PullCable() })
 }
 
 // cutPower also proves that the cut loses what was not synced. The agent finds the host off.

@@ -30,9 +30,9 @@ func (s *storage) survives(ctx context.Context, outage func(holder *lab.System) 
 	return errors.Join(err, failed)
 }
 
-// powerUp gives a host its power back, and boots it.
+// powerUp gives a host its power and its cable back, and boots it.
 func (s *storage) powerUp(ctx context.Context, host *lab.System) error {
-	return errors.Join(s.bmcs[host].SetPower(true), s.powerOn(ctx, host))
+	return errors.Join(s.bmcs[host].SetPower(true), host.Host.PlugCable(), s.powerOn(ctx, host))
 }
 
 // dropLinks takes the carrier from all hosts for 5 s. The holder's port returns last, so that another host is likely to
@@ -64,6 +64,15 @@ func (s *storage) restartSwitchOfTwo(ctx context.Context) error {
 			return err
 		}
 		return s.powerUp(ctx, away)
+	})
+}
+
+// blockPeerPort must not disturb a pair, whose standby sees that the holder still has the VIP.
+func (s *storage) blockPeerPort(ctx context.Context) error {
+	return s.survives(ctx, func(holder *lab.System) error {
+		err := holder.Host.CutPeers(lab.Both)
+		lab.Pause(ctx, 10*time.Second)
+		return errors.Join(err, s.client.progresses(ctx), holder.Host.Heal())
 	})
 }
 

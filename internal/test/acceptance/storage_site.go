@@ -27,7 +27,7 @@ const (
 	bmcPassword = "BMC-PASSWORD"
 )
 
-// storage is what the recipe for a shared disk asks for: three hosts with Debian, each with a BMC and the disk.
+// storage is what the recipe for a shared disk asks for: hosts with Debian, each with a BMC and the disk.
 type storage struct {
 	site
 	disk   *lab.SharedDisk
@@ -39,13 +39,13 @@ type storage struct {
 }
 
 // openStorage boots the hosts, with the package in /root.
-func openStorage(root, deb string) (s *storage, err error) {
+func openStorage(hosts int, root, deb string) (s *storage, err error) {
 	content, err := os.ReadFile(deb)
 	if err != nil {
 		return nil, err
 	}
 	s = &storage{bmcs: make(map[*lab.System]*lab.BMC)}
-	if s.Lab, err = lab.New(lab.Config{Floating: floating}); err != nil {
+	if s.Lab, err = lab.New(lab.Config{Hosts: hosts, Floating: floating}); err != nil {
 		return nil, err
 	}
 	s.client.from = s.Client
