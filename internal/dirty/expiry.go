@@ -7,7 +7,7 @@ import (
 	"github.com/vipd/vipd/internal/watchdog"
 )
 
-// This file has the successor's part of the proof by watchdog; see guard.go.
+// This file has the successor's part of the proof by watchdog; see watchdog.go.
 
 // expiry is the wait for the watchdog of a host. It holds for one version of that host's record, and one term.
 type expiry struct {

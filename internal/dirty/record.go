@@ -59,7 +59,7 @@ type Run struct {
 	Failure string   `json:"failure,omitempty"` // why a stop has failed
 	Left    bool     `json:"left,omitempty"`    // the group no longer looks after it on that host
 	Serves  bool     `json:"serves,omitempty"`  // the host has the group's lease; only in an [Answer]
-	// Watchdog is the driver's timeout if the run is guarded, see guard.go.
+	// Watchdog is the driver's timeout if the run is guarded, see watchdog.go.
 	Watchdog time.Duration `json:"watchdog,omitempty"`
 }
 

@@ -20,12 +20,12 @@ var internalTargets = []target{
 		dir: "internal/dirty", wiring: true, plain: true, files: []string{"record.go", "own.go", "keeper.go", "survey.go", "proof.go", "confirm.go", "reservations.go", "expiry.go", "leave.go"},
 		except: []string{"Run", "NewKeeper", "change"},
 		tests: []string{
-			"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go", "guard_test.go",
+			"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go", "watchdog_test.go",
 			"confirm_test.go", "hook_test.go", "clean_test.go", "leave_test.go",
 		},
 	},
 	{
-		dir: "internal/dirty", wiring: true, plain: true, files: []string{"guard.go"}, tests: []string{"guard_test.go", "clean_test.go"},
+		dir: "internal/dirty", wiring: true, plain: true, files: []string{"watchdog.go"}, tests: []string{"watchdog_test.go", "clean_test.go"},
 		functions: []string{"useWatchdog", "reviewGuards", "endReleases"},
 	},
 	{
