@@ -117,17 +117,19 @@ func (d *decision) updateClearance() {
 		c.Began = time.Time{}
 	}
 	c.Long = !c.Began.IsZero() && d.now.Sub(c.Began) >= longWait && (len(c.Awaited) > 0 || !c.Granted && d.cleared())
-	switch {
-	case !needed, f.Claiming, f.Running, d.Release.Running, d.Restart.InProgress():
-	case d.Orders.Stopping, !starts && !d.mayBegin(), !starts && d.Move.Stage != Staying:
-	case f.ClaimErr != "" && !p.Service && !d.retry, d.now.Before(c.Next):
-	default:
-		if c.Marked, c.Current = !c.Yields, true; c.Began.IsZero() {
-			c.Began = d.now
-		}
-		d.Fencing.claim()
-		d.do(Claim{d.Lease.Term})
+	busy := f.Claiming || f.Running || d.Release.Running || d.Restart.InProgress()
+	leaving := d.Orders.Stopping || !starts && (!d.mayBegin() || d.Move.Stage != Staying)
+	awaitsTick := f.ClaimErr != "" && !p.Service && !d.retry
+	early := awaitsTick || d.now.Before(c.Next)
+	if !needed || busy || leaving || early {
+		return
 	}
+	c.Marked, c.Current = !c.Yields, true
+	if c.Began.IsZero() {
+		c.Began = d.now
+	}
+	d.Fencing.claim()
+	d.do(Claim{d.Lease.Term})
 }
 
 // noteClaimed divides the dirty hosts into those to wait for and those to fence.
@@ -135,11 +137,13 @@ func (d *decision) noteClaimed(e Claimed) {
 	c := &d.Clearance
 	current := c.Current && e.Term == d.Lease.Term
 	d.Fencing.endClaim()
-	if c.Current = false; !current {
+	c.Current = false
+	if !current {
 		return
 	}
 	pause := min(max(d.now.Sub(c.Began)/10, shortestPoll), longestPoll)
-	if d.Fencing.noteClaimError(e.Err); e.Err != "" {
+	d.Fencing.noteClaimError(e.Err)
+	if e.Err != "" {
 		d.claimAgainIn(pause)
 		return
 	}
