@@ -2,46 +2,23 @@ package fence
 
 import (
 	"cmp"
-	"encoding/xml"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/agentxml"
 )
 
 // Metadata is what an agent says about itself.
-type Metadata struct {
-	Name       string      `xml:"name,attr"`
-	Parameters []Parameter `xml:"parameters>parameter"`
-	Actions    []struct {
-		Name      Action `xml:"name,attr"`
-		Automatic string `xml:"automatic,attr"` // "1" if the action must run when a host starts
-		OnTarget  string `xml:"on_target,attr"` // "1" if it must run on the host concerned
-	} `xml:"actions>action"`
-}
+type Metadata agentxml.Metadata
 
-// Parameter describes a parameter. One that was renamed is listed twice, and both may be marked as required.
-type Parameter struct {
-	Name      string `xml:"name,attr"`
-	Required  string `xml:"required,attr"`
-	Obsoletes string `xml:"obsoletes,attr"` // the earlier name
-	Content   struct {
-		Default string `xml:"default,attr"`
-	} `xml:"content"`
-}
-
-// ParseMetadata reads the output of a [Describe] call, which may begin with an interpreter's warnings.
-func ParseMetadata(output string) (m Metadata, err error) {
-	start := strings.Index(output, "<resource-agent")
-	if start < 0 {
-		return m, errors.New("it prints no <resource-agent> element")
-	}
-	decoder := xml.NewDecoder(strings.NewReader(output[start:]))
-	decoder.Strict = false // the agents do not escape their descriptions
-	if err := decoder.Decode(&m); err != nil {
-		return m, fmt.Errorf("it prints invalid XML: %w", err)
+// ParseMetadata reads the output of a [Describe] call.
+func ParseMetadata(output string) (Metadata, error) {
+	decoded, err := agentxml.Decode(output)
+	m := Metadata(decoded)
+	if err != nil {
+		return m, err
 	}
 	if len(m.Actions) > 0 && !m.Has(Off) {
 		return m, errors.New("it lists no action off")
@@ -52,7 +29,7 @@ func ParseMetadata(output string) (m Metadata, err error) {
 // Has reports whether the agent lists the action.
 func (m Metadata) Has(action Action) bool {
 	for _, a := range m.Actions {
-		if a.Name == action {
+		if Action(a.Name) == action {
 			return true
 		}
 	}

@@ -2,7 +2,6 @@ package ocf
 
 import (
 	"context"
-	"encoding/xml"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/agentxml"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/run"
 )
@@ -19,26 +19,7 @@ import (
 const defaultTimeout = 20 * time.Second
 
 // Metadata is the part of an agent's meta-data that vipd uses.
-type Metadata struct {
-	Version    string `xml:"version"`
-	Parameters []struct {
-		Name       string    `xml:"name,attr"`
-		Required   string    `xml:"required,attr"`
-		Deprecated *struct{} `xml:"deprecated"`
-		Content    struct {
-			Default string `xml:"default,attr"`
-		} `xml:"content"`
-	} `xml:"parameters>parameter"`
-	Actions []advice `xml:"actions>action"`
-}
-
-type advice struct {
-	Name     string `xml:"name,attr"`
-	Timeout  string `xml:"timeout,attr"`
-	Interval string `xml:"interval,attr"`
-	Depth    string `xml:"depth,attr"`
-	Role     string `xml:"role,attr"`
-}
+type Metadata agentxml.Metadata
 
 // ParamError is a problem with one parameter, which may be missing.
 type ParamError struct {
@@ -51,15 +32,13 @@ func (e ParamError) Unwrap() error { return e.error }
 // Inspect runs the agent's meta-data action. It returns all reasons why r cannot run on this host; those about a
 // parameter are of the type [ParamError].
 func Inspect(ctx context.Context, host Host, r *Resource) (Metadata, []error) {
-	var m Metadata
 	result := call(ctx, new(run.Runner), host, r, Call{Action: "meta-data", Timeout: defaultTimeout})
 	if result.Code != codeSuccess {
-		return m, []error{result.err()}
+		return Metadata{}, []error{result.err()}
 	}
-	_, document, _ := strings.Cut(result.raw, "<resource-agent") // warnings may precede it
-	decoder := xml.NewDecoder(strings.NewReader("<resource-agent" + document))
-	decoder.Strict = false // descriptions are often not escaped
-	if err := decoder.Decode(&m); err != nil || len(m.Actions) == 0 {
+	decoded, err := agentxml.Decode(result.raw)
+	m := Metadata(decoded)
+	if err != nil || len(m.Actions) == 0 {
 		return m, []error{hint.New(r.Agent()+" prints no valid meta-data", "`OCF_ROOT="+Root+" "+r.Path()+" meta-data` shows what it prints")}
 	}
 	if major, _, _ := strings.Cut(strings.TrimSpace(m.Version), "."); major == "2" {
@@ -98,8 +77,8 @@ func (m Metadata) checkParams(r *Resource) (problems []error) {
 }
 
 // advice returns what the agent advises for an action: at the lowest depth, and without a role if it can.
-func (m Metadata) advice(action string) (found advice) {
-	plain := func(a advice) bool { return a.Role == "" && (a.Depth == "" || a.Depth == "0") }
+func (m Metadata) advice(action string) (found agentxml.Action) {
+	plain := func(a agentxml.Action) bool { return a.Role == "" && (a.Depth == "" || a.Depth == "0") }
 	for _, a := range m.Actions {
 		if a.Name == action && (found.Name == "" || plain(a) && !plain(found)) {
 			found = a
