@@ -56,7 +56,7 @@ func (c *Config) inspectMounts(h host) {
 	defer cancel()
 	mounts := make(map[string]mount.Source)
 	for _, s := range c.Services {
-		if s.OCF == nil && systemd.IsMountUnit(s.Unit) && !c.places.protection.unfenced[s.Unit] {
+		if s.IsUnit() && systemd.IsMountUnit(s.Unit) && !c.places.protection.unfenced[s.Unit] {
 			if source, err := h.mountOf(ctx, s.Unit); err == nil {
 				mounts[s.Unit] = source
 			}

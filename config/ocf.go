@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -141,20 +140,6 @@ func (c *Config) CheckResources(ctx context.Context) []Problem {
 		}
 	}
 	return r.problems
-}
-
-// resourceText describes an OCF item without the values of its parameters.
-func resourceText(res *ocf.Resource) string {
-	text, t := "ocf "+res.Agent(), res.Timing
-	for i, d := range []time.Duration{t.Start, t.Stop, t.Monitor, t.Interval} {
-		if d > 0 {
-			text += fmt.Sprintf(", %s %s", []string{"start_timeout", "stop_timeout", "monitor_timeout", "interval"}[i], FormatDuration(d))
-		}
-	}
-	if res.CheckLevel > 0 {
-		text += ", check_level " + strconv.Itoa(res.CheckLevel)
-	}
-	return text
 }
 
 // paramSettings lists the parameters of the item at path.

@@ -3,12 +3,9 @@ package config
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence"
-	"github.com/vipd/vipd/internal/mount"
-	"github.com/vipd/vipd/internal/systemd"
 )
 
 // protection is what decides, besides the Config, whether a group's data is protected.
@@ -64,36 +61,17 @@ func (c *Config) storageHazards() (all []hazard) {
 		if i < len(c.places.services) {
 			at = c.places.services[i]
 		}
-		switch source, mounts := c.mountOf(s); {
+		switch source, mounts := s.Mount(c.places.protection.found.get().mounts); {
 		case c.places.protection.unfenced[s.Unit]:
-		case s.OCF == nil && source.IsDevice():
+		case s.IsUnit() && source.IsDevice():
 			all = append(all, hazard{at, diag.DeviceUnfenced(s.Unit, source.What, c.FenceProceeds)})
 		case source.IsWritableShare():
 			share = s.Unit
-		case share != "" && !mounts && !toleratesSharing(s):
+		case share != "" && !mounts && !s.ToleratesSharing():
 			all = append(all, hazard{at, diag.WriterUnfenced(s.Unit, share, c.FenceProceeds)})
 		}
 	}
 	return all
-}
-
-// mountOf returns what an item mounts, as far as that is known, and whether it is a mount at all.
-func (c *Config) mountOf(s Service) (mount.Source, bool) {
-	if s.OCF != nil {
-		return s.OCF.Mount()
-	}
-	return c.places.protection.found.get().mounts[s.Unit], systemd.IsMountUnit(s.Unit)
-}
-
-// sharingUnit matches the web servers, proxies and boot servers that commonly use one share from several hosts.
-var sharingUnit = regexp.MustCompile(`^(apache2|caddy|haproxy|httpd|lighttpd|nginx|php[0-9.]*-fpm|tftp|tftpd-hpa|varnish)(@.*)?\.(service|socket)$`)
-
-// toleratesSharing reports whether two instances of an item are known to be harmless on one network file system.
-func toleratesSharing(s Service) bool {
-	if s.OCF != nil {
-		return s.OCF.ToleratesSharing()
-	}
-	return sharingUnit.MatchString(s.Unit)
 }
 
 // FenceFlaw returns why the group's fence agent is unfit, if it is. Before [Config.CheckHost] has read the agent's

@@ -121,21 +121,13 @@ func serviceSettings(path string, c *Config) (all []setting) {
 		if c.places.protection.unfenced[s.Unit] {
 			all = append(all, setting{key: path + "[" + s.Unit + "].allow_unfenced", text: "true"})
 		}
-		if s.OCF != nil {
-			all = append(all, paramSettings(path+"["+s.Unit+"]", s.OCF.Params)...)
-		}
+		all = append(all, paramSettings(path+"["+s.Unit+"]", s.Params())...)
 	}
 	return all
 }
 
 // ServiceText describes the timeouts of a service.
-func ServiceText(s Service) string {
-	if s.OCF != nil {
-		return resourceText(s.OCF)
-	}
-	return fmt.Sprintf("start_timeout %s, stop_timeout %s, restart_timeout %s",
-		FormatDuration(s.StartTimeout), FormatDuration(s.StopTimeout), FormatDuration(s.RestartTimeout))
-}
+func ServiceText(s Service) string { return s.Describe(FormatDuration) }
 
 // ServiceProblem returns the problem of the unit Services[i] on this host, with its place in the file.
 func (c *Config) ServiceProblem(i int, err error) error {

@@ -30,7 +30,7 @@ func (r *reader) listedItem(v value, name string, list []Service) string {
 	var names, stems []string
 	for _, s := range list {
 		stem := s.Unit
-		if s.OCF == nil {
+		if s.IsUnit() {
 			stem, _ = cutUnitType(s.Unit)
 		}
 		names, stems = append(names, s.Unit), append(stems, stem)

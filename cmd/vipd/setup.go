@@ -96,7 +96,7 @@ func unitsOf(cfg *config.Config) string {
 	var words []string
 	for _, part := range cfg.All() {
 		for _, s := range part.Services {
-			if s.OCF == nil {
+			if s.IsUnit() {
 				words = append(words, hint.Quote(s.Unit))
 			}
 		}

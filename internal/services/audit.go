@@ -35,7 +35,7 @@ type Subject struct {
 }
 
 func (s Subject) equal(o Subject) bool {
-	return slices.EqualFunc(s.Listed, o.Listed, Service.same) && slices.EqualFunc(s.Items, o.Items, Service.same) && slices.Equal(s.VIPs, o.VIPs)
+	return slices.EqualFunc(s.Listed, o.Listed, Service.Same) && slices.EqualFunc(s.Items, o.Items, Service.Same) && slices.Equal(s.VIPs, o.VIPs)
 }
 
 // Diagnostics returns the last findings.
@@ -111,8 +111,9 @@ func listenersOf(ctx context.Context, host Systemd, items []Service) (all []sock
 	defer cancel()
 	known = true
 	for _, item := range items {
-		if item.OCF != nil {
-			known = known && item.OCF.Type == "Filesystem"
+		if !item.IsUnit() {
+			_, mounts := item.Mount(nil)
+			known = known && mounts
 			continue
 		}
 		found, complete, err := host.Listeners(ctx, item.Unit)

@@ -19,7 +19,7 @@ const inspectTimeout = 10 * time.Second
 // error if vipd cannot run it. Every command and the daemon judge a unit with it.
 func Inspect(ctx context.Context, host Systemd, item Service, listed []Service) ([]diag.Diagnostic, error) {
 	name := item.Unit
-	if item.OCF != nil { // see [ocf.Inspect]
+	if !item.IsUnit() { // see [Validate]
 		return nil, nil
 	}
 	d, err := inspect(ctx, host, name)

@@ -18,14 +18,14 @@ func (m *Manager) Items() map[string]dirty.Item {
 	defer m.mu.Unlock()
 	all := make(map[string]dirty.Item)
 	for _, s := range m.moved {
-		all[s.Unit] = dirty.Item{OCF: s.OCF != nil}
+		all[s.Unit] = dirty.Item{OCF: s.isOCF()}
 	}
 	for _, u := range m.units {
-		all[u.Unit] = dirty.Item{State: u.state, Failure: u.failureText(), OCF: u.OCF != nil}
+		all[u.Unit] = dirty.Item{State: u.state, Failure: u.failureText(), OCF: u.isOCF()}
 	}
 	for _, u := range m.removed {
 		listed := all[u.Unit]
-		all[u.Unit] = dirty.Item{State: dirty.MayRun, Failure: cmp.Or(u.failureText(), listed.Failure), OCF: u.OCF != nil || listed.OCF}
+		all[u.Unit] = dirty.Item{State: dirty.MayRun, Failure: cmp.Or(u.failureText(), listed.Failure), OCF: u.isOCF() || listed.OCF}
 	}
 	return all
 }
@@ -59,7 +59,7 @@ func (m *Manager) Confirm() {
 	}
 	m.resources.Confirm()
 	for _, u := range slices.Concat(m.units, m.removed) {
-		if u.instance == nil && !u.verdict().State.runs() && (u.failure != "" || slices.ContainsFunc(failed, u.same)) {
+		if u.instance == nil && !u.verdict().State.runs() && (u.failure != "" || slices.ContainsFunc(failed, u.Same)) {
 			u.erased = failure{}
 			u.state, u.failure, u.confirmed, u.rested = dirty.Stopped, "", true, u.verdict().State.rests()
 			m.forget(u)

@@ -17,7 +17,7 @@ func (m *Manager) Set(list, elsewhere []Service) {
 	var previous *unit
 	for _, s := range list {
 		u := m.newUnit(s)
-		if i := slices.IndexFunc(before, func(u *unit) bool { return u.same(s) && u.canFollow(previous) }); i >= 0 {
+		if i := slices.IndexFunc(before, func(u *unit) bool { return u.Same(s) && u.canFollow(previous) }); i >= 0 {
 			u = before[i]
 			before = slices.Delete(before, i, i+1)
 		}
@@ -26,7 +26,7 @@ func (m *Manager) Set(list, elsewhere []Service) {
 		m.units, previous = append(m.units, u), u
 	}
 	m.removed = slices.DeleteFunc(before, func(u *unit) bool {
-		moved := slices.ContainsFunc(elsewhere, u.same)
+		moved := slices.ContainsFunc(elsewhere, u.Same)
 		if moved {
 			u.unfollow()
 			m.moved = append(m.moved, u.Service)
@@ -46,7 +46,7 @@ func (u *unit) canFollow(previous *unit) bool {
 // inherit sets the first list. The resources that an earlier daemon has left are stopped, from the first on that is not listed.
 func (m *Manager) inherit(list []Service) {
 	for _, left := range m.resources.Resources() {
-		if s := Of(left); len(m.removed) > 0 || !slices.ContainsFunc(list, s.same) {
+		if s := Of(left); len(m.removed) > 0 || !slices.ContainsFunc(list, s.Same) {
 			m.removed = append(m.removed, m.newUnit(s))
 		}
 	}
@@ -106,5 +106,5 @@ func (m *Manager) staying(u *unit) (names []string) {
 
 // isAlsoRemoved reports whether u is listed, and has to be stopped in its former place first. The caller holds m.mu.
 func (m *Manager) isAlsoRemoved(u *unit) bool {
-	return !slices.Contains(m.removed, u) && slices.ContainsFunc(m.removed, func(old *unit) bool { return old.same(u.Service) })
+	return !slices.Contains(m.removed, u) && slices.ContainsFunc(m.removed, func(old *unit) bool { return old.Same(u.Service) })
 }

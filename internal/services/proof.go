@@ -2,7 +2,6 @@ package services
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/vipd/vipd/hooks"
 )
@@ -10,9 +9,7 @@ import (
 // IsExclusive reports whether a group's start is on record even if no stop has failed. That costs a commit, which a group
 // of plain units or hooks without fencing does not wait for.
 func IsExclusive(fences bool, vipAfter string, list []Service) bool {
-	return fences || vipAfter != "" || slices.ContainsFunc(list, func(s Service) bool {
-		return s.OCF != nil || strings.HasSuffix(s.Unit, ".mount") || strings.HasSuffix(s.Unit, ".swap")
-	})
+	return fences || vipAfter != "" || slices.ContainsFunc(list, Service.Exclusive)
 }
 
 // Unhooked lists the states for which no hook runs.

@@ -38,9 +38,6 @@ func (m *Manager) Reports() (all []Report) {
 	defer m.mu.Unlock()
 	for i, u := range m.units {
 		r := u.report()
-		if u.OCF != nil {
-			r.Agent = u.OCF.Agent()
-		}
 		if o := u.verdict().State; o.obstructs(i == 0) && r.State == StateStopped {
 			r.State, r.Reason = StateFailed, o.Refusal
 		}
@@ -51,7 +48,7 @@ func (m *Manager) Reports() (all []Report) {
 
 func (u *unit) report() Report {
 	v := u.verdict()
-	r := Report{Unit: u.Unit, Since: v.Since, Last: u.job}
+	r := Report{Unit: u.Unit, Agent: u.agent(), Since: v.Since, Last: u.job}
 	switch {
 	case u.job.Running && u.job.Start && v.Phase != Up:
 		r.State, r.Since = StateStarting, u.job.Began
@@ -63,7 +60,7 @@ func (u *unit) report() Report {
 		r.State, r.Reason = StateUnknown, v.Reason
 	case v.Phase == Up:
 		r.State = StateRunning
-	case v.State.obstructs(true) && u.OCF == nil, u.started && v.Phase == Down:
+	case v.State.obstructs(true) && u.IsUnit(), u.started && v.Phase == Down:
 		r.State, r.Reason = StateFailed, v.Reason
 	case u.started && v.Phase != Shutdown:
 		r.State, r.Reason = StateRestarting, v.Reason

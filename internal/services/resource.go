@@ -18,9 +18,6 @@ func Of(r *ocf.Resource) Service {
 	return s
 }
 
-// same reports whether two items differ at most in their timeouts.
-func (s Service) same(other Service) bool { return s.Unit == other.Unit && s.OCF.Same(other.OCF) }
-
 // resource is the [Item] of an OCF resource.
 type resource struct {
 	*ocf.Instance

@@ -4,14 +4,21 @@ package services
 
 import (
 	"context"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
 	"time"
 
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/mount"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/sockets"
 	"github.com/vipd/vipd/internal/systemd"
 )
 
-// Service is one item of the configuration key services.
+// Service is one item of the configuration key services. Its methods answer what depends on its kind. So a new kind
+// needs its answers in this file, an [Item], a case in [Manager.define], and its keys and their parser in config.
 type Service struct {
 	// Unit is the full name of a systemd unit, or the name of the OCF resource.
 	Unit string
@@ -27,6 +34,102 @@ type Service struct {
 // default of 90 s, so that the unit's own settings apply first.
 func Default(unit string) Service {
 	return Service{Unit: unit, StartTimeout: 2 * time.Minute, StopTimeout: 2 * time.Minute, RestartTimeout: 10 * time.Second}
+}
+
+// IsUnit reports whether systemd runs the item.
+func (s Service) IsUnit() bool { return s.OCF == nil }
+
+// isOCF reports whether releases up to 0.4.0 are told of the item, see dirty.Tagged.
+func (s Service) isOCF() bool { return s.OCF != nil }
+
+// Same reports whether two items differ at most in their timeouts and their check level.
+func (s Service) Same(other Service) bool { return s.Unit == other.Unit && s.OCF.Same(other.OCF) }
+
+// Identity returns lines that are equal for items that are the [Service.Same]. `vipd restart` compares them, so they
+// must not change between releases. They would let a reader test guesses of a secret, so they are not for output.
+func (s Service) Identity() []string {
+	if s.OCF != nil {
+		return []string{"unit " + s.Unit, "ocf " + s.OCF.Digest()}
+	}
+	return []string{"unit " + s.Unit}
+}
+
+// Exclusive reports whether each start of the item must be on record, see [IsExclusive].
+func (s Service) Exclusive() bool {
+	return s.OCF != nil || strings.HasSuffix(s.Unit, ".mount") || strings.HasSuffix(s.Unit, ".swap")
+}
+
+// Mount returns what the item mounts, as far as that is known, and whether it is a mount at all. ofUnits is what
+// systemd has said about the mount units, and may be nil.
+func (s Service) Mount(ofUnits map[string]mount.Source) (mount.Source, bool) {
+	if s.OCF != nil {
+		return s.OCF.Mount()
+	}
+	return ofUnits[s.Unit], systemd.IsMountUnit(s.Unit)
+}
+
+// sharingUnit matches the web servers, proxies and boot servers that commonly use one share from several hosts.
+var sharingUnit = regexp.MustCompile(`^(apache2|caddy|haproxy|httpd|lighttpd|nginx|` +
+	`php[0-9.]*-fpm|tftp|tftpd-hpa|varnish)(@.*)?\.(service|socket)$`)
+
+// ToleratesSharing reports whether two instances of the item are known to be harmless on one network file system.
+func (s Service) ToleratesSharing() bool {
+	if s.OCF != nil {
+		return s.OCF.ToleratesSharing()
+	}
+	return sharingUnit.MatchString(s.Unit)
+}
+
+// Timing returns the limits of a start, a stop and the monitor that verifies each, if the item has one. advised
+// completes those of an agent.
+func (s Service) Timing(advised func(*ocf.Resource) ocf.Timing) ocf.Timing {
+	if s.OCF != nil {
+		return advised(s.OCF)
+	}
+	return ocf.Timing{Start: s.StartTimeout, Stop: s.StopTimeout}
+}
+
+// Params returns the item's parameters, whose values may be secret. The caller must not change them.
+func (s Service) Params() map[string]string {
+	if s.OCF != nil {
+		return s.OCF.Params
+	}
+	return nil
+}
+
+// agent returns the name of the item's agent, or "".
+func (s Service) agent() string {
+	if s.OCF != nil {
+		return s.OCF.Agent()
+	}
+	return ""
+}
+
+// Describe returns the item's settings, without its name and its parameters.
+func (s Service) Describe(format func(time.Duration) string) string {
+	if s.IsUnit() {
+		return fmt.Sprintf("start_timeout %s, stop_timeout %s, restart_timeout %s",
+			format(s.StartTimeout), format(s.StopTimeout), format(s.RestartTimeout))
+	}
+	text, t := "ocf "+s.OCF.Agent(), s.OCF.Timing
+	keys := []string{"start_timeout", "stop_timeout", "monitor_timeout", "interval"}
+	for i, d := range []time.Duration{t.Start, t.Stop, t.Monitor, t.Interval} {
+		if d > 0 {
+			text += fmt.Sprintf(", %s %s", keys[i], format(d))
+		}
+	}
+	if s.OCF.CheckLevel > 0 {
+		text += ", check_level " + strconv.Itoa(s.OCF.CheckLevel)
+	}
+	return text
+}
+
+// Validate returns the warnings of an item's agent, if it has one. first says that no other item starts before it.
+func Validate(ctx context.Context, agents ocf.Host, s Service, first bool) []diag.Diagnostic {
+	if s.OCF != nil {
+		return ocf.Validate(ctx, agents, s.OCF, first)
+	}
+	return nil
 }
 
 // Systemd is the service manager of a host; see [systemd.Host].

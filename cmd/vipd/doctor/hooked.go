@@ -36,7 +36,7 @@ func (h *Host) hookedUnits(group *config.Config) (found []Finding) {
 func (h *Host) unitsOf(group *config.Config) []string {
 	units := h.unitsOfHooks(group)
 	for _, s := range group.Services {
-		if s.OCF == nil {
+		if s.IsUnit() {
 			units = append(units, s.Unit)
 		}
 	}

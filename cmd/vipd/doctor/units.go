@@ -6,7 +6,6 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/ocf"
 	unit "github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/systemd"
 )
@@ -19,12 +18,12 @@ func UnitWarnings(ctx context.Context, cfg *config.Config) (all []diag.Diagnosti
 		listed, hooks = append(listed, part.Services...), hooks || part.Hooks.Notifies()
 	}
 	for _, part := range cfg.All() {
-		for i := range part.Services {
-			warnings, _ := unit.Inspect(ctx, systemd.Host{}, part.Services[i], listed) // daemon.Try reports the error
-			if r := part.Services[i].OCF; r != nil && os.Geteuid() == 0 {
-				warnings = ocf.Validate(ctx, cfg.AgentHost(part.Group), r, i == 0)
-			}
+		for i, item := range part.Services {
+			warnings, _ := unit.Inspect(ctx, systemd.Host{}, item, listed) // daemon.Try reports the error
 			all = append(all, warnings...)
+			if os.Geteuid() == 0 {
+				all = append(all, unit.Validate(ctx, cfg.AgentHost(part.Group), item, i == 0)...)
+			}
 		}
 	}
 	if hooks {

@@ -25,10 +25,7 @@ func Layout(c *config.Config) string {
 		items = append(items, "rule "+r.String())
 	}
 	for _, s := range c.Services {
-		items = append(items, "unit "+s.Unit)
-		if s.OCF != nil {
-			items = append(items, "ocf "+s.OCF.Digest())
-		}
+		items = append(items, s.Identity()...)
 	}
 	slices.Sort(items)
 	return strings.Join(append(items, "."), "\n")

@@ -152,9 +152,7 @@ var errDisplacedInMove = hint.New("an item before the VIPs cannot change during 
 // displacesVIPs reports whether next changes the items that come before the VIPs, up to the one that vip_after names.
 func displacesVIPs(now, next *config.Config) bool {
 	n := 1 + slices.IndexFunc(next.Services, func(s config.Service) bool { return s.Unit == next.VIPAfter })
-	return !slices.EqualFunc(now.Services[:min(n, len(now.Services))], next.Services[:n], func(a, b config.Service) bool {
-		return a.Unit == b.Unit && a.OCF.Same(b.OCF)
-	})
+	return !slices.EqualFunc(now.Services[:min(n, len(now.Services))], next.Services[:n], config.Service.Same)
 }
 
 // changeKernel moves the VIPs between the two gates and the interfaces. On

@@ -3,17 +3,22 @@ package main
 // internalTargets are the packages that carry out services, fencing, cloud claims, restarts and set-up, and the runner's guards.
 var internalTargets = []target{
 	{
-		dir: "internal/services", wiring: true, plain: true, files: []string{"manager.go", "list.go", "items.go", "job.go", "start.go", "stop.go", "unit.go", "restart.go", "standby.go", "resource.go", "report.go", "judge.go", "owners.go"},
+		dir: "internal/services", wiring: true, plain: true,
+		files: []string{
+			"service.go", "manager.go", "list.go", "items.go", "job.go", "start.go", "stop.go", "unit.go",
+			"restart.go", "standby.go", "resource.go", "report.go", "judge.go", "owners.go",
+		},
 		functions: []string{
 			"NewManager", "Set", "Start", "Stop", "Allow", "Supervise", "startEach", "stopRemoved", "runJob", "admit", "isDue", "Resume", "Settled",
-			"keep", "excludes", "own", "awaitsOwner", "Run", "needsStop", "isStray", "stopStrays", "same", "keepResources", "canFollow", "inherit", "Check", "Obstacle", "Stopped", "Busy",
+			"keep", "excludes", "own", "awaitsOwner", "Run", "needsStop", "isStray", "stopStrays",
+			"Same", "keepResources", "canFollow", "inherit", "Check", "Obstacle", "Stopped", "Busy",
 			"isCommanded", "decide", "decideOutage", "allowedCrashes", "inTurn", "observeResource", "Of", "StopTime", "retryDelay", "Restarted", "note", "update",
 			"Items", "Permit", "Confirm", "observe", "failedStop", "noteResult", "StartThrough", "StopAfter", "stopLater", "nextDue", "forget",
-			"isAlsoRemoved", "takeTurn", "observeUnit", "Probe", "Unconfirmed", "Unmanage",
+			"isAlsoRemoved", "takeTurn", "observeUnit", "Probe", "Unconfirmed", "Unmanage", "Identity",
 		},
 		tests: []string{
 			"manager_test.go", "resource_test.go", "restart_test.go", "standby_test.go", "report_test.go", "judge_test.go",
-			"items_test.go", "remains_test.go", "inflight_test.go", "order_test.go", "owners_test.go", "probe_test.go",
+			"items_test.go", "remains_test.go", "inflight_test.go", "order_test.go", "owners_test.go", "probe_test.go", "service_test.go",
 		},
 	},
 	{

@@ -33,7 +33,7 @@ func warning(c *config.Config, timing func(*ocf.Resource) ocf.Timing) error {
 	}
 	keys := "start_timeout, stop_timeout and hooks.timeout"
 	for _, item := range c.Services {
-		if item.OCF != nil {
+		if item.Timing(ocf.Metadata{}.Timing).Monitor > 0 {
 			keys = "start_timeout, stop_timeout, monitor_timeout and hooks.timeout"
 		}
 	}
@@ -55,10 +55,7 @@ func longest(c *config.Config, timing func(*ocf.Resource) ocf.Timing) (start, st
 	}
 	stop = c.Grace + start
 	for _, item := range c.Services {
-		t := ocf.Timing{Start: item.StartTimeout, Stop: item.StopTimeout}
-		if item.OCF != nil {
-			t = timing(item.OCF)
-		}
+		t := item.Timing(timing)
 		start, stop = max(start, t.Start+t.Monitor), stop+t.Stop+t.Monitor
 	}
 	return start, stop
