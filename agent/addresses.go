@@ -122,9 +122,9 @@ func (d *decision) hold() {
 		d.release()
 	case !d.cleared():
 		d.unbind()
-		d.Hook.want(d.roleWithoutLease(), 0)
-	case d.Orders.Stopping:
-		// shutting down: start nothing new
+		d.want(d.roleWithoutLease(), 0)
+	case d.Orders.Stopping, d.Removal.Active:
+		// start nothing new
 	case d.Addresses.Complete:
 		if d.Hook.WantedTerm != d.Lease.Term {
 			d.markServing()
@@ -132,7 +132,7 @@ func (d *decision) hold() {
 		d.runService()
 	case !d.mayBegin():
 	case d.Policy.VIPLater && !d.hasReachedVIPs():
-		d.Hook.want(Master, d.Lease.Term)
+		d.want(Master, d.Lease.Term)
 	case d.Addresses.BindErr == "":
 		d.do(Bind{})
 	}
@@ -158,7 +158,7 @@ func (s State) isLastResort() bool { return (s.Search.Alone || s.Lease.Frozen) &
 // release removes the VIPs and stops the service. During shutdown it then exits.
 func (d *decision) release() {
 	d.unbind()
-	d.Hook.want(d.roleWithoutLease(), 0)
+	d.want(d.roleWithoutLease(), 0)
 	if d.Orders.Stopping && !d.Lease.Leading && d.silenced() && (d.Hook.settled() || d.Orders.Urgent) {
 		d.finishStop()
 	}

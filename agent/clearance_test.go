@@ -37,6 +37,8 @@ func (s *scenario) service(t *testing.T, word, rest string) Event {
 		return Fenced{Term: s.fencing, Err: "cancelled", Void: true}
 	case "confirm":
 		return StopConfirmed{}
+	case "remove":
+		return RemovalAsked{Request: 9}
 	case "removed":
 		return ServiceRemoved{Err: rest}
 	case "reached":

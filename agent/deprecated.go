@@ -1,6 +1,8 @@
 package agent
 
-// Aliases for names from release 0.1.0 that have since moved or changed.
+import "context"
+
+// Names from earlier releases that have since moved or changed.
 
 // FenceChecked is the earlier name of [GateChecked].
 //
@@ -21,3 +23,12 @@ type SetStanding = SetCondition
 //
 // Deprecated: Use the field Until of [Backoff].
 const HoldDown = firstBackoff
+
+// RemoveService says that a reload has run the STOP hook, and takes the hooks away. failure is empty unless the service
+// may still run. It blocks until the [Record] knows.
+//
+// Deprecated: Use [Agent.StopForRemoval].
+func (a *Agent) RemoveService(ctx context.Context, failure string) error {
+	request := int(a.requests.Add(1))
+	return a.submit(ctx, request, ServiceRemoved{request, failure}).Err
+}

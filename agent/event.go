@@ -79,8 +79,12 @@ type (
 	}
 	// StopConfirmed is an operator's word that what has failed to stop on this host does not run.
 	StopConfirmed struct{ Request int }
+	// RemovalAsked is a request to stop the service, because a reload is about to take its hooks and units away.
+	RemovalAsked struct{ Request int }
 	// ServiceRemoved reports that a reload has run the STOP hook and taken the hooks away. Err is empty unless the
 	// service may still run.
+	//
+	// Deprecated: Use [RemovalAsked].
 	ServiceRemoved struct {
 		Request int
 		Err     string
@@ -161,6 +165,7 @@ func (UnitsStopped) event()    {}
 func (ReachedVIP) event()      {}
 func (Observed) event()        {}
 func (StopConfirmed) event()   {}
+func (RemovalAsked) event()    {}
 func (ServiceRemoved) event()  {}
 func (Found) event()           {}
 func (Prepared) event()        {}

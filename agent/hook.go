@@ -17,7 +17,7 @@ const (
 	Master Role = "MASTER" // holds the VIPs
 	Backup Role = "BACKUP" // standby: ready to take over, paused, or a witness
 	Fault  Role = "FAULT"  // ineligible or unhealthy
-	Stop   Role = "STOP"   // shutting down
+	Stop   Role = "STOP"   // shutting down, or see [Removal]
 )
 
 // Hook tracks the role last passed to the notify hook, and the desired role.
@@ -201,7 +201,8 @@ func (d *decision) startHook() {
 		return
 	}
 	h := &d.Hook
-	if h.Wanted == Master {
+	skipped := h.Wanted == Master && d.hasNothingToStart()
+	if h.Wanted == Master && !skipped {
 		if !d.mayStart() {
 			return
 		}
@@ -212,6 +213,10 @@ func (d *decision) startHook() {
 	h.Running, h.Again, h.Missing = true, false, !d.Policy.hasHook(h.Role)
 	h.Reason = d.reason()
 	d.Warmup.end()
+	if skipped {
+		h.end(HookDone{Role: Master}, d.now)
+		return
+	}
 	d.do(RunHook{Role: h.Role, Previous: h.Notified, Term: d.Lease.Term, Reason: h.Reason})
 }
 
@@ -219,6 +224,8 @@ func (d *decision) startHook() {
 func (s State) reason() string {
 	_, problem := s.fitnessAndReason()
 	switch {
+	case s.Removal.Active:
+		return reasonRemoved
 	case s.Move.Stage != Staying:
 		return s.Move.Reason
 	case problem != "":

@@ -178,9 +178,9 @@ func (d *decision) advanceMove() {
 	m := &d.Move
 	switch {
 	case m.Stage == Hooking:
-		d.Hook.want(m.Role, 0)
+		d.want(m.Role, 0)
 	case m.Stage < Hooking && !d.mayBind():
-		d.Hook.want(d.roleWithoutLease(), 0)
+		d.want(d.roleWithoutLease(), 0)
 	}
 	if m.Stage == Hooking {
 		if !d.Hook.settled() && !d.Orders.Urgent {
@@ -192,7 +192,7 @@ func (d *decision) advanceMove() {
 		d.unbind()
 	}
 	if m.Stage == Unbinding && d.silenced() {
-		d.Hook.want(m.Role, 0) // already done, unless Policy.StopLast is set
+		d.want(m.Role, 0) // already done, unless Policy.StopLast is set
 		m.Stage, m.Clean = Moving, d.hasStopped()
 		d.transferLease()
 	}

@@ -61,6 +61,7 @@ func (d *decision) noteStop(e StopAsked) {
 func (d *decision) exit() {
 	d.refuseTransfer(errStopping)
 	d.refuseWarmup(errStopping)
+	d.answerRemoval(Reply{Err: errStopping})
 	d.Orders.Done = true
 	d.reportCondition()
 	d.do(Exit{})

@@ -104,10 +104,3 @@ func (a *Agent) ConfirmStopped(ctx context.Context) error {
 	request := int(a.requests.Add(1))
 	return a.submit(ctx, request, StopConfirmed{request}).Err
 }
-
-// RemoveService says that a reload has run the STOP hook, and takes the hooks away. failure is empty unless the service
-// may still run. It blocks until the [Record] knows.
-func (a *Agent) RemoveService(ctx context.Context, failure string) error {
-	request := int(a.requests.Add(1))
-	return a.submit(ctx, request, ServiceRemoved{request, failure}).Err
-}

@@ -149,14 +149,12 @@ func (d *decision) noteConfirmed(e StopConfirmed) {
 	d.do(Reply{Request: e.Request})
 }
 
-// noteRemoved reports the last stop. From then on no hook knows the service, so none can verify a stop.
+// noteRemoved takes the result of a stop that the caller of [Agent.RemoveService] has run.
 func (d *decision) noteRemoved(e ServiceRemoved) {
 	if d.Run.set(dirty.Stopped); e.Err != "" {
 		d.Run.Service, d.Run.Failure = dirty.MayRun, e.Err
 	}
-	d.Clearance.withdraw()
-	d.reportRun()
-	d.dropService()
+	d.endService()
 	d.do(Reply{Request: e.Request})
 }
 

@@ -148,13 +148,13 @@ func (d *decision) restartWithoutVIPs() {
 // because the MASTER hook alone does not fix a hung service.
 func (d *decision) runService() {
 	if d.Service.Restarting {
-		d.Hook.want(Fault, d.Lease.Term)
+		d.want(Fault, d.Lease.Term)
 		if !d.Hook.settled() {
 			return
 		}
 		d.Service.Restarting = false
 	}
-	d.Hook.want(Master, d.Lease.Term)
+	d.want(Master, d.Lease.Term)
 }
 
 // superviseService runs the holder checks while the service is started,

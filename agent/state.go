@@ -60,6 +60,7 @@ func (d *decision) notePolicy(e PolicyChanged) {
 		d.clearServiceResults()
 	}
 	d.Policy = e.Policy
+	d.Removal.end()
 	if !d.Move.keepsAddresses() {
 		return // this host is about to transfer leadership
 	}
@@ -104,6 +105,7 @@ type State struct {
 	Fencing      Fencing
 	Clearance    Clearance `json:"-"` // a new process asks again
 	Run          Run       `json:"-"` // see [State.WithRun]
+	Removal      Removal   `json:"-"` // a new process has the new policy
 	Release      Release
 	Warmup       Warmup
 	Told         election.Condition // the condition last reported to the election

@@ -107,6 +107,8 @@ func (d *decision) noteAnswer(e Event) {
 		d.noteObserved(e)
 	case StopConfirmed:
 		d.noteConfirmed(e)
+	case RemovalAsked:
+		d.noteRemovalAsked(e)
 	case ServiceRemoved:
 		d.noteRemoved(e)
 	}
@@ -126,6 +128,7 @@ func (d *decision) noteTick() {
 // reconcile compares the actual state with the desired state and adds the
 // actions needed.
 func (d *decision) reconcile() {
+	d.advanceRemoval()
 	d.updateRisks()
 	d.reportCondition()
 	d.abortMoveIfStale()

@@ -42,6 +42,8 @@ func (s State) interruption() (why string, planned bool) {
 	case s.Move.Stage >= Hooking:
 		healthy := s.unhealthyReason() == "" && (fitness != lease.Unable || s.Orders.Halted || s.Orders.Paused)
 		return s.Move.Reason, healthy || s.Move.Cause != cluster.ByItself || s.Service.Drill
+	case s.Removal.Active:
+		return reasonRemoved, true
 	case s.Orders.Deserted:
 		return reasonDeserted, true
 	case s.Orders.Halted:

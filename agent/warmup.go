@@ -66,6 +66,8 @@ func (s State) checkCanTakeOver() error {
 	switch fitness, problem := s.fitnessAndReason(); {
 	case s.Orders.Stopping:
 		return errStopping
+	case s.Removal.Active:
+		return errRemoved
 	case s.Lease.Leading || s.Lease.Held:
 		return errAlreadyLeader
 	case fitness != lease.Ready:

@@ -233,7 +233,7 @@ func (r *rig) addGroup(part *config.Config) (run func()) {
 	g.VIPs.Attach(r.Cluster, r.Cluster)
 	a := agent.New(agent.Config{
 		Policy: conf.Policy(part), Election: sharedElection{r.Cluster, &r.standby}, Holders: r.Cluster.Holders, Mover: r.Cluster.Mover,
-		Kernel: agentKernel{vips: g.VIPs}, Hooks: noHooks{}, Validity: time.Minute, Alive: func() {}, Log: r.Log,
+		Kernel: agentKernel{vips: g.VIPs}, Hooks: onlyStopHook{g.Service.Hooks}, Validity: time.Minute, Alive: func() {}, Log: r.Log,
 	})
 	g.VIPs.Agent, g.Service.Agent = a, a
 	r.groups = append(r.groups, g)
@@ -313,9 +313,15 @@ func (agentKernel) Check() error                               { return nil }
 func (agentKernel) ResetConnections() error                    { return nil }
 func (agentKernel) Connections() ([]cluster.Connection, error) { return nil, nil }
 
-type noHooks struct{ agent.Hooks }
+// onlyStopHook keeps the roles that the election causes out of the trace.
+type onlyStopHook struct{ agent.Hooks }
 
-func (noHooks) Run(context.Context, agent.Role, agent.Role, uint64, string) error { return nil }
+func (h onlyStopHook) Run(ctx context.Context, role, previous agent.Role, term uint64, reason string) error {
+	if role != agent.Stop {
+		return nil
+	}
+	return h.Hooks.Run(ctx, role, previous, term, reason)
+}
 
 // sharedElection keeps one group's agent from affecting the lease of the others.
 type sharedElection struct {

@@ -7,9 +7,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/hooks"
-	"github.com/vipd/vipd/internal/dirty"
 )
 
 // EndNamed is called when a named group has ended. If its agent was cancelled, it stops the service, since the group
@@ -19,21 +16,25 @@ func (g *Group) EndNamed(ctx context.Context) {
 		g.End(false, nil)
 		return
 	}
-	ofHooks, ofUnits := g.Hooks.stopService(ctx, "the group has failed on this host", hooks.Config{})
+	ofHooks, ofUnits := g.Hooks.stopAfterAgent(ctx, "the group has failed on this host")
 	if err := errors.Join(ofHooks, ofUnits); err != nil {
 		g.Log.Error("the service may still run on this host", zap.Error(err), zap.String("hint", "stop it"))
 	}
 	g.End(true, ofHooks)
 }
 
-// Remove stops the service of a default group that has left the file. The group keeps running for the cluster.
+// Remove has the agent stop the service of a default group that has left the file. The group keeps running for the
+// cluster. ctx must not end.
 func (g *Group) Remove(ctx context.Context, file *config.Config) error {
-	ran := g.Agent.State().Run.Service == dirty.MayRun
-	ofHooks, ofUnits := g.Hooks.stopService(ctx, "the group has left the configuration", file.In(g.Name).Hooks)
-	failure := ""
-	if ran || g.Agent.State().Run.Service == dirty.MayRun {
-		failure = hint.Text(ofHooks)
+	failure, ended := g.Agent.StopForRemoval(ctx)
+	mayRun := g.Agent.State().MayRun()
+	if ended != nil {
+		ofHooks, ofUnits := g.Hooks.stopAfterAgent(ctx, "the group has left the configuration")
+		return errors.Join(ofHooks, ofUnits, g.RequestFencing(ctx, file, mayRun && ofHooks != nil || ofUnits != nil))
 	}
-	_ = g.Agent.RemoveService(ctx, failure) // an agent that has ended has said what may run
-	return errors.Join(ofHooks, ofUnits, g.RequestFencing(ctx, file, failure != "" || ofUnits != nil))
+	if failure == "" {
+		return nil
+	}
+	err := errors.New("the service may still run on this host: " + failure)
+	return errors.Join(err, g.RequestFencing(ctx, file, mayRun))
 }

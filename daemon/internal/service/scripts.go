@@ -21,7 +21,7 @@ import (
 // Hooks runs the operator's scripts and units for the agent.
 type Hooks struct {
 	g         *Group
-	notifying lease.Mutex // held during Run and stopService
+	notifying lease.Mutex // held during Run and stopAfterAgent
 	last      string      // the state of the last notify; guarded by notifying, like the next
 	lastErr   error
 }
@@ -59,7 +59,11 @@ func (x *Hooks) Run(ctx context.Context, role, previous agent.Role, term uint64,
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
 	e := hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.g.Node.Outline().Leader.Name}
-	return x.notify(ctx, e)
+	err := x.notify(ctx, e)
+	if role == agent.Stop && x.g.Agent.State().Removal.Active {
+		x.g.Units.Set(nil, nil) // so that the stop that follows is their last, and covers the unmanaged ones
+	}
+	return err
 }
 
 // notify runs the notify hooks, or returns [dirty.ErrNoHook]. The caller holds x.notifying.
@@ -74,13 +78,11 @@ func (x *Hooks) notify(ctx context.Context, e hooks.Event) error {
 	return err
 }
 
-// stopService runs the STOP hooks and stops the units in place of the agent, and then
-// replaces the hooks with next and forgets the units. No start by the agent can come in between.
+// stopAfterAgent runs the STOP hooks and stops the units of an agent that has ended.
 // It returns why the hooks may have left the service running, and the error of the units.
-func (x *Hooks) stopService(ctx context.Context, reason string, next hooks.Config) (ofHooks, ofUnits error) {
+func (x *Hooks) stopAfterAgent(ctx context.Context, reason string) (ofHooks, ofUnits error) {
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
-	defer x.g.Scripts.Set(next)
 	var missing error
 	if x.g.Agent.State().Run.Hooked && slices.Contains(services.MissingStops(x.g.Active().Hooks), string(agent.Stop)) {
 		missing = errors.New(diag.NoStopHook(string(agent.Stop)))

@@ -62,11 +62,15 @@ var leaseTargets = []target{
 	{dir: "internal/pair", plain: true, files: []string{"ledger.go"}, tests: []string{"ledger_test.go"}},
 	{dir: "daemon/internal/permit", wiring: true, plain: true, files: []string{"permit.go"}, tests: []string{"permit_test.go"}},
 	{
-		dir: "agent", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go", "clearance.go", "run.go", "place.go"},
-		tests: []string{"fence_test.go", "clearance_test.go", "step_test.go", "lease_test.go", "restart_test.go", "property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go"},
+		dir: "agent", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go", "clearance.go", "run.go", "place.go", "removal.go"},
+		tests: []string{
+			"fence_test.go", "clearance_test.go", "step_test.go", "lease_test.go", "restart_test.go",
+			"property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go", "removal_test.go",
+		},
 		functions: []string{
 			"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind",
 			"mayStart", "waitsFor", "planFencing", "noteStopResult", "noteObserved", "noteConfirmed", "noteRemoved", "hasReachedVIPs", "placeVIPs",
+			"noteRemovalAsked", "want", "advanceRemoval", "answerRemoval", "endService", "hasNothingToStart",
 		},
 	},
 	{

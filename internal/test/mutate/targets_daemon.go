@@ -36,6 +36,10 @@ var daemonTargets = []target{
 		},
 	},
 	{
+		dir: "daemon/internal/service", wiring: true, plain: true, testedIn: "daemon/internal/reload",
+		files: []string{"scripts.go"}, tests: []string{"ended_agent_test.go"}, functions: []string{"stopAfterAgent"},
+	},
+	{
 		dir: "daemon", wiring: true, plain: true, testedIn: "internal/test/simulate",
 		files: []string{
 			"restart.go", "resume.go", "internal/cloudclaim/cloudclaim.go", "internal/service/dirty.go", "internal/service/earlier_releases.go",
@@ -49,6 +53,7 @@ var daemonTargets = []target{
 		except: []string{
 			// The targets above have these.
 			"checkNotReplaced", "load", "take", "notify", "unitsOfOthers", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
+			"stopAfterAgent",
 			// This needs a member of an earlier release.
 			"fetchUnstopped",
 			// These only report.
