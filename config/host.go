@@ -16,10 +16,10 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/mount"
 	"github.com/vipd/vipd/internal/route/rtnl"
 	"github.com/vipd/vipd/internal/script"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/mount"
+	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/program"
 )
 

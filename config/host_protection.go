@@ -7,8 +7,8 @@ import (
 
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence"
-	"github.com/vipd/vipd/internal/mount"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/mount"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // mountsTimeout limits the wait for systemd's answers about the mount units of a group.

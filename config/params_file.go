@@ -13,7 +13,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/ocf"
-	"github.com/vipd/vipd/internal/paramfile"
+	"github.com/vipd/vipd/internal/services/paramfile"
 )
 
 // loadParamsFiles adds the content of each params_file to its OCF item. A failure is left for [Config.CheckHost], since

@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence"
-	"github.com/vipd/vipd/internal/mount"
+	"github.com/vipd/vipd/internal/services/mount"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 

@@ -21,7 +21,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/service"
 	"github.com/vipd/vipd/daemon/internal/tickle"
 	"github.com/vipd/vipd/election"
-	units "github.com/vipd/vipd/internal/systemd"
+	units "github.com/vipd/vipd/internal/services/systemd"
 )
 
 // openGroup prepares the kernel, and opens the election with openNode.

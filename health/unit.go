@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/vipd/vipd/internal/services"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // Unit checks that a systemd unit is active, as systemctl is-active does. In a [Monitor] the check

@@ -12,7 +12,7 @@ import (
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 const hostInterval = 500 * time.Millisecond

@@ -24,8 +24,8 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/route"
+	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/internal/setup"
-	"github.com/vipd/vipd/internal/systemd"
 	"github.com/vipd/vipd/vip"
 )
 

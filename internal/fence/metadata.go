@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/agentxml"
+	"github.com/vipd/vipd/internal/services/agentxml"
 )
 
 // Metadata is what an agent says about itself.

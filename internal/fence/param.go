@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/paramfile"
+	"github.com/vipd/vipd/internal/services/paramfile"
 )
 
 // Param is a parameter of an agent.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/mount"
+	"github.com/vipd/vipd/internal/services/mount"
 )
 
 // The agents that vipd refuses or restricts, by type. Other providers ship copies under the same names.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/agentxml"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/run"
+	"github.com/vipd/vipd/internal/services/agentxml"
 )
 
 // defaultTimeout is Pacemaker's, for an action without advice.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/sockets"
+	"github.com/vipd/vipd/internal/services/sockets"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // Phase is what the state of a unit means for the service.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // judged returns the verdict after a history. A word of it is a state such as inactive or activating/start, an event, or a pause.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 var failedUnmount = systemd.Remains{Command: "its ExecStop=umount exited with 32"}

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/mount"
 	"github.com/vipd/vipd/internal/ocf"
-	"github.com/vipd/vipd/internal/sockets"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/mount"
+	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // Service is one item of the configuration key services. Its methods answer what depends on its kind. So a new kind

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/health"
-	"github.com/vipd/vipd/internal/sockets"
+	"github.com/vipd/vipd/internal/services/sockets"
 	"github.com/vipd/vipd/internal/wait"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/internal/sockets"
+	"github.com/vipd/vipd/internal/services/sockets"
 )
 
 func TestSuggestedCheckTestsAPortThatClientsReach(t *testing.T) {

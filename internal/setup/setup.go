@@ -15,7 +15,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/route"
-	"github.com/vipd/vipd/internal/sockets"
+	"github.com/vipd/vipd/internal/services/sockets"
 )
 
 // Host is the machine to set up.

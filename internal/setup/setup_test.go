@@ -16,7 +16,7 @@ import (
 
 	"github.com/vipd/vipd/deploy"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/sockets"
+	"github.com/vipd/vipd/internal/services/sockets"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/diag"
 	unit "github.com/vipd/vipd/internal/services"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // UnitWarnings returns what is unwise about the units that vipd or its hooks start on this host.

@@ -18,7 +18,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/kernel"
 	"github.com/vipd/vipd/daemon/internal/ports"
 	"github.com/vipd/vipd/internal/services"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/vip"
 )
 

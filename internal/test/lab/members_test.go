@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 const idleUnit = "[Service]\nExecStart=sleep infinity\n"

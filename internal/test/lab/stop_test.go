@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 

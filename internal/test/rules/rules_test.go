@@ -53,7 +53,7 @@ var rules = []rule{
 	{
 		reason: "only vip and internal/route may talk to the kernel about links, addresses, routes and filters: nobody else can then put an address where there is no gate",
 		forbids: func(importer, imported string) bool {
-			if importer == "internal/sockets" { // it only lists sockets
+			if importer == "internal/services/sockets" { // it only lists sockets
 				return within(imported, "github.com/cilium/ebpf", "github.com/mdlayher/packet") || imported == "github.com/vishvananda/netlink"
 			}
 			return within(imported, "github.com/vishvananda/netlink", "github.com/cilium/ebpf", "github.com/mdlayher/packet") &&

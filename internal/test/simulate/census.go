@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // census knows what really runs on each host, in all groups. It never asks an agent.

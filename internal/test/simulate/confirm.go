@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // An operator who follows the hints that name `vipd confirm-stopped`, and never confirms what is not true.

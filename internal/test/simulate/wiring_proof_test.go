@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // The tests in this file are about what counts as proof that a host is clean.

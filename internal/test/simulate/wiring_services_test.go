@@ -13,7 +13,7 @@ import (
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/internal/test/ocftest"
 )
 

@@ -3,7 +3,7 @@ package systemdtest
 import (
 	"time"
 
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // Crash kills a running unit. With restart, its Restart= applies.

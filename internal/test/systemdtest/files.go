@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/netip"
 
-	"github.com/vipd/vipd/internal/sockets"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // Define changes what the files of a unit say; nil makes it an ordinary one again.

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/vipd/vipd/internal/sockets"
-	"github.com/vipd/vipd/internal/systemd"
+	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // Step is how long a unit takes to start or to stop, and RestartDelay is its RestartSec=.

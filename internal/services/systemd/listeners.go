@@ -16,7 +16,7 @@ import (
 	"github.com/godbus/dbus/v5"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/sockets"
+	"github.com/vipd/vipd/internal/services/sockets"
 )
 
 // Listeners returns the IP sockets on which a unit and its members listen. known is false if there may be others.

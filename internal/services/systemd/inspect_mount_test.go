@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/vipd/vipd/internal/mount"
+	"github.com/vipd/vipd/internal/services/mount"
 )
 
 func TestDefinedMountAppliesTheDropIns(t *testing.T) {

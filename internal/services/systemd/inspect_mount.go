@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/vipd/vipd/internal/mount"
+	"github.com/vipd/vipd/internal/services/mount"
 )
 
 // IsMountUnit reports whether a unit mounts a file system or activates swap space.
