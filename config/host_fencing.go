@@ -13,8 +13,8 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/fence"
-	"github.com/vipd/vipd/internal/run"
 	"github.com/vipd/vipd/internal/script"
+	"github.com/vipd/vipd/internal/script/run"
 	"github.com/vipd/vipd/program"
 )
 

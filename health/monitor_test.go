@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/run"
+	"github.com/vipd/vipd/internal/script/run"
 )
 
 // behaviour is how a script behaves.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/vipd/vipd/internal/run"
+	"github.com/vipd/vipd/internal/script/run"
 )
 
 // attempt makes one run of a check, with its output going to out.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/vipd/vipd/internal/run"
+	"github.com/vipd/vipd/internal/script/run"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/scriptscan"
+	"github.com/vipd/vipd/internal/script/scan"
 	"github.com/vipd/vipd/keepalived/internal/command"
 )
 
@@ -20,7 +20,7 @@ const maxScans = 500
 // scanScripts marks the lines whose scripts depend on keepalived, or on the prefix length of a VIP.
 func (h *host) scanScripts(files *includer) {
 	texts := make(map[string]string)
-	scanner := scriptscan.Host{Balances: h.balances(), Read: func(path string) string {
+	scanner := scan.Host{Balances: h.balances(), Read: func(path string) string {
 		if _, read := texts[path]; !read {
 			texts[path] = files.script(h, path)
 		}

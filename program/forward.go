@@ -4,7 +4,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/vipd/vipd/internal/pipe"
+	"github.com/vipd/vipd/internal/script/pipe"
 )
 
 // forward returns a file for a program's output that leads to out. Call finish after the program's exit; it returns the

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/children"
+	"github.com/vipd/vipd/internal/script/children"
 )
 
 // OutputGrace is how long vipd waits for the end of a program's output after the program's exit: a

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/health"
-	"github.com/vipd/vipd/internal/run"
+	"github.com/vipd/vipd/internal/script/run"
 )
 
 // Settings is the key cloud of a group. It has either a script or AWS.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/run"
 	"github.com/vipd/vipd/internal/script"
+	"github.com/vipd/vipd/internal/script/run"
 	"github.com/vipd/vipd/program"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/run"
+	"github.com/vipd/vipd/internal/script/run"
 )
 
 // Host runs the agents of one group, and stores its records until the host boots again; see [System].

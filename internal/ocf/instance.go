@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/run"
+	"github.com/vipd/vipd/internal/script/run"
 )
 
 // Phase is what is known about a resource.

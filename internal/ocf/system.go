@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/run"
 	"github.com/vipd/vipd/internal/script"
+	"github.com/vipd/vipd/internal/script/run"
 	"github.com/vipd/vipd/program"
 )
 

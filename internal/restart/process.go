@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/children"
+	"github.com/vipd/vipd/internal/script/children"
 	"github.com/vipd/vipd/program"
 )
 

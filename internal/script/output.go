@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/children"
-	"github.com/vipd/vipd/internal/pipe"
+	"github.com/vipd/vipd/internal/script/children"
+	"github.com/vipd/vipd/internal/script/pipe"
 	"github.com/vipd/vipd/program"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/run"
+	"github.com/vipd/vipd/internal/script/run"
 	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/program"
 )

@@ -11,14 +11,14 @@ import (
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/script"
-	"github.com/vipd/vipd/internal/scriptscan"
+	"github.com/vipd/vipd/internal/script/scan"
 )
 
 // ScriptWarnings returns the commands in the checks and hooks of this host that worked only under keepalived.
 func ScriptWarnings(cfg *config.Config) []diag.Diagnostic { return scanScripts(cfg, os.DirFS("/")) }
 
 func scanScripts(cfg *config.Config, files fs.FS) []diag.Diagnostic {
-	host := scriptscan.Host{Read: func(path string) string { return readScript(files, path) }}
+	host := scan.Host{Read: func(path string) string { return readScript(files, path) }}
 	for _, a := range cfg.Floating() {
 		host.VIPs = append(host.VIPs, a.Prefix.Addr())
 	}
@@ -70,6 +70,6 @@ func readScript(files fs.FS, path string) string {
 		return ""
 	}
 	defer f.Close()
-	text, _ := io.ReadAll(io.LimitReader(f, scriptscan.MaxSize)) // the part before an error is enough
+	text, _ := io.ReadAll(io.LimitReader(f, scan.MaxSize)) // the part before an error is enough
 	return string(text)
 }

@@ -1,4 +1,4 @@
-package scriptscan
+package scan
 
 import (
 	"net/netip"

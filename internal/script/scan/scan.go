@@ -1,9 +1,9 @@
-// Package scriptscan finds the commands in checks and hooks that worked only under keepalived.
+// Package scan finds the commands in checks and hooks that worked only under keepalived.
 //
 // It reads text and runs nothing, so it is a heuristic. It knows the shell's variables, pipelines and sourced or
 // called scripts, and treats other languages as lines of words. Findings name places, never a script's text, which
 // may be secret.
-package scriptscan
+package scan
 
 import (
 	"fmt"
