@@ -17,7 +17,7 @@ import (
 
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/oldtext"
+	"github.com/vipd/vipd/internal/report/oldtext"
 )
 
 // maxResponse is the maximum size of a response, in bytes. It fits the events of

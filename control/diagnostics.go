@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/oldtext"
+	"github.com/vipd/vipd/internal/report/oldtext"
 )
 
 // Diagnostic describes one problem: a stable code, a severity ("warning" or "critical"), the member,

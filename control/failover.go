@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/oldtext"
+	"github.com/vipd/vipd/internal/report/oldtext"
 )
 
 // The values of [Failover.State].

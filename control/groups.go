@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/oldtext"
+	"github.com/vipd/vipd/internal/report/oldtext"
 )
 
 // GroupName returns the group's name. The default group is named after the

@@ -10,7 +10,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/report/progress"
 )
 
 // Restarter is a [Daemon] that can replace its process without giving up the VIPs.

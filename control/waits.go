@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/report/progress"
 )
 
 // waitingHeader in a request asks what a slow command waits for. The server then sends it in interim responses with

@@ -22,7 +22,7 @@ import (
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // linux is the [Environment] of a group on a real host. It owns the events, the control socket, the public ports

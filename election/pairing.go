@@ -17,8 +17,8 @@ import (
 	"github.com/vipd/vipd/election/internal/rejoin"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // The rules of a pair, see docs/design.md, model/pair.pml and mutants.go.

@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // The methods in this file track whether this host was removed from its cluster.

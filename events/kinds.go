@@ -1,8 +1,8 @@
 package events
 
 import (
-	"github.com/vipd/vipd/internal/event"
-	"github.com/vipd/vipd/internal/oldtext"
+	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/report/oldtext"
 )
 
 // Kind is a kind of event that operators and programs look for. docs/monitoring.md describes each.

@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/zap/zapcore"
 
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // Limits of a [Recorder]. The oldest events are evicted first.

@@ -13,7 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // Monitor runs checks and combines their results.

@@ -13,8 +13,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/report/event"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/internal/script/run"
 	"github.com/vipd/vipd/program"

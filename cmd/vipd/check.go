@@ -28,7 +28,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/report/progress"
 	"github.com/vipd/vipd/internal/watchdog"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/vip"

@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/report/progress"
 )
 
 // How long vipd doctor measures the heartbeats: without --watch, and the range

@@ -17,8 +17,8 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/report/view"
 	"github.com/vipd/vipd/internal/setup"
-	"github.com/vipd/vipd/internal/view"
 	"github.com/vipd/vipd/trust"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/report/view"
 	"github.com/vipd/vipd/internal/setup"
-	"github.com/vipd/vipd/internal/view"
 )
 
 // pairOff is the argument that ends a pair.

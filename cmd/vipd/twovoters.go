@@ -7,7 +7,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/oldtext"
+	"github.com/vipd/vipd/internal/report/oldtext"
 )
 
 // withTwoVotersWarning makes c warn before it removes a cluster's last redundant

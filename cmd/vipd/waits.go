@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/report/progress"
 	"github.com/vipd/vipd/internal/setup"
 )
 

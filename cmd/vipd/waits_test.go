@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/report/progress"
 )
 
 // slowDaemon freezes once the operator has been told of the wait.

@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 

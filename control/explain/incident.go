@@ -7,8 +7,8 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/event"
-	"github.com/vipd/vipd/internal/oldtext"
+	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/report/oldtext"
 )
 
 // Incident is a change of holder, with the members' events around it.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/event"
-	"github.com/vipd/vipd/internal/oldtext"
+	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/report/oldtext"
 )
 
 // Story is a readable report of an incident.

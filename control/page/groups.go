@@ -7,7 +7,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/explain"
 	"github.com/vipd/vipd/events"
-	"github.com/vipd/vipd/internal/view"
+	"github.com/vipd/vipd/internal/report/view"
 )
 
 // group is a line of the overview.

@@ -12,7 +12,7 @@ import (
 	"github.com/vipd/vipd/control/explain"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/view"
+	"github.com/vipd/vipd/internal/report/view"
 )
 
 // layout is the template's data. Apart from the timeline it contains no running

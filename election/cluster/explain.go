@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/obstacle"
+	"github.com/vipd/vipd/internal/report/obstacle"
 )
 
 // Explain sets each member's Why, the reason that it holds or does not. It also

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/inspect"
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // handleSerially handles incoming RPCs serially: the next one starts only after the

@@ -11,7 +11,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // Job is a start or a stop of a unit.

@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/event"
 	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // Manager starts and stops the units of one group, one job at a time. It starts a unit only within

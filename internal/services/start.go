@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // ErrNotPermitted says that [Manager.Permit] keeps an item from starting.

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // Stop stops the units in reverse order, and keeps them stopped. After a failure the earlier units run on, until the

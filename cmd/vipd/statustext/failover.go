@@ -3,7 +3,7 @@ package statustext
 import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/view"
+	"github.com/vipd/vipd/internal/report/view"
 )
 
 // failover says whether a failover of the group would work. Daemons of earlier releases do not know.

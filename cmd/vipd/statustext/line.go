@@ -7,7 +7,7 @@ import (
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/view"
+	"github.com/vipd/vipd/internal/report/view"
 )
 
 // The limits of [Line], in characters. It has to fit into an alert.

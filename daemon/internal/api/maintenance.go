@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/convert"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/report/progress"
 	"github.com/vipd/vipd/internal/wait"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/report/progress"
 )
 
 // Init bootstraps a cluster. Without f.Force it refuses if a cluster seems to

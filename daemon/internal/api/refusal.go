@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/obstacle"
+	"github.com/vipd/vipd/internal/report/obstacle"
 )
 
 // ExplainRefusal replaces the error of a refused switchover by its present cause, where the state has one. The result

@@ -15,7 +15,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/report/progress"
 	"github.com/vipd/vipd/internal/wait"
 )
 

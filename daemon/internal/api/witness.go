@@ -11,7 +11,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/report/progress"
 )
 
 // Witness queries every member's view of the witness concurrently.

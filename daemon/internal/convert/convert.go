@@ -13,8 +13,8 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/oldtext"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/report/oldtext"
 	"github.com/vipd/vipd/internal/route"
 )
 

@@ -5,9 +5,9 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/obstacle"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/report/obstacle"
 )
 
 // State says whether clients would be served again if the holder failed now.

@@ -13,8 +13,8 @@ import (
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/oldtext"
 	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/report/oldtext"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )

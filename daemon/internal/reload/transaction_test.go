@@ -16,7 +16,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/election"
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 func port(n int) string { return fmt.Sprintf(" | probe: {listen: '0.0.0.0:%d'}", n) }

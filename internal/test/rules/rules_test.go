@@ -77,16 +77,16 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
-		reason: "election/inspect, internal/diag and internal/event may import nothing of ours: they are used everywhere",
+		reason: "election/inspect, internal/diag and internal/report/event may import nothing of ours: they are used everywhere",
 		forbids: func(importer, imported string) bool {
-			return within(importer, "election/inspect", "internal/diag", "internal/event") && within(imported, strings.TrimSuffix(module, "/"))
+			return within(importer, "election/inspect", "internal/diag", "internal/report/event") && within(imported, strings.TrimSuffix(module, "/"))
 		},
 	},
 	{
-		reason: "election/lease may import election/inspect, internal/diag, internal/event, coalesce, hint and nothing else of ours: whether two hosts can hold must not depend on who uses it",
+		reason: "election/lease may import election/inspect, internal/diag, internal/report/event, coalesce, hint and nothing else of ours: whether two hosts can hold must not depend on who uses it",
 		forbids: func(importer, imported string) bool {
 			own, ours := strings.CutPrefix(imported, module)
-			return ours && within(importer, "election/lease") && !within(own, "election/inspect", "internal/diag", "internal/event", "coalesce", "hint")
+			return ours && within(importer, "election/lease") && !within(own, "election/inspect", "internal/diag", "internal/report/event", "coalesce", "hint")
 		},
 	},
 	{
@@ -143,11 +143,11 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
-		reason: "a shared package in internal may not import agent, config, control, daemon, election or cmd: they use it; only internal/view imports control, whose status it words",
+		reason: "a shared package in internal may not import agent, config, control, daemon, election or cmd: they use it; only internal/report/view imports control, whose status it words",
 		forbids: func(importer, imported string) bool {
 			own, ours := topLevel(imported)
 			return ours && within(importer, "internal") && within(own, "agent", "config", "control", "daemon", "election", "cmd") &&
-				(importer != "internal/view" || own != "control")
+				(importer != "internal/report/view" || own != "control")
 		},
 		testsFree: true,
 	},
@@ -183,7 +183,7 @@ func TestEachRuleForbidsSomething(t *testing.T) {
 		{"trust", module + "election", "a leaf"},
 		{"store", module + "election", "a leaf"},
 		{"election/inspect", module + "election", "may import nothing"},
-		{"internal/event", module + "hint", "may import nothing"},
+		{"internal/report/event", module + "hint", "may import nothing"},
 		{"internal/route", module + "config", "a shared package"},
 		{"election/lease", module + "election/cluster", "election/lease may"},
 		{"agent", module + "config", "agent may know"},

@@ -14,7 +14,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/progress"
+	"github.com/vipd/vipd/internal/report/progress"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 

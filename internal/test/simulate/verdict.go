@@ -7,7 +7,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/health"
-	"github.com/vipd/vipd/internal/view"
+	"github.com/vipd/vipd/internal/report/view"
 )
 
 // harm is a state of a group in which no host may say that all is well. world.mu guards it.

@@ -30,7 +30,7 @@ func Declared(t testing.TB, root string) []string {
 		{"peer protocol", "trust", `.`, literal(`^vipd-[a-z]+/\d+$`)},
 		{"reason code", "internal/diag", `^Reason[A-Z]`, literal(`.+`)},
 		{"lost code", "internal/diag", `^Lost[A-Z]`, literal(`.+`)},
-		{"event type", "internal/event", `^[A-Z][A-Za-z]+$`, typed("Type")},
+		{"event type", "internal/report/event", `^[A-Z][A-Za-z]+$`, typed("Type")},
 		{"hook variable", "hooks", `.`, literal(`^VIPD_[A-Z_]+`)},
 		{"check variable", "health", `.`, literal(`^VIPD_[A-Z_]+`)},
 	} {

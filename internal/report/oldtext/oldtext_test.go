@@ -3,7 +3,7 @@ package oldtext
 import (
 	"testing"
 
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // Peers of released versions and saved events use these texts.

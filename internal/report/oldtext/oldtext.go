@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/event"
+	"github.com/vipd/vipd/internal/report/event"
 )
 
 // LostCode returns the code of a reason for a lost lease. For a reason without one it knows only

@@ -11,7 +11,7 @@ import (
 
 // The list is checked against the source of hashicorp/raft by the tests of package raftlog.
 func TestRaftLogsTheStartOfAnElection(t *testing.T) {
-	messages, err := os.ReadFile("../../election/raftlog/testdata/messages.txt")
+	messages, err := os.ReadFile("../../../election/raftlog/testdata/messages.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
