@@ -17,12 +17,12 @@ import (
 	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/drill"
 	"github.com/vipd/vipd/daemon/internal/evacuate"
-	"github.com/vipd/vipd/daemon/internal/failover"
 	"github.com/vipd/vipd/daemon/internal/feature"
 	"github.com/vipd/vipd/daemon/internal/lbprobe"
 	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/daemon/internal/pace"
 	"github.com/vipd/vipd/daemon/internal/placement"
+	"github.com/vipd/vipd/daemon/internal/readycheck"
 	"github.com/vipd/vipd/daemon/internal/relay"
 	"github.com/vipd/vipd/daemon/internal/reload"
 	"github.com/vipd/vipd/daemon/internal/service"
@@ -50,7 +50,7 @@ type group struct {
 	vips       *placement.Group
 	service    *service.Group
 	cloud      *cloudclaim.Group
-	readiness  *failover.Group
+	readiness  *readycheck.Group
 	drills     *drill.Runner
 	probes     lbprobe.Timer
 	responder  *lbprobe.Responder

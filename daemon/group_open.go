@@ -11,11 +11,11 @@ import (
 	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/drill"
 	"github.com/vipd/vipd/daemon/internal/evacuate"
-	"github.com/vipd/vipd/daemon/internal/failover"
 	"github.com/vipd/vipd/daemon/internal/lbprobe"
 	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/daemon/internal/pace"
 	"github.com/vipd/vipd/daemon/internal/placement"
+	"github.com/vipd/vipd/daemon/internal/readycheck"
 	"github.com/vipd/vipd/daemon/internal/relay"
 	"github.com/vipd/vipd/daemon/internal/reload"
 	"github.com/vipd/vipd/daemon/internal/service"
@@ -162,7 +162,7 @@ func (g *group) connectNetwork() {
 		Resets:       &g.resets,
 		Log:          cfg.Log,
 	})
-	g.readiness = &failover.Group{
+	g.readiness = &readycheck.Group{
 		Verifier: h.verifier,
 		Name:     g.name,
 		Node:     g.node,

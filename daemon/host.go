@@ -16,11 +16,11 @@ import (
 	"github.com/vipd/vipd/daemon/internal/api"
 	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/evacuate"
-	"github.com/vipd/vipd/daemon/internal/failover"
 	"github.com/vipd/vipd/daemon/internal/feature"
 	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/daemon/internal/pace"
 	"github.com/vipd/vipd/daemon/internal/placement"
+	"github.com/vipd/vipd/daemon/internal/readycheck"
 	"github.com/vipd/vipd/daemon/internal/reload"
 	"github.com/vipd/vipd/daemon/internal/service"
 	"github.com/vipd/vipd/daemon/internal/spreader"
@@ -59,7 +59,7 @@ type host struct {
 	duplicates netcheck.Duplicates
 	witness    *witness.Keeper
 	takeover   *takeover.Host
-	verifier   *failover.Verifier
+	verifier   *readycheck.Verifier
 	services   *service.Host
 	reloader   *reload.Host
 	api        *api.Host
@@ -131,10 +131,10 @@ func (h *host) connect() {
 		Gateway: cfg.Gateway,
 		Log:     cfg.Log,
 	}
-	h.verifier = &failover.Verifier{
+	h.verifier = &readycheck.Verifier{
 		Cluster:     h.node,
 		File:        cfg.settings,
-		Groups:      partsOf(h, func(g *group) *failover.Group { return g.readiness }),
+		Groups:      partsOf(h, func(g *group) *readycheck.Group { return g.readiness }),
 		Dial:        cfg.Dial,
 		DialService: cfg.Platform.DialService,
 	}

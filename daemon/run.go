@@ -13,8 +13,8 @@ import (
 
 	"github.com/vipd/vipd/azure"
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/capacity"
 	"github.com/vipd/vipd/daemon/internal/kernel"
-	"github.com/vipd/vipd/daemon/internal/resources"
 	"github.com/vipd/vipd/daemon/internal/witness"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/beat"
@@ -48,7 +48,7 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	whole := base
 	ctx, whole.Terminate = context.WithCancel(ctx)
 	defer whole.Terminate()
-	var monitor resources.Monitor
+	var monitor capacity.Monitor
 	go monitor.Run(ctx, cfg.DataDir) // not awaited: it may hang with the disk
 	whole.resources = monitor.Diagnostics
 	if cfg.ScheduledEvents {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/agent"
-	"github.com/vipd/vipd/daemon/internal/failover"
+	"github.com/vipd/vipd/daemon/internal/readycheck"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
@@ -57,7 +57,7 @@ func inPair(f agent.Forecast, s cluster.Status) agent.Forecast {
 	case f.After == "":
 		f.Why = "neither host of the pair could hold"
 	case f.After != f.Before:
-		f.Why = "only " + failover.Condition(s)
+		f.Why = "only " + readycheck.Condition(s)
 	}
 	return f
 }

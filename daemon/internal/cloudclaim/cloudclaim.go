@@ -10,9 +10,9 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/failover"
 	"github.com/vipd/vipd/daemon/internal/feature"
 	"github.com/vipd/vipd/daemon/internal/placement"
+	"github.com/vipd/vipd/daemon/internal/readycheck"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
@@ -30,7 +30,7 @@ type Config struct {
 	Open        cloud.Opener
 	Tenure      func() placement.Tenure
 	NextTenure  func() <-chan struct{}
-	Knowledge   func(self string) failover.Knowledge
+	Knowledge   func(self string) readycheck.Knowledge
 	Environment func() []string // for a script
 	Log         *zap.Logger
 }

@@ -26,7 +26,7 @@ var daemonLayers = [][]string{
 	{"conf"},
 	{"feature", "permit", "ports", "witness"},
 	{"convert", "netcheck", "relay"},
-	{"drill", "failover", "kernel", "lbprobe", "service", "takeover", "tickle"},
+	{"drill", "kernel", "lbprobe", "readycheck", "service", "takeover", "tickle"},
 	{"preflight"},
 	{"placement"},
 	{"api", "cloudclaim", "reload"},

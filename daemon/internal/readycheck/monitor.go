@@ -1,10 +1,10 @@
-// Package failover tells whether a failover would work now.
+// Package readycheck tells whether a failover would work now.
 //
 // A failover needs things that the steady state does not exercise, such as connections between the standbys. Each
 // host verifies its part at intervals, and its [Monitor] exchanges the resulting report with all other voters. The
 // exchange is itself the test of the connections and the certificates. Reports stay out of the replicated log, so that
 // they also travel when a disk fails. [Assess] combines them with the cluster's status. Nothing here moves a VIP.
-package failover
+package readycheck
 
 import (
 	"context"

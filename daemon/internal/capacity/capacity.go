@@ -1,5 +1,5 @@
-// Package resources warns before the host runs out of something that vipd or the VIP's clients need.
-package resources
+// Package capacity warns before the host runs out of something that vipd or the VIP's clients need.
+package capacity
 
 import (
 	"context"
