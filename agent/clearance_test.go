@@ -26,7 +26,7 @@ func (s *scenario) service(t *testing.T, word, rest string) Event {
 		return e
 	case "observe":
 		e := Observed{Inherited: strings.Contains(rest, "inherited"), Suspects: strings.Contains(rest, "suspects"), Recovered: rest == "recovered", Halted: rest == "halted"}
-		e.Awaited, e.Hooked, e.Deserted = rest == "awaited", strings.Contains(rest, "hooked"), rest == "deserted"
+		e.Awaited, e.Hooked, e.QuorumEnding = rest == "awaited", strings.Contains(rest, "hooked"), rest == "deserted"
 		if strings.Contains(rest, "failed") {
 			e.Items = map[string]dirty.Item{"disk": {State: dirty.MayRun, Failure: "disk did not stop", OCF: true}}
 		}

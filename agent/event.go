@@ -68,14 +68,14 @@ type (
 	ReachedVIP struct{}
 	// Observed carries what is known about the service outside the agent.
 	Observed struct {
-		Items     map[string]dirty.Item
-		Inherited bool // the service may run here from before the agent began
-		Hooked    bool // and a hook has started it
-		Deserted  bool // the members that the quorum needs are shutting down
-		Suspects  bool // the log has another host as dirty
-		Halted    bool // an operator keeps the service stopped on all hosts, or has taken it over on this one
-		Recovered bool // an item whose start has failed runs now
-		Awaited   bool // another host waits for the stop of what may run here
+		Items        map[string]dirty.Item
+		Inherited    bool // the service may run here from before the agent began
+		Hooked       bool // and a hook has started it
+		QuorumEnding bool // the members that the quorum needs are shutting down
+		Suspects     bool // the log has another host as dirty
+		Halted       bool // an operator keeps the service stopped on all hosts, or has taken it over on this one
+		Recovered    bool // an item whose start has failed runs now
+		Awaited      bool // another host waits for the stop of what may run here
 	}
 	// StopConfirmed is an operator's word that what has failed to stop on this host does not run.
 	StopConfirmed struct{ Request int }

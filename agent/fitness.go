@@ -9,7 +9,7 @@ import (
 
 const (
 	reasonPaused       = "paused by an operator"
-	reasonDeserted     = diag.DesertedReason
+	reasonQuorumEnding = diag.QuorumEndingReason
 	reasonAllUnhealthy = "all hosts are unhealthy, and all_unhealthy is release"
 )
 
@@ -32,8 +32,8 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 		return lease.Unable, "the gate is not armed: " + s.Gate.Err
 	case s.Orders.Paused && !s.Lease.Held && !s.Orders.Unrelieved:
 		return lease.Unable, reasonPaused
-	case s.Orders.Deserted:
-		return lease.Unable, cmp.Or(problem, reasonDeserted)
+	case s.Orders.QuorumEnding:
+		return lease.Unable, cmp.Or(problem, reasonQuorumEnding)
 	case s.Orders.Halted:
 		return lease.Unable, cmp.Or(problem, diag.HaltReason)
 	case !s.Health.Known:

@@ -2,25 +2,25 @@ package agent
 
 // Orders is the pause and shutdown state that an operator or systemd requested.
 type Orders struct {
-	Paused     bool // this host should not hold
-	Unrelieved bool `json:"-"` // it has had the lease while paused, and no other host has since
-	Halted     bool `json:"-"` // this host may not hold, see [Observed]
-	Deserted   bool `json:"-"` // the cause of that is no operator
-	Stopping   bool
-	Hasty      bool // skip the successor's warm-up and the drain time
-	Urgent     bool // also do not wait for hooks
-	Resume     bool // the stop is a drill: after the switchover the agent continues as a standby
-	Done       bool // the agent has stopped
+	Paused       bool // this host should not hold
+	Unrelieved   bool `json:"-"` // it has had the lease while paused, and no other host has since
+	Halted       bool `json:"-"` // this host may not hold, see [Observed]
+	QuorumEnding bool `json:"-"` // the cause of that is no operator
+	Stopping     bool
+	Hasty        bool // skip the successor's warm-up and the drain time
+	Urgent       bool // also do not wait for hooks
+	Resume       bool // the stop is a drill: after the switchover the agent continues as a standby
+	Done         bool // the agent has stopped
 }
 
 // reset forgets all requests but the pause and the halt.
 func (o *Orders) reset(paused bool) {
-	*o = Orders{Paused: paused, Halted: o.Halted, Deserted: o.Deserted}
+	*o = Orders{Paused: paused, Halted: o.Halted, QuorumEnding: o.QuorumEnding}
 }
 
 // noteHalt also ends the back-off, since the operator may have repaired the service meanwhile.
-func (d *decision) noteHalt(halted, deserted bool) {
-	d.Orders.Deserted = halted && deserted
+func (d *decision) noteHalt(halted, quorumEnding bool) {
+	d.Orders.QuorumEnding = halted && quorumEnding
 	if d.Orders.Halted != halted {
 		d.Orders.Halted = halted
 		d.Search.restart()

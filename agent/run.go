@@ -99,7 +99,7 @@ func (d *decision) noteObserved(e Observed) {
 	if h := d.Hook; e.Recovered && h.Role == Master && h.OfUnits && d.serves() && d.Move.Stage == Staying {
 		d.Hook.repeat() // adopts it, and starts the rest
 	}
-	d.noteHalt(e.Halted || e.Deserted, !e.Halted)
+	d.noteHalt(e.Halted || e.QuorumEnding, !e.Halted)
 	d.Clearance.suspect(e.Suspects)
 }
 

@@ -44,8 +44,8 @@ func (s State) interruption() (why string, planned bool) {
 		return s.Move.Reason, healthy || s.Move.Cause != cluster.ByItself || s.Service.Drill
 	case s.Removal.Active:
 		return reasonRemoved, true
-	case s.Orders.Deserted:
-		return reasonDeserted, true
+	case s.Orders.QuorumEnding:
+		return reasonQuorumEnding, true
 	case s.Orders.Halted:
 		return diag.HaltReason, true
 	case s.Orders.Stopping:

@@ -51,8 +51,8 @@ func (m MemberStatus) ObstacleKind(detect time.Duration) obstacle.Kind {
 		return obstacle.Paused
 	case m.Excluded && m.Reason == diag.HaltReason:
 		return obstacle.ServiceStopped
-	case m.Excluded && m.Reason == diag.DesertedReason:
-		return obstacle.Deserted
+	case m.Excluded && m.Reason == diag.QuorumEndingReason:
+		return obstacle.QuorumEnding
 	case m.Excluded:
 		return obstacle.Exclusive
 	case !m.Able:
@@ -78,7 +78,7 @@ func (m MemberStatus) Obstacle(detect time.Duration) (what, hint string) {
 		return "paused by an operator", "run `vipd resume " + m.Name + "`"
 	case obstacle.ServiceStopped:
 		return m.Reason, "run `vipd service start`"
-	case obstacle.Deserted:
+	case obstacle.QuorumEnding:
 		return m.Reason, "start vipd on that member again"
 	case obstacle.Exclusive:
 		return m.Reason, "switch the service over with its own tools, and the VIP follows"

@@ -18,8 +18,8 @@ var (
 // HaltReason is why no member holds after `vipd service stop`. Members send it to each other.
 const HaltReason = "an operator has stopped the service"
 
-// DesertedReason is why no member holds while the quorum is about to end. Members send it to each other.
-const DesertedReason = "a member that the quorum needs is shutting down"
+// QuorumEndingReason is why no member holds while the quorum is about to end. Members send it to each other.
+const QuorumEndingReason = "a member that the quorum needs is shutting down"
 
 // ServiceStopped says that an operator keeps the service stopped. It may still run on the hosts in running.
 func ServiceStopped(by string, at time.Time, running []string) Diagnostic {

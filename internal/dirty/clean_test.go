@@ -28,21 +28,21 @@ func TestHolderThatRecordedItsStopIsNotFenced(t *testing.T) {
 	}{
 		"it has stopped": {func(m *machine) {
 			m.in("").Report(fenced(clean()))
-			_, _ = m.keeper.tend()
+			_, _ = m.keeper.syncWatchdog()
 			m.tell("", fenced(clean()))
 		}, ""},
 		"it has booted":     {func(m *machine) { m.start("second"); m.tell("", fenced(clean())) }, ""},
 		"it has held since": {func(m *machine) { m.tell("", fenced(clean())); m.held = 4 }, "vm1 silent"},
 		"it has lost its fencing": {func(m *machine) {
 			m.in("").Report(clean())
-			_, _ = m.keeper.tend()
+			_, _ = m.keeper.syncWatchdog()
 			m.tell("", clean())
 		}, "vm1 silent"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inSite(t, func(s *site) {
 				s.held(fenced(marked()))
-				_, _ = s.vm1.keeper.tend()
+				_, _ = s.vm1.keeper.syncWatchdog()
 				s.vm1.after(0, 0, 0)
 				c.then(s.vm1)
 				s.vm1.silent = true
@@ -116,11 +116,11 @@ func TestMachineThatJoinsAgainAnswersForItsFormerID(t *testing.T) {
 			t.Errorf("the fence is for %+v", h[0])
 		}
 		s.vm2.in("").Fenced("id-new")
-		s.vm2.acquitErr, s.acquittals = errDown, 0
-		if s.vm2.finds("", marked(), "record a fence: no answer"); s.acquittals != 1 {
-			t.Errorf("it has gone on, with %d acquittals", s.acquittals)
+		s.vm2.releaseErr, s.releases = errDown, 0
+		if s.vm2.finds("", marked(), "record a fence: no answer"); s.releases != 1 {
+			t.Errorf("it has gone on, with %d recorded releases", s.releases)
 		}
-		s.vm1.silent, s.vm2.acquitErr = true, nil
+		s.vm1.silent, s.vm2.releaseErr = true, nil
 		s.vm2.finds("", marked(), "")
 	})
 }
@@ -175,7 +175,7 @@ func TestHostThatBootsAndFailsAgainHasItsWatchdogOnRecord(t *testing.T) {
 				t.Errorf("boot %d: it was reset for %q, and then for %q", boot, first, second)
 			}
 			s.vm1.in("").Report(changed(failed(), func(r *Report) { r.Term = 0 }))
-			_, _ = s.vm1.keeper.tend()
+			_, _ = s.vm1.keeper.syncWatchdog()
 			_, _ = s.vm1.keeper.sync(s.t.Context())
 			s.vm2.finds("", marked(), "vm1 resetting")
 		}
@@ -189,8 +189,8 @@ func TestCleanRecordDoesNotEraseTheFailureOfAHostWithARelease(t *testing.T) {
 		s.vm1.addresses = nil
 		s.vm1.tell("web", hooksOnly(serving()))
 		s.vm1.silent, s.vm1.stopFailure = true, tag+"busy"
-		if s.vm2.finds("", marked(), "vm1 silent: busy"); s.acquittals > 0 {
-			t.Error("it was acquitted")
+		if s.vm2.finds("", marked(), "vm1 silent: busy"); s.releases > 0 {
+			t.Error("its release was recorded")
 		}
 	})
 }

@@ -87,9 +87,9 @@ type Question struct {
 	// Age is how long ago the caller began to ask. On an unmanaged host, and with Probe on any, older probes do not count.
 	Age   time.Duration `json:"age,omitempty"`
 	Probe bool          `json:"probe,omitempty"`
-	// Leaver is the ID of a caller that shuts down, and Deserts says that the quorum ends with it; see [Group.Leave].
-	Leaver  string `json:"leaver,omitempty"`
-	Deserts bool   `json:"deserts,omitempty"`
+	// Leaver is the ID of a caller that shuts down, and EndsQuorum says that the quorum ends with it; see [Group.Leave].
+	Leaver     string `json:"leaver,omitempty"`
+	EndsQuorum bool   `json:"deserts,omitempty"`
 }
 
 // Answer is a host's present knowledge of itself.

@@ -32,13 +32,13 @@ type site struct {
 	t             *testing.T
 	vm1, vm2, vm3 *machine
 
-	mu                 sync.Mutex
-	records            []Record
-	writes, acquittals int
-	contends           bool       // another write always comes first
-	late               []Record   // writes that have timed out, and may still arrive
-	unreleased         []Identity // of each group
-	fences             []string   // "vm2>vm1" for each attempt
+	mu               sync.Mutex
+	records          []Record
+	writes, releases int
+	contends         bool       // another write always comes first
+	late             []Record   // writes that have timed out, and may still arrive
+	unreleased       []Identity // of each group
+	fences           []string   // "vm2>vm1" for each attempt
 
 	noLeader, earlierLeader, delays bool
 	outage                          time.Duration
@@ -55,20 +55,20 @@ type machine struct {
 	keeper *Keeper
 	groups map[string]*Group
 
-	note, stopFailure               string
-	addresses, hosts                []string
-	silent, mute, removed, lags     bool
-	witness, absent                 bool
-	earlier                         map[string]Unstopped // not nil: it runs an earlier release
-	stateErr, confirmErr, acquitErr error
-	reserved                        []time.Duration
-	fenceErr                        error
-	fenceTakes                      time.Duration // unless it is cancelled
-	confirmations, questionsSent    int
-	doubted                         []string
-	probes                          []probe
-	follows                         bool // it does not know who is absent
-	formerID                        string
+	note, stopFailure                string
+	addresses, hosts                 []string
+	silent, mute, removed, lags      bool
+	witness, absent                  bool
+	earlier                          map[string]Unstopped // not nil: it runs an earlier release
+	stateErr, confirmErr, releaseErr error
+	reserved                         []time.Duration
+	fenceErr                         error
+	fenceTakes                       time.Duration // unless it is cancelled
+	confirmations, questionsSent     int
+	doubted                          []string
+	probes                           []probe
+	follows                          bool // it does not know who is absent
+	formerID                         string
 
 	dog      watchdogtest.Kernel
 	process  *watchdogtest.Process
@@ -342,12 +342,12 @@ func (m *machine) Acquit(_ context.Context, id string, term uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if term == 0 {
-		m.t.Error("an acquittal without a term has no effect")
+		m.t.Error("a release without a term has no effect")
 	}
-	if m.acquittals++; m.noLeader {
+	if m.releases++; m.noLeader {
 		return errDown
-	} else if m.acquitErr != nil {
-		return m.acquitErr
+	} else if m.releaseErr != nil {
+		return m.releaseErr
 	}
 	m.unreleased = slices.DeleteFunc(m.unreleased, func(o Identity) bool { return o.ID == id })
 	m.find(id).stopFailure = ""

@@ -51,7 +51,7 @@ func (g *Group) confirmOther(ctx context.Context, s suspect, p proof) error {
 	if err := g.keeper.clear(ctx, p); err != nil {
 		return err
 	}
-	return g.acquit(ctx, p)
+	return g.recordRelease(ctx, p)
 }
 
 // confirmOn leaves a confirmation to the member that it is about. It is not done if that is down, or has no group to
@@ -74,7 +74,7 @@ func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, e
 	if a, _, err = g.ask(ctx, s, Question{}); err != nil || slices.ContainsFunc(a.Runs, runs) {
 		return true, nil // the holder asks it until the rest has stopped
 	}
-	return true, g.acquit(ctx, p)
+	return true, g.recordRelease(ctx, p)
 }
 
 // ConfirmHere implements [Handler].
@@ -85,7 +85,7 @@ func (g *Group) ConfirmHere(ctx context.Context) error {
 		return err
 	}
 	g.keeper.change(func(o *own) {
-		o.excuseLeft(func(r Run) bool { return concerns(r) && !o.lists(r.Items) }) // a probe decides about those
+		o.acceptProof(func(r Run) bool { return concerns(r) && !o.lists(r.Items) }) // a probe decides about those
 	})
 	if len(runs) > 0 && !slices.ContainsFunc(runs, func(r Run) bool { return r.Left || r.Failure != "" }) {
 		return hint.New("no stop has failed on "+g.keeper.log.Self().Name+", and vipd has yet to see the service stop there",

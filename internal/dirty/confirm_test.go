@@ -30,7 +30,7 @@ func TestConfirmationCoversOnlyTheItemThatHasFailed(t *testing.T) {
 			if s.unreleased = []Identity{s.vm1.identity()}; s.vm3.in("").Failures()[0].Items != "db, disk" {
 				t.Errorf("the failures are %+v", s.vm3.in("").Failures())
 			}
-			if s.find(on).confirms("vm1", ""); s.acquittals > 0 {
+			if s.find(on).confirms("vm1", ""); s.releases > 0 {
 				t.Error("vm1 counts as released")
 			}
 			s.vm2.finds("", marked(), "vm1 stopping")
@@ -41,7 +41,7 @@ func TestConfirmationCoversOnlyTheItemThatHasFailed(t *testing.T) {
 	}
 }
 
-func TestConfirmationAcquitsAHostThatIsCleanAfterwards(t *testing.T) {
+func TestConfirmationReleasesAHostThatIsCleanAfterwards(t *testing.T) {
 	for _, on := range []string{"id-vm1", "id-vm3"} {
 		inSite(t, func(s *site) {
 			s.vm1.tell("", failed())
@@ -134,7 +134,7 @@ func TestConfirmationLeavesOtherGroupsAlone(t *testing.T) {
 		s.vm1.confirms("vm1", "")
 		s.vm3.tell("web", hooksOnly(clean()))
 		s.unreleased = []Identity{s.vm1.identity()}
-		s.vm3.acquitErr = errDown
+		s.vm3.releaseErr = errDown
 		s.vm3.confirms("vm1", errDown.Error())
 		s.vm1.tell("web", hooksOnly(unprobed()))
 		if s.vm1.confirms("vm1", ""); !s.vm1.inherits("web") {
@@ -143,11 +143,11 @@ func TestConfirmationLeavesOtherGroupsAlone(t *testing.T) {
 	})
 }
 
-func TestConfirmationAcquitsNoHostThatFallsSilentMeanwhile(t *testing.T) {
+func TestConfirmationReleasesNoHostThatFallsSilentMeanwhile(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.vm1.tell("", failedAboveDisk())
 		s.vm1.in("").cfg.Confirm = func(context.Context) error { s.vm1.mute = true; return nil }
-		if s.vm3.confirms("vm1", ""); s.acquittals > 0 {
+		if s.vm3.confirms("vm1", ""); s.releases > 0 {
 			t.Error("vm1 counts as released")
 		}
 	})

@@ -39,12 +39,12 @@ func (s suspect) timeout(group string) (longest time.Duration) {
 }
 
 // watch begins or continues the wait for each suspect with a watchdog. The list must come from the leader's log. A holder
-// that has recorded its stop and not its release is acquitted.
+// that has recorded its stop and not its release is recorded as released.
 func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
 	term, expiries := g.cfg.Lease(), make(map[string]expiry)
 	for _, s := range list {
 		if s.stoppedInTenure(g.name) {
-			_ = g.acquit(ctx, s.proof(nil, g.members.Scope().Term)) // otherwise the next holder reads the same
+			_ = g.recordRelease(ctx, s.proof(nil, g.members.Scope().Term)) // otherwise the next holder reads the same
 			s.unreleased = false
 		} else if timeout := s.timeout(g.name); timeout > 0 && term != 0 {
 			p := s.proof(func(r Run) bool { return r.blocks(want) }, term)

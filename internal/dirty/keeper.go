@@ -37,9 +37,9 @@ type Keeper struct {
 
 	endedClean string // the log's note may not be on the disk yet
 
-	leaving  bool                 // see [Group.Leave]
-	leavers  map[string]time.Time // when each member has last said that it leaves
-	deserted time.Time            // when a leaving member has last said that the quorum ends with it
+	leaving        bool                 // see [Group.Leave]
+	leavers        map[string]time.Time // when each member has last said that it leaves
+	quorumEndHeard time.Time            // when a leaving member has last said that the quorum ends with it
 }
 
 // NewKeeper returns the keeper of a host. boot identifies its present boot, and may be empty.
@@ -242,9 +242,9 @@ func (k *Keeper) follow(r Record) {
 			return slices.ContainsFunc(before.Runs, run.sameTenure) && !slices.ContainsFunc(r.Runs, run.sameTenure)
 		}
 		if r.Presumed > before.Number {
-			k.own.excuseLeft(proved)
+			k.own.acceptProof(proved)
 		} else {
-			k.own.excuse(proved)
+			k.own.acceptFence(proved)
 		}
 	case r.Process != k.process:
 		k.inherit(r)
@@ -262,7 +262,7 @@ func (k *Keeper) inherit(r Record) {
 	}
 	rebooted := r.Boot != k.boot && r.Boot != "" && k.boot != ""
 	if rebooted {
-		r.Runs = k.own.lapse(r.Runs)
+		r.Runs = k.own.afterReboot(r.Runs)
 	}
 	k.own.inherit(unguarded(r.Runs), rebooted)
 }
@@ -341,7 +341,7 @@ func (k *Keeper) clear(ctx context.Context, p proof) error {
 
 // answer says what may run on this host.
 func (k *Keeper) answer(q Question) (a Answer) {
-	a.Doubted = k.doubted(q) // first, so that what a probe finds meanwhile is in one of the lists
+	a.Doubted = k.reprobe(q) // first, so that what a probe finds meanwhile is in one of the lists
 	k.change(func(o *own) {
 		if k.seen = newest(k.seen, q.Own); k.log.Self().owns(q.Yours) {
 			k.follow(q.Yours)
@@ -357,8 +357,8 @@ func (k *Keeper) answer(q Question) (a Answer) {
 	return a
 }
 
-// doubted has the items probed again for which the question needs a newer result, and returns them.
-func (k *Keeper) doubted(q Question) (all []Run) {
+// reprobe has the items probed again for which the question needs a newer result, and returns them.
+func (k *Keeper) reprobe(q Question) (all []Run) {
 	if q.Age == 0 {
 		return nil
 	}

@@ -15,8 +15,8 @@ import (
 const (
 	// leaveLimit is how long a member keeps its vote for the stops of others. It fits into the unit's TimeoutStopSec.
 	leaveLimit = time.Minute
-	// desertion is how long a host holds nothing after it has heard that the quorum ends.
-	desertion = 2 * time.Second
+	// quorumEndHoldDown is how long a host holds nothing after it has heard that the quorum ends.
+	quorumEndHoldDown = 2 * time.Second
 )
 
 // Leave is called on the default group when this host shuts down, and all its groups have ended. If the quorum ends with
@@ -32,9 +32,9 @@ func (g *Group) Leave(ctx context.Context, urgent func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, leaveLimit)
 	defer cancel()
 	q := Question{Leaver: k.log.Self().ID}
-	for q.Deserts = g.endsQuorum(g.askAll(ctx, q)); !urgent(); {
+	for q.EndsQuorum = g.endsQuorum(g.askAll(ctx, q)); !urgent(); {
 		waits := k.isAwaited()
-		if q.Deserts {
+		if q.EndsQuorum {
 			for _, a := range g.askAll(ctx, q) {
 				waits = waits || a.Stopping
 			}
@@ -50,7 +50,7 @@ func (k *Keeper) isAwaited() bool {
 	outdated := k.outdated()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return outdated && time.Since(k.deserted) < desertion
+	return outdated && time.Since(k.quorumEndHeard) < quorumEndHoldDown
 }
 
 // askAll returns the answers of the members that give one in time, by ID.
@@ -109,8 +109,8 @@ func (g *Group) answerLeaver(q Question) Answer {
 	a := Answer{Absent: g.absent()}
 	k.mu.Lock()
 	k.leavers[q.Leaver] = time.Now()
-	if a.Leaves = k.leaving; q.Deserts {
-		k.deserted = time.Now()
+	if a.Leaves = k.leaving; q.EndsQuorum {
+		k.quorumEndHeard = time.Now()
 	}
 	for group, p := range k.own.parts {
 		if r := p.claimed(group); p.stopsForLeaver() && (p.Serves || !r.empty() && r.Failure == "") {
@@ -125,11 +125,11 @@ func (g *Group) answerLeaver(q Question) Answer {
 // stopsForLeaver reports whether the end of the quorum stops the service at once.
 func (p *part) stopsForLeaver() bool { return p.Fenced && !p.Lingers }
 
-// Deserted reports whether this host must stop the group's service now, while the log can still record that.
-func (g *Group) Deserted() bool {
+// QuorumEnding reports whether this host must stop the group's service now, while the log can still record that.
+func (g *Group) QuorumEnding() bool {
 	k := g.keeper
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	p := k.own.parts[g.name]
-	return p != nil && p.stopsForLeaver() && time.Since(k.deserted) < desertion
+	return p != nil && p.stopsForLeaver() && time.Since(k.quorumEndHeard) < quorumEndHoldDown
 }

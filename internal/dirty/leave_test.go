@@ -52,10 +52,10 @@ func TestLeaveStopsTheHolderOnlyIfTheQuorumEndsWithIt(t *testing.T) {
 			withHolder(t, func(s *site) {
 				c.before(s)
 				took := s.vm2.leaves(never)
-				if stops := s.vm1.in("").Deserted(); stops != c.stops || (took == leaveLimit) != c.stops {
+				if stops := s.vm1.in("").QuorumEnding(); stops != c.stops || (took == leaveLimit) != c.stops {
 					t.Errorf("it has waited %v, and the holder stops: %t", took, stops)
 				}
-				if time.Sleep(desertion); s.vm1.in("").Deserted() {
+				if time.Sleep(quorumEndHoldDown); s.vm1.in("").QuorumEnding() {
 					t.Error("the holder stays stopped")
 				}
 			})
@@ -94,18 +94,18 @@ func TestLeaveWaitsForNoUrgentStopAndAsksNobodyWithoutFencing(t *testing.T) {
 	})
 	inSite(t, func(s *site) {
 		s.vm1.tell("", serving())
-		if s.vm2.leaves(never); s.vm2.questionsSent > 0 || s.vm2.in("").Deserted() {
+		if s.vm2.leaves(never); s.vm2.questionsSent > 0 || s.vm2.in("").QuorumEnding() {
 			t.Errorf("it has sent %d questions", s.vm2.questionsSent)
 		}
 	})
 }
 
 func TestLeaveOfAHolderWaitsForItsRecordWhileAMemberWaitsForThat(t *testing.T) {
-	for written, want := range map[bool]time.Duration{false: desertion, true: 0} {
+	for written, want := range map[bool]time.Duration{false: quorumEndHoldDown, true: 0} {
 		withHolder(t, func(s *site) {
 			s.noLeader = !written
 			s.vm1.tell("", fenced(clean()))
-			s.vm1.in("").Answer(Question{Leaver: s.vm2.ID, Deserts: true})
+			s.vm1.in("").Answer(Question{Leaver: s.vm2.ID, EndsQuorum: true})
 			if took := s.vm1.leaves(never); took != want {
 				t.Errorf("written: %t; it has waited %v", written, took)
 			}

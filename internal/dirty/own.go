@@ -34,7 +34,7 @@ type part struct {
 	seen             map[string]time.Time // when each of hosts last had the group
 	recorded         bool                 // what runs is for the log, even if the group is no longer exclusive
 	inherited        string               // the failure of an earlier report, or of a left run that the group has taken over
-	excused          bool                 // this host was fenced for what runs, and has stayed on
+	wasFenced        bool                 // this host was fenced for what runs, and has stayed on
 	awaited          bool                 // another host waits for the stop of what runs
 
 	watchdog time.Duration // see [Run]
@@ -69,7 +69,7 @@ func (p *part) claimed(group string) Run {
 // to stop it.
 func (p *part) needsGuard(group string) bool {
 	r := p.running(group)
-	return p.Marked || !r.empty() && r.Failure != "" && !p.excused
+	return p.Marked || !r.empty() && r.Failure != "" && !p.wasFenced
 }
 
 // own is what may run on this host. Only a verified stop, a new boot or somebody else's proof removes anything from it.
@@ -103,9 +103,9 @@ func (o *own) update(group string, r Report) {
 	}
 	p.Report = r
 	if idle := p.running(group).empty(); idle || r.Marked {
-		p.inherited, p.excused, p.awaited, p.recorded = "", false, false, p.recorded && !idle
+		p.inherited, p.wasFenced, p.awaited, p.recorded = "", false, false, p.recorded && !idle
 	}
-	p.recorded, p.excused = p.recorded || r.Exclusive, p.excused && !r.Serves
+	p.recorded, p.wasFenced = p.recorded || r.Exclusive, p.wasFenced && !r.Serves
 	if p.claimed(group).empty() {
 		p.watchdog = 0
 	}
@@ -129,7 +129,7 @@ func (o *own) leave(group string, next Report) {
 		o.stopped[name] = o.stopped[name] || !listed
 		return listed && item.State == Unknown
 	})
-	if !p.excused && (p.recorded || r.Failure != "") {
+	if !p.wasFenced && (p.recorded || r.Failure != "") {
 		o.left = append(o.left, r)
 	}
 }
@@ -187,8 +187,8 @@ func (p *part) takeOver(group string, r *Run) {
 	}
 }
 
-// lapse returns the runs of an earlier boot that are left. For a guarded run, the boot proves as much as a reset.
-func (o *own) lapse(runs []Run) []Run {
+// afterReboot returns the runs of an earlier boot that are left. For a guarded run, the boot proves as much as a reset.
+func (o *own) afterReboot(runs []Run) []Run {
 	runs = slices.Clone(runs)
 	for i, r := range runs {
 		if r.Watchdog > 0 {
@@ -218,18 +218,18 @@ func (o *own) inherit(runs []Run, rebooted bool) {
 	o.settle()
 }
 
-// excuse accepts a fence for some runs. It does not count for a group whose lease this host has.
-func (o *own) excuse(proved func(Run) bool) {
+// acceptFence accepts a fence for some runs. It does not count for a group whose lease this host has.
+func (o *own) acceptFence(proved func(Run) bool) {
 	for group, p := range o.parts {
 		if r := p.running(group); !r.empty() && !p.Serves && proved(r) {
-			p.excused = true
+			p.wasFenced = true
 		}
 	}
-	o.excuseLeft(proved)
+	o.acceptProof(proved)
 }
 
-// excuseLeft accepts any proof for those runs about which this host knows nothing better.
-func (o *own) excuseLeft(proved func(Run) bool) {
+// acceptProof accepts any proof for those runs about which this host knows nothing better.
+func (o *own) acceptProof(proved func(Run) bool) {
 	o.left = filter(o.left, func(r Run) bool {
 		gone := proved(r)
 		for _, key := range []string{serviceOf(r.Group), r.serviceKey()} {
@@ -259,7 +259,7 @@ func (o *own) all(live bool) (all []Run) {
 	for _, group := range slices.Sorted(maps.Keys(o.parts)) {
 		p := o.parts[group]
 		r := p.claimed(group)
-		if r.Serves = live && p.Serves; !r.empty() && !p.excused && (live || p.recorded || r.Failure != "") {
+		if r.Serves = live && p.Serves; !r.empty() && !p.wasFenced && (live || p.recorded || r.Failure != "") {
 			all = append(all, r)
 		}
 	}

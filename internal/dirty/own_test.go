@@ -41,8 +41,8 @@ func inherits(rebooted bool, runs ...Run) ownStep {
 	return func(o *own) { o.inherit(runs, rebooted) }
 }
 
-func excuses(group string) ownStep {
-	return func(o *own) { o.excuse(func(r Run) bool { return r.Group == group }) }
+func proves(group string) ownStep {
+	return func(o *own) { o.acceptFence(func(r Run) bool { return r.Group == group }) }
 }
 
 func changed(r Report, change func(*Report)) Report {
@@ -68,7 +68,7 @@ func TestOwnRunsFollowWhatTheHostKnows(t *testing.T) {
 		"an ended plain group":        {[]ownStep{says("a", plain(serving())), ends("a")}, ""},
 		"a failure in it":             {[]ownStep{says("a", plain(failed())), ends("a")}, "left a: disk (busy)"},
 		"its item stopped elsewhere":  {[]ownStep{says("a", failed()), says("b", clean()), ends("a")}, ""},
-		"a proof for it":              {[]ownStep{says("a", failed()), excuses("a"), ends("a")}, ""},
+		"a proof for it":              {[]ownStep{says("a", failed()), proves("a"), ends("a")}, ""},
 		"inherited":                   {[]ownStep{inherits(false, whole)}, "left a: service disk (busy)"},
 		"inherited twice":             {[]ownStep{inherits(false, service), inherits(false, service)}, "left a: service"},
 		"two services":                {[]ownStep{inherits(false, service, Run{Group: "b", Service: true})}, "left a: service, left b: service"},
@@ -84,14 +84,14 @@ func TestOwnRunsFollowWhatTheHostKnows(t *testing.T) {
 		"only its item is left":       {[]ownStep{says("a", failed()), says("a", moved), says("a", plain(moved))}, "a: service, left a: disk (busy)"},
 		"another VIP starts":          {[]ownStep{says("a", hooksOnly(serving())), ends("a"), says("b", hooksOnly(serving()), "192.0.2.2")}, "b: service, left a: service"},
 		"its VIP is only stopping":    {[]ownStep{says("a", hooksOnly(serving())), ends("a"), says("b", hooksOnly(stopping()))}, "b: service, left a: service"},
-		"a proof for another group":   {[]ownStep{says("a", failed()), inherits(false, Run{Group: "b", Service: true}), excuses("c"), inherits(false, Run{Group: "c", Service: true})}, "a: disk (busy), left b: service, left c: service"},
-		"a proof for the service":     {[]ownStep{inherits(false, service), excuses("a"), inherits(false, service)}, ""},
-		"a proof for an item":         {[]ownStep{inherits(false, Run{Group: "a", Items: []string{"disk"}}), excuses("a"), inherits(false, service)}, "left a: service"},
-		"a later proof":               {[]ownStep{inherits(true, whole), excuses("a"), inherits(false, service)}, ""},
-		"no proof for that service":   {[]ownStep{inherits(false, service), excuses("b"), says("a", hooksOnly(stopping())), ends("a"), func(o *own) { o.left = nil }, inherits(false, service)}, "left a: service"},
-		"a proof while clean":         {[]ownStep{says("a", clean()), excuses("a"), says("a", failed())}, "a: disk (busy)"},
-		"a proof for the holder":      {[]ownStep{says("a", serving()), excuses("a")}, "a: service disk"},
-		"a lease after a proof":       {[]ownStep{says("a", failed()), excuses("a"), says("a", changed(failed(), func(r *Report) { r.Serves = true }))}, "a: disk (busy)"},
+		"a proof for another group":   {[]ownStep{says("a", failed()), inherits(false, Run{Group: "b", Service: true}), proves("c"), inherits(false, Run{Group: "c", Service: true})}, "a: disk (busy), left b: service, left c: service"},
+		"a proof for the service":     {[]ownStep{inherits(false, service), proves("a"), inherits(false, service)}, ""},
+		"a proof for an item":         {[]ownStep{inherits(false, Run{Group: "a", Items: []string{"disk"}}), proves("a"), inherits(false, service)}, "left a: service"},
+		"a later proof":               {[]ownStep{inherits(true, whole), proves("a"), inherits(false, service)}, ""},
+		"no proof for that service":   {[]ownStep{inherits(false, service), proves("b"), says("a", hooksOnly(stopping())), ends("a"), func(o *own) { o.left = nil }, inherits(false, service)}, "left a: service"},
+		"a proof while clean":         {[]ownStep{says("a", clean()), proves("a"), says("a", failed())}, "a: disk (busy)"},
+		"a proof for the holder":      {[]ownStep{says("a", serving()), proves("a")}, "a: service disk"},
+		"a lease after a proof":       {[]ownStep{says("a", failed()), proves("a"), says("a", changed(failed(), func(r *Report) { r.Serves = true }))}, "a: disk (busy)"},
 	} {
 		o := newOwn()
 		for _, step := range c.steps {

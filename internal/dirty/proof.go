@@ -28,8 +28,8 @@ func (s suspect) proof(covers func(Run) bool, term uint64) proof {
 	return proof{id: s.ID, former: s.former, record: s.record, covers: covers, term: term}
 }
 
-// acquit removes a host from the group's unreleased holders.
-func (g *Group) acquit(ctx context.Context, p proof) error {
+// recordRelease removes a host from the group's unreleased holders.
+func (g *Group) recordRelease(ctx context.Context, p proof) error {
 	if p.former != "" {
 		if err := g.members.Acquit(ctx, p.former, p.term); err != nil {
 			return err
@@ -94,7 +94,7 @@ func (g *Group) recordProofs(ctx context.Context) error {
 
 // record writes a proof to the cluster's log and to the group's. A leader of an earlier release takes none.
 func (g *Group) record(ctx context.Context, p proof) error {
-	for _, err := range []error{g.keeper.clear(ctx, p), g.acquit(ctx, p)} {
+	for _, err := range []error{g.keeper.clear(ctx, p), g.recordRelease(ctx, p)} {
 		if err != nil && !errors.Is(err, ErrEarlierRelease) {
 			return err
 		}

@@ -329,7 +329,7 @@ func TestConfirmationOfAnotherHostReportsWhatIsNotRecorded(t *testing.T) {
 		if _, err := g.Confirm(s.t.Context(), "vm1"); !errors.Is(err, errDown) {
 			t.Errorf("the cluster's log: %v", err)
 		}
-		s.vm3.earlier, s.vm3.stopFailure, s.vm2.acquitErr = map[string]Unstopped{"": nil}, tag+"busy", errDown
+		s.vm3.earlier, s.vm3.stopFailure, s.vm2.releaseErr = map[string]Unstopped{"": nil}, tag+"busy", errDown
 		if _, err := g.Confirm(s.t.Context(), "vm3"); !errors.Is(err, errDown) {
 			t.Errorf("the group's log: %v", err)
 		}
@@ -345,8 +345,8 @@ func TestEachFenceIsRecorded(t *testing.T) {
 		for _, id := range []string{s.vm1.ID, "not surveyed", s.vm3.ID} {
 			g.Fenced(id)
 		}
-		if err := g.recordProofs(s.t.Context()); err != nil || s.acquittals != 2 || len(s.unreleased) > 0 {
-			t.Errorf("%d acquittals have left %v (%v)", s.acquittals, s.unreleased, err)
+		if err := g.recordProofs(s.t.Context()); err != nil || s.releases != 2 || len(s.unreleased) > 0 {
+			t.Errorf("%d recorded releases have left %v (%v)", s.releases, s.unreleased, err)
 		}
 	})
 }

@@ -41,8 +41,8 @@ type Host struct {
 const (
 	// briefAnswer is the least time for an answer.
 	briefAnswer = 250 * time.Millisecond
-	// muteLimit limits the wait for a host that is running and says nothing.
-	muteLimit = 10 * time.Second
+	// answerLimit limits the wait for a host that is running and says nothing.
+	answerLimit = 10 * time.Second
 	// returnLimit limits the wait for a silent host after an outage of the whole cluster.
 	returnLimit = 20 * time.Second
 )
@@ -218,7 +218,7 @@ func hasOCF(items map[string]Item) bool {
 // examine asks one host. It returns nil if that is clean. For since and probe, see [Question].Age.
 func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Time, probe bool) *Host {
 	scope := g.members.Scope()
-	h := &Host{Identity: s.Identity, Failure: s.failure(), Limit: muteLimit + scope.Detect}
+	h := &Host{Identity: s.Identity, Failure: s.failure(), Limit: answerLimit + scope.Detect}
 	if s.peer.ID == "" {
 		return h
 	}
@@ -250,7 +250,7 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 		h.Finding = Unverified
 	default:
 		if s.unreleased {
-			_ = g.acquit(ctx, s.proof(nil, scope.Term)) // otherwise the next holder asks again
+			_ = g.recordRelease(ctx, s.proof(nil, scope.Term)) // otherwise the next holder asks again
 		}
 		return nil
 	}

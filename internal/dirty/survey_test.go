@@ -85,7 +85,7 @@ func TestSurveyWaitsForAnotherGroupOfThisHost(t *testing.T) {
 	}
 }
 
-func TestSurveyAcquitsAHolderThatHasStopped(t *testing.T) {
+func TestSurveyReleasesAHolderThatHasStopped(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.unreleased = []Identity{s.vm1.identity()}
 		s.vm1.tell("", clean())
@@ -130,7 +130,7 @@ func TestSurveyWaitsForAnAnswerByWhatItKnows(t *testing.T) {
 func TestStoppingHostGetsTheTimeOfAStop(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.vm1.tell("", stopping())
-		if h := s.vm2.finds("", marked(), "vm1 stopping"); h[0].Limit != muteLimit+detect+stopTime {
+		if h := s.vm2.finds("", marked(), "vm1 stopping"); h[0].Limit != answerLimit+detect+stopTime {
 			t.Errorf("got %v", h[0].Limit)
 		}
 	})
@@ -301,9 +301,9 @@ func TestSurveyFailsWithoutCurrentKnowledge(t *testing.T) {
 		}
 		s.vm3.finds("", plain(marked()), "vm1 failed: busy")
 		s.vm3.in("").Fenced(s.vm1.ID)
-		s.vm3.acquitErr = errDown
+		s.vm3.releaseErr = errDown
 		s.vm3.finds("", plain(marked()), "record a fence: "+errDown.Error())
-		s.vm3.acquitErr = ErrEarlierRelease
+		s.vm3.releaseErr = ErrEarlierRelease
 		s.vm3.finds("", plain(marked()), "")
 	})
 }
@@ -316,8 +316,8 @@ func TestSurveyIgnoresWhatIsNotItsResource(t *testing.T) {
 		s.vm3.tell("", serving())
 		s.vm3.tell("", clean())
 		s.vm3.removed = true
-		if s.vm2.finds("", withOCF(marked()), ""); s.vm2.questionsSent != 1 || s.acquittals > 0 {
-			t.Errorf("%d questions and %d acquittals", s.vm2.questionsSent, s.acquittals)
+		if s.vm2.finds("", withOCF(marked()), ""); s.vm2.questionsSent != 1 || s.releases > 0 {
+			t.Errorf("%d questions and %d recorded releases", s.vm2.questionsSent, s.releases)
 		}
 		s.vm3.addresses = s.vm1.addresses
 		s.vm3.tell("other", hooksOnly(serving()))

@@ -23,8 +23,8 @@ import (
 // stays in force until the log no longer has it.
 
 const (
-	// hungryPoll is how often a host that may not feed looks at its leases.
-	hungryPoll = 100 * time.Millisecond
+	// unfedPoll is how often a host that may not feed looks at its leases.
+	unfedPoll = 100 * time.Millisecond
 	// armRetry is how long a host is ineligible after it has failed to arm.
 	armRetry = 30 * time.Second
 )
@@ -37,10 +37,10 @@ type watchdogGuard struct {
 	log  *zap.Logger
 	due  wait.Signal
 
-	turn    chan struct{} // semaphore: held during a step; guards the next three
-	timer   *watchdog.Timer
-	hungry  bool
-	trouble string // the last failure in the log
+	turn   chan struct{} // semaphore: held during a step; guards the next three
+	timer  *watchdog.Timer
+	unfed  bool
+	logged string // the last failure in the log
 
 	// guarded by [Keeper.mu]
 	failure  error // of the last attempt to arm, or of a later one to disarm
@@ -59,7 +59,7 @@ func (k *Keeper) useWatchdog(host watchdog.Host, log *zap.Logger) {
 func (k *Keeper) RunWatchdog(ctx context.Context) error {
 	for {
 		var later <-chan time.Time
-		if pause, _ := k.tend(); pause > 0 { // a start reports the error, and the log has it
+		if pause, _ := k.syncWatchdog(); pause > 0 { // a start reports the error, and the log has it
 			later = time.After(pause)
 		}
 		select {
@@ -73,7 +73,7 @@ func (k *Keeper) RunWatchdog(ctx context.Context) error {
 
 // CloseWatchdog is called last. It leaves the watchdog running unless all guarded runs have ended.
 func (k *Keeper) CloseWatchdog() {
-	_, _ = k.tend() // it logs a failure
+	_, _ = k.syncWatchdog() // it logs a failure
 	k.guard.turn <- struct{}{}
 	defer func() { <-k.guard.turn }()
 	if note := k.guard.timer.Note(); note.Actual > 0 {
@@ -90,9 +90,9 @@ func (k *Keeper) Releasing() bool {
 	return len(k.own.releasing) > 0
 }
 
-// tend brings the device in line with the runs. It returns when to do so again, or 0, and why a run that needs a guard
+// syncWatchdog brings the device in line with the runs. It returns when to do so again, or 0, and why a run that needs a guard
 // has none.
-func (k *Keeper) tend() (again time.Duration, err error) {
+func (k *Keeper) syncWatchdog() (again time.Duration, err error) {
 	g := k.guard
 	g.turn <- struct{}{}
 	defer func() { <-g.turn }()
@@ -101,7 +101,7 @@ func (k *Keeper) tend() (again time.Duration, err error) {
 	guarded, groups := k.own.guarded(), maps.Clone(k.groups)
 	k.mu.Unlock()
 	if len(guarded) == 0 {
-		g.hungry = false
+		g.unfed = false
 		failed := g.timer.Disarm()
 		if failed != nil {
 			k.setFailure(failed)
@@ -119,11 +119,11 @@ func (k *Keeper) tend() (again time.Duration, err error) {
 	})
 	g.note(cmp.Or(failed, err))
 	timeout := g.timer.Note().Actual
-	if was := g.hungry; !fed && !was {
+	if was := g.unfed; !fed && !was {
 		g.log.Warn("this host has no lease, so the watchdog resets it unless the service stops in time", zap.Duration("timeout", timeout))
 	}
-	if g.hungry = !fed; g.hungry {
-		return hungryPoll, err
+	if g.unfed = !fed; g.unfed {
+		return unfedPoll, err
 	}
 	return min(timeout/10, time.Second), err
 }
@@ -131,10 +131,10 @@ func (k *Keeper) tend() (again time.Duration, err error) {
 // note logs a failure once, and reports whether there is one.
 func (g *watchdogGuard) note(err error) bool {
 	text := hint.Text(err)
-	if text != g.trouble && err != nil && !errors.Is(err, errRearming) {
+	if text != g.logged && err != nil && !errors.Is(err, errRearming) {
 		g.log.Error("the watchdog fails", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
-	g.trouble = text
+	g.logged = text
 	return err != nil
 }
 
@@ -240,7 +240,7 @@ func (k *Keeper) endReleases() {
 
 // guard returns nil if the group may start its service as far as the watchdog is concerned.
 func (g *Group) guard() error {
-	if _, err := g.keeper.tend(); g.cfg.Watchdog().Device == "" {
+	if _, err := g.keeper.syncWatchdog(); g.cfg.Watchdog().Device == "" {
 		return nil
 	} else if err != nil {
 		return err

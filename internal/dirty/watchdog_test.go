@@ -165,13 +165,13 @@ func TestHolderThatRecordedItsStopNeedsNoWatchdog(t *testing.T) {
 	withWatchdogs(t, func(s *site, _ func()) {
 		s.vm1.tell("", clean())
 		s.takeOver()
-		s.vm2.acquitErr = errDown
+		s.vm2.releaseErr = errDown
 		s.vm2.finds("", marked(), "")
-		s.vm2.acquitErr = nil
+		s.vm2.releaseErr = nil
 		s.vm2.finds("", marked(), "")
-		before := s.acquittals
-		if s.vm2.finds("", marked(), ""); s.acquittals != before {
-			s.t.Error("it is acquitted again")
+		before := s.releases
+		if s.vm2.finds("", marked(), ""); s.releases != before {
+			s.t.Error("its release is recorded again")
 		}
 	})
 }
@@ -192,7 +192,7 @@ func TestProofByWatchdogCoversOneGroup(t *testing.T) {
 }
 
 func TestWatchdogIsArmedForNoIdleOrConfirmedHost(t *testing.T) {
-	idle, confirmed := part{Report: Report{Failure: "busy"}}, part{Report: failed(), excused: true}
+	idle, confirmed := part{Report: Report{Failure: "busy"}}, part{Report: failed(), wasFenced: true}
 	if idle.needsGuard("") || confirmed.needsGuard("") {
 		t.Errorf("idle: %t; confirmed: %t", idle.needsGuard(""), confirmed.needsGuard(""))
 	}
@@ -365,7 +365,7 @@ func TestLateFeedUsesUpTheFeedOfACrash(t *testing.T) {
 	withWatchdogs(t, func(s *site, freeze func()) {
 		freeze()
 		s.vm1.process.Before = func() { time.Sleep(rounded / 2) }
-		s.vm1.keeper.tend()
+		s.vm1.keeper.syncWatchdog()
 		time.Sleep(rounded - time.Second)
 		s.vm1.process.Kill()
 		s.vm1.after(time.Second, 0, 1)

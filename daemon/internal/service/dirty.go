@@ -94,7 +94,7 @@ func (r Record) Observe(others bool) agent.Observed {
 	inherited, hooked := r.g.Dirty.Inherited()
 	return agent.Observed{
 		Items: r.g.Units.Items(), Recovered: r.g.Units.Recovered(), Suspects: others && r.g.Dirty.Suspects(),
-		Inherited: inherited, Hooked: hooked, Deserted: r.g.Dirty.Deserted(),
+		Inherited: inherited, Hooked: hooked, QuorumEnding: r.g.Dirty.QuorumEnding(),
 		Halted: r.g.Node.Maintenance().Halt() != nil || r.g.Units.Unmanaged(), Awaited: r.g.Dirty.Awaited(),
 	}
 }

@@ -13,7 +13,7 @@ const (
 	Witness             // it never holds
 	Paused              // by `vipd pause` or `vipd service unmanage`
 	ServiceStopped      // by `vipd service stop`
-	Deserted            // a member that the quorum needs is shutting down
+	QuorumEnding        // a member that the quorum needs is shutting down
 	Exclusive           // only an exclusive check does not pass there
 	Ineligible          // it could not hold even if no other member could
 	NoVote              // it is no voter yet
