@@ -32,6 +32,7 @@ linters:
     # what reads badly
     - gochecknoglobals
     - gochecknoinits
+    - lll
     - misspell
     - nakedret
     - nolintlint
@@ -48,6 +49,9 @@ linters:
       # G104 is what errcheck says, which knows where it does not matter. G304 (a file whose name is not a constant): vipd reads what
       # its operator names, with no more rights than its operator has.
       excludes: [G104, G304]
+    lll:
+      line-length: 160
+      tab-width: 1
     nolintlint:
       require-explanation: true
       require-specific: true

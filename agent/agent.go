@@ -128,7 +128,10 @@ func New(cfg Config) *Agent {
 	if cfg.Record == nil {
 		cfg.Record = holdersOnly{cfg.Holders, cfg.Log}
 	}
-	a := &Agent{cfg: cfg, events: make(chan Event, 16), done: make(chan struct{}), replies: make(map[int]chan Reply), requestQueue: make(chan pendingRequest), changes: make(chan configChange)}
+	a := &Agent{
+		cfg: cfg, events: make(chan Event, 16), done: make(chan struct{}), replies: make(map[int]chan Reply),
+		requestQueue: make(chan pendingRequest), changes: make(chan configChange),
+	}
 	a.suspensions = make(chan suspension)
 	a.state.Store(new(cfg.initialState()))
 	return a

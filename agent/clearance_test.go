@@ -21,11 +21,17 @@ func (s *scenario) service(t *testing.T, word, rest string) Event {
 			if finding < 0 {
 				t.Fatalf("unknown finding in %q", host)
 			}
-			e.Dirty = append(e.Dirty, dirty.Host{Identity: dirty.Identity{ID: parts[0], Name: parts[0]}, Finding: dirty.Finding(finding), Failure: parts[2], Limit: time.Minute})
+			e.Dirty = append(e.Dirty, dirty.Host{
+				Identity: dirty.Identity{ID: parts[0], Name: parts[0]}, Finding: dirty.Finding(finding),
+				Failure: parts[2], Limit: time.Minute,
+			})
 		}
 		return e
 	case "observe":
-		e := Observed{Inherited: strings.Contains(rest, "inherited"), Suspects: strings.Contains(rest, "suspects"), Recovered: rest == "recovered", Halted: rest == "halted"}
+		e := Observed{
+			Inherited: strings.Contains(rest, "inherited"), Suspects: strings.Contains(rest, "suspects"),
+			Recovered: rest == "recovered", Halted: rest == "halted",
+		}
 		e.Awaited, e.Hooked, e.QuorumEnding = rest == "awaited", strings.Contains(rest, "hooked"), rest == "deserted"
 		if strings.Contains(rest, "failed") {
 			e.Items = map[string]dirty.Item{"disk": {State: dirty.MayRun, Failure: "disk did not stop", OCF: true}}

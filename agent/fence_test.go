@@ -14,7 +14,11 @@ func TestLateAnswersAboutFencing(t *testing.T) {
 	old := cluster.Member{Name: "vm9"}
 	s := State{Lease: Lease{Term: 7, Leading: true}, Fencing: Fencing{Claimed: 7, Unfenced: []cluster.Member{old}, Target: old, Running: true}}
 	after, actions := Step(s, Fenced{Term: 7}, time.Now())
-	if !slices.ContainsFunc(actions, func(a Action) bool { x, is := a.(RecordFenced); return is && x.Previous.Name == old.Name }) || len(after.Fencing.Unfenced) != 0 {
+	if !slices.ContainsFunc(actions, func(a Action) bool {
+		x, is := a.(RecordFenced)
+		return is && x.Previous.Name == old.Name
+	}) ||
+		len(after.Fencing.Unfenced) != 0 {
 		t.Errorf("a fence that has outlasted the lease is not recorded: %v", actions)
 	}
 	s.Lease.Held, s.Fencing.Unfenced = true, nil // the old holder is fenced already

@@ -55,13 +55,25 @@ func TestForecast(t *testing.T) {
 		suppose Suppose
 		want    string // the next holder, the reason, and "planned" for a planned move
 	}{
-		"nothing":                         {nil, Suppose{}, "vm1: it is healthy"},
-		"the holder is lost":              {nil, Suppose{Lose: []string{"vm1"}}, "vm3: " + best},
-		"two are lost":                    {nil, Suppose{Lose: []string{"vm1", "vm3"}}, ": 1 of 3 voters would be left, and 2 are needed"},
-		"its check fails":                 {nil, Suppose{Fail: []string{"web@vm1"}}, "vm3: vm1 is unhealthy: web fails; it is the best of the others (priority 150), planned"},
-		"a weighted one fails":            {nil, Suppose{Fail: []string{"disk@vm1"}}, "vm1: it is healthy"},
-		"the best is worse now":           {nil, Suppose{Lose: []string{"vm1"}, Fail: []string{"disk@vm3", "net@vm3"}}, "vm2: it is the best of the remaining hosts (priority 100)"},
-		"the holder is paused":            {nil, Suppose{Pause: []string{"vm1"}}, "vm3: vm1 is paused by an operator; it is the best of the others (priority 150), planned"},
+		"nothing":            {nil, Suppose{}, "vm1: it is healthy"},
+		"the holder is lost": {nil, Suppose{Lose: []string{"vm1"}}, "vm3: " + best},
+		"two are lost":       {nil, Suppose{Lose: []string{"vm1", "vm3"}}, ": 1 of 3 voters would be left, and 2 are needed"},
+		"its check fails": {
+			nil,
+			Suppose{Fail: []string{"web@vm1"}},
+			"vm3: vm1 is unhealthy: web fails; it is the best of the others (priority 150), planned",
+		},
+		"a weighted one fails": {nil, Suppose{Fail: []string{"disk@vm1"}}, "vm1: it is healthy"},
+		"the best is worse now": {
+			nil,
+			Suppose{Lose: []string{"vm1"}, Fail: []string{"disk@vm3", "net@vm3"}},
+			"vm2: it is the best of the remaining hosts (priority 100)",
+		},
+		"the holder is paused": {
+			nil,
+			Suppose{Pause: []string{"vm1"}},
+			"vm3: vm1 is paused by an operator; it is the best of the others (priority 150), planned",
+		},
 		"it is paused, and others unwell": {nil, Suppose{Pause: []string{"vm1"}, Fail: sick}, "vm1: it is paused by an operator, but no other host is healthy"},
 		"it was paused, others unwell":    {paused(0), Suppose{Fail: sick}, "vm1: it is paused by an operator, but no other host is healthy"},
 		"frozen and paused":               {frozen, Suppose{Pause: []string{"vm1"}}, "vm1: it is paused by an operator, but the cluster is frozen"},
@@ -78,15 +90,27 @@ func TestForecast(t *testing.T) {
 			s.Members[1].Witness, s.Members[1].Able, s.Members[1].Healthy = true, false, false
 			paused(2)(s)
 		}, Suppose{Lose: []string{"vm1"}}, ": none of the remaining hosts is eligible"},
-		"frozen":                    {frozen, Suppose{Fail: []string{"web@vm1"}}, "vm1: it is unhealthy: web fails, but the cluster is frozen"},
-		"frozen and lost":           {frozen, Suppose{Lose: []string{"vm1"}}, "vm3: " + best},
-		"nobody holds now":          {func(s *cluster.Status) { s.Leader = cluster.Member{} }, Suppose{}, "vm3: " + best},
-		"one is silent":             {func(s *cluster.Status) { s.Members[2].Contact = time.Minute }, Suppose{Fail: []string{"web@vm1"}}, "vm2: vm1 is unhealthy: web fails; it is the best of the others (priority 100), planned"},
-		"one has never been heard":  {func(s *cluster.Status) { s.Members[2].Contact = -1 }, Suppose{Lose: []string{"vm1"}}, ": 1 of 3 voters would be left, and 2 are needed"},
-		"a better one preempts":     {preempts, Suppose{}, "vm3: it preempts: vm3 has priority 150, vm1 has 100, planned"},
-		"it does once it is better": {func(s *cluster.Status) { s.Members[1].Preempt = true }, Suppose{Fail: []string{"disk@vm1"}}, "vm2: it preempts: vm2 has priority 100, vm1 has 60, planned"},
-		"not while frozen":          {func(s *cluster.Status) { preempts(s); frozen(s) }, Suppose{}, "vm1: it is healthy"},
-		"not during its hold-down":  {func(s *cluster.Status) { preempts(s); s.Members[2].HoldDown = time.Now() }, Suppose{}, "vm1: it is healthy"},
+		"frozen":           {frozen, Suppose{Fail: []string{"web@vm1"}}, "vm1: it is unhealthy: web fails, but the cluster is frozen"},
+		"frozen and lost":  {frozen, Suppose{Lose: []string{"vm1"}}, "vm3: " + best},
+		"nobody holds now": {func(s *cluster.Status) { s.Leader = cluster.Member{} }, Suppose{}, "vm3: " + best},
+		"one is silent": {
+			func(s *cluster.Status) { s.Members[2].Contact = time.Minute },
+			Suppose{Fail: []string{"web@vm1"}},
+			"vm2: vm1 is unhealthy: web fails; it is the best of the others (priority 100), planned",
+		},
+		"one has never been heard": {
+			func(s *cluster.Status) { s.Members[2].Contact = -1 },
+			Suppose{Lose: []string{"vm1"}},
+			": 1 of 3 voters would be left, and 2 are needed",
+		},
+		"a better one preempts": {preempts, Suppose{}, "vm3: it preempts: vm3 has priority 150, vm1 has 100, planned"},
+		"it does once it is better": {
+			func(s *cluster.Status) { s.Members[1].Preempt = true },
+			Suppose{Fail: []string{"disk@vm1"}},
+			"vm2: it preempts: vm2 has priority 100, vm1 has 60, planned",
+		},
+		"not while frozen":         {func(s *cluster.Status) { preempts(s); frozen(s) }, Suppose{}, "vm1: it is healthy"},
+		"not during its hold-down": {func(s *cluster.Status) { preempts(s); s.Members[2].HoldDown = time.Now() }, Suppose{}, "vm1: it is healthy"},
 		"a hold-down delays no failover by weight": {
 			func(s *cluster.Status) { preempts(s); s.Members[2].HoldDown = time.Now() },
 			Suppose{Fail: []string{"disk@vm1"}},

@@ -51,7 +51,8 @@ func (a *Agent) logLease(before, after State) {
 		event.LeaseInGrace.Warn(log, zap.Uint64("term", before.Lease.Term), zap.Duration("for", time.Until(after.Grace.Until).Round(time.Millisecond)),
 			zap.String("reason", "the restart has outlasted the lease"))
 	case before.Lease.Held && after.inGrace():
-		event.LeaseInGrace.Warn(log, zap.Uint64("term", before.Lease.Term), zap.Duration("for", after.Policy.Grace), zap.String("reason", a.cfg.Election.WhyLost()), a.lostCode())
+		event.LeaseInGrace.Warn(log, zap.Uint64("term", before.Lease.Term), zap.Duration("for", after.Policy.Grace),
+			zap.String("reason", a.cfg.Election.WhyLost()), a.lostCode())
 	case before.Lease.Held && !after.Lease.Held:
 		event.LeaseLost.Warn(log, zap.Uint64("term", before.Lease.Term), zap.String("reason", a.cfg.Election.WhyLost()), a.lostCode())
 	}
@@ -75,7 +76,8 @@ func logProblems(log *zap.Logger, before, after State) {
 	}
 	logObstacle(log, before.obstacle(), after.obstacle())
 	if after.Backoff.Failure != "" && before.Backoff.Failure != after.Backoff.Failure {
-		event.CannotHold.Error(log, zap.String("error", after.Backoff.Failure), zap.Duration("backoff", after.Backoff.duration()), zap.Int("failures", after.Backoff.Failures))
+		event.CannotHold.Error(log, zap.String("error", after.Backoff.Failure),
+			zap.Duration("backoff", after.Backoff.duration()), zap.Int("failures", after.Backoff.Failures))
 	}
 	switch {
 	case after.released() && !before.released():

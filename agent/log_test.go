@@ -32,10 +32,18 @@ func TestLogHasTheResultOfEachFence(t *testing.T) {
 		proceeds bool
 		want     string
 	}{
-		"it succeeds":  {Fenced{Term: 7}, false, "info the previous holder is fenced map[previous:vm1 term:7]"},
-		"it fails":     {Fenced{Term: 7, Err: "no login"}, false, "error the previous holder can't be fenced; not binding the VIPs map[error:no login previous:vm1 term:7]"},
-		"with proceed": {Fenced{Term: 7, Err: "no login"}, true, "warn the previous holder can't be fenced; taking over anyway map[error:no login previous:vm1 term:7]"},
-		"it is void":   {Fenced{Term: 7, Void: true}, false, ""},
+		"it succeeds": {Fenced{Term: 7}, false, "info the previous holder is fenced map[previous:vm1 term:7]"},
+		"it fails": {
+			Fenced{Term: 7, Err: "no login"},
+			false,
+			"error the previous holder can't be fenced; not binding the VIPs map[error:no login previous:vm1 term:7]",
+		},
+		"with proceed": {
+			Fenced{Term: 7, Err: "no login"},
+			true,
+			"warn the previous holder can't be fenced; taking over anyway map[error:no login previous:vm1 term:7]",
+		},
+		"it is void": {Fenced{Term: 7, Void: true}, false, ""},
 	} {
 		core, logs := observer.New(zap.InfoLevel)
 		a, before := Agent{cfg: Config{Log: zap.New(core)}}, State{Policy: Policy{FenceProceeds: c.proceeds}}

@@ -136,7 +136,8 @@ func (w *world) perform(a Action) Event {
 		if a.Fitness == lease.Ready && (!w.s.Gate.Armed || !w.s.Health.Healthy || !w.s.Health.Known || w.s.Orders.Paused || w.s.Policy.Witness) {
 			w.t.Fatal("stands although it is not fit")
 		}
-		if o := w.s.Orders; a.Fitness == lease.LastResort && (w.s.Policy.Release && (!o.Paused || !w.s.Health.Healthy) || o.Paused && !o.Unrelieved || !w.s.Lease.Leading) {
+		if o := w.s.Orders; a.Fitness == lease.LastResort &&
+			(w.s.Policy.Release && (!o.Paused || !w.s.Health.Healthy) || o.Paused && !o.Unrelieved || !w.s.Lease.Leading) {
 			w.t.Fatal("stands as the last resort although it is not")
 		}
 	case Reply:
@@ -231,7 +232,8 @@ func (w *world) begin(a Action) {
 	case Claim:
 		w.unbroken, w.void = w.told.Marked, false
 	case FindSuccessor:
-		if w.s.Lease.Frozen && w.s.Lease.Held && !w.s.Orders.Stopping && w.s.Gate.Armed && w.s.Health.Known && !w.s.Policy.Witness && !w.s.Policy.Release && w.s.Search.Request == nil {
+		if w.s.Lease.Frozen && w.s.Lease.Held && !w.s.Orders.Stopping && w.s.Gate.Armed && w.s.Health.Known &&
+			!w.s.Policy.Witness && !w.s.Policy.Release && w.s.Search.Request == nil {
 			w.t.Fatal("looks for a successor in a frozen cluster")
 		}
 	case HandOver:

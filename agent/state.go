@@ -130,7 +130,8 @@ func (s State) condition() election.Condition {
 	base := cmp.Or(s.Policy.Priority, cluster.DefaultPriority)
 	return election.Condition{
 		Fitness: fitness, Reason: reason, Preempt: s.Policy.Preempt, Paused: s.Orders.Paused, Excluded: s.onlyExcluded(),
-		Priority: cluster.Priority(base, s.Health.Checks), Base: base, Checks: s.Health.Checks, StopFailure: cmp.Or(dirty.Tagged(s.Run.Items), s.Hook.stopFailure(), s.retriedFailure()),
+		Priority: cluster.Priority(base, s.Health.Checks), Base: base, Checks: s.Health.Checks,
+		StopFailure:   cmp.Or(dirty.Tagged(s.Run.Items), s.Hook.stopFailure(), s.retriedFailure()),
 		ServiceFailed: s.Risks.ServiceFailed, SlowHook: string(s.Risks.SlowHook), RetryAt: s.retryAt(),
 	}
 }

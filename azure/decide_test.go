@@ -53,7 +53,11 @@ func TestDecide(t *testing.T) {
 		"the holder is to restart": {func(v *View) {
 			v.as("vm1")
 			v.Read = []Event{reboot("a", "prod-vm1")}
-		}, want{leaves: "vm2", endangered: true, says: "Azure restarts vm1 at 2026-12-23 12:15:00, as a user of Azure has asked; vipd approves that when vm1 has handed over"}},
+		}, want{
+			leaves:     "vm2",
+			endangered: true,
+			says:       "Azure restarts vm1 at 2026-12-23 12:15:00, as a user of Azure has asked; vipd approves that when vm1 has handed over",
+		}},
 		"a relaying host is still in the load balancer": {func(v *View) {
 			v.Read, v.Undrained = []Event{reboot("a", "prod-vm2")}, true
 		}, want{endangered: true, says: "when the load balancer has taken vm2 out"}},
@@ -72,7 +76,11 @@ func TestDecide(t *testing.T) {
 		"all are to restart": {func(v *View) {
 			v.as("vm1")
 			v.Read = []Event{reboot("a", "prod-vm1", "prod-vm2", "prod-vm3")}
-		}, want{endangered: true, says: "Azure restarts vm1 and vm2 and vm3 at 2026-12-23 12:15:00, as a user of Azure has asked; vm1 keeps the VIPs, since no other host can take over"}},
+		}, want{
+			endangered: true,
+			says: "Azure restarts vm1 and vm2 and vm3 at 2026-12-23 12:15:00, as a user of Azure has asked; " +
+				"vm1 keeps the VIPs, since no other host can take over",
+		}},
 		"the address has come back": {func(v *View) {
 			v.as("vm1")
 			v.Read, v.HandedOver = []Event{reboot("a", "prod-vm1")}, []string{"a 2"}
@@ -88,7 +96,12 @@ func TestDecide(t *testing.T) {
 		"the holder's hardware may fail in days": {func(v *View) {
 			v.as("vm1")
 			v.Read = []Event{{ID: "a", Kind: "Redeploy", VMs: []string{"prod-vm1"}, NotBefore: now.Add(5 * 24 * time.Hour)}}
-		}, want{leaves: "vm2", endangered: true, says: "Azure moves vm1 to other hardware and restarts it at 2026-12-28 12:00:00; its hardware may fail before: redeploy it yourself"}},
+		}, want{
+			leaves:     "vm2",
+			endangered: true,
+			says: "Azure moves vm1 to other hardware and restarts it at 2026-12-28 12:00:00; its hardware may fail before: " +
+				"redeploy it yourself",
+		}},
 		"the days are over, and the address has come back": {func(v *View) {
 			v.as("vm1").Events = []Event{{ID: "a", Distant: true}}
 			v.Read, v.HandedOver = []Event{reboot("a", "prod-vm1")}, []string{"a 1"}

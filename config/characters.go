@@ -44,7 +44,8 @@ func badCharacter(c rune, rest string, comment bool) (message, advice string) {
 	case unicode.IsControl(c), c == '\u2028', c == '\u2029', c == '\uFFFE', c == '\uFFFF':
 		return fmt.Sprintf("the control character U+%04X is not text", c), "delete the character and retype the line"
 	case !comment && c > unicode.MaxASCII && (unicode.IsSpace(c) || unicode.Is(unicode.Cf, c)):
-		return fmt.Sprintf("U+%04X looks like a space (or like nothing) but is another character", c), "replace it with a plain space, or delete it, everywhere in the file"
+		return fmt.Sprintf("U+%04X looks like a space (or like nothing) but is another character", c),
+			"replace it with a plain space, or delete it, everywhere in the file"
 	}
 	return "", ""
 }
@@ -71,7 +72,9 @@ func (r *reader) blameLookalikes(parsed bool) {
 		found, ok := firstLookalike(line, i+1)
 		if ok && !reported[found.char] && (found.certain || faulty[i+1] || !parsed) {
 			reported[found.char] = true
-			blamed = append(blamed, r.problem(found.at, fmt.Sprintf("type %c instead, here and on other lines; if you mean %c, put the value in plain quotes", found.ascii, found.char),
+			blamed = append(blamed, r.problem(found.at,
+				fmt.Sprintf("type %c instead, here and on other lines; if you mean %c, put the value in plain quotes",
+					found.ascii, found.char),
 				fmt.Sprintf("%c (U+%04X) looks like %c but is another character", found.char, found.char, found.ascii)))
 		}
 	}

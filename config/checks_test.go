@@ -18,7 +18,10 @@ func holderChecks() Config {
 	}
 	return Config{
 		Name: "holder", Node: node("vm1", "10.11.12.4:7600"), PreemptDelay: 30 * time.Second, Detect: 500 * time.Millisecond,
-		VIP: vip.Config{Addresses: []vip.Address{address("42.159.241.126/32", "eth0")}, Announce: true, AnnounceInterval: 3 * time.Second, Instance: "/run/vipd/holder.sock"},
+		VIP: vip.Config{
+			Addresses: []vip.Address{address("42.159.241.126/32", "eth0")}, Announce: true,
+			AnnounceInterval: 3 * time.Second, Instance: "/run/vipd/holder.sock",
+		},
 		Checks: []health.Check{
 			onHolder("script", 10*time.Second, health.Script{Command: []string{"/etc/vipd/check.sh"}}),
 			onHolder("http", 0, health.HTTP{URL: "http://127.0.0.1/"}),

@@ -163,7 +163,8 @@ func awsText(c Cloud) string {
 
 // CloudText describes the key cloud in one line.
 func CloudText(c Cloud) string {
-	return fmt.Sprintf("%s; interval %s, timeout %s", cmp.Or(commandText(c.Script.Command), "AWS, "+awsText(c)), FormatDuration(c.Interval), FormatDuration(c.Timeout))
+	return fmt.Sprintf("%s; interval %s, timeout %s",
+		cmp.Or(commandText(c.Script.Command), "AWS, "+awsText(c)), FormatDuration(c.Interval), FormatDuration(c.Timeout))
 }
 
 // hasCloudScript reports whether the group has cloud.script.

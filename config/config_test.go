@@ -173,7 +173,10 @@ func TestGoodFilesMeanThis(t *testing.T) {
 				Addresses: []vip.Address{address("42.159.241.126/32", "lo")},
 				Announce:  true, AnnounceInterval: 3 * time.Second,
 				Instance: "/run/vipd/relay.sock",
-				Relay:    &vip.RelayConfig{Own: netip.MustParseAddr("10.11.12.4"), Port: 7600, Direct: true, Valid: 500 * time.Millisecond, Memory: "/run/vipd/relay.sock.relay"},
+				Relay: &vip.RelayConfig{
+					Own: netip.MustParseAddr("10.11.12.4"), Port: 7600, Direct: true, Valid: 500 * time.Millisecond,
+					Memory: "/run/vipd/relay.sock.relay",
+				},
 			},
 			Detect:       500 * time.Millisecond,
 			PreemptDelay: 30 * time.Second,

@@ -69,7 +69,10 @@ func (c *Config) Obstacles(changes []Change) []Problem {
 	for _, change := range changes {
 		if change.restart != "" {
 			problems = append(problems, Problem{
-				File: c.File, Message: fmt.Sprintf("%s can't change while vipd runs: it is %s, and %s in the file", change.Key, named(change.From), named(change.To)), Hint: change.restart,
+				File: c.File,
+				Message: fmt.Sprintf("%s can't change while vipd runs: it is %s, and %s in the file",
+					change.Key, named(change.From), named(change.To)),
+				Hint: change.restart,
 			})
 		}
 	}

@@ -42,7 +42,8 @@ func TestEveryKeyChangesAtRunTimeOrSaysWhatToDo(t *testing.T) {
 
 // derived are the fields that follow from others, or that the reader does not set.
 var derived = []string{
-	".File", ".Name", ".Group", ".Groups", ".VIP.Instance", ".VIP.Relay.Own", ".VIP.Relay.Port", ".VIP.Relay.Valid", ".VIP.Relay.Memory", ".VIP.Relay.Owner", ".Checks.Probe.Vet",
+	".File", ".Name", ".Group", ".Groups", ".VIP.Instance", ".VIP.Relay.Own", ".VIP.Relay.Port", ".VIP.Relay.Valid",
+	".VIP.Relay.Memory", ".VIP.Relay.Owner", ".Checks.Probe.Vet",
 	".Hooks.Instance", ".Hooks.Priority", ".Hooks.Addresses", ".Hooks.Interface", ".Hooks.Vet",
 	".Services.OCF", // see TestOCFParametersAreInNoMessage
 	".Cloud.Script.Vet", ".Cloud.Script.Route", ".Cloud.Script.User",
@@ -51,7 +52,16 @@ var derived = []string{
 }
 
 func TestADifferenceInAnyFieldIsFound(t *testing.T) {
-	for _, p := range []health.Probe{health.Script{}, health.HTTP{}, health.TCP{}, health.Unit{}, health.Process{}, health.PIDFile{}, health.Link{}, health.File{}} {
+	for _, p := range []health.Probe{
+		health.Script{},
+		health.HTTP{},
+		health.TCP{},
+		health.Unit{},
+		health.Process{},
+		health.PIDFile{},
+		health.Link{},
+		health.File{},
+	} {
 		fresh := func() *Config {
 			return &Config{
 				VIP:    vip.Config{Addresses: []vip.Address{{}}, Relay: &vip.RelayConfig{}},

@@ -47,7 +47,8 @@ func redactFenceParams(n *yaml.Node, key string) {
 var (
 	fencingKey = regexp.MustCompile(`\b(?:fencing|targets|passw\w*)["']?\s*:|^params:`)
 	// harmless matches the start of a line up to the first value that may be secret: keys, and the values of some.
-	harmless = regexp.MustCompile(`^(?:[\s{},]+|(?:agent|timeout|params_file|ip|ipaddr|ipport|plug|port|username|login|lanplus):\s+[\w./:-]+[\s,}]|[\w.-]+:\s+\{)*(?:[\w.-]+:\s)?`)
+	harmless = regexp.MustCompile(`^(?:[\s{},]+|(?:agent|timeout|params_file|ip|ipaddr|ipport|plug|port|username|` +
+		`login|lanplus):\s+[\w./:-]+[\s,}]|[\w.-]+:\s+\{)*(?:[\w.-]+:\s)?`)
 )
 
 // maskFencing returns the lines for excerpts. In the key fencing, each ends before the first value that may be secret.

@@ -60,7 +60,8 @@ func promised(t *testing.T, c *Config) {
 		t.Errorf("moves: %+v", c)
 	case c.Probe.Listen.IsValid() && c.Probe.Listen.Port() == 0, c.Probe.WaitForHook && !c.Hooks.Notifies():
 		t.Errorf("probe: %+v", c.Probe)
-	case len(c.VIP.Addresses) == 0 && !c.Node.Witness && len(c.Groups) == 0, c.Node.Witness && len(c.VIP.Addresses) > 0, len(c.Hooks.Addresses) != len(c.VIP.Addresses):
+	case len(c.VIP.Addresses) == 0 && !c.Node.Witness && len(c.Groups) == 0, c.Node.Witness && len(c.VIP.Addresses) > 0,
+		len(c.Hooks.Addresses) != len(c.VIP.Addresses):
 		t.Errorf("addresses: %+v", c.VIP)
 	case len(c.Formation.Expect) > 0 != (c.Formation.SecretFile != ""), c.Formation.SecretFile != "" && !slices.Contains(c.Formation.Expect, c.Node.Address):
 		t.Errorf("formation: %+v", c.Formation)

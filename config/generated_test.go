@@ -81,7 +81,8 @@ groups:
 	}
 	var got []string
 	for _, g := range c.Groups {
-		got = append(got, fmt.Sprint(g.Group, " ", g.Node.Priority, " ", g.VIP.Addresses[0].Prefix, " ", g.Checks[0].Fall, " ", g.Checks[1].Name, " ", g.Checks[1].Fall))
+		got = append(got, fmt.Sprint(g.Group, " ", g.Node.Priority, " ", g.VIP.Addresses[0].Prefix, " ", g.Checks[0].Fall,
+			" ", g.Checks[1].Name, " ", g.Checks[1].Fall))
 	}
 	if slices.Sort(got); strings.Join(got, "; ") != "api 150 10.11.12.21/32 3 second 5; db 100 10.11.12.22/32 3 second 5; web 150 10.11.12.20/32 3 second 5" {
 		t.Errorf("got %q", got)

@@ -82,7 +82,10 @@ func TestAHostWithoutTheGroupIsAWitnessThere(t *testing.T) {
 
 // TestAGroupHasWhatTheHostHasOnce fails when [Config.common] forgets a new field.
 func TestAGroupHasWhatTheHostHasOnce(t *testing.T) {
-	own := []string{"NoAddress", "Services", "VIPAfter", "Cloud", "Watchdog", "Checks", "Hooks", "StopLast", "FenceProceeds", "DrainTime", "Probe", "DrillProbe", "Groups"}
+	own := []string{
+		"NoAddress", "Services", "VIPAfter", "Cloud", "Watchdog", "Checks", "Hooks", "StopLast", "FenceProceeds",
+		"DrainTime", "Probe", "DrillProbe", "Groups",
+	}
 	top := parsed(t, string(contents(t, "testdata/good/web.yaml")))
 	top.ScheduledEvents, top.StopLast, top.SandboxScripts, top.Spread = true, true, true, true
 	top.Witness = Witness{CredentialsFile: "/etc/vipd/store"}

@@ -377,7 +377,8 @@ func TestScriptsAndTheirUsersAreLookedAtBeforeEachRun(t *testing.T) {
 	c := accepted(t, smallest+"checks: [{name: a, script: "+script+", user: nobody}, {name: b, script: "+script+"}]\nhooks: {notify: "+script+", user: root}\n")
 	c.VetScripts()
 	nobody, err := c.Checks[0].Probe.(health.Script).Vet()
-	if err != nil || nobody.Name != "nobody" || nobody.Home == "" || nobody.Credential == nil || nobody.Credential.Uid != 65534 || !slices.Contains(nobody.Credential.Groups, nobody.Credential.Gid) {
+	if err != nil || nobody.Name != "nobody" || nobody.Home == "" || nobody.Credential == nil ||
+		nobody.Credential.Uid != 65534 || !slices.Contains(nobody.Credential.Groups, nobody.Credential.Gid) {
 		t.Errorf("nobody is %+v, %+v, %v", nobody, nobody.Credential, err)
 	}
 	if vipds, err := c.Checks[1].Probe.(health.Script).Vet(); err != nil || vipds != (program.User{}) {

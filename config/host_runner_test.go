@@ -27,7 +27,8 @@ func TestScriptSourceRefusesAFileThatOthersOrTheDaemonCanChange(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := playground(t)
 			lay(t, dir, test.files...)
-			text := smallest + "hooks: {stop: /bin/true}\ngroups: {db: {vip: {interface: eth0, addresses: [10.0.0.1]}, sandbox_scripts: true, checks: [{name: a, script: /bin/true}]}}\n"
+			text := smallest + "hooks: {stop: /bin/true}\ngroups: {db: {vip: {interface: eth0, addresses: " +
+				"[10.0.0.1]}, sandbox_scripts: true, checks: [{name: a, script: /bin/true}]}}\n"
 			if err := os.WriteFile(dir+"/a/vipd.yaml", []byte(text), 0); err != nil {
 				t.Fatal(err)
 			}
@@ -56,7 +57,8 @@ func TestCheckHostReportsADeadShare(t *testing.T) {
 	t.Parallel()
 	dir := playground(t)
 	lay(t, dir, "x.sh 755 0", "ca.pem 644 0")
-	c := parsed(t, smallest+"checks: [{name: a, script: "+dir+"/x.sh}, {name: b, http: {url: 'https://127.0.0.1/', tls: {ca: "+dir+"/ca.pem}}}]\nhooks: {stop: "+dir+"/x.sh}\n")
+	c := parsed(t, smallest+"checks: [{name: a, script: "+dir+
+		"/x.sh}, {name: b, http: {url: 'https://127.0.0.1/', tls: {ca: "+dir+"/ca.pem}}}]\nhooks: {stop: "+dir+"/x.sh}\n")
 	testkit.Stall(t, dir+"/x.sh")
 	testkit.Stall(t, dir+"/ca.pem")
 	if err := c.CheckHost(); err == nil || strings.Count(err.Error(), "does not respond") != 3 {

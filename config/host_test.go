@@ -57,7 +57,8 @@ hint: did you mean eth0?`,
 		},
 		"a prefix on a loopback link that is not called lo": {
 			"node: {address: 10.11.12.4}\nvip: {interface: self0, addresses: [42.159.241.126, 42.159.241.127/24]}\n",
-			`vipd.yaml:2:53: vip.addresses[1]: on self0 the kernel takes all of 42.159.241.0/24 for this host, which would cut it off from every other host in there, its peers included
+			`vipd.yaml:2:53: vip.addresses[1]: on self0 the kernel takes all of 42.159.241.0/24 for this host, ` +
+				`which would cut it off from every other host in there, its peers included
     vip: {interface: self0, addresses: [42.159.241.126, 42.159.241.127/24]}
                                                         ^
 hint: write 42.159.241.127, which means 42.159.241.127/32`,

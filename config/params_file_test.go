@@ -53,7 +53,10 @@ func withSecrets(t *testing.T, keys, content string, fileMode, keysMode os.FileM
 		t.Fatal(err)
 	}
 	r := &reader{source: c.source}
-	c.checkParamsFiles(permissionChecker{reader: r, uid: uint32(os.Geteuid()), reported: make(map[string]bool), guard: new(script.Guard), timeout: new(script.InspectTimeout)})
+	c.checkParamsFiles(permissionChecker{
+		reader: r, uid: uint32(os.Geteuid()), reported: make(map[string]bool), guard: new(script.Guard),
+		timeout: new(script.InspectTimeout),
+	})
 	c.inspectSecrets()
 	return c, fmt.Sprint(sortedErrors(r.problems))
 }

@@ -77,9 +77,10 @@ func TestUnprotectedDataIsAWarningInAReleasedFile(t *testing.T) {
 		"[nas.mount, nginx, inhouse]":                 "inhouse.service starts after",
 		"[nas.mount, mariadb]" + fenced:               "",
 		"[mariadb, nas.mount, tmp.mount]":             "",
-		"[nas.mount, apache2, php8.2-fpm, httpd@a, {ocf: a:nginx}, {ocf: a:symlink}]":                                  "",
-		"[nas.mount, {unit: inhouse, allow_unfenced: true}]":                                                           "",
-		"[" + nfsItem + "}, {ocf: a:pgsql}]":                                                                           "pgsql starts after the network file system nas",
+		"[nas.mount, apache2, php8.2-fpm, httpd@a, {ocf: a:nginx}, {ocf: a:symlink}]": "",
+		"[nas.mount, {unit: inhouse, allow_unfenced: true}]":                          "",
+		"[" + nfsItem + "}, {ocf: a:pgsql}]": "pgsql starts " +
+			"after the network file system nas",
 		"[" + nfsItem + "}, {ocf: a:pgsql, name: nginx}]":                                                              "nginx starts after",
 		"[" + nfsItem + ", allow_unfenced: true}, {ocf: a:pgsql}]":                                                     "",
 		"[{ocf: a:Filesystem, params: {fstype: nfs, options: ro}}, mariadb]":                                           "",
@@ -91,9 +92,11 @@ func TestUnprotectedDataIsAWarningInAReleasedFile(t *testing.T) {
 
 func TestUnprotectedDataIsRefusedInAGroupWithANewKey(t *testing.T) {
 	for text, want := range map[string]string{
-		"services: [disk.mount, a]\nvip_after: a":                                                                             "vipd.yaml:4:12: services[0]: disk.mount uses the block device",
-		"services: [" + nfsItem + ", check_level: 0}, {ocf: a:pgsql}]":                                                        "services[1].ocf: pgsql starts after",
-		"services: [a]\nvip_after: a\nfencing: {agent: fence_kdump, " + twoTargets + "}":                                      "fencing.agent: fence_kdump switches nothing off",
+		"services: [disk.mount, a]\nvip_after: a": "vipd.yaml:4:12: " +
+			"services[0]: disk.mount uses the block device",
+		"services: [" + nfsItem + ", check_level: 0}, {ocf: a:pgsql}]": "services[1].ocf: pgsql starts after",
+		"services: [a]\nvip_after: a\nfencing: {agent: fence_kdump, " + twoTargets + "}": "fencing.agent: " +
+			"fence_kdump switches nothing off",
 		"services: [{unit: disk.mount, allow_unfenced: true}, a]\nvip_after: a":                                               "",
 		"services: [a]\nvip_after: a\ngroups: {b: {vip: {interface: eth0, addresses: [192.0.2.11]}, services: [disk.mount]}}": "",
 	} {

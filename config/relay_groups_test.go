@@ -10,7 +10,8 @@ import (
 
 func withGroups(t *testing.T, groups string) *Config {
 	t.Helper()
-	const top = "node: {address: 10.11.12.4}\nrelay: true\nvip: {interface: lo, addresses: [192.0.2.9]}\ngroups:\n  db: {vip: {interface: lo, addresses: [192.0.2.11]}}\n"
+	const top = "node: {address: 10.11.12.4}\nrelay: true\nvip: {interface: lo, addresses: [192.0.2.9]}\ngroups:\n" +
+		"  db: {vip: {interface: lo, addresses: [192.0.2.11]}}\n"
 	c, err := parse("/etc/vipd/vipd.yaml", []byte(top+groups), hostname)
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +26,8 @@ func web(relay string) string {
 func TestEachGroupHasItsOwnRelay(t *testing.T) {
 	c := withGroups(t, web("direct"))
 	want := vip.RelayConfig{
-		Own: netip.MustParseAddr("10.11.12.4"), Port: 7600, Direct: true, Valid: 500 * time.Millisecond, Memory: "/run/vipd/vipd+web.sock.relay", Owner: "/run/vipd/vipd.sock",
+		Own: netip.MustParseAddr("10.11.12.4"), Port: 7600, Direct: true, Valid: 500 * time.Millisecond,
+		Memory: "/run/vipd/vipd+web.sock.relay", Owner: "/run/vipd/vipd.sock",
 	}
 	if got := c.In("web").VIP.Relay; got == nil || *got != want {
 		t.Errorf("got %+v, want %+v", got, want)

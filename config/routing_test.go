@@ -51,15 +51,19 @@ func TestMistakesInRoutesNoAddressAndExclusive(t *testing.T) {
 	}
 	const none = "vip: {addresses: none}\n"
 	for text, want := range map[string]string{
-		"vip: {addresses: none, routes: [default via router]}":                                                              `vip.routes[0]: "router" after via is not the IP address`,
-		"vip: {addresses: none, rules: [from 192.0.2.1]}":                                                                   "hint: add table NUMBER",
-		"vip: {addresses: none, routes: [{to: default}]}":                                                                   "a mapping is not a route",
-		"vip: {addresses: none, rules: [" + strings.Join(many, ", ") + "]}":                                                 "there are 257 entries",
-		"vip: {addresses: none, routes: [default dev a]}\ngroups: {b: {vip: {addresses: none, routes: [0.0.0.0/0 dev b]}}}": "the route in line 2 has the same destination",
-		"vip: {addresses: none, rules: [table 1]}\ngroups: {b: {vip: {addresses: none, rules: [iif a table 1]}}}":           "the rule in line 2 has the same priority",
-		"vip: {routes: [default dev a]}":                                                                                    "vip.addresses: is missing",
-		"vip: {addresses: []}":                                                                                              "addresses: none",
-		"vip: {addresses: none, interface: eth0}":                                                                           "vip.interface: has no effect with addresses: none",
+		"vip: {addresses: none, routes: [default via router]}": `vip.routes[0]: ` +
+			`"router" after via is not the IP address`,
+		"vip: {addresses: none, rules: [from 192.0.2.1]}":                   "hint: add table NUMBER",
+		"vip: {addresses: none, routes: [{to: default}]}":                   "a mapping is not a route",
+		"vip: {addresses: none, rules: [" + strings.Join(many, ", ") + "]}": "there are 257 entries",
+		"vip: {addresses: none, routes: [default dev a]}\ngroups: {b: {vip: {addresses: none, routes: [0.0.0.0/0 dev b]}}}": "the route " +
+			"in line 2 has the same destination",
+		"vip: {addresses: none, rules: [table 1]}\ngroups: {b: {vip: {addresses: none, rules: [iif a table 1]}}}": "the rule " +
+			"in line 2 has the same priority",
+		"vip: {routes: [default dev a]}": "vip.addresses: is missing",
+		"vip: {addresses: []}":           "addresses: none",
+		"vip: {addresses: none, interface: eth0}": "vip.interface: " +
+			"has no effect with addresses: none",
 		none + "relay: true":        "relay: has no effect with addresses: none",
 		none + "drill: {probe: 80}": "drill: has no effect with addresses: none",
 		none + "checks: [{name: a, tcp: 80, exclusive: true, weight: 5}]":    "cannot be combined with a weight",

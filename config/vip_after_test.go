@@ -26,7 +26,11 @@ func TestVIPAfterIsRefusedWithPlaceAndRemedy(t *testing.T) {
 		{vip + "vip_after: elsewhere\nservices: [a, b]", "is not in services", "a.service, b.service"},
 		{vip + "vip_after: a", "vip_after: has no effect without services", "services"},
 		{"vip: {addresses: none}\nvip_after: a\nservices: [a]", "vip_after: has no effect with addresses: none", "remove vip_after"},
-		{vip + "vip_after: a\nservices: [a]\nhooks: {notify: /n, stop_last: true}", ":3:12: vip_after: cannot be used together with hooks.stop_last", "remove stop_last"},
+		{
+			vip + "vip_after: a\nservices: [a]\nhooks: {notify: /n, stop_last: true}",
+			":3:12: vip_after: cannot be used together with hooks.stop_last",
+			"remove stop_last",
+		},
 		{vip + "services: [a]\ngroups: {b: {vip: {interface: eth0, addresses: [192.0.2.11]}, services: [b], vip_after: a}}", "groups.b.vip_after: ", "b.service"},
 	} {
 		_, err := parse("vipd.yaml", []byte(node+test.file), hostname)

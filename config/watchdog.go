@@ -22,7 +22,10 @@ func (r *reader) watchdog(m mapping, c *Config) {
 	if ok && badPath(path) != "" {
 		r.refuse(device, "write, for example, watchdog: /dev/watchdog", "is not the absolute path of a device")
 	}
-	c.Watchdog = watchdog.Settings{Device: filepath.Clean(path), Timeout: r.duration(timeout, defaultWatchdogTimeout, durationRange{2 * time.Second, 10 * time.Minute})}
+	c.Watchdog = watchdog.Settings{
+		Device:  filepath.Clean(path),
+		Timeout: r.duration(timeout, defaultWatchdogTimeout, durationRange{2 * time.Second, 10 * time.Minute}),
+	}
 	r.places.fencing.watchdog = device
 	if c.Watchdog.Timeout%time.Second != 0 {
 		r.refuse(timeout, "write whole seconds", "is finer than a watchdog can count")

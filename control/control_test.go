@@ -349,7 +349,8 @@ func TestTheServerAddsWhatFollowsFromTheStatus(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []string{"this host is in no cluster (hint: to join one, `vipd token create` on a member prints the command to run here; only if there is none yet, `vipd init` bootstraps one)"}
+	want := []string{"this host is in no cluster (hint: to join one, `vipd token create` on a member prints " +
+		"the command to run here; only if there is none yet, `vipd init` bootstraps one)"}
 	if d := cmp.Diff(want, s.Warnings); d != "" {
 		t.Errorf("warnings (-want +got):\n%s", d)
 	}

@@ -29,7 +29,8 @@ func (s Status) localFindings() []Diagnostic {
 	if len(s.Cluster.Members) == 0 { // removed or not yet admitted: the daemon warns
 		return append(s.formingFindings(), s.hostFindings()...)
 	}
-	return slices.Concat(s.hostFindings(), s.weightFindings(), s.trustFindings(), s.frozenFindings(), s.witnessFindings(), s.pairFindings(), s.memberFindings(), s.standbyFindings(), s.sizeFindings())
+	return slices.Concat(s.hostFindings(), s.weightFindings(), s.trustFindings(), s.frozenFindings(), s.witnessFindings(),
+		s.pairFindings(), s.memberFindings(), s.standbyFindings(), s.sizeFindings())
 }
 
 // formingFindings says what keeps this host from bootstrapping with the hosts

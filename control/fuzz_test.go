@@ -63,9 +63,18 @@ func (r *recorder) CreateToken(context.Context, TokenUse) (NewToken, error) {
 // FuzzOrders sends any bytes as the body of any order. The answer is JSON. The daemon is called if
 // and only if the status is 200, and then with a name that is safe for the log.
 func FuzzOrders(f *testing.F) {
-	orders := []string{"init", "join", "leave", "remove", "transfer", "pause", "resume", "freeze", "thaw", "rotate", "token/create", "token/revoke", "log-level", "drill"}
+	orders := []string{
+		"init", "join", "leave", "remove", "transfer", "pause", "resume", "freeze", "thaw", "rotate", "token/create",
+		"token/revoke", "log-level", "drill",
+	}
 	for i := range orders {
-		for _, body := range []string{``, `{}`, `null`, `{"peer":"10.11.12.4"}`, `{"peer":"10.11.12.4","token":"vipd1.x"}`, `{"peer":"10.11.12.4","token":"a b"}`, `{"ttl_ms":60000,"uses":1}`, `{"ttl_ms":1e300,"uses":-1}`, `{"id":"9a"}`, `{"node":"vm2"}`, `{"node":"\u0000"}`, `{"node":1}`, `{"node":"vm2","hasty":true}`, `{"hasty":1}`, `{"kind":"transfer","node":"vm2"}`, `{"kind":"crash"}`, `{"kind":"crash","node":"vm2"}`, "{\"peer\":\"\xff\"}", `[{}]`, `{}}`} {
+		for _, body := range []string{
+			``, `{}`, `null`, `{"peer":"10.11.12.4"}`, `{"peer":"10.11.12.4","token":"vipd1.x"}`,
+			`{"peer":"10.11.12.4","token":"a b"}`, `{"ttl_ms":60000,"uses":1}`, `{"ttl_ms":1e300,"uses":-1}`,
+			`{"id":"9a"}`, `{"node":"vm2"}`, `{"node":"\u0000"}`, `{"node":1}`, `{"node":"vm2","hasty":true}`,
+			`{"hasty":1}`, `{"kind":"transfer","node":"vm2"}`, `{"kind":"crash"}`, `{"kind":"crash","node":"vm2"}`,
+			"{\"peer\":\"\xff\"}", `[{}]`, `{}}`,
+		} {
 			f.Add(uint8(i), []byte(body))
 		}
 	}
@@ -98,7 +107,10 @@ func (r *recorder) Simulate(_ context.Context, s Suppose) (Forecast, error) {
 // status is 200, and then with names that are safe for the log and that the client would encode
 // alike.
 func FuzzSuppositions(f *testing.F) {
-	for _, query := range []string{"", "lose=vm1", "fail=web@vm1&lose=vm2&lose=vm3&pause=vm4", "fail=web", "lose=", "lose=%00", "%zz", "loose=vm1", "lose=vm1;pause=vm2", strings.Repeat("lose=a&", maxSupposed+1)} {
+	for _, query := range []string{
+		"", "lose=vm1", "fail=web@vm1&lose=vm2&lose=vm3&pause=vm4", "fail=web", "lose=", "lose=%00", "%zz", "loose=vm1",
+		"lose=vm1;pause=vm2", strings.Repeat("lose=a&", maxSupposed+1),
+	} {
 		f.Add(query)
 	}
 	f.Fuzz(func(t *testing.T, query string) {
@@ -140,17 +152,26 @@ func daemonThat(answer []byte) net.Conn {
 // FuzzAnswers lets the daemon answer any bytes. The client returns a result, or an error for people
 // with a documented exit code.
 func FuzzAnswers(f *testing.F) {
-	for _, body := range []string{"{}", "null", "[]", `{"error":"no","hint":"do","code":3}`, `{"error":"no","code":99}`, `{"error":"\u001b[2J"}`, `{"cluster":{"detect_ms":1e99}}`, `{"time":"9999-12-31T23:59:59+23:59"}`, strings.Repeat("[", 10_001)} {
+	for _, body := range []string{
+		"{}", "null", "[]", `{"error":"no","hint":"do","code":3}`, `{"error":"no","code":99}`, `{"error":"\u001b[2J"}`,
+		`{"cluster":{"detect_ms":1e99}}`, `{"time":"9999-12-31T23:59:59+23:59"}`, strings.Repeat("[", 10_001),
+	} {
 		for _, status := range []string{"200 OK", "400 Bad Request", "503 x", "302 Found\r\nLocation: http://x/", "101 Switching Protocols"} {
 			f.Add([]byte("HTTP/1.1 " + status + "\r\nConnection: close\r\n\r\n" + body))
 		}
 	}
-	for _, answer := range []string{"", "HTTP/1.1 200 OK\r\nContent-Length: 9223372036854775807\r\n\r\n{", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nffffffff\r\n{", "SSH-2.0-x\r\n"} {
+	for _, answer := range []string{
+		"", "HTTP/1.1 200 OK\r\nContent-Length: 9223372036854775807\r\n\r\n{",
+		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nffffffff\r\n{", "SSH-2.0-x\r\n",
+	} {
 		f.Add([]byte(answer))
 	}
 	f.Fuzz(func(t *testing.T, answer []byte) {
 		c := NewClient("/run/vipd.sock", "vipd")
-		c.http.Transport = &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return daemonThat(answer), nil }}
+		c.http.Transport = &http.Transport{
+			DisableKeepAlives: true,
+			DialContext:       func(context.Context, string, string) (net.Conn, error) { return daemonThat(answer), nil },
+		}
 		status, err := c.Status(t.Context())
 		leave := c.Leave(t.Context(), Leaving{})
 		if (err == nil) && !bytes.Contains(answer, []byte("200")) {

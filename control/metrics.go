@@ -125,7 +125,10 @@ func hostMetrics() []metric {
 		{"vipd_relay_ready", "gauge", "1 if this host holds the VIPs or knows the holder to relay packets to.", relayReady},
 		{"vipd_relay_connections", "gauge", "Open TCP connections in the relay's table.", ofRelay(func(u RelayUsage) float64 { return float64(u.Connections) })},
 		{"vipd_relay_connections_limit", "gauge", "Size of the relay's table.", ofRelay(func(u RelayUsage) float64 { return float64(u.Limit) })},
-		{"vipd_relay_overflows_total", "counter", "Packets whose connection did not fit into the relay's table.", ofRelay(func(u RelayUsage) float64 { return float64(u.Overflows) })},
+		{
+			"vipd_relay_overflows_total", "counter", "Packets whose connection did not fit into the relay's table.",
+			ofRelay(func(u RelayUsage) float64 { return float64(u.Overflows) }),
+		},
 		{"vipd_disk_trouble", "gauge", "1 if writes to the data directory fail, hang or were late.", func(s Scrape) []sample { return is(s.Disk) }},
 		{"vipd_resources_low", "gauge", "1 if the host is running out of disk space, inodes, file descriptors or conntrack entries.", func(s Scrape) []sample {
 			return is(s.Scarce)
@@ -152,7 +155,10 @@ func hostMetrics() []metric {
 		{"vipd_cloud_confirmed", "gauge", "1 if the cloud provider has confirmed its address; on the holder only.", cloudConfirmed},
 		{"vipd_cloud_claims_total", "counter", "Claims that this host has sent to the cloud provider.", ofCloud(func(c CloudCalls) int { return c.Claims })},
 		{"vipd_cloud_failures_total", "counter", "Calls to the cloud provider that have failed.", ofCloud(func(c CloudCalls) int { return c.Failures })},
-		{"vipd_cloud_stolen_total", "counter", "How often the holder found a confirmed address pointing elsewhere.", ofCloud(func(c CloudCalls) int { return c.Thefts })},
+		{
+			"vipd_cloud_stolen_total", "counter", "How often the holder found a confirmed address pointing elsewhere.",
+			ofCloud(func(c CloudCalls) int { return c.Thefts }),
+		},
 		{"vipd_check_healthy", "gauge", "1 if the check succeeds.", checks(func(c Check) float64 { return number(c.Healthy) })},
 		{"vipd_check_duration_seconds", "gauge", "How long the last run of the check took.", checks(func(c Check) float64 { return seconds(c.Took) })},
 		{"vipd_check_failures", "gauge", "How many runs of the check have failed in a row.", checks(func(c Check) float64 { return float64(c.Failures) })},
@@ -211,7 +217,8 @@ func clusterMetrics() []metric {
 				return one(number(len(missing)+len(more) > 0), "member", m.Name)
 			})(s)
 		}},
-		{"vipd_member_silence_seconds", "gauge", "Time since the last contact with the member; a follower has contact only with the leader.", members(func(m Member) []sample {
+		{"vipd_member_silence_seconds", "gauge", "Time since the last contact with the member; " +
+			"a follower has contact only with the leader.", members(func(m Member) []sample {
 			if m.Self || m.Contact == nil || m.Store != "" {
 				return nil
 			}

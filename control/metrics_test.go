@@ -65,7 +65,9 @@ func TestAClusterWithoutAddressesHasNoHolder(t *testing.T) {
 	for i := range top.Cluster.Members {
 		top.Cluster.Members[i].Addresses = nil
 	}
-	if text := string(exposition([]Scrape{top, web})); regexp.MustCompile(`vipd_(holder|unheld)\w*{group="vipd"`).MatchString(text) || !strings.Contains(text, `vipd_holder{group="web"`) {
+	text := string(exposition([]Scrape{top, web}))
+	if regexp.MustCompile(`vipd_(holder|unheld)\w*{group="vipd"`).MatchString(text) ||
+		!strings.Contains(text, `vipd_holder{group="web"`) {
 		t.Error(text)
 	}
 	if found := top.holderFindings(); len(found) > 0 {

@@ -113,18 +113,22 @@ func (p *probed) ask(request string) string {
 
 func TestTheProbeSaysWhetherThisHostAnswers(t *testing.T) {
 	tests := map[string]struct{ request, holder, standby string }{
-		"GET":              {"GET / HTTP/1.1\r\nHost: x\r\n\r\n", "200 holder\n", "503 standby\n"},
-		"any path":         {"GET /a/%2e/../b?c=;d HTTP/1.1\r\nHost: x\r\n\r\n", "200 holder\n", "503 standby\n"},
-		"HEAD":             {"HEAD /x HTTP/1.1\r\nHost: x\r\n\r\n", "200 ", "503 "},
-		"HTTP/1.0":         {"GET / HTTP/1.0\r\n\r\n", "200 holder\n", "503 standby\n"},
-		"keep-alive":       {"GET / HTTP/1.1\r\nHost: x\r\nConnection: keep-alive\r\n\r\n", "200 holder\n", "503 standby\n"},
-		"two at once":      {"GET / HTTP/1.1\r\nHost: x\r\n\r\nGET / HTTP/1.1\r\nHost: x\r\n\r\n", "200 holder\n", "503 standby\n"},
-		"a body":           {"GET / HTTP/1.1\r\nHost: x\r\nContent-Length: 999999999\r\n\r\nabc", "200 holder\n", "503 standby\n"},
-		"POST":             {"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n", "405 ", "405 "},
-		"OPTIONS *":        {"OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n", "200 holder\n", "503 standby\n"},
-		"CONNECT":          {"CONNECT x:80 HTTP/1.1\r\nHost: x:80\r\n\r\n", "405 ", "405 "},
-		"garbage":          {"\x16\x03\x01\x02\x00\x01\x00\r\n\r\n", "400 400 Bad Request", "400 400 Bad Request"},
-		"a long header":    {"GET / HTTP/1.1\r\nHost: x\r\nA: " + strings.Repeat("a", 9000), "431 431 Request Header Fields Too Large", "431 431 Request Header Fields Too Large"},
+		"GET":         {"GET / HTTP/1.1\r\nHost: x\r\n\r\n", "200 holder\n", "503 standby\n"},
+		"any path":    {"GET /a/%2e/../b?c=;d HTTP/1.1\r\nHost: x\r\n\r\n", "200 holder\n", "503 standby\n"},
+		"HEAD":        {"HEAD /x HTTP/1.1\r\nHost: x\r\n\r\n", "200 ", "503 "},
+		"HTTP/1.0":    {"GET / HTTP/1.0\r\n\r\n", "200 holder\n", "503 standby\n"},
+		"keep-alive":  {"GET / HTTP/1.1\r\nHost: x\r\nConnection: keep-alive\r\n\r\n", "200 holder\n", "503 standby\n"},
+		"two at once": {"GET / HTTP/1.1\r\nHost: x\r\n\r\nGET / HTTP/1.1\r\nHost: x\r\n\r\n", "200 holder\n", "503 standby\n"},
+		"a body":      {"GET / HTTP/1.1\r\nHost: x\r\nContent-Length: 999999999\r\n\r\nabc", "200 holder\n", "503 standby\n"},
+		"POST":        {"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n", "405 ", "405 "},
+		"OPTIONS *":   {"OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n", "200 holder\n", "503 standby\n"},
+		"CONNECT":     {"CONNECT x:80 HTTP/1.1\r\nHost: x:80\r\n\r\n", "405 ", "405 "},
+		"garbage":     {"\x16\x03\x01\x02\x00\x01\x00\r\n\r\n", "400 400 Bad Request", "400 400 Bad Request"},
+		"a long header": {
+			"GET / HTTP/1.1\r\nHost: x\r\nA: " + strings.Repeat("a", 9000),
+			"431 431 Request Header Fields Too Large",
+			"431 431 Request Header Fields Too Large",
+		},
 		"HTTP/2 with hope": {"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "405 ", "405 "},
 	}
 	for name, test := range tests {
@@ -258,7 +262,11 @@ func TestTheProbeOverTCP(t *testing.T) {
 // FuzzProbe sends any bytes. While this host is on standby, the probe never answers 200. It sends
 // at most one answer, logs nothing, and closes the connection in time.
 func FuzzProbe(f *testing.F) {
-	for _, request := range []string{"", get, "HEAD * HTTP/1.0\r\n\r\n", "OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n", "GET / HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nabcde\r\n0\r\n\r\n", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"} {
+	for _, request := range []string{
+		"", get, "HEAD * HTTP/1.0\r\n\r\n", "OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n",
+		"GET / HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nabcde\r\n0\r\n\r\n",
+		"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
+	} {
 		f.Add([]byte(request), true)
 		f.Add([]byte(request), false)
 	}

@@ -31,31 +31,62 @@ func TestWhatIsAskedWronglyIsRefusedAndSaysWhy(t *testing.T) {
 		status             int
 		want               string
 	}{
-		"unknown path":      {"GET", "/v1/weather", "", 400, `{"error":"vipd has no GET /v1/weather","code":2}`},
-		"wrong method":      {"POST", "/v1/status", "", 400, `{"error":"vipd has no POST /v1/status","code":2}`},
-		"no peer":           {"POST", "/v1/join", "", 400, `{"error":"join needs the address of a member","code":2}`},
-		"no node":           {"POST", "/v1/remove", "{}", 400, `{"error":"remove needs the name of a member","code":2}`},
-		"unknown key":       {"POST", "/v1/init", `{"forced":true}`, 400, `{"error":"read the request: json: unknown field \"forced\"","code":2}`},
-		"two objects":       {"POST", "/v1/init", `{}{}`, 400, `{"error":"read the request: something follows the JSON object","code":2}`},
-		"not JSON":          {"POST", "/v1/init", `init`, 400, `{"error":"read the request: invalid character 'i' looking for beginning of value","code":2}`},
-		"a line in a name":  {"POST", "/v1/join", `{"peer":"a\nb"}`, 400, `{"error":"the peer \"a\\nb\" contains characters that are invalid in a name","code":2}`},
-		"a long name":       {"POST", "/v1/transfer", `{"node":"` + strings.Repeat("a", 300) + `"}`, 400, `{"error":"the node is longer than 261 bytes","code":2}`},
-		"no yes or no":      {"POST", "/v1/transfer", `{"hasty":"yes"}`, 400, `{"error":"read the request: json: cannot unmarshal string into Go struct field Transfer.hasty of type bool","code":2}`},
+		"unknown path":     {"GET", "/v1/weather", "", 400, `{"error":"vipd has no GET /v1/weather","code":2}`},
+		"wrong method":     {"POST", "/v1/status", "", 400, `{"error":"vipd has no POST /v1/status","code":2}`},
+		"no peer":          {"POST", "/v1/join", "", 400, `{"error":"join needs the address of a member","code":2}`},
+		"no node":          {"POST", "/v1/remove", "{}", 400, `{"error":"remove needs the name of a member","code":2}`},
+		"unknown key":      {"POST", "/v1/init", `{"forced":true}`, 400, `{"error":"read the request: json: unknown field \"forced\"","code":2}`},
+		"two objects":      {"POST", "/v1/init", `{}{}`, 400, `{"error":"read the request: something follows the JSON object","code":2}`},
+		"not JSON":         {"POST", "/v1/init", `init`, 400, `{"error":"read the request: invalid character 'i' looking for beginning of value","code":2}`},
+		"a line in a name": {"POST", "/v1/join", `{"peer":"a\nb"}`, 400, `{"error":"the peer \"a\\nb\" contains characters that are invalid in a name","code":2}`},
+		"a long name":      {"POST", "/v1/transfer", `{"node":"` + strings.Repeat("a", 300) + `"}`, 400, `{"error":"the node is longer than 261 bytes","code":2}`},
+		"no yes or no": {
+			"POST", "/v1/transfer", `{"hasty":"yes"}`, 400,
+			`{"error":"read the request: json: cannot unmarshal string into Go struct field Transfer.hasty of type bool","code":2}`,
+		},
 		"freeze with words": {"POST", "/v1/freeze", `{"node":"vm1"}`, 400, `{"error":"read the request: json: unknown field \"node\"","code":2}`},
-		"an odd token":      {"POST", "/v1/join", `{"peer":"vm1","token":"vipd1.a b"}`, 400, `{"error":"the token is too long or contains invalid characters","code":2}`},
-		"a long token":      {"POST", "/v1/join", `{"peer":"vm1","token":"` + strings.Repeat("a", 300) + `"}`, 400, `{"error":"the token is too long or contains invalid characters","code":2}`},
-		"no use":            {"POST", "/v1/token/create", "", 400, `{"error":"a token cannot be valid for 0s","hint":"give it from 1m to 30d, for example --ttl 1h","code":2}`},
-		"too long a use":    {"POST", "/v1/token/create", `{"ttl_ms":2592001000,"uses":1}`, 400, `{"error":"a token cannot be valid for 720h0m1s","hint":"give it from 1m to 30d, for example --ttl 1h","code":2}`},
-		"no host":           {"POST", "/v1/token/create", `{"ttl_ms":60000}`, 400, `{"error":"a token cannot be valid for 0 hosts","hint":"give it from 1 to 100 uses, for example --uses 2","code":2}`},
-		"too many hosts":    {"POST", "/v1/token/create", `{"ttl_ms":60000,"uses":101}`, 400, `{"error":"a token cannot be valid for 101 hosts","hint":"give it from 1 to 100 uses, for example --uses 2","code":2}`},
-		"no token":          {"POST", "/v1/token/revoke", "", 400, `{"error":"revoke needs the id of a token","code":2}`},
-		"a question":        {"GET", "/v1/freeze", "", 400, `{"error":"vipd has no GET /v1/freeze","code":2}`},
-		"a check nowhere":   {"GET", "/v1/simulate?fail=appsvc", "", 400, `{"error":"\"appsvc\" does not say which check on which host","hint":"write CHECK@NODE, for example appsvc@vm1","code":2}`},
-		"an odd event":      {"GET", "/v1/simulate?loose=vm1", "", 400, `{"error":"simulate knows no \"loose\", only fail, lose and pause","code":2}`},
-		"lots of events":    {"GET", "/v1/simulate?" + strings.Repeat("lose=vm1&", 65), "", 400, `{"error":"more than 64 assumptions at once","code":2}`},
-		"a long body":       {"POST", "/v1/init", strings.Repeat(" ", 5000), 400, `{"error":"the request is longer than 4096 bytes","code":2}`},
-		"no level":          {"POST", "/v1/log-level", `{"level":"loud"}`, 400, `{"error":"the log has no level \"loud\"","hint":"give one of debug, info, warn, error","code":2}`},
-		"in no cluster":     {"GET", "/v1/leader", "", 503, "{\"error\":\"this host belongs to no cluster\",\"hint\":\"to join one, `vipd token create` on a member prints the command to run here; `vipd status` says more\",\"code\":3}"},
+		"an odd token": {
+			"POST", "/v1/join", `{"peer":"vm1","token":"vipd1.a b"}`, 400,
+			`{"error":"the token is too long or contains invalid characters","code":2}`,
+		},
+		"a long token": {
+			"POST", "/v1/join", `{"peer":"vm1","token":"` + strings.Repeat("a", 300) + `"}`, 400,
+			`{"error":"the token is too long or contains invalid characters","code":2}`,
+		},
+		"no use": {
+			"POST", "/v1/token/create", "", 400,
+			`{"error":"a token cannot be valid for 0s","hint":"give it from 1m to 30d, for example --ttl 1h","code":2}`,
+		},
+		"too long a use": {
+			"POST", "/v1/token/create", `{"ttl_ms":2592001000,"uses":1}`, 400,
+			`{"error":"a token cannot be valid for 720h0m1s","hint":"give it from 1m to 30d, for example --ttl 1h","code":2}`,
+		},
+		"no host": {
+			"POST", "/v1/token/create", `{"ttl_ms":60000}`, 400,
+			`{"error":"a token cannot be valid for 0 hosts","hint":"give it from 1 to 100 uses, for example --uses 2","code":2}`,
+		},
+		"too many hosts": {
+			"POST", "/v1/token/create", `{"ttl_ms":60000,"uses":101}`, 400,
+			`{"error":"a token cannot be valid for 101 hosts","hint":"give it from 1 to 100 uses, for example --uses 2","code":2}`,
+		},
+		"no token":   {"POST", "/v1/token/revoke", "", 400, `{"error":"revoke needs the id of a token","code":2}`},
+		"a question": {"GET", "/v1/freeze", "", 400, `{"error":"vipd has no GET /v1/freeze","code":2}`},
+		"a check nowhere": {
+			"GET", "/v1/simulate?fail=appsvc", "", 400,
+			`{"error":"\"appsvc\" does not say which check on which host","hint":"write CHECK@NODE, for example appsvc@vm1","code":2}`,
+		},
+		"an odd event":   {"GET", "/v1/simulate?loose=vm1", "", 400, `{"error":"simulate knows no \"loose\", only fail, lose and pause","code":2}`},
+		"lots of events": {"GET", "/v1/simulate?" + strings.Repeat("lose=vm1&", 65), "", 400, `{"error":"more than 64 assumptions at once","code":2}`},
+		"a long body":    {"POST", "/v1/init", strings.Repeat(" ", 5000), 400, `{"error":"the request is longer than 4096 bytes","code":2}`},
+		"no level": {
+			"POST", "/v1/log-level", `{"level":"loud"}`, 400,
+			`{"error":"the log has no level \"loud\"","hint":"give one of debug, info, warn, error","code":2}`,
+		},
+		"in no cluster": {
+			"GET", "/v1/leader", "", 503,
+			"{\"error\":\"this host belongs to no cluster\",\"hint\":\"to join one, " +
+				"`vipd token create` on a member prints the command to run here; `vipd status` says more\",\"code\":3}",
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -32,7 +32,8 @@ func TestTheSocketOfADeadDaemonIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	dead.SetUnlinkOnClose(false)
-	if err := errors.Join(dead.Close(), os.WriteFile(path+".lock", nil, 0o600), os.WriteFile(filepath.Join(filepath.Dir(path), "vipd.soc~"), nil, 0o600)); err != nil {
+	if err := errors.Join(dead.Close(), os.WriteFile(path+".lock", nil, 0o600),
+		os.WriteFile(filepath.Join(filepath.Dir(path), "vipd.soc~"), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 

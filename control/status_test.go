@@ -44,7 +44,8 @@ func full() Status {
 				},
 				{
 					Name: "vm2", ID: "c9f0f895", Address: "10.11.12.5:7600", Voter: true, Able: true, Healthy: true, Version: "1.0.0", Contact: new(41 * ms),
-					Priority: 200, Base: 200, Preempt: true, Addresses: []string{"42.159.241.126/32"}, HoldDown: at("03:00:30"), Why: "ready and preferred (priority 200): takes over by itself, after its preempt_delay",
+					Priority: 200, Base: 200, Preempt: true, Addresses: []string{"42.159.241.126/32"}, HoldDown: at("03:00:30"),
+					Why: "ready and preferred (priority 200): takes over by itself, after its preempt_delay",
 				},
 				{
 					Name: "vm3", ID: "45c48cce", Address: "10.11.12.6:7600", Voter: true, Able: true, Version: "1.0.0", Reason: "appsvc: exit status 1", Contact: new(12 * ms),
@@ -52,7 +53,8 @@ func full() Status {
 				},
 			},
 			Witness: &Witness{
-				URL: "azure://example/vipd", Object: "store-b5f9aea56c93bf3a", Voter: true, State: WitnessCalm, Since: at("02:00:00"), Contact: new(12_000 * ms), Write: 41 * ms, Counter: 117, Size: 4096,
+				URL: "azure://example/vipd", Object: "store-b5f9aea56c93bf3a", Voter: true, State: WitnessCalm,
+				Since: at("02:00:00"), Contact: new(12_000 * ms), Write: 41 * ms, Counter: 117, Size: 4096,
 			},
 		},
 		Holder: &Holder{Name: "vm1", Term: 7, Since: at("02:00:00")},
@@ -64,9 +66,14 @@ func full() Status {
 			Name: "appsvc", Healthy: true, Known: true, Since: at("01:59:00"), LastRun: at("02:59:59"),
 			Took: Millis(12345678), Failures: 0, Output: "ok",
 		}},
-		Hooks:        Hooks{Configured: true, Last: at("02:00:01"), LastState: StateMaster, LastTook: 900 * ms},
-		Trust:        Trust{Authority: strings.Repeat("3f9c2b7e", 8), Ends: at("03:00:00").AddDate(1, 0, 5)},
-		History:      []Change{{Time: at("02:00:00"), From: "vm2", To: "vm1", Term: 7, Reason: "vm2 was unreachable for 500ms", Unheld: 480 * ms, Measured: "at most", Started: 900 * ms, Lost: "this host was frozen"}},
+		Hooks: Hooks{Configured: true, Last: at("02:00:01"), LastState: StateMaster, LastTook: 900 * ms},
+		Trust: Trust{Authority: strings.Repeat("3f9c2b7e", 8), Ends: at("03:00:00").AddDate(1, 0, 5)},
+		History: []Change{
+			{
+				Time: at("02:00:00"), From: "vm2", To: "vm1", Term: 7, Reason: "vm2 was unreachable for 500ms", Unheld: 480 * ms,
+				Measured: "at most", Started: 900 * ms, Lost: "this host was frozen",
+			},
+		},
 		Availability: new(Available(at("03:00:00").AddDate(0, 0, -30), at("03:00:00"), Sum{Changes: Changes{Loss: 1}, Unheld: 480 * ms, Longest: 480 * ms})),
 		Warnings:     []string{"the disk is slow"},
 	}

@@ -97,7 +97,11 @@ func TestAMemberOfTheGroupMayAskAndOnlyRootMayOrder(t *testing.T) {
 		want       string
 	}{
 		{"root", syscall.Credential{}, "status: vm1\ninit: done\n"},
-		{"a member", syscall.Credential{Uid: 65534, Gid: 65534, Groups: []uint32{4242}}, "status: vm1\ninit: this command requires root; you are uid 65534; hint: use sudo; exit code 1\n"},
+		{
+			"a member",
+			syscall.Credential{Uid: 65534, Gid: 65534, Groups: []uint32{4242}},
+			"status: vm1\ninit: this command requires root; you are uid 65534; hint: use sudo; exit code 1\n",
+		},
 		{"another", syscall.Credential{Uid: 65534, Gid: 65534}, "status: " + denied},
 	}
 	for _, test := range tests { // no subtests: they would run outside the mount namespace

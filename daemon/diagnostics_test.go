@@ -21,7 +21,8 @@ func TestAGroupThatASingleHostHasIsWarnedOf(t *testing.T) {
 		"nobody has it":         {[]cluster.MemberStatus{host("vm1", true), host("vm2", true)}, ""},
 		"there is one host yet": {[]cluster.MemberStatus{host("vm1", false)}, ""},
 	} {
-		if got := strings.Join(diag.Lines(singleHost(cluster.Status{Members: test.members})), "; "); !strings.HasPrefix(got, test.want) || (test.want == "") != (got == "") {
+		got := strings.Join(diag.Lines(singleHost(cluster.Status{Members: test.members})), "; ")
+		if !strings.HasPrefix(got, test.want) || (test.want == "") != (got == "") {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}

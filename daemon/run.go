@@ -41,7 +41,8 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 		log.Warn(ErrNoMachineID.Error(), zap.String("hint", hint.Of(ErrNoMachineID)))
 	}
 	base := Config{
-		Version: version, Started: time.Now(), Log: log, Level: level, JSON: json, Machine: machine, Boot: bootID(), Now: kernel.Boottime, Alarm: beat.KernelAlarm, LostSize: ping.LostSize,
+		Version: version, Started: time.Now(), Log: log, Level: level, JSON: json, Machine: machine, Boot: bootID(),
+		Now: kernel.Boottime, Alarm: beat.KernelAlarm, LostSize: ping.LostSize,
 		Dial: link.DialFrom(cfg.Node.Address.Addr()), Wire: trust.TLS{Now: time.Now},
 		Gateway: func(context.Context) error { return vip.ProbeGateway() },
 	}

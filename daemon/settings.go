@@ -18,7 +18,8 @@ func (c *Config) settings() *config.Config { return c.Settings.Load() }
 func (h *host) membership(p *placement.Placement) election.Settings {
 	cfg := p.Active
 	return election.Settings{
-		Addresses: conf.Prefixes(vip.Config{Addresses: slices.Concat(cfg.VIP.Addresses, p.Taken)}), Pair: cfg.AllowTwoVoters, Grace: cfg.Grace, Fences: cfg.Fences(), Forms: h.formation(cfg),
+		Addresses: conf.Prefixes(vip.Config{Addresses: slices.Concat(cfg.VIP.Addresses, p.Taken)}), Pair: cfg.AllowTwoVoters,
+		Grace: cfg.Grace, Fences: cfg.Fences(), Forms: h.formation(cfg),
 		Groups: groupNames(cfg), NoAddress: cfg.NoAddress, Idle: p.Idle(),
 	}
 }

@@ -52,7 +52,8 @@ func TestTheMachinesOnAzureFormACluster(t *testing.T) {
 				if !witness && cfg.VIP.Addresses[0].Prefix.Addr().String() != test.floating {
 					t.Errorf("%s: the floating address is %v, want %s", address, cfg.VIP.Addresses[0], test.floating)
 				}
-				pools := at(made[fmt.Sprintf("Network/networkInterfaces vipd%d", i+1)], "properties", "ipConfigurations", 0, "properties", "loadBalancerBackendAddressPools")
+				pools := at(made[fmt.Sprintf("Network/networkInterfaces vipd%d", i+1)], "properties", "ipConfigurations", 0,
+					"properties", "loadBalancerBackendAddressPools")
 				if balanced := len(pools.([]any)) == 1; balanced == witness {
 					t.Errorf("%s: behind the load balancer %v, witness %v", address, balanced, witness)
 				}

@@ -23,7 +23,8 @@ func TestUnconfinedTakesEveryRestrictionBack(t *testing.T) {
 	if !ok || !end {
 		t.Fatal("vipd.service has no restrictions where this test looks for them")
 	}
-	if diff := cmp.Diff(slices.Compact(keys(restrictions)), keys(strings.TrimPrefix(settings(testkit.Read(t, "examples/unconfined.conf")), "[Service]\n"))); diff != "" {
+	if diff := cmp.Diff(slices.Compact(keys(restrictions)),
+		keys(strings.TrimPrefix(settings(testkit.Read(t, "examples/unconfined.conf")), "[Service]\n"))); diff != "" {
 		t.Errorf("unconfined.conf (-in the unit +taken back):\n%s", diff)
 	}
 }
@@ -101,7 +102,9 @@ func TestTheExampleConfigurationIsValid(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v in:\n%s", err, content)
 			}
-			if used := content != shipped; used != (len(cfg.Checks) == 2 && cfg.Checks[0].Holder && len(cfg.Hooks.Notify) == 1 && len(cfg.Formation.Expect) == 3 && cfg.Node.Name == "vm1") {
+			used := content != shipped
+			if used != (len(cfg.Checks) == 2 && cfg.Checks[0].Holder && len(cfg.Hooks.Notify) == 1 &&
+				len(cfg.Formation.Expect) == 3 && cfg.Node.Name == "vm1") {
 				t.Errorf("checks %v, hook %v, cluster %v, name %s", cfg.Checks, cfg.Hooks.Notify, cfg.Formation.Expect, cfg.Node.Name)
 			}
 		})
@@ -148,9 +151,12 @@ func TestAnUpgradeRestartsVipdOnlyWhereThatIsWantedAndTheOthersCanGoOn(t *testin
 		wanted, supported bool
 		status, want      string
 	}{
-		"not wanted":           {false, true, "VIPD OK: vm1 holds | warnings=0 voters=3;;2: held=4s", ""},
-		"wanted":               {true, true, "VIPD WARNING: vm1 holds; other versions | warnings=1 voters=3;;2: held=4s", "vipd vipd.yaml\nvipd web.yaml\n"},
-		"an earlier daemon":    {true, false, "VIPD WARNING: vm1 holds; other versions | warnings=1 voters=3;;2: held=4s", "restart vipd.service\nrestart vipd@web.service\n"},
+		"not wanted": {false, true, "VIPD OK: vm1 holds | warnings=0 voters=3;;2: held=4s", ""},
+		"wanted":     {true, true, "VIPD WARNING: vm1 holds; other versions | warnings=1 voters=3;;2: held=4s", "vipd vipd.yaml\nvipd web.yaml\n"},
+		"an earlier daemon": {
+			true, false, "VIPD WARNING: vm1 holds; other versions | warnings=1 voters=3;;2: held=4s",
+			"restart vipd.service\nrestart vipd@web.service\n",
+		},
 		"another host is away": {true, true, "VIPD WARNING: vm1 holds; vm2 is silent | warnings=1 voters=2;;2: held=4s", ""},
 		"nobody holds":         {true, true, "VIPD CRITICAL: no holder is known", ""},
 	}

@@ -93,18 +93,37 @@ func TestTheFenceScriptForAzureSucceedsOnlyWhenTheMachineIsOff(t *testing.T) {
 		want      string // what the script says
 		fails     bool
 	}{
-		"success":                      {azure: loggedIn, oldHolder: "vm1", machine: "vm1", want: "vm1 is off"},
-		"off already":                  {azure: loggedIn, oldHolder: "gone", machine: "gone", want: "gone is off"},
-		"another name":                 {azure: loggedIn, oldHolder: "vm1", machine: "production-web-1", want: "production-web-1 is off", edit: strings.NewReplacer("# vm1) echo", "vm1) echo")},
-		"refused at first":             {azure: loggedIn, oldHolder: "busy", machine: "busy", want: "busy is off"},
-		"not stopped in time":          {azure: loggedIn, oldHolder: "stuck", fails: true, want: "stuck is not fenced: after 0 s its state is PowerState/stopping", edit: strings.NewReplacer("WAIT=90", "WAIT=0")},
-		"no such machine":              {azure: loggedIn, oldHolder: "vm9", fails: true, want: "vm9 is not fenced: Azure refuses, see above; is there such a machine in web"},
-		"deleted, and that counts":     {azure: loggedIn, oldHolder: "vm9", want: "vm9 is deleted", edit: strings.NewReplacer("DELETED_IS_OFF=no", "DELETED_IS_OFF=yes")},
-		"not logged in is not deleted": {oldHolder: "vm1", fails: true, want: "az is not logged in", edit: strings.NewReplacer("DELETED_IS_OFF=no", "DELETED_IS_OFF=yes")},
-		"not logged in":                {oldHolder: "vm1", fails: true, want: "vm1 is not fenced: az is not logged in"},
-		"nobody to fence":              {azure: loggedIn, fails: true, want: "VIPD_OLD_HOLDER is empty"},
-		"the group is not set":         {azure: loggedIn, oldHolder: "vm1", fails: true, want: "RESOURCE_GROUP is not set", edit: strings.NewReplacer("RESOURCE_GROUP=web", "RESOURCE_GROUP=")},
-		"used as a notify script":      {azure: loggedIn, oldHolder: "vm1", state: "BACKUP", fails: true, want: "can't be called with BACKUP"},
+		"success":     {azure: loggedIn, oldHolder: "vm1", machine: "vm1", want: "vm1 is off"},
+		"off already": {azure: loggedIn, oldHolder: "gone", machine: "gone", want: "gone is off"},
+		"another name": {
+			azure: loggedIn, oldHolder: "vm1", machine: "production-web-1", want: "production-web-1 is off",
+			edit: strings.NewReplacer("# vm1) echo", "vm1) echo"),
+		},
+		"refused at first": {azure: loggedIn, oldHolder: "busy", machine: "busy", want: "busy is off"},
+		"not stopped in time": {
+			azure: loggedIn, oldHolder: "stuck", fails: true,
+			want: "stuck is not fenced: after 0 s its state is PowerState/stopping",
+			edit: strings.NewReplacer("WAIT=90", "WAIT=0"),
+		},
+		"no such machine": {
+			azure: loggedIn, oldHolder: "vm9", fails: true,
+			want: "vm9 is not fenced: Azure refuses, see above; is there such a machine in web",
+		},
+		"deleted, and that counts": {
+			azure: loggedIn, oldHolder: "vm9", want: "vm9 is deleted",
+			edit: strings.NewReplacer("DELETED_IS_OFF=no", "DELETED_IS_OFF=yes"),
+		},
+		"not logged in is not deleted": {
+			oldHolder: "vm1", fails: true, want: "az is not logged in",
+			edit: strings.NewReplacer("DELETED_IS_OFF=no", "DELETED_IS_OFF=yes"),
+		},
+		"not logged in":   {oldHolder: "vm1", fails: true, want: "vm1 is not fenced: az is not logged in"},
+		"nobody to fence": {azure: loggedIn, fails: true, want: "VIPD_OLD_HOLDER is empty"},
+		"the group is not set": {
+			azure: loggedIn, oldHolder: "vm1", fails: true, want: "RESOURCE_GROUP is not set",
+			edit: strings.NewReplacer("RESOURCE_GROUP=web", "RESOURCE_GROUP="),
+		},
+		"used as a notify script": {azure: loggedIn, oldHolder: "vm1", state: "BACKUP", fails: true, want: "can't be called with BACKUP"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

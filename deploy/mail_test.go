@@ -35,7 +35,10 @@ func mailOf(t *testing.T, kind, state, text string, options ...string) (argument
 }
 
 func TestMailHookLetsNoTextAddAHeader(t *testing.T) {
-	for _, text := range []string{"x\nBcc: c@example.org", "x\rBcc: c@example.org\r\n.\r\n", `x,"state":"FAULT"`, `x\nBcc: c@example.org %s $(id)`, strings.Repeat("主机", 999)} {
+	for _, text := range []string{
+		"x\nBcc: c@example.org", "x\rBcc: c@example.org\r\n.\r\n", `x,"state":"FAULT"`,
+		`x\nBcc: c@example.org %s $(id)`, strings.Repeat("主机", 999),
+	} {
 		arguments, message := mailOf(t, "state_changed", "MASTER", text, "-f", "vipd@example.org")
 		m, err := mail.ReadMessage(strings.NewReader(message))
 		if err != nil {
@@ -54,7 +57,13 @@ func TestMailHookLetsNoTextAddAHeader(t *testing.T) {
 }
 
 func TestMailHookSendsOnlyAlerts(t *testing.T) {
-	for event, want := range map[string]bool{"state_changed FAULT": true, "state_changed FAULT -n": false, "state_changed BACKUP -n": true, "hook_failed MASTER": true, "lease_gained MASTER": false} {
+	for event, want := range map[string]bool{
+		"state_changed FAULT":     true,
+		"state_changed FAULT -n":  false,
+		"state_changed BACKUP -n": true,
+		"hook_failed MASTER":      true,
+		"lease_gained MASTER":     false,
+	} {
 		words := strings.Fields(event)
 		if _, message := mailOf(t, words[0], words[1], "text", words[2:]...); (message != "") != want {
 			t.Errorf("%s: got %q", event, message)

@@ -157,8 +157,9 @@ func session(b block, hosts []string) (all []typed) {
 
 // variable is what differs each time that a command is typed: secrets, ids, versions, times, figures with a
 // unit and those in the last column of a table.
-var variable = regexp.MustCompile(`vipdw?1\.\S+|\b[0-9a-f]{7,}\b(-dirty)?|\bdev\b|\b(?:term|entry) \d+|\b\d{4}-\d\d-\d\d(T[\d:.]+Z)?|\b\d\d:\d\d:\d\d(\.\d+)?|` +
-	`\+?\b[\d.]+ ?(ms|s|min|%|times|failed)(\W|$)|  (\d{1,6}|-)$`)
+var variable = regexp.MustCompile(
+	`vipdw?1\.\S+|\b[0-9a-f]{7,}\b(-dirty)?|\bdev\b|\b(?:term|entry) \d+|\b\d{4}-\d\d-\d\d(T[\d:.]+Z)?|\b\d\d:\d\d:\d\d(\.\d+)?|` +
+		`\+?\b[\d.]+ ?(ms|s|min|%|times|failed)(\W|$)|  (\d{1,6}|-)$`)
 
 var (
 	wrapped  = regexp.MustCompile(`(.{85,})\n +`)

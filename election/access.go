@@ -40,7 +40,8 @@ func (a *access) admits(peer trust.Peer) error {
 		return cluster.ErrRemoved
 	case !a.leading(), peer.Protocol == trust.Members && !peer.Joins:
 		return nil
-	case peer.Protocol == trust.Members && slices.ContainsFunc(st.Enrolled, func(e cluster.Enrolment) bool { return e.ID == peer.ID && time.Now().Before(e.Expires) }):
+	case peer.Protocol == trust.Members &&
+		slices.ContainsFunc(st.Enrolled, func(e cluster.Enrolment) bool { return e.ID == peer.ID && time.Now().Before(e.Expires) }):
 		return nil
 	}
 	return errNeverJoined

@@ -10,8 +10,10 @@ import (
 
 // Earlier releases call these paths. A call that is served to more callers than before would be a hole.
 func TestEachCallIsServedAtItsReleasedPathToItsCallers(t *testing.T) {
-	ofGroups := "/handover /ready /prepare /timing /inherit /pause /freeze /thaw /appoint /drill /drilled /report /lead /contacts /events /measured /lastheld /clock /run"
-	ofHosts := "/remove /removable /leave /removed /token /revoke /rotate /claim /witness /witness/try /witness/add /witness/read /witness/remove /detect /detect/set /detect/applied"
+	ofGroups := "/handover /ready /prepare /timing /inherit /pause /freeze /thaw /appoint /drill /drilled /report " +
+		"/lead /contacts /events /measured /lastheld /clock /run"
+	ofHosts := "/remove /removable /leave /removed /token /revoke /rotate /claim /witness /witness/try /witness/add " +
+		"/witness/read /witness/remove /detect /detect/set /detect/applied"
 	all := strings.Fields(ofGroups + " " + ofHosts + " /cluster /join /enrol /forming")
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 1, "web")

@@ -70,7 +70,10 @@ func (h *localHost) assemble(cfg Config) *Node {
 // port does not accept connections yet, because the node must read its log to
 // know which hosts to admit.
 func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks, votes storedPair) *Node {
-	h := &localHost{hostState: &hostState{identity: &ownIdentity{id: id}, groups: new(groups), firstCommits: make(chan struct{}, maxFirstCommits), openStore: cfg.Store}}
+	h := &localHost{hostState: &hostState{
+		identity: &ownIdentity{id: id}, groups: new(groups),
+		firstCommits: make(chan struct{}, maxFirstCommits), openStore: cfg.Store,
+	}}
 	h.timing = newTiming(h, cfg.Detect)
 	h.marks = newMarks(h, stored)
 	h.restore = h.marks.restoreState
@@ -80,7 +83,10 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks, votes 
 	h.cluster, h.peers, h.voter, h.handlers = n.raftGroup, n.peers, n.Witness, &n.handlers
 	h.identity.store = n.store
 	h.roster = &roster{membership: n.membership, groups: h.groups}
-	n.claims = &claims{raftGroup: n.raftGroup, identity: h.identity, replicator: n.replicator, peers: n.peers, unclaimed: id.Claim.Number == 0, established: id.Established}
+	n.claims = &claims{
+		raftGroup: n.raftGroup, identity: h.identity, replicator: n.replicator, peers: n.peers,
+		unclaimed: id.Claim.Number == 0, established: id.Established,
+	}
 	left := make(chan struct{})
 	n.joiner = &joiner{
 		raftGroup: n.raftGroup, identity: h.identity, replicator: n.replicator, membership: n.membership, reporter: n.reporter, peers: n.peers,
@@ -97,10 +103,14 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks, votes 
 	n.peers.port = h.port.Lane("", access.expects)
 	h.beat = beat.New(beat.Config{Detect: n.detect(), Address: cfg.Address.String(), Now: cfg.Now, Dial: n.peers.connectBeats, Alarm: cfg.Alarm})
 	n.PKI = &PKI{
-		raftGroup: n.raftGroup, identity: h.identity, access: access, peers: n.peers, reporter: n.reporter, due: make(chan struct{}, 1), groupDue: make(chan struct{}, 1),
+		raftGroup: n.raftGroup, identity: h.identity, access: access, peers: n.peers, reporter: n.reporter,
+		due: make(chan struct{}, 1), groupDue: make(chan struct{}, 1),
 		registrar: &registrar{raftGroup: n.raftGroup, port: h.port, replicator: n.replicator, roster: h.roster, joiner: n.joiner},
 	}
-	h.dirty = &dirtyLog{raftGroup: n.raftGroup, member: n.reporter.member, replicator: n.replicator, peers: n.peers, handlers: h.handlers, background: &n.background}
+	h.dirty = &dirtyLog{
+		raftGroup: n.raftGroup, member: n.reporter.member, replicator: n.replicator, peers: n.peers,
+		handlers: h.handlers, background: &n.background,
+	}
 	h.dirty.witness, h.dial = n.Witness, cfg.Dial
 	h.joiner, h.claims, h.pki = n.joiner, n.claims, n.PKI
 	return n

@@ -238,7 +238,8 @@ func (b *bootstrap) join(ctx context.Context, o expectedHost) string {
 	if b.certified != o.Cluster || b.identity.get().Cluster != o.Cluster {
 		err := b.joiner.enrol(ctx, b.withSecret(), o.address, enrolRequest{})
 		if errors.Is(err, cluster.ErrNoLeader) {
-			return fmt.Sprintf("cluster %s, of the host at %s, has no leader: start the members that are off; if a majority and this host's data are permanently lost, run `vipd recover` there", o.Cluster, o.address)
+			return fmt.Sprintf("cluster %s, of the host at %s, has no leader: start the members that are off; "+
+				"if a majority and this host's data are permanently lost, run `vipd recover` there", o.Cluster, o.address)
 		}
 		if err != nil {
 			return fmt.Sprintf("it can't get a certificate of cluster %s: %s", o.Cluster, hint.Text(err))

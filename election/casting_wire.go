@@ -54,7 +54,10 @@ func (w castingWire) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 }
 
 // InstallSnapshot implements [raft.Transport]. A snapshot has only what is committed.
-func (w castingWire) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (w castingWire) InstallSnapshot(
+	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	if !pair.IsVoter(id) {
 		return w.Wire.InstallSnapshot(id, target, args, resp, data)
 	}

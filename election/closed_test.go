@@ -23,7 +23,9 @@ func TestAJoinerThatCanNotReachTheLeaderIsToldSo(t *testing.T) {
 		joiner.start()
 		w.part(joiner.cfg.Address.String(), hosts[0].cfg.Address.String(), true)
 		_, err := joiner.join(hosts[1])
-		if got := hint.Text(err); !strings.Contains(got, "the leader does not answer this host: cannot reach 10.11.12.4:7600") || !strings.Contains(got, "all hosts must reach each other on the port") {
+		got := hint.Text(err)
+		if !strings.Contains(got, "the leader does not answer this host: cannot reach 10.11.12.4:7600") ||
+			!strings.Contains(got, "all hosts must reach each other on the port") {
 			t.Errorf("got %s", got)
 		}
 		w.part(joiner.cfg.Address.String(), hosts[0].cfg.Address.String(), false) // as the hint says

@@ -338,7 +338,8 @@ func TestAClaimNamesWhoMustBeFenced(t *testing.T) {
 		last := c.Unfenced[len(c.Unfenced)-1]
 		// A record for an earlier term counts for nothing.
 		for _, term := range []uint64{third.node.Lease().Term - 1, third.node.Lease().Term} {
-			if c, err := third.node.Holders.Claim(t.Context()); err != nil || !slices.ContainsFunc(c.Unfenced, func(m cluster.Member) bool { return m.Name == second.cfg.Name }) {
+			if c, err := third.node.Holders.Claim(t.Context()); err != nil ||
+				!slices.ContainsFunc(c.Unfenced, func(m cluster.Member) bool { return m.Name == second.cfg.Name }) {
 				t.Errorf("fenced in an earlier term, it counts as fenced: %v, %v", c, err)
 			}
 			if err := third.node.Holders.Fenced(t.Context(), last, term); err != nil {
@@ -387,7 +388,8 @@ func TestAnyMemberPausesAnother(t *testing.T) {
 			t.Error(err)
 		}
 		w.isolate(hosts[1].cfg.Address.String(), true)
-		if err := hosts[1].node.PauseMember(t.Context(), "vm1", false); err == nil || !strings.HasPrefix(err.Error(), "vm1 did not receive the command: cannot reach ") {
+		if err := hosts[1].node.PauseMember(t.Context(), "vm1", false); err == nil ||
+			!strings.HasPrefix(err.Error(), "vm1 did not receive the command: cannot reach ") {
 			t.Errorf("cut off: got %v", err)
 		}
 		if err := hosts[2].node.PauseMember(t.Context(), "vm1", false); err != nil {

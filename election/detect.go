@@ -44,10 +44,12 @@ func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
 		step = h.latestTiming()
 		return step.Number >= first.Number && step.Next == 0 && step == *h.timing.applied.Load()
 	}) {
-		return hint.New(fmt.Sprintf("the change to %s is not complete yet", detect), "it continues as soon as all hosts run; `vipd status` warns until it is complete")
+		return hint.New(fmt.Sprintf("the change to %s is not complete yet", detect),
+			"it continues as soon as all hosts run; `vipd status` warns until it is complete")
 	}
 	if step.Detect != detect {
-		return hint.New(fmt.Sprintf("the change was cancelled: detect is %s", step.Detect), "an operator has cancelled it, or the network was too slow for the new value; the leader logs the latter")
+		return hint.New(fmt.Sprintf("the change was cancelled: detect is %s", step.Detect),
+			"an operator has cancelled it, or the network was too slow for the new value; the leader logs the latter")
 	}
 	return nil
 }

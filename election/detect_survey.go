@@ -94,7 +94,8 @@ func (r *roster) appliedEverywhere(ctx context.Context, step cluster.Timing) err
 	for _, h := range r.survey(ctx, step) {
 		switch {
 		case h.err != nil:
-			return hint.New(fmt.Sprintf("a change of detect needs all hosts, and %s does not answer: %v", h.name, h.err), "start vipd there, or remove it with `vipd remove "+h.name+"`")
+			return hint.New(fmt.Sprintf("a change of detect needs all hosts, and %s does not answer: %v", h.name, h.err),
+				"start vipd there, or remove it with `vipd remove "+h.name+"`")
 		case h.fixed:
 			return hint.New(h.name+" runs a version of vipd that cannot change detect", "upgrade all hosts first")
 		case h.Applied != step:

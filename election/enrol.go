@@ -109,7 +109,9 @@ func (r *registrar) mayEnrol(from caller, a enrolRequest, e cluster.Enrolment) e
 
 // errTakenID rejects a request for a certificate with an existing voter's ID. A
 // real voter already has its certificate, and a log that says so.
-var errTakenID = hint.New("a member has the id of the host that wants to join", "the disk of the one that wants to join was copied or set back: stop vipd on that one, empty its data directory, start vipd and join with a token")
+var errTakenID = hint.New("a member has the id of the host that wants to join",
+	"the disk of the one that wants to join was copied or set back: stop vipd on that one, empty its data directory, "+
+		"start vipd and join with a token")
 
 var errNoToken = hint.New("a host needs a token to join", "run on a member: vipd token create")
 

@@ -211,8 +211,11 @@ func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 			t.Errorf("its certificate is good for %s with those who do not know that it never joined", left)
 		}
 		for r, in := range map[route]any{
-			route(apiToken): tokenRequest{cluster.Use{TTL: time.Hour, Uses: 1}, "vm3"}, route(apiRotate): "", route(apiRemove): "vm2", route(apiFreeze): cluster.Freeze{}, route(apiReport): cluster.Member{ID: "x"}, route(apiLead): struct{}{},
-			route(apiHandOver): Move{Target: "vm2"}, route(apiLeave): string(hosts[1].node.self), route(apiRevoke): token.ID, route(apiThaw): struct{}{}, route(apiRemoved): hosts[0].node.self,
+			route(apiToken):  tokenRequest{cluster.Use{TTL: time.Hour, Uses: 1}, "vm3"},
+			route(apiRotate): "", route(apiRemove): "vm2", route(apiFreeze): cluster.Freeze{},
+			route(apiReport): cluster.Member{ID: "x"}, route(apiLead): struct{}{},
+			route(apiHandOver): Move{Target: "vm2"}, route(apiLeave): string(hosts[1].node.self), route(apiRevoke): token.ID,
+			route(apiThaw): struct{}{}, route(apiRemoved): hosts[0].node.self,
 		} {
 			if err := late.node.peers.asMember().call(t.Context(), "10.11.12.4", r, in, new(none)); err == nil || err.Error() != errNoMember.Error() {
 				t.Errorf("%s: %v", r.path, err)

@@ -47,14 +47,25 @@ func founder(t *testing.T) *host {
 // member answers each request in order and goes on holding. Nothing gets into the replicated state
 // that the state does not survive.
 func FuzzMembersAPI(f *testing.F) {
-	paths := []string{apiCluster.path, apiJoin.path, apiRemove.path, apiLeave.path, apiToken.path, apiRevoke.path, apiRotate.path, apiHandOver.path, apiPrepare.path, apiInherit.path, apiFreeze.path, apiThaw.path, apiReady.path, apiReport.path, apiLead.path, apiRemoved.path}
+	paths := []string{
+		apiCluster.path, apiJoin.path, apiRemove.path, apiLeave.path, apiToken.path, apiRevoke.path, apiRotate.path,
+		apiHandOver.path, apiPrepare.path, apiInherit.path, apiFreeze.path, apiThaw.path, apiReady.path,
+		apiReport.path, apiLead.path, apiRemoved.path,
+	}
 	joiner := `{"id":"2","name":"vm2","address":"10.11.12.5:7600","version":"1"}`
 	for i := range paths {
-		for _, body := range []string{`{}`, `null`, `"vm1"`, `"vm2"`, `[]`, ``, `{"id":1}`, joiner, `{"target":"vm2","reason":"\u001b[2J"}`, `{"by":"vm1","time":"0000-01-01T00:00:00Z"}`, "{\"name\":\"\xff\"}", strings.Repeat("[", 10_001)} {
+		for _, body := range []string{
+			`{}`, `null`, `"vm1"`, `"vm2"`, `[]`, ``, `{"id":1}`, joiner, `{"target":"vm2","reason":"\u001b[2J"}`,
+			`{"by":"vm1","time":"0000-01-01T00:00:00Z"}`, "{\"name\":\"\xff\"}", strings.Repeat("[", 10_001),
+		} {
 			f.Add(uint8(i), []byte(body))
 		}
 	}
-	for _, request := range []string{"GET / HTTP/1.1\r\n\r\n", "POST /join HTTP/1.1\r\nHost: x\r\nContent-Length: 9223372036854775807\r\n\r\n{", "POST /report HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nffffffffffffffff\r\n{", "POST /../join HTTP/1.0\r\n\r\n"} {
+	for _, request := range []string{
+		"GET / HTTP/1.1\r\n\r\n", "POST /join HTTP/1.1\r\nHost: x\r\nContent-Length: 9223372036854775807\r\n\r\n{",
+		"POST /report HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nffffffffffffffff\r\n{",
+		"POST /../join HTTP/1.0\r\n\r\n",
+	} {
 		f.Add(uint8(255), []byte(request))
 	}
 	f.Fuzz(func(t *testing.T, which uint8, body []byte) {
@@ -129,7 +140,8 @@ func stateSize(t *testing.T, h *host) int {
 func worthReading(t *testing.T, s cluster.State) {
 	t.Helper()
 	for _, m := range s.Members {
-		if m.ID == "" || m.Name == "" || !utf8.ValidString(m.Name) || strings.ContainsFunc(m.Name+m.Address+m.ID+m.Version, func(r rune) bool { return r < ' ' || r == 0x7f }) {
+		if m.ID == "" || m.Name == "" || !utf8.ValidString(m.Name) ||
+			strings.ContainsFunc(m.Name+m.Address+m.ID+m.Version, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 			t.Errorf("a member %q called %q at %q", m.ID, m.Name, m.Address)
 		}
 		if _, err := withPort(m.Address); err != nil {
@@ -143,7 +155,8 @@ func worthReading(t *testing.T, s cluster.State) {
 func FuzzAnswer(f *testing.F) {
 	for _, seed := range []string{
 		`{"cluster":"c","detect":500000000,"voters":["1"]}`, `{"error":"no","hint":"do"}`, `{"error":"no","leader":"10.11.12.4:7600"}`,
-		`{"no_leader":true}`, `{"unknown":true,"error":"who"}`, `{}`, `null`, ``, `[`, `{"detect":1e99}`, "\xff", strings.Repeat("[", 10_001), `{"leader":"http://x/"}`,
+		`{"no_leader":true}`, `{"unknown":true,"error":"who"}`, `{}`, `null`, ``, `[`, `{"detect":1e99}`, "\xff",
+		strings.Repeat("[", 10_001), `{"leader":"http://x/"}`,
 	} {
 		for _, status := range []int{http.StatusOK, http.StatusConflict, http.StatusNotFound, http.StatusBadRequest} {
 			f.Add(status, []byte(seed))
@@ -179,7 +192,18 @@ func FuzzStored(f *testing.F) {
 	keys := []string{identityKey, lease.VoteKey, "CurrentTerm", "the last entry"}
 	entry := []byte("\x86\xa5Index\x3e\xa4Term\x02\xa4Type\x00\xa4Data\xc4\x02{}\xaaExtensions\xc0\xaaAppendedAt\xc0")
 	for i := range keys {
-		for _, value := range [][]byte{[]byte(`{"id":"x","machine":"m"}`), []byte(`{"id":"x","machine":"m","cluster":"c","detect":500000000}`), []byte(`{"term":3,"candidate":"YQ=="}`), {0, 0, 0, 0, 0, 0, 0, 3}, bytes.Repeat([]byte{0xff}, 8), {0}, {}, []byte("null"), []byte("{}"), entry} {
+		for _, value := range [][]byte{
+			[]byte(`{"id":"x","machine":"m"}`),
+			[]byte(`{"id":"x","machine":"m","cluster":"c","detect":500000000}`),
+			[]byte(`{"term":3,"candidate":"YQ=="}`),
+			{0, 0, 0, 0, 0, 0, 0, 3},
+			bytes.Repeat([]byte{0xff}, 8),
+			{0},
+			{},
+			[]byte("null"),
+			[]byte("{}"),
+			entry,
+		} {
 			f.Add(uint8(i), value)
 		}
 	}
@@ -231,7 +255,10 @@ func imageOfMember(f *testing.F, dir string) []byte {
 	}
 	s := &datadir.Store{Disk: d}
 	entries := []*raft.Log{
-		{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "x", Address: "10.11.12.4:7600"}}})},
+		{
+			Index: 1, Term: 1, Type: raft.LogConfiguration,
+			Data: raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "x", Address: "10.11.12.4:7600"}}}),
+		},
 		{Index: 2, Term: 2, Data: []byte(`{"found":{"cluster":"c","detect":500000000}}`)},
 	}
 	for i := range uint64(60) { // more than one page
@@ -340,8 +367,13 @@ func FuzzDataDir(f *testing.F) {
 // FuzzSnapshot opens a directory whose only snapshot has any metadata and any content.
 func FuzzSnapshot(f *testing.F) {
 	dir := testkit.MemoryDir(f)
-	meta := `{"Version":1,"ID":"2-9-1","Index":9,"Term":2,"Peers":"","Configuration":{"Servers":[{"Suffrage":0,"ID":"x","Address":"10.11.12.4:7600"}]},"ConfigurationIndex":1,"Size":15,"CRC":"CRC"}`
-	for _, m := range []string{meta, strings.Replace(meta, `"Index":9`, `"Index":18446744073709551615`, 1), strings.Replace(meta, `"Version":1`, `"Version":7`, 1), strings.Replace(meta, `"ID":"x"`, `"ID":""`, 1), strings.Replace(meta, `"CRC":"CRC"`, `"CRC":""`, 1), `{}`, `null`, ``} {
+	meta := `{"Version":1,"ID":"2-9-1","Index":9,"Term":2,"Peers":"","Configuration":{"Servers":[{"Suffrage":0,` +
+		`"ID":"x","Address":"10.11.12.4:7600"}]},"ConfigurationIndex":1,"Size":15,"CRC":"CRC"}`
+	for _, m := range []string{
+		meta, strings.Replace(meta, `"Index":9`, `"Index":18446744073709551615`, 1),
+		strings.Replace(meta, `"Version":1`, `"Version":7`, 1), strings.Replace(meta, `"ID":"x"`, `"ID":""`, 1),
+		strings.Replace(meta, `"CRC":"CRC"`, `"CRC":""`, 1), `{}`, `null`, ``,
+	} {
 		f.Add([]byte(m), []byte(`{"cluster":"c"}`))
 		f.Add([]byte(m), []byte(`{"cluster":`))
 	}

@@ -154,7 +154,10 @@ func from(id, address string) raft.RPCHeader {
 
 func newFollower(t *testing.T) *follower {
 	t.Helper()
-	f := &follower{t: t, gate: &memoryGate{}, tapes: newTapes(), store: datadir.NewStore(newMemoryDisk(), time.Hour, zap.NewNop(), func(bool) {}), machine: cluster.NewMachine(nil)}
+	f := &follower{
+		t: t, gate: &memoryGate{}, tapes: newTapes(),
+		store: datadir.NewStore(newMemoryDisk(), time.Hour, zap.NewNop(), func(bool) {}), machine: cluster.NewMachine(nil),
+	}
 	entries := []*raft.Log{{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(trio())}}
 	for i := range uint64(4) {
 		entries = append(entries, &raft.Log{Index: 2 + i, Term: 2 + i/2, Data: []byte(`{"member":{"id":"a","name":"vm1"}}`)})
@@ -264,7 +267,9 @@ func FuzzRaftConnection(f *testing.F) {
 	})
 	vote := voteCall(f, raft.RequestVoteRequest{RPCHeader: from("c", "10.0.0.3:7600"), Term: 4, LastLogIndex: 5, LastLogTerm: 3})
 	preVote := preVoteCall(f, raft.RequestPreVoteRequest{RPCHeader: from("c", "10.0.0.3:7600"), Term: 4, LastLogIndex: 5, LastLogTerm: 3})
-	takeOver := takeOverCall(f, raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("\x00\x00\x00\x00\x00\x00\x00\x03a"), Addr: []byte("10.0.0.1:7600")}})
+	takeOver := takeOverCall(f, raft.TimeoutNowRequest{
+		RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("\x00\x00\x00\x00\x00\x00\x00\x03a"), Addr: []byte("10.0.0.1:7600")},
+	})
 	content := []byte(`{"cluster":"c","members":[{"id":"a"}]}`)
 	snapshot := snapshotCall(f, raft.InstallSnapshotRequest{
 		RPCHeader: from("a", "10.0.0.1:7600"), SnapshotVersion: 1, Term: 3, LastLogIndex: 9, LastLogTerm: 3,
@@ -313,7 +318,10 @@ func FuzzRaftCalls(f *testing.F) {
 			if size%2 != 0 {
 				entries = append(entries, nil, &raft.Log{Index: entry + 1, Term: logTerm, Type: raft.LogCommand, Data: data})
 			}
-			call = appendCall(t, raft.AppendEntriesRequest{RPCHeader: leader, Term: term, PrevLogEntry: index, PrevLogTerm: logTerm, LeaderCommitIndex: commit, Entries: entries})
+			call = appendCall(t, raft.AppendEntriesRequest{
+				RPCHeader: leader, Term: term, PrevLogEntry: index, PrevLogTerm: logTerm,
+				LeaderCommitIndex: commit, Entries: entries,
+			})
 		case 1:
 			call = voteCall(t, raft.RequestVoteRequest{RPCHeader: leader, Term: term, LastLogIndex: index, LastLogTerm: logTerm, LeadershipTransfer: size%2 != 0})
 		case 2:
@@ -334,7 +342,10 @@ func FuzzRaftCalls(f *testing.F) {
 
 // FuzzRaftAnswers lets a member that is called answer with any bytes.
 func FuzzRaftAnswers(f *testing.F) {
-	for _, seed := range []string{"\xa0\xc0", "\xa0\x81\xa7Success\xc3", "\xa3%!d\x80", "\xdb\xff\xff\xff\xff", "\xa0\x81\xa1x\xc9\xff\xff\xff\xff\x05", "\xa0\xdf\xff\xff\xff\xff\xa2ID\xc6\xff\xff\xff\xff", ""} {
+	for _, seed := range []string{
+		"\xa0\xc0", "\xa0\x81\xa7Success\xc3", "\xa3%!d\x80", "\xdb\xff\xff\xff\xff", "\xa0\x81\xa1x\xc9\xff\xff\xff\xff\x05",
+		"\xa0\xdf\xff\xff\xff\xff\xa2ID\xc6\xff\xff\xff\xff", "",
+	} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, answer []byte) {

@@ -228,5 +228,6 @@ func (h *Holders) logChange() {
 	if s := h.settings.Load(); len(s.Addresses) == 0 && !s.NoAddress && len(s.Groups) > 0 {
 		return // the default group has no VIPs
 	}
-	event.HolderChanged.Info(h.log, zap.String("from", last.From), zap.String("to", last.To), zap.Uint64("term", last.Term), zap.String("reason", last.Why()), zap.Bool("asked", last.Asked))
+	event.HolderChanged.Info(h.log, zap.String("from", last.From), zap.String("to", last.To),
+		zap.Uint64("term", last.Term), zap.String("reason", last.Why()), zap.Bool("asked", last.Asked))
 }

@@ -41,7 +41,8 @@ func (j *joiner) Init(ctx context.Context) (already bool, err error) {
 		return true, nil
 	}
 	if j.settings.Load().Forms != nil {
-		return false, hint.New("this host has cluster.expect, so the hosts bootstrap a cluster automatically", "`vipd status` says what they wait for; to bootstrap manually, remove `cluster` from the configuration and run `vipd reload`")
+		return false, hint.New("this host has cluster.expect, so the hosts bootstrap a cluster automatically",
+			"`vipd status` says what they wait for; to bootstrap manually, remove `cluster` from the configuration and run `vipd reload`")
 	}
 	if begun := j.identity.get().Cluster; begun != "" {
 		return false, hint.New("this host has begun to join cluster "+begun, "run the `vipd join` command again, or `vipd leave` to abandon the join")
@@ -142,7 +143,8 @@ func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, er
 		return j.joinAgain(ctx, peer)
 	}
 	if j.settings.Load().Forms != nil && !j.identity.get().Left {
-		return false, hint.New("this host has cluster.expect, so it joins automatically", "`vipd status` says what it waits for; to join manually, remove `cluster` from the configuration and run `vipd reload`")
+		return false, hint.New("this host has cluster.expect, so it joins automatically",
+			"`vipd status` says what it waits for; to join manually, remove `cluster` from the configuration and run `vipd reload`")
 	}
 	if token != "" {
 		t, err := trust.ParseToken(token)
@@ -173,7 +175,8 @@ func (j *joiner) joinAgain(ctx context.Context, peer string) (already bool, err 
 		if errors.Is(err, trust.ErrNotOfCluster) {
 			return false, link.Refuse(err,
 				fmt.Sprintf("this host belongs to cluster %s, and the host at %s does not: %v", j.identity.get().Cluster, peer, err),
-				"if they are two clusters, each has a holder; on the host that should join the other: stop vipd, empty the data directory, start vipd and join; if this one was removed, `vipd leave` resets it")
+				"if they are two clusters, each has a holder; on the host that should join the other: stop vipd, empty the data directory, "+
+					"start vipd and join; if this one was removed, `vipd leave` resets it")
 		}
 		return false, err
 	}
@@ -238,7 +241,8 @@ func (j *joiner) requestAdmission(ctx context.Context, peer string) error {
 func (j *joiner) saveMembership(cluster string, credentials *trust.Credentials, granted cluster.Claim) error {
 	return j.identity.change(func(id *datadir.Identity) error {
 		if id.Cluster != cluster && len(j.view.Configuration().Servers) > 0 {
-			return hint.New("the data directory has the log of another cluster", "if a `vipd recover` was interrupted, repeat it; if not, stop vipd, empty the data directory and start vipd")
+			return hint.New("the data directory has the log of another cluster",
+				"if a `vipd recover` was interrupted, repeat it; if not, stop vipd, empty the data directory and start vipd")
 		}
 		id.Cluster, id.Detect, id.Credentials, id.Authority = cluster, j.detect(), credentials, trust.Authority{}
 		id.Claim, id.Granted = granted, granted.Addresses

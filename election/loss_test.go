@@ -18,9 +18,14 @@ func TestALostLeaseHasAReason(t *testing.T) {
 		want string
 		code string
 	}{
-		"cut off": {func(w *network, holder *host, _ *atomic.Int64) {
-			w.isolate(holder.cfg.Address.String(), true)
-		}, `^no answer from vm2 since ` + clock + ` and vm3 since ` + clock + ` \(hint: check the network, and that the other hosts are running\)$`, diag.LostNoQuorum},
+		"cut off": {
+			func(w *network, holder *host, _ *atomic.Int64) {
+				w.isolate(holder.cfg.Address.String(), true)
+			},
+			`^no answer from vm2 since ` + clock + ` and vm3 since ` + clock +
+				` \(hint: check the network, and that the other hosts are running\)$`,
+			diag.LostNoQuorum,
+		},
 		"frozen": {func(_ *network, _ *host, ahead *atomic.Int64) {
 			ahead.Store(int64(2 * time.Second))
 		}, `^this host stalled for about 2\d{3} ms: `, diag.LostStalled},

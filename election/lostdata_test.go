@@ -30,7 +30,8 @@ func TestAMemberThatHasLostItsDataIsToldToJoinAndNotToFoundACluster(t *testing.T
 			t.Errorf("the host without data may found a second cluster: %v", err)
 		}
 
-		if _, err := healthy.node.Join(t.Context(), wiped.cfg.Address.String(), ""); !strings.Contains(hint.Text(err), "prints the command to run there") || strings.Contains(hint.Text(err), "empty") {
+		if _, err := healthy.node.Join(t.Context(), wiped.cfg.Address.String(), ""); !strings.Contains(hint.Text(err), "prints the command to run there") ||
+			strings.Contains(hint.Text(err), "empty") {
 			t.Errorf("a member that is to join the host without data: %s", hint.Text(err))
 		}
 

@@ -254,7 +254,8 @@ func TestARemovedMemberSaysSoAndForgetsItsClusterOnlyOnOrder(t *testing.T) {
 		}
 		await(t, "the removed member says so", func() bool { return hosts[2].node.host.isRemoved() })
 		time.Sleep(time.Minute)
-		if trouble := hosts[2].node.Status().Trouble; len(trouble) != 1 || !strings.Contains(trouble[0], "this host was removed from its cluster (hint: `vipd leave`") {
+		trouble := hosts[2].node.Status().Trouble
+		if len(trouble) != 1 || !strings.Contains(trouble[0], "this host was removed from its cluster (hint: `vipd leave`") {
 			t.Errorf("its status says %q", trouble)
 		}
 		if err := hosts[2].node.Leave(t.Context(), holdsNothing); err != nil {

@@ -195,7 +195,8 @@ func TestACloneBeginsAnewBesideItsOriginal(t *testing.T) {
 			t.Fatal(err)
 		}
 		hosts[2].start()
-		wants(t, clone.refuses(), "this host is a clone", "stop vipd, empty the data directory, start vipd, and run the join command that `vipd token create` prints on a member")
+		wants(t, clone.refuses(), "this host is a clone",
+			"stop vipd, empty the data directory, start vipd, and run the join command that `vipd token create` prints on a member")
 		clone.dir = t.TempDir()
 		clone.start()
 		if _, err := clone.join(hosts[0]); err != nil {

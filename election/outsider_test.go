@@ -74,7 +74,8 @@ func welcomed(conn net.Conn) error {
 func (o outsider) says(t *testing.T, target *host, as string) {
 	t.Helper()
 	for r, in := range map[route]any{
-		route(apiRemoved): target.node.self, route(apiPrepare): struct{}{}, route(apiInherit): []cluster.Connection{}, route(apiReady): struct{}{}, route(apiRemove): "vm2", route(apiLeave): string(target.node.self),
+		route(apiRemoved): target.node.self, route(apiPrepare): struct{}{}, route(apiInherit): []cluster.Connection{},
+		route(apiReady): struct{}{}, route(apiRemove): "vm2", route(apiLeave): string(target.node.self),
 		route(apiHandOver): Move{}, route(apiFreeze): cluster.Freeze{}, route(apiThaw): struct{}{}, route(apiReport): cluster.Member{},
 		route(apiToken): tokenRequest{}, route(apiRevoke): "", route(apiRotate): "",
 	} {
@@ -211,7 +212,9 @@ func TestAMemberCallsUnderItsOwnIDOnly(t *testing.T) {
 					return as.raft.AppendEntries(to, at, &raft.AppendEntriesRequest{RPCHeader: header, Term: term}, &raft.AppendEntriesResponse{})
 				},
 				"snapshot": func(to raft.ServerID, at raft.ServerAddress) error {
-					return as.raft.InstallSnapshot(to, at, &raft.InstallSnapshotRequest{RPCHeader: header, SnapshotVersion: 1, Term: term}, &raft.InstallSnapshotResponse{}, nothing{})
+					return as.raft.InstallSnapshot(to, at,
+						&raft.InstallSnapshotRequest{RPCHeader: header, SnapshotVersion: 1, Term: term},
+						&raft.InstallSnapshotResponse{}, nothing{})
 				},
 			} {
 				if err := call(hosts[1].node.self, "10.11.12.5:7600"); err == nil {

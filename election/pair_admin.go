@@ -82,7 +82,8 @@ func (r *roster) awaitCastingVotes(ctx context.Context) error {
 		return !slices.ContainsFunc(r.local.logs(), func(g *raftGroup) bool { _, kept := g.casting.kept(); return g.leading() && !kept })
 	})
 	if err != nil {
-		return hint.New("the pair was formed, but its hosts have not agreed on their votes yet", "vipd keeps trying; stop no host until `vipd status` says that all is well")
+		return hint.New("the pair was formed, but its hosts have not agreed on their votes yet",
+			"vipd keeps trying; stop no host until `vipd status` says that all is well")
 	}
 	return nil
 }

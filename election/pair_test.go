@@ -44,7 +44,8 @@ func TestTwoHostsThatFormTheirClusterSurviveTheLossOfTheFounder(t *testing.T) {
 				second.start()
 			}
 			await(t, "both are members again, and one holds", func() bool {
-				return founder.node.isMember() && second.node.isMember() && holder(hosts) != nil && founder.node.identity.get().Cluster == second.node.identity.get().Cluster
+				return founder.node.isMember() && second.node.isMember() && holder(hosts) != nil &&
+					founder.node.identity.get().Cluster == second.node.identity.get().Cluster
 			})
 			haltAll(t, hosts)
 		})

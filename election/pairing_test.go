@@ -249,7 +249,9 @@ func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
 		stays(t, "the winner holds", b.holds)
 		awaitMeeting(t, b, a)
 		s := a.node.Status()
-		if c := s.History.Last(); s.Frozen != nil || c.Undone != "freeze" || (c.Overlap-both).Abs() > 10*time.Millisecond || strings.Count(c.Reason, "vm1 also held") != 1 {
+		c := s.History.Last()
+		if s.Frozen != nil || c.Undone != "freeze" || (c.Overlap-both).Abs() > 10*time.Millisecond ||
+			strings.Count(c.Reason, "vm1 also held") != 1 {
 			t.Errorf("both held for %s; the freeze is %v, and the history has %+v", both, s.Frozen, c)
 		}
 		haltAll(t, []*host{a, b})

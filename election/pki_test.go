@@ -137,7 +137,9 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 		root := hosts[0].node.PKI.Trust().Authority // any host may see the fingerprint
 		as := stranger.node.peers.as(trust.Join, trust.Keys{Root: root})
 		for _, r := range []route{
-			route(apiJoin), route(apiRemove), route(apiLeave), route(apiHandOver), route(apiPrepare), route(apiInherit), route(apiFreeze), route(apiThaw), route(apiReady), route(apiReport), route(apiLead), route(apiRemoved), route(apiToken), route(apiRevoke), route(apiRotate),
+			route(apiJoin), route(apiRemove), route(apiLeave), route(apiHandOver), route(apiPrepare), route(apiInherit),
+			route(apiFreeze), route(apiThaw), route(apiReady), route(apiReport), route(apiLead), route(apiRemoved),
+			route(apiToken), route(apiRevoke), route(apiRotate),
 		} {
 			if err := as.call(t.Context(), "10.11.12.4", r, struct{}{}, new(none)); !errors.Is(err, errLegacyPeer) {
 				t.Errorf("%s: %v", r.path, err)
@@ -146,7 +148,9 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 		if err := as.call(t.Context(), "10.11.12.4", route(apiBootstrapState), struct{}{}, new(none)); err == nil {
 			t.Error("it is told who forms a cluster, without the secret")
 		}
-		if err := as.call(t.Context(), "10.11.12.4", route(apiEnrol), enrolRequest{ID: string(stranger.node.self)}, new(none)); err == nil || err.Error() != errNoToken.Error() {
+		if err := as.call(t.Context(), "10.11.12.4", route(apiEnrol),
+			enrolRequest{ID: string(stranger.node.self)}, new(none)); err == nil ||
+			err.Error() != errNoToken.Error() {
 			t.Errorf("without a token: %v", err)
 		}
 		for _, protocol := range []string{trust.Raft, trust.Members} {
@@ -197,7 +201,8 @@ func TestATokenGivesNobodyTheCertificateOfAMember(t *testing.T) {
 		}
 		as := hosts[2].node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
 		a := enrolRequest{ID: string(hosts[1].node.self), Name: "vm9", Key: key, TokenID: token.ID, Secret: []byte(token.Secret)}
-		if err := as.callLeader(t.Context(), "10.11.12.4", route(apiEnrol), a, new(none)); err == nil || !strings.Contains(err.Error(), "a member has the id of the host that wants to join") {
+		if err := as.callLeader(t.Context(), "10.11.12.4", route(apiEnrol), a, new(none)); err == nil ||
+			!strings.Contains(err.Error(), "a member has the id of the host that wants to join") {
 			t.Errorf("got %v", err)
 		}
 		haltAll(t, hosts)
@@ -366,7 +371,8 @@ func TestAFounderThatDiedBeforeItsCAWasOnRecordMakesAnother(t *testing.T) {
 			t.Fatal(err)
 		}
 		only := raft.Configuration{Servers: []raft.Server{{ID: first.node.self, Address: "10.11.12.4:7600"}}}
-		if err := errors.Join(first.node.saveMembership("c", credentials, cluster.Claim{}), first.node.raft.BootstrapCluster(only).Error(), first.halt()); err != nil {
+		if err := errors.Join(first.node.saveMembership("c", credentials, cluster.Claim{}),
+			first.node.raft.BootstrapCluster(only).Error(), first.halt()); err != nil {
 			t.Fatal(err)
 		}
 		first.start()

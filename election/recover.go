@@ -96,7 +96,8 @@ func (r *Recovery) read() error {
 	r.splitMembers(members.Servers, id.ID)
 	r.stored = witnessSuffices(members) && !loadMarks(r.store).Restore.pending() // a restored host does not vote
 	if r.Self.ID == "" {
-		return hint.New("this host is no voting member of its cluster, so it may lack what the others agreed on", "recover on a host that is one; if none is left, stop vipd here, empty the data directory, start vipd, and create a new cluster")
+		return hint.New("this host is no voting member of its cluster, so it may lack what the others agreed on",
+			"recover on a host that is one; if none is left, stop vipd here, empty the data directory, start vipd, and create a new cluster")
 	}
 	return nil
 }
@@ -219,7 +220,9 @@ func (r *Recovery) checkLostList(lost []string) error {
 	}
 	for _, m := range r.Others {
 		if !slices.ContainsFunc(lost, func(who string) bool { return is(who)(m) }) {
-			return hint.New(m.Name+" is a member too", "if it can run again, start vipd on all members that can: if they are a majority, no recovery is needed; if not, or if it is permanently lost, name it as well")
+			return hint.New(m.Name+" is a member too",
+				"if it can run again, start vipd on all members that can: if they are a majority, no recovery is needed; "+
+					"if not, or if it is permanently lost, name it as well")
 		}
 	}
 	return nil
@@ -240,7 +243,8 @@ func (r *Recovery) checkUnreachable(ctx context.Context) error {
 		if err == nil {
 			_ = conn.Close()
 			return hint.New(fmt.Sprintf("%s answers at %s, so it is not lost", m.Name, m.Address),
-				"if a majority of the members runs or can run again, start vipd here, and no recovery is needed; if not, stop vipd there, empty its data directory, and let it join after the recovery")
+				"if a majority of the members runs or can run again, start vipd here, and no recovery is needed; "+
+					"if not, stop vipd there, empty its data directory, and let it join after the recovery")
 		}
 	}
 	return ctx.Err()

@@ -42,7 +42,8 @@ func TestTheLastMemberGoesOnWithoutALostMajority(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r.Self.Name != "vm3" || len(r.Others) != 2 || r.Others[0].Name != "vm1" || r.Others[1].Name != "vm2" || r.Cluster != old.Cluster || r.Index == 0 || r.Term == 0 {
+		if r.Self.Name != "vm3" || len(r.Others) != 2 || r.Others[0].Name != "vm1" || r.Others[1].Name != "vm2" ||
+			r.Cluster != old.Cluster || r.Index == 0 || r.Term == 0 {
 			t.Errorf("it knows %+v", r)
 		}
 		if err := r.Close(); err != nil {
@@ -147,7 +148,8 @@ func TestAGroupHasItsHistoryAndItsFencesAfterARecovery(t *testing.T) {
 					t.Errorf("%s are to be fenced, and not %+v: %v", without, claim.Unfenced, err)
 				}
 				after := again.in("web").machine.State()
-				if len(after.History) != len(before.History)+1 || after.History[0] != before.History[0] || !strings.HasPrefix(after.History.Last().Reason, "recovered without vm") {
+				if len(after.History) != len(before.History)+1 || after.History[0] != before.History[0] ||
+					!strings.HasPrefix(after.History.Last().Reason, "recovered without vm") {
 					t.Errorf("the history was %+v, and is %+v", before.History, after.History)
 				}
 				again.stopAll()

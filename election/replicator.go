@@ -100,7 +100,8 @@ func (r *replicator) awaitFuture(ctx context.Context, f raft.Future) error {
 		}
 		return err
 	case <-ctx.Done():
-		return hint.New(fmt.Sprintf("not confirmed by a majority within %s", commitTimeout), "it may still take effect; `vipd status` shows which members are unreachable or unhealthy")
+		return hint.New(fmt.Sprintf("not confirmed by a majority within %s", commitTimeout),
+			"it may still take effect; `vipd status` shows which members are unreachable or unhealthy")
 	}
 }
 

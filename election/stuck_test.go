@@ -105,7 +105,9 @@ func TestAnotherAddressForAMemberIsRefusedAtTheStart(t *testing.T) {
 		moved := newHost(t, w, 7, half)
 		moved.cfg.Disk = hosts[0].disk()
 		moved.cfg.Listener = w.listen(moved.cfg.Address.String())
-		if _, err := Open(moved.cfg); err == nil || !strings.Contains(err.Error(), "node.address is 10.11.12.10:7600, but the cluster knows this host at 10.11.12.4:7600") {
+		_, err := Open(moved.cfg)
+		if err == nil ||
+			!strings.Contains(err.Error(), "node.address is 10.11.12.10:7600, but the cluster knows this host at 10.11.12.4:7600") {
 			t.Errorf("got %v", err)
 		}
 	})

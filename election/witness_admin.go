@@ -108,7 +108,10 @@ func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witne
 
 // asMember returns the witness's member record.
 func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
-	m := &cluster.Member{ID: made.ID, Name: "witness", Address: string(witness.Address), Version: "-", Witness: true, Groups: []string{}, Reason: "an object in a store"}
+	m := &cluster.Member{
+		ID: made.ID, Name: "witness", Address: string(witness.Address), Version: "-", Witness: true,
+		Groups: []string{}, Reason: "an object in a store",
+	}
 	if pair.IsVoter(made.ID) {
 		m.Reason = "the casting vote of a pair"
 	}
@@ -131,7 +134,8 @@ func (w witnessAdmin) drop(ctx context.Context) error {
 	}
 	id := raft.ServerID(now.ID)
 	if rest := w.quorumWithout(id); rest.reachable < rest.needed && pair.IsVoter(id) {
-		return hint.New("the other host can't be reached, and a pair ends only with both", "bring it back first; a lost host is replaced by one that joins with its name")
+		return hint.New("the other host can't be reached, and a pair ends only with both",
+			"bring it back first; a lost host is replaced by one that joins with its name")
 	} else if rest.reachable < rest.needed {
 		return hint.New("the other host can't be reached, so the witness is needed", "bring the other host back first")
 	}
@@ -141,7 +145,8 @@ func (w witnessAdmin) drop(ctx context.Context) error {
 	if err := w.roster.step(ctx, func() raft.IndexFuture { return w.raft.RemoveServer(id, 0, commitTimeout) }); err != nil {
 		return fmt.Errorf("remove the witness: %w", err)
 	}
-	if err := errors.Join(w.replicator.commit(ctx, cluster.Command{Witness: &cluster.Witness{Removed: true}}), w.replicator.commit(ctx, cluster.Command{Forget: now.ID})); err != nil {
+	if err := errors.Join(w.replicator.commit(ctx, cluster.Command{Witness: &cluster.Witness{Removed: true}}),
+		w.replicator.commit(ctx, cluster.Command{Forget: now.ID})); err != nil {
 		return err
 	}
 	if pair.IsVoter(id) {

@@ -79,7 +79,9 @@ func TestAWitnessInAStoreVotesInAllGroups(t *testing.T) {
 		whole := func() bool { return both[0].voters("web") == 3 && both[1].voters("web") == 3 }
 		await(t, "three vote in the group", whole)
 		for _, m := range late.node.Status().Members {
-			if i := slices.IndexFunc(both[0].in("web").Status().Members, func(in cluster.MemberStatus) bool { return in.Name == m.Name && in.Witness == m.Witness }); i < 0 {
+			if i := slices.IndexFunc(both[0].in("web").Status().Members, func(in cluster.MemberStatus) bool {
+				return in.Name == m.Name && in.Witness == m.Witness
+			}); i < 0 {
 				t.Errorf("the group does not know %s as the cluster does", m.Name)
 			}
 		}
@@ -210,7 +212,8 @@ func TestTheFirstHostThatRefusesAStoreEndsTheTrialOfAll(t *testing.T) {
 			t.Errorf("after %v: got %v", time.Since(began), err)
 		}
 		w.isolate(hosts[1].cfg.Address.String(), true)
-		if err := hosts[0].node.TryStore(t.Context(), "vipd://w/shop"); err == nil || !strings.HasPrefix(err.Error(), "vm2 has to try the store, and does not answer: ") {
+		if err := hosts[0].node.TryStore(t.Context(), "vipd://w/shop"); err == nil ||
+			!strings.HasPrefix(err.Error(), "vm2 has to try the store, and does not answer: ") {
 			t.Errorf("while vm2 is silent: got %v", err)
 		}
 		haltAll(t, hosts)

@@ -25,7 +25,8 @@ func TestTheManualListsTheKinds(t *testing.T) {
 	for _, k := range Kinds() {
 		want = append(want, "`"+k.Messages[0]+"` "+k.Name+" "+k.ID)
 	}
-	for _, row := range regexp.MustCompile("(?m)^\\| (`[^`]+`)[^|]*\\| `([a-z_]+)` \\| `([0-9a-f]{32})` \\|").FindAllStringSubmatch(testkit.Read(t, "../docs/monitoring.md"), -1) {
+	tableRow := regexp.MustCompile("(?m)^\\| (`[^`]+`)[^|]*\\| `([a-z_]+)` \\| `([0-9a-f]{32})` \\|")
+	for _, row := range tableRow.FindAllStringSubmatch(testkit.Read(t, "../docs/monitoring.md"), -1) {
 		got = append(got, row[1]+" "+row[2]+" "+row[3])
 	}
 	slices.Sort(want)

@@ -43,7 +43,9 @@ type Recorder struct {
 // JSON details, and may be nil.
 func NewRecorder(redact func(string) string) *Recorder {
 	r := &Recorder{
-		encoder: zapcore.NewJSONEncoder(zapcore.EncoderConfig{SkipLineEnding: true, EncodeTime: zapcore.RFC3339NanoTimeEncoder, EncodeDuration: zapcore.StringDurationEncoder}),
+		encoder: zapcore.NewJSONEncoder(zapcore.EncoderConfig{
+			SkipLineEnding: true, EncodeTime: zapcore.RFC3339NanoTimeEncoder, EncodeDuration: zapcore.StringDurationEncoder,
+		}),
 		last:    uint64(time.Now().UnixMicro()), // so that numbers increase across restarts
 		notable: queue{maxEvents: maxNotable, maxBytes: notableBytes},
 		fine:    queue{maxEvents: maxFine, maxBytes: fineBytes},

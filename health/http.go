@@ -94,7 +94,10 @@ func (h HTTP) get(ctx context.Context) error {
 		request.Host = h.Host
 	}
 	// Use the transport alone, since http.Client would follow redirects.
-	transport := &http.Transport{DialContext: connect, TLSClientConfig: config, DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10}
+	transport := &http.Transport{
+		DialContext: connect, TLSClientConfig: config, DisableKeepAlives: true,
+		DisableCompression: true, MaxResponseHeaderBytes: 64 << 10,
+	}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
 		return fmt.Errorf("%s: %w", h, client.explain(readableError(err)))

@@ -112,9 +112,13 @@ func TestHTTPSTakesOnlyTheServerThatItTrusts(t *testing.T) {
 		tls  TLS
 		want string
 	}{
-		"its CA":           {TLS{CA: own}, ""},
-		"its name":         {TLS{CA: own, ServerName: "example.com"}, ""},
-		"another name":     {TLS{CA: own, ServerName: "example.org"}, "GET " + url + ": tls: failed to verify certificate: x509: certificate is valid for example.com, *.example.com, not example.org"},
+		"its CA":   {TLS{CA: own}, ""},
+		"its name": {TLS{CA: own, ServerName: "example.com"}, ""},
+		"another name": {
+			TLS{CA: own, ServerName: "example.org"},
+			"GET " + url +
+				": tls: failed to verify certificate: x509: certificate is valid for example.com, *.example.com, not example.org",
+		},
 		"another CA":       {TLS{CA: certificates(t, authority(t))}, "GET " + url + ": " + untrusted},
 		"the host's CAs":   {TLS{}, "GET " + url + ": " + untrusted},
 		"insecure":         {TLS{Insecure: true}, ""},
@@ -210,8 +214,10 @@ func (s *sayer) says(answer []byte) {
 // the body has the word. The reason must always be short and valid UTF-8.
 func FuzzHTTP(f *testing.F) {
 	for _, answer := range []string{
-		"HTTP/1.1 200 OK\r\n\r\nready", "HTTP/1.1 200 OK\r\nContent-Length: 9223372036854775807\r\n\r\nready", "HTTP/1.1 503 No\r\n\r\n", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nffffffff\r\nready",
-		"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n\r\n\xff", "SSH-2.0-OpenSSH\r\n", "", "HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", 100_000), strings.Repeat("\x00", 10_000),
+		"HTTP/1.1 200 OK\r\n\r\nready", "HTTP/1.1 200 OK\r\nContent-Length: 9223372036854775807\r\n\r\nready",
+		"HTTP/1.1 503 No\r\n\r\n", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nffffffff\r\nready",
+		"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n\r\n\xff", "SSH-2.0-OpenSSH\r\n", "",
+		"HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", 100_000), strings.Repeat("\x00", 10_000),
 	} {
 		f.Add([]byte(answer))
 	}

@@ -54,9 +54,12 @@ func TestAChildThatKeepsTheOutputIsNotWaitedFor(t *testing.T) {
 
 func TestAScriptThatCannotBeStartedFails(t *testing.T) {
 	for want, probe := range map[string]Script{
-		"run /nonexistent/check.sh: ":                                  {Command: []string{"/nonexistent/check.sh"}},
-		"run /bin/true: the user httpd has not been resolved":          {Command: []string{"/bin/true"}, User: program.User{Name: "httpd"}},
-		"run /bin/true: the user that Vet names has not been resolved": {Command: []string{"/bin/true"}, Vet: func() (program.User, error) { return program.User{Name: "that Vet names"}, nil }},
+		"run /nonexistent/check.sh: ":                         {Command: []string{"/nonexistent/check.sh"}},
+		"run /bin/true: the user httpd has not been resolved": {Command: []string{"/bin/true"}, User: program.User{Name: "httpd"}},
+		"run /bin/true: the user that Vet names has not been resolved": {
+			Command: []string{"/bin/true"},
+			Vet:     func() (program.User, error) { return program.User{Name: "that Vet names"}, nil },
+		},
 	} {
 		r := runner{check: Check{Probe: probe, Timeout: time.Minute}, try: try}
 		if _, err := r.run(t.Context()); err == nil || !strings.HasPrefix(err.Error(), want) {

@@ -56,7 +56,9 @@ func TestRunnableFailsOnADeadShare(t *testing.T) {
 
 func TestServiceDoesNotBlockOnItsOutputAfterVipdHasDied(t *testing.T) {
 	dir := t.TempDir()
-	script := testkit.Script(t, "#!/bin/sh\ncd "+dir+"\n(until [ -e dead ]; do sleep 0.02; done; head -c 3000000 /dev/zero && touch written; exec sleep 1000) &\necho $! >service\n")
+	script := testkit.Script(t,
+		"#!/bin/sh\ncd "+dir+"\n(until [ -e dead ]; do sleep 0.02; done; head -c 3000000 /dev/zero && touch written; "+
+			"exec sleep 1000) &\necho $! >service\n")
 	testkit.Crash(t, "HOOKS_TEST_SCRIPT="+script, "the output has a second reader", func() bool { return hasDrain(t, dir+"/service") })
 	t.Cleanup(func() { _ = syscall.Kill(testkit.PID(t, dir+"/service"), syscall.SIGKILL) })
 	if err := os.WriteFile(dir+"/dead", nil, 0o600); err != nil {

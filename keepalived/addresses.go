@@ -74,7 +74,8 @@ func (s section) vip() (carriers map[string]bool, err error) {
 		return nil, list.invalid
 	case s.actsWithoutAddress() || len(s.host.instances) > len(s.instances):
 		v.set("addresses", "none", nil)
-		lead.changed("%s with addresses: none, because it has no VIP: the hosts elect a leader and run the hooks, and the kernel gate protects nothing", s.place).review()
+		lead.changed("%s with addresses: none, because it has no VIP: the hosts elect a leader and run the hooks, "+
+			"and the kernel gate protects nothing", s.place).review()
 	default:
 		return nil, lead.At.Errorf("write the addresses into a block virtual_ipaddress", "%q has no virtual_ipaddress, and no scripts or routes either", lead.value())
 	}

@@ -155,7 +155,9 @@ func (g *group) compareAddresses() {
 	members := g.present()
 	for _, m := range members[1:] {
 		if !slices.Equal(slices.Sorted(slices.Values(m.addresses)), slices.Sorted(slices.Values(members[0].addresses))) {
-			m.instances[0].changed("its addresses or prefix lengths differ from those on %s, and vipd moves a VIP only between hosts with the same list", members[0].host.name).review()
+			m.instances[0].changed("its addresses or prefix lengths differ from those on %s, "+
+				"and vipd moves a VIP only between hosts with the same list",
+				members[0].host.name).review()
 		}
 	}
 }

@@ -67,7 +67,8 @@ func (s section) notifications(key string) []notification {
 			continue
 		}
 		if len(n.Extra) > 0 && strings.ContainsAny(n.Extra[0], "/<>&|:") {
-			n.line.dropped("keepalived does not run it, because it reads %q as a user: an argument belongs within the quotes, and a remark after a #", n.Extra[0]).review()
+			n.line.dropped("keepalived does not run it, because it reads %q as a user: an argument belongs within the quotes, "+
+				"and a remark after a #", n.Extra[0]).review()
 			continue
 		}
 		if key == "master" || key == "notify" {

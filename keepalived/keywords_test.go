@@ -62,14 +62,19 @@ virtual_ipaddress { fd00::1 }
 func importWith(t *testing.T, block, lines string) (files string, todo []string) {
 	t.Helper()
 	text := strings.Replace(keywordFile, "<"+block+">", strings.ReplaceAll(lines, "; ", "\n"), 1)
-	for _, place := range []string{"top", "global_defs", "vrrp_script", "vrrp_track_process", "track_file", "track_file_end", "vrrp_sync_group", "address", "vrrp_instance"} {
+	for _, place := range []string{
+		"top", "global_defs", "vrrp_script", "vrrp_track_process", "track_file", "track_file_end",
+		"vrrp_sync_group", "address", "vrrp_instance",
+	} {
 		text = strings.Replace(text, "<"+place+">", "", 1)
 	}
 	r := importTexts(t, text)
 	for _, f := range slices.Concat(r.Files, r.Balancers) {
 		files += oneLine(f)
 	}
-	if report := fmt.Sprint(r.Lines); strings.Contains(report, "does not know") || strings.Contains(report, "unknown keyword") || strings.Contains(report, "wrong block") {
+	report := fmt.Sprint(r.Lines)
+	if strings.Contains(report, "does not know") || strings.Contains(report, "unknown keyword") ||
+		strings.Contains(report, "wrong block") {
 		t.Errorf("%s: %s: a keyword is not known: %s", block, lines, report)
 	}
 	return files, slices.DeleteFunc(r.Todo, func(todo string) bool { return strings.HasPrefix(todo, "only one host") })

@@ -41,8 +41,11 @@ func (f largeFile) check(t *testing.T, r *Result, err error) {
 func TestImportOfALargeFileTakesLinearTime(t *testing.T) {
 	const usual = usualInstance
 	for name, f := range map[string]largeFile{
-		"unknown words":  {usual + "}\n", "virtual_ipadres%d\n", "", 16000, ""},
-		"instances":      {usual + "}\n", "vrrp_instance V%d {\npriority %[1]d\nvirtual_router_id %[1]d\nvirtual_ipaddress {\n10.0.0.1\n}\n}\n", "", 3200, "one file can have 32 groups"},
+		"unknown words": {usual + "}\n", "virtual_ipadres%d\n", "", 16000, ""},
+		"instances": {
+			usual + "}\n", "vrrp_instance V%d {\npriority %[1]d\nvirtual_router_id %[1]d\nvirtual_ipaddress {\n10.0.0.1\n}\n}\n",
+			"", 3200, "one file can have 32 groups",
+		},
 		"same instances": {usual + "}\n", "vrrp_instance V%d {\nvirtual_ipaddress {\n10.0.0.1\n}\n}\n", "", 3200, ""},
 		"groups":         {usual + "}\n", "vrrp_sync_group %d {\ngroup {\nV\n}\n}\n", "", 3200, ""},
 		"priorities":     {usual, "priority %d\n", "}", 9600, ""},

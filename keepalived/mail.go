@@ -44,7 +44,8 @@ func (s section) mail(hooks mapping) {
 	for _, line := range alerts {
 		line.changed("hooks.event, which also mails failures, with other subjects")
 	}
-	server.changed("%s, from vipd's package, sends mail through the host's sendmail: install one that relays to this server, such as postfix or msmtp-mta", mailHook).review()
+	server.changed("%s, from vipd's package, sends mail through the host's sendmail: install one that relays to this server, "+
+		"such as postfix or msmtp-mta", mailHook).review()
 }
 
 // mailAddresses returns the addresses on some lines, without the names before them. A single word is a local user.

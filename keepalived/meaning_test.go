@@ -13,7 +13,8 @@ import (
 
 // instanceText returns a vrrp_instance with the address 10.0.0.ID.
 func instanceText(name string, id int, lines ...string) string {
-	return fmt.Sprintf("vrrp_instance %s {\ninterface eth0\nvirtual_router_id %d\nvirtual_ipaddress { 10.0.0.%[2]d }\n%s\n}\n", name, id, strings.Join(lines, "\n"))
+	return fmt.Sprintf("vrrp_instance %s {\ninterface eth0\nvirtual_router_id %d\nvirtual_ipaddress { 10.0.0.%[2]d }\n%s\n}\n",
+		name, id, strings.Join(lines, "\n"))
 }
 
 func scriptText(name string, lines ...string) string {
@@ -135,7 +136,9 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 			name: "the interface of the instance is tracked without a VIP", text: "vrrp_instance A {\ninterface eth0\nvirtual_ipaddress { 10.1.0.1 dev eth1 }\n}",
 			has: "link: eth0",
 		}, {
-			name: "garp_master_refresh", text: "global_defs { vrrp_garp_master_refresh 60 }\n" + instanceText("A", 100) + instanceText("B", 101, "garp_master_refresh 5"),
+			name: "garp_master_refresh",
+			text: "global_defs { vrrp_garp_master_refresh 60 }\n" + instanceText("A", 100) +
+				instanceText("B", 101, "garp_master_refresh 5"),
 			has: "announce_interval: 5s",
 		}, {
 			name: "routes and rules", text: instanceText("A", 100, "virtual_routes { 10.9.0.0/16 via 10.0.0.9 table 7 }", "virtual_rules { from 10.0.0.100 table 7 }"),
@@ -193,13 +196,19 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 			name: "a file with a weight", text: "track_file f {\nfile /run/f\n}\n" + instanceText("A", 100, "track_file { f weight 20 }"),
 			has: `-c, 'grep -qs`, todo: "counts as 1",
 		}, {
-			name: "the rate of a garp_group", text: "global_defs { vrrp_garp_interval 0.5 }\ngarp_group {\ngarp_interval 0.1\ngna_interval 1\ninterface eth0\n}\n" + instanceText("A", 100),
+			name: "the rate of a garp_group",
+			text: "global_defs { vrrp_garp_interval 0.5 }\ngarp_group {\ngarp_interval 0.1\ngna_interval 1\ninterface eth0\n}\n" +
+				instanceText("A", 100),
 			has: "announce_rate: 10 ",
 		}, {
-			name: "mail", text: "global_defs {\nnotification_email {\na@example.org\n\"B B\" <b@example.org>\n-oQ@x\n}\nnotification_email_from k@example.org\nsmtp_server ::1\n}\n" + instanceText("A", 100, "smtp_alert"),
+			name: "mail", text: "global_defs {\nnotification_email {\na@example.org\n\"B B\" <b@example.org>\n-oQ@x\n" +
+				"}\nnotification_email_from k@example.org\nsmtp_server ::1\n}\n" +
+				instanceText("A", 100, "smtp_alert"),
 			has: "hooks: event: /usr/share/vipd/event-mail.sh -f k@example.org a@example.org b@example.org", lacks: "-oQ", todo: "sendmail",
 		}, {
-			name: "mail that an instance turns off", text: "global_defs {\nnotification_email { root }\nsmtp_server ::1\nsmtp_alert\n}\n" + instanceText("A", 100, "smtp_alert off"),
+			name: "mail that an instance turns off",
+			text: "global_defs {\nnotification_email { root }\nsmtp_server ::1\nsmtp_alert\n}\n" +
+				instanceText("A", 100, "smtp_alert off"),
 			lacks: "hooks",
 		}, {
 			name: "a command that stops keepalived", text: instanceText("A", 100, `notify_fault "/bin/systemctl stop keepalived"`),

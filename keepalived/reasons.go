@@ -113,7 +113,8 @@ func consequential() []reason {
 		{why: "these do not move with a VIP: put them into the host's network configuration", keywords: `static_ipaddress static_routes static_rules`},
 		{why: "vipd does not track static addresses, routes and rules: test them with a script in checks", keywords: `track_group`},
 		{
-			why:      "vipd has no virtual MAC: the VIP is on the instance's interface, and neighbours learn the holder's MAC from gratuitous ARP. Remove static ARP entries, and firewall rules for the virtual interface",
+			why: "vipd has no virtual MAC: the VIP is on the instance's interface, and neighbours learn the holder's " +
+				"MAC from gratuitous ARP. Remove static ARP entries, and firewall rules for the virtual interface",
 			keywords: `use_vmac use_vmac_addr use_ipvlan`,
 		},
 		{why: "vipd has no BFD, so this check is lost: test the neighbour with a script", keywords: `track_bfd bfd_instance`},
@@ -128,7 +129,10 @@ func consequential() []reason {
 		{why: "vipd runs in the network namespace of its units: set NetworkNamespacePath= in vipd, vipd-close and vipd-scripts", keywords: `net_namespace`},
 		{why: "the members talk outside any VRF: node.address must be reachable there", keywords: `vrf`},
 		{why: "vipd compares the name of a process only: use a script with pgrep -f if the arguments matter", keywords: `full_command param_match`},
-		{why: "vipd may hold as soon as it has a quorum: to wait longer, raise preempt_delay, or add a check for what must be ready", keywords: `vrrp_startup_delay vrrp_delay_after_boot`},
+		{
+			why:      "vipd may hold as soon as it has a quorum: to wait longer, raise preempt_delay, or add a check for what must be ready",
+			keywords: `vrrp_startup_delay vrrp_delay_after_boot`,
+		},
 		{
 			why:      "vipd reacts to the carrier at once: for a delay, set vip.track_carrier: false, and add a check with link, fall and rise",
 			keywords: `interface_up_down_delays`,

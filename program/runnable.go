@@ -90,7 +90,8 @@ func garbled(program string) error {
 	}
 	for _, typed := range []string{"＃！", "＃!", "#！"} {
 		if strings.HasPrefix(line, typed) {
-			return hint.Add(fmt.Errorf("line 1 of %q begins with %s (%U), which only looks like the ASCII characters", program, typed, []rune(typed)), "type #! in ASCII")
+			return hint.Add(fmt.Errorf("line 1 of %q begins with %s (%U), which only looks like the ASCII characters",
+				program, typed, []rune(typed)), "type #! in ASCII")
 		}
 	}
 	return nil

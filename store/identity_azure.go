@@ -25,8 +25,9 @@ const azureScope = "https://storage.azure.com/.default"
 // opens every storage account that lets the identity in, so it is refused for a server that gets it in clear.
 func azureProvider(server string, dial dialer) provider {
 	return provider{
-		cloud:  "Azure",
-		advice: "`az vm identity assign` gives it one; if it has several, write azure_client_id into the file that witness.credentials_file names; outside Azure, write azure_account_key or azure_sas there",
+		cloud: "Azure",
+		advice: "`az vm identity assign` gives it one; if it has several, write azure_client_id into the file that " +
+			"witness.credentials_file names; outside Azure, write azure_account_key or azure_sas there",
 		fetch: func(ctx context.Context, clientID string) (keys, time.Time, error) {
 			if isInClear(server) {
 				return nil, time.Time{}, hint.New("its token is not sent to "+server+" without TLS",

@@ -46,7 +46,9 @@ func (m *machine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/metadata/identity/oauth2/token" && r.Header.Get("Metadata") == "true" &&
 		r.URL.Query().Get("resource") == "https://storage.azure.com" && r.URL.Query().Get("api-version") == "2018-02-01":
 		m.given.Add(1)
-		_ = json.NewEncoder(w).Encode(map[string]string{"access_token": key + r.URL.Query().Get("client_id"), "expires_on": fmt.Sprint(until.Unix()), "token_type": "Bearer"})
+		_ = json.NewEncoder(w).Encode(map[string]string{
+			"access_token": key + r.URL.Query().Get("client_id"), "expires_on": fmt.Sprint(until.Unix()), "token_type": "Bearer",
+		})
 	case r.URL.Path == "/latest/api/token" && r.Method == http.MethodPut && r.Header.Get("X-Aws-Ec2-Metadata-Token-Ttl-Seconds") != "":
 		w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "300")
 		fmt.Fprint(w, "session")
@@ -73,7 +75,8 @@ func (m *machine) start(t *testing.T) string {
 
 func azureAccepts(authorization string) func(*http.Request, []byte) string {
 	return func(r *http.Request, _ []byte) string {
-		if r.Header.Get("Authorization") != authorization || r.Header.Get("X-Ms-Version") == "" || r.Method == http.MethodPut && r.Header.Get("X-Ms-Blob-Type") != "BlockBlob" {
+		if r.Header.Get("Authorization") != authorization || r.Header.Get("X-Ms-Version") == "" ||
+			r.Method == http.MethodPut && r.Header.Get("X-Ms-Blob-Type") != "BlockBlob" {
 			return "AuthenticationFailed"
 		}
 		return ""

@@ -38,7 +38,9 @@ func readKeys(file string) (keys, error) {
 		return nil, hint.Add(fmt.Errorf("read the credentials of the store: %w", err), "write the keys into that file, or take witness.credentials_file out")
 	}
 	if info.Mode().Perm()&groupOtherBits != 0 {
-		return nil, hint.New(fmt.Sprintf("%s has mode %04o, so others can read the credentials of the store", file, info.Mode().Perm()), "chmod 600 "+hint.Quote(file))
+		return nil, hint.New(fmt.Sprintf("%s has mode %04o, so others can read the credentials of the store",
+			file, info.Mode().Perm()),
+			"chmod 600 "+hint.Quote(file))
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -53,9 +55,11 @@ func readKeys(file string) (keys, error) {
 		switch {
 		case isAWSSetting(l.name), otherProfile && (!known || strings.HasPrefix(l.name, "aws_")):
 		case !known || l.value == "":
-			return nil, hint.New(fmt.Sprintf("line %d of %s is not understood", l.number, file), "each line is NAME = VALUE, and NAME is one of "+strings.Join(keyNames(), ", "))
+			return nil, hint.New(fmt.Sprintf("line %d of %s is not understood", l.number, file),
+				"each line is NAME = VALUE, and NAME is one of "+strings.Join(keyNames(), ", "))
 		case k[l.name] != "":
-			return nil, hint.New(fmt.Sprintf("line %d of %s has %s again", l.number, file, l.name), "write each key once; of several profiles of AWS, vipd uses [default]")
+			return nil, hint.New(fmt.Sprintf("line %d of %s has %s again", l.number, file, l.name),
+				"write each key once; of several profiles of AWS, vipd uses [default]")
 		default:
 			k[l.name] = l.value
 		}

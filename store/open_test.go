@@ -59,8 +59,12 @@ func TestAKeyFileIsReadOrExplained(t *testing.T) {
 		mode os.FileMode
 		err  string
 	}{
-		"a key":              {"# ours\n[default]\n azure_account_key = a2V5\n\n", 0o600, ""},
-		"profiles of AWS":    {"[other]\naws_access_key_id=x\nrole_arn=y\n; ours\n[default]\naws_access_key_id=a\naws_secret_access_key=b\nregion = eu-central-1", 0o600, ""},
+		"a key": {"# ours\n[default]\n azure_account_key = a2V5\n\n", 0o600, ""},
+		"profiles of AWS": {
+			"[other]\naws_access_key_id=x\nrole_arn=y\n; ours\n[default]\naws_access_key_id=a\naws_secret_access_key=b\nregion = eu-central-1",
+			0o600,
+			"",
+		},
 		"no default profile": {"[a]\naws_access_key_id=a\n[b]\naws_access_key_id=b", 0o600, "line 4 of"},
 		"nothing":            {"", 0o400, ""},
 		"open to others":     {"azure_account_key=a2V5", 0o640, "has mode 0640"},

@@ -98,7 +98,8 @@ func (s *Store) remedy(a answer) string {
 	case "KeyBasedAuthenticationNotPermitted":
 		return "this account takes no keys: use the identity of the virtual machine, without witness.credentials_file"
 	case "TooManyRegisters":
-		return "too many witnesses of this cluster were replaced: on the machine of the store, run `vipd witness token revoke` and `create`, and then add the witness again"
+		return "too many witnesses of this cluster were replaced: on the machine of the store, " +
+			"run `vipd witness token revoke` and `create`, and then add the witness again"
 	case "LeaseIdMissing":
 		return "somebody has a lease on the blob: az storage blob lease break"
 	}
@@ -129,13 +130,17 @@ func (s *Store) sasRemedy() string {
 			return fmt.Sprintf("azure_sas in %s expired on %s: %s", s.keys.file, expiry.Format(time.DateOnly), generate)
 		}
 	}
-	return fmt.Sprintf("see whether azure_sas in %s is for this container and may read, write and delete (%s), and let this host through the firewall of the account", s.keys.file, generate)
+	return fmt.Sprintf("see whether azure_sas in %s is for this container and may read, write and delete (%s), "+
+		"and let this host through the firewall of the account",
+		s.keys.file, generate)
 }
 
 // unreachable explains why there was no response. The request may still have
 // arrived.
 func (s *Store) unreachable(at *url.URL, err error) error {
-	host, reach := at.Host, "see whether "+at.Hostname()+" is up, and let this host reach it by TCP, port "+cmp.Or(at.Port(), map[string]string{"http": "80", "https": "443"}[at.Scheme])
+	host, reach := at.Host,
+		"see whether "+at.Hostname()+" is up, and let this host reach it by TCP, port "+
+			cmp.Or(at.Port(), map[string]string{"http": "80", "https": "443"}[at.Scheme])
 	if errors.Is(err, context.DeadlineExceeded) {
 		return hint.Explain(err, host+" does not answer in time", reach)
 	}

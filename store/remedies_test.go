@@ -23,12 +23,17 @@ func TestARefusalSaysWhatToDo(t *testing.T) {
 		header [2]string
 		hint   string
 	}{
-		"no bucket":                          {404, "NoSuchBucket", [2]string{}, "aws s3 mb s3://shop --region eu-central-1"},
-		"another region":                     {301, "PermanentRedirect", [2]string{"X-Amz-Bucket-Region", "us-west-2"}, "write region=us-west-2"},
-		"another region, signed":             {400, "AuthorizationHeaderMalformed", [2]string{"X-Amz-Bucket-Region", "us-west-2"}, "write region=us-west-2"},
-		"a wrong key":                        {403, "SignatureDoesNotMatch", [2]string{}, "compare the key in"},
-		"no right":                           {403, "AccessDenied", [2]string{}, "s3:ListBucket on arn:aws:s3:::shop"},
-		"a clock that is off":                {403, "RequestTimeTooSkewed", [2]string{"Date", time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat)}, "the clock of this host is 1h0m"},
+		"no bucket":              {404, "NoSuchBucket", [2]string{}, "aws s3 mb s3://shop --region eu-central-1"},
+		"another region":         {301, "PermanentRedirect", [2]string{"X-Amz-Bucket-Region", "us-west-2"}, "write region=us-west-2"},
+		"another region, signed": {400, "AuthorizationHeaderMalformed", [2]string{"X-Amz-Bucket-Region", "us-west-2"}, "write region=us-west-2"},
+		"a wrong key":            {403, "SignatureDoesNotMatch", [2]string{}, "compare the key in"},
+		"no right":               {403, "AccessDenied", [2]string{}, "s3:ListBucket on arn:aws:s3:::shop"},
+		"a clock that is off": {
+			403,
+			"RequestTimeTooSkewed",
+			[2]string{"Date", time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat)},
+			"the clock of this host is 1h0m",
+		},
 		"a redirection":                      {302, "", [2]string{}, "redirects"},
 		"no conditional writes":              {501, "NotImplemented", [2]string{}, "lacks conditional writes"},
 		"an expired token":                   {400, "ExpiredToken", [2]string{}, "aws_session_token"},
@@ -95,7 +100,12 @@ func TestAzureRefusesAnIdentityOrAKey(t *testing.T) {
 	}))
 	defer server.Close()
 	for _, code := range []string{"AuthorizationFailure", "AuthenticationFailed"} {
-		for key, want := range map[string]string{"azure_account_key = a2V5": "compare the key in", "azure_sas = sig=1": "see whether azure_sas", "azure_sas = se=2020-01-01&sig=1": "azure_sas in", "azure_client_id = 42": "give the identity the role"} {
+		for key, want := range map[string]string{
+			"azure_account_key = a2V5":        "compare the key in",
+			"azure_sas = sig=1":               "see whether azure_sas",
+			"azure_sas = se=2020-01-01&sig=1": "azure_sas in",
+			"azure_client_id = 42":            "give the identity the role",
+		} {
 			m := &machine{lifetime: time.Hour}
 			s := opened(t, "azure://shop/vipd?endpoint="+server.URL, keyFile(t, key), to(m.start(t)))
 			if _, _, err := s.Register("one").Read(t.Context(), store.Version(code)); !strings.HasPrefix(hint.Of(err), want) {

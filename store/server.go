@@ -29,7 +29,8 @@ func (s *Store) openServer(u *url.URL, file string) error {
 	if u.Hostname() == "" || strings.Count(cluster, "/") != 1 {
 		return hint.New(u.Redacted()+" is not the URL of a store", "write it as vipd://w.example.com/shop: `vipd witness token create shop` shows it")
 	}
-	create := "run `vipd witness token create " + strings.Trim(cluster, "/") + "` on the machine of the store, and write token = … into the file that witness.credentials_file names"
+	create := "run `vipd witness token create " + strings.Trim(cluster, "/") +
+		"` on the machine of the store, and write token = … into the file that witness.credentials_file names"
 	port := u.Port()
 	if port == "" {
 		port = Port
@@ -63,7 +64,10 @@ func (s *Store) verify(c tls.ConnectionState, host string) error {
 		err = t.verify(c.PeerCertificates, host)
 	}
 	if err != nil {
-		return &tls.CertificateVerificationError{UnverifiedCertificates: c.PeerCertificates, Err: fmt.Errorf("this is not the server that has made the token: %w", err)}
+		return &tls.CertificateVerificationError{
+			UnverifiedCertificates: c.PeerCertificates,
+			Err:                    fmt.Errorf("this is not the server that has made the token: %w", err),
+		}
 	}
 	return nil
 }

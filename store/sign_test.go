@@ -47,7 +47,8 @@ func TestAzureSignsWhatMicrosoftShows(t *testing.T) {
 		"X-Ms-Version": "2015-02-21", "X-Ms-Date": "Fri, 26 Jun 2015 23:39:12 GMT", "X-Ms-Blob-Type": "BlockBlob", "If-Match": `"0x8D0"`,
 	})
 	r.ContentLength = 11
-	want := "PUT\n\n\n11\n\n\n\n\n\"0x8D0\"\n\n\n\nx-ms-blob-type:BlockBlob\nx-ms-date:Fri, 26 Jun 2015 23:39:12 GMT\nx-ms-version:2015-02-21\n/myaccount/mycontainer/hello.txt"
+	want := "PUT\n\n\n11\n\n\n\n\n\"0x8D0\"\n\n\n\nx-ms-blob-type:BlockBlob\nx-ms-date:Fri, 26 Jun 2015 23:39:12 GMT\n" +
+		"x-ms-version:2015-02-21\n/myaccount/mycontainer/hello.txt"
 	if d := cmp.Diff(want, azureStringToSign(r, "myaccount")); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}

@@ -251,7 +251,8 @@ func (t *trial) writeDuringStall(ctx context.Context) (Version, error) {
 	defer cancel()
 	next, err := t.swap(ctx, t.current)
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrConflict) {
-		return "", hint.Explain(err, fmt.Sprintf("this store lets nobody write while an upload is stalled: a host that dies in a write would hold up the others (%v)", err),
+		return "", hint.Explain(err,
+			fmt.Sprintf("this store lets nobody write while an upload is stalled: a host that dies in a write would hold up the others (%v)", err),
 			"take another store: docs/witness.md lists some")
 	}
 	if err != nil {

@@ -181,7 +181,8 @@ func usableLink(a Address) (netlink.Link, error) {
 		return nil, hint.Add(errors.New("the interface is down"), "ip link set "+a.Interface+" up")
 	}
 	if a.Prefix.Addr().Is6() && !hasIPv6(link.Attrs().Name) {
-		return nil, hint.Add(errors.New("IPv6 is disabled on this interface"), "sysctl net.ipv6.conf."+strings.ReplaceAll(link.Attrs().Name, ".", "/")+".disable_ipv6=0")
+		return nil, hint.Add(errors.New("IPv6 is disabled on this interface"),
+			"sysctl net.ipv6.conf."+strings.ReplaceAll(link.Attrs().Name, ".", "/")+".disable_ipv6=0")
 	}
 	return link, nil
 }

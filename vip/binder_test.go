@@ -30,7 +30,8 @@ func (h *host) shown() []string {
 	})
 	var lines []string
 	for line := range strings.Lines(string(out)) {
-		if strings.Contains(line, "192.0.2.1/") || strings.Contains(line, "2001:db8::1/") || strings.Contains(line, " fe80:") || strings.Contains(line, ": lo ") && !strings.Contains(line, float4) {
+		if strings.Contains(line, "192.0.2.1/") || strings.Contains(line, "2001:db8::1/") ||
+			strings.Contains(line, " fe80:") || strings.Contains(line, ": lo ") && !strings.Contains(line, float4) {
 			continue
 		}
 		line = regexp.MustCompile(`\s*\\?\s+`).ReplaceAllString(strings.TrimSpace(line), " ")

@@ -251,7 +251,8 @@ func TestTheGateOfAnotherInstanceAroundTheSameAddressIsRefused(t *testing.T) {
 	a.arm(other)
 	a.in(func() {
 		_, err := Arm(testConfig(float6, float4), zap.NewNop())
-		if !strings.Contains(fmt.Sprint(err), otherInstance+" guards "+float4+" as well") || !strings.Contains(hint.Of(err), "vipd release --socket '"+otherInstance+"'") {
+		if !strings.Contains(fmt.Sprint(err), otherInstance+" guards "+float4+" as well") ||
+			!strings.Contains(hint.Of(err), "vipd release --socket '"+otherInstance+"'") {
 			t.Errorf("arm: %v, hint %q", err, hint.Of(err))
 		}
 	})

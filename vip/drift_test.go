@@ -253,7 +253,11 @@ func TestArmRefusesWhereSomethingComesBeforeIt(t *testing.T) {
 		}, "arm gate: gate on eth0: the egress filter (bpf) of priority 1 is not vipd's", "tc filter show dev eth0 egress"},
 		{"foreign filter of another kind", func(t *testing.T, l netlink.Link) error {
 			must(t, netlink.QdiscAdd(clsact(l)))
-			return netlink.FilterAdd(&netlink.U32{FilterAttrs: netlink.FilterAttrs{LinkIndex: l.Attrs().Index, Parent: parentOf(ingress), Priority: 1, Protocol: unix.ETH_P_IP}})
+			return netlink.FilterAdd(&netlink.U32{
+				FilterAttrs: netlink.FilterAttrs{
+					LinkIndex: l.Attrs().Index, Parent: parentOf(ingress), Priority: 1, Protocol: unix.ETH_P_IP,
+				},
+			})
 		}, "arm gate: gate on eth0: the ingress filter (u32) of priority 1 is not vipd's", "tc filter show dev eth0 ingress"},
 	} {
 		t.Run(obstacle.name, func(t *testing.T) {

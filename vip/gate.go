@@ -204,7 +204,8 @@ func (g *Gate) discard() {
 // wake another thread in an idle process.
 func Boottime() int64 {
 	var now unix.Timespec
-	if _, _, err := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, unix.CLOCK_BOOTTIME, uintptr(unsafe.Pointer(&now)), 0); err != 0 { //nolint:gosec // the kernel writes to now
+	if _, _, err := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, unix.CLOCK_BOOTTIME,
+		uintptr(unsafe.Pointer(&now)), 0); err != 0 { //nolint:gosec // the kernel writes to now
 		panic(err) // clock_gettime(2) fails only for a clock that the kernel lacks
 	}
 	return now.Nano()

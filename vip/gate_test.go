@@ -86,12 +86,16 @@ func TestClosedGateKeepsTheAddressFromSpeaking(t *testing.T) {
 		addr  string
 		bytes []byte
 	}{
-		"IPv4":                    {float4, out.ip(ip4, to4, unix.IPPROTO_UDP, 6, make([]byte, 12))},
-		"IPv6":                    {float6, out.ip(ip6, to6, unix.IPPROTO_UDP, 6, make([]byte, 12))},
-		"gratuitous ARP":          {float4, out.ethernet(unix.ETH_P_ARP, gratuitousARP(arpRequest, mac, ip4))},
-		"ARP reply":               {float4, out.ethernet(unix.ETH_P_ARP, gratuitousARP(arpReply, mac, ip4))},
-		"advertisement":           {float6, out.ethernet(unix.ETH_P_IPV6, unsolicitedNA(mac, ip6, false))},
-		"advertisement by others": {float6, out.ip(netip.MustParseAddr(addrA6), to6, unix.IPPROTO_ICMPV6, 2, slices.Concat([]byte{advertisement, 0, 0, 0, 0x20, 0, 0, 0}, ip6.AsSlice(), []byte{2, 1}, mac[:]))},
+		"IPv4":           {float4, out.ip(ip4, to4, unix.IPPROTO_UDP, 6, make([]byte, 12))},
+		"IPv6":           {float6, out.ip(ip6, to6, unix.IPPROTO_UDP, 6, make([]byte, 12))},
+		"gratuitous ARP": {float4, out.ethernet(unix.ETH_P_ARP, gratuitousARP(arpRequest, mac, ip4))},
+		"ARP reply":      {float4, out.ethernet(unix.ETH_P_ARP, gratuitousARP(arpReply, mac, ip4))},
+		"advertisement":  {float6, out.ethernet(unix.ETH_P_IPV6, unsolicitedNA(mac, ip6, false))},
+		"advertisement by others": {
+			float6,
+			out.ip(netip.MustParseAddr(addrA6), to6, unix.IPPROTO_ICMPV6, 2,
+				slices.Concat([]byte{advertisement, 0, 0, 0, 0x20, 0, 0, 0}, ip6.AsSlice(), []byte{2, 1}, mac[:])),
+		},
 	} {
 		for _, way := range []struct {
 			name string

@@ -27,7 +27,10 @@ func TestLabelsAreReadAsTheyAreWritten(t *testing.T) {
 	if !slices.Equal(addrs, addresses(cfg)) {
 		t.Errorf("addresses: %v", addrs)
 	}
-	for _, foreign := range []string{"", "vipd_fence", "vipd_fence /run/vipd.sock", "vipd_fence 192.0.2.1, /run/vipd.sock", "vipd_fence x /y", "other 192.0.2.1 /y"} {
+	for _, foreign := range []string{
+		"", "vipd_fence", "vipd_fence /run/vipd.sock", "vipd_fence 192.0.2.1, /run/vipd.sock",
+		"vipd_fence x /y", "other 192.0.2.1 /y",
+	} {
 		if l, ok := readLabel(foreign); ok {
 			t.Errorf("%q was read as %+v", foreign, l)
 		}

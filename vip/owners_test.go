@@ -118,7 +118,10 @@ func TestOwnersIgnoresASwitchThatAnswersFromWhatItHasLearned(t *testing.T) {
 		must(t, netlink.LinkSetMaster(port, bridge))
 		must(t, netlink.LinkSetBrProxyArpWiFi(port, true))
 		must(t, netlink.NeighAdd(&netlink.Neigh{LinkIndex: bridge.Attrs().Index, State: netlink.NUD_PERMANENT, IP: net.ParseIP(float4), HardwareAddr: mac}))
-		must(t, netlink.NeighSet(&netlink.Neigh{LinkIndex: port.Attrs().Index, Family: unix.AF_BRIDGE, State: netlink.NUD_NOARP, Flags: netlink.NTF_MASTER, HardwareAddr: mac}))
+		must(t, netlink.NeighSet(&netlink.Neigh{
+			LinkIndex: port.Attrs().Index, Family: unix.AF_BRIDGE, State: netlink.NUD_NOARP,
+			Flags: netlink.NTF_MASTER, HardwareAddr: mac,
+		}))
 	})
 	b.bind(cfg)
 	b.arm(cfg)

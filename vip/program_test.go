@@ -100,7 +100,9 @@ func randomFrame(t *rapid.T) []byte {
 
 	mac := slices.Concat(one("receiver", 0xff, 0x02), octets(11))
 	var frame []byte
-	switch kind := rapid.SampledFrom([]uint16{unix.ETH_P_IP, unix.ETH_P_IPV6, unix.ETH_P_ARP, unix.ETH_P_8021Q, unix.ETH_P_8021AD, 0x88cc}).Draw(t, "ethertype"); kind {
+	switch kind := rapid.SampledFrom([]uint16{
+		unix.ETH_P_IP, unix.ETH_P_IPV6, unix.ETH_P_ARP, unix.ETH_P_8021Q, unix.ETH_P_8021AD, 0x88cc,
+	}).Draw(t, "ethertype"); kind {
 	case unix.ETH_P_IP:
 		frame = slices.Concat(mac, []byte{8, 0}, []byte{0x45}, octets(11), four("src"), four("dst"), octets(8))
 	case unix.ETH_P_ARP:

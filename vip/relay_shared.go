@@ -40,8 +40,11 @@ func dropUnclaimed(tunnel netlink.Link) error {
 	defer p.Close()
 	if err = addClsact(tunnel); err == nil {
 		err = netlink.FilterReplace(&netlink.BpfFilter{
-			FilterAttrs: netlink.FilterAttrs{LinkIndex: tunnel.Attrs().Index, Parent: parentOf(ingress), Handle: 1, Priority: unclaimedPriority, Protocol: unix.ETH_P_ALL},
-			Fd:          p.FD(), Name: unclaimedName, DirectAction: true,
+			FilterAttrs: netlink.FilterAttrs{
+				LinkIndex: tunnel.Attrs().Index, Parent: parentOf(ingress), Handle: 1,
+				Priority: unclaimedPriority, Protocol: unix.ETH_P_ALL,
+			},
+			Fd: p.FD(), Name: unclaimedName, DirectAction: true,
 		})
 	}
 	if err != nil {

@@ -68,7 +68,8 @@ func dropRenewals(socket *os.File) error {
 	}
 	var failed error
 	err = conn.Control(func(fd uintptr) {
-		failed = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(raw)), Filter: &raw[0]}) //nolint:gosec // 14
+		failed = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER,
+			&unix.SockFprog{Len: uint16(len(raw)), Filter: &raw[0]}) //nolint:gosec // 14
 	})
 	if err != nil {
 		return err

@@ -60,7 +60,8 @@ func TestNothingGoesWithAnAddressOfTheSameNetwork(t *testing.T) {
 	bind(second)
 	bind(first)
 	a.in(func() { must(t, first.Unbind()) })
-	if got := a.ip("address show dev eth0"); !strings.Contains(got, "192.0.2.1/24") || !strings.Contains(got, "2001:db8::1/64") || a.bound(first) || !a.bound(second) {
+	if got := a.ip("address show dev eth0"); !strings.Contains(got, "192.0.2.1/24") ||
+		!strings.Contains(got, "2001:db8::1/64") || a.bound(first) || !a.bound(second) {
 		t.Errorf("something else went with the addresses:\n%s", got)
 	}
 	if got := a.ip("-6 route show 2001:db8::/64 dev eth0 proto kernel"); !strings.Contains(got, "expires 3") {

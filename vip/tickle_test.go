@@ -26,7 +26,8 @@ func TestClientsOfAnotherHostLearnThatTheirConnectionsAreGone(t *testing.T) {
 			must(t, binder.Unbind())
 			found, err := binder.Connections()
 			must(t, err)
-			if client := p.client.LocalAddr().String(); len(found) != 1 || found[0].Client.String() != client || found[0].Address.String() != p.client.RemoteAddr().String() {
+			client := p.client.LocalAddr().String()
+			if len(found) != 1 || found[0].Client.String() != client || found[0].Address.String() != p.client.RemoteAddr().String() {
 				t.Fatalf("found %v, want that of %s", found, client)
 			}
 			gate.SetDeadline(0)

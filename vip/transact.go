@@ -113,7 +113,10 @@ func addressRequest(kind, flags int, addr netlink.Addr) *nl.NetlinkRequest {
 	if kind == unix.RTM_DELADDR {
 		return request
 	}
-	lifetime := nl.IfaCacheInfo{IfaCacheinfo: unix.IfaCacheinfo{Valid: uint32(addr.ValidLft), Prefered: uint32(addr.PreferedLft)}} //nolint:gosec,misspell // positive; as the kernel spells it
+	lifetime := nl.IfaCacheInfo{IfaCacheinfo: unix.IfaCacheinfo{
+		Valid:    uint32(addr.ValidLft),    //nolint:gosec // positive
+		Prefered: uint32(addr.PreferedLft), //nolint:gosec,misspell // positive; as the kernel spells it
+	}}
 	request.AddData(nl.NewRtAttr(unix.IFA_ADDRESS, prefix.Addr().AsSlice()))
 	request.AddData(nl.NewRtAttr(unix.IFA_FLAGS, nl.Uint32Attr(uint32(addr.Flags)))) //nolint:gosec // positive
 	request.AddData(nl.NewRtAttr(unix.IFA_CACHEINFO, lifetime.Serialize()))

@@ -30,7 +30,9 @@ func awaitHost(ctx context.Context, load func() error, waits func(error)) error 
 			said = err.Error()
 			waits(err)
 		}
-		_, _ = sd.SdNotify(false, fmt.Sprintf("STATUS=waiting: %s\nEXTEND_TIMEOUT_USEC=%d", problems.Problems[0].Message, time.Minute.Microseconds())) // at worst the start is repeated
+		// at worst the start is repeated
+		_, _ = sd.SdNotify(false, fmt.Sprintf("STATUS=waiting: %s\nEXTEND_TIMEOUT_USEC=%d",
+			problems.Problems[0].Message, time.Minute.Microseconds()))
 		select {
 		case <-time.After(hostInterval):
 		case <-ctx.Done():

@@ -161,7 +161,8 @@ func (b bundle) versions(context.Context) (string, error) {
 		system = []byte(err.Error())
 	}
 	field := func(text [65]byte) string { return unix.ByteSliceToString(text[:]) }
-	return fmt.Sprintf("%s\n%s %s %s %s\n\n%s", versionText(), field(kernel.Sysname), field(kernel.Release), field(kernel.Version), field(kernel.Machine), system), nil
+	return fmt.Sprintf("%s\n%s %s %s %s\n\n%s", versionText(), field(kernel.Sysname), field(kernel.Release),
+		field(kernel.Version), field(kernel.Machine), system), nil
 }
 
 func inJSON(v any, err error) (string, error) {

@@ -56,7 +56,10 @@ socket: DIR/vm1.sock
 	if d := cmp.Diff([]string{"versions.txt", "status.json", "explain.txt", "events.json", "latest.json", "vipd.yaml", "log.txt"}, names); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
-	for i, want := range []string{"Linux", `"name": "vm1"`, "vm1 became the first holder", `"kind": "holder_changed"`, `"kind": "holder_changed"`, "/etc/vipd/db.sh"} {
+	for i, want := range []string{
+		"Linux", `"name": "vm1"`, "vm1 became the first holder", `"kind": "holder_changed"`,
+		`"kind": "holder_changed"`, "/etc/vipd/db.sh",
+	} {
 		if !strings.Contains(parts[i].text, want) {
 			t.Errorf("%s lacks %s:\n%s", names[i], want, parts[i].text)
 		}

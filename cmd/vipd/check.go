@@ -116,7 +116,8 @@ func fileWarnings(cfg *config.Config) (warnings []error) {
 	for _, group := range cfg.All() {
 		warnings = append(warnings, group.Warnings()...)
 		if d := longestStop(group); d > unitStopTimeout {
-			warnings = append(warnings, hint.New(fmt.Sprintf("%s: a planned stop may take %s, and vipd.service allows %s", cfg.File, config.FormatDuration(d), config.FormatDuration(unitStopTimeout)),
+			warnings = append(warnings, hint.New(fmt.Sprintf("%s: a planned stop may take %s, and vipd.service allows %s",
+				cfg.File, config.FormatDuration(d), config.FormatDuration(unitStopTimeout)),
 				"give the unit a longer TimeoutStopSec"))
 		}
 		if port := group.Probe.Listen.Port(); port >= unprivileged {

@@ -23,7 +23,9 @@ func TestCheckRefusesAnAddressThatIsHereWithoutVipd(t *testing.T) {
 	d.stop()
 	ip(t, "route", "add", "local", "42.159.241.0/24", "dev", "lo")
 	got := vipd(t, "check", "--config", config)
-	if got.Code != control.CodeUsage || !strings.Contains(got.Stderr, "this host has the address already, and not from vipd: 42.159.241.126 in the local route 42.159.241.0/24\nhint: only vipd may bind it") {
+	if got.Code != control.CodeUsage ||
+		!strings.Contains(got.Stderr,
+			"this host has the address already, and not from vipd: 42.159.241.126 in the local route 42.159.241.0/24\nhint: only vipd may bind it") {
 		t.Errorf("check: %+v", got)
 	}
 	d = start(t, config, nil)
@@ -43,7 +45,8 @@ func TestCheckComparesTheFileWithItsClusterAndWithOtherGroups(t *testing.T) {
 	refused := func(file, text, want string) {
 		t.Helper()
 		write(t, file, text)
-		if got := vipd(t, "check", "--config", file); got.Code != control.CodeUsage || !strings.Contains(got.Stderr, want) || !strings.Contains(got.Stderr, "\nhint: ") {
+		got := vipd(t, "check", "--config", file)
+		if got.Code != control.CodeUsage || !strings.Contains(got.Stderr, want) || !strings.Contains(got.Stderr, "\nhint: ") {
 			t.Errorf("check: %+v, want 2 and %q", got, want)
 		}
 	}
@@ -68,7 +71,9 @@ func TestCheckRefusesAnOwnAddressThatIsOfNoUse(t *testing.T) {
 	config := configured(t, "10.11.12.4", "node: {name: vm1, address: \"fd00::1\"}\nvip: {interface: lo, addresses: [42.159.241.126]}\n")
 	ip(t, "link", "add", "eth0", "type", "veth", "peer", "name", "switch")
 	ip(t, "address", "add", "fd00::1/64", "dev", "eth0")
-	if got := vipd(t, "check", "--config", config); got.Code != control.CodeFailed || !strings.Contains(got.Stderr, "cannot assign requested address\nhint: `ip address` shows why") {
+	got := vipd(t, "check", "--config", config)
+	if got.Code != control.CodeFailed ||
+		!strings.Contains(got.Stderr, "cannot assign requested address\nhint: `ip address` shows why") {
 		t.Errorf("check while the interface is down: %+v", got)
 	}
 }

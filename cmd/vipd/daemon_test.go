@@ -178,7 +178,8 @@ func TestASecondDaemonLeavesTheKernelToTheFirst(t *testing.T) {
 	}
 	second := start(t, config, nil)
 	var exit *exec.ExitError
-	if err := second.cmd.Wait(); !errors.As(err, &exit) || exit.ExitCode() != control.CodeFailed || !strings.Contains(second.log.String(), "address already in use") {
+	if err := second.cmd.Wait(); !errors.As(err, &exit) || exit.ExitCode() != control.CodeFailed ||
+		!strings.Contains(second.log.String(), "address already in use") {
 		t.Errorf("the second daemon: %v\n%s", err, second.log)
 	}
 	bound() // also if a busy machine has cost the first daemon its lease meanwhile

@@ -41,7 +41,9 @@ detect in the configuration files.`,
 			if err := daemon.SetDetect(ctx, set); err != nil {
 				return err
 			}
-			return o.show(c, set, fmt.Sprintf("detect is now %s\nwrite `detect: %[1]s` in the configuration of every host, and run `vipd reload` there", config.FormatDuration(detect)))
+			return o.show(c, set,
+				fmt.Sprintf("detect is now %s\nwrite `detect: %[1]s` in the configuration of every host, and run `vipd reload` there",
+					config.FormatDuration(detect)))
 		}),
 	})
 }

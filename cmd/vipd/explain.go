@@ -81,7 +81,9 @@ func choose(history []control.Change, which string, now time.Time) (control.Chan
 	}
 	at, ofDay, ok := parseTime(which, now)
 	if !ok {
-		return control.Change{}, control.UsageError("vipd explain 03:12, or '2026-11-28 03:12', or the number of the move, 1 for the last", "%q is neither a time nor a number", which)
+		return control.Change{},
+			control.UsageError("vipd explain 03:12, or '2026-11-28 03:12', or the number of the move, 1 for the last",
+				"%q is neither a time nor a number", which)
 	}
 	if ofDay && at.After(now) {
 		at = at.AddDate(0, 0, -1)

@@ -11,7 +11,12 @@ import (
 // FuzzTexts prints answers of a daemon, which contain texts from other hosts. No text may reach the
 // terminal as a command. The status has a separate target.
 func FuzzTexts(f *testing.F) {
-	for _, text := range []string{`{"before":"vm1","after":"\u009b2J","members":[{"name":"\u001b[2J","why":"\n"}]}`, `{"error":"\u001b]0;x\u0007","hint":"\r","code":3}`, `{"cluster":"\u001b[2J","members":["\n"],"leader":"\u009b2J"}`, `{"from":"\u001b[2J","to":"\r"}`, `null`, `{"time":"0000-01-01T00:00:00Z","history":[{"time":"9999-12-31T23:59:59Z","term":18446744073709551615}]}`} {
+	for _, text := range []string{
+		`{"before":"vm1","after":"\u009b2J","members":[{"name":"\u001b[2J","why":"\n"}]}`,
+		`{"error":"\u001b]0;x\u0007","hint":"\r","code":3}`, `{"cluster":"\u001b[2J","members":["\n"],"leader":"\u009b2J"}`,
+		`{"from":"\u001b[2J","to":"\r"}`, `null`,
+		`{"time":"0000-01-01T00:00:00Z","history":[{"time":"9999-12-31T23:59:59Z","term":18446744073709551615}]}`,
+	} {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, answer []byte) {

@@ -61,7 +61,8 @@ func (o *options) groupClient(ctx context.Context) (*control.Client, error) {
 	if slices.Contains(known, o.group) {
 		at := config.GroupSocket(socket, o.group)
 		if !exists(at) && exists(socket) {
-			return nil, hint.New(fmt.Sprintf("group %q is not active on this host", o.group), "retry if the daemon has just started; a group that no member configures is dormant")
+			return nil, hint.New(fmt.Sprintf("group %q is not active on this host", o.group),
+				"retry if the daemon has just started; a group that no member configures is dormant")
 		}
 		return control.NewClient(at, unit), nil
 	}

@@ -32,7 +32,8 @@ func TestOneDaemonRunsSeveralGroups(t *testing.T) {
 	if got := d.answers("events"); !strings.Contains(got, `{"group":"db"`) || regexp.MustCompile(`(state|holder) changed \{"[^g]`).MatchString(got) {
 		t.Errorf("events:\n%s", got)
 	}
-	write(t, config, strings.Replace(testkit.Read(t, config), "addresses: [192.0.2.2]}", "addresses: [192.0.2.2, 192.0.2.3]}, checks: [{name: disk, file: /bin/sh}]", 1))
+	write(t, config, strings.Replace(testkit.Read(t, config), "addresses: [192.0.2.2]}",
+		"addresses: [192.0.2.2, 192.0.2.3]}, checks: [{name: disk, file: /bin/sh}]", 1))
 	if got := d.answers("reload"); !strings.Contains(got, "groups.db.vip.addresses[192.0.2.3]") {
 		t.Errorf("reload:\n%s", got)
 	}

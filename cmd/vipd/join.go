@@ -33,8 +33,9 @@ func joinCommand(o *options) *cobra.Command {
 		Long: `Join the cluster of PEER, the address or name of any member, with its port if that is
 not 7600. Get a token with vipd token create on a member, and pass it with --token, on
 standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
-		Example: "  vipd join 10.11.12.4 --vip 10.11.12.20 --service nginx --token vipd1.…\n  vipd join 10.11.12.4 --token vipd1.…\n  ssh vm1 vipd token create | vipd join 10.11.12.4 --token -",
-		Args:    peerArgument,
+		Example: "  vipd join 10.11.12.4 --vip 10.11.12.20 --service nginx --token vipd1.…\n" +
+			"  vipd join 10.11.12.4 --token vipd1.…\n  ssh vm1 vipd token create | vipd join 10.11.12.4 --token -",
+		Args: peerArgument,
 	}
 	flag := c.Flags().String("token", "", "the `TOKEN`, or - to read it from standard input")
 	request := setupFlags(c)
@@ -184,7 +185,8 @@ func hideToken(args []string) error {
 	if err := os.Setenv(tokenVariable, token); err != nil {
 		return fmt.Errorf("keep the token out of the process list: %w", err)
 	}
-	return fmt.Errorf("keep the token out of the process list: start %s: %w", program, syscall.Exec(program, rest, os.Environ())) //nolint:gosec // it is this program
+	return fmt.Errorf("keep the token out of the process list: start %s: %w", program,
+		syscall.Exec(program, rest, os.Environ())) //nolint:gosec // it is this program
 }
 
 // cutToken removes the token from the arguments of vipd join. token is "" if there is none.

@@ -75,7 +75,8 @@ func wouldRemoveText(s control.Status, node string) string {
 			voters++
 		}
 	}
-	return control.Plain(fmt.Sprintf("%s would be removed from the cluster, which would then survive the loss of %d of its %s", node, (voters-1)/2, terminal.Plural(voters, "voter")))
+	return control.Plain(fmt.Sprintf("%s would be removed from the cluster, which would then survive the loss of %d of its %s",
+		node, (voters-1)/2, terminal.Plural(voters, "voter")))
 }
 
 func transferCommand(o *options) *cobra.Command {

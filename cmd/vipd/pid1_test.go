@@ -23,7 +23,8 @@ func TestAsProcess1OfAContainerVipdLeavesNoZombies(t *testing.T) {
 	if err := os.Chmod(script, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	config := configured(t, "10.11.12.4", fmt.Sprintf("node: {name: vm1, address: 10.11.12.4}\nvip: {interface: lo, addresses: [42.159.241.126]}\nhooks: {notify: %s}\n", script))
+	config := configured(t, "10.11.12.4",
+		fmt.Sprintf("node: {name: vm1, address: 10.11.12.4}\nvip: {interface: lo, addresses: [42.159.241.126]}\nhooks: {notify: %s}\n", script))
 	d := &aDaemon{T: t, config: config, cmd: exec.Command(os.Args[0], "run", "--config", config), log: &buffer{}}
 	d.cmd.Env, d.cmd.Stderr = append(os.Environ(), asVipd+"=1"), d.log
 	d.cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID}

@@ -82,7 +82,8 @@ func startMember(t *testing.T, file string) (node *election.Node, stop func()) {
 	}
 	node, err = election.Open(election.Config{
 		Name: cfg.Node.Name, Address: cfg.Node.Address, Version: "test", Detect: cfg.Detect, Disk: disk, Machine: datadir.MachineID(),
-		Listener: listener, Dial: here(t, cfg), Wire: trust.TLS{Now: time.Now}, Gate: noGate{}, Now: func() lease.Instant { return lease.Instant(vip.Boottime()) }, Log: zap.NewNop(),
+		Listener: listener, Dial: here(t, cfg), Wire: trust.TLS{Now: time.Now}, Gate: noGate{},
+		Now: func() lease.Instant { return lease.Instant(vip.Boottime()) }, Log: zap.NewNop(),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -131,7 +132,8 @@ func TestRecoverAfterTheMajorityIsLost(t *testing.T) {
 	var token string
 	for i := 1; i <= 3; i++ {
 		ip(t, "address", "add", fmt.Sprintf("10.11.12.%d/32", 3+i), "dev", "lo")
-		write(t, file(i), fmt.Sprintf("node: {name: vm%[1]d, address: 10.11.12.%[2]d}\nvip: {interface: lo, addresses: [42.159.241.126]}\ndata_dir: %[3]s/vm%[1]d\nsocket: %[3]s/vm%[1]d.sock\n", i, 3+i, dir))
+		write(t, file(i), fmt.Sprintf("node: {name: vm%[1]d, address: 10.11.12.%[2]d}\n"+
+			"vip: {interface: lo, addresses: [42.159.241.126]}\ndata_dir: %[3]s/vm%[1]d\nsocket: %[3]s/vm%[1]d.sock\n", i, 3+i, dir))
 		node, stop := startMember(t, file(i))
 		stops = append(stops, stop)
 		var err error
@@ -166,7 +168,8 @@ func TestRecoverAfterTheMajorityIsLost(t *testing.T) {
 	refused("an argument", "recover takes no arguments", control.CodeUsage, "vm1")
 
 	plan := vipd(t, "recover", "--config", file(3))
-	testkit.Golden(t, "testdata/recover.txt", regexp.MustCompile(`(term|entry|cluster) [0-9a-f]+`).ReplaceAllString(strings.ReplaceAll(plan.Stdout, dir, "$DIR"), "$1 N"))
+	testkit.Golden(t, "testdata/recover.txt",
+		regexp.MustCompile(`(term|entry|cluster) [0-9a-f]+`).ReplaceAllString(strings.ReplaceAll(plan.Stdout, dir, "$DIR"), "$1 N"))
 	if plan.Code != 0 || plan.Stderr != "" {
 		t.Errorf("the plan: %+v", plan)
 	}

@@ -52,7 +52,8 @@ systemctl restart vipd hands over instead, and stops the service.`,
 			return err
 		}
 		return &control.Error{
-			Message: "this host no longer holds " + strings.Join(r.Lost, ", "), Advice: "`vipd status` shows the holder, and `vipd events` what happened", Code: control.CodeFailed,
+			Message: "this host no longer holds " + strings.Join(r.Lost, ", "),
+			Advice:  "`vipd status` shows the holder, and `vipd events` what happened", Code: control.CodeFailed,
 		}
 	})
 	c.RunE = func(c *cobra.Command, args []string) error {

@@ -53,9 +53,12 @@ https://github.com/vipd/vipd/blob/main/docs/limits.md`,
 	defer o.withPairWaits(root)
 	return group(root,
 		initCommand(o), joinCommand(o), leaveCommand(o), removeCommand(o), tokenCommand(o), rotateCommand(o), witnessCommand(o), pairCommand(o), detectCommand(o),
-		transferCommand(o), spreadCommand(o), drillCommand(o), pauseCommand(o), resumeCommand(o), freezeCommand(o), thawCommand(o), serviceCommand(o), confirmStoppedCommand(o),
+		transferCommand(o), spreadCommand(o), drillCommand(o), pauseCommand(o), resumeCommand(o), freezeCommand(o),
+		thawCommand(o), serviceCommand(o), confirmStoppedCommand(o),
 		leaderCommand(o), statusCommand(o), historyCommand(o), explainCommand(o), eventsCommand(o), reportCommand(o), doctorCommand(o), simulateCommand(o),
-		runCommand(o), scriptRunnerCommand(o), reloadCommand(o), restartCommand(o), restartPlanCommand(o), logLevelCommand(o), checkCommand(o), importCommand(o), closeCommand(o), releaseCommand(o), recoverCommand(o), versionCommand(o), completionCommand(),
+		runCommand(o), scriptRunnerCommand(o), reloadCommand(o), restartCommand(o), restartPlanCommand(o),
+		logLevelCommand(o), checkCommand(o), importCommand(o), closeCommand(o), releaseCommand(o), recoverCommand(o),
+		versionCommand(o), completionCommand(),
 	)
 }
 

@@ -57,7 +57,8 @@ the configuration.`,
 			}
 			logHostProblems(hostProblems, log)
 			addHostProblemChecks(cfg, hostProblems)
-			return final(daemon.Run(caught().handle(restart.With(withAWS(c.Context()), process), log, reloadOnHangup(cfg, log), lines.Last), cfg, programVersion(), log, level, json))
+			ctx := caught().handle(restart.With(withAWS(c.Context()), process), log, reloadOnHangup(cfg, log), lines.Last)
+			return final(daemon.Run(ctx, cfg, programVersion(), log, level, json))
 		},
 	}
 }

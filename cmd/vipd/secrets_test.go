@@ -39,7 +39,8 @@ func TestNoOutputHasASecret(t *testing.T) {
 func noOutputHasASecret(t *testing.T, cloud, failure string) {
 	ownNetwork(t)
 	echo := echoRequests(t)
-	config := configured(t, "10.11.12.4", strings.NewReplacer("SECRET", marker, "ECHO", echo, "SCRIPT", testkit.Script(t, "#!/bin/sh\necho \"$@\"\nexit 1\n")).Replace(`
+	config := configured(t, "10.11.12.4",
+		strings.NewReplacer("SECRET", marker, "ECHO", echo, "SCRIPT", testkit.Script(t, "#!/bin/sh\necho \"$@\"\nexit 1\n")).Replace(`
 node: {name: vm1, address: 10.11.12.4}
 vip: {interface: lo, addresses: [42.159.241.126]}
 admin: {listen: "10.11.12.4:7610"}
@@ -66,7 +67,10 @@ cloud: `+cloud+"\n"))
 	d.says("holds", "connection refused", "does not contain", "--password …", failure)
 
 	outputs := map[string]string{}
-	for _, command := range []string{"status", "status -o json", "status --check", "history", "history -o json", "explain", "explain -o json", "events", "events -o json", "simulate -o json"} {
+	for _, command := range []string{
+		"status", "status -o json", "status --check", "history", "history -o json", "explain", "explain -o json", "events",
+		"events -o json", "simulate -o json",
+	} {
 		got := vipd(t, append(strings.Fields(command), "--config", config)...)
 		outputs[command] = got.Stdout + got.Stderr
 	}

@@ -55,7 +55,9 @@ it uses yours, which the clusters' hosts must trust.`,
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return err
 		}
-		log, lines := journal.Open(c.ErrOrStderr(), journal.Config{Level: zap.InfoLevel, JSON: new(atomic.Bool), Stream: os.Getenv("JOURNAL_STREAM"), Socket: journal.Socket})
+		log, lines := journal.Open(c.ErrOrStderr(), journal.Config{
+			Level: zap.InfoLevel, JSON: new(atomic.Bool), Stream: os.Getenv("JOURNAL_STREAM"), Socket: journal.Socket,
+		})
 		defer lines.Close()
 		return serveWitnesses(c, listen, server.Directory(dir), own, log)
 	}

@@ -92,7 +92,8 @@ socket: %[3]s/%[1]s.sock
 		}
 	}
 	write(t, w.config("broken"), "node: {nam: vm1}\n")
-	write(t, w.config("drains"), "node: {address: 10.11.12.4}\nvip: {interface: eth9, addresses: [42.159.241.126]}\ndrain_time: 10m\nprobe: {listen: 10.11.12.4:7610}\n")
+	write(t, w.config("drains"),
+		"node: {address: 10.11.12.4}\nvip: {interface: eth9, addresses: [42.159.241.126]}\ndrain_time: 10m\nprobe: {listen: 10.11.12.4:7610}\n")
 	return w
 }
 

@@ -114,7 +114,8 @@ func (o *options) stepsForNewHost() string {
 	if units := unitsOf(cfg); units != "" {
 		start = "systemctl disable --now " + units + "; " + start
 	}
-	return "a new host first needs a copy of " + filepath.Base(cfg.File) + " and of the files that it names, with its own node settings; then run `" + start + "` there"
+	return "a new host first needs a copy of " + filepath.Base(cfg.File) +
+		" and of the files that it names, with its own node settings; then run `" + start + "` there"
 }
 
 // sayHowToGiveBack names the command that makes the boot start the services again.

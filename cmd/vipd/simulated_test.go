@@ -178,8 +178,9 @@ var (
 	contact  = regexp.MustCompile(`"contact_ms":[\d.]+`)
 	object   = regexp.MustCompile(`("counter"|"size"):[1-9]\d*`) // of the witness
 	uptime   = regexp.MustCompile(`("uptime_ms"):[\d.]+`)
-	measured = regexp.MustCompile(`("(?:took|last_took|remaining|unheld|longest|lasted|planned|service_down|service_longest|asked|started|stopping|whole|write)_ms"):(?:0\.|[1-9])[\d.]*`)
-	ratio    = regexp.MustCompile(`"ratio":0\.99\d*`)
+	measured = regexp.MustCompile(`("(?:took|last_took|remaining|unheld|longest|lasted|planned|service_down|` +
+		`service_longest|asked|started|stopping|whole|write)_ms"):(?:0\.|[1-9])[\d.]*`)
+	ratio = regexp.MustCompile(`"ratio":0\.99\d*`)
 )
 
 // mask gives tokens and IDs their aliases, truncates times to the step, calls the user root, and makes a

@@ -22,7 +22,8 @@ func TestADaemonThatCannotStartTakesOffWhatTheOneBeforeLeft(t *testing.T) {
 	ip(t, "address", "add", "10.11.12.4/24", "dev", "lo")
 	ip(t, "address", "add", "42.159.241.126/32", "dev", "lo")
 	file, data := filepath.Join(dir, "vipd.yaml"), filepath.Join(dir, "data")
-	write(t, file, fmt.Sprintf("node: {name: vm1, address: 10.11.12.4}\nvip: {interface: lo, addresses: [42.159.241.126]}\ndata_dir: %s\nsocket: %s/sock\n", data, dir))
+	write(t, file, fmt.Sprintf("node: {name: vm1, address: 10.11.12.4}\nvip: {interface: lo, addresses: [42.159.241.126]}\n"+
+		"data_dir: %s\nsocket: %s/sock\n", data, dir))
 	disk, err := datadir.Open(data, zap.NewNop())
 	if err != nil {
 		t.Fatal(err)

@@ -141,7 +141,8 @@ func TestCtrlCIsNoAnswer(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	var stdout, stderr strings.Builder
-	if code := run(ctx, []string{"rotate", "--config", w.config("vm1")}, command, &stdout, &stderr); code != control.CodeFailed || !strings.HasSuffix(stderr.String(), "\nvipd: nothing was done\n") {
+	code := run(ctx, []string{"rotate", "--config", w.config("vm1")}, command, &stdout, &stderr)
+	if code != control.CodeFailed || !strings.HasSuffix(stderr.String(), "\nvipd: nothing was done\n") {
 		t.Errorf("exit %d, and %q", code, stderr.String())
 	}
 }

@@ -113,7 +113,8 @@ func tokensText(tokens []control.Token, now time.Time) string {
 	rows := [][]string{{"TOKEN", "MADE ON", "AT", "USED", "STATE"}}
 	for _, t := range tokens {
 		rows = append(rows, []string{
-			control.Plain(t.ID), control.Plain(t.By), t.Created.In(now.Location()).Format(time.DateTime), fmt.Sprintf("%d of %d", t.Uses-t.Left, t.Uses), tokenState(t, now),
+			control.Plain(t.ID), control.Plain(t.By), t.Created.In(now.Location()).Format(time.DateTime),
+			fmt.Sprintf("%d of %d", t.Uses-t.Left, t.Uses), tokenState(t, now),
 		})
 	}
 	return strings.Join(terminal.Table(rows, terminal.NameWidth, terminal.NameWidth), "\n")

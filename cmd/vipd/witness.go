@@ -36,8 +36,9 @@ conditional writes; if one cannot use it, nothing is changed. The VIP does not m
 
 The hosts use their cloud identity, or the keys in witness.credentials_file. Run this
 on any member while all hosts are up.`,
-		Example: "  vipd witness add azure://ACCOUNT/CONTAINER\n  vipd witness add 's3://BUCKET?region=eu-central-1'\n  vipd witness add vipd://witness.example.org/CLUSTER",
-		Args:    oneArgument("the URL of a store", "azure://ACCOUNT/CONTAINER"),
+		Example: "  vipd witness add azure://ACCOUNT/CONTAINER\n  vipd witness add 's3://BUCKET?region=eu-central-1'\n" +
+			"  vipd witness add vipd://witness.example.org/CLUSTER",
+		Args: oneArgument("the URL of a store", "azure://ACCOUNT/CONTAINER"),
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			if pair.IsURL(args[0]) {
 				return o.formPair(ctx, c, daemon, args[0])

@@ -76,7 +76,9 @@ func (h *Host) needLeader() error {
 
 func noMember(code int) error {
 	return &control.Error{
-		Message: "this host belongs to no cluster", Advice: "to join one, `vipd token create` on a member prints the command to run here; `vipd status` says more", Code: code,
+		Message: "this host belongs to no cluster",
+		Advice:  "to join one, `vipd token create` on a member prints the command to run here; `vipd status` says more",
+		Code:    code,
 	}
 }
 

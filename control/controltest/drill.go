@@ -21,7 +21,11 @@ func (h *Host) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, 
 		return control.Drill{}, err
 	}
 	if len(c.paused) > 0 {
-		return control.Drill{}, &control.Error{Message: "a drill needs all members, and " + c.paused[0] + " is not ready: " + isPaused, Advice: "run `vipd resume` there", Code: control.CodeFailed}
+		return control.Drill{}, &control.Error{
+			Message: "a drill needs all members, and " + c.paused[0] + " is not ready: " + isPaused,
+			Advice:  "run `vipd resume` there",
+			Code:    control.CodeFailed,
+		}
 	}
 	to, err := c.successor(o.Node)
 	if err != nil {
@@ -45,8 +49,16 @@ func (h *Host) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, 
 	c.giveOnOrder(to, "a drill: "+o.Kind)
 	d.Over, d.To, d.Outage, d.Whole = true, to, &outage, control.Millis(4*time.Second)
 	d.Unheld = new(control.Millis(4 * time.Millisecond))
-	d.Steps = []control.DrillStep{{Host: d.From, What: "notify BACKUP", Took: control.Millis(12 * time.Millisecond)}, {Host: to, What: "notify MASTER", Took: control.Millis(15 * time.Millisecond)}}
-	d.Views = []control.DrillView{{Host: watcher, Target: "tcp://" + c.address + ":80", Asked: 400, Lost: int(outage.Duration() / (10 * time.Millisecond)), Outage: outage, Two: "no"}}
+	d.Steps = []control.DrillStep{
+		{Host: d.From, What: "notify BACKUP", Took: control.Millis(12 * time.Millisecond)},
+		{Host: to, What: "notify MASTER", Took: control.Millis(15 * time.Millisecond)},
+	}
+	d.Views = []control.DrillView{
+		{
+			Host: watcher, Target: "tcp://" + c.address + ":80", Asked: 400,
+			Lost: int(outage.Duration() / (10 * time.Millisecond)), Outage: outage, Two: "no",
+		},
+	}
 	if o.Back {
 		c.giveOnOrder(d.From, "back after a drill")
 		d.Back = d.From + " holds again"

@@ -46,7 +46,10 @@ func (h *Host) Join(ctx context.Context, peer, token string) (control.Joined, er
 	if !already {
 		if !c.memberAt(peer) {
 			return control.Joined{}, &control.Error{
-				Message: peer + ":7600: the remote host belongs to no cluster", Advice: "name a host that is a member, as the one on which the token was made; if it is one, install the same version of vipd on all hosts", Code: control.CodeFailed,
+				Message: peer + ":7600: the remote host belongs to no cluster",
+				Advice: "name a host that is a member, as the one on which the token was made; " +
+					"if it is one, install the same version of vipd on all hosts",
+				Code: control.CodeFailed,
 			}
 		}
 		if err := c.needLeader(); err != nil {
@@ -79,7 +82,11 @@ func (h *Host) Leave(ctx context.Context, _ control.Leaving) error {
 		return nil
 	}
 	if slices.Equal(c.voters, []string{h.name}) {
-		return &control.Error{Message: "this host is the last member", Advice: "to dissolve the cluster, stop vipd and empty the data directory", Code: control.CodeFailed}
+		return &control.Error{
+			Message: "this host is the last member",
+			Advice:  "to dissolve the cluster, stop vipd and empty the data directory",
+			Code:    control.CodeFailed,
+		}
 	}
 	if c.holder == h.name {
 		c.giveOnOrder(c.other(), h.name+" leaves the cluster")

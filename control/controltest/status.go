@@ -122,7 +122,10 @@ func (h *Host) members() control.Cluster {
 	if c.witness != "" {
 		n++
 	}
-	shown := control.Cluster{ID: ClusterID, Detect: detect, Quorum: control.Quorum{Needed: n/2 + 1}, Frozen: c.frozen, Appointment: c.appointment, Witness: c.witnessStatus()}
+	shown := control.Cluster{
+		ID: ClusterID, Detect: detect, Quorum: control.Quorum{Needed: n/2 + 1}, Frozen: c.frozen,
+		Appointment: c.appointment, Witness: c.witnessStatus(),
+	}
 	if c.holder == h.name {
 		shown.Quorum.Reachable = &n
 	}

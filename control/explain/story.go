@@ -105,7 +105,8 @@ func (f facts) outageBefore(c control.Change, d *control.Downtime) []string {
 			return nil
 		}
 	}
-	return []string{fmt.Sprintf("Before that, check %s had been failing for at least %s: clients may have had no service then either.", f.check.Detail("check"), control.Span(failing))}
+	return []string{fmt.Sprintf("Before that, check %s had been failing for at least %s: clients may have had no service then either.",
+		f.check.Detail("check"), control.Span(failing))}
 }
 
 // outageHeadline is [Incident.headline] for an ongoing outage.
@@ -155,7 +156,8 @@ func (f facts) interruption(c control.Change) string {
 	case s.served.IsZero() && f.hookBegan(c.To):
 		return fmt.Sprintf("THE SERVICE MAY BE DOWN: the notify script of %s has not finished.", c.To)
 	case f.lostCode(c) == diag.LostClockStopped:
-		return fmt.Sprintf("The downtime is unknown, because the clock of %s stopped. When it resumed, %[1]s may have answered briefly beside the new holder.", c.From)
+		return fmt.Sprintf("The downtime is unknown, because the clock of %s stopped. "+
+			"When it resumed, %[1]s may have answered briefly beside the new holder.", c.From)
 	case c.Measured == "about": // the holder notes the time once a minute
 		return fmt.Sprintf("The downtime was about %s, or up to a minute less: all hosts were down.", control.Span((c.Unheld + c.Started).Duration()))
 	case c.Measured != "" && !f.lost && s.silent.IsZero(): // it is not known how long it took to stop the service
@@ -193,16 +195,21 @@ func (f facts) advice(detect time.Duration) []string {
 		return took, !from.IsZero() && !to.IsZero() && took >= whole/3
 	}
 	if took, ok := long(s.silent, s.noticed); ok {
-		found = append(found, fmt.Sprintf("Detecting the failure took %s (`detect` is %s). `vipd doctor --watch 10m` shows whether a lower value is safe.", control.Span(took), detect))
+		found = append(found, fmt.Sprintf("Detecting the failure took %s (`detect` is %s). "+
+			"`vipd doctor --watch 10m` shows whether a lower value is safe.",
+			control.Span(took), detect))
 	}
 	if took, ok := long(s.noticed, s.gained); ok && f.takeover.by != "" {
-		found = append(found, fmt.Sprintf("%s waited %s for the ground that the mode of its pair needs: %s.", f.takeover.by, control.Span(took), f.takeover.Detail("reason")))
+		found = append(found, fmt.Sprintf("%s waited %s for the ground that the mode of its pair needs: %s.",
+			f.takeover.by, control.Span(took), f.takeover.Detail("reason")))
 	} else if ok && f.late.by != "" {
 		found = append(found, fmt.Sprintf("The election took %s. It needs a majority, and vipd on %s started only during it.", control.Span(took), f.late.by))
 	} else if ok && f.waits.by != "" {
-		found = append(found, fmt.Sprintf("The election took %s, since %s had to wait for the vote of the witness: %s.", control.Span(took), f.waits.by, f.waits.Detail("reason")))
+		found = append(found, fmt.Sprintf("The election took %s, since %s had to wait for the vote of the witness: %s.",
+			control.Span(took), f.waits.by, f.waits.Detail("reason")))
 	} else if ok {
-		found = append(found, fmt.Sprintf("The election took %s. Usually it takes some milliseconds: were hosts or disks overloaded? Run `vipd doctor`.", control.Span(took)))
+		found = append(found, fmt.Sprintf("The election took %s. Usually it takes some milliseconds: "+
+			"were hosts or disks overloaded? Run `vipd doctor`.", control.Span(took)))
 	}
 	if took := f.unitsStopped.duration("took"); took >= whole/3 {
 		found = append(found, fmt.Sprintf("The units took %s to stop.", control.Span(took)))
@@ -214,7 +221,8 @@ func (f facts) advice(detect time.Duration) []string {
 		found = append(found, fmt.Sprintf("The notify script took %s to stop the service.", control.Span(took)))
 	}
 	if took := f.started.duration("took"); took >= whole/3 {
-		found = append(found, fmt.Sprintf("The notify script took %s to start the service. For switchovers, `hooks.prepare` can start it in advance.", control.Span(took)))
+		found = append(found, fmt.Sprintf("The notify script took %s to start the service. "+
+			"For switchovers, `hooks.prepare` can start it in advance.", control.Span(took)))
 	}
 	return found
 }
@@ -240,7 +248,8 @@ func (i Incident) gaps(f facts, zone *time.Location) []string {
 		case m.Missing != "":
 			found = append(found, fmt.Sprintf("The events of %s: %s", m.Name, m.Missing))
 		case m.Complete.After(began) && !f.hasEvents(m.Name, began): // it may have restored earlier events from its disk
-			found = append(found, fmt.Sprintf("The events of %s before %s: vipd started then, or has discarded them.", m.Name, m.Complete.In(zone).Format(time.DateTime)))
+			found = append(found, fmt.Sprintf("The events of %s before %s: vipd started then, or has discarded them.",
+				m.Name, m.Complete.In(zone).Format(time.DateTime)))
 		}
 		within = max(within, m.Within)
 	}

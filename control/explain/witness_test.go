@@ -57,7 +57,13 @@ GAPS
 
 // A write to the store that takes long costs the holder its lease for a moment, when the other host is lost.
 func TestAHolderThatHadNoLeaseForAMomentSaysWhy(t *testing.T) {
-	i := Incident{Change: control.Change{Time: midnight.Add(71 * time.Second), From: "vm1", To: "vm1", Term: 2, Again: true, Reason: "no answer from vm2 since 00:01:09.600: look at the network", Unheld: 1000, Measured: "exact"}, Detect: 500}
+	i := Incident{
+		Change: control.Change{
+			Time: midnight.Add(71 * time.Second), From: "vm1", To: "vm1", Term: 2, Again: true,
+			Reason: "no answer from vm2 since 00:01:09.600: look at the network", Unheld: 1000, Measured: "exact",
+		},
+		Detect: 500,
+	}
 	i.Members = []control.Account{notes(
 		`1 lease gained {"term": 2}`,
 		`30 handing over {"reason": "the holder was stopped"}`,
@@ -67,7 +73,10 @@ func TestAHolderThatHadNoLeaseForAMomentSaysWhy(t *testing.T) {
 		`71 lease gained {"term": 2}`,
 		`72 hook finished {"state": "MASTER"}`,
 	)}
-	want := []string{"vm1 held again at 2026-11-23 00:01:11. It had lost the VIP: no answer from vm2 since 00:01:09.600.", "The move itself caused at most 2.0 s of downtime."}
+	want := []string{
+		"vm1 held again at 2026-11-23 00:01:11. It had lost the VIP: no answer from vm2 since 00:01:09.600.",
+		"The move itself caused at most 2.0 s of downtime.",
+	}
 	if rows := i.Story(time.UTC).Noticed; len(rows) != 3 {
 		t.Errorf("got %q, want what belongs to the last loss", rows)
 	}

@@ -31,7 +31,10 @@ func overview(s control.Status, log []events.Event) layout {
 		name := control.Plain(part.GroupName())
 		words := still(part)
 		holder, mood := words.Holder()
-		g := group{Name: name, Link: "ui?group=" + url.QueryEscape(part.GroupName()), Addresses: control.Plain(words.Addresses()), Holder: control.Plain(holder), Mood: mood}
+		g := group{
+			Name: name, Link: "ui?group=" + url.QueryEscape(part.GroupName()), Addresses: control.Plain(words.Addresses()),
+			Holder: control.Plain(holder), Mood: mood,
+		}
 		if h := part.Holder; h != nil {
 			g.Since, holds[g.Holder] = control.Clock(h.Since, s.Time), append(holds[g.Holder], name)
 		}

@@ -89,11 +89,27 @@ func TestThePageSaysWhoHoldsAndWhatIsWrong(t *testing.T) {
 		want   []string
 	}{
 		"all is well": {well(), []string{
-			"<title>vm1 (this host) holds 42.159.241.126</title>", `class="verdict good"`, "no warnings", "ready; priority 100, vm1 has 150", "<rect height=\"100%\" width=\"83%\">",
-			"vm1 held from 02:12:05 on: vm2 was unreachable for 500ms", "at most 480 ms", "held for 99.9998 % of 30 days", "asked for by an operator", "appsvc", "2 needed",
+			"<title>vm1 (this host) holds 42.159.241.126</title>", `class="verdict good"`, "no warnings",
+			"ready; priority 100, vm1 has 150", "<rect height=\"100%\" width=\"83%\">",
+			"vm1 held from 02:12:05 on: vm2 was unreachable for 500ms", "at most 480 ms", "held for 99.9998 % of 30 days",
+			"asked for by an operator", "appsvc", "2 needed",
 		}},
-		"a lost member":     {lost(), []string{`class="verdict warn"`, "vm3 is unreachable (hint: check that host, vipd on it, and the network) [member_unreachable]", `<span class="mood">unreachable</span>`}},
-		"no holder":         {nobody(), []string{"<title>This host knows of no holder of 42.159.241.126</title>", `class="verdict bad"`, "one voter can be reached and 2 are needed"}},
+		"a lost member": {
+			lost(),
+			[]string{
+				`class="verdict warn"`,
+				"vm3 is unreachable (hint: check that host, vipd on it, and the network) [member_unreachable]",
+				`<span class="mood">unreachable</span>`,
+			},
+		},
+		"no holder": {
+			nobody(),
+			[]string{
+				"<title>This host knows of no holder of 42.159.241.126</title>",
+				`class="verdict bad"`,
+				"one voter can be reached and 2 are needed",
+			},
+		},
 		"in no cluster":     {control.Status{Node: control.Node{Name: "vm1"}}, []string{"this host is in no cluster"}},
 		"not quite started": {control.Status{}, []string{"vipd is starting"}},
 	}

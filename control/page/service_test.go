@@ -43,9 +43,17 @@ func TestPageLeadsWithTheServiceAndShowsItsDowntime(t *testing.T) {
 		t.Errorf("while it is up:\n%s", text)
 	}
 	s.Holder.Service = control.ServiceDown
-	s.Downtime = []control.Downtime{{Time: s.Time.Add(-time.Minute), Lasted: control.Millis(time.Minute), Open: true, Host: "vm2", Reason: "nginx.service is failed (signal)"}}
+	s.Downtime = []control.Downtime{
+		{
+			Time: s.Time.Add(-time.Minute), Lasted: control.Millis(time.Minute), Open: true, Host: "vm2",
+			Reason: "nginx.service is failed (signal)",
+		},
+	}
 	text, _ := get(t, s.Complete())
-	for _, want := range []string{"<h1>The service is down</h1>", `<li class="bad">THE SERVICE IS DOWN`, `<rect class="bad"`, "still down", "nginx.service is failed (signal)"} {
+	for _, want := range []string{
+		"<h1>The service is down</h1>", `<li class="bad">THE SERVICE IS DOWN`, `<rect class="bad"`,
+		"still down", "nginx.service is failed (signal)",
+	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page lacks %q", want)
 		}

@@ -23,11 +23,17 @@ func TestAnAddressThatMembersHaveInTwoGroupsIsDisputed(t *testing.T) {
 		claims []map[string][]string // of the first members; the others have not claimed yet
 		want   string
 	}{
-		"the same group":      {[]map[string][]string{in("web", disputed), in("web", disputed)}, ""},
-		"another group":       {[]map[string][]string{in("web", disputed), in("db", disputed)}, "192.0.2.10 is in group db on vm2, and in group web on vm1"},
-		"outside of groups":   {[]map[string][]string{in("", disputed), in("db", disputed), in("db", disputed)}, "192.0.2.10 is outside of the groups on vm1, and in group db on vm2, vm3"},
-		"two groups of one":   {[]map[string][]string{{"web": {disputed}, "db": {disputed}}}, "192.0.2.10 is in group db on vm1, and in group web on vm1"},
-		"several addresses":   {[]map[string][]string{in("web", disputed, "192.0.2.11", "192.0.2.12"), in("db", disputed, "192.0.2.12")}, "192.0.2.10 and 1 more are in group db on vm2, and in group web on vm1"},
+		"the same group": {[]map[string][]string{in("web", disputed), in("web", disputed)}, ""},
+		"another group":  {[]map[string][]string{in("web", disputed), in("db", disputed)}, "192.0.2.10 is in group db on vm2, and in group web on vm1"},
+		"outside of groups": {
+			[]map[string][]string{in("", disputed), in("db", disputed), in("db", disputed)},
+			"192.0.2.10 is outside of the groups on vm1, and in group db on vm2, vm3",
+		},
+		"two groups of one": {[]map[string][]string{{"web": {disputed}, "db": {disputed}}}, "192.0.2.10 is in group db on vm1, and in group web on vm1"},
+		"several addresses": {
+			[]map[string][]string{in("web", disputed, "192.0.2.11", "192.0.2.12"), in("db", disputed, "192.0.2.12")},
+			"192.0.2.10 and 1 more are in group db on vm2, and in group web on vm1",
+		},
 		"one is of no group":  {[]map[string][]string{nil, in("web", disputed)}, ""},
 		"one has not claimed": {nil, ""},
 	} {

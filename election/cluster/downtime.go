@@ -64,7 +64,9 @@ type Measurement struct {
 
 // addsTo reports whether m adds information to c.
 func (m Measurement) addsTo(c Change) bool {
-	return m.Term == c.Term && !c.Again && (m.Measured.Betters(c.Measured) || m.Started > 0 && c.Started == 0 || m.Stopping > 0 && c.Stopping == 0 || m.Lost != "" && c.Lost == "")
+	return m.Term == c.Term && !c.Again &&
+		(m.Measured.Betters(c.Measured) || m.Started > 0 && c.Started == 0 ||
+			m.Stopping > 0 && c.Stopping == 0 || m.Lost != "" && c.Lost == "")
 }
 
 // Successor returns the first change after term whose new holder is known to
@@ -115,7 +117,10 @@ func (s State) withMeasurement(m Measurement) State {
 	}
 	if m.Again {
 		to := s.History.Last().To
-		c := Change{Time: m.Time, From: to, To: to, Term: m.Term, Reason: Brief(m.Lost), ReasonCode: diag.ReasonRegained, Unheld: max(0, m.Unheld), Measured: Exact, Again: true}
+		c := Change{
+			Time: m.Time, From: to, To: to, Term: m.Term, Reason: Brief(m.Lost), ReasonCode: diag.ReasonRegained,
+			Unheld: max(0, m.Unheld), Measured: Exact, Again: true,
+		}
 		s.Unheld += c.Unheld
 		return s.appendHistory(c)
 	}

@@ -31,7 +31,12 @@ func TestTheBestMeasurementOfAChangeCounts(t *testing.T) {
 		want    Change // the last
 		total   time.Duration
 	}{
-		"the first":       {History{known(3, "")}, of(3, AtMost, time.Hour), Change{From: "a", To: "b", Term: 3, Measured: AtMost, Unheld: time.Hour}, 59 * time.Minute},
+		"the first": {
+			History{known(3, "")},
+			of(3, AtMost, time.Hour),
+			Change{From: "a", To: "b", Term: 3, Measured: AtMost, Unheld: time.Hour},
+			59 * time.Minute,
+		},
 		"a better one":    {History{known(3, AtMost)}, of(3, Exact, time.Second), Change{From: "a", To: "b", Term: 3, Measured: Exact, Unheld: time.Second}, 0},
 		"a worse one":     {History{known(3, Exact)}, of(3, AtMost, time.Hour), known(3, Exact), 0},
 		"of another term": {History{known(3, "")}, of(4, Exact, time.Hour), known(3, ""), 0},
@@ -76,7 +81,13 @@ func TestAHolderThatHasTheAddressesAgainIsInTheHistoryOnce(t *testing.T) {
 	for _, m := range []Measurement{again, again, other} {
 		s = s.Apply(Command{Measurement: &m})
 	}
-	want := History{{To: "a", Term: 3}, {Time: day(1), From: "a", To: "a", Term: 3, Reason: "eth0 is down", ReasonCode: diag.ReasonRegained, Unheld: time.Minute, Measured: Exact, Again: true}}
+	want := History{
+		{To: "a", Term: 3},
+		{
+			Time: day(1), From: "a", To: "a", Term: 3, Reason: "eth0 is down", ReasonCode: diag.ReasonRegained,
+			Unheld: time.Minute, Measured: Exact, Again: true,
+		},
+	}
 	if diff := cmp.Diff(want, s.History); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}

@@ -32,14 +32,18 @@ func UnknownMember(name string) error {
 }
 
 // ErrNoLeader says that the cluster has no leader now.
-var ErrNoLeader = hint.New("there is no leader now", "an election takes about the detect time; if this lasts, too few members reach each other: see `vipd status`; after permanent quorum loss: `vipd recover --help`")
+var ErrNoLeader = hint.New("there is no leader now",
+	"an election takes about the detect time; if this lasts, too few members reach each other: see `vipd status`; "+
+		"after permanent quorum loss: `vipd recover --help`")
 
 // ErrNotMember says that this host belongs to no cluster.
-var ErrNotMember = hint.New("this host belongs to no cluster", "to join one, `vipd token create` on a member prints the command to run here; `vipd status` says more")
+var ErrNotMember = hint.New("this host belongs to no cluster",
+	"to join one, `vipd token create` on a member prints the command to run here; `vipd status` says more")
 
 // ErrRemoved is the response to a host that was removed from the cluster. A
 // removed ID can never rejoin.
-var ErrRemoved = hint.New("the host that calls was removed from this cluster", "`vipd leave` on the removed host resets it; then it may join again, with a token")
+var ErrRemoved = hint.New("the host that calls was removed from this cluster",
+	"`vipd leave` on the removed host resets it; then it may join again, with a token")
 
 // ErrWasRemoved replaces [ErrNoLeader] on a host that knows that it was removed.
 var ErrWasRemoved = hint.Explain(ErrNoLeader, "this host was removed from its cluster", "`vipd leave` resets it; then it may join again, with a token")

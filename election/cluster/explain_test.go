@@ -78,9 +78,15 @@ func TestStatusSaysWhyTheLeaderHoldsOrDoesNot(t *testing.T) {
 			[]func(*Status){because("asked for by an operator", func(c *Change) { c.Planned, c.Asked = true, true }), better},
 			"holds: asked for by an operator (priority 100; vm2 has 150)",
 		},
-		"another was lost":            {[]func(*Status){because("vm2 was unreachable for 500ms", func(*Change) {})}, "holds: vm2 was unreachable for 500ms (priority 100)"},
-		"the first":                   {[]func(*Status){because("the first holder", func(c *Change) { c.From = "" })}, "holds: the first holder (priority 100)"},
-		"another was unwell":          {[]func(*Status){because("web: exit status 1", func(c *Change) { c.Planned = true })}, "holds: vm2 handed over (priority 100)"},
+		"another was lost": {
+			[]func(*Status){because("vm2 was unreachable for 500ms", func(*Change) {})},
+			"holds: vm2 was unreachable for 500ms (priority 100)",
+		},
+		"the first": {[]func(*Status){because("the first holder", func(c *Change) { c.From = "" })}, "holds: the first holder (priority 100)"},
+		"another was unwell": {
+			[]func(*Status){because("web: exit status 1", func(c *Change) { c.Planned = true })},
+			"holds: vm2 handed over (priority 100)",
+		},
 		"not in the history yet":      {[]func(*Status){func(s *Status) { s.History = []Change{{To: "vm2"}} }}, "holds (priority 100)"},
 		"unwell and alone":            {[]func(*Status){unwell, alone}, "holds although unhealthy (appsvc: exit status 1): no other host is healthy"},
 		"unwell and frozen":           {[]func(*Status){unwell, frozen}, "holds although unhealthy (appsvc: exit status 1): the cluster is frozen"},
@@ -89,7 +95,10 @@ func TestStatusSaysWhyTheLeaderHoldsOrDoesNot(t *testing.T) {
 		"paused and frozen":           {[]func(*Status){paused, frozen}, "holds although paused: the cluster is frozen"},
 		"without a lease":             {[]func(*Status){func(s *Status) { s.Holding = &Holding{} }}, "leads, and does not hold yet"},
 		"cut off from it":             {[]func(*Status){func(s *Status) { s.Holding = nil }}, "leads, and does not say whether it holds"},
-		"unable":                      {[]func(*Status){unwell, func(s *Status) { s.Members[0].Able = false }}, "leads, and does not hold: ineligible: appsvc: exit status 1"},
+		"unable": {
+			[]func(*Status){unwell, func(s *Status) { s.Members[0].Able = false }},
+			"leads, and does not hold: ineligible: appsvc: exit status 1",
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -65,14 +65,27 @@ func TestWhomAHolderHasToFence(t *testing.T) {
 		"the first holder":  {[]Command{holds("a", 1, at("a"))}, nil},
 		"one that was lost": {[]Command{holds("a", 1, at("a")), holds("b", 2, at("b"))}, []string{"id-a"}},
 		"one that let go":   {[]Command{holds("a", 1, at("a")), released(1), holds("b", 2, at("b"))}, nil},
-		"one that left by plan and did not say that it let go": {[]Command{holds("a", 1, at("a")), {Intent: &Intent{Term: 1}}, holds("b", 2, at("b"))}, []string{"id-a"}},
-		"and another one led in between":                       {[]Command{holds("a", 1, at("a")), released(1), holds("b", 5, at("b"))}, nil},
-		"itself":                                               {[]Command{holds("a", 1, at("a")), holds("a", 2, at("a"))}, nil},
-		"two that were lost":                                   {[]Command{holds("a", 1, at("a")), holds("b", 2, at("b")), holds("c", 3, at("c"))}, []string{"id-a", "id-b"}},
-		"one of them holds":                                    {[]Command{holds("a", 1, at("a")), holds("b", 2, at("b")), holds("a", 3, at("a"))}, []string{"id-b"}},
-		"one was fenced":                                       {[]Command{holds("a", 1, at("a")), holds("b", 2, at("b")), {Fenced: at("a"), Term: 2}, holds("c", 3, at("c"))}, []string{"id-b"}},
-		"too late":                                             {[]Command{holds("a", 1, at("a")), holds("b", 2, at("b")), holds("c", 3, at("c")), {Fenced: at("a"), Term: 2}}, []string{"id-a", "id-b"}},
-		"what a lost one says":                                 {[]Command{holds("a", 1, at("a")), holds("b", 2, at("b")), released(1), holds("c", 3, at("c"))}, []string{"id-a", "id-b"}},
+		"one that left by plan and did not say that it let go": {
+			[]Command{holds("a", 1, at("a")), {Intent: &Intent{Term: 1}}, holds("b", 2, at("b"))}, []string{"id-a"},
+		},
+		"and another one led in between": {[]Command{holds("a", 1, at("a")), released(1), holds("b", 5, at("b"))}, nil},
+		"itself":                         {[]Command{holds("a", 1, at("a")), holds("a", 2, at("a"))}, nil},
+		"two that were lost": {
+			[]Command{holds("a", 1, at("a")), holds("b", 2, at("b")), holds("c", 3, at("c"))}, []string{"id-a", "id-b"},
+		},
+		"one of them holds": {[]Command{holds("a", 1, at("a")), holds("b", 2, at("b")), holds("a", 3, at("a"))}, []string{"id-b"}},
+		"one was fenced": {
+			[]Command{holds("a", 1, at("a")), holds("b", 2, at("b")), {Fenced: at("a"), Term: 2}, holds("c", 3, at("c"))},
+			[]string{"id-b"},
+		},
+		"too late": {
+			[]Command{holds("a", 1, at("a")), holds("b", 2, at("b")), holds("c", 3, at("c")), {Fenced: at("a"), Term: 2}},
+			[]string{"id-a", "id-b"},
+		},
+		"what a lost one says": {
+			[]Command{holds("a", 1, at("a")), holds("b", 2, at("b")), released(1), holds("c", 3, at("c"))},
+			[]string{"id-a", "id-b"},
+		},
 		"nobody fenced before": {[]Command{
 			{Member: &Member{ID: "id-a", Name: "a", Address: "address-a"}}, holds("a", 1, nil), holds("b", 2, at("b")),
 		}, []string{"id-a"}},
@@ -137,7 +150,8 @@ func (*memorySink) Close() error { return nil }
 
 func FuzzRestore(f *testing.F) {
 	f.Add([]byte(`{"cluster":"c","members":[{"id":"1"}],"history":[{"term":1}]}`))
-	f.Add([]byte(`{"members":[{"id":"1"},{"id":"1"}],"history":[{"term":9},{"term":9},{"term":2}],"intents":[{},{},{}],"unfenced":[{"id":"1"},{"id":"1"}],"holder":{}}`))
+	f.Add([]byte(`{"members":[{"id":"1"},{"id":"1"}],"history":[{"term":9},{"term":9},{"term":2}],"intents":[{},{},{}],` +
+		`"unfenced":[{"id":"1"},{"id":"1"}],"holder":{}}`))
 	f.Add([]byte(`{"history":[{"term":1}],"past":{"changes":[],"days":[{"date":"2026-11-23","loss":3,"unheld":7}]},"unheld":7}`))
 	f.Add([]byte(`{"frozen":{"time":"9999-12-31T23:59:59.999999999+23:59"},"released":18446744073709551615}`))
 	f.Add([]byte(strings.Repeat(`{"members":[`, 5000)))
@@ -171,10 +185,12 @@ func FuzzApply(f *testing.F) {
 	for _, seed := range []string{
 		`{"found":{"cluster":"c","detect":500000000,"history":[{"term":1}]}}`,
 		`{"member":{"id":"1","name":"vm1"}}` + "\n" + `{"member":{"id":"2","name":"vm1"}}` + "\n" + `{"forget":"1"}`,
-		`{"holder":{"to":"vm1","term":2,"time":"2026-11-23T02:12:05Z"},"by":{"id":"1"}}` + "\n" + `{"intent":{"term":2}}` + "\n" + `{"holder":{"to":"vm2","term":3},"by":{"id":"2","address":"x"}}` + "\n" + `{"released":true,"term":3}`,
+		`{"holder":{"to":"vm1","term":2,"time":"2026-11-23T02:12:05Z"},"by":{"id":"1"}}` + "\n" + `{"intent":{"term":2}}` +
+			"\n" + `{"holder":{"to":"vm2","term":3},"by":{"id":"2","address":"x"}}` + "\n" + `{"released":true,"term":3}`,
 		`{"holder":{"to":"vm1","term":1}}` + "\n" + `{"holder":{"to":"vm2","term":2},"by":{"id":"2"}}` + "\n" + `{"fenced":{"id":"vm1","name":"vm1"},"term":2}`,
 		`{"freeze":{"by":"vm1","time":"9999-12-31T23:59:59.999999999+23:59"}}` + "\n" + `{"freeze":{"by":"vm2"}}` + "\n" + `{"thaw":true}`,
-		`{"holder":{"to":"vm1","term":2}}` + "\n" + `{"measurement":{"term":2,"unheld":5,"measured":"at most"}}` + "\n" + `{"measurement":{"term":2,"again":true,"time":"2026-11-23T02:12:05Z"}}`,
+		`{"holder":{"to":"vm1","term":2}}` + "\n" + `{"measurement":{"term":2,"unheld":5,"measured":"at most"}}` + "\n" +
+			`{"measurement":{"term":2,"again":true,"time":"2026-11-23T02:12:05Z"}}`,
 		`{"holder":{"to":"vm1","term":18446744073709551615}}` + "\n" + `{"holder":{"term":0}}`,
 		`null`, `[]`, "{\"forget\":\"\xff\"}", `{"member":null,"forget":"1"}`,
 	} {

@@ -17,7 +17,8 @@ import (
 // and rejoin. The other members have all of its data.
 //
 // Deprecated: errors no longer carry this text. Use [hint.Of] to get the hint of an error.
-const BeginAnew = "if the disk is well, let this host begin anew: stop vipd, empty the data directory, start vipd, and type what `vipd token create` on a member prints; it takes its old place"
+const BeginAnew = "if the disk is well, let this host begin anew: stop vipd, empty the data directory, start vipd, " +
+	"and type what `vipd token create` on a member prints; it takes its old place"
 
 // corruptError returns the error for a corrupt file in the data directory.
 func corruptError(path string, err error) error {

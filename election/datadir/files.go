@@ -275,7 +275,9 @@ func snapshotSortKey(name string) []uint64 {
 
 // Create starts a snapshot. Raft syncs the snapshot's two files and later the
 // parent directory; Create syncs the directory that contains the two files.
-func (d *dataDir) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configured uint64, t raft.Transport) (raft.SnapshotSink, error) {
+func (d *dataDir) Create(
+	version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configured uint64, t raft.Transport,
+) (raft.SnapshotSink, error) {
 	sink, err := d.FileSnapshotStore.Create(version, index, term, c, configured, t)
 	if err != nil {
 		return nil, err

@@ -58,12 +58,14 @@ func (s *Store) Identify(here string) (Identity, error) {
 		return id, hint.New(fmt.Sprintf("data directory: read the identity: %v", err), rejoin.Hint)
 	case id.Cluster != "" && id.Credentials == nil:
 		return id, cluster.Mistake("the data directory was created by a version of vipd without TLS",
-			"stop vipd, empty the data directory, start vipd, and run the join command that `vipd token create` prints on a member; if all hosts say this, start with `vipd init` on one of them")
+			"stop vipd, empty the data directory, start vipd, and run the join command that `vipd token create` prints on a member; "+
+				"if all hosts say this, start with `vipd init` on one of them")
 	}
 	now, before := hardwareOf(here), hardwareOf(id.Machine)
 	if difference := now.differs(before); difference != "" {
 		return id, cluster.Mistake("the data directory was made on another machine: "+difference,
-			"this host is a clone or its disk was moved; stop vipd, empty the data directory, start vipd, and run the join command that `vipd token create` prints on a member; if all hosts say this, start with `vipd init` on one of them")
+			"this host is a clone or its disk was moved; stop vipd, empty the data directory, start vipd, and run the join command "+
+				"that `vipd token create` prints on a member; if all hosts say this, start with `vipd init` on one of them")
 	}
 	if known := now.with(before); known != before { // a previously unreadable part is now known
 		id.Machine = known.String()

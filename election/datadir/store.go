@@ -142,7 +142,9 @@ func (s *Store) DiscardLog() error {
 
 // Create starts a snapshot and blocks on the first disk writes. The snapshot is
 // durable only once the sink is closed.
-func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configured uint64, t raft.Transport) (sink raft.SnapshotSink, err error) {
+func (s *Store) Create(
+	version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configured uint64, t raft.Transport,
+) (sink raft.SnapshotSink, err error) {
 	err = s.write(func() error {
 		sink, err = s.Disk.Create(version, index, term, c, configured, t)
 		return err
@@ -201,7 +203,8 @@ var errWritesDisabled = errors.New("an earlier write has failed")
 // [Store.Lost] then receives err.
 func (s *Store) DisableWrites(err error) {
 	if s.health != nil && !s.disabled.Swap(true) {
-		s.health.lost <- hint.New(fmt.Sprintf("data directory: a write failed: %v", err), WayOut(err, "see `dmesg` for disk errors; vipd verifies the files at its next start"))
+		s.health.lost <- hint.New(fmt.Sprintf("data directory: a write failed: %v", err),
+			WayOut(err, "see `dmesg` for disk errors; vipd verifies the files at its next start"))
 	}
 }
 

@@ -86,7 +86,8 @@ func TestAMachineThatCouldNotBeToldFromItsClonesGetsAnIdentityLater(t *testing.T
 			t.Errorf("got %+v, %v; want %+v", id, err, want)
 		}
 	}
-	if _, err := s.Identify("one/00000000-0000-2010-8020-80c04f202020"); err == nil || !strings.Contains(err.Error(), "another machine: its hardware UUID is 0000") {
+	if _, err := s.Identify("one/00000000-0000-2010-8020-80c04f202020"); err == nil ||
+		!strings.Contains(err.Error(), "another machine: its hardware UUID is 0000") {
 		t.Errorf("on a clone: got %v", err)
 	}
 }
@@ -96,7 +97,8 @@ func TestAMachineIsTheSameHoweverItsUUIDIsWritten(t *testing.T) {
 	for here, same := range map[string]bool{
 		before: true, "0a0a/00112233-4455-6677-8899-AABBCCDDEEFF": true, "0a0a/33221100-5544-7766-8899-aabbccddeeff": true,
 		"0a0a/33221100-5544-7766-8899-AABBCCDDEEFF": true, "0a0a/": true, "/33221100-5544-7766-8899-aabbccddeeff": true, "": true,
-		"0b0b/00112233-4455-6677-8899-aabbccddeeff": false, "0b0b/": false, "0a0a/33221100-5544-7766-8899-aabbccddeefe": false, "0a0a/00112233-4455-6677-9988-aabbccddeeff": false,
+		"0b0b/00112233-4455-6677-8899-aabbccddeeff": false, "0b0b/": false,
+		"0a0a/33221100-5544-7766-8899-aabbccddeefe": false, "0a0a/00112233-4455-6677-9988-aabbccddeeff": false,
 	} {
 		for _, pair := range [][2]string{{here, before}, {before, here}} {
 			if difference := hardwareOf(pair[0]).differs(hardwareOf(pair[1])); (difference == "") != same {

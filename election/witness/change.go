@@ -190,8 +190,11 @@ func (v *Voter) recordRead(sent lease.Instant, content []byte, version store.Ver
 
 // Errors for a deleted or rolled-back object.
 var (
-	errGone       = hint.New("the object of the witness is gone", "while both hosts are up, run `vipd witness remove` and then `vipd witness add`; and see who deletes objects there")
-	errRolledBack = hint.New("the object of the witness was rolled back to an earlier version", "while both hosts are up, run `vipd witness remove` and then `vipd witness add`; and switch off what restores or replicates objects there")
+	errGone = hint.New("the object of the witness is gone",
+		"while both hosts are up, run `vipd witness remove` and then `vipd witness add`; and see who deletes objects there")
+	errRolledBack = hint.New("the object of the witness was rolled back to an earlier version",
+		"while both hosts are up, run `vipd witness remove` and then `vipd witness add`; "+
+			"and switch off what restores or replicates objects there")
 )
 
 // The rules that builds for mutation tests can disable, see package lease.

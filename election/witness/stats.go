@@ -71,7 +71,10 @@ func (v *Voter) Status() cluster.WitnessStatus {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	f := v.store
-	s := cluster.WitnessStatus{ID: string(v.ID), Degraded: degraded, For: now.Sub(changed), Contact: -1, Lost: f.lost || errors.Is(f.lastErr, errGone), Write: -1, Size: f.size}
+	s := cluster.WitnessStatus{
+		ID: string(v.ID), Degraded: degraded, For: now.Sub(changed), Contact: -1,
+		Lost: f.lost || errors.Is(f.lastErr, errGone), Write: -1, Size: f.size,
+	}
 	if f.answered != 0 {
 		s.Contact = now.Sub(f.answered)
 	}

@@ -78,7 +78,8 @@ func newHosts(t *testing.T) (a, b *host, object *storetest.Memory, writes *atomi
 		p := lease.NewProtocol(self, detect, now, h, h)
 		h.Voter = New(Config{
 			ID: id, Key: key, Register: slowly{faulty{object, &h.faults}, 50 * time.Millisecond, writes}, Self: self, Detect: detect, Now: now, Protocol: p, Raft: h,
-			Receive: func(any, io.Reader) (any, error) { return nil, errors.New("no raft") }, Leading: h.Leading, CaughtUp: func() bool { return true }, Log: zap.NewNop(),
+			Receive: func(any, io.Reader) (any, error) { return nil, errors.New("no raft") }, Leading: h.Leading,
+			CaughtUp: func() bool { return true }, Log: zap.NewNop(),
 		})
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan struct{})

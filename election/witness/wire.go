@@ -46,7 +46,10 @@ func (w Wire) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *r
 }
 
 // InstallSnapshot implements [raft.Transport].
-func (w Wire) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (w Wire) InstallSnapshot(
+	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	if !lease.IsStored(id) {
 		return w.Network.InstallSnapshot(id, target, args, resp, data)
 	}

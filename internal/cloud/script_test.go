@@ -52,7 +52,8 @@ func TestScriptExitStatuses(t *testing.T) {
 
 func TestScriptThatHangsIsUnknown(t *testing.T) {
 	d := Drivers(t.Context())(Target{
-		Settings: Settings{Timeout: 50 * time.Millisecond, Script: health.Script{Command: []string{"/bin/sh", "-c", "sleep 1000"}}}, Env: func() []string { return nil },
+		Settings: Settings{Timeout: 50 * time.Millisecond, Script: health.Script{Command: []string{"/bin/sh", "-c", "sleep 1000"}}},
+		Env:      func() []string { return nil },
 	})
 	if writes, err := d.Read(t.Context()); err == nil || len(writes) > 0 {
 		t.Errorf("%d writes, %v", len(writes), err)

@@ -69,7 +69,8 @@ func TestTenureHandsOverOnlyAfterLastingFailures(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ten, _ := tenureAfter(t, history)
-			if err := ten.verdict(Settings{Interval: 30 * time.Second, Timeout: 2 * time.Minute}, true); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			err := ten.verdict(Settings{Interval: 30 * time.Second, Timeout: 2 * time.Minute}, true)
+			if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: got %v, want %q", history, err, want)
 			}
 		})

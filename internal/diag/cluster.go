@@ -109,7 +109,8 @@ func ForeignCluster(member, address string) Diagnostic {
 	return Diagnostic{
 		CodeForeignCluster, Warning, member,
 		"ANOTHER CLUSTER answers at " + address + ", the address of " + member + ". If it has the same VIPs, there may be two holders",
-		fmt.Sprintf("stop vipd there at once, empty its data directory, start vipd, and run the join command that `vipd token create` prints on a member; if it is an unrelated host, `vipd remove %s`", member),
+		fmt.Sprintf("stop vipd there at once, empty its data directory, start vipd, and run the join command that "+
+			"`vipd token create` prints on a member; if it is an unrelated host, `vipd remove %s`", member),
 	}
 }
 

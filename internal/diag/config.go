@@ -27,13 +27,18 @@ func ConfigInvalid(file string) Diagnostic {
 
 // ConfigPending names the keys in which the file differs from the running configuration.
 func ConfigPending(file string, keys []string) Diagnostic {
-	return Diagnostic{CodeConfigPending, Warning, file, file + " has changes that are not applied yet: " + strings.Join(keys, ", "), "`vipd reload` applies them, or says what to do"}
+	return Diagnostic{
+		CodeConfigPending, Warning, file, file + " has changes that are not applied yet: " + strings.Join(keys, ", "),
+		"`vipd reload` applies them, or says what to do",
+	}
 }
 
 // CheckTargetsVIP says that a check which runs on every host connects to the VIP.
 func CheckTargetsVIP(check string, vip netip.Addr) Diagnostic {
 	return Diagnostic{
-		CodeCheckTargetsVIP, Warning, check, fmt.Sprintf("check %s connects to the VIP %s, so it tests the holder from every host and fails on all of them at once", check, vip),
+		CodeCheckTargetsVIP, Warning, check,
+		fmt.Sprintf("check %s connects to the VIP %s, so it tests the holder from every host and fails on all of them at once",
+			check, vip),
 		"add `when: holder` to the check, or point it at this host's own address",
 	}
 }

@@ -56,7 +56,8 @@ func NoLeader() Diagnostic {
 func VotePromised(member, lasts string) Diagnostic {
 	return Diagnostic{
 		CodeNoLeader, Critical, "",
-		fmt.Sprintf("this host cannot reach %[1]s, to which the witness has promised its vote: either %[1]s holds the VIPs, or %[1]s is lost, and this host can take over %s later", member, lasts), "",
+		fmt.Sprintf("this host cannot reach %[1]s, to which the witness has promised its vote: either %[1]s holds the VIPs, "+
+			"or %[1]s is lost, and this host can take over %s later", member, lasts), "",
 	}
 }
 
@@ -121,7 +122,10 @@ func ServiceWaits(holder string) Diagnostic {
 
 // ServiceAwaitsHook says that another host cannot start the service before its hook for an earlier state ends.
 func ServiceAwaitsHook(holder, state string) Diagnostic {
-	return Diagnostic{CodeServiceStarting, Critical, holder, "the notify script (" + state + ") of " + holder + " still runs, so the service has not been started yet", ""}
+	return Diagnostic{
+		CodeServiceStarting, Critical, holder,
+		"the notify script (" + state + ") of " + holder + " still runs, so the service has not been started yet", "",
+	}
 }
 
 // ServiceNotStopped says how another member failed to stop the service.

@@ -122,7 +122,9 @@ func HookFailed(state, why string) Diagnostic {
 // CertificateExpiring says that this host's certificate should have been renewed by now.
 func CertificateExpiring(at time.Time) Diagnostic {
 	return Diagnostic{
-		CodeCertificateExpiring, Warning, "", "the certificate of this host expires on " + at.Format(time.DateOnly) + " and was not renewed", "`journalctl -u vipd` says why",
+		CodeCertificateExpiring, Warning, "",
+		"the certificate of this host expires on " + at.Format(time.DateOnly) + " and was not renewed",
+		"`journalctl -u vipd` says why",
 	}
 }
 
@@ -136,5 +138,8 @@ func CertificateExpired() Diagnostic {
 
 // RestartPending says that the program was replaced while it ran.
 func RestartPending() Diagnostic {
-	return Diagnostic{CodeRestartPending, Warning, "", "another version of vipd was installed than the one that runs", "`vipd restart`, on one host after the other"}
+	return Diagnostic{
+		CodeRestartPending, Warning, "", "another version of vipd was installed than the one that runs",
+		"`vipd restart`, on one host after the other",
+	}
 }

@@ -39,7 +39,8 @@ func ScriptUsesKeepalived(place string, use KeepalivedUse) Diagnostic {
 		does = "stops keepalived, which no longer moves the VIP"
 		hint = "write `touch " + StopFile + "` instead" + check + "; the host holds again once you remove that file. In a check without a weight, `exit 1` works too"
 	case RestartsKeepalived:
-		does, hint = "restarts keepalived, which no longer moves the VIP, and would bind it beside vipd", "write `touch "+StopFile+"; (sleep 10; rm -f "+StopFile+") &` instead"+check
+		does, hint = "restarts keepalived, which no longer moves the VIP, and would bind it beside vipd",
+			"write `touch "+StopFile+"; (sleep 10; rm -f "+StopFile+") &` instead"+check
 	case StartsKeepalived:
 		does, hint = "starts keepalived, which would bind the VIP beside vipd", "write `rm -f "+StopFile+"` instead, which undoes the replacement for a stop"
 	case ReloadsKeepalived:
@@ -49,7 +50,8 @@ func ScriptUsesKeepalived(place string, use KeepalivedUse) Diagnostic {
 	case ReadsVRRPState:
 		does, hint = "asks keepalived for its state, which it no longer has", "test `[ \"$VIPD_STATE\" = MASTER ]` instead"
 	case ReadsKeepalivedConf:
-		does, hint = "uses keepalived.conf, which vipd does not read", "take the VIPs from `$VIPD_ADDRESSES` and the interface from `$VIPD_INTERFACE`; a check's weight changes the priority"
+		does, hint = "uses keepalived.conf, which vipd does not read",
+			"take the VIPs from `$VIPD_ADDRESSES` and the interface from `$VIPD_INTERFACE`; a check's weight changes the priority"
 	}
 	return Diagnostic{CodeScriptUsesKeepalived, Warning, place, place + " " + does, hint}
 }
@@ -58,7 +60,9 @@ func ScriptUsesKeepalived(place string, use KeepalivedUse) Diagnostic {
 func ScriptExpectsPrefix(place string, vip netip.Prefix) Diagnostic {
 	bound := netip.PrefixFrom(vip.Addr(), vip.Addr().BitLen())
 	return Diagnostic{
-		CodeScriptExpectsPrefix, Warning, place, fmt.Sprintf("%s expects %s, but vipd binds the VIP as %s", place, vip, bound), fmt.Sprintf("write `%s` instead", bound),
+		CodeScriptExpectsPrefix, Warning, place,
+		fmt.Sprintf("%s expects %s, but vipd binds the VIP as %s", place, vip, bound),
+		fmt.Sprintf("write `%s` instead", bound),
 	}
 }
 

@@ -16,6 +16,7 @@ func ServedElsewhere(owners string) Diagnostic {
 func RecoveryWhileServed(owner string) Diagnostic {
 	return Diagnostic{
 		VIPServedElsewhere, Critical, "", "another machine answers for the VIP, so the other members may still have a quorum: " + owner,
-		"if they do, fix the network and start vipd here; otherwise remove the VIP there, or set `vip.duplicate_check: false` if the reply comes from the network itself",
+		"if they do, fix the network and start vipd here; " +
+			"otherwise remove the VIP there, or set `vip.duplicate_check: false` if the reply comes from the network itself",
 	}
 }

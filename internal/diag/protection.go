@@ -27,7 +27,8 @@ func DeviceUnfenced(unit, device string, proceeds bool) Diagnostic {
 func WriterUnfenced(item, share string, proceeds bool) Diagnostic {
 	lack, remedy := unfenced(proceeds)
 	return Diagnostic{
-		CodeStorageUnfenced, Warning, item, item + " starts after the network file system " + share + ", to which two of its instances could write at once, and " + lack,
+		CodeStorageUnfenced, Warning, item,
+		item + " starts after the network file system " + share + ", to which two of its instances could write at once, and " + lack,
 		remedy + "; if that is harmless, mount with the option ro, or add allow_unfenced: true to this item or to " + share,
 	}
 }

@@ -35,12 +35,17 @@ func InodesLow(dir string) Diagnostic {
 
 // DescriptorsLow says that the daemon is near its limit of open files.
 func DescriptorsLow() Diagnostic {
-	return Diagnostic{CodeDescriptorsLow, Warning, "", "vipd is almost out of file descriptors, which checks, hooks and peer connections need", "raise LimitNOFILE in its unit"}
+	return Diagnostic{
+		CodeDescriptorsLow, Warning, "",
+		"vipd is almost out of file descriptors, which checks, hooks and peer connections need",
+		"raise LimitNOFILE in its unit",
+	}
 }
 
 // ConntrackLow says that the conntrack table is almost full.
 func ConntrackLow() Diagnostic {
 	return Diagnostic{
-		CodeConntrackLow, Warning, "", "the conntrack table is almost full, and the kernel then drops new connections", "raise the sysctl net.netfilter.nf_conntrack_max",
+		CodeConntrackLow, Warning, "", "the conntrack table is almost full, and the kernel then drops new connections",
+		"raise the sysctl net.netfilter.nf_conntrack_max",
 	}
 }

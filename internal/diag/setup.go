@@ -87,7 +87,8 @@ func SetupVIPOffLink(vip netip.Addr) Diagnostic {
 
 // SetupInterfaceAmbiguous says that several interfaces are in the VIP's subnet.
 func SetupInterfaceAmbiguous(vip netip.Addr, links []string) Diagnostic {
-	return setupProblem(CodeSetupInterfaceAmbiguous, vip.String(), fmt.Sprintf("the subnet of the VIP %s is on several interfaces: %s", vip, strings.Join(links, ", ")),
+	return setupProblem(CodeSetupInterfaceAmbiguous, vip.String(),
+		fmt.Sprintf("the subnet of the VIP %s is on several interfaces: %s", vip, strings.Join(links, ", ")),
 		"choose one, as in --interface "+links[0])
 }
 
@@ -142,7 +143,8 @@ func SetupAlreadyMember(cluster, file string) Diagnostic {
 
 // SetupPeerUnreachable says that the member to join does not answer.
 func SetupPeerUnreachable(peer, why string) Diagnostic {
-	return setupProblem(CodeSetupPeerUnreachable, peer, "cannot reach "+peer+": "+why, "check the address, that vipd runs there, and that its firewall opens the port")
+	return setupProblem(CodeSetupPeerUnreachable, peer, "cannot reach "+peer+": "+why,
+		"check the address, that vipd runs there, and that its firewall opens the port")
 }
 
 // SetupStartFailed says that vipd did not start with the generated configuration.

@@ -18,7 +18,11 @@ var (
 func WitnessLost(url string, needed bool) Diagnostic {
 	replace := "run `vipd witness remove` and `vipd witness add '" + url + "'`"
 	if needed {
-		return Diagnostic{CodeWitnessLost, Critical, "", "THE WITNESS IS LOST, and too few other hosts answer: nobody can hold the VIPs until another host is back", "then " + replace}
+		return Diagnostic{
+			CodeWitnessLost, Critical, "",
+			"THE WITNESS IS LOST, and too few other hosts answer: nobody can hold the VIPs until another host is back",
+			"then " + replace,
+		}
 	}
 	return Diagnostic{CodeWitnessLost, Warning, "", "THE WITNESS IS LOST: its object was deleted or rolled back", "while all hosts are up, " + replace}
 }
@@ -26,9 +30,13 @@ func WitnessLost(url string, needed bool) Diagnostic {
 // WitnessUnusable says why this host, self, cannot use the store. needed is as for [WitnessLost].
 func WitnessUnusable(self, why string, needed bool) Diagnostic {
 	if needed {
-		return caused(CodeWitnessUnusable, self, "this host can't use the store of the witness, and too few other hosts answer: nobody can hold the VIPs until one of the two is fixed", why).CriticalIf(true)
+		return caused(CodeWitnessUnusable, self,
+			"this host can't use the store of the witness, and too few other hosts answer: nobody can hold the VIPs until one of the two is fixed",
+			why).CriticalIf(true)
 	}
-	return caused(CodeWitnessUnusable, self, "this host can't use the store of the witness: the VIPs stay where they are, but if another host is lost now, nobody may hold them", why)
+	return caused(CodeWitnessUnusable, self,
+		"this host can't use the store of the witness: the VIPs stay where they are, but if another host is lost now, nobody may hold them",
+		why)
 }
 
 // WitnessUnusableFor says why another member cannot use the store.
@@ -40,7 +48,9 @@ func WitnessUnusableFor(member, why string) Diagnostic {
 func WitnessNeeded(since time.Time) Diagnostic {
 	return Diagnostic{
 		CodeWitnessNeeded, Warning, "",
-		"since " + since.Format(time.DateTime) + " this host holds with the vote of the witness: if the store is lost as well, nobody holds the VIPs", "bring the other host back",
+		"since " + since.Format(time.DateTime) +
+			" this host holds with the vote of the witness: if the store is lost as well, nobody holds the VIPs",
+		"bring the other host back",
 	}
 }
 

@@ -81,7 +81,8 @@ func (g *Group) Mark(ctx context.Context) error {
 }
 
 // errOldPromise keeps a host from starting under a record that says it has stopped, or that has another watchdog.
-var errOldPromise = hint.New("the cluster's leader runs an earlier version of vipd, and cannot record this host's start", "install the same version on all hosts")
+var errOldPromise = hint.New("the cluster's leader runs an earlier version of vipd, and cannot record this host's start",
+	"install the same version on all hosts")
 
 // publish arms the watchdog, if the group has one, and writes the last report to the log.
 func (g *Group) publish(ctx context.Context) ([]Record, error) {

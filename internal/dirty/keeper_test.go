@@ -20,9 +20,19 @@ func (m *machine) inLog(group, want string) {
 
 func TestRecordKeepsItsStoredForm(t *testing.T) {
 	const stored = `{"key":"k","number":3,"report":2,"id":"i","name":"vm1","address":"a:1","machine":"m","boot":"b","version":"v","process":"p",` +
-		`"runs":[{"group":"db","term":7,"service":true,"addresses":["192.0.2.1"],"items":["disk"],"hosts":["vm1"],"failure":"busy","left":true,"watchdog":5}],"tenures":{"db":7},` +
+		`"runs":[{"group":"db","term":7,"service":true,"addresses":["192.0.2.1"],"items":["disk"],"hosts":["vm1"],` +
+		`"failure":"busy","left":true,"watchdog":5}],"tenures":{"db":7},` +
 		`"presumed":3,"former":"f"}`
-	want := Record{"k", 3, 2, Writer{"i", "vm1", "a:1", "m", "b", "v", "p"}, []Run{{"db", 7, true, []string{"192.0.2.1"}, []string{"disk"}, []string{"vm1"}, "busy", true, false, 5}}, map[string]uint64{"db": 7}, 3, "f"}
+	want := Record{
+		"k",
+		3,
+		2,
+		Writer{"i", "vm1", "a:1", "m", "b", "v", "p"},
+		[]Run{{"db", 7, true, []string{"192.0.2.1"}, []string{"disk"}, []string{"vm1"}, "busy", true, false, 5}},
+		map[string]uint64{"db": 7},
+		3,
+		"f",
+	}
 	var got Record
 	if err := json.Unmarshal([]byte(stored), &got); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)

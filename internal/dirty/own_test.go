@@ -58,8 +58,15 @@ func TestOwnRunsFollowWhatTheHostKnows(t *testing.T) {
 		steps []ownStep
 		want  string
 	}{
-		"a mark":                      {[]ownStep{says("a", marked())}, "a: service disk"},
-		"a hook that fails later":     {[]ownStep{says("a", stopping()), says("a", changed(stopping(), func(r *Report) { r.Failure = "exit 1" })), says("a", stopping())}, "a: service disk"},
+		"a mark": {[]ownStep{says("a", marked())}, "a: service disk"},
+		"a hook that fails later": {
+			[]ownStep{
+				says("a", stopping()),
+				says("a", changed(stopping(), func(r *Report) { r.Failure = "exit 1" })),
+				says("a", stopping()),
+			},
+			"a: service disk",
+		},
 		"a failure that is inherited": {[]ownStep{inherits(false, whole), says("a", stopping()), says("a", stopping())}, "a: service disk (busy)"},
 		"a plain group":               {[]ownStep{says("a", plain(serving()))}, ""},
 		"its stop after a failure":    {[]ownStep{says("a", plain(failed())), says("a", plain(stopping()))}, "a: service disk (busy)"},
@@ -76,22 +83,51 @@ func TestOwnRunsFollowWhatTheHostKnows(t *testing.T) {
 		"after a boot":                {[]ownStep{inherits(true, whole), inherits(false, service)}, "left a: disk"},
 		"after a stop":                {[]ownStep{says("a", clean()), says("a", unprobed()), ends("a"), inherits(false, whole)}, ""},
 		"after a removed item's stop": {[]ownStep{says("b", failed()), says("b", Report{}), inherits(false, whole)}, "left a: service (busy)"},
-		"after a stop and a move":     {[]ownStep{says("b", clean()), says("b", stopping()), says("b", moved), says("c", clean()), ends("c"), inherits(false, whole)}, "b: service, left a: service (busy)"},
-		"while the group knows":       {[]ownStep{says("a", plain(hooksOnly(stopping()))), inherits(false, whole)}, "a: service (busy), left a: disk (busy)"},
-		"while it serves":             {[]ownStep{says("a", serving()), inherits(false, whole)}, "a: service disk"},
-		"one of two items runs":       {[]ownStep{inherits(false, Run{Group: "b", Items: []string{"disk", "log"}, Failure: "busy"}), says("a", plain(twoItems))}, "a: disk (busy)"},
-		"another resource runs":       {[]ownStep{inherits(false, whole), says("b", hooksOnly(stopping()))}, "b: service, left a: service disk (busy)"},
-		"only its item is left":       {[]ownStep{says("a", failed()), says("a", moved), says("a", plain(moved))}, "a: service, left a: disk (busy)"},
-		"another VIP starts":          {[]ownStep{says("a", hooksOnly(serving())), ends("a"), says("b", hooksOnly(serving()), "192.0.2.2")}, "b: service, left a: service"},
-		"its VIP is only stopping":    {[]ownStep{says("a", hooksOnly(serving())), ends("a"), says("b", hooksOnly(stopping()))}, "b: service, left a: service"},
-		"a proof for another group":   {[]ownStep{says("a", failed()), inherits(false, Run{Group: "b", Service: true}), proves("c"), inherits(false, Run{Group: "c", Service: true})}, "a: disk (busy), left b: service, left c: service"},
-		"a proof for the service":     {[]ownStep{inherits(false, service), proves("a"), inherits(false, service)}, ""},
-		"a proof for an item":         {[]ownStep{inherits(false, Run{Group: "a", Items: []string{"disk"}}), proves("a"), inherits(false, service)}, "left a: service"},
-		"a later proof":               {[]ownStep{inherits(true, whole), proves("a"), inherits(false, service)}, ""},
-		"no proof for that service":   {[]ownStep{inherits(false, service), proves("b"), says("a", hooksOnly(stopping())), ends("a"), func(o *own) { o.left = nil }, inherits(false, service)}, "left a: service"},
-		"a proof while clean":         {[]ownStep{says("a", clean()), proves("a"), says("a", failed())}, "a: disk (busy)"},
-		"a proof for the holder":      {[]ownStep{says("a", serving()), proves("a")}, "a: service disk"},
-		"a lease after a proof":       {[]ownStep{says("a", failed()), proves("a"), says("a", changed(failed(), func(r *Report) { r.Serves = true }))}, "a: disk (busy)"},
+		"after a stop and a move": {
+			[]ownStep{
+				says("b", clean()), says("b", stopping()), says("b", moved), says("c", clean()), ends("c"), inherits(false, whole),
+			},
+			"b: service, left a: service (busy)",
+		},
+		"while the group knows": {[]ownStep{says("a", plain(hooksOnly(stopping()))), inherits(false, whole)}, "a: service (busy), left a: disk (busy)"},
+		"while it serves":       {[]ownStep{says("a", serving()), inherits(false, whole)}, "a: service disk"},
+		"one of two items runs": {
+			[]ownStep{inherits(false, Run{Group: "b", Items: []string{"disk", "log"}, Failure: "busy"}), says("a", plain(twoItems))},
+			"a: disk (busy)",
+		},
+		"another resource runs": {[]ownStep{inherits(false, whole), says("b", hooksOnly(stopping()))}, "b: service, left a: service disk (busy)"},
+		"only its item is left": {[]ownStep{says("a", failed()), says("a", moved), says("a", plain(moved))}, "a: service, left a: disk (busy)"},
+		"another VIP starts": {
+			[]ownStep{says("a", hooksOnly(serving())), ends("a"), says("b", hooksOnly(serving()), "192.0.2.2")},
+			"b: service, left a: service",
+		},
+		"its VIP is only stopping": {[]ownStep{says("a", hooksOnly(serving())), ends("a"), says("b", hooksOnly(stopping()))}, "b: service, left a: service"},
+		"a proof for another group": {
+			[]ownStep{
+				says("a", failed()), inherits(false, Run{Group: "b", Service: true}), proves("c"),
+				inherits(false, Run{Group: "c", Service: true}),
+			},
+			"a: disk (busy), left b: service, left c: service",
+		},
+		"a proof for the service": {[]ownStep{inherits(false, service), proves("a"), inherits(false, service)}, ""},
+		"a proof for an item": {
+			[]ownStep{inherits(false, Run{Group: "a", Items: []string{"disk"}}), proves("a"), inherits(false, service)},
+			"left a: service",
+		},
+		"a later proof": {[]ownStep{inherits(true, whole), proves("a"), inherits(false, service)}, ""},
+		"no proof for that service": {
+			[]ownStep{
+				inherits(false, service), proves("b"), says("a", hooksOnly(stopping())), ends("a"),
+				func(o *own) { o.left = nil }, inherits(false, service),
+			},
+			"left a: service",
+		},
+		"a proof while clean":    {[]ownStep{says("a", clean()), proves("a"), says("a", failed())}, "a: disk (busy)"},
+		"a proof for the holder": {[]ownStep{says("a", serving()), proves("a")}, "a: service disk"},
+		"a lease after a proof": {
+			[]ownStep{says("a", failed()), proves("a"), says("a", changed(failed(), func(r *Report) { r.Serves = true }))},
+			"a: disk (busy)",
+		},
 	} {
 		o := newOwn()
 		for _, step := range c.steps {

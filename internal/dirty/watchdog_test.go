@@ -291,7 +291,11 @@ func TestGuardedItemStaysWithItsGroupUntilItHasStopped(t *testing.T) {
 
 func TestReleaseCoversWhatAGroupHasLeftAndNothingElse(t *testing.T) {
 	o := newOwn()
-	o.inherit([]Run{{Group: "a", Items: []string{"disk"}, Watchdog: 1}, {Group: "a", Items: []string{"web"}, Watchdog: 1}, {Group: "b", Items: []string{"disk"}, Watchdog: 1}}, false)
+	o.inherit([]Run{
+		{Group: "a", Items: []string{"disk"}, Watchdog: 1},
+		{Group: "a", Items: []string{"web"}, Watchdog: 1},
+		{Group: "b", Items: []string{"disk"}, Watchdog: 1},
+	}, false)
 	o.releasing = map[string]bool{"a": true}
 	if o.liftReleased(); len(o.left) != 3 || len(o.guarded()) != 1 || o.guarded()[0].Group != "b" || len(o.releasing) > 0 {
 		t.Errorf("got %+v", o)

@@ -43,7 +43,8 @@ func TestInputRefusesWhatCouldChangeTheCall(t *testing.T) {
 		"action=on", "ACTION=on", "option=reboot", "operation=on", " action=on", "action =on", "--action=on", "method=cycle", "help=1", "version=1",
 		"password=m4rker\raction=on", "password=m4rker\u2028x", "password=m4rker\x00", "password=m4rker\xff", "m4rker", "m4rker!=x",
 	} {
-		if got, _, err := (Call{device(t, "\n"+line), Off, "vm1"}).Input(); err == nil || !strings.Contains(err.Error(), "line 2") || strings.Contains(hint.Text(err), "m4rker") {
+		got, _, err := (Call{device(t, "\n"+line), Off, "vm1"}).Input()
+		if err == nil || !strings.Contains(err.Error(), "line 2") || strings.Contains(hint.Text(err), "m4rker") {
 			t.Errorf("%q: %q, %v", line, got, err)
 		}
 	}

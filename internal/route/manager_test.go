@@ -208,7 +208,8 @@ func TestCheckFindsAGatewayThroughItsTable(t *testing.T) {
 func TestChangeInTwoStepsLeavesTheRightEntries(t *testing.T) {
 	instance := network(t)
 	old := setOf(t, "route 10.1.0.0/16 via 192.0.2.1", "route 10.2.0.0/16 via 192.0.2.1", "route 2001:db8:1::/48 via 2001:db8::1", "rule table 1")
-	next := setOf(t, "route 10.1.0.0/16 via 192.0.2.2", "route 10.2.0.0/16 via 192.0.2.1 src 192.0.2.10", "route 2001:db8:1::/48 via 2001:db8::2", "rule from 192.0.2.10 table 1")
+	next := setOf(t, "route 10.1.0.0/16 via 192.0.2.2", "route 10.2.0.0/16 via 192.0.2.1 src 192.0.2.10",
+		"route 2001:db8:1::/48 via 2001:db8::2", "rule from 192.0.2.10 table 1")
 	m := NewManager(instance, next, zap.NewNop())
 	apply := func(sets ...Set) []string {
 		for _, s := range sets {

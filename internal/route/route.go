@@ -38,7 +38,8 @@ type hop struct {
 	onlink bool
 }
 
-const routeKeywords = "to, via, dev, src, table, metric, scope, onlink, mtu, advmss, nexthop, weight, blackhole, unreachable, prohibit, throw, inet6 and no_track"
+const routeKeywords = "to, via, dev, src, table, metric, scope, onlink, mtu, advmss, nexthop, weight, blackhole, " +
+	"unreachable, prohibit, throw, inet6 and no_track"
 
 // ParseRoute reads a route such as "default via 192.0.2.1 dev eth0 table 100". Errors have a hint.
 func ParseRoute(text string) (Route, error) {

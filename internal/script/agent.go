@@ -38,7 +38,8 @@ func (d *Dispatcher) whyUnavailable(s Spec) error {
 	if why == nil { // another request has got through since
 		why = errSilent
 	}
-	return hint.Add(fmt.Errorf("OCF agents need the script runner: %w", why), "`systemctl status 'vipd-scripts*'` shows its state; `vipd status` may name the remedy")
+	return hint.Add(fmt.Errorf("OCF agents need the script runner: %w", why),
+		"`systemctl status 'vipd-scripts*'` shows its state; `vipd status` may name the remedy")
 }
 
 // confined reports whether this process lacks some of root's powers, or has its own view of the mounts.

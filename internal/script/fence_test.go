@@ -28,7 +28,9 @@ func TestRunnerGivesAFenceAgentTheInputOfItsOwnFile(t *testing.T) {
 		})
 		return <-output, err
 	}
-	if got, err := run(s, fence.Call{Device: device("192.0.2.2"), Action: fence.Off, Host: "vm1"}); got != "/runner 0 0\npassword=…\nip=192.0.2.1\naction=off" || err != nil {
+	if got, err := run(s, fence.Call{
+		Device: device("192.0.2.2"), Action: fence.Off, Host: "vm1",
+	}); got != "/runner 0 0\npassword=…\nip=192.0.2.1\naction=off" || err != nil {
 		t.Errorf("got %q, %v", got, err)
 	}
 	for _, call := range []fence.Call{{Device: s.Fence, Action: "on", Host: "vm1"}, {Device: s.Fence, Action: fence.Off, Host: "vm2"}} {
@@ -37,7 +39,9 @@ func TestRunnerGivesAFenceAgentTheInputOfItsOwnFile(t *testing.T) {
 		}
 	}
 	s.Fence = device("192.0.2.2") // not in the file
-	if got, err := run(s, fence.Call{Device: s.Fence, Action: fence.Status, Host: "vm1"}); got != "/daemon 0 0\npassword=…\nip=192.0.2.2\naction=status" || err != nil {
+	if got, err := run(s, fence.Call{
+		Device: s.Fence, Action: fence.Status, Host: "vm1",
+	}); got != "/daemon 0 0\npassword=…\nip=192.0.2.2\naction=status" || err != nil {
 		t.Errorf("with other parameters: %q, %v", got, err)
 	}
 }

@@ -105,7 +105,9 @@ func (f *fixture) runsIn(want string, s Spec) {
 		f.Errorf("%s ran in %q (%v), want %s", s.Key, got, err, want)
 	}
 	found := f.Diagnostics([]Spec{s})
-	if warned := len(found) == 1 && found[0].Code == diag.CodeScriptRunnerUnavailable && found[0].Subject == "vipd-scripts@web.service"; warned != (want == "/daemon" && !s.Sandboxed) {
+	warned := len(found) == 1 && found[0].Code == diag.CodeScriptRunnerUnavailable &&
+		found[0].Subject == "vipd-scripts@web.service"
+	if warned != (want == "/daemon" && !s.Sandboxed) {
 		f.Errorf("diagnostics after a run in %s: %v", want, found)
 	}
 }
@@ -177,7 +179,8 @@ func TestRunnerRefusesWhatTheFileDoesNotSay(t *testing.T) {
 	if got, err := exchange(t.Context(), f.socket, time.Minute, run(check, ""), nil); err != nil || got.Refused == nil {
 		t.Errorf("without an output: got %+v, %v", got, err)
 	}
-	valid := run(check, "", "VIPD_STATE=MASTER", "VIPD_TERM=3", "VIPD_ADDRESSES=10.0.0.1 fd00::1", "VIPD_INTERFACE=eth0.7", "VIPD_LEADER=", "VIPD_OLD_ADDRESS=fe80::1%eth0")
+	valid := run(check, "", "VIPD_STATE=MASTER", "VIPD_TERM=3", "VIPD_ADDRESSES=10.0.0.1 fd00::1",
+		"VIPD_INTERFACE=eth0.7", "VIPD_LEADER=", "VIPD_OLD_ADDRESS=fe80::1%eth0")
 	if got, err := exchange(t.Context(), f.socket, time.Minute, valid, pipe); err != nil || got != (reply{}) || !testkit.Exists(ran) {
 		t.Errorf("a valid request: got %+v, %v", got, err)
 	}

@@ -27,9 +27,11 @@ func Inspect(ctx context.Context, host Systemd, item Service, listed []Service) 
 	case err != nil, d.State.Unusable():
 		return nil, unusable(name, d.State, err).Err()
 	case d.Ends:
-		return nil, diag.Unsuitable(name, "ends after its start, so it would count as failed", "add RemainAfterExit=yes to the unit, or run the command from hooks.master").Err()
+		return nil, diag.Unsuitable(name, "ends after its start, so it would count as failed",
+			"add RemainAfterExit=yes to the unit, or run the command from hooks.master").Err()
 	case !d.Manual:
-		return nil, diag.Unsuitable(name, "may not be started or stopped by a command", "set RefuseManualStart=no and RefuseManualStop=no in the unit, or list the one that starts it").Err()
+		return nil, diag.Unsuitable(name, "may not be started or stopped by a command",
+			"set RefuseManualStart=no and RefuseManualStop=no in the unit, or list the one that starts it").Err()
 	case d.ID != name && lists(listed, d.ID):
 		return nil, diag.Unsuitable(name, "is another name for "+d.ID+", which is listed too", "remove one of them").Err()
 	case d.ID != name: // the advice to disable it would remove that name

@@ -66,7 +66,10 @@ type unit struct {
 
 // NewManager returns the manager of the units in list. Call [Manager.Run] next.
 func NewManager(host Systemd, resources *ocf.Set, list []Service, log *zap.Logger) *Manager {
-	m := &Manager{host: host, resources: resources, owners: new(Owners), log: log, turn: make(chan struct{}, 1), next: make(chan struct{}), work: make(chan struct{}), abort: func() {}}
+	m := &Manager{
+		host: host, resources: resources, owners: new(Owners), log: log, turn: make(chan struct{}, 1),
+		next: make(chan struct{}), work: make(chan struct{}), abort: func() {},
+	}
 	m.inherit(list)
 	return m
 }

@@ -106,7 +106,13 @@ func TestRestartedTrustsTheMonitorOfAResource(t *testing.T) {
 }
 
 func TestObstacleNamesAUnitThatSystemdCannotStart(t *testing.T) {
-	for unit, want := range map[string]string{"c": "<nil>", "slow": "<nil>", "masked": "masked is masked", "unreachable": "cannot be managed", "unanswered": "<nil>"} {
+	for unit, want := range map[string]string{
+		"c":           "<nil>",
+		"slow":        "<nil>",
+		"masked":      "masked is masked",
+		"unreachable": "cannot be managed",
+		"unanswered":  "<nil>",
+	} {
 		simulate(t, func(f *fixture) {
 			f.set("a", unit)
 			if err := f.m.Obstacle(f.Context()); !strings.Contains(fmt.Sprint(err), want) {

@@ -72,7 +72,9 @@ func TestStandbyRepeatsAFailedStopLessAndLessOften(t *testing.T) {
 		r.agents.Break("stop", 1)
 		r.agents.Set("a:/1", true)
 		time.Sleep(2 * time.Minute)
-		if stops := len(r.agents.Calls()); stops != 17 || r.Stopped() || diag.Has(r.Diagnostics(), diag.UnitOnStandby) || !diag.Has(r.Diagnostics(), diag.UnitStopFailed) {
+		stops := len(r.agents.Calls())
+		if stops != 17 || r.Stopped() || diag.Has(r.Diagnostics(), diag.UnitOnStandby) ||
+			!diag.Has(r.Diagnostics(), diag.UnitStopFailed) {
 			r.Errorf("%d stops; stopped: %t; %v", stops, r.Stopped(), r.Diagnostics())
 		}
 		r.agents.Break("stop", ocftest.None)

@@ -37,7 +37,8 @@ type vip struct {
 // derive completes a request from the network. peer is zero on the first host.
 func derive(r Request, peer netip.AddrPort, n route.Network) (p plan, err error) {
 	if r.LoadBalancer && r.Interface != "" {
-		return p, invalid(diag.SetupBadFlag("--interface", r.Interface, "omit it: behind a load balancer the VIP is on lo, and --address selects the network of the peers"))
+		return p, invalid(diag.SetupBadFlag("--interface", r.Interface,
+			"omit it: behind a load balancer the VIP is on lo, and --address selects the network of the peers"))
 	}
 	p.loadBalancer, p.witness, p.store, p.pair, p.detect = r.LoadBalancer, r.Witness, r.Store, r.Pair, r.Detect
 	for _, text := range r.VIPs {
@@ -89,7 +90,9 @@ func placeVIP(text string, r Request, peer netip.Addr, n route.Network) (v vip, 
 			return v, invalid(diag.SetupBadFlag("--vip", text, "that is the network or broadcast address of "+path.To.String()+"; choose a free host address"))
 		}
 		if v.prefix.Bits() < path.To.Bits() {
-			return v, invalid(diag.SetupBadFlag("--vip", text, "that prefix is wider than the subnet "+path.To.String()+", so the holder would lose its route to the rest; omit the prefix length"))
+			return v, invalid(diag.SetupBadFlag("--vip", text,
+				"that prefix is wider than the subnet "+path.To.String()+
+					", so the holder would lose its route to the rest; omit the prefix length"))
 		}
 		links = appendNew(links, path.Interface)
 	}

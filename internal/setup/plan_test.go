@@ -53,7 +53,10 @@ func TestDerive(t *testing.T) {
 		refusal diag.Code
 	}{
 		{name: "one subnet", network: one, request: vips("10.11.12.20"), want: "node 10.11.12.4:7600, VIP 10.11.12.20 on eth0"},
-		{name: "a prefix", network: one, request: vips("10.11.12.20/24", "10.11.12.21"), want: "node 10.11.12.4:7600, VIP 10.11.12.20/24 on eth0, VIP 10.11.12.21 on eth0"},
+		{
+			name: "a prefix", network: one, request: vips("10.11.12.20/24", "10.11.12.21"),
+			want: "node 10.11.12.4:7600, VIP 10.11.12.20/24 on eth0, VIP 10.11.12.21 on eth0",
+		},
 		{name: "too wide a prefix", network: one, request: vips("10.11.12.20/8"), refusal: diag.CodeSetupBadFlag},
 		{name: "broadcast", network: one, request: vips("10.11.12.255"), refusal: diag.CodeSetupBadFlag},
 		{name: "a name", network: one, request: vips("web"), refusal: diag.CodeSetupBadFlag},
@@ -61,21 +64,43 @@ func TestDerive(t *testing.T) {
 		{name: "the peer's address", network: one, request: vips("10.11.12.5"), peer: "10.11.12.5:7600", refusal: diag.CodeSetupVIPNotFloating},
 		{name: "itself as the peer", network: one, request: vips("10.11.12.20"), peer: "10.11.12.4:7600", refusal: diag.CodeSetupBadFlag},
 		{name: "behind a router", network: one, request: vips("42.159.241.126"), refusal: diag.CodeSetupVIPOffLink},
-		{name: "routed", network: one, request: Request{VIPs: []string{"42.159.241.126"}, Interface: "eth0"}, want: "node 10.11.12.4:7600, VIP 42.159.241.126 on eth0"},
+		{
+			name: "routed", network: one, request: Request{VIPs: []string{"42.159.241.126"}, Interface: "eth0"},
+			want: "node 10.11.12.4:7600, VIP 42.159.241.126 on eth0",
+		},
 		{name: "no such interface", network: one, request: Request{VIPs: []string{"10.11.12.20"}, Interface: "eth9"}, refusal: diag.CodeSetupAddressAmbiguous},
-		{name: "load balancer", network: one, request: Request{VIPs: []string{"42.159.241.126"}, LoadBalancer: true}, want: "node 10.11.12.4:7600, VIP 42.159.241.126 on lo, relay, HTTP probe on port 761"},
-		{name: "load balancer without a route", network: dual, request: Request{VIPs: []string{"42.159.241.126"}, LoadBalancer: true}, want: "node 10.11.12.4:7600, VIP 42.159.241.126 on lo, relay, HTTP probe on port 761"},
-		{name: "load balancer, two default routes", network: two, request: Request{VIPs: []string{"42.159.241.126"}, LoadBalancer: true}, refusal: diag.CodeSetupAddressAmbiguous},
+		{
+			name: "load balancer", network: one, request: Request{VIPs: []string{"42.159.241.126"}, LoadBalancer: true},
+			want: "node 10.11.12.4:7600, VIP 42.159.241.126 on lo, relay, HTTP probe on port 761",
+		},
+		{
+			name: "load balancer without a route", network: dual,
+			request: Request{VIPs: []string{"42.159.241.126"}, LoadBalancer: true},
+			want:    "node 10.11.12.4:7600, VIP 42.159.241.126 on lo, relay, HTTP probe on port 761",
+		},
+		{
+			name: "load balancer, two default routes", network: two,
+			request: Request{VIPs: []string{"42.159.241.126"}, LoadBalancer: true}, refusal: diag.CodeSetupAddressAmbiguous,
+		},
 		{name: "two interfaces in the subnet", network: two, request: vips("10.11.12.20"), refusal: diag.CodeSetupInterfaceAmbiguous},
-		{name: "one of them", network: two, request: Request{VIPs: []string{"10.11.12.20"}, Interface: "eth1"}, want: "node 10.11.12.14:7600, VIP 10.11.12.20 on eth1"},
+		{
+			name: "one of them", network: two, request: Request{VIPs: []string{"10.11.12.20"}, Interface: "eth1"},
+			want: "node 10.11.12.14:7600, VIP 10.11.12.20 on eth1",
+		},
 		{name: "VIPs in two subnets", network: one, request: vips("10.11.12.20", "172.17.0.20"), refusal: diag.CodeSetupAddressAmbiguous},
-		{name: "the peer decides", network: one, request: vips("10.11.12.20", "172.17.0.20"), peer: "172.17.0.2:7601", want: "node 172.17.0.1:7601, VIP 10.11.12.20 on eth0, VIP 172.17.0.20 on docker0"},
+		{
+			name: "the peer decides", network: one, request: vips("10.11.12.20", "172.17.0.20"), peer: "172.17.0.2:7601",
+			want: "node 172.17.0.1:7601, VIP 10.11.12.20 on eth0, VIP 172.17.0.20 on docker0",
+		},
 		{name: "a peer behind a router", network: one, request: vips("10.11.12.20"), peer: "10.9.9.9:7600", want: "node 10.11.12.4:7600, VIP 10.11.12.20 on eth0"},
 		{name: "no route to the peer", network: dual, request: vips("10.11.12.20"), peer: "10.9.9.9:7600", refusal: diag.CodeSetupPeerUnreachable},
 		{name: "a port", network: one, request: Request{VIPs: []string{"10.11.12.20"}, Address: ":7601"}, want: "node 10.11.12.4:7601, VIP 10.11.12.20 on eth0"},
 		{name: "another host's address", network: one, request: Request{VIPs: []string{"10.11.12.20"}, Address: "10.11.12.5"}, refusal: diag.CodeSetupBadFlag},
 		{name: "IPv6", network: dual, request: vips("fd00::20"), want: "node [fd00::4]:7600, VIP fd00::20 on eth0"},
-		{name: "dual stack", network: dual, request: vips("fd00::20/64", "10.11.12.20"), want: "node 10.11.12.4:7600, VIP fd00::20/64 on eth0, VIP 10.11.12.20 on eth0"},
+		{
+			name: "dual stack", network: dual, request: vips("fd00::20/64", "10.11.12.20"),
+			want: "node 10.11.12.4:7600, VIP fd00::20/64 on eth0, VIP 10.11.12.20 on eth0",
+		},
 		{name: "link-local", network: dual, request: vips("fe80::1"), want: "node [fd00::4]:7600, VIP fe80::1 on eth0"},
 		{name: "two IPv6 addresses", network: twice, request: vips("fd00::20"), refusal: diag.CodeSetupAddressAmbiguous},
 		{name: "one of those", network: twice, request: Request{VIPs: []string{"fd00::20"}, Address: "fd00::5"}, want: "node [fd00::5]:7600, VIP fd00::20 on eth0"},
@@ -103,7 +128,10 @@ func checkText(t *testing.T, p plan) {
 	if err != nil {
 		t.Fatalf("%s%v", text, err)
 	}
-	read := plan{node: cfg.Node.Address, loadBalancer: cfg.VIP.Relay != nil && !cfg.VIP.Announce && cfg.Probe.Listen == netip.AddrPortFrom(p.node.Addr(), probePort)}
+	read := plan{
+		node:         cfg.Node.Address,
+		loadBalancer: cfg.VIP.Relay != nil && !cfg.VIP.Announce && cfg.Probe.Listen == netip.AddrPortFrom(p.node.Addr(), probePort),
+	}
 	for _, a := range cfg.VIP.Addresses {
 		read.vips = append(read.vips, vip{a.Prefix, a.Interface})
 	}

@@ -171,7 +171,8 @@ func serving(units ...string) Request { return Request{VIPs: []string{"10.11.12.
 func TestSetupHandsTheServiceToVipd(t *testing.T) {
 	m, r := newMachine(t), serving("nginx.service")
 	m.setUp(t, r)
-	if nginx, vipd := m.units["nginx.service"], m.units["vipd.service"]; nginx.enabled() || nginx.running() || !vipd.enabled() || !vipd.running() || m.cluster == "" || m.warnings != nil {
+	nginx, vipd := m.units["nginx.service"], m.units["vipd.service"]
+	if nginx.enabled() || nginx.running() || !vipd.enabled() || !vipd.running() || m.cluster == "" || m.warnings != nil {
 		t.Errorf("%s\n%v", m.state(), m.warnings)
 	}
 	if got := FlagsOf(m.File); got != "--vip 10.11.12.20 --service nginx.service" {

@@ -48,7 +48,8 @@ func (d Directory) cluster(name string) string { return filepath.Join(d.folders(
 // later.
 func (d Directory) Admit(cluster string) (store.Token, error) {
 	if !isName(cluster) {
-		return store.Token{}, hint.New(fmt.Sprintf("%q can't be the name of a cluster", cluster), fmt.Sprintf("use up to %d letters, digits, hyphens and underscores", maxName))
+		return store.Token{}, hint.New(fmt.Sprintf("%q can't be the name of a cluster", cluster),
+			fmt.Sprintf("use up to %d letters, digits, hyphens and underscores", maxName))
 	}
 	pin, err := d.pin()
 	if err != nil {

@@ -31,9 +31,12 @@ func (d Directory) checkFormat() error {
 	}
 	switch found, _ := strconv.Atoi(strings.TrimSpace(string(text))); {
 	case found < 1:
-		return hint.New(fmt.Sprintf("%s has %.20q, and should have the number of a format", file, text), "if no newer version of vipd has used the directory, delete that file")
+		return hint.New(fmt.Sprintf("%s has %.20q, and should have the number of a format", file, text),
+			"if no newer version of vipd has used the directory, delete that file")
 	case found > format:
-		return hint.New(fmt.Sprintf("the directory %s has format %d, and this version of vipd reads formats up to %d", string(d), found, format), "install the newer version of vipd again")
+		return hint.New(fmt.Sprintf("the directory %s has format %d, and this version of vipd reads formats up to %d",
+			string(d), found, format),
+			"install the newer version of vipd again")
 	}
 	return nil
 }

@@ -127,7 +127,9 @@ func TestAClusterSeesOnlyItsOwn(t *testing.T) {
 		"a token that has been renewed": shop,
 	}
 	for name, s := range strangers {
-		if _, _, err := s.Register("witness").Read(t.Context(), ""); err == nil || !strings.HasPrefix(hint.Of(err), "the token is that of another cluster, or was replaced: run `vipd witness token create ") {
+		_, _, err := s.Register("witness").Read(t.Context(), "")
+		if err == nil || !strings.HasPrefix(hint.Of(err),
+			"the token is that of another cluster, or was replaced: run `vipd witness token create ") {
 			t.Errorf("%s: got %v (hint: %s)", name, err, hint.Of(err))
 		}
 	}
@@ -162,7 +164,8 @@ func TestAClusterHasItsShare(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := s.Register("more").Swap(t.Context(), "", nil); err == nil || !strings.Contains(err.Error(), "TooManyRegisters") || !strings.Contains(hint.Of(err), "revoke") {
+	if _, err := s.Register("more").Swap(t.Context(), "", nil); err == nil ||
+		!strings.Contains(err.Error(), "TooManyRegisters") || !strings.Contains(hint.Of(err), "revoke") {
 		t.Errorf("one register too many: got %v (hint: %s)", err, hint.Of(err))
 	}
 }

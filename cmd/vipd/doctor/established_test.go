@@ -111,7 +111,9 @@ func TestServicesKnowTheUnitOfTheExampleHook(t *testing.T) {
 		t.Errorf("enabled and running: %+v", found)
 	}
 	files["proc/71/fd/3"] = &fstest.MapFile{Mode: fs.ModeSymlink, Data: []byte("socket:[900]")}
-	files["proc/thread-self/net/tcp"] = &fstest.MapFile{Data: []byte("0: 00000000:0050 00000000:0000 0A 0:0 0:0 0 0 0 900\n1: 00000000:0016 00000000:0000 0A 0:0 0:0 0 0 0 901\n")}
+	files["proc/thread-self/net/tcp"] = &fstest.MapFile{
+		Data: []byte("0: 00000000:0050 00000000:0000 0A 0:0 0:0 0 0 0 900\n1: 00000000:0016 00000000:0000 0A 0:0 0:0 0 0 0 901\n"),
+	}
 	if ports := h.listeningPorts(h.cfg); len(ports) != 1 || ports[0] != 80 {
 		t.Errorf("it listens on %v", ports)
 	}

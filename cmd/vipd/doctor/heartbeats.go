@@ -85,8 +85,9 @@ func (h *Host) judge(w *Watched) []Finding {
 	}
 	if len(far) > 0 {
 		found = append(found, Finding{
-			What:   "high round-trip time: " + strings.Join(far, ", "),
-			Why:    fmt.Sprintf("detect %s is meant for %s at most: elections take long, and a small disturbance costs the lease", text, control.Span(maxRoundTrip(detect))),
+			What: "high round-trip time: " + strings.Join(far, ", "),
+			Why: fmt.Sprintf("detect %s is meant for %s at most: elections take long, and a small disturbance costs the lease",
+				text, control.Span(maxRoundTrip(detect))),
 			Remedy: "put the hosts nearer to each other, " + changeDetect + "; `vipd doctor --watch 10m` recommends one",
 		})
 	}

@@ -55,7 +55,8 @@ func reversePathFilter(_ context.Context, h *Host) ([]Finding, error) {
 			continue
 		}
 		found = append(found, Finding{
-			What: fmt.Sprintf("this host drops what clients behind a router send to %s, since its answer would leave on %s (rp_filter is 1; packets dropped since the boot: %s)",
+			What: fmt.Sprintf("this host drops what clients behind a router send to %s, "+
+				"since its answer would leave on %s (rp_filter is 1; packets dropped since the boot: %s)",
 				link, gateways[0], drops),
 			Why:    "these clients get no answer from the VIP, nor do load balancers",
 			Remedy: "sysctl -w net.ipv4.conf.all.rp_filter=2, and the same in a file in /etc/sysctl.d",

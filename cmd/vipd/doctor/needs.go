@@ -50,7 +50,11 @@ func (h *Host) needed() []need {
 	}
 	needs := []need{listener(own, "the other hosts of the cluster cannot connect to this one: it neither votes nor takes over")}
 	needs[0].from = members
-	relay := need{protocol: "udp", from: selected, why: "what clients send to other hosts does not get here when this host holds, and this host never learns who holds"}
+	relay := need{
+		protocol: "udp",
+		from:     selected,
+		why:      "what clients send to other hosts does not get here when this host holds, and this host never learns who holds",
+	}
 	for _, group := range h.cfg.All() {
 		s := h.statusOf(group)
 		if group.Probe.Listen.IsValid() {
@@ -112,7 +116,8 @@ func (h *Host) service(group *config.Config, holds bool) need {
 func (h *Host) onLink(a vip.Address) bool {
 	link, err := net.InterfaceByName(a.Interface)
 	ip := a.Prefix.Addr()
-	return err == nil && !ip.IsLinkLocalUnicast() && slices.ContainsFunc(prefixesOn(*link), func(p netip.Prefix) bool { return p.Contains(ip) && !h.isVIP(p.Addr()) })
+	return err == nil && !ip.IsLinkLocalUnicast() &&
+		slices.ContainsFunc(prefixesOn(*link), func(p netip.Prefix) bool { return p.Contains(ip) && !h.isVIP(p.Addr()) })
 }
 
 // listeningPorts returns the TCP ports on which something listens on a VIP of the group, or one of its units on all

@@ -31,7 +31,8 @@ func ports(ctx context.Context, h *Host) ([]Finding, error) {
 		}
 		if err != nil {
 			found = append(found, Finding{
-				What: fmt.Sprintf("%s does not accept connections on %s: %v", p.name, p.address, err), Why: "the two hosts cannot vote for each other, so the cluster tolerates one failure less",
+				What:   fmt.Sprintf("%s does not accept connections on %s: %v", p.name, p.address, err),
+				Why:    "the two hosts cannot vote for each other, so the cluster tolerates one failure less",
 				Remedy: h.remedyFor(p, err),
 			})
 		}
@@ -65,7 +66,9 @@ func (h *Host) remedyFor(p peer, err error) string {
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return fmt.Sprintf("`systemctl start %s` on %s", config.Unit(h.cfg.Name), p.name)
 	}
-	return fmt.Sprintf("is %s up? if it is, let TCP port %d through, in both directions: `vipd doctor` on %s looks at its firewall; check the cloud's security rules too", p.name, p.address.Port(), p.name)
+	return fmt.Sprintf("is %s up? if it is, let TCP port %d through, in both directions: "+
+		"`vipd doctor` on %s looks at its firewall; check the cloud's security rules too",
+		p.name, p.address.Port(), p.name)
 }
 
 // largePackets finds hosts that small packets reach and large ones do not.

@@ -45,7 +45,10 @@ func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 		}
 	}
 	for _, d := range scanScripts(h.cfg, h.files) {
-		found = append(found, Finding{Code: d.Code, What: d.Text, Why: "the script was written for keepalived, and no longer does what it is meant to", Remedy: d.Hint})
+		found = append(found, Finding{
+			Code: d.Code, What: d.Text,
+			Why: "the script was written for keepalived, and no longer does what it is meant to", Remedy: d.Hint,
+		})
 	}
 	if h.runs("google_guest_agent") && len(h.cfg.Floating()) > 0 && !noForwarding.MatchString(h.read("etc/default/instance_configs.cfg")) {
 		found = append(found, Finding{

@@ -12,7 +12,8 @@ import (
 // rule in doubt counts as letting connections in.
 func TestOnlyACertainlyClosedPortCountsAsClosed(t *testing.T) {
 	testkit.OwnNetwork(t)
-	const usual = "ct state vmap { established : accept, related : accept, invalid : drop }\niifname lo accept\nmeta l4proto { icmp, ipv6-icmp } accept\nudp dport 53 accept\n"
+	const usual = "ct state vmap { established : accept, related : accept, invalid : drop }\niifname lo accept\n" +
+		"meta l4proto { icmp, ipv6-icmp } accept\nudp dport 53 accept\n"
 	for name, test := range map[string]struct {
 		policy, rules string
 		closed, udp   bool // to TCP, to UDP

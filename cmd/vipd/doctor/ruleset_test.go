@@ -11,7 +11,8 @@ func TestTheRemedySpeaksTheLanguageOfTheFirewall(t *testing.T) {
 		"firewall-cmd --permanent --add-port=7600/tcp": `{"chain":{"family":"inet","table":"firewalld","name":"filter_INPUT","hook":"input","policy":"drop"}}`,
 		"iptables -I INPUT -p tcp --dport 7600":        `{"chain":{"family":"ip","table":"filter","name":"INPUT","hook":"input","policy":"drop"}}`,
 		"ufw allow 7600/tcp": `{"chain":{"family":"ip","table":"filter","name":"INPUT","hook":"input","policy":"drop"}},
-			{"rule":{"family":"ip","table":"filter","chain":"ufw-before-input","expr":[{"match":{"op":"==","left":{"payload":{"protocol":"tcp","field":"dport"}},"right":22}},{"accept":null}]}}`,
+			{"rule":{"family":"ip","table":"filter","chain":"ufw-before-input",` +
+			`"expr":[{"match":{"op":"==","left":{"payload":{"protocol":"tcp","field":"dport"}},"right":22}},{"accept":null}]}}`,
 	} {
 		rules, err := parseRuleset("# Warning: a line of nft\n"+`{"nftables":[{"metainfo":{}},`+text+"]}", "ip")
 		if err != nil {

@@ -54,7 +54,8 @@ func (h *Host) impact() string {
 // configuration validates the file against this host, as `vipd check` does.
 func configuration(ctx context.Context, h *Host) ([]Finding, error) {
 	if name := h.daemonUser(); name != "" && name != "root" {
-		return nil, fmt.Errorf("vipd runs as %s here, and files that are right for root may be wrong for that user: `sudo -u %s vipd check` compares them", name, name)
+		return nil, fmt.Errorf("vipd runs as %s here, and files that are right for root may be wrong for that user: "+
+			"`sudo -u %s vipd check` compares them", name, name)
 	}
 	err := h.cfg.CheckHost()
 	problems, ok := errors.AsType[*config.Errors](err)

@@ -91,7 +91,8 @@ func TestTheJournalGetsFieldsToSearchFor(t *testing.T) {
 	j.start(t)
 	log, lines := j.open(t)
 	log.With(zap.String("state", "MASTER")).Warn("lease lost",
-		zap.Uint64("term", 7), zap.Duration("for", time.Second), zap.Bool("ours", true), zap.Strings("waiting for", []string{"vm2", "vm3"}), zap.Error(errors.New("two\nlines")))
+		zap.Uint64("term", 7), zap.Duration("for", time.Second), zap.Bool("ours", true),
+		zap.Strings("waiting for", []string{"vm2", "vm3"}), zap.Error(errors.New("two\nlines")))
 	log.Info("something else")
 	want := map[string]string{
 		"MESSAGE":           `WARN lease lost {"state": "MASTER", "term": 7, "for": "1s", "ours": true, "waiting for": ["vm2", "vm3"], "error": "two\nlines"}`,

@@ -31,7 +31,8 @@ func (p *printer) groups() {
 	rows = [][]string{{"MEMBER", "ADDRESS", "ROLE", "HOLDS", "HEALTH", "HEARD", "VERSION"}}
 	for _, m := range p.s.Cluster.Members {
 		rows = append(rows, []string{
-			control.Plain(m.Name), control.Plain(m.Address), role(m), control.Plain(strings.Join(p.heldBy(m.Name), ", ")), p.health(m), heard(m), control.Plain(m.Version),
+			control.Plain(m.Name), control.Plain(m.Address), role(m), control.Plain(strings.Join(p.heldBy(m.Name), ", ")),
+			p.health(m), heard(m), control.Plain(m.Version),
 		})
 	}
 	p.table(rows)

@@ -80,7 +80,8 @@ func (p *printer) appointment(s control.Status) {
 		what, cancel = what+" of "+s.Group, cancel+" -g "+s.Group
 	}
 	text := fmt.Sprintf("%s moves to %s on %s, as scheduled by %s; `%s` cancels that", what,
-		terminal.Fit(cmp.Or(a.Node, "the best eligible member"), terminal.NameWidth), a.At.In(p.now.Location()).Format(time.DateTime), terminal.Fit(a.By, 2*terminal.NameWidth), cancel)
+		terminal.Fit(cmp.Or(a.Node, "the best eligible member"), terminal.NameWidth),
+		a.At.In(p.now.Location()).Format(time.DateTime), terminal.Fit(a.By, 2*terminal.NameWidth), cancel)
 	p.wrap("  ", text)
 }
 

@@ -36,9 +36,18 @@ func holding() control.Status {
 		Cluster: control.Cluster{
 			ID: "3f9c2b7e", Detect: 500 * ms, Quorum: control.Quorum{Needed: 2, Reachable: new(3)},
 			Members: []control.Member{
-				{Name: "vm1", Address: "10.11.12.4:7600", Voter: true, Leader: true, Self: true, Able: true, Healthy: true, Version: "1.0.0", Priority: 150, Why: "holds: vm2 was unreachable for 500ms (priority 150)"},
-				{Name: "vm2", Address: "10.11.12.5:7600", Voter: true, Able: true, Healthy: true, Version: "1.0.0", Contact: new(41 * ms), Priority: 100, Why: "ready; priority 100, vm1 has 150"},
-				{Name: "vm3", Address: "10.11.12.6:7600", Voter: true, Able: true, Healthy: true, Version: "1.0.0", Contact: new(12 * ms), Priority: 100, Why: "ready; priority 100, vm1 has 150"},
+				{
+					Name: "vm1", Address: "10.11.12.4:7600", Voter: true, Leader: true, Self: true, Able: true, Healthy: true,
+					Version: "1.0.0", Priority: 150, Why: "holds: vm2 was unreachable for 500ms (priority 150)",
+				},
+				{
+					Name: "vm2", Address: "10.11.12.5:7600", Voter: true, Able: true, Healthy: true, Version: "1.0.0",
+					Contact: new(41 * ms), Priority: 100, Why: "ready; priority 100, vm1 has 150",
+				},
+				{
+					Name: "vm3", Address: "10.11.12.6:7600", Voter: true, Able: true, Healthy: true, Version: "1.0.0",
+					Contact: new(12 * ms), Priority: 100, Why: "ready; priority 100, vm1 has 150",
+				},
 			},
 		},
 		Holder: &control.Holder{Name: "vm1", Term: 7, Since: at("2026-11-23 02:12:05")},
@@ -56,7 +65,9 @@ func holding() control.Status {
 			{Time: at("2026-11-20 11:05:00"), From: "vm1", To: "vm2", Term: 6, Reason: "asked for by an operator"},
 			{Time: at("2026-11-20 11:00:00"), From: "", To: "vm1", Term: 5, Reason: "the first holder"},
 		},
-		Availability: new(control.Available(at("2026-11-20 11:00:00"), at("2026-11-23 03:14:15"), control.Sum{Changes: control.Changes{Operator: 1, Loss: 1}, Unheld: 560 * ms, Longest: 556 * ms, Asked: 4 * ms})),
+		Availability: new(control.Available(at("2026-11-20 11:00:00"), at("2026-11-23 03:14:15"), control.Sum{
+			Changes: control.Changes{Operator: 1, Loss: 1}, Unheld: 560 * ms, Longest: 556 * ms, Asked: 4 * ms,
+		})),
 	}
 }
 
@@ -107,7 +118,11 @@ func operated() control.Status {
 			Preempt: true, HoldDown: at("2026-11-23 03:14:45"), Why: "ready and preferred (priority 200), but the cluster is frozen",
 		})
 	s.Trust.Rotating, s.Trust.Waiting = true, []string{"vm2"}
-	s.Probe = control.Probe{Listen: "10.11.12.4:761", Answer: control.RoleHolder, Probers: []control.Prober{{Address: "168.63.129.16", Last: at("2026-11-23 03:14:12")}, {Address: "10.11.12.100"}}}
+	s.Probe = control.Probe{
+		Listen:  "10.11.12.4:761",
+		Answer:  control.RoleHolder,
+		Probers: []control.Prober{{Address: "168.63.129.16", Last: at("2026-11-23 03:14:12")}, {Address: "10.11.12.100"}},
+	}
 	s.Warnings = []string{
 		"vm1 has frozen the cluster, 10 min ago: the VIPs move only if their holder fails, is stopped, or cannot hold at all; `vipd thaw` ends it",
 		"vm2 is paused: `vipd resume vm2` after the maintenance",
@@ -118,7 +133,8 @@ func operated() control.Status {
 // witness is the status of a witness whose cluster is well.
 func witness() control.Status {
 	s := holding()
-	s.Node.State, s.Node.Reason, s.Node.Witness, s.VIP, s.Lease, s.Checks = control.StateBackup, "a witness", true, control.VIP{}, control.Lease{Length: 375 * ms}, nil
+	s.Node.State, s.Node.Reason, s.Node.Witness, s.VIP, s.Lease, s.Checks = control.StateBackup, "a witness", true,
+		control.VIP{}, control.Lease{Length: 375 * ms}, nil
 	s.Node.Name, s.Node.Address, s.Node.Priority, s.Hooks = "vm3", "10.11.12.6:7600", 100, control.Hooks{}
 	s.Gate.Open, s.Gate.Remaining = false, 0
 	m := &s.Cluster.Members[2]
@@ -144,7 +160,9 @@ func wide() control.Status {
 }
 
 func TestStatus(t *testing.T) {
-	for name, s := range map[string]control.Status{"holding": holding(), "lost": lost(), "wide": wide(), "operated": operated(), "witness": witness(), "nothing": {}} {
+	for name, s := range map[string]control.Status{
+		"holding": holding(), "lost": lost(), "wide": wide(), "operated": operated(), "witness": witness(), "nothing": {},
+	} {
 		t.Run(name, func(t *testing.T) {
 			testkit.Golden(t, filepath.Join("testdata", name+".txt"), Text(s, time.UTC, terminal.Style{})+"\n")
 		})
@@ -159,13 +177,20 @@ func TestTheHistoryFitsInto80Columns(t *testing.T) {
 		}),
 		Changes: []control.Change{
 			{
-				Time: at("2026-11-23 02:12:05"), From: "vm2", To: "vm1", Term: 9, Reason: "vm2 was unreachable for 500ms", Unheld: 131 * ms, Measured: "exact", Started: 1260 * ms,
+				Time: at("2026-11-23 02:12:05"), From: "vm2", To: "vm1", Term: 9, Reason: "vm2 was unreachable for 500ms",
+				Unheld: 131 * ms, Measured: "exact", Started: 1260 * ms,
 				Lost: "no answer from vm1 since 02:12:04.512 and vm3 since 02:12:04.498 (hint: check the network, and that the other hosts are running)",
 			},
 			{Time: at("2026-11-22 11:05:00"), From: "vm1", To: "vm2", Term: 8, Reason: "vm1 was unreachable for 500ms", Unheld: 556 * ms, Measured: "at most"},
-			{Time: at("2026-11-21 07:00:21"), From: "vm1", To: "vm1", Term: 7, Reason: "the VIPs can't be bound: eth0 is down", Unheld: 21_000 * ms, Measured: "exact", Again: true},
+			{
+				Time: at("2026-11-21 07:00:21"), From: "vm1", To: "vm1", Term: 7, Reason: "the VIPs can't be bound: eth0 is down",
+				Unheld: 21_000 * ms, Measured: "exact", Again: true,
+			},
 			{Time: at("2026-11-21 06:00:00"), From: "vm3", To: "vm1", Term: 7, Reason: "reason unknown"},
-			{Time: at("2026-11-20 11:05:00"), From: "vm1", To: "vm3", Term: 6, Reason: "asked for by alice on vm2", Planned: true, Asked: true, Unheld: 4 * ms, Measured: "exact", Stopping: 3100 * ms, Started: 900 * ms},
+			{
+				Time: at("2026-11-20 11:05:00"), From: "vm1", To: "vm3", Term: 6, Reason: "asked for by alice on vm2",
+				Planned: true, Asked: true, Unheld: 4 * ms, Measured: "exact", Stopping: 3100 * ms, Started: 900 * ms,
+			},
 			{Time: at("2026-11-20 11:00:00"), To: "vm1", Term: 5, Reason: "the first holder"},
 		},
 		Days: []control.Day{{Date: "2026-03-04", Sum: control.Sum{Changes: control.Changes{Loss: 212, Holder: 3}, Unheld: 99_000 * ms, Longest: 612 * ms}}},
@@ -173,7 +198,10 @@ func TestTheHistoryFitsInto80Columns(t *testing.T) {
 	earlier := h.Availability // as a daemon of an earlier release sends it
 	h.Availability = earlier.WithDowntime(h.Time, 4004*ms, 471_947*ms, 372_000*ms)
 	h.Downtime = []control.Downtime{
-		{Time: at("2026-11-23 03:08:03"), Lasted: 372_000 * ms, Planned: 2000 * ms, Open: true, Measured: "exact", Reason: "asked for by alice on vm2", Failure: "on vm2: nginx.service is failed"},
+		{
+			Time: at("2026-11-23 03:08:03"), Lasted: 372_000 * ms, Planned: 2000 * ms, Open: true, Measured: "exact",
+			Reason: "asked for by alice on vm2", Failure: "on vm2: nginx.service is failed",
+		},
 		{Time: at("2026-11-22 11:04:59"), Lasted: 556 * ms, Measured: "at most", Reason: "vm1 was unreachable for 500ms"},
 		{Time: at("2026-11-20 11:04:57"), Lasted: 2004 * ms, Planned: 2004 * ms, Measured: "exact", Reason: "asked for by alice on vm2"},
 	}
@@ -194,9 +222,12 @@ func TestTextIsColouredForATerminalOnly(t *testing.T) {
 		status control.Status
 		want   string
 	}{
-		"well":     {holding(), "\x1b[1;32mvm1 (this host) holds 42.159.241.126 since 02:12:05 (1 h 2 min); all is well\x1b[0m"},
-		"warnings": {func() control.Status { s := holding(); s.Warnings = []string{"x"}; return s }(), "\x1b[33mvm1 (this host) holds 42.159.241.126 since 02:12:05 (1 h 2 min); 1 warning\x1b[0m"},
-		"lost":     {lost(), "\x1b[1;31mthis host knows of no holder of 42.159.241.126; 2 warnings\x1b[0m"},
+		"well": {holding(), "\x1b[1;32mvm1 (this host) holds 42.159.241.126 since 02:12:05 (1 h 2 min); all is well\x1b[0m"},
+		"warnings": {
+			func() control.Status { s := holding(); s.Warnings = []string{"x"}; return s }(),
+			"\x1b[33mvm1 (this host) holds 42.159.241.126 since 02:12:05 (1 h 2 min); 1 warning\x1b[0m",
+		},
+		"lost": {lost(), "\x1b[1;31mthis host knows of no holder of 42.159.241.126; 2 warnings\x1b[0m"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

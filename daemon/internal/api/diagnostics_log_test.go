@@ -27,7 +27,11 @@ func TestDiagnosticIsLoggedOnceWhenRaisedAndOnceWhenCleared(t *testing.T) {
 	for _, e := range logs.All() {
 		got = append(got, fmt.Sprint(e.Level, " ", e.Message, " ", e.ContextMap()["code"], " ", e.ContextMap()["groups"]))
 	}
-	want := []string{"warn diagnostic raised member_unhealthy [web db]", "info diagnostic cleared member_unhealthy [web]", "error diagnostic raised no_leader [db]"}
+	want := []string{
+		"warn diagnostic raised member_unhealthy [web db]",
+		"info diagnostic cleared member_unhealthy [web]",
+		"error diagnostic raised no_leader [db]",
+	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

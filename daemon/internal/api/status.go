@@ -106,7 +106,8 @@ func (g *Group) nodeStatus(s cluster.Status) control.Node {
 	state, own := g.Agent.State(), g.Settings().Node
 	n := control.Node{
 		Name: own.Name, ID: s.ID, Address: own.Address.String(), Version: g.Version,
-		State: string(state.Hook.Role), Reason: state.Why(time.Now()), Since: convert.CorrectForClockStep(state.Hook.Since), Uptime: control.Millis(time.Since(g.Started)),
+		State: string(state.Hook.Role), Reason: state.Why(time.Now()), Since: convert.CorrectForClockStep(state.Hook.Since),
+		Uptime:   control.Millis(time.Since(g.Started)),
 		Priority: state.Told.Priority, Paused: state.Orders.Paused, Witness: own.Witness,
 	}
 	if b := state.Backoff; b.Failure != "" {

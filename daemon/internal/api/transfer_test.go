@@ -33,9 +33,16 @@ func TestATransferIsAnsweredWithWhatBecameOfIt(t *testing.T) {
 		want string
 		took time.Duration // at most
 	}{
-		"the service is up":           {[]cluster.Status{old, {}, at("vm2", 8, cluster.Holding{}), starting, up}, "vm2", time.Second},
-		"its script takes long":       {[]cluster.Status{starting}, "vm2, starting", settleTimeout},
-		"its script fails":            {[]cluster.Status{starting, at("vm2", 8, cluster.Holding{Held: true, Failure: failure}), at("vm1", 9, cluster.Holding{Held: true}, asked), returned}, "vm1 holds now, and not vm2: vm2 handed over: " + failure, time.Second},
+		"the service is up":     {[]cluster.Status{old, {}, at("vm2", 8, cluster.Holding{}), starting, up}, "vm2", time.Second},
+		"its script takes long": {[]cluster.Status{starting}, "vm2, starting", settleTimeout},
+		"its script fails": {
+			[]cluster.Status{
+				starting, at("vm2", 8, cluster.Holding{Held: true, Failure: failure}),
+				at("vm1", 9, cluster.Holding{Held: true}, asked), returned,
+			},
+			"vm1 holds now, and not vm2: vm2 handed over: " + failure,
+			time.Second,
+		},
 		"it had failed when we asked": {[]cluster.Status{returned}, "vm1 holds now, and not vm2: vm2 handed over: " + failure, time.Second},
 		"its script fails, and the next one's too": {
 			[]cluster.Status{at("vm1", 10, cluster.Holding{Held: true}, asked,
@@ -50,8 +57,12 @@ func TestATransferIsAnsweredWithWhatBecameOfIt(t *testing.T) {
 			[]cluster.Status{at("vm3", 9, cluster.Holding{Held: true}, cluster.Change{From: "vm1", To: "vm3", Term: 9})},
 			"vm3 holds now, and not vm2, which did not take over in time", time.Second,
 		},
-		"nobody leads":   {[]cluster.Status{{}}, "vm1 has handed over, and it is not known here who holds now", settleTimeout},
-		"nobody holds":   {[]cluster.Status{at("vm2", 8, cluster.Holding{})}, "vm1 has handed over, and nobody holds yet: vm2 leads, and does not hold yet", settleTimeout},
+		"nobody leads": {[]cluster.Status{{}}, "vm1 has handed over, and it is not known here who holds now", settleTimeout},
+		"nobody holds": {
+			[]cluster.Status{at("vm2", 8, cluster.Holding{})},
+			"vm1 has handed over, and nobody holds yet: vm2 leads, and does not hold yet",
+			settleTimeout,
+		},
 		"it never moved": {[]cluster.Status{old}, "vm1 has handed over, and it is not known here who holds now", settleTimeout},
 	}
 	for name, test := range tests {
@@ -83,7 +94,11 @@ func TestATransferIsAnsweredWithWhatBecameOfIt(t *testing.T) {
 
 func TestATransferToALeaderThatDoesNotHoldIsNoSuccess(t *testing.T) {
 	m := cluster.Member{ID: "id-vm1", Name: "vm1"}
-	s := cluster.Status{Leader: m, Term: 7, Members: []cluster.MemberStatus{{Member: m, Why: "leads, and does not hold: paused by an operator"}}, Holding: &cluster.Holding{}}
+	s := cluster.Status{
+		Leader: m, Term: 7,
+		Members: []cluster.MemberStatus{{Member: m, Why: "leads, and does not hold: paused by an operator"}},
+		Holding: &cluster.Holding{},
+	}
 	if _, err := alreadyLeader(s); err == nil || err.Error() != "vm1 leads, and does not hold: paused by an operator" {
 		t.Errorf("got %v", err)
 	}

@@ -63,7 +63,9 @@ func memberStatus(m cluster.MemberStatus, s cluster.Status) control.Member {
 		member.RetryAt = time.Unix(m.RetryAt, 0)
 	}
 	for _, check := range m.Checks {
-		member.Checks = append(member.Checks, control.MemberCheck{Name: check.Name, Healthy: check.Healthy, Weight: check.Weight, Reason: check.Reason, When: when(check.Holder)})
+		member.Checks = append(member.Checks, control.MemberCheck{
+			Name: check.Name, Healthy: check.Healthy, Weight: check.Weight, Reason: check.Reason, When: when(check.Holder),
+		})
 	}
 	if m.Contact >= 0 {
 		contact := control.Millis(m.Contact)

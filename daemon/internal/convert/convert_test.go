@@ -28,7 +28,10 @@ func TestNoConversionForgetsAField(t *testing.T) {
 		made    any
 		without []string // fields that have another source
 	}{
-		{Cluster(status), []string{"Cluster.Members[0].Store", "Cluster.ServiceStopped", "Cluster.DetectChanged", "Cluster.Witness", "Cluster.Pair", "Cluster.Forming", "Cluster.Removed", "Cluster.Claimant"}},
+		{Cluster(status), []string{
+			"Cluster.Members[0].Store", "Cluster.ServiceStopped", "Cluster.DetectChanged", "Cluster.Witness", "Cluster.Pair",
+			"Cluster.Forming", "Cluster.Removed", "Cluster.Claimant",
+		}},
 		{Witness(stored, time.Now()), nil},
 		{Holder(status), nil},
 		{Lease(status), nil},

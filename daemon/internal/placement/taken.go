@@ -41,7 +41,9 @@ func (t *taken) diagnostics() []diag.Diagnostic {
 func (g *Group) leaveTo(owners []vip.Owner) {
 	next := &taken{owners: owners, since: time.Now()}
 	if was := g.taken.Load(); was != nil {
-		next.owners = append(slices.DeleteFunc(slices.Clone(was.owners), func(o vip.Owner) bool { return slices.Contains(next.addresses(), o.Addr.String()) }), owners...)
+		next.owners = append(slices.DeleteFunc(slices.Clone(was.owners), func(o vip.Owner) bool {
+			return slices.Contains(next.addresses(), o.Addr.String())
+		}), owners...)
 	}
 	if len(conf.Except(conf.Addresses(g.placed.Load().Active), next.addresses())) > 0 && g.canWithhold() {
 		g.taken.Store(next)

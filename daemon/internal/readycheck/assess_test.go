@@ -94,16 +94,22 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 		"the port is closed on vm2":        {func(s *scene) { s.passes(yes, no) }, NotReady, "vm2", diag.CodeServicePortBlocked},
 		"it is open only to others":        {func(s *scene) { s.passes(no, no) }, Ready, "vm2", ""},
 		"the port is closed on the holder": {func(s *scene) { s.passes(no, yes) }, Ready, "vm2", diag.CodeServicePortBlocked},
-		"only a standby fences":            {func(s *scene) { s.set("vm3", readiness.Part{Settings: []string{"hooks.fence"}}) }, Ready, "vm2", diag.CodeSettingMissing},
-		"only the holder fences":           {func(s *scene) { s.set("vm1", readiness.Part{Settings: []string{"hooks.fence"}}) }, Unknown, "vm2", diag.CodeSettingMissing},
-		"the same services":                {func(s *scene) { s.lists("a b", "a b") }, Ready, "vm2", ""},
-		"a service is missing":             {func(s *scene) { s.lists("a b", "a") }, Unknown, "vm2", diag.CodeSettingMissing},
-		"one more service":                 {func(s *scene) { s.lists("a", "a b") }, Unknown, "vm2", diag.CodeSettingMissing},
-		"another order":                    {func(s *scene) { s.lists("a b", "b a") }, Unknown, "vm2", diag.CodeSettingMissing},
-		"an earlier release's list":        {func(s *scene) { s.lists("a b", "") }, Ready, "vm2", ""},
-		"a unit on a standby":              {func(s *scene) { s.warns("vm3", diag.OnStandby("a")) }, Ready, "vm2", diag.UnitOnStandby},
-		"this host's own warning":          {func(s *scene) { s.warns("vm1", diag.Busy("a", "restarting")) }, Ready, "vm2", ""},
-		"a failed stop":                    {func(s *scene) { s.warns("vm3", diag.StopFailed("a", "busy", "")) }, Ready, "vm2", ""},
+		"only a standby fences": {
+			func(s *scene) { s.set("vm3", readiness.Part{Settings: []string{"hooks.fence"}}) },
+			Ready, "vm2", diag.CodeSettingMissing,
+		},
+		"only the holder fences": {
+			func(s *scene) { s.set("vm1", readiness.Part{Settings: []string{"hooks.fence"}}) },
+			Unknown, "vm2", diag.CodeSettingMissing,
+		},
+		"the same services":         {func(s *scene) { s.lists("a b", "a b") }, Ready, "vm2", ""},
+		"a service is missing":      {func(s *scene) { s.lists("a b", "a") }, Unknown, "vm2", diag.CodeSettingMissing},
+		"one more service":          {func(s *scene) { s.lists("a", "a b") }, Unknown, "vm2", diag.CodeSettingMissing},
+		"another order":             {func(s *scene) { s.lists("a b", "b a") }, Unknown, "vm2", diag.CodeSettingMissing},
+		"an earlier release's list": {func(s *scene) { s.lists("a b", "") }, Ready, "vm2", ""},
+		"a unit on a standby":       {func(s *scene) { s.warns("vm3", diag.OnStandby("a")) }, Ready, "vm2", diag.UnitOnStandby},
+		"this host's own warning":   {func(s *scene) { s.warns("vm1", diag.Busy("a", "restarting")) }, Ready, "vm2", ""},
+		"a failed stop":             {func(s *scene) { s.warns("vm3", diag.StopFailed("a", "busy", "")) }, Ready, "vm2", ""},
 		"hooks in place of services": {func(s *scene) {
 			s.set("vm1", readiness.Part{Settings: []string{readiness.ServicesKey}})
 			s.set("vm2", readiness.Part{Notifies: true})

@@ -117,7 +117,8 @@ func (h *hosts) link(from, to string) string {
 
 func TestMonitorsCallOncePerIntervalAndAtOnceWithNews(t *testing.T) {
 	withHosts(t, func(h *hosts) {
-		if calls := h.after(6*readiness.Interval, func() {}); calls["vm1>vm2"] < 5 || calls["vm1>vm2"] > 6 || calls["vm1"] < 5 || calls["vm1"] > 6 || calls["vm1>vm1"] > 0 {
+		if calls := h.after(6*readiness.Interval, func() {}); calls["vm1>vm2"] < 5 || calls["vm1>vm2"] > 6 ||
+			calls["vm1"] < 5 || calls["vm1"] > 6 || calls["vm1>vm1"] > 0 {
 			h.Errorf("the calls of six quiet intervals are %v", calls)
 		}
 		for port := range uint16(3) {

@@ -16,11 +16,15 @@ func TestAssessJudgesTheFenceAgentOfTheSuccessor(t *testing.T) {
 		state   State
 		warning string
 	}{
-		"all devices work":       {func(agents) {}, Ready, ""},
-		"the holder has a hook":  {func(a agents) { a["vm1"] = nil }, Ready, ""},
-		"a standby has a hook":   {func(a agents) { a["vm2"] = nil }, Ready, ""},
-		"not tested yet":         {func(a agents) { delete(a["vm2"].Devices, "vm1") }, Unknown, ""},
-		"the holder's fails":     {func(a agents) { a["vm2"].Devices["vm1"], a["vm3"].Devices["vm1"] = refused, refused }, NotReady, "vm2 and vm3 cannot fence vm1: no login"},
+		"all devices work":      {func(agents) {}, Ready, ""},
+		"the holder has a hook": {func(a agents) { a["vm1"] = nil }, Ready, ""},
+		"a standby has a hook":  {func(a agents) { a["vm2"] = nil }, Ready, ""},
+		"not tested yet":        {func(a agents) { delete(a["vm2"].Devices, "vm1") }, Unknown, ""},
+		"the holder's fails": {
+			func(a agents) { a["vm2"].Devices["vm1"], a["vm3"].Devices["vm1"] = refused, refused },
+			NotReady,
+			"vm2 and vm3 cannot fence vm1: no login",
+		},
 		"with proceed":           {func(a agents) { a["vm2"].Devices["vm1"], a["vm2"].Proceeds = refused, true }, Unknown, "vm2 cannot fence vm1: no login"},
 		"a standby's fails":      {func(a agents) { a["vm2"].Devices["vm3"] = refused }, Unknown, "vm2 cannot fence vm3: no login"},
 		"only for another host":  {func(a agents) { a["vm3"].Devices["vm1"] = refused }, Ready, "vm3 cannot fence vm1: no login"},

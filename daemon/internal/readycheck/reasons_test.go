@@ -99,7 +99,8 @@ func TestAssessGivesTheReasonsOfItsVerdict(t *testing.T) {
 			s.set("vm3", readiness.Part{DiskTrouble: true})
 		}, "unknown; vm3 cannot store the state of the other members"},
 		"two reasons of one kind": {
-			func(s *scene) { witness(s); s.Members[1].ServiceFailed = true; delete(s.Reports["vm2"].Links, "vm3") }, "unknown vm2; vm2 failed to run the service when it last held",
+			func(s *scene) { witness(s); s.Members[1].ServiceFailed = true; delete(s.Reports["vm2"].Links, "vm3") },
+			"unknown vm2; vm2 failed to run the service when it last held",
 		},
 
 		"the store works":   {func(s *scene) { s.inStore(new(readiness.Link)) }, ready},
@@ -111,7 +112,10 @@ func TestAssessGivesTheReasonsOfItsVerdict(t *testing.T) {
 			"not_ready; " + diag.PeerLinkBlocked("vm2", []string{"vm3"}, "refused").Text + " [peer_link_blocked]",
 		},
 
-		"a pair's standby is down":   {func(s *scene) { s.asPair(pair.Confirm); s.Members[1].Stopped = true }, "not_ready; the other host of the pair is not in contact"},
+		"a pair's standby is down": {
+			func(s *scene) { s.asPair(pair.Confirm); s.Members[1].Stopped = true },
+			"not_ready; the other host of the pair is not in contact",
+		},
 		"it lacks the group":         {func(s *scene) { s.asPair(pair.Confirm); s.Members[1].Witness = true }, noStandby},
 		"it needs no fence device":   {func(s *scene) { s.asPair(pair.Confirm); s.fences("vm2", "", "") }, ready},
 		"a standby's device is new":  {func(s *scene) { s.fences("vm2", "vm1", "") }, ready},

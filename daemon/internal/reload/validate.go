@@ -188,7 +188,8 @@ func (h *Host) watchStaticRoutes(next *config.Config) (warnings func() []string)
 		}
 		after, err := h.StaticRoutes()
 		if lost := conf.Except(before, after); err == nil && len(lost) > 0 {
-			return []string{fmt.Sprintf("the kernel deleted routes together with a VIP: %.500s; list them in vip.routes, and vipd maintains them", strings.Join(lost, ", "))}
+			return []string{fmt.Sprintf("the kernel deleted routes together with a VIP: %.500s; list them in vip.routes, and vipd maintains them",
+				strings.Join(lost, ", "))}
 		}
 		return nil
 	}

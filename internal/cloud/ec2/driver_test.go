@@ -122,7 +122,9 @@ func TestClaimsWithoutAReadLeaveOutTheElasticIP(t *testing.T) {
 	const throttled = "503 RequestLimitExceeded"
 	for want, settings := range map[string]cloud.AWS{
 		"[Action=AssignPrivateIpAddresses&AllowReassignment=true&NetworkInterfaceId=eni-1&PrivateIpAddress.1=10.9.0.1&Version=2016-11-15]": {},
-		"[Action=ReplaceRoute&DestinationCidrBlock=10.9.0.1%2F32&NetworkInterfaceId=eni-1&RouteTableId=rtb-1&Version=2016-11-15]":          {RouteTables: []string{"rtb-1"}, ElasticIP: "eipalloc-1"},
+		"[Action=ReplaceRoute&DestinationCidrBlock=10.9.0.1%2F32&NetworkInterfaceId=eni-1&RouteTableId=rtb-1&Version=2016-11-15]": {
+			RouteTables: []string{"rtb-1"}, ElasticIP: "eipalloc-1",
+		},
 	} {
 		d, a := open(t, settings, map[string]string{"DescribeNetworkInterfaces": throttled, "DescribeRouteTables": throttled}, "10.9.0.1")
 		blind := d.(cloud.BlindDriver)

@@ -85,7 +85,8 @@ func Addresses(family uint8, index int, wanted func(netip.Addr) bool) ([]netlink
 
 // Neighbours lists the neighbour cache of an interface, with each entry's family, state and addresses.
 func Neighbours(index int) ([]netlink.Neigh, error) {
-	q := query{unix.RTM_GETNEIGH, make([]byte, unix.SizeofNdMsg), []*nl.RtAttr{nl.NewRtAttr(unix.NDA_IFINDEX, nl.Uint32Attr(uint32(index)))}} //nolint:gosec // an index is positive
+	onLink := nl.NewRtAttr(unix.NDA_IFINDEX, nl.Uint32Attr(uint32(index))) //nolint:gosec // an index is positive
+	q := query{unix.RTM_GETNEIGH, make([]byte, unix.SizeofNdMsg), []*nl.RtAttr{onLink}}
 	return list(q, func(header, data []byte) (netlink.Neigh, bool) {
 		return netlink.Neigh{
 			LinkIndex: index, Family: int(header[0]), State: int(binary.NativeEndian.Uint16(header[8:])),

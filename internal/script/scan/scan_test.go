@@ -40,7 +40,10 @@ func TestUsesOfKeepalivedAreFound(t *testing.T) {
 			"pidof keepalived", "n=`ps -C keepalived --no-header | wc -l`", "systemctl is-active -q keepalived", "killall -0 keepalived",
 			"[ -f /var/run/keepalived.pid ]", "service keepalived status", "if pgrep -x keepalived >/dev/null; then :; fi",
 		},
-		diag.ReadsVRRPState:      {"grep MASTER /tmp/keepalived.data", "kill -USR1 $(cat /run/keepalived.pid)", "journalctl -u keepalived | tail -1", "snmpget localhost KEEPALIVED-MIB::vrrpInstanceState.1"},
+		diag.ReadsVRRPState: {
+			"grep MASTER /tmp/keepalived.data", "kill -USR1 $(cat /run/keepalived.pid)", "journalctl -u keepalived | tail -1",
+			"snmpget localhost KEEPALIVED-MIB::vrrpInstanceState.1",
+		},
 		diag.ReadsKeepalivedConf: {"sed -i s/100/90/ /etc/keepalived/keepalived.conf"},
 	} {
 		for _, text := range scripts {
@@ -54,10 +57,13 @@ func TestUsesOfKeepalivedAreFound(t *testing.T) {
 func TestHarmlessMentionsAreNotFound(t *testing.T) {
 	for _, text := range []string{
 		"# systemctl stop keepalived", "true # killall keepalived", `echo "now stop keepalived; really"`, "logger -t keepalived service down",
-		"systemctl stop nginx | logger -t keepalived", "systemctl stop nginx >>/var/log/keepalived.log", "touch /etc/keepalived/MASTER", "mkdir -p /var/log/keepalived",
-		`M="keepalived service will stop"; echo $M | mail -s "keepalived stop" root`, "D=/etc/keepalived\nrm $D/MASTER; systemctl stop nginx", "kill $(cat /run/nginx.pid)",
+		"systemctl stop nginx | logger -t keepalived", "systemctl stop nginx >>/var/log/keepalived.log",
+		"touch /etc/keepalived/MASTER", "mkdir -p /var/log/keepalived",
+		`M="keepalived service will stop"; echo $M | mail -s "keepalived stop" root`,
+		"D=/etc/keepalived\nrm $D/MASTER; systemctl stop nginx", "kill $(cat /run/nginx.pid)",
 		"cat <<E\nkeepalived has changed its state\nE", `log_msg "keepalived restart"`, "grep -q MASTER /tmp/keepalived.state", "chown keepalived /tmp/a",
-		"ip address | grep -w 10.0.0.9", "ip a | grep 10.0.0.9/32", "ip a | grep 110.0.0.9/24", "ip route add 10.0.0.0/24 dev eth0", "echo 10.0.0.9/24", "V=10.0.0.9/24; ping ${V%/*}",
+		"ip address | grep -w 10.0.0.9", "ip a | grep 10.0.0.9/32", "ip a | grep 110.0.0.9/24",
+		"ip route add 10.0.0.0/24 dev eth0", "echo 10.0.0.9/24", "V=10.0.0.9/24; ping ${V%/*}",
 	} {
 		if found := scanText(text); len(found) > 0 {
 			t.Errorf("%q: got %v", text, found)
@@ -85,7 +91,8 @@ func TestSourcedAndCalledScriptsAreFollowed(t *testing.T) {
 			"/etc/k/check": "#!/bin/sh\n" + text, "/etc/k/lib": "\npkill keepalived", "/etc/k/other.sh": "/opt/stop", "/etc/k/names": "UNIT=keepalived",
 			"/opt/stop": "#!/bin/sh\npkill keepalived",
 		})
-		if found := h.Scan("the command", []string{"/etc/k/check"}); len(found) != 1 || !strings.HasSuffix(found[0].Subject, ":2") && !strings.HasSuffix(found[0].Subject, "check:3") {
+		found := h.Scan("the command", []string{"/etc/k/check"})
+		if len(found) != 1 || !strings.HasSuffix(found[0].Subject, ":2") && !strings.HasSuffix(found[0].Subject, "check:3") {
 			t.Errorf("%q: got %v", text, found)
 		}
 	}

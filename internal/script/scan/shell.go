@@ -48,7 +48,8 @@ type variables map[string]string
 const lead = `^(?:[\s&!{(]|(?:if|then|else|elif|do|while|until|exec|export|local|readonly|declare(?: -\w+)?)\s|["'\w*|]+\)|(?:function\s+)?\w+\s*\(\))*`
 
 var (
-	ownDirectory = regexp.MustCompile(`\$\{(?:0|BASH_SOURCE(?:\[0\])?)%/\*\}|(?:\$\(|` + "`" + `)dirname [^)` + "`" + `]*(?:0|BASH_SOURCE)[^)` + "`" + `]*[)` + "`" + `]`)
+	ownDirectory = regexp.MustCompile(`\$\{(?:0|BASH_SOURCE(?:\[0\])?)%/\*\}|(?:\$\(|` + "`" + `)dirname [^)` + "`" +
+		`]*(?:0|BASH_SOURCE)[^)` + "`" + `]*[)` + "`" + `]`)
 	reference    = regexp.MustCompile(`\$\{(\w+)(?:\[[@*]\]|:?[-=]([^}]*))?\}|\$(\w+)`)
 	assignment   = regexp.MustCompile(lead + `(?:(\w+)=|for\s+(\w+)\s+in\s|read\s+(?:-r\s+)?(\w+)[^<]*<)(.*)`)
 	literal      = regexp.MustCompile(`^(?:"[^"]*"|'[^']*'|\([^)]*\)|[^\s"'])*\s*$`)

@@ -14,8 +14,11 @@ func TestLastRunBlamesOnlyAStopCommand(t *testing.T) {
 		run  lastRun
 		want string
 	}{
-		"an exit code":          {lastRun{wasActive: true, stop: failed}, "its ExecStop=x exited with 32"},
-		"a signal":              {lastRun{wasActive: true, stop: []command{{Path: "x", Began: 10, Ended: 11, Code: killed, Status: 9}}}, "its ExecStop=x was ended by signal 9"},
+		"an exit code": {lastRun{wasActive: true, stop: failed}, "its ExecStop=x exited with 32"},
+		"a signal": {
+			lastRun{wasActive: true, stop: []command{{Path: "x", Began: 10, Ended: 11, Code: killed, Status: 9}}},
+			"its ExecStop=x was ended by signal 9",
+		},
 		"a command that hangs":  {lastRun{wasActive: true, stop: []command{{Path: "x", Began: 10}}}, "its ExecStop=x timed out"},
 		"a late success":        {lastRun{wasActive: true, stop: passed, timeout: 1}, "its ExecStop=x timed out"},
 		"a prefix":              {lastRun{wasActive: true, stop: ignored}, ""},

@@ -146,7 +146,9 @@ func isGone(s *dbus.Signal, open bool) bool {
 }
 
 // property reads one property of an object.
-func property[T bool | string | uint32 | uint64 | []byte | []string](ctx context.Context, c *conn, path dbus.ObjectPath, iface, name string) (value T, err error) {
+func property[T bool | string | uint32 | uint64 | []byte | []string](
+	ctx context.Context, c *conn, path dbus.ObjectPath, iface, name string,
+) (value T, err error) {
 	var v dbus.Variant
 	if err := c.bus.Object(busName, path).CallWithContext(ctx, properties+".Get", 0, busName+"."+iface, name).Store(&v); err != nil {
 		return value, err

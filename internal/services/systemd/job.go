@@ -151,7 +151,9 @@ func (c *conn) stop(ctx context.Context, unit string) error {
 // notStopped describes a unit whose stop job has failed.
 func notStopped(unit string, s State) error {
 	if strings.HasSuffix(unit, ".mount") && s.Running() {
-		return hint.New("it is still mounted", "on that host, end the processes that `fuser -vm \"$(systemctl show --value -p Where "+shellWord(unit)+")\"` lists; vipd then unmounts it")
+		return hint.New("it is still mounted",
+			"on that host, end the processes that `fuser -vm \"$(systemctl show --value -p Where "+shellWord(unit)+
+				")\"` lists; vipd then unmounts it")
 	}
 	return errors.New("it is " + s.String())
 }

@@ -98,7 +98,10 @@ func (s *site) look(ctx context.Context) error {
 		{"journalctl --no-pager VIPD_TERM=$(vipd status -o json | grep -o '\"term\": *[0-9]*' | head -1 | grep -o '[0-9]*$')", `lease gained`},
 		{"journalctl --no-pager MESSAGE_ID=6f8d1996291740c09cee249d6317302a", `lease gained`},
 		{"vipd report && tar tzf vipd-report-*.tar.gz", `(?s)status\.json.*log\.txt`},
-		{"echo nonsense: 1 >>/etc/vipd/vipd.yaml; systemctl reload vipd 2>&1; journalctl --no-pager --unit vipd --lines 20", `(?s)Job for vipd.service failed.*unknown key "nonsense"`},
+		{
+			"echo nonsense: 1 >>/etc/vipd/vipd.yaml; systemctl reload vipd 2>&1; journalctl --no-pager --unit vipd --lines 20",
+			`(?s)Job for vipd.service failed.*unknown key "nonsense"`,
+		},
 		{"sed -i /nonsense/d /etc/vipd/vipd.yaml; systemctl reload vipd && systemctl is-active vipd-close", "^active\n$"},
 	} {
 		r, err := holder.Type(ctx, question.line)

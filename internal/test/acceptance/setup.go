@@ -126,7 +126,8 @@ func (s *site) oneCommand(ctx context.Context) error {
 		{vm2, join + " | grep 'already a member'", ""},
 		{vm3, join, "has been edited"},
 		{vm3, "mv /etc/vipd/vipd.yaml edited.yaml && systemctl unmask masked && " + join, ""},
-		{vm1, "old=$(systemctl show -P MainPID nginx vipd) && " + initNginx + ` -o json | grep '"already": true' && [ "$old" = "$(systemctl show -P MainPID nginx vipd)" ]`, ""},
+		{vm1, "old=$(systemctl show -P MainPID nginx vipd) && " + initNginx +
+			` -o json | grep '"already": true' && [ "$old" = "$(systemctl show -P MainPID nginx vipd)" ]`, ""},
 		{vm1, "vipd init --vip 10.11.12.21", "already in cluster"},
 	})
 	if err != nil {
@@ -144,7 +145,8 @@ func (s *site) database(ctx context.Context) (err error) {
 	const (
 		initDB   = "vipd init --config /etc/vipd/db.yaml --vip 10.11.12.30 --load-balancer"
 		complete = initDB + " --service postgresql --address :7601"
-		remove   = "systemctl disable --now vipd@db && systemctl stop vipd-close@db && vipd release --config /etc/vipd/db.yaml && rm -r /etc/vipd/db.yaml /var/lib/vipd/db"
+		remove   = "systemctl disable --now vipd@db && systemctl stop vipd-close@db && vipd release --config /etc/vipd/db.yaml && " +
+			"rm -r /etc/vipd/db.yaml /var/lib/vipd/db"
 	)
 	first, second := s.hosts[2], s.hosts[1]
 	err = perform(ctx, []action{

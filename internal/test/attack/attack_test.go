@@ -75,7 +75,8 @@ func give(t *testing.T, address string, speak speech) {
 func TestKeyUpdatesAreUnderstood(t *testing.T) {
 	address, heard, _ := serveTLS(t)
 	give(t, address, sealed(keyUpdates))
-	if got := <-heard; len(got) != 200 || !strings.HasPrefix(got, "POST /enrol ") || !strings.HasSuffix(got, "\r\n\r\n"+strings.Repeat(" ", 200-len(strings.TrimRight(got, " ")))) {
+	if got := <-heard; len(got) != 200 || !strings.HasPrefix(got, "POST /enrol ") ||
+		!strings.HasSuffix(got, "\r\n\r\n"+strings.Repeat(" ", 200-len(strings.TrimRight(got, " ")))) {
 		t.Errorf("heard %q", got)
 	}
 }
@@ -165,7 +166,8 @@ func TestJudgement(t *testing.T) {
 
 func TestWhatIsAskedForWrongly(t *testing.T) {
 	var out, complaints bytes.Buffer
-	if code := run(t.Context(), []string{"-only", "idle,nonsense"}, &out, &complaints); code != 2 || !strings.HasPrefix(complaints.String(), `attack: there is no attack "nonsense"; there are none, idle, `) {
+	code := run(t.Context(), []string{"-only", "idle,nonsense"}, &out, &complaints)
+	if code != 2 || !strings.HasPrefix(complaints.String(), `attack: there is no attack "nonsense"; there are none, idle, `) {
 		t.Errorf("exit code %d: %s", code, complaints.String())
 	}
 }

@@ -56,7 +56,10 @@ func floods() []attack {
 		{name: "idle-spread", does: "the same from 64 addresses", callers: 2000, speak: silence, pause: moment, spread: true},
 		{name: "churn", does: "connections opened and closed at once, as fast as 16 callers can", callers: 16, speak: nothing},
 		{name: "churn-spread", does: "the same from 64 addresses, by 64 callers", callers: 64, speak: nothing, spread: true},
-		{name: "inside-idle", does: "500 connections that say nothing, of a user without rights on the third host", callers: 500, speak: silence, pause: moment, inside: true},
+		{
+			name: "inside-idle", does: "500 connections that say nothing, of a user without rights on the third host",
+			callers: 500, speak: silence, pause: moment, inside: true,
+		},
 		{name: "inside-churn", does: "connections opened and closed at once, by 16 callers there", callers: 16, speak: nothing, inside: true},
 	}
 }
@@ -67,8 +70,14 @@ func slowness() []attack {
 	return []attack{
 		{name: "drip", does: "a TLS client hello, a byte a second, on 500 connections", callers: 500, speak: drip(hello, 1), pause: moment, patient: true},
 		{name: "drip-spread", does: "the same from 64 addresses", callers: 500, speak: drip(hello, 1), pause: moment, spread: true},
-		{name: "drip-middle", does: "the client hello at once, what follows a byte a second", callers: 500, speak: drip(append(hello, make([]byte, 64)...), len(hello)), pause: moment},
-		{name: "deaf", does: "a whole handshake, then requests whose answers nobody reads", callers: 200, speak: asJoiner(deaf(request("POST", "/cluster", "{}"))), pause: moment, smallBuffer: true, patient: true},
+		{
+			name: "drip-middle", does: "the client hello at once, what follows a byte a second", callers: 500,
+			speak: drip(append(hello, make([]byte, 64)...), len(hello)), pause: moment,
+		},
+		{
+			name: "deaf", does: "a whole handshake, then requests whose answers nobody reads", callers: 200,
+			speak: asJoiner(deaf(request("POST", "/cluster", "{}"))), pause: moment, smallBuffer: true, patient: true,
+		},
 	}
 }
 
@@ -77,14 +86,20 @@ func notTLS() []attack {
 	return []attack{
 		{name: "garbage", does: "64 KiB of random bytes", callers: 16, speak: garbage},
 		{name: "plain-http", does: "HTTP without TLS", callers: 16, speak: say(request("POST", "/join", "{}"))},
-		{name: "old-frame", does: "the hello of the versions before TLS, and one that claims to be 4 GiB", callers: 16, speak: either(say(oldFrame(`{"protocol":"raft/1"}`)), say("vipd\xff\xff\xff\xff"))},
+		{
+			name: "old-frame", does: "the hello of the versions before TLS, and one that claims to be 4 GiB", callers: 16,
+			speak: either(say(oldFrame(`{"protocol":"raft/1"}`)), say("vipd\xff\xff\xff\xff")),
+		},
 	}
 }
 
 // hellos send TLS client hellos that no normal client sends.
 func hellos() []attack {
 	return []attack{
-		{name: "hello-huge", does: "client hellos of 64 KiB, of 16 MiB as they say, and of records of one byte", callers: 16, speak: either(hugeHello(), claimedHello, bytewiseHello())},
+		{
+			name: "hello-huge", does: "client hellos of 64 KiB, of 16 MiB as they say, and of records of one byte", callers: 16,
+			speak: either(hugeHello(), claimedHello, bytewiseHello()),
+		},
 		{name: "hello-cut", does: "a client hello cut off at each length, the connection closed or left open", callers: 64, speak: cutHello(), pause: moment},
 		{name: "tls12", does: "clients that speak TLS 1.2 at most", callers: 8, speak: withTLS(oldTLS())},
 	}
@@ -93,10 +108,22 @@ func hellos() []attack {
 // handshakes complete TLS handshakes, or try to.
 func handshakes() []attack {
 	return []attack{
-		{name: "renegotiate", does: "a client hello within a TLS 1.3 connection, sealed and in the clear", callers: 8, speak: either(sealed(renegotiation), inTheClear)},
-		{name: "key-update", does: "key updates that ask for one, without end, answers unread", callers: 16, speak: sealed(keyUpdates), smallBuffer: true, patient: true},
-		{name: "no-certificate", does: "members' protocols without a certificate", callers: 8, speak: either(withTLS(stranger("vipd-raft/1")), withTLS(stranger("vipd-members/1")), withTLS(stranger("vipd-form/1")))},
-		{name: "foreign-ca", does: "members' protocols with a certificate of a CA of the attacker's own", callers: 8, speak: either(withTLS(impostor("vipd-raft/1")), withTLS(impostor("vipd-members/1")), withTLS(impostor("vipd-form/1")))},
+		{
+			name: "renegotiate", does: "a client hello within a TLS 1.3 connection, sealed and in the clear", callers: 8,
+			speak: either(sealed(renegotiation), inTheClear),
+		},
+		{
+			name: "key-update", does: "key updates that ask for one, without end, answers unread", callers: 16,
+			speak: sealed(keyUpdates), smallBuffer: true, patient: true,
+		},
+		{
+			name: "no-certificate", does: "members' protocols without a certificate", callers: 8,
+			speak: either(withTLS(stranger("vipd-raft/1")), withTLS(stranger("vipd-members/1")), withTLS(stranger("vipd-form/1"))),
+		},
+		{
+			name: "foreign-ca", does: "members' protocols with a certificate of a CA of the attacker's own", callers: 8,
+			speak: either(withTLS(impostor("vipd-raft/1")), withTLS(impostor("vipd-members/1")), withTLS(impostor("vipd-form/1"))),
+		},
 		{name: "handshakes", does: "complete handshakes of a joiner, as fast as 8 callers can", callers: 8, speak: asJoiner(nothing)},
 	}
 }
@@ -121,9 +148,15 @@ func probing() []attack {
 		{name: "probe-spread", does: "the same from 64 addresses", at: health, callers: 500, speak: silence, pause: moment, spread: true},
 		{name: "probe-churn", does: "connections opened and closed at once, as fast as 16 callers can", at: health, callers: 16, speak: nothing},
 		{name: "probe-flood", does: "probes, as fast as 16 callers can", at: health, callers: 16, speak: exchange(request("GET", "/", ""))},
-		{name: "probe-drip", does: "a request, a byte a second", at: health, callers: 200, speak: drip([]byte(request("GET", "/", "")), 1), pause: moment, patient: true},
+		{
+			name: "probe-drip", does: "a request, a byte a second", at: health, callers: 200,
+			speak: drip([]byte(request("GET", "/", "")), 1), pause: moment, patient: true,
+		},
 		{name: "probe-header", does: "a header without end", at: health, callers: 16, speak: endless(huge)},
-		{name: "probe-deaf", does: "requests whose answers nobody reads", at: health, callers: 200, speak: deaf(request("GET", "/", "")), pause: moment, smallBuffer: true, patient: true},
+		{
+			name: "probe-deaf", does: "requests whose answers nobody reads", at: health, callers: 200,
+			speak: deaf(request("GET", "/", "")), pause: moment, smallBuffer: true, patient: true,
+		},
 	}
 }
 
@@ -135,7 +168,11 @@ func asking() []attack {
 		{name: "socket-flood", does: "status asked for, as fast as 16 callers can", at: socket, callers: 16, speak: exchange(request("GET", "/v1/status", ""))},
 		{name: "socket-drip", does: "a request, a byte a second", at: socket, callers: 64, speak: drip([]byte(request("GET", "/v1/status", "")), 1), pause: moment},
 		{name: "socket-deaf", does: "status asked for, answers never read", at: socket, callers: 64, speak: deaf(request("GET", "/v1/status", "")), pause: moment},
-		{name: "socket-body", does: "bodies and headers without end", at: socket, callers: 16, speak: either(endless("POST /v1/join HTTP/1.1\r\nHost: vipd\r\nContent-Length: 9999999999\r\n\r\n"), endless("GET /v1/status HTTP/1.1\r\nX: "), endless("GET /"))},
+		{
+			name: "socket-body", does: "bodies and headers without end", at: socket, callers: 16,
+			speak: either(endless("POST /v1/join HTTP/1.1\r\nHost: vipd\r\nContent-Length: 9999999999\r\n\r\n"),
+				endless("GET /v1/status HTTP/1.1\r\nX: "), endless("GET /")),
+		},
 		{name: "socket-orders", does: "orders, which are not its to give", at: socket, callers: 16, speak: orders()},
 	}
 }

@@ -34,7 +34,10 @@ func (l *loot) read(file string) error {
 // obey an order.
 func outsiders(l loot) []attack {
 	return []attack{
-		{name: "joiner", does: "a certificate for joining, its token revoked: raft, and all that members order", callers: 8, speak: l.orders(l.Joiner), outsider: true},
+		{
+			name: "joiner", does: "a certificate for joining, its token revoked: raft, and all that members order", callers: 8,
+			speak: l.orders(l.Joiner), outsider: true,
+		},
 		{name: "removed", does: "the same with the certificate of a member that was removed", callers: 8, speak: l.orders(l.Removed), outsider: true},
 	}
 }

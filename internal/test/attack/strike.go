@@ -181,7 +181,10 @@ type campaign struct {
 }
 
 func (c *campaign) tally() tally {
-	t := tally{Connections: c.connections.Load(), Sent: c.sent.Load(), Received: c.received.Load(), Failed: c.failed.Load(), Longest: time.Duration(c.longest.Load()), Refused: c.refused.Load(), Obeyed: c.obeyed.Load()}
+	t := tally{
+		Connections: c.connections.Load(), Sent: c.sent.Load(), Received: c.received.Load(), Failed: c.failed.Load(),
+		Longest: time.Duration(c.longest.Load()), Refused: c.refused.Load(), Obeyed: c.obeyed.Load(),
+	}
 	if last := c.last.Load(); last != nil {
 		t.Error = strings.TrimSpace(*last)
 	}

@@ -12,7 +12,8 @@ const layout = "%-15s %9s %9s %9s %6s %8s %7s %6s %7s %7s %8s %7s  %s\n"
 
 // writeHead writes the head of the table.
 func writeHead(w io.Writer) {
-	fmt.Fprintln(w, "cpu: of one core, of the busiest daemon; memory and descriptors: the most that a daemon had, beyond what it had before;\nsilence: of the floating address")
+	fmt.Fprintln(w, "cpu: of one core, of the busiest daemon; memory and descriptors: the most that a daemon had, "+
+		"beyond what it had before;\nsilence: of the floating address")
 	fmt.Fprintf(w, layout, "attack", "conns", "sent", "longest", "cpu", "memory", "descr.", "terms", "probe", "status", "silence", "log", "verdict")
 }
 
@@ -29,7 +30,8 @@ func (r row) write(w io.Writer) {
 	if r.broken() {
 		verdict = "BROKEN"
 	}
-	fmt.Fprintf(w, layout, r.attack.name, fmt.Sprint(r.done.Connections), amount(r.done.Sent), lab.Millis(r.done.Longest), fmt.Sprintf("%.0f %%", 100*cpu), fmt.Sprintf("%d MiB", r.most.memory>>20),
+	fmt.Fprintf(w, layout, r.attack.name, fmt.Sprint(r.done.Connections), amount(r.done.Sent), lab.Millis(r.done.Longest),
+		fmt.Sprintf("%.0f %%", 100*cpu), fmt.Sprintf("%d MiB", r.most.memory>>20),
 		fmt.Sprint(r.most.files), fmt.Sprint(changes), lab.Millis(probe), lab.Millis(status), lab.Millis(r.silence), amount(r.logged), verdict)
 	if r.attack.does != "" {
 		fmt.Fprintf(w, "    %s\n", r.attack.does)

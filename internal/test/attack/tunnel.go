@@ -10,7 +10,10 @@ import (
 // tunnels attacks the tunnel by which hosts pass packets on to the holder.
 func tunnels() []attack {
 	return []attack{
-		{name: "tunnel", does: "greetings and packets for the address through the relay's tunnel, with one key after another", at: tunnel, callers: 4, speak: greetings},
+		{
+			name: "tunnel", does: "greetings and packets for the address through the relay's tunnel, with one key after another",
+			at: tunnel, callers: 4, speak: greetings,
+		},
 	}
 }
 

@@ -93,7 +93,8 @@ func (r record) write(w io.Writer) {
 		}
 	}
 	for _, a := range r.falseOKs() {
-		fmt.Fprintf(w, "FALSE OK: %s at %s, client unserved for %s: %s; active: %s\n", a.Host, at(a.At), lab.Millis(a.Unserved), a.Line, labels(r.active(a.At-a.Unserved, a.At)))
+		fmt.Fprintf(w, "FALSE OK: %s at %s, client unserved for %s: %s; active: %s\n",
+			a.Host, at(a.At), lab.Millis(a.Unserved), a.Line, labels(r.active(a.At-a.Unserved, a.At)))
 	}
 	for _, s := range r.Overlap {
 		fmt.Fprintf(w, "TWO HOLDERS: %s answered at %s for %s; seed %d; active: %s\n",

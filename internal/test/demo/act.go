@@ -36,7 +36,8 @@ func acts() []act {
 		{
 			title: "daemon frozen", story: "SIGSTOP for vipd on %s, and nobody there to take the address off", shown: 1500 * time.Millisecond,
 			trouble: send(unix.SIGSTOP),
-			mended:  "SIGCONT: vipd on %s goes on where it stood", mend: func(_ context.Context, s *stage, h *lab.Host) error { return s.Daemons[h].Signal(unix.SIGCONT) },
+			mended:  "SIGCONT: vipd on %s goes on where it stood",
+			mend:    func(_ context.Context, s *stage, h *lab.Host) error { return s.Daemons[h].Signal(unix.SIGCONT) },
 		},
 		{
 			title: "peers cut off", story: "%s and its peers no longer hear each other, but clients still reach all of them", shown: 1500 * time.Millisecond,

@@ -143,7 +143,8 @@ func (g *guest) boot() {
 	args := strings.Fields(fmt.Sprintf(`-accel tcg -cpu qemu64,+rdrand -m 384 -nodefaults -display none -no-reboot -kernel %[3]s -initrd %[4]s
 		-chardev file,id=console,path=%[1]s.log,append=on -serial chardev:console -serial stdio
 		-netdev tap,id=net,ifname=%[1]s,script=no,downscript=no -device virtio-net-pci,netdev=net,mac=02:00:00:00:00:0%[2]d
-		-drive file=%[1]s.disk,format=raw,if=virtio,cache=unsafe -drive file=shared,format=raw,if=virtio,cache=unsafe,file.locking=off`, g.name, g.number, *kernel, *initrd))
+		-drive file=%[1]s.disk,format=raw,if=virtio,cache=unsafe -drive file=shared,format=raw,if=virtio,cache=unsafe,file.locking=off`,
+		g.name, g.number, *kernel, *initrd))
 	args = append(args, strings.Fields(g.hardware)...)
 	line := "console=ttyS0 loglevel=3 panic=-1 no_timer_check cryptomgr.notests norandmaps" +
 		fmt.Sprintf(" host=%d dog=%s manager=%s %s", g.number, g.modules, g.manager, g.options)

@@ -72,7 +72,9 @@ func startDirectors(t *testing.T, suffix string) directors {
 			"--use-file", recipe + "keepalived" + suffix + ".conf",
 		}})
 		d.must(err)
-		own := strings.NewReplacer("10.11.12.4", h.Address.String(), "process: keepalived, timeout: 10s", "process: {pidfile: "+pid+"}, timeout: 1m") // the hosts share their processes, and are slow
+		// the hosts share their processes, and are slow
+		own := strings.NewReplacer("10.11.12.4", h.Address.String(), "process: keepalived, timeout: 10s",
+			"process: {pidfile: "+pid+"}, timeout: 1m")
 		d.daemons[h], err = h.StartImported("/bin/vipd", own.Replace(testkit.Read(t, recipe+"vipd"+suffix+".yaml"))+"detect: "+detect+"\n")
 		d.must(err)
 	}
@@ -184,5 +186,6 @@ func (d directors) move(what string, holder *lab.Host, cause func()) {
 	if err := echo(conn); err != nil {
 		d.t.Fatalf("the connection has not survived the %s: %v", what, err)
 	}
-	d.t.Logf("figure: %s: %s: the open connection survived; %d new ones failed, and none succeeded for %v", d.t.Name(), what, failed, longest.Round(10*time.Millisecond))
+	d.t.Logf("figure: %s: %s: the open connection survived; %d new ones failed, and none succeeded for %v",
+		d.t.Name(), what, failed, longest.Round(10*time.Millisecond))
 }

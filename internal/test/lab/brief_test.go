@@ -237,7 +237,8 @@ func (p *twoVoters) survives(f briefFault, onHolder bool) (brief bool) {
 // costs counts what no brief fault may cause.
 func (p *twoVoters) costs() (text string) {
 	for _, h := range p.Hosts {
-		text += fmt.Sprintf("[%s: %d hooks, %d lost leases, %d starts]", h, len(notified(p.t, h)), strings.Count(p.journals[h].Log(), "lease lost"), len(p.daemons[h].Starts()))
+		text += fmt.Sprintf("[%s: %d hooks, %d lost leases, %d starts]",
+			h, len(notified(p.t, h)), strings.Count(p.journals[h].Log(), "lease lost"), len(p.daemons[h].Starts()))
 	}
 	return text
 }

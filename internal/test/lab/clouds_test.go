@@ -118,7 +118,10 @@ func TestCloudsAWS(t *testing.T) {
 				id := r.ec2("allocationId", "AllocateAddress&Domain=vpc")
 				setting, read, write = "elastic_ip: "+id, "DescribeAddresses&AllocationId.1="+id, "AssociateAddress&AllowReassociation=true&AllocationId="+id
 			}
-			environment := []string{"AWS_ENDPOINT_URL=" + motoURL, "AWS_REGION=us-east-1", "AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=key", "AWS_EC2_METADATA_DISABLED=true"}
+			environment := []string{
+				"AWS_ENDPOINT_URL=" + motoURL, "AWS_REGION=us-east-1", "AWS_ACCESS_KEY_ID=id",
+				"AWS_SECRET_ACCESS_KEY=key", "AWS_EC2_METADATA_DISABLED=true",
+			}
 			r.startWith(environment, func(h *Host) string {
 				return fmt.Sprintf("cloud: {aws: {%s, network_interface: %s}, interval: 2s}", setting, interfaces[h])
 			})
@@ -164,7 +167,9 @@ func TestCloudsOpenStack(t *testing.T) {
 		hosts[ports[h]] = h
 	}
 	r.startWith(nil, func(h *Host) string {
-		clouds, err := h.WriteFile("clouds.yaml", "clouds: {lab: {auth_type: none, auth: {endpoint: '"+neutronURL+"'}, network_endpoint_override: '"+neutronURL+"'}}", 0o600)
+		clouds, err := h.WriteFile("clouds.yaml",
+			"clouds: {lab: {auth_type: none, auth: {endpoint: '"+neutronURL+"'}, network_endpoint_override: '"+neutronURL+"'}}",
+			0o600)
 		r.must(err)
 		script, err := h.WriteFile("cloud.sh", r.example(h, "cloud-openstack.sh"), 0o755)
 		r.must(err)

@@ -52,7 +52,8 @@ func TestTheDoctorSeesWhatIsWrongBetweenTheHosts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	finds(t, vm1, "ports: vm2 does not accept connections on 10.11.12.5:7600: i/o timeout", "firewall: the firewall of this host drops TCP packets to port 7600", "heartbeats: high round-trip time: vm3 ")
+	finds(t, vm1, "ports: vm2 does not accept connections on 10.11.12.5:7600: i/o timeout",
+		"firewall: the firewall of this host drops TCP packets to port 7600", "heartbeats: high round-trip time: vm3 ")
 }
 
 // finds waits until `vipd doctor` finds exactly these things: on a busy machine it may find more at

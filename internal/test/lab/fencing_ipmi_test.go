@@ -35,7 +35,9 @@ func TestFencingOverIPMI(t *testing.T) {
 				"etc/vipd/fence.key": "password=wrong-m4rker\n",
 				dropIns + "b.conf":   test.dropIn,
 				dropIns + "c.conf":   "[Service]\nExecStartPre=+/bin/sh -c 'chmod 600 /etc/vipd/fence.key; chown " + test.user + " /etc/vipd/fence.key'\n",
-				"etc/vipd/vipd.yaml": fmt.Sprintf("node: {name: vm1, address: %s, priority: 200}\nvip: {interface: eth0, addresses: [%s]}\ndetect: %v\n", vm1.Address, l.Floating, detect) +
+				"etc/vipd/vipd.yaml": fmt.Sprintf("node: {name: vm1, address: %s, priority: 200}\n"+
+					"vip: {interface: eth0, addresses: [%s]}\ndetect: %v\n",
+					vm1.Address, l.Floating, detect) +
 					strings.Replace(fencing, "FILE", "/etc/vipd/fence.key", 1),
 			})}}
 			s.token()

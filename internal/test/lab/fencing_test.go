@@ -63,7 +63,9 @@ func TestFencingWithFenceDummy(t *testing.T) {
 	if _, err := holder.WriteFile("vipd.yaml", strings.Replace(testkit.Read(t, file), successor.Name+": {", "vm9: {", 1), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if r, err := holder.Vipd(t.Context(), "reload", "--dry-run"); err != nil || !strings.Contains(r.Stdout+r.Stderr, "cannot fence "+successor.Name) || strings.Contains(r.Stdout+r.Stderr, "fence vm3") {
+	if r, err := holder.Vipd(t.Context(), "reload", "--dry-run"); err != nil ||
+		!strings.Contains(r.Stdout+r.Stderr, "cannot fence "+successor.Name) ||
+		strings.Contains(r.Stdout+r.Stderr, "fence vm3") {
 		t.Errorf("without the target of %s: %+v, %v", successor, r, err)
 	}
 	prober := startProber(t, l)

@@ -50,7 +50,8 @@ func recordRestarts(t *testing.T, e edition) {
 	s.eventually(s.vm2, "systemctl is-active web")
 
 	// The installed binary is a script, which copies the manifest before the release takes it over.
-	copier := fmt.Sprintf("#!/bin/sh\n[ -z \"$VIPD_RESTART_FD\" -o \"$1\" != run ] || cat /proc/self/fd/$VIPD_RESTART_FD >/out/manifest\nexec /opt/%s \"$@\"\n", e.version)
+	copier := fmt.Sprintf("#!/bin/sh\n[ -z \"$VIPD_RESTART_FD\" -o \"$1\" != run ] || cat /proc/self/fd/$VIPD_RESTART_FD "+
+		">/out/manifest\nexec /opt/%s \"$@\"\n", e.version)
 	var all []compat.Restart
 	for _, on := range hosts {
 		plan := s.run(on, "echo 'log: {level: debug}' >>/etc/vipd/vipd.yaml && vipd successor --config /etc/vipd/vipd.yaml")

@@ -60,7 +60,9 @@ func TestTheHolderMakesWayWhenItsDiskHangs(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Log(prober.Timeline(from).Summary())
-	if status, err := holder.Vipd(ctx, "status"); err != nil || !strings.Contains(status.Stdout, "data directory: a write hangs since") || strings.Contains(status.Stdout, holder.Name+" (this host) holds") {
+	if status, err := holder.Vipd(ctx, "status"); err != nil ||
+		!strings.Contains(status.Stdout, "data directory: a write hangs since") ||
+		strings.Contains(status.Stdout, holder.Name+" (this host) holds") {
 		t.Errorf("%v\n%s", err, status.Stdout)
 	}
 

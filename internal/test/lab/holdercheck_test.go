@@ -23,7 +23,10 @@ func TestAHolderCheckMovesTheAddressAwayFromADeadApache(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		script, err := h.WriteFile("check.sh", fmt.Sprintf("#!/bin/sh\necho \"$VIPD_CHECK $VIPD_STATE $VIPD_LEADER $VIPD_ADDRESSES $VIPD_INTERFACE\" >>%s/check.log\n", h.Dir), 0o755)
+		script, err := h.WriteFile("check.sh",
+			fmt.Sprintf("#!/bin/sh\necho \"$VIPD_CHECK $VIPD_STATE $VIPD_LEADER $VIPD_ADDRESSES $VIPD_INTERFACE\" >>%s/check.log\n",
+				h.Dir),
+			0o755)
 		if err != nil {
 			t.Fatal(err)
 		}

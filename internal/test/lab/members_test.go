@@ -103,7 +103,12 @@ func TestSystemdUnitsAreFollowedWithTheirMembers(t *testing.T) {
 		runBooted(t, memberFiles(), "", "DBUS_SYSTEM_BUS_ADDRESS=unix:path=/run/dbus/system_bus_socket")
 		return
 	}
-	for unit, member := range map[string]string{"db.service": "db@main.service", "shop.target": "shop.service", "job.timer": "job.service", "spool.path": "spool.service"} {
+	for unit, member := range map[string]string{
+		"db.service":  "db@main.service",
+		"shop.target": "shop.service",
+		"job.timer":   "job.service",
+		"spool.path":  "spool.service",
+	} {
 		t.Run(unit, func(t *testing.T) { follow(t, unit).withMember(member) })
 	}
 	t.Run("socket", func(t *testing.T) {

@@ -15,7 +15,8 @@ const testAgent = `#!/bin/sh
 state=/run/$OCF_RESOURCE_INSTANCE
 case $1 in
 meta-data) echo '<resource-agent name="liar"><version>1.1</version><parameters><parameter name="text" required="1"/><parameter name="password"/></parameters>
-	<actions><action name="start" timeout="20s"/><action name="stop" timeout="7s"/><action name="monitor" timeout="20s" interval="300ms"/><action name="validate-all" timeout="20s"/></actions></resource-agent>' ;;
+	<actions><action name="start" timeout="20s"/><action name="stop" timeout="7s"/>` +
+	`<action name="monitor" timeout="20s" interval="300ms"/><action name="validate-all" timeout="20s"/></actions></resource-agent>' ;;
 start) echo "starting with $OCF_RESKEY_password"; printf %s "$OCF_RESKEY_text" >$state ;;
 stop) echo "stop $OCF_RESKEY_text $OCF_RESKEY_CRM_meta_timeout" >>/out/trace; [ -e /run/lie ] || rm -f $state ;;
 monitor) [ -e $state ] || exit 7; [ ! -e /run/weak ] || { echo "ocf-exit-reason:weak $OCF_RESKEY_password" >&2; exit 190; } ;;
@@ -33,7 +34,8 @@ func TestOCFAgentsRunOutsideTheSandbox(t *testing.T) {
   - app
 hooks: {fence: [/bin/sh, -c, 'echo fence $VIPD_OLD_HOLDER >>/out/trace']}
 `, map[string]string{"srv/data/below": ""})
-	const runs, rests = "mountpoint /srv/data && test -e /run/resource-agents/Dummy-Dummy.state", "test -e /srv/data/below && ! test -e /run/resource-agents/Dummy-Dummy.state"
+	const runs, rests = "mountpoint /srv/data && test -e /run/resource-agents/Dummy-Dummy.state", "test -e /srv/data/below && " +
+		"! test -e /run/resource-agents/Dummy-Dummy.state"
 	s.run(s.vm1, runs+" && vipd status | grep 'service  data: running' && vipd status -o json | grep heartbeat:Filesystem && touch /srv/data/kept")
 	s.run(s.vm1, "vipd restart && systemctl restart vipd-scripts && test -e /srv/data/kept")
 
@@ -93,7 +95,8 @@ func TestOCFItemsAreExaminedByCheck(t *testing.T) {
 	s.vm2 = s.vm1
 	s.eventually(s.vm1, "systemctl is-active dbus.socket")
 	write := func(item string) string {
-		return fmt.Sprintf("printf 'node: {address: %s}\nvip: {interface: eth0, addresses: [%s]}\nservices: [%s]\n' >/etc/vipd/vipd.yaml; ", h.Address, l.Floating, item)
+		return fmt.Sprintf("printf 'node: {address: %s}\nvip: {interface: eth0, addresses: [%s]}\nservices: [%s]\n' >/etc/vipd/vipd.yaml; ",
+			h.Address, l.Floating, item)
 	}
 	for item, want := range map[string]string{
 		`{ocf: heartbeat:Dumy}`: "did you mean heartbeat:Dummy?",

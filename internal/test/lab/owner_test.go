@@ -32,7 +32,8 @@ func TestOthersWithTheAddressAreNamed(t *testing.T) {
 		return r
 	}
 	refused := types("init")
-	if want := hexMAC(vm2.MAC()) + " on eth0 for " + l.Floating.String(); refused.Code != 1 || !strings.Contains(refused.Stderr, want) || !strings.Contains(refused.Stderr, "hint: ") {
+	if want := hexMAC(vm2.MAC()) + " on eth0 for " + l.Floating.String(); refused.Code != 1 ||
+		!strings.Contains(refused.Stderr, want) || !strings.Contains(refused.Stderr, "hint: ") {
 		t.Errorf("vipd init: exit code %d, %s; want 1 and %q", refused.Code, refused.Stderr, want)
 	}
 	if r := types("leader"); r.Code != 3 {

@@ -29,7 +29,8 @@ func loneHost(t *testing.T, files map[string]string) (s *unitSite, write func(se
 	s.vm2 = s.vm1
 	s.eventually(s.vm1, "systemctl is-active dbus.socket")
 	return s, func(services string) string {
-		return fmt.Sprintf("echo 'node: {address: %s}\nvip: {interface: eth0, addresses: [%s]}\nservices: %s' >/etc/vipd/vipd.yaml; ", l.Hosts[0].Address, l.Floating, services)
+		return fmt.Sprintf("echo 'node: {address: %s}\nvip: {interface: eth0, addresses: [%s]}\nservices: %s' >/etc/vipd/vipd.yaml; ",
+			l.Hosts[0].Address, l.Floating, services)
 	}
 }
 

@@ -51,7 +51,8 @@ func TestRecipePatroni(t *testing.T) {
 		t.Fatal("no PostgreSQL server: apt-get install postgresql")
 	}
 	bin := filepath.Dir(servers[len(servers)-1])
-	r.start(r.Balancer, "etcd", "etcd", "--data-dir", "etcd", "--listen-client-urls", "http://10.11.12.2:2379", "--advertise-client-urls", "http://10.11.12.2:2379")
+	r.start(r.Balancer, "etcd", "etcd", "--data-dir", "etcd", "--listen-client-urls", "http://10.11.12.2:2379",
+		"--advertise-client-urls", "http://10.11.12.2:2379")
 	for _, h := range r.Hosts {
 		file := r.copyExample(h, "config.yml", "/usr/lib/postgresql/15/bin", bin)
 		r.start(h, "patroni", "unshare", "--ipc", "--mount", "sh", "-ec", asPostgres, "sh", "patroni", file)

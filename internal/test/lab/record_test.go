@@ -110,7 +110,9 @@ func openTheatre(t *testing.T) *theatre {
 		if s.disks[h], err = h.InstallDisk("vipd", 8); err != nil {
 			t.Fatal(err)
 		}
-		if cfg.Check, err = h.WriteFile("check.sh", fmt.Sprintf("#!/bin/sh\n! test -e %s/sick || { echo 'no answer from the service'; exit 1; }\n", h.Dir), 0o755); err != nil {
+		if cfg.Check, err = h.WriteFile("check.sh",
+			fmt.Sprintf("#!/bin/sh\n! test -e %s/sick || { echo 'no answer from the service'; exit 1; }\n", h.Dir),
+			0o755); err != nil {
 			t.Fatal(err)
 		}
 		if cfg.Notify, err = h.WriteFile("notify.sh", fmt.Sprintf("#!/bin/sh\nsleep 0.1\nwhile [ -e %s/hang ]; do sleep 0.05; done\n", h.Dir), 0o755); err != nil {

@@ -26,7 +26,8 @@ const tracedAgent = `#!/bin/sh
 state=/run/$OCF_RESOURCE_INSTANCE.state
 case $1 in
 meta-data) echo '<resource-agent name="traced"><version>1.1</version><parameters><parameter name="text"/></parameters>
-	<actions><action name="start" timeout="20s"/><action name="stop" timeout="20s"/><action name="monitor" timeout="20s" interval="1s"/></actions></resource-agent>' ;;
+	<actions><action name="start" timeout="20s"/><action name="stop" timeout="20s"/>` +
+	`<action name="monitor" timeout="20s" interval="1s"/></actions></resource-agent>' ;;
 start) echo "start $OCF_RESOURCE_INSTANCE" >>/out/trace; touch $state ;;
 stop) echo "stop $OCF_RESOURCE_INSTANCE" >>/out/trace; rm -f $state ;;
 monitor) [ -e $state ] || exit 7 ;;

@@ -32,7 +32,8 @@ func newRestartSite(t *testing.T) *restartSite {
 	for _, h := range s.Hosts {
 		s.link(h, s.binary)
 		s.install(t, h, VipdConfig{Binary: filepath.Join(h.Dir, "installed"), Detect: detect, Interface: "lo", More: fmt.Sprintf(
-			"relay: true\nprobe: {listen: 0.0.0.0:761}\ngroups:\n  db: {vip: {interface: eth0, addresses: [%s/32], routes: [203.0.113.0/24 dev eth0]}}", GroupAddress(0))})
+			"relay: true\nprobe: {listen: 0.0.0.0:761}\ngroups:\n  db: {vip: {interface: eth0, addresses: [%s/32], routes: "+
+				"[203.0.113.0/24 dev eth0]}}", GroupAddress(0))})
 	}
 	if err := s.FormCluster(t.Context()); err != nil {
 		t.Fatal(err)

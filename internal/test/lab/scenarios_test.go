@@ -116,7 +116,8 @@ func (c *testbed) file(t *testing.T, h *Host) string {
 	t.Helper()
 	credentials, err := h.UseStore()
 	must(t, err)
-	text := fmt.Sprintf("node: {name: %s, address: %s}\ndetect: %v\ndata_dir: %[4]s/vipd\nsocket: %[4]s/vipd.sock\n%s\n", h.Name, h.Address, detect, h.Dir, credentials)
+	text := fmt.Sprintf("node: {name: %s, address: %s}\ndetect: %v\ndata_dir: %[4]s/vipd\nsocket: %[4]s/vipd.sock\n%s\n",
+		h.Name, h.Address, detect, h.Dir, credentials)
 	return text + c.groups[0].keys(h, "") + "groups:\n  web:\n" + c.groups[1].keys(h, "    ")
 }
 

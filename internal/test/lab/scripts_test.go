@@ -25,7 +25,9 @@ func bootScriptHost(t *testing.T, more string, files map[string]string) scriptHo
 	l := newTestLab(t, Config{Hosts: 1})
 	h := l.Hosts[0]
 	files["etc/vipd/notify.sh"] = privilegedNotify
-	files["etc/vipd/vipd.yaml"] = fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\ndetect: %s\nhooks: {notify: /etc/vipd/notify.sh}\n%s", h.Name, h.Address, l.Floating, detect, more)
+	files["etc/vipd/vipd.yaml"] = fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\n"+
+		"detect: %s\nhooks: {notify: /etc/vipd/notify.sh}\n%s",
+		h.Name, h.Address, l.Floating, detect, more)
 	s := scriptHost{&unitHost{t, nil, bootSystemd(t, h, vipdOf(t), files)}}
 	s.token()
 	return s
@@ -83,7 +85,8 @@ func TestScriptRunnerRunsScriptsOutsideTheSandbox(t *testing.T) {
 	s.until("[ ! -e /proc/$(cat /tmp/hung) ] && grep -qx nobody /out/MASTER && " + serves)
 
 	// A reload can change the user.
-	s.must(`sed -i 's|^hooks.*|hooks: {notify: /etc/vipd/notify.sh, user: nobody}|' /etc/vipd/vipd.yaml; vipd reload; cp /tmp/good /etc/vipd/vipd.yaml; vipd reload`)
+	s.must(`sed -i 's|^hooks.*|hooks: {notify: /etc/vipd/notify.sh, user: nobody}|' /etc/vipd/vipd.yaml; vipd reload; ` +
+		`cp /tmp/good /etc/vipd/vipd.yaml; vipd reload`)
 
 	s.must("echo nonsense >>/etc/vipd/vipd.yaml; rm -f /out/STOP; systemctl --no-block poweroff")
 	if err := WaitFor(long, func() (bool, error) { return s.wrote("STOP") == "nobody\n", nil }); err != nil {

@@ -59,7 +59,8 @@ func newSiteOf(t *testing.T, binary string, detect time.Duration, keys string, m
 	s := &unitSite{T: t, Lab: l, prober: startProber(t, l)}
 	boot := func(h *Host) *System {
 		files := map[string]string{
-			"etc/vipd/vipd.yaml":              fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\ndetect: %s\n", h.Name, h.Address, l.Floating, detect) + keys,
+			"etc/vipd/vipd.yaml": fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\ndetect: %s\n",
+				h.Name, h.Address, l.Floating, detect) + keys,
 			"etc/systemd/system/lab.target":   "[Unit]\nWants=dbus.socket vipd.service\n",
 			"etc/systemd/system/data.service": tracedUnit(""),
 			"etc/systemd/system/app.service":  tracedUnit("RuntimeDirectory=app\nExecReload=true\nExecStartPre=sleep 0.3\nRestart=on-failure\nRestartSec=300ms\n"),
@@ -218,7 +219,9 @@ func TestServicesHandOverCleanlyAtShutdown(t *testing.T) {
 			s.run(s.vm1, "systemctl --no-block poweroff")
 			s.holds(s.vm2)
 			s.traces(s.vm2, "start data", "start app", "hook MASTER")
-			if trace := s.vm1.Read("out/trace"); !strings.Contains(trace, "hook STOP") || !strings.Contains(trace, "stop data") || strings.Contains(s.vm1.Read("out/log"), "backoff") {
+			trace := s.vm1.Read("out/trace")
+			if !strings.Contains(trace, "hook STOP") || !strings.Contains(trace, "stop data") ||
+				strings.Contains(s.vm1.Read("out/log"), "backoff") {
 				s.fatal("vm1 has not stopped cleanly:\n%s", trace)
 			}
 		})

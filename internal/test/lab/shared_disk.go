@@ -26,7 +26,8 @@ type SharedDisk struct {
 func (l *Lab) NewSharedDisk(mebibytes int64) (*SharedDisk, error) {
 	dir := filepath.Join(l.Dir, "shared")
 	image := filepath.Join(dir, "image")
-	if err := errors.Join(os.Mkdir(dir, 0o700), unix.Mount("vipdlab", dir, "tmpfs", 0, "mode=700"), os.WriteFile(image, nil, 0o600), os.Truncate(image, mebibytes<<20)); err != nil {
+	if err := errors.Join(os.Mkdir(dir, 0o700), unix.Mount("vipdlab", dir, "tmpfs", 0, "mode=700"),
+		os.WriteFile(image, nil, 0o600), os.Truncate(image, mebibytes<<20)); err != nil {
 		return nil, fmt.Errorf("make a shared disk: %w", err)
 	}
 	d := &SharedDisk{hosts: l.Hosts, devices: make(map[*Host]string)}

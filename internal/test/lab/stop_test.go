@@ -42,7 +42,11 @@ func stopCases() []stopCase {
 		{unit: "hanging.service", file: oneshot + "ExecStart=true\nExecStop=sleep infinity\n", failure: "ExecStop="},
 		{unit: "post.service", file: plain + "ExecStopPost=false\n", failure: "ExecStopPost="},
 		{unit: "survivor.service", file: deaf + "SendSIGKILL=no\n", failure: "still runs"},
-		{unit: "child.service", file: "[Service]\nKillMode=process\nTimeoutStopSec=300ms\nExecStart=sh -c 'sleep infinity & wait'\nExecStartPost=sleep 0.2\n", failure: "still runs"},
+		{
+			unit:    "child.service",
+			file:    "[Service]\nKillMode=process\nTimeoutStopSec=300ms\nExecStart=sh -c 'sleep infinity & wait'\nExecStartPost=sleep 0.2\n",
+			failure: "still runs",
+		},
 		{
 			unit: "mnt.mount", file: "[Unit]\nDefaultDependencies=no\n[Mount]\nWhat=tmpfs\nWhere=/mnt\nType=tmpfs\n",
 			before: "cd /mnt; sleep infinity >/dev/null 2>&1 & echo $! >/run/user.pid", failure: "still mounted", remedy: "kill $(cat /run/user.pid); sleep 0.2",

@@ -33,7 +33,8 @@ func TestTheUnitDoesWithWhatItIsAllowed(t *testing.T) {
 		more   map[string]string // files of the host
 		status string            // of the daemon (proc_pid_status(5)), below who owns its memory: root, unless it is open to its user (proc(5))
 	}{
-		"as shipped": {nil, `(?s)Owner: 0\n.*Uid:\t0\t.*CapPrm:\t0000008000003400\n.*CapBnd:\t0000008000003400\n.*NoNewPrivs:\t1\n.*Socket: vipd 660\nClosed at boot: active\nMounts:( /(run|etc|var/lib)/vipd){3}\n`},
+		"as shipped": {nil, `(?s)Owner: 0\n.*Uid:\t0\t.*CapPrm:\t0000008000003400\n.*CapBnd:\t0000008000003400\n` +
+			`.*NoNewPrivs:\t1\n.*Socket: vipd 660\nClosed at boot: active\nMounts:( /(run|etc|var/lib)/vipd){3}\n`},
 		"as a user, with polkit": {
 			map[string]string{
 				dropIns + "b.conf":                   testkit.Read(t, examples+"unprivileged.conf"),
@@ -108,7 +109,8 @@ func (u *unitHost) keepsWitnesses(vm1 *Host) {
 	}); err != nil {
 		u.Fatalf("no token for a witness: %v\n%s", err, u.wrote("log"))
 	}
-	answer, err := vm1.Run(u.Context(), "curl", "-sk", "-H", fmt.Sprintf("Authorization: Bearer %x", token.Secret), "https://127.0.0.1:"+store.Port+"/shop/witness")
+	answer, err := vm1.Run(u.Context(), "curl", "-sk", "-H", fmt.Sprintf("Authorization: Bearer %x", token.Secret),
+		"https://127.0.0.1:"+store.Port+"/shop/witness")
 	if err != nil || !strings.Contains(answer, "NoSuchKey") {
 		u.Errorf("the server of witnesses answers %q (%v)", answer, err)
 	}
@@ -168,7 +170,9 @@ func bootSystemd(t *testing.T, h *Host, binary string, more map[string]string) *
 		"etc/vipd/notify.sh":                      testkit.Read(t, examples+"notify.sh"),
 		"etc/vipd/check.sh":                       testkit.Read(t, examples+"check.sh"),
 		"etc/vipd/vipd.yaml": fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\ndetect: %v\n"+
-			"allow_two_voters: true\nprobe: {listen: 127.0.0.1:761}\ndrain_time: 10m\nhooks: {notify: /etc/vipd/notify.sh}\nchecks: [{name: web, script: /etc/vipd/check.sh, interval: 200ms, timeout: 30s}]\n", h.Name, h.Address, h.lab.Floating, detect),
+			"allow_two_voters: true\nprobe: {listen: 127.0.0.1:761}\ndrain_time: 10m\nhooks: {notify: /etc/vipd/notify.sh}\n"+
+			"checks: [{name: web, script: /etc/vipd/check.sh, interval: 200ms, timeout: 30s}]\n",
+			h.Name, h.Address, h.lab.Floating, detect),
 		dropIns + "a.conf":              "[Service]\nStandardError=append:/out/log\n",
 		"etc/systemd/system/lab.target": "[Unit]\nWants=dbus.socket vipd.service init.service vipd-witness.service witness.service\n",
 		"out/log":                       "",
@@ -177,7 +181,9 @@ func bootSystemd(t *testing.T, h *Host, binary string, more map[string]string) *
 		"etc/systemd/system/apache2.service": "[Service]\nExecStart=sleep infinity\n" +
 			"ExecStartPost=sh -c 'echo started >/out/service'\nExecStopPost=sh -c 'echo stopped >/out/service'\n",
 		"etc/systemd/system/init.service": "[Unit]\nAfter=vipd.service\n[Service]\nStandardOutput=append:/out/status\nStandardError=append:/out/log\n" +
-			"ExecStart=sh -c 'cd /proc/$$(systemctl show -P MainPID vipd); stat -c \"Owner: %%u\" environ; cat status; stat -c \"Socket: %%G %%a\" /run/vipd/vipd.sock; echo Closed at boot: $$(systemctl is-active vipd-close); echo Mounts: $$(systemctl show -P RequiresMountsFor vipd); vipd init'\n",
+			"ExecStart=sh -c 'cd /proc/$$(systemctl show -P MainPID vipd); stat -c \"Owner: %%u\" environ; cat status; " +
+			"stat -c \"Socket: %%G %%a\" /run/vipd/vipd.sock; echo Closed at boot: $$(systemctl is-active vipd-close); " +
+			"echo Mounts: $$(systemctl show -P RequiresMountsFor vipd); vipd init'\n",
 	}
 	maps.Copy(files, more)
 	system, err := h.Boot(SystemConfig{Root: "/", Unit: "lab.target", Files: files})
@@ -221,8 +227,9 @@ func TestTheShippedChecksDoWithWhatTheyAreAllowed(t *testing.T) {
 				"var/log/nginx/error.log":              "",
 				"etc/systemd/system/web-check.service": unit,
 				"etc/vipd/nginx.sh":                    "#!/bin/sh\nexec " + script + "\n",
-				"etc/systemd/system/log.service":       "[Service]\nType=oneshot\nExecStart=sh -c 'chown www-data:adm /var/log/nginx/error.log; chmod 640 /var/log/nginx/error.log'\n",
-				dropIns + "log.conf":                   "[Unit]\nWants=log.service\nAfter=log.service\n",
+				"etc/systemd/system/log.service": "[Service]\nType=oneshot\n" +
+					"ExecStart=sh -c 'chown www-data:adm /var/log/nginx/error.log; chmod 640 /var/log/nginx/error.log'\n",
+				dropIns + "log.conf": "[Unit]\nWants=log.service\nAfter=log.service\n",
 				"etc/vipd/vipd.yaml": fmt.Sprintf("node: {name: %s, address: %s}\nvip: {interface: eth0, addresses: [%s]}\nchecks:\n", h.Name, h.Address, l.Floating) +
 					"- {name: apache, script: /etc/vipd/check.sh, interval: 1m, timeout: 30s}\n" +
 					"- {name: nginx, script: /etc/vipd/nginx.sh, interval: 1m, timeout: 30s}\n" +

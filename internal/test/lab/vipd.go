@@ -47,7 +47,8 @@ func BuildVipd(ctx context.Context, dir string) (string, error) {
 
 // StartWitness is StartVipd for a host that only votes.
 func (h *Host) StartWitness(cfg VipdConfig) (*Daemon, error) {
-	text := fmt.Sprintf("node: {name: %s, address: %s, witness: true}\ndetect: %v\ndata_dir: %s/vipd\nsocket: %s/vipd.sock\n", h.Name, h.Address, cfg.Detect, h.Dir, h.Dir)
+	text := fmt.Sprintf("node: {name: %s, address: %s, witness: true}\ndetect: %v\ndata_dir: %s/vipd\nsocket: %s/vipd.sock\n",
+		h.Name, h.Address, cfg.Detect, h.Dir, h.Dir)
 	return h.serve(cfg, text)
 }
 

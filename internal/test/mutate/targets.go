@@ -37,11 +37,16 @@ var targets = slices.Concat(leaseTargets, daemonTargets, internalTargets)
 // leaseTargets are the parts that keep two gates from being open.
 var leaseTargets = []target{
 	{
-		dir: "election/lease", files: []string{"protocol.go", "silence.go", "report.go", "guard.go", "heartbeat.go", "view.go", "bound.go", "restored.go", "restart.go"},
+		dir: "election/lease",
+		files: []string{
+			"protocol.go", "silence.go", "report.go", "guard.go", "heartbeat.go", "view.go",
+			"bound.go", "restored.go", "restart.go",
+		},
 		tests: []string{"protocol_test.go", "stored_test.go", "guard_test.go", "heartbeat_test.go", "view_test.go", "restart_test.go", "property_test.go"},
 		functions: []string{
 			"NewProtocol", "Acknowledged", "extend", "voters", "majority", "open", "fault", "promise", "mayFollow", "checkLeader", "mayVote", "vote", "recordCandidacy",
-			"checkVote", "boundToOther", "Abdicate", "close", "HasAbdicated", "silent", "maySend", "stepAsideIfHung", "acceptTimeoutNow", "checkMayTakeOver", "SetFitness", "Current",
+			"checkVote", "boundToOther", "Abdicate", "close", "HasAbdicated", "silent", "maySend", "stepAsideIfHung",
+			"acceptTimeoutNow", "checkMayTakeOver", "SetFitness", "Current",
 			"handleAppend", "handleVote", "eligible", "handleTimeoutNow", "checkResponse", "append", "TimeoutNow",
 			"handleSerially", "Hear", "HearNow", "recordResponse", "Speak", "Answered", "Configuration", "decodeBound", "learnBound", "SetRestored",
 			"mayCount", "coverBound", "checkForgotten", "Suspend", "ResumeProtocol", "carried",
@@ -74,7 +79,10 @@ var leaseTargets = []target{
 		},
 	},
 	{
-		dir: "vip", files: []string{"gate.go", "binder.go"}, tests: []string{"program_test.go", "subnet_test.go", "binder_test.go", "clear_test.go", "drift_test.go", "linklocal_test.go"},
+		dir: "vip", files: []string{"gate.go", "binder.go"},
+		tests: []string{
+			"program_test.go", "subnet_test.go", "binder_test.go", "clear_test.go", "drift_test.go", "linklocal_test.go",
+		},
 		slow:      "Renewed|Expire",
 		functions: []string{"arm", "SetDeadline", "Close", "Bind", "Unbind", "unbind", "Bound", "present"},
 	},

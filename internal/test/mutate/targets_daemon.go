@@ -43,12 +43,15 @@ var daemonTargets = []target{
 		dir: "daemon", wiring: true, plain: true, testedIn: "internal/test/simulate",
 		files: []string{
 			"restart.go", "resume.go", "internal/cloudclaim/cloudclaim.go", "internal/service/dirty.go", "internal/service/earlier_releases.go",
-			"internal/service/confirm.go", "internal/service/end.go", "internal/service/fence.go", "internal/service/fence_devices.go", "internal/service/scripts.go", "internal/service/units.go",
+			"internal/service/confirm.go", "internal/service/end.go", "internal/service/fence.go",
+			"internal/service/fence_devices.go", "internal/service/scripts.go", "internal/service/units.go",
 		},
 		tests: []string{
-			"wiring_cloud_test.go", "wiring_confirm_test.go", "wiring_fencing_test.go", "wiring_maintenance_test.go", "wiring_proof_test.go", "wiring_procedures_test.go",
+			"wiring_cloud_test.go", "wiring_confirm_test.go", "wiring_fencing_test.go", "wiring_maintenance_test.go",
+			"wiring_proof_test.go", "wiring_procedures_test.go",
 			"wiring_rename_test.go", "wiring_resources_test.go",
-			"wiring_restart_test.go", "wiring_restart_refusal_test.go", "wiring_restart_wait_test.go", "wiring_services_test.go", "wiring_warmup_test.go", "wiring_watchdog_test.go",
+			"wiring_restart_test.go", "wiring_restart_refusal_test.go", "wiring_restart_wait_test.go",
+			"wiring_services_test.go", "wiring_warmup_test.go", "wiring_watchdog_test.go",
 		},
 		except: []string{
 			// The targets above have these.
@@ -69,5 +72,8 @@ var daemonTargets = []target{
 			"watchScripts",
 		},
 	},
-	{dir: "daemon/internal/spreader", wiring: true, plain: true, files: []string{"spreader.go", "view.go"}, tests: []string{"spreader_test.go", "failover_test.go", "view_test.go"}},
+	{
+		dir: "daemon/internal/spreader", wiring: true, plain: true, files: []string{"spreader.go", "view.go"},
+		tests: []string{"spreader_test.go", "failover_test.go", "view_test.go"},
+	},
 }

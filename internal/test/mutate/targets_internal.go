@@ -22,7 +22,11 @@ var internalTargets = []target{
 		},
 	},
 	{
-		dir: "internal/dirty", wiring: true, plain: true, files: []string{"record.go", "own.go", "keeper.go", "survey.go", "proof.go", "confirm.go", "reservations.go", "expiry.go", "leave.go"},
+		dir: "internal/dirty", wiring: true, plain: true,
+		files: []string{
+			"record.go", "own.go", "keeper.go", "survey.go", "proof.go", "confirm.go",
+			"reservations.go", "expiry.go", "leave.go",
+		},
 		except: []string{"Run", "NewKeeper", "change"},
 		tests: []string{
 			"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go", "watchdog_test.go",
@@ -49,19 +53,25 @@ var internalTargets = []target{
 	},
 	{
 		dir: "internal/restart", wiring: true, system: true, plain: true, files: []string{"process.go"},
-		functions: []string{"Receive", "readManifest", "Record", "Descriptor", "File", "CloseRest", "Inspect", "Exec"}, tests: []string{"process_test.go", "exec_test.go", "sockets_test.go"},
+		functions: []string{"Receive", "readManifest", "Record", "Descriptor", "File", "CloseRest", "Inspect", "Exec"},
+		tests:     []string{"process_test.go", "exec_test.go", "sockets_test.go"},
 	},
 	{
 		dir: "internal/setup", wiring: true, plain: true, files: []string{"file.go", "setup.go", "units.go"},
 		except: []string{"write", "readFile", "Execute", "list"}, tests: []string{"setup_test.go", "rollback_test.go", "steps_test.go", "units_test.go"},
 	},
 	{
-		dir: "internal/script", wiring: true, plain: true, files: []string{"peer.go", "runner.go", "catalog.go", "spec.go", "agent.go", "fence.go", "dispatcher.go", "job.go"},
+		dir: "internal/script", wiring: true, plain: true,
+		files: []string{"peer.go", "runner.go", "catalog.go", "spec.go", "agent.go", "fence.go", "dispatcher.go", "job.go"},
 		functions: []string{
-			"authenticate", "readOnly", "isUpgraded", "admit", "answer", "find", "load", "id", "checkArguments", "takesAsHook", "checkEnvironment", "checkAction", "retired", "fenceCall",
+			"authenticate", "readOnly", "isUpgraded", "admit", "answer", "find", "load", "id", "checkArguments", "takesAsHook",
+			"checkEnvironment", "checkAction", "retired", "fenceCall",
 			"confined", "RunAgent", "NewDispatcher", "remote", "execute", "executeAgent", "text",
 		},
-		tests: []string{"runner_test.go", "agent_test.go", "fence_test.go", "cloud_test.go", "admit_test.go", "peer_integration_test.go", "confined_integration_test.go"},
-		slow:  "WhileTheRunnerIsAway|LostItsRunner|KillsTheGroup",
+		tests: []string{
+			"runner_test.go", "agent_test.go", "fence_test.go", "cloud_test.go", "admit_test.go",
+			"peer_integration_test.go", "confined_integration_test.go",
+		},
+		slow: "WhileTheRunnerIsAway|LostItsRunner|KillsTheGroup",
 	},
 }

@@ -16,7 +16,11 @@ func TestWhatACommandLeavesIsSeen(t *testing.T) {
 		grace              time.Duration
 	}{
 		{"nothing", "touch $TMPDIR/file; rm $TMPDIR/file; (sleep 0.1 &)", "", time.Minute},
-		{"nothing, and the dead are gone at once", "pid=$(sleep 0.1 >/dev/null & echo $!); for i in $(seq 6000); do kill -0 $pid 2>/dev/null || exit 0; sleep 0.01; done; exit 1", "", time.Minute},
+		{
+			"nothing, and the dead are gone at once",
+			"pid=$(sleep 0.1 >/dev/null & echo $!); for i in $(seq 6000); do kill -0 $pid 2>/dev/null || exit 0; sleep 0.01; done; exit 1",
+			"", time.Minute,
+		},
 		{"a file", "touch $TMPDIR/file", "file /tmp/t", time.Minute},
 		{"a mount", "mkdir $TMPDIR/at; mount -t tmpfs none $TMPDIR/at", "mount /tmp/t", time.Minute},
 		{"a process in a session of its own", "setsid sleep 1000 >/dev/null 2>&1 &", "sleep 1000", time.Second},

@@ -51,7 +51,8 @@ var rules = []rule{
 		},
 	},
 	{
-		reason: "only vip and internal/route may talk to the kernel about links, addresses, routes and filters: nobody else can then put an address where there is no gate",
+		reason: "only vip and internal/route may talk to the kernel about links, addresses, routes and filters: " +
+			"nobody else can then put an address where there is no gate",
 		forbids: func(importer, imported string) bool {
 			if importer == "internal/services/sockets" { // it only lists sockets
 				return within(imported, "github.com/cilium/ebpf", "github.com/mdlayher/packet") || imported == "github.com/vishvananda/netlink"
@@ -68,7 +69,9 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
-		reason: "a leaf may not import another, nor agent, config or cmd: each can be read, tested and proven alone; but election keeps what trust makes and writes to registers of store, coalesce, connlimit, events and hint serve several, and health and hooks start programs",
+		reason: "a leaf may not import another, nor agent, config or cmd: each can be read, tested and proven alone; " +
+			"but election keeps what trust makes and writes to registers of store, coalesce, connlimit, " +
+			"events and hint serve several, and health and hooks start programs",
 		forbids: func(importer, imported string) bool {
 			own, ours := topLevel(imported)
 			return ours && within(importer, leaves...) && !within(own, first(importer), "coalesce", "connlimit", "events", "hint") &&
@@ -83,7 +86,8 @@ var rules = []rule{
 		},
 	},
 	{
-		reason: "election/lease may import election/inspect, internal/diag, internal/report/event, coalesce, hint and nothing else of ours: whether two hosts can hold must not depend on who uses it",
+		reason: "election/lease may import election/inspect, internal/diag, internal/report/event, coalesce, " +
+			"hint and nothing else of ours: whether two hosts can hold must not depend on who uses it",
 		forbids: func(importer, imported string) bool {
 			own, ours := strings.CutPrefix(imported, module)
 			return ours && within(importer, "election/lease") && !within(own, "election/inspect", "internal/diag", "internal/report/event", "coalesce", "hint")
@@ -143,7 +147,8 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
-		reason: "a shared package in internal may not import agent, config, control, daemon, election or cmd: they use it; only internal/report/view imports control, whose status it words",
+		reason: "a shared package in internal may not import agent, config, control, daemon, election or cmd: they use it; " +
+			"only internal/report/view imports control, whose status it words",
 		forbids: func(importer, imported string) bool {
 			own, ours := topLevel(imported)
 			return ours && within(importer, "internal") && within(own, "agent", "config", "control", "daemon", "election", "cmd") &&

@@ -156,7 +156,8 @@ func (h *host) fences() bool {
 // inspectTenure notes whether anything runs on h, or may run for all that vipd can find out. The caller holds w.mu.
 func (w *world) inspectTenure(h *host) {
 	d, items := h.daemon, h.runningItem() != ""
-	unverified := h.resources.faulty || h.hasFailedStop() || h.units.justTouched() || h.units.stuck || d != nil && d.script.running != "" && d.script.running != fence
+	unverified := h.resources.faulty || h.hasFailedStop() || h.units.justTouched() || h.units.stuck ||
+		d != nil && d.script.running != "" && d.script.running != fence
 	looksAfter := d != nil && d.ready.Load() && d.settings.Load().HasVIP() && d.script.last != "" && d.script.down()
 	roams := h.runsItem(roamingUnit) || h.runsItem(roamingResource)
 	marked := d != nil && d.ready.Load() && d.agent.State().Clearance.Marked // if it is killed now, nobody knows whether it has started

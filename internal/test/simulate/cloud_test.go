@@ -15,7 +15,9 @@ const cloudVIP = "42.159.241.126"
 // inCloud runs a test on a settled cluster whose provider needs 3 s for a move.
 func inCloud(t *testing.T, p Profile, test func(t *testing.T, w *world, holder *host, standbys []*host)) {
 	p.Cloud = true
-	monitored(t, p, func(h *host) { h.world.provider.interval, h.world.provider.delay = 30*time.Second, 3*time.Second }, func(t *testing.T, w *world, holder *host) {
+	monitored(t, p, func(h *host) {
+		h.world.provider.interval, h.world.provider.delay = 30*time.Second, 3*time.Second
+	}, func(t *testing.T, w *world, holder *host) {
 		if got := w.provider.target(cloudVIP); got != holder.name {
 			t.Fatalf("the address points at %q, and %s holds", got, holder.name)
 		}

@@ -147,7 +147,8 @@ func memberTruths() map[diag.Code]truth {
 	return map[diag.Code]truth{
 		diag.CodeMemberUnreachable: {ofMember: true, combines: true, cause: powerOff, holds: func(s *scene, v, h *host) verdict {
 			gone := !s.linked(cmp.Or(s.leader, v), h)
-			return judged(gone && s.informed(v) && !s.marked(diag.CodeMemberStopped, h) && !s.marked(diag.CodeRemoved, h), gone || h != v && (!s.linked(v, h) || s.marked(diag.CodeDiskTrouble, h)) || !s.inCluster(h))
+			return judged(gone && s.informed(v) && !s.marked(diag.CodeMemberStopped, h) && !s.marked(diag.CodeRemoved, h),
+				gone || h != v && (!s.linked(v, h) || s.marked(diag.CodeDiskTrouble, h)) || !s.inCluster(h))
 		}},
 		diag.CodeMemberStopped: {
 			ofMember: true, onHolder: true,

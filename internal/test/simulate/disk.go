@@ -291,7 +291,9 @@ type sink struct {
 }
 
 // Create begins a snapshot. The snapshot exists once its sink is closed.
-func (h *handle) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+func (h *handle) Create(
+	version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configurationIndex uint64, _ raft.Transport,
+) (raft.SnapshotSink, error) {
 	return &sink{handle: h, saved: savedSnapshot{meta: raft.SnapshotMeta{
 		Version: version, ID: fmt.Sprintf("%d-%d-%d", term, index, time.Now().UnixNano()), Index: index, Term: term,
 		Configuration: c, ConfigurationIndex: configurationIndex,

@@ -85,9 +85,10 @@ var (
 		limit:  "With round trips above a fifth of `detect`",
 	})
 	exDistantStandby = exempt(exemption{
-		name:   "distant standby in another subnet",
-		reason: "Delays can elect another host than the forecast names. That matters only for one that is eligible and can't serve, so runs with long delays have none.",
-		limit:  "an election can choose a different eligible host",
+		name: "distant standby in another subnet",
+		reason: "Delays can elect another host than the forecast names. " +
+			"That matters only for one that is eligible and can't serve, so runs with long delays have none.",
+		limit: "an election can choose a different eligible host",
 	})
 	exFailedDisk = exempt(exemption{
 		name:   "failed disk",

@@ -327,7 +327,8 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 		Settings: d.settings, Read: func() (*config.Config, error) { return h.file(), nil }, Fit: func(context.Context, *config.Config) error { return nil },
 		Listen: h.listen, Owners: h.owners, JSON: new(atomic.Bool),
 		Version: "simulated", Started: time.Now(), Left: d.left, Rehearsed: d.rehearsed, Log: log, Level: zap.NewAtomicLevel(), Events: recorder,
-		Now: d.now, Platform: platform{calls{h, d.process}, d}, Disk: volume{d.handle, d}, Monitor: monitor, Scripts: scripts, Systemd: unitCalls{&h.units.systemd, d}, Azure: h.azure, Probers: new(control.Probers),
+		Now: d.now, Platform: platform{calls{h, d.process}, d}, Disk: volume{d.handle, d}, Monitor: monitor,
+		Scripts: scripts, Systemd: unitCalls{&h.units.systemd, d}, Azure: h.azure, Probers: new(control.Probers),
 		LostSize: func(context.Context, netip.Addr, netip.Addr) (int, error) { return 0, nil },
 		TryStore: func(context.Context, string) error { return nil },
 		Agents:   agentCalls{&h.resources.agents, d},
@@ -409,7 +410,10 @@ func (d *vipd) serve(ctx context.Context, operators control.Daemon) error {
 // checks returns the checks of the host. Where priorities differ there is a second check, with a
 // weight. A witness has no checks.
 func (h *host) checks() []health.Check {
-	service := health.Check{Name: "service", Probe: health.Own{What: "the service"}, Interval: max(time.Second, h.world.detect/4), Timeout: 5 * time.Second, Fall: 1, Rise: 1}
+	service := health.Check{
+		Name: "service", Probe: health.Own{What: "the service"}, Interval: max(time.Second, h.world.detect/4),
+		Timeout: 5 * time.Second, Fall: 1, Rise: 1,
+	}
 	shifting := service
 	shifting.Name, shifting.Weight = "weighted", weighted
 	if h.settings.Node.Witness {

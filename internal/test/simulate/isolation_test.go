@@ -62,7 +62,9 @@ func TestGroupThatCannotStartLeavesTheDaemonRunning(t *testing.T) {
 }
 
 func TestGroupThatFailsStopsItsServiceAndStartsAgain(t *testing.T) {
-	settledCluster(t, Profile{Nodes: 3, Groups: true, Units: true}, func(h *host) { h.group.settings.Node.Witness = false }, func(t *testing.T, w *world, _ *host) {
+	settledCluster(t, Profile{Nodes: 3, Groups: true, Units: true}, func(h *host) {
+		h.group.settings.Node.Witness = false
+	}, func(t *testing.T, w *world, _ *host) {
 		in := w.group.serving(true).host
 		daemon := in.parent.session()
 		in.disk.set(diskFaults{fails: 1})

@@ -37,7 +37,8 @@ func TestMutants(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestMutants$", "-test.v", "-test.timeout=0", "-child=1", "-rule="+name, fmt.Sprintf("-seed=%d", *firstSeed))
+			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestMutants$", "-test.v", "-test.timeout=0",
+				"-child=1", "-rule="+name, fmt.Sprintf("-seed=%d", *firstSeed))
 			out, err := cmd.CombinedOutput()
 			if t.Logf("%s", out); err != nil {
 				t.Error(err)

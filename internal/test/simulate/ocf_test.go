@@ -37,7 +37,8 @@ func TestResourceThatDoesNotStopIsAwaited(t *testing.T) {
 		Profile
 		fault ocftest.Fault
 	}{
-		"fails": {Profile{Nodes: 3, Relay: true}, 1}, "hangs": {Profile{Nodes: 2, Stored: true}, ocftest.Hangs}, "lies": {Profile{Nodes: 3, Groups: true}, ocftest.Lies},
+		"fails": {Profile{Nodes: 3, Relay: true}, 1}, "hangs": {Profile{Nodes: 2, Stored: true}, ocftest.Hangs},
+		"lies": {Profile{Nodes: 3, Groups: true}, ocftest.Lies},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test.Units, test.OCF = true, true
@@ -45,7 +46,8 @@ func TestResourceThatDoesNotStopIsAwaited(t *testing.T) {
 				failResourceStop(w, holder, test.fault)
 				for range 2 {
 					for _, h := range w.hosts {
-						if s := h.status(t); !diag.Has(s.Diagnostics, diag.CodeResourceNotStopped) || s.Hooks.Running != "" || !slices.Equal(resourceRunsOn(w), []string{holder.name}) {
+						if s := h.status(t); !diag.Has(s.Diagnostics, diag.CodeResourceNotStopped) || s.Hooks.Running != "" ||
+							!slices.Equal(resourceRunsOn(w), []string{holder.name}) {
 							t.Fatalf("it runs on %v, and %s says %v", resourceRunsOn(w), h.name, s.Warnings)
 						}
 					}
@@ -55,7 +57,8 @@ func TestResourceThatDoesNotStopIsAwaited(t *testing.T) {
 				}
 				holder.setResources(false)
 				time.Sleep(time.Minute)
-				if d := w.serving(true); d == nil || !slices.Equal(resourceRunsOn(w), []string{d.host.name}) || diag.Has(d.host.status(t).Diagnostics, diag.CodeResourceNotStopped) {
+				if d := w.serving(true); d == nil || !slices.Equal(resourceRunsOn(w), []string{d.host.name}) ||
+					diag.Has(d.host.status(t).Diagnostics, diag.CodeResourceNotStopped) {
 					t.Errorf("after a stop by hand it runs on %v", resourceRunsOn(w))
 				}
 			})

@@ -129,7 +129,8 @@ func (w *world) awaitRelief() {
 func (o observed) Preempt(ctx context.Context, reason string) error {
 	d, w := o.vipd, o.vipd.host.world
 	s := d.agent.State()
-	dead := s.Service.Failed && s.Backoff.Failures > 0 && s.Backoff.Until.Sub(s.Service.Since) >= 30*time.Second                      // a back-off followed the last start
+	// a back-off followed the last start
+	dead := s.Service.Failed && s.Backoff.Failures > 0 && s.Backoff.Until.Sub(s.Service.Since) >= 30*time.Second
 	timedOut := slices.ContainsFunc(d.node.Status().Leader.Checks, func(c cluster.Check) bool { return c.Weight != 0 && !c.Healthy }) // as on a stalled host
 	w.mu.Lock()
 	if h := d.host; !d.process.dead.Load() {

@@ -102,7 +102,10 @@ func (p Profile) withStore() Profile {
 	for _, kind := range []string{"shifting majority", "bridge", "disk wiped"} {
 		delete(p.Weight, kind)
 	}
-	maps.Copy(p.Weight, map[string]int{"partition": 10, "store away": 10, "store slow": 8, "holder fades": 3, "object deleted": 2, "leave": 3, "remove": 3, "object set back": 1, "hanging disk": 2})
+	maps.Copy(p.Weight, map[string]int{
+		"partition": 10, "store away": 10, "store slow": 8, "holder fades": 3, "object deleted": 2, "leave": 3, "remove": 3,
+		"object set back": 1, "hanging disk": 2,
+	})
 	return p
 }
 
@@ -223,7 +226,13 @@ func (t *Totals) Add(o Totals) {
 
 // String returns the totals in one line.
 func (t Totals) String() string {
-	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, %d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d starts of units, %d cloud claims, %d fencings, %d resets by a watchdog, %d pauses, %d freezes, %d drills, %d restarts, %d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped %d times a holder, within %.1f detect times%s, or within %.0f s where all hosts were in a back-off%s",
-		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks, t.UnitStarts, t.Claims, t.Fencings, t.Resets, t.Pauses, t.Freezes, t.Drills, t.Restarts, t.Rotations, t.Reloads, t.Refusals, t.Outages, t.Relayed, t.Mended,
+	return fmt.Sprintf("%d runs, %.1f simulated hours, %.0f detect times, %d faults, %d openings of a gate, "+
+		"%d of them with address and service still there, %d transfers, %d changes of membership, %d hooks, %d starts of units, "+
+		"%d cloud claims, %d fencings, %d resets by a watchdog, %d pauses, %d freezes, %d drills, %d restarts, "+
+		"%d rotations, %d reloads, %d refused ones, %d outages of a host, %d packets relayed; after faults stopped "+
+		"%d times a holder, within %.1f detect times%s, or within %.0f s where all hosts were in a back-off%s",
+		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks,
+		t.UnitStarts, t.Claims, t.Fencings, t.Resets, t.Pauses, t.Freezes, t.Drills, t.Restarts, t.Rotations, t.Reloads,
+		t.Refusals, t.Outages, t.Relayed, t.Mended,
 		t.Worst.Time, t.Worst.source(), t.Backoff.Time, t.Backoff.source())
 }

@@ -454,7 +454,8 @@ func TestAHostGoesWithAGroupThatNobodyElseHas(t *testing.T) {
 		h.reloads(t)
 		time.Sleep(10 * time.Second)
 		err := w.daemonOf(h).operators.Leave(t.Context(), control.Leaving{TwoVoters: true})
-		if err == nil || err.Error() != "group web: no member but "+h.name+" has this group's VIPs" || !strings.Contains(hint.Of(err), "stop vipd here, and run `vipd remove "+h.name+"`") {
+		if err == nil || err.Error() != "group web: no member but "+h.name+" has this group's VIPs" ||
+			!strings.Contains(hint.Of(err), "stop vipd here, and run `vipd remove "+h.name+"`") {
 			t.Errorf("leave: %v", hint.Text(err))
 		}
 		w.daemonOf(h).kill("is stopped", false)

@@ -235,7 +235,8 @@ func (h *host) passesOn(p packet) {
 		w.judgeLocked(invRelayedOnce, false).orFail("%s passes on a packet that has come through a tunnel", h.name)
 	}
 	if now < r.latestUntil {
-		w.judgeLocked(invRelayNewestTerm, r.term >= r.latest).orFail("%s passes packets on to the holder of term %d, and has heard of term %d", h.name, r.term, r.latest)
+		w.judgeLocked(invRelayNewestTerm, r.term >= r.latest).orFail("%s passes packets on to the holder of term %d, and has heard of term %d",
+			h.name, r.term, r.latest)
 	}
 	if to == nil {
 		return // no host has greeted yet
@@ -289,7 +290,8 @@ func (w *world) connects(d *vipd) {
 	}
 	for _, h := range w.hosts {
 		if r := relays[h]; r != nil && r == h.kernel.relay && h.kernel.armed {
-			w.judgeLocked(invRelayConnects, !h.reached.Before(began)).orFail("nothing that has come in at %s for %s has got to %s, which holds", h.name, bound, d.host.name)
+			w.judgeLocked(invRelayConnects, !h.reached.Before(began)).orFail("nothing that has come in at %s for %s has got to %s, which holds",
+				h.name, bound, d.host.name)
 		}
 	}
 }

@@ -57,7 +57,8 @@ func (w *world) effects() (all Totals) {
 
 func TestRestartInTimeHasNoEffect(t *testing.T) {
 	for name, p := range map[string]Profile{
-		"three hosts": {Nodes: 3, Relay: true}, "five hosts": {Nodes: 5}, "one host": {Nodes: 1}, "pair": {Nodes: 2, TwoVoters: true}, "store witness": {Nodes: 2, Stored: true},
+		"three hosts": {Nodes: 3, Relay: true}, "five hosts": {Nodes: 5}, "one host": {Nodes: 1},
+		"pair": {Nodes: 2, TwoVoters: true}, "store witness": {Nodes: 2, Stored: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			restartWorld(t, p, func(t *testing.T, w *world, holder *host) {

@@ -35,7 +35,8 @@ func (n *nemesis) expectCaughtUp(t *testing.T) {
 		want := holder.node.Status()
 		for _, d := range w.alive() {
 			s := d.node.Status()
-			if d.node.Restored() || !allVote(s, len(w.hosts)) || !slices.EqualFunc(s.History, want.History, func(a, b cluster.Change) bool { return a.Term == b.Term && a.To == b.To }) {
+			if d.node.Restored() || !allVote(s, len(w.hosts)) ||
+				!slices.EqualFunc(s.History, want.History, func(a, b cluster.Change) bool { return a.Term == b.Term && a.To == b.To }) {
 				t.Errorf("%s has not caught up: %+v", d.host.name, s)
 			}
 		}

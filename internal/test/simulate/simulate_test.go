@@ -27,8 +27,10 @@ var (
 	seeds     = flag.Uint64("seeds", defaultSeeds, "how many seeds, unless -hours is given")
 	hours     = flag.Float64("hours", 0, "simulated hours")
 	detect    = flag.Duration("detect", 0, "the detect time; 0: another for each seed")
-	rule      = flag.String("rule", "", `the profile that looks for what this rule prevents, or "store", "timing", "restore", "fencing", "watchdog", "pair", "regrouping" or "operations"; by default a mix`)
-	child     = flag.Uint64("child", 0, "used by the test itself: it is one of so many processes")
+	rule      = flag.String("rule", "",
+		`the profile that looks for what this rule prevents, or "store", "timing", "restore", "fencing", "watchdog", `+
+			`"pair", "regrouping" or "operations"; by default a mix`)
+	child = flag.Uint64("child", 0, "used by the test itself: it is one of so many processes")
 )
 
 // report is what a process reports of one seed, as a line of JSON.

@@ -104,7 +104,8 @@ func TestTheHistorySaysForHowLongNobodyHeld(t *testing.T) {
 				d := w.serving(true)
 				c := d.node.Status().History.Last()
 				t.Logf("nobody held for %s; the history says %s %s, %s", truth, c.Measured, c.Unheld, c.Reason)
-				if c.Measured != test.measured || c.Unheld < truth-test.shorter-slack || c.Unheld > truth+test.longer+slack || !strings.Contains(c.Reason, test.why) || c.ReasonCode == "" {
+				if c.Measured != test.measured || c.Unheld < truth-test.shorter-slack || c.Unheld > truth+test.longer+slack ||
+					!strings.Contains(c.Reason, test.why) || c.ReasonCode == "" {
 					t.Errorf("nobody held for %s, and the history says: %+v\n%s", truth, c, w.timeline)
 				}
 				if sum := d.node.Holders.Unheld() - before; sum < c.Unheld {

@@ -100,7 +100,8 @@ func (c unitCalls) Stop(ctx context.Context, unit string, _ ...string) error {
 		h.world.checkPlaceAtJob(h, unit, false)
 	}
 	if ran && unit == names[0] {
-		h.world.judgeLocked(invUnitStopOrder, c.Peek(names[1]).Stopped()).unless(exUnitsTouched, !h.units.quiet()).orFail("%s stops %s before %s", h.name, unit, names[1])
+		h.world.judgeLocked(invUnitStopOrder, c.Peek(names[1]).Stopped()).unless(exUnitsTouched, !h.units.quiet()).
+			orFail("%s stops %s before %s", h.name, unit, names[1])
 	}
 	h.world.mu.Unlock()
 	err := h.systemdOf(unit).Stop(ctx, unit)

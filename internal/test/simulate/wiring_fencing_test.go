@@ -53,7 +53,9 @@ func TestFenceHookGetsTheAddressOfAReplacedHolder(t *testing.T) {
 		next := r.serving(false)
 		r.awaitService(next.host)
 		calls := r.calls(fence)
-		if e := calls[len(calls)-1]; e.OldHolder != "vm1" || e.OldAddress != "10.11.12.4" || e.Leader != next.host.name || e.Term != next.node.Lease().Term || e.Reason == "" {
+		e := calls[len(calls)-1]
+		if e.OldHolder != "vm1" || e.OldAddress != "10.11.12.4" || e.Leader != next.host.name ||
+			e.Term != next.node.Lease().Term || e.Reason == "" {
 			r.t.Errorf("the hook gets %+v", e)
 		}
 	})

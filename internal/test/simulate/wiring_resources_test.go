@@ -151,7 +151,8 @@ func TestResourceThatIsStillStoppingIsAwaitedAndNotFenced(t *testing.T) {
 		r.moveTo(r.vm2)
 		r.throughout(ocftest.Timeout*3/4, "the resource runs only on vm3", r.runsOnlyOn(r.vm3))
 		s, h := r.vm2.status(r.t), r.holding(r.vm1)
-		if !slices.Contains(s.Diagnostics, diag.ServiceAwaitsResources("vm2", []string{"vm3"})) || s.Hooks.Running != "" || !strings.Contains(h.Failure, "wait for vm3") {
+		if !slices.Contains(s.Diagnostics, diag.ServiceAwaitsResources("vm2", []string{"vm3"})) || s.Hooks.Running != "" ||
+			!strings.Contains(h.Failure, "wait for vm3") {
 			r.t.Errorf("vm2 runs the hook %q, reports %+v, and says %q", s.Hooks.Running, h, s.Warnings)
 		}
 		if len(r.calls(fence)) > 0 {

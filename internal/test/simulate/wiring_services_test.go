@@ -318,7 +318,8 @@ func TestUnitWarningsReachEveryHost(t *testing.T) {
 				return r.says(h, diag.UnitEnabled).Code != "" && r.says(h, diag.UnitNotOnVIP).Code != ""
 			})
 		}
-		if got, err := r.vm3.session().operators.Reload(r.t.Context(), control.Reload{}); err != nil || !strings.Contains(strings.Join(got.Warnings, ""), "enabled at boot") {
+		got, err := r.vm3.session().operators.Reload(r.t.Context(), control.Reload{})
+		if err != nil || !strings.Contains(strings.Join(got.Warnings, ""), "enabled at boot") {
 			r.t.Errorf("the reload says %+v, %v", got, err)
 		}
 	})

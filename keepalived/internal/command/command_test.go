@@ -41,7 +41,10 @@ func TestBackslashesThatDependOnTheVersionAreNoticed(t *testing.T) {
 }
 
 func TestWhatKeepalivedDoesNotRunIsAnError(t *testing.T) {
-	for _, line := range []string{`script`, `script ""`, `notify "echo it's me"`, `script "exit 0"`, `script "A=1 /bin/a"`, `script "! pidof a"`, `script /bin/a\`} {
+	for _, line := range []string{
+		`script`, `script ""`, `notify "echo it's me"`, `script "exit 0"`, `script "A=1 /bin/a"`,
+		`script "! pidof a"`, `script /bin/a\`,
+	} {
 		if c, err := Parse(line); err == nil {
 			t.Errorf("%s: got %q", line, c.Words)
 		}

@@ -63,7 +63,8 @@ func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
 // arguments are those that a shell would change, and the forms of keepalived's quoting.
 var arguments = []string{
-	"", "plain", "-pab$cd", "http://127.0.0.1/s;csv?a=1&b=2", "$(id) `id`", "'two words' ''", "a && b | c >/dev/null", `\x41 x\\ y`, "* ~ #1 !2", "${WORD} $WORD end", "主机",
+	"", "plain", "-pab$cd", "http://127.0.0.1/s;csv?a=1&b=2", "$(id) `id`", "'two words' ''", "a && b | c >/dev/null",
+	`\x41 x\\ y`, "* ~ #1 !2", "${WORD} $WORD end", "主机",
 }
 
 // generate draws a scenario. keepalived resolves equal priorities by a race, so effective priorities

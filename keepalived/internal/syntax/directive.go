@@ -128,7 +128,8 @@ func (p *parser) expanded(at Place, text string) error {
 		return at.Errorf("write the value that it has on this host", "the value of $%s is not in the file", m[1])
 	}
 	if i := indexUnquoted(text, "{"); i > 0 && text[i-1] == '$' && !isPassword(text) {
-		return at.Errorf("define it above this line as $NAME=value, or import the rendered file if this is a template", "the line uses a variable that is not defined")
+		return at.Errorf("define it above this line as $NAME=value, or import the rendered file if this is a template",
+			"the line uses a variable that is not defined")
 	}
 	if m := include.FindStringSubmatch(text); m != nil {
 		return p.include(at, m[1])

@@ -201,7 +201,8 @@ func (p *parser) add(parent, s *Statement) (err error) {
 		return nil
 	}
 	if isSection(s.Words[0]) && len(p.open) > 1 {
-		return parent.At.Errorf("write the missing }, or move that block to the top level", "the braces of %q are not closed before %s in line %d", parent.Words[0], s.Words[0], s.At.Line)
+		return parent.At.Errorf("write the missing }, or move that block to the top level",
+			"the braces of %q are not closed before %s in line %d", parent.Words[0], s.Words[0], s.At.Line)
 	}
 	if isSection(s.Words[0]) || isList(s.Words[0]) {
 		p.needBrace = s
