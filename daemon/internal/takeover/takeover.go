@@ -40,9 +40,9 @@ type Host struct {
 	Gateway func(context.Context) error // see daemon.Config
 	Log     *zap.Logger
 
-	fencing atomic.Bool                     // the fence agent runs, or [Host.Postpone] keeps it from that
-	waits   atomic.Pointer[diag.Diagnostic] // what a takeover waits for; nil if none is due
-	doubts  atomic.Pointer[[]diag.Diagnostic]
+	fencing    atomic.Bool                     // the fence agent runs, or [Host.Postpone] keeps it from that
+	waits      atomic.Pointer[diag.Diagnostic] // what a takeover waits for; nil if none is due
+	doubts     atomic.Pointer[[]diag.Diagnostic]
 	probeFails atomic.Bool // the last probe for the VIPs could not be sent
 
 	search  search    // only [Host.run] uses it, like the next two
