@@ -1,32 +1,46 @@
 package lease
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
+)
 
-// Mutex is a channel-based mutex for simulations on virtual time
-// (testing/synctest). A simulation may pause a goroutine that holds it, in the
-// middle of a rule or a write to the gate. Virtual time advances while
-// goroutines wait on a channel, but not while one waits on a sync.Mutex.
+// Mutex is a mutex that also works in simulations on virtual time (testing/synctest). A simulation may pause a goroutine
+// that holds it, in the middle of a rule or a write to the gate. Virtual time advances while goroutines wait on a
+// channel, but not while one waits on a sync.Mutex.
+//
+// Unlock wakes a waiter, but does not pass the mutex to it. On a busy host that goroutine may not run for a long time, and
+// a batch of heartbeats, which needs the mutex of every group, would wait that long for each.
 type Mutex struct {
-	made  sync.Once
-	token chan struct{}
+	held    atomic.Bool
+	waiters atomic.Int32
+	made    sync.Once
+	freed   chan struct{} // exists if there are waiters
 }
 
 // Lock acquires the mutex.
 func (m *Mutex) Lock() {
-	m.made.Do(func() { m.token = make(chan struct{}, 1) })
-	m.token <- struct{}{}
-}
-
-// tryLock acquires the mutex if it is free.
-func (m *Mutex) tryLock() bool {
-	m.made.Do(func() { m.token = make(chan struct{}, 1) })
-	select {
-	case m.token <- struct{}{}:
-		return true
-	default:
-		return false
+	if m.tryLock() {
+		return
+	}
+	m.made.Do(func() { m.freed = make(chan struct{}, 1) })
+	m.waiters.Add(1) // before the attempt, so that an Unlock after it sees this waiter
+	defer m.waiters.Add(-1)
+	for !m.tryLock() {
+		<-m.freed
 	}
 }
 
+// tryLock acquires the mutex if it is free.
+func (m *Mutex) tryLock() bool { return m.held.CompareAndSwap(false, true) }
+
 // Unlock unlocks the mutex.
-func (m *Mutex) Unlock() { <-m.token }
+func (m *Mutex) Unlock() {
+	m.held.Store(false)
+	if m.waiters.Load() > 0 {
+		select {
+		case m.freed <- struct{}{}:
+		default: // the next waiter finds the earlier signal
+		}
+	}
+}
