@@ -88,7 +88,7 @@ var (
 	apiLead     = endpoint[none, cluster.LeaderView]{path: "/lead", scope: perGroup, leader: true}
 	apiContacts = endpoint[none, map[string]time.Duration]{path: "/contacts", scope: perGroup} // see askLegacyLeader
 	apiEvents   = endpoint[eventquery.Query, eventquery.Response]{path: "/events", scope: perGroup, survivesElection: true}
-	apiMeasured = command[cluster.Measurement]{path: "/measured", scope: perGroup, leader: true}
+	apiMeasured = command[cluster.Measurement]{path: "/measured", scope: perGroup, leader: true, deferrable: true}
 	apiLastHeld = endpoint[uint64, lastHeld]{path: "/lastheld", scope: perGroup} // before that term
 )
 

@@ -72,7 +72,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks, votes storedPair) *Node {
 	h := &localHost{hostState: &hostState{
 		identity: &ownIdentity{id: id}, groups: new(groups),
-		firstCommits: make(chan struct{}, maxFirstCommits), openStore: cfg.Store,
+		turns: make(chan struct{}, maxTurns), openStore: cfg.Store,
 	}}
 	h.timing = newTiming(h, cfg.Detect)
 	h.marks = newMarks(h, stored)

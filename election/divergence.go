@@ -70,6 +70,7 @@ func (n *Node) compareLogs(ctx context.Context) {
 
 // hasDiverged compares this member's log with the leader's. It returns false if it cannot tell yet.
 func (n *Node) hasDiverged(ctx context.Context) bool {
+	defer n.awaitTurn(ctx)()
 	own, snapshot := n.describeLog()
 	if !n.leading() {
 		leader, err := apiLog.callLeader(ctx, n.peers, none{})

@@ -14,7 +14,7 @@ import (
 //nolint:gochecknoglobals // never changed
 var (
 	apiClock = endpoint[none, leaderClock]{path: "/clock", scope: perGroup, leader: true}
-	apiRun   = command[runReport]{path: "/run", scope: perGroup, leader: true}
+	apiRun   = command[runReport]{path: "/run", scope: perGroup, leader: true, deferrable: true}
 )
 
 // leaderClock is the time of the leader of a term.

@@ -23,6 +23,8 @@ type route struct {
 	survivesElection bool
 	// detour lets a call to the leader go through other members, see detour.go. It may then arrive several times.
 	detour bool
+	// deferrable makes a call to the leader wait for its turn, see [raftGroup.awaitTurn].
+	deferrable bool
 }
 
 // scope says which of a host's nodes serves an RPC.
@@ -92,6 +94,9 @@ func (e endpoint[Request, Response]) callAs(ctx context.Context, c client, addre
 // callLeader calls the leader that this host knows.
 func (e endpoint[Request, Response]) callLeader(ctx context.Context, p *peers, in Request) (out Response, err error) {
 	p = p.in(e.scope)
+	if e.deferrable {
+		defer p.awaitTurn(ctx)()
+	}
 	err = p.callLeader(ctx, route(e), in, &out)
 	if e.detour && errors.Is(err, cluster.ErrNoLeader) && p.missesLeader() {
 		return e.callByDetour(ctx, p, in)

@@ -20,7 +20,7 @@ type hostState struct {
 	removed atomic.Int64 // the [lease.Instant] of the last call of noteRemoved; 0 if none
 	leaving atomic.Bool  // see [joiner.Leave]
 
-	firstCommits chan struct{} // semaphore, see [raftGroup.afterElections]
+	turns chan struct{} // semaphore, see [raftGroup.awaitTurn]
 }
 
 // logs returns the default group and the named groups that are running.

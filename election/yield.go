@@ -49,8 +49,28 @@ func (m *raftGroup) yield(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// maxFirstCommits is how many groups on a host may be in [raftGroup.afterElections] at once. More would delay the heartbeats.
-const maxFirstCommits = 2
+const (
+	// maxTurns is how many groups on a host may do deferrable work at once. Go's scheduler has no priorities, so the
+	// heartbeats wait for all work that has begun.
+	maxTurns = 2
+	// turnTime is how long a group that waits for a silent member or a hung disk keeps the others waiting.
+	turnTime = 250 * time.Millisecond
+)
+
+// awaitTurn blocks until this group may do work that no VIP waits for, or ctx is done. Call end after the work.
+func (m *raftGroup) awaitTurn(ctx context.Context) (end func()) {
+	select {
+	case m.local.turns <- struct{}{}:
+	case <-ctx.Done():
+		return func() {}
+	}
+	expiry := time.AfterFunc(turnTime, func() { <-m.local.turns })
+	return func() {
+		if expiry.Stop() {
+			<-m.local.turns
+		}
+	}
+}
 
 // afterElections calls commit when the other groups have had the time to bind their VIPs, and this one has a turn. It
 // waits for at most 3 T, and 1.5 s.
@@ -61,11 +81,7 @@ func (m *raftGroup) afterElections(ctx context.Context, commit func()) {
 	for m.othersFailOver() && ctx.Err() == nil {
 		wait.Sleep(ctx, step)
 	}
-	select {
-	case m.local.firstCommits <- struct{}{}:
-		defer func() { <-m.local.firstCommits }()
-	case <-ctx.Done():
-	}
+	defer m.awaitTurn(ctx)()
 	commit()
 }
 

@@ -22,6 +22,7 @@ func holderOfBoth(t *testing.T, hosts []*inGroups) *inGroups {
 }
 
 func TestLeaseBeginsBeforeTheFirstEntryIsWritten(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		old := awaitHolder(t, hosts, hosts)
@@ -43,6 +44,7 @@ func TestLeaseBeginsBeforeTheFirstEntryIsWritten(t *testing.T) {
 }
 
 func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
@@ -72,6 +74,7 @@ func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 }
 
 func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
@@ -102,6 +105,7 @@ func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 }
 
 func TestFirstEntryWaitsUntilOtherGroupsHaveBoundTheirVIPs(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
@@ -129,6 +133,7 @@ func TestFirstEntryWaitsUntilOtherGroupsHaveBoundTheirVIPs(t *testing.T) {
 }
 
 func TestServiceWaitsBrieflyForTheVIPsOfOtherGroups(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
@@ -154,6 +159,32 @@ func TestServiceWaitsBrieflyForTheVIPsOfOtherGroups(t *testing.T) {
 		}
 		for _, h := range hosts {
 			h.stopAll()
+		}
+	})
+}
+
+func TestTurnsLimitDeferrableWorkAndOutliveNoHungCall(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		m, began := &raftGroup{local: &hostState{turns: make(chan struct{}, maxTurns)}}, time.Now()
+		m.awaitTurn(t.Context())()
+		var hung []func()
+		for range maxTurns {
+			hung = append(hung, m.awaitTurn(t.Context()))
+		}
+		if waited := time.Since(began); waited != 0 {
+			t.Errorf("the free turns took %s", waited)
+		}
+		defer m.awaitTurn(t.Context())()
+		if waited := time.Since(began); waited != turnTime {
+			t.Errorf("the next turn came after %s", waited)
+		}
+		time.Sleep(time.Millisecond)
+		for _, end := range hung {
+			end()
+		}
+		if taken := len(m.local.turns); taken != 1 {
+			t.Errorf("%d turns are taken after the expired ones have ended, want 1", taken)
 		}
 	})
 }
