@@ -82,18 +82,26 @@ func (l *peerConn) miss() {
 	if l.missed++; l.missed == l.maxMissed {
 		_ = l.conn.Close() // the member may be reachable on a new connection
 	}
-	if l.missed > 1 || len(l.batch) <= smallBatch {
+	if len(l.batch) <= smallBatch || l.missed > 1 && !l.delivered() {
 		l.late.Store(true)
 		l.repeat()
 	}
 }
 
-// smallBatch is the most heartbeats that are repeated after one interval; more get two. A batch of many groups is more
-// often late because a host is busy, and one RPC for each would make that worse.
+// smallBatch is the most heartbeats that are repeated after one interval. A batch of many groups is more often late because
+// a host is busy, and one RPC for each would make that worse. So it gets two intervals, and is repeated only if it may be lost.
 const smallBatch = 5
 
-// urgent reports whether the batch in flight is overdue, and the lease that it should extend is about to end.
-func (l *peerConn) urgent() bool { return l.inFlight.Load() && (l.missed == 2 || l.missed == 3) }
+// delivered reports whether the member's kernel is known to have the batch in flight.
+func (l *peerConn) delivered() bool {
+	tcp, ok := l.conn.(interface{ Delivered() bool })
+	return ok && tcp.Delivered()
+}
+
+// urgent reports whether the batch in flight is being repeated, and the lease that it should extend is about to end.
+func (l *peerConn) urgent() bool {
+	return l.inFlight.Load() && l.late.Load() && (l.missed == 2 || l.missed == 3)
+}
 
 // repeat makes the guards send the unanswered heartbeats on other connections.
 func (l *peerConn) repeat() {

@@ -104,3 +104,30 @@ func TestLargeBatchIsRepeatedOneIntervalLater(t *testing.T) {
 		})
 	}
 }
+
+// deliveredConn is a connection whose peer's kernel acknowledges everything.
+type deliveredConn struct{ net.Conn }
+
+func (deliveredConn) Delivered() bool { return true }
+
+func TestLargeBatchIsNotRepeatedToABusyMemberThatHasIt(t *testing.T) {
+	for groups, repeats := range map[int]bool{smallBatch: true, smallBatch + 1: false} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPair()
+			defer p.close()
+			p.a.cfg.Dial = func(context.Context, string) (net.Conn, raft.ServerID, error) {
+				here, there := net.Pipe()
+				go io.Copy(io.Discard, there)
+				return deliveredConn{here}, "b", nil
+			}
+			leaders, _ := p.lead(groups)
+			p.dial()
+			if pause(5 * interval); (leaders[0].late > 0) != repeats {
+				t.Errorf("%d groups: repeated %d times", groups, leaders[0].late)
+			}
+			if pause(2 * interval); p.a.Line("b", "") != 0 {
+				t.Errorf("%d groups: the batches still go to a member that is silent for detect", groups)
+			}
+		})
+	}
+}

@@ -95,7 +95,8 @@ func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protoc
 	_ = conn.SetDeadline(time.Time{})
 	l.returns.watch(address, w.Process, conn)
 	l.sightings.recordOutgoing(address, nil)
-	return &authenticatedConn{secure, peer}, nil
+	tcp, _ := conn.Conn.(*rawConn)
+	return &authenticatedConn{Conn: secure, peer: peer, tcp: tcp}, nil
 }
 
 // ConnectBeats opens a connection for batched heartbeats. It first waits until a Raft

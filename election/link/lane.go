@@ -50,7 +50,7 @@ func (l *Lane) Inside(id string) (net.Conn, error) {
 		return nil, errMute
 	}
 	here, there := net.Pipe()
-	go l.members.put(&authenticatedConn{there, trust.Peer{ID: id, Protocol: trust.Members, Group: l.group}})
+	go l.members.put(&authenticatedConn{Conn: there, peer: trust.Peer{ID: id, Protocol: trust.Members, Group: l.group}})
 	return here, nil
 }
 

@@ -18,7 +18,8 @@ func TestAHostReachesItselfWithoutTheNetwork(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := PeerOf(there), (trust.Peer{ID: "vm1", Protocol: trust.Members, Group: "web"}); got.ID != want.ID || got.Protocol != want.Protocol || got.Group != want.Group || got.Joins {
+	if got, want := PeerOf(there), (trust.Peer{ID: "vm1", Protocol: trust.Members, Group: "web"}); got.ID != want.ID ||
+		got.Protocol != want.Protocol || got.Group != want.Group || got.Joins {
 		t.Errorf("called by %+v", got)
 	}
 	go here.Write([]byte("question"))

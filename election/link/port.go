@@ -142,7 +142,7 @@ func (p *Port) serveConn(caller *unauthenticated, conn *trackedConn) {
 		caller.liftLimits()
 		conn.release()
 	}
-	known := &authenticatedConn{secure, peer}
+	known := &authenticatedConn{Conn: secure, peer: peer}
 	switch peer.Protocol {
 	case trust.Raft:
 		lane.raft.put(known)
@@ -167,7 +167,11 @@ func (p *Port) laneOf(peer trust.Peer) *Lane {
 type authenticatedConn struct {
 	net.Conn
 	peer trust.Peer
+	tcp  *rawConn // below an outgoing connection; nil otherwise, and without TCP
 }
+
+// Delivered reports whether the peer's kernel is known to have all that was written.
+func (c *authenticatedConn) Delivered() bool { return c.tcp != nil && c.tcp.delivered() }
 
 // CallerID returns the peer's member ID, which each of its requests must name
 // as the sender.

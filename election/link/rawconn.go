@@ -6,6 +6,8 @@ import (
 	"sync"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // rawConn is a TCP connection that uses raw system calls, bypassing Go's
@@ -51,6 +53,17 @@ func (c *rawConn) Write(b []byte) (int, error) {
 			return sent, err
 		}
 	}
+}
+
+// delivered reports whether the peer's kernel has acknowledged all that was written.
+func (c *rawConn) delivered() (all bool) {
+	if raw, err := c.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { // fails only if the connection is closed
+			queued, err := unix.IoctlGetInt(int(fd), unix.SIOCOUTQ)
+			all = err == nil && queued == 0
+		})
+	}
+	return all
 }
 
 // direction is one direction of a connection. It keeps what a system call needs, which avoids an allocation
