@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"iter"
+	"sync"
 	"syscall"
 
 	"github.com/vishvananda/netlink"
@@ -37,6 +38,12 @@ func list[T any](q query, decode func(header, attributes []byte) (T, bool)) (fou
 	return found, err
 }
 
+// readBuffer has room for the most that the kernel puts into one read.
+type readBuffer [32 << 10]byte
+
+// buffers saves garbage: with many groups, each change of an address causes a dump for each.
+var buffers sync.Pool //nolint:gochecknoglobals // has no state that a caller could see
+
 // each passes the messages of a dump to take, until that returns false. Their memory is reused.
 func (q query) each(take func(header, attributes []byte) bool) error {
 	socket, err := q.send()
@@ -45,8 +52,13 @@ func (q query) each(take func(header, attributes []byte) bool) error {
 	}
 	defer unix.Close(socket)
 	var interrupted error
-	for buffer := make([]byte, 32<<10); ; { // the most that the kernel puts into one read
-		messages, err := receive(socket, buffer)
+	buffer, reused := buffers.Get().(*readBuffer)
+	if !reused {
+		buffer = new(readBuffer)
+	}
+	defer buffers.Put(buffer)
+	for {
+		messages, err := receive(socket, buffer[:])
 		if err != nil {
 			return err
 		}
