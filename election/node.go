@@ -26,7 +26,6 @@ import (
 	"github.com/vipd/vipd/election/transport"
 	"github.com/vipd/vipd/election/witness"
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/collector"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/trust"
 )
@@ -195,10 +194,7 @@ func (n *Node) start() error {
 	n.store.Started()
 	n.raft = r
 	// Raft calls the filter synchronously, so no observation is dropped.
-	r.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
-		if state, ok := o.Data.(raft.RaftState); ok && state == raft.Candidate {
-			collector.Postpone()
-		}
+	r.RegisterObserver(raft.NewObserver(nil, false, func(*raft.Observation) bool {
 		n.changed.send()
 		return false
 	}))

@@ -25,10 +25,10 @@ the configuration.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			process, unusable := restart.Receive()
-			tuneRuntime(c.Context(), process.HasRecord())
 			caught := sync.OnceValue(catchSignals)
-			if process.HasRecord() { // a SIGHUP may announce an edit that the load below misses
-				caught()
+			if process.HasRecord() {
+				caught() // a SIGHUP may announce an edit that the load below misses
+				pauseCollector()
 			}
 			if err := disableCoreDumps(); err != nil {
 				return err
@@ -46,6 +46,7 @@ the configuration.`,
 			if err != nil {
 				return final(err)
 			}
+			raiseProcessors(len(cfg.Groups))
 			process.Shield = caught().shield
 			level := zap.NewAtomicLevelAt(cfg.Log.Level)
 			json := new(atomic.Bool)

@@ -1,29 +1,29 @@
 package main
 
 import (
-	"context"
 	"os"
 	"runtime"
-
-	"github.com/vipd/vipd/internal/collector"
+	"runtime/debug"
+	"time"
 )
 
 // minProcessors is the least number of goroutines that may run at once. Starting a script and the first moments of a write
 // each occupy a processor of Go's scheduler without using the CPU. With one or two, the heartbeats would wait for them.
 const minProcessors = 4
 
-// tuneRuntime prepares Go's runtime for the daemon. After `vipd restart` the inherited leases are running out, and
-// collecting garbage while the heap is still growing would take an eighth of the time that is left.
-func tuneRuntime(ctx context.Context, restarted bool) {
-	raiseProcessors()
-	if restarted {
-		collector.Postpone()
+// raiseProcessors adds a processor for each named group. Groups fail over together, and a heartbeat that finds no idle
+// processor waits behind all their work, whereas the kernel soon runs a thread that wakes up.
+func raiseProcessors(groups int) {
+	if wanted := minProcessors + groups; os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) < wanted {
+		runtime.GOMAXPROCS(wanted)
 	}
-	go collector.Run(ctx)
 }
 
-func raiseProcessors() {
-	if os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) < minProcessors {
-		runtime.GOMAXPROCS(minProcessors)
-	}
+// collectorPause covers the start after `vipd restart`, in which the heap grows while the inherited leases run out.
+const collectorPause = time.Second / 2
+
+// pauseCollector turns the garbage collector off for collectorPause. It does not block.
+func pauseCollector() {
+	percent := debug.SetGCPercent(-1)
+	time.AfterFunc(collectorPause, func() { debug.SetGCPercent(percent) })
 }
