@@ -114,6 +114,7 @@ func (w *downtimeTracker) changeRun(r downtime.Run, change func(*ownRun)) {
 // reportRuns tells the leader what it may not know yet. If mayWait, it keeps the end of a run back for a moment, so
 // that no write delays the switchover or the next holder's start.
 func (w *downtimeTracker) reportRuns(ctx context.Context, mayWait bool) {
+	w.dropDiscardedRuns()
 	term := w.raft.CurrentTerm()
 	unreported := w.unreportedRuns(term, mayWait)
 	if len(unreported) == 0 || w.leader() == "" {
@@ -133,6 +134,22 @@ func (w *downtimeTracker) reportRuns(ctx context.Context, mayWait bool) {
 			return
 		}
 		w.changeRun(r, func(own *ownRun) { own.reportedIn = term })
+	}
+}
+
+// dropDiscardedRuns forgets the runs of a later term than the leader's, which belong to a log that this host has discarded.
+// No leader takes them now, and a later one would sort them after runs that they precede.
+func (w *downtimeTracker) dropDiscardedRuns() {
+	if w.leader() == "" {
+		return
+	}
+	w.mu.Lock()
+	term := w.raft.CurrentTerm()
+	w.runs = slices.DeleteFunc(w.runs, func(r ownRun) bool { return r.Term > term })
+	saved := w.saved
+	w.mu.Unlock()
+	if saved.Term > term {
+		w.saveRun(downtime.Run{})
 	}
 }
 
@@ -177,7 +194,7 @@ func (w *downtimeTracker) saveLastRun() {
 	}
 }
 
-// saveRun does not wait for a hung disk.
+// saveRun replaces the run on disk, and erases it for the zero Run. It does not wait for a hung disk.
 func (w *downtimeTracker) saveRun(r downtime.Run) {
 	w.mu.Lock()
 	known := w.saved == r
@@ -186,7 +203,10 @@ func (w *downtimeTracker) saveRun(r downtime.Run) {
 	if known {
 		return
 	}
-	text, _ := json.Marshal(r) // it has nothing that could fail
+	var text []byte
+	if r.Over() {
+		text, _ = json.Marshal(r) // it has nothing that could fail
+	}
 	saved := make(chan struct{})
 	go func() {
 		defer close(saved)
