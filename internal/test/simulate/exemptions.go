@@ -198,10 +198,6 @@ var (
 		name:   "ineligible host beside a store",
 		reason: "The witness elects a host that can't hold whenever the other is silent, and that hands over at each return.",
 	})
-	exRedundantStop = exempt(exemption{
-		name:   "STOP for a stopped service",
-		reason: "A reload that removes a group runs STOP even if the service has stopped, and the release does not wait for that.",
-	})
 	exStoppedByHand = exempt(exemption{
 		name:   "stopped by hand",
 		reason: "An operator has stopped the service and may have confirmed that, so no hook has to succeed.",

@@ -97,11 +97,9 @@ func (w *world) checkRelease(d *vipd) {
 		return
 	}
 	h := d.host
-	redundantStop := d.script.running == string(agent.Stop) && d.script.detached && !d.script.failed && !h.tenure().service
 	bound, down := h.kernel.has(h.clock.now()), d.script.down()
 	silent := !d.keepsAddress()
 	w.judgeLocked(invReleaseIsTrue, !bound && down).unless(exStuckAddress, bound && silent && down).
-		unless(exRedundantStop, silent && !down && redundantStop).
 		unless(exStoppedByHand, silent && !down && d.script.byHand.After(d.script.since)).
 		orFail("%s says that it has let go, and has not", h.name)
 	if w.profile.Units {

@@ -433,27 +433,3 @@ func TestAHostThatLeavesLateJoinsAgain(t *testing.T) {
 		}
 	})
 }
-
-// A reload that removes the default group runs STOP by itself, while the agent may hand over.
-func TestReleaseDuringTheStopHookOfAReloadIsTrueIfTheServiceIsStopped(t *testing.T) {
-	for last, isTrue := range map[string]bool{"BACKUP": true, "MASTER": false} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(1, Profile{Nodes: 2, Detect: time.Second})
-			d := w.hosts[0].spawn()
-			bindUnderLease(d)
-			w.hookBegins(d, hooks.Event{State: last})
-			w.hookEnds(d, hooks.Event{State: last}, nil)
-			_ = calls{d.host, d.process}.Unbind()
-			w.hookBegins(d, hooks.Event{State: "STOP", Previous: last})
-			d.detachHooks()
-			if w.checkRelease(d); w.failed() == isTrue {
-				t.Errorf("after %s, the violations are %q", last, w.broken)
-			}
-			w.broken = nil
-			w.hookEnds(d, hooks.Event{State: "STOP"}, errIO)
-			if w.checkRelease(d); !strings.Contains(strings.Join(w.broken, "; "), "says that it has let go") {
-				t.Errorf("after %s and a failed STOP, the violations are %q", last, w.broken)
-			}
-		})
-	}
-}
