@@ -312,24 +312,29 @@ func common(history []control.Change) []control.Change {
 }
 
 // switchover moves all addresses to the host. It is asked there, so that one version asks the other where
-// the two differ. A host that has just started refuses for a while, and is asked again.
+// the two differ.
 func (m *mixed) switchover(t *testing.T, to *Host) {
 	t.Helper()
+	m.awaitQuarantine(t, to)
 	for _, group := range m.names() {
-		var r Result
-		err := WaitFor(long, func() (done bool, err error) {
-			if r, err = to.Vipd(t.Context(), m.in(group, "transfer", to.Name)...); r.Code != 0 {
-				Pause(t.Context(), 300*time.Millisecond)
-			}
-			return r.Code == 0, err
-		})
-		if err != nil {
-			t.Fatalf("transfer of group %q to %s: %v; last: %s", group, to, err, r.Stderr)
+		if r, err := to.Vipd(t.Context(), m.in(group, "transfer", to.Name)...); err != nil || r.Code != 0 {
+			t.Fatalf("transfer of group %q to %s: exit code %d (%v): %s", group, to, r.Code, err, r.Stderr)
 		}
 	}
 	for group, holder := range m.healthy(t) {
 		if holder != to {
 			t.Fatalf("transfer of group %q to %s made %s the holder", group, to, holder)
 		}
+	}
+}
+
+// awaitQuarantine waits until a daemon may hold after its start. Early releases refuse a transfer until then.
+func (m *mixed) awaitQuarantine(t *testing.T, h *Host) {
+	t.Helper()
+	if err := WaitFor(long, func() (bool, error) {
+		s, err := m.status(t.Context(), h)
+		return time.Duration(s.Node.Uptime) > 2*detect, err
+	}); err != nil {
+		t.Fatal(err)
 	}
 }
