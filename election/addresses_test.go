@@ -10,6 +10,7 @@ import (
 // A host whose file has other floating addresses would take the right addresses away from
 // everybody.
 func TestWhoWouldBindOtherAddressesIsNamedByAllAndSucceedsLast(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 4, half, func(h *host) {
 			h.cfg.Addresses = map[string][]string{

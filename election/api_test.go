@@ -10,6 +10,7 @@ import (
 
 // Earlier releases call these paths. A call that is served to more callers than before would be a hole.
 func TestEachCallIsServedAtItsReleasedPathToItsCallers(t *testing.T) {
+	t.Parallel()
 	ofGroups := "/handover /ready /prepare /timing /inherit /pause /freeze /thaw /appoint /drill /drilled /report " +
 		"/lead /contacts /events /measured /lastheld /clock /run"
 	ofHosts := "/remove /removable /leave /removed /token /revoke /rotate /claim /witness /witness/try /witness/add " +

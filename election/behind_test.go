@@ -78,6 +78,7 @@ func TestOnlyWhatACallBringsCountsAsCommitted(t *testing.T) {
 // A member that is off for long gets a snapshot as soon as the member is back, and does not delay
 // the stop of the other members.
 func TestWhoIsOffWhileTheLogGoesOnHoldsNobodyUp(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		core, lines := observer.New(zap.WarnLevel)
 		_, hosts := form(t, 3, half, func(h *host) { h.cfg.Log = zap.New(core) })

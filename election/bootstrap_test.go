@@ -63,6 +63,7 @@ func (h *host) wipe() {
 }
 
 func TestHostsFormOneClusterInWhateverOrderAndHoweverLateTheyStart(t *testing.T) {
+	t.Parallel()
 	delays := []time.Duration{0, time.Millisecond, 300 * time.Millisecond, time.Second, 3 * time.Second, 20 * time.Second}
 	for seed := range uint64(24) {
 		chance := rand.New(rand.NewPCG(seed, 0))
@@ -92,6 +93,7 @@ func TestHostsFormOneClusterInWhateverOrderAndHoweverLateTheyStart(t *testing.T)
 }
 
 func TestAWipedHostOfALivingClusterJoinsItInPlaceOfItsOldSelf(t *testing.T) {
+	t.Parallel()
 	for i := range 3 {
 		for _, away := range []int{-1, (i + 1) % 3} {
 			t.Run(fmt.Sprintf("vm%d, without vm%d", i+1, away+1), func(t *testing.T) {
@@ -129,6 +131,7 @@ func TestAWipedHostOfALivingClusterJoinsItInPlaceOfItsOldSelf(t *testing.T) {
 }
 
 func TestTwoWipedHostsDoNotFoundASecondClusterBesideTheThird(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formers(t, 3)
 		for _, h := range hosts {
@@ -157,6 +160,7 @@ func TestTwoWipedHostsDoNotFoundASecondClusterBesideTheThird(t *testing.T) {
 }
 
 func TestWhatKeepsHostsFromFormingIsSaid(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		change func(hosts []*host)
@@ -203,6 +207,7 @@ func TestWhatKeepsHostsFromFormingIsSaid(t *testing.T) {
 }
 
 func TestAHostThatHasLeftDoesNotJoinByItself(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formers(t, 3)
 		for _, h := range hosts {
@@ -238,6 +243,7 @@ func TestAHostThatHasLeftDoesNotJoinByItself(t *testing.T) {
 }
 
 func TestAHostThatFormsTakesNoOrders(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formers(t, 3)
 		hosts[0].start()

@@ -12,6 +12,7 @@ import (
 
 // Each check has read a page of HTML. In an entry of the log, the page becomes six times as long.
 func TestAHostWithManyFailingChecksIsHeardAndHandsOver(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		page := strings.Repeat("<p>", 10_000)
@@ -36,6 +37,7 @@ func TestAHostWithManyFailingChecksIsHeardAndHandsOver(t *testing.T) {
 }
 
 func TestWhatCannotBeRecordedIsNoReasonToStay(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		hosts[0].drive.fail(noRoom)

@@ -17,6 +17,7 @@ import (
 )
 
 func TestAJoinerThatCanNotReachTheLeaderIsToldSo(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)
 		joiner := newHost(t, w, 3, half)
@@ -37,6 +38,7 @@ func TestAJoinerThatCanNotReachTheLeaderIsToldSo(t *testing.T) {
 }
 
 func TestAJoinerThatTheLeaderCanNotReachIsToldSo(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w := newNetwork()
 		leader, joiner := newHost(t, w, 1, half), newHost(t, w, 2, half)
@@ -69,6 +71,7 @@ func TestAJoinerThatTheLeaderCanNotReachIsToldSo(t *testing.T) {
 }
 
 func TestAMemberThatWasRemovedWhileItWasOffSaysSo(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		off := hosts[2]
@@ -95,6 +98,7 @@ func TestAMemberThatWasRemovedWhileItWasOffSaysSo(t *testing.T) {
 }
 
 func TestWhoLeavesIsNotWarnedOfItsRemoval(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		core, lines := observer.New(zap.InfoLevel)
 		_, hosts := form(t, 3, half)

@@ -35,6 +35,7 @@ func settle(t *testing.T, hosts []*host, priorities ...int) {
 }
 
 func TestTheHighestPriorityTakesOverFirst(t *testing.T) {
+	t.Parallel()
 	for _, detect := range []time.Duration{100 * time.Millisecond, half} {
 		for _, priorities := range [][]int{{100, 90, 150}, {100, 150, 90}} {
 			t.Run(fmt.Sprint(detect, priorities), func(t *testing.T) {
@@ -56,6 +57,7 @@ func TestTheHighestPriorityTakesOverFirst(t *testing.T) {
 }
 
 func TestTheBestMemberSucceeds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		settle(t, hosts, 100, 50, 60)
@@ -67,6 +69,7 @@ func TestTheBestMemberSucceeds(t *testing.T) {
 }
 
 func TestAnUnwellMemberThatMustLeadBeginsNoLeaseUntilItIsTheLastResort(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		for _, h := range hosts[1:] {
@@ -106,6 +109,7 @@ func TestAnUnwellMemberThatMustLeadBeginsNoLeaseUntilItIsTheLastResort(t *testin
 }
 
 func TestASecondHostWaitsForItsVoteUntilAThirdJoins(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w := newNetwork()
 		var hosts []*host
@@ -139,6 +143,7 @@ func TestASecondHostWaitsForItsVoteUntilAThirdJoins(t *testing.T) {
 }
 
 func TestAWitnessGivesTheSecondHostItsVoteAndNeverHolds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w := newNetwork()
 		var hosts []*host
@@ -172,6 +177,7 @@ func TestAWitnessGivesTheSecondHostItsVoteAndNeverHolds(t *testing.T) {
 }
 
 func TestFreezeIsKnownToAllUntilItIsThawed(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		for i, name := range []string{"vm2", "vm3"} { // the second freeze changes nothing
@@ -200,6 +206,7 @@ func TestFreezeIsKnownToAllUntilItIsThawed(t *testing.T) {
 }
 
 func TestAPauseOutlivesTheDaemon(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		h := newHost(t, newNetwork(), 1, half)
 		h.start()
@@ -219,6 +226,7 @@ func TestAPauseOutlivesTheDaemon(t *testing.T) {
 }
 
 func TestABetterHostPreempts(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		settle(t, hosts, 100, 100, 150)
@@ -239,6 +247,7 @@ func TestABetterHostPreempts(t *testing.T) {
 
 // The leader fails while it has the request, and its connection stays open.
 func TestPreemptEndsWhenTheAskedLeaderIsReplaced(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		hosts[0].node.handleWith(Handlers{Move: func(ctx context.Context, _ Move) (Moved, error) {
@@ -259,6 +268,7 @@ func TestPreemptEndsWhenTheAskedLeaderIsReplaced(t *testing.T) {
 
 // The cloud interrupts a host, and its log tells the host so only some moments after the restart.
 func TestARestartedHostNeverForgetsThatItsCloudInterruptsIt(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		settle(t, hosts, 100, 100, 150)
@@ -285,6 +295,7 @@ func TestARestartedHostNeverForgetsThatItsCloudInterruptsIt(t *testing.T) {
 }
 
 func TestAClaimNamesWhoMustBeFenced(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half, func(h *host) { h.cfg.Fences = true })
 		claims := func(h *host, want ...string) {
@@ -356,6 +367,7 @@ func TestAClaimNamesWhoMustBeFenced(t *testing.T) {
 }
 
 func TestASuccessorIsPreparedBeforeItTakesOver(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		var prepared []string
@@ -380,6 +392,7 @@ func TestASuccessorIsPreparedBeforeItTakesOver(t *testing.T) {
 }
 
 func TestAnyMemberPausesAnother(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		var orders []bool

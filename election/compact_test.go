@@ -8,6 +8,7 @@ import (
 )
 
 func TestLogStaysShortOnAHostThatRestartsEveryFewSeconds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		const rounds, perRound = 8, 50

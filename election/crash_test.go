@@ -74,6 +74,7 @@ func wellPut(t *testing.T, err error) {
 }
 
 func TestWhatALossOfPowerLeavesOfASnapshotDoesNoHarm(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		cfg, from, want := member(t)
 		newest, oldest := snapshotsOf(t, from)
@@ -112,6 +113,7 @@ func TestWhatALossOfPowerLeavesOfASnapshotDoesNoHarm(t *testing.T) {
 
 // Raft itself would take the older snapshot, and miss what was acknowledged since.
 func TestADamagedSnapshotIsRefused(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		cfg, from, _ := member(t)
 		newest, _ := snapshotsOf(t, from)

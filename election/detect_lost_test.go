@@ -62,6 +62,7 @@ func moveLease(t *testing.T, hosts []*host, to *host) {
 }
 
 func TestDetectChangesOnAllHostsAfterOneHasLostSteps(t *testing.T) {
+	t.Parallel()
 	for name, step := range map[string]cluster.Timing{
 		"all steps":            {Detect: time.Second},
 		"the last step":        {Number: 1, Detect: half, Next: time.Second},
@@ -86,6 +87,7 @@ func TestDetectChangesOnAllHostsAfterOneHasLostSteps(t *testing.T) {
 }
 
 func TestAHostConfirmsNothingToAnEarlierReleaseThatHasLostSteps(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		defer haltAll(t, hosts)
@@ -104,6 +106,7 @@ func TestAHostConfirmsNothingToAnEarlierReleaseThatHasLostSteps(t *testing.T) {
 }
 
 func TestAHostWithAnOldDetectCannotJoinThroughALeaderThatHasLostSteps(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		early := newHost(t, w, 4, half)
@@ -122,6 +125,7 @@ func TestAHostWithAnOldDetectCannotJoinThroughALeaderThatHasLostSteps(t *testing
 }
 
 func TestAHostWithAnOutdatedDetectKeepsTheLeadersPromises(t *testing.T) {
+	t.Parallel()
 	for _, after := range []time.Duration{0, 8 * time.Second} { // the quarantine, then the promises
 		bubble(t, func(t *testing.T) {
 			w, hosts := form(t, 3, half)
@@ -144,6 +148,7 @@ func TestAHostWithAnOutdatedDetectKeepsTheLeadersPromises(t *testing.T) {
 
 // The holder's lease rests on vm3 alone. vm3 is restored, hears nobody, and is the only candidate.
 func TestCandidateWithAnOutdatedDetectWaitsOutItsForgottenPromise(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		defer haltAll(t, hosts)
@@ -163,6 +168,7 @@ func TestCandidateWithAnOutdatedDetectWaitsOutItsForgottenPromise(t *testing.T) 
 }
 
 func TestCandidateWithAnOutdatedDetectLearnsTheBoundFromTheWitness(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
 		prepare := func(h *host) { h.cfg.Store = s.open }

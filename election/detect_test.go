@@ -39,6 +39,7 @@ func awaitDetect(t *testing.T, want time.Duration, nodes ...*Node) {
 }
 
 func TestDetectChangesInAllGroupsWithoutEndingALease(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
@@ -59,6 +60,7 @@ func TestDetectChangesInAllGroupsWithoutEndingALease(t *testing.T) {
 }
 
 func TestDetectChangesWithAWitness(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, _, hosts := formWitnessed(t)
 		defer hosts[1].stopAll()
@@ -77,6 +79,7 @@ func TestDetectChangesWithAWitness(t *testing.T) {
 }
 
 func TestAFailoverTakesTheNewDetect(t *testing.T) {
+	t.Parallel()
 	for _, detect := range []time.Duration{100 * time.Millisecond, 2 * time.Second} {
 		bubble(t, func(t *testing.T) {
 			w, hosts := form(t, 3, half)
@@ -107,6 +110,7 @@ func stall(t *testing.T, w *network, hosts []*host, to time.Duration) {
 }
 
 func TestARestartDuringAChangeKeepsTheLongerBound(t *testing.T) {
+	t.Parallel()
 	for _, to := range []time.Duration{100 * time.Millisecond, 2 * time.Second} {
 		bubble(t, func(t *testing.T) {
 			w, hosts := form(t, 3, half)
@@ -146,6 +150,7 @@ func wantError(t *testing.T, what string, err error, want string) {
 }
 
 func TestAStalledChangeCanOnlyBeCancelled(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		defer haltAll(t, hosts)
@@ -162,6 +167,7 @@ func TestAStalledChangeCanOnlyBeCancelled(t *testing.T) {
 }
 
 func TestAChangeOfDetectCompletesWhenALostHostIsRemoved(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		defer haltAll(t, hosts)
@@ -174,6 +180,7 @@ func TestAChangeOfDetectCompletesWhenALostHostIsRemoved(t *testing.T) {
 }
 
 func TestOnlyAHostWithThePresentDetectJoins(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		early, late := newHost(t, w, 4, half), newHost(t, w, 5, time.Second)
@@ -226,6 +233,7 @@ func (h *host) enrolOnly(peer *host) error {
 }
 
 func TestARecoveryKeepsTheChangedDetect(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		h := hosts[0]

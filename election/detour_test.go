@@ -72,6 +72,7 @@ func TestDetourLeadsOnlyToTheLeader(t *testing.T) {
 
 // The third host cannot connect the second, like one of an earlier release.
 func TestGroupLeaderWithoutADetourMakesWayUntilItReachesTheClustersLeader(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var refuses atomic.Bool
 		_, members := form(t, 3, half, func(h *host) {

@@ -23,6 +23,7 @@ func (h *host) markDirty(number uint64, item string) dirty.Record {
 }
 
 func TestDirtyRecordIgnoresAWriteWithoutAHigherNumber(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		for i, step := range []struct {
@@ -41,6 +42,7 @@ func TestDirtyRecordIgnoresAWriteWithoutAHigherNumber(t *testing.T) {
 }
 
 func TestDirtyRecordOutlastsRemovalAndRecovery(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 4, half)
 		want := []dirty.Record{hosts[3].markDirty(1, "disk")}
@@ -63,6 +65,7 @@ func TestDirtyRecordOutlastsRemovalAndRecovery(t *testing.T) {
 }
 
 func TestReservationsLeaveTheQuorum(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		_, members := hosts[0].node.Dirty()
@@ -83,6 +86,7 @@ func TestReservationsLeaveTheQuorum(t *testing.T) {
 }
 
 func TestClearingAHostCoversOnlyEarlierTerms(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half, func(h *host) { h.cfg.Fences = true })
 		old, held := hosts[0].node, hosts[0].node.Lease().Term

@@ -10,6 +10,7 @@ import (
 // A host that vanishes in a drill holds nothing from then on, another one takes over as after a loss,
 // and the host is a member again without anybody's help.
 func TestAHostThatVanishesIsReplacedAndComesBack(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		vm1 := hosts[0].node

@@ -14,6 +14,7 @@ import (
 )
 
 func TestAHostThatFoundsAndJoinsAtOnceDoesOneOfThem(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)
 		torn := newHost(t, w, 3, half)
@@ -44,6 +45,7 @@ func TestAHostThatFoundsAndJoinsAtOnceDoesOneOfThem(t *testing.T) {
 }
 
 func TestAFounderHoldsAtOnce(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		h := newHost(t, newNetwork(), 1, half)
 		h.start()
@@ -60,6 +62,7 @@ func TestAFounderHoldsAtOnce(t *testing.T) {
 }
 
 func TestAHostJoinsThoughTheAddressMovesMeanwhile(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		late := newHost(t, w, 4, half)
@@ -113,6 +116,7 @@ func (h *host) recoverHalfway() {
 }
 
 func TestALogOfOneClusterIsNotTakenIntoAnother(t *testing.T) {
+	t.Parallel()
 	for _, first := range []int{0, 2} {
 		bubble(t, func(t *testing.T) {
 			_, hosts := formers(t, 3)
@@ -147,6 +151,7 @@ func TestALogOfOneClusterIsNotTakenIntoAnother(t *testing.T) {
 }
 
 func TestAHostThatHasLeftAndJoinsOnOrderFoundsNothingMeanwhile(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, old := form(t, 1, half)
 		hosts := make([]*host, 3)
@@ -180,6 +185,7 @@ func TestAHostThatHasLeftAndJoinsOnOrderFoundsNothingMeanwhile(t *testing.T) {
 }
 
 func TestAJoinThatIsBrokenOffMayGoOnLater(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, 5*time.Second)
 		late := newHost(t, w, 3, 5*time.Second)
@@ -198,6 +204,7 @@ func TestAJoinThatIsBrokenOffMayGoOnLater(t *testing.T) {
 }
 
 func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)
 		late := newHost(t, w, 3, half)
@@ -240,6 +247,7 @@ func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 // time. Then all hosts were started again with the right time. No host accepts the certificate of
 // another host, so there is no leader, and no host learns which entries of its log are final.
 func TestAClusterWithCertificatesOfTheFutureComesBack(t *testing.T) {
+	t.Parallel()
 	for name, off := range map[string]time.Duration{"ahead": 2 * 365 * 24 * time.Hour, "off for years": -2 * 365 * 24 * time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -298,6 +306,7 @@ func (c *dying) Close() error {
 }
 
 func TestAHostThatFormsDoesNotWaitForEverForAnAnswer(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formers(t, 3)
 		near, died := hosts[2].cfg.Dial, new(atomic.Bool)
@@ -321,6 +330,7 @@ func TestAHostThatFormsDoesNotWaitForEverForAnAnswer(t *testing.T) {
 }
 
 func TestAMemberWhoseDiskHangsAtARenewalCanBeStopped(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		last := hosts[1]
@@ -349,6 +359,7 @@ func TestAMemberWhoseDiskHangsAtARenewalCanBeStopped(t *testing.T) {
 }
 
 func TestASecretThatCannotBeReadKeepsMembersFromNothing(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formers(t, 3)
 		hung, released := new(atomic.Bool), make(chan struct{})

@@ -49,6 +49,7 @@ func failover(t *testing.T, w *network, hosts []*host) (*host, time.Duration) {
 }
 
 func TestStaleConnectionsDoNotDelayAFailover(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var boots atomic.Int32
 		w, hosts := form(t, 3, half, func(h *host) {
@@ -90,6 +91,7 @@ func failingDials(until *atomic.Int64) func(*host) {
 }
 
 func TestAFailedDialDoesNotCostAnElectionTimeout(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var until atomic.Int64
 		w, hosts := form(t, 3, half, failingDials(&until))
@@ -102,6 +104,7 @@ func TestAFailedDialDoesNotCostAnElectionTimeout(t *testing.T) {
 }
 
 func TestOnlyASlowFailoverLogsItsSlowStage(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		unreachable, binding time.Duration
 		want                 string

@@ -7,6 +7,7 @@ import (
 )
 
 func TestPauseAndFreezeCoverALaterGroup(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3)
 		if err := errors.Join(hosts[0].node.SetPaused(true), hosts[0].node.Freeze(t.Context())); err != nil {
@@ -36,6 +37,7 @@ func TestPauseAndFreezeCoverALaterGroup(t *testing.T) {
 
 // A dormant group runs on no host, so no command reaches it.
 func TestADormantGroupWakesWithThePauseAndFreezeOfTheCluster(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 1, "db")
 		h := hosts[0]
@@ -64,6 +66,7 @@ func TestADormantGroupWakesWithThePauseAndFreezeOfTheCluster(t *testing.T) {
 }
 
 func TestPauseAndFreezeOfTheDefaultGroupLeaveRunningGroupsAlone(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 1, "db")
 		h := hosts[0]
@@ -81,6 +84,7 @@ func TestPauseAndFreezeOfTheDefaultGroupLeaveRunningGroupsAlone(t *testing.T) {
 // A cancelled removal may still be under way in a group. A group that became dormant then would lack that
 // member, and nothing would add it again.
 func TestAGroupDoesNotBecomeDormantDuringAChangeOfItsMembers(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 1, "db")
 		h := hosts[0]
@@ -99,6 +103,7 @@ func TestAGroupDoesNotBecomeDormantDuringAChangeOfItsMembers(t *testing.T) {
 
 // A dormant group replicates nothing. A host that had missed a change of its members might be unable to wake it.
 func TestAGroupDoesNotBecomeDormantWhileAHostLacksItsLog(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "db")
 		defer func() {

@@ -36,6 +36,7 @@ func (g *inGroups) crash() {
 }
 
 func TestAGroupAddedWhileOneOfTwoHostsIsDownGetsAHolder(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, _, hosts := formWitnessed(t)
 		defer hosts[0].stopAll()
@@ -55,6 +56,7 @@ func TestAGroupAddedWhileOneOfTwoHostsIsDownGetsAHolder(t *testing.T) {
 
 // The host that was down begins with the same first entry, and can take over with the vote of the witness.
 func TestAFounderComesLateToAGroupWithAWitness(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, w, hosts := formWitnessed(t)
 		hosts[1].crash()
@@ -75,6 +77,7 @@ func TestAFounderComesLateToAGroupWithAWitness(t *testing.T) {
 
 // The host never reported to the group, so the group has no record that could outlast the step.
 func TestAFounderThatNeverCameStaysUntilTheGroupHasSettledItsRemoval(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s, _, hosts := formWitnessed(t)
 		defer hosts[0].stopAll()
@@ -90,6 +93,7 @@ func TestAFounderThatNeverCameStaysUntilTheGroupHasSettledItsRemoval(t *testing.
 }
 
 func TestAGroupAddedWhileTheStoreIsDownGetsTheWitnessLater(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s, _, hosts := formWitnessed(t)
 		s.lacks.Store(true)
@@ -104,6 +108,7 @@ func TestAGroupAddedWhileTheStoreIsDownGetsTheWitnessLater(t *testing.T) {
 }
 
 func TestGroupGetsTheWitnessAlthoughTheStoreNeverAnswersAWrite(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s, _, hosts := formWitnessed(t)
 		s.hangs.Store(true)
@@ -119,6 +124,7 @@ func TestGroupGetsTheWitnessAlthoughTheStoreNeverAnswersAWrite(t *testing.T) {
 }
 
 func TestNoGroupIsFoundedThatCouldNotElect(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s, _, hosts := formWitnessed(t)
 		defer hosts[0].stopAll()
@@ -134,6 +140,7 @@ func TestNoGroupIsFoundedThatCouldNotElect(t *testing.T) {
 
 // The witness keeps the cluster's majority but not the group's, so only a recovery helps.
 func TestRecoveryIsAllowedWhenAGroupLacksTheWitness(t *testing.T) {
+	t.Parallel()
 	for _, lacks := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
 			s, _, hosts := formWitnessed(t)
@@ -160,6 +167,7 @@ func TestRecoveryIsAllowedWhenAGroupLacksTheWitness(t *testing.T) {
 }
 
 func TestAllGroupsSurviveALossRightAfterWitnessAdd(t *testing.T) {
+	t.Parallel()
 	for lost := range 2 {
 		bubble(t, func(t *testing.T) {
 			_, _, hosts := formWitnessed(t, "web", "db")
@@ -173,6 +181,7 @@ func TestAllGroupsSurviveALossRightAfterWitnessAdd(t *testing.T) {
 }
 
 func TestWitnessAddNamesAGroupThatDidNotGetTheWitness(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
 		_, plain := form(t, 2, half, func(h *host) { h.cfg.Store, h.cfg.Groups = s.open, []string{"web"} })
@@ -188,6 +197,7 @@ func TestWitnessAddNamesAGroupThatDidNotGetTheWitness(t *testing.T) {
 }
 
 func TestTheNodeOfAGroupManagesTheWitnessOfTheCluster(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, _, hosts := formWitnessed(t, "web")
 		defer hosts[0].stopAll()
@@ -214,6 +224,7 @@ func TestTheNodeOfAGroupManagesTheWitnessOfTheCluster(t *testing.T) {
 // After a restart, a host knows the cluster's state only from its snapshot, which may show a removal that was
 // cancelled long ago.
 func TestAGroupKeepsAMemberThatItsQuorumNeeds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, _, hosts := formWitnessed(t, "db")
 		h := hosts[0]

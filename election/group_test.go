@@ -137,6 +137,7 @@ func awaitHolderOf(t *testing.T, group string, hosts []*inGroups) (who *inGroups
 }
 
 func TestEachGroupHasAHolderOfItsOwn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web", "mail")
 		web := awaitHolderOf(t, "web", hosts)
@@ -160,6 +161,7 @@ func TestEachGroupHasAHolderOfItsOwn(t *testing.T) {
 }
 
 func TestAHostWithoutTheGroupInItsConfigurationIsAWitness(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, plain := form(t, 3, half, func(h *host) {
 			if h.cfg.Name != "vm3" {
@@ -191,6 +193,7 @@ func TestAHostWithoutTheGroupInItsConfigurationIsAWitness(t *testing.T) {
 }
 
 func TestAGroupGetsAndLosesMembersWithTheCluster(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		late := newHost(t, w, 4, half)
@@ -213,6 +216,7 @@ func TestAGroupGetsAndLosesMembersWithTheCluster(t *testing.T) {
 }
 
 func TestAClusterShrinksToOneWithItsGroups(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web", "mail")
 		for i := 2; i > 0; i-- {
@@ -242,6 +246,7 @@ func TestAClusterShrinksToOneWithItsGroups(t *testing.T) {
 // A daemon that stops ends its part in the groups first. If its host leads the cluster, a member that leaves
 // at that moment would stay in the groups for ever, and the last host could hold nothing there.
 func TestNobodyLeavesWhileTheLeaderTakesNoPartInTheGroups(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 2, "web")
 		hosts[0].end()
@@ -257,6 +262,7 @@ func TestNobodyLeavesWhileTheLeaderTakesNoPartInTheGroups(t *testing.T) {
 // A leader that has given up its lease can still change Raft's configuration. Without the departing member, a group
 // of two could never elect a leader again.
 func TestRemovalFailsIfTheLeaderStepsDownBeforeTheGroupsHaveDroppedTheMember(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 2, "web")
 		leader, leaver := hosts[0].node, hosts[1].node
@@ -276,6 +282,7 @@ func TestRemovalFailsIfTheLeaderStepsDownBeforeTheGroupsHaveDroppedTheMember(t *
 }
 
 func TestAMemberThatLeadsAGroupIsRemovedAfterATransfer(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web")
 		web := awaitHolderOf(t, "web", hosts)
@@ -297,6 +304,7 @@ func TestAMemberThatLeadsAGroupIsRemovedAfterATransfer(t *testing.T) {
 
 // Nobody could take the group over. So its leader makes way for another member that leads and does not hold.
 func TestTheLeaderOfAGroupThatNobodyHasIsRemoved(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web")
 		web := awaitHolderOf(t, "web", hosts)
@@ -322,6 +330,7 @@ func TestTheLeaderOfAGroupThatNobodyHasIsRemoved(t *testing.T) {
 
 // The only host that could hold the group is not able to. So another member leads it, and could hand it over to nobody.
 func TestAWitnessLeavesThatLeadsAGroup(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, plain := form(t, 3, half, func(h *host) {
 			if h.cfg.Name == "vm3" {
@@ -382,6 +391,7 @@ func moveGroup(t *testing.T, from, to *inGroups) {
 // A host that leaves and joins again is another member, and so is a host with a new disk. Both get the
 // log of the group from its leader, and found nothing.
 func TestAHostThatComesBackAsAnotherMemberFoundsNoGroup(t *testing.T) {
+	t.Parallel()
 	for name, goes := range map[string]func(*testing.T, *inGroups){
 		"it has left": func(t *testing.T, h *inGroups) {
 			if err := h.node.Leave(t.Context(), holdsNothing); err != nil {
@@ -428,6 +438,7 @@ func TestAHostThatComesBackAsAnotherMemberFoundsNoGroup(t *testing.T) {
 
 // A founder that is off while the group is founded begins later, with the entry that the others have.
 func TestAFounderMayComeLate(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, plain := form(t, 3, half)
 		if err := plain[2].halt(); err != nil {
@@ -461,6 +472,7 @@ func TestAFounderMayComeLate(t *testing.T) {
 // A host whose identity says that it has begun the log of a group does not start without that log. So a
 // host that leaves must lose its identity first: its power may fail at any moment.
 func TestAHostThatLeavesRemovesTheLogsOfItsGroupsAfterItsIdentity(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web")
 		h := hosts[2]
@@ -489,6 +501,7 @@ func TestAHostThatLeavesRemovesTheLogsOfItsGroupsAfterItsIdentity(t *testing.T) 
 }
 
 func TestAHostThatHasLostTheLogOfAGroupDoesNotBeginItAnew(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web")
 		h := hosts[1]

@@ -11,6 +11,7 @@ import (
 
 // An agent may be late. Then it gives up the lease that it had, not the lease that has begun since.
 func TestAHandOverOfAnEarlierTermGivesUpNothing(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		n := hosts[0].node
@@ -28,6 +29,7 @@ func TestAHandOverOfAnEarlierTermGivesUpNothing(t *testing.T) {
 
 // Raft refuses log entries during a leadership transfer, which a preempting member may start at any time.
 func TestAJoinWaitsForALeadershipTransfer(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		fourth := newHost(t, w, 4, half)

@@ -148,6 +148,7 @@ func atMostOneOpenGate(t *testing.T, hosts []*host) {
 func write(h *host) { _ = h.node.Mover.Intend("a test", cluster.ByItself) }
 
 func TestAHolderWhoseDiskHangsIsReplaced(t *testing.T) {
+	t.Parallel()
 	for _, detect := range []time.Duration{100 * time.Millisecond, half, 2 * time.Second} {
 		t.Run(detect.String(), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -189,6 +190,7 @@ func TestAHolderWhoseDiskHangsIsReplaced(t *testing.T) {
 }
 
 func TestAFollowerWhoseDiskHangsDoesNotDisturbAndIsNotChosen(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		hosts[1].drive.hang("any")
@@ -217,6 +219,7 @@ func TestAFollowerWhoseDiskHangsDoesNotDisturbAndIsNotChosen(t *testing.T) {
 // After a disk begins to hang and before the member notices, the member may be told to take over.
 // That must cost the cluster no more than one more election.
 func TestASuccessorWhoseDiskHangsDelaysTheHandOverOnly(t *testing.T) {
+	t.Parallel()
 	for _, key := range []string{"CurrentTerm", lease.VoteKey, "log"} {
 		t.Run(strings.ReplaceAll(key, "/", "-"), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -249,6 +252,7 @@ func TestASuccessorWhoseDiskHangsDelaysTheHandOverOnly(t *testing.T) {
 // The best candidate gets its pre-votes. Then its disk hangs: at the write of the term, of the
 // vote, or of the first entry as the leader.
 func TestACandidateWhoseDiskHangsDelaysTheElectionOnly(t *testing.T) {
+	t.Parallel()
 	for _, key := range []string{"CurrentTerm", lease.VoteKey, "log"} {
 		t.Run(strings.ReplaceAll(key, "/", "-"), func(t *testing.T) {
 			for _, first := range []int{1, 2, 3, 4} { // any of these hosts may stand first
@@ -281,6 +285,7 @@ func TestACandidateWhoseDiskHangsDelaysTheElectionOnly(t *testing.T) {
 
 // All disks hang for a while, as the disks of a single storage system do.
 func TestWhenAllDisksHangedAHolderIsFoundAtOnceAfterwards(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		for _, h := range hosts {
@@ -306,6 +311,7 @@ func TestWhenAllDisksHangedAHolderIsFoundAtOnceAfterwards(t *testing.T) {
 }
 
 func TestASoleMemberGoesOnWhileItsDiskHangs(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 1, half)
 		hosts[0].drive.hang("any")
@@ -324,6 +330,7 @@ func TestASoleMemberGoesOnWhileItsDiskHangs(t *testing.T) {
 // The agent stops in these steps: look for a successor, write down the reason, hand over, close. No
 // step may wait for the disk for ever, or systemd could not start the daemon anew.
 func TestAMemberIsStoppedWhileItsDiskHangs(t *testing.T) {
+	t.Parallel()
 	for _, after := range []time.Duration{100 * time.Millisecond, 3 * time.Second} { // before and after the hang is noticed
 		bubble(t, func(t *testing.T) {
 			_, hosts := form(t, 3, half)
@@ -351,6 +358,7 @@ func TestAMemberIsStoppedWhileItsDiskHangs(t *testing.T) {
 
 // Raft waits for its calls to the other members, and a call may take 2 T.
 func TestAMemberIsStoppedAtOnceWhileTheOthersAreSilent(t *testing.T) {
+	t.Parallel()
 	for _, silence := range []time.Duration{time.Second, 20 * time.Second, 3 * time.Minute} {
 		bubble(t, func(t *testing.T) {
 			w, hosts := form(t, 2, time.Minute)
@@ -371,6 +379,7 @@ func TestAMemberIsStoppedAtOnceWhileTheOthersAreSilent(t *testing.T) {
 }
 
 func TestAHandOverDoesNotWaitForADiskThatHangs(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		old := hosts[0]
@@ -400,6 +409,7 @@ func TestAHandOverDoesNotWaitForADiskThatHangs(t *testing.T) {
 // of the call are on the disk. The next call waits for that answer, heartbeats included. So twice
 // the time of a write must be well below a lease.
 func TestASlowDiskCostsNoLeaseBelowAThirdOfDetect(t *testing.T) {
+	t.Parallel()
 	for _, latency := range []time.Duration{half / 10, half / 5, half * 3 / 10, half * 2 / 5, half * 3 / 5, half} {
 		bubble(t, func(t *testing.T) {
 			_, hosts := form(t, 3, half)

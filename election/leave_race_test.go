@@ -11,6 +11,7 @@ import (
 
 // The call carries the credentials from before the rotation, and so trusts no member, like a removed host.
 func TestLeaveThatOverlapsARotationIsNotTakenForARemoval(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		type ofLeave struct{}
 		var calls atomic.Int32
@@ -58,6 +59,7 @@ func TestLeaveThatOverlapsARotationIsNotTakenForARemoval(t *testing.T) {
 
 // After a restart, a leader knows of the groups only once it has committed an entry.
 func TestRemovalByALeaderThatHasNotAppliedItsLogReachesTheGroups(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 2, "web")
 		for _, h := range hosts {

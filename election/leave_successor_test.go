@@ -12,6 +12,7 @@ import (
 
 // A holder that leaves hands over, and at once asks its successor to remove it.
 func TestAHolderLeavesBeforeItsSuccessorHasHeardFromTheThirdMember(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		time.Sleep(10 * half)

@@ -62,6 +62,7 @@ func formAroundFirstRelease(t *testing.T) []*host {
 }
 
 func TestAFollowerKnowsAHolderOfTheFirstRelease(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		hosts := formAroundFirstRelease(t)
 		defer haltAll(t, hosts)
@@ -73,6 +74,7 @@ func TestAFollowerKnowsAHolderOfTheFirstRelease(t *testing.T) {
 }
 
 func TestAFollowerReportsToALeaderOfTheFirstRelease(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		hosts := formAroundFirstRelease(t)
 		defer haltAll(t, hosts)
@@ -89,6 +91,7 @@ func TestAFollowerReportsToALeaderOfTheFirstRelease(t *testing.T) {
 }
 
 func TestAHostThatStopsDoesNotWaitForALeaderOfTheFirstRelease(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		hosts := formAroundFirstRelease(t)
 		defer haltAll(t, hosts)
@@ -103,6 +106,7 @@ func TestAHostThatStopsDoesNotWaitForALeaderOfTheFirstRelease(t *testing.T) {
 }
 
 func TestOnlyTheLeaderAnswersForContacts(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, time.Second)
 		defer haltAll(t, hosts)

@@ -8,6 +8,7 @@ import (
 )
 
 func TestWhatAMemberSaysReachesTheNextLeaderWhenTheOneThatWasToldIsLost(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		hosts[0].drive.hang("any")
@@ -36,6 +37,7 @@ func TestWhatAMemberSaysReachesTheNextLeaderWhenTheOneThatWasToldIsLost(t *testi
 
 // The leader is there, but its answers are lost.
 func TestACallToAMemberEndsWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		for r, want := range map[route]time.Duration{route(apiReport): 2 * time.Second, route(apiClaim): 2 * time.Second, route(apiLead): callTimeout} {

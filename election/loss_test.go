@@ -12,6 +12,7 @@ import (
 )
 
 func TestALostLeaseHasAReason(t *testing.T) {
+	t.Parallel()
 	const clock = `\d\d:\d\d:\d\d\.\d{3}`
 	tests := map[string]struct {
 		lose func(w *network, holder *host, ahead *atomic.Int64)

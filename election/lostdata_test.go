@@ -12,6 +12,7 @@ import (
 func (h *host) troubles() string { return strings.Join(h.node.Status().Trouble, "; ") }
 
 func TestAMemberThatHasLostItsDataIsToldToJoinAndNotToFoundACluster(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		healthy, away, wiped := hosts[0], hosts[1], hosts[2]
@@ -53,6 +54,7 @@ func TestAMemberThatHasLostItsDataIsToldToJoinAndNotToFoundACluster(t *testing.T
 }
 
 func TestASecondClusterAtTheAddressOfAMemberIsWarnedOf(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		wiped := hosts[2]
@@ -75,6 +77,7 @@ func TestASecondClusterAtTheAddressOfAMemberIsWarnedOf(t *testing.T) {
 }
 
 func TestAHostThatHasLeftMayFoundACluster(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		left := hosts[2]

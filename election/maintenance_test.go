@@ -13,6 +13,7 @@ import (
 
 // A holder replays its log after `vipd restart`, while its service runs.
 func TestHaltThatALaterEntryEndsDoesNotCountInAReplay(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 1, half)
 		m := hosts[0].node.Maintenance()
@@ -42,6 +43,7 @@ func TestHaltThatALaterEntryEndsDoesNotCountInAReplay(t *testing.T) {
 }
 
 func TestAppointmentThatWasCancelledDoesNotReturnInAReplay(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 1, half)
 		h := hosts[0]

@@ -32,6 +32,7 @@ func bubble(t *testing.T, f func(t *testing.T)) {
 }
 
 func TestAHandOverMovesTheLeaseAndLeavesItsReason(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		began := time.Now()
@@ -57,6 +58,7 @@ func TestAHandOverMovesTheLeaseAndLeavesItsReason(t *testing.T) {
 }
 
 func TestAnAbdicatedHolderWithoutSuccessorMakesWay(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		to, err := hosts[0].node.Mover.Successor(t.Context(), "vm2", lease.Ready)
@@ -76,6 +78,7 @@ func TestAnAbdicatedHolderWithoutSuccessorMakesWay(t *testing.T) {
 }
 
 func TestASuccessorIsHealthy(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
@@ -98,6 +101,7 @@ func TestASuccessorIsHealthy(t *testing.T) {
 }
 
 func TestAHealthyMemberIsElectedBeforeAnUnhealthyOne(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
@@ -121,6 +125,7 @@ func TestAHealthyMemberIsElectedBeforeAnUnhealthyOne(t *testing.T) {
 }
 
 func TestAMemberThatIsUnableNeverHolds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "the gate is not armed"})
@@ -137,6 +142,7 @@ func TestAMemberThatIsUnableNeverHolds(t *testing.T) {
 }
 
 func TestJoiningAndFoundingTwiceSayAlready(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		if already, err := hosts[1].node.Join(t.Context(), "10.11.12.4", ""); !already || err != nil {
@@ -150,6 +156,7 @@ func TestJoiningAndFoundingTwiceSayAlready(t *testing.T) {
 }
 
 func TestJoinErrorsSayWhatToDo(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)
 		stranger := newHost(t, w, 2, time.Second)
@@ -195,6 +202,7 @@ func TestJoinErrorsSayWhatToDo(t *testing.T) {
 }
 
 func TestARestartedMemberComesBackWithoutDisturbingTheHolder(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		term := hosts[0].node.Lease().Term
@@ -212,6 +220,7 @@ func TestARestartedMemberComesBackWithoutDisturbingTheHolder(t *testing.T) {
 }
 
 func TestAllMembersRestartedElectAgain(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		haltAll(t, hosts)
@@ -227,6 +236,7 @@ func TestAllMembersRestartedElectAgain(t *testing.T) {
 }
 
 func TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		old := hosts[2].node.Status().ID
@@ -247,6 +257,7 @@ func TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf(t *testing.T) {
 }
 
 func TestARemovedMemberSaysSoAndForgetsItsClusterOnlyOnOrder(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 4, half)
 		if err := hosts[1].node.Remove(t.Context(), "vm3"); err != nil {
@@ -288,6 +299,7 @@ func TestARemovedMemberSaysSoAndForgetsItsClusterOnlyOnOrder(t *testing.T) {
 }
 
 func TestRemovalsThatWouldLoseTheQuorumAreRefused(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		w.isolate(hosts[2].cfg.Address.String(), true)
@@ -315,6 +327,7 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefused(t *testing.T) {
 }
 
 func TestADataDirectoryIsRefusedOnAnotherMachineAndWithAnotherDetect(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 1, half)
 		haltAll(t, hosts)
@@ -336,6 +349,7 @@ func TestADataDirectoryIsRefusedOnAnotherMachineAndWithAnotherDetect(t *testing.
 }
 
 func TestOnlyAMajorityHolds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		for _, h := range hosts[1:] {
@@ -355,6 +369,7 @@ func TestOnlyAMajorityHolds(t *testing.T) {
 }
 
 func TestThePairThatLostItsFounderWhileJoiningElectsAgain(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)
 		second := newHost(t, w, 2, half)
@@ -385,6 +400,7 @@ func TestThePairThatLostItsFounderWhileJoiningElectsAgain(t *testing.T) {
 
 // A repeated leave finds the entry of the first attempt. That entry may never be committed.
 func TestALeaveIsAcknowledgedOnlyWhenItIsCommitted(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 5, half)
 		vm5, rest := hosts[4], hosts[1:4]
@@ -413,6 +429,7 @@ func TestALeaveIsAcknowledgedOnlyWhenItIsCommitted(t *testing.T) {
 }
 
 func TestAHandOverFromBeforeTheStartIsNotLoggedAsNew(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		if _, err := hosts[0].node.Mover.Move(t.Context(), Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {

@@ -9,6 +9,7 @@ import (
 )
 
 func TestNoHostJoinsUnderTheNameOfALivingMember(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)
 		double := newHost(t, w, 3, half)
@@ -36,6 +37,7 @@ func TestNoHostJoinsUnderTheNameOfALivingMember(t *testing.T) {
 }
 
 func TestTheLeaderIsNotReplacedByAHostWithItsAddress(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 1, half)
 		err := hosts[0].node.host.roster.replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[0].cfg.Address.String()})
@@ -48,6 +50,7 @@ func TestTheLeaderIsNotReplacedByAHostWithItsAddress(t *testing.T) {
 
 // Whoever has a token could displace a member otherwise.
 func TestALivingMemberIsNotReplacedByAHostWithItsAddress(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		err := hosts[0].node.host.roster.replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[2].cfg.Address.String()})
@@ -62,6 +65,7 @@ func TestALivingMemberIsNotReplacedByAHostWithItsAddress(t *testing.T) {
 }
 
 func TestAMemberThatTakesTheNameOfAnotherKeepsItsOwnUntilItHasANewOne(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		names := func() (all string) {
@@ -93,6 +97,7 @@ func TestAMemberThatTakesTheNameOfAnotherKeepsItsOwnUntilItHasANewOne(t *testing
 }
 
 func TestTwoExpectedHostsOfOneNameDoNotFillTheLog(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formers(t, 3)
 		double := hosts[2]

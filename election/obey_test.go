@@ -54,6 +54,7 @@ func one(t *testing.T, hosts []*host) {
 }
 
 func TestTwoClustersBecomeOne(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)
 		other := newHost(t, w, 3, half)
@@ -75,6 +76,7 @@ func TestTwoClustersBecomeOne(t *testing.T) {
 
 // A clock that is wrong is no reason to destroy anything.
 func TestNoHostBeginsAnewForWhatPasses(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)
 		w.isolate(hosts[1].cfg.Address.String(), true)
@@ -89,6 +91,7 @@ func TestNoHostBeginsAnewForWhatPasses(t *testing.T) {
 }
 
 func TestAMajorityThatHasLostItsDataIsReplaced(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		left, history := hosts[0], hosts[0].node.Status().History
@@ -130,6 +133,7 @@ func TestAMajorityThatHasLostItsDataIsReplaced(t *testing.T) {
 
 // The member reads that a removed member may leave. This member was not removed.
 func TestAMemberThatCannotLeaveForgetsNothing(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		last, id := hosts[2], hosts[2].node.identity.get().Cluster
@@ -148,6 +152,7 @@ func TestAMemberThatCannotLeaveForgetsNothing(t *testing.T) {
 }
 
 func TestAFounderWhoseSecondHostWaitsIsNotTheLastMember(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half, func(h *host) { h.cfg.Pair = false })
 		if err := hosts[0].node.Leave(t.Context(), holdsNothing); err == nil || strings.Contains(hint.Text(err), "data directory") {
@@ -184,6 +189,7 @@ func (h *host) refuses() error {
 }
 
 func TestACloneBeginsAnewBesideItsOriginal(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		if err := hosts[2].halt(); err != nil {
@@ -208,6 +214,7 @@ func TestACloneBeginsAnewBesideItsOriginal(t *testing.T) {
 }
 
 func TestHostsThatAreAllOnOtherMachinesFormTheirClusterAnew(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		haltAll(t, hosts)
@@ -232,6 +239,7 @@ func TestHostsThatAreAllOnOtherMachinesFormTheirClusterAnew(t *testing.T) {
 }
 
 func TestAMemberMovesToAnotherAddress(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 4, half)
 		moved, before := hosts[3], hosts[3].cfg
@@ -259,6 +267,7 @@ func TestAMemberMovesToAnotherAddress(t *testing.T) {
 }
 
 func TestAMemberWhoseAddressIsGoneJoinsAgain(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 4, half)
 		moved := hosts[3]
@@ -282,6 +291,7 @@ func TestAMemberWhoseAddressIsGoneJoinsAgain(t *testing.T) {
 }
 
 func TestACopyOfAFreshHostGetsAnIDOfItsOwn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)
 		original, twin := newHost(t, w, 3, half), newHost(t, w, 4, half)
@@ -311,6 +321,7 @@ func TestACopyOfAFreshHostGetsAnIDOfItsOwn(t *testing.T) {
 }
 
 func TestAHostThatGivesAJoinUpMayJoinLater(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)
 		late := newHost(t, w, 3, half)
@@ -334,6 +345,7 @@ func TestAHostThatGivesAJoinUpMayJoinLater(t *testing.T) {
 }
 
 func TestARotationThatWaitsForALostMemberEndsWithItsRemovalAndAnotherFollows(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 4, half)
 		lost, rest := hosts[3], hosts[:3]

@@ -168,6 +168,7 @@ func TestACertificateForJoiningIsGoodForNothingElseAtAnyMember(t *testing.T) {
 }
 
 func TestARemovedMemberIsObeyedByNoFollowerEvenOneThatHasJustStarted(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 4, half)
 		removed := hosts[3]
@@ -201,6 +202,7 @@ func TestARemovedMemberIsObeyedByNoFollowerEvenOneThatHasJustStarted(t *testing.
 }
 
 func TestAMemberCallsUnderItsOwnIDOnly(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		term := hosts[0].node.raft.CurrentTerm()
@@ -249,6 +251,7 @@ func TestTheLogSaysWhoWasRemoved(t *testing.T) {
 }
 
 func TestWhoAnswersAtTheAddressOfAMemberIsNotTakenForIt(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		thief := newHost(t, w, 4, half)

@@ -25,6 +25,7 @@ func changes(h *host, f func()) []time.Time {
 }
 
 func TestChangesOfMembershipAreTApart(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)
 		for i := range 3 {

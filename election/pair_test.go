@@ -9,6 +9,7 @@ import (
 // Two hosts form a cluster by themselves, and the founder loses its disk. The other host has no
 // majority alone, or no vote at all.
 func TestTwoHostsThatFormTheirClusterSurviveTheLossOfTheFounder(t *testing.T) {
+	t.Parallel()
 	for _, pair := range []bool{true, false} {
 		bubble(t, func(t *testing.T) {
 			_, hosts := formers(t, 2)
@@ -55,6 +56,7 @@ func TestTwoHostsThatFormTheirClusterSurviveTheLossOfTheFounder(t *testing.T) {
 // A cluster is as strong as its votes. The second host waits for its vote until the third host has
 // joined, and then gets the vote at once.
 func TestTheThirdHostBringsTheSecondItsVote(t *testing.T) {
+	t.Parallel()
 	for range 10 {
 		bubble(t, func(t *testing.T) {
 			_, hosts := form(t, 3, half, func(h *host) { h.cfg.Pair = false })
@@ -68,6 +70,7 @@ func TestTheThirdHostBringsTheSecondItsVote(t *testing.T) {
 
 // A member whose disk is full never catches up. Other hosts get their votes all the same.
 func TestAFullDiskHoldsUpNoVote(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 4, half)
 		hosts[2].drive.fail(noRoom)

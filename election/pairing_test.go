@@ -106,6 +106,7 @@ func (h *host) freeze() {
 }
 
 func TestPairHolderKeepsItsLeaseWhenTheStandbyDies(t *testing.T) {
+	t.Parallel()
 	for _, mode := range pair.Modes() {
 		bubble(t, func(t *testing.T) {
 			_, a, b := formPair(t, mode)
@@ -120,6 +121,7 @@ func TestPairHolderKeepsItsLeaseWhenTheStandbyDies(t *testing.T) {
 }
 
 func TestPairStandbyHoldsOnlyAfterATakeover(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, a, b := formPair(t, pair.Confirm)
 		a.freeze()
@@ -140,6 +142,7 @@ func TestPairStandbyHoldsOnlyAfterATakeover(t *testing.T) {
 }
 
 func TestPairStandbyFencesFirstWhateverItsID(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, a, b := formPair(t, pair.Fence)
 		isFirst := func(h *host) func() bool { return func() bool { return h.node.Pair().Status().First } }
@@ -154,6 +157,7 @@ func TestPairStandbyFencesFirstWhateverItsID(t *testing.T) {
 }
 
 func TestPairHostUsesNoVoteAfterAStartUntilItMeetsItsPeer(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, a, b := formPair(t, pair.Confirm)
 		a.mustHalt()
@@ -169,6 +173,7 @@ func TestPairHostUsesNoVoteAfterAStartUntilItMeetsItsPeer(t *testing.T) {
 }
 
 func TestPairHostCallsASlowPeerOnceAtATime(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, a, b := formPair(t, pair.Available)
 		slow, most := a.node.host.pairing, int32(0)
@@ -188,6 +193,7 @@ func TestPairHostCallsASlowPeerOnceAtATime(t *testing.T) {
 }
 
 func TestPairTakeoverIsVoidAfterAContact(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, a, b := formPair(t, pair.Confirm)
 		if err := b.node.Pair().TakeOver(b.node.Pair().Status().Contact, "none"); !errors.Is(err, errPeerAnswers) {
@@ -208,6 +214,7 @@ func TestPairTakeoverIsVoidAfterAContact(t *testing.T) {
 }
 
 func TestPairHolderLeavesItsVoteWhenItStopsWithoutASuccessor(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, a, b := formPair(t, pair.Confirm)
 		b.node.SetCondition(Condition{Fitness: lease.Unable, Reason: "paused"})
@@ -220,6 +227,7 @@ func TestPairHolderLeavesItsVoteWhenItStopsWithoutASuccessor(t *testing.T) {
 }
 
 func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, a, b := formPair(t, pair.Available)
 		w.isolate(a.cfg.Address.String(), true)
@@ -259,6 +267,7 @@ func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
 }
 
 func TestPairVoteStartsNoLeaseLongAfterAMeetingInTheModeAvailable(t *testing.T) {
+	t.Parallel()
 	for mode, resumes := range map[pair.Mode]bool{pair.Available: false, pair.Confirm: true} {
 		bubble(t, func(t *testing.T) {
 			_, a, b := formPair(t, mode)
@@ -279,6 +288,7 @@ func TestPairVoteStartsNoLeaseLongAfterAMeetingInTheModeAvailable(t *testing.T) 
 }
 
 func TestPairRetriesAtIntervalsToGiveItsVoteFromAFullDisk(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, a, b := formPair(t, pair.Confirm)
 		a.drive.slow(time.Millisecond)
@@ -295,6 +305,7 @@ func TestPairRetriesAtIntervalsToGiveItsVoteFromAFullDisk(t *testing.T) {
 }
 
 func TestPairChangesItsModeAndGrowsWithoutAnOutage(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, a, b := formPair(t, pair.Confirm)
 		c := newHost(t, w, 3, half)
@@ -327,6 +338,7 @@ func TestPairChangesItsModeAndGrowsWithoutAnOutage(t *testing.T) {
 }
 
 func TestPairReplacesALostHost(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, a, b := formPair(t, pair.Confirm)
 		a.mustHalt()
@@ -353,6 +365,7 @@ func TestPairReplacesALostHost(t *testing.T) {
 
 // A change of mode ends the pair first, and must not stop there.
 func TestPairChangesItsModeAcrossASwitchover(t *testing.T) {
+	t.Parallel()
 	for after := time.Millisecond; after < 2*half; after += half / 2 {
 		bubble(t, func(t *testing.T) {
 			_, a, b := formPair(t, pair.Confirm)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestAMemberTellsWhatItHasNoticed(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		log := zap.New(hosts[1].node.handlers.Load().Events.Beside(zapcore.NewNopCore()))

@@ -32,6 +32,7 @@ func (h *host) calls(other *host, protocol string) error {
 }
 
 func TestARemovedMemberIsRefusedByAllWithItsOldCertificate(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		w.isolate(hosts[2].cfg.Address.String(), true) // so that vm3 does not hear of the removal
@@ -55,6 +56,7 @@ func TestARemovedMemberIsRefusedByAllWithItsOldCertificate(t *testing.T) {
 }
 
 func TestTheConnectionsOfARemovedMemberAreClosed(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		conn, err := hosts[2].node.peers.port.Connect(t.Context(), "10.11.12.5:7600", trust.Raft, hosts[2].node.peers.keys())
@@ -75,6 +77,7 @@ func TestTheConnectionsOfARemovedMemberAreClosed(t *testing.T) {
 }
 
 func TestATokenLetsInAsManyHostsAsItSays(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)
 		text, token, err := hosts[1].node.PKI.CreateToken(t.Context(), cluster.Use{TTL: time.Hour, Uses: 1})
@@ -130,6 +133,7 @@ func TestATokenLetsInAsManyHostsAsItSays(t *testing.T) {
 }
 
 func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)
 		stranger := newHost(t, w, 2, half)
@@ -163,6 +167,7 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 }
 
 func TestWhoGuessesTokensHasToWait(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)
 		guesser, honest := newHost(t, w, 2, half), newHost(t, w, 3, half)
@@ -188,6 +193,7 @@ func TestWhoGuessesTokensHasToWait(t *testing.T) {
 }
 
 func TestATokenGivesNobodyTheCertificateOfAMember(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		token, _ := trust.ParseToken(hosts[0].token())
@@ -210,6 +216,7 @@ func TestATokenGivesNobodyTheCertificateOfAMember(t *testing.T) {
 }
 
 func TestWhatNoHostWouldSayIsNotToldToTheLog(t *testing.T) {
+	t.Parallel()
 	for name, a := range map[string]enrolRequest{
 		"an id of another size": {ID: "ab", Name: "vm9"},
 		"no id":                 {ID: strings.Repeat("x", 16), Name: "vm9"},
@@ -239,6 +246,7 @@ func TestWhatNoHostWouldSayIsNotToldToTheLog(t *testing.T) {
 }
 
 func TestAHostWithACertificateThatDoesNotJoinInTimeIsAStrangerAgain(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)
 		late := newHost(t, w, 2, half)
@@ -270,6 +278,7 @@ func TestAHostWithACertificateThatDoesNotJoinInTimeIsAStrangerAgain(t *testing.T
 }
 
 func TestTheCAIsReplacedUnderALivingHolder(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		term, before, old := hosts[0].node.Lease().Term, hosts[0].node.PKI.Trust().Authority, hosts[0].token()
@@ -316,6 +325,7 @@ func TestTheCAIsReplacedUnderALivingHolder(t *testing.T) {
 }
 
 func TestARotationEndsUnderANewLeaderAndWithoutAMemberThatIsRemoved(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 4, half)
 		if err := hosts[3].halt(); err != nil {
@@ -342,6 +352,7 @@ func TestARotationEndsUnderANewLeaderAndWithoutAMemberThatIsRemoved(t *testing.T
 }
 
 func TestAHostOfARetiredCAIsNotTrusted(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		old := hosts[1].node.peers.keys()
@@ -358,6 +369,7 @@ func TestAHostOfARetiredCAIsNotTrusted(t *testing.T) {
 }
 
 func TestAFounderThatDiedBeforeItsCAWasOnRecordMakesAnother(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w := newNetwork()
 		first, second := newHost(t, w, 1, half), newHost(t, w, 2, half)
@@ -386,6 +398,7 @@ func TestAFounderThatDiedBeforeItsCAWasOnRecordMakesAnother(t *testing.T) {
 }
 
 func TestADataDirectoryFromBeforeTLSIsRefusedWithTheWayOut(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		h := newHost(t, newNetwork(), 1, half)
 		disk := h.disk()
@@ -403,6 +416,7 @@ func TestADataDirectoryFromBeforeTLSIsRefusedWithTheWayOut(t *testing.T) {
 }
 
 func TestAJoinerWhoseClockIsYearsAheadIsToldSo(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w := newNetwork()
 		first, second := newHost(t, w, 1, half), newHost(t, w, 2, half)
@@ -422,6 +436,7 @@ func TestAJoinerWhoseClockIsYearsAheadIsToldSo(t *testing.T) {
 
 // After a loss of power all clocks say 1970. Then the clocks are set right one after another.
 func TestMembersWithoutClocksUnderstandEachOther(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		clocks := make(map[string]*atomic.Int64) // how far the clock of each host is behind
 		_, hosts := form(t, 3, half, func(h *host) {
@@ -451,6 +466,7 @@ func TestMembersWithoutClocksUnderstandEachOther(t *testing.T) {
 }
 
 func TestACertificateIsRenewedByItselfLongBeforeItEnds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		aged := hosts[2]
@@ -475,6 +491,7 @@ func TestACertificateIsRenewedByItselfLongBeforeItEnds(t *testing.T) {
 }
 
 func TestTheCAIsReplacedByItselfLongBeforeItEnds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		h := newHost(t, newNetwork(), 1, half)
 		h.start()

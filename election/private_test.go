@@ -7,6 +7,7 @@ import (
 )
 
 func TestNothingInTheDataDirectoryIsForOthers(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, dir, _ := member(t)
 		files := 0

@@ -21,6 +21,7 @@ func (pretender) Connect(_ context.Context, to []netip.AddrPort) []readiness.Out
 }
 
 func TestConnectFromIsLimitedToTheCallerAndTheVIPs(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web")
 		defer func() {

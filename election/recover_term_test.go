@@ -7,6 +7,7 @@ import (
 )
 
 func TestTheTermDoesNotFallWhenALaggingHostRecovers(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		haltAll(t, hosts[2:])
@@ -33,6 +34,7 @@ func TestTheTermDoesNotFallWhenALaggingHostRecovers(t *testing.T) {
 }
 
 func TestTheTermOfAGroupDoesNotFallInARecovery(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web", "db")
 		for _, h := range hosts {

@@ -32,6 +32,7 @@ func (h *host) recover(without ...string) (cluster string, err error) {
 }
 
 func TestTheLastMemberGoesOnWithoutALostMajority(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		history := hosts[2].node.Status().History
@@ -105,6 +106,7 @@ func TestTheLastMemberGoesOnWithoutALostMajority(t *testing.T) {
 
 // The hosts that are lost may still write to what the holders of a group share.
 func TestAGroupHasItsHistoryAndItsFencesAfterARecovery(t *testing.T) {
+	t.Parallel()
 	for name, brokenOff := range map[string]bool{"at once": false, "after an attempt that was broken off": true} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -162,6 +164,7 @@ func TestAGroupHasItsHistoryAndItsFencesAfterARecovery(t *testing.T) {
 // cluster. Then the old cluster and the new cluster have a holder each, but there is no third
 // holder, and neither cluster listens to the other.
 func TestAClusterThatComesBackDoesNotTouchTheNewOne(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		haltAll(t, hosts)
@@ -185,6 +188,7 @@ func TestAClusterThatComesBackDoesNotTouchTheNewOne(t *testing.T) {
 }
 
 func TestARecoveryIsRefusedWhereItIsNotMeant(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		fresh := newHost(t, newNetwork(), 4, half)
@@ -213,6 +217,7 @@ func TestARecoveryIsRefusedWhereItIsNotMeant(t *testing.T) {
 // The power fails between the steps of a recovery. The host is then a member of no cluster, and the
 // recovery can be repeated.
 func TestARecoveryThatWasBrokenOffIsRepeated(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		haltAll(t, hosts)
@@ -252,6 +257,7 @@ func TestARecoveryThatWasBrokenOffIsRepeated(t *testing.T) {
 // The witness in a store outlives the hosts. Where one host and the witness are a majority, nothing is
 // lost.
 func TestAWitnessInAStorePreventsARecoveryOnlyWhereItsVoteIsEnough(t *testing.T) {
+	t.Parallel()
 	for n, refused := range map[int]bool{2: true, 3: false} {
 		bubble(t, func(t *testing.T) {
 			s := new(shared)

@@ -11,6 +11,7 @@ import (
 
 // TestFencingEnabledDuringATermCoversItsHolder hands over with and without a clean release.
 func TestFencingEnabledDuringATermCoversItsHolder(t *testing.T) {
+	t.Parallel()
 	for _, released := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
 			_, hosts := form(t, 3, half)

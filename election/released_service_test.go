@@ -26,6 +26,7 @@ func runsInWords(records []dirty.Record) (runs []string) {
 // vm1 was killed while it ran the service of db under a watchdog, after it had failed to stop that of web for an
 // operator. vm2 was unmanaged in db.
 func TestDirtyRecordsAndServiceModesOfEachReleaseStayInForce(t *testing.T) {
+	t.Parallel()
 	want := []string{
 		fmt.Sprintf(`vm1 "db": service true, failed false, watchdog %s, last tenure true`, compat.WatchdogTimeout),
 		`vm1 "web": service true, failed true, watchdog 0s, last tenure false`,

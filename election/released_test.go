@@ -132,6 +132,7 @@ func factsOf(n *Node, until time.Time) facts {
 }
 
 func TestTheDataOfEachReleaseOpensWhole(t *testing.T) {
+	t.Parallel()
 	for _, release := range compat.Releases() {
 		t.Run(release, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -212,6 +213,7 @@ func TestRestoreMarksOfEachReleaseAreReadWhole(t *testing.T) {
 }
 
 func TestDetectThatAReleaseHasChangedPrevailsOverTheFile(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		r := openReleased(t, compat.ThirdRelease)
 		h := r.host(t, 1)
@@ -226,6 +228,7 @@ func TestDetectThatAReleaseHasChangedPrevailsOverTheFile(t *testing.T) {
 }
 
 func TestTheWitnessAndTheGrantsOfAReleaseLetOneHostHoldAlone(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		r := openReleased(t, compat.SecondRelease)
 		h, reported := r.host(t, 1), r.Statuses[0]

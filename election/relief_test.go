@@ -11,6 +11,7 @@ import (
 )
 
 func TestASuccessorIsAskedHowItIsNow(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		_, recorded, _ := hosts[0].node.find("vm2")
@@ -28,6 +29,7 @@ func TestASuccessorIsAskedHowItIsNow(t *testing.T) {
 // A holder that is stopped takes the best successor there is. A successor that was chosen in this
 // way need not look for a better member before it holds.
 func TestAHostThatIsUnwellTakesOverAtOnceFromAHolderThatFoundNobodyBetter(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		for _, h := range hosts[1:] {
@@ -65,6 +67,7 @@ func TestAHostThatIsUnwellTakesOverAtOnceFromAHolderThatFoundNobodyBetter(t *tes
 // hold itself does not hand over to a member that merely takes long to answer: that member would do
 // the same.
 func TestALeaderThatCouldHoldWaitsForTheWordOfASuccessor(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var slow atomic.Bool
 		_, hosts := form(t, 3, half, func(h *host) {
@@ -95,6 +98,7 @@ func TestALeaderThatCouldHoldWaitsForTheWordOfASuccessor(t *testing.T) {
 
 // The search ends in the middle of a call. That is no silence of a member which has refused all earlier calls.
 func TestSuccessorIsNotAMemberThatHasJustRefused(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var slow atomic.Bool
 		_, hosts := form(t, 3, half, func(h *host) {
@@ -123,6 +127,7 @@ func TestSuccessorIsNotAMemberThatHasJustRefused(t *testing.T) {
 
 // The other members apply the order later than the leader, and would refuse the switchover only when it is too late.
 func TestSuccessorIsNobodyWhileTheServiceIsStopped(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		leader := hosts[0].node
@@ -138,6 +143,7 @@ func TestSuccessorIsNobodyWhileTheServiceIsStopped(t *testing.T) {
 
 // A restored member votes only for the best log. If that is its own, a successor would not be elected.
 func TestSuccessorIsNobodyUntilARestoredLeaderHasCaughtUp(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		leader := hosts[0].node

@@ -14,6 +14,7 @@ import (
 )
 
 func TestAHostThatWasStoppedInOrderDoesNotPassForLost(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		said := func(name string) cluster.MemberStatus {
@@ -47,6 +48,7 @@ func TestAHostThatWasStoppedInOrderDoesNotPassForLost(t *testing.T) {
 // The leader can't reach a host that joins, for example because a port is closed. That host has
 // been silent since it was made a member, not since the leader began to lead.
 func TestANewMemberIsNotSilentForLongerThanItIsOne(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 1, half)
 		time.Sleep(2 * time.Minute)
@@ -64,6 +66,7 @@ func TestANewMemberIsNotSilentForLongerThanItIsOne(t *testing.T) {
 }
 
 func TestTwoHostsWithTheOnlyVotesAreWorthAWordOnceTheyHaveThemForLong(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w := newNetwork()
 		core, lines := observer.New(zap.WarnLevel)

@@ -18,6 +18,7 @@ func (d slowDisk) LastIndex() (uint64, error) {
 
 // The simulator found a daemon that crashed when a member called during the start of raft.
 func TestAMemberThatCallsDuringTheStartIsAnswered(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		if err := hosts[1].halt(); err != nil {

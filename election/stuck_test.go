@@ -17,6 +17,7 @@ import (
 // clusters once found no holder.
 
 func TestAMemberThatCannotHoldLeadsOnToOneThatCanIfItAloneHasTheWholeLog(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		if err := hosts[1].halt(); err != nil {
@@ -51,6 +52,7 @@ func TestAMemberThatCannotHoldLeadsOnToOneThatCanIfItAloneHasTheWholeLog(t *test
 // A member stood for election and lost its power before any other member heard of that. The member
 // is a term ahead, with a shorter log.
 func TestAMemberThatStoodInVainDoesNotBlockTheElection(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		if err := hosts[0].node.Mover.Intend("an entry that vm2 loses", cluster.ByItself); err != nil {
@@ -78,6 +80,7 @@ func TestAMemberThatStoodInVainDoesNotBlockTheElection(t *testing.T) {
 }
 
 func TestALeaderThatHasAbdicatedChangesNoMembership(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		to, err := hosts[0].node.Mover.Successor(t.Context(), "vm2", lease.Ready)
@@ -99,6 +102,7 @@ func TestALeaderThatHasAbdicatedChangesNoMembership(t *testing.T) {
 }
 
 func TestAnotherAddressForAMemberIsRefusedAtTheStart(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)
 		haltAll(t, hosts)
@@ -114,6 +118,7 @@ func TestAnotherAddressForAMemberIsRefusedAtTheStart(t *testing.T) {
 }
 
 func TestFoundingAndJoiningExcludeEachOther(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)
 		second := newHost(t, w, 2, half)
@@ -138,6 +143,7 @@ func TestFoundingAndJoiningExcludeEachOther(t *testing.T) {
 }
 
 func TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		w.isolate(hosts[2].cfg.Address.String(), true)
@@ -175,6 +181,7 @@ func TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain(t
 }
 
 func TestAMemberThatWasAwayFollowsALeaderThatItDoesNotKnowYet(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		if err := hosts[1].halt(); err != nil {
@@ -196,6 +203,7 @@ func TestAMemberThatWasAwayFollowsALeaderThatItDoesNotKnowYet(t *testing.T) {
 }
 
 func TestALeaderThatIsLeftAloneAfterAFailedHandOverEnds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		to, err := hosts[0].node.Mover.Successor(t.Context(), "vm2", lease.Ready)
@@ -226,6 +234,7 @@ func TestALeaderThatIsLeftAloneAfterAFailedHandOverEnds(t *testing.T) {
 
 // On a busy machine the leader is lost while a host still joins.
 func TestAJoinOutlastsAnElection(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		late := newHost(t, w, 4, half)

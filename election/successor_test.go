@@ -10,6 +10,7 @@ import (
 
 // The quickest standby completes an entry's majority, so all others lag for a moment after each write.
 func TestSuccessorWaitsBrieflyForTheBestMemberToCatchUp(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		detect, latency time.Duration // of the best member's disk
 		want            string
@@ -39,6 +40,7 @@ func TestSuccessorWaitsBrieflyForTheBestMemberToCatchUp(t *testing.T) {
 // A member in quarantine would refuse the take-over call after the holder has let go. Raft sends it the entries that it
 // has missed only after a back-off, which grows with its absence.
 func TestSuccessorWaitsForAMemberThatHasJustStarted(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		detect, absence time.Duration
 		target          string
@@ -74,6 +76,7 @@ func TestSuccessorWaitsForAMemberThatHasJustStarted(t *testing.T) {
 
 // The agent runs one search at a time, so this wait would keep the VIP on a holder whose service has failed.
 func TestSuccessorStopsWaitingWhenTheHolderBecomesUnhealthy(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		const failure = 10 * time.Second
 		hosts := restartThird(t, time.Minute, time.Second)
@@ -88,6 +91,7 @@ func TestSuccessorStopsWaitingWhenTheHolderBecomesUnhealthy(t *testing.T) {
 }
 
 func TestSuccessorWaitsOutAStallOfANamedMember(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		const detect = 5 * time.Second
 		w, hosts := form(t, 3, detect)
@@ -103,6 +107,7 @@ func TestSuccessorWaitsOutAStallOfANamedMember(t *testing.T) {
 }
 
 func TestSuccessorDoesNotWaitForAMemberThatIsDown(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, time.Minute)
 		time.Sleep(time.Minute)

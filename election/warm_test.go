@@ -6,6 +6,7 @@ import (
 )
 
 func TestStandbysConnectSoonAfterAJoin(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 5, half)
 		time.Sleep(2 * time.Second)

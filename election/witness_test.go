@@ -62,6 +62,7 @@ func (s *shared) inUse(t *testing.T) (urls []string) {
 
 // Each group of addresses has a log of its own, and so needs a third vote of its own.
 func TestAWitnessInAStoreVotesInAllGroups(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
 		prepare := func(h *host) { h.cfg.Store, h.cfg.Groups = s.open, []string{"web"} }
@@ -111,6 +112,7 @@ func TestAWitnessInAStoreVotesInAllGroups(t *testing.T) {
 // Otherwise the removed host could go on to hold the group by the vote of the witness, and nobody could take
 // the addresses over.
 func TestAHostStaysUntilItsGroupsHaveSettledThatItGoes(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
 		_, hosts := form(t, 2, half, func(h *host) { h.cfg.Store, h.cfg.Groups = s.open, []string{"web"} })
@@ -136,6 +138,7 @@ func TestAHostStaysUntilItsGroupsHaveSettledThatItGoes(t *testing.T) {
 
 // Without this, the cluster would go on to name a witness that has no vote and is no member.
 func TestAWitnessInAStoreIsNotRemovedAsAHost(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
 		_, hosts := form(t, 2, half, func(h *host) { h.cfg.Store = s.open })
@@ -151,6 +154,7 @@ func TestAWitnessInAStoreIsNotRemovedAsAHost(t *testing.T) {
 
 // The host asks all members whether it is one, and the witness answers nobody.
 func TestARemovedHostCanLeaveALaterCAAlsoWithAWitnessInAStore(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
 		w, hosts := form(t, 2, half, func(h *host) { h.cfg.Store = s.open })
@@ -183,6 +187,7 @@ func TestARemovedHostCanLeaveALaterCAAlsoWithAWitnessInAStore(t *testing.T) {
 
 // The first attempt may fail after the cluster has recorded the witness.
 func TestAWitnessThatNeverBecameAMemberIsReplaced(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
 		_, hosts := form(t, 2, half, func(h *host) { h.cfg.Store = s.open })
@@ -202,6 +207,7 @@ func TestAWitnessThatNeverBecameAMemberIsReplaced(t *testing.T) {
 }
 
 func TestTheFirstHostThatRefusesAStoreEndsTheTrialOfAll(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)
 		hosts[0].node.handleWith(Handlers{TryStore: func(ctx context.Context, _ string) error { <-ctx.Done(); return ctx.Err() }})
