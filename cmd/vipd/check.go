@@ -39,8 +39,8 @@ func checkCommand(o *options) *cobra.Command {
 		Use:     "check [FILE…]",
 		GroupID: groupHost,
 		Short:   "Validate the configuration, without a daemon",
-		Long: `Validate the configuration against this host and show the effective settings. All
-errors are listed with their location. As root, it also tests whether the kernel can
+		Long: `Validate the configuration against this host and show the effective settings. Up to
+20 errors are listed with their location. As root, it also tests whether the kernel can
 load the gate. Nothing is changed, and no check or hook is run. Fence agents and OCF
 agents are run for their metadata, and OCF agents also for validate-all.
 

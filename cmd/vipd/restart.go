@@ -26,7 +26,8 @@ func restartCommand(o *options) *cobra.Command {
 		Short:   "Restart the daemon, and keep the VIP and the service",
 		Long: `Replace the daemon with the installed binary and the current configuration, for an
 upgrade or a key that needs a restart. The VIPs, routes, units and connections stay, and
-no hook runs. It first applies what a reload can, and waits for running hooks.
+no hook runs but hooks.event. The VIPs pause if the start outlasts the lease.
+It first applies what a reload can, and waits for running hooks.
 
 If the binary or the file cannot start, the daemon keeps running, and the exit code is 2.
 It is 1 if the new process fails or loses a VIP. The other hosts then take over, about
