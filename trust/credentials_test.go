@@ -189,8 +189,16 @@ func TestCredentialsRefuseWhatIsNotTheirs(t *testing.T) {
 		{"no roots", request, trust.Certificate{Chain: good.Chain}, "no certificate"},
 		{"a chain of garbage", request, trust.Certificate{Chain: [][]byte{{1}}, Roots: good.Roots}, "x509: malformed certificate"},
 		{"roots of garbage", request, trust.Certificate{Chain: good.Chain, Roots: [][]byte{nil}}, "x509: malformed certificate"},
-		{"other roots", request, trust.Certificate{Chain: good.Chain, Roots: other.Roots}, "the certificate is not signed by the newest root: x509: Ed25519 verification failure"},
-		{"the old root as the newest", request, trust.Certificate{Chain: good.Chain, Roots: good.Roots[:1]}, "the certificate is not signed by the newest root: x509: Ed25519 verification failure"},
+		{
+			"other roots", request,
+			trust.Certificate{Chain: good.Chain, Roots: other.Roots},
+			"the certificate is not signed by the newest root: x509: Ed25519 verification failure",
+		},
+		{
+			"the old root as the newest", request,
+			trust.Certificate{Chain: good.Chain, Roots: good.Roots[:1]},
+			"the certificate is not signed by the newest root: x509: Ed25519 verification failure",
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -28,15 +28,24 @@ var ErrGone = errors.New("the caller went away")
 
 // ErrNotOfCluster means that the server's certificate does not chain to a
 // trusted root.
-var ErrNotOfCluster = &Error{"the remote host is not in this cluster", "check which host has that address; if this host was removed from the cluster, `vipd leave` resets it, and then it may join again, with a token"}
+var ErrNotOfCluster = &Error{
+	"the remote host is not in this cluster",
+	"check which host has that address; if this host was removed from the cluster, `vipd leave` resets it, and then it may join again, with a token",
+}
 
 // ErrLostData means that the host at a member's address belongs to no cluster.
 // If it is that member, its disk was wiped or replaced.
-var ErrLostData = &Error{"the remote host belongs to no cluster", "if a member lives there, it has lost its data, and joins again: `vipd token create` on a member prints the command to run there"}
+var ErrLostData = &Error{
+	"the remote host belongs to no cluster",
+	"if a member lives there, it has lost its data, and joins again: `vipd token create` on a member prints the command to run there",
+}
 
 // ErrTakenForMember means that a peer connected to this host as if it were a
 // member, but this host belongs to no cluster.
-var ErrTakenForMember = &Error{"the caller knows this host as a member of its cluster, and this host belongs to none", "if it has lost its data, it joins again: `vipd token create` on a member prints the command to run here"}
+var ErrTakenForMember = &Error{
+	"the caller knows this host as a member of its cluster, and this host belongs to none",
+	"if it has lost its data, it joins again: `vipd token create` on a member prints the command to run here",
+}
 
 // Alerts of RFC 8446, section 6.2.
 const (
@@ -87,7 +96,10 @@ func Explain(protocol string, err error) error {
 func untrustedServerError(protocol string) error {
 	switch protocol {
 	case Join:
-		return &Error{"the token is not for the cluster of the remote host", "make the token on a member of the cluster that this host shall join; one that was made before `vipd rotate` is no longer valid"}
+		return &Error{
+			"the token is not for the cluster of the remote host",
+			"make the token on a member of the cluster that this host shall join; one that was made before `vipd rotate` is no longer valid",
+		}
 	case Form:
 		return &Error{"the remote host has another bootstrap secret", "give all hosts the same cluster.secret_file; `sha256sum` compares them"}
 	}
@@ -110,7 +122,10 @@ func ExplainCaller(err error) error {
 		return &Error{"the caller does not speak TLS", "only hosts with vipd should be able to reach this port"}
 	}
 	if isRemoteAlert(err, badCertificate, unknownCA, expiredCertificate) {
-		return &Error{"the caller does not trust the certificate of this host", "it is of another cluster, has a token for another one or another secret, or its clock is wrong; its own message says which"}
+		return &Error{
+			"the caller does not trust the certificate of this host",
+			"it is of another cluster, has a token for another one or another secret, or its clock is wrong; its own message says which",
+		}
 	}
 	if isAny(err, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, net.ErrClosed) {
 		return ErrGone
@@ -131,7 +146,10 @@ func Unspoken(protocols []string) error {
 	case IsRaft(soleProtocol(protocols)):
 		return ErrTakenForMember
 	case slices.Equal(protocols, []string{Members}), slices.Equal(protocols, []string{Join}):
-		return &Error{"the caller expects a cluster member, but this host belongs to no cluster", "if it is to be one, `vipd token create` on a member prints the command to run here"}
+		return &Error{
+			"the caller expects a cluster member, but this host belongs to no cluster",
+			"if it is to be one, `vipd token create` on a member prints the command to run here",
+		}
 	}
 	return &Error{fmt.Sprintf("the caller offers no protocol that this version of vipd supports: %.80s", fmt.Sprintf("%q", protocols)), sameVersion}
 }

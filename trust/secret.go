@@ -23,7 +23,10 @@ const MinSecret = 32
 // on new hosts.
 func FromSecret(secret []byte, id string) (*Credentials, error) {
 	if len(secret) < MinSecret {
-		return nil, &Error{fmt.Sprintf("the secret has %d bytes, and needs %d", len(secret), MinSecret), "make one with `openssl rand -base64 48`, the same for all hosts"}
+		return nil, &Error{
+			fmt.Sprintf("the secret has %d bytes, and needs %d", len(secret), MinSecret),
+			"make one with `openssl rand -base64 48`, the same for all hosts",
+		}
 	}
 	seed, err := hkdf.Key(sha256.New, secret, nil, "vipd formation", ed25519.SeedSize)
 	if err != nil {

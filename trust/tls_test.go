@@ -140,7 +140,10 @@ func TestServerRefuses(t *testing.T) {
 		{"who shows no certificate", with(raft), "the handshake failed: tls: client didn't provide a certificate"},
 		{"a root that was retired", with(raft, shown(t, old.Member)), notOurs},
 		{"a certificate by a member", with(raft, signed(t, named("vipd://ours/c"), good)), notOurs},
-		{"a member's name, signed by nobody", with(raft, signed(t, named("vipd://ours/a"), shown(t, member(t, newCluster(t, "ours").before, "ours", "a").Member))), notOurs},
+		{
+			"a member's name, signed by nobody",
+			with(raft, signed(t, named("vipd://ours/a"), shown(t, member(t, newCluster(t, "ours").before, "ours", "a").Member))), notOurs,
+		},
 		{"the root itself", with(raft, root(t, ours.after)), nameless},
 		{"no name", with(raft, signed(t, named(), root(t, ours.after))), nameless},
 		{"two names", with(raft, signed(t, named("vipd://ours/a", "vipd://ours/b"), root(t, ours.after))), nameless},
@@ -151,7 +154,9 @@ func TestServerRefuses(t *testing.T) {
 		{"a name with a user", with(raft, signed(t, named("vipd://root@ours/a"), root(t, ours.after))), nameless},
 		{"a name of two clusters", with(raft, signed(t, named("vipd://theirs/a"), root(t, ours.after))), nameless},
 		{
-			"a certificate for servers only", with(raft, signed(t, &x509.Certificate{DNSNames: []string{"ours.vipd"}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, root(t, ours.after))),
+			"a certificate for servers only",
+			with(raft, signed(t, &x509.Certificate{DNSNames: []string{"ours.vipd"}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}},
+				root(t, ours.after))),
 			"the handshake failed: tls: failed to verify certificate: x509: certificate specifies an incompatible key usage",
 		},
 
@@ -213,7 +218,10 @@ func TestClientRefuses(t *testing.T) {
 
 		{"a root that was retired", trust.Raft, with(trust.Raft, old), notOurs},
 		{"a certificate by a member", trust.Raft, with(trust.Raft, signed(t, named("vipd://ours/c"), good)), notOurs},
-		{"a certificate of another name", trust.Raft, with(trust.Raft, signed(t, &x509.Certificate{DNSNames: []string{"theirs.vipd"}}, root(t, ours.after))), notOurs},
+		{
+			"a certificate of another name", trust.Raft,
+			with(trust.Raft, signed(t, &x509.Certificate{DNSNames: []string{"theirs.vipd"}}, root(t, ours.after))), notOurs,
+		},
 		{"no name", trust.Raft, with(trust.Raft, signed(t, named(), root(t, ours.after))), nameless},
 
 		{"a certificate by a member, when joining", trust.Join, with(trust.Join, signed(t, named("vipd://ours/c"), good)), wrongToken},

@@ -60,13 +60,34 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 			Client: trust.Peer{Protocol: trust.Raft, Group: "web", Cluster: "ours", ID: "b", Roots: []string{old}},
 			Server: trust.Peer{Protocol: trust.Raft, Group: "web", Cluster: "ours", ID: "a", Roots: []string{old}},
 		}},
-		{name: "the client knows of the new root, the server does not", protocol: trust.Raft, client: changing("a"), server: before("b"), want: peers(trust.Raft, []string{old}, []string{old})},
-		{name: "the server knows of the new root, the client does not", protocol: trust.Raft, client: before("a"), server: changing("b"), want: peers(trust.Raft, []string{old}, []string{old})},
-		{name: "both know of the new root", protocol: trust.Raft, client: changing("a"), server: changing("b"), want: peers(trust.Raft, []string{other, old}, []string{other, old})},
-		{name: "the old root is gone at the server", protocol: trust.Raft, client: changing("a"), server: after("b"), want: peers(trust.Raft, []string{other}, []string{other})},
-		{name: "the old root is gone at the client", protocol: trust.Raft, client: after("a"), server: changing("b"), want: peers(trust.Raft, []string{other}, []string{other})},
-		{name: "the old root is gone at the client, the server has only that", protocol: trust.Raft, client: after("a"), server: before("b"), want: ends{ClientError: notOurs, ServerError: distrusts}},
-		{name: "the old root is gone at the server, the client has only that", protocol: trust.Raft, client: before("a"), server: after("b"), want: ends{ClientError: notOurs, ServerError: distrusts}},
+		{
+			name: "the client knows of the new root, the server does not", protocol: trust.Raft,
+			client: changing("a"), server: before("b"), want: peers(trust.Raft, []string{old}, []string{old}),
+		},
+		{
+			name: "the server knows of the new root, the client does not", protocol: trust.Raft,
+			client: before("a"), server: changing("b"), want: peers(trust.Raft, []string{old}, []string{old}),
+		},
+		{
+			name: "both know of the new root", protocol: trust.Raft, client: changing("a"),
+			server: changing("b"), want: peers(trust.Raft, []string{other, old}, []string{other, old}),
+		},
+		{
+			name: "the old root is gone at the server", protocol: trust.Raft, client: changing("a"),
+			server: after("b"), want: peers(trust.Raft, []string{other}, []string{other}),
+		},
+		{
+			name: "the old root is gone at the client", protocol: trust.Raft, client: after("a"),
+			server: changing("b"), want: peers(trust.Raft, []string{other}, []string{other}),
+		},
+		{
+			name: "the old root is gone at the client, the server has only that", protocol: trust.Raft,
+			client: after("a"), server: before("b"), want: ends{ClientError: notOurs, ServerError: distrusts},
+		},
+		{
+			name: "the old root is gone at the server, the client has only that", protocol: trust.Raft,
+			client: before("a"), server: after("b"), want: ends{ClientError: notOurs, ServerError: distrusts},
+		},
 		{name: "another cluster", protocol: trust.Raft, client: before("a"), server: foreign, want: ends{ClientError: notOurs, ServerError: distrusts}},
 		{
 			name: "the client is not trusted", protocol: trust.Raft, client: trusting(t, ours.before, theirs.before), server: before("b"),
@@ -76,13 +97,22 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 			name: "the client is not trusted, for questions", protocol: trust.Members, client: trusting(t, ours.before, theirs.before), server: before("b"),
 			want: ends{ClientError: distrusted, ServerError: "the caller is not of this cluster"},
 		},
-		{name: "a protocol of the future", protocol: "vipd-raft/2", client: before("a"), server: before("b"), want: ends{ClientError: "this host has no certificate for vipd-raft/2", ServerError: trust.ErrGone.Error()}},
+		{
+			name: "a protocol of the future", protocol: "vipd-raft/2", client: before("a"), server: before("b"),
+			want: ends{ClientError: "this host has no certificate for vipd-raft/2", ServerError: trust.ErrGone.Error()},
+		},
 		{name: "a server of no cluster", protocol: trust.Raft, client: before("a"), want: ends{ClientError: noCluster, ServerError: taken}},
 		{name: "a server with a secret only", protocol: trust.Members, client: before("a"), server: good, want: ends{ClientError: noCluster, ServerError: unspoken}},
-		{name: "a client without a certificate", protocol: trust.Raft, client: good, server: before("b"), want: ends{ClientError: "this host has no certificate for vipd-raft/1", ServerError: trust.ErrGone.Error()}},
+		{
+			name: "a client without a certificate", protocol: trust.Raft, client: good, server: before("b"),
+			want: ends{ClientError: "this host has no certificate for vipd-raft/1", ServerError: trust.ErrGone.Error()},
+		},
 		{
 			name: "the server's certificate has ended", protocol: trust.Raft, client: before("a"), server: before("b"), slow: year + time.Hour, fast: 0,
-			want: ends{ClientError: "the certificate of the remote host has expired or is not yet valid: current time 2027-11-28T13:00:00Z is after 2027-11-28T12:00:00Z", ServerError: distrusts},
+			want: ends{
+				ClientError: "the certificate of the remote host has expired or is not yet valid: current time 2027-11-28T13:00:00Z is after 2027-11-28T12:00:00Z",
+				ServerError: distrusts,
+			},
 		},
 		{
 			name: "the client's certificate has ended", protocol: trust.Raft, client: before("a"), server: before("b"), fast: year + time.Hour,
@@ -91,8 +121,14 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 				ServerError: "the certificate of the caller has expired or is not yet valid: current time 2027-11-28T13:00:00Z is after 2027-11-28T12:00:00Z",
 			},
 		},
-		{name: "the client has lost its clock", protocol: trust.Raft, client: before("a"), server: before("b"), slow: epoch.Sub(now), want: peers(trust.Raft, []string{old}, []string{old})},
-		{name: "the server has lost its clock", protocol: trust.Raft, client: before("a"), server: before("b"), fast: epoch.Sub(now), want: peers(trust.Raft, []string{old}, []string{old})},
+		{
+			name: "the client has lost its clock", protocol: trust.Raft, client: before("a"),
+			server: before("b"), slow: epoch.Sub(now), want: peers(trust.Raft, []string{old}, []string{old}),
+		},
+		{
+			name: "the server has lost its clock", protocol: trust.Raft, client: before("a"),
+			server: before("b"), fast: epoch.Sub(now), want: peers(trust.Raft, []string{old}, []string{old}),
+		},
 		{
 			name: "a client that is yet to join", protocol: trust.Members, client: joiner(t, ours.before, "a"), server: before("b"),
 			want: ends{
@@ -101,21 +137,34 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 			},
 		},
 		{
-			name: "a client that is yet to join, at a host without a clock", protocol: trust.Members, client: joiner(t, ours.before, "a"), server: before("b"), fast: epoch.Sub(now),
+			name: "a client that is yet to join, at a host without a clock", protocol: trust.Members,
+			client: joiner(t, ours.before, "a"), server: before("b"), fast: epoch.Sub(now),
 			want: ends{
 				ClientError: "the remote host thinks that the certificate of this one has expired or is not yet valid",
 				ServerError: "the certificate of the caller has expired or is not yet valid: current time 1970-01-01T00:00:00Z is before 2026-11-27T12:00:00Z",
 			},
 		},
-		{name: "clocks a bit apart", protocol: trust.Raft, client: before("a"), server: before("b"), slow: -day, fast: year, want: peers(trust.Raft, []string{old}, []string{old})},
+		{
+			name: "clocks a bit apart", protocol: trust.Raft, client: before("a"), server: before("b"),
+			slow: -day, fast: year, want: peers(trust.Raft, []string{old}, []string{old}),
+		},
 
 		{name: "a joiner", protocol: trust.Join, client: pin(ours.before), server: before("b"), want: joined(old)},
 		{name: "a joiner with a token of before the change", protocol: trust.Join, client: pin(ours.before), server: changing("b"), want: joined(old)},
 		{name: "a joiner with a token of the change", protocol: trust.Join, client: pin(ours.changing), server: changing("b"), want: joined(other)},
-		{name: "a joiner with a token of before, after the change", protocol: trust.Join, client: pin(ours.before), server: after("b"), want: ends{ClientError: wrongToken, ServerError: distrusts}},
-		{name: "a joiner with a token of another cluster", protocol: trust.Join, client: pin(theirs.before), server: before("b"), want: ends{ClientError: wrongToken, ServerError: distrusts}},
+		{
+			name: "a joiner with a token of before, after the change", protocol: trust.Join, client: pin(ours.before),
+			server: after("b"), want: ends{ClientError: wrongToken, ServerError: distrusts},
+		},
+		{
+			name: "a joiner with a token of another cluster", protocol: trust.Join, client: pin(theirs.before),
+			server: before("b"), want: ends{ClientError: wrongToken, ServerError: distrusts},
+		},
 		{name: "a joiner without a token", protocol: trust.Join, server: before("b"), want: ends{ClientError: wrongToken, ServerError: distrusts}},
-		{name: "a joiner at a host of no cluster", protocol: trust.Join, client: pin(ours.before), server: good, want: ends{ClientError: noCluster, ServerError: unspoken}},
+		{
+			name: "a joiner at a host of no cluster", protocol: trust.Join, client: pin(ours.before),
+			server: good, want: ends{ClientError: noCluster, ServerError: unspoken},
+		},
 		{name: "a joiner without a clock", protocol: trust.Join, client: pin(ours.before), server: before("b"), slow: epoch.Sub(now), want: joined(old)},
 		{name: "a member joins again", protocol: trust.Join, client: trust.Keys{Member: foreign.Member, Root: old}, server: before("b"), want: joined(old)},
 
@@ -126,8 +175,14 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 			name: "no secret at the server", protocol: trust.Form, client: good, server: before("b"),
 			want: ends{ClientError: "the remote host has no bootstrap secret", ServerError: "the caller wants to form a cluster, and this host has no secret for that"},
 		},
-		{name: "a secret where a member is wanted", protocol: trust.Raft, client: trust.Keys{Member: good.Secret}, server: before("b"), want: ends{ClientError: notOurs, ServerError: distrusts}},
-		{name: "a member where a secret is wanted", protocol: trust.Form, client: trust.Keys{Secret: before("a").Member}, server: good, want: ends{ClientError: otherSecret, ServerError: distrusts}},
+		{
+			name: "a secret where a member is wanted", protocol: trust.Raft, client: trust.Keys{Member: good.Secret},
+			server: before("b"), want: ends{ClientError: notOurs, ServerError: distrusts},
+		},
+		{
+			name: "a member where a secret is wanted", protocol: trust.Form, client: trust.Keys{Secret: before("a").Member},
+			server: good, want: ends{ClientError: otherSecret, ServerError: distrusts},
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -374,23 +374,27 @@ func TestAnAbdicatedLeaderFallsSilent(t *testing.T) {
 
 func TestCallsOnWhichRaftWouldPanicAreRefused(t *testing.T) {
 	entry := func(index uint64, kind raft.LogType, data string) *raft.AppendEntriesRequest {
-		return &raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7, PrevLogEntry: 4, Entries: []*raft.Log{{Index: index, Term: 7, Type: kind, Data: []byte(data)}}}
+		return &raft.AppendEntriesRequest{
+			RPCHeader: from("a", "10.0.0.1:7600"), Term: 7, PrevLogEntry: 4,
+			Entries: []*raft.Log{{Index: index, Term: 7, Type: kind, Data: []byte(data)}},
+		}
 	}
 	nothing := entry(5, raft.LogCommand, "")
 	nothing.Entries = append(nothing.Entries, nil)
 	late := entry(5, raft.LogCommand, "")
 	late.Entries[0].Term = 8
 	for want, command := range map[string]any{
-		"refused: entry 5 is of term 8, its le":       late,
-		"refused: entry 6 is missing":                 nothing,
-		"refused: entry 5 is missing":                 entry(7, raft.LogCommand, ""),
-		"refused: entry 5 is of kind 9":               entry(5, 9, ""),
-		"refused: entry 5: failed to decode":          entry(5, raft.LogConfiguration, "\xff"),
-		"a configuration with a member \"a\" at \"\"": entry(5, raft.LogConfiguration, string(raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "a"}}}))),
-		"refused: term 18446744073709551615 is":       &raft.RequestVoteRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: ^uint64(0)},
-		"a snapshot of version 0 and 1 bytes":         &raft.InstallSnapshotRequest{Size: 1},
-		"a snapshot of version 1 and -1 bytes":        &raft.InstallSnapshotRequest{SnapshotVersion: 1, Size: -1},
-		"refused: failed to decode configuratio":      &raft.InstallSnapshotRequest{SnapshotVersion: 1, Configuration: []byte{1}},
+		"refused: entry 5 is of term 8, its le": late,
+		"refused: entry 6 is missing":           nothing,
+		"refused: entry 5 is missing":           entry(7, raft.LogCommand, ""),
+		"refused: entry 5 is of kind 9":         entry(5, 9, ""),
+		"refused: entry 5: failed to decode":    entry(5, raft.LogConfiguration, "\xff"),
+		"a configuration with a member \"a\" at \"\"": entry(5, raft.LogConfiguration,
+			string(raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "a"}}}))),
+		"refused: term 18446744073709551615 is":  &raft.RequestVoteRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: ^uint64(0)},
+		"a snapshot of version 0 and 1 bytes":    &raft.InstallSnapshotRequest{Size: 1},
+		"a snapshot of version 1 and -1 bytes":   &raft.InstallSnapshotRequest{SnapshotVersion: 1, Size: -1},
+		"refused: failed to decode configuratio": &raft.InstallSnapshotRequest{SnapshotVersion: 1, Configuration: []byte{1}},
 	} {
 		g := newGuarded(t, func(any) any { t.Errorf("%s: raft was called", want); return nil })
 		if _, err := g.ask(command); err == nil || !strings.Contains(err.Error(), want) {

@@ -145,7 +145,8 @@ func (p *Protocol) beginTerm(term uint64) {
 func (p *Protocol) extend(now Instant) {
 	term := p.held.term
 	switch {
-	case !p.mayHold, p.restored, now < p.quarantine, p.voted > term, p.abdicated >= term && !leftOut(ruleAbdication), p.boundToOther(p.self, now), p.silence.term >= term:
+	case !p.mayHold, p.restored, now < p.quarantine, p.voted > term,
+		p.abdicated >= term && !leftOut(ruleAbdication), p.boundToOther(p.self, now), p.silence.term >= term:
 		return
 	case term == p.restart.inherited: // Rule "restart": Raft no longer leads that term
 		return

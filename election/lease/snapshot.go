@@ -112,7 +112,9 @@ func (g *Guard) recordSnapshot(id raft.ServerID, index uint64) {
 // InstallSnapshot sends a snapshot to a peer, with exponential backoff if the
 // same snapshot does not help. The response is neither an acknowledgement nor a
 // promise.
-func (g *Guard) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (g *Guard) InstallSnapshot(
+	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	if err := g.protocol.maySend(args.Term); err != nil {
 		return err
 	}

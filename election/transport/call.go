@@ -72,7 +72,9 @@ func networkError(err error) error {
 }
 
 // InstallSnapshot sends a snapshot. The timeout grows with its size.
-func (t *Transport) InstallSnapshot(_ raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *Transport) InstallSnapshot(
+	_ raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	l, err := t.getConn(target)
 	if err != nil {
 		return err

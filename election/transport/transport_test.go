@@ -95,9 +95,11 @@ func exchange(t *testing.T, from, to network) (heard, answered []any) {
 	}
 	entries := []*raft.Log{{Index: 4, Term: 6, Type: raft.LogCommand, Data: []byte("{}"), Extensions: []byte("x"), AppendedAt: time.Unix(1, 2).UTC()}}
 	var appended raft.AppendEntriesResponse
-	got(&appended, from.AppendEntries("b", target, &raft.AppendEntriesRequest{RPCHeader: header, Term: 7, PrevLogEntry: 3, PrevLogTerm: 5, Entries: entries, LeaderCommitIndex: 2}, &appended))
+	got(&appended, from.AppendEntries("b", target,
+		&raft.AppendEntriesRequest{RPCHeader: header, Term: 7, PrevLogEntry: 3, PrevLogTerm: 5, Entries: entries, LeaderCommitIndex: 2}, &appended))
 	var vote raft.RequestVoteResponse
-	got(&vote, from.RequestVote("b", target, &raft.RequestVoteRequest{RPCHeader: header, Term: 7, LastLogIndex: 3, LastLogTerm: 5, LeadershipTransfer: true}, &vote))
+	got(&vote, from.RequestVote("b", target,
+		&raft.RequestVoteRequest{RPCHeader: header, Term: 7, LastLogIndex: 3, LastLogTerm: 5, LeadershipTransfer: true}, &vote))
 	var preVote raft.RequestPreVoteResponse
 	got(&preVote, from.RequestPreVote("b", target, &raft.RequestPreVoteRequest{RPCHeader: header, Term: 7, LastLogIndex: 3, LastLogTerm: 5}, &preVote))
 	var now raft.TimeoutNowResponse
@@ -106,7 +108,8 @@ func exchange(t *testing.T, from, to network) (heard, answered []any) {
 	got(&nothing, from.AppendEntries("b", target, &raft.AppendEntriesRequest{RPCHeader: header, Term: 7}, &nothing))
 	var installed raft.InstallSnapshotResponse
 	got(&installed, from.InstallSnapshot("b", target, &raft.InstallSnapshotRequest{
-		RPCHeader: header, SnapshotVersion: 1, Term: 7, LastLogIndex: 3, LastLogTerm: 5, Configuration: []byte("c"), ConfigurationIndex: 1, Size: int64(len(snapshot)),
+		RPCHeader: header, SnapshotVersion: 1, Term: 7, LastLogIndex: 3, LastLogTerm: 5,
+		Configuration: []byte("c"), ConfigurationIndex: 1, Size: int64(len(snapshot)),
 	}, &installed, bytes.NewReader(snapshot)))
 	answering.Wait()
 	return heard, answered

@@ -46,7 +46,8 @@ func (b *ballast) grow(ctx context.Context, share float64) error {
 }
 
 func (b *ballast) addSockets(ctx context.Context, want int) error {
-	const tracking = `nft 'add table ip ballast; add chain ip ballast out { type filter hook output priority 0; }; add rule ip ballast out ct state invalid counter' &&
+	const tracking = `nft 'add table ip ballast; add chain ip ballast out { type filter hook output priority 0; }; ` +
+		`add rule ip ballast out ct state invalid counter' &&
 		sysctl -q net.netfilter.nf_conntrack_udp_timeout=3600 && sysctl -n net.netfilter.nf_conntrack_max`
 	most, err := numberFrom(ctx, b.host, tracking)
 	if err != nil {

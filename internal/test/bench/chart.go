@@ -32,7 +32,8 @@ func chart(r *results) []byte {
 	draw(`<text x="12" y="24" font-weight="bold">Outage after the holder crashes: one dot for each run, a bar at the median</text>`)
 	for _, tick := range []float64{10, 30, 100, 300, 400, 500, 650, 1000, 1500, 2000, 3000, 4000, 10000} {
 		if tick >= low && tick <= high {
-			draw(fmt.Sprintf(`<path d="M%.1f %dV%d" stroke="#ddd"/><text x="%.1[1]f" y="%[4]d" text-anchor="middle">%.0[5]f</text>`, x(tick), chartTop, bottom, bottom+16, tick))
+			draw(fmt.Sprintf(`<path d="M%.1f %dV%d" stroke="#ddd"/><text x="%.1[1]f" y="%[4]d" text-anchor="middle">%.0[5]f</text>`,
+				x(tick), chartTop, bottom, bottom+16, tick))
 		}
 	}
 	draw(fmt.Sprintf(`<text x="%d" y="%d" text-anchor="middle">milliseconds, logarithmic</text>`, (chartLeft+chartRight)/2, bottom+36))
@@ -50,7 +51,8 @@ func chart(r *results) []byte {
 		for run, v := range s { // the runs go from top to bottom
 			dots = fmt.Appendf(dots, `<circle cx="%.1f" cy="%d" r="2.5"/>`, x(v), top+8+(rowHeight-16)*run/len(s))
 		}
-		draw(fmt.Sprintf(`<g fill="%s" fill-opacity="0.5">%s</g><path d="M%.1f %dv%d" stroke="black" stroke-width="2"/>`, colour, dots, x(s.median()), top+4, rowHeight-8))
+		draw(fmt.Sprintf(`<g fill="%s" fill-opacity="0.5">%s</g><path d="M%.1f %dv%d" stroke="black" stroke-width="2"/>`,
+			colour, dots, x(s.median()), top+4, rowHeight-8))
 	}
 	draw(`</svg>`)
 	return svg

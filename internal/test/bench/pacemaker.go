@@ -142,7 +142,8 @@ func (a *arena) onNode(ctx context.Context, h *lab.Host, args ...string) (string
 	} else if its, err := os.Readlink(ns + "mnt"); err != nil || its == own {
 		return "", fmt.Errorf("%s is not running", h)
 	}
-	return h.Run(ctx, append([]string{"nsenter", "--mount=" + ns + "mnt", "--ipc=" + ns + "ipc", "--uts=" + ns + "uts", "--pid=" + ns + "pid_for_children"}, args...)...)
+	enter := []string{"nsenter", "--mount=" + ns + "mnt", "--ipc=" + ns + "ipc", "--uts=" + ns + "uts", "--pid=" + ns + "pid_for_children"}
+	return h.Run(ctx, append(enter, args...)...)
 }
 
 // pacemakerHolder waits until all nodes are online and the cluster has nothing left to do.

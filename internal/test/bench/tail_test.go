@@ -14,7 +14,9 @@ func TestTailShowsTheSlowestGroupOfTheRun(t *testing.T) {
 2026-12-29T22:40:03.754Z WARN slow failover {"group": "g2", "took": "700ms", "detection": "700ms"}
 `
 	r := withCrashes(samples{480, 1800})
-	r.Sections["crash"].noteSlow(slowFailover{System: plain, Outage: 1800, Stages: slowestStages(logs, time.Date(2026, 12, 29, 22, 40, 0, 0, time.UTC)), CPU: 3, Disk: 1200})
+	r.Sections["crash"].noteSlow(
+		slowFailover{System: plain, Outage: 1800, Stages: slowestStages(logs, time.Date(2026, 12, 29, 22, 40, 0, 0, time.UTC)), CPU: 3, Disk: 1200},
+	)
 	if got, want := tailTable(r), "| vipd: 1 of 2 | 1800 | 501 | 0 | 1335 | – | – | 3 | 1200 |"; !strings.Contains(got, want) {
 		t.Errorf("want %s in\n%s", want, got)
 	}
