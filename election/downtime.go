@@ -69,13 +69,15 @@ const maxKept = 10
 func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	now, expired := w.now(), w.protocol.LastLoss().Ended
+	_, until := w.protocol.Current()
+	expired, now, last := w.protocol.LastLoss().Ended, w.now(), w.last()
+	ends := last.ended == 0 && (!t.Held || t.Term != last.term)
 	var late time.Duration
-	if last := w.last(); last.ended == 0 && (!t.Held || t.Term != last.term) {
-		last.ended = now
-		if expired > last.began && expired < now { // the gate expired while this process was stalled
-			last.ended, late = expired, now.Sub(expired)
-		}
+	if last.ended == 0 && (ends || until == 0) && expired > last.began { // the gate expired while this process was stalled
+		late = now.Sub(expired)
+	}
+	if ends {
+		last.ended = now.Add(-late)
 	}
 	if !t.Held {
 		w.why = cmp.Or(t.Why, w.why)

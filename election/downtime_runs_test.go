@@ -29,3 +29,25 @@ func TestRunOfADiscardedTermNeitherBlocksNorEntersTheHistory(t *testing.T) {
 		haltAll(t, hosts)
 	})
 }
+
+// After a stall, the agent may learn of a failed check before it learns of the lost lease.
+func TestRunEndsWithItsLeaseWhateverTheAgentNoticesFirst(t *testing.T) {
+	t.Parallel()
+	for _, held := range []bool{false, true} {
+		bubble(t, func(t *testing.T) {
+			w, hosts := form(t, 3, half)
+			n := hosts[0].node
+			term := n.Lease().Term
+			n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
+			time.Sleep(5 * time.Second)
+			w.isolate(hosts[0].cfg.Address.String(), true)
+			cut := time.Now()
+			time.Sleep(time.Minute)
+			n.SetTenure(cluster.Tenure{Held: held, Term: term})
+			if runs := n.unreportedRuns(term+1, false); len(runs) != 1 || runs[0].Ended.Sub(cut).Abs() > half {
+				t.Errorf("held %t: after a cut at %s, the runs are %+v", held, cut, runs)
+			}
+			haltAll(t, hosts)
+		})
+	}
+}

@@ -184,6 +184,7 @@ func (p *Protocol) noteLaterTerm(term uint64) {
 func (p *Protocol) LastLoss() Loss {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.noteEnd(p.now())
 	return p.report.loss
 }
 

@@ -41,7 +41,6 @@ func TestTheLossOfALeaseIsRemembered(t *testing.T) {
 			b.clock = 10_200
 			b.Current()
 			test.happens(b)
-			b.Current()
 			if d := cmp.Diff(test.want, b.LastLoss()); d != "" {
 				t.Errorf("(-want +got):\n%s", d)
 			}
