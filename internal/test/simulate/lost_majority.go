@@ -18,7 +18,7 @@ func (w *world) checkTerm(h *host, e hooks.Event) {
 	w.judgeLocked(invTermRises, e.Term >= w.highestTerm).unlessStalled(h).unless(exRolledBack, w.rolledBack).
 		unless(exBehindClosedGate, late).unless(exSplitPair, split).
 		orFail("%s: notify MASTER gets term %d, after term %d", h.name, e.Term, w.highestTerm)
-	if !h.isStalled() && !late && !split { // the holder that remains may have the lower term
+	if !h.isStalled() && !late && (!split || e.Term < w.highestTerm) { // the holder that remains may have the lower term
 		w.highestTerm = e.Term
 	}
 }
