@@ -57,9 +57,9 @@ func (l *timeline) whole() string {
 }
 
 // save writes all events to a new temporary file, and returns a line that names it. A seed does not replay exactly, so
-// that file may be the only record of a fault.
+// that file may be the only record of a fault. `make test` removes its temporary directory, and so names another one.
 func (l *timeline) save(seed uint64) string {
-	f, err := os.CreateTemp("", fmt.Sprintf("vipd-seed-%d-*.log", seed))
+	f, err := os.CreateTemp(os.Getenv("VIPD_TEST_RESULTS"), fmt.Sprintf("vipd-seed-%d-*.log", seed))
 	if err == nil {
 		_, err = f.WriteString(l.whole())
 		err = errors.Join(err, f.Close())

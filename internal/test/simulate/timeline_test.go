@@ -8,7 +8,7 @@ import (
 )
 
 func TestTimelineSavesTheEventsThatItDoesNotPrint(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
+	t.Setenv("VIPD_TEST_RESULTS", t.TempDir())
 	l := &timeline{began: time.Now()}
 	for i := range shownEvents + 1 {
 		l.add("vm1", "event %d.", i)
