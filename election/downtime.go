@@ -69,15 +69,12 @@ const maxKept = 10
 func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	_, until := w.protocol.Current()
-	expired, now, last := w.protocol.LastLoss().Ended, w.now(), w.last()
-	ends := last.ended == 0 && (!t.Held || t.Term != last.term)
-	var late time.Duration
-	if last.ended == 0 && (ends || until == 0) && expired > last.began { // the gate expired while this process was stalled
-		late = now.Sub(expired)
-	}
-	if ends {
-		last.ended = now.Add(-late)
+	expired, now := w.protocol.LastLoss().Ended, w.now()
+	if last := w.last(); last.ended == 0 && (!t.Held || t.Term != last.term) {
+		last.ended = now
+		if expired > last.began { // the gate expired while this process was stalled
+			last.ended = expired
+		}
 	}
 	if !t.Held {
 		w.why = cmp.Or(t.Why, w.why)
@@ -86,7 +83,7 @@ func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 		w.hold(t, now)
 	}
 	w.queueSighting(t)
-	w.noteRun(t, late)
+	w.noteRun(t, expired, now)
 	signal(w.due)
 }
 
@@ -136,6 +133,7 @@ func (w *downtimeTracker) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		w.noteMissedExpiry()
 		w.saveOverdueRun()
 		w.recordSightings(ctx) // early, since a holder whose service has failed is about to hand over
 		w.measureBefore(ctx)

@@ -25,18 +25,24 @@ const keyLastRun = "vipd/last-run"
 // ownRun is a run of this host, by its own clock.
 type ownRun struct {
 	downtime.Run
-	reportedIn uint64 // the term of the last leader that has got it as it is now
+	since      lease.Instant // when it began
+	reportedIn uint64        // the term of the last leader that has got it as it is now
 }
 
-// noteRun begins or ends a run. A lease that has expired ended it late ago. The caller must hold w.mu.
-func (w *downtimeTracker) noteRun(t cluster.Tenure, late time.Duration) {
+// noteRun begins or ends a run. expired is when a lease last ran out, which ends a run whatever t says.
+// The caller must hold w.mu.
+func (w *downtimeTracker) noteRun(t cluster.Tenure, expired, now lease.Instant) {
 	up, next := t.Held && t.Up, downtime.Run{Host: w.name, Term: t.Term, Began: time.Now()}
 	if n := len(w.runs); n > 0 {
 		last := &w.runs[n-1]
-		if !last.Over() && up && last.Term == t.Term {
+		if !last.Over() && up && last.Term == t.Term && expired <= last.since {
 			return
 		}
 		if !last.Over() {
+			var late time.Duration
+			if expired > last.since {
+				late = now.Sub(expired)
+			}
 			last.reportedIn, last.End = 0, w.endOf(t, time.Now().Add(-min(late, time.Since(last.Began))))
 		}
 		if last.Term == t.Term {
@@ -44,7 +50,21 @@ func (w *downtimeTracker) noteRun(t cluster.Tenure, late time.Duration) {
 		}
 	}
 	if up {
-		w.runs = append(w.runs[max(0, len(w.runs)+1-maxKept):], ownRun{Run: next})
+		w.runs = append(w.runs[max(0, len(w.runs)+1-maxKept):], ownRun{Run: next, since: now})
+	}
+}
+
+// noteMissedExpiry interrupts a run whose lease has expired and come back before the agent has noticed.
+func (w *downtimeTracker) noteMissedExpiry() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	n := len(w.runs)
+	if n == 0 || w.runs[n-1].Over() {
+		return
+	}
+	expired := w.protocol.LastLoss().Ended
+	if term, until := w.protocol.Current(); until != 0 && term == w.runs[n-1].Term {
+		w.noteRun(cluster.Tenure{Held: true, Up: true, Term: term}, expired, w.now())
 	}
 }
 

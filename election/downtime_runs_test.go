@@ -6,6 +6,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/election/lease"
 )
 
 // The loser of a pair's split can have served in a later term than the winner's.
@@ -50,4 +51,25 @@ func TestRunEndsWithItsLeaseWhateverTheAgentNoticesFirst(t *testing.T) {
 			haltAll(t, hosts)
 		})
 	}
+}
+
+// The holder of a pair can have its lease back before its agent runs again after a stall.
+func TestRunIsInterruptedByAnExpiryThatTheAgentMisses(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, half)
+		n := hosts[0].node
+		n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: n.Lease().Term})
+		time.Sleep(5 * time.Second)
+		n.protocol.SetFitness(lease.Unable)
+		await(t, "the lease expires", func() bool { return !n.Lease().Held })
+		expired := time.Now()
+		time.Sleep(half / 5)
+		n.protocol.SetFitness(lease.Ready)
+		time.Sleep(5 * time.Second)
+		if runs := n.Ledger().Runs; len(runs) != 2 || runs[0].Ended.Sub(expired).Abs() > half/10 || runs[1].Over() {
+			t.Errorf("after an expiry at %s, the runs are %+v", expired, runs)
+		}
+		haltAll(t, hosts)
+	})
 }
