@@ -64,8 +64,12 @@ func TestRemovedGroupAsksForFencingOnlyWhereItsVIPGoes(t *testing.T) {
 				r.vm1.group.diskFull.Store(true)
 				r.vm1.touchUnits()
 				test.before(r)
+				began := time.Now()
 				if warnings := r.reloadWith(layout{"www": {test.next}}); strings.Contains(warnings, "may not fence this host") != test.asks {
 					r.t.Errorf("the reload warns: %s", warnings)
+				}
+				if took := time.Since(began); test.asks && took < 5*time.Second {
+					r.t.Errorf("it has stopped asking after %s, before www could have started", took)
 				}
 			}, laidOut(layout{"": {outside}}, "www"), quickStopTimeout)
 		})

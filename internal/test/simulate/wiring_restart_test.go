@@ -236,3 +236,16 @@ func TestRestartPassesOnTheWarningsOfItsReload(t *testing.T) {
 		}
 	})
 }
+
+func TestGroupThatFailsAfterARestartTellsItsStopHookTheLastState(t *testing.T) {
+	wired(t, Profile{Nodes: 1}, func(r *rig) {
+		web := r.vm1.in("web")
+		r.awaitService(web)
+		r.restart(r.vm1)
+		d := r.await(web.session)
+		web.disk.set(diskFaults{fails: 1})
+		_ = web.freezeNow() // its write fails
+		// The world compares each hook's previous state with the last that it has seen.
+		r.within(time.Minute, "the STOP hook runs", func() bool { return d.hookState().last == "STOP" })
+	}, laidOut(layout{"web": {inside}}))
+}
