@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -174,7 +175,14 @@ func (h *Host) takeOver(ctx context.Context) (pause time.Duration) {
 	if h.search.due.IsZero() {
 		h.search.due = time.Now()
 	}
-	reason, waits := h.ground(ctx, s)
+	seeking, cancel := h.whileSeeking(ctx)
+	defer cancel()
+	reason, waits := h.ground(seeking, s)
+	if seeking.Err() != nil && ctx.Err() == nil {
+		h.search = search{}
+		h.waits.Store(nil)
+		return probeTime
+	}
 	if reason != "" {
 		err := h.Votes.TakeOver(s.Contact, reason)
 		if err == nil {
@@ -189,6 +197,20 @@ func (h *Host) takeOver(ctx context.Context) (pause time.Duration) {
 		return probeTime
 	}
 	return retryInterval
+}
+
+// whileSeeking returns a context that ends when the peer answers, or this host needs no ground any more, as after a
+// confirmation. A fence agent that waits for its device would otherwise switch off a peer that has come back.
+func (h *Host) whileSeeking(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		for wait.Sleep(ctx, probeTime) {
+			if s := h.Votes.Status(); s.Silent < h.Detect() || !h.seeks(s) {
+				cancel()
+			}
+		}
+	}()
+	return ctx, cancel
 }
 
 // ground returns why this host may take over, or else what it waits for.

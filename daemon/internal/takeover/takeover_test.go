@@ -255,3 +255,33 @@ func TestHostWarnsOnceOfAProbeThatFails(t *testing.T) {
 		}
 	})
 }
+
+// An agent that went on would switch off a peer that is back, as soon as it reaches the device.
+func TestHostEndsAFenceThatIsNoLongerNeeded(t *testing.T) {
+	const at = 5 * time.Second
+	for name, happens := range map[string]func(*world){
+		"a confirmation":   func(w *world) { _ = w.TakeOver(0, "confirmed") },
+		"the peer is back": func(w *world) { w.change(func() { w.heard = true }) },
+	} {
+		var ended time.Duration
+		run(t, pair.Fence, func(w *world) {
+			g := w.group()
+			g.Fence = func(ctx context.Context, _ pair.Host) error {
+				<-ctx.Done()
+				ended = time.Since(w.began)
+				return ctx.Err()
+			}
+			w.Groups = func() []*Group { return []*Group{g} }
+			time.AfterFunc(at, func() { happens(w) })
+			time.AfterFunc(at+2*probeTime, func() {
+				if d := w.waits.Load(); d != nil {
+					t.Errorf("%s: the status still says %q", name, d.Text)
+				}
+			})
+		}, func(*world) {
+			if ended < at || ended > at+probeTime {
+				t.Errorf("%s: the agent ended after %s", name, ended)
+			}
+		})
+	}
+}
