@@ -122,9 +122,12 @@ func TestLargeBatchIsNotRepeatedToABusyMemberThatHasIt(t *testing.T) {
 			}
 			leaders, _ := p.lead(groups)
 			p.dial()
-			if pause(5 * interval); (leaders[0].late > 0) != repeats {
+			pause(5 * interval)
+			leaders[0].mu.Lock()
+			if (leaders[0].late > 0) != repeats {
 				t.Errorf("%d groups: repeated %d times", groups, leaders[0].late)
 			}
+			leaders[0].mu.Unlock()
 			if pause(2 * interval); p.a.Line("b", "") != 0 {
 				t.Errorf("%d groups: the batches still go to a member that is silent for detect", groups)
 			}
