@@ -28,6 +28,8 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 		return lease.Unable, "stopping"
 	case s.Policy.Witness:
 		return lease.Unable, "a witness"
+	case !s.Gate.Armed && s.Gate.Err == "":
+		return lease.Unable, "the gate is not armed yet"
 	case !s.Gate.Armed:
 		return lease.Unable, "the gate is not armed: " + s.Gate.Err
 	case s.Orders.Paused && !s.Lease.Held && !s.Orders.Unrelieved:

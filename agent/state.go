@@ -158,6 +158,8 @@ func (s State) Why(now time.Time) string {
 		return "the lease was gained"
 	case s.Hook.Role == Backup:
 		return "ready"
+	case s.Hook.Role == "":
+		return "starting"
 	}
 	return s.Hook.Reason
 }

@@ -425,7 +425,21 @@ func TestATransferThatTheLossOfTheLeadHasOvertakenIsAnswered(t *testing.T) {
 	}
 }
 
-// The former ailment is gone, and no hook runs because of that.
+func TestWhyGivesAReasonBeforeTheFirstHook(t *testing.T) {
+	now := time.Date(2026, 11, 23, 3, 0, 0, 0, time.UTC)
+	s := State{}
+	if got, want := s.Why(now), "the gate is not armed yet"; got != want {
+		t.Errorf("before the first event: %q, want %q", got, want)
+	}
+	for _, e := range []Event{GateChecked{}, LeaseChanged{Held: true, Leading: true, Term: 3}, HealthChanged{Healthy: true}} {
+		s, _ = Step(s, e, now)
+	}
+	if got, want := s.Why(now), "starting"; s.Hook.Role != "" || got != want {
+		t.Errorf("while it binds the VIPs: role %q, reason %q, want none and %q", s.Hook.Role, got, want)
+	}
+}
+
+// The failure is over, and no hook runs because of that.
 func TestTheStateDoesNotGiveAReasonThatIsOver(t *testing.T) {
 	now := time.Date(2026, 11, 23, 3, 0, 0, 0, time.UTC)
 	s := State{}
