@@ -79,7 +79,7 @@ func missingVoter(voters []string, witness string) string {
 		return "only one host is known: import the files of all hosts at once"
 	case n == 2:
 		return "the two hosts become a pair in the mode available: as with VRRP, both can hold the VIP while the network between them is split. " +
-			"For never two holders, run `vipd witness add` later, or import again with --witness and the fixed address of a small third machine"
+			"To keep one holder in a split, run `vipd witness add` later, or import again with --witness and the fixed address of a small third machine"
 	case n%2 == 0:
 		return fmt.Sprintf("%d hosts have no quorum if they split evenly, so add a witness: `vipd witness add` "+
 			"keeps one in an object store; for a small third machine, import again with --witness and its fixed address", n)

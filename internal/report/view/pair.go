@@ -24,9 +24,9 @@ func Takeover(mode pair.Mode) string {
 func Promise(mode pair.Mode) string {
 	switch mode {
 	case pair.Confirm:
-		return "never two holders"
+		return "one holder in a split"
 	case pair.Fence:
-		return "never two holders, and the service runs once"
+		return "one holder in a split, and the service runs once"
 	case pair.Available:
 		return "both hosts can hold while the network between them is split"
 	}
@@ -52,8 +52,8 @@ func (v View) Pair() string {
 }
 
 // Choices lists the ways in which two hosts can fail over, the safest first.
-const Choices = `  vipd witness add URL   a third vote in an object store: automatic, and never two holders
+const Choices = `  vipd witness add URL   a third vote in an object store: automatic, and one holder in a split
   vipd join --witness    the same on any small third machine: add --witness to the join command there
-  vipd pair fence        automatic, once a fence agent has switched the holder off: never two holders
-  vipd pair confirm      after you run vipd confirm-stopped: never two holders
+  vipd pair fence        automatic, once the holder is fenced: one holder in a split
+  vipd pair confirm      after you run vipd confirm-stopped: one holder in a split
   vipd pair available    automatic, like VRRP: both hosts can hold while the network is split`
