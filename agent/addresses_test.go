@@ -30,7 +30,7 @@ func TestAHostThatCannotBindSaysSoBeforeItMust(t *testing.T) {
 		h.since()
 		want(t, h.told().Reason, "the VIPs can't be bound: this host has no such interface (hint: `ip link` lists the links)")
 		if got := h.told().Fitness; got != lease.Unwell {
-			t.Errorf("fitness %v, want unwell", got)
+			t.Errorf("fitness %v, want unhealthy", got)
 		}
 		h.unplug(nil)
 		h.since()

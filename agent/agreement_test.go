@@ -52,7 +52,7 @@ func (r *rival) member() cluster.Member {
 	return r.state.condition().Of(cluster.Member{ID: r.name, Name: r.name})
 }
 
-// fails makes a check fail: "web" makes the host unwell, "disk" takes 40 from the priority of the
+// fails makes a check fail: "web" makes the host unhealthy, "disk" takes 40 from the priority of the
 // host.
 func (r *rival) fails(now time.Time, check string) {
 	r.take(now, HealthChanged{Healthy: check != "web", Checks: checks(check), Reason: "web"})

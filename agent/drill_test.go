@@ -35,7 +35,7 @@ func TestADrillIsForetoldOrRefused(t *testing.T) {
 			func(s *cluster.Status) { s.Members[1].Contact = time.Minute }, cluster.DrillTransfer, "vm3",
 			"a drill needs all members, and vm2 is not ready: unreachable for more than 1s",
 		},
-		"the holder is unwell": {
+		"the holder is unhealthy": {
 			func(s *cluster.Status) { s.Members[0].Healthy, s.Members[0].Reason = false, "web fails" }, cluster.DrillStop, "",
 			"a drill needs all members, and vm1 is not ready: unhealthy: web fails",
 		},

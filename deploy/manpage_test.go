@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
-// To write the page anew after a change of the manual: go test ./deploy -run ManualPage -update
+// To regenerate the page after a change of the manual: go test ./deploy -run ManualPage -update
 func TestTheManualPageOfTheConfigurationIsTheManual(t *testing.T) {
 	testkit.Golden(t, "vipd.yaml.5", manualPage(testkit.Read(t, "../docs/configuration.md")))
 }

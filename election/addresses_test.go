@@ -42,9 +42,9 @@ func TestWhoWouldBindOtherAddressesIsNamedByAllAndSucceedsLast(t *testing.T) {
 		if why := hosts[1].node.Preferred(); why != "" {
 			t.Errorf("vm2 wants to preempt: %s", why)
 		}
-		mended := hosts[1].cfg.Settings
-		mended.Addresses = hosts[0].cfg.Addresses
-		hosts[1].node.Set(mended)
+		repaired := hosts[1].cfg.Settings
+		repaired.Addresses = hosts[0].cfg.Addresses
+		hosts[1].node.Set(repaired)
 		await(t, "vm2 has the right addresses", func() bool { return hosts[0].node.Status().Members[1].Healthy })
 		hosts[1].node.Set(hosts[1].cfg.Settings)
 		await(t, "vm2 has other addresses again", named)

@@ -89,18 +89,18 @@ func TestAnUnwellMemberThatMustLeadBeginsNoLeaseUntilItIsTheLastResort(t *testin
 		await(t, "another leads", func() bool { return leading() != nil })
 		for range 2000 {
 			if holder(two) != nil {
-				t.Fatal("an unwell member has begun a lease by itself")
+				t.Fatal("an unhealthy member has begun a lease by itself")
 			}
 			time.Sleep(time.Millisecond)
 		}
 		leading().node.SetCondition(Condition{Fitness: lease.LastResort, Reason: "its check fails"})
 		await(t, "it holds", func() bool { return holder(two) == leading() })
-		// A holder that becomes unwell keeps the lease that it has.
+		// A holder that becomes unhealthy keeps the lease that it has.
 		last := leading()
 		last.node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		for range 2000 {
 			if !last.node.Lease().Held {
-				t.Fatal("an unwell holder has lost its lease without having handed over")
+				t.Fatal("an unhealthy holder has lost its lease without having handed over")
 			}
 			time.Sleep(time.Millisecond)
 		}

@@ -353,7 +353,7 @@ func TestAMemberWhoseDiskHangsAtARenewalCanBeStopped(t *testing.T) {
 		if err := last.node.Close(); err == nil || !strings.Contains(err.Error(), "stopped without closing the files") {
 			t.Errorf("got %v", err)
 		}
-		last.drive.mend()
+		last.drive.repair()
 		haltAll(t, hosts[:1])
 	})
 }

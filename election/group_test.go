@@ -515,7 +515,7 @@ func TestAHostThatHasLostTheLogOfAGroupDoesNotBeginItAnew(t *testing.T) {
 			t.Error("the host does not know that it has begun the log")
 		}
 		if _, err := datadir.OpenGroup(h.logOf("web"), h.node.HasBegun(group), h.cfg.Log); err == nil {
-			t.Error("the log is begun anew")
+			t.Error("the log is begun again")
 		}
 		if err := h.halt(); err != nil {
 			t.Error(err)

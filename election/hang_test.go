@@ -34,7 +34,7 @@ func (d *drive) hang(key string) {
 	d.hangAt = key
 }
 
-func (d *drive) mend() {
+func (d *drive) repair() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.hangAt = ""
@@ -173,7 +173,7 @@ func TestAHolderWhoseDiskHangsIsReplaced(t *testing.T) {
 					t.Errorf("its status says %q", trouble)
 				}
 
-				old.drive.mend()
+				old.drive.repair()
 				await(t, "it follows", func() bool { return old.node.Status().Leader.Name == now.cfg.Name })
 				time.Sleep(calmTime / 2)
 				if m := old.node.reported(); m.Healthy || !m.Able {
@@ -211,7 +211,7 @@ func TestAFollowerWhoseDiskHangsDoesNotDisturbAndIsNotChosen(t *testing.T) {
 			m, _ := hosts[0].node.machine.State().Member(string(hosts[1].node.self))
 			return !m.Healthy && !m.Able && strings.Contains(m.Reason, "a write hangs since")
 		})
-		hosts[1].drive.mend()
+		hosts[1].drive.repair()
 		haltAll(t, hosts)
 	})
 }
@@ -240,7 +240,7 @@ func TestASuccessorWhoseDiskHangsDelaysTheHandOverOnly(t *testing.T) {
 					t.Errorf("another holds after %s, want %s at most", took, bound)
 				}
 				t.Logf("another holds after %s", took)
-				hosts[1].drive.mend()
+				hosts[1].drive.repair()
 				time.Sleep(time.Second)
 				awaitHolder(t, hosts, hosts)
 				haltAll(t, hosts)
@@ -275,7 +275,7 @@ func TestACandidateWhoseDiskHangsDelaysTheElectionOnly(t *testing.T) {
 						t.Errorf("another holds after %s, want %s at most", took, bound)
 					}
 					t.Logf("vm%d hangs: %v; another holds after %s", first+1, hosts[first].drive.hangs(), took)
-					hosts[first].drive.mend()
+					hosts[first].drive.repair()
 					haltAll(t, hosts[1:])
 				})
 			}
@@ -297,7 +297,7 @@ func TestWhenAllDisksHangedAHolderIsFoundAtOnceAfterwards(t *testing.T) {
 			t.Error("somebody holds whose disk hangs")
 		}
 		for _, h := range hosts {
-			h.drive.mend()
+			h.drive.repair()
 		}
 		began := time.Now()
 		awaitHolder(t, hosts, hosts)
@@ -322,13 +322,13 @@ func TestASoleMemberGoesOnWhileItsDiskHangs(t *testing.T) {
 				t.Fatal("it gave the lease up, to nobody")
 			}
 		}
-		hosts[0].drive.mend()
+		hosts[0].drive.repair()
 		haltAll(t, hosts)
 	})
 }
 
 // The agent stops in these steps: look for a successor, write down the reason, hand over, close. No
-// step may wait for the disk for ever, or systemd could not start the daemon anew.
+// step may wait for the disk for ever, or systemd could not start the daemon again.
 func TestAMemberIsStoppedWhileItsDiskHangs(t *testing.T) {
 	t.Parallel()
 	for _, after := range []time.Duration{100 * time.Millisecond, 3 * time.Second} { // before and after the hang is noticed
@@ -349,7 +349,7 @@ func TestAMemberIsStoppedWhileItsDiskHangs(t *testing.T) {
 			if took, bound := time.Since(began), closeTimeout+time.Second; took > bound {
 				t.Errorf("it took %s, want %s at most", took, bound)
 			}
-			old.drive.mend()
+			old.drive.repair()
 			awaitHolder(t, hosts, hosts[1:])
 			haltAll(t, hosts[1:])
 		})
@@ -399,7 +399,7 @@ func TestAHandOverDoesNotWaitForADiskThatHangs(t *testing.T) {
 			t.Errorf("it took %s, want %s at most", took, bound)
 		}
 		awaitHolder(t, hosts, hosts[1:])
-		old.drive.mend()
+		old.drive.repair()
 		time.Sleep(time.Second)
 		haltAll(t, hosts)
 	})

@@ -29,7 +29,7 @@ func TestWhatAMemberSaysReachesTheNextLeaderWhenTheOneThatWasToldIsLost(t *testi
 		if took := time.Since(began); took > 5*time.Second {
 			t.Errorf("it took %s", took)
 		}
-		hosts[0].drive.mend()
+		hosts[0].drive.repair()
 		w.isolate(hosts[0].cfg.Address.String(), false)
 		haltAll(t, hosts)
 	})

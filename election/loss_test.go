@@ -64,7 +64,7 @@ func TestALostLeaseHasAReason(t *testing.T) {
 				if got := hosts[0].node.LostCode(); got != test.code {
 					t.Errorf("got the code %q, want %q", got, test.code)
 				}
-				hosts[0].drive.mend()
+				hosts[0].drive.repair()
 				haltAll(t, hosts)
 			})
 		})

@@ -24,7 +24,7 @@ func wants(t *testing.T, err error, texts ...string) {
 	}
 }
 
-// leaves makes a host forget its cluster, as `vipd leave` does, and start anew.
+// leaves makes a host forget its cluster, as `vipd leave` does, and start again.
 func (h *host) leaves() {
 	h.t.Helper()
 	if err := h.node.Leave(h.t.Context(), holdsNothing); err != nil {

@@ -63,7 +63,7 @@ func TestAHostThatIsUnwellTakesOverAtOnceFromAHolderThatFoundNobodyBetter(t *tes
 	})
 }
 
-// After a power cut all members are unwell, and remember each other as well. A leader that could
+// After a power cut all members are unhealthy, and remember each other as well. A leader that could
 // hold itself does not hand over to a member that merely takes long to answer: that member would do
 // the same.
 func TestALeaderThatCouldHoldWaitsForTheWordOfASuccessor(t *testing.T) {

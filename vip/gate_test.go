@@ -257,7 +257,7 @@ func TestGateClosesAtTheDeadline(t *testing.T) {
 	// A busy machine may let a short time pass before the first request.
 	lasts := 100 * time.Millisecond
 	for answeredUntilTheDeadline(t, f, wire, lasts) == 0 {
-		if lasts *= 2; lasts > patience {
+		if lasts *= 2; lasts > waitLimit {
 			t.Fatal("no request was answered")
 		}
 	}

@@ -65,7 +65,7 @@ func TestRelayKeepsAnIdleConnectionThroughChurnAndARestart(t *testing.T) {
 	for _, p := range pairs {
 		_, err := p.server.Write([]byte("!"))
 		must(t, err)
-		must(t, p.client.SetReadDeadline(time.Now().Add(patience)))
+		must(t, p.client.SetReadDeadline(time.Now().Add(waitLimit)))
 		if _, err := p.client.Read(make([]byte, 1)); err != nil {
 			t.Errorf("the answer to %s is lost: %v", p.client.LocalAddr(), err)
 		}
@@ -77,7 +77,7 @@ func TestRelayReleasesEndedConnections(t *testing.T) {
 	abort := func(c net.Conn) { must(t, c.(*net.TCPConn).SetLinger(0)); c.Close() }
 	inOrder := func(first, second net.Conn) {
 		first.Close()
-		must(t, second.SetReadDeadline(time.Now().Add(patience)))
+		must(t, second.SetReadDeadline(time.Now().Add(waitLimit)))
 		_, err := io.ReadAll(second)
 		must(t, err)
 		second.Close()

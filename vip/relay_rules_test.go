@@ -100,7 +100,7 @@ func TestAVLANTagStaysOutOfTheTunnel(t *testing.T) {
 	service, wire := e.holder.listenUDP(float4, 7), newTap(e.client, e.standby, "eth0")
 	datagram := []byte{0, 9, 0, 7, 0, 8, 0, 0}
 	wire.send(tagged(wire.ip(netip.MustParseAddr(addrC), netip.MustParseAddr(float4), unix.IPPROTO_UDP, 6, datagram), 7))
-	must(t, service.SetReadDeadline(time.Now().Add(patience)))
+	must(t, service.SetReadDeadline(time.Now().Add(waitLimit)))
 	if _, _, err := service.ReadFromUDPAddrPort(make([]byte, 8)); err != nil {
 		t.Errorf("the service got no datagram: %v", err)
 	}

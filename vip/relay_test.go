@@ -74,12 +74,12 @@ func TestTheLargestPacketsPassWhole(t *testing.T) {
 		buf := make([]byte, 2000)
 		_, err := client.WriteToUDPAddrPort(buf[:size], netip.AddrPortFrom(netip.MustParseAddr(to), 9))
 		must(t, err)
-		must(t, service.SetReadDeadline(time.Now().Add(patience)))
+		must(t, service.SetReadDeadline(time.Now().Add(waitLimit)))
 		n, sender, err := service.ReadFromUDPAddrPort(buf)
 		must(t, err)
 		_, err = service.WriteToUDPAddrPort(buf[:n], sender)
 		must(t, err)
-		must(t, client.SetReadDeadline(time.Now().Add(patience)))
+		must(t, client.SetReadDeadline(time.Now().Add(waitLimit)))
 		if n, _, err = client.ReadFromUDPAddrPort(buf); err != nil || n != size {
 			t.Errorf("%s: %d of %d bytes came back: %v", to, n, size, err)
 		}
@@ -432,7 +432,7 @@ func TestWhatTheRelayCosts(t *testing.T) {
 		for range datagrams {
 			_, err := conn.WriteToUDPAddrPort(buf, netip.AddrPortFrom(netip.MustParseAddr(float4), 7))
 			must(t, err)
-			must(t, conn.SetReadDeadline(time.Now().Add(patience)))
+			must(t, conn.SetReadDeadline(time.Now().Add(waitLimit)))
 			_, _, err = conn.ReadFromUDPAddrPort(buf)
 			must(t, err)
 		}

@@ -40,13 +40,13 @@ func (h *host) connect(l net.Listener, addr string) pair {
 	var p pair
 	h.in(func() {
 		var err error
-		p.client, err = net.DialTimeout("tcp", net.JoinHostPort(addr, fmt.Sprint(l.Addr().(*net.TCPAddr).Port)), patience)
+		p.client, err = net.DialTimeout("tcp", net.JoinHostPort(addr, fmt.Sprint(l.Addr().(*net.TCPAddr).Port)), waitLimit)
 		must(h.t, err)
 	})
 	var err error
 	p.server, err = l.Accept()
 	must(h.t, err)
-	must(h.t, errors.Join(p.client.SetDeadline(time.Now().Add(patience)), p.server.SetDeadline(time.Now().Add(patience))))
+	must(h.t, errors.Join(p.client.SetDeadline(time.Now().Add(waitLimit)), p.server.SetDeadline(time.Now().Add(waitLimit))))
 	h.t.Cleanup(func() { p.close() })
 	return p
 }
@@ -76,14 +76,14 @@ func (p pair) expectAlive(t *testing.T) {
 	}
 }
 
-// patience is how long a test waits for an event that must come. The machine may be slow, and the
+// waitLimit is how long a test waits for an event that must come. The machine may be slow, and the
 // kernel busy with other network namespaces.
-const patience = 3 * time.Minute
+const waitLimit = 3 * time.Minute
 
 // within is how long to wait for what comes, or does not.
 func within(comes bool) time.Duration {
 	if comes {
-		return patience
+		return waitLimit
 	}
 	return 200 * time.Millisecond
 }
@@ -92,7 +92,7 @@ func within(comes bool) time.Duration {
 func (h *host) expectReset(cfg Config, want int) {
 	h.t.Helper()
 	h.in(func() {
-		if got, err := NewBinder(cfg).resetWithin(patience, nil); err != nil || got != want {
+		if got, err := NewBinder(cfg).resetWithin(waitLimit, nil); err != nil || got != want {
 			h.t.Errorf("%d reset, %v; want %d", got, err, want)
 		}
 	})
@@ -182,7 +182,7 @@ func TestResetOfAThousandConnections(t *testing.T) {
 	}
 	a.in(func() {
 		began := time.Now()
-		got, err := NewBinder(cfg).resetWithin(patience, nil)
+		got, err := NewBinder(cfg).resetWithin(waitLimit, nil)
 		t.Logf("%d connections reset in %s", got, time.Since(began))
 		if err != nil || got != n {
 			t.Errorf("%d reset, %v; want %d", got, err, n)
@@ -226,7 +226,7 @@ func TestResetGivesUpInTimeAndSaysWhatIsLeft(t *testing.T) {
 		if got != 0 || !errors.Is(err, errTooLong) {
 			t.Errorf("without any time: %d reset, %v", got, err)
 		}
-		d, err := openDiag(time.Now().Add(patience))
+		d, err := openDiag(time.Now().Add(waitLimit))
 		must(t, err)
 		defer d.socket.Close()
 		list, err := NewBinder(cfg).ownConnections(d)
@@ -247,7 +247,7 @@ func TestAConnectionThatIsGoneIsNoErrorAndNoListenerIsTakenForIt(t *testing.T) {
 	defer l.Close()
 	b.connect(l, float4)
 	a.in(func() {
-		d, err := openDiag(time.Now().Add(patience))
+		d, err := openDiag(time.Now().Add(waitLimit))
 		must(t, err)
 		defer d.socket.Close()
 		list, err := NewBinder(cfg).ownConnections(d)
@@ -270,7 +270,7 @@ func TestWithoutPrivilegeNothingIsReset(t *testing.T) {
 	p := b.connect(l, float4)
 	a.in(func() {
 		unprivileged(t, func() {
-			got, err := NewBinder(cfg).resetWithin(patience, nil)
+			got, err := NewBinder(cfg).resetWithin(waitLimit, nil)
 			if got != 0 || !errors.Is(err, unix.EPERM) || !strings.Contains(err.Error(), "1 of 1 are left") || !strings.Contains(hint.Of(err), "CAP_NET_ADMIN") {
 				t.Errorf("%d reset, %v, hint %q", got, err, hint.Of(err))
 			}
@@ -301,7 +301,7 @@ func TestSocketFilterLeavesOtherSocketsInTheKernel(t *testing.T) {
 	}
 	a.in(func() {
 		for vips, want := range map[int]int{1: 2, 2: 3, len(many): 3} {
-			d, err := openDiag(time.Now().Add(patience))
+			d, err := openDiag(time.Now().Add(waitLimit))
 			must(t, err)
 			defer d.socket.Close()
 			if found, err := d.connections(many[:vips]); err != nil || len(found) != want {

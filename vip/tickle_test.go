@@ -31,7 +31,7 @@ func TestClientsOfAnotherHostLearnThatTheirConnectionsAreGone(t *testing.T) {
 				t.Fatalf("found %v, want that of %s", found, client)
 			}
 			gate.SetDeadline(0)
-			_, err = binder.resetWithin(patience, nil)
+			_, err = binder.resetWithin(waitLimit, nil)
 			must(t, err)
 			a.bind(cfg)
 			gate.SetDeadline(Boottime() + time.Hour.Nanoseconds())

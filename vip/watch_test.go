@@ -84,7 +84,7 @@ func told(t *testing.T, changed <-chan struct{}) {
 	t.Helper()
 	select {
 	case <-changed:
-	case <-time.After(patience):
+	case <-time.After(waitLimit):
 		t.Error("nothing was told")
 	}
 }

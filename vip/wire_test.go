@@ -79,7 +79,7 @@ func (p *tap) flood(frame []byte, f func()) {
 // hear returns the next frame that came from the far side.
 func (p *tap) hear() []byte {
 	p.t.Helper()
-	must(p.t, p.conn.SetReadDeadline(time.Now().Add(patience)))
+	must(p.t, p.conn.SetReadDeadline(time.Now().Add(waitLimit)))
 	buf := make([]byte, 4096)
 	for {
 		n, _, err := p.conn.ReadFrom(buf)

@@ -17,7 +17,7 @@ import (
 // document when the document has ended, so the end comes late here, after a change of the status.
 func TestThePageFollowsTheStatusInABrowser(t *testing.T) {
 	h, document := &fakeHost{}, ""
-	for _, patience := range []time.Duration{2 * time.Second, 30 * time.Second} { // a busy machine needs more
+	for _, waitLimit := range []time.Duration{2 * time.Second, 30 * time.Second} { // a busy machine needs more
 		h.set(well())
 		p := New(h)
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -32,7 +32,7 @@ func TestThePageFollowsTheStatusInABrowser(t *testing.T) {
 			_, _ = io.WriteString(w, text)
 			_ = http.NewResponseController(w).Flush()
 			h.set(nobody())
-			time.Sleep(patience)
+			time.Sleep(waitLimit)
 			_, _ = io.WriteString(w, end)
 		}))
 		shown, console := testkit.Browse(t, server.URL+"/ui")

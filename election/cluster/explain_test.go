@@ -65,7 +65,7 @@ func TestStatusSaysWhyTheLeaderHoldsOrDoesNot(t *testing.T) {
 			s.History = append(s.History, c)
 		}
 	}
-	unwell := func(s *Status) { s.Members[0].Healthy, s.Members[0].Reason = false, "appsvc: exit status 1" }
+	unhealthy := func(s *Status) { s.Members[0].Healthy, s.Members[0].Reason = false, "appsvc: exit status 1" }
 	paused := func(s *Status) { s.Members[0].Healthy, s.Members[0].Paused = false, true }
 	alone := func(s *Status) { s.Members[1].Healthy = false }
 	frozen := func(s *Status) { s.Frozen = &Freeze{} }
@@ -83,20 +83,20 @@ func TestStatusSaysWhyTheLeaderHoldsOrDoesNot(t *testing.T) {
 			"holds: vm2 was unreachable for 500ms (priority 100)",
 		},
 		"the first": {[]func(*Status){because("the first holder", func(c *Change) { c.From = "" })}, "holds: the first holder (priority 100)"},
-		"another was unwell": {
+		"another was unhealthy": {
 			[]func(*Status){because("web: exit status 1", func(c *Change) { c.Planned = true })},
 			"holds: vm2 handed over (priority 100)",
 		},
-		"not in the history yet":      {[]func(*Status){func(s *Status) { s.History = []Change{{To: "vm2"}} }}, "holds (priority 100)"},
-		"unwell and alone":            {[]func(*Status){unwell, alone}, "holds although unhealthy (appsvc: exit status 1): no other host is healthy"},
-		"unwell and frozen":           {[]func(*Status){unwell, frozen}, "holds although unhealthy (appsvc: exit status 1): the cluster is frozen"},
-		"unwell, and another is well": {[]func(*Status){unwell}, "holds although unhealthy (appsvc: exit status 1): it is about to hand over"},
-		"paused and alone":            {[]func(*Status){paused, alone}, "holds although paused: no other host can take over"},
-		"paused and frozen":           {[]func(*Status){paused, frozen}, "holds although paused: the cluster is frozen"},
-		"without a lease":             {[]func(*Status){func(s *Status) { s.Holding = &Holding{} }}, "leads, and does not hold yet"},
-		"cut off from it":             {[]func(*Status){func(s *Status) { s.Holding = nil }}, "leads, and does not say whether it holds"},
+		"not in the history yet":        {[]func(*Status){func(s *Status) { s.History = []Change{{To: "vm2"}} }}, "holds (priority 100)"},
+		"unhealthy and alone":           {[]func(*Status){unhealthy, alone}, "holds although unhealthy (appsvc: exit status 1): no other host is healthy"},
+		"unhealthy and frozen":          {[]func(*Status){unhealthy, frozen}, "holds although unhealthy (appsvc: exit status 1): the cluster is frozen"},
+		"unhealthy, another is healthy": {[]func(*Status){unhealthy}, "holds although unhealthy (appsvc: exit status 1): it is about to hand over"},
+		"paused and alone":              {[]func(*Status){paused, alone}, "holds although paused: no other host can take over"},
+		"paused and frozen":             {[]func(*Status){paused, frozen}, "holds although paused: the cluster is frozen"},
+		"without a lease":               {[]func(*Status){func(s *Status) { s.Holding = &Holding{} }}, "leads, and does not hold yet"},
+		"cut off from it":               {[]func(*Status){func(s *Status) { s.Holding = nil }}, "leads, and does not say whether it holds"},
 		"unable": {
-			[]func(*Status){unwell, func(s *Status) { s.Members[0].Able = false }},
+			[]func(*Status){unhealthy, func(s *Status) { s.Members[0].Able = false }},
 			"leads, and does not hold: ineligible: appsvc: exit status 1",
 		},
 	}

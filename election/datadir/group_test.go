@@ -20,7 +20,7 @@ func TestOnlyALogThatThisMemberHasBegunIsUsed(t *testing.T) {
 		return d
 	}
 	if _, err := OpenGroup(dir, true, zap.NewNop()); err == nil {
-		t.Error("a log that is gone is begun anew")
+		t.Error("a log that is gone is begun again")
 	}
 	term := []byte("CurrentTerm")
 	d := open(false)

@@ -73,7 +73,7 @@ func (j *judge) note(s Observation, err error, now time.Time) {
 		j.crashes, j.crash, j.crashed = j.crashes+int(s.Restarts-j.State.Restarts), now, true
 	}
 	j.aborted = s.Failed && !s.Unverified && (j.State.Stopping || j.aborted)
-	if s.Restarts < j.State.Restarts { // somebody has started it anew
+	if s.Restarts < j.State.Restarts { // somebody has started it again
 		j.crashes = 0
 	}
 	j.State, j.silent, j.Silence = s, time.Time{}, nil

@@ -15,8 +15,8 @@ import (
 // This file suggests a holder check, because systemd does not notice a service that hangs. The check is not written
 // into the file: all hosts need the same, and only the operator knows which answer is a healthy one.
 
-// portPatience is how long a service that vipd has just started may take to open its port.
-const portPatience = 3 * time.Second
+// portTimeout is how long a service that vipd has just started may take to open its port.
+const portTimeout = 3 * time.Second
 
 // findCheck looks at the services before they are stopped. The last one is nearest to the clients.
 func (s *setup) findCheck(ctx context.Context) error {
@@ -35,7 +35,7 @@ func (s *setup) findCheck(ctx context.Context) error {
 // suggestCheck first waits for the port of a service that has not run before.
 func (s *setup) suggestCheck(ctx context.Context) {
 	idle := s.Listeners != nil && !s.Peer.IsValid() && slices.ContainsFunc(s.services, func(u unit) bool { return !u.running() })
-	for end := time.Now().Add(portPatience); idle && s.check == "" && time.Now().Before(end) && wait.Sleep(ctx, portPatience/30); {
+	for end := time.Now().Add(portTimeout); idle && s.check == "" && time.Now().Before(end) && wait.Sleep(ctx, portTimeout/30); {
 		_ = s.findCheck(ctx) // it never fails
 	}
 	if s.check != "" {

@@ -21,6 +21,6 @@ func TestAWriteToADeletedRegisterIsRefused(t *testing.T) {
 		t.Errorf("got %v, want ErrConflict", err)
 	}
 	if _, err := m.Swap(t.Context(), "", []byte("three")); err != nil {
-		t.Errorf("creating the register anew: %v", err)
+		t.Errorf("creating the register again: %v", err)
 	}
 }

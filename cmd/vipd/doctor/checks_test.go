@@ -24,10 +24,10 @@ func (f tree) Open(name string) (fs.File, error) {
 }
 
 // put adds a made-up file, and returns what changes it.
-func put(h *Host, name, text, mended string) (mend func()) {
+func put(h *Host, name, text, repaired string) (repair func()) {
 	files := h.files.(tree)
 	files[name] = &fstest.MapFile{Data: []byte(text)}
-	return func() { files[name] = &fstest.MapFile{Data: []byte(mended)} }
+	return func() { files[name] = &fstest.MapFile{Data: []byte(repaired)} }
 }
 
 // TestTheManualNamesEachCheck compares the table in docs/troubleshooting.md with the checks.

@@ -26,8 +26,8 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// An illness changes a host so that one thing would go wrong, and returns what mends it.
-type illness func(t *testing.T, h *Host) (mend func())
+// An illness changes a host so that one thing would go wrong, and returns what repairs it.
+type illness func(t *testing.T, h *Host) (repair func())
 
 // illnesses has at least one illness for each check, by the name of the check and what is wrong.
 func illnesses() map[string]illness {
@@ -171,7 +171,7 @@ func TestEachCheckFindsWhatWouldGoWrongAndNothingElse(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				h := wellHost(t)
-				mend := ill(t, h)
+				repair := ill(t, h)
 				found, err := c.run(t.Context(), h)
 				if err != nil || len(found) == 0 { // on a busy machine the heartbeats show more
 					t.Fatalf("found %+v, %v", found, err)
@@ -182,9 +182,9 @@ func TestEachCheckFindsWhatWouldGoWrongAndNothingElse(t *testing.T) {
 					}
 				}
 				t.Logf("%s\nwhy: %s\ndo: %s", found[0].What, found[0].Why, found[0].Remedy)
-				mend()
+				repair()
 				if found, err := c.run(t.Context(), h); err != nil || len(found) > 0 {
-					t.Errorf("mended, and still found %+v, %v", found, err)
+					t.Errorf("repaired, and still found %+v, %v", found, err)
 				}
 			})
 		}

@@ -63,8 +63,8 @@ func inPair(f agent.Forecast, s cluster.Status) agent.Forecast {
 }
 
 const (
-	pairPatience = 3 * time.Second // for the leader to begin forming the configured pair
-	pairTimeout  = 20 * time.Second
+	pairStartTimeout = 3 * time.Second // for the leader to begin forming the configured pair
+	pairTimeout      = 20 * time.Second
 )
 
 // awaitPair waits until this host, which has just joined, is one of a pair. It returns at once if no pair is to be
@@ -83,7 +83,7 @@ func (h *Host) awaitPair(ctx context.Context) error {
 		case begun:
 		case !pair.IsURL(at):
 			return nil
-		case time.Since(began) < pairPatience:
+		case time.Since(began) < pairStartTimeout:
 		case h.Cluster.Witness.HadOne():
 			return nil
 		default:

@@ -91,7 +91,7 @@ func TestGrantsAreAwaitedOnlyWhileAnAnswerIsPending(t *testing.T) {
 		waits             int
 	}{
 		{unanswered, nil, 1},
-		{unanswered, unanswered, 1}, // the wait was in vain
+		{unanswered, unanswered, 1}, // the wait did not help
 		{nil, nil, 1},
 		{unanswered, nil, 2}, // the next VIP
 		{nil, nil, 2},

@@ -120,16 +120,16 @@ func TestShareIsFinalOnceAllMembersAreReady(t *testing.T) {
 		wait   time.Duration
 		final  bool
 	}{
-		"all are ready":         {func(*model) {}, soon, true},
-		"one is a witness":      {func(m *model) { m.change("c", func(s *cluster.MemberStatus) { s.Healthy, s.Witness = false, true }) }, soon, true},
-		"one is unhealthy":      {func(m *model) { m.groups[1].member("c").Healthy = false }, soon, false},
-		"one is unreachable":    {func(m *model) { m.change("c", unreachable) }, soon, false},
-		"one has no vote":       {func(m *model) { m.groups[1].member("c").Voter = false }, soon, false},
-		"one is leaving":        {func(m *model) { m.groups[0].members = m.groups[0].members[:2] }, soon, false},
-		"a group is unheld":     {func(m *model) { m.groups[1].leader, m.groups[1].unheld = "", time.Hour }, soon, false},
-		"one stays away":        {func(m *model) { m.change("c", unreachable) }, startupTime + soon, true},
-		"this host is unwell":   {func(m *model) { m.change("b", func(s *cluster.MemberStatus) { s.Healthy = false }) }, startupTime + soon, false},
-		"this host lacks votes": {func(m *model) { m.change("b", func(s *cluster.MemberStatus) { s.Voter = false }) }, startupTime + soon, false},
+		"all are ready":          {func(*model) {}, soon, true},
+		"one is a witness":       {func(m *model) { m.change("c", func(s *cluster.MemberStatus) { s.Healthy, s.Witness = false, true }) }, soon, true},
+		"one is unhealthy":       {func(m *model) { m.groups[1].member("c").Healthy = false }, soon, false},
+		"one is unreachable":     {func(m *model) { m.change("c", unreachable) }, soon, false},
+		"one has no vote":        {func(m *model) { m.groups[1].member("c").Voter = false }, soon, false},
+		"one is leaving":         {func(m *model) { m.groups[0].members = m.groups[0].members[:2] }, soon, false},
+		"a group is unheld":      {func(m *model) { m.groups[1].leader, m.groups[1].unheld = "", time.Hour }, soon, false},
+		"one stays away":         {func(m *model) { m.change("c", unreachable) }, startupTime + soon, true},
+		"this host is unhealthy": {func(m *model) { m.change("b", func(s *cluster.MemberStatus) { s.Healthy = false }) }, startupTime + soon, false},
+		"this host lacks votes":  {func(m *model) { m.change("b", func(s *cluster.MemberStatus) { s.Voter = false }) }, startupTime + soon, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, "b", "ab", func(m *model) {

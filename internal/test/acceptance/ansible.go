@@ -7,7 +7,7 @@ import (
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
-// ansible lets the administrator's machine set the hosts up anew. The hosts form their cluster by
+// ansible lets the administrator's machine set the hosts up again. The hosts form their cluster by
 // themselves.
 func (s *site) ansible(ctx context.Context) error {
 	if s.otherAnsible != "" {

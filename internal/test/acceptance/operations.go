@@ -39,19 +39,19 @@ func (s *site) freeze(ctx context.Context) error {
 		"timeout 50 sh -c 'until journalctl --no-pager --unit vipd | grep --quiet \"Watchdog timeout\"; do sleep 0.5; done'")
 }
 
-// typed types a line on the holder, which must lose the address, and then a line that mends it.
-func (s *site) typed(ctx context.Context, trouble, mend string) error {
+// typed types a line on the holder, which must lose the address, and then a line that repairs it.
+func (s *site) typed(ctx context.Context, trouble, repair string) error {
 	do := func(line string) func(*lab.System) error {
 		return func(host *lab.System) error {
 			_, err := run(ctx, host, line)
 			return err
 		}
 	}
-	return s.loses(ctx, do(trouble), func(_ context.Context, host *lab.System) error { return do(mend)(host) })
+	return s.loses(ctx, do(trouble), func(_ context.Context, host *lab.System) error { return do(repair)(host) })
 }
 
-// loses makes trouble for the holder. Another host must take over before the trouble is mended.
-func (s *site) loses(ctx context.Context, trouble func(*lab.System) error, mend func(context.Context, *lab.System) error) error {
+// loses makes trouble for the holder. Another host must take over before the trouble is repaired.
+func (s *site) loses(ctx context.Context, trouble func(*lab.System) error, repair func(context.Context, *lab.System) error) error {
 	holder, err := s.whole(ctx)
 	if err != nil {
 		return err
@@ -62,7 +62,7 @@ func (s *site) loses(ctx context.Context, trouble func(*lab.System) error, mend 
 	if _, err := s.moved(ctx, holder); err != nil {
 		return err
 	}
-	return mend(ctx, holder)
+	return repair(ctx, holder)
 }
 
 // shutDown types a command that ends the system, and waits for the end. From then on the host is

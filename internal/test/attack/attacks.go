@@ -52,7 +52,7 @@ const moment = 20 * time.Millisecond
 func floods() []attack {
 	return []attack{
 		{name: "none", does: "nothing, for comparison"},
-		{name: "idle", does: "2000 connections that say nothing, opened anew when closed", callers: 2000, speak: silence, pause: moment},
+		{name: "idle", does: "2000 connections that say nothing, opened again when closed", callers: 2000, speak: silence, pause: moment},
 		{name: "idle-spread", does: "the same from 64 addresses", callers: 2000, speak: silence, pause: moment, spread: true},
 		{name: "churn", does: "connections opened and closed at once, as fast as 16 callers can", callers: 16, speak: nothing},
 		{name: "churn-spread", does: "the same from 64 addresses, by 64 callers", callers: 64, speak: nothing, spread: true},

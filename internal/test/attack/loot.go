@@ -58,13 +58,13 @@ func (s *stage) formerMember(ctx context.Context, binary string) (*trust.Credent
 	if err := h.Join(ctx, s.Hosts[0]); err != nil {
 		return nil, err
 	}
-	if err := lab.WaitFor(patience, func() (bool, error) { // until the host has the certificate of a member
+	if err := lab.WaitFor(waitLimit, func() (bool, error) { // until the host has the certificate of a member
 		status, err := control.NewClient(socketOf(h), "vipd").Status(ctx)
 		return time.Until(status.Trust.Ends) > 100*24*time.Hour, err
 	}); err != nil {
 		return nil, err
 	}
-	if err := lab.WaitFor(patience, func() (bool, error) { // on a busy machine elections are to be expected
+	if err := lab.WaitFor(waitLimit, func() (bool, error) { // on a busy machine elections are to be expected
 		err := control.NewClient(socketOf(s.Hosts[0]), "vipd").Remove(ctx, control.Removal{Node: h.Name})
 		if err != nil && control.ErrorOf(err).Code == control.CodeNoLeader {
 			return false, nil

@@ -18,7 +18,7 @@ const (
 	detect    = 500 * time.Millisecond
 	peersPort = lab.PeerPort
 	probePort = lab.ProbePort
-	patience  = time.Minute // for the cluster to form
+	waitLimit = time.Minute // for the cluster to form
 )
 
 // The addresses of the attacker and of the former member, and the first additional address of the
@@ -98,7 +98,7 @@ func socketOf(h *lab.Host) string { return filepath.Join(h.Dir, "vipd.sock") }
 
 // settle waits until one host holds. It notes the holder, the term, and the size of the daemons.
 func (s *stage) settle(ctx context.Context) error {
-	settling, cancel := context.WithTimeout(ctx, patience)
+	settling, cancel := context.WithTimeout(ctx, waitLimit)
 	defer cancel()
 	if _, err := s.Prober.Whole(settling, 2*detect, s.Agreed); err != nil {
 		return err
@@ -225,7 +225,7 @@ func (s *stage) linesSince(sizes map[*lab.Host]int64) []string {
 // afterwards waits until the cluster is whole, and judges the run from the start.
 func (s *stage) afterwards(ctx context.Context) (row, error) {
 	r := row{attack: attack{name: "afterwards"}, from: s.began}
-	settling, cancel := context.WithTimeout(ctx, patience)
+	settling, cancel := context.WithTimeout(ctx, waitLimit)
 	defer cancel()
 	if _, err := s.Prober.Whole(settling, 2*detect, s.Agreed); err != nil {
 		r.breaks("not whole again: %v", err)

@@ -54,7 +54,7 @@ func (s *stage) strike(ctx context.Context, a attack, length time.Duration) (don
 	if a.patient {
 		length = max(length, lifeLimit+2*time.Second)
 	}
-	ctx, cancel := context.WithTimeout(ctx, length+patience)
+	ctx, cancel := context.WithTimeout(ctx, length+waitLimit)
 	defer cancel()
 	from := s.attacker
 	if a.inside {
@@ -126,7 +126,7 @@ func (a attack) carryOut(ctx context.Context, length time.Duration, targets []ta
 
 // begins waits up to half a minute for the first connection, or for the first answer to an order.
 func (c *campaign) begins(ctx context.Context, ordering bool) {
-	_ = lab.WaitFor(patience/2, func() (bool, error) { // the tally says it
+	_ = lab.WaitFor(waitLimit/2, func() (bool, error) { // the tally says it
 		begun := c.connections.Load() > 0
 		if ordering {
 			begun = c.refused.Load()+c.obeyed.Load() > 0

@@ -75,7 +75,7 @@ func mendEach(t *testing.T, r *rig, kinds []kind) {
 // wholeAgain waits until one host holds and all hosts name that host.
 func wholeAgain(t *testing.T, r *rig) *lab.Host {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	holder, err := r.whole(ctx)
 	if err != nil {
@@ -91,7 +91,7 @@ func succeedFrozen(t *testing.T, r *rig, holder *lab.Host) {
 	if err := r.Daemons[holder].Signal(unix.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	err := lab.WaitFor(patience, func() (bool, error) {
+	err := lab.WaitFor(waitLimit, func() (bool, error) {
 		now := r.Prober.Answering()
 		return now != nil && now != holder, nil
 	})

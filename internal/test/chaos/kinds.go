@@ -44,8 +44,8 @@ type kind struct {
 	group group
 	wide  bool // the fault hits the network or the machine, not one host
 	long  bool // the fault also gets rounds of its own, see planLong
-	// begin causes the fault. mend repairs it, and returns when the host is as before.
-	begin func(r *rig, b blow) (mend func() error, detail string, err error)
+	// begin causes the fault. repair repairs it, and returns when the host is as before.
+	begin func(r *rig, b blow) (repair func() error, detail string, err error)
 }
 
 // memoryPressure is the name of the only kind of fault that some machines can't have.
@@ -134,21 +134,21 @@ func names(hosts []*lab.Host) string {
 
 func partition(r *rig, b blow) (func() error, string, error) {
 	left, right := split(r.Hosts, b.random)
-	mend, err := r.Impair(both(left, right), lab.Impairment{Loss: 100})
-	return mend, names(left) + " | " + names(right), err
+	repair, err := r.Impair(both(left, right), lab.Impairment{Loss: 100})
+	return repair, names(left) + " | " + names(right), err
 }
 
 func oneWay(r *rig, b blow) (func() error, string, error) {
 	left, right := split(r.Hosts, b.random)
-	mend, err := r.Impair(lab.Paths(left, right), lab.Impairment{Loss: 100})
-	return mend, names(left) + " unheard by " + names(right), err
+	repair, err := r.Impair(lab.Paths(left, right), lab.Impairment{Loss: 100})
+	return repair, names(left) + " unheard by " + names(right), err
 }
 
 // bridge leaves one host in contact with two groups that do not hear each other.
 func bridge(r *rig, b blow) (func() error, string, error) {
 	left, right := split(r.Others(b.host), b.random)
-	mend, err := r.Impair(both(left, right), lab.Impairment{Loss: 100})
-	return mend, names(left) + " | " + names(right) + ", " + b.host.Name + " hears both", err
+	repair, err := r.Impair(both(left, right), lab.Impairment{Loss: 100})
+	return repair, names(left) + " | " + names(right) + ", " + b.host.Name + " hears both", err
 }
 
 func flapping(r *rig, b blow) (func() error, string, error) {
@@ -158,8 +158,8 @@ func flapping(r *rig, b blow) (func() error, string, error) {
 	var wg sync.WaitGroup
 	var failed error
 	wg.Go(func() { failed = flap(r, both(left, right), period, stop) })
-	mend := func() error { close(stop); wg.Wait(); return failed }
-	return mend, fmt.Sprintf("%s | %s, each %v", names(left), names(right), period), nil
+	repair := func() error { close(stop); wg.Wait(); return failed }
+	return repair, fmt.Sprintf("%s | %s, each %v", names(left), names(right), period), nil
 }
 
 // flap cuts the paths for a period and repairs them for a period, until stop. In the end the paths
@@ -168,12 +168,12 @@ func flap(r *rig, paths []lab.Path, period time.Duration, stop <-chan struct{}) 
 	ticker := time.NewTicker(period)
 	defer ticker.Stop()
 	for {
-		mend, err := r.Impair(paths, lab.Impairment{Loss: 100})
+		repair, err := r.Impair(paths, lab.Impairment{Loss: 100})
 		if err != nil {
 			return err
 		}
 		ended := stopped(ticker, stop)
-		if err := mend(); err != nil || ended || stopped(ticker, stop) {
+		if err := repair(); err != nil || ended || stopped(ticker, stop) {
 			return err
 		}
 	}
@@ -191,8 +191,8 @@ func stopped(ticker *time.Ticker, stop <-chan struct{}) bool {
 
 func loss(r *rig, b blow) (func() error, string, error) {
 	percent := 5 + b.random.IntN(50)
-	mend, err := r.Impair(both(r.Hosts, r.Hosts), lab.Impairment{Loss: percent})
-	return mend, fmt.Sprintf("%d %%", percent), err
+	repair, err := r.Impair(both(r.Hosts, r.Hosts), lab.Impairment{Loss: percent})
+	return repair, fmt.Sprintf("%d %%", percent), err
 }
 
 func delay(r *rig, b blow) (func() error, string, error) {
@@ -200,14 +200,14 @@ func delay(r *rig, b blow) (func() error, string, error) {
 		Delay:  time.Duration(1+b.random.IntN(int(r.detect.Milliseconds()))) * time.Millisecond,
 		Jitter: time.Duration(b.random.IntN(50)) * time.Millisecond,
 	}
-	mend, err := r.Impair(lab.Paths(r.Hosts, []*lab.Host{b.host}), how)
-	return mend, fmt.Sprintf("to %s by %v + %v", b.host, how.Delay, how.Jitter), err
+	repair, err := r.Impair(lab.Paths(r.Hosts, []*lab.Host{b.host}), how)
+	return repair, fmt.Sprintf("to %s by %v + %v", b.host, how.Delay, how.Jitter), err
 }
 
 func narrow(r *rig, b blow) (func() error, string, error) {
 	rate := 2000 + b.random.IntN(20000)
-	mend, err := r.Impair(lab.Paths(r.Hosts, []*lab.Host{b.host}), lab.Impairment{Rate: rate})
-	return mend, fmt.Sprintf("to %s, %d B/s", b.host, rate), err
+	repair, err := r.Impair(lab.Paths(r.Hosts, []*lab.Host{b.host}), lab.Impairment{Rate: rate})
+	return repair, fmt.Sprintf("to %s, %d B/s", b.host, rate), err
 }
 
 func pulled(_ *rig, b blow) (func() error, string, error) { return b.host.Heal, "", b.host.Crash() }
@@ -286,25 +286,25 @@ func diskHangs(r *rig, b blow) (func() error, string, error) {
 }
 
 func noFiles(r *rig, b blow) (func() error, string, error) {
-	mend, err := r.Daemons[b.host].ExhaustFiles()
-	return mend, "", err
+	repair, err := r.Daemons[b.host].ExhaustFiles()
+	return repair, "", err
 }
 
 func noMemory(r *rig, b blow) (func() error, string, error) {
-	mend, err := r.Daemons[b.host].ExhaustMemory()
-	return mend, "", err
+	repair, err := r.Daemons[b.host].ExhaustMemory()
+	return repair, "", err
 }
 
 func throttled(r *rig, b blow) (func() error, string, error) {
 	mebibytes := 1 + b.random.IntN(4)
-	mend, err := r.Daemons[b.host].ThrottleMemory(mebibytes)
-	return mend, fmt.Sprintf("%d MiB for its code", mebibytes), err
+	repair, err := r.Daemons[b.host].ThrottleMemory(mebibytes)
+	return repair, fmt.Sprintf("%d MiB for its code", mebibytes), err
 }
 
 func starved(r *rig, b blow) (func() error, string, error) {
 	loops := runtime.NumCPU() * (1 + b.random.IntN(4))
-	mend, err := r.Starve(loops)
-	return mend, fmt.Sprintf("%d busy loops", loops), err
+	repair, err := r.Starve(loops)
+	return repair, fmt.Sprintf("%d busy loops", loops), err
 }
 
 func garbage(r *rig, b blow) (func() error, string, error) {
@@ -313,11 +313,11 @@ func garbage(r *rig, b blow) (func() error, string, error) {
 		from = r.Client
 	}
 	port := []uint16{lab.PeerPort, lab.ProbePort}[b.random.IntN(2)]
-	return from.SendGarbage(b.host, port).Mend, fmt.Sprintf("from %s, to port %d", from.Name, port), nil
+	return from.SendGarbage(b.host, port).Stop, fmt.Sprintf("from %s, to port %d", from.Name, port), nil
 }
 
 func localGarbage(_ *rig, b blow) (func() error, string, error) {
-	return b.host.SendGarbageLocally().Mend, "", nil
+	return b.host.SendGarbageLocally().Stop, "", nil
 }
 
 // storeAway keeps the store from one host, or from all.

@@ -35,7 +35,7 @@ func (s *settings) Flags(f *flag.FlagSet) {
 	f.DurationVar(&s.detect, "detect", 500*time.Millisecond, "vipd's detect")
 	f.StringVar(&s.version, "version", "", "of that vipd, for the page")
 	f.StringVar(&s.out, "out", "", "directory for the page and the logs; dist/chaos-SEED if not given")
-	f.StringVar(&s.page, "page", "", "only write the page anew from this run.json")
+	f.StringVar(&s.page, "page", "", "only write the page again from this run.json")
 }
 
 // Check implements [lab.Command].
@@ -94,7 +94,7 @@ func wreak(ctx context.Context, s settings, vipd string, progress io.Writer) (re
 // rounds waits until one host holds, and then runs rounds until the time is over or ctx ends. It
 // stops early after a round in which two hosts answered, no holder came back, or the lab failed.
 func (r *rig) rounds(ctx context.Context, s settings, progress io.Writer) ([]round, error) {
-	settling, cancel := context.WithTimeout(ctx, patience)
+	settling, cancel := context.WithTimeout(ctx, waitLimit)
 	defer cancel()
 	if _, err := r.whole(settling); err != nil {
 		return nil, err

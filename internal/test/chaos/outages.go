@@ -19,14 +19,14 @@ func poisonedCache(r *rig, _ blow) (func() error, string, error) {
 
 // missedAnnouncements drops gratuitous ARP at the client, and moves the VIP meanwhile.
 func missedAnnouncements(r *rig, b blow) (func() error, string, error) {
-	mend, err := drop(r.Client, "arp", fmt.Sprintf("arp saddr ip %[1]s arp daddr ip %[1]s", r.Floating))
+	repair, err := drop(r.Client, "arp", fmt.Sprintf("arp saddr ip %[1]s arp daddr ip %[1]s", r.Floating))
 	ctx, cancel := context.WithTimeout(context.Background(), 2*r.detect)
 	defer cancel()
 	detail := "with a switchover"
 	if got, failed := b.host.Vipd(ctx, "transfer"); failed != nil || got.Code != 0 { // other faults may prevent it
 		detail = ""
 	}
-	return mend, detail, err
+	return repair, detail, err
 }
 
 func serviceDies(r *rig, b blow) (func() error, string, error) {
@@ -41,8 +41,8 @@ func allServicesDie(r *rig, _ blow) (func() error, string, error) {
 
 // firewalled blocks the service on the VIP only, so that the host's own check still passes.
 func firewalled(r *rig, b blow) (func() error, string, error) {
-	mend, err := drop(b.host, "ip", fmt.Sprintf("ip daddr %s tcp dport %d", r.Floating, servicePort))
-	return mend, "", err
+	repair, err := drop(b.host, "ip", fmt.Sprintf("ip daddr %s tcp dport %d", r.Floating, servicePort))
+	return repair, "", err
 }
 
 func allDisksFull(r *rig, _ blow) (func() error, string, error) {
@@ -56,7 +56,7 @@ func allDisksFull(r *rig, _ blow) (func() error, string, error) {
 }
 
 // drop drops the matching packets that arrive at a host. One rule per host and family can be active.
-func drop(h *lab.Host, family, match string) (mend func() error, err error) {
+func drop(h *lab.Host, family, match string) (repair func() error, err error) {
 	nft := func(script string) error {
 		_, err := h.Run(context.Background(), "nft", script)
 		return err

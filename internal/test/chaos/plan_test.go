@@ -49,7 +49,7 @@ func TestSomeRoundsAreMendedAtOnce(t *testing.T) {
 		}
 	}
 	if together < 30 || together > 70 {
-		t.Errorf("%d of 100 rounds are mended at once, want about 50", together)
+		t.Errorf("%d of 100 rounds are repaired at once, want about 50", together)
 	}
 }
 

@@ -112,9 +112,9 @@ func (r *rig) kinds() []kind {
 // possible returns the kinds of faults that this machine can have, and prints which are left out.
 func (r *rig) possible(progress io.Writer) ([]kind, error) {
 	all := r.kinds()
-	mend, err := r.Daemons[r.Hosts[0]].ThrottleMemory(1024)
+	repair, err := r.Daemons[r.Hosts[0]].ThrottleMemory(1024)
 	if err == nil {
-		return all, mend()
+		return all, repair()
 	}
 	fmt.Fprintf(progress, "left out: %s: %s\n", memoryPressure, hint.Text(err))
 	return slices.DeleteFunc(all, func(k kind) bool { return k.name == memoryPressure }), nil
@@ -122,12 +122,12 @@ func (r *rig) possible(progress io.Writer) ([]kind, error) {
 
 // mendDisk returns a function that repairs the disk of h.
 func (r *rig) mendDisk(h *lab.Host) func() error {
-	return func() error { r.disks[h].Mend(); return nil }
+	return func() error { r.disks[h].Stop(); return nil }
 }
 
 // startedAgain waits until the supervisor has started the daemon more than times times.
 func startedAgain(d *lab.Daemon, times int) error {
-	err := lab.WaitFor(patience, func() (bool, error) { return len(d.Starts()) > times, nil })
+	err := lab.WaitFor(waitLimit, func() (bool, error) { return len(d.Starts()) > times, nil })
 	if err != nil {
 		return fmt.Errorf("start a killed daemon again: %w", err)
 	}
@@ -137,7 +137,7 @@ func startedAgain(d *lab.Daemon, times int) error {
 // allRun waits until every daemon runs, and returns when the last daemon was started, or since if
 // that is later. If a daemon does not come back, recover notices.
 func (r *rig) allRun(since time.Duration) time.Duration {
-	_ = lab.WaitFor(patience, func() (bool, error) {
+	_ = lab.WaitFor(waitLimit, func() (bool, error) {
 		return !slices.ContainsFunc(r.Hosts, func(h *lab.Host) bool { return r.Daemons[h].PID() == 0 }), nil
 	})
 	return r.lastStart(since)

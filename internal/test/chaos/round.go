@@ -12,9 +12,9 @@ import (
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
-// patience is how long a round waits for the return of one holder. The limit is generous: vipd
+// waitLimit is how long a round waits for the return of one holder. The limit is generous: vipd
 // promises a part of that, see record.limit.
-const patience = time.Minute
+const waitLimit = time.Minute
 
 // happening is an active fault.
 type happening struct {
@@ -58,10 +58,10 @@ func (r *rig) happen(ctx context.Context, number int, p planned) error {
 	if !p.kind.wide {
 		f.Hosts = []string{h.blow.host.Name}
 	}
-	mend, detail, err := p.kind.begin(r, h.blow)
-	if mend != nil {
+	repair, detail, err := p.kind.begin(r, h.blow)
+	if repair != nil {
 		lab.Pause(ctx, p.lasts)
-		err = errors.Join(err, mend())
+		err = errors.Join(err, repair())
 	}
 	f.Detail, f.To = detail, r.Prober.Now()
 	r.mu.Lock()
@@ -118,7 +118,7 @@ func (r *rig) dismiss(h *happening) {
 // recover waits until one host answers alone and steadily and every host names that host as the
 // leader. It notes since when the host answers.
 func (r *rig) recover(ctx context.Context, result *round) {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("not within %v", patience))
+	ctx, cancel := context.WithTimeoutCause(ctx, waitLimit, fmt.Errorf("not within %v", waitLimit))
 	defer cancel()
 	result.Back = -1
 	holder, err := r.whole(ctx)
@@ -140,7 +140,7 @@ func (r *rig) whole(ctx context.Context) (*lab.Host, error) {
 // prober left out are no gaps.
 func (r *rig) steadySince(holder *lab.Host) time.Duration {
 	now := r.Prober.Now() - 2*time.Millisecond // answers to the newest rounds are still under way
-	line := r.Prober.Timeline(now - 2*patience)
+	line := r.Prober.Timeline(now - 2*waitLimit)
 	line = line.Between(line.Start, now)
 	own := lab.Answers(1) << slices.Index(r.Hosts, holder)
 	since := line.Start + time.Duration(len(line.Ticks))*line.Interval

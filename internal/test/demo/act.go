@@ -12,12 +12,12 @@ import (
 
 // act is a fault for the demo, with its start and its end.
 type act struct {
-	title   string
-	story   string // what happens to the holder; %s is the holder
-	trouble func(ctx context.Context, s *stage, holder *lab.Host) error
-	mended  string // what ends the fault, %s is the host; "" if the fault ends by itself
-	mend    func(ctx context.Context, s *stage, h *lab.Host) error
-	shown   time.Duration // how long the timeline is shown
+	title    string
+	story    string // what happens to the holder; %s is the holder
+	trouble  func(ctx context.Context, s *stage, holder *lab.Host) error
+	repaired string // what ends the fault, %s is the host; "" if the fault ends by itself
+	repair   func(ctx context.Context, s *stage, h *lab.Host) error
+	shown    time.Duration // how long the timeline is shown
 	// The page is gone from the start of the fault on, while the host still answers for the address.
 	pageFirst bool
 }
@@ -26,8 +26,8 @@ func acts() []act {
 	return []act{
 		{
 			title: "crash of the leader", story: "every packet to and from %s is dropped, ARP too", shown: 1500 * time.Millisecond,
-			trouble: func(_ context.Context, _ *stage, h *lab.Host) error { return h.Crash() },
-			mended:  "%s is back on the network", mend: func(_ context.Context, _ *stage, h *lab.Host) error { return h.Heal() },
+			trouble:  func(_ context.Context, _ *stage, h *lab.Host) error { return h.Crash() },
+			repaired: "%s is back on the network", repair: func(_ context.Context, _ *stage, h *lab.Host) error { return h.Heal() },
 		},
 		{
 			title: "daemon killed", story: "SIGKILL for vipd on %s; systemd starts it again after a second", shown: 1500 * time.Millisecond,
@@ -35,24 +35,24 @@ func acts() []act {
 		},
 		{
 			title: "daemon frozen", story: "SIGSTOP for vipd on %s, and nobody there to take the address off", shown: 1500 * time.Millisecond,
-			trouble: send(unix.SIGSTOP),
-			mended:  "SIGCONT: vipd on %s goes on where it stood",
-			mend:    func(_ context.Context, s *stage, h *lab.Host) error { return s.Daemons[h].Signal(unix.SIGCONT) },
+			trouble:  send(unix.SIGSTOP),
+			repaired: "SIGCONT: vipd on %s goes on where it stood",
+			repair:   func(_ context.Context, s *stage, h *lab.Host) error { return s.Daemons[h].Signal(unix.SIGCONT) },
 		},
 		{
 			title: "peers cut off", story: "%s and its peers no longer hear each other, but clients still reach all of them", shown: 1500 * time.Millisecond,
-			trouble: func(_ context.Context, _ *stage, h *lab.Host) error { return h.CutPeers(lab.Both) },
-			mended:  "%s hears its peers again", mend: func(_ context.Context, _ *stage, h *lab.Host) error { return h.Heal() },
+			trouble:  func(_ context.Context, _ *stage, h *lab.Host) error { return h.CutPeers(lab.Both) },
+			repaired: "%s hears its peers again", repair: func(_ context.Context, _ *stage, h *lab.Host) error { return h.Heal() },
 		},
 		{
 			title: "failed check", story: "the health check on %s fails from now on; interval 1 s, fall 2", shown: 2800 * time.Millisecond,
-			trouble: func(_ context.Context, _ *stage, h *lab.Host) error { return h.Sicken() },
-			mended:  "the check on %s succeeds again", mend: func(_ context.Context, _ *stage, h *lab.Host) error { return h.Cure() },
+			trouble:  func(_ context.Context, _ *stage, h *lab.Host) error { return h.Sicken() },
+			repaired: "the check on %s succeeds again", repair: func(_ context.Context, _ *stage, h *lab.Host) error { return h.Cure() },
 		},
 		{
 			title: "Apache killed", story: "SIGKILL for Apache on %s; the check on the holder notices, interval 1 s, fall 2", shown: 2800 * time.Millisecond,
-			trouble: func(_ context.Context, _ *stage, h *lab.Host) error { return h.KillApache() },
-			mended:  "%s would now back off for 30 s; an operator ends that", mend: resume, pageFirst: true,
+			trouble:  func(_ context.Context, _ *stage, h *lab.Host) error { return h.KillApache() },
+			repaired: "%s would now back off for 30 s; an operator ends that", repair: resume, pageFirst: true,
 		},
 		{
 			title: "planned transfer", story: "an operator types on %s", shown: 1000 * time.Millisecond,
@@ -104,9 +104,9 @@ func (s *stage) perform(ctx context.Context, number int, a act) (outcome, error)
 	}
 	s.out.watch(ctx, s.Prober, from-lead, from+a.shown, from)
 	shown := s.Prober.Timeline(from)
-	if a.mend != nil {
-		s.out.line(a.mended, holder)
-		if err := a.mend(ctx, s, holder); err != nil {
+	if a.repair != nil {
+		s.out.line(a.repaired, holder)
+		if err := a.repair(ctx, s, holder); err != nil {
 			return outcome{}, err
 		}
 	}

@@ -51,9 +51,9 @@ func TestOnlySilenceWaitsForTheThreshold(t *testing.T) {
 // HTTP and over UDP. On port 81 it answers health probes.
 type backend struct {
 	*Host
-	unwell atomic.Bool
-	web    *http.Server
-	pages  atomic.Int32 // how many pages it was asked for
+	unhealthy atomic.Bool
+	web       *http.Server
+	pages     atomic.Int32 // how many pages it was asked for
 }
 
 func startBackends(t *testing.T, l *Lab) []*backend {
@@ -67,7 +67,7 @@ func startBackends(t *testing.T, l *Lab) []*backend {
 			fmt.Fprintln(w, h.Name)
 		})
 		b.serve(t, h.Address.String()+":81", func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/" && b.unwell.Load() {
+			if r.URL.Path == "/" && b.unhealthy.Load() {
 				http.Redirect(w, r, "/elsewhere", http.StatusFound)
 			}
 		})
@@ -178,7 +178,7 @@ func TestTheBalancerTreatsFlowsAsAzuresDoes(t *testing.T) {
 	become := func(well ...*Host) {
 		t.Helper()
 		for _, each := range backends {
-			each.unwell.Store(!slices.Contains(well, each.Host))
+			each.unhealthy.Store(!slices.Contains(well, each.Host))
 		}
 		if err := WaitFor(long, func() (bool, error) { return slices.Equal(b.Well(), well), nil }); err != nil {
 			t.Fatalf("%v are healthy, want %v", b.Well(), well)
@@ -243,10 +243,10 @@ func TestTheBalancerPassesNoICMP(t *testing.T) {
 	l := newTestLab(t, Config{Hosts: 1})
 	backends := startBackends(t, l)
 	b := l.StartBalancer(BalancerConfig{Port: 81, TCP: true, Interval: 50 * time.Millisecond, Threshold: 20})
-	backends[0].unwell.Store(true) // a TCP probe does not ask for the page
+	backends[0].unhealthy.Store(true) // a TCP probe does not ask for the page
 	balances(t, b, l.Hosts[0])
 	for address, want := range map[string]int{l.Floating.String(): 1, l.Hosts[0].Address.String(): 0} {
-		r, err := l.Client.Exec(t.Context(), "ping", "-c1", fmt.Sprint("-W", patience(want == 0).Seconds()), address)
+		r, err := l.Client.Exec(t.Context(), "ping", "-c1", fmt.Sprint("-W", waitLimit(want == 0).Seconds()), address)
 		if err != nil || r.Code != want {
 			t.Errorf("ping %s: exit code %d, %v; want %d\n%s", address, r.Code, err, want, strings.TrimSpace(r.Stdout+r.Stderr))
 		}
@@ -268,7 +268,7 @@ func TestTheBalancerPassesNoFragments(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := f.says(make([]byte, 1472), patience(want == "vm1")); got != want {
+		if got := f.says(make([]byte, 1472), waitLimit(want == "vm1")); got != want {
 			t.Errorf("MTU %d, 1472 bytes: %s, want %s", mtu, got, want)
 		}
 		f.Close()
@@ -279,7 +279,7 @@ func TestClientsWithPersistentConnectionsNoteHowLongTheyWereWithoutTheService(t 
 	t.Parallel()
 	l := newTestLab(t, Config{Hosts: 2})
 	backends := startBackends(t, l)
-	backends[1].unwell.Store(true)
+	backends[1].unhealthy.Store(true)
 	b := l.StartBalancer(BalancerConfig{Port: 81, Interval: 50 * time.Millisecond, Threshold: 20})
 	balances(t, b, l.Hosts[0])
 	r := l.StartPersistentLoad(1)
@@ -307,7 +307,7 @@ func TestClientsWithPersistentConnectionsNoteHowLongTheyWereWithoutTheService(t 
 	if err := l.Hosts[0].Crash(); err != nil {
 		t.Fatal(err)
 	}
-	backends[1].unwell.Store(false)
+	backends[1].unhealthy.Store(false)
 	if b := breaks(true); b.Away < answerWithin {
 		t.Errorf("served again after %v, before the client could know that the host was dead", b.Away)
 	}

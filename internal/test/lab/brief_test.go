@@ -66,7 +66,7 @@ var briefFaults = []briefFault{
 			_, _ = p.holder.Vipd(p.t.Context(), "token", "create")
 		}()
 		p.t.Cleanup(func() { <-written })
-		return p.disks[h].Mend
+		return p.disks[h].Stop
 	}},
 	{"stalled journal", func(p *twoVoters, h *Host) func() {
 		end := p.stall(p.journals[h])

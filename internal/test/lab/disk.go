@@ -56,7 +56,7 @@ func (h *Host) InstallDisk(name string, mebibytes int) (*Disk, error) {
 	if err != nil {
 		return nil, fmt.Errorf("install a disk on %s: %w", h.Name, err)
 	}
-	h.lab.onClose(d.Mend) // the reaper unmounts the disk, after it has ended the programs that use the disk
+	h.lab.onClose(d.Stop) // the reaper unmounts the disk, after it has ended the programs that use the disk
 	return d, nil
 }
 
@@ -113,12 +113,12 @@ func (d *Disk) Slow(delay time.Duration) { d.set(diskFault{delay: delay}) }
 // Fail makes each write and each fsync fail with EIO.
 func (d *Disk) Fail() { d.set(diskFault{fails: true}) }
 
-// Hang makes each write and each fsync wait until Mend.
+// Hang makes each write and each fsync wait until Stop.
 func (d *Disk) Hang() { d.set(diskFault{hangs: true}) }
 
-// Mend makes the disk fast and reliable again. Waiting calls go on at once. Mend does not free
+// Stop makes the disk fast and reliable again. Waiting calls go on at once. Stop does not free
 // space on a full disk.
-func (d *Disk) Mend() { d.set(diskFault{}) }
+func (d *Disk) Stop() { d.set(diskFault{}) }
 
 func (d *Disk) set(f diskFault) {
 	d.mu.Lock()

@@ -60,9 +60,9 @@ func TestDiskFaultsBreakWhatTheyName(t *testing.T) {
 	if _, err := timed(); !errors.Is(err, unix.EIO) {
 		t.Errorf("failing: %v, want EIO", err)
 	}
-	d.Mend()
+	d.Stop()
 	if _, err := timed(); err != nil {
-		t.Errorf("mended: %v", err)
+		t.Errorf("repaired: %v", err)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestAHangingDiskHoldsWritesUntilItIsMended(t *testing.T) {
 				t.Errorf("it came back while the disk hung: %v", err)
 			case <-time.After(200 * time.Millisecond):
 			}
-			d.Mend()
+			d.Stop()
 			if err := <-done; err != nil {
 				t.Error(err)
 			}

@@ -30,11 +30,11 @@ func TestTheDoctorSeesWhatIsWrongBetweenTheHosts(t *testing.T) {
 	vm1, vm2, vm3 := l.Hosts[0], l.Hosts[1], l.Hosts[2]
 	finds(t, vm1)
 
-	mend, err := l.Impair(Paths([]*Host{vm1}, []*Host{vm3}), Impairment{Delay: 50 * time.Millisecond})
+	repair, err := l.Impair(Paths([]*Host{vm1}, []*Host{vm3}), Impairment{Delay: 50 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer mend()
+	defer repair()
 	const closed = `table inet filter {
 	chain input {
 		type filter hook input priority 0; policy drop

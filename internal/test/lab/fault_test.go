@@ -26,8 +26,8 @@ func hears(t *testing.T, from, to *Host, within time.Duration) bool {
 	return errors.Is(err, unix.ECONNREFUSED)
 }
 
-// patience returns how long to wait for an event that should or should not happen.
-func patience(comes bool) time.Duration {
+// waitLimit returns how long to wait for an event that should or should not happen.
+func waitLimit(comes bool) time.Duration {
 	if comes {
 		return long
 	}
@@ -60,10 +60,10 @@ func TestFaultsBreakWhatTheyName(t *testing.T) {
 			if err := test.do(); err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), patience(test.client))
+			ctx, cancel := context.WithTimeout(t.Context(), waitLimit(test.client))
 			defer cancel()
 			_, err := p.Settled(ctx, 50*time.Millisecond, nil)
-			got := [...]bool{hears(t, vm1, vm2, patience(test.peers)), err == nil, hears(t, vm2, vm3, patience(test.aside))}
+			got := [...]bool{hears(t, vm1, vm2, waitLimit(test.peers)), err == nil, hears(t, vm2, vm3, waitLimit(test.aside))}
 			if want := [...]bool{test.peers, test.client, test.aside}; got != want {
 				t.Errorf("vm1 with vm2, vm1 with the client, vm2 with vm3: %v, want %v", got, want)
 			}

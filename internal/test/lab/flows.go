@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// flowTable makes the flow table of the balancer anew. The table has the number of the host, from 1
+// flowTable rebuilds the flow table of the balancer. The table has the number of the host, from 1
 // on, for each TCP flow of the last four minutes, Azure's shortest idle timeout. It is no conntrack:
 // conntrack drops a handshake of which it sees only one direction.
 const flowTable = `table netdev balancer

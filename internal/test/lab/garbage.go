@@ -20,7 +20,7 @@ const (
 	ProbePort = 7610
 )
 
-// Garbage is callers that keep to no protocol, until Mend.
+// Garbage is callers that keep to no protocol, until Stop.
 type Garbage struct {
 	Calls  atomic.Int64 // connections made
 	ctx    context.Context
@@ -110,9 +110,9 @@ func (n *Garbage) call(ctx context.Context, dial func(context.Context) (net.Conn
 	}
 }
 
-// Mend ends the calls and closes the connections. The error says why some of the calls could not be
+// Stop ends the calls and closes the connections. The error says why some of the calls could not be
 // made.
-func (n *Garbage) Mend() error {
+func (n *Garbage) Stop() error {
 	n.cancel()
 	n.all.Wait()
 	return n.failed

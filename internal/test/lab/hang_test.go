@@ -75,7 +75,7 @@ func TestTheHolderMakesWayWhenItsDiskHangs(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-	disks[holder].Mend()
+	disks[holder].Stop()
 	if again, err := l.Agreed(ctx); err != nil || again != heir {
 		t.Errorf("all name %v, want %v: %v", again, heir, err)
 	}

@@ -41,10 +41,10 @@ type piece struct {
 // path is a Path with the names of the ports.
 type path struct{ from, to string }
 
-// Impair makes the paths between hosts worse until mend is called. Impairments add up, also with
+// Impair makes the paths between hosts worse until repair is called. Impairments add up, also with
 // Crash, CutPeers and Loss, and each ends separately. Packets of the client and the balancer are
 // not affected.
-func (l *Lab) Impair(paths []Path, how Impairment) (mend func() error, err error) {
+func (l *Lab) Impair(paths []Path, how Impairment) (repair func() error, err error) {
 	p := &piece{how: how}
 	for _, w := range paths {
 		p.on = append(p.on, path{w.From.Name, w.To.Name})

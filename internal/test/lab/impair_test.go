@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// impair makes paths worse until the test ends or mend is called.
-func impair(t *testing.T, l *Lab, paths []Path, how Impairment) (mend func()) {
+// impair makes paths worse until the test ends or repair is called.
+func impair(t *testing.T, l *Lab, paths []Path, how Impairment) (repair func()) {
 	t.Helper()
 	undo, err := l.Impair(paths, how)
 	if err != nil {
@@ -44,7 +44,7 @@ func TestCutsOfPathsAddUpAndAreMendedOneByOne(t *testing.T) {
 	oneWay()
 	expect("both ways", false, false, true)
 	bothWays()
-	expect("mended", true, true, true)
+	expect("repaired", true, true, true)
 }
 
 // echo sends the given number of bytes from one host to another over TCP, and waits until all bytes
@@ -98,8 +98,8 @@ func TestDelayAndRateSlowTCPDown(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			mend := impair(t, l, []Path{{vm1, vm2}}, test.how)
-			defer mend()
+			repair := impair(t, l, []Path{{vm1, vm2}}, test.how)
+			defer repair()
 			took, err := echo(t, vm1, vm2, test.size)
 			if err != nil || took < test.least {
 				t.Errorf("%d bytes there and back took %v, %v; want %v or more", test.size, took, err, test.least)
@@ -118,13 +118,13 @@ func TestADelayedPathCanBeCut(t *testing.T) {
 	if !arrives(t, vm1, vm2, true) {
 		t.Error("nothing arrives late")
 	}
-	mend := impair(t, l, []Path{{vm1, vm2}}, Impairment{Loss: 100})
+	repair := impair(t, l, []Path{{vm1, vm2}}, Impairment{Loss: 100})
 	if arrives(t, vm1, vm2, false) {
 		t.Error("packets arrive on a path that is cut")
 	}
-	mend()
+	repair()
 	if !arrives(t, vm1, vm2, true) {
-		t.Error("nothing arrives after the cut was mended")
+		t.Error("nothing arrives after the cut was repaired")
 	}
 }
 

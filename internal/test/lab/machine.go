@@ -87,9 +87,9 @@ func (h *Host) DetachGate(side string) error {
 	})
 }
 
-// ExhaustFiles keeps the daemon from opening more files or connections than it has, until mend is
+// ExhaustFiles keeps the daemon from opening more files or connections than it has, until repair is
 // called or the daemon restarts.
-func (d *Daemon) ExhaustFiles() (mend func() error, err error) {
+func (d *Daemon) ExhaustFiles() (repair func() error, err error) {
 	return d.limit(unix.RLIMIT_NOFILE, func(pid int) (uint64, error) {
 		free := uint64(0)
 		for isOpen(pid, free) {
@@ -104,9 +104,9 @@ func isOpen(pid int, fd uint64) bool {
 	return err == nil
 }
 
-// ExhaustMemory keeps the kernel from giving the daemon more memory than it has, until mend is
+// ExhaustMemory keeps the kernel from giving the daemon more memory than it has, until repair is
 // called or the daemon restarts.
-func (d *Daemon) ExhaustMemory() (mend func() error, err error) {
+func (d *Daemon) ExhaustMemory() (repair func() error, err error) {
 	return d.limit(unix.RLIMIT_DATA, func(pid int) (uint64, error) {
 		text, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "status"))
 		if err != nil {
@@ -122,7 +122,7 @@ func (d *Daemon) ExhaustMemory() (mend func() error, err error) {
 }
 
 // limit lowers a limit of the running process to the present use.
-func (d *Daemon) limit(resource int, used func(pid int) (uint64, error)) (mend func() error, err error) {
+func (d *Daemon) limit(resource int, used func(pid int) (uint64, error)) (repair func() error, err error) {
 	pid := d.PID()
 	if pid == 0 {
 		return func() error { return nil }, nil
@@ -163,11 +163,11 @@ func StatFields(pid string) []string {
 	return strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
 }
 
-// Starve runs busy loops at normal priority until mend is called. All hosts share the processors of
+// Starve runs busy loops at normal priority until repair is called. All hosts share the processors of
 // the machine.
-func (l *Lab) Starve(loops int) (mend func() error, err error) {
+func (l *Lab) Starve(loops int) (repair func() error, err error) {
 	var running []*exec.Cmd
-	mend = func() error {
+	repair = func() error {
 		for _, cmd := range running {
 			_ = cmd.Process.Kill()
 			_ = cmd.Wait() // the error only says that the loop was killed
@@ -177,9 +177,9 @@ func (l *Lab) Starve(loops int) (mend func() error, err error) {
 	for range loops {
 		cmd := exec.Command("/bin/sh", "-c", "while :; do :; done")
 		if err := l.wires.ns.start(cmd); err != nil {
-			return nil, errors.Join(fmt.Errorf("start a busy loop: %w", err), mend())
+			return nil, errors.Join(fmt.Errorf("start a busy loop: %w", err), repair())
 		}
 		running = append(running, cmd)
 	}
-	return mend, nil
+	return repair, nil
 }

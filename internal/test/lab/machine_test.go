@@ -94,12 +94,12 @@ func TestExhaustedLimitsAreFeltAndMended(t *testing.T) {
 				from = len(d.Log())
 			}
 			says("well")
-			mend, err := test.exhaust(d)
+			repair, err := test.exhaust(d)
 			if err != nil {
 				t.Fatal(err)
 			}
 			says(map[string]string{"files": "Too many open files", "memory": "cannot allocate"}[test.name])
-			if err := mend(); err != nil {
+			if err := repair(); err != nil {
 				t.Fatal(err)
 			}
 			says("well")
@@ -109,7 +109,7 @@ func TestExhaustedLimitsAreFeltAndMended(t *testing.T) {
 
 func TestStarvingTakesProcessorsUntilItIsMended(t *testing.T) {
 	l := newTestLab(t, Config{Hosts: 1})
-	mend, err := l.Starve(2)
+	repair, err := l.Starve(2)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +117,7 @@ func TestStarvingTakesProcessorsUntilItIsMended(t *testing.T) {
 	if err := WaitFor(long, func() (bool, error) { return states(t, loops) == "RR", nil }); err != nil {
 		t.Errorf("states of the busy loops: %q, want RR", states(t, loops))
 	}
-	if err := mend(); err != nil || states(t, loops) != "" {
+	if err := repair(); err != nil || states(t, loops) != "" {
 		t.Errorf("left: %q, %v", states(t, loops), err)
 	}
 }
@@ -157,7 +157,7 @@ func TestGarbageIsSentUntilMend(t *testing.T) {
 		if err := WaitFor(long, func() (bool, error) { return n.Calls.Load() > 40, nil }); err != nil {
 			t.Errorf("%d calls, want more than 40", n.Calls.Load())
 		}
-		if err := n.Mend(); err != nil {
+		if err := n.Stop(); err != nil {
 			t.Error(err)
 		}
 		calls := n.Calls.Load()

@@ -15,12 +15,12 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// ThrottleMemory puts the daemon under memory pressure until mend is called or the daemon restarts.
+// ThrottleMemory puts the daemon under memory pressure until repair is called or the daemon restarts.
 // The kernel keeps at most so many mebibytes of the program's code in memory, together with what
-// the daemon allocates anew. No allocation fails, but the daemon waits for the disk again and again
+// the daemon newly allocates. No allocation fails, but the daemon waits for the disk again and again
 // to read its own code. The program file must be the daemon's own: the kernel keeps code that other
 // processes use too.
-func (d *Daemon) ThrottleMemory(mebibytes int) (mend func() error, err error) {
+func (d *Daemon) ThrottleMemory(mebibytes int) (repair func() error, err error) {
 	pid := d.PID()
 	if pid == 0 {
 		return func() error { return nil }, nil

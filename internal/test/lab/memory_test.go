@@ -60,7 +60,7 @@ func TestAThrottledDaemonReadsItsCodeAgainAndAgain(t *testing.T) {
 	}
 	groups := filepath.Join("/proc", strconv.Itoa(d.PID()), "cgroup")
 	home, before := testkit.Read(t, groups), majorFaults(t, d.PID())
-	mend, err := d.ThrottleMemory(1)
+	repair, err := d.ThrottleMemory(1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestAThrottledDaemonReadsItsCodeAgainAndAgain(t *testing.T) {
 	if err := WaitFor(long, func() (bool, error) { return majorFaults(t, d.PID()) > before+300, nil }); err != nil {
 		t.Errorf("%d major faults before, %d now", before, majorFaults(t, d.PID()))
 	}
-	if err := mend(); err != nil {
+	if err := repair(); err != nil {
 		t.Error(err)
 	}
 	if now := testkit.Read(t, groups); now != home {

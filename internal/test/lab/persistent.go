@@ -24,7 +24,7 @@ type Break struct {
 
 // PersistentLoad is clients that keep their connections to the floating address. Each client requests
 // the page ten times a second over one connection. If the connection is lost, or there is no answer
-// for a second, the client connects anew at once, and then every 10 ms until it succeeds.
+// for a second, the client connects again at once, and then every 10 ms until it succeeds.
 type PersistentLoad struct {
 	client  *Host
 	address string

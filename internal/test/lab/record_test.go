@@ -38,8 +38,8 @@ func TestRecordIncidents(t *testing.T) {
 	nothing := func() error { return nil }
 	for _, c := range []struct {
 		name  string
-		early bool // ask before it is mended
-		make  func(holder *Host) (mend func() error, err error)
+		early bool // ask before it is repaired
+		make  func(holder *Host) (repair func() error, err error)
 	}{
 		{"transfer", false, func(h *Host) (func() error, error) { _, err := h.orders(t.Context(), "transfer"); return nothing, err }},
 		{"crash", true, func(h *Host) (func() error, error) { return h.Heal, h.Crash() }},
@@ -66,7 +66,7 @@ func TestRecordIncidents(t *testing.T) {
 		{"disk", false, func(h *Host) (func() error, error) {
 			other := s.Others(h)[0]
 			s.disks[h].Hang()
-			return func() error { s.disks[h].Mend(); return remove(other, "sick")() }, touch(other, "sick")
+			return func() error { s.disks[h].Stop(); return remove(other, "sick")() }, touch(other, "sick")
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -78,21 +78,21 @@ func TestRecordIncidents(t *testing.T) {
 			}
 			Pause(ctx, 3*time.Second) // for the quarantine of a daemon that was restarted, and for calm disks
 			began := time.Now()
-			mend, err := c.make(holder)
+			repair, err := c.make(holder)
 			if err != nil {
 				t.Fatal(err)
 			}
 			heir := s.heir(t, holder)
 			Pause(ctx, 2*time.Second)
 			if !c.early {
-				if err := mend(); err != nil {
+				if err := repair(); err != nil {
 					t.Fatal(err)
 				}
 				Pause(ctx, 3*time.Second)
 			}
 			s.record(t, c.name, heir, began)
 			if c.early {
-				if err := mend(); err != nil {
+				if err := repair(); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -23,7 +23,7 @@ type reloads struct {
 	holder *Host
 }
 
-// edit writes the configuration of a host anew, with further floating addresses.
+// edit rewrites the configuration of a host, with further floating addresses.
 func (r *reloads) edit(t *testing.T, h *Host, further int, more string) {
 	t.Helper()
 	cfg := r.cfg

@@ -88,7 +88,7 @@ func (w *wires) lose(percent int) error {
 func (w *wires) apply() error {
 	err := runWith(rules(w.ports, w.faults, w.loss, w.pieces), "ip", "netns", "exec", w.ns.name, "nft", "-f", "-")
 	if err != nil {
-		return fmt.Errorf("break or mend the network: %w", err)
+		return fmt.Errorf("break or repair the network: %w", err)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ func Fencing(seed uint64) Profile {
 		Weight: map[string]int{
 			"partition": 5, "all apart": 3, "one-way cut": 2, "bridge": 1, "slow link": 1, "connections reset": 1,
 			"process killed": 3, "power lost": 3, "all lose their power": 1, "stopped in good order": 2, "process stopped": 2, "goroutines held up": 2,
-			"slow disk": 1, "service unwell": 2, "hook fails": 3, "hook slow": 2, "transfer": 6, "pause": 1, "reload": 2,
+			"slow disk": 1, "service unhealthy": 2, "hook fails": 3, "hook slow": 2, "transfer": 6, "pause": 1, "reload": 2,
 			"fence hook": 1, "fenced host repaired": 4, "hooks removed": 2, "failed item confirmed": 2,
 		},
 	}

@@ -152,7 +152,7 @@ func (h *host) wipe() {
 
 // groupFaults are the faults and commands that may concern one group only.
 var groupFaults = []string{
-	"slow disk", "failing disk", "hanging disk", "service unwell", "hook fails", "hook slow", "address refused", "unbind refused",
+	"slow disk", "failing disk", "hanging disk", "service unhealthy", "hook fails", "hook slow", "address refused", "unbind refused",
 	"gate removed", "address removed", "transfer", "pause", "freeze", "drill", "service dies", "service does not start",
 	"route fails", "primary changes", "hint followed",
 }

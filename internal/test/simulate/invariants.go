@@ -46,7 +46,7 @@ var (
 	invUnboundFirst     = declare("A holder removes the address before it hands over", draws("transfer"))
 	invStoppedFirst     = declare("A holder stops its service before it hands over", draws("transfer"))
 	invStuckAddress     = declare("A switchover does not wait for an address that can't be removed", draws("unbind refused"))
-	invFewHandOvers     = declare("Unhealthy hosts do not pass the lead around", draws("service unwell"))
+	invFewHandOvers     = declare("Unhealthy hosts do not pass the lead around", draws("service unhealthy"))
 	invTransferMoves    = declare("An acknowledged transfer has moved the lease", draws("transfer"))
 	invFencedBeforeBind = declare("With fencing, a host binds only while the service runs on no other host", mayFence)
 	invReleaseIsTrue    = declare("A host records a release only after it has removed the address and stopped its hooks' service", mayFence)

@@ -16,7 +16,7 @@ var Narrow = map[string]Profile{
 		"partition": 3, "flapping link": 4, "slow link": 4, "bridge": 2, "one-way cut": 3, "loss": 2,
 	}}),
 	"own lease is a promise": narrow(Profile{Far: 0.02, Weight: map[string]int{
-		"shifting majority": 4, "flapping link": 4, "partition": 2, "one-way cut": 2, "failing disk": 6, "service unwell": 6,
+		"shifting majority": 4, "flapping link": 4, "partition": 2, "one-way cut": 2, "failing disk": 6, "service unhealthy": 6,
 	}}),
 	"serial":     narrow(Profile{Far: 0.15, Hesitate: 100, Every: 3, Weight: map[string]int{"silence": 6, "partition": 1, "one-way cut": 1}}),
 	"quarantine": narrow(Profile{Weight: map[string]int{"partition": 3, "one-way cut": 3, "bridge": 2, "process killed": 8}}),

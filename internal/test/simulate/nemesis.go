@@ -42,7 +42,7 @@ var faults = map[string]func(*nemesis){
 	"slow disk":                 (*nemesis).slowDisk,
 	"failing disk":              (*nemesis).failingDisk,
 	"hanging disk":              (*nemesis).hangingDisk,
-	"service unwell":            (*nemesis).failCheck,
+	"service unhealthy":         (*nemesis).failCheck,
 	"full disk":                 fillDisk,
 	"route fails":               routeFails,
 	"primary changes":           changePrimary,
@@ -152,7 +152,7 @@ func (n *nemesis) round() {
 		fault(n.victim(kind))
 		n.restartAtTimes()
 	}
-	n.timeline.add("nemesis", "mends all")
+	n.timeline.add("nemesis", "repairs all")
 	close(n.healed)
 	n.heal()
 }
@@ -266,7 +266,7 @@ func (n *nemesis) powerLoss() { n.crash(n.host(), "loses its power", true, func(
 func (n *nemesis) blackout() {
 	for _, h := range n.hosts {
 		h.unhealthy.Store(true)
-		n.crash(h, "loses its power, as all do, and comes back unwell", true, func() {})
+		n.crash(h, "loses its power, as all do, and comes back unhealthy", true, func() {})
 	}
 	n.later(n.times(10), func() {
 		for _, h := range n.hosts {
@@ -376,7 +376,7 @@ func (n *nemesis) hangingDisk() {
 
 func (n *nemesis) failCheck() {
 	h, d := n.host(), n.span()
-	n.timeline.add(h.name, "service unwell for %s", d)
+	n.timeline.add(h.name, "service unhealthy for %s", d)
 	h.unhealthy.Store(true)
 	n.later(d, func() { h.unhealthy.Store(false) })
 }

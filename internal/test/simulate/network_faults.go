@@ -17,7 +17,7 @@ func (n *nemesis) cutFor(d time.Duration, pairs [][2]*host) {
 		n.cut(p[0], p[1], true)
 	}
 	n.later(d, func() {
-		n.timeline.add("nemesis", "mends %d links", len(pairs))
+		n.timeline.add("nemesis", "repairs %d links", len(pairs))
 		for _, p := range pairs {
 			n.cut(p[0], p[1], false)
 		}

@@ -62,7 +62,7 @@ func Everything(seed uint64) Profile {
 		"process killed": 5, "power lost": 3, "all lose their power": 1, "stopped in good order": 2, "disk wiped": 1,
 		"process stopped": 5, "goroutines held up": 6,
 		"slow disk": 3, "failing disk": 2, "hanging disk": 1,
-		"service unwell": 3, "hook fails": 1, "hook slow": 1, "address refused": 1, "unbind refused": 1, "gate removed": 1, "address removed": 1,
+		"service unhealthy": 3, "hook fails": 1, "hook slow": 1, "address refused": 1, "unbind refused": 1, "gate removed": 1, "address removed": 1,
 		"transfer": 6, "leave": 1, "remove": 1, "pause": 3, "freeze": 3, "drill": 3, "rotate": 2, "reload": 2,
 		"weighted check fails": 3, "prepare hook": 2, "fence hook": 2, "strangers": 1,
 	}, Varied: true, Restarts: true, Relay: seed%3 != 0, Groups: seed%4 == 1}
@@ -121,7 +121,7 @@ func Operations(seed uint64) Profile {
 			"replace host": 2, "pause": 3, "transfer": 3, "drill": 1,
 			"partition": 4, "one-way cut": 2, "slow link": 1, "connections reset": 1,
 			"process killed": 3, "power lost": 2, "stopped in good order": 2, "process stopped": 2, "goroutines held up": 2,
-			"slow disk": 2, "service unwell": 2, "hook slow": 2, "hook fails": 1,
+			"slow disk": 2, "service unhealthy": 2, "hook slow": 2, "hook fails": 1,
 		},
 	}
 	if newRandom(seed, 7).in(2) {

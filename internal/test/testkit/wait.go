@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// patience is long: a condition that comes about late on a busy machine is no failure.
-const patience = time.Minute
+// waitLimit is long: a condition that comes about late on a busy machine is no failure.
+const waitLimit = time.Minute
 
 // Eventually asks every 2 ms until done says yes. It is for what nobody tells of, as the state of
 // another process.
 func Eventually(t testing.TB, what string, done func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); !done(); time.Sleep(2 * time.Millisecond) {
+	for end := time.Now().Add(waitLimit); !done(); time.Sleep(2 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", patience, what)
+			t.Fatalf("not within %v: %s", waitLimit, what)
 		}
 	}
 }
