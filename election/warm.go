@@ -38,7 +38,7 @@ func (n *Node) keepConnected(ctx context.Context) {
 		if n.awaitNewPeer(ctx, limit, servers, returned) {
 			again = eagerRounds
 		}
-		pause = between(time.Second/10, time.Second/2)
+		pause = between(time.Second/2, 9*time.Second/10) // a peer that has run `vipd restart` needs the CPU for its leases first
 	}
 }
 

@@ -46,7 +46,7 @@ the configuration.`,
 			if err != nil {
 				return final(err)
 			}
-			raiseProcessors(len(cfg.Groups))
+			raiseProcessors(len(cfg.Groups), process.HasRecord())
 			process.Shield = caught().shield
 			level := zap.NewAtomicLevelAt(cfg.Log.Level)
 			json := new(atomic.Bool)

@@ -13,17 +13,23 @@ const minProcessors = 4
 
 // raiseProcessors adds a processor for each named group. Groups fail over together, and a heartbeat that finds no idle
 // processor waits behind all their work, whereas the kernel soon runs a thread that wakes up.
-func raiseProcessors(groups int) {
-	if wanted := minProcessors + groups; os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) < wanted {
+// After `vipd restart` it adds them only after resumeTime, since fewer inherited leases expire that way.
+func raiseProcessors(groups int, restarted bool) {
+	wanted := minProcessors + groups
+	if restarted {
+		time.AfterFunc(resumeTime, func() { raiseProcessors(groups, false) })
+		wanted = minProcessors
+	}
+	if os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) < wanted {
 		runtime.GOMAXPROCS(wanted)
 	}
 }
 
-// collectorPause covers the start after `vipd restart`, in which the heap grows while the inherited leases run out.
-const collectorPause = time.Second / 2
+// resumeTime covers the start after `vipd restart`, in which the heap grows while the inherited leases run out.
+const resumeTime = time.Second / 2
 
-// pauseCollector turns the garbage collector off for collectorPause. It does not block.
+// pauseCollector turns the garbage collector off for resumeTime. It does not block.
 func pauseCollector() {
 	percent := debug.SetGCPercent(-1)
-	time.AfterFunc(collectorPause, func() { debug.SetGCPercent(percent) })
+	time.AfterFunc(resumeTime, func() { debug.SetGCPercent(percent) })
 }

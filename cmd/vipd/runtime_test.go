@@ -14,10 +14,25 @@ func TestDaemonGetsEnoughProcessorsUnlessTheyAreSet(t *testing.T) {
 	for variable, want := range map[string]int{"": minProcessors + 10, "1": 1} {
 		t.Setenv("GOMAXPROCS", variable)
 		runtime.GOMAXPROCS(1)
-		if raiseProcessors(10); runtime.GOMAXPROCS(0) != want {
+		if raiseProcessors(10, false); runtime.GOMAXPROCS(0) != want {
 			t.Errorf("GOMAXPROCS=%s: %d processors, want %d", variable, runtime.GOMAXPROCS(0), want)
 		}
 	}
+}
+
+func TestProcessorsOfTheGroupsAreAddedAfterTheStartOfARestart(t *testing.T) {
+	defer runtime.SetDefaultGOMAXPROCS()
+	t.Setenv("GOMAXPROCS", "")
+	runtime.GOMAXPROCS(1)
+	synctest.Test(t, func(t *testing.T) {
+		if raiseProcessors(10, true); runtime.GOMAXPROCS(0) != minProcessors {
+			t.Errorf("at the start: %d processors, want %d", runtime.GOMAXPROCS(0), minProcessors)
+		}
+		time.Sleep(resumeTime)
+		if synctest.Wait(); runtime.GOMAXPROCS(0) != minProcessors+10 {
+			t.Errorf("after the start: %d processors, want %d", runtime.GOMAXPROCS(0), minProcessors+10)
+		}
+	})
 }
 
 func TestGarbageCollectionResumesAfterARestart(t *testing.T) {
@@ -29,10 +44,10 @@ func TestGarbageCollectionResumesAfterARestart(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		pauseCollector()
-		if time.Sleep(collectorPause / 2); percent() == 150 {
+		if time.Sleep(resumeTime / 2); percent() == 150 {
 			t.Error("the collector is not paused")
 		}
-		if time.Sleep(collectorPause); percent() != 150 {
+		if time.Sleep(resumeTime); percent() != 150 {
 			t.Errorf("GOGC stays at %d", percent())
 		}
 	})
