@@ -159,7 +159,7 @@ FUZZ     ?= .
 fuzz: ## fuzz each parser of external input for 10m, and save failures as test cases; FUZZTIME=… FUZZ=…
 	@tools/fuzz '$(FUZZTIME)' '$(FUZZ)'
 
-bench: root deps-bench build ## as root: measure vipd, keepalived and Pacemaker for about 70 minutes, and update the docs
+bench: root deps-bench build ## as root: measure vipd, keepalived and Pacemaker for about 80 minutes, and update the docs
 	@code=0; $(GO) run ./internal/test/bench -vipd $(CURDIR)/bin/vipd || code=$$?; $(call give_back,dist docs); exit $$code
 
 # SEED determines the faults. Without it, a random seed is chosen and printed.
