@@ -62,17 +62,24 @@ func (c *casting) counts(term uint64) bool {
 }
 
 // firstTerm returns the term of the last takeover if the vote counts in no earlier one, and else 0. A group can be
-// below it if it was founded later, was dormant, or had other voters.
+// below it if it was founded later, was dormant, or had other voters. A group of just the two hosts may get the vote back.
 func (c *casting) firstTerm() uint64 {
 	l := c.pairing.state.Load().Ledger
 	if l.Takeover.Term == 0 || l.Vote(c.group.ID).Term < l.Takeover.Term {
 		return 0
 	}
-	if own, _ := pair.New(c.view.Voters()); !l.SamePair(own) {
+	voters := c.view.Voters()
+	if !c.isConfigured() {
+		voters = append(slices.Clip(voters), raft.ServerID(l.Voter))
+	}
+	if own, _ := pair.New(voters); !l.SamePair(own) {
 		return 0
 	}
 	return l.Takeover.Term
 }
+
+// isConfigured reports whether the group has a casting vote among its voters. It has none during a change of the mode.
+func (c *casting) isConfigured() bool { return slices.ContainsFunc(c.view.Voters(), pair.IsVoter) }
 
 // hasLapsed reports whether the vote may start no lease, because the peer may have taken over unnoticed (Rule "lapse").
 func (c *casting) hasLapsed() bool {

@@ -68,6 +68,11 @@ func (w castingWire) InstallSnapshot(
 // RequestPreVote implements [raft.WithPreVote]. It sends a candidate to the vote's term, or to the peer's.
 func (w castingWire) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if !pair.IsVoter(id) {
+		if first := w.vote.firstTerm(); args.Term < first && !w.vote.isConfigured() { // or the vote's return deposes the holder
+			*resp = raft.RequestPreVoteResponse{RPCHeader: castingHeader(id), Term: first}
+			w.vote.skipped.Store(true)
+			return nil
+		}
 		return w.Wire.RequestPreVote(id, target, args, resp)
 	}
 	v, kept := w.vote.kept()

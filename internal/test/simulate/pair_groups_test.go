@@ -40,6 +40,41 @@ func TestPairGivesItsVoteToAGroupThatIsFoundedAfterATakeover(t *testing.T) {
 	}, laidOut(withoutWeb, "web"))
 }
 
+// A change of the mode takes the casting vote from the named groups first, and they get it back if the change fails.
+func TestPairKeepsTheHolderOfAGroupThatGetsItsVoteBackAfterATakeover(t *testing.T) {
+	wired(t, plainPair, func(r *rig) {
+		r.awaitService(r.vm1.group)
+		members := func() int { return len(r.vm2.group.session().node.Status().Members) }
+		r.within(time.Minute, "the group has the casting vote", func() bool { return members() == 3 })
+		changer := r.vm1.session()
+		r.running.Go(func() { _ = changer.setMode(r.t.Context(), pair.Available) }) // it ends with the daemon
+		for began := time.Now(); members() == 3 && time.Since(began) < time.Minute; {
+			time.Sleep(10 * time.Microsecond)
+		}
+		r.vm1.retire()
+		time.Sleep(r.detect)
+		r.vm2.session().confirm(r.vm1)
+		r.awaitService(r.vm2)
+		if members() != 2 {
+			r.t.Fatal("the group has its casting vote at the takeover")
+		}
+		r.vm1.reinstate()
+		var term uint64
+		for began := time.Now(); term == 0 && time.Since(began) < time.Minute; time.Sleep(time.Millisecond) {
+			for _, h := range []*host{r.vm1.group, r.vm2.group} {
+				if d := h.session(); d != nil && d.node.Lease().Held {
+					term = d.node.Lease().Term
+				}
+			}
+		}
+		r.within(time.Minute, "the group has the casting vote again", func() bool { return members() == 3 })
+		time.Sleep(4 * r.detect)
+		if last := r.vm2.group.session().node.Status().Term; last != term {
+			r.t.Errorf("the group's first holder after the takeover had term %d, and has lost its lease to term %d", term, last)
+		}
+	}, laidOut(withWeb))
+}
+
 func TestPairRemovesALostHostThatKeptTheVoteOfADormantGroup(t *testing.T) {
 	wired(t, plainPair, func(r *rig) {
 		r.awaitService(r.vm1.group)
