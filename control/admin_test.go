@@ -54,7 +54,7 @@ func TestMonitoringIsAnsweredOverTLS(t *testing.T) {
 	}
 	for _, line := range logs.All() {
 		if line.Level > zap.DebugLevel || line.Message != "TLS handshake with an unauthenticated client failed" {
-			t.Errorf("a stranger wrote into the log: %+v", line)
+			t.Errorf("an outsider wrote into the log: %+v", line)
 		}
 	}
 	if logs.Len() == 0 {

@@ -99,9 +99,9 @@ func keepsItsPromises(t *testing.T) {
 	m, err = vm3.Transfer(ctx, control.Transfer{})
 	same(t, "transfer to anybody", control.Moved{From: "vm2", To: "vm1", Term: 3, Took: m.Took}, m, err)
 	_, err = vm3.Transfer(ctx, control.Transfer{Node: "vm9"})
-	refused(t, "transfer to a stranger", err, control.CodeUsage)
+	refused(t, "transfer to an outsider", err, control.CodeUsage)
 
-	refused(t, "remove a stranger", vm1.Remove(ctx, control.Removal{Node: "vm9"}), control.CodeUsage)
+	refused(t, "remove an outsider", vm1.Remove(ctx, control.Removal{Node: "vm9"}), control.CodeUsage)
 	refused(t, "remove the holder", vm2.Remove(ctx, control.Removal{Node: "vm1"}), control.CodeFailed)
 	done(t, "remove the third voter", vm1.Remove(ctx, control.Removal{Node: "vm3"}))
 	done(t, "leave", vm1.Leave(ctx, control.Leaving{TwoVoters: true}))
@@ -114,7 +114,7 @@ func keepsItsPromises(t *testing.T) {
 	}
 
 	_, err = vm2.Simulate(ctx, control.Suppose{Lose: []string{"vm9"}})
-	refused(t, "simulate the loss of a stranger", err, control.CodeUsage)
+	refused(t, "simulate the loss of an outsider", err, control.CodeUsage)
 	f, err := vm2.Simulate(ctx, control.Suppose{Lose: []string{"vm2"}})
 	same(t, "simulate the loss of the last member", control.Forecast{
 		Before: "vm2", Why: "0 of 1 voters would be left, and 1 are needed",

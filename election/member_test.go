@@ -159,8 +159,8 @@ func TestJoinErrorsSayWhatToDo(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)
-		stranger := newHost(t, w, 2, time.Second)
-		stranger.start()
+		outsider := newHost(t, w, 2, time.Second)
+		outsider.start()
 		lone := newHost(t, w, 3, half)
 		lone.start()
 		other := newHost(t, w, 4, half)
@@ -182,8 +182,8 @@ func TestJoinErrorsSayWhatToDo(t *testing.T) {
 			{"half a token", "10.11.12.4", good[:20], "this token is truncated", "copy the whole", lone},
 			{"a token of another cluster", "10.11.12.4", other.token(), "the token is not for the cluster of the remote host", "make the token on a member", lone},
 			{"a secret that was changed", "10.11.12.4", wrong.Text(), "the secret of the token", "vipd token create", lone},
-			{"another detect", "10.11.12.4", good, "detect is 1s in the configuration of this host, but 500ms in the cluster", "detect: 500ms", stranger},
-			{"a peer without a cluster", "10.11.12.6", good, "the remote host belongs to no cluster", "name a host that is a member", stranger},
+			{"another detect", "10.11.12.4", good, "detect is 1s in the configuration of this host, but 500ms in the cluster", "detect: 500ms", outsider},
+			{"a peer without a cluster", "10.11.12.6", good, "the remote host belongs to no cluster", "name a host that is a member", outsider},
 			{"itself", "10.11.12.6", good, "10.11.12.6 is this host itself", "name another host", lone},
 			{"nobody there", "10.11.12.99", good, "cannot reach 10.11.12.99:7600", "is vipd running there", lone},
 			{"another cluster", "10.11.12.4", good, "this host belongs to cluster", "they are two clusters", other},
@@ -197,7 +197,7 @@ func TestJoinErrorsSayWhatToDo(t *testing.T) {
 				t.Errorf("%s: nobody can tell that from %v", c.name, err)
 			}
 		}
-		haltAll(t, append(hosts, stranger, lone, other))
+		haltAll(t, append(hosts, outsider, lone, other))
 	})
 }
 

@@ -136,10 +136,10 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)
-		stranger := newHost(t, w, 2, half)
-		stranger.start()
+		outsider := newHost(t, w, 2, half)
+		outsider.start()
 		root := hosts[0].node.PKI.Trust().Authority // any host may see the fingerprint
-		as := stranger.node.peers.as(trust.Join, trust.Keys{Root: root})
+		as := outsider.node.peers.as(trust.Join, trust.Keys{Root: root})
 		for _, r := range []route{
 			route(apiJoin), route(apiRemove), route(apiLeave), route(apiHandOver), route(apiPrepare), route(apiInherit),
 			route(apiFreeze), route(apiThaw), route(apiReady), route(apiReport), route(apiLead), route(apiRemoved),
@@ -153,16 +153,16 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 			t.Error("it is told who forms a cluster, without the secret")
 		}
 		if err := as.call(t.Context(), "10.11.12.4", route(apiEnrol),
-			enrolRequest{ID: string(stranger.node.self)}, new(none)); err == nil ||
+			enrolRequest{ID: string(outsider.node.self)}, new(none)); err == nil ||
 			err.Error() != errNoToken.Error() {
 			t.Errorf("without a token: %v", err)
 		}
 		for _, protocol := range []string{trust.Raft, trust.Members} {
-			if err := stranger.calls(hosts[0], protocol); err == nil {
+			if err := outsider.calls(hosts[0], protocol); err == nil {
 				t.Errorf("it gets in by %s", protocol)
 			}
 		}
-		haltAll(t, append(hosts, stranger))
+		haltAll(t, append(hosts, outsider))
 	})
 }
 
@@ -245,7 +245,7 @@ func TestWhatNoHostWouldSayIsNotToldToTheLog(t *testing.T) {
 	}
 }
 
-func TestAHostWithACertificateThatDoesNotJoinInTimeIsAStrangerAgain(t *testing.T) {
+func TestAHostWithACertificateThatDoesNotJoinInTimeIsAnOutsiderAgain(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)

@@ -47,7 +47,7 @@ func newClient(t *testing.T, name string) (TLS, *x509.CertPool) {
 
 func TestHTTPSSendsItsClientCertificate(t *testing.T) {
 	known, pool := newClient(t, "known")
-	stranger, _ := newClient(t, "stranger")
+	outsider, _ := newClient(t, "outsider")
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		server := httptest.NewUnstartedServer(site())
 		server.Config.ErrorLog = log.New(io.Discard, "", 0)
@@ -58,8 +58,8 @@ func TestHTTPSSendsItsClientCertificate(t *testing.T) {
 		wants(t, HTTP{URL: url, TLS: known}, "")
 		for settings, want := range map[TLS]string{
 			{Insecure: true}: "the server asked for a client certificate: set tls.certificate and tls.key",
-			stranger:         "the client certificate was " + stranger.Certificate,
-			{Certificate: known.Certificate, Key: stranger.Key}:       "private key does not match public key",
+			outsider:         "the client certificate was " + outsider.Certificate,
+			{Certificate: known.Certificate, Key: outsider.Key}:       "private key does not match public key",
 			{Certificate: known.Certificate, Key: "/nonexistent/key"}: "open /nonexistent/key: no such file",
 		} {
 			err := HTTP{URL: url, TLS: settings}.try(t.Context())

@@ -173,7 +173,7 @@ func TestCredentialsRefuseWhatIsNotTheirs(t *testing.T) {
 		return c
 	}
 	good, other := certify(ours.changing, "ours"), certify(theirs.before, "theirs")
-	stranger, err := trust.NewRequest()
+	outsider, err := trust.NewRequest()
 	check(t, err)
 	tests := []struct {
 		name    string
@@ -183,7 +183,7 @@ func TestCredentialsRefuseWhatIsNotTheirs(t *testing.T) {
 	}{
 		{"all is well", request, good, ""},
 		{"no request", trust.Request{}, good, "the certificate is for another key"},
-		{"another key", stranger, good, "the certificate is for another key"},
+		{"another key", outsider, good, "the certificate is for another key"},
 		{"nothing", request, trust.Certificate{}, "no certificate"},
 		{"no chain", request, trust.Certificate{Roots: good.Roots}, "no certificate"},
 		{"no roots", request, trust.Certificate{Chain: good.Chain}, "no certificate"},

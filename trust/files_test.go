@@ -87,8 +87,8 @@ func TestTheFilesSayWhoAnswersAndWhoMayAsk(t *testing.T) {
 	if _, err := ask(); err == nil {
 		t.Error("a client without a certificate was answered")
 	}
-	stranger := selfSigned(t, 4, filepath.Join(dir, "x.pem"), filepath.Join(dir, "x.key"))
-	if _, err := ask(stranger); err == nil {
+	outsider := selfSigned(t, 4, filepath.Join(dir, "x.pem"), filepath.Join(dir, "x.key"))
+	if _, err := ask(outsider); err == nil {
 		t.Error("a client of another CA was answered")
 	}
 	selfSigned(t, 3, files.Certificate, files.Key)

@@ -239,7 +239,7 @@ func TestVotesGoOnlyToWhomTheConfigurationKnows(t *testing.T) {
 	}{
 		{"a member", from("c", "10.0.0.3:7600"), "b", true},
 		{"without id", from("", "10.0.0.3:7600"), "b", false},
-		{"a stranger", from("x", "10.0.0.3:7600"), "b", false},
+		{"an outsider", from("x", "10.0.0.3:7600"), "b", false},
 		{"at another address", from("c", "10.0.0.9:7600"), "b", false},
 		{"with another protocol version", raft.RPCHeader{ProtocolVersion: 2, ID: []byte("c"), Addr: []byte("10.0.0.3:7600")}, "b", false},
 		{"asked of one that is new at a member's address", from("c", "10.0.0.3:7600"), "b-old", false},

@@ -92,7 +92,7 @@ func TestSendTimeTheLeaseRestsOnTheOldestCallOfTheNewestMajority(t *testing.T) {
 		{"two others of three", []raft.ServerID{"a", "b", "c", "d"}, map[raft.ServerID]Instant{"a": 10_050, "c": 10_070, "d": 10_090}, 10_070 + 750},
 		{"two others of four", []raft.ServerID{"a", "b", "c", "d", "e"}, map[raft.ServerID]Instant{"a": 10_050, "c": 10_070, "d": 10_090}, 10_070 + 750},
 		{"no majority", []raft.ServerID{"a", "b", "c", "d", "e"}, map[raft.ServerID]Instant{"a": 10_050}, 0},
-		{"a stranger does not count", []raft.ServerID{"a", "b", "c"}, map[raft.ServerID]Instant{"x": 10_050}, 0},
+		{"an outsider does not count", []raft.ServerID{"a", "b", "c"}, map[raft.ServerID]Instant{"x": 10_050}, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := newBench(t, c.voters...)

@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/connlimit"
 )
 
-const aMember, aStranger = "10.11.12.5", "10.11.12.66"
+const aMember, anOutsider = "10.11.12.5", "10.11.12.66"
 
 // door is an admission with one member, and with a clock that only the test moves.
 type door struct {
@@ -66,9 +66,9 @@ func TestHowManyHandshakesMayBeUnderWay(t *testing.T) {
 		hosts []string
 		want  int
 	}{
-		"a stranger":     {[]string{aStranger}, maxUnauthenticatedHandshakes},
+		"an outsider":    {[]string{anOutsider}, maxUnauthenticatedHandshakes},
 		"a member":       {[]string{aMember}, maxMemberHandshakes},
-		"many strangers": {manyHosts(), maxUnauthenticatedHandshakes},
+		"many outsiders": {manyHosts(), maxUnauthenticatedHandshakes},
 		"both":           {append(manyHosts(), aMember), maxUnauthenticatedHandshakes + maxMemberHandshakes},
 	}
 	for name, test := range tests {
@@ -100,10 +100,10 @@ func TestHowManyMayComeInASecond(t *testing.T) {
 		hosts []string
 		want  int
 	}{
-		"a stranger":              {[]string{aStranger}, hostRate},
+		"an outsider":             {[]string{anOutsider}, hostRate},
 		"a member":                {[]string{aMember}, memberRate},
-		"many strangers":          {manyHosts(), unauthenticatedRate},
-		"a flood and another one": {[]string{aStranger, aStranger, aStranger, "10.11.12.7"}, 2 * hostRate},
+		"many outsiders":          {manyHosts(), unauthenticatedRate},
+		"a flood and another one": {[]string{anOutsider, anOutsider, anOutsider, "10.11.12.7"}, 2 * hostRate},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -122,11 +122,11 @@ func TestHowManyMayComeInASecond(t *testing.T) {
 func TestAFloodDoesNotKeepOutWhoWantsToJoin(t *testing.T) {
 	d := newDoor()
 	for range 10 {
-		d.let(1000, aStranger)
+		d.let(1000, anOutsider)
 		d.time = d.time.Add(time.Second)
 	}
 	joiner := d.let(1, "10.11.12.7")
-	d.let(1000, aStranger)
+	d.let(1000, anOutsider)
 	if len(joiner) != 1 || stillOpen(joiner) != 1 {
 		t.Errorf("of one who wants to join %d came in and %d stayed", len(joiner), stillOpen(joiner))
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestAStrangerHasLittleTime(t *testing.T) {
+func TestUnauthenticatedConnectionTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ours, theirs := net.Pipe()
 		s := newUnauthenticated(ours)
@@ -25,13 +25,13 @@ func TestAStrangerHasLittleTime(t *testing.T) {
 	})
 }
 
-func TestAStrangerHasFewWords(t *testing.T) {
+func TestUnauthenticatedConnectionHasAReadLimit(t *testing.T) {
 	tests := map[string]struct {
 		known bool
 		want  error
 	}{
-		"a stranger": {false, errReadLimit},
-		"a member":   {true, nil},
+		"an outsider": {false, errReadLimit},
+		"a member":    {true, nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -32,7 +32,7 @@ func TestInspectSaysWhatToListOrAdd(t *testing.T) {
 		"an enabled socket":   {func(d *definition) { d.Booted = "a.socket" }, "systemctl disable --now a.socket", false},
 		"an enabled user":     {func(d *definition) { d.Booted = "c" }, "list it in services", false},
 		"a listed starter":    {func(d *definition) { d.Booted = "b" }, "", false},
-		"a target's stranger": {func(d *definition) { d.Loose = []string{"b", "c"} }, "list c in services too, or give it PartOf=a", false},
+		"a target's outsider": {func(d *definition) { d.Loose = []string{"b", "c"} }, "list c in services too, or give it PartOf=a", false},
 		"a part":              {func(d *definition) { d.Unawaited = []string{"b", "c"} }, "does not wait for c,", false},
 		"listed parts":        {func(d *definition) { d.Unawaited, d.Loose = []string{"b"}, []string{"b"} }, "", false},
 		"leaves processes":    {func(d *definition) { d.LeavesProcesses = "c" }, "systemctl edit c", false},

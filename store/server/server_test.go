@@ -121,12 +121,12 @@ func TestAClusterSeesOnlyItsOwn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	strangers := map[string]*store.Store{
+	outsiders := map[string]*store.Store{
 		"the token of another cluster":  r.clientWith(t, "bank", token),
 		"a cluster that is not there":   r.clientWith(t, "pub", token),
 		"a token that has been renewed": shop,
 	}
-	for name, s := range strangers {
+	for name, s := range outsiders {
 		_, _, err := s.Register("witness").Read(t.Context(), "")
 		if err == nil || !strings.HasPrefix(hint.Of(err),
 			"the token is that of another cluster, or was replaced: run `vipd witness token create ") {

@@ -118,7 +118,7 @@ func handshakes() []attack {
 		},
 		{
 			name: "no-certificate", does: "members' protocols without a certificate", callers: 8,
-			speak: either(withTLS(stranger("vipd-raft/1")), withTLS(stranger("vipd-members/1")), withTLS(stranger("vipd-form/1"))),
+			speak: either(withTLS(outsider("vipd-raft/1")), withTLS(outsider("vipd-members/1")), withTLS(outsider("vipd-form/1"))),
 		},
 		{
 			name: "foreign-ca", does: "members' protocols with a certificate of a CA of the attacker's own", callers: 8,

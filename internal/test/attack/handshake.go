@@ -15,13 +15,13 @@ import (
 
 const joinProtocol = "vipd-join/1"
 
-// stranger returns the configuration of a client without a certificate that trusts every server.
-func stranger(protocol string) *tls.Config {
+// outsider returns the configuration of a client without a certificate that trusts every server.
+func outsider(protocol string) *tls.Config {
 	return &tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocol}, ServerName: "lab.vipd"}
 }
 
-// joiner returns the configuration of a stranger that wants to join.
-func joiner() *tls.Config { return stranger(joinProtocol) }
+// joiner returns the configuration of an outsider that wants to join.
+func joiner() *tls.Config { return outsider(joinProtocol) }
 
 // oldTLS returns the configuration of a client that speaks TLS 1.2 at most and wants to
 // renegotiate.
@@ -34,7 +34,7 @@ func oldTLS() *tls.Config {
 // impostor returns the configuration of a client with a certificate like a member's, from a CA that
 // the attacker has made.
 func impostor(protocol string) *tls.Config {
-	cfg := stranger(protocol)
+	cfg := outsider(protocol)
 	cfg.Certificates = []tls.Certificate{forge()}
 	return cfg
 }

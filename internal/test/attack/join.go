@@ -80,6 +80,6 @@ func chunks(head string) speech {
 func newWords() speech {
 	var turn atomic.Uint64
 	return func(ctx context.Context, c net.Conn) {
-		withTLS(stranger(fmt.Sprintf("vipd-%d/1", turn.Add(1))))(ctx, c)
+		withTLS(outsider(fmt.Sprintf("vipd-%d/1", turn.Add(1))))(ctx, c)
 	}
 }

@@ -52,7 +52,7 @@ func TestAnAddressThatMovesIntoAGroupHasOneHolder(t *testing.T) {
 	}
 	for _, d := range daemons {
 		if strings.Contains(d.Log(), "ANOTHER HOST ANSWERS") {
-			t.Errorf("a host that leads the group calls the holder a stranger:\n%s", d.Log())
+			t.Errorf("a host that leads the group calls the holder an outsider:\n%s", d.Log())
 		}
 	}
 	all := p.Timeline(0)

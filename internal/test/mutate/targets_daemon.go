@@ -66,7 +66,7 @@ var daemonTargets = []target{
 			"busy", "awaitRenewal", "awaitResumption", "encode",
 			// These only pass calls on.
 			"Run", "Feature",
-			// These are part of a reload, which is no target.
+			// These only apply a reload, whose decisions are in daemon/internal/reload.
 			"Remove", "configure",
 			// This needs the files of a real host.
 			"watchScripts",

@@ -108,7 +108,7 @@ var (
 	invClaimNeedsLease = declare("Only a lease holder writes to the cloud provider", hasCloud)
 	invCloudConverges  = declare("After the last fault, each cloud address points at its holder within the bound of docs/clouds.md", hasCloud)
 	invRelayedOnce     = declare("A relayed packet is accepted only behind an open gate, and crosses one tunnel at most", relays)
-	invRelayMembers    = declare("The tunnel takes only what members send", relays, draws("strangers"))
+	invRelayMembers    = declare("The tunnel takes only what members send", relays, draws("stray tunnel packets"))
 	invRelayNewestTerm = declare("A host relays to the newest holder that it has heard of", relays)
 	invRelayForgets    = declare("A host stops relaying to a holder whose lease has ended", relays)
 	invRelayBothWays   = declare("A host counts as an entrance only while the holder hears it", relays)

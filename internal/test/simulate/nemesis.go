@@ -80,7 +80,7 @@ var faults = map[string]func(*nemesis){
 	"hint followed":             followHint,
 	"failed item confirmed":     confirmFailedItem,
 	"hooks removed":             removeHooks,
-	"strangers":                 (*nemesis).inject,
+	"stray tunnel packets":      (*nemesis).inject,
 	"store away":                storeAway,
 	"store slow":                storeSlow,
 	"object deleted":            deleteObject,

@@ -64,7 +64,7 @@ func Everything(seed uint64) Profile {
 		"slow disk": 3, "failing disk": 2, "hanging disk": 1,
 		"service unhealthy": 3, "hook fails": 1, "hook slow": 1, "address refused": 1, "unbind refused": 1, "gate removed": 1, "address removed": 1,
 		"transfer": 6, "leave": 1, "remove": 1, "pause": 3, "freeze": 3, "drill": 3, "rotate": 2, "reload": 2,
-		"weighted check fails": 3, "prepare hook": 2, "fence hook": 2, "strangers": 1,
+		"weighted check fails": 3, "prepare hook": 2, "fence hook": 2, "stray tunnel packets": 1,
 	}, Varied: true, Restarts: true, Relay: seed%3 != 0, Groups: seed%4 == 1}
 	if p.Groups {
 		p.Weight["group in no file"] = 4

@@ -163,7 +163,7 @@ func (h *host) receives(d datagram) {
 	refused := !slices.Contains(r.members, d.from) && !w.profile.without(relayMembers) ||
 		!slices.Contains(r.keys[:], d.key) && !w.profile.without(relayKey)
 	if d.forged {
-		w.judgeLocked(invRelayMembers, refused).orFail("%s takes what a stranger sends into the tunnel", h.name)
+		w.judgeLocked(invRelayMembers, refused).orFail("%s takes what an outsider sends into the tunnel", h.name)
 	}
 	if refused || d.forged {
 		return
@@ -302,7 +302,7 @@ func (p Profile) without(rule string) bool { return p.Without == rule }
 // inject sends greetings and packets into the tunnels of all hosts, like non-members that have an address
 // of their own and the key, or that forge the address of a member and do not know the key.
 func (n *nemesis) inject() {
-	n.timeline.add("nemesis", "strangers send into the tunnels")
+	n.timeline.add("nemesis", "outsiders send into the tunnels")
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for i, h := range n.hosts {

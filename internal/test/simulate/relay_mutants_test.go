@@ -10,7 +10,8 @@ import (
 
 // relayProfile draws often what the rules of the relay protect from.
 var relayProfile = Profile{Nodes: 3, Relay: true, Detect: time.Second, Far: 0.02, Rounds: 1, Faults: 60, Every: 0.5, Weight: map[string]int{
-	"transfer": 12, "slow link": 12, "one-way cut": 6, "partition": 2, "all apart": 2, "process killed": 2, "process stopped": 2, "remove": 1, "strangers": 1,
+	"transfer": 12, "slow link": 12, "one-way cut": 6, "partition": 2, "all apart": 2, "process killed": 2, "process stopped": 2, "remove": 1,
+	"stray tunnel packets": 1,
 }}
 
 // TestMutantsOfTheRelay leaves out one rule of the simulated relay at a time, and each time the world must
@@ -22,8 +23,8 @@ func TestMutantsOfTheRelay(t *testing.T) {
 		relayOnce:     "passes on a packet that has come through a tunnel",
 		relayDeadline: "whose gate has been closed for",
 		relayTerm:     "and has heard of term",
-		relayMembers:  "takes what a stranger sends",
-		relayKey:      "takes what a stranger sends",
+		relayMembers:  "takes what an outsider sends",
+		relayKey:      "takes what an outsider sends",
 		relayBothWays: "counts as an entrance",
 		relayGreets:   "nothing that has come in",
 	} {
