@@ -131,7 +131,8 @@ func (s *site) oneCommand(ctx context.Context) error {
 		{vm1, "vipd init --vip 10.11.12.21", "already in cluster"},
 	})
 	if err != nil {
-		return err
+		rules, failed := run(ctx, vm1, "firewall-cmd --list-all; tail /var/log/firewalld; nft list ruleset")
+		return errors.Join(fmt.Errorf("%w\nthe firewall of vm1, which is opened with %q:\n%s", err, open, rules), failed)
 	}
 	if _, err := s.whole(ctx); err != nil {
 		return err
