@@ -108,6 +108,13 @@ func (h *Host) Break(action string, f Fault) {
 	h.faults[action] = f
 }
 
+// Faulty reports whether the monitor calls the resources faulty. Nothing else tells whether a running one works.
+func (h *Host) Faulty() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.faults["monitor"] > None
+}
+
 // Set starts or stops a resource by hand.
 func (h *Host) Set(id string, runs bool) {
 	h.mu.Lock()

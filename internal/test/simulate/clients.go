@@ -45,7 +45,7 @@ func (w *world) inspectClients() {
 		checked := slices.ContainsFunc(file.Checks, func(c health.Check) bool { return c.Holder })
 		switch {
 		case len(file.Hooks.Notify) > 0 && h.service.listens.IsZero() && !d.script.detached:
-		case checked && !h.service.answers(), slices.ContainsFunc(file.Services, func(s config.Service) bool { return !h.runsItem(s.Unit) }):
+		case checked && !h.service.answers(), slices.ContainsFunc(file.Services, h.hasFailed):
 			v.ailing = true
 		case v.failed:
 			if v.failed = false; d != nil && d.script.up && d.script.running == "" && h.kernel.armed && !h.isStalled() {
@@ -60,6 +60,11 @@ func (w *world) inspectClients() {
 	}
 	v.ailing = v.ailing && time.Since(c.ailing) <= w.noticeTime()
 	c.visits = append(c.visits, v)
+}
+
+// hasFailed reports whether an item of the service is down or faulty on h. The caller holds world.mu.
+func (h *host) hasFailed(s config.Service) bool {
+	return !h.runsItem(s.Unit) || !s.IsUnit() && h.agentsOf(s.Unit).Faulty()
 }
 
 // checkDowntime compares each group's history with what its clients saw.

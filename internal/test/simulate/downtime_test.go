@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/explain"
+	"github.com/vipd/vipd/internal/test/ocftest"
 )
 
 // In each case, clients have no service for about a minute.
@@ -127,6 +128,25 @@ func TestDowntimeIsWhatClientsSaw(t *testing.T) {
 			}, func(h *host) { h.clock.rate = 1 }) // timers run at the true rate, so a fast clock would look like a stall
 		})
 	}
+}
+
+func TestDowntimeLastsWhileTheOnlyHolderHasAFaultyResource(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Units: true, OCF: true, Detect: time.Second}, func(r *rig) {
+		for _, standby := range []string{"vm2", "vm3"} {
+			r.must(r.vm1.session().operators.Pause(r.t.Context(), control.Target{Node: standby}))
+		}
+		monitor := func(fault ocftest.Fault) {
+			r.mu.Lock()
+			r.vm1.breakAgent("monitor", fault)
+			r.mu.Unlock()
+			time.Sleep(time.Minute)
+		}
+		time.Sleep(time.Minute)
+		monitor(1)
+		r.wantOngoing("unplanned")
+		monitor(ocftest.None)
+		r.checkDowntime()
+	})
 }
 
 // duringQuorumLoss calls happens in the middle of a partition, whose end delivers the heartbeats from its beginning.
